@@ -88,6 +88,7 @@ static void step_begin(snapshots_t *self, step_t step) {
 static void chunk_answered(void *hint, const native_answer_t *answer) {
     download_t *download = hint;
     snapshots_t *self = download->task.context->snapshots;
+    assert(download == self->current && !self->working);
     if (answer->code) {
         task_fail_native(&download->task, answer);
         return;
@@ -114,6 +115,7 @@ static void chunk_ask(download_t *download) {
 static void next_begin(snapshots_t *self) {
     if (self->current || self->working || TAILQ_EMPTY(&self->waiting))
         return;
+    assert(!self->writer);
     self->current = TAILQ_FIRST(&self->waiting);
     TAILQ_REMOVE(&self->waiting, self->current, link);
     chunk_ask(self->current);
@@ -146,6 +148,7 @@ static void piece_want(snapshots_t *self) {
 static void piece_send(snapshots_t *self) {
     task_t *task = &self->current->task;
     Etcd__SnapshotResponse response = ETCD__SNAPSHOT_RESPONSE__INIT;
+    assert(!self->working);
     self->bytes_left -= self->piece.size;
     response.remaining_bytes = self->bytes_left ? self->bytes_left - ETCD_HASH_BYTES : 0;
     response.blob = (ProtobufCBinaryData){self->piece.size, (uint8_t *) self->piece.data};
@@ -168,6 +171,7 @@ static void conversion_refuse(const snapshots_t *self) {
 
 static void step_done(worker_job_t *job) {
     snapshots_t *self = (snapshots_t *) job;
+    assert(self->working);
     self->working = false;
     if (self->step == STEP_CLOSE)
         next_begin(self);

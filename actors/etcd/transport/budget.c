@@ -140,6 +140,7 @@ static verdict_t verdict_of(budget_t *self, const budget_share_t *share, budget_
 }
 
 static void wait_begin(budget_t *self, budget_share_t *share, budget_pool_t pool, size_t more) {
+    assert(more > 0);
     budget_withdraw(self, share); /* a stream asks for its next request again later */
     share->pool = pool;
     share->wanted = more;
@@ -169,12 +170,14 @@ void budget_withdraw(budget_t *self, budget_share_t *share) {
     if (!share->wanted)
         return;
     share->wanted = 0;
+    assert(self->waiting > 0);
     self->waiting--;
     self->changed = true;
     TAILQ_REMOVE(&self->line, share, link);
 }
 
 void budget_grant(budget_t *self, budget_granted_fn *granted) {
+    assert(!self->waiting == TAILQ_EMPTY(&self->line));
     if (!self->changed)
         return;
     self->blocked[BUDGET_REQUESTS] = self->blocked[BUDGET_RESPONSES] = false;

@@ -105,6 +105,7 @@ void connection_close(connection_t **pointer) {
         stream_release(stream);
     }
     assert(!self->idle);
+    assert(self->serving_count == 0);
     budget_close(&server->budget, &self->share);
     TAILQ_REMOVE(&server->changed, self, changed_link);
     TAILQ_REMOVE(&server->connections, self, link);
@@ -168,6 +169,7 @@ static void protocol_choose(connection_t *self, slice_t first) {
 
 /* Offers input to the protocol, and keeps what is left. `bytes` may be the connection's buffer. */
 static void input_offer(connection_t *self, slice_t bytes) {
+    assert(self->phase == PHASE_OPEN);
     if (!self->protocol)
         protocol_choose(self, bytes);
     size_t used = self->protocol ? self->protocol->receive(self, bytes) : 0;
@@ -244,6 +246,7 @@ void connection_sweep(connection_t *self) {
 /* ---- output ---- */
 
 static void output_produce(connection_t *self) {
+    assert(self->phase == PHASE_OPEN && self->out.size == 0);
     self->protocol->produce(self);
     if (self->phase == PHASE_CLOSING) {
         /* Closing a socket with unread input would discard the response on its way. */

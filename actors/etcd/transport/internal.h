@@ -277,6 +277,8 @@ stream_t *stream_new(connection_t *connection);
 /* The protocol is done with the stream. It is freed now, or after its call has been cancelled. */
 void stream_release(stream_t *self);
 void stream_free(stream_t *self);
+/* Asserts the invariants of stream.c. Not for use while the services are being called. */
+void stream_check(const stream_t *self);
 /* As call_set_owner. */
 bool stream_set_user(stream_t *self, uint64_t id);
 void stream_set_serving(stream_t *self, bool serving);

@@ -64,9 +64,11 @@ bool memory_for_response(stream_t *self, size_t bytes) {
 static void wait_ended(budget_share_t *share, budget_pool_t pool, size_t more) {
     stream_t *self = (stream_t *) ((char *) share - offsetof(stream_t, share));
     if (pool == BUDGET_REQUESTS) {
+        assert(self->request_bytes == 0);
         self->request_bytes = more;
         self->input_ms = self->server->now_ms;
     } else {
+        assert(self->reservation.bytes == 0);
         self->reservation.bytes = more;
         self->reservation.since_ms = self->server->now_ms;
         self->reservation.claimed = false;

@@ -289,6 +289,7 @@ static delivery_t frame_deliver(stream_t *self, const frame_t *frame, problem_t 
         request_free(self);
         return DELIVERY_DONE;
     }
+    assert(!stream_has_ended(self) && self->input != INPUT_DELIVERED);
     stream_set_serving(self, true);
     handler->request(handler->self, &self->call, request, self->server->now_ms);
     return DELIVERY_DONE;
@@ -327,6 +328,7 @@ static bool single_deliver(stream_t *self, problem_t *problem) {
 
 static void many_end(stream_t *self) {
     const call_handler_t *handler = &self->server->options.handler;
+    assert(!stream_has_ended(self) && self->input == INPUT_COMPLETE);
     self->input = INPUT_DELIVERED;
     if (self->serving)
         handler->requests_ended(handler->self, &self->call, self->server->now_ms);

@@ -50,6 +50,7 @@ static void stream_sweep(stream_t *stream, uint64_t now_ms) {
     static const problem_t late = {GRPC_DEADLINE_EXCEEDED, "context deadline exceeded"};
     static const problem_t stalled = {GRPC_CANCELLED,
                                       "drax: the rest of the request did not arrive"};
+    stream_check(stream);
     if (now_ms >= stream->call.deadline_ms)
         stream_end(stream, &late);
     else if (stream->shape != SHAPE_STREAMS && stream_awaits_input(stream) &&
@@ -106,6 +107,7 @@ static void stream_turn(server_t *self, stream_t *stream) {
         return;
     }
     requests_deliver(stream);
+    stream_check(stream);
     if (connection->phase != PHASE_OPEN)
         return;
     connection->protocol->update(connection, stream);

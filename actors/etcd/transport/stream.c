@@ -1,9 +1,10 @@
 /* stream.c: the buffers and the lifetime of a stream.
  *
  * Invariants
- *  1. A stream lives while its protocol (`connection`) or the services (`serving`) hold it.
+ *  1. A stream lives while its protocol (`connection`) or the services (`serving`) hold it. One
+ *     that neither holds is freed at once, or else it is due and its turn frees it.
  *  2. A stream that has ended while the services hold it is due, so they get `cancel`.
- *  3. A stream that has ended has no input, and gets no more output.
+ *  3. A stream that has ended has no input, gets no more output, and waits for no memory.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -118,6 +119,7 @@ void stream_wake(stream_t *self) {
 
 static void due_leave(stream_t *self) {
     self->due = false;
+    assert(self->server->due_count > 0);
     self->server->due_count--;
     TAILQ_REMOVE(&self->server->due, self, due_link);
 }
@@ -212,6 +214,16 @@ stream_t *stream_new(connection_t *connection) {
     return self;
 }
 
+void stream_check(const stream_t *self) {
+    assert(self->connection || self->serving || self->due);
+    assert(!self->out_bytes == STAILQ_EMPTY(&self->out));
+    assert(self->in_used <= self->in.size);
+    if (!stream_has_ended(self))
+        return;
+    assert(!self->serving || self->due);
+    assert(!self->in.size && !self->share.wanted);
+}
+
 void stream_free(stream_t *self) {
     server_t *server = self->server;
     assert(!self->connection && !self->serving);
@@ -221,12 +233,14 @@ void stream_free(stream_t *self) {
     metric_add(&server->options.stats->answers[self->outcome.code], 1);
     if (self->metrics)
         metric_add(&self->metrics->handled[self->outcome.code], 1);
+    assert(!self->in.size && !self->out_bytes && !self->share.user);
     arena_clear(&self->arena);
     free(self);
 }
 
 void stream_release(stream_t *self) {
     connection_t *connection = self->connection;
+    assert(connection && connection->serving_count >= self->serving);
     TAILQ_REMOVE(&connection->streams, self, sibling);
     connection->serving_count -= self->serving;
     connection_mark_idle(connection);

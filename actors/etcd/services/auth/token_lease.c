@@ -1,6 +1,7 @@
 /* token_lease.c: see token_lease.h. */
 #include "actors/etcd/services/auth/token_lease.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "broker/base/clock.h"
@@ -27,6 +28,7 @@ typedef struct token_renewal {
 static void renewal_free(token_renewal_t *self) {
     native_cancel(&self->request);
     LIST_REMOVE(self, link);
+    assert(self->context->token_renewal_count > 0);
     self->context->token_renewal_count--;
     free(self);
 }

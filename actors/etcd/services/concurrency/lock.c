@@ -8,6 +8,7 @@
  * lease ends. But a key that existed before and was not seen waiting is kept, because its owner may
  * be holding the lock. If the user has lost its rights meanwhile, drax-etcd itself deletes the key.
  */
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -193,6 +194,7 @@ static void join_answered(void *hint, const native_answer_t *answer) {
     task_t *task = hint;
     Etcd__KeyValue existing = existing_read(&answer->fields);
     bool created = field_number(&answer->fields, "succeeded");
+    assert(self->key_state == KEY_JOINING);
     self->joined = field_number(&answer->fields, "revision");
     self->created = created ? (int64_t) self->joined : existing.create_revision;
     self->key_state = created ? KEY_CREATED : KEY_UNTOUCHED;
@@ -238,6 +240,7 @@ static void join(waiter_t *self) {
         return;
     }
     self->put.key = (ProtobufCBinaryData){self->key.size, self->key.data};
+    assert(self->key_state == KEY_UNTOUCHED);
     self->key_state = KEY_JOINING;
     join_encode(self, &task_of(self)->request.body);
     task_ask(task_of(self), NATIVE_WRITE, join_answered);

@@ -9,6 +9,8 @@
  * Invariant: a large deletion begins only if the history has room for its pairs, beside those of
  * the other large deletions of this node.
  */
+#include <assert.h>
+
 #include "actors/etcd/services/kv/kv.h"
 #include "actors/etcd/services/kv/pager.h"
 
@@ -69,6 +71,7 @@ static void room_ask(void *hint);
 static void large_delete(deleter_t *self, uint64_t history_bytes) {
     task_t *task = &self->pager.reader.task;
     Etcd__DeleteRangeRequest plain = *(const Etcd__DeleteRangeRequest *) task->message;
+    assert(self->promised_bytes == 0);
     self->promised_bytes = history_bytes;
     task->context->promised_bytes += history_bytes;
     plain.prev_kv = false;
@@ -116,6 +119,7 @@ static void range_measured(pager_t *pager) {
 static void delete_release(task_t *task) {
     deleter_t *self = (deleter_t *) task;
     timeout_stop(&self->retry);
+    assert(task->context->promised_bytes >= self->promised_bytes);
     task->context->promised_bytes -= self->promised_bytes;
     pager_release(task);
 }

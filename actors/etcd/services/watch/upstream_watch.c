@@ -25,6 +25,7 @@ static void cancel_post(upstream_watches_t *self, const requester_t *requester, 
 static void credit_post(upstream_watch_t *self) {
     buffer_t *out = &self->watches->message;
     buffer_reset(out);
+    assert(self->state == UPSTREAM_WATCH_OPEN && self->credit < UPSTREAM_WATCH_CREDIT);
     pack_array(out, 3);
     pack_uint(out, RPC_NOTIFICATION);
     pack_str(out, "credit");
@@ -55,6 +56,7 @@ static void watch_ask(upstream_watch_t *self);
 
 static void watch_answered(void *hint, const native_answer_t *answer) {
     upstream_watch_t *self = hint;
+    assert(self->state == UPSTREAM_WATCH_OPENING);
     bool transient = answer->code == RPC_UNAVAILABLE || answer->code == RPC_TIMEOUT;
     if (transient && answer->reason != REASON_TOO_MANY_WATCHES) {
         watch_ask(self);
@@ -104,6 +106,7 @@ void upstream_watch_resume(upstream_watch_t *self) {
 
 /* The gateway has ended a watch that was open. */
 static void watch_reopen(upstream_watch_t *self) {
+    assert(self->state == UPSTREAM_WATCH_OPEN);
     RB_REMOVE(upstream_watch_tree, &self->watches->open, self);
     watch_ask(self);
 }

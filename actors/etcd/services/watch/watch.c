@@ -179,6 +179,7 @@ static void progress_answered(void *hint, const native_answer_t *answer) {
         progress_retry(self);
         return;
     }
+    assert(self->progress.state != PROGRESS_NONE);
     response_send(self, response_of(NO_WATCH_ID), reached);
     self->progress.target = 0;
     if (self->progress.state == PROGRESS_WANTED_AGAIN) {
@@ -192,6 +193,7 @@ static void progress_answered(void *hint, const native_answer_t *answer) {
 static void progress_ask(void *hint) {
     watch_stream_t *self = hint;
     encoder_t *body = &self->task.request.body;
+    assert(self->progress.state != PROGRESS_NONE);
     timeout_stop(&self->progress.retry);
     if (call_congested(self->task.call))
         return; /* watch_drained asks again */
@@ -203,6 +205,7 @@ static void progress_ask(void *hint) {
     encode_method(body, METHOD_WATCH_PROGRESS, 1);
     pack_array(&body->bytes, self->count);
     RB_FOREACH(watcher, watcher_tree, &self->watchers) {
+        assert(watcher->upstream.requester == &self->task.requester);
         pack_uint(&body->bytes, watcher->upstream.id);
     }
     encode_options(body);
@@ -220,6 +223,7 @@ static void watcher_free(watcher_t *self) {
     if (self->suspended)
         TAILQ_REMOVE(&stream->suspended, self, in_suspended);
     RB_REMOVE(watcher_tree, &stream->watchers, self);
+    assert(stream->count > 0);
     stream->count--;
     metric_set(watches, metric_get(watches) - 1);
     (void) task_keep(&stream->task, &self->kept_bytes, 0); /* keeping less cannot fail */
@@ -483,6 +487,7 @@ static void suspended_resume(void *hint) {
             return;
         }
         TAILQ_REMOVE(&self->suspended, watcher, in_suspended);
+        assert(watcher->suspended);
         watcher->suspended = false;
         upstream_watch_resume(&watcher->upstream);
     }
@@ -505,6 +510,7 @@ static void watch_release(task_t *task) {
     RB_FOREACH_SAFE(watcher, watcher_tree, &self->watchers, next) {
         watcher_free(watcher);
     }
+    assert(self->count == 0 && TAILQ_EMPTY(&self->suspended));
 }
 
 const service_t watch_service = {.size = sizeof(watch_stream_t),
