@@ -8,8 +8,7 @@
 #define DRAX_ACTORS_ETCD_ADMIN_H
 
 #include "actors/etcd/services/task.h"
-
-#define ADMIN_ROOT "root" /* etcd's special user, and its special role */
+#include "broker/base/root_role.h"
 
 typedef struct admin_task {
     task_t task;

@@ -104,7 +104,7 @@ static void role_found(void *hint, const native_answer_t *answer) {
     Etcd__RoleGetResponse response = ETCD__ROLE_GET_RESPONSE__INIT;
     response.header = &header;
     response.perm = pointers;
-    if (field_is(&answer->fields, "name", ADMIN_ROOT)) {
+    if (field_is(&answer->fields, "name", ROLE_ROOT)) {
         etcd__permission__init(&permissions[0]);
         permissions[0].permtype = ETCD__PERMISSION__TYPE__READWRITE;
         permissions[0].range_end = bound_of((slice_t){NULL, 0});

@@ -6,9 +6,9 @@
 
 #define HASH_BASE64_BYTES 80u /* of LIMIT_PASSWORD_HASH_BYTES */
 
-/* etcd keeps its user root an administrator while authentication is enabled. */
+/* While authentication is enabled, etcd keeps the role root on the user of the same name. */
 static bool root_protected(const task_t *task, const char *user) {
-    return ((const admin_task_t *) task)->logged_in && strcmp(user, ADMIN_ROOT) == 0;
+    return ((const admin_task_t *) task)->logged_in && strcmp(user, ROLE_ROOT) == 0;
 }
 
 /* ---- UserAdd and UserChangePassword ---- */
@@ -99,7 +99,7 @@ static void user_grant_role(task_t *task) {
 
 static void user_revoke_role(task_t *task) {
     const Etcd__UserRevokeRequest *request = task->message;
-    if (root_protected(task, request->name) && strcmp(request->role, ADMIN_ROOT) == 0)
+    if (root_protected(task, request->name) && strcmp(request->role, ROLE_ROOT) == 0)
         task_fail(task, &failure_invalid_management);
     else
         role_change(task, METHOD_USER_REVOKE, request->name, request->role);
@@ -112,7 +112,7 @@ ADMIN_SERVICE(user_revoke_role, user_revoke_role, false);
 /* ---- UserGet and UserList ---- */
 
 static void user_found(void *hint, const native_answer_t *answer) {
-    static char root[] = ADMIN_ROOT;
+    static char root[] = ROLE_ROOT;
     char texts[LIMIT_USER_ROLES][LIMIT_ROLE_NAME_BYTES + 1], *names[LIMIT_USER_ROLES + 1];
     task_t *task = hint;
     if (answer->code) {
