@@ -74,7 +74,7 @@ static void log_keep(void *hint, log_level_t level, const char *actor, const cha
     (void) snprintf(self->logged + used, sizeof self->logged - used, "%s\n", text);
 }
 
-static port_t *port_new(void) {
+port_t *port_new(void) {
     port_t *self = calloc(1, sizeof *self);
     assert(self);
     self->now_ms = 1000;
@@ -85,9 +85,9 @@ static port_t *port_new(void) {
     return self;
 }
 
-static int port_start(port_t *self) {
+int port_start(port_t *self, call_handler_t handler) {
     self->server = server_new(&(server_options_t){
-        .handler = {self, on_request, on_requests_ended, on_drained, on_cancel, on_owner},
+        .handler = handler,
         .settings = &self->settings,
         .log = &self->log,
         .stats = &self->stats,
@@ -98,8 +98,13 @@ static int port_start(port_t *self) {
     return self->server ? 0 : -1;
 }
 
+static int recording_start(port_t *self) {
+    return port_start(self, (call_handler_t){self, on_request, on_requests_ended, on_drained,
+                                             on_cancel, on_owner});
+}
+
 int port_setup(void **state) {
-    return port_start(*state = port_new());
+    return recording_start(*state = port_new());
 }
 
 int port_setup_tls(void **state) {
@@ -112,7 +117,7 @@ int port_setup_tls(void **state) {
     pem_key_write(self->files.key, &self->own, NULL);
     self->certificates =
         certificates_new(&self->settings, &self->log, &self->stats, (uint64_t) time(NULL));
-    return self->certificates ? port_start(self) : -1;
+    return self->certificates ? recording_start(self) : -1;
 }
 
 static void client_free(client_t *self) {

@@ -76,6 +76,9 @@ int port_teardown(void **state);
 #define PORT_TEST(name) cmocka_unit_test_setup_teardown(name, port_setup, port_teardown)
 int port_setup_tls(void **state);
 #define TLS_TEST(name) cmocka_unit_test_setup_teardown(name, port_setup_tls, port_teardown)
+/* The two halves of port_setup, for a test that has other services. */
+port_t *port_new(void);
+int port_start(port_t *self, call_handler_t handler);
 
 /* Takes turns and moves bytes until nothing more happens. The functions below end with this. */
 void port_run(port_t *self);

@@ -1,0 +1,170 @@
+/* test_etcd_range_size.c: a Range at the most that gRPC can carry, 2 GiB. The transport and the
+ * services are real. The gateway is scripted, and only claims that its values are large. */
+#include <stdlib.h>
+
+#include <zmq.h>
+
+#include "actors/etcd/services/services.h"
+#include "broker/message/proxy.h"
+#include "broker/message/sender.h"
+#include "broker/pack/map.h"
+#include "broker/rpc/rpc.h"
+#include "tests/unit/etcd/port_fixture.h"
+
+#define WAIT_STEPS 60000
+#define MESSAGE_BYTES 1024u
+#define GRPC_PREFIX_BYTES 5u
+#define REFUSAL "grpc-status: 8\ngrpc-message: drax: the response would have more than 2 GiB"
+
+typedef struct fixture {
+    port_t *port;
+    services_t *services;
+    void *context, *gateway;
+    char endpoint[64];
+    /* The script, for one call. Its first page has one empty value. */
+    uint64_t value_bytes; /* of the one pair of each measured page */
+    bool endless;         /* each measured page says that more follow */
+    unsigned read_pages, measured_pages;
+} fixture_t;
+
+static int fixture_open(void **state) {
+    fixture_t *self = calloc(1, sizeof *self);
+    assert(self);
+    size_t size = sizeof self->endpoint;
+    int linger = 0;
+    self->context = zmq_ctx_new();
+    self->gateway = zmq_socket(self->context, ZMQ_ROUTER);
+    assert_int_equal(zmq_setsockopt(self->gateway, ZMQ_LINGER, &linger, sizeof linger), 0);
+    assert_int_equal(zmq_bind(self->gateway, "tcp://127.0.0.1:*"), 0);
+    assert_int_equal(zmq_getsockopt(self->gateway, ZMQ_LAST_ENDPOINT, self->endpoint, &size), 0);
+    port_t *port = self->port = port_new();
+    self->services = services_new(&port->settings, self->endpoint, &port->stats, &port->log,
+                                  PORT_MEMORY_BYTES, port->now_ms);
+    assert_non_null(self->services);
+    *state = self;
+    return port_start(port, services_handler(self->services));
+}
+
+static int fixture_close(void **state) {
+    fixture_t *self = *state;
+    server_destroy(&self->port->server); /* cancels the calls, so it needs the services */
+    services_destroy(&self->services);
+    port_teardown((void **) &self->port);
+    zmq_close(self->gateway);
+    zmq_ctx_term(self->context);
+    free(self);
+    return 0;
+}
+
+static void page_write(map_t *result, const char *key, uint64_t value_bytes, bool more) {
+    map_bool(result, "more", more);
+    pack_array(map_entry(result, "pairs"), 1);
+    map_t pair = map_begin(result->out);
+    map_str(&pair, "key", key);
+    map_uint(&pair, "size", value_bytes);
+}
+
+/* Returns false for the page after the measuring, because that one would have to be large. */
+static bool outcome_write(fixture_t *self, const request_t *request, buffer_t *out) {
+    rpc_success(out);
+    map_t result = map_begin(out);
+    map_uint(&result, "revision", 5);
+    if (request->method != METHOD_RANGE) { /* the status */
+        map_uint(&result, "cluster", 1);
+        return true;
+    }
+    if (request->keys_only) {
+        self->measured_pages++;
+        page_write(&result, "b", self->value_bytes, self->endless);
+        return true;
+    }
+    page_write(&result, "a", 0, true);
+    return self->read_pages++ == 0;
+}
+
+static void gateway_serve(fixture_t *self) {
+    uint8_t peer[16], bytes[MESSAGE_BYTES];
+    uint64_t origin, window;
+    size_t peer_size = (size_t) zmq_recv(self->gateway, peer, sizeof peer, 0);
+    size_t size = (size_t) zmq_recv(self->gateway, bytes, sizeof bytes, 0);
+    if (proxy_window_read((slice_t){bytes, size}, &window))
+        return;
+    memcpy(&origin, bytes, sizeof origin);
+    slice_t message = {bytes, (size_t) zmq_recv(self->gateway, bytes, sizeof bytes, 0)};
+    assert_in_range(message.size, 1, sizeof bytes);
+    (void) sender_take(&message);
+    request_t request;
+    rpc_error_t error;
+    assert_int_equal(request_decode(message, &request, &error), 0);
+    buffer_t outcome = {0}, response = {0};
+    if (outcome_write(self, &request, &outcome)) {
+        rpc_response(&response, request.msgid, (slice_t){outcome.data, outcome.size});
+        zmq_send(self->gateway, peer, peer_size, ZMQ_SNDMORE);
+        zmq_send(self->gateway, &origin, sizeof origin, ZMQ_SNDMORE);
+        zmq_send(self->gateway, response.data, response.size, 0);
+    }
+    buffer_free(&outcome);
+    buffer_free(&response);
+}
+
+/* Makes a Range call, and runs until it has failed or asks the gateway for its second page. */
+static exchange_t *range_run(fixture_t *self, uint64_t value_bytes) {
+    static const char from_a_to_z[] = "\0\0\0\0\x06"
+                                      "\x0a\x01"
+                                      "a"
+                                      "\x12\x01"
+                                      "z";
+    self->value_bytes = value_bytes;
+    self->read_pages = self->measured_pages = 0;
+    exchange_t *call = exchange_new(client_new(self->port), "/etcdserverpb.KV/Range", NULL, NULL);
+    exchange_write(call, from_a_to_z, sizeof from_a_to_z - 1, true);
+    for (int steps = 0; !call->closed && self->read_pages < 2; steps++) {
+        assert_true(steps < WAIT_STEPS && self->measured_pages < 10);
+        services_turn(self->services, self->port->now_ms);
+        port_run(self->port);
+        zmq_pollitem_t items[] = {{.socket = self->gateway, .events = ZMQ_POLLIN},
+                                  {.fd = services_fd(self->services), .events = ZMQ_POLLIN}};
+        zmq_poll(items, 2, 1);
+        if (items[0].revents)
+            gateway_serve(self);
+    }
+    return call;
+}
+
+/* The size with which the response begins. The call is cancelled, to free its memory. */
+static uint64_t announced_bytes(exchange_t *call) {
+    uint32_t size;
+    assert_true(!call->closed && call->body.size > GRPC_PREFIX_BYTES);
+    memcpy(&size, call->body.data + 1, sizeof size);
+    exchange_cancel(call);
+    return be32toh(size);
+}
+
+static void the_largest_response_is_sent_and_one_byte_more_is_refused(void **state) {
+    fixture_t *self = *state;
+    const uint64_t gib = 1u << 30;
+    uint64_t largest = INT32_MAX - (announced_bytes(range_run(self, gib)) - gib);
+    assert_int_equal(announced_bytes(range_run(self, largest)), INT32_MAX);
+    const exchange_t *call = range_run(self, largest + 1);
+    assert_contains(call->headers, REFUSAL);
+    assert_int_equal(call->body.size, 0);
+}
+
+static void measuring_stops_at_the_limit(void **state) {
+    fixture_t *self = *state;
+    self->endless = true;
+    const exchange_t *call = range_run(self, 600u << 20);
+    assert_contains(call->headers, REFUSAL);
+    assert_int_equal(call->body.size, 0);
+    assert_int_equal(self->measured_pages, 4);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_open, fixture_close)
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        TEST(the_largest_response_is_sent_and_one_byte_more_is_refused),
+        TEST(measuring_stops_at_the_limit),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
