@@ -55,7 +55,7 @@ static void stats_open(helper_process_t *self) {
     metric_set(&self->stats->reload_failed, 0);
 }
 
-static bool listeners_open(helper_process_t *self) {
+static bool etcd_ports_open(helper_process_t *self) {
     char address[LIMIT_ADDR_BYTES];
     int *fd = self->listeners;
     for (const char *rest = self->settings.etcd, *why; address_next(&rest, address); fd++) {
@@ -85,7 +85,7 @@ bool helper_process_open(helper_process_t *self, int argc, char **argv, int *exi
         log_error(&self->log, "cannot start: %s", strerror(errno));
         return false;
     }
-    if (!listeners_open(self)) {
+    if (!etcd_ports_open(self)) {
         *exit_code = EXIT_UNAVAILABLE;
         return false;
     }

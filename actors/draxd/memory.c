@@ -69,7 +69,7 @@ static uint64_t used_bytes(memory_t *self, uint64_t most, uint64_t now_ms) {
 void memory_turn(memory_t *self, uint64_t now_ms) {
     if (self->most == UINT64_MAX || now_ms < self->next_ms)
         return;
-    uint64_t most = self->most + self->lent;
+    uint64_t most = self->most + self->borrowed;
     uint64_t present = self->present = used_bytes(self, most, now_ms);
     if (present > most) {
         log_error(self->log,

@@ -18,9 +18,9 @@
 
 typedef struct memory {
     const log_t *log;
-    uint64_t most;    /* the process's own limit in bytes; UINT64_MAX if usage cannot be measured */
-    uint64_t lent;    /* extra bytes that it may use for now; set by the caller */
-    uint64_t present; /* usage at the last check */
+    uint64_t most; /* the process's own limit in bytes; UINT64_MAX if usage cannot be measured */
+    uint64_t borrowed; /* extra bytes that it may use for now; set by the caller */
+    uint64_t present;  /* usage at the last check */
     uint64_t resident; /* the same, with the pages of mapped files */
     uint64_t next_ms;
     uint64_t trim_ms; /* the earliest time to return free memory, unless the limit is exceeded */

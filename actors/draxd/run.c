@@ -51,12 +51,12 @@ static int memory_look(void *hint, uint64_t now_ms) {
     if (now_ms < memory_deadline(&self->memory))
         return 0;
     if (self->stats)
-        self->memory.lent = memory_loan(self->actor, self->node_bytes, self->stats);
+        self->memory.borrowed = memory_loan(self->actor, self->node_bytes, self->stats);
     memory_turn(&self->memory, now_ms);
     if (self->figures) {
         metric_set(&self->figures->memory_bytes, self->memory.present);
         metric_set(&self->figures->resident_bytes, self->memory.resident);
-        metric_set(&self->figures->memory_most_bytes, self->memory.most + self->memory.lent);
+        metric_set(&self->figures->memory_most_bytes, self->memory.most + self->memory.borrowed);
     }
     return 0;
 }

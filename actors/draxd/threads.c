@@ -7,23 +7,23 @@
 #include <unistd.h>
 #include <zmq.h>
 
+#include "actors/draxd/actor_thread.h"
 #include "actors/draxd/memory.h"
 #include "actors/draxd/pid.h"
 #include "actors/draxd/process.h"
-#include "actors/draxd/strand.h"
 #include "actors/draxd/watchdog.h"
 
-#define STRANDS 3
+#define THREAD_COUNT 3
 
-static const actor_t stopping_order[STRANDS] = {ACTOR_GATEWAY, ACTOR_RAFT, ACTOR_STORAGE};
+static const actor_t stopping_order[THREAD_COUNT] = {ACTOR_GATEWAY, ACTOR_RAFT, ACTOR_STORAGE};
 
 typedef struct threads {
     settings_t *settings;
     life_options_t shared; /* the options that are the same for all actors */
-    strand_t strands[STRANDS];
+    actor_thread_t actors[THREAD_COUNT];
     link_queue_t *queues[ACTOR_END];
     loop_t *loop;
-    int signal_fd, bell;
+    int signal_fd, wake_fd;
     notify_t notify;
     watchdog_t watchdog;
     memory_t memory;
@@ -32,22 +32,22 @@ typedef struct threads {
 
 /* ---- while the actors run ---- */
 
-static int strands_check(void *hint, uint64_t now_ms) {
+static int actors_check(void *hint, uint64_t now_ms) {
     threads_t *self = hint;
     bool ready = true;
     (void) now_ms;
-    for (size_t i = 0; i < STRANDS; i++) {
-        ready = ready && self->strands[i].ready;
-        self->stopping = self->stopping || self->strands[i].ended;
+    for (size_t i = 0; i < THREAD_COUNT; i++) {
+        ready = ready && self->actors[i].ready;
+        self->stopping = self->stopping || self->actors[i].ended;
     }
     if (ready && !self->announced && !self->stopping) {
         self->announced = true;
         process_ready_fd(self->settings);
         notify_state(&self->notify, "READY=1");
     }
-    for (size_t i = 0; self->stopping && i < STRANDS; i++)
-        if (!self->strands[i].ended) {
-            strand_order(&self->strands[i], STRAND_STOP);
+    for (size_t i = 0; self->stopping && i < THREAD_COUNT; i++)
+        if (!self->actors[i].ended) {
+            actor_thread_order(&self->actors[i], ORDER_STOP);
             return 0;
         }
     return self->stopping ? LOOP_DONE : 0;
@@ -57,22 +57,23 @@ static int signal_read(void *hint, uint64_t now_ms) {
     threads_t *self = hint;
     for (int number; (number = process_signal_next(self->signal_fd)) != 0;) {
         if (number == SIGHUP) {
-            for (size_t i = 0; i < STRANDS; i++)
-                strand_order(&self->strands[i], STRAND_KEYS_RELOAD);
+            for (size_t i = 0; i < THREAD_COUNT; i++)
+                actor_thread_order(&self->actors[i], ORDER_KEYS_RELOAD);
         } else if (!self->stopping) {
             self->stopping = true;
             notify_state(&self->notify, "STOPPING=1");
         }
     }
-    return strands_check(self, now_ms);
+    return actors_check(self, now_ms);
 }
 
 /* Whether all actors are making progress. An actor that is still opening its disk is not checked,
  * just as when it runs as a process. */
-static bool strands_turning(const threads_t *self, uint64_t now_ms) {
-    for (size_t i = 0; i < STRANDS; i++) {
-        const strand_t *strand = &self->strands[i];
-        if (strand->turn_ms && !strand->ended && now_ms > strand->turn_ms + 2 * strand->pulse_ms)
+static bool actors_turning(const threads_t *self, uint64_t now_ms) {
+    for (size_t i = 0; i < THREAD_COUNT; i++) {
+        const actor_thread_t *thread = &self->actors[i];
+        if (thread->turn_ms && !thread->ended &&
+            now_ms > thread->turn_ms + 2 * thread->heartbeat_ms)
             return false;
     }
     return true;
@@ -81,10 +82,10 @@ static bool strands_turning(const threads_t *self, uint64_t now_ms) {
 static int threads_turn(void *hint, uint64_t now_ms) {
     threads_t *self = hint;
     notify_turn(&self->notify);
-    if (strands_turning(self, now_ms))
+    if (actors_turning(self, now_ms))
         watchdog_turn(&self->watchdog, &self->notify, now_ms);
     memory_turn(&self->memory, now_ms);
-    for (size_t i = 0; self->shared.stats && i < STRANDS; i++) {
+    for (size_t i = 0; self->shared.stats && i < THREAD_COUNT; i++) {
         stats_actor_t *metrics = &self->shared.stats->actors[stopping_order[i]];
         metric_set(&metrics->memory_bytes, self->memory.present);
         metric_set(&metrics->resident_bytes, i ? 0 : self->memory.resident);
@@ -95,8 +96,8 @@ static int threads_turn(void *hint, uint64_t now_ms) {
 
 static uint64_t threads_deadline(const void *hint, uint64_t now_ms) {
     const threads_t *self = hint;
-    uint64_t pulse_ms = self->strands[0].pulse_ms, check_ms = memory_deadline(&self->memory);
-    return pulse_ms && now_ms + pulse_ms < check_ms ? now_ms + pulse_ms : check_ms;
+    uint64_t heartbeat_ms = self->actors[0].heartbeat_ms, check_ms = memory_deadline(&self->memory);
+    return heartbeat_ms && now_ms + heartbeat_ms < check_ms ? now_ms + heartbeat_ms : check_ms;
 }
 
 /* ---- starting and stopping ---- */
@@ -104,8 +105,8 @@ static uint64_t threads_deadline(const void *hint, uint64_t now_ms) {
 static bool threads_open(threads_t *self) {
     life_options_t *shared = &self->shared;
     shared->context = life_context_new(true);
-    self->bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    for (size_t i = 0; i < STRANDS; i++)
+    self->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    for (size_t i = 0; i < THREAD_COUNT; i++)
         if (link_queue_new(&self->queues[stopping_order[i]]) != 0)
             return false;
     return shared->context &&
@@ -113,33 +114,33 @@ static bool threads_open(threads_t *self) {
             zap_new(&shared->zap, shared->context) == 0) &&
            loop_new(&self->loop) == 0 &&
            loop_add(self->loop, NULL, self->signal_fd, signal_read, self) == 0 &&
-           loop_add_bell(self->loop, self->bell, strands_check, self) == 0 &&
+           loop_add_bell(self->loop, self->wake_fd, actors_check, self) == 0 &&
            loop_each_turn(self->loop, threads_turn, threads_deadline, self) == 0;
 }
 
-static bool strands_start(threads_t *self) {
+static bool actors_start(threads_t *self) {
     uint64_t node_bytes = memory_for_actors(memory_group_limit(""), self->settings->etcd[0]);
     uint64_t bytes = 0;
-    for (size_t i = 0; i < STRANDS; i++) {
-        strand_t *strand = &self->strands[i];
-        strand->options = self->shared;
-        strand->options.actor = stopping_order[i];
-        strand->options.memory_bytes = memory_share(stopping_order[i], node_bytes);
-        strand->pulse_ms = (self->watchdog.interval_ms + 3) / 4;
-        strand->owner_bell = self->bell;
-        bytes += strand->options.memory_bytes;
+    for (size_t i = 0; i < THREAD_COUNT; i++) {
+        actor_thread_t *thread = &self->actors[i];
+        thread->options = self->shared;
+        thread->options.actor = stopping_order[i];
+        thread->options.memory_bytes = memory_share(stopping_order[i], node_bytes);
+        thread->heartbeat_ms = (self->watchdog.interval_ms + 3) / 4;
+        thread->owner_wake_fd = self->wake_fd;
+        bytes += thread->options.memory_bytes;
     }
     self->memory = memory_allow(bytes, self->shared.log);
-    for (size_t i = STRANDS; i-- > 0;)
-        if (!strand_start(&self->strands[i]))
+    for (size_t i = THREAD_COUNT; i-- > 0;)
+        if (!actor_thread_start(&self->actors[i]))
             return false;
     return true;
 }
 
 static void threads_close(threads_t *self) {
-    for (size_t i = 0; i < STRANDS; i++)
-        strand_join(&self->strands[i]);
-    for (size_t i = 0; i < STRANDS; i++)
+    for (size_t i = 0; i < THREAD_COUNT; i++)
+        actor_thread_join(&self->actors[i]);
+    for (size_t i = 0; i < THREAD_COUNT; i++)
         link_queue_destroy(&self->queues[stopping_order[i]]);
     (void) zmq_ctx_term(self->shared.context);
     zap_destroy(&self->shared.zap);
@@ -163,11 +164,11 @@ int threads_run(settings_t *settings, const log_t *log) {
     process_files_raise();
     (void) prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0); /* as run.c does for the gateway */
     int code = process_home(settings, log);
-    for (size_t i = 0; code == 0 && i < STRANDS; i++)
+    for (size_t i = 0; code == 0 && i < THREAD_COUNT; i++)
         code = process_lock_actor(stopping_order[i], settings, log);
     if (code)
         return code;
-    if (!threads_open(&self) || !strands_start(&self) || loop_run(self.loop) != LOOP_DONE) {
+    if (!threads_open(&self) || !actors_start(&self) || loop_run(self.loop) != LOOP_DONE) {
         log_error(log, "cannot go on: out of file descriptors, threads or memory");
         _exit(EXIT_SOFTWARE); /* other threads may still be running */
     }

@@ -383,7 +383,7 @@ void gateway_events_strangers_end(gateway_actor_t *self) {
     for (watch_t *watch = watches_first(self->watch.table); watch; watch = next) {
         next = watches_next(self->watch.table, watch);
         const char *why = watch->account->sender.name_size ? no_name : no_key;
-        if (share_is_strangers(watch->account->share) && !watch->asked && !watch->queued)
+        if (share_is_unknown_users(watch->account->share) && !watch->asked && !watch->queued)
             denied_tell(self, watch, (slice_t){(const uint8_t *) why, strlen(why)});
     }
 }

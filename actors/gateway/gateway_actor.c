@@ -207,11 +207,11 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
     (*envelope)->method = request.method;
     (*envelope)->came_us = stats_now_us(self->options.stats);
     const rpc_error_t *objection =
-        rc ? &error : gateway_proxy_objection(self, *envelope, &request);
+        rc ? &error : gateway_proxy_refusal(self, *envelope, &request);
     if (!objection)
-        objection = gateway_objection(self, &request);
+        objection = gateway_refusal(self, &request);
     if (!objection) /* so the request was decoded */
-        objection = gateway_space_objection(&self->raft, &request);
+        objection = gateway_space_refusal(&self->raft, &request);
     now_set(self, now_ms);
     if (rc == DRAX_EAGAIN) { /* not for an answer */
         if (request.credit)
@@ -367,7 +367,7 @@ static int gateway_turn(void *hint, uint64_t now_ms) {
     now_set(self, now_ms);
     gateway_readiness_turn(self, now_ms);
     gateway_local_turn(self);
-    gateway_strangers_turn(self);
+    gateway_unknown_users_turn(self);
     gateway_locks_turn(self, now_ms);
     while (gateway_locks_command(self, &self->scratch))
         if (!self->scratch.failed)
@@ -459,7 +459,7 @@ int gateway_actor_new(gateway_actor_t **out, const gateway_options_t *options) {
     self->post = options->post;
     self->log = options->log;
     self->blocks_last = &self->blocks;
-    TAILQ_INIT(&self->lanes);
+    TAILQ_INIT(&self->write_queues);
     self->raft.role = RAFT_LEARNER;
     TAILQ_INIT(&self->watch.asking);
     SLIST_INIT(&self->watch.touched);

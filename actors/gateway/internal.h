@@ -13,7 +13,7 @@
  *   proxy.c          requests that drax-etcd makes on behalf of its clients
  *   local.c          ping, status and the membership methods
  *   readiness.c      when the node is ready, and what it logs until then
- *   strangers.c      writes from keys that belong to no known user
+ *   unknown_users.c  writes from keys that belong to no known user
  *   pools.c          the sizes of the pools that users share, and their report
  *   answers.c        how a request ends
  *   pending.c, admission.c, grouping.c, shares.c, watches.c, intervals.c, waits.c: tables, which
@@ -228,7 +228,7 @@ struct gateway_actor {
     uint64_t block_count;
     size_t block_bytes, bulk_bytes, paced_blocks; /* of `blocks` */
     window_t window;
-    TAILQ_HEAD(lanes, lane) lanes;    /* connections with requests that wait in order.c */
+    TAILQ_HEAD(write_queues, write_queue) write_queues; /* of requests that wait in order.c */
     bool crowded;                     /* one of these waited for room in the last turn */
     unsigned level;                   /* the highest cluster version known to be committed */
 
@@ -362,12 +362,13 @@ void gateway_held_end(gateway_actor_t *self);
 
 /* senders.c */
 /* What can be told without the state against a request; NULL: nothing. */
-const rpc_error_t *gateway_objection(const gateway_actor_t *self, const request_t *request);
+const rpc_error_t *gateway_refusal(const gateway_actor_t *self, const request_t *request);
 /* The payload with its sender, borrowed until the next call; size 0: no memory. */
 slice_t gateway_command(gateway_actor_t *self, const sender_t *sender, slice_t payload);
 /* Storage has said whether the user may have what the gateway serves itself. False: ask again. */
 bool gateway_permission_answer(gateway_actor_t *self, uint64_t token, slice_t outcome);
-/* Adds the query whether a write's key is a user's (strangers.c), and takes storage's answer. */
+/* Adds the query whether a write's key is a user's (unknown_users.c), and takes storage's
+ * answer. */
 void gateway_check_query_add(const pending_t *pending, uint64_t token, buffer_t *queries);
 void gateway_check_answer(gateway_actor_t *self, uint64_t token, slice_t outcome);
 /* A line for the log. `name`: of a user. */
@@ -382,14 +383,14 @@ bool gateway_proxy_take(gateway_actor_t *self, envelope_t *envelope, slice_t *pa
 /* Is it a message on the proxy socket that names no user, although it must? */
 bool gateway_proxy_lacks_login(const gateway_actor_t *self, const envelope_t *envelope);
 /* Why the sender or the options are not acceptable on the envelope's socket; NULL if they are. */
-const rpc_error_t *gateway_proxy_objection(const gateway_actor_t *self, const envelope_t *envelope,
+const rpc_error_t *gateway_proxy_refusal(const gateway_actor_t *self, const envelope_t *envelope,
                                            const request_t *request);
 
-/* strangers.c */
+/* unknown_users.c */
 /* Must a write in this envelope wait until storage has confirmed that a user has its key? */
 bool gateway_write_needs_check(gateway_actor_t *self, const envelope_t *envelope);
 /* Lets the writes go on whose key storage has confirmed. */
-void gateway_strangers_turn(gateway_actor_t *self);
+void gateway_unknown_users_turn(gateway_actor_t *self);
 
 /* pools.c */
 /* Sizes all pools from options.memory_bytes. */

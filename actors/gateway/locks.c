@@ -70,7 +70,8 @@ void gateway_lock_begin(gateway_actor_t *self, uint64_t token, const request_t *
         .token = token,
         .arrived_ms = now_ms,
         .ttl_ms = request->ttl_ms,
-        .line = self->options.line ? self->options.line(self->options.hint, pending->envelope) : 0,
+        .connection_id =
+            self->options.line ? self->options.line(self->options.hint, pending->envelope) : 0,
         .once = request->client.size != 0,
         .deadline_ms = request->has_wait ? gateway_wait_end(request, now_ms) : WAITS_NO_DEADLINE};
     /* Without an item: should it have to wait, it cannot. */
@@ -148,7 +149,7 @@ static void roll_here_heard(gateway_actor_t *self, uint64_t waiter) {
 }
 
 static void item_look(gateway_actor_t *self, lock_item_t *item, uint64_t now_ms) {
-    if (item->line && !item->gone_ms && !self->options.line_stands(item->line))
+    if (item->connection_id && !item->gone_ms && !self->options.line_stands(item->connection_id))
         item->gone_ms = now_ms;
     if (!item->gone_ms || item->cancelled)
         return;

@@ -95,7 +95,7 @@ static void unsent_free(unsent_t *item) {
 
 void account_settle(pendings_t *self, account_t *account) {
     if (account->requests || account->unsent || account->waits || account->watch_count ||
-        account->lane || account->gone)
+        account->write_queue || account->gone)
         return;
     zhashx_delete(self->accounts, account);
     shares_give(self->shares, account->share, POOL_ACCOUNTS, 1);

@@ -45,10 +45,10 @@ typedef struct account {
     uint32_t grouped;           /* grouping.c */
     LIST_HEAD(, watch) watches; /* watches.h */
     uint32_t watch_count;
-    struct lane *lane;   /* its requests that wait in order.c; NULL: none does */
+    struct write_queue *write_queue;   /* its requests that wait in order.c; NULL: none does */
     uint64_t last_block; /* the number of the block that holds its latest write */
     uint32_t txn_reads;  /* its txns without writes that have started and have no answer yet */
-    uint32_t unchecked; /* writes that wait for a check of their key (strangers.c) */
+    uint32_t unchecked; /* writes that wait for a check of their key (unknown_users.c) */
     bool admitted;      /* storage has confirmed the key for those */
     bool gone; /* the client is: its watches are to be forgotten */
     struct account *gone_next;

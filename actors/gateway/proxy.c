@@ -43,8 +43,8 @@ bool gateway_proxy_lacks_login(const gateway_actor_t *self, const envelope_t *en
            gateway_requires_logins(self);
 }
 
-const rpc_error_t *gateway_proxy_objection(const gateway_actor_t *self, const envelope_t *envelope,
-                                           const request_t *request) {
+const rpc_error_t *gateway_proxy_refusal(const gateway_actor_t *self, const envelope_t *envelope,
+                                         const request_t *request) {
     static const rpc_error_t no_login = {RPC_PERMISSION_DENIED, SENDER_NO_LOGIN_TEXT,
                                          REASON_NO_LOGIN};
     static const rpc_error_t bad_name = {RPC_PERMISSION_DENIED, "no user can have this name",

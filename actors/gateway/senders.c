@@ -13,7 +13,7 @@
 #include "actors/gateway/internal.h"
 
 /* Refuses a request that needs a higher cluster version than the committed one. */
-static const rpc_error_t *version_objection(const gateway_actor_t *self, const request_t *request) {
+static const rpc_error_t *version_refusal(const gateway_actor_t *self, const request_t *request) {
     static const rpc_error_t starting = {.code = RPC_UNAVAILABLE, .text = "the node is starting"};
     static const rpc_error_t users = {
         .code = RPC_INVALID_ARGUMENT,
@@ -40,7 +40,7 @@ static const rpc_error_t *version_objection(const gateway_actor_t *self, const r
     return request->version < needed && !named ? &count : &other;
 }
 
-const rpc_error_t *gateway_objection(const gateway_actor_t *self, const request_t *request) {
+const rpc_error_t *gateway_refusal(const gateway_actor_t *self, const request_t *request) {
     static const rpc_error_t keys_on = {.code = RPC_UNAVAILABLE, .text = RPC_KEYS_ON_TEXT};
     static const rpc_error_t no_key = {
         .code = RPC_INVALID_ARGUMENT,
@@ -53,7 +53,7 @@ const rpc_error_t *gateway_objection(const gateway_actor_t *self, const request_
     bool unauthenticated = self->members.keyed && request->sender.kind == SENDER_ANYBODY;
     if (unauthenticated && !needs_secret && method_kind(method) == METHOD_KIND_ADMIN)
         return &keys_on;
-    return version_objection(self, request);
+    return version_refusal(self, request);
 }
 
 slice_t gateway_command(gateway_actor_t *self, const sender_t *sender, slice_t payload) {

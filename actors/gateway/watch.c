@@ -189,7 +189,7 @@ static watch_t *queue_first(const gateway_actor_t *self) {
     if (!self->watch.live_known)
         return NULL;
     TAILQ_FOREACH(share, &self->watch.asking, in_asking) {
-        if (!shares_allow(self->shares, share, POOL_QUESTIONS, 1))
+        if (!shares_allow(self->shares, share, POOL_HISTORY_QUERIES, 1))
             continue;
         if (share->ask_ms <= self->now_ms)
             return TAILQ_FIRST(&share->asking);
@@ -254,14 +254,14 @@ static void question_begin(gateway_actor_t *self, watch_t *watch) {
     queue_remove(self, watch);
     watch->asked = true;
     self->watch.asked[self->watch.asked_count++] = (asked_t){watch->id, watch->share};
-    shares_take(self->shares, watch->share, POOL_QUESTIONS, 1);
+    shares_take(self->shares, watch->share, POOL_HISTORY_QUERIES, 1);
 }
 
 void gateway_question_end(gateway_actor_t *self, uint64_t id) {
     for (size_t i = 0; i < self->watch.asked_count; i++) {
         if (self->watch.asked[i].watch != id)
             continue;
-        shares_give(self->shares, self->watch.asked[i].share, POOL_QUESTIONS, 1);
+        shares_give(self->shares, self->watch.asked[i].share, POOL_HISTORY_QUERIES, 1);
         self->watch.asked[i] = self->watch.asked[--self->watch.asked_count];
         return;
     }
@@ -354,7 +354,7 @@ void gateway_watch_progress(gateway_actor_t *self, const envelope_t *envelope,
         rpc_failure(outcome, RPC_UNAVAILABLE, "the node is stopping");
         return;
     }
-    if (!count && share_is_strangers(shares_find(self->shares, &envelope->sender))) {
+    if (!count && share_is_unknown_users(shares_find(self->shares, &envelope->sender))) {
         rpc_failure(outcome, RPC_PERMISSION_DENIED, "no user has the key of this connection");
         return;
     }

@@ -11,7 +11,7 @@
 #include "actors/gateway/gateway_actor.h"
 #include "actors/life/port/acceptor.h"
 #include "actors/life/clients.h"
-#include "actors/life/port/front.h"
+#include "actors/life/port/listeners.h"
 #include "actors/life/membership/join.h"
 #include "actors/life/mail.h"
 #include "actors/raft/raft_actor.h"
@@ -33,7 +33,7 @@ struct life {
     storage_actor_t *storage;
     raft_actor_t *raft;
     gateway_actor_t *gateway;
-    front_t *front;     /* gateway */
+    listeners_t *front;     /* gateway */
     join_t *join;       /* raft */
     acceptor_t acceptor;        /* to peers */
     security_t security;
@@ -72,7 +72,7 @@ static int peers_listen(life_t *self, char *detail, size_t detail_size) {
 }
 
 static int clients_listen(life_t *self, char *detail, size_t detail_size) {
-    return front_listen(self->front, detail, detail_size);
+    return listeners_port_open(self->front, detail, detail_size);
 }
 
 static int listen_anew(life_t *self, int (*listen)(life_t *, char *, size_t)) {
@@ -141,7 +141,7 @@ static int life_turn(void *hint, uint64_t now_ms) {
     if (rc == 0)
         rc = self->ops->turn(self->actor, now_ms);
     if (rc == 0 && self->front)
-        front_turn(self->front, now_ms);
+        listeners_turn(self->front, now_ms);
     if (rc == DRAX_EVACATED)
         rc = storage_begin_again(self);
     if (rc) {
@@ -151,7 +151,7 @@ static int life_turn(void *hint, uint64_t now_ms) {
     figures_turn(self, now_ms);
     obstacle_report(self);
     if (!self->told_ready && self->ops->ready(self->actor) &&
-        (!self->front || front_ready(self->front))) {
+        (!self->front || listeners_ready(self->front))) {
         self->told_ready = true;
         if (self->options.stats) /* of threads, the supervisor hears only when all are ready */
             metric_set(&self->options.stats->actors[self->options.actor].running, 1);
@@ -272,7 +272,7 @@ static int clients_open(life_t *self, char *detail, size_t detail_size) {
     char endpoint[ENDPOINT_BYTES];
     if (options->inproc)
         life_clients_endpoint(endpoint, sizeof endpoint, options->inproc);
-    return front_new(&self->front, options, &self->security, self->loop,
+    return listeners_new(&self->front, options, &self->security, self->loop,
                      options->inproc ? endpoint : NULL, detail, detail_size);
 }
 
@@ -292,17 +292,17 @@ static int gateway_make(life_t *self, char *detail, size_t detail_size) {
                                  .raft_addr = self->options.settings->raft_advertise,
                                  .peers = self->peers,
                                  .home = self->options.settings->home,
-                                 .keys = front_keys(self->front),
+                                 .keys = listeners_keys(self->front),
                                  .wall_s = wall_s,
-                                 .respond = clients_respond,
-                                 .line = front_line,
+                                 .respond = listeners_respond,
+                                 .line = listeners_connection_id,
                                  .line_stands = clients_line_stands,
                                  .hint = self->front};
     settings_peers(self->options.settings, self->peers);
     rc = gateway_actor_new(&self->gateway, &options);
     self->actor = self->gateway;
     if (rc == 0)
-        front_attach(self->front, self->gateway);
+        listeners_attach(self->front, self->gateway);
     return rc;
 }
 
@@ -396,7 +396,7 @@ void life_destroy(life_t **self_p) {
     storage_actor_destroy(&self->storage);
     raft_actor_destroy(&self->raft);
     gateway_actor_destroy(&self->gateway);
-    front_destroy(&self->front);
+    listeners_destroy(&self->front);
     mail_destroy(&self->mail);
     loop_destroy(&self->loop);
     free(self);

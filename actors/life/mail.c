@@ -331,7 +331,7 @@ int mail_keys_change(mail_t *self, loop_t *loop, char *detail, size_t detail_siz
     if (rc == 0 && self->peer_inbox)
         rc = loop_add(loop, link_inbox_socket(self->peer_inbox), -1, peer_inbox_read, self);
     if (rc == 0)
-        peers_ticket_set(self->peers, security_peer_ticket(self->options.security));
+        peers_keys_set(self->peers, security_peer_keys(self->options.security));
     return rc;
 }
 
@@ -368,7 +368,7 @@ int mail_new(mail_t **out, const mail_options_t *options, char *detail, size_t d
         return rc;
     }
     if (options->security)
-        peers_ticket_set(self->peers, security_peer_ticket(options->security));
+        peers_keys_set(self->peers, security_peer_keys(options->security));
     *out = self;
     return 0;
 }

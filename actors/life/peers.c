@@ -56,7 +56,7 @@ typedef struct peer {
 struct peers {
     peers_options_t options;
     loop_t *loop;
-    ticket_t ticket;
+    connect_keys_t keys;
     uint64_t check_ms;
     peer_t *items[2 * LIMIT_MEMBERS];
     size_t count;
@@ -72,7 +72,7 @@ static bool channel_open(peer_t *self, channel_t channel) {
     link_scope_t scope = channel == CHANNEL_LARGE ? LINK_PEER_LARGE : LINK_PEER;
     self->connected[channel] = false;
     if (link_outlet_new_keyed(&self->outlets[channel], peers->options.context, scope,
-                              self->endpoint, &self->handshake, &peers->ticket,
+                              self->endpoint, &self->handshake, &peers->keys,
                               peers->options.election_ms) != 0)
         return false;
     if (peers->loop)
@@ -178,7 +178,7 @@ static void handshake_retry(peer_t *self, uint64_t now_ms) {
     const peers_options_t *options = &self->peers->options;
     bool asks =
         self->handshake.greeting.open && now_ms < self->refused_ms + HANDSHAKE_PROBE_TIMEOUT_MS;
-    int rc = asks ? handshake_learn(&self->handshake, &self->peers->ticket) : 0;
+    int rc = asks ? handshake_learn(&self->handshake, &self->peers->keys) : 0;
     self->handshake_ms = now_ms + (rc == DRAX_EAGAIN ? HANDSHAKE_POLL_MS : PEERS_REFUSED_MS);
     if (rc == DRAX_ENOTFOUND && self->handshake.verdict && ++self->refusals == PEERS_REFUSALS &&
         options->large)
@@ -314,8 +314,8 @@ static void peer_disconnect(peer_t *self, uint64_t now_ms) {
     peer_report(self, now_ms);
 }
 
-void peers_ticket_set(peers_t *self, ticket_t ticket) {
-    self->ticket = ticket;
+void peers_keys_set(peers_t *self, connect_keys_t keys) {
+    self->keys = keys;
     for (size_t i = 0; i < self->count; i++)
         if (self->items[i]->endpoint[0])
             peer_disconnect(self->items[i], clock_now_ms());
@@ -332,7 +332,7 @@ static int events_read(void *hint, uint64_t now_ms) {
                 return 0;
             }
             if (event == LINK_UP) {
-                handshake_admitted(&peer->handshake, &peer->peers->ticket);
+                handshake_admitted(&peer->handshake, &peer->peers->keys);
                 peer->refusals = 0;
             }
             peer->connected[channel] = event == LINK_UP;

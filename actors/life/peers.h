@@ -49,7 +49,7 @@ void peers_destroy(peers_t **self);
 int peers_join(peers_t *self, loop_t *loop);
 
 /* Sets the keys for connecting to peers, and replaces all connections. */
-void peers_ticket_set(peers_t *self, ticket_t ticket);
+void peers_keys_set(peers_t *self, connect_keys_t keys);
 /* Sets the peers to the members of `config` and `extra`, except `own`; see post_t. */
 void peers_set(peers_t *self, uint64_t own, const config_t *config, const config_t *extra);
 /* Sends the message to `message->to`, and clears it. Returns false if it was not sent. Without

@@ -82,12 +82,12 @@ bool security_off(const security_t *self) {
     return self->keys.node.count && !self->on;
 }
 
-ticket_t security_peer_ticket(const security_t *self) {
-    return self->on ? keys_ticket(&self->keys, &self->keys.node) : (ticket_t){0};
+connect_keys_t security_peer_keys(const security_t *self) {
+    return self->on ? keys_for_connecting(&self->keys, &self->keys.node) : (connect_keys_t){0};
 }
 
-ticket_t security_join_ticket(const security_t *self) {
-    ticket_t ticket = keys_ticket(&self->keys, &self->keys.server);
-    ticket.plain = !self->on;
-    return ticket;
+connect_keys_t security_join_keys(const security_t *self) {
+    connect_keys_t keys = keys_for_connecting(&self->keys, &self->keys.server);
+    keys.plain = !self->on;
+    return keys;
 }

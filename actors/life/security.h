@@ -40,8 +40,8 @@ uint64_t security_deadline(const security_t *self);
 
 /* Whether the node has a cluster secret file but has not enabled authentication yet. */
 bool security_off(const security_t *self);
-/* The tickets for connecting to other nodes' raft ports, and to their client ports. */
-ticket_t security_peer_ticket(const security_t *self);
-ticket_t security_join_ticket(const security_t *self);
+/* The keys for connecting to other nodes' raft ports, and to their client ports. */
+connect_keys_t security_peer_keys(const security_t *self);
+connect_keys_t security_join_keys(const security_t *self);
 
 #endif

@@ -4,10 +4,10 @@
  * The log says who the members are and at which addresses. A member that restarts at another
  * address announces that, and is believed once nobody answers at the old address (core/clone.c).
  * Any other claimant is told that it is refused, over a separate connection with the node id
- * raft_stranger(id).
+ * raft_claimant_id(id).
  *
  * Owns: which claims are believed and which are refused. Must not know: what a refused node does
- * (exclusion.c).
+ * (not_member.c).
  *
  * Invariants
  *  1. While there is a leader, only the leader decides.
@@ -105,13 +105,13 @@ bool raft_claim_believed(raft_actor_t *self, uint64_t id, uint64_t boot, uint64_
 
 /* ---- refused nodes ---- */
 
-uint64_t raft_stranger(uint64_t id) {
+uint64_t raft_claimant_id(uint64_t id) {
     return id ^ UINT32_MAX;
 }
 
 uint64_t raft_misdirected(const void *hint, const message_t *message) {
     const raft_actor_t *self = hint;
-    bool own = message->to == self->node || message->to == raft_stranger(self->node);
+    bool own = message->to == self->node || message->to == raft_claimant_id(self->node);
     return own ? 0 : self->node;
 }
 
@@ -147,7 +147,7 @@ void raft_refused_addresses(const raft_actor_t *self, config_t *addresses) {
         if (!refused->id)
             continue;
         member_t *member = &addresses->members[addresses->count++];
-        *member = (member_t){.id = raft_stranger(refused->id), .role = MEMBER_LEARNER};
+        *member = (member_t){.id = raft_claimant_id(refused->id), .role = MEMBER_LEARNER};
         memcpy(member->raft_addr, refused->raft_addr, sizeof member->raft_addr);
     }
 }
@@ -155,7 +155,7 @@ void raft_refused_addresses(const raft_actor_t *self, config_t *addresses) {
 static void refused_tell(raft_actor_t *self, refused_t *refused) {
     message_t out = {.kind = MESSAGE_MEMBERS, .to_boot = refused->boot};
     refused->told = message_config_set(&out, raft_config(self->core)) == 0 &&
-                    raft_actor_peer(self, raft_stranger(refused->id), &out);
+                    raft_actor_peer(self, raft_claimant_id(refused->id), &out);
 }
 
 /* The first refused node that runs on a copy of a data directory, or NULL. */

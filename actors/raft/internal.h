@@ -2,8 +2,8 @@
  *
  *   raft_actor.c  creation, shutdown, and the turn
  *   receive.c     messages from this node's other actors and from peers
- *   foreign.c     another cluster contacts this node
- *   exclusion.c   what a node does when it is told that it is not a member
+ *   other_cluster.c  another cluster contacts this node
+ *   not_member.c  what a node does when it is told that it is not a member
  *   fork.c        a leader of this cluster has a different history than this node
  *   recovery.c    what the operator is told about a node that lost data
  *   start.c       the node's identity, and creating a core from the stored log
@@ -117,13 +117,13 @@ typedef enum {
     RAFT_PROBLEM_COPIED, /* a copy of a member's data directory is running too */
     RAFT_PROBLEM_COPY,   /* this node is that copy */
     RAFT_PROBLEM_REMOVED,
-    RAFT_PROBLEM_WAITS,   /* it may have lost data, and no leader can be elected */
-    RAFT_PROBLEM_DISPUTE, /* no majority has the same state */
-    RAFT_PROBLEM_DAMAGE,  /* this node's state is damaged */
-    RAFT_PROBLEM_REFUSES, /* the only leader that it hears contradicts it */
-    RAFT_PROBLEM_FORKED,  /* that leader has a quorum: this node has stopped for good */
-    RAFT_PROBLEM_FOREIGN, /* another cluster calls it or is in --peer; it serves */
-    RAFT_PROBLEM_SECOND   /* another cluster calls it, and it has stopped meanwhile */
+    RAFT_PROBLEM_WAITS,         /* it may have lost data, and no leader can be elected */
+    RAFT_PROBLEM_DISPUTE,       /* no majority has the same state */
+    RAFT_PROBLEM_DAMAGE,        /* this node's state is damaged */
+    RAFT_PROBLEM_REFUSES,       /* the only leader that it hears contradicts it */
+    RAFT_PROBLEM_FORKED,        /* that leader has a quorum: this node has stopped for good */
+    RAFT_PROBLEM_OTHER_CLUSTER, /* another cluster calls it or is in --peer; it serves */
+    RAFT_PROBLEM_SECOND         /* another cluster calls it, and it has stopped meanwhile */
 } raft_problem_t;
 
 /* A leader that calls this node, and that this node does not follow. */
@@ -188,14 +188,14 @@ struct raft_actor {
     uint64_t members_ms; /* when the membership is announced again */
     uint64_t led_ms;     /* when a leader was last known */
     uint64_t storage_ms; /* when storage last connected, for example after a restart */
-    uint64_t waits_ms;   /* since when it has been in doubt without a leader, or 0 */
+    uint64_t waits_ms;   /* since when it has had a possible loss and no leader, or 0 */
     address_state_t addresses[RAFT_ADDRESSES];
     refused_t refused[RAFT_REFUSED_MAX];
-    caller_t caller;      /* of another cluster */
-    caller_t fork_caller; /* of this one, and refused by the core */
-    uint64_t foreign_ms;  /* when the other cluster was last heard of */
-    uint64_t warned;      /* the cluster that was warned of */
-    bool vacated;         /* storage was asked to discard the unused cluster */
+    caller_t caller;           /* of another cluster */
+    caller_t fork_caller;      /* of this one, and refused by the core */
+    uint64_t other_cluster_ms; /* when the other cluster was last heard of */
+    uint64_t warned;           /* the cluster that was warned of */
+    bool vacated;              /* storage was asked to discard the unused cluster */
     raft_problem_t problem;
     char problem_text[LIMIT_PROBLEM_BYTES];
     bool status_due;     /* the gateway does not know the latest */
@@ -251,19 +251,19 @@ void raft_metrics_leader(const raft_actor_t *self);
 void raft_metrics_sent(raft_actor_t *self, const message_t *message);
 void raft_metrics_heard(raft_actor_t *self, const message_t *message);
 
-/* foreign.c */
+/* other_cluster.c */
 /* Notes a heartbeat. Returns true if `message` is the membership that a live leader sends to a
  * member that has been silent for an election timeout. That leader has a quorum without this
  * node. */
 bool raft_caller_leads(caller_t *self, const message_t *message, uint64_t now_ms);
-void raft_foreign_turn(raft_actor_t *self, uint64_t now_ms);
+void raft_other_cluster_turn(raft_actor_t *self, uint64_t now_ms);
 /* Takes a message from another cluster. */
-void raft_foreign_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms);
+void raft_other_cluster_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 
-/* exclusion.c */
-/* Takes a MEMBERS message that is addressed to raft_stranger() of this node's id. */
-void raft_exclusion_receive(raft_actor_t *self, const message_t *message);
-void raft_exclusion_turn(raft_actor_t *self, uint64_t now_ms);
+/* not_member.c */
+/* Takes a MEMBERS message that is addressed to raft_claimant_id() of this node's id. */
+void raft_not_member_receive(raft_actor_t *self, const message_t *message);
+void raft_not_member_turn(raft_actor_t *self, uint64_t now_ms);
 
 /* recovery.c; there is a core. */
 void raft_recovery_log(raft_actor_t *self);
@@ -338,7 +338,7 @@ bool raft_claim_believed(raft_actor_t *self, uint64_t id, uint64_t boot, uint64_
 void raft_claim_refuse(raft_actor_t *self, uint64_t id, uint64_t boot, const char *raft_addr,
                        uint64_t now_ms);
 /* The id under which messages are sent to a node that wrongly claims to be `id`. */
-uint64_t raft_stranger(uint64_t id);
+uint64_t raft_claimant_id(uint64_t id);
 uint64_t raft_misdirected(const void *hint, const message_t *message); /* as in actor_ops_t */
 /* Adds the addresses of the refused nodes. */
 void raft_refused_addresses(const raft_actor_t *self, config_t *addresses);

@@ -81,8 +81,8 @@ static int raft_turn(void *hint, uint64_t now_ms) {
         if (self->status_commit != raft_commit(self->core) || learners_wait(self))
             raft_status_send(self);
     }
-    raft_exclusion_turn(self, now_ms);
-    raft_foreign_turn(self, now_ms);
+    raft_not_member_turn(self, now_ms);
+    raft_other_cluster_turn(self, now_ms);
     if (self->status_due)
         raft_status_send(self);
     return 0;

@@ -41,8 +41,8 @@ typedef struct raft_actor_options {
 int raft_actor_new(raft_actor_t **out, const raft_actor_options_t *options);
 void raft_actor_destroy(raft_actor_t **self);
 
-/* True while the node has no cluster: someone (newcomer.h) is to find out which it belongs to, under
- * this id and both advertised addresses. The next four do nothing at other times. */
+/* True while the node has no cluster: someone (formation.h) is to find out which it belongs to,
+ * under this id and both advertised addresses. The next four do nothing at other times. */
 bool raft_actor_wants_join(const raft_actor_t *self, uint64_t *id);
 /* Who may let it in where --peer names nobody; count 0: nobody is known. */
 const config_t *raft_actor_callers(const raft_actor_t *self);
@@ -64,8 +64,8 @@ void raft_actor_met(raft_actor_t *self, const member_t *member, uint64_t now_ms)
 /* The node that --peer names as `addr` reports that it is in another cluster. That is a problem
  * until it has not been reported for RAFT_FOREIGN_MS. */
 #define RAFT_FOREIGN_MS 5000u
-void raft_actor_met_foreign(raft_actor_t *self, const char *addr, uint64_t cluster,
-                            uint64_t now_ms);
+void raft_actor_met_other_cluster(raft_actor_t *self, const char *addr, uint64_t cluster,
+                                  uint64_t now_ms);
 /* Its latest membership; count 0: none. */
 const config_t *raft_actor_members(const raft_actor_t *self);
 

@@ -144,11 +144,11 @@ static bool peer_known(const raft_actor_t *self, const message_t *message) {
 
 void raft_peer_receive(raft_actor_t *self, message_t *message, uint64_t now_ms) {
     if (message->cluster != self->cluster) {
-        raft_foreign_receive(self, message, now_ms);
+        raft_other_cluster_receive(self, message, now_ms);
         return;
     }
-    if (message->kind == MESSAGE_MEMBERS && message->to == raft_stranger(self->node)) {
-        raft_exclusion_receive(self, message);
+    if (message->kind == MESSAGE_MEMBERS && message->to == raft_claimant_id(self->node)) {
+        raft_not_member_receive(self, message);
         return;
     }
     if (self->core && raft_fork_receive(self, message, now_ms))

@@ -6,7 +6,7 @@
 
 #include "actors/raft/internal.h"
 
-/* The index that `draxd accept-loss` expects for a node in doubt (store/home/accept.h). */
+/* The index that `draxd accept-loss` expects after a possible loss (store/home/accept.h). */
 static unsigned long long accept_index(const raft_actor_t *self) {
     uint64_t last = raft_last_index(self->core);
     return last ? last : 1;
@@ -55,7 +55,8 @@ void raft_recovery_turn(raft_actor_t *self, uint64_t now_ms) {
     } else if (!self->waits_ms) {
         self->waits_ms = now_ms;
     } else if (now_ms >= self->waits_ms + RAFT_LOST_MS &&
-               (self->problem == RAFT_PROBLEM_NONE || self->problem == RAFT_PROBLEM_FOREIGN)) {
+               (self->problem == RAFT_PROBLEM_NONE ||
+                self->problem == RAFT_PROBLEM_OTHER_CLUSTER)) {
         wait_tell(self);
     }
 }

@@ -1,7 +1,7 @@
 /* start.c: how a node gets its identity, and a core: from nothing, or from what storage holds.
  *
  * Owns: the phases (raft_actor.h). Must not know: what a core does, or how a new node finds its
- * cluster (newcomer.h).
+ * cluster (formation.h).
  *
  * Invariants
  *  1. A core is made from OPENED alone, which storage tells once all of it is durable; with a new
@@ -93,7 +93,8 @@ static void node_draw(raft_actor_t *self) {
 }
 
 /* `node`: what it was told it would be, in an earlier life; 0: nothing. A founder takes another id:
- * a cluster that has let in that one would not be known for another when it calls (foreign.c).
+ * a cluster that has let in that one would not be known for another when it calls
+ * (other_cluster.c).
  * `callers`: for whom the home was given up; they stand for --peer, where there is none or it has
  * just led to a second cluster. */
 static void home_is_empty(raft_actor_t *self, uint64_t node, const config_t *callers) {
@@ -200,7 +201,7 @@ void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t 
         return;
     }
     /* With --peer, a node that is alone may be in the place of another cluster's member. It gives
-     * that cluster's leader time to call (foreign.c) before it serves for the first time. */
+     * that cluster's leader time to call (other_cluster.c) before it serves for the first time. */
     bool patient = self->options.join && !self->confirmed && self->cores == 0;
     raft_options_t options = {.cluster = opened->cluster,
                               .id = opened->node,

@@ -10,23 +10,23 @@
  * attempts, or may just have been shutting down. */
 #define MISSES_MAX (2 * KEYS_AT_ONCE)
 
-static bool is_plain(const handshake_t *self, const ticket_t *ticket) {
-    return !ticket->server_count || (self->plain && ticket->plain && !self->proved);
+static bool is_plain(const handshake_t *self, const connect_keys_t *keys) {
+    return !keys->server_count || (self->plain && keys->plain && !self->proved);
 }
 
-int handshake_prepare(const handshake_t *self, const ticket_t *ticket, void *socket) {
-    assert(ticket->server_count <= KEYS_AT_ONCE);
-    if (is_plain(self, ticket))
+int handshake_prepare(const handshake_t *self, const connect_keys_t *keys, void *socket) {
+    assert(keys->server_count <= KEYS_AT_ONCE);
+    if (is_plain(self, keys))
         return 0;
-    const curve_key_t *server = &ticket->servers[self->server % ticket->server_count];
+    const curve_key_t *server = &keys->servers[self->server % keys->server_count];
     if (zmq_setsockopt(socket, ZMQ_CURVE_SERVERKEY, server, CURVE_KEY_BYTES) != 0 ||
-        zmq_setsockopt(socket, ZMQ_CURVE_PUBLICKEY, &ticket->own.public_key, CURVE_KEY_BYTES) != 0)
+        zmq_setsockopt(socket, ZMQ_CURVE_PUBLICKEY, &keys->own.public_key, CURVE_KEY_BYTES) != 0)
         return -1;
-    return zmq_setsockopt(socket, ZMQ_CURVE_SECRETKEY, &ticket->own.secret_key, CURVE_KEY_BYTES);
+    return zmq_setsockopt(socket, ZMQ_CURVE_SECRETKEY, &keys->own.secret_key, CURVE_KEY_BYTES);
 }
 
-void handshake_admitted(handshake_t *self, const ticket_t *ticket) {
-    self->proved = self->proved || !is_plain(self, ticket);
+void handshake_admitted(handshake_t *self, const connect_keys_t *keys) {
+    self->proved = self->proved || !is_plain(self, keys);
     self->misses = 0;
     self->verdict = HANDSHAKE_UNKNOWN;
 }
@@ -40,32 +40,32 @@ static int conclude(handshake_t *self, handshake_verdict_t verdict) {
     return DRAX_ENOTFOUND;
 }
 
-static int plain_listener_found(handshake_t *self, const ticket_t *ticket) {
-    if (is_plain(self, ticket))
+static int plain_listener_found(handshake_t *self, const connect_keys_t *keys) {
+    if (is_plain(self, keys))
         return conclude(self, HANDSHAKE_UNKNOWN);
-    if (!ticket->plain || self->proved)
+    if (!keys->plain || self->proved)
         return conclude(self, HANDSHAKE_KEYS_OFF);
     self->plain = true;
     return 0;
 }
 
-static int curve_listener_found(handshake_t *self, const ticket_t *ticket) {
-    if (!ticket->server_count)
+static int curve_listener_found(handshake_t *self, const connect_keys_t *keys) {
+    if (!keys->server_count)
         return conclude(self, HANDSHAKE_KEYS_NEEDED);
-    self->server += !is_plain(self, ticket);
+    self->server += !is_plain(self, keys);
     self->plain = false;
     return ++self->misses < MISSES_MAX ? 0 : conclude(self, HANDSHAKE_KEYS_DIFFER);
 }
 
-int handshake_learn(handshake_t *self, const ticket_t *ticket) {
+int handshake_learn(handshake_t *self, const connect_keys_t *keys) {
     greeting_kind_t kind = greeting_take(&self->greeting);
     if (kind == GREETING_LATER)
         return DRAX_EAGAIN;
     handshake_end(self);
     if (kind == GREETING_NONE)
         return conclude(self, HANDSHAKE_UNKNOWN);
-    return kind == GREETING_PLAIN ? plain_listener_found(self, ticket)
-                                  : curve_listener_found(self, ticket);
+    return kind == GREETING_PLAIN ? plain_listener_found(self, keys)
+                                  : curve_listener_found(self, keys);
 }
 
 void handshake_end(handshake_t *self) {

@@ -7,7 +7,7 @@
  *        ^                 `-----> failure --> handshake_refused --> handshake_learn (repeated)
  *        `--------------------------------------------------------------'
  *
- * Invariant: if the ticket has server keys, an unencrypted connection is tried only if the ticket
+ * Invariant: if there are server keys, an unencrypted connection is tried only if connect_keys_t
  * allows it, and never after a CURVE handshake with this listener has succeeded.
  */
 #ifndef DRAX_BROKER_HANDSHAKE_H
@@ -27,16 +27,16 @@
 #define HANDSHAKE_PROBE_TIMEOUT_MS 1000u
 
 typedef enum {
-    HANDSHAKE_UNKNOWN,     /* there is no evidence that the ticket is wrong */
-    HANDSHAKE_KEYS_NEEDED, /* the listener requires CURVE, but the ticket has no server key */
-    HANDSHAKE_KEYS_OFF,    /* the ticket requires CURVE, but the listener is unencrypted */
-    HANDSHAKE_KEYS_DIFFER  /* the listener rejects all of the ticket's keys */
+    HANDSHAKE_UNKNOWN,     /* there is no evidence that the keys are wrong */
+    HANDSHAKE_KEYS_NEEDED, /* the listener requires CURVE, but there is no server key */
+    HANDSHAKE_KEYS_OFF,    /* the keys require CURVE, but the listener is unencrypted */
+    HANDSHAKE_KEYS_DIFFER  /* the listener rejects all of the keys */
 } handshake_verdict_t;
 
 /* A zeroed handshake_t is the state before the first attempt. */
 typedef struct handshake {
-    size_t server;   /* the index of the ticket's server key to try, modulo their count */
-    bool plain;      /* try without encryption, if the ticket allows it */
+    size_t server;   /* the index of the server key to try, modulo their count */
+    bool plain;      /* try without encryption, if the keys allow it */
     bool proved;     /* a CURVE handshake with this listener has succeeded before */
     unsigned misses; /* consecutive failed attempts at a CURVE listener */
     handshake_verdict_t verdict;
@@ -44,13 +44,13 @@ typedef struct handshake {
 } handshake_t;
 
 /* Sets the CURVE options of `socket` before it is connected. Returns 0, or -1 with errno set. */
-int handshake_prepare(const handshake_t *self, const ticket_t *ticket, void *socket);
-void handshake_admitted(handshake_t *self, const ticket_t *ticket);
+int handshake_prepare(const handshake_t *self, const connect_keys_t *keys, void *socket);
+void handshake_admitted(handshake_t *self, const connect_keys_t *keys);
 /* After a failed handshake, starts probing which mechanism the listener at `endpoint` requires. */
 void handshake_refused(handshake_t *self, const char *endpoint);
 /* Evaluates the probe. Returns 0 if another attempt is worth making immediately, DRAX_EAGAIN if the
  * probe has no result yet, or DRAX_ENOTFOUND if nothing is left to try (see `verdict`). */
-int handshake_learn(handshake_t *self, const ticket_t *ticket);
+int handshake_learn(handshake_t *self, const connect_keys_t *keys);
 /* Stops the probe. */
 void handshake_end(handshake_t *self);
 

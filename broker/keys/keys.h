@@ -36,15 +36,15 @@ typedef struct keys {
 
 /* The keys for a connection attempt: our own key pair, and the public keys that the listener may
  * have. */
-typedef struct ticket {
+typedef struct connect_keys {
     pair_t own;
     size_t server_count; /* 0 for an unencrypted connection */
     curve_key_t servers[KEYS_AT_ONCE];
     bool plain; /* an unencrypted listener is acceptable even though there are server keys */
-} ticket_t;
+} connect_keys_t;
 
 typedef struct credentials {
-    ticket_t ticket;
+    connect_keys_t keys;
     char endpoints[LIMIT_PEERS_BYTES];
     bool of_node; /* read from a cluster secret file, which contains no endpoints */
 } credentials_t;
@@ -64,9 +64,9 @@ typedef struct z85 {
 z85_t keys_z85(const curve_key_t *key);
 /* Parses a key in Z85 or in hexadecimal. */
 bool keys_text_parse(curve_key_t *out, const char *text, size_t size);
-/* The ticket with which a node connects to a listener that uses one of the `listeners` key
+/* The keys with which a node connects to a listener that uses one of the `listeners` key
  * pairs. */
-ticket_t keys_ticket(const keys_t *self, const pairs_t *listeners);
+connect_keys_t keys_for_connecting(const keys_t *self, const pairs_t *listeners);
 
 /* ---- reading (load.c); these functions return 0 or DRAX_ECONFIG ---- */
 

@@ -53,23 +53,23 @@ static const char *endpoints_take(credentials_t *self, const char *value) {
 }
 
 static const char *line_take(content_t *self, const char *name, const char *value) {
-    ticket_t *ticket = &self->credentials.ticket;
+    connect_keys_t *keys = &self->credentials.keys;
     if (strcmp(name, "node") == 0)
         return pair_take(&self->keys.node, value);
     if (strcmp(name, "server") == 0)
         return pair_take(&self->keys.server, value);
     if (strcmp(name, "public-key") == 0)
-        return key_take(&ticket->own.public_key, &self->public_count, 1, value);
+        return key_take(&keys->own.public_key, &self->public_count, 1, value);
     if (strcmp(name, "secret-key") == 0)
-        return key_take(&ticket->own.secret_key, &self->secret_count, 1, value);
+        return key_take(&keys->own.secret_key, &self->secret_count, 1, value);
     if (strcmp(name, "server-key") == 0)
-        return key_take(ticket->servers, &ticket->server_count, KEYS_AT_ONCE, value);
+        return key_take(keys->servers, &keys->server_count, KEYS_AT_ONCE, value);
     if (strcmp(name, "endpoints") == 0)
         return endpoints_take(&self->credentials, value);
     if (strcmp(name, "plain") != 0)
         return "has an unknown name";
-    ticket->plain = strcmp(value, "yes") == 0;
-    return ticket->plain || strcmp(value, "no") == 0 ? NULL : "must have the value yes or no";
+    keys->plain = strcmp(value, "yes") == 0;
+    return keys->plain || strcmp(value, "no") == 0 ? NULL : "must have the value yes or no";
 }
 
 /* ---- files ---- */
@@ -129,11 +129,11 @@ static const char *keys_problem(const content_t *self) {
 }
 
 static const char *credentials_problem(const content_t *self) {
-    const ticket_t *ticket = &self->credentials.ticket;
-    if (!self->public_count || !self->secret_count || !ticket->server_count)
+    const connect_keys_t *keys = &self->credentials.keys;
+    if (!self->public_count || !self->secret_count || !keys->server_count)
         return "a credentials file needs a public-key, a secret-key and a server-key (drax-cli "
                "user add)";
-    return pair_valid(&ticket->own) ? NULL : "its public-key does not belong to its secret-key";
+    return pair_valid(&keys->own) ? NULL : "its public-key does not belong to its secret-key";
 }
 
 static int problem_report(const char *problem, const char *path, char *detail, size_t detail_size) {
@@ -167,7 +167,7 @@ static int credentials_take(credentials_t *out, const content_t *content, const 
     *out = content->credentials;
     out->of_node = of_node;
     if (of_node)
-        out->ticket = keys_ticket(&content->keys, &content->keys.server);
+        out->keys = keys_for_connecting(&content->keys, &content->keys.server);
     return 0;
 }
 

@@ -49,10 +49,10 @@ bool keys_text_parse(curve_key_t *out, const char *text, size_t size) {
     return strspn(z85.text, Z85_DIGITS) == size && zmq_z85_decode(out->bytes, z85.text);
 }
 
-ticket_t keys_ticket(const keys_t *self, const pairs_t *listeners) {
+connect_keys_t keys_for_connecting(const keys_t *self, const pairs_t *listeners) {
     assert(listeners->count <= KEYS_AT_ONCE);
-    ticket_t ticket = {.own = self->node.items[0], .server_count = listeners->count};
+    connect_keys_t keys = {.own = self->node.items[0], .server_count = listeners->count};
     for (size_t i = 0; i < listeners->count; i++)
-        ticket.servers[i] = listeners->items[i].public_key;
-    return ticket;
+        keys.servers[i] = listeners->items[i].public_key;
+    return keys;
 }

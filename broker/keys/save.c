@@ -27,15 +27,15 @@ static void keys_print(FILE *out, const void *content) {
 
 static void credentials_print(FILE *out, const void *content) {
     const credentials_t *credentials = content;
-    const ticket_t *ticket = &credentials->ticket;
+    const connect_keys_t *keys = &credentials->keys;
     fputs("# Credentials for a Drax cluster. Anyone who can read this file can act as this user.\n",
           out);
     fprintf(out, "endpoints = \"%s\"\n", credentials->endpoints);
-    fprintf(out, "public-key = \"%s\"\n", keys_z85(&ticket->own.public_key).text);
-    fprintf(out, "secret-key = \"%s\"\n", keys_z85(&ticket->own.secret_key).text);
-    for (size_t i = 0; i < ticket->server_count; i++)
-        fprintf(out, "server-key = \"%s\"\n", keys_z85(&ticket->servers[i]).text);
-    if (ticket->plain)
+    fprintf(out, "public-key = \"%s\"\n", keys_z85(&keys->own.public_key).text);
+    fprintf(out, "secret-key = \"%s\"\n", keys_z85(&keys->own.secret_key).text);
+    for (size_t i = 0; i < keys->server_count; i++)
+        fprintf(out, "server-key = \"%s\"\n", keys_z85(&keys->servers[i]).text);
+    if (keys->plain)
         fputs("# Anybody may pose as the cluster: remove this line after `drax-cli key on`.\n"
               "plain = \"yes\"\n",
               out);

@@ -219,7 +219,7 @@ int link_outlet_new(link_outlet_t **out, void *context, link_scope_t scope, cons
 
 int link_outlet_new_keyed(link_outlet_t **out, void *context, link_scope_t scope,
                           const char *endpoint, const handshake_t *handshake,
-                          const ticket_t *ticket, uint32_t election_ms) {
+                          const connect_keys_t *ticket, uint32_t election_ms) {
     *out = NULL;
     link_outlet_t *self = calloc(1, sizeof *self);
     if (!self)

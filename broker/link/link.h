@@ -52,7 +52,7 @@ int link_outlet_new(link_outlet_t **out, void *context, link_scope_t scope, cons
  * make another. */
 int link_outlet_new_keyed(link_outlet_t **out, void *context, link_scope_t scope,
                           const char *endpoint, const handshake_t *handshake,
-                          const ticket_t *ticket, uint32_t election_ms);
+                          const connect_keys_t *ticket, uint32_t election_ms);
 /* One without a socket: what a receiver would decode goes into `queue`, which is borrowed. */
 int link_outlet_new_queued(link_outlet_t **out, link_queue_t *queue);
 void link_outlet_destroy(link_outlet_t **self);

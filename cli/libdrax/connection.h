@@ -48,7 +48,7 @@ typedef struct route {
 typedef struct connection {
     char address[LIMIT_ADDR_BYTES]; /* HOST:PORT, inproc://NAME or ipc://PATH */
     char endpoint[ENDPOINT_BYTES];  /* that it connected to last */
-    const ticket_t *ticket;         /* borrowed */
+    const connect_keys_t *ticket;   /* borrowed */
     const route_t *route;           /* borrowed */
     origin_t origin;
     curve_key_t own_key;            /* that it had when it was opened */

@@ -159,7 +159,7 @@ static void refusals_tell(drax_t *self) {
 /* True: the credentials file has another key by now. */
 static bool key_outdated(drax_t *self, const connection_t *connection) {
     discovery_reload(self);
-    return curve_compare(&connection->own_key, &self->target.ticket.own.public_key) != 0;
+    return curve_compare(&connection->own_key, &self->target.keys.own.public_key) != 0;
 }
 
 static void connection_down(drax_t *self, connection_t *connection, uint64_t now_ms) {

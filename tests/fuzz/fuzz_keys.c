@@ -47,7 +47,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         refusal_check(rc, detail, path);
         return 0;
     }
-    assert(fits(credentials.ticket.server_count) && pair_valid(&credentials.ticket.own));
+    assert(fits(credentials.keys.server_count) && pair_valid(&credentials.keys.own));
     assert(memchr(credentials.endpoints, 0, sizeof credentials.endpoints));
     rc = keys_load(&keys, path, detail, sizeof detail);
     if (rc)

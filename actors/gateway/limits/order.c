@@ -18,12 +18,12 @@
  * others that wait for room, and one of up to GATEWAY_SMALL_BYTES is never a bulk write, so that
  * leases are renewed in time.
  *
- * The queue of a connection is called its lane. Lanes are served round-robin, and those of users
+ * Each connection has its own write queue. The queues are served round-robin, and those of users
  * with few open requests go first.
  *
  * Invariants
  *  1. A request that waits here is in no log yet, so it may be refused with UNAVAILABLE.
- *  2. A connection has a lane if and only if one of its requests waits here.
+ *  2. A connection has a queue if and only if one of its requests waits here.
  */
 #include <assert.h>
 #include <stdlib.h>
@@ -47,11 +47,11 @@ typedef struct waiting {
     STAILQ_ENTRY(waiting) link;
 } waiting_t;
 
-typedef struct lane {
+typedef struct write_queue {
     account_t *account;
     STAILQ_HEAD(, waiting) items;
-    TAILQ_ENTRY(lane) link;
-} lane_t;
+    TAILQ_ENTRY(write_queue) link;
+} write_queue_t;
 
 static bool is_bulk(const pending_t *pending) {
     const account_t *account = pending->account;
@@ -100,26 +100,26 @@ static void item_free(waiting_t *item) {
     free(item);
 }
 
-static lane_t *lane_of(gateway_actor_t *self, account_t *account) {
-    if (account->lane)
-        return account->lane;
-    lane_t *lane = malloc(sizeof *lane);
-    if (!lane)
+static write_queue_t *queue_of(gateway_actor_t *self, account_t *account) {
+    if (account->write_queue)
+        return account->write_queue;
+    write_queue_t *queue = malloc(sizeof *queue);
+    if (!queue)
         return NULL;
-    lane->account = account;
-    STAILQ_INIT(&lane->items);
-    TAILQ_INSERT_TAIL(&self->lanes, lane, link);
-    account->lane = lane;
-    return lane;
+    queue->account = account;
+    STAILQ_INIT(&queue->items);
+    TAILQ_INSERT_TAIL(&self->write_queues, queue, link);
+    account->write_queue = queue;
+    return queue;
 }
 
 void gateway_order(gateway_actor_t *self, uint64_t token, slice_t command, uint64_t received_ms) {
     pending_t *pending = pendings_find(self->pendings, token);
     bool write = pending->kind == PENDING_WRITE;
     bool deletion = pending->counts_ahead;
-    bool crowded = needs_room(pending) && (self->crowded || !has_room(self, pending));
-    bool behind = pending->account->lane && !account_is_proxied(pending->account);
-    if (!behind && !deletion && !crowded && in_order(self, pending)) {
+    bool lacks_room = needs_room(pending) && (self->crowded || !has_room(self, pending));
+    bool behind = pending->account->write_queue && !account_is_proxied(pending->account);
+    if (!behind && !deletion && !lacks_room && in_order(self, pending)) {
         request_release(self, pending, command);
         return;
     }
@@ -129,13 +129,14 @@ void gateway_order(gateway_actor_t *self, uint64_t token, slice_t command, uint6
                             .received_ms = received_ms,
                             .command = write ? payload_copy(command.data, command.size) : NULL,
                             .deletion = deletion};
-    lane_t *lane = item && (item->command || !write) ? lane_of(self, pending->account) : NULL;
-    if (!lane) {
+    write_queue_t *queue =
+        item && (item->command || !write) ? queue_of(self, pending->account) : NULL;
+    if (!queue) {
         item_free(item);
         gateway_fail(self, token, RPC_UNAVAILABLE, "out of memory");
         return;
     }
-    STAILQ_INSERT_TAIL(&lane->items, item, link);
+    STAILQ_INSERT_TAIL(&queue->items, item, link);
     if (deletion)
         gateway_count_ahead_begin(self, &item->counting, token, item->command, received_ms);
 }
@@ -143,12 +144,12 @@ void gateway_order(gateway_actor_t *self, uint64_t token, slice_t command, uint6
 /* ---- leaving ---- */
 
 /* The disks may have filled while it waited. */
-static const rpc_error_t *space_objection(const gateway_actor_t *self, const waiting_t *item) {
+static const rpc_error_t *space_refusal(const gateway_actor_t *self, const waiting_t *item) {
     request_t request;
     rpc_error_t error;
     bool decoded = self->raft.cluster_full && item->command &&
                    command_decode(payload_slice(item->command), &request, &error) == 0;
-    return decoded ? gateway_space_objection(&self->raft, &request) : NULL;
+    return decoded ? gateway_space_refusal(&self->raft, &request) : NULL;
 }
 
 /* Returns true if the request was passed on or has ended, and false if it must wait. */
@@ -174,70 +175,70 @@ static bool item_advance(gateway_actor_t *self, waiting_t *item) {
         self->crowded = true;
         return false;
     }
-    const rpc_error_t *objection = space_objection(self, item);
-    if (objection)
-        gateway_refuse(self, item->token, objection->reason, objection->text);
+    const rpc_error_t *refusal = space_refusal(self, item);
+    if (refusal)
+        gateway_refuse(self, item->token, refusal->reason, refusal->text);
     else
         request_release(self, pending, payload_slice(item->command));
     return true;
 }
 
 /* The item that may go although `item` waits, or NULL. */
-static waiting_t *item_overtaking(const lane_t *lane, const waiting_t *item) {
-    return item->deletion && account_is_proxied(lane->account) ? STAILQ_NEXT(item, link) : NULL;
+static waiting_t *item_overtaking(const write_queue_t *queue, const waiting_t *item) {
+    return item->deletion && account_is_proxied(queue->account) ? STAILQ_NEXT(item, link) : NULL;
 }
 
 /* Returns an item that was passed on or has ended, or NULL if all must wait. */
-static waiting_t *lane_advance(gateway_actor_t *self, const lane_t *lane) {
-    waiting_t *item = STAILQ_FIRST(&lane->items);
+static waiting_t *queue_advance(gateway_actor_t *self, const write_queue_t *queue) {
+    waiting_t *item = STAILQ_FIRST(&queue->items);
     while (item && !item_advance(self, item))
-        item = item_overtaking(lane, item);
+        item = item_overtaking(queue, item);
     return item;
 }
 
-/* Drops an item. False: that was the last one, and the lane is freed. */
-static bool lane_drop(gateway_actor_t *self, lane_t *lane, waiting_t *item) {
+/* Drops an item. False: that was the last one, and the queue is freed. */
+static bool queue_drop(gateway_actor_t *self, write_queue_t *queue, waiting_t *item) {
     assert(item); /* invariant 2 */
-    STAILQ_REMOVE(&lane->items, item, waiting, link);
+    STAILQ_REMOVE(&queue->items, item, waiting, link);
     item_free(item);
-    if (!STAILQ_EMPTY(&lane->items))
+    if (!STAILQ_EMPTY(&queue->items))
         return true;
-    account_t *account = lane->account;
-    assert(account->lane == lane);
-    account->lane = NULL;
-    free(lane);
+    account_t *account = queue->account;
+    assert(account->write_queue == queue);
+    account->write_queue = NULL;
+    free(queue);
     account_settle(self->pendings, account);
     return false;
 }
 
-/* Serves the lanes round-robin until each is empty or must wait. The lanes that were served least
+/* Serves the queues round-robin until each is empty or must wait. The queues that were served least
  * stay at the front. Skips users with more than `most_requests` open requests. */
-static void lanes_advance(gateway_actor_t *self, size_t most_requests) {
-    struct lanes waiting = TAILQ_HEAD_INITIALIZER(waiting);
-    for (lane_t *lane; (lane = TAILQ_FIRST(&self->lanes)) != NULL;) {
-        TAILQ_REMOVE(&self->lanes, lane, link);
-        bool skipped = lane->account->share->held[POOL_REQUESTS] > most_requests;
-        waiting_t *item = skipped ? NULL : lane_advance(self, lane);
+static void queues_advance(gateway_actor_t *self, size_t most_requests) {
+    struct write_queues waiting = TAILQ_HEAD_INITIALIZER(waiting);
+    for (write_queue_t *queue; (queue = TAILQ_FIRST(&self->write_queues)) != NULL;) {
+        TAILQ_REMOVE(&self->write_queues, queue, link);
+        bool skipped = queue->account->share->held[POOL_REQUESTS] > most_requests;
+        waiting_t *item = skipped ? NULL : queue_advance(self, queue);
         if (!item)
-            TAILQ_INSERT_TAIL(&waiting, lane, link);
-        else if (lane_drop(self, lane, item))
-            TAILQ_INSERT_TAIL(&self->lanes, lane, link);
+            TAILQ_INSERT_TAIL(&waiting, queue, link);
+        else if (queue_drop(self, queue, item))
+            TAILQ_INSERT_TAIL(&self->write_queues, queue, link);
     }
-    TAILQ_CONCAT(&self->lanes, &waiting, link);
+    TAILQ_CONCAT(&self->write_queues, &waiting, link);
 }
 
 void gateway_order_turn(gateway_actor_t *self) {
     self->crowded = false;
-    lanes_advance(self, LIGHT_REQUESTS);
-    lanes_advance(self, SIZE_MAX);
+    queues_advance(self, LIGHT_REQUESTS);
+    queues_advance(self, SIZE_MAX);
 }
 
 uint64_t gateway_order_deadline(const gateway_actor_t *self) {
     uint64_t at = UINT64_MAX;
-    const lane_t *lane;
-    TAILQ_FOREACH(lane, &self->lanes, link) {
-        for (const waiting_t *item = STAILQ_FIRST(&lane->items); item;
-             item = item_overtaking(lane, item)) {
+    const write_queue_t *queue;
+    TAILQ_FOREACH(queue, &self->write_queues, link) {
+        for (const waiting_t *item = STAILQ_FIRST(&queue->items); item;
+             item = item_overtaking(queue, item)) {
             uint64_t next_ms = item->deletion ? gateway_count_ahead_deadline(&item->counting)
                                               : item->received_ms + WAIT_MS;
             at = MIN_OF(next_ms, at);
@@ -247,9 +248,9 @@ uint64_t gateway_order_deadline(const gateway_actor_t *self) {
 }
 
 void gateway_order_free(gateway_actor_t *self) {
-    for (lane_t *lane; (lane = TAILQ_FIRST(&self->lanes)) != NULL;) {
-        TAILQ_REMOVE(&self->lanes, lane, link);
-        while (lane_drop(self, lane, STAILQ_FIRST(&lane->items)))
+    for (write_queue_t *queue; (queue = TAILQ_FIRST(&self->write_queues)) != NULL;) {
+        TAILQ_REMOVE(&self->write_queues, queue, link);
+        while (queue_drop(self, queue, STAILQ_FIRST(&queue->items)))
             continue;
     }
 }

@@ -90,7 +90,7 @@ share_t *shares_find(shares_t *self, const sender_t *sender) {
     return found ? found->share : &self->common[sender->kind];
 }
 
-bool share_is_strangers(const share_t *share) {
+bool share_is_unknown_users(const share_t *share) {
     return share->kind == SENDER_USER && !share->id;
 }
 
@@ -199,7 +199,7 @@ int shares_new(shares_t **out) {
     static const char *const names[SENDER_KINDS] = {[SENDER_ANYBODY] = SHARE_NAME_ANYBODY,
                                                     [SENDER_LOCAL] = SENDER_NAME_LOCAL,
                                                     [SENDER_NODE] = SENDER_NAME_NODE,
-                                                    [SENDER_USER] = SHARE_NAME_STRANGERS};
+                                                    [SENDER_USER] = SHARE_NAME_UNKNOWN};
     shares_t *self = calloc(1, sizeof *self);
     *out = self;
     if (!self)

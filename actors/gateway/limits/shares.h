@@ -5,7 +5,7 @@
  * broker/message/share.h.
  *
  * Each kind of sender that is not a user also has one share. All public keys and names that belong
- * to no user ("strangers") have one share together.
+ * to no user have one share together.
  *
  * Invariant: a share is not freed while it holds anything, even if its user was removed.
  */
@@ -18,7 +18,7 @@
 #include "broker/message/share.h"
 
 #define SHARE_NAME_ANYBODY "@anybody"
-#define SHARE_NAME_STRANGERS "@unknown"
+#define SHARE_NAME_UNKNOWN "@unknown"
 
 typedef enum {
     POOL_ACCOUNTS, /* connections with open requests, watches or unsent responses */
@@ -28,8 +28,8 @@ typedef enum {
     POOL_UNSENT_BYTES,
     POOL_WATCHES,
     POOL_WATCH_BYTES,
-    POOL_QUESTIONS, /* history queries in flight */
-    POOL_VIEWS,     /* only counted here: storage applies the rule (storage/view.c) */
+    POOL_HISTORY_QUERIES, /* history queries in flight */
+    POOL_VIEWS,           /* only counted here: storage applies the rule (storage/view.c) */
     POOL_COUNT
 } pool_t;
 
@@ -62,7 +62,7 @@ int shares_users_set(shares_t *self, payload_t *roster);
 /* The share that `sender` is charged to; never NULL. Unless it holds something, it is valid only
  * until the next shares_users_set. */
 share_t *shares_find(shares_t *self, const sender_t *sender);
-bool share_is_strangers(const share_t *share);
+bool share_is_unknown_users(const share_t *share);
 
 /* May `share` take `amount` more of `pool`? */
 bool shares_allow(const shares_t *self, const share_t *share, pool_t pool, size_t amount);

@@ -13,8 +13,8 @@ bool request_adds_data(const request_t *request) {
     return method_adds_data(request->method);
 }
 
-const rpc_error_t *gateway_space_objection(const message_raft_status_t *raft,
-                                           const request_t *request) {
+const rpc_error_t *gateway_space_refusal(const message_raft_status_t *raft,
+                                         const request_t *request) {
     static const rpc_error_t full = {
         RPC_UNAVAILABLE,
         "no space left on disk, or the size quota is reached: writes that add data are refused "

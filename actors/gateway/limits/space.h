@@ -16,7 +16,7 @@ bool request_adds_data(const request_t *request);
 
 /* Why a decoded request is refused, in static storage; NULL if it is not. `raft` is the last status
  * that raft sent. */
-const rpc_error_t *gateway_space_objection(const message_raft_status_t *raft,
-                                           const request_t *request);
+const rpc_error_t *gateway_space_refusal(const message_raft_status_t *raft,
+                                         const request_t *request);
 
 #endif

@@ -6,9 +6,9 @@
 #include <string.h>
 #include <zmq.h>
 
-#include "actors/life/membership/newcomer.h"
+#include "actors/life/membership/formation.h"
 #include "actors/life/membership/reach.h"
-#include "actors/life/membership/reunion.h"
+#include "actors/life/membership/rediscovery.h"
 #include "broker/address.h"
 #include "broker/base/minmax.h"
 #include "broker/error.h"
@@ -51,8 +51,8 @@ struct join {
     security_t *security;
     const transport_t *transport; /* NULL for TCP */
     const log_t *log;
-    newcomer_t *newcomer; /* NULL once the node is in a cluster */
-    reunion_t reunion;    /* makes the requests when `newcomer` is NULL */
+    formation_t *formation;    /* NULL once the node is in a cluster */
+    rediscovery_t rediscovery; /* makes the requests when `formation` is NULL */
     contact_t contacts[SETTINGS_PEERS_MAX];
     reach_guard_t guard; /* not used with a transport */
     bool checked;        /* the guard has seen the membership that the node started with */
@@ -88,8 +88,8 @@ static const char *join_veto(void *hint, size_t peer, const config_t *members) {
 
 static bool answer_handle(contact_t *self, slice_t payload, uint64_t now_ms) {
     join_t *join = self->join;
-    return join->newcomer ? newcomer_hear(join->newcomer, self->peer, payload)
-                          : reunion_hear(&join->reunion, self->peer, payload, now_ms);
+    return join->formation ? formation_hear(join->formation, self->peer, payload)
+                           : rediscovery_hear(&join->rediscovery, self->peer, payload, now_ms);
 }
 
 static int answer_read(void *hint, uint64_t now_ms) {
@@ -111,15 +111,15 @@ static int answer_read(void *hint, uint64_t now_ms) {
 
 static int handshake_read(void *hint, uint64_t now_ms) {
     contact_t *self = hint;
-    ticket_t ticket = security_join_ticket(self->join->security);
+    connect_keys_t keys = security_join_keys(self->join->security);
     int value, event;
     while ((event = monitor_next(self->monitor, &value)) == ZMQ_EVENT_HANDSHAKE_SUCCEEDED)
-        handshake_admitted(&self->handshake, &ticket);
+        handshake_admitted(&self->handshake, &keys);
     if (event < 0)
         return 0;
     contact_close(self);
-    self->join->reunion.peers[self->peer].own = false;
-    self->join->reunion.peers[self->peer].asked_ms = 0;
+    self->join->rediscovery.peers[self->peer].own = false;
+    self->join->rediscovery.peers[self->peer].asked_ms = 0;
     handshake_refused(&self->handshake, self->endpoint);
     self->refused_ms = self->deadline_ms = now_ms;
     return 0;
@@ -152,11 +152,11 @@ static int contact_endpoint(contact_t *self, char out[ENDPOINT_BYTES], uint64_t 
 static int contact_open(contact_t *self, uint64_t now_ms) {
     assert(!self->socket && !self->monitor);
     char *endpoint = self->endpoint;
-    ticket_t ticket = security_join_ticket(self->join->security);
+    connect_keys_t keys = security_join_keys(self->join->security);
     int rc = contact_endpoint(self, endpoint, now_ms);
     if (rc)
         return rc;
-    if (!self->join->transport && (self->opened_ms || !self->join->newcomer))
+    if (!self->join->transport && (self->opened_ms || !self->join->formation))
         reach_warn(&self->join->guard, contact_address(self));
     self->opened_ms = now_ms;
     int linger = 0, ipv6 = strchr(endpoint, '[') != NULL;
@@ -169,7 +169,7 @@ static int contact_open(contact_t *self, uint64_t now_ms) {
     zmq_setsockopt(self->socket, ZMQ_MAXMSGSIZE, &max, sizeof max);
     self->monitor = monitor_new(self->join->context, self->socket,
                                 ZMQ_EVENT_HANDSHAKE_SUCCEEDED | HANDSHAKE_FAILURES);
-    if (self->monitor && handshake_prepare(&self->handshake, &ticket, self->socket) == 0 &&
+    if (self->monitor && handshake_prepare(&self->handshake, &keys, self->socket) == 0 &&
         zmq_connect(self->socket, endpoint) == 0 &&
         loop_add(self->join->loop, self->monitor, -1, handshake_read, self) == 0 &&
         loop_add(self->join->loop, self->socket, -1, answer_read, self) == 0)
@@ -180,13 +180,13 @@ static int contact_open(contact_t *self, uint64_t now_ms) {
 
 static bool request_make(contact_t *self, buffer_t *request, uint64_t now_ms) {
     join_t *join = self->join;
-    return join->newcomer ? newcomer_ask(join->newcomer, self->peer, request)
-                          : reunion_ask(&join->reunion, self->peer, request, now_ms);
+    return join->formation ? formation_ask(join->formation, self->peer, request)
+                           : rediscovery_ask(&join->rediscovery, self->peer, request, now_ms);
 }
 
 static void contact_miss(contact_t *self) {
-    if (self->join->newcomer)
-        newcomer_miss(self->join->newcomer, self->peer);
+    if (self->join->formation)
+        formation_miss(self->join->formation, self->peer);
 }
 
 static void contact_ask(contact_t *self, uint64_t now_ms) {
@@ -210,14 +210,14 @@ static void contact_ask(contact_t *self, uint64_t now_ms) {
  * making immediately. */
 static bool contact_learn(contact_t *self, uint64_t now_ms) {
     join_t *join = self->join;
-    ticket_t ticket = security_join_ticket(join->security);
-    int rc = handshake_learn(&self->handshake, &ticket);
+    connect_keys_t keys = security_join_keys(join->security);
+    int rc = handshake_learn(&self->handshake, &keys);
     self->deadline_ms = now_ms + HANDSHAKE_POLL_MS;
     if (rc == 0 || (rc == DRAX_EAGAIN && now_ms < self->refused_ms + HANDSHAKE_PROBE_TIMEOUT_MS))
         return rc == 0;
     handshake_end(&self->handshake);
     self->deadline_ms = now_ms + JOIN_REFUSED_MS;
-    if (join->newcomer && self->handshake.verdict && self->handshake.verdict != self->logged) {
+    if (join->formation && self->handshake.verdict && self->handshake.verdict != self->logged) {
         self->logged = self->handshake.verdict;
         log_warning(join->log, "not joining: %s %s", join->settings.peers[self->peer],
                     handshake_advice(self->logged));
@@ -233,7 +233,7 @@ static void contact_turn(contact_t *self, uint64_t now_ms) {
         (self->handshake.greeting.open && !contact_learn(self, now_ms)))
         return;
     bool missed = self->asked;
-    bool wanted = join->newcomer || reunion_wants(&join->reunion, self->peer, now_ms);
+    bool wanted = join->formation || rediscovery_wants(&join->rediscovery, self->peer, now_ms);
     bool old = self->socket && now_ms - self->opened_ms >= JOIN_RENEW_MS;
     if (missed || !wanted || old)
         contact_close(self);
@@ -244,10 +244,10 @@ static void contact_turn(contact_t *self, uint64_t now_ms) {
         contact_ask(self, now_ms);
 }
 
-static void newcomer_end(join_t *self) {
+static void formation_end(join_t *self) {
     for (size_t i = 0; i < SETTINGS_PEERS_MAX; i++)
         contact_close(&self->contacts[i]);
-    newcomer_destroy(&self->newcomer);
+    formation_destroy(&self->formation);
 }
 
 /* Without --peer, the node joins through the members that have contacted it. */
@@ -277,7 +277,7 @@ static void members_take(join_t *self) {
 static int keys_follow(join_t *self) {
     members_take(self);
     for (size_t i = 0; i < self->settings.peer_count; i++)
-        if (self->contacts[i].handshake.proved && self->reunion.peers[i].own)
+        if (self->contacts[i].handshake.proved && self->rediscovery.peers[i].own)
             return security_switch(self->security, true);
     return 0;
 }
@@ -304,14 +304,14 @@ static int join_turn(void *hint, uint64_t now_ms) {
     if (joins && security_off(self->security))
         return security_switch(self->security,
                                true); /* a new data directory never starts unencrypted */
-    if (self->newcomer && !joins)
-        newcomer_end(self);
-    if (joins && !self->newcomer) {
+    if (self->formation && !joins)
+        formation_end(self);
+    if (joins && !self->formation) {
         callers_take(self);
-        if (newcomer_new(&self->newcomer, self->raft, &self->settings, self->log))
+        if (formation_new(&self->formation, self->raft, &self->settings, self->log))
             return DRAX_ENOMEM;
         if (!self->transport)
-            newcomer_veto_set(self->newcomer, join_veto, self);
+            formation_veto_set(self->formation, join_veto, self);
     }
     for (size_t i = 0; i < self->settings.peer_count; i++)
         contact_turn(&self->contacts[i], now_ms);
@@ -342,7 +342,7 @@ int join_new(join_t **out, void *context, loop_t *loop, raft_actor_t *raft, secu
     self->log = log;
     self->guard = (reach_guard_t){.settings = security->settings, .log = log};
     self->guard.loopback_only = !transport && settings_loopback_only(security->settings);
-    self->reunion = (reunion_t){.raft = raft, .settings = &self->settings, .log = log};
+    self->rediscovery = (rediscovery_t){.raft = raft, .settings = &self->settings, .log = log};
     for (size_t i = 0; i < SETTINGS_PEERS_MAX; i++)
         self->contacts[i] = (contact_t){.join = self, .peer = i};
     return loop_each_turn(loop, join_turn, join_deadline, self);
@@ -350,7 +350,7 @@ int join_new(join_t **out, void *context, loop_t *loop, raft_actor_t *raft, secu
 
 void join_obstacle(const join_t *self, char out[JOIN_OBSTACLE_BYTES]) {
     snprintf(out, JOIN_OBSTACLE_BYTES, "%s", self->refusal ? self->guard.advice : "");
-    if (!self->newcomer || self->refusal)
+    if (!self->formation || self->refusal)
         return;
     for (size_t i = 0; i < self->settings.peer_count; i++) {
         handshake_verdict_t verdict = self->contacts[i].handshake.verdict;
@@ -360,13 +360,13 @@ void join_obstacle(const join_t *self, char out[JOIN_OBSTACLE_BYTES]) {
                  handshake_advice(verdict));
         return;
     }
-    newcomer_obstacle(self->newcomer, out, JOIN_OBSTACLE_BYTES);
+    formation_obstacle(self->formation, out, JOIN_OBSTACLE_BYTES);
 }
 
 void join_destroy(join_t **self) {
     if (!*self)
         return;
-    newcomer_end(*self);
+    formation_end(*self);
     free(*self);
     *self = NULL;
 }

@@ -3,7 +3,7 @@
  *
  * Owns: a DEALER socket to each of their gateways, including this node's own if it is in the list.
  * All nodes are queried repeatedly and in parallel, so that a dead node delays nothing. Must not
- * know: the requests, or what the responses mean (newcomer.h, reunion.h).
+ * know: the requests, or what the responses mean (formation.h, rediscovery.h).
  *
  * A node that has a cluster secret file, but has not enabled authentication yet, also queries the
  * members of its cluster. If one of them completes a CURVE handshake and is in the same cluster,

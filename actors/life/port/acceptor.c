@@ -17,7 +17,7 @@
 #include <unistd.h>
 #include <zmq.h>
 
-#include "actors/life/port/crowd.h"
+#include "actors/life/port/connection_table.h"
 #include "broker/address.h"
 #include "broker/base/minmax.h"
 #include "broker/thread.h"
@@ -166,7 +166,7 @@ static void change_log(acceptor_t *self, uint64_t now_ms) {
 uint32_t acceptor_idle_ms(const acceptor_t *self, uint64_t now_ms) {
     bool starved = now_ms >= self->paused_ms + ACCEPTOR_STARVED_MS &&
                    !acceptor_descriptors_left(acceptor_margin(self) / PEER_MARGIN_PARTS);
-    return starved ? 0 : CROWD_IDLE_MS;
+    return starved ? 0 : CONNECTION_IDLE_MS;
 }
 
 static uint64_t no_user(void *hint, const sender_t *sender, uint64_t connection) {
@@ -178,15 +178,15 @@ static uint64_t no_user(void *hint, const sender_t *sender, uint64_t connection)
 
 /* Frees enough descriptors for the client port to resume too. */
 static void peers_close(const acceptor_t *self, uint64_t now_ms) {
-    crowd_t *crowd;
-    if (crowd_new(&crowd, no_user, NULL) != 0)
+    connection_table_t *table;
+    if (connection_table_new(&table, no_user, NULL) != 0)
         return;
-    crowd_census_t census = crowd_scan(crowd, self->listener);
+    connection_counts_t counts = connection_table_scan(table, self->listener);
     size_t most = acceptor_descriptors(self);
-    size_t wanted = census.descriptors + 2 * (size_t) acceptor_margin(self);
-    if (census.connections >= most / 4 && wanted > most)
-        (void) crowd_close_idle(crowd, wanted - most, acceptor_idle_ms(self, now_ms));
-    crowd_destroy(&crowd);
+    size_t wanted = counts.descriptors + 2 * (size_t) acceptor_margin(self);
+    if (counts.connections >= most / 4 && wanted > most)
+        (void) connection_table_close_idle(table, wanted - most, acceptor_idle_ms(self, now_ms));
+    connection_table_destroy(&table);
 }
 
 void acceptor_turn(acceptor_t *self, uint64_t now_ms) {
@@ -201,6 +201,6 @@ void acceptor_turn(acceptor_t *self, uint64_t now_ms) {
     }
     if (self->paused)
         backlog_close(self);
-    if (self->paused && !self->for_clients && now_ms >= self->paused_ms + CROWD_IDLE_MS)
+    if (self->paused && !self->for_clients && now_ms >= self->paused_ms + CONNECTION_IDLE_MS)
         peers_close(self, now_ms);
 }

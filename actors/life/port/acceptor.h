@@ -5,8 +5,8 @@
  * for files and for existing connections.
  *
  * If the actors are threads, both ports share the descriptors. So the peer port pauses later than
- * the client port, and peers can still connect while clients crowd the node. If it is the peer port
- * that has taken the descriptors, its idle connections are closed.
+ * the client port, and peers can still connect while clients overload the node. If it is the peer
+ * port that has taken the descriptors, its idle connections are closed.
  *
  * Owns: whether new connections are accepted. Must not know: what is sent on them.
  */

@@ -10,17 +10,17 @@
 #include "broker/error.h"
 #include "broker/message/share.h"
 
-/* Accounts with no queued bytes are swept when the table has doubled and grown by this many
+/* Entries with no queued bytes are swept when the table has doubled and grown by this many
  * more. */
-#define SWEEP_ACCOUNTS 64u
+#define SWEEP_USAGES 64u
 /* One connection gets at most a sixteenth of the pool, so that a few stalled ones do not fill
  * it. */
 #define CLIENT_PARTS 16u
 
 struct outgoing {
-    atomic_uint refs; /* one for the owner and one for each account */
+    atomic_uint refs; /* one for the owner and one for each usage_t */
     atomic_size_t bytes;
-    zhashx_t *accounts; /* a set of account_t, in which each is its own key */
+    zhashx_t *usages; /* a set of usage_t, in which each is its own key */
     size_t sweep_at;
     size_t bytes_max, client_bytes; /* the limits for all connections and for one */
     size_t counted_bytes;           /* smaller messages are not counted */
@@ -28,16 +28,16 @@ struct outgoing {
 
 /* The queued bytes of a connection, identified by its routing id, or of a user, identified by its
  * id and kind of sender. */
-typedef struct account {
+typedef struct usage {
     bool is_user;
     outgoing_t *outgoing;
     atomic_uint refs; /* one for the table and one for each message */
     atomic_size_t bytes;
     slice_t id;
-} account_t;
+} usage_t;
 
 typedef struct queued {
-    account_t *client, *user;
+    usage_t *client, *user;
     payload_t *bytes;
     /* Written last and read first, which publishes the fields to ZeroMQ's thread. */
     atomic_size_t size;
@@ -50,7 +50,7 @@ static void outgoing_unref(outgoing_t *self) {
         free(self);
 }
 
-static void account_unref(account_t *self) {
+static void usage_unref(usage_t *self) {
     if (atomic_fetch_sub(&self->refs, 1) != 1)
         return;
     outgoing_unref(self->outgoing);
@@ -75,55 +75,55 @@ static void queued_release(void *data, void *hint) {
     bytes_subtract(&self->client->bytes, size);
     bytes_subtract(&self->client->outgoing->bytes, size);
     bytes_subtract(&self->user->bytes, size);
-    account_unref(self->user);
-    account_unref(self->client);
+    usage_unref(self->user);
+    usage_unref(self->client);
     queued_free(self);
 }
 
-/* ---- accounts ---- */
+/* ---- usage of each connection and user ---- */
 
-static size_t account_hash(const void *key) {
-    const account_t *account = key;
-    return routing_id_hash(account->id.data, account->id.size);
+static size_t usage_hash(const void *key) {
+    const usage_t *usage = key;
+    return routing_id_hash(usage->id.data, usage->id.size);
 }
 
-static int account_compare(const void *a, const void *b) {
-    const account_t *one = a, *other = b;
+static int usage_compare(const void *a, const void *b) {
+    const usage_t *one = a, *other = b;
     if (one->is_user != other->is_user)
         return one->is_user ? 1 : -1;
     return routing_id_compare(one->id.data, one->id.size, other->id.data, other->id.size);
 }
 
 static void sweep(outgoing_t *self) {
-    zlistx_t *all = zhashx_values(self->accounts);
-    for (account_t *account = zlistx_first(all); account; account = zlistx_next(all))
-        if (atomic_load(&account->bytes) == 0) {
-            zhashx_delete(self->accounts, account);
-            account_unref(account);
+    zlistx_t *all = zhashx_values(self->usages);
+    for (usage_t *usage = zlistx_first(all); usage; usage = zlistx_next(all))
+        if (atomic_load(&usage->bytes) == 0) {
+            zhashx_delete(self->usages, usage);
+            usage_unref(usage);
         }
     zlistx_destroy(&all);
-    self->sweep_at = 2 * zhashx_size(self->accounts) + SWEEP_ACCOUNTS;
+    self->sweep_at = 2 * zhashx_size(self->usages) + SWEEP_USAGES;
 }
 
-static account_t *account_get(outgoing_t *self, bool is_user, slice_t id) {
-    account_t key = {.is_user = is_user, .id = id};
-    account_t *account = zhashx_lookup(self->accounts, &key);
-    if (account)
-        return account;
-    account = malloc(sizeof *account + id.size);
-    if (!account)
+static usage_t *usage_get(outgoing_t *self, bool is_user, slice_t id) {
+    usage_t key = {.is_user = is_user, .id = id};
+    usage_t *usage = zhashx_lookup(self->usages, &key);
+    if (usage)
+        return usage;
+    usage = malloc(sizeof *usage + id.size);
+    if (!usage)
         return NULL;
-    account->is_user = is_user;
-    account->outgoing = self;
-    account->id = (slice_t){memcpy(account + 1, id.data, id.size), id.size};
-    atomic_init(&account->refs, 1);
-    atomic_init(&account->bytes, 0);
-    if (zhashx_insert(self->accounts, account, account) != 0) {
-        free(account);
+    usage->is_user = is_user;
+    usage->outgoing = self;
+    usage->id = (slice_t){memcpy(usage + 1, id.data, id.size), id.size};
+    atomic_init(&usage->refs, 1);
+    atomic_init(&usage->bytes, 0);
+    if (zhashx_insert(self->usages, usage, usage) != 0) {
+        free(usage);
         return NULL;
     }
     atomic_fetch_add(&self->refs, 1);
-    return account;
+    return usage;
 }
 
 /* ---- messages ---- */
@@ -131,7 +131,7 @@ static account_t *account_get(outgoing_t *self, bool is_user, slice_t id) {
 /* The bytes to charge for a message of `size` bytes, or 0 if it must wait. No message is charged
  * more than a quarter of the pool, so that it leaves room for other users. In return, a user can
  * have only one message that is larger than half of the pool. */
-static size_t charge(outgoing_t *self, sender_kind_t kind, account_t *client, account_t *user,
+static size_t charge(outgoing_t *self, sender_kind_t kind, usage_t *client, usage_t *user,
                      size_t size) {
     size_t own = atomic_load(&client->bytes), quarter = self->bytes_max / 4;
     pool_use_t use = {self->bytes_max, atomic_load(&self->bytes), atomic_load(&user->bytes)};
@@ -157,11 +157,11 @@ int outgoing_message(outgoing_t *self, const envelope_t *to, slice_t payload, pa
                      zmq_msg_t *out) {
     if (payload.size < self->counted_bytes)
         return plain_message(payload, out);
-    if (zhashx_size(self->accounts) >= self->sweep_at)
+    if (zhashx_size(self->usages) >= self->sweep_at)
         sweep(self);
     const uint64_t user_id[] = {to->sender.kind, to->user};
-    account_t *client = account_get(self, false, (slice_t){to->bytes + 2, to->id_size});
-    account_t *user = account_get(self, true, (slice_t){(const uint8_t *) user_id, sizeof user_id});
+    usage_t *client = usage_get(self, false, (slice_t){to->bytes + 2, to->id_size});
+    usage_t *user = usage_get(self, true, (slice_t){(const uint8_t *) user_id, sizeof user_id});
     if (!client || !user)
         return DRAX_ENOMEM;
     size_t size = charge(self, to->sender.kind, client, user, payload.size);
@@ -196,17 +196,17 @@ int outgoing_new(outgoing_t **out) {
     if (!self)
         return DRAX_ENOMEM;
     atomic_init(&self->refs, 1);
-    self->sweep_at = SWEEP_ACCOUNTS;
+    self->sweep_at = SWEEP_USAGES;
     outgoing_bound(self, OUTGOING_ALL_BYTES);
-    self->accounts = zhashx_new();
-    if (!self->accounts) {
+    self->usages = zhashx_new();
+    if (!self->usages) {
         outgoing_destroy(out);
         return DRAX_ENOMEM;
     }
-    zhashx_set_key_hasher(self->accounts, account_hash);
-    zhashx_set_key_comparator(self->accounts, account_compare);
-    zhashx_set_key_duplicator(self->accounts, NULL);
-    zhashx_set_key_destructor(self->accounts, NULL);
+    zhashx_set_key_hasher(self->usages, usage_hash);
+    zhashx_set_key_comparator(self->usages, usage_compare);
+    zhashx_set_key_duplicator(self->usages, NULL);
+    zhashx_set_key_destructor(self->usages, NULL);
     return 0;
 }
 
@@ -222,10 +222,10 @@ void outgoing_destroy(outgoing_t **self_p) {
     outgoing_t *self = *self_p;
     if (!self)
         return;
-    for (account_t *account = self->accounts ? zhashx_first(self->accounts) : NULL; account;
-         account = zhashx_next(self->accounts))
-        account_unref(account); /* safe, because the table does not read its keys again */
-    zhashx_destroy(&self->accounts);
+    for (usage_t *usage = self->usages ? zhashx_first(self->usages) : NULL; usage;
+         usage = zhashx_next(self->usages))
+        usage_unref(usage); /* safe, because the table does not read its keys again */
+    zhashx_destroy(&self->usages);
     outgoing_unref(self);
     *self_p = NULL;
 }

@@ -144,7 +144,7 @@ void election_stand(raft_t *self, bool transfer) {
         become_follower(self, self->term, 0);
         return;
     }
-    if ((transfer || raft_only_voter(self)) && loss_may_stand(self)) {
+    if ((transfer || raft_only_voter(self)) && loss_may_campaign(self)) {
         campaign(self, transfer);
         return;
     }

@@ -6,9 +6,9 @@
  *
  *   known loss  The log once ended at `lost`. The node gives a full vote only to a log that reaches
  *               as far. This ends when its own log does.
- *   doubt       Entries and votes may be lost, and nobody knows which. All its votes are weak. This
- *               ends when the node has everything that a leader has committed. It asks the leader
- *               for that index by a read, because other messages may be old.
+ *   possible    Entries and votes may be lost, and nobody knows which (`doubt`). All its votes are
+ *   loss        weak. This ends when the node has everything that a leader has committed. It asks
+ *               the leader for that index by a read, because other messages may be old.
  *   giving up   After a power loss, when a quorum has been up for `doubt_ms` without a leader,
  *               the node gives a full vote to the best log among the nodes that it hears.
  *
@@ -21,7 +21,7 @@
 #include "actors/raft/core/internal.h"
 
 /* A member without a leader starts an election at least every second election timeout. */
-#define LOSS_VOICE_TIMEOUTS 4u
+#define VOTE_STATE_TIMEOUTS 4u
 /* An only voter that hears another leader does not know which entries it has lost. It records that
  * leader's term with one of these indexes, which every entry of that term reaches. */
 #define LOST_PERHAPS 1u
@@ -55,39 +55,39 @@ vote_t vote_of(const message_t *answer) {
     return answer->to_boot < VOTE_FULL ? (vote_t) answer->to_boot : VOTE_REFUSED;
 }
 
-void loss_voice_hear(raft_t *self, const message_t *message) {
+void loss_vote_state_note(raft_t *self, const message_t *message) {
     loss_t *loss = &self->loss;
     if (!loss->doubt)
         return;
     size_t at = 0;
-    while (at < loss->voice_count && loss->voices[at].id != message->from)
+    while (at < loss->peer_count && loss->peers[at].id != message->from)
         at++;
     if (at == LIMIT_MEMBERS)
         return;
-    voice_t *voice = &loss->voices[at];
-    if (at == loss->voice_count) {
-        *voice = (voice_t){.id = message->from};
-        loss->voice_count++;
+    vote_state_t *peer = &loss->peers[at];
+    if (at == loss->peer_count) {
+        *peer = (vote_state_t){.id = message->from};
+        loss->peer_count++;
     }
-    voice->seen_ms = self->now_ms;
+    peer->seen_ms = self->now_ms;
     if (message->kind == MESSAGE_PRE_VOTE)
-        voice->end = (log_end_t){message->vote.last_term, message->vote.last_index};
-    voice->objects = !voice->end.index && raft_voter(self, voice->id) &&
-                     message->kind == MESSAGE_PRE_VOTE_RESULT && vote_of(message) == VOTE_REFUSED;
+        peer->end = (log_end_t){message->vote.last_term, message->vote.last_index};
+    peer->refuses = !peer->end.index && raft_voter(self, peer->id) &&
+                    message->kind == MESSAGE_PRE_VOTE_RESULT && vote_of(message) == VOTE_REFUSED;
 }
 
-static bool voice_recent(const raft_t *self, const voice_t *voice) {
-    return self->now_ms - voice->seen_ms <
-           LOSS_VOICE_TIMEOUTS * (uint64_t) self->options.election_timeout_ms;
+static bool peer_recent(const raft_t *self, const vote_state_t *peer) {
+    return self->now_ms - peer->seen_ms <
+           VOTE_STATE_TIMEOUTS * (uint64_t) self->options.election_timeout_ms;
 }
 
-/* A voter that objects gets time to stand after the wait has ended. That time is limited, because a
- * voter that has lost its membership never stands. */
-static bool voice_awaited(const raft_t *self, const voice_t *voice) {
+/* A voter that refuses this node gets time to campaign after the wait has ended. That time is
+ * limited, because a voter that has lost its membership never campaigns. */
+static bool peer_awaited(const raft_t *self, const vote_state_t *peer) {
     uint64_t given_up_ms = self->loss.quorum_ms + self->options.doubt_ms;
-    return voice->objects &&
+    return peer->refuses &&
            self->now_ms <
-               given_up_ms + LOSS_VOICE_TIMEOUTS * (uint64_t) self->options.election_timeout_ms;
+               given_up_ms + VOTE_STATE_TIMEOUTS * (uint64_t) self->options.election_timeout_ms;
 }
 
 static void lost_raise(loss_t *self, uint64_t term, uint64_t index) {
@@ -124,10 +124,10 @@ vote_t loss_vote(const raft_t *self, log_end_t end) {
     }
     if (loss->doubt && !loss->given_up)
         return VOTE_UNSURE;
-    for (size_t i = 0; i < loss->voice_count; i++) {
-        const voice_t *voice = &loss->voices[i];
-        bool better = !reaches(end, voice->end) && !fork_continues(self, voice->end.term);
-        if (voice_recent(self, voice) && (voice_awaited(self, voice) || better))
+    for (size_t i = 0; i < loss->peer_count; i++) {
+        const vote_state_t *peer = &loss->peers[i];
+        bool better = !reaches(end, peer->end) && !fork_continues(self, peer->end.term);
+        if (peer_recent(self, peer) && (peer_awaited(self, peer) || better))
             return VOTE_UNSURE;
     }
     return VOTE_FULL;
@@ -137,7 +137,7 @@ vote_t loss_own_vote(const raft_t *self) {
     return loss_vote(self, own_end(self));
 }
 
-bool loss_may_stand(const raft_t *self) {
+bool loss_may_campaign(const raft_t *self) {
     return loss_own_vote(self) == VOTE_FULL;
 }
 
@@ -158,9 +158,9 @@ bool loss_unanimous(const raft_t *self) {
 static bool quorum_seen(const raft_t *self) {
     const config_t *config = log_config(&self->log);
     size_t count = 1;
-    for (size_t i = 0; i < self->loss.voice_count; i++) {
-        const voice_t *voice = &self->loss.voices[i];
-        count += voice_recent(self, voice) && (!config || raft_voter(self, voice->id));
+    for (size_t i = 0; i < self->loss.peer_count; i++) {
+        const vote_state_t *peer = &self->loss.peers[i];
+        count += peer_recent(self, peer) && (!config || raft_voter(self, peer->id));
     }
     return count > (config ? config_voters(config) / 2 : 1);
 }

@@ -23,13 +23,13 @@ typedef struct log_end {
     uint64_t term, index;
 } log_end_t;
 
-/* What a node in doubt has heard from a member that takes part in elections. */
-typedef struct voice {
+/* A peer's vote state: what a node that may have lost data has heard from it in elections. */
+typedef struct vote_state {
     uint64_t id;
     uint64_t seen_ms;
     log_end_t end; /* of its log, in its latest pre-vote */
-    bool objects;  /* it refused this node and `end` is unknown, so its log may be the best */
-} voice_t;
+    bool refuses;  /* it refused this node and `end` is unknown, so its log may be the best */
+} vote_state_t;
 
 typedef struct loss {
     log_end_t lost; /* where the log once ended; index 0: nothing is known to be lost */
@@ -39,10 +39,10 @@ typedef struct loss {
     bool given_up;       /* the wait is over */
     uint64_t asked_ms;   /* when the leader was last asked for its commit index; 0: never */
     uint64_t question;   /* the number of that question */
-    uint64_t settled;    /* answers up to this number belong to an earlier doubt */
+    uint64_t settled;    /* answers up to this number belong to an earlier recovery */
     uint64_t index;      /* the answer; 0: none yet */
-    voice_t voices[LIMIT_MEMBERS];
-    size_t voice_count;
+    vote_state_t peers[LIMIT_MEMBERS];
+    size_t peer_count;
 } loss_t;
 
 /* The vote in a PRE_VOTE_RESULT or VOTE_RESULT. */
@@ -50,7 +50,7 @@ vote_t vote_of(const message_t *answer);
 
 void loss_open(raft_t *self, const raft_boot_t *boot);
 /* Notes any request for a vote, or answer to one, whatever its term. */
-void loss_voice_hear(raft_t *self, const message_t *message);
+void loss_vote_state_note(raft_t *self, const message_t *message);
 /* Notes a message from the leader, which says that this node has acknowledged up to `held` (or
  * 0). */
 void loss_leader_hear(raft_t *self, uint64_t held);
@@ -59,7 +59,7 @@ void loss_leader_hear(raft_t *self, uint64_t held);
 vote_t loss_vote(const raft_t *self, log_end_t end);
 vote_t loss_own_vote(const raft_t *self);
 /* Whether this node's vote for itself is a full one, so that it may skip the pre-vote. */
-bool loss_may_stand(const raft_t *self);
+bool loss_may_campaign(const raft_t *self);
 /* Whether the votes that this candidate has gathered, weak ones included, elect it. */
 bool loss_unanimous(const raft_t *self);
 

@@ -103,7 +103,7 @@ int raft_new(raft_t **out, const raft_options_t *options, const raft_boot_t *boo
     loss_open(self, boot);
     election_timer_reset(self);
     /* In doubt it waits for one timeout: the cluster may have grown, and its leader may call. */
-    if (raft_only_voter(self) && loss_may_stand(self) && !options->patient)
+    if (raft_only_voter(self) && loss_may_campaign(self) && !options->patient)
         election_stand(self, false);
     *out = self;
     return 0;

@@ -23,7 +23,7 @@ int raft_step(raft_t *self, message_t *message) {
     int rc = 0;
     if (message_sane(self, message) && sender_known(self, message)) {
         if (message->kind <= MESSAGE_VOTE_RESULT)
-            loss_voice_hear(self, message);
+            loss_vote_state_note(self, message);
         if (term_accept(self, message))
             rc = dispatch(self, message);
         if (self->leader && raft_refuses_leader(self, self->leader, self->term))

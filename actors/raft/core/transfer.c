@@ -78,7 +78,7 @@ void transfer_flush(raft_t *self) {
 
 void handle_timeout_now(raft_t *self, const message_t *message) {
     if (self->role != RAFT_FOLLOWER || message->from != self->leader ||
-        !raft_voter(self, self->options.id) || raft_disk_stalled(self) || !loss_may_stand(self))
+        !raft_voter(self, self->options.id) || raft_disk_stalled(self) || !loss_may_campaign(self))
         return;
     election_stand(self, true);
 }

@@ -42,7 +42,7 @@ static void connection_add(drax_t *self, const char *address, origin_t origin) {
     connection_t *connection = &self->connections[at];
     connection_close(connection);
     *connection = (connection_t){.origin = origin,
-                                 .ticket = &self->target.ticket,
+                                 .ticket = &self->target.keys,
                                  .route = &self->route,
                                  .handshake.proved = proved,
                                  .serial = connection->serial};

@@ -125,7 +125,7 @@ static int path_open(target_t *self, const char *path, const char *addresses, ch
         return home_open(self, detail, detail_size);
     if (credentials_load(&credentials, path, detail, detail_size) != 0)
         return DRAX_ERR_USAGE;
-    self->ticket = credentials.ticket;
+    self->keys = credentials.keys;
     self->follows_file = !addresses;
     return addresses_open(self, addresses ? addresses : addresses_listed(&credentials), path,
                           detail, detail_size);
@@ -137,7 +137,7 @@ static int text_open(target_t *self, const char *text, const char *addresses, ch
     credentials_t credentials;
     if (credentials_parse(&credentials, text, CREDENTIALS_VARIABLE, detail, detail_size) != 0)
         return DRAX_ERR_USAGE;
-    self->ticket = credentials.ticket;
+    self->keys = credentials.keys;
     return addresses_open(self, addresses ? addresses : addresses_listed(&credentials),
                           addresses ? NULL : CREDENTIALS_VARIABLE, detail, detail_size);
 }
@@ -203,7 +203,7 @@ void target_close(target_t *self) {
         (void) close(self->home_fd);
     free(self->path);
     free(self->addresses);
-    explicit_bzero(&self->ticket, sizeof self->ticket);
+    explicit_bzero(&self->keys, sizeof self->keys);
 }
 
 void target_reload(target_t *self) {
@@ -212,7 +212,7 @@ void target_reload(target_t *self) {
     const char *advice;
     if (!self->path || self->local || credentials_load(&credentials, self->path, NULL, 0) != 0)
         return;
-    self->ticket = credentials.ticket;
+    self->keys = credentials.keys;
     const char *list = addresses_clean(addresses_listed(&credentials), clean, &advice);
     if (!self->follows_file || !list)
         return;

@@ -16,7 +16,7 @@ typedef struct target {
     bool follows_file; /* the addresses are those of the credentials file */
     bool local;        /* `addresses` is a local socket */
     int home_fd;       /* see local_endpoint; -1 if there is none */
-    ticket_t ticket;
+    connect_keys_t keys;
 } target_t;
 
 /* Returns 0, DRAX_ERR_NO_MEMORY, or DRAX_ERR_USAGE with a message in `detail`. The target must be

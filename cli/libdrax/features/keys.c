@@ -55,7 +55,7 @@ int drax_key_change(const char *file, drax_pair_t pair, drax_key_step_t step, ch
 
 /* ---- credentials ---- */
 
-static void ticket_take(ticket_t *out, const drax_field_t *status) {
+static void server_keys_take(connect_keys_t *out, const drax_field_t *status) {
     const drax_field_t *servers = drax_field_find(status, "server_keys");
     size_t size;
     const char *text = drax_field_bytes(drax_field_find(status, "keys"), &size);
@@ -77,7 +77,7 @@ static int cluster_ask(drax_t *self, const char *endpoints, credentials_t *out, 
     int error = drax_member_list(self, NULL, &members);
     if (error == 0)
         error = client_call(self, &any_status, &status);
-    ticket_take(&out->ticket, drax_result_map(status));
+    server_keys_take(&out->keys, drax_result_map(status));
     addresses_add_list(&addresses, endpoints);
     addresses_add_members(&addresses, drax_field_find(drax_result_map(members), "members"));
     addresses_join(&addresses, out->endpoints);
@@ -85,7 +85,7 @@ static int cluster_ask(drax_t *self, const char *endpoints, credentials_t *out, 
     drax_result_destroy(&members);
     if (error != 0)
         drax_error_detail(self, detail, detail_size);
-    if (error != 0 || out->ticket.server_count)
+    if (error != 0 || out->keys.server_count)
         return error;
     snprintf(detail, detail_size,
              "the node has no cluster secret file: create one with drax-cli key new FILE, and "
@@ -99,9 +99,9 @@ int drax_credentials_new(drax_t *self, const char *file, char public_key[DRAX_PU
     int error = cluster_ask(self, "", &credentials, detail, detail_size);
     if (error != 0)
         return error;
-    if (!pair_generate(&credentials.ticket.own))
+    if (!pair_generate(&credentials.keys.own))
         return refuse(file, "cannot generate a key pair", detail, detail_size);
-    memcpy(public_key, curve_hex(&credentials.ticket.own.public_key).text, DRAX_PUBLIC_KEY_BYTES);
+    memcpy(public_key, curve_hex(&credentials.keys.own.public_key).text, DRAX_PUBLIC_KEY_BYTES);
     return file_error(credentials_save(&credentials, file, false, detail, detail_size));
 }
 
@@ -118,7 +118,7 @@ int drax_credentials_password(const char *file, char password[DRAX_PASSWORD_BYTE
     credentials_t credentials;
     int error = user_file_load(&credentials, file, detail, detail_size);
     if (error == 0)
-        memcpy(password, curve_hex(&credentials.ticket.own.secret_key).text, DRAX_PASSWORD_BYTES);
+        memcpy(password, curve_hex(&credentials.keys.own.secret_key).text, DRAX_PASSWORD_BYTES);
     return error;
 }
 
@@ -129,9 +129,9 @@ int drax_credentials_refresh(drax_t *self, const char *file, char *detail, size_
         error = cluster_ask(self, credentials.endpoints, &told, detail, detail_size);
     if (error != 0)
         return error;
-    if (told.ticket.plain) /* the response is unauthenticated, so it could be forged */
+    if (told.keys.plain) /* the response is unauthenticated, so it could be forged */
         return refuse(file, "authentication is not enabled in the cluster yet; run drax-cli key on",
                       detail, detail_size);
-    told.ticket.own = credentials.ticket.own;
+    told.keys.own = credentials.keys.own;
     return file_error(credentials_save(&told, file, true, detail, detail_size));
 }

@@ -176,7 +176,8 @@ void stranger_watch(machine_t *self) {
         stranger->given_up = true;
         world_event(world, world_soon(world, 1, OPERATOR_COMES_US), stranger_end, self, 0);
     }
-    if (raft && raft->problem == RAFT_PROBLEM_FOREIGN && stranger->listed && !stranger->given_up) {
+    if (raft && raft->problem == RAFT_PROBLEM_OTHER_CLUSTER && stranger->listed &&
+        !stranger->given_up) {
         stranger->given_up = true;
         world_event(world, world_soon(world, 1, OPERATOR_COMES_US), list_renew, world, 0);
     }

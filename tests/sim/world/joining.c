@@ -1,5 +1,5 @@
-/* joining.c: simulates actors/life/membership/join.c: how a node contacts the others if it has no cluster, or
- * cannot find it.
+/* joining.c: simulates actors/life/membership/join.c: how a node contacts the others if it has no
+ * cluster, or cannot find it.
  *
  * A node's --peer names all slots but its own. If the cluster is bootstrapped from a list, every
  * node has that list instead. The operator changes --peer only after members were removed, or after
@@ -44,15 +44,15 @@ static bool line_wanted(const join_line_t *self) {
     const machine_t *machine = self->machine;
     return wants(machine) ||
            (machine->processes[ACTOR_RAFT].alive &&
-            reunion_wants(&machine->joining.reunion, self->peer, clock_ms(machine)));
+            rediscovery_wants(&machine->joining.rediscovery, self->peer, clock_ms(machine)));
 }
 
 static bool answer_hear(join_line_t *self, slice_t payload) {
     machine_t *machine = self->machine;
     joining_t *joining = &machine->joining;
-    if (!joining->newcomer)
-        return reunion_hear(&joining->reunion, self->peer, payload, clock_ms(machine));
-    if (!wants(machine) || !newcomer_hear(joining->newcomer, self->peer, payload))
+    if (!joining->formation)
+        return rediscovery_hear(&joining->rediscovery, self->peer, payload, clock_ms(machine));
+    if (!wants(machine) || !formation_hear(joining->formation, self->peer, payload))
         return false;
     machine->world->counts.joins += !wants(machine);
     return true;
@@ -71,7 +71,7 @@ static void line_received(void *hint, uint64_t connection, slice_t payload) {
 
 static void line_miss(join_line_t *self) {
     if (wants(self->machine))
-        newcomer_miss(self->machine->joining.newcomer, self->peer);
+        formation_miss(self->machine->joining.formation, self->peer);
 }
 
 static void line_broken(void *hint, uint64_t connection) {
@@ -96,9 +96,9 @@ static void line_ask(join_line_t *self) {
     }
     buffer_t request = {0};
     joining_t *joining = &machine->joining;
-    bool made = joining->newcomer
-                    ? newcomer_ask(joining->newcomer, self->peer, &request)
-                    : reunion_ask(&joining->reunion, self->peer, &request, clock_ms(machine));
+    bool made = joining->formation ? formation_ask(joining->formation, self->peer, &request)
+                                   : rediscovery_ask(&joining->rediscovery, self->peer, &request,
+                                                     clock_ms(machine));
     if (!made)
         abort();
     world_send(world, self->connection, (slice_t){request.data, request.size});
@@ -137,22 +137,22 @@ static void callers_take(machine_t *self, const config_t *callers) {
 void joining_step(process_t *raft) {
     machine_t *machine = raft->machine;
     joining_t *self = &machine->joining;
-    if (self->newcomer && !wants(machine))
+    if (self->formation && !wants(machine))
         joining_forget(machine);
     const config_t *callers = raft_actor_callers(raft->raft);
     if (!self->settings.peer_count) {
         callers_take(machine, callers);
-    } else if (callers->count && !self->newcomer) { /* as in join.c, they replace --peer */
+    } else if (callers->count && !self->formation) { /* as in join.c, they replace --peer */
         joining_forget(machine);
         self->settings.peer_count = 0;
         callers_take(machine, callers);
     }
-    if (wants(machine) && !self->newcomer &&
-        newcomer_new(&self->newcomer, raft->raft, &self->settings, &raft->log) != 0)
+    if (wants(machine) && !self->formation &&
+        formation_new(&self->formation, raft->raft, &self->settings, &raft->log) != 0)
         abort();
-    self->reunion.raft = raft->raft;
-    self->reunion.settings = &self->settings;
-    self->reunion.log = &raft->log;
+    self->rediscovery.raft = raft->raft;
+    self->rediscovery.settings = &self->settings;
+    self->rediscovery.log = &raft->log;
     for (size_t i = 0; i < self->settings.peer_count; i++)
         line_step(&self->lines[i]);
 }
@@ -171,8 +171,8 @@ void joining_forget(machine_t *self) {
     joining_t *joining = &self->joining;
     for (size_t i = 0; i < joining->settings.peer_count; i++)
         line_end(&joining->lines[i], 0);
-    newcomer_destroy(&joining->newcomer);
-    joining->reunion = (reunion_t){0};
+    formation_destroy(&joining->formation);
+    joining->rediscovery = (rediscovery_t){0};
 }
 
 bool joining_has_peers(const machine_t *self) {

@@ -27,8 +27,8 @@
 #define DRAX_TESTS_SIM_WORLD_INTERNAL_H
 
 #include "actors/gateway/internal.h"
-#include "actors/life/membership/newcomer.h"
-#include "actors/life/membership/reunion.h"
+#include "actors/life/membership/formation.h"
+#include "actors/life/membership/rediscovery.h"
 #include "actors/raft/internal.h"
 #include "actors/storage/internal.h"
 #include "broker/message/codec.h"
@@ -115,10 +115,10 @@ typedef struct join_line {
 } join_line_t;
 
 typedef struct joining {
-    settings_t settings; /* as far as newcomer.h needs them */
+    settings_t settings; /* as far as formation.h needs them */
     char peers[LIMIT_PEERS_BYTES];
-    newcomer_t *newcomer; /* NULL: it has a cluster */
-    reunion_t reunion;
+    formation_t *formation; /* NULL: it has a cluster */
+    rediscovery_t rediscovery;
     join_line_t lines[SETTINGS_PEERS_MAX];
 } joining_t;
 

@@ -1079,7 +1079,7 @@ static const message_t *refusal_expected(fixture_t *f, uint64_t id, uint64_t boo
     turn(f);
     turn(f);
     const message_t *told = fake_post_find(&f->post, MESSAGE_MEMBERS);
-    while (told && told->to != raft_stranger(id))
+    while (told && told->to != raft_claimant_id(id))
         told = fake_post_find(&f->post, MESSAGE_MEMBERS);
     assert_non_null(told);
     assert_int_equal(told->to_boot, boot);
@@ -1154,7 +1154,7 @@ static void refusal_comes(fixture_t *f, uint64_t boot, const config_t *config) {
     message_t refusal = {.kind = MESSAGE_MEMBERS,
                          .cluster = CLUSTER,
                          .from = LEADER,
-                         .to = raft_stranger(NODE),
+                         .to = raft_claimant_id(NODE),
                          .to_boot = boot,
                          .config = config_copy(config)};
     comes(f, ACTOR_NONE, &refusal);

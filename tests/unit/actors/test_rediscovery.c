@@ -1,4 +1,5 @@
-/* test_reunion.c: finding members through --peer if they are not at their addresses in the log. */
+/* test_rediscovery.c: finding members through --peer if they are not at their addresses in the
+ * log. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -9,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "actors/life/membership/reunion.h"
+#include "actors/life/membership/rediscovery.h"
 #include "tests/support/text_msgpack.h"
 #include "tests/unit/actors/fake_post.h"
 
@@ -24,7 +25,7 @@ typedef struct fixture {
     char warned[LIMIT_LOG_LINE_BYTES]; /* last */
     settings_t settings;
     raft_actor_t *raft;
-    reunion_t reunion;
+    rediscovery_t rediscovery;
     uint64_t now_ms;
 } fixture_t;
 
@@ -81,8 +82,8 @@ static int setup(void **state) {
                                     .addr = "new-a:1",
                                     .raft_addr = "new-a:2"};
     assert_int_equal(raft_actor_new(&f->raft, &options), 0);
-    f->reunion = (reunion_t){.raft = f->raft, .settings = &f->settings, .log = &f->log};
-    assert_false(reunion_wants(&f->reunion, 0, f->now_ms));
+    f->rediscovery = (rediscovery_t){.raft = f->raft, .settings = &f->settings, .log = &f->log};
+    assert_false(rediscovery_wants(&f->rediscovery, 0, f->now_ms));
     home_comes(f);
     return 0;
 }
@@ -99,8 +100,8 @@ static int teardown(void **state) {
 static void says(fixture_t *f, size_t peer, unsigned cluster, unsigned node, const char *host) {
     buffer_t request = {0}, response = {0};
     char text[256];
-    assert_true(reunion_wants(&f->reunion, peer, f->now_ms));
-    assert_true(reunion_ask(&f->reunion, peer, &request, f->now_ms));
+    assert_true(rediscovery_wants(&f->rediscovery, peer, f->now_ms));
+    assert_true(rediscovery_ask(&f->rediscovery, peer, &request, f->now_ms));
     assert_int_equal(request.data[1], 0); /* a request, and its number below 128 */
     (void) snprintf(text, sizeof text,
                     "[1, %u, nil, {\"cluster\": %u, \"node\": %u, \"addr\": \"%s:1\", "
@@ -108,7 +109,7 @@ static void says(fixture_t *f, size_t peer, unsigned cluster, unsigned node, con
                     request.data[2], cluster, node, host, host);
     text_msgpack(&response, text);
     slice_t payload = {response.data, response.size};
-    assert_true(reunion_hear(&f->reunion, peer, payload, f->now_ms));
+    assert_true(rediscovery_hear(&f->rediscovery, peer, payload, f->now_ms));
     buffer_free(&request);
     buffer_free(&response);
 }

@@ -1,4 +1,5 @@
-/* test_crowd.c: which connections are closed when too many large requests arrive at once. */
+/* test_connection_table.c: which connections are closed when too many large requests arrive at
+ * once. */
 #include <netinet/in.h>
 #include <poll.h>
 #include <setjmp.h>
@@ -10,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "actors/life/port/crowd.h"
+#include "actors/life/port/connection_table.h"
 
 #define HEAVY 6U /* connections of the first user; two more belong to another user */
 #define CONNECTIONS (HEAVY + 2)
@@ -39,8 +40,8 @@ static void a_user_keeps_the_uploads_that_fit_its_share(void **state) {
     socklen_t size = sizeof address;
     int listener = socket(AF_INET, SOCK_STREAM, 0);
     int clients[CONNECTIONS], served[CONNECTIONS];
-    crowd_t *crowd = NULL;
-    assert_int_equal(crowd_new(&crowd, user_of, NULL), 0);
+    connection_table_t *table = NULL;
+    assert_int_equal(connection_table_new(&table, user_of, NULL), 0);
     assert_int_equal(bind(listener, (struct sockaddr *) &address, size), 0);
     assert_int_equal(getsockname(listener, (struct sockaddr *) &address, &size), 0);
     assert_int_equal(listen(listener, 1), 0);
@@ -48,19 +49,20 @@ static void a_user_keeps_the_uploads_that_fit_its_share(void **state) {
         clients[i] = socket(AF_INET, SOCK_STREAM, 0);
         assert_int_equal(connect(clients[i], (struct sockaddr *) &address, size), 0);
         served[i] = accept(listener, NULL, NULL);
-        crowd_request_record(crowd, served[i], &(envelope_t){.connection = i < HEAVY ? 1 : 2}, 0);
+        connection_table_record(table, served[i], &(envelope_t){.connection = i < HEAVY ? 1 : 2},
+                                0);
     }
-    crowd_census_t census = crowd_scan(crowd, listener);
-    assert_int_equal(census.connections, CONNECTIONS);
-    assert_int_equal(census.held, HEAVY);
+    connection_counts_t counts = connection_table_scan(table, listener);
+    assert_int_equal(counts.connections, CONNECTIONS);
+    assert_int_equal(counts.held, HEAVY);
 
     for (size_t i = 0; i < CONNECTIONS; i++) /* later connections have received fewer bytes */
         upload(clients[i], served[i], i == CONNECTIONS - 1 ? 1 : UPLOAD_BYTES - i);
-    (void) crowd_scan(crowd, listener);
-    assert_int_equal(crowd_close_uploads(crowd, (4 * UPLOAD_BYTES) - HEAVY), HEAVY - 2);
+    (void) connection_table_scan(table, listener);
+    assert_int_equal(connection_table_close_uploads(table, (4 * UPLOAD_BYTES) - HEAVY), HEAVY - 2);
     for (size_t i = 0; i < CONNECTIONS; i++)
         assert_int_equal(is_closed(served[i]), i >= 2 && i < HEAVY);
-    crowd_destroy(&crowd);
+    connection_table_destroy(&table);
     closefrom(listener);
 }
 

@@ -1,4 +1,4 @@
-/* reunion.h: a node that is already in a cluster asks the nodes in --peer for their identity.
+/* rediscovery.h: a node that is already in a cluster asks the nodes in --peer for their identity.
  *
  * Each peer is asked until it reports this node's cluster. A peer in another cluster is a
  * `problem`, because the operator expects something else, but this node stays in its own cluster.
@@ -8,14 +8,14 @@
  * Owns: which peers have answered. Must not know: sockets (join.h), and which claims are believed
  * (actors/raft/claims.c).
  */
-#ifndef DRAX_ACTORS_REUNION_H
-#define DRAX_ACTORS_REUNION_H
+#ifndef DRAX_ACTORS_REDISCOVERY_H
+#define DRAX_ACTORS_REDISCOVERY_H
 
 #include "actors/raft/raft_actor.h"
 #include "broker/config/config.h"
 #include "broker/pack/pack.h"
 
-typedef struct reunion {
+typedef struct rediscovery {
     raft_actor_t *raft; /* these three are borrowed */
     const settings_t *settings;
     const log_t *log;
@@ -27,13 +27,13 @@ typedef struct reunion {
         bool settled; /* like `own`, but a failed handshake does not reset it */
         bool own;     /* its last answer named this node's cluster */
     } peers[SETTINGS_PEERS_MAX];
-} reunion_t;
+} rediscovery_t;
 
 /* Whether to ask peer number `peer` now. */
-bool reunion_wants(const reunion_t *self, size_t peer, uint64_t now_ms);
+bool rediscovery_wants(const rediscovery_t *self, size_t peer, uint64_t now_ms);
 /* Builds the request. Returns false if there is no memory. */
-bool reunion_ask(reunion_t *self, size_t peer, buffer_t *request, uint64_t now_ms);
+bool rediscovery_ask(rediscovery_t *self, size_t peer, buffer_t *request, uint64_t now_ms);
 /* Takes a response from the peer. Returns false if it does not answer the last request. */
-bool reunion_hear(reunion_t *self, size_t peer, slice_t payload, uint64_t now_ms);
+bool rediscovery_hear(rediscovery_t *self, size_t peer, slice_t payload, uint64_t now_ms);
 
 #endif

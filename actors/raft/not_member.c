@@ -1,5 +1,5 @@
-/* exclusion.c: what a node does when it is told that it is not a member, although its log says that
- * it is. Either it runs on a copy of a member's data directory, or it was removed while it was
+/* not_member.c: what a node does when it is told that it is not a member, although its log says
+ * that it is. Either it runs on a copy of a member's data directory, or it was removed while it was
  * down.
  *
  * Nobody contacts a removed node, so it learns of the removal when it asks. It keeps asking, and a
@@ -9,7 +9,7 @@
  */
 #include "actors/raft/internal.h"
 
-void raft_exclusion_receive(raft_actor_t *self, const message_t *message) {
+void raft_not_member_receive(raft_actor_t *self, const message_t *message) {
     if (!self->core || message->cluster != self->cluster ||
         message->to_boot != raft_actor_boot(self))
         return;
@@ -28,7 +28,7 @@ void raft_exclusion_receive(raft_actor_t *self, const message_t *message) {
     }
 }
 
-void raft_exclusion_turn(raft_actor_t *self, uint64_t now_ms) {
+void raft_not_member_turn(raft_actor_t *self, uint64_t now_ms) {
     if (self->core && raft_leader(self->core))
         raft_actor_problem_end(self, RAFT_PROBLEM_REMOVED);
     if (self->phase != RAFT_EXCLUDED || now_ms < self->members_ms)

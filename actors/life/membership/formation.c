@@ -1,4 +1,4 @@
-#include "actors/life/membership/newcomer.h"
+#include "actors/life/membership/formation.h"
 
 #include <assert.h>
 #include <stdarg.h>
@@ -25,11 +25,11 @@ typedef struct peer {
     rpc_node_t node;
 } peer_t;
 
-struct newcomer {
+struct formation {
     raft_actor_t *raft;
     const settings_t *settings;
     const log_t *log;
-    newcomer_veto_fn *veto; /* may be NULL */
+    formation_veto_fn *veto; /* may be NULL */
     void *veto_hint;
     char list[LIMIT_PEERS_BYTES];
     uint32_t msgid;
@@ -40,7 +40,7 @@ struct newcomer {
 };
 
 /* Logs a message, unless it is the same as the previous one. */
-__attribute__((format(printf, 2, 3))) static void log_once(newcomer_t *self, const char *format,
+__attribute__((format(printf, 2, 3))) static void log_once(formation_t *self, const char *format,
                                                            ...) {
     char text[sizeof self->logged];
     va_list arguments;
@@ -53,12 +53,12 @@ __attribute__((format(printf, 2, 3))) static void log_once(newcomer_t *self, con
     log_info(self->log, "%s", text);
 }
 
-static const char *name_of(const newcomer_t *self, size_t peer) {
+static const char *name_of(const formation_t *self, size_t peer) {
     return self->settings->peers[peer];
 }
 
 /* Whether `member` has this node's advertised addresses. */
-static bool is_here(const newcomer_t *self, const member_t *member) {
+static bool is_here(const formation_t *self, const member_t *member) {
     return strcmp(member->addr, self->settings->advertise) == 0 &&
            strcmp(member->raft_addr, self->settings->raft_advertise) == 0;
 }
@@ -69,7 +69,7 @@ static bool is_here(const newcomer_t *self, const member_t *member) {
  * nothing more needs to be decided. An uncommitted membership can be truncated, so it does not
  * count, unless this node is a voter in it: then it is an initial member, whose vote may be needed
  * to commit that membership. */
-static bool cluster_take(newcomer_t *self, uint64_t id, const rpc_node_t *node) {
+static bool cluster_take(formation_t *self, uint64_t id, const rpc_node_t *node) {
     const member_t *own = config_member(&node->members, id);
     uint64_t index = node->members.index;
     if (!own || index == 0 || (own->role != MEMBER_VOTER && index > node->commit))
@@ -84,7 +84,7 @@ static bool cluster_take(newcomer_t *self, uint64_t id, const rpc_node_t *node) 
     return true;
 }
 
-static bool clusters_differ(newcomer_t *self) {
+static bool clusters_differ(formation_t *self) {
     size_t first = SETTINGS_PEERS_MAX;
     for (size_t i = 0; i < self->settings->peer_count; i++) {
         if (self->peers[i].state != PEER_MEMBER)
@@ -101,7 +101,7 @@ static bool clusters_differ(newcomer_t *self) {
 }
 
 /* Whether an empty node with another id answers at the address of `member`. */
-static bool data_lost(const newcomer_t *self, const member_t *member) {
+static bool data_lost(const formation_t *self, const member_t *member) {
     for (size_t i = 0; i < self->settings->peer_count; i++) {
         const rpc_node_t *node = &self->peers[i].node;
         if (self->peers[i].state == PEER_NEW && node->node != member->id &&
@@ -114,7 +114,7 @@ static bool data_lost(const newcomer_t *self, const member_t *member) {
 /* Whether so many voters have lost their data directories that the cluster cannot add this node.
  * The loss may have happened during bootstrap, but the disks may also just be mounted late and
  * still hold all data, so this only reports the problem. */
-static bool quorum_lost(newcomer_t *self, const rpc_node_t *node) {
+static bool quorum_lost(formation_t *self, const rpc_node_t *node) {
     char names[LIMIT_PEERS_BYTES] = "";
     size_t used = 0, gone = 0;
     for (size_t i = 0; i < node->members.count; i++) {
@@ -137,7 +137,7 @@ static bool quorum_lost(newcomer_t *self, const rpc_node_t *node) {
 
 /* Whether any peer is in a cluster. If so, this node must join that cluster and not bootstrap
  * one. */
-static bool cluster_find(newcomer_t *self, uint64_t id) {
+static bool cluster_find(formation_t *self, uint64_t id) {
     bool found = false;
     self->stuck = false;
     for (size_t i = 0; i < self->settings->peer_count; i++) {
@@ -153,7 +153,7 @@ static bool cluster_find(newcomer_t *self, uint64_t id) {
 
 /* ---- no cluster exists yet ---- */
 
-static size_t own_entry(const newcomer_t *self, uint64_t id) {
+static size_t own_entry(const formation_t *self, uint64_t id) {
     size_t i = 0;
     while (i < self->settings->peer_count &&
            (self->peers[i].state != PEER_NEW || self->peers[i].node.node != id ||
@@ -168,7 +168,7 @@ static bool addresses_overlap(const member_t *a, const member_t *b) {
 
 /* Whether something prevents `peer` and this node from bootstrapping a cluster together, and logs
  * what it is. */
-static bool list_differs(newcomer_t *self, size_t peer) {
+static bool list_differs(formation_t *self, size_t peer) {
     const rpc_node_t *node = &self->peers[peer].node;
     if (!node->lists) {
         log_once(
@@ -196,7 +196,7 @@ static bool list_differs(newcomer_t *self, size_t peer) {
 
 /* Whether all nodes of the list are up, are new, and have the same list. If not, logs what this
  * node is waiting for. */
-static bool list_agrees(newcomer_t *self) {
+static bool list_agrees(formation_t *self) {
     char missing[LIMIT_PEERS_BYTES] = "";
     size_t used = 0, ready = 0;
     for (size_t i = 0; i < self->settings->peer_count; i++) {
@@ -216,7 +216,7 @@ static bool list_agrees(newcomer_t *self) {
 }
 
 /* Whether every peer has reported a definite state or has timed out. */
-static bool all_known(const newcomer_t *self) {
+static bool all_known(const formation_t *self) {
     for (size_t i = 0; i < self->settings->peer_count; i++)
         if (self->peers[i].state == PEER_UNKNOWN || self->peers[i].state == PEER_STARTS)
             return false;
@@ -228,7 +228,7 @@ static int member_order(const void *a, const void *b) {
     return first->id < second->id ? -1 : first->id > second->id;
 }
 
-static void bootstrap(newcomer_t *self, uint64_t id) {
+static void bootstrap(formation_t *self, uint64_t id) {
     static_assert(SETTINGS_PEERS_MAX <= LIMIT_MEMBERS, "every peer must fit into a membership");
     config_t members = {.level = UINT64_MAX, .count = self->settings->peer_count};
     for (size_t i = 0; i < members.count; i++) {
@@ -245,14 +245,14 @@ static void bootstrap(newcomer_t *self, uint64_t id) {
     raft_actor_found(self->raft, &members);
 }
 
-static bool all_silent(const newcomer_t *self) {
+static bool all_silent(const formation_t *self) {
     for (size_t i = 0; i < self->settings->peer_count; i++)
         if (self->peers[i].state != PEER_SILENT)
             return false;
     return true;
 }
 
-static void bootstrap_turn(newcomer_t *self, uint64_t id) {
+static void bootstrap_turn(formation_t *self, uint64_t id) {
     const peer_t *first = &self->peers[0];
     size_t own = own_entry(self, id);
     if (first->state == PEER_NEW)
@@ -276,7 +276,7 @@ static void bootstrap_turn(newcomer_t *self, uint64_t id) {
 }
 
 /* Whether another new node has this node's id, which happens if a data directory was copied. */
-static bool id_taken(const newcomer_t *self, uint64_t id) {
+static bool id_taken(const formation_t *self, uint64_t id) {
     for (size_t i = 0; i < self->settings->peer_count; i++)
         if (self->peers[i].state == PEER_NEW && self->peers[i].node.lists &&
             self->peers[i].node.node == id &&
@@ -285,7 +285,7 @@ static bool id_taken(const newcomer_t *self, uint64_t id) {
     return false;
 }
 
-static void decide(newcomer_t *self) {
+static void decide(formation_t *self) {
     uint64_t id;
     if (!raft_actor_wants_join(self->raft, &id) || clusters_differ(self) || cluster_find(self, id))
         return;
@@ -299,7 +299,7 @@ static void decide(newcomer_t *self) {
 
 /* Whether to send member_add to `peer`. Only one is pending at a time, because each would start a
  * membership change. */
-static bool adds_next(newcomer_t *self, size_t peer) {
+static bool adds_next(formation_t *self, size_t peer) {
     assert(peer < self->settings->peer_count);
     if (self->peers[peer].state != PEER_MEMBER || clusters_differ(self))
         return false;
@@ -311,7 +311,7 @@ static bool adds_next(newcomer_t *self, size_t peer) {
     return self->add_peer == peer;
 }
 
-bool newcomer_ask(newcomer_t *self, size_t peer, buffer_t *request) {
+bool formation_ask(formation_t *self, size_t peer, buffer_t *request) {
     peer_t *asked = &self->peers[peer];
     const settings_t *settings = self->settings;
     uint64_t id;
@@ -334,7 +334,7 @@ static peer_state_t state_of(const rpc_node_t *node) {
     return alone || !node->lists ? PEER_NEW : PEER_STARTS;
 }
 
-static bool status_handle(newcomer_t *self, size_t index, slice_t payload) {
+static bool status_handle(formation_t *self, size_t index, slice_t payload) {
     peer_t *peer = &self->peers[index];
     rpc_node_t node;
     int rc = rpc_status_told(payload, peer->msgid, &node);
@@ -351,7 +351,7 @@ static bool status_handle(newcomer_t *self, size_t index, slice_t payload) {
     return true;
 }
 
-bool newcomer_hear(newcomer_t *self, size_t peer, slice_t payload) {
+bool formation_hear(formation_t *self, size_t peer, slice_t payload) {
     assert(peer < SETTINGS_PEERS_MAX);
     peer_t *asked = &self->peers[peer];
     if (!asked->adds)
@@ -370,14 +370,14 @@ bool newcomer_hear(newcomer_t *self, size_t peer, slice_t payload) {
     return true;
 }
 
-void newcomer_miss(newcomer_t *self, size_t peer) {
+void formation_miss(formation_t *self, size_t peer) {
     assert(peer < SETTINGS_PEERS_MAX);
     self->peers[peer].adds = false;
     self->peers[peer].state = PEER_SILENT;
     decide(self);
 }
 
-void newcomer_obstacle(const newcomer_t *self, char *out, size_t size) {
+void formation_obstacle(const formation_t *self, char *out, size_t size) {
     if (self->logged[0])
         snprintf(out, size, "%s", self->logged);
     else
@@ -386,9 +386,9 @@ void newcomer_obstacle(const newcomer_t *self, char *out, size_t size) {
 
 /* ---- creation and destruction ---- */
 
-int newcomer_new(newcomer_t **out, raft_actor_t *raft, const settings_t *settings,
-                 const log_t *log) {
-    newcomer_t *self = calloc(1, sizeof *self);
+int formation_new(formation_t **out, raft_actor_t *raft, const settings_t *settings,
+                  const log_t *log) {
+    formation_t *self = calloc(1, sizeof *self);
     *out = self;
     if (!self)
         return DRAX_ENOMEM;
@@ -399,12 +399,12 @@ int newcomer_new(newcomer_t **out, raft_actor_t *raft, const settings_t *setting
     return 0;
 }
 
-void newcomer_veto_set(newcomer_t *self, newcomer_veto_fn *veto, void *hint) {
+void formation_veto_set(formation_t *self, formation_veto_fn *veto, void *hint) {
     self->veto = veto;
     self->veto_hint = hint;
 }
 
-void newcomer_destroy(newcomer_t **self) {
+void formation_destroy(formation_t **self) {
     free(*self);
     *self = NULL;
 }

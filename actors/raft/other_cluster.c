@@ -1,5 +1,5 @@
-/* foreign.c: another cluster expects a member at this node's address, or --peer names a node of
- * another cluster.
+/* other_cluster.c: another cluster expects a member at this node's address, or --peer names a node
+ * of another cluster.
  *
  * If the leader of another cluster contacts this address, that member's data directory is gone. Its
  * disk was lost or not mounted and a second cluster was bootstrapped here, or a snapshot was
@@ -32,7 +32,7 @@ bool raft_caller_leads(caller_t *self, const message_t *message, uint64_t now_ms
 
 /* Whether this node bootstrapped a cluster alone, without --peer or with only itself in that
  * list. */
-static bool founded_by_mistake(const raft_actor_t *self) {
+static bool bootstrapped_by_mistake(const raft_actor_t *self) {
     return !self->restored && self->hint.count <= 1 && raft_config(self->core)->count <= 1;
 }
 
@@ -65,7 +65,7 @@ static void serving_stop(raft_actor_t *self, const message_t *message, const mem
 static void call_obey(raft_actor_t *self, const message_t *message, const member_t *here,
                       const member_t *leader) {
     unsigned long long cluster = message->cluster, own = self->cluster;
-    if (founded_by_mistake(self) && !self->gateway_boot && !self->vacated) {
+    if (bootstrapped_by_mistake(self) && !self->gateway_boot && !self->vacated) {
         log_warning(self->log,
                     "this node bootstrapped cluster %llu, but cluster %llu expects a member at "
                     "its address: joining that cluster",
@@ -74,7 +74,7 @@ static void call_obey(raft_actor_t *self, const message_t *message, const member
     } else if (raft_only_voter(self->core)) {
         serving_stop(self, message, leader);
     } else if (self->problem == RAFT_PROBLEM_NONE) {
-        raft_actor_problem(self, RAFT_PROBLEM_FOREIGN,
+        raft_actor_problem(self, RAFT_PROBLEM_OTHER_CLUSTER,
                            "this node is in cluster %llu, but cluster %llu still has member %llu "
                            "at its address: remove that member from the other cluster, at %s",
                            own, cluster, (unsigned long long) here->id, leader->addr);
@@ -88,7 +88,7 @@ static void members_heard(raft_actor_t *self, const message_t *message, uint64_t
     if (!here || !leader || strcmp(here->raft_addr, self->options.raft_addr) != 0)
         return;
     if (!self->confirmed) {
-        self->foreign_ms = now_ms;
+        self->other_cluster_ms = now_ms;
         if (self->core)
             call_obey(self, message, here, leader);
     } else if (self->warned != message->cluster) {
@@ -101,27 +101,27 @@ static void members_heard(raft_actor_t *self, const message_t *message, uint64_t
     }
 }
 
-void raft_foreign_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms) {
+void raft_other_cluster_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms) {
     if (message->cluster && message->to != self->node &&
         raft_caller_leads(&self->caller, message, now_ms))
         members_heard(self, message, now_ms);
 }
 
-void raft_actor_met_foreign(raft_actor_t *self, const char *addr, uint64_t cluster,
-                            uint64_t now_ms) {
-    self->foreign_ms = now_ms;
+void raft_actor_met_other_cluster(raft_actor_t *self, const char *addr, uint64_t cluster,
+                                  uint64_t now_ms) {
+    self->other_cluster_ms = now_ms;
     if (self->problem == RAFT_PROBLEM_NONE)
-        raft_actor_problem(self, RAFT_PROBLEM_FOREIGN,
+        raft_actor_problem(self, RAFT_PROBLEM_OTHER_CLUSTER,
                            "this node stays in cluster %llu, although --peer %s is in cluster "
                            "%llu. Clients that use both see different data. Correct --peer, or "
                            "let one of the two nodes join the other with an empty data directory",
                            (unsigned long long) self->cluster, addr, (unsigned long long) cluster);
 }
 
-void raft_foreign_turn(raft_actor_t *self, uint64_t now_ms) {
-    if (now_ms < self->foreign_ms + RAFT_FOREIGN_MS)
+void raft_other_cluster_turn(raft_actor_t *self, uint64_t now_ms) {
+    if (now_ms < self->other_cluster_ms + RAFT_FOREIGN_MS)
         return;
-    raft_actor_problem_end(self, RAFT_PROBLEM_FOREIGN);
+    raft_actor_problem_end(self, RAFT_PROBLEM_OTHER_CLUSTER);
     if (self->problem != RAFT_PROBLEM_SECOND)
         return;
     log_info(self->log, "the other cluster no longer contacts this node: serving again");

@@ -1,9 +1,9 @@
-/* crowd.c: see crowd.h.
+/* connection_table.c: see connection_table.h.
  *
  * The size of an unfinished request in ZeroMQ's buffers is an estimate: the bytes that the kernel
  * has received on the connection since the last scan that followed a complete request.
  */
-#include "actors/life/port/crowd.h"
+#include "actors/life/port/connection_table.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -46,8 +46,8 @@ typedef struct connection {
     size_t unfinished_bytes;
 } connection_t;
 
-struct crowd {
-    crowd_user_fn *user;
+struct connection_table {
+    connection_table_user_fn *user;
     void *hint;
     source_t *sources; /* indexed by descriptor */
     connection_t *connections;
@@ -58,7 +58,7 @@ struct crowd {
 
 /* ---- recording senders ---- */
 
-static bool capacity_ensure(crowd_t *self, size_t descriptor) {
+static bool capacity_ensure(connection_table_t *self, size_t descriptor) {
     if (descriptor < self->capacity)
         return true;
     size_t capacity = 2 * (descriptor + 1);
@@ -75,7 +75,8 @@ static bool capacity_ensure(crowd_t *self, size_t descriptor) {
     return true;
 }
 
-void crowd_request_record(crowd_t *self, int descriptor, const envelope_t *envelope, size_t size) {
+void connection_table_record(connection_table_t *self, int descriptor, const envelope_t *envelope,
+                             size_t size) {
     if (descriptor < 0 || !capacity_ensure(self, (size_t) descriptor))
         return;
     source_t *source = &self->sources[descriptor];
@@ -118,7 +119,7 @@ static size_t unfinished_bytes(source_t *source, const struct tcp_info *info) {
     return received - source->settled_bytes;
 }
 
-static void connection_add(crowd_t *self, int descriptor) {
+static void connection_add(connection_table_t *self, int descriptor) {
     struct tcp_info info = {0};
     socklen_t size = sizeof info;
     if (getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 ||
@@ -146,7 +147,7 @@ static int idle_compare(const void *left, const void *right) {
 
 /* Returns the first connection of the user who has the most, and stores their number in `*count`.
  * The connections must be sorted by user. */
-static const connection_t *largest_find(const crowd_t *self, size_t *count) {
+static const connection_t *largest_find(const connection_table_t *self, size_t *count) {
     const connection_t *largest = self->connections;
     *count = 0;
     for (size_t first = 0, end = 0; first < self->count; first = end) {
@@ -160,28 +161,28 @@ static const connection_t *largest_find(const crowd_t *self, size_t *count) {
     return largest;
 }
 
-crowd_census_t crowd_scan(crowd_t *self, int listener) {
-    crowd_census_t census = {0};
+connection_counts_t connection_table_scan(connection_table_t *self, int listener) {
+    connection_counts_t counts = {0};
     address_t own;
     self->count = 0;
     if (address_read(listener, &self->address) != 0)
-        return census;
+        return counts;
     for (int descriptor = 0, unused = 0; unused < UNUSED_RUN; descriptor++) {
         int rc = address_read(descriptor, &own);
         bool open = rc == 0 || errno != EBADF;
         unused = open || (size_t) descriptor < self->capacity / 2 ? 0 : unused + 1;
-        census.descriptors += open;
+        counts.descriptors += open;
         if (rc == 0 && accepted_by(&self->address, &own))
             connection_add(self, descriptor);
     }
     if (!self->count)
-        return census;
+        return counts;
     qsort(self->connections, self->count, sizeof *self->connections, idle_compare);
-    const connection_t *largest = largest_find(self, &census.held);
-    census.connections = self->count;
+    const connection_t *largest = largest_find(self, &counts.held);
+    counts.connections = self->count;
     if (largest->user)
-        census.holder = self->sources[largest->descriptor].sender;
-    return census;
+        counts.holder = self->sources[largest->descriptor].sender;
+    return counts;
 }
 
 /* ---- closing connections ---- */
@@ -189,7 +190,7 @@ crowd_census_t crowd_scan(crowd_t *self, int listener) {
 /* Only shuts the socket down, because ZeroMQ owns the descriptor and closes it when it sees the
  * connection end. The descriptor is checked again, because ZeroMQ may have closed it since the
  * scan. */
-static bool connection_close(crowd_t *self, const connection_t *connection) {
+static bool connection_close(connection_table_t *self, const connection_t *connection) {
     assert((size_t) connection->descriptor < self->capacity);
     address_t own;
     self->sources[connection->descriptor] = (source_t){0};
@@ -197,7 +198,7 @@ static bool connection_close(crowd_t *self, const connection_t *connection) {
            shutdown(connection->descriptor, SHUT_RDWR) == 0;
 }
 
-size_t crowd_close_idle(crowd_t *self, size_t count, uint32_t idle_ms) {
+size_t connection_table_close_idle(connection_table_t *self, size_t count, uint32_t idle_ms) {
     size_t held = 0, closed = 0;
     const connection_t *connections = largest_find(self, &held);
     for (size_t i = 0; i < held && closed < count; i++)
@@ -215,7 +216,7 @@ static int upload_compare(const void *left, const void *right) {
            (one->unfinished_bytes > other->unfinished_bytes);
 }
 
-size_t crowd_close_uploads(crowd_t *self, size_t bytes) {
+size_t connection_table_close_uploads(connection_table_t *self, size_t bytes) {
     pool_use_t use = {.size = bytes};
     size_t closed = 0;
     if (self->count)
@@ -224,7 +225,7 @@ size_t crowd_close_uploads(crowd_t *self, size_t bytes) {
         const connection_t *connection = &self->connections[i];
         if (i > 0 && connection->user != connection[-1].user)
             use.held = 0;
-        if (connection->unfinished_bytes < CROWD_SMALL_BYTES)
+        if (connection->unfinished_bytes < UPLOAD_SMALL_BYTES)
             continue;
         /* The largest legal request must be able to finish. */
         size_t size = MIN_OF(connection->unfinished_bytes, bytes / 2);
@@ -240,8 +241,8 @@ size_t crowd_close_uploads(crowd_t *self, size_t bytes) {
 
 /* ---- creation and destruction ---- */
 
-int crowd_new(crowd_t **out, crowd_user_fn *user, void *hint) {
-    crowd_t *self = calloc(1, sizeof *self);
+int connection_table_new(connection_table_t **out, connection_table_user_fn *user, void *hint) {
+    connection_table_t *self = calloc(1, sizeof *self);
     *out = self;
     if (!self)
         return DRAX_ENOMEM;
@@ -250,8 +251,8 @@ int crowd_new(crowd_t **out, crowd_user_fn *user, void *hint) {
     return 0;
 }
 
-void crowd_destroy(crowd_t **self_p) {
-    crowd_t *self = *self_p;
+void connection_table_destroy(connection_table_t **self_p) {
+    connection_table_t *self = *self_p;
     *self_p = NULL;
     if (!self)
         return;

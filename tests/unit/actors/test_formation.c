@@ -1,5 +1,5 @@
-/* test_newcomer.c: when a new node bootstraps or joins a cluster. The tests supply the other nodes'
- * responses. */
+/* test_formation.c: when a new node bootstraps or joins a cluster. The tests supply the other
+ * nodes' responses. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "actors/life/membership/newcomer.h"
+#include "actors/life/membership/formation.h"
 #include "broker/rpc/rpc.h"
 #include "tests/support/text_msgpack.h"
 #include "tests/unit/actors/fake_post.h"
@@ -24,7 +24,7 @@ typedef struct fixture {
     char logged[LIMIT_LOG_LINE_BYTES]; /* the last log message */
     settings_t settings;
     raft_actor_t *raft;
-    newcomer_t *newcomer;
+    formation_t *formation;
 } fixture_t;
 
 static void log_keep(void *hint, log_level_t level, const char *actor, const char *text) {
@@ -61,12 +61,12 @@ static int setup(void **state) {
     assert_int_equal(raft_actor_new(&f->raft, &options), 0);
     raft_actor_ops.neighbour(f->raft, ACTOR_STORAGE, 0);
     opened_comes(f);
-    return newcomer_new(&f->newcomer, f->raft, &f->settings, &f->log);
+    return formation_new(&f->formation, f->raft, &f->settings, &f->log);
 }
 
 static int teardown(void **state) {
     fixture_t *f = *state;
-    newcomer_destroy(&f->newcomer);
+    formation_destroy(&f->formation);
     raft_actor_destroy(&f->raft);
     fake_post_clear(&f->post);
     free(f);
@@ -77,11 +77,11 @@ static int teardown(void **state) {
 static void answers(fixture_t *f, size_t peer, const char *result) {
     buffer_t request = {0}, response = {0};
     char text[512];
-    assert_true(newcomer_ask(f->newcomer, peer, &request));
+    assert_true(formation_ask(f->formation, peer, &request));
     assert_int_equal(request.data[1], 0); /* a request, whose msgid is below 128 */
     snprintf(text, sizeof text, "[1, %u, nil, %s]", request.data[2], result);
     text_msgpack(&response, text);
-    assert_true(newcomer_hear(f->newcomer, peer, (slice_t){response.data, response.size}));
+    assert_true(formation_hear(f->formation, peer, (slice_t){response.data, response.size}));
     buffer_free(&request);
     buffer_free(&response);
 }
@@ -125,7 +125,7 @@ static void does_not_bootstrap_while_a_node_is_down(void **state) {
     fixture_t *f = *state;
     is_new(f, 0, OWN, OWN, LIST);
     is_new(f, 1, 7, OWN, LIST);
-    newcomer_miss(f->newcomer, 2);
+    formation_miss(f->formation, 2);
     assert_null(format_sent(f));
     assert_non_null(strstr(f->logged, "waiting for c:1"));
 }

@@ -1,5 +1,5 @@
-/* front.c: see front.h. */
-#include "actors/life/port/front.h"
+/* listeners.c: see listeners.h. */
+#include "actors/life/port/listeners.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -10,39 +10,39 @@
 #include "actors/life/clients.h"
 #include "actors/life/membership/advertiser.h"
 #include "actors/life/port/acceptor.h"
-#include "actors/life/port/crowd.h"
-#include "actors/life/port/pressure.h"
+#include "actors/life/port/connection_table.h"
+#include "actors/life/port/memory_monitor.h"
 #include "broker/base/clock.h"
 #include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "broker/keys/local.h"
 
-#define FRONT_ZAP_POLL_MS 1000u
+#define ZAP_POLL_MS 1000u
 /* A turn stops reading requests after this time. Their size says little, because a txn takes a
  * hundred times as long to decode as a put of the same size. */
-#define FRONT_TURN_MS 2u
+#define TURN_MS 2u
 /* The memory that ZeroMQ needs per connection, and the descriptors needed for everything else. */
-#define FRONT_CONNECTION_BYTES (40u << 10)
-#define FRONT_OTHER_DESCRIPTORS 128u
+#define CONNECTION_BYTES (40u << 10)
+#define OTHER_DESCRIPTORS 128u
 /* Responses in ZeroMQ's queues get a sixth of the gateway's memory, and unfinished requests a
  * third. */
-#define FRONT_OUTGOING_PARTS 6u
-#define FRONT_UPLOAD_PARTS 3u
+#define OUTGOING_PARTS 6u
+#define UPLOAD_PARTS 3u
 /* The local socket is hidden while fewer descriptors than this are free. */
-#define FRONT_LOCAL_DESCRIPTORS 4u
+#define LOCAL_DESCRIPTORS 4u
 /* How long ZeroMQ takes to free the descriptors of connections that were shut down. */
-#define FRONT_CLOSED_MS 10u
+#define CLOSED_MS 10u
 /* The interval between scans of the connections grows by 1 ms for every 64 connections. */
-#define FRONT_COUNTED_PER_MS 64u
-#define FRONT_CROWDED_MS 10000u /* how long `status` keeps reporting too many connections */
+#define COUNTED_PER_MS 64u
+#define OVERLOAD_REPORT_MS 10000u /* how long `status` keeps reporting too many connections */
 
 typedef struct listener {
-    front_t *front;
+    listeners_t *owner;
     clients_t *clients; /* NULL if this listener is not open */
     char path[LIMIT_PATH_BYTES + sizeof LOCAL_SOCKET + sizeof PROXY_SOCKET]; /* of a Unix socket */
 } listener_t;
 
-struct front {
+struct listeners {
     const life_options_t *options;
     const security_t *security;
     loop_t *loop;
@@ -50,12 +50,12 @@ struct front {
     listener_t port, local, proxy;
     acceptor_t acceptor; /* for `port` */
     advertiser_t advertiser;
-    crowd_t *crowd;
-    pressure_t pressure;
-    uint64_t count_ms;   /* the earliest time for the next scan of the connections */
-    uint64_t crowded_ms; /* when the report of too many connections ends; 0 if there is none */
-    sender_t holder;     /* the sender who has the most connections */
-    uint64_t warn_ms;    /* the earliest time to log closed connections again */
+    connection_table_t *connections;
+    memory_monitor_t memory_monitor;
+    uint64_t count_ms;    /* the earliest time for the next scan of the connections */
+    uint64_t overload_ms; /* when the report of too many connections ends; 0 if there is none */
+    sender_t holder;      /* the sender who has the most connections */
+    uint64_t warn_ms;     /* the earliest time to log closed connections again */
     bool local_hidden;
     uint64_t zap_poll_ms;
     gateway_keys_t keys;
@@ -66,7 +66,7 @@ struct front {
 
 static int clients_read(void *hint, uint64_t now_ms) {
     listener_t *self = hint;
-    assert(self->front->gateway);
+    assert(self->owner->gateway);
     for (unsigned i = 0; i < LIMIT_TURN_MESSAGES; i++) {
         envelope_t *envelope;
         slice_t payload;
@@ -75,23 +75,23 @@ static int clients_read(void *hint, uint64_t now_ms) {
             return 0;
         if (rc)
             continue;
-        crowd_request_record(self->front->crowd, clients_descriptor(self->clients), envelope,
-                             payload.size);
-        gateway_actor_request(self->front->gateway, &envelope, payload, now_ms);
-        if (clock_now_ms() >= now_ms + FRONT_TURN_MS)
+        connection_table_record(self->owner->connections, clients_descriptor(self->clients),
+                                envelope, payload.size);
+        gateway_actor_request(self->owner->gateway, &envelope, payload, now_ms);
+        if (clock_now_ms() >= now_ms + TURN_MS)
             break;
     }
     return LOOP_MORE;
 }
 
-static clients_t *clients_of(const front_t *self, const envelope_t *envelope) {
+static clients_t *clients_of(const listeners_t *self, const envelope_t *envelope) {
     if (envelope->connection == CONNECTION_PROXY)
         return self->proxy.clients;
     return envelope->sender.kind == SENDER_LOCAL ? self->local.clients : self->port.clients;
 }
 
-int clients_respond(void *hint, const envelope_t *envelope, slice_t response, payload_t *holder) {
-    front_t *self = hint;
+int listeners_respond(void *hint, const envelope_t *envelope, slice_t response, payload_t *holder) {
+    listeners_t *self = hint;
     if (advertiser_receive(&self->advertiser, envelope, response))
         return 0;
     clients_t *to = clients_of(self, envelope);
@@ -99,13 +99,13 @@ int clients_respond(void *hint, const envelope_t *envelope, slice_t response, pa
     return clients_send(to, envelope, response, holder);
 }
 
-uint64_t front_line(void *hint, const envelope_t *envelope) {
+uint64_t listeners_connection_id(void *hint, const envelope_t *envelope) {
     return clients_line(clients_of(hint, envelope));
 }
 
 /* ---- reporting the security status ---- */
 
-static void keys_status_update(front_t *self) {
+static void keys_status_update(listeners_t *self) {
     const security_t *security = self->security;
     self->keys.file = security->keys.node.count ? security->settings->key : NULL;
     self->keys.on = security->on;
@@ -115,7 +115,7 @@ static void keys_status_update(front_t *self) {
         self->keys.servers[i] = security->keys.server.items[i].public_key;
 }
 
-static void plain_warn(front_t *self) {
+static void plain_warn(listeners_t *self) {
     const settings_t *settings = self->options->settings;
     const char *open = address_loopback(settings->addr) ? settings->raft_addr : settings->addr;
     bool off = security_off(self->security);
@@ -138,141 +138,140 @@ static void plain_warn(front_t *self) {
     log_warning(self->options->log, "%s", self->warning);
 }
 
-const gateway_keys_t *front_keys(const front_t *self) {
+const gateway_keys_t *listeners_keys(const listeners_t *self) {
     return &self->keys;
 }
 
 /* ---- overload: too many connections, or too much unfinished input ---- */
 
-static bool memory_limited(const front_t *self) {
+static bool memory_limited(const listeners_t *self) {
     return self->options->memory_bytes && self->options->memory_bytes < LIMIT_ACTOR_BYTES;
 }
 
 static uint64_t connection_user(void *hint, const sender_t *sender, uint64_t connection) {
-    front_t *self = hint;
+    listeners_t *self = hint;
     if (!self->security->on || !zap_client_connected(self->options->zap, connection))
         return 0;
     return sender->kind == SENDER_NODE ? UINT64_MAX : gateway_actor_user(self->gateway, sender);
 }
 
-static crowd_census_t connections_count(front_t *self) {
+static connection_counts_t connections_count(listeners_t *self) {
     if (self->security->on)
         zap_clients_poll(self->options->zap);
-    return crowd_scan(self->crowd, self->acceptor.listener);
+    return connection_table_scan(self->connections, self->acceptor.listener);
 }
 
-static void closed_log(front_t *self, size_t count, const char *why, uint64_t now_ms) {
+static void closed_log(listeners_t *self, size_t count, const char *why, uint64_t now_ms) {
     if (!count || now_ms < self->warn_ms)
         return;
     self->warn_ms = now_ms + ACCEPTOR_WARN_MS;
     log_warning(self->options->log, "closed %zu connections, because %s", count, why);
 }
 
-static void uploads_turn(front_t *self, uint64_t now_ms) {
-    if (!pressure_rises(&self->pressure, now_ms))
+static void uploads_turn(listeners_t *self, uint64_t now_ms) {
+    if (!memory_monitor_alarm(&self->memory_monitor, now_ms))
         return;
     (void) connections_count(self);
-    size_t bytes = self->options->memory_bytes / FRONT_UPLOAD_PARTS;
-    closed_log(self, crowd_close_uploads(self->crowd, bytes),
+    size_t bytes = self->options->memory_bytes / UPLOAD_PARTS;
+    closed_log(self, connection_table_close_uploads(self->connections, bytes),
                "too many large requests arrive at the same time", now_ms);
 }
 
 /* A client whose connections were closed reconnects without sending a request, so the new
  * connections have no known user. While the overload lasts, the report keeps naming the last known
  * one. */
-static void crowd_report(front_t *self, crowd_census_t census, uint64_t now_ms) {
-    bool named = census.holder.kind != SENDER_ANYBODY;
-    if (named || !self->crowded_ms)
-        self->holder = census.holder;
+static void overload_report(listeners_t *self, connection_counts_t counts, uint64_t now_ms) {
+    bool named = counts.holder.kind != SENDER_ANYBODY;
+    if (named || !self->overload_ms)
+        self->holder = counts.holder;
     if (self->security->on && self->holder.kind == SENDER_ANYBODY)
         self->holder.kind = SENDER_USER; /* with a public key that belongs to no user */
-    pool_use_t use = {census.connections, census.connections, census.held};
+    pool_use_t use = {counts.connections, counts.connections, counts.held};
     gateway_actor_connections(self->gateway, &self->holder, use);
-    self->crowded_ms = now_ms + FRONT_CROWDED_MS;
+    self->overload_ms = now_ms + OVERLOAD_REPORT_MS;
 }
 
 /* Closes idle connections while accepting is paused. With authentication, it closes enough for
  * other users to connect again. Without it, it closes only enough for the local administrator, and
  * for the files and peers of the other actors if they are in the same process. */
-static void crowd_turn(front_t *self, uint64_t now_ms) {
-    if (self->crowded_ms && now_ms >= self->crowded_ms) {
+static void overload_turn(listeners_t *self, uint64_t now_ms) {
+    if (self->overload_ms && now_ms >= self->overload_ms) {
         gateway_actor_connections(self->gateway, &(sender_t){0}, (pool_use_t){0});
-        self->crowded_ms = 0;
+        self->overload_ms = 0;
     }
     if (!self->acceptor.paused || now_ms < self->count_ms)
         return;
-    crowd_census_t census = connections_count(self);
-    self->count_ms = now_ms + ACCEPTOR_CHECK_MS + census.connections / FRONT_COUNTED_PER_MS;
+    connection_counts_t counts = connections_count(self);
+    self->count_ms = now_ms + ACCEPTOR_CHECK_MS + counts.connections / COUNTED_PER_MS;
     size_t most = acceptor_descriptors(&self->acceptor), margin = acceptor_margin(&self->acceptor);
-    if (census.connections < most / 4)
+    if (counts.connections < most / 4)
         return; /* something else has taken the descriptors, for example a host program */
-    crowd_report(self, census, now_ms);
-    size_t wanted = census.descriptors + (self->security->on ? 2 * margin + most / 32 : margin / 2);
+    overload_report(self, counts, now_ms);
+    size_t wanted = counts.descriptors + (self->security->on ? 2 * margin + most / 32 : margin / 2);
     bool shared = self->options->inproc || self->options->settings->threads;
     if (!(self->local.clients || shared) || wanted <= most)
         return;
     uint32_t idle_ms = acceptor_idle_ms(&self->acceptor, now_ms);
-    size_t closed = crowd_close_idle(self->crowd, wanted - most, idle_ms);
+    size_t closed = connection_table_close_idle(self->connections, wanted - most, idle_ms);
     closed_log(self, closed, "there are too many; drax-cli doctor names their user", now_ms);
     if (closed)
-        self->acceptor.next_ms = now_ms + FRONT_CLOSED_MS;
+        self->acceptor.next_ms = now_ms + CLOSED_MS;
 }
 
 /* A client is connecting, so check the free descriptors now instead of at the next interval. */
 static int connection_arrived(void *hint, uint64_t now_ms) {
-    front_t *self = hint;
+    listeners_t *self = hint;
     if (!self->acceptor.paused)
         self->acceptor.next_ms = now_ms;
     return 0;
 }
 
-static int front_idle(void *hint, uint64_t now_ms) {
+static int listeners_idle(void *hint, uint64_t now_ms) {
     (void) hint;
     (void) now_ms;
-    return 0; /* front_turn does the work; this callback exists only for its deadline */
+    return 0; /* listeners_turn does the work; this callback exists only for its deadline */
 }
 
-static uint64_t front_deadline(const void *hint, uint64_t now_ms) {
-    const front_t *self = hint;
+static uint64_t listeners_deadline(const void *hint, uint64_t now_ms) {
+    const listeners_t *self = hint;
     uint64_t at_ms = advertiser_deadline(&self->advertiser, now_ms);
-    at_ms = MIN_OF(self->pressure.wake_ms, at_ms);
+    at_ms = MIN_OF(self->memory_monitor.wake_ms, at_ms);
     return self->acceptor.paused && self->acceptor.next_ms < at_ms ? self->acceptor.next_ms : at_ms;
 }
 
 /* ---- listening ---- */
 
-static int acceptor_register(front_t *self, void *socket) {
+static int acceptor_register(listeners_t *self, void *socket) {
     acceptor_open(&self->acceptor, socket, self->options->log);
     self->acceptor.for_clients = true;
     if (memory_limited(self))
-        self->acceptor.most =
-            FRONT_OTHER_DESCRIPTORS + self->options->memory_bytes / FRONT_CONNECTION_BYTES;
+        self->acceptor.most = OTHER_DESCRIPTORS + self->options->memory_bytes / CONNECTION_BYTES;
     if (self->acceptor.listener < 0)
         return 0;
     return loop_add_bell(self->loop, self->acceptor.listener, connection_arrived, self);
 }
 
-static void acceptor_unregister(front_t *self) {
+static void acceptor_unregister(listeners_t *self) {
     if (self->acceptor.listener >= 0)
         loop_remove(self->loop, NULL, self->acceptor.listener);
     acceptor_close(&self->acceptor);
     self->acceptor.paused = false;
 }
 
-static int listener_register(front_t *self, listener_t *listener) {
-    listener->front = self;
+static int listener_register(listeners_t *self, listener_t *listener) {
+    listener->owner = self;
     if (memory_limited(self))
-        clients_bound(listener->clients, self->options->memory_bytes / FRONT_OUTGOING_PARTS);
+        clients_bound(listener->clients, self->options->memory_bytes / OUTGOING_PARTS);
     return loop_add(self->loop, clients_socket(listener->clients), -1, clients_read, listener);
 }
 
-static void listener_close(front_t *self, listener_t *listener) {
+static void listener_close(listeners_t *self, listener_t *listener) {
     if (listener->clients)
         loop_remove(self->loop, clients_socket(listener->clients), -1);
     clients_destroy(&listener->clients);
 }
 
-int front_listen(front_t *self, char *detail, size_t detail_size) {
+int listeners_port_open(listeners_t *self, char *detail, size_t detail_size) {
     const life_options_t *options = self->options;
     const char *address = options->transport ? options->transport->listen[TRANSPORT_CLIENTS]
                           : options->unbound ? NULL
@@ -292,7 +291,7 @@ int front_listen(front_t *self, char *detail, size_t detail_size) {
 }
 
 /* `listener` is the local socket or the proxy socket. */
-static int local_listen(front_t *self, listener_t *listener, char *detail, size_t detail_size) {
+static int local_listen(listeners_t *self, listener_t *listener, char *detail, size_t detail_size) {
     char endpoint[ENDPOINT_BYTES];
     const char *home = self->options->home;
     bool proxy = listener == &self->proxy;
@@ -317,15 +316,15 @@ static void listener_hide(const listener_t *listener, bool hide) {
         (void) (hide ? rename(listener->path, hidden) : rename(hidden, listener->path));
 }
 
-static void sockets_unlink(const front_t *self) {
+static void sockets_unlink(const listeners_t *self) {
     (void) unlink(self->local.path);
     (void) unlink(self->proxy.path);
 }
 
 /* ZeroMQ aborts if it has no descriptor for a new ipc connection. So the Unix sockets are renamed
  * while descriptors are short, which stops new connections and keeps the existing ones. */
-static void local_visibility_update(front_t *self) {
-    bool hide = self->acceptor.paused && !acceptor_descriptors_left(FRONT_LOCAL_DESCRIPTORS);
+static void local_visibility_update(listeners_t *self) {
+    bool hide = self->acceptor.paused && !acceptor_descriptors_left(LOCAL_DESCRIPTORS);
     if (self->local_hidden == hide)
         return;
     self->local_hidden = hide;
@@ -333,12 +332,12 @@ static void local_visibility_update(front_t *self) {
     listener_hide(&self->proxy, hide);
 }
 
-void front_turn(front_t *self, uint64_t now_ms) {
+void listeners_turn(listeners_t *self, uint64_t now_ms) {
     bool checks = now_ms >= self->acceptor.next_ms;
     acceptor_turn(&self->acceptor, now_ms);
     if (checks && (self->local.clients || self->proxy.clients))
         local_visibility_update(self);
-    crowd_turn(self, now_ms);
+    overload_turn(self, now_ms);
     uploads_turn(self, now_ms);
     advertiser_turn(&self->advertiser, self->gateway, now_ms);
     if (!self->local.clients)
@@ -346,20 +345,20 @@ void front_turn(front_t *self, uint64_t now_ms) {
     keys_status_update(self);
     clients_polled(self->port.clients);
     if (now_ms >= self->zap_poll_ms) {
-        self->zap_poll_ms = now_ms + FRONT_ZAP_POLL_MS;
+        self->zap_poll_ms = now_ms + ZAP_POLL_MS;
         zap_clients_poll(self->options->zap);
     }
 }
 
-bool front_ready(const front_t *self) {
+bool listeners_ready(const listeners_t *self) {
     return advertiser_ready(&self->advertiser);
 }
 
 /* ---- creation and destruction ---- */
 
-int front_new(front_t **out, const life_options_t *options, const security_t *security,
-              loop_t *loop, const char *inproc, char *detail, size_t detail_size) {
-    front_t *self = calloc(1, sizeof *self);
+int listeners_new(listeners_t **out, const life_options_t *options, const security_t *security,
+                  loop_t *loop, const char *inproc, char *detail, size_t detail_size) {
+    listeners_t *self = calloc(1, sizeof *self);
     *out = self;
     if (!self)
         return DRAX_ENOMEM;
@@ -372,12 +371,12 @@ int front_new(front_t **out, const life_options_t *options, const security_t *se
     /* A stale socket would make clients assume that the node has --key. */
     sockets_unlink(self);
     advertiser_open(&self->advertiser, options);
-    pressure_open(&self->pressure, options->memory_bytes);
-    int rc = crowd_new(&self->crowd, connection_user, self);
+    memory_monitor_open(&self->memory_monitor, options->memory_bytes);
+    int rc = connection_table_new(&self->connections, connection_user, self);
     if (rc == 0)
-        rc = loop_each_turn(loop, front_idle, front_deadline, self);
+        rc = loop_each_turn(loop, listeners_idle, listeners_deadline, self);
     if (rc == 0)
-        rc = front_listen(self, detail, detail_size);
+        rc = listeners_port_open(self, detail, detail_size);
     if (rc == 0 && security->keys.node.count)
         rc = local_listen(self, &self->local, detail, detail_size);
     if (rc == 0 && options->settings->etcd[0])
@@ -386,7 +385,7 @@ int front_new(front_t **out, const life_options_t *options, const security_t *se
         rc = clients_bind_inproc(self->local.clients ? self->local.clients : self->port.clients,
                                  inproc);
     if (rc) {
-        front_destroy(out);
+        listeners_destroy(out);
         return rc;
     }
     plain_warn(self);
@@ -394,13 +393,13 @@ int front_new(front_t **out, const life_options_t *options, const security_t *se
     return 0;
 }
 
-void front_attach(front_t *self, gateway_actor_t *gateway) {
+void listeners_attach(listeners_t *self, gateway_actor_t *gateway) {
     assert(gateway && !self->gateway);
     self->gateway = gateway;
 }
 
-void front_destroy(front_t **self_p) {
-    front_t *self = *self_p;
+void listeners_destroy(listeners_t **self_p) {
+    listeners_t *self = *self_p;
     *self_p = NULL;
     if (!self)
         return;
@@ -409,7 +408,7 @@ void front_destroy(front_t **self_p) {
     listener_close(self, &self->port);
     listener_close(self, &self->local);
     listener_close(self, &self->proxy);
-    pressure_close(&self->pressure);
-    crowd_destroy(&self->crowd);
+    memory_monitor_close(&self->memory_monitor);
+    connection_table_destroy(&self->connections);
     free(self);
 }

@@ -1,5 +1,5 @@
-/* pressure.c: see pressure.h. */
-#include "actors/life/port/pressure.h"
+/* memory_monitor.c: see memory_monitor.h. */
+#include "actors/life/port/memory_monitor.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
@@ -14,7 +14,7 @@
 #define WAKE_PARTS 4U
 
 /* Resident bytes that are not backed by a file, or 0 if the kernel does not report them. */
-static uint64_t memory_read(const pressure_t *self) {
+static uint64_t memory_read(const memory_monitor_t *self) {
     char text[128] = "";
     char *rest = text;
     if (pread(self->statm, text, sizeof text - 1, 0) <= 0)
@@ -25,8 +25,8 @@ static uint64_t memory_read(const pressure_t *self) {
     return resident > shared ? (resident - shared) * (uint64_t) sysconf(_SC_PAGESIZE) : 0;
 }
 
-void pressure_open(pressure_t *self, uint64_t limit_bytes) {
-    *self = (pressure_t){.limit_bytes = limit_bytes};
+void memory_monitor_open(memory_monitor_t *self, uint64_t limit_bytes) {
+    *self = (memory_monitor_t){.limit_bytes = limit_bytes};
     self->statm = limit_bytes ? open("/proc/self/statm", O_RDONLY | O_CLOEXEC) : -1;
     if (self->statm < 0)
         self->check_ms = self->wake_ms = UINT64_MAX;
@@ -34,22 +34,23 @@ void pressure_open(pressure_t *self, uint64_t limit_bytes) {
         self->start_bytes = self->lowest_bytes = memory_read(self);
 }
 
-void pressure_close(pressure_t *self) {
+void memory_monitor_close(memory_monitor_t *self) {
     if (self->statm >= 0)
         (void) close(self->statm);
     self->statm = -1;
 }
 
-bool pressure_rises(pressure_t *self, uint64_t now_ms) {
+bool memory_monitor_alarm(memory_monitor_t *self, uint64_t now_ms) {
     if (now_ms < self->check_ms)
         return false;
     uint64_t bytes = memory_read(self);
     uint64_t step = self->limit_bytes / STEP_PARTS;
-    bool rises =
+    bool alarm_due =
         bytes > self->start_bytes + (self->limit_bytes / 2) && bytes > self->lowest_bytes + step;
-    if (rises || bytes < self->lowest_bytes)
+    if (alarm_due || bytes < self->lowest_bytes)
         self->lowest_bytes = bytes;
     self->check_ms = now_ms + CHECK_MS;
-    self->wake_ms = self->check_ms + (rises ? 0 : self->limit_bytes / WAKE_PARTS / BYTES_PER_MS);
-    return rises;
+    self->wake_ms =
+        self->check_ms + (alarm_due ? 0 : self->limit_bytes / WAKE_PARTS / BYTES_PER_MS);
+    return alarm_due;
 }

@@ -1,5 +1,5 @@
-/* reunion.c: see reunion.h. */
-#include "actors/life/membership/reunion.h"
+/* rediscovery.c: see rediscovery.h. */
+#include "actors/life/membership/rediscovery.h"
 
 #include <string.h>
 
@@ -7,11 +7,11 @@
 #include "broker/rpc/members.h"
 
 /* The pause between requests to a peer that has not answered. It may be gone for good. */
-#define REUNION_PAUSE_MS 10000u
+#define SILENT_PAUSE_MS 10000u
 /* The pause while the peer is in another cluster. */
-#define REUNION_FOREIGN_MS (RAFT_FOREIGN_MS / 3)
+#define OTHER_CLUSTER_PAUSE_MS (RAFT_FOREIGN_MS / 3)
 
-bool reunion_wants(const reunion_t *self, size_t peer, uint64_t now_ms) {
+bool rediscovery_wants(const rediscovery_t *self, size_t peer, uint64_t now_ms) {
     bool led, met = self->peers[peer].met;
     uint64_t asked_ms = self->peers[peer].asked_ms;
     if (!raft_actor_cluster(self->raft, &led))
@@ -19,17 +19,17 @@ bool reunion_wants(const reunion_t *self, size_t peer, uint64_t now_ms) {
     if (!led || (!met && !asked_ms))
         return true;
     return !self->peers[peer].settled &&
-           now_ms - asked_ms >= (met ? REUNION_FOREIGN_MS : REUNION_PAUSE_MS);
+           now_ms - asked_ms >= (met ? OTHER_CLUSTER_PAUSE_MS : SILENT_PAUSE_MS);
 }
 
-bool reunion_ask(reunion_t *self, size_t peer, buffer_t *request, uint64_t now_ms) {
+bool rediscovery_ask(rediscovery_t *self, size_t peer, buffer_t *request, uint64_t now_ms) {
     self->peers[peer].msgid = ++self->msgid;
     self->peers[peer].asked_ms = now_ms;
     rpc_status(request, self->msgid);
     return !request->failed;
 }
 
-bool reunion_hear(reunion_t *self, size_t peer, slice_t payload, uint64_t now_ms) {
+bool rediscovery_hear(rediscovery_t *self, size_t peer, slice_t payload, uint64_t now_ms) {
     bool led;
     rpc_node_t node;
     uint64_t own = raft_actor_cluster(self->raft, &led);
@@ -41,7 +41,7 @@ bool reunion_hear(reunion_t *self, size_t peer, slice_t payload, uint64_t now_ms
     self->peers[peer].met = true;
     self->peers[peer].settled = self->peers[peer].own = node.cluster == own;
     if (node.cluster != own) {
-        raft_actor_met_foreign(self->raft, self->settings->peers[peer], node.cluster, now_ms);
+        raft_actor_met_other_cluster(self->raft, self->settings->peers[peer], node.cluster, now_ms);
     } else if (node.raft_addr[0]) {
         member_t member = {.id = node.node, .role = MEMBER_VOTER};
         memcpy(member.addr, node.addr, sizeof member.addr);

@@ -1,4 +1,4 @@
-/* strangers.c: writes from public keys that are not in the gateway's roster of users.
+/* unknown_users.c: writes from public keys that are not in the gateway's roster of users.
  *
  * Such a write is not proposed, because every node would have to sync it only to refuse it. But the
  * roster may be out of date: the user may just have been added through another node. So the write
@@ -17,7 +17,7 @@
 bool gateway_write_needs_check(gateway_actor_t *self, const envelope_t *envelope) {
     if (envelope->sender.kind != SENDER_USER)
         return false;
-    if (share_is_strangers(shares_find(self->shares, &envelope->sender)))
+    if (share_is_unknown_users(shares_find(self->shares, &envelope->sender)))
         return true;
     return pendings_has_unchecked(self->pendings, envelope);
 }
@@ -37,7 +37,7 @@ static void write_release(gateway_actor_t *self, pending_t *pending) {
     payload_unref(&command);
 }
 
-void gateway_strangers_turn(gateway_actor_t *self) {
+void gateway_unknown_users_turn(gateway_actor_t *self) {
     pending_t *next = NULL;
     for (pending_t *pending = pendings_oldest(self->pendings); pending && self->admitted;
          pending = next) {
