@@ -35,6 +35,7 @@ target_link_libraries(drax_survey PUBLIC drax_cli_text Threads::Threads)
 file(GLOB DRAX_CLI_SOURCES CONFIGURE_DEPENDS drax-cli/*.c drax-cli/commands/*.c drax-cli/commands/*/*.c
   drax-cli/bench/*.c drax-cli/doctor/*.c)
 list(REMOVE_ITEM DRAX_CLI_SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/drax-cli/bench/histogram.c)
+drax_proto_library(drax_import_names cli/drax-cli/commands/import/names)
 add_executable(drax_cli ${DRAX_CLI_SOURCES})
 set_target_properties(drax_cli PROPERTIES
   OUTPUT_NAME drax-cli
@@ -43,7 +44,7 @@ set_target_properties(drax_cli PROPERTIES
 )
 target_link_libraries(drax_cli PRIVATE drax_password PkgConfig::BSD
   drax_survey drax_node PkgConfig::EDIT PkgConfig::ZMQ
-  drax_x509 OpenSSL::Crypto)
+  drax_etcd_messages drax_import_names drax_x509 OpenSSL::Crypto)
 install(TARGETS drax_cli RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 
 add_subdirectory(drax-web)

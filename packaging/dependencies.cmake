@@ -96,3 +96,21 @@ if(DRAX_MISSING)
     "On Debian 12 and 13, this installs them:\n"
     "  apt-get install ${DRAX_MISSING_DEBIAN}\n")
 endif()
+
+# A library with the code for the file `proto`.proto, whose header is included as "`proto`.pb-c.h".
+# The code is generated while the tree is configured, because the linters need the header and build
+# nothing. The files are replaced only if they have changed.
+function(drax_proto_library target proto)
+  set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
+  cmake_path(GET proto PARENT_PATH folder)
+  file(MAKE_DIRECTORY ${generated}.new ${generated}/${folder})
+  execute_process(COMMAND ${PROTOC_C} --c_out=${generated}.new ${proto}.proto
+    WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} COMMAND_ERROR_IS_FATAL ANY)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${proto}.proto)
+  foreach(file ${proto}.pb-c.c ${proto}.pb-c.h)
+    file(COPY_FILE ${generated}.new/${file} ${generated}/${file} ONLY_IF_DIFFERENT)
+  endforeach()
+  add_library(${target} STATIC ${generated}/${proto}.pb-c.c)
+  target_include_directories(${target} PUBLIC ${generated})
+  target_link_libraries(${target} PUBLIC drax_options PkgConfig::PROTOBUF_C)
+endfunction()

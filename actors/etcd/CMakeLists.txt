@@ -1,22 +1,12 @@
-# drax-etcd. No other program or library links libssl, nghttp2, protobuf-c or http-parser.
+# drax-etcd. No other program or library links libssl, nghttp2 or http-parser.
 
-# The code for etcd.proto is generated while the tree is configured, because the linters need its
-# header and build nothing. The files are replaced only if they have changed.
-set(proto actors/etcd/transport/etcd)
-set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
-file(MAKE_DIRECTORY ${generated}.new)
-execute_process(COMMAND ${PROTOC_C} --c_out=${generated}.new ${proto}.proto
-  WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} COMMAND_ERROR_IS_FATAL ANY)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${proto}.proto)
-file(MAKE_DIRECTORY ${generated}/actors/etcd/transport)
-foreach(file ${proto}.pb-c.c ${proto}.pb-c.h)
-  file(COPY_FILE ${generated}.new/${file} ${generated}/${file} ONLY_IF_DIFFERENT)
-endforeach()
+# drax-cli uses these messages too, to import from etcd.
+drax_proto_library(drax_etcd_messages actors/etcd/transport/etcd)
 
 file(GLOB_RECURSE DRAX_ETCD_TRANSPORT_SOURCES CONFIGURE_DEPENDS transport/*.c)
-add_library(drax_etcd_transport STATIC ${DRAX_ETCD_TRANSPORT_SOURCES} ${generated}/${proto}.pb-c.c)
-target_include_directories(drax_etcd_transport PUBLIC ${generated} PRIVATE ${HTTP_PARSER_INCLUDE})
-target_link_libraries(drax_etcd_transport PUBLIC drax_broker PkgConfig::PROTOBUF_C OpenSSL::SSL
+add_library(drax_etcd_transport STATIC ${DRAX_ETCD_TRANSPORT_SOURCES})
+target_include_directories(drax_etcd_transport PRIVATE ${HTTP_PARSER_INCLUDE})
+target_link_libraries(drax_etcd_transport PUBLIC drax_broker drax_etcd_messages OpenSSL::SSL
   PRIVATE drax_x509 PkgConfig::XXHASH
   PkgConfig::NGHTTP2 PkgConfig::JANSSON PkgConfig::ZLIB ${HTTP_PARSER_LIBRARY})
 

@@ -2,7 +2,10 @@
 
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
+
+import grpc
 
 from etcd_harness import EtcdTestCase
 from grpc_client import GrpcClient, error_of
@@ -11,7 +14,7 @@ from harness import CLI, Process, cli_run, ports_find, sanitizer_check, wait_unt
 EVERYTHING: dict[str, Any] = {"key": b"\0", "range_end": b"\0"}
 MARKER = b"drax-import-unfinished"
 LEASE = 0x694D77AA9E38260F
-EXIT_NOT, EXIT_USAGE, EXIT_UNAVAILABLE, EXIT_DENIED = 1, 64, 69, 77
+EXIT_NOT, EXIT_USAGE, EXIT_UNAVAILABLE, EXIT_PROTOCOL, EXIT_DENIED = 1, 64, 69, 76, 77
 
 
 def contents(client: GrpcClient) -> list[tuple[bytes, bytes, int]]:
@@ -141,3 +144,34 @@ class Import(EtcdTestCase):
             self.imports(flag, code=EXIT_USAGE)
         self.imports(f"--from-etcd=127.0.0.1:{ports_find(1)[0]}", code=EXIT_UNAVAILABLE)
         self.assertEqual(self.target.call("exists", MARKER), {"exists": False, "revision": 0})
+
+
+class FixedResponses(grpc.GenericRpcHandler):
+    """An empty etcd at revision 1, except for the encoded responses that are given by method."""
+
+    def __init__(self, responses: dict[str, bytes]) -> None:
+        self.responses = {"Range": b"\x0a\x02\x18\x01", **responses}
+
+    def service(self, details: Any) -> Any:
+        response = self.responses.get(details.method.rpartition("/")[2], b"")
+        return grpc.unary_unary_rpc_method_handler(lambda request, context: response)
+
+
+class OddResponses(EtcdTestCase):
+    def test_responses_are_decoded_safely(self) -> None:
+        target = self.etcd_node("target")
+        for responses, code, message in (
+                ({"RoleList": b"\x12\x07admin\0x"}, 0, "role 'admin': its name .* NUL byte"),
+                ({"RoleList": b"\x12\x07cut"}, EXIT_PROTOCOL, "not valid protobuf"),
+                ({"LeaseLeases": b"\x12\0" * 9_000_000}, EXIT_PROTOCOL, "response is too large")):
+            with self.subTest(message), ThreadPoolExecutor(1) as threads:
+                server = grpc.server(threads, [FixedResponses(responses)])
+                port = server.add_insecure_port(f"127.0.0.1:{ports_find(1)[0]}")
+                server.start()
+                try:
+                    got, _, err = cli_run("import", f"--from-etcd=127.0.0.1:{port}", "--observe=0",
+                                          endpoints=target.addr)
+                finally:
+                    server.stop(None).wait()
+                self.assertEqual(got, code, err)
+                self.assertRegex(err, message)

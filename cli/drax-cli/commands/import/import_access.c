@@ -4,34 +4,32 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/array.h"
+#include "broker/base/minmax.h"
 #include "broker/base/web_user.h"
 #include "cli/drax-cli/cli.h"
+#include "cli/drax-cli/commands/import/grpc_client.h"
 
 #define TEXT_BYTES 256u /* more than any name that Drax accepts */
 #define ROOT_ROLE "root"
 
-/* The numbers of the fields in etcd's messages, and the types of a permission. */
-enum { ROLE_PERMISSIONS = 2, PERMISSION_TYPE = 1, PERMISSION_KEY = 2, PERMISSION_END = 3 };
-enum { ETCD_READ, ETCD_WRITE, ETCD_READ_WRITE };
-enum { USER_ROLES = 2, UNUSED_NAME = 1 };
-
-static bool bytes_equal(bytes_t a, bytes_t b) {
-    return a.size == b.size && (!a.size || memcmp(a.data, b.data, a.size) == 0);
+static bool bytes_equal(slice_t a, slice_t b) {
+    return a.size == b.size && slice_compare(a, b) == 0;
 }
 
-static bool bytes_are(bytes_t bytes, const char *text) {
-    return bytes_equal(bytes, (bytes_t){(const uint8_t *) text, strlen(text)});
+static bool bytes_are(slice_t bytes, const char *text) {
+    return bytes_equal(bytes, slice_of_text(text));
 }
 
-static bytes_t field_bytes(const drax_field_t *field) {
-    bytes_t bytes = {0};
+static slice_t field_bytes(const drax_field_t *field) {
+    slice_t bytes = {0};
     bytes.data = drax_field_bytes(field, &bytes.size);
     return bytes;
 }
 
 /* Returns false if the text would differ from the bytes. */
-static bool text_copy(char out[TEXT_BYTES], bytes_t bytes) {
-    size_t size = bytes.size < TEXT_BYTES ? bytes.size : TEXT_BYTES - 1;
+static bool text_copy(char out[TEXT_BYTES], slice_t bytes) {
+    size_t size = MIN_OF(bytes.size, TEXT_BYTES - 1);
     if (size)
         memcpy(out, bytes.data, size);
     out[size] = '\0';
@@ -57,7 +55,7 @@ static int refusal_omit(access_import_t *self, int error, const char *what, cons
 /* ---- roles ---- */
 
 typedef struct grant {
-    bytes_t start, end; /* as drax_role_grant takes them */
+    slice_t start, end; /* as drax_role_grant takes them */
     drax_right_t right;
 } grant_t;
 
@@ -66,32 +64,29 @@ static bool same_range(const grant_t *a, const grant_t *b) {
            (a->end.size == SIZE_MAX ? b->end.size == SIZE_MAX : bytes_equal(a->end, b->end));
 }
 
-/* Skips a permission of an unknown type, which allows nothing in etcd. */
-static bool grant_next(bytes_t *role, grant_t *out) {
-    static const drax_right_t rights[] = {[ETCD_READ] = DRAX_RIGHT_READ,
-                                          [ETCD_WRITE] = DRAX_RIGHT_WRITE_ONLY,
-                                          [ETCD_READ_WRITE] = DRAX_RIGHT_WRITE};
-    for (bytes_t permission; protobuf_next(role, ROLE_PERMISSIONS, &permission);) {
-        uint64_t type = protobuf_number(permission, PERMISSION_TYPE);
-        if (type > ETCD_READ_WRITE)
-            continue;
-        *out = (grant_t){protobuf_bytes(permission, PERMISSION_KEY),
-                         protobuf_bytes(permission, PERMISSION_END), rights[type]};
-        if (!out->end.size)
-            out->end = (bytes_t){DRAX_ONE_KEY};
-        else if (out->end.size == 1 && out->end.data[0] == 0)
-            out->end.size = 0;
-        return true;
-    }
-    return false;
+/* Returns false for a permission of an unknown type, which allows nothing in etcd. */
+static bool grant_from(const Etcd__Permission *permission, grant_t *out) {
+    static const drax_right_t rights[] = {[ETCD__PERMISSION__TYPE__READ] = DRAX_RIGHT_READ,
+                                          [ETCD__PERMISSION__TYPE__WRITE] = DRAX_RIGHT_WRITE_ONLY,
+                                          [ETCD__PERMISSION__TYPE__READWRITE] = DRAX_RIGHT_WRITE};
+    size_t type = (size_t) permission->permtype;
+    if (type >= sizeof rights / sizeof *rights)
+        return false;
+    *out = (grant_t){grpc_bytes(permission->key), grpc_bytes(permission->range_end), rights[type]};
+    if (!out->end.size)
+        out->end = (slice_t){DRAX_ONE_KEY};
+    else if (out->end.size == 1 && out->end.data[0] == 0)
+        out->end.size = 0;
+    return true;
 }
 
 /* Sets the right that the role has on exactly this range, which etcd may list more than once.
  * Returns false if it has none. */
-static bool right_find(bytes_t role, grant_t *range) {
+static bool right_find(const Etcd__RoleGetResponse *role, grant_t *range) {
     bool found = false;
-    for (grant_t each; grant_next(&role, &each);) {
-        if (!same_range(&each, range))
+    for (size_t i = 0; i < role->n_perm; i++) {
+        grant_t each;
+        if (!grant_from(role->perm[i], &each) || !same_range(&each, range))
             continue;
         range->right = found && range->right != each.right ? DRAX_RIGHT_WRITE : each.right;
         found = true;
@@ -99,7 +94,7 @@ static bool right_find(bytes_t role, grant_t *range) {
     return found;
 }
 
-static bool role_includes(bytes_t role, const drax_field_t *field) {
+static bool role_includes(const Etcd__RoleGetResponse *role, const drax_field_t *field) {
     const drax_field_t *end = drax_field_find(field, "end");
     grant_t grant = {.start = field_bytes(drax_field_find(field, "start")), .end = {DRAX_ONE_KEY}};
     if (drax_field_kind(end) != DRAX_FIELD_BOOL)
@@ -112,7 +107,8 @@ static bool role_includes(bytes_t role, const drax_field_t *field) {
 }
 
 /* Adds the role, or finds out whether an existing one can be used. */
-static int role_prepare(access_import_t *self, const char *name, bytes_t role, bool *usable) {
+static int role_prepare(access_import_t *self, const char *name, const Etcd__RoleGetResponse *role,
+                        bool *usable) {
     drax_result_t *result = NULL;
     int error = drax_role_add(self->drax, name, NULL, NULL);
     if (error == DRAX_ERR_KEY_EXISTS)
@@ -127,10 +123,12 @@ static int role_prepare(access_import_t *self, const char *name, bytes_t role, b
     return refusal_omit(self, error, "the role", name);
 }
 
-static int grants_copy(access_import_t *self, const char *name, bytes_t role) {
+static int grants_copy(access_import_t *self, const char *name, const Etcd__RoleGetResponse *role) {
     int error = 0;
-    bytes_t rest = role;
-    for (grant_t grant; error == 0 && grant_next(&rest, &grant);) {
+    for (size_t i = 0; error == 0 && i < role->n_perm; i++) {
+        grant_t grant;
+        if (!grant_from(role->perm[i], &grant))
+            continue;
         (void) right_find(role, &grant);
         error = drax_role_grant(self->drax, name, grant.right, grant.start.data, grant.start.size,
                                 grant.end.data, grant.end.size, NULL, NULL);
@@ -139,12 +137,23 @@ static int grants_copy(access_import_t *self, const char *name, bytes_t role) {
     return error;
 }
 
-int access_role_import(access_import_t *self, bytes_t name, bytes_t role) {
+static bool unused_add(access_import_t *self, slice_t name) {
+    uint8_t *copy = malloc(name.size + 1);
+    if (!copy || !ARRAY_RESERVE(self->unused, self->unused_capacity, self->unused_count + 1)) {
+        free(copy);
+        return false;
+    }
+    self->unused[self->unused_count++] = (slice_t){memcpy(copy, name.data, name.size), name.size};
+    return true;
+}
+
+int access_role_import(access_import_t *self, slice_t name, const Etcd__RoleGetResponse *role) {
+    static const Etcd__RoleGetResponse no_grants = ETCD__ROLE_GET_RESPONSE__INIT;
     char text[TEXT_BYTES];
     bool usable = false;
     int error = 0;
     if (bytes_are(name, ROOT_ROLE)) /* it allows everything, whatever it lists */
-        role.size = 0;
+        role = &no_grants;
     if (text_copy(text, name))
         error = role_prepare(self, text, role, &usable);
     else
@@ -152,22 +161,19 @@ int access_role_import(access_import_t *self, bytes_t name, bytes_t role) {
     self->roles += usable;
     if (usable)
         return grants_copy(self, text, role);
-    if (!bytes_are(name, ROOT_ROLE))
-        protobuf_bytes_add(&self->unused, UNUSED_NAME, name.data, name.size);
-    return self->unused.failed ? DRAX_ERR_NO_MEMORY : error;
+    return bytes_are(name, ROOT_ROLE) || unused_add(self, name) ? error : DRAX_ERR_NO_MEMORY;
 }
 
 /* ---- users ---- */
 
-static bool role_unused(const access_import_t *self, bytes_t role) {
-    bytes_t rest = {self->unused.data, self->unused.size};
-    for (bytes_t each; protobuf_next(&rest, UNUSED_NAME, &each);)
-        if (bytes_equal(each, role))
+static bool role_unused(const access_import_t *self, slice_t role) {
+    for (size_t i = 0; i < self->unused_count; i++)
+        if (bytes_equal(self->unused[i], role))
             return true;
     return false;
 }
 
-static bool user_has_role(const drax_field_t *user, bytes_t role) {
+static bool user_has_role(const drax_field_t *user, slice_t role) {
     const drax_field_t *roles = drax_field_find(user, "roles");
     bool found = bytes_are(role, ROOT_ROLE) && drax_field_bool(drax_field_find(user, "admin"));
     for (size_t i = 0; !found && i < drax_field_count(roles); i++)
@@ -175,15 +181,17 @@ static bool user_has_role(const drax_field_t *user, bytes_t role) {
     return found;
 }
 
-static int existing_check(access_import_t *self, const char *name, bytes_t roles) {
+static int existing_check(access_import_t *self, const char *name, const Import__Names *roles) {
     drax_result_t *result;
     int error = drax_user_get(self->drax, name, NULL, &result);
     if (error != 0)
         return refusal_omit(self, error, "the user", name);
     const drax_field_t *user = drax_result_map(result);
     bool same = true;
-    for (bytes_t role; same && protobuf_next(&roles, USER_ROLES, &role);)
+    for (size_t i = 0; same && i < roles->n_names; i++) {
+        slice_t role = grpc_bytes(roles->names[i]);
         same = user_has_role(user, role) || role_unused(self, role);
+    }
     if (!same)
         omit(self, "the user", name, "Drax has a user of that name with other roles");
     self->users += same;
@@ -191,32 +199,36 @@ static int existing_check(access_import_t *self, const char *name, bytes_t roles
     return 0;
 }
 
-static int roles_add(const access_import_t *self, drax_options_t *options, bytes_t roles) {
+static int roles_add(const access_import_t *self, drax_options_t *options,
+                     const Import__Names *roles) {
     char text[TEXT_BYTES];
     int error = 0;
-    for (bytes_t role; error == 0 && protobuf_next(&roles, USER_ROLES, &role);)
+    for (size_t i = 0; error == 0 && i < roles->n_names; i++) {
+        slice_t role = grpc_bytes(roles->names[i]);
         if (!role_unused(self, role) && text_copy(text, role))
             error = drax_options_role_add(options, text);
+    }
     return error;
 }
 
-int access_user_import(access_import_t *self, bytes_t name, bytes_t user) {
+int access_user_import(access_import_t *self, slice_t name, const Import__Names *roles) {
+    static const Import__Names no_roles = IMPORT__NAMES__INIT;
     char text[TEXT_BYTES];
     if (!text_copy(text, name)) {
         omit(self, "the user", text, "its name is too long, or contains a NUL byte");
         return 0;
     }
-    if (bytes_are(name, WEB_USER) && protobuf_bytes(user, USER_ROLES).size) {
+    if (bytes_are(name, WEB_USER) && roles->n_names) {
         omit(self, "the roles of the user", text, WEB_USER_DANGER);
-        user.size = 0;
+        roles = &no_roles;
     }
     drax_options_t *options = drax_options_new();
-    int error = options ? roles_add(self, options, user) : DRAX_ERR_NO_MEMORY;
+    int error = options ? roles_add(self, options, roles) : DRAX_ERR_NO_MEMORY;
     if (error == 0)
         error = drax_user_add(self->drax, text, options, NULL);
     drax_options_destroy(&options);
     if (error == DRAX_ERR_KEY_EXISTS)
-        return existing_check(self, text, user);
+        return existing_check(self, text, roles);
     self->users += error == 0;
     self->passwordless += error == 0;
     return refusal_omit(self, error, "the user", text);
@@ -243,5 +255,7 @@ void access_import_report(const access_import_t *self, bool protected) {
 }
 
 void access_import_free(access_import_t *self) {
-    free(self->unused.data);
+    for (size_t i = 0; i < self->unused_count; i++)
+        free((void *) self->unused[i].data);
+    free(self->unused);
 }

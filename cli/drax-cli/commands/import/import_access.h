@@ -8,7 +8,9 @@
 #ifndef DRAX_CLI_IMPORT_ACCESS_H
 #define DRAX_CLI_IMPORT_ACCESS_H
 
-#include "broker/base/protobuf.h"
+#include "actors/etcd/transport/etcd.pb-c.h"
+#include "broker/base/slice.h"
+#include "cli/drax-cli/commands/import/names.pb-c.h"
 #include "drax.h"
 
 /* It begins with only `drax` set. */
@@ -17,16 +19,16 @@ typedef struct access_import {
     size_t roles, users; /* that Drax now has as etcd does */
     size_t passwordless; /* of those users, the new ones; they get no password */
     size_t omissions;    /* the number of warnings about what was left out */
-    protobuf_t unused;   /* the names of the roles that were left out, each as a field */
+    slice_t *unused;     /* the names of the roles that were left out; owns their bytes */
+    size_t unused_count, unused_capacity;
 } access_import_t;
 
 /* Both print a warning for what Drax refuses, and go on. They return 0, or the error of a call that
  * has failed for another reason. Import all roles before the first user. */
 
-/* `role` is etcd's AuthRoleGetResponse. */
-int access_role_import(access_import_t *self, bytes_t name, bytes_t role);
-/* `user` is etcd's AuthUserGetResponse, which has the roles but no password. */
-int access_user_import(access_import_t *self, bytes_t name, bytes_t user);
+int access_role_import(access_import_t *self, slice_t name, const Etcd__RoleGetResponse *role);
+/* etcd reveals a user's roles, but not its password. */
+int access_user_import(access_import_t *self, slice_t name, const Import__Names *roles);
 
 /* Prints the numbers, and warns if only etcd has authentication enabled (`protected`). */
 void access_import_report(const access_import_t *self, bool protected);

@@ -32,7 +32,7 @@ static bool in_use_fail(migration_t *self, const char *sign) {
 static bool census_take(migration_t *self, pairs_t *page, void *hint) {
     census_t *census = hint;
     for (size_t i = 0; i < page->count; i++) {
-        bytes_t key = page->items[i].key;
+        slice_t key = page->items[i].key;
         char sign[2 * SHOWN_KEY_BYTES];
         census->permanent += !page->items[i].lease;
         if (page->items[i].modified <= census->revision)

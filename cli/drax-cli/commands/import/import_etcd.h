@@ -22,7 +22,8 @@
 #ifndef DRAX_CLI_IMPORT_ETCD_H
 #define DRAX_CLI_IMPORT_ETCD_H
 
-#include "cli/drax-cli/commands/import/grpc.h"
+#include "actors/etcd/transport/methods.h"
+#include "cli/drax-cli/commands/import/grpc_client.h"
 #include "cli/drax-cli/commands/import/import_access.h"
 #include "cli/drax-cli/commands/io/pages.h"
 #include "cli/drax-cli/commands/progress.h"
@@ -44,7 +45,7 @@ int migration_run(drax_t *drax, const migration_settings_t *settings);
 
 /* A key of etcd. It borrows its bytes. */
 typedef struct pair {
-    bytes_t key, value;
+    slice_t key, value;
     int64_t lease; /* 0: none */
     uint64_t created, modified;
 } pair_t;
@@ -122,8 +123,13 @@ typedef struct source_lease {
 typedef bool source_page_fn(migration_t *self, pairs_t *page, void *hint);
 typedef bool source_lease_fn(migration_t *self, int64_t id);
 
-/* Returns gRPC's status, and frees the request. The response is borrowed until the next call. */
-int source_call(migration_t *self, const char *method, protobuf_t *request, bytes_t *response);
+/* As grpc_call, but it logs in again and repeats the call if that may help. A `request` of NULL is
+ * a message without fields. */
+void *source_call(migration_t *self, etcd_method_t method, const ProtobufCMessage *request,
+                  const ProtobufCMessageDescriptor *response_type, int *status);
+/* The same for a call that must succeed. It has called migration_fail if it returns NULL. */
+void *source_read(migration_t *self, etcd_method_t method, const ProtobufCMessage *request,
+                  const ProtobufCMessageDescriptor *response_type);
 bool source_status_check(migration_t *self, int status);
 bool source_login(migration_t *self);
 /* Whether etcd has authentication enabled. If it has, this may leave a failed login in its log. */

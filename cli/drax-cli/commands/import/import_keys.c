@@ -155,7 +155,7 @@ bool keys_finish(migration_t *self) {
 
 /* Reports a key that Drax cannot store. The import goes on, in order to find the others. */
 static bool key_refuse(migration_t *self, const pair_t *pair, const char *reason) {
-    bytes_t key = pair->key;
+    slice_t key = pair->key;
     char *shown = format_escaped_new(key.data, MIN_OF(key.size, SHOWN_KEY_BYTES));
     progress_wipe(&self->progress);
     cli_fail(EXIT_USAGE, "cannot import '%s' (a key of %zu bytes with a value of %zu bytes): %s",
@@ -249,7 +249,7 @@ void keys_free(migration_t *self) {
 /* ---- pages ---- */
 
 /* Why Drax cannot have this key, or NULL. */
-static const char *key_problem(bytes_t key) {
+static const char *key_problem(slice_t key) {
     if (key.size > PAGES_KEY_BYTES)
         return "a key can have at most 4096 bytes";
     bool marker = key.size == strlen(MIGRATION_MARKER) && memcmp(key.data, MARKER) == 0;

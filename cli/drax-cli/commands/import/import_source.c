@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "actors/etcd/transport/etcd.pb-c.h"
 #include "broker/base/array.h"
 #include "broker/base/clock.h"
 #include "cli/drax-cli/cli.h"
@@ -11,18 +12,13 @@
 
 #define RETRY_PAUSE_MS 200
 /* A page's size is not known in advance. So pages begin short, and grow while they are small. */
-#define PAGE_FIRST_KEYS 16u
-#define PAGE_MOST_KEYS 1024u
+#define PAGE_FIRST_KEYS 16
+#define PAGE_MOST_KEYS 1024
 #define PAGE_SMALL_BYTES (2u << 20)
-#define PAGE_SHRINK_FACTOR 16u
+#define PAGE_SHRINK_FACTOR 16
 
-/* The numbers of the fields in etcd's messages. */
-enum { RESPONSE_HEADER = 1, HEADER_REVISION = 3 };
-enum { LOGIN_NAME = 1, LOGIN_PASSWORD = 2, LOGIN_TOKEN = 2 };
-enum { RANGE_KEY = 1, RANGE_END = 2, RANGE_LIMIT = 3, RANGE_REVISION = 4, RANGE_COUNT_ONLY = 9 };
-enum { RANGE_PAIRS = 2, RANGE_MORE = 3, RANGE_COUNT = 4 };
-enum { PAIR_KEY = 1, PAIR_CREATED = 2, PAIR_MODIFIED = 3, PAIR_VALUE = 5, PAIR_LEASE = 6 };
-enum { LEASE_ID = 1, LEASE_LEFT = 3, LEASE_GRANTED = 4, LEASE_LIST = 2 };
+#define PATH_ROW(id, name, shape, Request, request, grpc, json) [ETCD_METHOD_##id] = (grpc),
+static const char *const paths[] = {ETCD_METHODS(PATH_ROW)};
 
 /* ---- calls ---- */
 
@@ -63,18 +59,18 @@ bool source_status_check(migration_t *self, int status) {
 }
 
 static int login(migration_t *self) {
-    const migration_settings_t *settings = self->settings;
-    protobuf_t request = {0};
-    bytes_t response;
-    protobuf_bytes_add(&request, LOGIN_NAME, settings->user, strlen(settings->user));
-    protobuf_bytes_add(&request, LOGIN_PASSWORD, settings->password, strlen(settings->password));
-    int status = grpc_call(self->etcd, "etcdserverpb.Auth/Authenticate", NULL, &request, &response);
-    free(request.data);
-    if (status != GRPC_OK) /* like etcdctl, it goes on if authentication is not enabled */
+    Etcd__AuthenticateRequest message = ETCD__AUTHENTICATE_REQUEST__INIT;
+    message.name = (char *) self->settings->user;
+    message.password = (char *) self->settings->password;
+    const grpc_request_t request = {paths[ETCD_METHOD_AUTHENTICATE], &message.base,
+                                    &etcd__authenticate_response__descriptor};
+    int status;
+    Etcd__AuthenticateResponse *response = grpc_call(self->etcd, &request, NULL, &status);
+    if (!response) /* like etcdctl, it goes on if authentication is not enabled */
         return status == GRPC_FAILED_PRECONDITION ? GRPC_OK : status;
-    bytes_t token = protobuf_bytes(response, LOGIN_TOKEN);
     free(self->token);
-    self->token = strndup((const char *) token.data, token.size);
+    self->token = strdup(response->token);
+    grpc_response_free(response);
     return GRPC_OK;
 }
 
@@ -84,10 +80,12 @@ bool source_login(migration_t *self) {
 
 /* Without authentication, etcd refuses a login with FAILED_PRECONDITION. */
 bool source_checks_passwords(migration_t *self) {
-    protobuf_t nobody = {0};
-    bytes_t response;
-    return self->token || source_call(self, "etcdserverpb.Auth/Authenticate", &nobody, &response) ==
-                              GRPC_INVALID_ARGUMENT;
+    if (self->token)
+        return true;
+    int status;
+    grpc_response_free(source_call(self, ETCD_METHOD_AUTHENTICATE, NULL,
+                                   &etcd__authenticate_response__descriptor, &status));
+    return status == GRPC_INVALID_ARGUMENT;
 }
 
 /* Whether a failed call may succeed later. An expired token is replaced. */
@@ -98,116 +96,124 @@ static bool call_prepare_retry(migration_t *self, int status) {
            (status == GRPC_UNREACHABLE && self->reached);
 }
 
-int source_call(migration_t *self, const char *method, protobuf_t *request, bytes_t *response) {
+void *source_call(migration_t *self, etcd_method_t method, const ProtobufCMessage *request,
+                  const ProtobufCMessageDescriptor *response_type, int *status) {
+    static const Etcd__Empty empty = ETCD__EMPTY__INIT;
+    const grpc_request_t call = {paths[method], request ? request : &empty.base, response_type};
     uint64_t deadline_ms = clock_now_ms() + self->settings->etcd.timeout_ms;
-    int status;
-    while ((status = grpc_call(self->etcd, method, self->token, request, response)) != GRPC_OK &&
-           clock_now_ms() < deadline_ms && call_prepare_retry(self, status) &&
+    void *response;
+    while (!(response = grpc_call(self->etcd, &call, self->token, status)) &&
+           clock_now_ms() < deadline_ms && call_prepare_retry(self, *status) &&
            leases_renew(self, false))
         (void) poll(NULL, 0, RETRY_PAUSE_MS);
-    free(request->data);
-    self->reached = self->reached || status == GRPC_OK;
-    return status;
+    self->reached = self->reached || response;
+    return response;
 }
 
-/* Copies a response, so that it outlives the next call. */
-static bool response_keep(migration_t *self, bytes_t *response, protobuf_t *copy) {
-    copy->size = 0;
-    protobuf_append(copy, response->data, response->size);
-    response->data = copy->data;
-    return !copy->failed || migration_out_of_memory(self);
+void *source_read(migration_t *self, etcd_method_t method, const ProtobufCMessage *request,
+                  const ProtobufCMessageDescriptor *response_type) {
+    int status;
+    void *response = source_call(self, method, request, response_type, &status);
+    (void) source_status_check(self, status);
+    return response;
 }
 
 /* ---- keys ---- */
 
 /* etcd writes a missing bound as one zero byte. */
-static void bound_add(protobuf_t *request, unsigned field, const void *bound, size_t size) {
-    protobuf_bytes_add(request, field, size ? bound : "", size ? size : 1);
+static ProtobufCBinaryData bound_field(const void *bound, size_t size) {
+    return (ProtobufCBinaryData){.data = (uint8_t *) (size ? bound : ""), .len = size ? size : 1};
 }
 
-static protobuf_t range_request(const migration_t *self, const void *start, size_t start_size) {
-    protobuf_t request = {0};
-    bound_add(&request, RANGE_KEY, start, start_size);
-    bound_add(&request, RANGE_END, self->end.bytes, self->end.size);
+/* For all keys to import. */
+static Etcd__RangeRequest range_request(const migration_t *self) {
+    Etcd__RangeRequest request = ETCD__RANGE_REQUEST__INIT;
+    request.key = bound_field(self->start.bytes, self->start.size);
+    request.range_end = bound_field(self->end.bytes, self->end.size);
     return request;
 }
 
 bool source_state_read(migration_t *self, source_state_t *out) {
-    protobuf_t request = range_request(self, self->start.bytes, self->start.size);
-    bytes_t response;
-    protobuf_number_add(&request, RANGE_COUNT_ONLY, true);
-    if (!source_status_check(self, source_call(self, "etcdserverpb.KV/Range", &request, &response)))
+    Etcd__RangeRequest request = range_request(self);
+    request.count_only = true;
+    Etcd__RangeResponse *response =
+        source_read(self, ETCD_METHOD_RANGE, &request.base, &etcd__range_response__descriptor);
+    if (!response)
         return false;
-    out->revision = protobuf_number(protobuf_bytes(response, RESPONSE_HEADER), HEADER_REVISION);
-    out->keys = protobuf_number(response, RANGE_COUNT);
+    out->revision = response->header ? (uint64_t) response->header->revision : 0;
+    out->keys = (uint64_t) response->count;
+    grpc_response_free(response);
     return out->revision || migration_fail(self, EXIT_PROTOCOL, "etcd did not send its revision");
 }
 
 typedef struct scan {
-    uint64_t revision, limit;
-    protobuf_t next; /* the key at which the next page begins */
-    protobuf_t response;
-    pairs_t page;
+    Etcd__RangeRequest request; /* for the next page */
+    uint8_t *next_key;          /* the bytes of request.key after the first page */
+    size_t next_key_capacity;
+    Etcd__RangeResponse *response;
+    pairs_t page; /* borrows from `response` */
     bool more;
 } scan_t;
 
-static int page_ask(migration_t *self, const scan_t *scan, bytes_t *response) {
-    protobuf_t request = range_request(self, scan->next.data, scan->next.size);
-    protobuf_number_add(&request, RANGE_LIMIT, scan->limit);
-    protobuf_number_add(&request, RANGE_REVISION, scan->revision);
-    request.failed = request.failed || scan->next.failed;
-    return source_call(self, "etcdserverpb.KV/Range", &request, response);
-}
-
-static bool page_decode(migration_t *self, scan_t *scan, bytes_t response) {
-    pairs_t *page = &scan->page;
-    page->count = 0;
-    scan->more = protobuf_number(response, RANGE_MORE);
-    for (bytes_t pair; protobuf_next(&response, RANGE_PAIRS, &pair);) {
-        if (!ARRAY_RESERVE(page->items, page->capacity, page->count + 1))
-            return migration_out_of_memory(self);
-        page->items[page->count++] = (pair_t){.key = protobuf_bytes(pair, PAIR_KEY),
-                                              .value = protobuf_bytes(pair, PAIR_VALUE),
-                                              .lease = (int64_t) protobuf_number(pair, PAIR_LEASE),
-                                              .created = protobuf_number(pair, PAIR_CREATED),
-                                              .modified = protobuf_number(pair, PAIR_MODIFIED)};
-    }
-    if (!page->count) {
-        scan->more = false;
-        return true;
-    }
-    bytes_t last = page->items[page->count - 1].key;
-    scan->next.size = 0;
-    protobuf_append(&scan->next, last.data, last.size);
-    protobuf_append(&scan->next, "", 1);
+/* The next page begins at the last key with a zero byte appended. */
+static bool scan_advance(migration_t *self, scan_t *scan, slice_t last) {
+    if (!ARRAY_RESERVE(scan->next_key, scan->next_key_capacity, last.size + 1))
+        return migration_out_of_memory(self);
+    memcpy(scan->next_key, last.data, last.size);
+    scan->next_key[last.size] = 0;
+    scan->request.key = bound_field(scan->next_key, last.size + 1);
     return true;
 }
 
+static bool page_fill(migration_t *self, scan_t *scan) {
+    const Etcd__RangeResponse *response = scan->response;
+    pairs_t *page = &scan->page;
+    if (!ARRAY_RESERVE(page->items, page->capacity, response->n_kvs))
+        return migration_out_of_memory(self);
+    page->count = response->n_kvs;
+    for (size_t i = 0; i < page->count; i++) {
+        const Etcd__KeyValue *pair = response->kvs[i];
+        page->items[i] = (pair_t){.key = grpc_bytes(pair->key),
+                                  .value = grpc_bytes(pair->value),
+                                  .lease = pair->lease,
+                                  .created = (uint64_t) pair->create_revision,
+                                  .modified = (uint64_t) pair->mod_revision};
+    }
+    scan->more = response->more && page->count;
+    return !scan->more || scan_advance(self, scan, page->items[page->count - 1].key);
+}
+
 static bool page_read(migration_t *self, scan_t *scan) {
-    bytes_t response;
+    Etcd__RangeRequest *request = &scan->request;
     int status;
-    while ((status = page_ask(self, scan, &response)) == GRPC_TOO_LARGE && scan->limit > 1)
-        scan->limit = (scan->limit + PAGE_SHRINK_FACTOR - 1) / PAGE_SHRINK_FACTOR;
-    if (!source_status_check(self, status) || !response_keep(self, &response, &scan->response))
-        return false;
-    if (response.size < PAGE_SMALL_BYTES && scan->limit < PAGE_MOST_KEYS)
-        scan->limit *= 2;
-    return page_decode(self, scan, response);
+    grpc_response_free(scan->response);
+    while (!(scan->response = source_call(self, ETCD_METHOD_RANGE, &request->base,
+                                          &etcd__range_response__descriptor, &status))) {
+        if (status != GRPC_TOO_LARGE || request->limit == 1)
+            return source_status_check(self, status);
+        request->limit = (request->limit + PAGE_SHRINK_FACTOR - 1) / PAGE_SHRINK_FACTOR;
+    }
+    if (etcd__range_response__get_packed_size(scan->response) < PAGE_SMALL_BYTES &&
+        request->limit < PAGE_MOST_KEYS)
+        request->limit *= 2;
+    return page_fill(self, scan);
 }
 
 bool source_pages_visit(migration_t *self, const source_state_t *state, source_page_fn *visit,
                         void *hint) {
-    scan_t scan = {.revision = state->revision, .limit = PAGE_FIRST_KEYS, .more = true};
+    assert(state->revision); /* etcd would read each page at its newest revision */
+    scan_t scan = {.request = range_request(self), .more = true};
+    scan.request.revision = (int64_t) state->revision;
+    scan.request.limit = PAGE_FIRST_KEYS;
     uint64_t keys = 0;
     bool ok = true;
-    protobuf_append(&scan.next, self->start.bytes, self->start.size);
     while (ok && scan.more && keys <= state->keys) {
         ok = page_read(self, &scan);
         keys += scan.page.count;
         ok = ok && visit(self, &scan.page, hint) && leases_renew(self, false);
     }
-    free(scan.next.data);
-    free(scan.response.data);
+    free(scan.next_key);
+    grpc_response_free(scan.response);
     free(scan.page.items);
     if (ok && keys != state->keys)
         return migration_fail(self, EXIT_PROTOCOL,
@@ -219,25 +225,24 @@ bool source_pages_visit(migration_t *self, const source_state_t *state, source_p
 /* ---- leases ---- */
 
 bool source_lease_read(migration_t *self, int64_t id, source_lease_t *out) {
-    protobuf_t request = {0};
-    bytes_t response;
-    protobuf_number_add(&request, LEASE_ID, (uint64_t) id);
-    if (!source_status_check(
-            self, source_call(self, "etcdserverpb.Lease/LeaseTimeToLive", &request, &response)))
+    Etcd__LeaseTimeToLiveRequest request = ETCD__LEASE_TIME_TO_LIVE_REQUEST__INIT;
+    request.id = id;
+    Etcd__LeaseTimeToLiveResponse *response =
+        source_read(self, ETCD_METHOD_LEASE_TIME_TO_LIVE, &request.base,
+                    &etcd__lease_time_to_live_response__descriptor);
+    if (!response)
         return false;
-    out->left_s = (int64_t) protobuf_number(response, LEASE_LEFT);
-    out->granted_s = protobuf_number(response, LEASE_GRANTED);
+    *out = (source_lease_t){.left_s = response->ttl, .granted_s = (uint64_t) response->grantedttl};
+    grpc_response_free(response);
     return true;
 }
 
 bool source_leases_visit(migration_t *self, source_lease_fn *visit) {
-    protobuf_t request = {0}, copy = {0};
-    bytes_t response;
-    bool ok = source_status_check(
-                  self, source_call(self, "etcdserverpb.Lease/LeaseLeases", &request, &response)) &&
-              response_keep(self, &response, &copy);
-    for (bytes_t lease; ok && protobuf_next(&response, LEASE_LIST, &lease);)
-        ok = visit(self, (int64_t) protobuf_number(lease, LEASE_ID));
-    free(copy.data);
+    Etcd__LeaseLeasesResponse *response =
+        source_read(self, ETCD_METHOD_LEASE_LEASES, NULL, &etcd__lease_leases_response__descriptor);
+    bool ok = response != NULL;
+    for (size_t i = 0; ok && i < response->n_leases; i++)
+        ok = visit(self, response->leases[i]->id);
+    grpc_response_free(response);
     return ok;
 }

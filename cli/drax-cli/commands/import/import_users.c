@@ -1,60 +1,62 @@
 /* import_users.c: copies the users and roles of a running etcd (see import_etcd.h). */
-#include <stdlib.h>
-
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/import/import_etcd.h"
 
-/* The numbers of the fields in etcd's messages. */
-enum { REQUEST_NAME = 1, LIST_NAMES = 2, STATUS_ENABLED = 2 };
+typedef bool copy_fn(migration_t *self, const Import__Name *request);
 
-static bool one_copy(migration_t *self, bool role, bytes_t name) {
-    protobuf_t request = {0};
-    bytes_t response;
-    protobuf_bytes_add(&request, REQUEST_NAME, name.data, name.size);
-    int status = source_call(self, role ? "etcdserverpb.Auth/RoleGet" : "etcdserverpb.Auth/UserGet",
-                             &request, &response);
-    if (!source_status_check(self, status))
+static bool role_copy(migration_t *self, const Import__Name *request) {
+    Etcd__RoleGetResponse *role = source_read(self, ETCD_METHOD_ROLE_GET, &request->base,
+                                              &etcd__role_get_response__descriptor);
+    if (!role)
         return false;
-    int error = role ? access_role_import(&self->access, name, response)
-                     : access_user_import(&self->access, name, response);
-    return migration_check(self, error, role ? "add a role" : "add a user");
+    int error = access_role_import(&self->access, grpc_bytes(request->name), role);
+    grpc_response_free(role);
+    return migration_check(self, error, "add a role");
 }
 
-/* Copies all roles, or else all users, unless `users_omitted` gets a reason not to. */
-static bool all_copy(migration_t *self, bool roles) {
-    protobuf_t request = {0}, names = {0};
-    bytes_t response;
-    int status =
-        source_call(self, roles ? "etcdserverpb.Auth/RoleList" : "etcdserverpb.Auth/UserList",
-                    &request, &response);
+static bool user_copy(migration_t *self, const Import__Name *request) {
+    Import__Names *roles =
+        source_read(self, ETCD_METHOD_USER_GET, &request->base, &import__names__descriptor);
+    if (!roles)
+        return false;
+    int error = access_user_import(&self->access, grpc_bytes(request->name), roles);
+    grpc_response_free(roles);
+    return migration_check(self, error, "add a user");
+}
+
+/* Copies everything that the method `list` names, unless `users_omitted` gets a reason not to. */
+static bool all_copy(migration_t *self, etcd_method_t list, copy_fn *copy) {
+    int status;
+    Import__Names *names = source_call(self, list, NULL, &import__names__descriptor, &status);
     if (status == GRPC_PERMISSION_DENIED)
         self->users_omitted = "only a user with etcd's role root may read them";
     if (status == GRPC_UNIMPLEMENTED)
         self->users_omitted = "the server does not list them";
-    if (self->users_omitted || !source_status_check(self, status))
-        return self->code == EXIT_OK;
-    protobuf_append(&names, response.data, response.size);
-    bool ok = !names.failed || migration_out_of_memory(self);
-    bytes_t rest = {names.data, names.size};
-    for (bytes_t name; ok && !self->users_omitted && protobuf_next(&rest, LIST_NAMES, &name);) {
-        if (self->settings->prefix[0])
-            self->users_omitted = "with --prefix, their rights could cover other keys of Drax";
-        else
-            ok = one_copy(self, roles, name);
+    if (!names)
+        return self->users_omitted ? self->code == EXIT_OK : source_status_check(self, status);
+    if (names->n_names && self->settings->prefix[0])
+        self->users_omitted = "with --prefix, their rights could cover other keys of Drax";
+    bool ok = true;
+    for (size_t i = 0; ok && !self->users_omitted && i < names->n_names; i++) {
+        Import__Name request = IMPORT__NAME__INIT;
+        request.name = names->names[i];
+        ok = copy(self, &request);
     }
-    free(names.data);
+    grpc_response_free(names);
     return ok;
 }
 
 bool users_copy(migration_t *self) {
-    protobuf_t request = {0};
-    bytes_t response;
-    int status = source_call(self, "etcdserverpb.Auth/AuthStatus", &request, &response);
-    if (status == GRPC_OK)
-        self->protected = protobuf_number(response, STATUS_ENABLED);
+    int status;
+    Etcd__AuthStatusResponse *response = source_call(
+        self, ETCD_METHOD_AUTH_STATUS, NULL, &etcd__auth_status_response__descriptor, &status);
+    if (response)
+        self->protected = response->enabled;
     else /* etcd 3.4 has no such call */
         self->protected = status == GRPC_PERMISSION_DENIED || source_checks_passwords(self);
-    return all_copy(self, true) && (self->users_omitted || all_copy(self, false));
+    grpc_response_free(response);
+    return all_copy(self, ETCD_METHOD_ROLE_LIST, role_copy) &&
+           (self->users_omitted || all_copy(self, ETCD_METHOD_USER_LIST, user_copy));
 }
 
 void users_report(const migration_t *self) {

@@ -1,19 +1,20 @@
-/* grpc.c: see grpc.h. */
-#include "cli/drax-cli/commands/import/grpc.h"
+/* grpc_client.c: see grpc_client.h. */
+#include "cli/drax-cli/commands/import/grpc_client.h"
 
 #include <curl/curl.h>
 #include <dlfcn.h>
-#include <endian.h>
 #include <openssl/ssl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/array.h"
 #include "broker/x509/chain.h"
 
 #define LIBRARY "libcurl.so.4"
 #define OWN_TLS_LIBRARY "OpenSSL/" OPENSSL_MSTR(OPENSSL_VERSION_MAJOR) "."
-#define FRAME_HEAD_BYTES 5u /* a flag for compression, and the message's size */
+#define NO_STATUS (-1)
+#define MALLOC_OVERHEAD_BYTES 16u
 #define POLL_MS 2
 #define STATUS_HEADER "grpc-status:"
 #define MESSAGE_HEADER "grpc-message:"
@@ -34,6 +35,12 @@
     ROW(slist_append)                                                                              \
     ROW(slist_free_all)
 
+/* One framed message. */
+typedef struct frame {
+    uint8_t *data;
+    size_t size, capacity;
+} frame_t;
+
 struct grpc {
     grpc_settings_t settings;
 #define MEMBER(name) __typeof__(curl_##name) *(name);
@@ -41,10 +48,11 @@ struct grpc {
     __typeof__(SSL_CTX_set_cert_verify_callback) *verify_set; /* from libcurl's libssl */
     CURLM *multi; /* it and `curl` are NULL before the first call */
     CURL *curl;
-    protobuf_t request, response;
+    frame_t request, response;
     bool connected; /* the last call was answered, so its connection should be open */
-    bool too_large;
-    long status; /* the server's; -1: it has sent none */
+    int shortage; /* why the response is not kept: GRPC_TOO_LARGE or GRPC_NO_SYSTEM; else GRPC_OK */
+    size_t decoded_bytes;
+    long status; /* the server's, or NO_STATUS */
     char problem[2 * CURL_ERROR_SIZE];
     char curl_problem[CURL_ERROR_SIZE];
 };
@@ -58,11 +66,17 @@ static int fail(grpc_t *self, int code, const char *text) {
 
 static size_t body_received(char *data, size_t one, size_t size, void *hint) {
     grpc_t *self = hint;
+    frame_t *frame = &self->response;
     (void) one;
-    self->too_large = self->response.size + size > GRPC_RESPONSE_BYTES;
-    if (!self->too_large)
-        protobuf_append(&self->response, data, size);
-    return self->too_large || self->response.failed ? 0 : size;
+    if (frame->size + size > GRPC_RESPONSE_BYTES)
+        self->shortage = GRPC_TOO_LARGE;
+    else if (!ARRAY_RESERVE(frame->data, frame->capacity, frame->size + size))
+        self->shortage = GRPC_NO_SYSTEM;
+    if (self->shortage != GRPC_OK || size == 0)
+        return 0;
+    memcpy(frame->data + frame->size, data, size);
+    frame->size += size;
+    return size;
 }
 
 /* libcurl passes trailers as headers. HTTP/2 has all names in lower case. */
@@ -79,11 +93,14 @@ static size_t header_received(char *data, size_t one, size_t size, void *hint) {
     return size;
 }
 
+static int shortage_fail(grpc_t *self) {
+    return fail(self, self->shortage,
+                self->shortage == GRPC_TOO_LARGE ? "the response is too large" : "out of memory");
+}
+
 static int transfer_fail(grpc_t *self, CURLcode code) {
-    if (self->too_large)
-        return fail(self, GRPC_TOO_LARGE, "the response is too large");
-    if (self->response.failed)
-        return fail(self, GRPC_NO_SYSTEM, "out of memory");
+    if (self->shortage != GRPC_OK)
+        return shortage_fail(self);
     fail(self, 0, self->curl_problem[0] ? self->curl_problem : self->easy_strerror(code));
     switch (code) {
     case CURLE_UNSUPPORTED_PROTOCOL:
@@ -98,18 +115,44 @@ static int transfer_fail(grpc_t *self, CURLcode code) {
     }
 }
 
-static int response_open(grpc_t *self, bytes_t *out) {
-    const protobuf_t *frame = &self->response;
-    uint32_t size = 0;
-    if (self->status > 0 && self->status <= GRPC_UNAUTHENTICATED)
+static void *decoded_alloc(void *hint, size_t size) {
+    grpc_t *self = hint;
+    self->decoded_bytes += size + MALLOC_OVERHEAD_BYTES;
+    bool allowed = self->decoded_bytes <= GRPC_DECODED_BYTES;
+    void *memory = allowed ? malloc(size) : NULL;
+    if (!memory)
+        self->shortage = allowed ? GRPC_NO_SYSTEM : GRPC_TOO_LARGE;
+    return memory;
+}
+
+static void decoded_free(void *hint, void *memory) {
+    (void) hint;
+    free(memory);
+}
+
+/* protobuf-c recurses only as deep as the type nests, and no response that is used here contains a
+ * message of its own type. */
+static int response_decode(grpc_t *self, const ProtobufCMessageDescriptor *type, void **out) {
+    const frame_t *frame = &self->response;
+    if (self->status > GRPC_OK && self->status < GRPC_CODE_END)
         return (int) self->status;
-    bool framed = frame->size >= FRAME_HEAD_BYTES && frame->data[0] == 0;
-    if (framed)
-        memcpy(&size, frame->data + 1, sizeof size);
-    if (self->status != 0 || !framed || be32toh(size) != frame->size - FRAME_HEAD_BYTES)
+    if (self->status != GRPC_OK || frame->size < GRPC_PREFIX_BYTES ||
+        grpc_prefix_compressed(frame->data) ||
+        grpc_prefix_size(frame->data) != frame->size - GRPC_PREFIX_BYTES)
         return fail(self, GRPC_MISCONFIGURED, "the server did not send a gRPC response");
-    *out = (bytes_t){frame->data + FRAME_HEAD_BYTES, frame->size - FRAME_HEAD_BYTES};
-    return GRPC_OK;
+    ProtobufCAllocator allocator = {decoded_alloc, decoded_free, self};
+    self->decoded_bytes = 0;
+    *out = protobuf_c_message_unpack(type, &allocator, frame->size - GRPC_PREFIX_BYTES,
+                                     frame->data + GRPC_PREFIX_BYTES);
+    if (*out)
+        return GRPC_OK;
+    if (self->shortage != GRPC_OK)
+        return shortage_fail(self);
+    return fail(self, GRPC_INTERNAL, "the response is not valid protobuf");
+}
+
+void grpc_response_free(void *response) {
+    protobuf_c_message_free_unpacked(response, NULL);
 }
 
 /* ---- connecting ---- */
@@ -184,18 +227,19 @@ static int curl_open(grpc_t *self) {
 
 /* ---- calling ---- */
 
-static bool request_set(grpc_t *self, const char *method, const protobuf_t *message) {
+static bool request_set(grpc_t *self, const grpc_request_t *request) {
     const char *base = self->settings.url;
-    uint32_t size = htobe32((uint32_t) message->size);
+    frame_t *frame = &self->request;
+    size_t size = protobuf_c_message_get_packed_size(request->message);
+    if (!ARRAY_RESERVE(frame->data, frame->capacity, GRPC_PREFIX_BYTES + size))
+        return false;
+    grpc_prefix_write(frame->data, size);
+    frame->size = GRPC_PREFIX_BYTES +
+                  protobuf_c_message_pack(request->message, frame->data + GRPC_PREFIX_BYTES);
+    assert(request->path[0] == '/');
+    const char *path = request->path + (base[0] && base[strlen(base) - 1] == '/');
     char *url;
-    self->request.size = 0;
-    protobuf_append(&self->request, "", 1);
-    protobuf_append(&self->request, &size, sizeof size);
-    protobuf_append(&self->request, message->data, message->size);
-    bool slashed = base[0] && base[strlen(base) - 1] == '/';
-    if (message->failed || self->request.failed ||
-        asprintf(&url, "%s%s%s%s", scheme_missing(&self->settings), base, slashed ? "" : "/",
-                 method) < 0)
+    if (asprintf(&url, "%s%s%s", scheme_missing(&self->settings), base, path) < 0)
         return false;
     CURLcode code = self->easy_setopt(self->curl, CURLOPT_URL, url);
     free(url);
@@ -211,7 +255,7 @@ static struct curl_slist *headers_new(const grpc_t *self, const char *token) {
         return NULL;
     struct curl_slist *headers = self->slist_append(NULL, line);
     free(line);
-    if (headers && self->slist_append(headers, "content-type: application/grpc") &&
+    if (headers && self->slist_append(headers, "content-type: " GRPC_CONTENT_TYPE) &&
         self->slist_append(headers, "te: trailers"))
         return headers;
     self->slist_free_all(headers);
@@ -237,8 +281,8 @@ static CURLcode perform(grpc_t *self) {
 static CURLcode transfer(grpc_t *self) {
     long version = self->connected ? CURL_HTTP_VERSION_2 : CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE;
     self->response.size = 0;
-    self->too_large = false;
-    self->status = -1;
+    self->shortage = GRPC_OK;
+    self->status = NO_STATUS;
     self->problem[0] = self->curl_problem[0] = '\0';
     self->easy_setopt(self->curl, CURLOPT_HTTP_VERSION, version);
     self->easy_setopt(self->curl, CURLOPT_FRESH_CONNECT, (long) !self->connected);
@@ -247,24 +291,32 @@ static CURLcode transfer(grpc_t *self) {
     return result;
 }
 
-int grpc_call(grpc_t *self, const char *method, const char *token, const protobuf_t *request,
-              bytes_t *response) {
+static int call_make(grpc_t *self, const grpc_request_t *request, const char *token,
+                     void **response) {
     int code = self->curl ? GRPC_OK : curl_open(self);
     if (code != GRPC_OK)
         return code;
-    struct curl_slist *headers =
-        request_set(self, method, request) ? headers_new(self, token) : NULL;
+    struct curl_slist *headers = request_set(self, request) ? headers_new(self, token) : NULL;
     if (!headers)
         return fail(self, GRPC_NO_SYSTEM, "out of memory");
     self->easy_setopt(self->curl, CURLOPT_HTTPHEADER, headers);
     bool reused = self->connected;
     CURLcode result = transfer(self);
-    if (reused && !self->connected && !self->too_large) /* the server may have closed it */
+    /* The server may have closed the connection. */
+    if (reused && !self->connected && self->shortage != GRPC_TOO_LARGE)
         result = transfer(self);
     self->easy_setopt(self->curl, CURLOPT_HTTPHEADER, (struct curl_slist *) NULL);
     self->slist_free_all(headers);
-    return result == CURLE_OK || self->status > 0 ? response_open(self, response)
-                                                  : transfer_fail(self, result);
+    if (result != CURLE_OK && self->status <= GRPC_OK)
+        return transfer_fail(self, result);
+    return response_decode(self, request->response_type, response);
+}
+
+void *grpc_call(grpc_t *self, const grpc_request_t *request, const char *token, int *status) {
+    void *response = NULL;
+    *status = call_make(self, request, token, &response);
+    assert((response != NULL) == (*status == GRPC_OK));
+    return response;
 }
 
 const char *grpc_problem(const grpc_t *self) {
