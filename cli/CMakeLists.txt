@@ -26,9 +26,9 @@ add_library(drax_cli_text STATIC ${DRAX_CLI_TEXT_SOURCES} drax-cli/bench/histogr
 target_link_libraries(drax_cli_text PUBLIC drax_options drax_client drax_text PkgConfig::JANSSON)
 
 # The status of all members, for drax-cli and drax-web.
-file(GLOB DRAX_SURVEY_SOURCES CONFIGURE_DEPENDS survey/*.c)
-add_library(drax_survey STATIC ${DRAX_SURVEY_SOURCES})
-target_link_libraries(drax_survey PUBLIC drax_cli_text Threads::Threads)
+file(GLOB DRAX_STATUS_SOURCES CONFIGURE_DEPENDS status/*.c)
+add_library(drax_cli_status STATIC ${DRAX_STATUS_SOURCES})
+target_link_libraries(drax_cli_status PUBLIC drax_cli_text Threads::Threads)
 
 # drax-cli: stands on include/ alone, and on ZeroMQ for the context that the connections of bench share; on
 # libdrax_node to restore a home.
@@ -43,7 +43,7 @@ set_target_properties(drax_cli PROPERTIES
   INSTALL_RPATH "$ORIGIN/../${CMAKE_INSTALL_LIBDIR}"
 )
 target_link_libraries(drax_cli PRIVATE drax_password PkgConfig::BSD
-  drax_survey drax_node PkgConfig::EDIT PkgConfig::ZMQ
+  drax_cli_status drax_node PkgConfig::EDIT PkgConfig::ZMQ
   drax_etcd_messages drax_import_names drax_x509 OpenSSL::Crypto)
 install(TARGETS drax_cli RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 

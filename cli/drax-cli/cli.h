@@ -116,7 +116,7 @@ typedef struct named {
 } named_t;
 
 /* The command, by its own name or another tool's, in any case. */
-named_t habit_command(const char *first, const char *second);
+named_t alias_command(const char *first, const char *second);
 
 /* Finds the command among `words`, which end with NULL, reads its flags and arguments, connects,
  * and runs it. Gives the exit code. */

@@ -56,7 +56,7 @@ static const char *command_nearest(const char *first, const char *second) {
 }
 
 int command_unknown(const char *first, const char *second) {
-    const char *advice = habit_command_advice(first, second);
+    const char *advice = alias_command_advice(first, second);
     const char *nearest = command_nearest(first, second);
     bool family = family_print(first, false);
     char typed[128];
@@ -76,7 +76,7 @@ int help_print(const char *first, const char *second) {
         program_help_print();
         return EXIT_OK;
     }
-    const command_t *command = habit_command(first, second ? second : "").command;
+    const command_t *command = alias_command(first, second ? second : "").command;
     bool family = !second && family_print(first, false);
     if (!command && !family)
         return command_unknown(first, second ? second : "");

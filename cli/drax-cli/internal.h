@@ -3,7 +3,7 @@
  *   main.c     the program, its client and the exit code
  *   parse.c    flags and arguments
  *   help.c     help texts, and errors for unknown commands
- *   habits.c   commands and flags from etcdctl, redis-cli and consul kv
+ *   aliases.c  commands and flags from etcdctl, redis-cli and consul kv
  *   list.c     the list of all commands
  */
 #ifndef DRAX_CLI_INTERNAL_H
@@ -28,19 +28,19 @@ int help_print(const char *first, const char *second);
 int command_unknown(const char *first, const char *second);
 void command_help_print(const command_t *command);
 
-/* ---- habits.c ---- */
+/* ---- aliases.c ---- */
 
 /* Whether `word` precedes commands in another tool, like `kv` in consul, and is ignored here. */
-bool habit_filler(const char *word);
+bool alias_filler(const char *word);
 /* Translates another tool's flag to ours, possibly with =VALUE, or returns NULL. Neither has its
  * dashes. */
-const char *habit_flag(const command_t *command, const char *flag);
+const char *alias_flag(const command_t *command, const char *flag);
 
 /* Advice for an unknown command, an unknown flag, or the wrong number of arguments. Each returns
  * NULL if it has none. */
-const char *habit_command_advice(const char *first, const char *second);
-const char *habit_flag_advice(const char *flag);
-const char *habit_arguments_advice(const cli_t *cli);
+const char *alias_command_advice(const char *first, const char *second);
+const char *alias_flag_advice(const char *flag);
+const char *alias_arguments_advice(const cli_t *cli);
 
 /* ---- list.c ---- */
 

@@ -60,7 +60,7 @@ int cli_run(cli_t *cli, char **words) {
     parse_t parse = globals_parse(cli, &words);
     if (parse != PARSE_ON)
         return parse_end(cli, parse);
-    named_t named = habit_command(words[0] ? words[0] : "", words[0] && words[1] ? words[1] : "");
+    named_t named = alias_command(words[0] ? words[0] : "", words[0] && words[1] ? words[1] : "");
     if (!named.command)
         return nameless_run(cli, words);
     cli->command = named.command;

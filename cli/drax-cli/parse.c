@@ -66,7 +66,7 @@ static typed_t flag_find(const cli_t *cli, char *word) {
     typed_t typed = {.option = two ? option_abbreviated(cli, word) : option_named(cli, name),
                      .value = value_of(word)};
     snprintf(typed.name, sizeof typed.name, "%.*s", (int) strcspn(name, "="), name);
-    const char *ours = habit_flag(cli->command, typed.name);
+    const char *ours = alias_flag(cli->command, typed.name);
     if (typed.option != OPTION_NONE)
         return typed;
     if (ours) {
@@ -82,7 +82,7 @@ static typed_t flag_find(const cli_t *cli, char *word) {
 }
 
 static parse_t flag_unknown(const cli_t *cli, const char *word, const char *name) {
-    const char *advice = habit_flag_advice(name);
+    const char *advice = alias_flag_advice(name);
     nearest_t nearest = {.word = name};
     for (int i = 0; flag_at(cli, i)->name; i++)
         nearest_add(&nearest, flag_at(cli, i)->name);
@@ -188,13 +188,13 @@ static bool dashed(const char *word) {
 
 parse_t globals_parse(cli_t *cli, char ***words) {
     parse_t parse = PARSE_ON;
-    while (parse == PARSE_ON && **words && (dashed(**words) || habit_filler(**words))) {
+    while (parse == PARSE_ON && **words && (dashed(**words) || alias_filler(**words))) {
         char **at = *words;
         /* Otherwise redis-cli's -h HOST would print the help, do nothing, and exit with 0. */
         if (strcmp(at[0], "-h") == 0 && at[1] && at[2] && !dashed(at[1]) &&
-            !habit_command(at[1], at[2]).command)
+            !alias_command(at[1], at[2]).command)
             return flag_unknown(cli, at[0], "h");
-        if (strcmp(at[0], "--") == 0 || habit_filler(at[0]))
+        if (strcmp(at[0], "--") == 0 || alias_filler(at[0]))
             ++*words;
         else
             parse = flag_parse(cli, words);
@@ -234,7 +234,7 @@ static parse_t arguments_check(const cli_t *cli) {
     bool few = cli->argument_count < command->min;
     if (!few && cli->argument_count <= command->max)
         return PARSE_ON;
-    const char *advice = habit_arguments_advice(cli);
+    const char *advice = alias_arguments_advice(cli);
     cli_fail(EXIT_USAGE, "%s%s%s; usage: drax-cli %s%s%s",
              few ? "an argument is missing" : "too many arguments", advice ? "; " : "",
              advice ? advice : "", command->name, command->usage[0] ? " " : "", command->usage);

@@ -11,5 +11,5 @@ set_target_properties(drax_web PROPERTIES
   RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin
   INSTALL_RPATH "$ORIGIN/../${CMAKE_INSTALL_LIBDIR}"
 )
-target_link_libraries(drax_web PRIVATE drax_survey drax_broker PkgConfig::HTTPD)
+target_link_libraries(drax_web PRIVATE drax_cli_status drax_broker PkgConfig::HTTPD)
 install(TARGETS drax_web RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

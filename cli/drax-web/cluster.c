@@ -1,4 +1,4 @@
-/* cluster.c: serves /api/cluster, the report of survey.h. The report is cached, so the members are
+/* cluster.c: serves /api/cluster, the report of collector.h. The report is cached, so the members are
  * queried at most five times a second, however many browsers are open. */
 #include "cli/drax-web/web.h"
 
@@ -16,7 +16,7 @@ static void status_trim(json_t *holder) {
 
 static void report_renew(web_t *self) {
     json_decref(self->report);
-    self->report_error = survey_take(self->survey, MEMBER_TIMEOUT_MS, &self->report);
+    self->report_error = collector_report(self->collector, MEMBER_TIMEOUT_MS, &self->report);
     self->report_us = stats_now_us(self->stats);
     const json_t *members = json_object_get(self->report, "members");
     status_trim(self->report);

@@ -25,8 +25,8 @@ static int node_connect(web_t *self) {
         drax_discovery_set(self->drax, false); /* it reports on its own node only */
         error = drax_timeout_set(self->drax, CALL_TIMEOUT_MS);
     }
-    self->survey = error ? NULL : survey_new(self->drax);
-    return error || self->survey ? error : DRAX_ERR_NO_MEMORY;
+    self->collector = error ? NULL : collector_new(self->drax);
+    return error || self->collector ? error : DRAX_ERR_NO_MEMORY;
 }
 
 static int serve(web_t *self, const sigset_t *ends) {
@@ -76,7 +76,7 @@ int main(int argc, char **argv) {
     (void) pthread_sigmask(SIG_BLOCK, &ends, NULL);
     int code = serve(&self, &ends);
     json_decref(self.report);
-    survey_destroy(&self.survey);
+    collector_destroy(&self.collector);
     drax_destroy(&self.drax);
     return code;
 }

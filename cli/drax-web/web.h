@@ -25,8 +25,8 @@
 #include "broker/base/web_user.h"
 #include "broker/config/config.h"
 #include "broker/stats/stats.h"
-#include "cli/survey/backups.h"
-#include "cli/survey/survey.h"
+#include "cli/status/backups.h"
+#include "cli/status/collector.h"
 
 /* Shared by the threads of all connections. */
 typedef struct web {
@@ -34,7 +34,7 @@ typedef struct web {
     const stats_t *stats;
     drax_t *drax;
     pthread_mutex_t lock; /* protects the next four fields */
-    survey_t *survey;
+    collector_t *collector;
     json_t *report;
     int report_error;
     uint64_t report_us;

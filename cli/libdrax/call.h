@@ -37,7 +37,7 @@ typedef struct param {
 #define CALL_PARAMS 3
 
 /* No call has these: of a request whose answer is of no interest, of a question about the members
- * (discovery.h), and of a probe (scout.h). */
+ * (discovery.h), and of a probe (failover.h). */
 #define CALL_MSGID_NONE 0u
 #define CALL_MSGID_MEMBERS (UINT32_MAX - 1)
 #define CALL_MSGID_PROBE UINT32_MAX

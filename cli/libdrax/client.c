@@ -131,7 +131,7 @@ static void parent_forget(drax_t *self) {
     client_calls_disown(self);
     for (size_t i = 0; i < self->connection_count; i++)
         connection_disown(&self->connections[i]);
-    self->scout = (scout_t){0};
+    self->failover = (failover_t){0};
     self->context = NULL;
     self->released = NULL;
     self->own_context = self->inherited = false;

@@ -7,7 +7,7 @@
  *   lock.c      locks;  keeper.c   leases, kept alive;  holder.c   who holds a lock
  *   target.c    what `endpoints` stand for;  keys.c   files of keys
  *   wakeup.c    the descriptors: what the driver waits for, and what a host's event loop does
- *   scout.c     whether another endpoint serves better
+ *   failover.c  whether another endpoint serves better
  *   discovery.c which endpoints there are;  context.c   starting ZeroMQ safely
  *   identity.c  which cluster the client belongs to
  *   timers.c    what is due next, so that no turn has to visit every call or keeper
@@ -90,13 +90,13 @@ typedef struct keepers {
     int64_t slept_ms; /* how far CLOCK_BOOTTIME was ahead when all timers were last set */
 } keepers_t;
 
-/* See scout.h. */
-typedef struct scout {
+/* See failover.h. */
+typedef struct failover {
     const connection_t *suspect; /* NULL: none */
     uint64_t since_ms, step_ms;
     connection_t *better; /* NULL, or another that has served since */
     uint64_t better_ms;
-} scout_t;
+} failover_t;
 
 /* See discovery.h. */
 typedef struct discovery {
@@ -135,8 +135,8 @@ struct drax {
     wakeup_t wakeup;
     bool driven; /* a thread is the driver */
     waiter_t *waiters;
-    scout_t scout;
-    uint64_t late_ms; /* scout.c: no call becomes late before this */
+    failover_t failover;
+    uint64_t late_ms; /* failover.c: no call becomes late before this */
     discovery_t discovery;
     identity_t identity;
     callbacks_t callbacks;

@@ -63,7 +63,7 @@ int connection_open(connection_t *self, void *context, int network_fd, uint64_t 
     self->socket_news = self->monitor_news = true; /* perhaps already */
     self->network_fd = network_fd;
     self->socket_fd = self->monitor_fd = -1;
-    pulse_begin(&self->pulse, -1, now_ms);
+    liveness_begin(&self->liveness, -1, now_ms);
     self->socket = zmq_socket(context, ZMQ_DEALER);
     if (!self->socket)
         return errno == ETERM ? DRAX_ENOTFOUND : DRAX_EIO;
@@ -187,7 +187,7 @@ connection_event_t connection_event(connection_t *self, uint64_t now_ms) {
             return CONNECTION_QUIET;
         }
         if (event == ZMQ_EVENT_CONNECTED) {
-            pulse_begin(&self->pulse, value, now_ms);
+            liveness_begin(&self->liveness, value, now_ms);
             continue;
         }
         if (event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
@@ -233,7 +233,7 @@ bool connection_receive(connection_t *self, zmq_msg_t *out) {
             return false;
         }
         if (!zmq_msg_more(out)) {
-            self->pulse.took = true;
+            self->liveness.message_read = true;
             return true;
         }
     }
@@ -284,7 +284,7 @@ static int options_set(void *socket) {
          * lost connection in its next turn, before it sends anything. */
         {ZMQ_RECONNECT_IVL, INT_MAX / 2},
         {ZMQ_HEARTBEAT_IVL, (int) CLIENT_HEARTBEAT_MS},
-        /* ZeroMQ would count a line as dead for as long as one long message takes; pulse.h looks
+        /* ZeroMQ would count a line as dead for as long as one long message takes; liveness.h looks
          * closer. */
         {ZMQ_HEARTBEAT_TIMEOUT, 0},
         {ZMQ_HEARTBEAT_TTL, 0},

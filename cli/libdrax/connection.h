@@ -19,7 +19,7 @@
 #include "broker/limits.h"
 #include "broker/lookup.h"
 #include "broker/pack/payload.h"
-#include "cli/libdrax/endpoints/pulse.h"
+#include "cli/libdrax/endpoints/liveness.h"
 #include "drax.h"
 
 typedef enum { CONNECTION_IDLE, CONNECTION_OPENING, CONNECTION_READY } connection_state_t;
@@ -32,7 +32,7 @@ typedef enum { ORIGIN_NONE, ORIGIN_GIVEN, ORIGIN_LEARNED } origin_t;
 typedef enum {
     FOUND_NOTHING,
     FOUND_OWN,      /* a node of the client's cluster */
-    FOUND_STRANGER, /* a node of another cluster, or of none */
+    FOUND_OTHER_CLUSTER, /* a node of another cluster, or of none */
     FOUND_REFUSAL   /* a node that refused to say */
 } finding_t;
 
@@ -66,7 +66,7 @@ typedef struct connection {
     int socket_fd, monitor_fd;
     /* Why the sockets are to be asked at all (connection.c); the first two are set by who waits. */
     bool socket_news, monitor_news, lookup_news, socket_used;
-    pulse_t pulse;
+    liveness_t liveness;
     bool ended;         /* the context was shut down */
     uint64_t opened_ms; /* when it left IDLE */
     uint64_t retry_ms;  /* IDLE: not to be opened before this */
@@ -81,9 +81,9 @@ typedef struct connection {
     uint64_t node;       /* of the client's cluster that was last known at this address, or 0 */
     finding_t finding;
     uint64_t found_ms;
-    uint64_t stranger; /* FOUND_STRANGER: its cluster id */
+    uint64_t other_cluster; /* FOUND_OTHER_CLUSTER: its cluster id */
     size_t streams;     /* watches that it feeds */
-    uint64_t served_ms; /* when it last gave an answer that needs a majority; see scout.h */
+    uint64_t served_ms; /* when it last gave an answer that needs a majority; see failover.h */
     uint64_t probe_ms;  /* not to be probed before this */
 } connection_t;
 

@@ -31,7 +31,7 @@
 #define CLIENT_RECONNECT_MIN_MS 50u
 #define CLIENT_RECONNECT_MAX_MS 1000u
 #define CLIENT_HEARTBEAT_MS 500u
-/* A connection on which nothing comes for so long is lost; see pulse.h. */
+/* A connection on which nothing comes for so long is lost; see liveness.h. */
 #define CLIENT_SILENCE_MS 2000u
 /* Unsent, or received of a message that is not whole: it is a long one, and takes its time. */
 #define CLIENT_LONG_BYTES 4096
@@ -46,11 +46,11 @@
 #define CLIENT_RETRY_MIN_MS 20u
 #define CLIENT_RETRY_MAX_MS 320u
 
-/* See scout.h. A step is this part of a call's time, and no longer than STEP_MS. A node that only
- * has watches, or locks that wait, is probed every QUIET_MS. */
-#define CLIENT_SCOUT_STEPS 8u
-#define CLIENT_SCOUT_STEP_MS 400u
-#define CLIENT_SCOUT_QUIET_MS 2000u
+/* See failover.h. A step is this part of a call's time, and no longer than STEP_MS. A node that
+ * only has watches, or locks that wait, is probed every QUIET_MS. */
+#define CLIENT_FAILOVER_STEPS 8u
+#define CLIENT_FAILOVER_STEP_MS 400u
+#define CLIENT_FAILOVER_QUIET_MS 2000u
 
 /* See discovery.h. How often a client asks for the members while it makes calls, and otherwise. */
 #define CLIENT_DISCOVERY_BUSY_MS 1000u

@@ -2,7 +2,8 @@
  *
  * All calls go to `current`. A connection that fails, or whose node answers UNAVAILABLE or TIMEOUT,
  * moves `current` on to the next endpoint; answers to what was sent before are still taken from the
- * old one while it stands. One that stands and does not serve is left for one that does: scout.h.
+ * old one while it stands. One that stands and does not serve is left for one that does:
+ * failover.h.
  * Learned endpoints take part only while the given ones fail: discovery.h. Nodes of other clusters
  * take no part: identity.h.
  *
@@ -22,7 +23,7 @@
 #include "cli/libdrax/endpoints/identity.h"
 #include "cli/libdrax/features/keeper.h"
 #include "cli/libdrax/result.h"
-#include "cli/libdrax/endpoints/scout.h"
+#include "cli/libdrax/endpoints/failover.h"
 #include "cli/libdrax/watch.h"
 
 static void network_read(drax_t *self, uint64_t now_ms);
@@ -306,7 +307,7 @@ static void answers_take(drax_t *self, connection_t *connection, uint64_t now_ms
 
 /* The client returns to a given endpoint as soon as that serves again. */
 static void probe_answered(drax_t *self, connection_t *connection, int error, uint64_t now_ms) {
-    scout_answered(self, connection, error, now_ms);
+    failover_probe_answered(self, connection, error, now_ms);
     bool served = error != DRAX_ERR_UNAVAILABLE && error != DRAX_ERR_TIMEOUT;
     if (served && connection->origin == ORIGIN_GIVEN && discovery_in_use(self))
         self->current = (size_t) (connection - self->connections);
@@ -360,7 +361,7 @@ static const char *answer_take(drax_t *self, connection_t *connection, zmq_msg_t
     }
     if (answer.error == DRAX_ERR_UNAVAILABLE || answer.error == DRAX_ERR_TIMEOUT) {
         connection_refused(self, connection, now_ms);
-        if (self->scout.better == &self->connections[self->current])
+        if (self->failover.better == &self->connections[self->current])
             call->sent_ms = now_ms; /* the next attempt will not take as long as this one */
         call_refused(call, answer.error, answer.detail, now_ms);
     } else if (answer.error == DRAX_ERR_PERMISSION_DENIED) {
@@ -369,7 +370,7 @@ static const char *answer_take(drax_t *self, connection_t *connection, zmq_msg_t
         call_deny(call, answer.detail);
     } else {
         if (answer.error == 0 && call->needs_majority)
-            scout_served(self, connection, now_ms);
+            failover_served(self, connection, now_ms);
         served_note(self, connection, call, answer.error, now_ms);
         connection->failed = false;
         call->answered_by = connection;
@@ -393,7 +394,7 @@ static void connection_lost(drax_t *self, connection_t *connection, const char *
     connection_fail(connection, now_ms);
     if (trouble)
         identity_explain(self);
-    scout_lost(self, connection);
+    failover_lost(self, connection);
     current_leave(self, connection);
     watches_lost(self, connection);
     for (call_t *call = self->pending.first, *next; call; call = next) {
@@ -425,7 +426,7 @@ static void later(uint64_t *time_ms, uint64_t other_ms) {
 /* When the answer to a call that was sent counts as missing. */
 static uint64_t attempt_end(const call_t *call) {
     uint64_t since_ms = call->sent_ms;
-    later(&since_ms, call->on->pulse.moved_ms);
+    later(&since_ms, call->on->liveness.progress_ms);
     return since_ms + call->attempt_ms;
 }
 
@@ -447,13 +448,13 @@ static uint64_t call_next_ms(const drax_t *self, const call_t *call) {
 void router_call_schedule(drax_t *self, call_t *call) {
     timers_set(&self->call_timers, &call->timer, call, call_next_ms(self, call));
     if (call->state == CALL_SENT)
-        scout_call_note(self, call);
+        failover_call_note(self, call);
 }
 
 /* A raft port takes connections and drops what clients send. A gateway answers, at the latest after
  * LIMIT_REQUEST_TIMEOUT_MS. */
 static const char *silence_text(const call_t *call, uint64_t now_ms) {
-    if (call->on->heard || call->on->pulse.moved_ms || strstr(call->on->address, "://"))
+    if (call->on->heard || call->on->liveness.progress_ms || strstr(call->on->address, "://"))
         return "no answer";
     if (call->needs_majority && now_ms - call->sent_ms <= LIMIT_REQUEST_TIMEOUT_MS)
         return "no answer: the node is slow or has no quorum, or this is its raft port";
@@ -462,7 +463,7 @@ static const char *silence_text(const call_t *call, uint64_t now_ms) {
 }
 
 static const char *opening_text(const connection_t *connection) {
-    if (connection->pulse.fd < 0)
+    if (connection->liveness.fd < 0)
         return "cannot connect in time";
     return "cannot connect, although the port is open: it is a node's --http port or belongs to "
            "another program, or the node is hung";
@@ -494,7 +495,7 @@ void router_call_expire(drax_t *self, call_t *call, uint64_t now_ms) {
 static void deadlines_extend(drax_t *self, const connection_t *connection) {
     for (call_t *call = self->pending.first; call; call = call->next)
         if (call->on == connection && call->unhurried_ms)
-            later(&call->deadline_ms, connection->pulse.moved_ms + call->unhurried_ms);
+            later(&call->deadline_ms, connection->liveness.progress_ms + call->unhurried_ms);
 }
 
 static void call_timer_run(drax_t *self, call_t *call, uint64_t now_ms) {
@@ -514,10 +515,10 @@ static void call_timer_run(drax_t *self, call_t *call, uint64_t now_ms) {
 static void timers_run(drax_t *self, uint64_t now_ms) {
     for (size_t i = 0; i < self->connection_count; i++) {
         connection_t *connection = &self->connections[i];
-        uint64_t moved_ms = connection->pulse.moved_ms;
-        if (connection->state == CONNECTION_READY && !pulse_check(&connection->pulse, now_ms))
+        uint64_t moved_ms = connection->liveness.progress_ms;
+        if (connection->state == CONNECTION_READY && !liveness_check(&connection->liveness, now_ms))
             connection_lost(self, connection, "the node stopped responding", now_ms);
-        else if (connection->pulse.moved_ms != moved_ms)
+        else if (connection->liveness.progress_ms != moved_ms)
             deadlines_extend(self, connection);
     }
     for (call_t *call; (call = timers_due(&self->call_timers, now_ms)) != NULL;)
@@ -600,13 +601,13 @@ static bool may_open(const connection_t *connection, uint64_t now_ms) {
 }
 
 static void connections_compare(drax_t *self, uint64_t now_ms) {
-    const connection_t *better = scout_turn(self, now_ms);
+    const connection_t *better = failover_turn(self, now_ms);
     for (size_t i = 0; i < self->connection_count; i++) {
         connection_t *connection = &self->connections[i];
-        if (better && connection == self->scout.suspect &&
+        if (better && connection == self->failover.suspect &&
             !connection_irreplaceable(self, connection))
             connection_lost(self, connection, "the node is not serving requests", now_ms);
-        if (may_open(connection, now_ms) && scout_searches(self, now_ms))
+        if (may_open(connection, now_ms) && failover_searches(self, now_ms))
             (void) connection_begin(self, connection, now_ms);
     }
     if (better)
@@ -675,7 +676,7 @@ static bool carries_calls(const drax_t *self, const connection_t *connection) {
  * endpoint serves. Their watches move. */
 static void connections_retire(drax_t *self, uint64_t now_ms) {
     const connection_t *current = &self->connections[self->current];
-    bool home = current->origin == ORIGIN_GIVEN && serves(current) && !self->scout.suspect;
+    bool home = current->origin == ORIGIN_GIVEN && serves(current) && !self->failover.suspect;
     for (size_t i = 0; i < self->connection_count; i++) {
         connection_t *connection = &self->connections[i];
         bool needed = connection->origin == ORIGIN_GIVEN ||
@@ -752,7 +753,7 @@ static uint64_t timer_next(const drax_t *self, uint64_t now_ms) {
     earlier_or_next(&next_ms, timers_next_ms(&self->keepers.timers), now_ms);
     earlier_or_next(&next_ms, timers_next_ms(&self->call_timers), now_ms);
     earlier(&next_ms, discovery_next_ms(self), now_ms);
-    earlier(&next_ms, scout_next_ms(self, now_ms), now_ms);
+    earlier(&next_ms, failover_next_ms(self, now_ms), now_ms);
     if (self->watches.first)
         earlier(&next_ms, self->watches.check_ms, now_ms);
     for (size_t i = 0; i < self->connection_count; i++) {
@@ -760,7 +761,7 @@ static uint64_t timer_next(const drax_t *self, uint64_t now_ms) {
         if (connection->state == CONNECTION_IDLE && busy(self, now_ms))
             earlier(&next_ms, connection->retry_ms, now_ms);
         if (connection->state == CONNECTION_READY && (self->pending.first || self->watches.first))
-            earlier(&next_ms, connection->pulse.look_ms, now_ms);
+            earlier(&next_ms, connection->liveness.check_ms, now_ms);
         if (connection->state != CONNECTION_OPENING)
             continue;
         earlier(&next_ms, hedge_end(self, connection), now_ms);

@@ -279,7 +279,7 @@ connection_t *watches_mute(drax_t *self, uint64_t now_ms) {
     self->watches.check_ms = now_ms + CLIENT_WATCH_CHECK_MS;
     for (drax_watch_t *watch = self->watches.first; watch; watch = watch->next)
         if (watch->state == WATCH_STREAMING && now_ms >= watch->heard_ms + CLIENT_WATCH_MUTE_MS &&
-            now_ms >= watch->on->pulse.moved_ms + CLIENT_WATCH_MUTE_MS)
+            now_ms >= watch->on->liveness.progress_ms + CLIENT_WATCH_MUTE_MS)
             return watch->on;
     return NULL;
 }

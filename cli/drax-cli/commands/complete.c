@@ -146,14 +146,14 @@ static const flag_t *flag_with_value(const flag_t *flags, const char *word) {
 
 static void name_take(completion_t *self, const char *word) {
     named_t longer =
-        self->first && !self->arguments ? habit_command(self->first, word) : (named_t){0};
+        self->first && !self->arguments ? alias_command(self->first, word) : (named_t){0};
     if (longer.command && longer.words == 2) {
         self->command = longer.command;
         self->first = longer.command->name;
     } else if (self->first) {
         self->arguments++;
     } else if (strcmp(word, "help") != 0) {
-        self->command = habit_command(word, "").command;
+        self->command = alias_command(word, "").command;
         self->first = word;
     }
 }

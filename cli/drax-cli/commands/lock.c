@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "cli/drax-cli/cli.h"
-#include "cli/drax-cli/commands/keeper.h"
+#include "cli/drax-cli/commands/subreaper.h"
 #include "cli/drax-cli/interrupt.h"
 
 #define TTL_DEFAULT_MS 10000u
@@ -69,7 +69,7 @@ typedef struct holding {
     uint64_t token;
     int signal_fd;
     const char **command; /* command[0] is NULL: none */
-    keeper_t keeper;
+    subreaper_t subreaper;
     bool taken, lost, done;
     int signal; /* that ended the wait for the lock */
     int code;
@@ -80,8 +80,8 @@ static void on_lost(void *arg, drax_lock_t *lock) {
     (void) lock;
     self->lost = true;
     self->code = cli_fail(EXIT_NOT, "LOCK_LOST: the lock was lost");
-    if (self->keeper.pid)
-        keeper_end(&self->keeper);
+    if (self->subreaper.pid)
+        subreaper_end(&self->subreaper);
     else
         self->done = true;
 }
@@ -97,14 +97,14 @@ static int command_start(holding_t *self, uint64_t ttl_ms) {
     if (!environment_set(self))
         return cli_fail(EXIT_SYSTEM, "out of memory");
     uint64_t patience_ms = ttl_ms / 2 < COMMAND_END_MS ? ttl_ms / 2 : COMMAND_END_MS;
-    if (!keeper_start(&self->keeper, self->command, patience_ms))
+    if (!subreaper_start(&self->subreaper, self->command, patience_ms))
         return cli_fail(EXIT_SYSTEM, "cannot start a process: %s", strerror(errno));
     return EXIT_OK;
 }
 
 static void command_reap(holding_t *self) {
     int code, error;
-    if (!keeper_ended(&self->keeper, &code, &error))
+    if (!subreaper_ended(&self->subreaper, &code, &error))
         return;
     self->done = true;
     if (self->lost)
@@ -118,10 +118,10 @@ static void signals_read(holding_t *self) {
     while (read(self->signal_fd, &info, sizeof info) == sizeof info) {
         if (info.ssi_signo == SIGCHLD)
             continue; /* looked for in any case */
-        if (!self->keeper.pid)
+        if (!self->subreaper.pid)
             self->done = true;
         else if (info.ssi_code == SI_USER) /* a terminal has told the command itself */
-            keeper_signal(&self->keeper, (int) info.ssi_signo);
+            subreaper_signal(&self->subreaper, (int) info.ssi_signo);
     }
 }
 

@@ -18,20 +18,20 @@ static bool log_newer(const json_t *a, const json_t *b) {
     static const char *const order[] = {"status.vitals.last_term", "status.vitals.last_index",
                                         "status.commit"};
     for (size_t i = 0; i < sizeof order / sizeof *order; i++)
-        if (survey_number(a, order[i]) != survey_number(b, order[i]))
-            return survey_number(a, order[i]) > survey_number(b, order[i]);
+        if (json_number_at(a, order[i]) != json_number_at(b, order[i]))
+            return json_number_at(a, order[i]) > json_number_at(b, order[i]);
     return !b;
 }
 
 static summary_t summary_make(const json_t *report) {
-    summary_t summary = {.has_leader = survey_field(report, "status.leader"), .upgrade_due = true};
+    summary_t summary = {.has_leader = json_at(report, "status.leader"), .upgrade_due = true};
     const json_t *member;
     for (size_t i = 0; (member = doctor_member(report, i)); i++) {
-        bool voter = survey_is(member, "role", "voter");
+        bool voter = json_text_is(member, "role", "voter");
         summary.voters += voter;
         summary.answering += voter && doctor_answers(member);
-        summary.has_leader = summary.has_leader || survey_field(member, "status.leader");
-        summary.upgrade_due = summary.upgrade_due && survey_number(member, "status.upgrade_due");
+        summary.has_leader = summary.has_leader || json_at(member, "status.leader");
+        summary.upgrade_due = summary.upgrade_due && json_number_at(member, "status.upgrade_due");
         if (doctor_answers(member) && log_newer(member, summary.newest))
             summary.newest = member;
     }
@@ -49,15 +49,15 @@ static void voters_judge(doctor_t *self, size_t voters) {
 }
 
 static long long quorum_rtt_ms(const json_t *member) {
-    return survey_number(member, "status.vitals.quorum_rtt_ms");
+    return json_number_at(member, "status.vitals.quorum_rtt_ms");
 }
 
 static void distance_judge(doctor_t *self) {
     const json_t *member, *leader = NULL, *nearest = NULL;
     for (size_t i = 0; (member = doctor_member(self->report, i)); i++) {
-        if (survey_is(member, "status.role", "leader"))
+        if (json_text_is(member, "status.role", "leader"))
             leader = member;
-        else if (quorum_rtt_ms(member) && !survey_number(member, "status.no_space") &&
+        else if (quorum_rtt_ms(member) && !json_number_at(member, "status.no_space") &&
                  (!nearest || quorum_rtt_ms(member) < quorum_rtt_ms(nearest)))
             nearest = member;
     }
@@ -66,17 +66,17 @@ static void distance_judge(doctor_t *self) {
         doctor_find(self, "distance", leader,
                     "the leader needs %lld ms to reach a quorum, but %s needs only %lld ms. For "
                     "faster writes, run drax-cli leader transfer %lld",
-                    quorum_rtt_ms(leader), survey_text(nearest, "addr"), quorum_rtt_ms(nearest),
-                    survey_number(nearest, "id"));
+                    quorum_rtt_ms(leader), json_text_at(nearest, "addr"), quorum_rtt_ms(nearest),
+                    json_number_at(nearest, "id"));
 }
 
 /* These commands delete nothing, and each runs only if the previous one succeeded. They write only
  * inside the data directory, because it may be a mount point in a read-only file system. */
 static json_t *rescue_commands(const json_t *status) {
-    const char *path = survey_text(status, "home");
+    const char *path = json_text_at(status, "home");
     char *home = words_quote(path[0] ? path : "/path/of/its/home");
-    char *addr = words_quote(survey_text(status, "addr"));
-    char *raft_addr = words_quote(survey_text(status, "raft_addr"));
+    char *addr = words_quote(json_text_at(status, "addr"));
+    char *raft_addr = words_quote(json_text_at(status, "raft_addr"));
     json_t *commands = NULL;
     if (home && addr && raft_addr)
         commands = json_pack("[o,s,s,s,o]", json_sprintf("home=$(realpath -e %s) &&", home),
@@ -99,7 +99,7 @@ static void rescue_add(doctor_t *self, const json_t *member) {
                     "following commands on this node, as root or as the node's user. Then start it "
                     "as before. On the other nodes, run draxd set-aside and start them with "
                     "--peer");
-    if (json_object_set_new(finding, "commands", rescue_commands(survey_field(member, "status"))))
+    if (json_object_set_new(finding, "commands", rescue_commands(json_at(member, "status"))))
         self->incomplete = true;
 }
 
@@ -108,8 +108,8 @@ void doctor_judge(doctor_t *self) {
     bool lost = !summary.has_leader && 2 * summary.answering <= summary.voters;
     const json_t *member;
     self->has_leader = summary.has_leader;
-    if (!doctor_member(self->report, 0) && survey_field(self->report, "status.problem"))
-        doctor_find(self, "problem", NULL, "%s", survey_text(self->report, "status.problem"));
+    if (!doctor_member(self->report, 0) && json_at(self->report, "status.problem"))
+        doctor_find(self, "problem", NULL, "%s", json_text_at(self->report, "status.problem"));
     else if (lost)
         doctor_find(self, "majority", NULL,
                     "the cluster has lost quorum and cannot accept writes: it needs %zu of %zu "

@@ -7,15 +7,15 @@
 #ifndef DRAX_CLI_DOCTOR_H
 #define DRAX_CLI_DOCTOR_H
 
-#include "cli/survey/backups.h"
-#include "cli/survey/survey.h"
+#include "cli/status/backups.h"
+#include "cli/status/collector.h"
 
 /* The pause between the two reports. A condition that has passed by then, such as an election, is
  * not reported. */
 #define DOCTOR_PAUSE_MS 1500u
 
 typedef struct doctor {
-    const json_t *before, *report; /* two reports from survey.h */
+    const json_t *before, *report; /* two reports from collector.h */
     long long now_s;
     json_t *findings; /* an array */
     bool has_leader;  /* set by doctor_judge */

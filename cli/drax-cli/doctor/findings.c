@@ -8,7 +8,7 @@ json_t *doctor_find(doctor_t *self, const char *kind, const json_t *member, cons
     json_t *text = json_vsprintf(format, arguments);
     va_end(arguments);
     json_t *finding = json_pack("{s:s,s:s*,s:o}", "finding", kind, "node",
-                                member ? survey_text(member, "addr") : NULL, "text", text);
+                                member ? json_text_at(member, "addr") : NULL, "text", text);
     if (json_array_append_new(self->findings, finding) == 0)
         return finding;
     self->incomplete = true;
@@ -23,16 +23,16 @@ void doctor_advise_change(doctor_t *self, json_t *finding, const char *format, .
     json_t *advice = json_vsprintf(format, arguments);
     va_end(arguments);
     json_t *text =
-        advice ? json_sprintf("%s. %s", survey_text(finding, "text"), json_string_value(advice))
+        advice ? json_sprintf("%s. %s", json_text_at(finding, "text"), json_string_value(advice))
                : NULL;
     self->incomplete |= json_object_set_new(finding, "text", text) != 0;
     json_decref(advice);
 }
 
 const json_t *doctor_member(const json_t *report, size_t at) {
-    return json_array_get(survey_field(report, "members"), at);
+    return json_array_get(json_at(report, "members"), at);
 }
 
 bool doctor_answers(const json_t *member) {
-    return survey_field(member, "status") != NULL;
+    return json_at(member, "status") != NULL;
 }

@@ -21,9 +21,9 @@
 /* ---- connectivity ---- */
 
 static bool unreached(const json_t *from, const json_t *to) {
-    const json_t *ids = survey_field(from, "status.vitals.unreached");
+    const json_t *ids = json_at(from, "status.vitals.unreached");
     for (size_t i = 0; i < json_array_size(ids); i++)
-        if (json_integer_value(json_array_get(ids, i)) == survey_number(to, "id"))
+        if (json_integer_value(json_array_get(ids, i)) == json_number_at(to, "id"))
             return true;
     return false;
 }
@@ -31,18 +31,18 @@ static bool unreached(const json_t *from, const json_t *to) {
 static bool reached_by_any(const doctor_t *self, const json_t *member) {
     const json_t *other;
     for (size_t i = 0; (other = doctor_member(self->report, i)); i++)
-        if (survey_field(other, "status.vitals") && !unreached(other, member))
+        if (json_at(other, "status.vitals") && !unreached(other, member))
             return true;
-    return survey_number(self->report, "status.node") == survey_number(member, "id");
+    return json_number_at(self->report, "status.node") == json_number_at(member, "id");
 }
 
 static void silence_judge(doctor_t *self, const json_t *member) {
-    long long id = survey_number(member, "id");
-    if (survey_is(member, "error", "PERMISSION_DENIED")) {
+    long long id = json_number_at(member, "id");
+    if (json_text_is(member, "error", "PERMISSION_DENIED")) {
         doctor_find(self, "key", member,
                     "authentication with the node failed. Give it the same cluster secret file as "
                     "the other nodes, and restart it");
-    } else if (survey_is(member, "error", drax_error_name(DRAX_ERR_IN_USE))) {
+    } else if (json_text_is(member, "error", drax_error_name(DRAX_ERR_IN_USE))) {
         json_t *finding = doctor_find(self, "home", member,
                                       "a different node responds at this address, so member %lld "
                                       "has lost its data directory. Mount its disk",
@@ -65,11 +65,11 @@ static void silence_judge(doctor_t *self, const json_t *member) {
 static void ports_judge(doctor_t *self, const json_t *member) {
     const json_t *other;
     for (size_t i = 0; (other = doctor_member(self->report, i)); i++) {
-        bool keys = survey_is(member, "status.keys", "on") && unreached(member, other);
+        bool keys = json_text_is(member, "status.keys", "on") && unreached(member, other);
         if (unreached(other, member))
             doctor_find(self, "port", member,
                         "%s cannot connect to its raft port %s. Open that port, and check %s",
-                        survey_text(other, "addr"), survey_text(member, "raft_addr"),
+                        json_text_at(other, "addr"), json_text_at(member, "raft_addr"),
                         keys ? "that both nodes have the same cluster secret file"
                              : "--raft-advertise");
     }
@@ -78,19 +78,19 @@ static void ports_judge(doctor_t *self, const json_t *member) {
 /* ---- what the member reports about itself ---- */
 
 static void reports_judge(doctor_t *self, const json_t *member) {
-    if (survey_field(member, "status.problem"))
-        doctor_find(self, "problem", member, "%s", survey_text(member, "status.problem"));
-    if (survey_is(member, "status.loss", "known"))
+    if (json_at(member, "status.problem"))
+        doctor_find(self, "problem", member, "%s", json_text_at(member, "status.problem"));
+    if (json_text_is(member, "status.loss", "known"))
         doctor_find(self, "loss", member,
                     "its disk lost data that had been synced. The leader sends that data again. If "
                     "no leader can, the node's log shows how to run draxd accept-loss");
-    if (survey_field(member, "status.warning"))
-        doctor_find(self, "plain", member, "%s", survey_text(member, "status.warning"));
+    if (json_at(member, "status.warning"))
+        doctor_find(self, "plain", member, "%s", json_text_at(member, "status.warning"));
 }
 
 static void repair_judge(doctor_t *self, const json_t *member) {
-    long long repaired_s = survey_number(member, "status.vitals.repaired_s");
-    long long ago_s = survey_number(member, "status.vitals.time_ms") / 1000 - repaired_s;
+    long long repaired_s = json_number_at(member, "status.vitals.repaired_s");
+    long long ago_s = json_number_at(member, "status.vitals.time_ms") / 1000 - repaired_s;
     if (repaired_s && ago_s < REPAIR_RECENT_S)
         doctor_find(self, "repaired", member,
                     "the node found damaged data on its disk and repaired it %lld minutes ago. Its "
@@ -100,8 +100,8 @@ static void repair_judge(doctor_t *self, const json_t *member) {
 
 /* Returns true if the quota has been reached. */
 static bool quota_judge(doctor_t *self, const json_t *member) {
-    long long quota = survey_number(member, "status.vitals.quota_bytes");
-    long long used = survey_number(member, "status.vitals.quota_used_bytes");
+    long long quota = json_number_at(member, "status.vitals.quota_bytes");
+    long long used = json_number_at(member, "status.vitals.quota_used_bytes");
     if (!quota || used <= quota / 100 * QUOTA_HIGH_PERCENT)
         return false;
     doctor_find(self, "quota", member,
@@ -112,11 +112,11 @@ static bool quota_judge(doctor_t *self, const json_t *member) {
 }
 
 static void space_judge(doctor_t *self, const json_t *member) {
-    const json_t *vitals = survey_field(member, "status.vitals");
-    long long left = survey_number(vitals, "disk_free_bytes");
-    long long size = survey_number(vitals, "disk_bytes");
+    const json_t *vitals = json_at(member, "status.vitals");
+    long long left = json_number_at(vitals, "disk_free_bytes");
+    long long size = json_number_at(vitals, "disk_bytes");
     bool over_quota = quota_judge(self, member);
-    if (survey_number(member, "status.no_space") && !over_quota)
+    if (json_number_at(member, "status.no_space") && !over_quota)
         doctor_find(self, "space", member,
                     "its disk is full. Delete keys, or free space outside the data directory. The "
                     "node then resumes automatically");
@@ -128,48 +128,48 @@ static void space_judge(doctor_t *self, const json_t *member) {
 }
 
 static void history_judge(doctor_t *self, const json_t *member) {
-    const json_t *vitals = survey_field(member, "status.vitals");
-    if (!survey_number(vitals, "history_short"))
+    const json_t *vitals = json_at(member, "status.vitals");
+    if (!json_number_at(vitals, "history_short"))
         return;
-    long long quota = survey_number(vitals, "quota_bytes");
-    long long quota_left = quota - survey_number(vitals, "quota_used_bytes");
-    bool by_quota = quota && quota_left < survey_number(vitals, "disk_free_bytes");
+    long long quota = json_number_at(vitals, "quota_bytes");
+    long long quota_left = quota - json_number_at(vitals, "quota_used_bytes");
+    bool by_quota = quota && quota_left < json_number_at(vitals, "disk_free_bytes");
     doctor_find(self, "history", member,
                 "its %s has room for only %lld s of history, which is less than --history-age, so "
                 "watches and reads at a revision may fail as compacted. %s, or lower --history-age",
-                by_quota ? "quota" : "disk", survey_number(vitals, "history_age_ms") / 1000,
+                by_quota ? "quota" : "disk", json_number_at(vitals, "history_age_ms") / 1000,
                 by_quota ? "Raise --quota on all nodes" : "Free space outside the data directory");
 }
 
 static void machine_judge(doctor_t *self, const json_t *member) {
-    const json_t *vitals = survey_field(member, "status.vitals");
-    if (survey_number(vitals, "sync_us") > SYNC_SLOW_US)
+    const json_t *vitals = json_at(member, "status.vitals");
+    if (json_number_at(vitals, "sync_us") > SYNC_SLOW_US)
         doctor_find(self, "disk", member,
                     "its disk is slow: a sync takes %lld ms. Move the data directory to an SSD "
                     "that has no other load",
-                    survey_number(vitals, "sync_us") / 1000);
-    if (survey_number(vitals, "witness_lag_ms") >= WITNESS_LAG_MS)
+                    json_number_at(vitals, "sync_us") / 1000);
+    if (json_number_at(vitals, "witness_lag_ms") >= WITNESS_LAG_MS)
         doctor_find(
             self, "witness", member,
             "the node has not been able to write its witness file for %lld s, so it may not "
             "notice a restore of its data directory. Check the disk of --witness-dir",
-            survey_number(vitals, "witness_lag_ms") / 1000);
-    if (survey_number(vitals, "memory_percent") > MEMORY_HIGH_PERCENT)
+            json_number_at(vitals, "witness_lag_ms") / 1000);
+    if (json_number_at(vitals, "memory_percent") > MEMORY_HIGH_PERCENT)
         doctor_find(self, "memory", member,
                     "one of its processes uses %lld%% of its memory limit, and is restarted if it "
                     "exceeds the limit. Raise the node's memory limit, or store fewer keys",
-                    survey_number(vitals, "memory_percent"));
+                    json_number_at(vitals, "memory_percent"));
 }
 
 static bool etcd_down(const json_t *member) {
-    return json_is_false(survey_field(member, "status.vitals.etcd.running"));
+    return json_is_false(json_at(member, "status.vitals.etcd.running"));
 }
 
 /* It must be down in both reports, because a single restart takes only a moment. */
 static void etcd_judge(doctor_t *self, const json_t *member) {
     const json_t *earlier;
     for (size_t i = 0; etcd_down(member) && (earlier = doctor_member(self->before, i)); i++)
-        if (survey_number(earlier, "id") == survey_number(member, "id") && etcd_down(earlier))
+        if (json_number_at(earlier, "id") == json_number_at(member, "id") && etcd_down(earlier))
             doctor_find(self, "etcd", member,
                         "drax-etcd is not running, so etcd clients cannot use this node. The "
                         "node's log says why. Check that no other program has the --etcd port");
@@ -178,8 +178,8 @@ static void etcd_judge(doctor_t *self, const json_t *member) {
 /* `field` is in the member's `vitals.etcd`. */
 static void expiry_judge(doctor_t *self, const json_t *member, const char *field, const char *what,
                          const char *advice) {
-    long long expiry_s = survey_number(survey_field(member, "status.vitals.etcd"), field);
-    long long left_s = expiry_s - survey_number(member, "status.vitals.time_ms") / 1000;
+    long long expiry_s = json_number_at(json_at(member, "status.vitals.etcd"), field);
+    long long left_s = expiry_s - json_number_at(member, "status.vitals.time_ms") / 1000;
     if (!expiry_s || left_s / DAY_S >= EXPIRY_NEAR_DAYS)
         return;
     char when[32] = "";
@@ -192,7 +192,7 @@ static void expiry_judge(doctor_t *self, const json_t *member, const char *field
 }
 
 static void certificates_judge(doctor_t *self, const json_t *member) {
-    if (json_is_true(survey_field(member, "status.vitals.etcd.reload_failed")))
+    if (json_is_true(json_at(member, "status.vitals.etcd.reload_failed")))
         doctor_find(self, "certificate", member,
                     "the node could not reload its TLS certificates and still uses the previous "
                     "ones, so it may not start again. Its log says why. Correct the files, and "
@@ -211,13 +211,13 @@ static long long commit_highest(const json_t *report) {
     long long highest = 0;
     const json_t *member;
     for (size_t i = 0; (member = doctor_member(report, i)); i++)
-        if (survey_number(member, "status.commit") > highest)
-            highest = survey_number(member, "status.commit");
+        if (json_number_at(member, "status.commit") > highest)
+            highest = json_number_at(member, "status.commit");
     return highest;
 }
 
 static void lag_judge(doctor_t *self, const json_t *member) {
-    long long applied = survey_number(member, "status.applied");
+    long long applied = json_number_at(member, "status.applied");
     if (applied < commit_highest(self->before))
         doctor_find(self, "lag", member,
                     "the node is %lld entries behind. Unless it has just restarted or reconnected, "
@@ -227,9 +227,9 @@ static void lag_judge(doctor_t *self, const json_t *member) {
 
 /* How far the member's clock is at least ahead of this machine's. Negative if it is behind. */
 static long long clock_ahead_ms(const json_t *member) {
-    long long time_ms = survey_number(member, "status.vitals.time_ms");
-    long long early_ms = time_ms - survey_number(member, "asked_ms");
-    long long late_ms = time_ms - survey_number(member, "answered_ms");
+    long long time_ms = json_number_at(member, "status.vitals.time_ms");
+    long long early_ms = time_ms - json_number_at(member, "asked_ms");
+    long long late_ms = time_ms - json_number_at(member, "answered_ms");
     return !time_ms ? 0 : early_ms < 0 ? early_ms : late_ms > 0 ? late_ms : 0;
 }
 
@@ -239,7 +239,7 @@ static void clock_judge(doctor_t *self, const json_t *member) {
     size_t clocks = 1, differing = llabs(own_ms) > CLOCK_OFF_MS;
     const json_t *other;
     for (size_t i = 0; (other = doctor_member(self->report, i)); i++) {
-        if (other == member || !survey_field(other, "status.vitals"))
+        if (other == member || !json_at(other, "status.vitals"))
             continue;
         clocks++;
         if (llabs(own_ms - clock_ahead_ms(other)) <= CLOCK_OFF_MS)
@@ -247,7 +247,7 @@ static void clock_judge(doctor_t *self, const json_t *member) {
         differing++;
         off_ms = own_ms - clock_ahead_ms(other);
     }
-    if (survey_field(member, "status.vitals") && 2 * differing > clocks)
+    if (json_at(member, "status.vitals") && 2 * differing > clocks)
         doctor_find(self, "clock", member,
                     "its clock is %.0f s %s, which makes the times in its log and in the key "
                     "history wrong. Synchronize the clock with NTP",
@@ -258,22 +258,22 @@ static void release_judge(doctor_t *self, const json_t *member) {
     const char *newest = drax_version();
     const json_t *other;
     for (size_t i = 0; (other = doctor_member(self->report, i)); i++)
-        if (strverscmp(survey_text(other, "status.version"), newest) > 0)
-            newest = survey_text(other, "status.version");
-    if (!survey_is(member, "status.version", newest))
+        if (strverscmp(json_text_at(other, "status.version"), newest) > 0)
+            newest = json_text_at(other, "status.version");
+    if (!json_text_is(member, "status.version", newest))
         doctor_find(self, "release", member,
                     "the node runs the older release %s. Install %s there, and restart the node",
-                    survey_text(member, "status.version"), newest);
+                    json_text_at(member, "status.version"), newest);
 }
 
 static void digest_judge(doctor_t *self, const json_t *member) {
     size_t same = 0, different = 0;
     const json_t *other;
     for (size_t i = 0; (other = doctor_member(self->report, i)); i++) {
-        if (survey_number(other, "status.applied") != survey_number(member, "status.applied") ||
-            !survey_is(other, "status.version", survey_text(member, "status.version")))
+        if (json_number_at(other, "status.applied") != json_number_at(member, "status.applied") ||
+            !json_text_is(other, "status.version", json_text_at(member, "status.version")))
             continue;
-        bool equal = survey_is(other, "status.digest", survey_text(member, "status.digest"));
+        bool equal = json_text_is(other, "status.digest", json_text_at(member, "status.digest"));
         same += equal;
         different += !equal;
     }
@@ -282,7 +282,7 @@ static void digest_judge(doctor_t *self, const json_t *member) {
             self, "digest", member,
             "its state differs from another member's at entry %lld. If a majority agrees on a "
             "state, that state replaces it automatically. Test the machine's memory and disk",
-            survey_number(member, "status.applied"));
+            json_number_at(member, "status.applied"));
 }
 
 void doctor_member_judge(doctor_t *self, const json_t *member) {

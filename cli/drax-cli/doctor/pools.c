@@ -9,27 +9,27 @@
 /* The pools of the member `member_id`. Prefers the status of the node that was contacted first,
  * which may have responded on its local socket even though its port is overloaded. */
 static const json_t *pools_of(const json_t *report, long long member_id) {
-    if (survey_number(report, "status.node") == member_id)
-        return survey_field(report, "status.pools");
+    if (json_number_at(report, "status.node") == member_id)
+        return json_at(report, "status.pools");
     const json_t *member = NULL;
     for (size_t i = 0; (member = doctor_member(report, i)); i++)
-        if (survey_number(member, "id") == member_id)
-            return survey_field(member, "status.pools");
+        if (json_number_at(member, "id") == member_id)
+            return json_at(member, "status.pools");
     return NULL;
 }
 
 /* Whether the pool was also full in the first report. A short burst is not a finding. */
 static bool was_full(const doctor_t *self, const json_t *member, const char *name) {
-    const json_t *pools = pools_of(self->before, survey_number(member, "id"));
+    const json_t *pools = pools_of(self->before, json_number_at(member, "id"));
     for (size_t i = 0; i < json_array_size(pools); i++)
-        if (survey_is(json_array_get(pools, i), "pool", name))
-            return survey_number(json_array_get(pools, i), "full") != 0;
+        if (json_text_is(json_array_get(pools, i), "pool", name))
+            return json_number_at(json_array_get(pools, i), "full") != 0;
     return false;
 }
 
 static void pool_find(doctor_t *self, const json_t *member, const json_t *pool) {
-    const char *user = survey_text(pool, "user"), *name = survey_text(pool, "pool");
-    long long held = survey_number(pool, "held"), size = survey_number(pool, "size");
+    const char *user = json_text_at(pool, "user"), *name = json_text_at(pool, "pool");
+    long long held = json_number_at(pool, "held"), size = json_number_at(pool, "size");
     char *quoted = words_quote(user); /* a name may have any character that a shell acts on */
     if (strcmp(user, "@anybody") == 0)
         doctor_find(self, "pool", member,
@@ -59,10 +59,10 @@ static void pool_find(doctor_t *self, const json_t *member, const json_t *pool) 
 }
 
 void doctor_pools_judge(doctor_t *self, const json_t *member) {
-    const json_t *pools = pools_of(self->report, survey_number(member, "id"));
+    const json_t *pools = pools_of(self->report, json_number_at(member, "id"));
     for (size_t i = 0; i < json_array_size(pools); i++) {
         const json_t *pool = json_array_get(pools, i);
-        if (survey_number(pool, "full") && was_full(self, member, survey_text(pool, "pool")))
+        if (json_number_at(pool, "full") && was_full(self, member, json_text_at(pool, "pool")))
             pool_find(self, member, pool);
     }
 }

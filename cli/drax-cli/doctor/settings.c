@@ -5,14 +5,14 @@
 #include "cli/drax-cli/doctor/doctor.h"
 
 static const json_t *settings_of(const json_t *member) {
-    return survey_field(member, "status.vitals.settings");
+    return json_at(member, "status.vitals.settings");
 }
 
 static size_t holders_count(const json_t *report, const char *name, const char *value) {
     size_t count = 0;
     const json_t *member;
     for (size_t i = 0; (member = doctor_member(report, i)); i++)
-        count += survey_is(settings_of(member), name, value);
+        count += json_text_is(settings_of(member), name, value);
     return count;
 }
 
@@ -21,7 +21,7 @@ static const json_t *rival_find(const json_t *report, const char *name, const ch
     const json_t *member, *rival = NULL;
     size_t least = holders_count(report, name, value);
     for (size_t i = 0; (member = doctor_member(report, i)); i++) {
-        const char *other = survey_text(settings_of(member), name);
+        const char *other = json_text_at(settings_of(member), name);
         size_t count = holders_count(report, name, other);
         if (other[0] && strcmp(other, value) != 0 && count >= least) {
             rival = member;
@@ -33,13 +33,14 @@ static const json_t *rival_find(const json_t *report, const char *name, const ch
 
 /* Returns true if it has added a finding. */
 static bool setting_judge(doctor_t *self, const json_t *member, const char *name) {
-    const char *value = survey_text(settings_of(member), name);
+    const char *value = json_text_at(settings_of(member), name);
     const json_t *rival = value[0] ? rival_find(self->report, name, value) : NULL;
     if (rival)
         doctor_find(self, "settings", member,
                     "its --%s is %s, but %s at %s. Give all members the same setting, and restart "
                     "those that you change, one at a time",
-                    name, value, survey_text(settings_of(rival), name), survey_text(rival, "addr"));
+                    name, value, json_text_at(settings_of(rival), name),
+                    json_text_at(rival, "addr"));
     return rival != NULL;
 }
 

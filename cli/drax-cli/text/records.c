@@ -215,7 +215,7 @@ static bool is_readable(const char *bytes, size_t size) {
 }
 
 /* Counts whether a record that is taken as text could also be one of Consul without flags. */
-static void doubt_count(records_t *self, const json_t *record) {
+static void ambiguity_count(records_t *self, const json_t *record) {
     const json_t *value = json_object_get(record, "value");
     size_t size = 0;
     bool bare = json_object_size(record) == 2 && json_is_string(value);
@@ -252,7 +252,7 @@ static bool consul_take(records_t *self, const json_t *record, imported_t *out) 
 static records_format_t format_of(const records_t *self, const json_t *record) {
     if (self->format != RECORDS_ANY)
         return self->format;
-    if (json_object_get(record, "mod_revision") || json_object_get(self->answer, "kvs"))
+    if (json_object_get(record, "mod_revision") || json_object_get(self->response, "kvs"))
         return RECORDS_ETCD;
     bool flags = json_object_get(record, "flags") || json_object_get(record, "Flags");
     return flags ? RECORDS_CONSUL : RECORDS_DRAX;
@@ -261,39 +261,39 @@ static records_format_t format_of(const records_t *self, const json_t *record) {
 static bool record_take(records_t *self, json_t *record, imported_t *out) {
     records_format_t format = format_of(self, record);
     if (format == RECORDS_DRAX) {
-        doubt_count(self, record);
+        ambiguity_count(self, record);
         return own_take(self, record, out);
     }
     self->decoded++;
     return format == RECORDS_ETCD ? etcd_take(self, record, out) : consul_take(self, record, out);
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 static json_t *list_of(const json_t *object) {
     return json_object_get(object, json_object_get(object, "kvs") ? "kvs" : "pairs");
 }
 
-static bool is_answer(const json_t *object) {
+static bool is_response(const json_t *object) {
     const json_t *list = list_of(object);
     return list ? json_is_array(list)
                 : json_object_get(json_object_get(object, "header"), "revision") != NULL;
 }
 
-/* Notes what the answer lacks, and what is ignored in it. etcd's `count` is that of the whole rest
- * of the range, so the next page of a dump is recognized by counting what this one lacks. */
-static void answer_examine(records_t *self, json_t *answer) {
+/* Notes what the response lacks, and what is ignored in it. etcd's `count` is that of the whole
+ * rest of the range, so the next page of a dump is recognized by counting what this one lacks. */
+static void response_examine(records_t *self, json_t *response) {
     static const char known[] = " header kvs pairs count more revision ";
-    const json_t *field = json_object_get(answer, "count");
-    uint64_t count = 0, size = json_array_size(list_of(answer));
+    const json_t *field = json_object_get(response, "count");
+    uint64_t count = 0, size = json_array_size(list_of(response));
     const char *name;
     if (json_is_string(field)) /* as etcd's HTTP gateway writes it */
         (void) format_number_parse(json_string_value(field), &count);
     else
         (void) records_number(field, &count);
     self->missing += count && count != self->left ? self->left : 0;
-    self->left = count > size ? count - size : json_is_true(json_object_get(answer, "more"));
-    json_object_foreach(answer, name, field) {
+    self->left = count > size ? count - size : json_is_true(json_object_get(response, "more"));
+    json_object_foreach(response, name, field) {
         char word[sizeof self->ignored + 2];
         snprintf(word, sizeof word, " %.63s ", name);
         if (!strstr(known, word) && !self->ignored[0])
@@ -304,35 +304,35 @@ static void answer_examine(records_t *self, json_t *answer) {
 /* Returns the next record, which is borrowed until the next call. */
 static json_t *record_find(records_t *self) {
     while (self->next == json_array_size(self->list)) {
-        json_t *object = self->unread ? json_incref(self->answer) : NULL;
+        json_t *object = self->unread ? json_incref(self->response) : NULL;
         bool unread = self->unread;
         records_end(self);
-        self->answer = unread || self->problem[0] ? object : records_object(self);
-        if (!is_answer(self->answer))
-            return self->answer;
-        self->list = list_of(self->answer);
-        answer_examine(self, self->answer);
+        self->response = unread || self->problem[0] ? object : records_object(self);
+        if (!is_response(self->response))
+            return self->response;
+        self->list = list_of(self->response);
+        response_examine(self, self->response);
     }
     return json_array_get(self->list, self->next++);
 }
 
-/* Whether the object has a field by which records or answers are recognized. */
+/* Whether the object has a field by which records or responses are recognized. */
 static bool is_known(const json_t *object) {
     static const char *const names[] = {"key", "Key", "value", "Value", "kvs", "mod_revision"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (json_object_get(object, names[i]))
             return true;
-    return is_answer(object) || json_object_size(object) == 0;
+    return is_response(object) || json_object_size(object) == 0;
 }
 
 const char *records_nested(records_t *self, bool forced) {
     self->keeps_text = true;
-    self->answer = self->problem[0] ? NULL : records_object(self);
+    self->response = self->problem[0] ? NULL : records_object(self);
     self->keeps_text = false;
     self->unread = !forced;
-    if (forced && (!self->answer || self->array_line))
+    if (forced && (!self->response || self->array_line))
         refuse(self, "nested JSON must be one object in { }");
-    if (!self->answer || self->array_line || (!forced && is_known(self->answer)))
+    if (!self->response || self->array_line || (!forced && is_known(self->response)))
         return NULL;
     self->unread = false;
     uint64_t line = self->line;
@@ -355,9 +355,9 @@ bool records_next(records_t *self, imported_t *out) {
 }
 
 void records_end(records_t *self) {
-    json_decref(self->answer);
+    json_decref(self->response);
     free(self->text);
-    self->answer = self->list = NULL;
+    self->response = self->list = NULL;
     self->text = NULL;
     self->next = self->text_capacity = 0;
     self->unread = false;

@@ -1,12 +1,12 @@
 /* records.h: reads the keys in an import file, one at a time.
  *
- *   file   = *( record | "[" *record "]" | answer )   separated by spaces, commas or comments
- *   record = {"key", "value", "ttl_ms"?}              from export: text, or {"base64": ...}
- *          | {"key", "value"?, "mod_revision", ...}   from etcd: both in base64
- *          | {"key", "value", "flags"}                from Consul: the value in base64, or null
- *          | {"Key", "Value", "Flags", ...}           likewise, from its HTTP API
- *   answer = {"header", "kvs"?: [record...]}          from etcdctl get -w json
- *          | {"pairs": [record...]}                   from ls -o json
+ *   file     = *( record | "[" *record "]" | response ) separated by spaces, commas or comments
+ *   record   = {"key", "value", "ttl_ms"?}              from export: text, or {"base64": ...}
+ *            | {"key", "value"?, "mod_revision", ...}   from etcd: both in base64
+ *            | {"key", "value", "flags"}                from Consul: the value in base64, or null
+ *            | {"Key", "Value", "Flags", ...}           likewise, from its HTTP API
+ *   response = {"header", "kvs"?: [record...]}          from etcdctl get -w json
+ *            | {"pairs": [record...]}                   from ls -o json
  *
  * Unless the caller sets `format`, a record's format is recognized by its field names, never by
  * whether its text looks like base64. What suggests another reading is counted, for warnings.
@@ -34,10 +34,10 @@ typedef struct records {
     uint64_t newlines, bytes, value_bytes;
     uint64_t array_line; /* the line of the last bracket */
     bool in_array;
-    json_t *answer, *list; /* `list` is borrowed from `answer` */
-    size_t next;           /* an index into `list` */
-    bool unread;           /* records_nested has read `answer` ahead */
-    bool keeps_text;       /* while it does, the object's bytes are kept in `text` */
+    json_t *response, *list; /* `list` is borrowed from `response` */
+    size_t next;             /* an index into `list` */
+    bool unread;             /* records_nested has read `response` ahead */
+    bool keeps_text;         /* while it does, the object's bytes are kept in `text` */
     char *text;
     size_t text_capacity;
 
@@ -48,8 +48,8 @@ typedef struct records {
     uint64_t encoded;         /* taken as text, although the value is valid base64 */
     uint64_t likely;          /* of those, in an array, padded, or from readable text */
     uint64_t plain;           /* that cannot be from etcd or Consul */
-    uint64_t left, missing;   /* that the last answer lacks, and that earlier ones lack */
-    char ignored[64];         /* the first unknown field of an answer */
+    uint64_t left, missing;   /* that the last response lacks, and that earlier ones lack */
+    char ignored[64];         /* the first unknown field of a response */
 
     fault_t fault;
     char problem[300]; /* empty if there is none */
@@ -66,7 +66,7 @@ typedef struct imported {
 /* Before any other call: skips blank lines and # comments, and returns the next byte without taking
  * it, or EOF. */
 int records_peek(records_t *self);
-/* Before records_next: if the file is one object that is neither a record nor an answer, returns
+/* Before records_next: if the file is one object that is neither a record nor a response, returns
  * its text, which is borrowed until records_end. With `forced`, any other file is a problem. */
 const char *records_nested(records_t *self, bool forced);
 /* Whether the records that were taken as text may well be from etcd or Consul. */

@@ -7,7 +7,7 @@ import { plotsAdd } from "./plots.js";
 import { count, duration, size } from "./text.js";
 
 /**
- * As in docs/PROTOCOL.md and cli/survey/survey.h.
+ * As in docs/PROTOCOL.md and cli/status/collector.h.
  * @typedef {{running: boolean, connections: number}} Etcd
  * @typedef {Record<string, number> & {unreached: number[], etcd?: Etcd}} Vitals
  * @typedef {{addr: string, role: string, leader: number?, term: number, revision: number,
@@ -102,11 +102,11 @@ function card(member, commit) {
   return html("li", { class: `card ${role}` },
     html("h2", {}, html("span", {}, member.addr), html("span", { class: "badge" }, role)),
     html("small", {}, `${member.role} ${member.id}`),
-    status ? html("dl", {}, ...figures(status, commit)) : html("p", {}, why));
+    status ? html("dl", {}, ...metrics(status, commit)) : html("p", {}, why));
 }
 
 /** @param {Status} status @param {number} commit */
-function figures({ applied, version, vitals }, commit) {
+function metrics({ applied, version, vitals }, commit) {
   return facts({
     Applied: count(applied),
     Behind: count(Math.max(0, commit - applied)),

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/libdrax/endpoints/failover.h"
 #include "cli/libdrax/endpoints/identity.h"
-#include "cli/libdrax/endpoints/scout.h"
 
 /* Tunnels, data directories and embedded nodes have no addresses that the cluster knows. */
 static bool learns(const drax_t *self) {
@@ -152,6 +152,6 @@ void discovery_answered(drax_t *self, connection_t *connection, const drax_field
     if (first)
         self->discovery.members_index = 0;
     if (connection->origin == ORIGIN_GIVEN && discovery_in_use(self))
-        scout_probe(connection, now_ms);
+        failover_probe(connection, now_ms);
     members_take(self, status);
 }

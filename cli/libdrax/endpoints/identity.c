@@ -48,7 +48,7 @@ static bool member_replaced(const drax_t *self, uint64_t node) {
     for (size_t i = 0; i < self->connection_count; i++) {
         const connection_t *connection = &self->connections[i];
         if (connection->origin != ORIGIN_NONE && connection->node == node &&
-            connection->finding == FOUND_STRANGER)
+            connection->finding == FOUND_OTHER_CLUSTER)
             return true;
     }
     return false;
@@ -68,7 +68,7 @@ static void own_found(drax_t *self, connection_t *connection, uint64_t node, uin
         self->identity.absent_ms = 0;
     for (size_t i = 0; i < self->connection_count; i++) {
         connection_t *other = &self->connections[i];
-        if (other->node == node && other->finding == FOUND_STRANGER)
+        if (other->node == node && other->finding == FOUND_OTHER_CLUSTER)
             other->node = 0; /* the node has moved away from there, and was not replaced */
     }
 }
@@ -192,8 +192,8 @@ identity_verdict_t identity_judge(drax_t *self, connection_t *connection,
         bool idle_alone = !serves && drax_field_count(drax_field_find(status, "members")) == 1;
         if (free_to_choose && (cluster == 0 || (idle_alone && self->identity.cluster != 0)))
             return IDENTITY_OPEN;
-        identity_found(connection, FOUND_STRANGER, now_ms);
-        connection->stranger = cluster;
+        identity_found(connection, FOUND_OTHER_CLUSTER, now_ms);
+        connection->other_cluster = cluster;
         if (!free_to_choose && !(serves && may_move(self, connection, status, now_ms)))
             return IDENTITY_FOREIGN;
         verdict = free_to_choose ? IDENTITY_ADOPTED : IDENTITY_MOVED;
@@ -214,15 +214,16 @@ void identity_explain(drax_t *self) {
         const connection_t *connection = &self->connections[i];
         if (connection->state == CONNECTION_READY)
             return;
-        if (connection->origin != ORIGIN_NONE && connection->finding == FOUND_STRANGER &&
-            (!found || found->stranger == 0))
+        if (connection->origin != ORIGIN_NONE && connection->finding == FOUND_OTHER_CLUSTER &&
+            (!found || found->other_cluster == 0))
             found = connection;
     }
     if (!found)
         return;
     char other[64] = "has not joined a cluster";
-    if (found->stranger != 0)
-        snprintf(other, sizeof other, "belongs to another cluster (%" PRIu64 ")", found->stranger);
+    if (found->other_cluster != 0)
+        snprintf(other, sizeof other, "belongs to another cluster (%" PRIu64 ")",
+                 found->other_cluster);
     snprintf(self->trouble, sizeof self->trouble,
              "%.80s: the node %s, and no member of this client's cluster (%" PRIu64 ") responds",
              self->target.local ? self->target.path : found->address, other,

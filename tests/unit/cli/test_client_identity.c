@@ -177,7 +177,7 @@ static int teardown(void **state) {
 
 /* ---- staying ---- */
 
-static void test_a_stranger_gets_nothing_however_long_the_members_are_down(void **state) {
+static void test_another_cluster_gets_nothing_however_long_the_members_are_down(void **state) {
     fixture_t *f = *state;
     for (unsigned kind = 0; kind < 4; kind++) {
         bool discovery = kind & 1;
@@ -420,7 +420,7 @@ static void test_nothing_of_the_old_cluster_is_carried_over(void **state) {
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
-        T(test_a_stranger_gets_nothing_however_long_the_members_are_down),
+        T(test_another_cluster_gets_nothing_however_long_the_members_are_down),
         T(test_the_error_names_the_other_cluster),
         T(test_a_member_without_a_quorum_outweighs_a_restore),
         T(test_a_node_that_refuses_does_not_displace_the_members),

@@ -70,7 +70,8 @@ static uint64_t calls_blocks(drax_t *drax) {
 static int setup(void **state) {
     static fixture_t f;
     f.gateway = gateway_start(serve, 0);
-    gateway_members_set(f.gateway, 1, 1, "127.0.0.1:1"); /* with two endpoints, the scout works */
+    gateway_members_set(f.gateway, 1, 1,
+                        "127.0.0.1:1"); /* with two endpoints, failover is possible */
     assert_int_equal(drax_new(&f.drax, f.gateway->address), 0);
     assert_int_equal(drax_timeout_set(f.drax, HOUR_MS), 0);
     f.blocks_alone = calls_blocks(f.drax);

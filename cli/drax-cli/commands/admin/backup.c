@@ -26,8 +26,8 @@
 
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/text/json.h"
-#include "cli/survey/backups.h"
-#include "cli/survey/survey.h"
+#include "cli/status/backups.h"
+#include "cli/status/collector.h"
 
 #define LOCK_TTL_MS 120000u
 #define KEEP_DEFAULT 14u
@@ -299,12 +299,12 @@ static int backup_run(cli_t *cli) {
     if (self.keep == 0)
         return cli_fail(EXIT_USAGE, "--keep must be at least 1");
     (void) gethostname(self.host, sizeof self.host - 1);
-    int code = folder_open(&self, cli->arguments[0]), error = survey_status(cli->drax, &status);
+    int code = folder_open(&self, cli->arguments[0]), error = status_read(cli->drax, &status);
     if (error != 0)
         return code == EXIT_OK ? cli_call_fail(cli, error) : code;
-    self.cluster = survey_number(status, "cluster");
+    self.cluster = json_number_at(status, "cluster");
     bool unused =
-        !survey_number(status, "revision") && json_array_size(survey_field(status, "members")) == 1;
+        !json_number_at(status, "revision") && json_array_size(json_at(status, "members")) == 1;
     json_decref(status);
     if (unused) /* write nothing, because only an unused node can still join another cluster */
         return code != EXIT_OK

@@ -30,7 +30,7 @@ const command_t commands_doctor[] = {
 
 static void backups_examine(drax_t *drax, doctor_t *doctor) {
     backups_t backups = {0};
-    long long cluster = survey_number(doctor->report, "status.cluster");
+    long long cluster = json_number_at(doctor->report, "status.cluster");
     /* Not every user may read the keys. */
     if (backups_read(&backups, drax, cluster, time(NULL), true) == 0)
         doctor_backups_judge(doctor, &backups);
@@ -39,17 +39,17 @@ static void backups_examine(drax_t *drax, doctor_t *doctor) {
 static int examine(const cli_t *cli, drax_t *drax, doctor_t *doctor) {
     uint64_t timeout_ms = cli->timeout_given ? cli->timeout_ms : MEMBER_TIMEOUT_MS;
     json_t *before = NULL, *report = NULL;
-    survey_t *survey = survey_new(drax);
-    int error = survey ? survey_take(survey, timeout_ms, &before) : DRAX_ERR_NO_MEMORY;
-    char split[SURVEY_SPLIT_BYTES];
-    if (error == 0 && survey_split(survey, timeout_ms, split, sizeof split))
+    collector_t *collector = collector_new(drax);
+    int error = collector ? collector_report(collector, timeout_ms, &before) : DRAX_ERR_NO_MEMORY;
+    char split[COLLECTOR_SPLIT_BYTES];
+    if (error == 0 && collector_split(collector, timeout_ms, split, sizeof split))
         doctor_find(doctor, "clusters", NULL,
                     "%s. Clients that use both see different data. Stop the node that is in the "
                     "wrong cluster, and let it join with an empty data directory",
                     split);
     if (error == 0) {
         (void) poll(NULL, 0, DOCTOR_PAUSE_MS);
-        error = survey_take(survey, timeout_ms, &report);
+        error = collector_report(collector, timeout_ms, &report);
     }
     if (error == 0) {
         doctor->before = before;
@@ -59,7 +59,7 @@ static int examine(const cli_t *cli, drax_t *drax, doctor_t *doctor) {
     }
     json_decref(before);
     json_decref(report);
-    survey_destroy(&survey);
+    collector_destroy(&collector);
     return error;
 }
 
@@ -70,8 +70,8 @@ static drax_t *peer_open(const char *keys, const char *peer) {
     json_t *status = NULL;
     if (endpoints && drax_new(&drax, endpoints) == 0 &&
         drax_timeout_set(drax, MEMBER_TIMEOUT_MS) == 0)
-        (void) survey_status(drax, &status);
-    if (!survey_number(status, "cluster"))
+        (void) status_read(drax, &status);
+    if (!json_number_at(status, "cluster"))
         drax_destroy(&drax);
     json_decref(status);
     free(endpoints);
@@ -80,14 +80,14 @@ static drax_t *peer_open(const char *keys, const char *peer) {
 
 /* A node with an empty data directory knows no members, so its --peer list is examined. */
 static int newcomer_examine(const cli_t *cli, const json_t *status, doctor_t *doctor) {
-    char *peers = strdup(survey_text(status, "peers"));
+    char *peers = strdup(json_text_at(status, "peers"));
     drax_t *member = NULL;
     doctor_find(doctor, "joining", status,
                 "the node has not joined a cluster yet. Start all of %s with the same --peer list "
                 "and cluster secret file. The node's log shows what it is waiting for",
-                survey_text(status, "peers"));
+                json_text_at(status, "peers"));
     for (char *rest = peers; rest && !member;)
-        member = peer_open(survey_keys(cli->drax, status), strsep(&rest, ","));
+        member = peer_open(status_credentials(cli->drax, status), strsep(&rest, ","));
     int error = member ? examine(cli, member, doctor) : 0;
     drax_destroy(&member);
     free(peers);
@@ -121,10 +121,10 @@ static void text_print(const char *before, const json_t *text) {
 }
 
 static void finding_print(const json_t *finding) {
-    const json_t *commands = survey_field(finding, "commands");
-    text_print("", survey_field(finding, "finding"));
-    text_print(": ", survey_field(finding, "node"));
-    text_print(": ", survey_field(finding, "text"));
+    const json_t *commands = json_at(finding, "commands");
+    text_print("", json_at(finding, "finding"));
+    text_print(": ", json_at(finding, "node"));
+    text_print(": ", json_at(finding, "text"));
     for (size_t i = 0; i < json_array_size(commands); i++)
         text_print("\n    ", json_array_get(commands, i));
     putchar('\n');
@@ -133,10 +133,10 @@ static void finding_print(const json_t *finding) {
 static int doctor_run(cli_t *cli) {
     doctor_t doctor = {.now_s = time(NULL), .findings = json_array()};
     json_t *status;
-    int error = survey_status(cli->drax, &status);
+    int error = status_read(cli->drax, &status);
     if (error == 0)
-        error = survey_number(status, "cluster") ? examine(cli, cli->drax, &doctor)
-                                                 : newcomer_examine(cli, status, &doctor);
+        error = json_number_at(status, "cluster") ? examine(cli, cli->drax, &doctor)
+                                                  : newcomer_examine(cli, status, &doctor);
     if (error != 0)
         failure_find(cli, error, &doctor);
     size_t count = json_array_size(doctor.findings);

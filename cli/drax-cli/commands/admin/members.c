@@ -2,7 +2,7 @@
 #include "broker/base/minmax.h"
 #include "cli/drax-cli/commands/io/rows.h"
 #include "cli/drax-cli/text/json.h"
-#include "cli/survey/survey.h"
+#include "cli/status/collector.h"
 
 /* The timeout for each member's status. */
 #define MEMBER_TIMEOUT_MS 1000u
@@ -40,14 +40,14 @@ static uint64_t member_timeout_ms(const cli_t *cli) {
 
 static int members_print(cli_t *cli, const char *const *head, member_fn *print) {
     uint64_t timeout_ms = member_timeout_ms(cli);
-    survey_t *survey = survey_new(cli->drax);
+    collector_t *collector = collector_new(cli->drax);
     json_t *report;
     rows_t rows;
-    int error = survey ? survey_take(survey, timeout_ms, &report) : DRAX_ERR_NO_MEMORY;
-    survey_destroy(&survey);
+    int error = collector ? collector_report(collector, timeout_ms, &report) : DRAX_ERR_NO_MEMORY;
+    collector_destroy(&collector);
     if (error != 0)
         return cli_call_fail(cli, error);
-    const json_t *members = survey_field(report, "members");
+    const json_t *members = json_at(report, "members");
     int code = EXIT_OK;
     rows_begin(&rows, cli, head);
     for (size_t i = 0; i < json_array_size(members); i++) {
@@ -55,8 +55,8 @@ static int members_print(cli_t *cli, const char *const *head, member_fn *print) 
         code = MAX_OF(own, code);
     }
     int printed = rows_end(&rows, EXIT_OK);
-    if (survey_field(report, "status.warning"))
-        cli_fail(EXIT_OK, "warning: %s", survey_text(report, "status.warning"));
+    if (json_at(report, "status.warning"))
+        cli_fail(EXIT_OK, "warning: %s", json_text_at(report, "status.warning"));
     json_decref(report);
     return MAX_OF(printed, code);
 }
@@ -66,11 +66,11 @@ static int line_print(json_t *object) {
 }
 
 static void cell_add(rows_t *rows, const json_t *member, const char *path, const char *otherwise) {
-    const json_t *field = survey_field(member, path);
+    const json_t *field = json_at(member, path);
     if (json_is_integer(field))
         rows_number(rows, (uint64_t) json_integer_value(field));
     else
-        rows_text(rows, field ? survey_text(member, path) : otherwise);
+        rows_text(rows, field ? json_text_at(member, path) : otherwise);
 }
 
 static int member_row(const cli_t *cli, rows_t *rows, const json_t *report, json_t *member) {
@@ -80,16 +80,16 @@ static int member_row(const cli_t *cli, rows_t *rows, const json_t *report, json
     if (cli->output == OUTPUT_JSON)
         return line_print(status
                               ? json_incref(status)
-                              : json_pack("{s:I,s:s,s:s,s:s}", "node", survey_number(member, "id"),
-                                          "addr", survey_text(member, "addr"), "role",
-                                          "unreachable", "error", survey_text(member, "detail")));
+                              : json_pack("{s:I,s:s,s:s,s:s}", "node", json_number_at(member, "id"),
+                                          "addr", json_text_at(member, "addr"), "role",
+                                          "unreachable", "error", json_text_at(member, "detail")));
     cell_add(rows, member, "id", "-");
     cell_add(rows, member, "addr", "-");
     cell_add(rows, member, "status.role", "unreachable");
     cell_add(rows, member, "role", "-");
     /* Prefers the member's own status, because the first node may not know the leader yet. */
-    bool leads = status ? survey_is(status, "role", "leader")
-                        : survey_number(member, "id") == survey_number(report, "status.leader");
+    bool leads = status ? json_text_is(status, "role", "leader")
+                        : json_number_at(member, "id") == json_number_at(report, "status.leader");
     rows_text(rows, leads ? "*" : "");
     for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
         cell_add(rows, member, paths[i], "-");
@@ -103,11 +103,9 @@ int cli_status_all(cli_t *cli) {
 }
 
 static int health_row(const cli_t *cli, rows_t *rows, const json_t *report, json_t *member) {
-    bool led = survey_field(member, "status.leader");
-    const char *health = led                              ? "healthy"
-                         : survey_field(member, "status") ? "leaderless"
-                                                          : "unreachable";
-    const char *addr = survey_text(member, "addr");
+    bool led = json_at(member, "status.leader");
+    const char *health = led ? "healthy" : json_at(member, "status") ? "leaderless" : "unreachable";
+    const char *addr = json_text_at(member, "addr");
     int code = EXIT_OK;
     (void) report;
     if (cli->output == OUTPUT_JSON) {
@@ -121,10 +119,10 @@ static int health_row(const cli_t *cli, rows_t *rows, const json_t *report, json
 
 static int health_run(cli_t *cli) {
     static const char *const head[] = {"ADDR", "HEALTH", NULL};
-    char text[SURVEY_SPLIT_BYTES];
-    survey_t *survey = survey_new(cli->drax);
-    bool split = survey && survey_split(survey, member_timeout_ms(cli), text, sizeof text);
-    survey_destroy(&survey);
+    char text[COLLECTOR_SPLIT_BYTES];
+    collector_t *collector = collector_new(cli->drax);
+    bool split = collector && collector_split(collector, member_timeout_ms(cli), text, sizeof text);
+    collector_destroy(&collector);
     if (split)
         return cli_fail(EXIT_NOT, "%s", text);
     if (cli->given[0])

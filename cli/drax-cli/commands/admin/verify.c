@@ -13,7 +13,7 @@
 #include "cli/drax-cli/commands/io/rows.h"
 #include "cli/drax-cli/commands/progress.h"
 #include "cli/drax-cli/text/json.h"
-#include "cli/survey/survey.h"
+#include "cli/status/collector.h"
 
 #define CALL_TIMEOUT_MS 2000U
 #define POLL_MS 50
@@ -45,16 +45,16 @@ static const struct {
                [RESULT_UNKNOWN] = {"unknown", EXIT_UNAVAILABLE}};
 
 typedef struct check {
-    const json_t *member; /* of the survey's report */
-    drax_t *drax;         /* the survey's */
+    const json_t *member; /* of the collector's report */
+    drax_t *drax;         /* the collector's */
     result_t result;
     char detail[512];
-    json_t *answer; /* the member's last one; NULL: the check has not begun */
+    json_t *response; /* the member's last one; NULL: the check has not begun */
     uint64_t progress_ms;
 } check_t;
 
 typedef struct verification {
-    check_t checks[SURVEY_MEMBERS];
+    check_t checks[COLLECTOR_MEMBERS];
     size_t count;
 } verification_t;
 
@@ -94,7 +94,7 @@ static int verify_call(const check_t *self, long long index, json_t **out) {
     drax_result_t *result = NULL;
     if (!request)
         return DRAX_ERR_NO_MEMORY;
-    drax_request_uint_add(request, (uint64_t) survey_number(self->answer, "check"));
+    drax_request_uint_add(request, (uint64_t) json_number_at(self->response, "check"));
     drax_request_uint_add(request, (uint64_t) index);
     drax_request_map_add(request, 1);
     drax_request_text_add(request, "stale");
@@ -115,46 +115,46 @@ static void failure_judge(check_t *self, int error) {
     bool temporary = error == DRAX_ERR_UNAVAILABLE || error == DRAX_ERR_TIMEOUT;
     if (error == DRAX_ERR_PERMISSION_DENIED)
         check_end(self, RESULT_DENIED, "%s", detail);
-    else if (!temporary || survey_status(self->drax, &status) != 0)
+    else if (!temporary || status_read(self->drax, &status) != 0)
         check_end(self, RESULT_UNKNOWN, "%s", detail[0] ? detail : drax_error_text(error));
-    else if (survey_field(status, "problem"))
-        check_end(self, RESULT_PROBLEM, "%s", survey_text(status, "problem"));
+    else if (json_at(status, "problem"))
+        check_end(self, RESULT_PROBLEM, "%s", json_text_at(status, "problem"));
     json_decref(status);
 }
 
-static void answer_judge(check_t *self, const json_t *answer) {
-    const json_t *before = self->answer ? self->answer : answer;
-    if (survey_is(answer, "outcome", "damaged"))
+static void response_judge(check_t *self, const json_t *response) {
+    const json_t *before = self->response ? self->response : response;
+    if (json_text_is(response, "outcome", "damaged"))
         check_end(self, RESULT_DAMAGED, "its state is damaged; see its status and its log");
-    else if (survey_number(answer, "repaired_s") != survey_number(before, "repaired_s"))
+    else if (json_number_at(response, "repaired_s") != json_number_at(before, "repaired_s"))
         check_end(self, RESULT_DAMAGED, "it found damage, and has repaired it; see its log");
-    else if (survey_is(answer, "outcome", "passed"))
+    else if (json_text_is(response, "outcome", "passed"))
         self->result = RESULT_PASSED;
-    else if (!survey_is(answer, "outcome", "running"))
+    else if (!json_text_is(response, "outcome", "running"))
         check_end(self, RESULT_UNKNOWN, "its check was interrupted; see its log");
-    if (survey_number(answer, "keys_read") != survey_number(before, "keys_read"))
+    if (json_number_at(response, "keys_read") != json_number_at(before, "keys_read"))
         self->progress_ms = clock_now_ms();
 }
 
 /* Begins the check or asks about it, and asks for the digest at `index`. */
 static void check_poll(check_t *self, long long index) {
-    json_t *answer = NULL;
-    int error = verify_call(self, index, &answer);
+    json_t *response = NULL;
+    int error = verify_call(self, index, &response);
     if (error != 0) {
-        (void) json_object_del(self->answer, "digest"); /* it is that of another index */
+        (void) json_object_del(self->response, "digest"); /* it is that of another index */
         failure_judge(self, error);
         return;
     }
-    answer_judge(self, answer);
-    json_decref(self->answer);
-    self->answer = answer;
+    response_judge(self, response);
+    json_decref(self->response);
+    self->response = response;
 }
 
 static void check_init(check_t *self, const json_t *member, drax_t *drax) {
-    const char *version = survey_text(member, "status.version");
+    const char *version = json_text_at(member, "status.version");
     *self = (check_t){.member = member, .drax = drax, .progress_ms = clock_now_ms()};
-    if (!survey_field(member, "status"))
-        check_end(self, RESULT_UNKNOWN, "%s", survey_text(member, "detail"));
+    if (!json_at(member, "status"))
+        check_end(self, RESULT_UNKNOWN, "%s", json_text_at(member, "detail"));
     else if (strverscmp(version, "0.4.0") < 0)
         check_end(self, RESULT_UNKNOWN, "its release %s cannot check on request", version);
 }
@@ -174,9 +174,9 @@ static void checks_await(verification_t *self, bool progress_asked) {
             if (check->result == RESULT_RUNNING && clock_now_ms() > check->progress_ms + STALLED_MS)
                 check_end(check, RESULT_UNKNOWN, "its check makes no progress; see its log");
             running |= check->result == RESULT_RUNNING;
-            progress.total += (uint64_t) survey_number(check->answer, "keys");
-            read += (uint64_t) survey_number(check->answer,
-                                             check->result == RESULT_PASSED ? "keys" : "keys_read");
+            progress.total += (uint64_t) json_number_at(check->response, "keys");
+            read += (uint64_t) json_number_at(
+                check->response, check->result == RESULT_PASSED ? "keys" : "keys_read");
         }
         if (!running && (progress.terminal || progress.lines))
             progress_end(&progress, read);
@@ -192,8 +192,8 @@ static long long applied_highest(verification_t *self) {
     for (check_t *check = self->checks; check < self->checks + self->count; check++) {
         if (check->result == RESULT_PASSED)
             check_poll(check, 0);
-        if (check->result == RESULT_PASSED && survey_number(check->answer, "applied") > highest)
-            highest = survey_number(check->answer, "applied");
+        if (check->result == RESULT_PASSED && json_number_at(check->response, "applied") > highest)
+            highest = json_number_at(check->response, "applied");
     }
     return highest;
 }
@@ -205,11 +205,11 @@ static bool digests_collect(verification_t *self, long long index) {
     for (bool first = true, waiting = true; waiting; first = false) {
         waiting = false;
         for (check_t *check = self->checks; check < self->checks + self->count; check++) {
-            if (check->result == RESULT_PASSED && (first || !survey_field(check->answer, "digest")))
+            if (check->result == RESULT_PASSED && (first || !json_at(check->response, "digest")))
                 check_poll(check, index);
-            if (check->result != RESULT_PASSED || survey_field(check->answer, "digest"))
+            if (check->result != RESULT_PASSED || json_at(check->response, "digest"))
                 continue;
-            if (survey_number(check->answer, "applied") >= index)
+            if (json_number_at(check->response, "applied") >= index)
                 return false;
             if (clock_now_ms() < deadline_ms)
                 waiting = true;
@@ -231,13 +231,13 @@ static bool in_majority(const verification_t *self, const check_t *own) {
         if (check->result != RESULT_PASSED)
             continue;
         compared++;
-        equal += survey_is(check->answer, "digest", survey_text(own->answer, "digest"));
+        equal += json_text_is(check->response, "digest", json_text_at(own->response, "digest"));
     }
     return equal > compared / 2;
 }
 
 static void digests_compare(verification_t *self) {
-    bool agrees[SURVEY_MEMBERS] = {false};
+    bool agrees[COLLECTOR_MEMBERS] = {false};
     bool collected = false;
     long long index = 0;
     for (unsigned tries = 0; !collected && tries < COMPARE_TRIES; tries++) {
@@ -250,7 +250,7 @@ static void digests_compare(verification_t *self) {
         check_t *check = &self->checks[i];
         if (check->result == RESULT_PASSED && collected)
             check_end(check, agrees[i] ? RESULT_OK : RESULT_DIFFERS, "digest %s at log index %lld",
-                      survey_text(check->answer, "digest"), index);
+                      json_text_at(check->response, "digest"), index);
         else if (check->result == RESULT_PASSED)
             check_end(check, RESULT_UNKNOWN,
                       "it has passed its check, but the digests could not be compared; try again");
@@ -264,8 +264,8 @@ static int results_print(const verification_t *self, const cli_t *cli) {
     rows_t rows;
     rows_begin(&rows, cli, head);
     for (const check_t *check = self->checks; check < self->checks + self->count; check++) {
-        long long id = survey_number(check->member, "id");
-        const char *addr = survey_text(check->member, "addr");
+        long long id = json_number_at(check->member, "id");
+        const char *addr = json_text_at(check->member, "addr");
         if (code != EXIT_NOT && results[check->result].code != EXIT_OK)
             code = results[check->result].code;
         if (cli->output == OUTPUT_JSON) {
@@ -284,30 +284,30 @@ static int results_print(const verification_t *self, const cli_t *cli) {
     return failure != EXIT_OK ? failure : code;
 }
 
-static int members_verify(const cli_t *cli, survey_t *survey, const json_t *report) {
-    const json_t *members = survey_field(report, "members");
+static int members_verify(const cli_t *cli, collector_t *collector, const json_t *report) {
+    const json_t *members = json_at(report, "members");
     verification_t self = {.count = json_array_size(members)};
-    if (self.count == 0 && survey_field(report, "status.problem"))
-        return cli_fail(EXIT_NOT, "%s", survey_text(report, "status.problem"));
-    if (self.count == 0 || self.count > SURVEY_MEMBERS)
+    if (self.count == 0 && json_at(report, "status.problem"))
+        return cli_fail(EXIT_NOT, "%s", json_text_at(report, "status.problem"));
+    if (self.count == 0 || self.count > COLLECTOR_MEMBERS)
         return cli_fail(EXIT_UNAVAILABLE, "the node does not know its cluster's members yet");
     for (size_t i = 0; i < self.count; i++)
-        check_init(&self.checks[i], json_array_get(members, i), survey_client(survey, i));
+        check_init(&self.checks[i], json_array_get(members, i), collector_client(collector, i));
     checks_await(&self, cli->given[0]);
     digests_compare(&self);
     int code = results_print(&self, cli);
     for (size_t i = 0; i < self.count; i++)
-        json_decref(self.checks[i].answer);
+        json_decref(self.checks[i].response);
     return code;
 }
 
 static int verify_run(cli_t *cli) {
     uint64_t timeout_ms = cli->timeout_given ? cli->timeout_ms : CALL_TIMEOUT_MS;
-    survey_t *survey = survey_new(cli->drax);
+    collector_t *collector = collector_new(cli->drax);
     json_t *report = NULL;
-    int error = survey ? survey_take(survey, timeout_ms, &report) : DRAX_ERR_NO_MEMORY;
-    int code = error ? cli_call_fail(cli, error) : members_verify(cli, survey, report);
+    int error = collector ? collector_report(collector, timeout_ms, &report) : DRAX_ERR_NO_MEMORY;
+    int code = error ? cli_call_fail(cli, error) : members_verify(cli, collector, report);
     json_decref(report);
-    survey_destroy(&survey);
+    collector_destroy(&collector);
     return code;
 }

@@ -1,12 +1,12 @@
-/* keeper.c: see keeper.h.
+/* subreaper.c: see subreaper.h.
  *
- *   keep --the command exits--> exit with its code, and leave its descendants running
+ *   run --the command exits--> exit with its code, and leave its descendants running
  *     \--the control socket closes--> terminate the tree --no process is left--> exit
  *
- * The keeper is forked from a multithreaded process, so it neither allocates memory nor prints. It
- * blocks all signals, because those from the terminal are meant for the command.
+ * The subreaper is forked from a multithreaded process, so it neither allocates memory nor prints.
+ * It blocks all signals, because those from the terminal are meant for the command.
  */
-#include "cli/drax-cli/commands/keeper.h"
+#include "cli/drax-cli/commands/subreaper.h"
 
 #include <ctype.h>
 #include <dirent.h>
@@ -78,7 +78,7 @@ static void tree_signal(const tree_t *self, int number) {
         (void) close(proc);
 }
 
-/* ---- the keeper process ---- */
+/* ---- the subreaper process ---- */
 
 static void control_read(tree_t *self, int control, uint64_t grace_ms) {
     unsigned char number;
@@ -107,7 +107,7 @@ static void reap(tree_t *self) {
         _exit(self->code);
 }
 
-static _Noreturn void keep(tree_t *self, int control, uint64_t grace_ms) {
+static _Noreturn void supervise(tree_t *self, int control, uint64_t grace_ms) {
     sigset_t child;
     sigemptyset(&child);
     sigaddset(&child, SIGCHLD);
@@ -127,12 +127,12 @@ static _Noreturn void keep(tree_t *self, int control, uint64_t grace_ms) {
     }
 }
 
-static _Noreturn void command_exec(const char **argv, int control, pid_t keeper) {
+static _Noreturn void command_exec(const char **argv, int control, pid_t subreaper) {
     sigset_t none;
     sigemptyset(&none);
     (void) signal(SIGINT, SIG_DFL); /* in case it was ignored in this process */
     (void) prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (getppid() != keeper)
+    if (getppid() != subreaper)
         _exit(EXIT_NO_COMMAND);
     (void) sigprocmask(SIG_SETMASK, &none, NULL);
     (void) execvp(argv[0], (char *const *) (uintptr_t) argv);
@@ -141,9 +141,9 @@ static _Noreturn void command_exec(const char **argv, int control, pid_t keeper)
     _exit(EXIT_NO_COMMAND);
 }
 
-static _Noreturn void keeper_run(const char **argv, int control, uint64_t grace_ms) {
+static _Noreturn void subreaper_run(const char **argv, int control, uint64_t grace_ms) {
     pid_t self = getpid();
-    /* So that killing drax-cli by name spares the keeper. */
+    /* So that killing drax-cli by name spares the subreaper. */
     (void) prctl(PR_SET_NAME, "lock-keeper");
     (void) prctl(PR_SET_CHILD_SUBREAPER, 1);
     tree_t tree = {.command = fork()};
@@ -153,15 +153,15 @@ static _Noreturn void keeper_run(const char **argv, int control, uint64_t grace_
         (void) send(control, &errno, sizeof errno, MSG_NOSIGNAL);
         _exit(EXIT_NO_COMMAND);
     }
-    /* The keeper must not hold the parent's connections and files open. */
+    /* The subreaper must not hold the parent's connections and files open. */
     control = dup2(control, STDIN_FILENO);
     (void) close_range(STDIN_FILENO + 1, ~0u, 0);
-    keep(&tree, control, grace_ms);
+    supervise(&tree, control, grace_ms);
 }
 
 /* ---- the parent process ---- */
 
-bool keeper_start(keeper_t *self, const char **argv, uint64_t grace_ms) {
+bool subreaper_start(subreaper_t *self, const char **argv, uint64_t grace_ms) {
     int control[2];
     sigset_t all, before;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, control) != 0)
@@ -171,7 +171,7 @@ bool keeper_start(keeper_t *self, const char **argv, uint64_t grace_ms) {
     pid_t pid = fork();
     if (pid == 0) {
         (void) close(control[0]);
-        keeper_run(argv, control[1], grace_ms);
+        subreaper_run(argv, control[1], grace_ms);
     }
     int error = errno;
     (void) sigprocmask(SIG_SETMASK, &before, NULL);
@@ -179,21 +179,21 @@ bool keeper_start(keeper_t *self, const char **argv, uint64_t grace_ms) {
     if (pid < 0)
         (void) close(control[0]);
     else
-        *self = (keeper_t){.pid = pid, .control = control[0]};
+        *self = (subreaper_t){.pid = pid, .control = control[0]};
     errno = error;
     return pid > 0;
 }
 
-void keeper_signal(const keeper_t *self, int number) {
+void subreaper_signal(const subreaper_t *self, int number) {
     unsigned char byte = (unsigned char) number;
     (void) send(self->control, &byte, 1, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
-void keeper_end(const keeper_t *self) {
+void subreaper_end(const subreaper_t *self) {
     (void) shutdown(self->control, SHUT_WR);
 }
 
-bool keeper_ended(keeper_t *self, int *code, int *error) {
+bool subreaper_ended(subreaper_t *self, int *code, int *error) {
     int status;
     if (!self->pid || waitpid(self->pid, &status, WNOHANG) != self->pid)
         return false;

@@ -1,11 +1,11 @@
 /* backups.c: see backups.h. */
-#include "cli/survey/backups.h"
+#include "cli/status/backups.h"
 
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/survey/survey.h"
+#include "cli/status/collector.h"
 
 #define NOTE_BYTES 16384u
 /* How far the writer's clock may be ahead of the reader's. */
@@ -98,14 +98,14 @@ static void word_copy(char *out, size_t size, const char *text) {
 static void note_parse(backup_note_t *self, const char *value, size_t size, long long cluster,
                        long long now_s) {
     json_t *json = size <= NOTE_BYTES ? json_loadb(value, size, 0, NULL) : NULL;
-    self->time_s = survey_number(json, "time");
-    self->exit_code = survey_number(json, "exit");
-    word_copy(self->host, sizeof self->host, survey_text(json, "host"));
-    word_copy(self->file, sizeof self->file, survey_text(json, "file"));
-    self->flaw = self->time_s <= 0                           ? "is malformed"
-                 : survey_number(json, "cluster") != cluster ? "belongs to another cluster"
-                 : self->time_s > now_s + CLOCK_AHEAD_S      ? "has a date in the future"
-                                                             : NULL;
+    self->time_s = json_number_at(json, "time");
+    self->exit_code = json_number_at(json, "exit");
+    word_copy(self->host, sizeof self->host, json_text_at(json, "host"));
+    word_copy(self->file, sizeof self->file, json_text_at(json, "file"));
+    self->flaw = self->time_s <= 0                            ? "is malformed"
+                 : json_number_at(json, "cluster") != cluster ? "belongs to another cluster"
+                 : self->time_s > now_s + CLOCK_AHEAD_S       ? "has a date in the future"
+                                                              : NULL;
     json_decref(json);
 }
 

@@ -1,4 +1,4 @@
-/* habits.c: handles commands and flags that users know from etcdctl, redis-cli and consul kv
+/* aliases.c: handles commands and flags that users know from etcdctl, redis-cli and consul kv
  * (docs/MIGRATING.md).
  *
  * A word that has an exact equivalent is accepted as an alias. Any other known word gets advice on
@@ -171,7 +171,7 @@ static const char *advice_find(const advice_t *table, size_t count, const char *
     return NULL;
 }
 
-named_t habit_command(const char *first, const char *second) {
+named_t alias_command(const char *first, const char *second) {
     bool two_words;
     named_t named = {.command = command_find(first, second, &two_words)};
     named.words = 1u + two_words;
@@ -184,11 +184,11 @@ named_t habit_command(const char *first, const char *second) {
     return named;
 }
 
-bool habit_filler(const char *word) {
+bool alias_filler(const char *word) {
     return words_among("kv|drax-cli|etcdctl|redis-cli|consul", word, "");
 }
 
-const char *habit_flag(const command_t *command, const char *flag) {
+const char *alias_flag(const command_t *command, const char *flag) {
     for (size_t i = 0; i < COUNT(flags); i++) {
         if (among(flags[i].names, flag, strlen(flag)) &&
             (!flags[i].commands || (command && words_among(flags[i].commands, command->name, ""))))
@@ -197,15 +197,15 @@ const char *habit_flag(const command_t *command, const char *flag) {
     return NULL;
 }
 
-const char *habit_command_advice(const char *first, const char *second) {
+const char *alias_command_advice(const char *first, const char *second) {
     return advice_find(command_advice, COUNT(command_advice), first, second);
 }
 
-const char *habit_flag_advice(const char *flag) {
+const char *alias_flag_advice(const char *flag) {
     return advice_find(flag_advice, COUNT(flag_advice), flag, "");
 }
 
-const char *habit_arguments_advice(const cli_t *cli) {
+const char *alias_arguments_advice(const cli_t *cli) {
     const char *name = cli->command->name, *advice = NULL;
     bool put = strcmp(name, "put") == 0;
     if (cli->argument_count < cli->command->min)

@@ -1,4 +1,5 @@
-#include "cli/libdrax/endpoints/pulse.h"
+/* liveness.c: see liveness.h. */
+#include "cli/libdrax/endpoints/liveness.h"
 
 #include <linux/sockios.h>
 #include <linux/tcp.h>
@@ -9,39 +10,39 @@
 
 #include "cli/libdrax/limits.h"
 
-void pulse_begin(pulse_t *self, int fd, uint64_t now_ms) {
-    *self = (pulse_t){.fd = fd, .look_ms = now_ms + CLIENT_HEARTBEAT_MS};
+void liveness_begin(liveness_t *self, int fd, uint64_t now_ms) {
+    *self = (liveness_t){.fd = fd, .check_ms = now_ms + CLIENT_HEARTBEAT_MS};
 }
 
 /* Whether a large request is making progress. The kernel acknowledges pings even if the node is
  * frozen, so acknowledgements count only while more than pings is waiting to be sent. */
-static bool sends_long(const pulse_t *self, const struct tcp_info *info) {
+static bool sends_large(const liveness_t *self, const struct tcp_info *info) {
     int unsent = 0;
     return info->tcpi_bytes_acked != self->acknowledged &&
            ioctl(self->fd, SIOCOUTQ, &unsent) == 0 && unsent > CLIENT_LONG_BYTES;
 }
 
-static bool receives_long(const pulse_t *self, const struct tcp_info *info) {
+static bool receives_large(const liveness_t *self, const struct tcp_info *info) {
     return info->tcpi_bytes_received != self->received &&
-           info->tcpi_bytes_received > self->taken + CLIENT_LONG_BYTES;
+           info->tcpi_bytes_received > self->consumed + CLIENT_LONG_BYTES;
 }
 
-bool pulse_check(pulse_t *self, uint64_t now_ms) {
+bool liveness_check(liveness_t *self, uint64_t now_ms) {
     struct tcp_info info;
     socklen_t size = sizeof info;
-    if (self->fd < 0 || now_ms < self->look_ms)
+    if (self->fd < 0 || now_ms < self->check_ms)
         return true;
-    self->look_ms = now_ms + CLIENT_HEARTBEAT_MS;
+    self->check_ms = now_ms + CLIENT_HEARTBEAT_MS;
     memset(&info, 0, sizeof info);
     if (getsockopt(self->fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0)
         return true; /* it has been closed, which the socket monitor reports */
-    if (self->took)
-        self->taken = info.tcpi_bytes_received;
-    self->took = false;
-    if (sends_long(self, &info) || receives_long(self, &info))
-        self->moved_ms = now_ms;
+    if (self->message_read)
+        self->consumed = info.tcpi_bytes_received;
+    self->message_read = false;
+    if (sends_large(self, &info) || receives_large(self, &info))
+        self->progress_ms = now_ms;
     self->acknowledged = info.tcpi_bytes_acked;
     self->received = info.tcpi_bytes_received;
     return info.tcpi_last_data_recv < CLIENT_SILENCE_MS ||
-           now_ms < self->moved_ms + CLIENT_SILENCE_MS;
+           now_ms < self->progress_ms + CLIENT_SILENCE_MS;
 }

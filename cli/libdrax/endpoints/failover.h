@@ -1,4 +1,4 @@
-/* scout.h: the health probe that decides when to fail over from a node that is still connected.
+/* failover.h: the health probe that decides when to fail over from a node that is still connected.
  *
  * A node that has no quorum, has been removed or hangs keeps its connections open and does not
  * respond for seconds, or for ever in the case of a watch. But a cluster that is busy or holding an
@@ -15,28 +15,28 @@
  * Owns: the probes, and the suspicion, which applies to one connection at a time. Must not know:
  * how the router opens and abandons connections. All functions require the client's lock.
  */
-#ifndef DRAX_CLI_SCOUT_H
-#define DRAX_CLI_SCOUT_H
+#ifndef DRAX_CLI_FAILOVER_H
+#define DRAX_CLI_FAILOVER_H
 
 #include "cli/libdrax/client.h"
 
 /* Updates the suspicion and sends probes. Returns the connection to use instead of
- * self->scout.suspect, or NULL. */
-connection_t *scout_turn(drax_t *self, uint64_t now_ms);
-/* Whether the scout currently needs connections to all endpoints. */
-bool scout_searches(const drax_t *self, uint64_t now_ms);
+ * self->failover.suspect, or NULL. */
+connection_t *failover_turn(drax_t *self, uint64_t now_ms);
+/* Whether the search for a better node currently needs connections to all endpoints. */
+bool failover_searches(const drax_t *self, uint64_t now_ms);
 /* When the turn after the one at `now_ms` is needed, or UINT64_MAX if none is. */
-uint64_t scout_next_ms(const drax_t *self, uint64_t now_ms);
+uint64_t failover_next_ms(const drax_t *self, uint64_t now_ms);
 
 /* Sends a probe, unless the connection is not READY or was probed too recently. */
-void scout_probe(connection_t *connection, uint64_t now_ms);
+void failover_probe(connection_t *connection, uint64_t now_ms);
 
 /* Records that a call was sent, or that its deadline has changed since. */
-void scout_call_note(drax_t *self, const call_t *call);
+void failover_call_note(drax_t *self, const call_t *call);
 /* Records that the connection delivered a response that needs a quorum. */
-void scout_served(drax_t *self, connection_t *connection, uint64_t now_ms);
+void failover_served(drax_t *self, connection_t *connection, uint64_t now_ms);
 /* Records the response to a probe, whose result is `error`. */
-void scout_answered(drax_t *self, connection_t *connection, int error, uint64_t now_ms);
-void scout_lost(drax_t *self, const connection_t *connection);
+void failover_probe_answered(drax_t *self, connection_t *connection, int error, uint64_t now_ms);
+void failover_lost(drax_t *self, const connection_t *connection);
 
 #endif
