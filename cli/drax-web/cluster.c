@@ -1,5 +1,5 @@
-/* cluster.c: serves /api/cluster, the report of collector.h. The report is cached, so the members are
- * queried at most five times a second, however many browsers are open. */
+/* cluster.c: serves /api/cluster, the report of collector.h. The report is cached, so the members
+ * are queried at most five times a second, however many browsers are open. */
 #include "cli/drax-web/web.h"
 
 #define MEMBER_TIMEOUT_MS 700u

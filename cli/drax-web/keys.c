@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "broker/base/minmax.h"
+#include "cli/drax-cli/text/request_options.h"
 #include "cli/drax-web/web.h"
 
 #define ENTRIES_MAX 200u
@@ -37,48 +38,45 @@ typedef struct walk {
 
 /* ---- requests to the node ---- */
 
-/* Starts a stale read. The caller must add `more` further options. */
-static drax_request_t *read_begin(const web_t *web, const char *method, slice_t key, size_t more) {
-    drax_request_t *request = drax_request_new(method, DRAX_READ);
-    bool keyed = web->settings.key[0];
-    if (!request)
-        return NULL;
-    drax_request_key_add(request, key.data, key.size);
-    drax_request_map_add(request, 1u + keyed + more);
-    drax_request_text_add(request, "stale");
-    drax_request_bool_add(request, true);
-    if (keyed) {
-        drax_request_text_add(request, "as");
-        drax_request_text_add(request, WEB_USER);
-    }
-    return request;
+/* The user whose rights apply, or NULL if the node has no cluster secret file. */
+static const char *user_of(const web_t *web) {
+    return web->settings.key[0] ? WEB_USER : NULL;
 }
 
-static int read_end(const web_t *web, drax_request_t *request, drax_result_t **out) {
+static int node_read(const web_t *web, const char *method, slice_t key,
+                     const request_option_t *options, drax_result_t **out) {
+    drax_request_t *request = drax_request_new(method, DRAX_READ);
     *out = NULL;
-    int error = request ? drax_request_call(web->drax, request, NULL, out) : DRAX_ERR_NO_MEMORY;
+    if (!request)
+        return DRAX_ERR_NO_MEMORY;
+    drax_request_key_add(request, key.data, key.size);
+    request_options_add(request, options);
+    int error = drax_request_call(web->drax, request, NULL, out);
     drax_request_destroy(&request);
     return error;
 }
 
+static int value_ask(const web_t *web, slice_t key, drax_result_t **out) {
+    const request_option_t options[] = {{"stale", .on = true}, {"as", .text = user_of(web)}, {0}};
+    return node_read(web, "get", key, options, out);
+}
+
 static int page_ask(const walk_t *self, drax_result_t **out) {
-    drax_request_t *request = read_begin(self->web, "list", self->directory, 3);
-    if (request) {
-        drax_request_text_add(request, "keys_only");
-        drax_request_bool_add(request, true);
-        drax_request_text_add(request, "limit");
-        drax_request_uint_add(request, self->find_size ? SEARCH_PAGE_KEYS : LEVEL_PAGE_KEYS);
-        drax_request_text_add(request, "after");
-        drax_request_key_add(request, self->after, self->after_size);
-    }
-    return read_end(self->web, request, out);
+    const request_option_t options[] = {
+        {"stale", .on = true},
+        {"as", .text = user_of(self->web)},
+        {"keys_only", .on = true},
+        {"limit", .number = self->find_size ? SEARCH_PAGE_KEYS : LEVEL_PAGE_KEYS},
+        {"after", .key = {self->after, self->after_size}},
+        {0}};
+    return node_read(self->web, "list", self->directory, options, out);
 }
 
 int key_read_check(const web_t *web, slice_t key) {
     drax_result_t *result = NULL;
     int error = key.size ? 0 : DRAX_ERR_INVALID_ARGUMENT;
-    if (error == 0 && web->settings.key[0])
-        error = read_end(web, read_begin(web, "get", key, 0), &result);
+    if (error == 0 && user_of(web))
+        error = value_ask(web, key, &result);
     drax_result_destroy(&result);
     return error == DRAX_ERR_KEY_NOT_FOUND ? 0 : error;
 }
@@ -91,22 +89,14 @@ static int lock_ask(const web_t *web, slice_t key, bool *locked) {
     memset(before, 0xff, sizeof before);
     memcpy(before, key.data, key.size);
     size_t before_size = before[key.size - 1]-- ? sizeof before : key.size - 1;
-    drax_request_t *request = drax_request_new("list", DRAX_READ);
-    if (request) {
-        static const char *const switches[] = {"stale", "keys_only", "lives"};
-        drax_request_key_add(request, "", 0);
-        drax_request_map_add(request, 2 + sizeof switches / sizeof *switches);
-        for (size_t i = 0; i < sizeof switches / sizeof *switches; i++) {
-            drax_request_text_add(request, switches[i]);
-            drax_request_bool_add(request, true);
-        }
-        drax_request_text_add(request, "limit");
-        drax_request_uint_add(request, 1);
-        drax_request_text_add(request, "after");
-        drax_request_key_add(request, before, before_size);
-    }
+    const request_option_t options[] = {{"stale", .on = true},
+                                        {"keys_only", .on = true},
+                                        {"lives", .on = true},
+                                        {"limit", .number = 1},
+                                        {"after", .key = {before, before_size}},
+                                        {0}};
     drax_result_t *page;
-    int error = read_end(web, request, &page);
+    int error = node_read(web, "list", slice_of_text(""), options, &page);
     const drax_field_t *pair = drax_field_at(drax_field_find(drax_result_map(page), "pairs"), 0);
     slice_t found = {0};
     found.data = drax_field_bytes(drax_field_find(pair, "key"), &found.size);
@@ -237,7 +227,7 @@ void value_serve(exchange_t *exchange) {
     size_t size;
     slice_t key = exchange_argument(exchange, "key");
     bool locked = false;
-    int error = read_end(web, read_begin(web, "get", key, 0), &result);
+    int error = value_ask(web, key, &result);
     if (error == 0 && drax_result_lease(result))
         error = lock_ask(web, key, &locked);
     if (error != 0) {

@@ -24,6 +24,7 @@
 #include <unistd.h>
 
 #include "broker/base/clock.h"
+#include "broker/base/minmax.h"
 
 #define EXIT_NO_COMMAND 127 /* the same as a shell's */
 /* While the tree is being terminated, how often to look for processes that have started since. */
@@ -47,7 +48,7 @@ static pid_t parent_of(pid_t pid) {
         return 0;
     ssize_t size = read(fd, text, sizeof text - 1);
     (void) close(fd);
-    text[size > 0 ? size : 0] = '\0';
+    text[MAX_OF(size, 0)] = '\0';
     /* The name may contain ')'; state and parent follow it. */
     const char *name_end = strrchr(text, ')');
     return name_end && strlen(name_end) > 4 ? (pid_t) strtol(name_end + 4, NULL, 10) : 0;

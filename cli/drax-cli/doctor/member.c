@@ -4,6 +4,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "broker/base/minmax.h"
 #include "cli/drax-cli/doctor/doctor.h"
 
 #define SYNC_SLOW_US 20000
@@ -211,8 +212,7 @@ static long long commit_highest(const json_t *report) {
     long long highest = 0;
     const json_t *member;
     for (size_t i = 0; (member = doctor_member(report, i)); i++)
-        if (json_number_at(member, "status.commit") > highest)
-            highest = json_number_at(member, "status.commit");
+        highest = MAX_OF(highest, json_number_at(member, "status.commit"));
     return highest;
 }
 
@@ -230,7 +230,7 @@ static long long clock_ahead_ms(const json_t *member) {
     long long time_ms = json_number_at(member, "status.vitals.time_ms");
     long long early_ms = time_ms - json_number_at(member, "asked_ms");
     long long late_ms = time_ms - json_number_at(member, "answered_ms");
-    return !time_ms ? 0 : early_ms < 0 ? early_ms : late_ms > 0 ? late_ms : 0;
+    return !time_ms ? 0 : early_ms < 0 ? early_ms : MAX_OF(late_ms, 0);
 }
 
 /* A clock counts as wrong if it differs from most of the others, including this machine's. */

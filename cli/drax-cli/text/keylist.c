@@ -35,7 +35,7 @@ bool keylist_refuse(keylist_t *self, fault_t fault, const char *format, ...) {
 }
 
 static int name_width(size_t size) {
-    return (int) (size < KEYLIST_NAME_BYTES ? size : KEYLIST_NAME_BYTES - 1);
+    return (int) MIN_OF(size, KEYLIST_NAME_BYTES - 1);
 }
 
 void keylist_notice(keylist_t *self, notice_t notice, const char *name, size_t name_size) {

@@ -88,7 +88,7 @@ static size_t column_width(const table_t *self, size_t column) {
  * enough. Returns the number of columns that remain. */
 static size_t widths_fit(size_t *widths, size_t count, size_t room) {
     assert(count > 0 && room > 0);
-    size_t least = room / 3 < COLUMN_MIN ? room / 3 + 1 : COLUMN_MIN;
+    size_t least = MIN_OF(room / 3 + 1, COLUMN_MIN);
     for (;;) {
         size_t sum = GAP * (count - 1), *widest = widths;
         for (size_t i = 0; i < count; i++) {
@@ -98,7 +98,7 @@ static size_t widths_fit(size_t *widths, size_t count, size_t room) {
         if (sum <= room)
             return count;
         if (*widest > least)
-            *widest = *widest > room ? room : *widest - 1;
+            *widest = MIN_OF(*widest - 1, room);
         else
             count--;
     }

@@ -1,5 +1,5 @@
-/* liveness.h: detects whether the other end of a connection is alive, and whether a large message is
- * in transit.
+/* liveness.h: detects whether the other end of a connection is alive, and whether a large message
+ * is in transit.
  *
  * A message of a megabyte takes seconds on a slow link, and blocks everything behind it, even the
  * response to a ping. So silence and missing responses count only from the time when a large

@@ -8,6 +8,7 @@
  *  3. get: if the key still has that lease, it is an ordinary one. If it has another lease, the
  *     lock has been passed on in the meantime.
  */
+#include "broker/pack/map.h"
 #include "cli/libdrax/client.h"
 
 enum { STEP_GET, STEP_FENCE, STEP_GET_AGAIN };
@@ -26,9 +27,8 @@ static bool fence_ask(call_t *call) {
     call_head_pack(&call->request, call->msgid, "txn", lists + 1);
     for (size_t i = 0; i < lists; i++)
         pack_array(&call->request, 0);
-    pack_map(&call->request, 1);
-    pack_str(&call->request, "fence");
-    pack_array(&call->request, 2);
+    map_t options = map_begin(&call->request);
+    pack_array(map_entry(&options, "fence"), 2);
     key_pack(call);
     pack_uint(&call->request, drax_result_lease(call->earlier));
     return call_continue(call);

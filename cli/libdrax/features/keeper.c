@@ -39,8 +39,8 @@ static void schedule(drax_keeper_t *self) {
     uint64_t boot_ms = clock_boot_ms();
     uint64_t at_ms = client_deadline(self->awake_ms > boot_ms ? self->awake_ms - boot_ms : 0);
     at_ms = MIN_OF(at_ms, self->valid_ms);
-    if (!self->renewal && !self->client->closing && self->renew_ms < at_ms)
-        at_ms = self->renew_ms;
+    if (!self->renewal && !self->client->closing)
+        at_ms = MIN_OF(at_ms, self->renew_ms);
     timers_set(timers, &self->timer, self, at_ms);
 }
 

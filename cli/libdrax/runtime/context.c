@@ -7,6 +7,8 @@
 #include <signal.h>
 #include <sys/resource.h>
 
+#include "broker/base/minmax.h"
+
 #define IO_THREAD_DESCRIPTORS 2u /* its mailbox and its poller */
 
 static pthread_mutex_t opening = PTHREAD_MUTEX_INITIALIZER;
@@ -24,7 +26,7 @@ bool context_descriptors_free(unsigned count) {
     struct rlimit limit;
     if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
         return true;
-    for (int fd = limit.rlim_cur < INT_MAX ? (int) limit.rlim_cur : INT_MAX; count > 0 && fd > 0;)
+    for (int fd = (int) MIN_OF(limit.rlim_cur, INT_MAX); count > 0 && fd > 0;)
         count -= fcntl(--fd, F_GETFD) < 0;
     return count == 0;
 }

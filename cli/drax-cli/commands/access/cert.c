@@ -128,7 +128,7 @@ static int key_open(const folder_t *self, const char *name, EVP_PKEY **out) {
 /* `certificate` is NULL if it could not be created. */
 static int sign_and_write(const folder_t *self, const char *name, X509 *certificate) {
     bool own = certificate == self->authority.certificate;
-    int days = own && self->days < DAYS_CA ? DAYS_CA : self->days;
+    int days = own ? MAX_OF(self->days, DAYS_CA) : self->days;
     if (!certificate || !certificate_sign(certificate, &self->authority, days))
         return openssl_fail(self, name);
     return file_write(self, name, certificate, NULL);
@@ -183,7 +183,7 @@ static void file_name(char out[NAME_MAX + 1], certificate_role_t role, const cha
     }
     size_t size = strcspn(names, ",");
     snprintf(out, NAME_MAX + 1, "%s-%.*s.%s", role == CERTIFICATE_SERVER ? "server" : "user",
-             size < FILE_STEM_BYTES ? (int) size : FILE_STEM_BYTES, names, suffix);
+             (int) MIN_OF(size, FILE_STEM_BYTES), names, suffix);
 }
 
 static int issue(const folder_t *self, certificate_role_t role, const char *names) {

@@ -10,9 +10,11 @@
 #include <string.h>
 
 #include "broker/base/clock.h"
+#include "broker/base/minmax.h"
 #include "cli/drax-cli/commands/io/rows.h"
 #include "cli/drax-cli/commands/progress.h"
 #include "cli/drax-cli/text/json.h"
+#include "cli/drax-cli/text/request_options.h"
 #include "cli/status/collector.h"
 
 #define CALL_TIMEOUT_MS 2000U
@@ -96,9 +98,7 @@ static int verify_call(const check_t *self, long long index, json_t **out) {
         return DRAX_ERR_NO_MEMORY;
     drax_request_uint_add(request, (uint64_t) json_number_at(self->response, "check"));
     drax_request_uint_add(request, (uint64_t) index);
-    drax_request_map_add(request, 1);
-    drax_request_text_add(request, "stale");
-    drax_request_bool_add(request, true);
+    request_options_add(request, (request_option_t[]){{"stale", .on = true}, {0}});
     int error = drax_request_call(self->drax, request, NULL, &result);
     *out = error ? NULL : json_from_field(drax_result_map(result));
     drax_result_destroy(&result);
@@ -192,8 +192,8 @@ static long long applied_highest(verification_t *self) {
     for (check_t *check = self->checks; check < self->checks + self->count; check++) {
         if (check->result == RESULT_PASSED)
             check_poll(check, 0);
-        if (check->result == RESULT_PASSED && json_number_at(check->response, "applied") > highest)
-            highest = json_number_at(check->response, "applied");
+        if (check->result == RESULT_PASSED)
+            highest = MAX_OF(highest, json_number_at(check->response, "applied"));
     }
     return highest;
 }

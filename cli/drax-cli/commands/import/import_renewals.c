@@ -49,8 +49,8 @@ bool leases_renew(migration_t *self, bool all) {
         /* Renewing a little early keeps these passes over all leases rare. */
         if (lease->number && (all || lease->renew_ms <= now_ms + POLL_MS))
             error = renewal_submit(self, lease);
-        else if (lease->number && lease->renew_ms < self->renew_ms)
-            self->renew_ms = lease->renew_ms;
+        else if (lease->number)
+            self->renew_ms = MIN_OF(self->renew_ms, lease->renew_ms);
     }
     for (int polled = 0; polled >= 0 && drax_pending(self->drax) > 0;) {
         polled = drax_poll(self->drax, POLL_MS);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "broker/base/minmax.h"
+#include "cli/drax-cli/text/request_options.h"
 
 /* ---- bounds ---- */
 
@@ -80,35 +81,21 @@ static void directory_add(const pages_t *self, drax_request_t *request) {
         drax_request_key_add(request, first, size);
 }
 
-static void switch_add(drax_request_t *request, const char *name, bool on) {
-    if (!on)
-        return;
-    drax_request_text_add(request, name);
-    drax_request_bool_add(request, true);
-}
-
 static int list_ask(pages_t *self, uint64_t limit) {
-    int options = self->keys_only + self->stale + self->lives + self->full + self->shallow +
-                  !!limit + !!self->after_size;
+    const uint8_t *after = self->after_size ? (const uint8_t *) self->after : NULL;
+    const request_option_t options[] = {{"keys_only", .on = self->keys_only},
+                                        {"stale", .on = self->stale},
+                                        {"lives", .on = self->lives},
+                                        {"full", .on = self->full},
+                                        {"shallow", .on = self->shallow},
+                                        {"limit", .number = limit},
+                                        {"after", .key = {after, self->after_size}},
+                                        {0}};
     drax_request_t *request = drax_request_new("list", DRAX_READ);
     if (!request)
         return DRAX_ERR_NO_MEMORY;
     directory_add(self, request);
-    if (options)
-        drax_request_map_add(request, (size_t) options);
-    switch_add(request, "keys_only", self->keys_only);
-    switch_add(request, "stale", self->stale);
-    switch_add(request, "lives", self->lives);
-    switch_add(request, "full", self->full);
-    switch_add(request, "shallow", self->shallow);
-    if (limit) {
-        drax_request_text_add(request, "limit");
-        drax_request_uint_add(request, limit);
-    }
-    if (self->after_size) {
-        drax_request_text_add(request, "after");
-        drax_request_key_add(request, self->after, self->after_size);
-    }
+    request_options_add(request, options);
     int error = drax_request_call(self->drax, request, NULL, &self->page);
     drax_request_destroy(&request);
     return error;

@@ -1,0 +1,20 @@
+/* request_options.h: adds a map of options to a request, and counts its entries. */
+#ifndef DRAX_CLI_REQUEST_OPTIONS_H
+#define DRAX_CLI_REQUEST_OPTIONS_H
+
+#include "broker/base/slice.h"
+#include "drax.h"
+
+/* At most one value is set. An option whose values are all false, 0 or NULL is left out. */
+typedef struct request_option {
+    const char *name;
+    bool on;
+    uint64_t number;
+    const char *text;
+    slice_t key;
+} request_option_t;
+
+/* `options` ends with an entry whose name is NULL. If all are left out, no map is added. */
+void request_options_add(drax_request_t *request, const request_option_t *options);
+
+#endif
