@@ -61,7 +61,7 @@ static size_t object_read(void *out, size_t room, void *hint) {
             self,
             "an object is larger than %u MiB; split an etcd export into lines with jq -c '.kvs[]'",
             OBJECT_MIB_MAX);
-    if (self->keeps_text) {
+    if (self->read_ahead == READ_AHEAD_READING) {
         if (!ARRAY_RESERVE(self->text, self->text_capacity, self->value_bytes + 1))
             return records_no_memory(self);
         self->text[self->value_bytes - 1] = (char) byte;
@@ -304,8 +304,8 @@ static void response_examine(records_t *self, json_t *response) {
 /* Returns the next record, which is borrowed until the next call. */
 static json_t *record_find(records_t *self) {
     while (self->next == json_array_size(self->list)) {
-        json_t *object = self->unread ? json_incref(self->response) : NULL;
-        bool unread = self->unread;
+        bool unread = self->read_ahead == READ_AHEAD_WAITING;
+        json_t *object = unread ? json_incref(self->response) : NULL;
         records_end(self);
         self->response = unread || self->problem[0] ? object : records_object(self);
         if (!is_response(self->response))
@@ -326,15 +326,14 @@ static bool is_known(const json_t *object) {
 }
 
 const char *records_nested(records_t *self, bool forced) {
-    self->keeps_text = true;
+    self->read_ahead = READ_AHEAD_READING;
     self->response = self->problem[0] ? NULL : records_object(self);
-    self->keeps_text = false;
-    self->unread = !forced;
+    self->read_ahead = forced ? READ_AHEAD_NONE : READ_AHEAD_WAITING;
     if (forced && (!self->response || self->array_line))
         refuse(self, "nested JSON must be one object in { }");
     if (!self->response || self->array_line || (!forced && is_known(self->response)))
         return NULL;
-    self->unread = false;
+    self->read_ahead = READ_AHEAD_NONE;
     uint64_t line = self->line;
     json_t *second = records_object(self);
     if (second) {
@@ -360,5 +359,5 @@ void records_end(records_t *self) {
     self->response = self->list = NULL;
     self->text = NULL;
     self->next = self->text_capacity = 0;
-    self->unread = false;
+    self->read_ahead = READ_AHEAD_NONE;
 }

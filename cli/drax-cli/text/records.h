@@ -26,6 +26,13 @@ typedef enum { RECORDS_ANY, RECORDS_DRAX, RECORDS_ETCD, RECORDS_CONSUL } records
 /* The cause of a problem. */
 typedef enum { FAULT_INVALID, FAULT_IO, FAULT_NO_MEMORY } fault_t;
 
+/* records_nested reads the first object ahead, to find out whether it is a record. */
+typedef enum {
+    READ_AHEAD_NONE,
+    READ_AHEAD_READING, /* the object's bytes are kept in `text` */
+    READ_AHEAD_WAITING  /* the object is in `response`, and records_next has not taken it yet */
+} read_ahead_t;
+
 /* A reader. Initialize only `file`, and optionally `format`. */
 typedef struct records {
     FILE *file;
@@ -36,8 +43,7 @@ typedef struct records {
     bool in_array;
     json_t *response, *list; /* `list` is borrowed from `response` */
     size_t next;             /* an index into `list` */
-    bool unread;             /* records_nested has read `response` ahead */
-    bool keeps_text;         /* while it does, the object's bytes are kept in `text` */
+    read_ahead_t read_ahead;
     char *text;
     size_t text_capacity;
 

@@ -68,7 +68,7 @@ static bool observation_wait(migration_t *self) {
         fprintf(stderr, "checking for %.0f s more that no client uses etcd\n",
                 (double) (end_ms - now_ms) / 1000);
     }
-    while (clock_now_ms() < end_ms && leases_renew(self, false))
+    while (clock_now_ms() < end_ms && leases_renew_due(self))
         (void) poll(NULL, 0, OBSERVE_STEP_MS);
     return self->code == EXIT_OK;
 }
@@ -124,7 +124,7 @@ static bool steps_run(migration_t *self, source_state_t *source) {
     progress_begin(&self->progress, "imported", source->keys, self->settings->progress);
     return data_copy(self, source, &census) && unused_check(self, &census, &last) &&
            revision_raise(self, &last, &revision) && history_discard(self, revision) &&
-           leases_renew(self, true) && keys_finish(self);
+           leases_renew_all(self) && keys_finish(self);
 }
 
 static void success_report(migration_t *self, const source_state_t *source) {

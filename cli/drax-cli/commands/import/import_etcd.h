@@ -105,8 +105,9 @@ bool migration_check(migration_t *self, int error, const char *action);
 
 /* Call this when the lease has been granted or renewed. */
 void renewal_schedule(migration_t *self, imported_lease_t *lease);
-/* Renews the leases for which it is time, or all of them. */
-bool leases_renew(migration_t *self, bool all);
+/* Renews the leases for which it is time. */
+bool leases_renew_due(migration_t *self);
+bool leases_renew_all(migration_t *self);
 
 /* ---- import_source.c ---- */
 

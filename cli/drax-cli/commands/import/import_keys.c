@@ -189,7 +189,7 @@ static bool pairs_write(migration_t *self, const pair_t *pairs, size_t count) {
         drax_error_detail(self->drax, detail, sizeof detail);
         bool ok = error == DRAX_ERR_TOO_LARGE ? key_refuse(self, pairs + at, detail)
                                               : migration_check(self, error, "write to Drax");
-        if (!ok || !leases_renew(self, false))
+        if (!ok || !leases_renew_due(self))
             return false;
         self->written += error == 0 ? length : 0;
         at += length;
@@ -256,29 +256,41 @@ static const char *key_problem(slice_t key) {
     return marker ? "the source holds an unfinished import itself" : NULL;
 }
 
-/* Gives the pair the number of its lease in Drax. Sets `*now` if it is to be written at once. */
-static bool pair_prepare(migration_t *self, pair_t *pair, bool *now) {
+typedef enum {
+    PAIR_FAILED,   /* the import must end */
+    PAIR_LEFT_OUT, /* Drax cannot store it, or its lease has ended */
+    PAIR_DEFERRED, /* it is among the waiters, which are written last */
+    PAIR_READY
+} pair_outcome_t;
+
+/* Gives the pair the number of its lease in Drax. */
+static pair_outcome_t pair_prepare(migration_t *self, pair_t *pair) {
     const char *problem = key_problem(pair->key);
-    *now = !problem && !pair->lease;
-    if (problem || !pair->lease)
-        return !problem || key_refuse(self, pair, problem);
+    if (problem)
+        return key_refuse(self, pair, problem) ? PAIR_LEFT_OUT : PAIR_FAILED;
+    if (!pair->lease)
+        return PAIR_READY;
     const imported_lease_t *lease = lease_import(self, pair->lease);
     if (!lease)
-        return false;
+        return PAIR_FAILED;
+    if (!lease->number) {
+        self->expired++;
+        return PAIR_LEFT_OUT;
+    }
     bool waiter = is_waiter(pair);
     pair->lease = (int64_t) lease->number;
-    self->expired += !lease->number;
-    *now = lease->number && !waiter;
-    return !lease->number || !waiter || waiter_keep(self, pair);
+    if (!waiter)
+        return PAIR_READY;
+    return waiter_keep(self, pair) ? PAIR_DEFERRED : PAIR_FAILED;
 }
 
 bool keys_page_write(migration_t *self, pairs_t *page) {
     size_t count = 0;
     for (size_t i = 0; i < page->count; i++) {
-        bool now;
-        if (!pair_prepare(self, &page->items[i], &now))
+        pair_outcome_t outcome = pair_prepare(self, &page->items[i]);
+        if (outcome == PAIR_FAILED)
             return false;
-        if (now)
+        if (outcome == PAIR_READY)
             page->items[count++] = page->items[i];
     }
     return pairs_write(self, page->items, count);

@@ -89,7 +89,7 @@ const imported_lease_t *lease_import(migration_t *self, int64_t id) {
         return NULL;
     }
     self->leases[self->lease_count++] = lease;
-    return lease_copy(self, lease) && leases_renew(self, false) ? lease : NULL;
+    return lease_copy(self, lease) && leases_renew_due(self) ? lease : NULL;
 }
 
 static bool lease_visit(migration_t *self, int64_t id) {
@@ -117,7 +117,7 @@ bool leases_renewed_find(migration_t *self, int64_t *id) {
         if (source.left_s > 0 &&
             asked_ms + ((uint64_t) source.left_s - 1) * MS_PER_S > lease->deadline_ms)
             *id = lease->id;
-        if (!leases_renew(self, false))
+        if (!leases_renew_due(self))
             return false;
     }
     return true;

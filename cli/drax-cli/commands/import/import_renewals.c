@@ -38,16 +38,13 @@ static int renewal_submit(migration_t *self, imported_lease_t *lease) {
     return error;
 }
 
-bool leases_renew(migration_t *self, bool all) {
-    uint64_t now_ms = clock_now_ms();
+/* Renews the leases whose time comes by `until_ms`. */
+static bool leases_renew(migration_t *self, uint64_t until_ms) {
     int error = 0;
-    if (!all && now_ms < self->renew_ms)
-        return true;
     self->renew_ms = UINT64_MAX;
     for (size_t i = 0; error == 0 && i < self->lease_count; i++) {
         imported_lease_t *lease = self->leases[i];
-        /* Renewing a little early keeps these passes over all leases rare. */
-        if (lease->number && (all || lease->renew_ms <= now_ms + POLL_MS))
+        if (lease->number && lease->renew_ms <= until_ms)
             error = renewal_submit(self, lease);
         else if (lease->number)
             self->renew_ms = MIN_OF(self->renew_ms, lease->renew_ms);
@@ -57,4 +54,14 @@ bool leases_renew(migration_t *self, bool all) {
         error = polled < 0 ? polled : error;
     }
     return migration_check(self, error, "renew a lease") && self->code == EXIT_OK;
+}
+
+bool leases_renew_due(migration_t *self) {
+    uint64_t now_ms = clock_now_ms();
+    /* Renewing a little early keeps the passes over all leases rare. */
+    return now_ms < self->renew_ms || leases_renew(self, now_ms + POLL_MS);
+}
+
+bool leases_renew_all(migration_t *self) {
+    return leases_renew(self, UINT64_MAX);
 }

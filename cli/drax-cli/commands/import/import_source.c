@@ -104,7 +104,7 @@ void *source_call(migration_t *self, etcd_method_t method, const ProtobufCMessag
     void *response;
     while (!(response = grpc_call(self->etcd, &call, self->token, status)) &&
            clock_now_ms() < deadline_ms && call_prepare_retry(self, *status) &&
-           leases_renew(self, false))
+           leases_renew_due(self))
         (void) poll(NULL, 0, RETRY_PAUSE_MS);
     self->reached = self->reached || response;
     return response;
@@ -210,7 +210,7 @@ bool source_pages_visit(migration_t *self, const source_state_t *state, source_p
     while (ok && scan.more && keys <= state->keys) {
         ok = page_read(self, &scan);
         keys += scan.page.count;
-        ok = ok && visit(self, &scan.page, hint) && leases_renew(self, false);
+        ok = ok && visit(self, &scan.page, hint) && leases_renew_due(self);
     }
     free(scan.next_key);
     grpc_response_free(scan.response);
