@@ -1,6 +1,7 @@
 /* collector.c: see collector.h. Each member is queried on a separate thread. */
 #include "cli/status/collector.h"
 
+#include <assert.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -122,6 +123,7 @@ int collector_report(collector_t *self, uint64_t timeout_ms, json_t **out) {
 }
 
 drax_t *collector_client(const collector_t *self, size_t at) {
+    assert(at < COLLECTOR_MEMBERS);
     return self->connections[at].drax;
 }
 

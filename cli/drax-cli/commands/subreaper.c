@@ -8,6 +8,7 @@
  */
 #include "cli/drax-cli/commands/subreaper.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
@@ -186,11 +187,13 @@ bool subreaper_start(subreaper_t *self, const char **argv, uint64_t grace_ms) {
 }
 
 void subreaper_signal(const subreaper_t *self, int number) {
+    assert(self->pid > 0);
     unsigned char byte = (unsigned char) number;
     (void) send(self->control, &byte, 1, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
 void subreaper_end(const subreaper_t *self) {
+    assert(self->pid > 0);
     (void) shutdown(self->control, SHUT_WR);
 }
 

@@ -55,6 +55,7 @@ bool callbacks_await(callbacks_t *self, const void *of, pthread_mutex_t *lock) {
     if (needs_this_thread(self, of))
         return false;
     callback_t *own = innermost(self, pthread_self());
+    assert(!own || !own->awaits); /* a thread waits for one object at a time */
     if (own)
         own->awaits = of;
     while (running(self, of))

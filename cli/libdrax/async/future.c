@@ -72,12 +72,14 @@ static bool future_take(drax_t *client, call_t *call) {
 /* ---- the backlog ---- */
 
 static void backlog_expire(drax_future_t *self) {
+    assert(self->request);
     future_finish(self, DRAX_ERR_UNAVAILABLE, "not sent: earlier calls got no answer in time");
 }
 
 /* Returns false if the request has to stay in the backlog. */
 static bool backlog_submit(drax_future_t *self) {
     drax_t *client = self->client;
+    assert(self == TAILQ_FIRST(&client->futures.backlog) && self->request);
     call_spec_t spec;
     int error = request_spec(self->request, self->options, &spec);
     if (error == 0)

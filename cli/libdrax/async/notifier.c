@@ -1,6 +1,7 @@
 /* notifier.c: the functions of drax.h for notifiers; see notifier.h. */
 #include "cli/libdrax/async/notifier.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
 
@@ -10,6 +11,7 @@ static void subscription_reset(subscription_t *self) {
     drax_notifier_t *notifier = self->notifier;
     if (!self->changed)
         return;
+    assert(!TAILQ_EMPTY(&notifier->changed));
     TAILQ_REMOVE(&notifier->changed, self, of_notifier);
     TAILQ_INSERT_TAIL(&notifier->quiet, self, of_notifier);
     self->changed = false;
@@ -100,6 +102,7 @@ void drax_notifier_remove(drax_notifier_t *self, const void *object) {
 const void *drax_notifier_next(drax_notifier_t *self) {
     client_enter(self->client);
     subscription_t *first = TAILQ_FIRST(&self->changed);
+    assert(!first || (first->changed && first->notifier == self));
     const void *object = first ? first->object : NULL;
     if (first)
         subscription_reset(first);

@@ -1,4 +1,5 @@
 /* subscription.c: tells the notifiers of an object that it has changed; see notifier.h. */
+#include <assert.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
@@ -37,6 +38,7 @@ subscription_t *notifiers_bucket_first(const notifiers_t *self, const void *obje
 bool notifiers_insert(notifiers_t *self, subscription_t *subscription) {
     if (self->subscription_count == self->bucket_count && !buckets_grow(self))
         return false;
+    assert(self->subscription_count < self->bucket_count);
     subscriptions_t *bucket = bucket_of(self, subscription->object);
     LIST_INSERT_HEAD(bucket, subscription, of_bucket);
     self->subscription_count++;
@@ -44,6 +46,7 @@ bool notifiers_insert(notifiers_t *self, subscription_t *subscription) {
 }
 
 void notifiers_remove(notifiers_t *self, subscription_t *subscription) {
+    assert(self->subscription_count > 0);
     LIST_REMOVE(subscription, of_bucket);
     self->subscription_count--;
 }
@@ -52,6 +55,7 @@ void subscription_fire(subscription_t *self) {
     drax_notifier_t *notifier = self->notifier;
     if (self->changed || notifier->inherited)
         return;
+    assert(!TAILQ_EMPTY(&notifier->quiet));
     if (TAILQ_EMPTY(&notifier->changed))
         (void) eventfd_write(notifier->fd, 1); /* the counter is 0, so this cannot fail */
     TAILQ_REMOVE(&notifier->quiet, self, of_notifier);

@@ -8,6 +8,7 @@
 static timer_entry_t *join(timer_entry_t *a, timer_entry_t *b) {
     if (!a || !b)
         return a ? a : b;
+    assert(!a->previous && !a->next && !b->previous && !b->next); /* both are roots */
     timer_entry_t *parent = b->at_ms < a->at_ms ? b : a;
     timer_entry_t *child = parent == a ? b : a;
     child->previous = parent;
@@ -45,6 +46,8 @@ static timer_entry_t *siblings_join(timer_entry_t *siblings) {
 void timers_clear(timers_t *self, timer_entry_t *timer) {
     if (!timer->owner)
         return;
+    assert((timer == self->earliest) == (timer->previous == NULL));
+    assert(!timer->child || timer->child->at_ms >= timer->at_ms);
     if (timer == self->earliest)
         self->earliest = NULL;
     else if (timer->previous->child == timer)

@@ -1,6 +1,7 @@
 /* discovery.c: see discovery.h. */
 #include "cli/libdrax/endpoints/discovery.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -28,6 +29,7 @@ static connection_t *connection_find(drax_t *self, const char *address) {
 
 /* If there is no room, a later update adds it. */
 static void connection_add(drax_t *self, const char *address, origin_t origin) {
+    assert(origin != ORIGIN_NONE && self->connection_count <= CLIENT_CONNECTIONS);
     size_t at = self->connection_count;
     bool proved = false; /* once the cluster has shown its key, no node may be unencrypted */
     for (size_t i = self->connection_count; i-- > 0;) {
@@ -40,6 +42,7 @@ static void connection_add(drax_t *self, const char *address, origin_t origin) {
         return;
     self->connection_count += at == self->connection_count;
     connection_t *connection = &self->connections[at];
+    assert(strlen(address) < sizeof connection->address);
     connection_close(connection);
     *connection = (connection_t){.origin = origin,
                                  .ticket = &self->target.keys,

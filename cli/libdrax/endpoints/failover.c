@@ -58,6 +58,7 @@ static failover_t calls_suspicion(drax_t *self, uint64_t now_ms) {
 
 /* The call with the shortest timeout on the suspect connection sets the pace. */
 void failover_call_note(drax_t *self, const call_t *call) {
+    assert(call->state == CALL_SENT);
     self->late_ms = MIN_OF(self->late_ms, call_late_ms(call));
     if (call->on == self->failover.suspect)
         self->failover.step_ms = MIN_OF(self->failover.step_ms, call_step_ms(call));
@@ -69,6 +70,7 @@ static bool suspicion_begin(drax_t *self, uint64_t now_ms) {
     if (now_ms < MIN_OF(watches.since_ms, calls.since_ms))
         return false;
     self->failover = calls.since_ms < watches.since_ms ? calls : watches;
+    assert(self->failover.suspect && self->failover.step_ms > 0);
     self->failover.since_ms = now_ms;
     for (const call_t *call = self->pending.first; call; call = call->next)
         if (call->state == CALL_SENT)

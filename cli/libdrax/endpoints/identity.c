@@ -1,6 +1,7 @@
 /* identity.c: see identity.h. */
 #include "cli/libdrax/endpoints/identity.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -62,6 +63,7 @@ void identity_found(connection_t *connection, finding_t finding, uint64_t now_ms
 }
 
 static void own_found(drax_t *self, connection_t *connection, uint64_t node, uint64_t now_ms) {
+    assert(connection->cluster == self->identity.cluster);
     identity_found(connection, FOUND_OWN, now_ms);
     connection->node = node;
     if (self->identity.member_count == 0 || is_member(&self->identity, node))
@@ -104,6 +106,7 @@ bool identity_trusts(const drax_t *self, const connection_t *connection) {
 }
 
 static void bind_now(drax_t *self) {
+    assert(self->identity.cluster != 0);
     self->identity.bound = true;
     for (size_t i = 0; i < self->connection_count; i++)
         if (self->connections[i].state == CONNECTION_OPENING)
@@ -111,6 +114,7 @@ static void bind_now(drax_t *self) {
 }
 
 static void cluster_adopt(drax_t *self, uint64_t cluster) {
+    assert(cluster != 0 && cluster != self->identity.cluster);
     self->identity.cluster = cluster;
     self->identity.member_count = 0;
     self->identity.absent_ms = 0;
@@ -196,6 +200,7 @@ identity_verdict_t identity_judge(drax_t *self, connection_t *connection,
         connection->other_cluster = cluster;
         if (!free_to_choose && !(serves && may_move(self, connection, status, now_ms)))
             return IDENTITY_FOREIGN;
+        assert(connection->origin == ORIGIN_GIVEN);
         verdict = free_to_choose ? IDENTITY_ADOPTED : IDENTITY_MOVED;
         self->identity.left = free_to_choose ? 0 : self->identity.cluster;
         cluster_adopt(self, cluster);

@@ -79,6 +79,7 @@ static void table_clear(table_t *self) {
 
 /* Frees an entry that is no longer in the tree. */
 static void table_unlink(table_t *self, entry_t *entry) {
+    assert(*table_counter(self, entry) > 0);
     --*table_counter(self, entry);
     TAILQ_REMOVE(&self->by_number, entry, link);
     free(entry);
@@ -86,6 +87,7 @@ static void table_unlink(table_t *self, entry_t *entry) {
 
 /* Replaces the entry of the event's key. Returns false when out of memory. */
 static bool table_put(table_t *self, const drax_event_t *event, uint64_t number) {
+    assert(TAILQ_EMPTY(&self->by_number) || TAILQ_LAST(&self->by_number, entries)->number < number);
     entry_t *entry = malloc(sizeof *entry + event->key_size + event->value_size);
     if (!entry)
         return false;
@@ -127,6 +129,7 @@ static const entry_t *table_after(const table_t *self, uint64_t cursor) {
 
 static void load_begin(drax_cache_t *self) {
     self->loading = &self->tables[self->served == &self->tables[0]];
+    assert(self->loading != self->served);
     table_clear(self->loading);
 }
 
@@ -144,6 +147,7 @@ static void change_apply(drax_cache_t *self, const drax_event_t *event) {
     self->failed = !table_put(table, event, ++self->last);
     if (table->deleted > table->existing + CLIENT_CACHE_DELETIONS) {
         table_forget_deletions(table);
+        assert(table->deleted == 0);
         self->complete = self->last;
     }
 }
@@ -204,6 +208,7 @@ void drax_cache_destroy(drax_cache_t **self_p) {
 
 /* One allocation: the struct, its events, and then their keys and values. NULL: out of memory. */
 static drax_changes_t *changes_collect(const drax_cache_t *self, uint64_t cursor) {
+    assert(self->served && self->complete <= self->last);
     bool restarts = cursor < self->complete;
     const entry_t *first = table_after(self->served, restarts ? 0 : cursor);
     size_t count = restarts, size = 0;
@@ -222,6 +227,7 @@ static drax_changes_t *changes_collect(const drax_cache_t *self, uint64_t cursor
         *event++ = (drax_event_t){.type = DRAX_EVENT_RESTART, .key = ""};
     for (const entry_t *entry = first; entry; entry = TAILQ_NEXT(entry, link))
         bytes = event_copy(event++, &entry->event, bytes);
+    assert(event == changes->events + count && bytes == (uint8_t *) event + size);
     return changes;
 }
 

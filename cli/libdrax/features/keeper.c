@@ -45,6 +45,7 @@ static void schedule(drax_keeper_t *self) {
 }
 
 static void state_set(drax_keeper_t *self, keeper_state_t state) {
+    assert(self->state != KEEPER_ALIVE || self->client->keepers.alive > 0);
     self->client->keepers.alive -= self->state == KEEPER_ALIVE;
     self->client->keepers.alive += state == KEEPER_ALIVE;
     self->state = state;
@@ -104,6 +105,7 @@ static call_t *attempt_take(drax_keeper_t *self) {
 }
 
 void keeper_attempt_undo(drax_keeper_t *self) {
+    assert(self->attempt);
     call_t *attempt = attempt_take(self);
     self->client->submitted -= attempt->done != NULL;
     call_destroy(&attempt);
@@ -111,6 +113,7 @@ void keeper_attempt_undo(drax_keeper_t *self) {
 
 /* Takes `result` over. */
 static void attempt_end(drax_keeper_t *self, int error, drax_result_t *result) {
+    assert(self->attempt);
     call_t *attempt = attempt_take(self);
     attempt->lease = error == 0 ? self->lease : 0;
     call_finish(attempt, error, self->detail, result);
@@ -135,6 +138,7 @@ int keeper_attempt_await(drax_keeper_t *self, drax_result_t **out, uint64_t *lea
 /* ---- renewals ---- */
 
 static void renew(drax_keeper_t *self) {
+    assert(!self->renewal);
     const call_spec_t spec = {.method = "lease_keepalive",
                               .kind = CALL_READ, /* safe to repeat, because it only prolongs */
                               .param_count = 1,
@@ -294,6 +298,7 @@ static void lost_deliver(drax_t *client, drax_keeper_t *self) {
     drax_keeper_lost_fn *lost = self->lost;
     drax_lock_lost_fn *lock_lost = self->lock_lost;
     void *arg = self->arg;
+    assert(self->lost_due && (lost || lock_lost));
     callback_t callback;
     lost_due_set(self, false);
     (void) detail_set(client, lost_error(self), self->detail);

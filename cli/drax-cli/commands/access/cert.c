@@ -9,6 +9,7 @@
  *  3. A file appears completely or not at all, and a key appears before its certificate. So the
  *     command can be run again after a failure.
  */
+#include <assert.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -88,6 +89,7 @@ static bool file_exists(const folder_t *self, const char *name) {
 
 /* Reads a certificate or a key, depending on which of the two pointers is not NULL. */
 static int file_read(const folder_t *self, const char *name, X509 **certificate, EVP_PKEY **key) {
+    assert(!certificate != !key);
     int fd = openat(self->fd, name, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return file_fail(self, "read", name);
@@ -103,6 +105,7 @@ static int file_read(const folder_t *self, const char *name, X509 **certificate,
 
 /* Writes a certificate or a key, depending on which of the two is not NULL. */
 static int file_write(const folder_t *self, const char *name, X509 *certificate, EVP_PKEY *key) {
+    assert(!certificate != !key);
     char path[PATH_MAX + NAME_MAX + 2];
     outfile_t output;
     snprintf(path, sizeof path, "%s/%s", self->path, name);

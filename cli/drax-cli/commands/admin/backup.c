@@ -157,6 +157,7 @@ static int backups_prune(const backup_t *self, const char *spared) {
             bool repeated = i > 0 && same_day(name, files.entries[i - 1]->d_name);
             if (repeated != (pass == 0) || strcmp(name, spared) == 0)
                 continue;
+            assert(is_backup(files.entries[i]));
             left--;
             code = file_remove(path_of(self, name).text) == EXIT_OK ? code : EXIT_IO;
         }

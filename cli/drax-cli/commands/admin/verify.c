@@ -4,6 +4,7 @@
  * Invariant: a member is reported as ok only if it passed, and if its digest was compared with
  * those of all other members that are reported as ok.
  */
+#include <assert.h>
 #include <poll.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -83,6 +84,7 @@ const command_t commands_verify[] = {
 
 __attribute__((format(printf, 3, 4))) static void check_end(check_t *self, result_t result,
                                                             const char *format, ...) {
+    assert(result != RESULT_RUNNING && result != RESULT_PASSED);
     va_list arguments;
     va_start(arguments, format);
     (void) vsnprintf(self->detail, sizeof self->detail, format, arguments);
@@ -248,6 +250,7 @@ static void digests_compare(verification_t *self) {
         agrees[i] = in_majority(self, &self->checks[i]);
     for (size_t i = 0; i < self->count; i++) {
         check_t *check = &self->checks[i];
+        assert(check->result != RESULT_PASSED || !collected || json_at(check->response, "digest"));
         if (check->result == RESULT_PASSED && collected)
             check_end(check, agrees[i] ? RESULT_OK : RESULT_DIFFERS, "digest %s at log index %lld",
                       json_text_at(check->response, "digest"), index);
@@ -264,6 +267,7 @@ static int results_print(const verification_t *self, const cli_t *cli) {
     rows_t rows;
     rows_begin(&rows, cli, head);
     for (const check_t *check = self->checks; check < self->checks + self->count; check++) {
+        assert(check->result != RESULT_RUNNING && check->result != RESULT_PASSED);
         long long id = json_number_at(check->member, "id");
         const char *addr = json_text_at(check->member, "addr");
         if (code != EXIT_NOT && results[check->result].code != EXIT_OK)

@@ -1,6 +1,7 @@
 /* import_access.c: see import_access.h. */
 #include "cli/drax-cli/commands/import/import_access.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -149,6 +150,7 @@ static bool unused_add(access_import_t *self, slice_t name) {
 
 int access_role_import(access_import_t *self, slice_t name, const Etcd__RoleGetResponse *role) {
     static const Etcd__RoleGetResponse no_grants = ETCD__ROLE_GET_RESPONSE__INIT;
+    assert(self->users == 0); /* a user may get only roles that have been checked */
     char text[TEXT_BYTES];
     bool usable = false;
     int error = 0;

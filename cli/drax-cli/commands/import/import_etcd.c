@@ -1,6 +1,7 @@
 /* import_etcd.c: the steps of `import --from-etcd` (see import_etcd.h). */
 #include "cli/drax-cli/commands/import/import_etcd.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -146,6 +147,7 @@ static void success_report(migration_t *self, const source_state_t *source) {
 }
 
 static void failure_report(migration_t *self) {
+    assert(self->code != EXIT_OK); /* a step that returns false has called migration_fail */
     progress_wipe(&self->progress);
     cli_fail(self->code, "%s", self->failure);
     if (self->progress.verb) /* it has begun to write */

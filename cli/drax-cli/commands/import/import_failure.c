@@ -1,10 +1,12 @@
 /* import_failure.c: keeps the first failure of an import from etcd (see import_etcd.h). */
+#include <assert.h>
 #include <stdarg.h>
 
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/import/import_etcd.h"
 
 bool migration_fail(migration_t *self, int code, const char *format, ...) {
+    assert(code != EXIT_OK);
     if (self->code != EXIT_OK)
         return false;
     va_list arguments;

@@ -1,5 +1,6 @@
 /* import_keys.c: writes etcd's keys to Drax in batches, and keeps the marker of an unfinished
  * import (see import_etcd.h). */
+#include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -167,6 +168,7 @@ static bool key_refuse(migration_t *self, const pair_t *pair, const char *reason
 }
 
 static size_t batch_length(const pair_t *pairs, size_t most) {
+    assert(most > 0);
     size_t count = 1, bytes = pairs[0].key.size + pairs[0].value.size;
     for (; count < most; count++) {
         bytes += pairs[count].key.size + pairs[count].value.size;

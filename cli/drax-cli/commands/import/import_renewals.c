@@ -1,5 +1,6 @@
 /* import_renewals.c: keeps the imported leases alive in Drax until the import ends (see
  * import_etcd.h), because their clients are stopped. */
+#include <assert.h>
 #include <inttypes.h>
 
 #include "broker/base/clock.h"
@@ -26,6 +27,7 @@ static void renewal_done(void *hint, int error, const char *detail, const drax_r
 
 /* Renewals overlap, because one at a time could not keep many short leases alive. */
 static int renewal_submit(migration_t *self, imported_lease_t *lease) {
+    assert(lease->number);
     drax_request_t *request = drax_request_new("lease_keepalive", DRAX_READ);
     if (!request)
         return DRAX_ERR_NO_MEMORY;

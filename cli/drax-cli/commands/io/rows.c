@@ -1,12 +1,14 @@
 /* rows.c: see rows.h. */
 #include "cli/drax-cli/commands/io/rows.h"
 
+#include <assert.h>
 #include <string.h>
 
 void rows_begin(rows_t *self, const cli_t *cli, const char *const *head) {
     size_t columns = 0;
     while (head[columns])
         columns++;
+    assert(columns > 0);
     *self = (rows_t){.aligned = cli->output == OUTPUT_TABLE};
     table_begin(&self->table, columns);
     for (size_t i = 0; i < columns; i++)
