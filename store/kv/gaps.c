@@ -1,6 +1,7 @@
 /* gaps.c: see gaps.h. */
 #include "store/kv/gaps.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "broker/base/minmax.h"
@@ -65,6 +66,7 @@ static gaps_item_t item_make(const gap_t *gap, bool after) {
 }
 
 static void items_remove(gaps_t *self, size_t at, size_t count) {
+    assert(at + count <= self->count);
     for (size_t i = 0; i < count; i++)
         free(self->items[at + i].bytes);
     self->count -= count;
@@ -104,6 +106,8 @@ static void item_insert(gaps_t *self, const gaps_item_t *item) {
         items_remove(self, evicted, 1);
     }
     size_t at = position_find(self, item->gap.low, false);
+    assert(at == 0 || ends_before(&self->items[at - 1].gap, item->gap.low, false));
+    assert(at == self->count || ends_before(&item->gap, self->items[at].gap.low, false));
     memmove(self->items + at + 1, self->items + at, (self->count - at) * sizeof *self->items);
     self->items[at] = *item;
     self->count++;

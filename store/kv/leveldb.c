@@ -72,7 +72,7 @@ int kv_leveldb_database_open(kv_leveldb_t *self) {
 
 static void store_close(kv_t *kv) {
     kv_leveldb_t *self = (kv_leveldb_t *) kv;
-    kv_leveldb_upkeep_stop(self);
+    compaction_thread_stop(self);
     value_log_close(&self->log);
     if (self->db)
         leveldb_close(self->db);
@@ -250,7 +250,7 @@ int kv_leveldb_open_sized(kv_t **out, const char *directory, bool create, const 
         rc = value_log_create(self->log);
     leveldb_options_set_create_if_missing(self->options, 0); /* for opening it again */
     if (rc == 0 && !sizes->no_upkeep)
-        rc = kv_leveldb_upkeep_start(self);
+        rc = compaction_thread_start(self);
     if (rc) {
         store_close(&self->kv);
         return rc;

@@ -1,6 +1,7 @@
 /* leveldb_cursor.c: see leveldb_cursor.h. */
 #include "store/kv/leveldb_cursor.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "broker/base/clock.h"
@@ -54,6 +55,7 @@ static void delete_ignore(void *cursors, const char *key, size_t key_size) {
 
 void cursors_write_begin(cursors_t *self, const leveldb_writebatch_t *batch) {
     pthread_mutex_lock(&self->lock);
+    assert(!self->writing);
     self->writing = batch;
     pthread_mutex_unlock(&self->lock);
     if (self->any)
@@ -62,6 +64,7 @@ void cursors_write_begin(cursors_t *self, const leveldb_writebatch_t *batch) {
 
 void cursors_write_end(cursors_t *self) {
     pthread_mutex_lock(&self->lock);
+    assert(self->writing);
     self->writing = NULL;
     self->written = ++self->version;
     pthread_mutex_unlock(&self->lock);
@@ -176,6 +179,7 @@ static void gap_offer(cursor_t *self, uint64_t cost_ns) {
     if (self->own)
         gaps_add(self->own, &gap);
     pthread_mutex_lock(&shared->lock);
+    assert(self->version <= shared->version && shared->written <= shared->version);
     if (self->version >= shared->written && (!shared->writing || is_long_run(self, cost_ns))) {
         gaps_add(&shared->gaps, &gap);
         shared->any = true;

@@ -4,7 +4,7 @@
  *   leveldb_backlog.c   when writes and rounds of compaction wait for LevelDB
  *   leveldb_buffer.c    how large the write buffer is
  *   leveldb_clean.c     a pass that frees the dead values of the value log
- *   leveldb_compact.c   a round of compaction;  leveldb_survey.c   where it is needed
+ *   leveldb_compact.c   a round of compaction;  waste_scan.c   where it is needed
  *   leveldb_cursor.c    jumping over runs of tombstones
  *   leveldb_cut.c       repairing torn files;  leveldb_format.c   reading them
  *   leveldb_env.cc      how its files are read, written and removed
@@ -12,10 +12,11 @@
  *   leveldb_files.c     finding missing files, and files from different times
  *   leveldb_iterator.c  iterators
  *   leveldb_lookup.c    how a writer finds the records that it replaces
- *   leveldb_open_damaged.c   reading a database that does not open
- *   leveldb_upkeep.c    the thread that runs those rounds and passes
- *   leveldb_waste.c     estimates that tell when they are worth it
+ *   leveldb_open_damaged.c  reading a database that does not open
+ *   leveldb_property.c  the text in which LevelDB describes its tables and its memory
  *   leveldb_write.c     batches, and opening the database again after one that failed
+ *   compaction_thread.c  the thread that runs the rounds and passes
+ *   waste_estimate.c    tells when they are worth it
  */
 #ifndef DRAX_STORE_KV_LEVELDB_INTERNAL_H
 #define DRAX_STORE_KV_LEVELDB_INTERNAL_H
@@ -27,7 +28,8 @@
 #include "broker/limits.h"
 #include "store/kv/backend.h"
 #include "store/kv/leveldb_cursor.h"
-#include "store/kv/space/leveldb_waste.h"
+#include "store/kv/space/compaction_thread.h"
+#include "store/kv/space/waste_estimate.h"
 #include "store/kv/value_cache.h"
 #include "store/kv/views.h"
 #include "store/values/value_log.h"
@@ -43,35 +45,6 @@ typedef enum {
     GROWTH_FOR_LOG,    /* the same, while the log is being turned into a table */
     GROWTH_NONE
 } growth_t;
-
-/* Of leveldb_upkeep.c. Times are monotonic; UINT64_MAX: never. */
-typedef struct upkeep {
-    bool running;
-    pthread_t thread;
-    atomic_bool stopping;
-    pthread_mutex_t lock; /* guards what follows; may be taken while `write_lock` is held */
-    pthread_cond_t wake;
-    pthread_cond_t pass_begun;
-    uint64_t deleted;     /* bytes of tables, since the last round became due */
-    uint64_t wanted_ms;   /* since when a round is wanted */
-    uint64_t busy_ms;     /* of the last large batch */
-    uint64_t rest_ms;     /* no round begins before this */
-    uint64_t mark;        /* the round waits for views from before it (views.h); 0: not yet due */
-    uint64_t room_wanted; /* free bytes that the round waits for */
-    bool flush;           /* the write buffer may hold tombstones */
-    unsigned retries;     /* how many more rounds may follow one that freed little */
-
-    uint64_t dead;      /* bytes of the value log, since the last pass began */
-    bool pass_wanted;   /* whatever `dead` is */
-    uint64_t pass_room; /* a pass is wanted once there is this much spare room; 0: it is not */
-    uint64_t pass_ended_ms;
-    uint64_t pass_rest_ms; /* no pass begins before this, unless very much is dead */
-    uint64_t reap_ms;      /* when the retired segments are looked at */
-    uint64_t await_ms;     /* how long a batch waits for an urgent pass at most */
-    bool compacting; /* a round is running */
-    uint64_t adding_ms;    /* when `adding` ends */
-    uint64_t logged;       /* bytes added to the value log since the write buffer was flushed */
-} upkeep_t;
 
 typedef struct kv_leveldb {
     kv_t kv;
@@ -106,14 +79,14 @@ typedef struct kv_leveldb {
     char detail[KV_LEVELDB_DETAIL_BYTES]; /* for kv_detail */
 
     cursors_t cursors;
-    upkeep_t upkeep;
+    compaction_thread_t thread;
     bool manual;                 /* a manual compaction runs; guarded by `write_lock` */
     atomic_uint waiting_writers; /* for that compaction */
     _Atomic growth_t growth;
     atomic_bool stopped; /* a table was refused for lack of room since the database was opened */
 } kv_leveldb_t;
 
-/* LevelDB's own compactions are stopped only if there is an upkeep thread to recover from that. */
+/* LevelDB's own compactions are stopped only if a compaction thread can recover from that. */
 static inline growth_t kv_leveldb_growth_usual(const kv_leveldb_t *self) {
     return self->sizes.no_upkeep ? GROWTH_FREE : GROWTH_WHILE_ROOM;
 }
@@ -225,24 +198,6 @@ typedef struct lookup {
 /* Gives the key's record, borrowed until the next call. After an error it is empty. */
 int lookup_find(lookup_t *self, kv_leveldb_t *store, slice_t key, slice_t *record);
 void lookup_end(lookup_t *self);
-
-/* ---- leveldb_upkeep.c ---- */
-
-int kv_leveldb_upkeep_start(kv_leveldb_t *store); /* DRAX_ENOMEM */
-/* Breaks off a round under way. The database can only be closed afterwards. */
-void kv_leveldb_upkeep_stop(kv_leveldb_t *store);
-/* Delays a batch that adds to the value log while cleaning is behind. No lock is held. */
-void kv_leveldb_upkeep_await(kv_leveldb_t *store);
-/* What a batch has done, in bytes. */
-typedef struct batch_effect {
-    uint64_t written; /* to LevelDB */
-    uint64_t deleted; /* from its tables, about */
-    uint64_t logged;  /* added to the value log */
-    uint64_t dead;    /* in the value log, and no longer referred to */
-} batch_effect_t;
-void kv_leveldb_upkeep_note(kv_leveldb_t *store, const batch_effect_t *effect);
-/* Implements kv_tighten. */
-void kv_leveldb_tighten(kv_t *kv, bool tight);
 
 /* ---- leveldb_iterator.c, leveldb_write.c: as in kv_backend_t ---- */
 

@@ -125,7 +125,7 @@ static slice_t value_of(put_kind_t kind, const char *chars, size_t size) {
     return value;
 }
 
-/* Adds up what it frees to replace or delete the key's record (leveldb_waste.h). */
+/* Adds up what it frees to replace or delete the key's record (waste_estimate.h). */
 static void waste_add(batch_ops_t *self, slice_t key, bool deletion) {
     waste_t *waste = &self->store->waste;
     uint64_t period = WASTE_SAMPLE + self->deletions / WASTE_SAMPLES;
@@ -264,7 +264,7 @@ static int batch_write(kv_leveldb_t *self, batch_ops_t *batch, bool sync) {
         leveldb_writebatch_destroy(batch->records);
 
     if (rc && self->write_failed)
-        kv_leveldb_upkeep_note(self, &(batch_effect_t){.dead = effect->logged});
+        compaction_thread_note(self, &(batch_effect_t){.dead = effect->logged});
     if (rc)
         return rc;
     batch->at = 0;
@@ -272,7 +272,7 @@ static int batch_write(kv_leveldb_t *self, batch_ops_t *batch, bool sync) {
         leveldb_writebatch_iterate(batch->ops, batch, put_tell, delete_tell);
     effect->written = batch->bytes;
     effect->dead -= batch->shared < effect->dead ? batch->shared : effect->dead;
-    kv_leveldb_upkeep_note(self, effect);
+    compaction_thread_note(self, effect);
     return 0;
 }
 
@@ -301,7 +301,7 @@ int kv_leveldb_write(kv_t *kv, kv_batch_t *kv_batch, bool sync) {
     kv_leveldb_t *self = (kv_leveldb_t *) kv;
     batch_ops_t *batch = (batch_ops_t *) kv_batch;
     if (batch->logs)
-        kv_leveldb_upkeep_await(self);
+        compaction_thread_await(self);
     kv_leveldb_write_admit(self, batch->deletions, batch->bytes);
     int rc = write_ready(self);
     if (rc == 0)

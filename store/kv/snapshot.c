@@ -14,16 +14,16 @@
 
 typedef struct reader reader_t;
 
-typedef struct frozen_store {
+typedef struct snapshot {
     kv_t kv;
     kv_t *inner;
     kv_iterator_t *shared; /* it spares large values */
     const reader_t *mover; /* the reader that moved it last; NULL: that one is gone */
-} frozen_store_t;
+} snapshot_t;
 
 struct reader {
     kv_iterator_t kv;
-    frozen_store_t *store;
+    snapshot_t *store;
     kv_limit_t limit;
     bool spares_large, valid;
     int error;
@@ -31,7 +31,7 @@ struct reader {
     size_t size; /* of the whole value */
 };
 
-static const kv_backend_t frozen_backend;
+static const kv_backend_t snapshot_backend;
 
 /* ---- the shared iterator ---- */
 
@@ -87,7 +87,7 @@ static kv_iterator_t *reader_new(kv_t *kv) {
     reader_t *self = malloc(sizeof *self);
     if (!self)
         return NULL;
-    *self = (reader_t){.kv = {&frozen_backend}, .store = (frozen_store_t *) kv};
+    *self = (reader_t){.kv = {&snapshot_backend}, .store = (snapshot_t *) kv};
     return &self->kv;
 }
 
@@ -177,7 +177,8 @@ static int reader_error(const kv_iterator_t *kv) {
 /* ---- the store ---- */
 
 static void store_close(kv_t *kv) {
-    frozen_store_t *self = (frozen_store_t *) kv;
+    snapshot_t *self = (snapshot_t *) kv;
+    assert(!self->mover); /* its readers are gone */
     kv_iterator_destroy(&self->shared);
     free(self);
 }
@@ -192,10 +193,10 @@ static kv_batch_t *store_batch_new(kv_t *kv) {
 }
 
 static void store_detail(kv_t *kv, char *out, size_t size) {
-    kv_detail(((frozen_store_t *) kv)->inner, out, size);
+    kv_detail(((snapshot_t *) kv)->inner, out, size);
 }
 
-static const kv_backend_t frozen_backend = {
+static const kv_backend_t snapshot_backend = {
     .close = store_close,
     .get = store_get,
     .batch_new = store_batch_new,
@@ -220,10 +221,10 @@ static const kv_backend_t frozen_backend = {
 
 int kv_snapshot_open(kv_t **out, kv_t *kv) {
     *out = NULL;
-    frozen_store_t *self = malloc(sizeof *self);
+    snapshot_t *self = malloc(sizeof *self);
     if (!self)
         return DRAX_ENOMEM;
-    *self = (frozen_store_t){.kv = {&frozen_backend}, .inner = kv, .shared = kv_iterator_new(kv)};
+    *self = (snapshot_t){.kv = {&snapshot_backend}, .inner = kv, .shared = kv_iterator_new(kv)};
     if (!self->shared) {
         free(self);
         return DRAX_ENOMEM;

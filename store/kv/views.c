@@ -27,6 +27,7 @@ void view_open(views_t *self, view_t *view) {
 
 void view_narrow(views_t *self, view_t *view, uint32_t reach) {
     pthread_mutex_lock(&self->lock);
+    assert(reach <= view->reach);
     view->reach = reach;
     pthread_mutex_unlock(&self->lock);
 }

@@ -47,6 +47,7 @@ static int tail_seal(value_log_t *self) {
     int rc = tail_write(self, (slice_t){NULL, 0});
     if (rc == 0)
         rc = tail_sync(self);
+    assert(rc || !self->tail.unsynced); /* invariant 3 */
     tail_trim(self, &self->tail);
     self->fs.close(&self->tail.file);
     return rc;
@@ -167,7 +168,7 @@ void value_log_trim(value_log_t *self) {
 }
 
 void value_log_switch(value_log_t *self) {
-    assert(!self->added_count);
+    assert(!self->added_count && !self->tail.pending.size);
     tail_t tail = self->tail;
     self->tail = self->other;
     self->other = tail;

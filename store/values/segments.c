@@ -80,6 +80,7 @@ static void size_set(value_log_t *self, segment_t *segment, uint64_t size) {
 
 void log_segment_resize(value_log_t *self, uint32_t number, uint64_t bytes) {
     segment_t *segment = segment_lock(self, number);
+    assert(!segment->condemned && bytes >= segment->bytes); /* invariant 1 */
     if (bytes > segment->size)
         size_set(self, segment, bytes);
     segment->bytes = bytes;
@@ -142,6 +143,7 @@ bool log_spare_take(value_log_t *self, uint32_t number, fs_file_t **out) {
         pthread_mutex_unlock(&self->lock);
         return false;
     }
+    assert(self->segments[at].retired);
     uint64_t size = unlist(self, &self->segments[at], from);
 
     log_segment_path(self, number, to);
@@ -167,6 +169,7 @@ void log_segment_cut(value_log_t *self, uint32_t number, fs_file_t *file, uint64
     if (self->fs.truncate(file, end))
         return;
     segment_t *segment = segment_lock(self, number);
+    assert(end >= segment->bytes); /* invariant 1 */
     if (segment->size > end)
         size_set(self, segment, end);
     pthread_mutex_unlock(&self->lock);

@@ -11,12 +11,12 @@
  */
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #include "broker/error.h"
 #include "store/kv/leveldb_internal.h"
+#include "store/kv/leveldb_property.h"
 #include "store/kv/repair/leveldb_format.h"
 #include "store/values/old_file.h"
 
@@ -147,37 +147,23 @@ bool kv_leveldb_outdated(const fs_t *fs, const char *directory, uint64_t *bytes)
 
 /* ---- the files of an open database ---- */
 
-/* A table's line in this property is " number:size[keys]", and keys have no raw newlines. */
-static char *tables_list(const kv_leveldb_t *self) {
-    return leveldb_property_value(self->db, "leveldb.sstables");
+static int table_find(void *number, const property_table_t *table) {
+    return table->number == *(const uint64_t *) number ? DRAX_ECORRUPT : 0;
 }
 
-/* A compaction may have removed the table since it was listed. */
-static int table_check(const kv_leveldb_t *self, uint64_t number, uint64_t size) {
+/* A compaction may have removed the table since it was listed, so a missing one is damage only if
+ * it is still listed. */
+static int table_check(void *store, const property_table_t *table) {
+    kv_leveldb_t *self = store;
     char path[PATH_BYTES];
-    char line[KV_LEVELDB_NAME_BYTES];
     struct stat found;
+    uint64_t number = table->number;
     (void) snprintf(path, sizeof path, "%s/%06" PRIu64 ".ldb", self->directory, number);
-    if (stat(path, &found) == 0 && (uint64_t) found.st_size == size)
+    if (stat(path, &found) == 0 && (uint64_t) found.st_size == table->bytes)
         return 0;
-    (void) snprintf(line, sizeof line, "\n %" PRIu64 ":", number);
-    char *tables = tables_list(self);
-    bool needed = tables && strstr(tables, line);
-    leveldb_free(tables);
-    if (needed)
-        kv_leveldb_damaged((void *) self, path, "the file is missing, or has the wrong size");
-    return needed ? DRAX_ECORRUPT : 0;
-}
-
-static int tables_check(const kv_leveldb_t *self) {
-    char *tables = tables_list(self);
-    int rc = tables ? 0 : DRAX_ENOMEM;
-    for (char *at = tables; rc == 0 && (at = strstr(at, "\n "));) {
-        uint64_t number = strtoull(at + 2, &at, 10);
-        if (*at == ':')
-            rc = table_check(self, number, strtoull(at + 1, NULL, 10));
-    }
-    leveldb_free(tables);
+    int rc = property_tables(self->db, table_find, &number);
+    if (rc == DRAX_ECORRUPT)
+        kv_leveldb_damaged(self, path, "the file is missing, or has the wrong size");
     return rc;
 }
 
@@ -201,7 +187,7 @@ static int records_check(const kv_leveldb_t *self) {
 int kv_leveldb_check(kv_t *kv) {
     kv_leveldb_t *self = (kv_leveldb_t *) kv;
     pthread_mutex_lock(&self->write_lock);
-    int rc = self->open_error ? self->open_error : tables_check(self);
+    int rc = self->open_error ? self->open_error : property_tables(self->db, table_check, self);
     if (rc == 0)
         rc = value_log_check(self->log);
     if (rc == 0 && !self->write_failed) {

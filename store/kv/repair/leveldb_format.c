@@ -39,8 +39,7 @@ static bool crc_matches(const walk_t *self, const uint8_t *part, size_t size) {
     return self->skips_crc || crc_difference(self, part, size) == 0;
 }
 
-/* Adds one part to the record. Returns 1 if the record is complete, 0 if more parts follow, or
- * DRAX_ECORRUPT if a part of this type cannot come next. */
+/* Adds one part to the record. DRAX_ECORRUPT: a part of this type cannot come next. */
 static int part_take(walk_t *self, const uint8_t *part, size_t size) {
     uint8_t type = part[6];
     bool begins = type == PART_FULL || type == PART_FIRST;
@@ -53,7 +52,7 @@ static int part_take(walk_t *self, const uint8_t *part, size_t size) {
     if (self->record.failed)
         return DRAX_ENOMEM;
     self->within = type == PART_FIRST || type == PART_MIDDLE;
-    return !self->within;
+    return 0;
 }
 
 /* Reads the parts of the block at the file offset `at`, which has `size` bytes. */
@@ -68,7 +67,7 @@ static int block_walk(walk_t *self, uint64_t at, size_t size, record_fn *visit, 
             return size < BLOCK_BYTES ? 0 : DRAX_ECORRUPT;
         rc = crc_matches(self, part, length) ? part_take(self, part, length) : DRAX_ECORRUPT;
         offset += PART_HEAD_BYTES + length;
-        if (rc == 1) {
+        if (rc == 0 && !self->within) {
             rc = visit ? visit(hint, (slice_t){self->record.data, self->record.size}) : 0;
             if (rc == 0)
                 self->end = at + offset;

@@ -8,6 +8,8 @@
  *   record of the manifest = (tag:varint field*)*      see `fields`
  *   record of a log = sequence:u64 count:u32 change{count}     one batch; little endian
  *
+ * tests/unit/store/test_kv_formats.c fails if LevelDB changes these formats.
+ *
  * Owns: the knowledge of these formats. Changes no file.
  */
 #ifndef DRAX_STORE_KV_REPAIR_LEVELDB_FORMAT_H

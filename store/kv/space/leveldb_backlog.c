@@ -21,14 +21,13 @@
  *  2. While it runs, no write finds the write buffer full, so LevelDB never starts a new one.
  *  3. A write that has waited for one manual compaction goes before the next one.
  */
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
+#include <assert.h>
 #include <unistd.h>
 
 #include "broker/error.h"
 #include "store/kv/leveldb_env.h"
 #include "store/kv/leveldb_internal.h"
+#include "store/kv/leveldb_property.h"
 
 /* LevelDB compacts a level that reaches these sizes. Its headers do not export them. */
 #define LEVEL_0_TABLES 4u
@@ -41,32 +40,17 @@
 /* Roughly what a deletion takes in the write buffer. */
 #define TOMBSTONE_BYTES 64u
 
-typedef struct level {
-    unsigned tables, mib;
-} level_t;
-
-/* In the property, the line of a level starts with its number, its tables and their size. */
-static level_t level_read(leveldb_t *db, unsigned wanted) {
-    char *text = leveldb_property_value(db, "leveldb.stats"), *rest = text;
-    level_t found = {0}, level;
-    for (unsigned number; rest;)
-        if (sscanf(strsep(&rest, "\n"), "%u %u %u", &number, &level.tables, &level.mib) == 3 &&
-            number == wanted)
-            found = level;
-    leveldb_free(text);
-    return found;
-}
-
 /* ---- rounds ---- */
 
 static bool backlog_exists(leveldb_t *db) {
-    return level_read(db, 0).tables >= LEVEL_0_TABLES || level_read(db, 1).mib > LEVEL_1_MIB;
+    return property_level(db, 0).tables >= LEVEL_0_TABLES ||
+           property_level(db, 1).mib > LEVEL_1_MIB;
 }
 
 int kv_leveldb_backlog_wait(const kv_leveldb_t *self) {
     uint64_t until_ms = clock_now_ms() + ROUND_WAIT_MS;
     while (!self->stopped && (self->waiting_writers || backlog_exists(self->db))) {
-        if (self->upkeep.stopping || clock_now_ms() >= until_ms)
+        if (self->thread.stopping || clock_now_ms() >= until_ms)
             return DRAX_EAGAIN;
         (void) usleep(POLL_US);
     }
@@ -77,10 +61,7 @@ int kv_leveldb_backlog_wait(const kv_leveldb_t *self) {
 
 /* LevelDB's figure includes the block cache, so this is true up to 4 MiB too early. */
 static bool buffer_full(const kv_leveldb_t *self) {
-    char *text = leveldb_property_value(self->db, "leveldb.approximate-memory-usage");
-    bool full = !text || strtoull(text, NULL, 10) > self->buffer_bytes;
-    leveldb_free(text);
-    return full;
+    return property_memory(self->db) > self->buffer_bytes;
 }
 
 void kv_leveldb_write_lock(kv_leveldb_t *self, bool exclusive) {
@@ -95,7 +76,7 @@ void kv_leveldb_write_lock(kv_leveldb_t *self, bool exclusive) {
 }
 
 static uint64_t delay_ms(leveldb_t *db, uint64_t bytes) {
-    unsigned tables = level_read(db, 0).tables;
+    unsigned tables = property_level(db, 0).tables;
     uint64_t excess = tables > LEVEL_0_TABLES ? tables - LEVEL_0_TABLES : 0;
     return (excess * excess * DELAY_MS_PER_MIB * bytes) >> 20;
 }
@@ -111,6 +92,7 @@ void kv_leveldb_write_admit(kv_leveldb_t *self, uint64_t deletions, uint64_t byt
 
 int kv_leveldb_database_write(kv_leveldb_t *self, leveldb_writebatch_t *batch, bool sync) {
     char *text = NULL;
+    assert(!self->write_failed); /* the invariant of leveldb_write.c */
     leveldb_write(self->db, sync ? self->sync_options : self->write_options, batch, &text);
     return kv_leveldb_failure(self, text ? text : leveldb_env_sync_error(self->env));
 }

@@ -9,7 +9,7 @@
  * cut back, leaves nothing but dead values, which the next pass finds. The records are small beside
  * the values, and the sweep puts the values in the order of their keys, in which lists read them.
  *
- * Owns nothing beyond a call. Must not know when a pass is due (leveldb_upkeep.c).
+ * Owns nothing beyond a call. Must not know when a pass is due (compaction_thread.h).
  *
  * Invariants
  *  1. Both scans begin between two batches, so they see a reference to every live value.
@@ -57,8 +57,8 @@ typedef struct pass {
     /* A long reader keeps the segments up to this one, so cleaning them would free nothing. */
     uint32_t kept;
     bool sweeps; /* a condemned segment has live values */
-    uint64_t
-        wanted; /* the live bytes of the next segment that deserves cleaning; 0: there is none */
+    /* The live bytes of the next segment that deserves cleaning. 0: there is none. */
+    uint64_t wanted;
     leveldb_writebatch_t *step; /* the keys and references that are moved next */
     uint64_t step_bytes, step_most;
     uint64_t log_bytes;          /* the size of the value log after the last step */
@@ -112,7 +112,7 @@ static int scan(pass_t *self, leveldb_iterator_t *at, visit_fn *visit) {
         reference_t reference;
         key.data = (const uint8_t *) leveldb_iter_key(at, &key.size);
         record.data = (const uint8_t *) leveldb_iter_value(at, &record.size);
-        if (self->store->upkeep.stopping)
+        if (self->store->thread.stopping)
             rc = DRAX_EAGAIN;
         else if (reference_parse(record, &reference))
             rc = visit(self, key, record, &reference);
@@ -190,6 +190,7 @@ static uint64_t allowance(const kv_leveldb_t *store, uint64_t room) {
 /* What was appended during the mark counts as live. */
 static void usage_update(const pass_t *self, usage_t *usage) {
     uint64_t bytes = value_log_size(self->store->log, usage->segment.number);
+    assert(bytes >= usage->segment.bytes);
     usage->live += bytes - usage->segment.bytes;
     usage->segment.bytes = bytes;
 }
@@ -244,6 +245,7 @@ static void value_move(void *hint, const char *key_chars, size_t key_size, const
         return;
 
     usage_t *usage = usage_of(self, reference.segment);
+    assert(usage && value_log_condemned(self->store->log, reference.segment));
     rc = value_log_relocate(self->store->log, &reference);
     if (rc == DRAX_ENOTFOUND) {
         usage->condemned = false;
@@ -325,7 +327,7 @@ static bool emptied_select(pass_t *self, bool swept) {
 /* Retires the emptied segments, and releases the others. Returns whether it has retired any. */
 static bool conclude(pass_t *self, bool swept) {
     kv_leveldb_t *store = self->store;
-    bool retires = !store->upkeep.stopping && emptied_select(self, swept);
+    bool retires = !store->thread.stopping && emptied_select(self, swept);
     if (retires)
         (void) kv_leveldb_flush(store); /* invariant 3 */
 

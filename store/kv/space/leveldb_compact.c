@@ -1,10 +1,10 @@
 /* leveldb_compact.c: one round of compaction, which frees the disk space of deleted pairs.
  *
  * LevelDB compacts only to make room for new writes, so a deleted range can keep its space forever.
- * A round surveys the tables (leveldb_survey.h) and compacts the cells with much waste, a piece at
+ * A round scans the tables (waste_scan.h) and compacts the cells with much waste, a piece at
  * a time. Reads continue meanwhile, and so do writes, within the limits of leveldb_backlog.c.
  *
- * Owns nothing beyond a call. Must not know when a round is due (leveldb_upkeep.c).
+ * Owns nothing beyond a call. Must not know when a round is due (compaction_thread.h).
  *
  * Invariants
  *  1. While a round uses the database it holds a view, which keeps the database from being
@@ -21,7 +21,7 @@
 #include "store/fs/pace.h"
 #include "store/kv/leveldb_env.h"
 #include "store/kv/leveldb_internal.h"
-#include "store/kv/space/leveldb_survey.h"
+#include "store/kv/space/waste_scan.h"
 
 #define PIECE_BYTES (32u << 20)        /* of tables, compacted by one call */
 #define WORTH_LEAST_BYTES (256u << 10) /* less waste than this is not worth compacting */
@@ -97,7 +97,7 @@ void kv_leveldb_restore(kv_leveldb_t *self) {
     pthread_mutex_lock(&self->write_lock);
     bool failed = self->write_failed;
     pthread_mutex_unlock(&self->write_lock);
-    kv_batch_t *empty = failed && !self->upkeep.stopping ? kv_batch_new(&self->kv) : NULL;
+    kv_batch_t *empty = failed && !self->thread.stopping ? kv_batch_new(&self->kv) : NULL;
     if (empty)
         (void) kv_write(&self->kv, empty, true); /* on failure, the next round or batch retries */
     kv_batch_destroy(&empty);
@@ -124,6 +124,7 @@ static int database_probe(kv_leveldb_t *self) {
 /* Flushes the write buffer, and then compacts from `first` to `last` inclusive. */
 static int range_compact(kv_leveldb_t *self, slice_t first, slice_t last, growth_t growth) {
     kv_leveldb_write_lock(self, true);
+    assert(!self->manual && views_any(&self->views)); /* invariant 1 */
     self->manual = true;
     self->growth = growth;
     pthread_mutex_unlock(&self->write_lock);
@@ -172,12 +173,12 @@ static int key_touch(const kv_leveldb_t *self, leveldb_writebatch_t *batch, slic
 
 /* Rewrites the first key of each cell, because LevelDB compacts a table of the deepest level only
  * if a key moves down into it. Each table that reaches into a cell spans the cell's first key. */
-static int cells_touch(kv_leveldb_t *self, const survey_t *survey, size_t first, size_t end) {
+static int cells_touch(kv_leveldb_t *self, const waste_scan_t *scan, size_t first, size_t end) {
     leveldb_writebatch_t *batch = leveldb_writebatch_create();
     kv_leveldb_write_lock(self, false);
     int rc = 0;
     for (size_t cell = first; rc == 0 && cell < end; cell++)
-        rc = key_touch(self, batch, survey_first(survey, cell));
+        rc = key_touch(self, batch, waste_scan_first(scan, cell));
     if (rc == 0)
         rc = database_write(self, batch);
     pthread_mutex_unlock(&self->write_lock);
@@ -198,31 +199,31 @@ static slice_t key_below(buffer_t *out, slice_t key) {
     return out->failed ? key : (slice_t){out->data, out->size};
 }
 
-static int piece_compact(kv_leveldb_t *self, const survey_t *survey, size_t first, size_t end) {
-    assert(first < end && end <= survey->count);
+static int piece_compact(kv_leveldb_t *self, const waste_scan_t *scan, size_t first, size_t end) {
+    assert(first < end && end <= scan->count);
     buffer_t last = {0};
     int rc = kv_leveldb_backlog_wait(self);
     if (rc == 0)
-        rc = log_fits(self) ? cells_touch(self, survey, first, end) : DRAX_ENOSPC;
+        rc = log_fits(self) ? cells_touch(self, scan, first, end) : DRAX_ENOSPC;
     if (rc)
         return rc;
-    rc = range_compact(self, survey_first(survey, first),
-                       key_below(&last, survey_end(survey, end - 1)), GROWTH_WHILE_ROOM);
+    rc = range_compact(self, waste_scan_first(scan, first),
+                       key_below(&last, waste_scan_end(scan, end - 1)), GROWTH_WHILE_ROOM);
     buffer_free(&last);
     return rc;
 }
 
 /* Checks the waste again for each piece, because compacting an earlier piece may have removed
  * it. */
-static int pieces_compact(kv_leveldb_t *self, const survey_t *survey) {
+static int pieces_compact(kv_leveldb_t *self, const waste_scan_t *scan) {
     int rc = 0;
-    for (size_t first = 0; rc == 0 && first < survey->count && !self->upkeep.stopping;) {
+    for (size_t first = 0; rc == 0 && first < scan->count && !self->thread.stopping;) {
         size_t end = first;
         uint64_t bytes = 0;
-        while (end < survey->count && bytes < PIECE_BYTES && survey_waste(survey, self->db, end))
-            bytes += survey_bytes(survey, self->db, end++);
+        while (end < scan->count && bytes < PIECE_BYTES && waste_scan_waste(scan, self->db, end))
+            bytes += waste_scan_bytes(scan, self->db, end++);
         if (end > first)
-            rc = piece_compact(self, survey, first, end);
+            rc = piece_compact(self, scan, first, end);
         first = end > first ? end : first + 1;
     }
     return rc;
@@ -233,27 +234,27 @@ static int pieces_compact(kv_leveldb_t *self, const survey_t *survey) {
 /* Do the files that are not current tables take much space, apart from `excused` bytes? These are
  * LevelDB's log and its obsolete tables, and only a flush of the write buffer frees them. */
 static bool leftovers_matter(const kv_leveldb_t *self, uint64_t excused) {
-    survey_t survey = {0};
-    bool listed = survey_list(&survey, self->db) == 0;
-    uint64_t tolerated = survey.table_bytes + excused + share_of_store(self, LOG_SHARE);
-    survey_free(&survey);
+    waste_scan_t scan = {0};
+    bool listed = waste_scan_list(&scan, self->db) == 0;
+    uint64_t tolerated = scan.table_bytes + excused + share_of_store(self, LOG_SHARE);
+    waste_scan_free(&scan);
     return listed && leveldb_env_bytes(self->env) >= tolerated;
 }
 
 static int waste_compact(kv_leveldb_t *self, bool *compacted) {
-    survey_t survey = {0};
+    waste_scan_t scan = {0};
     uint64_t waste = 0;
-    int rc = survey_list(&survey, self->db);
+    int rc = waste_scan_list(&scan, self->db);
     if (rc == 0)
-        rc = survey_measure(&survey, self->db);
-    for (size_t cell = 0; rc == 0 && cell < survey.count; cell++)
-        waste += survey_waste(&survey, self->db, cell);
+        rc = waste_scan_measure(&scan, self->db);
+    for (size_t cell = 0; rc == 0 && cell < scan.count; cell++)
+        waste += waste_scan_waste(&scan, self->db, cell);
     *compacted = rc == 0 && waste >= kv_leveldb_worth_bytes(self);
     if (*compacted)
         rc = buffer_flush(self);
     if (*compacted && rc == 0)
-        rc = pieces_compact(self, &survey);
-    survey_free(&survey);
+        rc = pieces_compact(self, &scan);
+    waste_scan_free(&scan);
     return rc;
 }
 
@@ -277,8 +278,8 @@ int kv_leveldb_round(kv_leveldb_t *self, bool flush, bool *unfinished) {
         rc = buffer_flush(self);
     if (rc == 0)
         rc = waste_compact(self, unfinished);
-    /* The survey's reads can start one of LevelDB's own compactions. If that ends during the
-     * survey, no waste is found, but the old tables stay on the disk. */
+    /* The waste scan's reads can start one of LevelDB's own compactions. If that ends during the
+     * scan, no waste is found, but the old tables stay on the disk. */
     if (rc == 0 && !*unfinished)
         *unfinished = leftovers_matter(self, leveldb_env_log_bytes(self->env));
     view_close(&self->views, &view);

@@ -131,10 +131,10 @@ static void a_round_waits_for_the_backlog(void **unused) {
     (void) unused;
     bool unfinished;
     backlog_make(4);
-    store()->upkeep.stopping = true; /* which ends the wait */
+    store()->thread.stopping = true; /* which ends the wait */
     assert_int_equal(kv_leveldb_backlog_wait(store()), DRAX_EAGAIN);
     assert_int_equal(kv_leveldb_round(store(), false, &unfinished), DRAX_EAGAIN);
-    store()->upkeep.stopping = false;
+    store()->thread.stopping = false;
     bench.blocking = false;
     assert_int_equal(kv_leveldb_backlog_wait(store()), 0);
     assert_int_equal(level_0_tables(), 0);

@@ -14,7 +14,7 @@
 
 #include "broker/error.h"
 #include "store/kv/leveldb_internal.h"
-#include "store/kv/space/leveldb_survey.h"
+#include "store/kv/space/waste_scan.h"
 #include "tests/support/kv_helper.h"
 
 #define MIB ((uint64_t) 1 << 20)
@@ -62,10 +62,10 @@ static int disk_space(void *self, const char *path, uint64_t *bytes) {
 }
 
 /* A store that is open is closed first. */
-static void store_open(bool upkeep) {
+static void store_open(bool with_thread) {
     fs_t fs = *fs_posix();
     fs.space = disk_space;
-    kv_leveldb_sizes_t sizes = {.large = VALUE_BYTES, .no_upkeep = !upkeep};
+    kv_leveldb_sizes_t sizes = {.large = VALUE_BYTES, .no_upkeep = !with_thread};
     kv_close(&bench.kv);
     assert_int_equal(kv_leveldb_open_sized(&bench.kv, bench.dir.path, true, &fs, &sizes), 0);
 }
@@ -228,19 +228,19 @@ static void a_round_is_unfinished_while_obsolete_tables_remain(void **unused) {
     assert_in_range(disk_bytes(), 0, MIB / 4);
 }
 
-static void pairs_written_after_a_survey_are_not_waste(void **unused) {
+static void pairs_written_after_a_waste_scan_are_not_waste(void **unused) {
     (void) unused;
-    survey_t survey = {0};
+    waste_scan_t scan = {0};
     keys_write(0, KEYS / 3, VALUE_BYTES, 0);
     store_open(false);
     kv_leveldb_t *store = (kv_leveldb_t *) bench.kv;
-    assert_int_equal(survey_list(&survey, store->db), 0);
-    assert_int_equal(survey_measure(&survey, store->db), 0);
+    assert_int_equal(waste_scan_list(&scan, store->db), 0);
+    assert_int_equal(waste_scan_measure(&scan, store->db), 0);
     keys_write(KEYS / 3, KEYS, VALUE_BYTES, 0);
     assert_int_equal(kv_leveldb_flush(store), 0);
-    assert_int_equal(survey.count, 1);
-    assert_int_equal(survey_waste(&survey, store->db, 0), 0);
-    survey_free(&survey);
+    assert_int_equal(scan.count, 1);
+    assert_int_equal(waste_scan_waste(&scan, store->db, 0), 0);
+    waste_scan_free(&scan);
 }
 
 int main(void) {
@@ -254,7 +254,7 @@ int main(void) {
         BENCH_TEST(old_tombstones_are_found_without_a_write),
         BENCH_TEST(space_comes_back_when_the_last_reader_is_done),
         BENCH_TEST(a_round_is_unfinished_while_obsolete_tables_remain),
-        BENCH_TEST(pairs_written_after_a_survey_are_not_waste),
+        BENCH_TEST(pairs_written_after_a_waste_scan_are_not_waste),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

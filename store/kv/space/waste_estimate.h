@@ -1,4 +1,4 @@
-/* leveldb_waste.h: estimates how much space writes have made unnecessary, so that the store is
+/* waste_estimate.h: estimates how much space writes have made unnecessary, so that the store is
  * cleaned or compacted when that pays, and is left alone otherwise.
  *
  * What a write frees depends on the record that it replaces, and looking that up would double the
@@ -9,8 +9,8 @@
  *
  * Invariant: unless it is `unknown`, `logged` has every key whose record refers to the value log.
  */
-#ifndef DRAX_STORE_KV_SPACE_LEVELDB_WASTE_H
-#define DRAX_STORE_KV_SPACE_LEVELDB_WASTE_H
+#ifndef DRAX_STORE_KV_SPACE_WASTE_ESTIMATE_H
+#define DRAX_STORE_KV_SPACE_WASTE_ESTIMATE_H
 
 #include <stdatomic.h>
 

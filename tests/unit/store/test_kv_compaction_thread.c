@@ -1,4 +1,4 @@
-/* test_kv_upkeep.c: the background thread frees space when that pays, and otherwise rests. */
+/* test_kv_compaction_thread.c: the thread frees space when that pays, and otherwise rests. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -47,7 +47,7 @@ static int bench_teardown(void **unused) {
     return 0;
 }
 
-static void upkeep_start(void) {
+static void thread_enable(void) {
     bench.sizes.no_upkeep = false;
     values_reopen(&bench);
 }
@@ -58,12 +58,12 @@ typedef struct plans {
 
 /* Also ends the thread's pause between two passes, so that the tests need not wait for it. */
 static plans_t plans(void) {
-    upkeep_t *upkeep = &values_store(&bench)->upkeep;
-    pthread_mutex_lock(&upkeep->lock);
-    plans_t found = {upkeep->flush, upkeep->pass_wanted, upkeep->pass_room > 0};
-    upkeep->pass_rest_ms = 0;
-    pthread_cond_signal(&upkeep->wake);
-    pthread_mutex_unlock(&upkeep->lock);
+    compaction_thread_t *thread = &values_store(&bench)->thread;
+    pthread_mutex_lock(&thread->lock);
+    plans_t found = {thread->flush, thread->pass_wanted, thread->pass_room > 0};
+    thread->pass_rest_ms = 0;
+    pthread_cond_signal(&thread->wake);
+    pthread_mutex_unlock(&thread->lock);
     return found;
 }
 
@@ -109,7 +109,7 @@ static void disk_use_levels_off_below_twice_the_live_values(void **unused) {
     reader_t reader = {0};
     pthread_t thread;
     values_fill(&bench, 0, KEYS, 1, VALUE_BYTES);
-    upkeep_start();
+    thread_enable();
     assert_true(thread_start(&thread, reader_main, &reader));
     for (unsigned batch = 0; batch < 80; batch++) { /* five times the live values */
         updates_write(batch);
@@ -141,12 +141,12 @@ static uint64_t peak_under_updates(unsigned kept) {
     values_fill(&bench, 0, LIVE, 1, BYTES);
     bench.fs.sync = peak_note;
     measured = NULL;
-    upkeep_start();
+    thread_enable();
     measured = bench.kv;
-    upkeep_t *upkeep = &values_store(&bench)->upkeep;
-    pthread_mutex_lock(&upkeep->lock);
-    upkeep->await_ms = PATIENCE_MS; /* the result must not depend on the machine's speed */
-    pthread_mutex_unlock(&upkeep->lock);
+    compaction_thread_t *thread = &values_store(&bench)->thread;
+    pthread_mutex_lock(&thread->lock);
+    thread->await_ms = PATIENCE_MS; /* the result must not depend on the machine's speed */
+    pthread_mutex_unlock(&thread->lock);
 
     for (unsigned update = 0; update < (60 + 2 * kept) * UPDATES; update++) {
         unsigned key = (unsigned) (fs_faulty_random(&bench.seed) % LIVE);
@@ -176,7 +176,7 @@ static void a_long_history_adds_only_its_own_size(void **unused) {
 static void spares_and_young_segments_go_once_the_writer_stops(void **unused) {
     (void) unused;
     values_fill(&bench, 0, KEYS, 1, VALUE_BYTES);
-    upkeep_start();
+    thread_enable();
     values_fill(&bench, 0, KEYS, 1, VALUE_BYTES);
     AWAIT(log_shrinks_to(LIVE_BYTES + LIVE_BYTES / 4))
     values_fill(&bench, KEYS, KEYS + 4, 1, VALUE_BYTES); /* into a spare, unless this is slow */
@@ -188,11 +188,11 @@ static void spares_and_young_segments_go_once_the_writer_stops(void **unused) {
 static void much_waste_ends_the_pause_between_passes(void **unused) {
     (void) unused;
     values_fill(&bench, 0, KEYS, 1, VALUE_BYTES);
-    upkeep_start();
-    upkeep_t *upkeep = &values_store(&bench)->upkeep;
-    pthread_mutex_lock(&upkeep->lock);
-    upkeep->pass_rest_ms = UINT64_MAX;
-    pthread_mutex_unlock(&upkeep->lock);
+    thread_enable();
+    compaction_thread_t *thread = &values_store(&bench)->thread;
+    pthread_mutex_lock(&thread->lock);
+    thread->pass_rest_ms = UINT64_MAX;
+    pthread_mutex_unlock(&thread->lock);
     values_fill(&bench, 0, KEYS / 2, 1, 0);
     AWAIT(value_log_bytes(values_store(&bench)->log) <= LIVE_BYTES / 2)
 }
@@ -204,7 +204,7 @@ static void a_pass_waits_for_room_without_reading_the_store(void **unused) {
     values_fill(&bench, 0, KEYS, 1, VALUE_BYTES);
     values_fill(&bench, 0, KEYS, 2, 0);
     room = 0;
-    upkeep_start();
+    thread_enable();
     AWAIT(plans().pass_lacks_room)
     assert_false(plans().pass_due);
     room = UINT64_MAX;
@@ -217,7 +217,7 @@ static void no_pass_copies_values_that_a_long_reader_keeps(void **unused) {
     (void) unused;
     values_fill(&bench, 0, 2 * KEYS, 1, VALUE_BYTES);
     values_fill(&bench, 0, 2 * KEYS, 2, 0);
-    upkeep_start();
+    thread_enable();
     kv_iterator_t *reader = kv_iterator_new(bench.kv);
     AWAIT(!log_shrinks_to(2 * LIVE_BYTES) && values_store(&bench)->spared)
     uint64_t bytes = value_log_bytes(values_store(&bench)->log);
@@ -236,7 +236,7 @@ static void a_long_reader_keeps_only_the_segments_that_it_can_see(void **unused)
         kv_t *kv, *model;
     } view;
     values_fill(&bench, 0, KEYS, 1, VALUE_BYTES);
-    upkeep_start();
+    thread_enable();
     assert_int_equal(kv_snapshot_open(&view.kv, bench.kv), 0);
     assert_int_equal(kv_snapshot_open(&view.model, bench.model), 0);
     for (unsigned round = 0; round < 6; round++)
@@ -250,7 +250,7 @@ static void a_long_reader_keeps_only_the_segments_that_it_can_see(void **unused)
 static void small_deletions_start_no_round(void **unused) {
     (void) unused;
     values_fill(&bench, 0, 10000, 1, 100);
-    upkeep_start();
+    thread_enable();
     for (unsigned key = 0; key < 500; key += 10)
         values_fill(&bench, key, key + 10, 1, 0);
     assert_false(plans().round_after_deletions);

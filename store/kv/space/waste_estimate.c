@@ -1,5 +1,5 @@
-/* leveldb_waste.c: see leveldb_waste.h. */
-#include "store/kv/space/leveldb_waste.h"
+/* waste_estimate.c: see waste_estimate.h. */
+#include "store/kv/space/waste_estimate.h"
 
 #include <assert.h>
 #include <stdlib.h>

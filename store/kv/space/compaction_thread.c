@@ -1,23 +1,6 @@
-/* leveldb_upkeep.c: the background thread that frees disk space.
- *
- * It runs a round of compaction (leveldb_compact.c) and a pass over the value log (leveldb_clean.c)
- * after the store is opened, and whenever writes have left enough waste to pay for the reading.
- *
- * It also flushes LevelDB's write buffer, which references alone would take very long to fill. A
- * damaged log of LevelDB can be replaced only as far as the write-ahead log reaches back.
- *
- * Owns: the thread, and when each job is due. Must not know how the jobs are done.
- *
- * Invariants
- *  1. A round starts only when all views that were open when it became due are closed, because
- *     LevelDB keeps whatever a view can see.
- *  2. An unfinished round is followed by another round, which removes the tables that readers
- *     were still using, and the waste that LevelDB had moved to another level meanwhile. If the
- *     round freed little, another one follows only while `retries` lasts.
- *  3. While a pass is urgent and has not begun, batches that add to the value log wait for it, each
- *     for at most AWAIT_MS. So writers can outrun the cleaning only during a round, for which they
- *     do not wait because it may take minutes.
- */
+/* compaction_thread.c: see compaction_thread.h. */
+#include "store/kv/space/compaction_thread.h"
+
 #include <assert.h>
 
 #include "broker/base/minmax.h"
@@ -54,21 +37,21 @@
 
 /* ---- jobs: called with `lock` held, which they release while they work ---- */
 
-static uint64_t round_due_ms(const upkeep_t *self) {
+static uint64_t round_due_ms(const compaction_thread_t *self) {
     if (self->wanted_ms == NEVER)
         return NEVER;
     uint64_t calm_ms = MAX_OF(self->wanted_ms, self->busy_ms) + ROUND_SOON_MS;
     return MAX_OF(self->rest_ms, MIN_OF(calm_ms, self->wanted_ms + ROUND_LATE_MS));
 }
 
-static void round_want(upkeep_t *self, uint64_t at_ms) {
+static void round_want(compaction_thread_t *self, uint64_t at_ms) {
     self->wanted_ms = MIN_OF(self->wanted_ms, at_ms);
 }
 
 /* Checks invariant 1. After a round that found the disk full, there must also be more free space or
  * new deletions. */
 static bool round_may_begin(kv_leveldb_t *store) {
-    upkeep_t *self = &store->upkeep;
+    compaction_thread_t *self = &store->thread;
     if (!self->mark) {
         self->mark = views_mark(&store->views);
         self->deleted = 0;
@@ -79,12 +62,13 @@ static bool round_may_begin(kv_leveldb_t *store) {
 
 static bool deletions_matter(const kv_leveldb_t *store) {
     uint64_t share = store->tight ? 0 : kv_leveldb_table_bytes(store) / WASTE_SHARE;
-    return store->upkeep.deleted >= MAX_OF(share, kv_leveldb_worth_bytes(store));
+    return store->thread.deleted >= MAX_OF(share, kv_leveldb_worth_bytes(store));
 }
 
 static void round_run(kv_leveldb_t *store) {
-    assert(store->upkeep.wanted_ms != NEVER);
-    upkeep_t *self = &store->upkeep;
+    compaction_thread_t *self = &store->thread;
+    assert(self->wanted_ms != NEVER && !self->compacting);
+    assert(self->mark && views_passed(&store->views) >= self->mark); /* invariant 1 */
     uint64_t began_ms = clock_now_ms(), bytes = leveldb_env_bytes(store->env);
     bool flush = self->flush, unfinished;
     self->mark = self->room_wanted = 0;
@@ -112,17 +96,17 @@ static void round_run(kv_leveldb_t *store) {
 static bool dead_values_matter(const kv_leveldb_t *store) {
     uint64_t tables = kv_leveldb_table_bytes(store), bytes = tables + value_log_bytes(store->log);
     uint64_t worth = MIN_OF(tables, bytes / (store->tight ? PASS_SHARE_TIGHT : PASS_SHARE));
-    return store->upkeep.dead >= MAX_OF(worth, PASS_LEAST_BYTES);
+    return store->thread.dead >= MAX_OF(worth, PASS_LEAST_BYTES);
 }
 
 static bool pass_urgent(const kv_leveldb_t *store) {
     uint64_t segment = store->sizes.buffer;
     return value_log_bytes(store->log) >= URGENT_SEGMENTS * segment &&
-           store->upkeep.dead >= segment / 2 && dead_values_matter(store);
+           store->thread.dead >= segment / 2 && dead_values_matter(store);
 }
 
 static uint64_t pass_due_ms(const kv_leveldb_t *store) {
-    const upkeep_t *self = &store->upkeep;
+    const compaction_thread_t *self = &store->thread;
     bool wanted = self->pass_wanted || self->pass_room || dead_values_matter(store);
     if (!wanted)
         return NEVER;
@@ -130,13 +114,13 @@ static uint64_t pass_due_ms(const kv_leveldb_t *store) {
 }
 
 static bool pass_may_begin(const kv_leveldb_t *store) {
-    const upkeep_t *self = &store->upkeep;
+    const compaction_thread_t *self = &store->thread;
     return self->pass_wanted || dead_values_matter(store) ||
            kv_leveldb_spare_room(store) >= self->pass_room;
 }
 
 static void pass_run(kv_leveldb_t *store) {
-    upkeep_t *self = &store->upkeep;
+    compaction_thread_t *self = &store->thread;
     uint64_t began_ms = clock_now_ms(), room_wanted;
     if (!pass_may_begin(store)) {
         self->pass_rest_ms = began_ms + RETRY_MS;
@@ -159,7 +143,7 @@ static void pass_run(kv_leveldb_t *store) {
 }
 
 static void reap_run(kv_leveldb_t *store) {
-    upkeep_t *self = &store->upkeep;
+    compaction_thread_t *self = &store->thread;
     pthread_mutex_unlock(&self->lock);
     bool remain = kv_leveldb_reap(store) != 0;
     pthread_mutex_lock(&self->lock);
@@ -169,7 +153,7 @@ static void reap_run(kv_leveldb_t *store) {
 
 /* Frees what was kept for the sake of further batches. */
 static void adding_end(kv_leveldb_t *store) {
-    upkeep_t *self = &store->upkeep;
+    compaction_thread_t *self = &store->thread;
     store->adding = false;
     self->adding_ms = NEVER;
     self->reap_ms = 0;
@@ -182,7 +166,7 @@ static void adding_end(kv_leveldb_t *store) {
 }
 
 static void flush_run(kv_leveldb_t *store) {
-    upkeep_t *self = &store->upkeep;
+    compaction_thread_t *self = &store->thread;
     self->logged = 0;
     pthread_mutex_unlock(&self->lock);
     (void) kv_leveldb_flush(store); /* the next write meets the same error */
@@ -191,7 +175,7 @@ static void flush_run(kv_leveldb_t *store) {
 
 /* ---- the thread ---- */
 
-static void signal_wait(upkeep_t *self, pthread_cond_t *signal, uint64_t until_ms) {
+static void signal_wait(compaction_thread_t *self, pthread_cond_t *signal, uint64_t until_ms) {
     struct timespec until = {(time_t) (until_ms / 1000), (long) (until_ms % 1000) * 1000000};
     if (until_ms == NEVER)
         pthread_cond_wait(signal, &self->lock);
@@ -199,9 +183,9 @@ static void signal_wait(upkeep_t *self, pthread_cond_t *signal, uint64_t until_m
         pthread_cond_timedwait(signal, &self->lock, &until);
 }
 
-static void *upkeep_main(void *hint) {
+static void *thread_main(void *hint) {
     kv_leveldb_t *store = hint;
-    upkeep_t *self = &store->upkeep;
+    compaction_thread_t *self = &store->thread;
     pthread_mutex_lock(&self->lock);
     while (!self->stopping) {
         uint64_t at_ms = clock_now_ms(), round_ms = round_due_ms(self);
@@ -226,8 +210,8 @@ static void *upkeep_main(void *hint) {
     return NULL;
 }
 
-int kv_leveldb_upkeep_start(kv_leveldb_t *store) {
-    upkeep_t *self = &store->upkeep;
+int compaction_thread_start(kv_leveldb_t *store) {
+    compaction_thread_t *self = &store->thread;
     pthread_condattr_t monotonic;
     pthread_condattr_init(&monotonic);
     pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
@@ -241,7 +225,7 @@ int kv_leveldb_upkeep_start(kv_leveldb_t *store) {
     self->pass_wanted = true;
     self->pass_rest_ms = self->wanted_ms + ROUND_SOON_MS;
     self->reap_ms = self->adding_ms = NEVER;
-    self->running = thread_start(&self->thread, upkeep_main, store);
+    self->running = thread_start(&self->id, thread_main, store);
     if (self->running)
         return 0;
     pthread_cond_destroy(&self->wake);
@@ -250,8 +234,8 @@ int kv_leveldb_upkeep_start(kv_leveldb_t *store) {
     return DRAX_ENOMEM;
 }
 
-void kv_leveldb_upkeep_stop(kv_leveldb_t *store) {
-    upkeep_t *self = &store->upkeep;
+void compaction_thread_stop(kv_leveldb_t *store) {
+    compaction_thread_t *self = &store->thread;
     if (!self->running)
         return;
     pthread_mutex_lock(&self->lock);
@@ -259,14 +243,14 @@ void kv_leveldb_upkeep_stop(kv_leveldb_t *store) {
     pthread_cond_signal(&self->wake);
     pthread_mutex_unlock(&self->lock);
     leveldb_env_abort(store->env);
-    pthread_join(self->thread, NULL);
+    pthread_join(self->id, NULL);
     pthread_cond_destroy(&self->wake);
     pthread_cond_destroy(&self->pass_begun);
     pthread_mutex_destroy(&self->lock);
 }
 
-void kv_leveldb_upkeep_await(kv_leveldb_t *store) {
-    upkeep_t *self = &store->upkeep;
+void compaction_thread_await(kv_leveldb_t *store) {
+    compaction_thread_t *self = &store->thread;
     if (!self->running)
         return;
     pthread_mutex_lock(&self->lock);
@@ -276,8 +260,8 @@ void kv_leveldb_upkeep_await(kv_leveldb_t *store) {
     pthread_mutex_unlock(&self->lock);
 }
 
-void kv_leveldb_upkeep_note(kv_leveldb_t *store, const batch_effect_t *effect) {
-    upkeep_t *self = &store->upkeep;
+void compaction_thread_note(kv_leveldb_t *store, const batch_effect_t *effect) {
+    compaction_thread_t *self = &store->thread;
     if (!self->running)
         return;
     uint64_t at_ms = clock_now_ms();
@@ -303,7 +287,7 @@ void kv_leveldb_upkeep_note(kv_leveldb_t *store, const batch_effect_t *effect) {
 
 void kv_leveldb_tighten(kv_t *kv, bool tight) {
     kv_leveldb_t *store = (kv_leveldb_t *) kv;
-    upkeep_t *self = &store->upkeep;
+    compaction_thread_t *self = &store->thread;
     if (atomic_exchange(&store->tight, tight) || !tight || !self->running)
         return;
     pthread_mutex_lock(&self->lock);

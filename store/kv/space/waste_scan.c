@@ -1,15 +1,16 @@
-/* leveldb_survey.c: see leveldb_survey.h. */
-#include "store/kv/space/leveldb_survey.h"
+/* waste_scan.c: see waste_scan.h. */
+#include "store/kv/space/waste_scan.h"
 
 #include <assert.h>
-#include <ctype.h>
 #include <stdlib.h>
 
+#include "broker/base/array.h"
 #include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "store/kv/leveldb_internal.h"
+#include "store/kv/leveldb_property.h"
 
-#define READ_BYTES (128u << 20)       /* of live pairs per survey, divided among the cells */
+#define READ_BYTES (128u << 20)       /* of live pairs per scan, divided among the cells */
 #define READ_LEAST_BYTES (64u << 10)  /* each cell gets this much in addition */
 #define PAIR_OVERHEAD_BYTES 12u       /* in a table: sizes, sequence number, Bloom filter */
 #define WASTE_LEAST_BYTES (64u << 10) /* less is within the error of the estimate */
@@ -17,33 +18,19 @@
 
 /* ---- the cells ---- */
 
-/* LevelDB prints an unprintable byte as \xNN, but a backslash as it is. A key that is misread for
- * that reason only moves the border between two cells. */
-static void key_unescape(const char *text, const char *end, buffer_t *out) {
-    while (text < end) {
-        uint8_t byte = (uint8_t) *text++;
-        if (byte == '\\' && end - text >= 3 && text[0] == 'x' && isxdigit((uint8_t) text[1]) &&
-            isxdigit((uint8_t) text[2])) {
-            byte = (uint8_t) strtoul((const char[]){text[1], text[2], '\0'}, NULL, 16);
-            text += 3;
-        }
-        buffer_append(out, &byte, 1);
-    }
-}
-
-/* A table's line is " number:size['first key' @ 7 : 1 .. 'last key' @ 9 : 1]". */
-static int line_read(survey_t *self, const char *line) {
-    const char *size = strchr(line, ':'), *key = strstr(line, "['");
-    const char *key_end = key ? strstr(key + 2, "' @ ") : NULL;
-    if (!size || !key_end)
-        return 0;
-    survey_cell_t *cell = &self->cells[self->count++];
-    self->table_bytes += strtoull(size + 1, NULL, 10);
-    key_unescape(key + 2, key_end, &cell->first);
+/* A first key that is misread only moves the border between two cells. */
+static int cell_add(void *hint, const property_table_t *table) {
+    waste_scan_t *self = hint;
+    if (!ARRAY_RESERVE(self->cells, self->capacity, self->count + 1))
+        return DRAX_ENOMEM;
+    waste_scan_cell_t *cell = &self->cells[self->count++];
+    *cell = (waste_scan_cell_t){0};
+    self->table_bytes += table->bytes;
+    buffer_append(&cell->first, table->first_key.data, table->first_key.size);
     return cell->first.failed ? DRAX_ENOMEM : 0;
 }
 
-static slice_t cell_first(const survey_cell_t *cell) {
+static slice_t cell_first(const waste_scan_cell_t *cell) {
     return (slice_t){cell->first.data, cell->first.size};
 }
 
@@ -51,38 +38,31 @@ static int cell_compare(const void *a, const void *b) {
     return kv_key_compare(cell_first(a), cell_first(b));
 }
 
-int survey_list(survey_t *self, leveldb_t *db) {
+int waste_scan_list(waste_scan_t *self, leveldb_t *db) {
     assert(!self->cells && self->count == 0);
-    char *text = leveldb_property_value(db, "leveldb.sstables"), *rest = text;
-    size_t lines = 1;
-    for (const char *at = text; at && *at; at++)
-        lines += *at == '\n';
-    self->cells = text ? calloc(lines, sizeof *self->cells) : NULL;
-    int rc = self->cells ? 0 : DRAX_ENOMEM;
-    while (rc == 0 && rest)
-        rc = line_read(self, strsep(&rest, "\n"));
-    leveldb_free(text);
-    if (rc == 0)
+    int rc = property_tables(db, cell_add, self);
+    if (rc == 0 && self->count)
         qsort(self->cells, self->count, sizeof *self->cells, cell_compare);
     return rc;
 }
 
-void survey_free(survey_t *self) {
+void waste_scan_free(waste_scan_t *self) {
     for (size_t i = 0; i < self->count; i++)
         buffer_free(&self->cells[i].first);
     free(self->cells);
-    *self = (survey_t){0};
+    *self = (waste_scan_t){0};
 }
 
-slice_t survey_first(const survey_t *self, size_t cell) {
+slice_t waste_scan_first(const waste_scan_t *self, size_t cell) {
     assert(cell < self->count);
     return cell_first(&self->cells[cell]);
 }
 
-slice_t survey_end(const survey_t *self, size_t cell) {
+slice_t waste_scan_end(const waste_scan_t *self, size_t cell) {
     assert(cell < self->count);
     static const uint8_t beyond[] = {0xff, 0xff, 0xff, 0xff};
-    return cell + 1 < self->count ? survey_first(self, cell + 1) : (slice_t){beyond, sizeof beyond};
+    return cell + 1 < self->count ? waste_scan_first(self, cell + 1)
+                                  : (slice_t){beyond, sizeof beyond};
 }
 
 /* ---- the sizes of the cells ---- */
@@ -94,12 +74,12 @@ static uint64_t bytes_between(leveldb_t *db, slice_t first, slice_t end) {
     return bytes;
 }
 
-uint64_t survey_bytes(const survey_t *self, leveldb_t *db, size_t cell) {
-    return bytes_between(db, survey_first(self, cell), survey_end(self, cell));
+uint64_t waste_scan_bytes(const waste_scan_t *self, leveldb_t *db, size_t cell) {
+    return bytes_between(db, waste_scan_first(self, cell), waste_scan_end(self, cell));
 }
 
-uint64_t survey_waste(const survey_t *self, leveldb_t *db, size_t cell) {
-    uint64_t bytes = survey_bytes(self, db, cell), live = self->cells[cell].live;
+uint64_t waste_scan_waste(const waste_scan_t *self, leveldb_t *db, size_t cell) {
+    uint64_t bytes = waste_scan_bytes(self, db, cell), live = self->cells[cell].live;
     bytes = MIN_OF(bytes, self->cells[cell].bytes);
     uint64_t waste = bytes > live ? bytes - live : 0;
     return waste >= WASTE_LEAST_BYTES && waste >= bytes / WASTE_SHARE ? waste : 0;
@@ -117,9 +97,9 @@ static bool iterator_before(const leveldb_iterator_t *at, slice_t key) {
 
 /* Estimates the bytes of live pairs in a cell. `at` must not be past any of them. It only moves
  * forward, so that it crosses a long run of tombstones only once. */
-static uint64_t cell_live(const survey_t *self, leveldb_t *db, leveldb_iterator_t *at,
+static uint64_t cell_live(const waste_scan_t *self, leveldb_t *db, leveldb_iterator_t *at,
                           size_t cell) {
-    slice_t first = survey_first(self, cell), end = survey_end(self, cell);
+    slice_t first = waste_scan_first(self, cell), end = waste_scan_end(self, cell);
     uint64_t most = READ_BYTES / self->count + READ_LEAST_BYTES, live = 0;
     if (iterator_before(at, first))
         leveldb_iter_seek(at, kv_leveldb_chars(first), first.size);
@@ -135,13 +115,13 @@ static uint64_t cell_live(const survey_t *self, leveldb_t *db, leveldb_iterator_
     return sampled > live ? bytes * live / sampled : bytes;
 }
 
-int survey_measure(survey_t *self, leveldb_t *db) {
+int waste_scan_measure(waste_scan_t *self, leveldb_t *db) {
     char *text = NULL;
     leveldb_readoptions_t *options = leveldb_readoptions_create();
     leveldb_readoptions_set_verify_checksums(options, 1);
     leveldb_readoptions_set_fill_cache(options, 0);
     for (size_t i = 0; i < self->count; i++)
-        self->cells[i].bytes = survey_bytes(self, db, i);
+        self->cells[i].bytes = waste_scan_bytes(self, db, i);
     leveldb_iterator_t *at = leveldb_create_iterator(db, options);
     leveldb_iter_seek_to_first(at);
     for (size_t i = 0; i < self->count && !text; i++) {
