@@ -19,10 +19,10 @@ static void record_set_add(record_set_t *self, size_t record) {
 int stretch_add(stretch_t *self, history_reader_t *record) {
     history_change_t change;
     int rc;
-    assert(self->count < STRETCH_RECORDS);
+    assert(!stretch_full(self));
     if (!ARRAY_RESERVE(self->firsts, self->capacity, self->count + 1))
         return DRAX_ENOMEM;
-    while ((rc = history_next(record, &change)) == 1) {
+    while ((rc = history_next(record, &change)) > 0) {
         if (change.bulk) {
             record_set_add(&self->bulk, self->count);
             continue;

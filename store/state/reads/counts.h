@@ -1,41 +1,41 @@
 /* counts.h: how many keys lie between two keys, without visiting each of them every time.
  *
- * The key space is divided into segments. Counting a range visits the keys of segments whose count
+ * The key space is divided into sections. Counting a range visits the keys of sections whose count
  * is not known and remembers what it finds; every write keeps the known counts exact. So counting a
  * range again, or the rest of it for the next page, visits only the keys at its two ends. A count
  * that is interrupted continues where it stopped, although keys are written in between.
  *
- * Owns: the segments. It is a cache of this node alone: forgetting any part of it changes no
+ * Owns: the sections. It is a cache of this node alone: forgetting any part of it changes no
  * answer.
  *
  * Invariants
- *  1. The segments are in order and without gaps; the first one starts at the first user key.
- *  2. The count of a known segment is the number of live keys in it.
+ *  1. The sections are in order and without gaps; the first one starts at the first user key.
+ *  2. The count of a known section is the number of live keys in it.
  */
 #ifndef DRAX_STORE_STATE_READS_COUNTS_H
 #define DRAX_STORE_STATE_READS_COUNTS_H
 
 #include "store/state/deletion/range_tombstones.h"
 
-typedef struct segment {
+typedef struct section {
     uint8_t *first; /* it starts at this pair key, and ends where the next one starts */
     size_t first_size;
     uint64_t keys;
     bool known;
-} segment_t;
+} section_t;
 
 /* All zero: nothing is known. */
 typedef struct counts {
-    segment_t *items;
+    section_t *items;
     size_t count;
-    uint64_t segment_keys; /* new segments have up to this many keys */
-    uint64_t learned;      /* how many segments were counted so far */
+    uint64_t section_keys; /* new sections have up to this many keys */
+    uint64_t learned;      /* how many sections were counted so far */
 } counts_t;
 
 typedef struct count_query {
     slice_t start, end;  /* stored keys, with PREFIX_USER: start <= key < end */
     uint64_t most;       /* counting may stop once there are more keys than this */
-    uint64_t store_keys; /* in the whole store; sizes the segments */
+    uint64_t store_keys; /* in the whole store; sizes the sections */
 } count_query_t;
 
 /* Walks upwards over the keys that are counted. */
