@@ -1,22 +1,23 @@
 /* internal.h: the internals of the raft actor, shared by its files:
  *
- *   raft_actor.c  creation, shutdown, and the turn
- *   receive.c     messages from this node's other actors and from peers
+ *   raft_actor.c     creation, shutdown, and the turn
+ *   receive.c        messages from this node's other actors and from peers
  *   other_cluster.c  another cluster contacts this node
- *   not_member.c  what a node does when it is told that it is not a member
- *   fork.c        a leader of this cluster has a different history than this node
- *   recovery.c    what the operator is told about a node that lost data
- *   start.c       the node's identity, and creating a core from the stored log
- *   ready.c       carries out what the core wants done, and reports the status
- *   admin.c       membership and leadership requests
- *   members.c     the addresses of peers, and announcing them
- *   claims.c      nodes that wrongly claim to be a member
- *   member_log.c  logs changes of the membership, and members that are unreachable
- *   digests.c     checks that all nodes have the same state
- *   pull.c        fetches a snapshot
- *   push.c        sends snapshots
- *   metrics.c     metrics
- *   post.c        sending messages, `problem`, random numbers
+ *   not_member.c     what a node does when it is told that it is not a member
+ *   fork.c           a leader of this cluster has a different history than this node
+ *   recovery.c       what the operator is told about a node that lost data
+ *   start.c          the node's identity, and creating a core from the stored log
+ *   ready.c          carries out what the core wants done, and reports the status
+ *   admin.c          membership and leadership requests
+ *   members.c        the addresses of peers, and announcing them
+ *   claims.c         nodes that wrongly claim to be a member
+ *   member_log.c     logs changes of the membership, and members that are unreachable
+ *   digests.c        checks that all nodes have the same state
+ *   pull.c           fetches a snapshot
+ *   push.c           sends snapshots
+ *   metrics.c        metrics
+ *   quorum_rtt.c     round-trip times to the leader and to a quorum
+ *   post.c           sending messages, `problem`, random numbers
  *
  * A file calls only files below it in this list; tests/circles.py checks that.
  */
@@ -163,6 +164,18 @@ typedef struct metrics {
     uint64_t commit, commit_ms;
 } metrics_t;
 
+/* A follower's pings to the other voters (quorum_rtt.c). */
+typedef struct quorum_rtt {
+    struct {
+        uint64_t id;
+        rtt_t rtt;
+    } voters[LIMIT_MEMBERS];
+    size_t count;
+    uint64_t number; /* of the last ping */
+    uint64_t due_ms; /* when to send the next one */
+    uint64_t now_ms; /* of the last tick */
+} quorum_rtt_t;
+
 /* A member that is unreachable (member_log.c). */
 typedef struct absence {
     uint64_t id; /* 0: the slot is free */
@@ -218,6 +231,7 @@ struct raft_actor {
     push_t pushes[SNAPSHOT_SESSIONS];
     digests_t digests;
     metrics_t metrics;
+    quorum_rtt_t quorum_rtt;
     config_t logged; /* the membership as it was last logged */
     absence_t absences[LIMIT_MEMBERS];
     admin_request_t admins[RAFT_ADMIN_MAX];
@@ -239,6 +253,15 @@ uint64_t raft_actor_boot(const raft_actor_t *self);
 void raft_actor_problem(raft_actor_t *self, raft_problem_t problem, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void raft_actor_problem_end(raft_actor_t *self, raft_problem_t problem);
+
+/* quorum_rtt.c; there is a core. */
+/* Call after each tick of the core. */
+void raft_quorum_rtt_tick(raft_actor_t *self, uint64_t now_ms);
+void raft_ping_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms);
+/* The shortest recent round-trip time from this node to a quorum; 0: unknown. */
+uint64_t raft_quorum_rtt_ms(const raft_actor_t *self);
+/* The same on a leader. On another node, the time to the leader. */
+uint64_t raft_leader_rtt_ms(const raft_actor_t *self);
 
 /* member_log.c: only writes log lines. */
 void raft_member_log_turn(raft_actor_t *self, uint64_t now_ms);

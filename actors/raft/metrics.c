@@ -61,7 +61,7 @@ void raft_metrics_renew(void *hint, uint64_t now_ms) {
     if (self->pull.from) /* the node is behind, by an unknown amount */
         metric_set(&metrics->commit_before, UINT64_MAX);
     metric_set(&metrics->voters, config_voters(raft_config(self->core)));
-    metric_set(&metrics->quorum_rtt_ms, raft_quorum_rtt_ms(self->core));
+    metric_set(&metrics->quorum_rtt_ms, raft_quorum_rtt_ms(self));
     peers_renew(self, metrics, raft_config(self->core));
 }
 

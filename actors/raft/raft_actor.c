@@ -14,10 +14,15 @@
 
 #include "actors/raft/internal.h"
 
+static void core_tick(raft_actor_t *self, uint64_t now_ms) {
+    raft_tick(self->core, now_ms);
+    raft_quorum_rtt_tick(self, now_ms);
+}
+
 static void raft_receive(void *hint, message_t *message, uint64_t now_ms) {
     raft_actor_t *self = hint;
     if (self->core)
-        raft_tick(self->core, now_ms);
+        core_tick(self, now_ms);
     if (message->actor == ACTOR_NONE)
         raft_peer_receive(self, message, now_ms);
     else
@@ -43,7 +48,7 @@ static void raft_peer_event(void *hint, uint64_t peer, bool up, uint64_t now_ms)
     raft_address_connected(self, peer, up, now_ms);
     if (!self->core)
         return;
-    raft_tick(self->core, now_ms);
+    core_tick(self, now_ms);
     if (up) {
         raft_peer_up(self->core, peer);
         raft_pull_connected(self, peer, now_ms);
@@ -63,7 +68,7 @@ static int raft_turn(void *hint, uint64_t now_ms) {
     if (self->fatal)
         return self->fatal;
     if (self->core) {
-        raft_tick(self->core, now_ms);
+        core_tick(self, now_ms);
         raft_admin_turn(self, now_ms);
         raft_ready_carry_out(self, now_ms);
     }
@@ -141,6 +146,8 @@ int raft_actor_new(raft_actor_t **out, const raft_actor_options_t *options) {
     if (!self)
         return DRAX_ENOMEM;
     self->options = *options;
+    if (!options->election_timeout_ms)
+        self->options.election_timeout_ms = RAFT_ELECTION_TIMEOUT_MS;
     self->post = options->post;
     self->log = options->log;
     self->random = options->seed;

@@ -47,7 +47,7 @@ void raft_status_send(raft_actor_t *self) {
         status->cluster_late = raft_cluster_late(self->core);
         status->loss = raft_loss(self->core);
         status->refused = raft_refused(self->core);
-        status->rtt_ms = raft_leader_rtt_ms(self->core);
+        status->rtt_ms = raft_leader_rtt_ms(self);
         for (size_t i = 0; i < config->count; i++)
             status->waits[i] = raft_learner_wait(self->core, config->members[i].id);
         self->status_commit = status->commit;

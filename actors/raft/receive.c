@@ -178,7 +178,9 @@ void raft_peer_receive(raft_actor_t *self, message_t *message, uint64_t now_ms) 
             raft_metrics_heard(self, message);
             raft_digest_heard(self, message);
         }
-        if (self->core)
+        if (message->kind == MESSAGE_PING)
+            raft_ping_receive(self, message, now_ms);
+        else if (self->core)
             (void) raft_step(self->core, message); /* out of memory: as if the network lost it */
     }
 }

@@ -24,6 +24,7 @@ static void core_drop(raft_actor_t *self) {
     for (size_t i = 0; i < ready->message_count; i++)
         (void) self->post->peer(self->post->self, &ready->messages[i]);
     raft_destroy(&self->core);
+    self->quorum_rtt = (quorum_rtt_t){0};
     raft_admin_fail_all(self, DRAX_ETIMEDOUT);
     raft_pull_end(self);
     raft_pushes_end(self);

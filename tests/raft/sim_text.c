@@ -82,9 +82,6 @@ void sim_message_text(const message_t *message, char *out, size_t size) {
         snprintf(to, left, " round %llu%s", U(message->heartbeat_result.round),
                  message->heartbeat_result.watched ? " watched" : "");
         break;
-    case MESSAGE_PING:
-        snprintf(to, left, " %llu%s", U(message->ping.number), message->ping.back ? " back" : "");
-        break;
     case MESSAGE_READ_INDEX:
         snprintf(to, left, " read %llu", U(message->read.read_id));
         break;

@@ -17,7 +17,6 @@
  * memory.c      how many bytes of entries may be in memory
  * pause.c       a pause of heavy writes, for a voter that is falling behind
  * space.c       full disks: whether writes are taken
- * quorum_rtt.c  the round-trip time to the leader, or to a quorum
  * loss.c        how a node votes whose disk lost what it had acknowledged
  * fork.c        leaders whose history cannot be this node's
  * log.c         term runs, the entries in memory, memberships by index
@@ -53,10 +52,6 @@
 #define RAFT_LEND_BYTES (64u << 10)
 /* Timed heartbeats in a row by whose answer a learner must have kept up before it is promoted. */
 #define RAFT_PROMOTE_ROUNDS 2u
-/* For how long the shortest way to a peer is remembered (rtt.c). */
-#define RAFT_RTT_WINDOW_MS 10000u
-/* A follower measures the round-trip times to the other voters once in this time. */
-#define RAFT_PING_MS 2000u
 /* Set beside the levels in a HEARTBEAT_RESULT if the sender has no write in progress. Release 0.2.0
  * never sets it, and reads it as part of the highest level, which only has to be high enough. */
 #define LEVELS_IDLE (UINT64_C(1) << 31)
@@ -102,22 +97,6 @@ bool raft_voter(const raft_t *self, uint64_t id); /* by the latest membership */
 /* Everybody whose consent a unanimous election needs: the members, and one whose removal is not
  * known to be committed. There must be a membership. */
 const config_t *log_electorate(const raft_log_t *self);
-
-/* ---- rtt.c ---- */
-
-typedef struct rtt {
-    uint64_t number;  /* of the message that is timed; 0: none is */
-    uint64_t left_ms; /* when it left */
-    uint64_t took_ms; /* the last one, there and back; 0: there was none */
-    uint64_t least_ms, since_ms, before_ms; /* the least since then, and before that; 0: none */
-} rtt_t;
-
-/* A message of that number leaves, greater than any before. Nothing while another is timed. */
-void rtt_begin(rtt_t *self, uint64_t number, uint64_t now_ms);
-/* An answer to `number` is here: to the timed one, or to one after it, which tells nothing. */
-void rtt_end(rtt_t *self, uint64_t number, uint64_t now_ms);
-/* 1 or more; 0: not known. */
-uint64_t rtt_shortest_ms(const rtt_t *self);
 
 /* ---- progress.c ---- */
 
@@ -246,17 +225,6 @@ typedef struct sample {
     unsigned score;
 } sample_t;
 
-/* What quorum_rtt.c remembers. */
-typedef struct quorum_rtt {
-    struct {
-        uint64_t id;
-        rtt_t rtt;
-    } rtts[LIMIT_MEMBERS]; /* of a follower, to the other voters */
-    size_t count;
-    uint64_t asked;  /* number of the last question */
-    uint64_t due_ms; /* when a follower asks again */
-} quorum_rtt_t;
-
 typedef struct pause {
     bool late;          /* this node's storage */
     bool told;          /* the leader said that a voter asks for a pause */
@@ -322,7 +290,6 @@ struct raft {
     struct {
         uint64_t leader, term;
     } fork; /* the last leader that contradicted this node; 0: none has */
-    quorum_rtt_t quorum_rtt;
 
     /* follower */
     uint64_t verified;      /* equal to the leader's log up to here */
@@ -532,11 +499,6 @@ bool space_left(const raft_t *self, const progress_t *peer);
 bool space_lacks(const raft_t *self);
 /* Follower: its disk is so full that it would not hear what became of a write. */
 bool space_stuck(const raft_t *self);
-
-/* quorum_rtt.c */
-/* Follower: whether to send PING number `quorum_rtt.asked` to all of `quorum_rtt.rtts` now. */
-bool quorum_rtt_ping(raft_t *self);
-void quorum_rtt_pong(raft_t *self, uint64_t from, uint64_t number); /* the answer */
 
 /* fork.c */
 /* `leader` is refused for the rest of this term; raft_step stops following it. */

@@ -159,14 +159,6 @@ int raft_bootstrap(raft_t *self, const config_t *config) {
 
 /* ---- time ---- */
 
-static void pings_send(raft_t *self) {
-    for (size_t i = 0; i < self->quorum_rtt.count; i++) {
-        message_t message = message_make(self, MESSAGE_PING, self->quorum_rtt.rtts[i].id);
-        message.ping.number = self->quorum_rtt.asked;
-        message_send(self, &message);
-    }
-}
-
 void raft_tick(raft_t *self, uint64_t now_ms) {
     if (now_ms > self->now_ms) {
         pause_tick(self, now_ms - self->now_ms);
@@ -177,8 +169,6 @@ void raft_tick(raft_t *self, uint64_t now_ms) {
         return;
     }
     election_tick(self);
-    if (quorum_rtt_ping(self))
-        pings_send(self);
 }
 
 uint64_t raft_deadline_ms(const raft_t *self) {
@@ -456,6 +446,11 @@ bool raft_peer_silent(const raft_t *self, uint64_t peer) {
         return self->role == RAFT_CANDIDATE;
     const progress_t *progress = peer_get(self, peer);
     return progress && self->now_ms - progress->heard_ms >= self->options.election_timeout_ms;
+}
+
+const rtt_t *raft_peer_rtt(const raft_t *self, uint64_t peer) {
+    const progress_t *progress = self->role == RAFT_LEADER ? peer_get(self, peer) : NULL;
+    return progress ? &progress->rtt : NULL;
 }
 
 uint64_t raft_match(const raft_t *self, uint64_t peer) {

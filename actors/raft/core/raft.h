@@ -32,6 +32,7 @@
 #ifndef DRAX_RAFT_H
 #define DRAX_RAFT_H
 
+#include "actors/raft/core/rtt.h"
 #include "broker/limits.h"
 #include "broker/message/message.h"
 
@@ -302,10 +303,8 @@ uint64_t raft_leader_levels(const raft_t *self);
 /* Another number than before: the leader did not take all blocks that this node sent to it. 0: it
  * does not tell. */
 uint64_t raft_refused(const raft_t *self);
-/* The shortest way of late to the leader and back, or from the leader to a majority; 0: unknown. */
-uint64_t raft_leader_rtt_ms(const raft_t *self);
-/* The same from this voter to a quorum, whether it leads or not. */
-uint64_t raft_quorum_rtt_ms(const raft_t *self);
+/* How long `peer` takes to answer heartbeats; NULL unless this node leads it. */
+const rtt_t *raft_peer_rtt(const raft_t *self, uint64_t peer);
 /* When the next tick is needed at the latest, in the clock of raft_tick. */
 uint64_t raft_deadline_ms(const raft_t *self);
 

@@ -1,14 +1,14 @@
-/* rtt.c: measures the round-trip time to one peer.
- *
- * Owns: one measurement at a time, and the shortest recent result. Must not know: which messages
- * are timed, and what the result is used for.
+/* rtt.c: see rtt.h.
  *
  * The shortest time is the network's latency, because a busy node or a congested link only adds to
  * it. The minimum covers one to two RAFT_RTT_WINDOW_MS, so an increase in latency is noticed.
  */
-#include <assert.h>
+#include "actors/raft/core/rtt.h"
 
-#include "actors/raft/core/internal.h"
+#include <assert.h>
+#include <stdbool.h>
+
+#define RAFT_RTT_WINDOW_MS 10000u
 
 void rtt_begin(rtt_t *self, uint64_t number, uint64_t now_ms) {
     if (self->number)

@@ -115,8 +115,8 @@ static bool sender_known(raft_t *self, const message_t *message) {
 static bool term_accept(raft_t *self, const message_t *message) {
     if (message_from_leader(message) && self->now_ms < self->loss.follows_ms)
         return false; /* this node may have forgotten a later term */
-    if (message->kind == MESSAGE_PRE_VOTE || message->kind == MESSAGE_PING)
-        return true; /* its term is one nobody has taken yet, or means nothing */
+    if (message->kind == MESSAGE_PRE_VOTE)
+        return true; /* its term is one nobody has taken yet */
     if (message->term < self->term) {
         term_refuse(self, message);
         return false;
@@ -206,17 +206,6 @@ static int dispatch_from_leader(raft_t *self, message_t *message) {
     return 0;
 }
 
-static void handle_ping(raft_t *self, const message_t *message) {
-    if (message->ping.back) {
-        quorum_rtt_pong(self, message->from, message->ping.number);
-        return;
-    }
-    message_t answer = message_make(self, MESSAGE_PING, message->from);
-    answer.ping.number = message->ping.number;
-    answer.ping.back = true;
-    message_send(self, &answer);
-}
-
 static int dispatch(raft_t *self, message_t *message) {
     switch (message->kind) {
     case MESSAGE_PRE_VOTE:
@@ -245,9 +234,6 @@ static int dispatch(raft_t *self, message_t *message) {
         return 0;
     case MESSAGE_TIMEOUT_NOW:
         handle_timeout_now(self, message);
-        return 0;
-    case MESSAGE_PING:
-        handle_ping(self, message);
         return 0;
     default:
         return 0;

@@ -1,0 +1,116 @@
+/* quorum_rtt.c: round-trip times to the leader and to a quorum.
+ *
+ * Owns: a follower's measurements of the other voters, with PING messages. A leader's core times
+ * its heartbeats instead. The gateway paces its proposals by the result, and `doctor` advises on a
+ * distant leader. The core never sees a PING, so no decision of Raft depends on one.
+ */
+#include <stdlib.h>
+
+#include "actors/raft/internal.h"
+
+#define PING_INTERVAL_MS 2000u
+#define UNKNOWN_MS UINT64_MAX
+
+static bool is_voter(const member_t *member) {
+    return member && member->role == MEMBER_VOTER;
+}
+
+/* Returns `count` if the voter is not being measured. */
+static size_t voter_find(const quorum_rtt_t *self, uint64_t id) {
+    size_t at = 0;
+    while (at < self->count && self->voters[at].id != id)
+        at++;
+    return at;
+}
+
+/* ---- results ---- */
+
+/* A peer that has not answered for an election timeout counts as unknown. */
+static uint64_t distance_ms(const raft_actor_t *self, uint64_t id) {
+    const quorum_rtt_t *pings = &self->quorum_rtt;
+    uint64_t timeout_ms = self->options.election_timeout_ms;
+    const rtt_t *rtt = raft_peer_rtt(self->core, id);
+    size_t at = voter_find(pings, id);
+    if (!rtt && at < pings->count)
+        rtt = &pings->voters[at].rtt;
+    if (!rtt || !rtt_shortest_ms(rtt) ||
+        (rtt->number && pings->now_ms - rtt->left_ms >= timeout_ms))
+        return UNKNOWN_MS;
+    return rtt_shortest_ms(rtt);
+}
+
+static int ascending(const void *a, const void *b) {
+    uint64_t x = *(const uint64_t *) a, y = *(const uint64_t *) b;
+    return (x > y) - (x < y);
+}
+
+uint64_t raft_quorum_rtt_ms(const raft_actor_t *self) {
+    const config_t *config = raft_config(self->core);
+    uint64_t distances[LIMIT_MEMBERS];
+    size_t count = 0;
+    for (const member_t *at = config->members; at < config->members + config->count; at++)
+        if (is_voter(at))
+            distances[count++] = at->id == self->node ? 0 : distance_ms(self, at->id);
+    qsort(distances, count, sizeof *distances, ascending);
+    return count && distances[count / 2] != UNKNOWN_MS ? distances[count / 2] : 0;
+}
+
+uint64_t raft_leader_rtt_ms(const raft_actor_t *self) {
+    if (raft_role(self->core) == RAFT_LEADER)
+        return raft_quorum_rtt_ms(self);
+    uint64_t ms = distance_ms(self, raft_leader(self->core));
+    return ms == UNKNOWN_MS ? 0 : ms;
+}
+
+/* ---- pings ---- */
+
+/* Adapts the list of measured peers to the current voters, and keeps their measurements. */
+static void voters_update(quorum_rtt_t *self, const config_t *config, uint64_t own) {
+    const quorum_rtt_t before = *self;
+    self->count = 0;
+    for (const member_t *at = config->members; at < config->members + config->count; at++) {
+        if (!is_voter(at) || at->id == own)
+            continue;
+        size_t old = voter_find(&before, at->id);
+        self->voters[self->count].id = at->id;
+        self->voters[self->count++].rtt = old < before.count ? before.voters[old].rtt : (rtt_t){0};
+    }
+}
+
+/* Release 0.1.0 cannot read a PING. */
+static bool may_ping(const raft_actor_t *self) {
+    return raft_role(self->core) != RAFT_LEADER && raft_leader(self->core) &&
+           is_voter(config_member(raft_config(self->core), self->node)) &&
+           raft_config_committed(self->core)->level >= LEVEL_PINGS;
+}
+
+void raft_quorum_rtt_tick(raft_actor_t *self, uint64_t now_ms) {
+    quorum_rtt_t *pings = &self->quorum_rtt;
+    pings->now_ms = now_ms;
+    if (now_ms < pings->due_ms || !may_ping(self))
+        return;
+    pings->due_ms = now_ms + PING_INTERVAL_MS;
+    pings->number++;
+    voters_update(pings, raft_config(self->core), self->node);
+    for (size_t i = 0; i < pings->count; i++) {
+        message_t ping = {.kind = MESSAGE_PING, .ping = {.number = pings->number}};
+        rtt_begin(&pings->voters[i].rtt, pings->number, now_ms);
+        (void) raft_actor_peer(self, pings->voters[i].id, &ping);
+    }
+}
+
+void raft_ping_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms) {
+    quorum_rtt_t *pings = &self->quorum_rtt;
+    const config_t *config = raft_config(self->core);
+    uint64_t from = message->from, number = message->ping.number;
+    bool known = !config->count || config_member(config, from) || from == raft_leader(self->core);
+    if (!known || from == self->node)
+        return;
+    size_t at = voter_find(pings, from);
+    if (!message->ping.back) {
+        message_t pong = {.kind = MESSAGE_PING, .ping = {.number = number, .back = true}};
+        (void) raft_actor_peer(self, from, &pong);
+    } else if (at < pings->count && number <= pings->number) {
+        rtt_end(&pings->voters[at].rtt, number, now_ms);
+    }
+}
