@@ -11,6 +11,7 @@
 #include <assert.h>
 
 #include "actors/gateway/internal.h"
+#include "broker/rpc/client.h"
 
 /* Refuses a request that needs a higher cluster version than the committed one. */
 static const rpc_error_t *version_refusal(const gateway_actor_t *self, const request_t *request) {
@@ -119,11 +120,7 @@ void gateway_check_query_add(const pending_t *pending, uint64_t token, buffer_t 
     assert(pending->unchecked);
     size_t start = batch_add_begin(queries, token);
     sender_write(queries, &pending->account->sender);
-    pack_array(queries, 4);
-    pack_uint(queries, RPC_REQUEST);
-    pack_uint(queries, 0);
-    pack_str(queries, method_name(METHOD_PING));
-    pack_array(queries, 0);
+    rpc_request_begin(queries, 0, METHOD_PING, 0);
     batch_add_end(queries, start);
 }
 

@@ -1,6 +1,5 @@
 #include "broker/rpc/members.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "broker/address.h"
@@ -30,24 +29,12 @@ void rpc_members(buffer_t *out, const config_t *config, const learner_wait_t *wa
 
 void rpc_member_add(buffer_t *out, uint32_t msgid, uint64_t id, const char *addr,
                     const char *raft_addr) {
-    pack_array(out, 4);
-    pack_uint(out, RPC_REQUEST);
-    pack_uint(out, msgid);
-    pack_str(out, method_name(METHOD_MEMBER_ADD));
-    pack_array(out, 3);
+    rpc_request_begin(out, msgid, METHOD_MEMBER_ADD, 3);
     pack_str(out, addr);
     pack_str(out, raft_addr);
     pack_map(out, 1);
     pack_str(out, "id");
     pack_uint(out, id);
-}
-
-void rpc_status(buffer_t *out, uint32_t msgid) {
-    pack_array(out, 4);
-    pack_uint(out, RPC_REQUEST);
-    pack_uint(out, msgid);
-    pack_str(out, method_name(METHOD_STATUS));
-    pack_array(out, 0);
 }
 
 /* ---- the responses ---- */
@@ -129,7 +116,6 @@ static void peers_take(unpack_t *in, rpc_node_t *out) {
 
 /* The fields of both results, in any order. */
 static void result_take(unpack_t *in, rpc_node_t *out) {
-    memset(out, 0, sizeof *out);
     for (size_t fields = map_take(in); fields && in->code == 0; fields--) {
         slice_t name = unpack_str(in);
         if (slice_is(name, "cluster"))
@@ -157,56 +143,17 @@ static void result_take(unpack_t *in, rpc_node_t *out) {
     }
 }
 
-static int error_take(unpack_t *in, char text[160]) {
-    item_t item;
-    if (in->code || unpack_item(&in->rest, &item) != 0 || item.type != ITEM_ARRAY || item.count < 2)
-        return DRAX_EPROTO;
-    slice_t code = unpack_str(in);
-    slice_t why = unpack_str(in);
-    if (in->code)
-        return DRAX_EPROTO;
-    int size = (int) (why.size < 120 ? why.size : 120);
-    snprintf(text, 160, "%.*s: %.*s", (int) (code.size < 32 ? code.size : 32),
-             (const char *) code.data, size, (const char *) why.data);
-    bool passing = slice_is(code, "UNAVAILABLE") || slice_is(code, "TIMEOUT");
-    return passing ? DRAX_EAGAIN : DRAX_EINVAL;
-}
-
-/* Where the result of the response to `msgid` begins, or the error in `text`. */
-static int response_begin(slice_t payload, uint32_t msgid, unpack_t *in, char text[160]) {
+int rpc_node_read(rpc_node_t *out, rpc_response_t *response, slice_t payload, uint32_t msgid) {
     size_t used;
-    text[0] = '\0';
+    memset(out, 0, sizeof *out);
+    *response = (rpc_response_t){0};
     if (pack_scan(payload, LIMIT_NESTING, LIMIT_ELEMENTS, &used) != 0 || used != payload.size)
         return DRAX_EPROTO;
-    *in = unpack_begin(payload);
-    unpack_arity(in, 4);
-    uint64_t kind = unpack_uint(in, RPC_NOTIFICATION);
-    if (in->code || kind != RPC_RESPONSE || unpack_uint(in, UINT32_MAX) != msgid)
+    if (!rpc_response_read(response, payload) || response->msgid != msgid)
         return DRAX_EAGAIN;
-    return unpack_nil(in) ? 0 : error_take(in, text);
-}
-
-int rpc_member_added(slice_t payload, uint32_t msgid, uint64_t *cluster, config_t *members,
-                     char text[160]) {
-    unpack_t in;
-    rpc_node_t node;
-    int rc = response_begin(payload, msgid, &in, text);
-    if (rc)
-        return rc;
-    result_take(&in, &node);
-    if (!node.cluster || !node.members.count)
-        unpack_fail(&in);
-    *cluster = node.cluster;
-    *members = node.members;
-    return unpack_end(&in);
-}
-
-int rpc_status_told(slice_t payload, uint32_t msgid, rpc_node_t *out) {
-    unpack_t in;
-    char text[160];
-    int rc = response_begin(payload, msgid, &in, text);
-    if (rc)
-        return rc == DRAX_EINVAL ? DRAX_EPROTO : rc;
+    if (response->code)
+        return DRAX_EINVAL;
+    unpack_t in = unpack_begin(response->map);
     result_take(&in, out);
     return unpack_end(&in);
 }

@@ -4,7 +4,7 @@
 #define DRAX_BROKER_RPC_MEMBERS_H
 
 #include "broker/message/message.h"
-#include "broker/rpc/rpc.h"
+#include "broker/rpc/client.h"
 
 /* [{id, addr, raft_addr, role, waits_for?}…], as in the results of status and member_*. `waits`:
  * for each member; may be NULL. */
@@ -13,12 +13,6 @@ void rpc_members(buffer_t *out, const config_t *config, const learner_wait_t *wa
 /* A whole member_add request. */
 void rpc_member_add(buffer_t *out, uint32_t msgid, uint64_t id, const char *addr,
                     const char *raft_addr);
-
-/* Its response, from a node that may be anything. 0: let in, `cluster` and `members` are set.
- * DRAX_EAGAIN: refused for now or of another request; DRAX_EINVAL: refused for good, `text` says
- * why; DRAX_EPROTO: not such a response. */
-int rpc_member_added(slice_t payload, uint32_t msgid, uint64_t *cluster, config_t *members,
-                     char text[160]);
 
 /* What `status` tells of a node. A new one has cluster 0 and is its own only member; one that begins
  * to be another's has no member. */
@@ -32,8 +26,9 @@ typedef struct rpc_node {
     char peers[LIMIT_PEERS_BYTES];
 } rpc_node_t;
 
-void rpc_status(buffer_t *out, uint32_t msgid);
-/* Its response, from a node that may be anything. 0, DRAX_EAGAIN, DRAX_EPROTO as above. */
-int rpc_status_told(slice_t payload, uint32_t msgid, rpc_node_t *out);
+/* Reads the response to the status or member_add request `msgid`, from a node that may send
+ * anything. DRAX_EAGAIN: it is some other message. DRAX_EINVAL: it is an error, which `response`
+ * describes. DRAX_EPROTO: it is malformed. */
+int rpc_node_read(rpc_node_t *out, rpc_response_t *response, slice_t payload, uint32_t msgid);
 
 #endif

@@ -53,13 +53,12 @@ static void print(const drax_result_t *result) {
 }
 
 static void join_check(const uint8_t *data, size_t size) {
-    static config_t members;
-    uint64_t cluster = 0;
-    char text[160] = "";
-    int rc = rpc_member_added((slice_t){data, size}, 1, &cluster, &members, text);
+    static rpc_node_t node;
+    rpc_response_t response;
+    int rc = rpc_node_read(&node, &response, (slice_t){data, size}, 1);
     assert(rc == 0 || rc == DRAX_EAGAIN || rc == DRAX_EINVAL || rc == DRAX_EPROTO);
     if (rc == 0)
-        assert(members.count <= LIMIT_MEMBERS);
+        assert(node.members.count <= LIMIT_MEMBERS);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {

@@ -16,6 +16,7 @@
 #include "broker/base/array.h"
 #include "broker/base/minmax.h"
 #include "broker/limits.h"
+#include "broker/rpc/client.h"
 
 #define TURN_MESSAGES 1024u   /* received in one turn, or else ... */
 #define TURN_BYTES (4u << 20) /* ... this many bytes */
@@ -374,14 +375,10 @@ void native_send(native_t *self) {
 
 /* ---- receiving ---- */
 
-/* Reads the error and the result of a response. */
-static void answer_read(native_answer_t *out, elements_t *response) {
-    slice_t error = elements_next(response);
-    elements_t parts = elements_open(error);
-    out->code = rpc_outcome_code(error);
-    (void) elements_next(&parts);
-    out->text = elements_next_bytes(&parts);
-    (void) fields_open(&out->fields, elements_next(out->code ? &parts : response));
+static void answer_read(native_answer_t *out, const rpc_response_t *response) {
+    out->code = response->code;
+    out->text = response->text;
+    (void) fields_open(&out->fields, response->map);
     out->reason = out->code ? (rpc_reason_t) field_number(&out->fields, "reason") : REASON_NONE;
 }
 
@@ -400,13 +397,13 @@ static void answer_take(native_request_t *request, const native_answer_t *answer
     }
 }
 
-static void response_take(native_t *self, elements_t *response, size_t bytes) {
-    uint64_t msgid = elements_next_number(response);
+static void response_take(native_t *self, const rpc_response_t *response, size_t bytes) {
+    uint32_t msgid = response->msgid;
     if (!msgid || msgid > self->slot_count || !self->slots[msgid - 1].bytes)
         return; /* the response to a native_post */
     const slot_t slot = self->slots[msgid - 1];
     self->slots[msgid - 1] = (slot_t){.next_free = self->first_free};
-    self->first_free = (uint32_t) msgid;
+    self->first_free = msgid;
     self->in_flight_bytes -= slot.bytes;
     native_answer_t answer;
     answer_read(&answer, response);
@@ -419,12 +416,13 @@ static void response_take(native_t *self, elements_t *response, size_t bytes) {
 }
 
 static void message_take(native_t *self, slice_t bytes) {
-    elements_t message = elements_open(bytes);
-    uint64_t kind = elements_next_number(&message);
-    if (kind == RPC_RESPONSE) {
-        response_take(self, &message, bytes.size);
+    rpc_response_t response;
+    if (rpc_response_read(&response, bytes)) {
+        response_take(self, &response, bytes.size);
         return;
     }
+    elements_t message = elements_open(bytes);
+    uint64_t kind = elements_next_number(&message);
     (void) elements_next(&message); /* "event", the only notification */
     elements_t parameters = elements_open(elements_next(&message));
     fields_t fields;

@@ -4,10 +4,9 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
-#include "broker/pack/unpack.h"
+#include "broker/rpc/client.h"
 
 /* Longer than a request can take, so that only one is under way at a time. */
 #define RETRY_MS (LIMIT_REQUEST_TIMEOUT_MS + 500u)
@@ -35,11 +34,7 @@ static void request_pack(const advertiser_t *self, buffer_t *out) {
     char url[sizeof "https://" + LIMIT_ADDR_BYTES] = "";
     if (serves_etcd(self))
         snprintf(url, sizeof url, "%s%s", settings_etcd_scheme(settings), settings->etcd_advertise);
-    pack_array(out, 4);
-    pack_uint(out, RPC_REQUEST);
-    pack_uint(out, 0);
-    pack_str(out, method_name(METHOD_MEMBER_ADVERTISE));
-    pack_array(out, 1);
+    rpc_request_begin(out, 0, METHOD_MEMBER_ADVERTISE, 1);
     pack_str(out, url);
 }
 
@@ -67,34 +62,26 @@ uint64_t advertiser_deadline(const advertiser_t *self, uint64_t now_ms) {
     return self->due && self->next_ms > now_ms ? self->next_ms : UINT64_MAX;
 }
 
-/* `error` is at the error of a response: [code, text, ...]. */
-static void failure_take(advertiser_t *self, unpack_t *error) {
-    static const char passing[] = "UNAVAILABLE";
-    (void) unpack_array(error, LIMIT_ELEMENTS);
-    slice_t code = unpack_str(error), text = unpack_str(error);
-    if (code.size == strlen(passing) && memcmp(code.data, passing, code.size) == 0 &&
-        self->last_ms < self->first_ms + RETRY_MS) {
+static void failure_take(advertiser_t *self, const rpc_response_t *response) {
+    if (response->code == RPC_UNAVAILABLE && self->last_ms < self->first_ms + RETRY_MS) {
         self->next_ms = self->last_ms + STARTING_RETRY_MS;
         return;
     }
     if (!self->failed)
         log_warning(self->options->log,
-                    "cannot update this node's etcd URL in the cluster yet: %.*s", (int) text.size,
-                    text.size ? (const char *) text.data : "");
+                    "cannot update this node's etcd URL in the cluster yet: %.*s",
+                    (int) response->text.size, (const char *) response->text.data);
     self->failed = true;
 }
 
-bool advertiser_receive(advertiser_t *self, const envelope_t *envelope, slice_t response) {
+bool advertiser_receive(advertiser_t *self, const envelope_t *envelope, slice_t message) {
+    rpc_response_t response;
     if (envelope->id_size)
         return false;
-    unpack_t in = unpack_begin(response);
-    unpack_arity(&in, 4);
-    (void) unpack_uint(&in, RPC_NOTIFICATION);
-    (void) unpack_uint(&in, UINT32_MAX);
-    if (unpack_nil(&in))
+    if (rpc_response_read(&response, message) && response.code == RPC_OK)
         self->due = false;
     else
-        failure_take(self, &in);
+        failure_take(self, &response);
     if (!self->due && !serves_etcd(self))
         (void) unlink(self->path);
     return true;

@@ -34,7 +34,7 @@ void advertiser_open(advertiser_t *self, const life_options_t *options);
 void advertiser_turn(advertiser_t *self, gateway_actor_t *gateway, uint64_t now_ms);
 uint64_t advertiser_deadline(const advertiser_t *self, uint64_t now_ms);
 /* Takes a response of the gateway. Returns false if it is for another client. */
-bool advertiser_receive(advertiser_t *self, const envelope_t *envelope, slice_t response);
+bool advertiser_receive(advertiser_t *self, const envelope_t *envelope, slice_t message);
 /* Whether the node may announce that it is ready. It does not wait for success for more than a few
  * seconds, because no attempt can succeed before `upgrade finish`. */
 bool advertiser_ready(const advertiser_t *self);

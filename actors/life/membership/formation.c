@@ -10,6 +10,8 @@
 #include "broker/error.h"
 #include "broker/rpc/members.h"
 
+#define ERROR_SHOWN_BYTES 120u
+
 typedef enum {
     PEER_UNKNOWN, /* not queried yet, or its first response is pending */
     PEER_SILENT,
@@ -322,7 +324,7 @@ bool formation_ask(formation_t *self, size_t peer, buffer_t *request) {
         self->add_peer = (peer + 1) % settings->peer_count;
         rpc_member_add(request, asked->msgid, id, settings->advertise, settings->raft_advertise);
     } else {
-        rpc_status(request, asked->msgid);
+        rpc_request_begin(request, asked->msgid, METHOD_STATUS, 0);
     }
     return !request->failed;
 }
@@ -334,39 +336,45 @@ static peer_state_t state_of(const rpc_node_t *node) {
     return alone || !node->lists ? PEER_NEW : PEER_STARTS;
 }
 
-static bool status_handle(formation_t *self, size_t index, slice_t payload) {
+/* `node` is NULL if the peer's response was an error or malformed. */
+static void status_handle(formation_t *self, size_t index, const rpc_node_t *node) {
     peer_t *peer = &self->peers[index];
-    rpc_node_t node;
-    int rc = rpc_status_told(payload, peer->msgid, &node);
-    if (rc == DRAX_EAGAIN)
-        return false;
-    peer->node = node;
-    peer->state = rc ? PEER_SILENT : state_of(&node);
-    const char *veto = !rc && self->veto ? self->veto(self->veto_hint, index, &node.members) : NULL;
-    if (veto)
-        peer->state = PEER_UNKNOWN;
+    const char *veto =
+        node && self->veto ? self->veto(self->veto_hint, index, &node->members) : NULL;
+    peer->state = !node ? PEER_SILENT : veto ? PEER_UNKNOWN : state_of(node);
+    if (node)
+        peer->node = *node;
     if (veto && veto[0])
         log_once(self, "not joining: %s", veto);
     decide(self);
-    return true;
+}
+
+static void refusal_log(formation_t *self, const rpc_response_t *response) {
+    if (response->code)
+        log_once(self, "cannot join the cluster yet: %s: %.*s", rpc_code_name(response->code),
+                 (int) MIN_OF(response->text.size, ERROR_SHOWN_BYTES),
+                 (const char *) response->text.data);
+    else
+        log_once(self, "cannot join the cluster yet: %s", error_text(DRAX_EPROTO));
 }
 
 bool formation_hear(formation_t *self, size_t peer, slice_t payload) {
     assert(peer < SETTINGS_PEERS_MAX);
     peer_t *asked = &self->peers[peer];
-    if (!asked->adds)
-        return status_handle(self, peer, payload);
-    char text[160];
-    uint64_t cluster;
-    config_t members;
-    int rc = rpc_member_added(payload, asked->msgid, &cluster, &members, text);
-    if (rc == DRAX_EAGAIN && !text[0])
+    rpc_response_t response;
+    rpc_node_t node;
+    int rc = rpc_node_read(&node, &response, payload, asked->msgid);
+    if (rc == DRAX_EAGAIN || (!asked->adds && rpc_response_is_transient(&response)))
         return false;
+    if (!asked->adds) {
+        status_handle(self, peer, rc ? NULL : &node);
+        return true;
+    }
     asked->adds = false;
-    if (rc == 0)
-        raft_actor_joined(self->raft, cluster, &members);
+    if (rc == 0 && node.cluster && node.members.count)
+        raft_actor_joined(self->raft, node.cluster, &node.members);
     else if (!self->stuck)
-        log_once(self, "cannot join the cluster yet: %s", text[0] ? text : error_text(rc));
+        refusal_log(self, &response);
     return true;
 }
 

@@ -25,16 +25,17 @@ bool rediscovery_wants(const rediscovery_t *self, size_t peer, uint64_t now_ms) 
 bool rediscovery_ask(rediscovery_t *self, size_t peer, buffer_t *request, uint64_t now_ms) {
     self->peers[peer].msgid = ++self->msgid;
     self->peers[peer].asked_ms = now_ms;
-    rpc_status(request, self->msgid);
+    rpc_request_begin(request, self->msgid, METHOD_STATUS, 0);
     return !request->failed;
 }
 
 bool rediscovery_hear(rediscovery_t *self, size_t peer, slice_t payload, uint64_t now_ms) {
     bool led;
+    rpc_response_t response;
     rpc_node_t node;
     uint64_t own = raft_actor_cluster(self->raft, &led);
-    int rc = rpc_status_told(payload, self->peers[peer].msgid, &node);
-    if (rc == DRAX_EAGAIN)
+    int rc = rpc_node_read(&node, &response, payload, self->peers[peer].msgid);
+    if (rc == DRAX_EAGAIN || rpc_response_is_transient(&response))
         return false;
     if (rc || !own || !node.cluster)
         return true;

@@ -575,8 +575,9 @@ static void status_takes_no_membership_for_committed(void **state) {
     message_comes(f, ACTOR_STORAGE, &message);
     client_sends(f, 'A', "[0, 9, \"status\", []]");
     rpc_node_t told;
+    rpc_response_t response;
     const buffer_t *answer = &f->answers[f->answer_at++].bytes;
-    assert_int_equal(rpc_status_told((slice_t){answer->data, answer->size}, 9, &told), 0);
+    assert_int_equal(rpc_node_read(&told, &response, (slice_t){answer->data, answer->size}, 9), 0);
     assert_int_equal(told.commit, 11);
 }
 
