@@ -7,21 +7,17 @@
  * BACKUP_SESSIONS of them at a time, and one more ends the one that has been idle longest.
  */
 #include "actors/storage/internal.h"
+#include "broker/pack/map.h"
 
 static void chunk_pack(buffer_t *out, const message_snapshot_t *chunk, uint64_t revision) {
     slice_t bytes = payload_slice(chunk->payload);
     rpc_success(out);
-    pack_map(out, 5);
-    pack_str(out, "snapshot");
-    pack_uint(out, chunk->session);
-    pack_str(out, "chunk");
-    pack_uint(out, chunk->chunk);
-    pack_str(out, "data");
-    pack_bin(out, bytes.data, bytes.size);
-    pack_str(out, "last");
-    pack_bool(out, chunk->last);
-    pack_str(out, "revision");
-    pack_uint(out, revision);
+    map_t map = map_begin(out);
+    map_uint(&map, "snapshot", chunk->session);
+    map_uint(&map, "chunk", chunk->chunk);
+    pack_bin(map_entry(&map, "data"), bytes.data, bytes.size);
+    map_bool(&map, "last", chunk->last);
+    map_uint(&map, "revision", revision);
 }
 
 int storage_backup_answer(storage_actor_t *self, const request_t *request, uint64_t now_ms,

@@ -18,6 +18,7 @@
 #include <string.h>
 
 #include "actors/storage/internal.h"
+#include "broker/pack/map.h"
 #include "store/state/access/users.h"
 
 /* A view that nobody asked about for so long is closed; its watch then ends. */
@@ -153,15 +154,13 @@ static void first_pack(buffer_t *out, const view_slot_t *slot, const buffer_t *p
                        bool more) {
     uint64_t revision = state_view_revision(slot->view);
     rpc_success(out);
-    pack_map(out, 5);
-    pack_named(out, "next", revision + 1);
-    pack_named(out, "view", more ? slot->id : 0);
-    pack_named(out, "revision", revision);
-    pack_str(out, "pairs");
-    pack_array(out, count);
+    map_t map = map_begin(out);
+    map_uint(&map, "next", revision + 1);
+    map_uint(&map, "view", more ? slot->id : 0);
+    map_uint(&map, "revision", revision);
+    pack_array(map_entry(&map, "pairs"), count);
     buffer_append(out, pairs->data, pairs->size);
-    pack_str(out, "more");
-    pack_bool(out, more);
+    map_bool(&map, "more", more);
 }
 
 static int first_answer(storage_actor_t *self, const view_wait_t *wait, view_slot_t *slot,

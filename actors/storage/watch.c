@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "actors/storage/internal.h"
+#include "broker/pack/map.h"
 #include "store/state/access/users.h"
 
 /* CHANGES that the gateway has not worked through take this part of storage's memory at most. The
@@ -184,16 +185,12 @@ int storage_history_answer(storage_actor_t *self, const request_t *request, buff
     if (rc)
         return rc == DRAX_ECOMPACTED ? 0 : rc;
     rpc_success(out);
-    pack_map(out, 4);
-    pack_str(out, "events");
-    pack_array(out, page.count);
+    map_t map = map_begin(out);
+    pack_array(map_entry(&map, "events"), page.count);
     buffer_append(out, events->data, events->size);
-    pack_str(out, "first");
-    pack_uint(out, first);
-    pack_str(out, "next");
-    pack_uint(out, page.next);
-    pack_str(out, "revision");
-    pack_uint(out, state_revision(self->state));
+    map_uint(&map, "first", first);
+    map_uint(&map, "next", page.next);
+    map_uint(&map, "revision", state_revision(self->state));
     return 0;
 }
 

@@ -443,71 +443,50 @@ int history_versions_each(const history_reader_t *record, void (*visit)(void *hi
 
 /* ---- for clients ---- */
 
-/* `more` fields are to follow. */
-static void change_pack(buffer_t *out, const history_change_t *change, size_t more) {
+static void change_pack(map_t *map, const history_change_t *change) {
     static const char *const names[] = {
         [HISTORY_PUT] = "put", [HISTORY_DELETE] = "delete", [HISTORY_EXPIRE] = "expire"};
-    pack_map(out, more + 3 + (change->type == HISTORY_PUT) + (change->by.size != 0));
-    pack_str(out, "type");
-    pack_str(out, names[change->type]);
-    pack_str(out, "key");
-    pack_key(out, change->key.data, change->key.size);
-    if (change->type == HISTORY_PUT) {
-        pack_str(out, "value");
-        pack_bin(out, change->value.data, change->value.size);
-    }
-    pack_str(out, "index");
-    pack_uint(out, change->revision);
-    if (change->by.size) {
-        pack_str(out, "by");
-        pack_key(out, change->by.data, change->by.size);
-    }
+    map_str(map, "type", names[change->type]);
+    pack_key(map_entry(map, "key"), change->key.data, change->key.size);
+    if (change->type == HISTORY_PUT)
+        pack_bin(map_entry(map, "value"), change->value.data, change->value.size);
+    map_uint(map, "index", change->revision);
+    if (change->by.size)
+        pack_key(map_entry(map, "by"), change->by.data, change->by.size);
 }
 
-static size_t full_fields(const history_full_t *full) {
-    return 2u + (full->lease != 0) + (full->alias != 0);
-}
-
-static void full_pack(buffer_t *out, const history_full_t *full) {
-    pack_str(out, "created");
-    pack_uint(out, full->created);
-    pack_str(out, "version");
-    pack_uint(out, full->version);
-    if (full->lease) {
-        pack_str(out, "lease");
-        pack_uint(out, full->lease);
-    }
-    alias_field_pack(out, full->alias);
+static void full_pack(map_t *map, const history_full_t *full) {
+    map_uint(map, "created", full->created);
+    map_uint(map, "version", full->version);
+    if (full->lease)
+        map_uint(map, "lease", full->lease);
+    alias_field_pack(map, full->alias);
 }
 
 static void previous_pack(buffer_t *out, const history_previous_t *previous) {
-    pack_str(out, "previous");
     if (!previous->index) {
         pack_nil(out);
         return;
     }
-    pack_map(out, 2 + full_fields(&previous->full));
-    pack_str(out, "value");
-    pack_bin(out, previous->value.data, previous->value.size);
-    pack_str(out, "index");
-    pack_uint(out, previous->index);
-    full_pack(out, &previous->full);
+    map_t map = map_begin(out);
+    pack_bin(map_entry(&map, "value"), previous->value.data, previous->value.size);
+    map_uint(&map, "index", previous->index);
+    full_pack(&map, &previous->full);
 }
 
 void history_change_pack(buffer_t *out, const history_change_t *change, event_form_t form) {
     assert(form <= history_change_form(change));
-    bool full = form >= EVENT_FULL && change->type == HISTORY_PUT;
-    change_pack(out, change, (full ? full_fields(&change->full) : 0) + (form == EVENT_PREVIOUS));
-    if (full)
-        full_pack(out, &change->full);
+    map_t map = map_begin(out);
+    change_pack(&map, change);
+    if (form >= EVENT_FULL && change->type == HISTORY_PUT)
+        full_pack(&map, &change->full);
     if (form == EVENT_PREVIOUS)
-        previous_pack(out, &change->previous);
+        previous_pack(map_entry(&map, "previous"), &change->previous);
 }
 
 void history_change_pack_dated(buffer_t *out, const history_change_t *change) {
-    change_pack(out, change, change->wall_s != 0);
-    if (change->wall_s) {
-        pack_str(out, "time");
-        pack_uint(out, change->wall_s);
-    }
+    map_t map = map_begin(out);
+    change_pack(&map, change);
+    if (change->wall_s)
+        map_uint(&map, "time", change->wall_s);
 }

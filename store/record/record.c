@@ -255,13 +255,12 @@ static uint64_t due_or_alias(const record_t *self) {
     return self->lease ? self->alias : self->due_ms;
 }
 
-void alias_field_pack(buffer_t *out, uint64_t alias) {
+void alias_field_pack(map_t *map, uint64_t alias) {
     uint8_t bytes[sizeof alias];
     if (!alias)
         return;
     be64_write(bytes, alias);
-    pack_str(out, "alias");
-    pack_bin(out, bytes, sizeof bytes);
+    pack_bin(map_entry(map, "alias"), bytes, sizeof bytes);
 }
 
 size_t record_header_write(const record_t *self, uint8_t out[RECORD_HEADER_BYTES]) {

@@ -59,6 +59,7 @@
 
 #include "broker/limits.h"
 #include "broker/message/sender.h"
+#include "broker/pack/map.h"
 #include "broker/pack/pack.h"
 #include "store/bytes.h"
 #include "store/kv/kv.h"
@@ -154,8 +155,8 @@ static inline uint64_t record_alias(const record_t *self) {
     return self->alias ? self->alias : self->lease;
 }
 
-/* Packs `"alias": bytes` into a map that the caller has begun, unless `alias` is 0. */
-void alias_field_pack(buffer_t *out, uint64_t alias);
+/* Adds `"alias": bytes` to the map, unless `alias` is 0. */
+void alias_field_pack(map_t *map, uint64_t alias);
 
 int record_parse(slice_t bytes, record_t *out); /* DRAX_ECORRUPT; `value` borrows */
 /* The same if `bytes` may be only the beginning of a record of `size` bytes. */

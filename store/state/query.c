@@ -2,6 +2,7 @@
  *
  * Answers with pairs are pages (page.h): small, whatever is asked for.
  */
+#include "broker/base/minmax.h"
 #include "store/state/member_urls.h"
 #include "store/state/reads/page.h"
 
@@ -33,11 +34,6 @@ static int watch_begin_answer(state_t *self, const request_t *request, uint64_t 
 
 /* ---- single keys ---- */
 
-static void revision_write(state_t *self, buffer_t *out) {
-    pack_str(out, "revision");
-    pack_uint(out, self->meta.revision);
-}
-
 static int get_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
     user_t user;
     int rc = request->revision ? past_user_load(self, request, &user, out)
@@ -51,29 +47,22 @@ static int get_answer(state_t *self, const request_t *request, uint64_t time_ms,
     const record_t *record = &user.record;
     rpc_success(out);
     bool expires = record->due_ms || (record->lease && !request->revision);
-    uint64_t alias = request->full ? record->alias : 0;
-    pack_map(out, 4u + 2u * request->full + expires + (record->lease != 0) + (alias != 0));
-    pack_str(out, "key");
-    pack_key(out, request->key.data, request->key.size);
-    pack_str(out, "value");
-    pack_bin(out, record->value.data, record->value.size);
-    pack_str(out, "index");
-    pack_uint(out, record->index);
+    map_t map = map_begin(out);
+    pack_key(map_entry(&map, "key"), request->key.data, request->key.size);
+    pack_bin(map_entry(&map, "value"), record->value.data, record->value.size);
+    map_uint(&map, "index", record->index);
     if (request->full) {
-        pack_str(out, "created");
-        pack_uint(out, record->created);
-        pack_str(out, "version");
-        pack_uint(out, record->version);
+        map_uint(&map, "created", record->created);
+        map_uint(&map, "version", record->version);
     }
-    revision_write(self, out);
+    map_uint(&map, "revision", self->meta.revision);
     lease_use_t use = {.lease.due_ms = record->due_ms};
     rc = expires && record->lease ? lease_load(self, record->lease, &use) : 0;
     if (expires)
-        ttl_write(use.lease.due_ms, time_ms, out);
+        ttl_field_pack(&map, use.lease.due_ms, time_ms);
     if (record->lease) {
-        pack_str(out, "lease");
-        pack_uint(out, record->lease);
-        alias_field_pack(out, alias);
+        map_uint(&map, "lease", record->lease);
+        alias_field_pack(&map, request->full ? record->alias : 0);
     }
     return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
 }
@@ -85,10 +74,9 @@ static int exists_answer(state_t *self, const request_t *request, uint64_t time_
     if (rc)
         return rc;
     rpc_success(out);
-    pack_map(out, 2);
-    pack_str(out, "exists");
-    pack_bool(out, user.exists);
-    revision_write(self, out);
+    map_t map = map_begin(out);
+    map_bool(&map, "exists", user.exists);
+    map_uint(&map, "revision", self->meta.revision);
     return 0;
 }
 
@@ -157,11 +145,10 @@ static int list_answer(state_t *self, const request_t *request, uint64_t time_ms
         return 0;
     }
     rpc_success(out);
-    pack_map(out, 3);
-    page_write(&page, out);
-    pack_str(out, "more");
-    pack_bool(out, page.full);
-    revision_write(self, out);
+    map_t map = map_begin(out);
+    page_pack(&page, map_entry(&map, "pairs"));
+    map_bool(&map, "more", page.full);
+    map_uint(&map, "revision", self->meta.revision);
     return 0;
 }
 
@@ -192,7 +179,7 @@ static int live_next(key_cursor_t *cursor) {
 static int range_count(state_t *self, merge_t *walk, count_query_t *range, uint64_t seen,
                        uint64_t *count) {
     uint64_t room = budget_room(&self->budget) / LIMIT_KEY_COST_BYTES;
-    range->most = seen + (room < self->keys_left ? room : self->keys_left);
+    range->most = seen + MIN_OF(room, self->keys_left);
     range->store_keys = self->meta.keys;
     live_keys_t keys = {{.seek = live_seek, .next = live_next}, &self->tombstones, walk};
     int rc = counts_get(&self->counts, range, &keys.cursor, &self->budget, count);
@@ -260,23 +247,30 @@ static int range_answer(state_t *self, const request_t *request, uint64_t time_m
         return 0;
     }
     rpc_success(out);
-    pack_map(out, 3u + !request->uncounted + request->pinned);
-    page_write(&page, out);
+    map_t map = map_begin(out);
+    page_pack(&page, map_entry(&map, "pairs"));
     if (request->pinned) {
         uint64_t room = history_indexes(self) ? history_room(self) : 0;
-        pack_named(out, "room", room < LIMIT_INTEGER ? room : LIMIT_INTEGER);
+        map_uint(&map, "room", MIN_OF(room, LIMIT_INTEGER));
     }
-    if (!request->uncounted) {
-        pack_str(out, "count");
-        pack_uint(out, count);
-    }
-    pack_str(out, "more");
-    pack_bool(out, page.full);
-    revision_write(self, out);
+    if (!request->uncounted)
+        map_uint(&map, "count", count);
+    map_bool(&map, "more", page.full);
+    map_uint(&map, "revision", self->meta.revision);
     return 0;
 }
 
 /* ---- members ---- */
+
+static void member_pack(buffer_t *out, const member_t *member, slice_t url) {
+    map_t map = map_begin(out);
+    map_uint(&map, "id", member->id);
+    map_str(&map, "addr", member->addr);
+    map_str(&map, "raft_addr", member->raft_addr);
+    map_str(&map, "role", member->role == MEMBER_VOTER ? "voter" : "learner");
+    if (url.size)
+        pack_key(map_entry(&map, "etcd_url"), url.data, url.size);
+}
 
 static int members_answer(state_t *self, const request_t *request, uint64_t time_ms,
                           buffer_t *out) {
@@ -288,26 +282,10 @@ static int members_answer(state_t *self, const request_t *request, uint64_t time
     if (rc)
         return rc;
     rpc_success(out);
-    pack_map(out, 2);
-    pack_str(out, "members");
-    pack_array(out, config->count);
-    for (size_t i = 0; i < config->count; i++) {
-        const member_t *member = &config->members[i];
-        slice_t url = member_url_find(urls, member->id);
-        pack_map(out, url.size ? 5 : 4);
-        pack_str(out, "id");
-        pack_uint(out, member->id);
-        pack_str(out, "addr");
-        pack_str(out, member->addr);
-        pack_str(out, "raft_addr");
-        pack_str(out, member->raft_addr);
-        pack_str(out, "role");
-        pack_str(out, member->role == MEMBER_VOTER ? "voter" : "learner");
-        if (!url.size)
-            continue;
-        pack_str(out, "etcd_url");
-        pack_key(out, url.data, url.size);
-    }
-    revision_write(self, out);
+    map_t map = map_begin(out);
+    pack_array(map_entry(&map, "members"), config->count);
+    for (size_t i = 0; i < config->count; i++)
+        member_pack(out, &config->members[i], member_url_find(urls, config->members[i].id));
+    map_uint(&map, "revision", self->meta.revision);
     return 0;
 }

@@ -11,11 +11,6 @@
 #include "store/state/reads/page.h"
 #include "store/state/reads/span.h"
 
-static void number_write(buffer_t *out, const char *name, uint64_t value) {
-    pack_str(out, name);
-    pack_uint(out, value);
-}
-
 static int key_fill(state_t *self, slice_t key, page_t *page) {
     user_t user;
     int rc = user_load(self, key, &user);
@@ -61,23 +56,17 @@ int watch_answer(state_t *self, const request_t *request, buffer_t *out) {
     bool at_compaction =
         request->with_previous && request->from && request->from == self->meta.compacted;
     rpc_success(out);
-    pack_map(out, 4u + page.full + at_compaction);
-    number_write(out, "next", request->from ? request->from : self->meta.revision + 1);
+    map_t map = map_begin(out);
+    map_uint(&map, "next", request->from ? request->from : self->meta.revision + 1);
     if (!whole)
-        number_write(out, "view", 0);
-    number_write(out, "revision", self->meta.revision);
-    page_write(&page, out);
-    if (page.full) {
-        pack_str(out, "more");
-        pack_bool(out, true);
-    }
-    if (at_compaction) { /* for drax-etcd, which omits the previous pairs of that revision */
-        pack_str(out, "at_compaction");
-        pack_bool(out, true);
-    }
-    if (whole) {
-        pack_str(out, "events");
-        pack_array(out, 0);
-    }
+        map_uint(&map, "view", 0);
+    map_uint(&map, "revision", self->meta.revision);
+    page_pack(&page, map_entry(&map, "pairs"));
+    if (page.full)
+        map_bool(&map, "more", true);
+    if (at_compaction) /* for drax-etcd, which omits the previous pairs of that revision */
+        map_bool(&map, "at_compaction", true);
+    if (whole)
+        pack_array(map_entry(&map, "events"), 0);
     return 0;
 }

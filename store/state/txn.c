@@ -121,17 +121,14 @@ static int branch_run(txn_t *self, const request_t *request, bool nested) {
     int rc = txn_list_open(&list, held ? request->then : request->otherwise);
     if (rc)
         return rc;
-    pack_map(answer, 3);
-    pack_str(answer, "succeeded");
-    pack_bool(answer, held);
-    pack_str(answer, "results");
-    pack_array(answer, list.left);
+    map_t map = map_begin(answer);
+    map_bool(&map, "succeeded", held);
+    pack_array(map_entry(&map, "results"), list.left);
     self->operations += list.left;
     while (rc == 0 && txn_operation_next(&list, &operation) == 1)
         rc = operation.method == METHOD_TXN ? branch_run(self, &operation, true)
                                             : operation_run(self, &operation, nested);
-    pack_str(answer, "revision");
-    pack_uint(answer, self->state->meta.revision);
+    map_uint(&map, "revision", self->state->meta.revision);
     return rc == 0 && nested && answer->size > self->most_bytes ? DRAX_ETOOLARGE : rc;
 }
 

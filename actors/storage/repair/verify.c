@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "actors/storage/internal.h"
+#include "broker/pack/map.h"
 
 void storage_digest_keep(storage_actor_t *self) {
     recent_digests_t *recent = &self->digests;
@@ -53,16 +54,14 @@ int storage_verify_answer(storage_actor_t *self, const request_t *request, buffe
     uint64_t check = request->check ? request->check : ids_base(self) + storage_scrub_request(self);
     uint64_t number = check - ids_base(self);
     rpc_success(out);
-    pack_map(out, 7);
-    pack_named(out, "check", check);
-    pack_str(out, "outcome");
-    pack_str(out, outcome_of(self, number));
-    pack_named(out, "keys", state_keys(self->state));
+    map_t map = map_begin(out);
+    map_uint(&map, "check", check);
+    map_str(&map, "outcome", outcome_of(self, number));
+    map_uint(&map, "keys", state_keys(self->state));
     /* Of an earlier check, if this one still waits for that. */
-    pack_named(out, "keys_read", scrub->snapshot ? state_snapshot_keys_read(scrub->snapshot) : 0);
-    pack_named(out, "repaired_s", self->damage.note.repaired_s);
-    pack_named(out, "applied", state_applied(self->state));
-    pack_str(out, "digest");
-    digest_pack(self, request->log_index, out);
+    map_uint(&map, "keys_read", scrub->snapshot ? state_snapshot_keys_read(scrub->snapshot) : 0);
+    map_uint(&map, "repaired_s", self->damage.note.repaired_s);
+    map_uint(&map, "applied", state_applied(self->state));
+    digest_pack(self, request->log_index, map_entry(&map, "digest"));
     return 0;
 }

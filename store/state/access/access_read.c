@@ -12,68 +12,49 @@
 #include "store/state/internal.h"
 
 static void right_pack(buffer_t *out, const right_t *right) {
-    pack_map(out, 2);
-    pack_str(out, right->prefix ? "prefix" : "directory");
-    if (right->path.size)
-        pack_key(out, right->path.data, right->path.size);
-    else
-        pack_str(out, "/");
-    pack_str(out, "right");
-    pack_str(out, right->write ? "write" : "read");
+    slice_t path = right->path.size ? right->path : slice_of_text("/");
+    map_t map = map_begin(out);
+    pack_key(map_entry(&map, right->prefix ? "prefix" : "directory"), path.data, path.size);
+    map_str(&map, "right", right->write ? "write" : "read");
 }
 
-/* The caller packs `more` further fields. */
-static void user_pack(buffer_t *out, const principal_t *principal, size_t more) {
-    bool password = principal->password.size != 0, roles = principal->role_count != 0;
-    pack_map(out, more + 4 + principal->compact + principal->backup + password + roles);
-    pack_str(out, "name");
+static void user_fields_pack(map_t *map, const principal_t *principal) {
+    buffer_t *out = map_entry(map, "name");
     if (principal->name.size)
         pack_key(out, principal->name.data, principal->name.size);
     else
         pack_nil(out);
-    pack_str(out, "admin");
-    pack_bool(out, principal->admin);
-    if (principal->compact) {
-        pack_str(out, "compact");
-        pack_bool(out, true);
-    }
-    if (principal->backup) {
-        pack_str(out, "backup");
-        pack_bool(out, true);
-    }
-    if (password) {
-        pack_str(out, "password");
-        pack_bool(out, true);
-    }
-    if (roles) {
-        pack_str(out, "roles");
-        pack_array(out, principal->role_count);
-    }
+    map_bool(map, "admin", principal->admin);
+    if (principal->compact)
+        map_bool(map, "compact", true);
+    if (principal->backup)
+        map_bool(map, "backup", true);
+    if (principal->password.size)
+        map_bool(map, "password", true);
+    if (principal->role_count)
+        pack_array(map_entry(map, "roles"), principal->role_count);
     for (size_t i = 0; i < principal->role_count; i++)
         pack_key(out, principal->roles[i].data, principal->roles[i].size);
-    pack_str(out, "keys");
-    pack_array(out, principal->key_count);
+    pack_array(map_entry(map, "keys"), principal->key_count);
     for (size_t i = 0; i < principal->key_count; i++)
         pack_str(out, curve_hex(&principal->keys[i]).text);
-    pack_str(out, "grants");
-    pack_array(out, principal->right_count);
+    pack_array(map_entry(map, "grants"), principal->right_count);
     for (size_t i = 0; i < principal->right_count; i++)
         right_pack(out, &principal->rights[i]);
 }
 
 void access_pack(buffer_t *out, const principal_t *principal) {
-    user_pack(out, principal, 0);
+    map_t map = map_begin(out);
+    user_fields_pack(&map, principal);
 }
 
 /* The response with the `count` elements in self->pairs. */
 static int page_answer(state_t *self, const char *name, size_t count, bool more, buffer_t *out) {
     rpc_success(out);
-    pack_map(out, 2);
-    pack_str(out, name);
-    pack_array(out, count);
+    map_t map = map_begin(out);
+    pack_array(map_entry(&map, name), count);
     buffer_append(out, self->pairs.data, self->pairs.size);
-    pack_str(out, "more");
-    pack_bool(out, more);
+    map_bool(&map, "more", more);
     return self->pairs.failed ? DRAX_ENOMEM : 0;
 }
 
@@ -111,36 +92,30 @@ int user_get_answer(state_t *self, const request_t *request, uint64_t time_ms, b
         return principal_answer(user, out);
     const curve_key_t key = principal_password_key(user);
     rpc_success(out);
-    user_pack(out, user, 2);
-    pack_str(out, "password_hash");
-    pack_key(out, user->password.data, user->password.size);
-    pack_str(out, "password_key");
-    pack_str(out, curve_hex(&key).text);
+    map_t map = map_begin(out);
+    user_fields_pack(&map, user);
+    pack_key(map_entry(&map, "password_hash"), user->password.data, user->password.size);
+    map_str(&map, "password_key", curve_hex(&key).text);
     return 0;
 }
 
 /* ---- roles ---- */
 
 static void permit_pack(buffer_t *out, const permit_t *permit) {
-    pack_map(out, 3);
-    pack_str(out, "start");
-    pack_key(out, permit->start.data, permit->start.size);
-    pack_str(out, "end");
+    map_t map = map_begin(out);
+    pack_key(map_entry(&map, "start"), permit->start.data, permit->start.size);
     if (permit->single)
-        pack_bool(out, false);
+        map_bool(&map, "end", false);
     else
-        pack_key(out, permit->end.data, permit->end.size);
-    pack_str(out, "right");
-    pack_str(out, rpc_right_name(permit->read, permit->write));
+        pack_key(map_entry(&map, "end"), permit->end.data, permit->end.size);
+    map_str(&map, "right", rpc_right_name(permit->read, permit->write));
 }
 
 static void role_pack(buffer_t *out, const role_t *role) {
     slice_t rest = role->permits;
-    pack_map(out, 2);
-    pack_str(out, "name");
-    pack_key(out, role->name.data, role->name.size);
-    pack_str(out, "grants");
-    pack_array(out, role->permit_count);
+    map_t map = map_begin(out);
+    pack_key(map_entry(&map, "name"), role->name.data, role->name.size);
+    pack_array(map_entry(&map, "grants"), role->permit_count);
     for (permit_t permit; permit_next(&rest, &permit);)
         permit_pack(out, &permit);
 }

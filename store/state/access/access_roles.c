@@ -30,8 +30,8 @@ static int role_store(state_t *self, slice_t name, bool remove) {
 
 static void succeed(state_t *self, const request_t *request, outcome_t *out) {
     rpc_success(&self->outcome);
-    pack_map(&self->outcome, 1);
-    pack_named(&self->outcome, "revision", self->meta.revision);
+    map_t map = map_begin(&self->outcome);
+    map_uint(&map, "revision", self->meta.revision);
     out->written = true;
     access_audit(self, request);
 }

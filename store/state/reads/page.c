@@ -14,48 +14,35 @@ page_t page_begin(state_t *self, const request_t *request) {
                     .sizes = request->sizes};
 }
 
-/* As pair_pack, in a map that has room for `more` further fields. */
-static void pair_begin(buffer_t *out, slice_t key, const record_t *record, unsigned form,
-                       unsigned more) {
-    bool valued = form & PAIR_VALUE, full = form & PAIR_FULL, leased = full && record->lease;
-    pack_map(out, 2u + valued + 2u * full + leased + (leased && record->alias) + more);
-    pack_str(out, "key");
-    pack_key(out, key.data, key.size);
-    if (valued) {
-        pack_str(out, "value");
-        pack_bin(out, record->value.data, record->value.size);
-    }
-    pack_str(out, "index");
-    pack_uint(out, record->index);
-    if (full) {
-        pack_str(out, "created");
-        pack_uint(out, record->created);
-        pack_str(out, "version");
-        pack_uint(out, record->version);
-    }
-    if (leased) {
-        pack_str(out, "lease");
-        pack_uint(out, record->lease);
-        alias_field_pack(out, record->alias);
+static void pair_fields_pack(map_t *map, slice_t key, const record_t *record, unsigned form) {
+    pack_key(map_entry(map, "key"), key.data, key.size);
+    if (form & PAIR_VALUE)
+        pack_bin(map_entry(map, "value"), record->value.data, record->value.size);
+    map_uint(map, "index", record->index);
+    if (!(form & PAIR_FULL))
+        return;
+    map_uint(map, "created", record->created);
+    map_uint(map, "version", record->version);
+    if (record->lease) {
+        map_uint(map, "lease", record->lease);
+        alias_field_pack(map, record->alias);
     }
 }
 
 void pair_pack(buffer_t *out, slice_t key, const record_t *record, unsigned form) {
-    pair_begin(out, key, record, form, 0);
+    map_t map = map_begin(out);
+    pair_fields_pack(&map, key, record, form);
 }
 
-/* What is due but not expired yet is still there: at least 1. */
-void ttl_write(uint64_t due_ms, uint64_t time_ms, buffer_t *out) {
-    pack_str(out, "ttl_ms");
-    pack_uint(out, due_ms > time_ms ? due_ms - time_ms : 1);
+void ttl_field_pack(map_t *map, uint64_t due_ms, uint64_t time_ms) {
+    map_uint(map, "ttl_ms", due_ms > time_ms ? due_ms - time_ms : 1);
 }
 
-static int life_write(const page_t *self, const record_t *record) {
+static int expiry_fields_pack(const page_t *self, map_t *map, const record_t *record) {
     lease_use_t use = {.lease.due_ms = record->due_ms};
     int rc = record->lease ? lease_load(self->lives, record->lease, &use) : 0;
-    ttl_write(use.lease.due_ms, self->time_ms, self->pairs);
-    pack_str(self->pairs, "lock");
-    pack_bool(self->pairs, record->locked);
+    ttl_field_pack(map, use.lease.due_ms, self->time_ms);
+    map_bool(map, "lock", record->locked);
     return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
 }
 
@@ -93,12 +80,13 @@ int page_record_add(page_t *self, slice_t key, const record_t *record) {
     if (!page_admits(self, key, record->value.size))
         return 0;
     self->count++;
-    bool mortal = self->lives && (record->due_ms || record->lease);
+    bool expires = self->lives && (record->due_ms || record->lease);
     unsigned form = (self->keys_only ? 0u : PAIR_VALUE) | (self->full_pairs ? PAIR_FULL : 0u);
-    pair_begin(self->pairs, data_key(key), record, form, 2u * mortal + self->sizes);
+    map_t map = map_begin(self->pairs);
+    pair_fields_pack(&map, data_key(key), record, form);
     if (self->sizes)
-        pack_named(self->pairs, "size", record->value_size);
-    int rc = mortal ? life_write(self, record) : 0;
+        map_uint(&map, "size", record->value_size);
+    int rc = expires ? expiry_fields_pack(self, &map, record) : 0;
     return self->pairs->failed ? DRAX_ENOMEM : rc;
 }
 
@@ -107,8 +95,7 @@ int page_add(page_t *self, slice_t key, slice_t bytes) {
     return record_parse(bytes, &record) ? DRAX_ECORRUPT : page_record_add(self, key, &record);
 }
 
-void page_write(const page_t *self, buffer_t *out) {
-    pack_str(out, "pairs");
+void page_pack(const page_t *self, buffer_t *out) {
     pack_array(out, self->count);
     buffer_append(out, self->pairs->data, self->pairs->size);
 }
@@ -171,11 +158,9 @@ static int subdirectory_take(page_t *self, state_t *state, merge_t *walk, slice_
         return rc;
     slice_t key = data_key(prefix);
     self->count++;
-    pack_map(self->pairs, 2);
-    pack_str(self->pairs, "key");
-    pack_key(self->pairs, key.data, key.size);
-    pack_str(self->pairs, "directory");
-    pack_bool(self->pairs, true);
+    map_t map = map_begin(self->pairs);
+    pack_key(map_entry(&map, "key"), key.data, key.size);
+    map_bool(&map, "directory", true);
     if (self->pairs->failed)
         return DRAX_ENOMEM;
     span_t span;

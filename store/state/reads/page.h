@@ -51,8 +51,8 @@ bool page_admits(page_t *self, slice_t key, size_t value_size);
 void page_key_add(page_t *self, slice_t key);
 /* Whether a `whole` page was cut because of its size. The read then fails with TOO_LARGE. */
 bool page_too_large(const page_t *self);
-/* `"pairs": [...]`, into a map that the caller has begun. */
-void page_write(const page_t *self, buffer_t *out);
+/* Appends the page as an array. */
+void page_pack(const page_t *self, buffer_t *out);
 /* So many more keys are gone over. DRAX_ETOOLARGE: too many (keys_left). DRAX_EBUDGET. */
 int page_keys_take(state_t *state, uint64_t keys);
 /* Adds the pairs from where the walk stands on, until the page is full or the walk reaches its
@@ -68,8 +68,8 @@ size_t subdirectory_size(slice_t key, size_t prefix_size);
 int range_page_fill(state_t *state, const request_t *request, page_t *page, uint64_t *count);
 /* The handler of lease_get (query_leases.c). */
 read_handler_t lease_answer;
-/* `"ttl_ms": N`, likewise into a map. */
-void ttl_write(uint64_t due_ms, uint64_t time_ms, buffer_t *out);
+/* Adds `"ttl_ms": N` to the map. N is at least 1, because what is due exists until it expires. */
+void ttl_field_pack(map_t *map, uint64_t due_ms, uint64_t time_ms);
 
 static inline bool key_prefixed(slice_t key, slice_t prefix) {
     return key.size >= prefix.size && memcmp(key.data, prefix.data, prefix.size) == 0;

@@ -4,9 +4,12 @@
 
 #define LEASES_PER_PAGE 1000u
 
-static void revision_write(const state_t *self, buffer_t *out) {
-    pack_str(out, "revision");
-    pack_uint(out, self->meta.revision);
+static void lease_fields_pack(map_t *map, uint64_t id, const lease_t *lease, uint64_t time_ms) {
+    map_uint(map, "lease", id);
+    alias_field_pack(map, lease->alias);
+    ttl_field_pack(map, lease->due_ms, time_ms);
+    map_uint(map, "granted_ms", lease->ttl_ms);
+    map_uint(map, "keys", lease->keys);
 }
 
 /* ---- lease_get ---- */
@@ -72,23 +75,13 @@ int lease_answer(state_t *self, const request_t *request, uint64_t time_ms, buff
         return 0;
     }
     rpc_success(out);
-    pack_map(out, 5u + 2u * request->with_keys + (use.lease.alias != 0));
-    pack_str(out, "lease");
-    pack_uint(out, use.id);
-    alias_field_pack(out, use.lease.alias);
-    ttl_write(use.lease.due_ms, time_ms, out);
-    pack_str(out, "granted_ms");
-    pack_uint(out, use.lease.ttl_ms);
-    pack_str(out, "keys");
-    pack_uint(out, use.lease.keys);
+    map_t map = map_begin(out);
+    lease_fields_pack(&map, use.id, &use.lease, time_ms);
     if (request->with_keys) {
-        pack_str(out, "attached");
-        pack_array(out, page.count);
-        buffer_append(out, page.pairs->data, page.pairs->size);
-        pack_str(out, "more");
-        pack_bool(out, page.full);
+        page_pack(&page, map_entry(&map, "attached"));
+        map_bool(&map, "more", page.full);
     }
-    revision_write(self, out);
+    map_uint(&map, "revision", self->meta.revision);
     return 0;
 }
 
@@ -98,17 +91,9 @@ static int lease_add(buffer_t *out, const merge_t *walk, uint64_t time_ms) {
     lease_t lease;
     if (walk->key.size != 1 + sizeof(uint64_t) || lease_parse(walk->value, &lease) != 0)
         return DRAX_ECORRUPT;
-    pack_map(out, 5u + (lease.alias != 0));
-    pack_str(out, "lease");
-    pack_uint(out, be64_read(walk->key.data + 1));
-    alias_field_pack(out, lease.alias);
-    ttl_write(lease.due_ms, time_ms, out);
-    pack_str(out, "granted_ms");
-    pack_uint(out, lease.ttl_ms);
-    pack_str(out, "keys");
-    pack_uint(out, lease.keys);
-    pack_str(out, "lock");
-    pack_bool(out, lease.lock);
+    map_t map = map_begin(out);
+    lease_fields_pack(&map, be64_read(walk->key.data + 1), &lease, time_ms);
+    map_bool(&map, "lock", lease.lock);
     return out->failed ? DRAX_ENOMEM : 0;
 }
 
@@ -134,14 +119,12 @@ int leases_answer(state_t *self, const request_t *request, uint64_t time_ms, buf
     (void) budget_effort(&self->budget, count * LIMIT_KEY_COST_BYTES);
     if (rc == 0) {
         rpc_success(out);
-        pack_map(out, 2u + request->full);
-        pack_str(out, "leases");
-        pack_array(out, count);
+        map_t map = map_begin(out);
+        pack_array(map_entry(&map, "leases"), count);
         buffer_append(out, self->pairs.data, self->pairs.size);
-        pack_str(out, "more");
-        pack_bool(out, at_lease(&walk));
+        map_bool(&map, "more", at_lease(&walk));
         if (request->full)
-            revision_write(self, out);
+            map_uint(&map, "revision", self->meta.revision);
     }
     merge_close(&walk);
     return rc;

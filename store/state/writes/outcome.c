@@ -29,11 +29,6 @@ static const char *refusal_text(rpc_code_t code) {
     }
 }
 
-static void field_write(buffer_t *out, const char *name, uint64_t value) {
-    pack_str(out, name);
-    pack_uint(out, value);
-}
-
 void outcome_write(const outcome_t *self, const request_t *request, buffer_t *out) {
     if (self->code) {
         rpc_failure_because(out, self->code, self->reason,
@@ -41,38 +36,32 @@ void outcome_write(const outcome_t *self, const request_t *request, buffer_t *ou
         return;
     }
     rpc_success(out);
+    map_t map = map_begin(out);
     switch (method_result(request->method)) {
     case METHOD_RESULT_PAIR:
-        pack_map(out, 4);
-        pack_str(out, "key");
-        pack_key(out, request->key.data, request->key.size);
-        pack_str(out, "value");
-        pack_bin(out, request->value.data, request->value.size);
-        field_write(out, "index", self->index);
+        pack_key(map_entry(&map, "key"), request->key.data, request->key.size);
+        pack_bin(map_entry(&map, "value"), request->value.data, request->value.size);
+        map_uint(&map, "index", self->index);
         break;
     case METHOD_RESULT_INDEX:
-        pack_map(out, 2);
-        field_write(out, "index", self->index);
+        map_uint(&map, "index", self->index);
         break;
     case METHOD_RESULT_LEASE:
-        pack_map(out, 2u + request->full);
-        field_write(out, "lease", self->index);
-        field_write(out, "ttl_ms", self->number);
+        map_uint(&map, "lease", self->index);
+        map_uint(&map, "ttl_ms", self->number);
         if (!request->full)
             return;
         break;
     case METHOD_RESULT_TOKEN:
-        pack_map(out, 3);
-        field_write(out, "token", self->index);
-        field_write(out, "lease", self->index);
+        map_uint(&map, "token", self->index);
+        map_uint(&map, "lease", self->index);
         break;
     case METHOD_RESULT_DELETED:
-        pack_map(out, 2);
-        field_write(out, "deleted", self->number);
+        map_uint(&map, "deleted", self->number);
         break;
     case METHOD_RESULT_REVISION:
     case METHOD_RESULT_CUSTOM: /* only if the handler wrote no result */
-        pack_map(out, 1);
+        break;
     }
-    field_write(out, "revision", self->revision);
+    map_uint(&map, "revision", self->revision);
 }

@@ -38,8 +38,7 @@ static int deleted_pack(state_t *self, const request_t *request, buffer_t *out, 
     *too_large = page_too_large(&page);
     if (rc || *too_large)
         return rc;
-    pack_array(out, page.count);
-    buffer_append(out, page.pairs->data, page.pairs->size);
+    page_pack(&page, out);
     return 0;
 }
 
@@ -47,13 +46,10 @@ static void result_write(const request_t *request, const outcome_t *outcome,
                          const buffer_t *previous, buffer_t *out) {
     bool put = request->method == METHOD_PUT;
     rpc_success(out);
-    pack_map(out, 3);
-    pack_str(out, put ? "index" : "deleted");
-    pack_uint(out, put ? outcome->index : outcome->number);
-    pack_str(out, "previous");
-    buffer_append(out, previous->data, previous->size);
-    pack_str(out, "revision");
-    pack_uint(out, outcome->revision);
+    map_t map = map_begin(out);
+    map_uint(&map, put ? "index" : "deleted", put ? outcome->index : outcome->number);
+    buffer_append(map_entry(&map, "previous"), previous->data, previous->size);
+    map_uint(&map, "revision", outcome->revision);
 }
 
 /* Whether the response can be stored for a retry. A transaction checks its own response. */
