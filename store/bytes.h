@@ -1,4 +1,4 @@
-/* bytes.h: numbers as bytes.
+/* bytes.h: numbers as bytes, and prefixes of byte strings.
  *
  *   be32, be64 = 4 or 8 bytes, highest first, so that they sort as the numbers do
  *   varint     = see broker/base/varint.h
@@ -42,6 +42,26 @@ static inline int varint_take(slice_t *rest, uint64_t *out) {
     *rest = after;
     *out = value;
     return 0;
+}
+
+static inline slice_t slice_of_buffer(const buffer_t *buffer) {
+    return (slice_t){buffer->data, buffer->size};
+}
+
+static inline bool slice_starts_with(slice_t bytes, slice_t prefix) {
+    return bytes.size >= prefix.size && memcmp(bytes.data, prefix.data, prefix.size) == 0;
+}
+
+/* The first key after all keys with this prefix. It is written to `out`, which has room for the
+ * prefix and may be the prefix itself. It is empty if there is no such key. */
+static inline slice_t prefix_end(slice_t prefix, uint8_t *out) {
+    while (prefix.size && prefix.data[prefix.size - 1] == UINT8_MAX)
+        prefix.size--;
+    if (prefix.size) {
+        memmove(out, prefix.data, prefix.size);
+        out[prefix.size - 1]++;
+    }
+    return (slice_t){out, prefix.size};
 }
 
 #endif

@@ -27,13 +27,6 @@ static bool outdated(const storage_options_t *options, uint64_t number, uint64_t
     return kv_leveldb_outdated(options->fs, path, bytes);
 }
 
-/* If this fails, the next start removes the directory. */
-static void directory_remove(const storage_options_t *options, uint64_t number) {
-    char path[LIMIT_PATH_BYTES];
-    home_state_path(path, options->home, number);
-    (void) options->fs->remove_tree(options->fs->self, path);
-}
-
 /* ---- disk space ---- */
 
 /* The copy may be a quarter larger, because its history has an index. */
@@ -83,7 +76,7 @@ int storage_convert_check(const storage_options_t *options, char *detail, size_t
     if (home_current_load(options->fs, options->home, &current) != 0 ||
         !outdated(options, current.number, &old_bytes) || damage_known(options, current.number))
         return 0;
-    directory_remove(options, current.number + 1); /* the copy that a crash has interrupted */
+    storage_state_remove(options, current.number + 1); /* the copy that a crash has interrupted */
     if (available_bytes(options) >= needed_bytes(options, old_bytes))
         return 0;
     return space_refuse(options, old_bytes, "there is not enough disk space", detail, detail_size);
@@ -98,14 +91,9 @@ static state_tolerance_t lose_nothing(void *hint, uint64_t applied, const config
     return STATE_LOSE_NOTHING;
 }
 
-static void watchdog_feed(const storage_options_t *options) {
-    if (options->busy)
-        options->busy(options->hint);
-}
-
 static void progress_log(void *hint) {
     conversion_t *self = hint;
-    watchdog_feed(&self->storage->options);
+    storage_watchdog_feed(&self->storage->options);
     uint64_t bytes = kv_bytes(self->to);
     if (bytes <= self->logged_bytes + MIN_OF(self->old_bytes / 10, PROGRESS_MOST_BYTES))
         return;
@@ -136,9 +124,9 @@ static int state_copy(storage_actor_t *self, uint64_t old_bytes) {
         log_warning(self->log, "the history is damaged and is left out: watches and reads "
                                "cannot start from an earlier revision");
     kv_close(&from);
-    watchdog_feed(options);
+    storage_watchdog_feed(options);
     kv_close(&conversion.to);
-    watchdog_feed(options);
+    storage_watchdog_feed(options);
     return rc;
 }
 
@@ -153,7 +141,7 @@ static bool state_readable(storage_actor_t *self) {
  * and chooses a repair (recover.c). */
 static int copy_failed(storage_actor_t *self, int rc, uint64_t old_bytes, char *detail,
                        size_t detail_size) {
-    directory_remove(&self->options, self->current.number + 1);
+    storage_state_remove(&self->options, self->current.number + 1);
     if (rc == DRAX_ENOSPC)
         return space_refuse(&self->options, old_bytes, "the disk has filled up during the copy",
                             detail, detail_size);
@@ -173,9 +161,9 @@ static int copy_install(storage_actor_t *self, char *detail, size_t detail_size)
     int rc = home_current_save(self->options.fs, self->home, &next);
     if (rc)
         return storage_detail_set(detail, detail_size, "cannot write the file state/CURRENT", rc);
-    directory_remove(&self->options, self->current.number);
+    storage_state_remove(&self->options, self->current.number);
     self->current = next;
-    watchdog_feed(&self->options);
+    storage_watchdog_feed(&self->options);
     return storage_state_recover(self, detail, detail_size);
 }
 

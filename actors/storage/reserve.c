@@ -62,16 +62,18 @@ static void space_turn(storage_actor_t *self, uint64_t now_ms) {
 
 /* ---- creating the next segment in advance ---- */
 
+static storage_actor_t *reserve_job_owner(worker_job_t *job) {
+    return (storage_actor_t *) (void *) ((char *) job - offsetof(storage_actor_t, reserve_job));
+}
+
 static void reserve_run(worker_job_t *job) {
-    storage_actor_t *self =
-        (storage_actor_t *) (void *) ((char *) job - offsetof(storage_actor_t, reserve_job));
+    storage_actor_t *self = reserve_job_owner(job);
     assert(self->reserve);
     journal_reserve_run(self->reserve);
 }
 
 static void reserve_done(worker_job_t *job) {
-    storage_actor_t *self =
-        (storage_actor_t *) (void *) ((char *) job - offsetof(storage_actor_t, reserve_job));
+    storage_actor_t *self = reserve_job_owner(job);
     bool before = storage_no_space(self);
     int rc = journal_reserve_end(self->journal, &self->reserve);
     if (rc == DRAX_ENOSPC) {

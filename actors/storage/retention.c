@@ -65,7 +65,7 @@ uint64_t storage_snapshot_history_bytes(const storage_actor_t *self, bool for_pe
     if (!options->keep_ms)
         return UINT64_MAX;
     bool trims_by_age = for_peer && state_config(self->state)->level >= CLUSTER_VERSION_3;
-    return trims_by_age && room > usual ? room : usual;
+    return trims_by_age ? MAX_OF(room, usual) : usual;
 }
 
 /* ---- entries for a peer that is behind ---- */
@@ -146,8 +146,8 @@ static uint64_t follower_pin(const storage_actor_t *self, uint64_t first, uint64
     uint64_t pin = UINT64_MAX, period = self->now_ms / STORAGE_FETCHED_MS;
     for (size_t i = 0; i < 2; i++) {
         const storage_fetched_t *fetched = &self->fetched[i];
-        if (fetched->index && fetched->period + 1 >= period && fetched->index - 1 < pin)
-            pin = fetched->index - 1;
+        if (fetched->index && fetched->period + 1 >= period)
+            pin = MIN_OF(pin, fetched->index - 1);
     }
     uint64_t most = STORAGE_FETCHED_KEEP_FACTOR * follower_bytes(self);
     uint64_t oldest = index_by_bytes(self, first, flushed, space_history_bytes(&self->space, most));

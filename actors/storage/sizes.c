@@ -1,6 +1,8 @@
 /* sizes.c: see sizes.h. */
 #include "actors/storage/sizes.h"
 
+#include <assert.h>
+
 #include "broker/base/minmax.h"
 #include "broker/limits.h"
 
@@ -16,7 +18,8 @@
 
 /* `bytes`, but no more than `most`, and not uselessly small. */
 static size_t bounded(uint64_t bytes, uint64_t most) {
-    return (size_t) (bytes < LEAST_BYTES ? LEAST_BYTES : MIN_OF(bytes, most));
+    assert(most >= LEAST_BYTES);
+    return (size_t) MAX_OF(LEAST_BYTES, MIN_OF(bytes, most));
 }
 
 /* A power of two, so that it stays the same if the size of the volume changes a little. */

@@ -5,6 +5,7 @@
 
 #include "broker/base/minmax.h"
 #include "broker/error.h"
+#include "store/bytes.h"
 
 #define PAGE_MOST_BYTES ((size_t) 1 << 20)
 /* So much of a node is read at once. The pairs beyond that are read one by one. */
@@ -89,7 +90,7 @@ int bolt_open(bolt_t *self, spool_t *file, uint64_t size, size_t value_most_byte
 static int node_enter(bolt_cursor_t *self, uint64_t offset, uint64_t size) {
     const bolt_t *bolt = self->bolt;
     level_t *level = &self->levels[self->depth];
-    size_t ahead = size < NODE_AHEAD_BYTES ? (size_t) size : NODE_AHEAD_BYTES;
+    size_t ahead = (size_t) MIN_OF(size, NODE_AHEAD_BYTES);
     slice_t bytes;
     self->bytes += size;
     if (self->bytes > bolt->pages * bolt->page_size)
@@ -151,7 +152,7 @@ static int pair_read(bolt_cursor_t *self, level_t *leaf, size_t index, bolt_pair
         return rc;
     *out =
         (bolt_pair_t){{bytes.data, key_size}, {bytes.data + key_size, size - key_size}, value_size};
-    if (slice_compare(out->key, (slice_t){self->last_key.data, self->last_key.size}) <= 0)
+    if (slice_compare(out->key, slice_of_buffer(&self->last_key)) <= 0)
         return damaged(bolt, "its keys are out of order");
     buffer_reset(&self->last_key);
     buffer_append(&self->last_key, out->key.data, out->key.size);
@@ -187,7 +188,7 @@ int bolt_cursor_last(bolt_cursor_t *self, bolt_pair_t *out) {
 }
 
 static int bucket_enter(bolt_cursor_t *self, const char *name) {
-    const slice_t wanted = {(const uint8_t *) name, strlen(name)};
+    const slice_t wanted = slice_of_text(name);
     bolt_pair_t pair = {0};
     int rc = page_enter(self, self->bolt->directory);
     if (rc)

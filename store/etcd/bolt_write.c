@@ -198,8 +198,8 @@ int bolt_builder_bucket_end(bolt_builder_t *self, const char *name) {
         return rc;
     node_drop(self, top, top->count);
     le_write(bucket, 8, root);
-    return node_add(self, &self->directory, (slice_t){(const uint8_t *) name, strlen(name)},
-                    (slice_t){bucket, sizeof bucket}, 0);
+    return node_add(self, &self->directory, slice_of_text(name), (slice_t){bucket, sizeof bucket},
+                    0);
 }
 
 int bolt_builder_end(bolt_builder_t *self, bolt_layout_t *out) {

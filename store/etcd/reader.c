@@ -87,7 +87,7 @@ static int hash_compare(etcd_reader_t *self, spool_t *file, EVP_MD_CTX *hash, wi
     uint8_t computed[ETCD_HASH_BYTES];
     slice_t bytes;
     for (uint64_t at = 0; at < size; at += bytes.size) {
-        size_t step = size - at < HASH_STEP_BYTES ? (size_t) (size - at) : HASH_STEP_BYTES;
+        size_t step = (size_t) MIN_OF(size - at, HASH_STEP_BYTES);
         int rc = spool_read(file, window, at, step, 0, &bytes);
         if (rc || !EVP_DigestUpdate(hash, bytes.data, bytes.size))
             return rc ? rc : DRAX_ENOMEM;
@@ -418,7 +418,7 @@ static int pair_refuse(const etcd_reader_t *self, const sorted_t *entry, const c
         self->conversion, DRAX_ETOOLARGE,
         "Drax cannot store the key '%s', because %s; delete it in etcd, and save "
         "a new snapshot",
-        conversion_show((slice_t){entry->key.data + 1, entry->key.size - 1}).text, why);
+        conversion_show(data_key_of(entry->key)).text, why);
 }
 
 /* Also counts the keys of the leases, which come after the pairs. */

@@ -75,10 +75,6 @@ static inline uint64_t fingerprint_of(bucket_t bucket, slice_t key, slice_t valu
     return record_hash_plain(key, value) * (2 * (uint64_t) bucket + 1);
 }
 
-static inline slice_t slice_of_buffer(const buffer_t *buffer) {
-    return (slice_t){buffer->data, buffer->size};
-}
-
 static inline slice_t slice_of_message(const protobuf_t *message) {
     return (slice_t){message->data, message->size};
 }

@@ -88,7 +88,7 @@ int spool_append(spool_t *self, slice_t bytes) {
 static int bytes_copy(const spool_t *self, uint64_t offset, uint8_t *out, size_t size) {
     while (size && offset < self->file_size) {
         uint64_t stored = self->file_size - offset;
-        ssize_t got = pread(self->fd, out, stored < size ? (size_t) stored : size, (off_t) offset);
+        ssize_t got = pread(self->fd, out, (size_t) MIN_OF(stored, size), (off_t) offset);
         if (got < 0 && errno == EINTR)
             continue;
         if (got < 0)
@@ -116,8 +116,7 @@ int spool_read(spool_t *self, window_t *window, uint64_t offset, size_t size, si
         return 0;
     if (!window_has(window, offset, size)) {
         uint64_t left = spool_size(self) - offset;
-        size_t wanted = MAX_OF(ahead, size);
-        wanted = wanted < left ? wanted : (size_t) left;
+        size_t wanted = (size_t) MIN_OF(MAX_OF(ahead, size), left);
         buffer_reset(&window->bytes);
         window->offset = offset;
         uint8_t *room = buffer_extend(&window->bytes, wanted);

@@ -186,16 +186,6 @@ void principal_role_remove(principal_t *self, slice_t role) {
 
 /* ---- what a right covers ---- */
 
-slice_t prefix_end(slice_t prefix, uint8_t *scratch) {
-    while (prefix.size && prefix.data[prefix.size - 1] == UINT8_MAX)
-        prefix.size--;
-    if (prefix.size) {
-        memcpy(scratch, prefix.data, prefix.size);
-        scratch[prefix.size - 1]++;
-    }
-    return (slice_t){scratch, prefix.size};
-}
-
 static int right_permits_each(const right_t *self, permit_visit_fn *visit, void *hint) {
     uint8_t start[LIMIT_GRANT_BYTES + 1], end[LIMIT_GRANT_BYTES + 1];
     permit_t permit = {.start = self->path, .read = true, .write = self->write};
@@ -241,26 +231,12 @@ static bool directory_covers(slice_t directory, const reach_t *reach) {
             (reach->kind == REACH_RANGE && ends_with(reach->end, directory, 0)));
 }
 
-static bool starts_with(slice_t key, slice_t prefix) {
-    return key.size >= prefix.size && memcmp(key.data, prefix.data, prefix.size) == 0;
-}
-
-/* Whether `end` is the first key after all keys with this prefix. A prefix that consists of 0xff
- * bytes has no such key, so its range has no bound. */
-static bool prefix_ends_at(slice_t prefix, slice_t end) {
-    while (prefix.size && prefix.data[prefix.size - 1] == UINT8_MAX)
-        prefix.size--;
-    if (!prefix.size)
-        return !end.size;
-    prefix.size--;
-    return ends_with(end, prefix, (uint8_t) (prefix.data[prefix.size] + 1));
-}
-
 static bool prefix_covers(slice_t prefix, const reach_t *reach) {
-    assert(prefix.size);
-    return starts_with(reach->key, prefix) &&
-           (reach->kind != REACH_RANGE || starts_with(reach->end, prefix) ||
-            prefix_ends_at(prefix, reach->end));
+    uint8_t end[LIMIT_KEY_BYTES];
+    assert(prefix.size && prefix.size <= sizeof end);
+    return slice_starts_with(reach->key, prefix) &&
+           (reach->kind != REACH_RANGE || slice_starts_with(reach->end, prefix) ||
+            kv_key_compare(prefix_end(prefix, end), reach->end) == 0);
 }
 
 bool reach_within(const reach_t *self, const right_t *right) {

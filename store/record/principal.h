@@ -63,10 +63,6 @@ void principal_role_remove(principal_t *self, slice_t role);
 typedef int permit_visit_fn(void *hint, const permit_t *permit);
 int principal_permits_each(const principal_t *self, permit_visit_fn *visit, void *hint);
 
-/* The first key after all keys with this prefix, written to `scratch`, which has room for the
- * prefix. It is empty if there is no such key. */
-slice_t prefix_end(slice_t prefix, uint8_t *scratch);
-
 /* The keys that a request accesses. */
 typedef struct reach {
     enum { REACH_KEY, REACH_PREFIX, REACH_RANGE } kind;

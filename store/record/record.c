@@ -49,6 +49,12 @@ void record_key_after(record_key_t *out, slice_t key) {
     out->bytes[out->size++] = 0;
 }
 
+void record_key_after_prefix(record_key_t *out, slice_t prefix) {
+    assert(prefix.size <= sizeof out->bytes);
+    out->size = prefix_end(prefix, out->bytes).size;
+    assert(out->size > 0); /* no stored key begins with 0xff */
+}
+
 void record_key_user(record_key_t *out, slice_t key) {
     key_begin(out, PREFIX_USER);
     key_add(out, key);

@@ -97,6 +97,12 @@ slice_t record_key(const record_key_t *self);
 /* `out` becomes `key`, or the first key after it. `key` may point into `out`. */
 void record_key_copy(record_key_t *out, slice_t key);
 void record_key_after(record_key_t *out, slice_t key);
+/* `out` becomes the first key after all stored keys with this prefix, which may point into it. */
+void record_key_after_prefix(record_key_t *out, slice_t prefix);
+/* The data key in a stored key that begins with PREFIX_USER. */
+static inline slice_t data_key_of(slice_t stored) {
+    return (slice_t){stored.data + 1, stored.size - 1};
+}
 
 /* Builders; the parts must be within the limits of the protocol (a directory's prefix, one byte
  * longer than a key, fits as well). */

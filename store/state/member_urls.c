@@ -16,8 +16,7 @@ static slice_t urls_key(void) {
 
 /* The size of `scheme` if the URL begins with it, or else 0. */
 static size_t scheme_size(slice_t url, const char *scheme) {
-    size_t size = strlen(scheme);
-    return url.size >= size && memcmp(url.data, scheme, size) == 0 ? size : 0;
+    return slice_starts_with(url, slice_of_text(scheme)) ? strlen(scheme) : 0;
 }
 
 static bool url_valid(slice_t url) {

@@ -86,7 +86,7 @@ static int exists_answer(state_t *self, const request_t *request, uint64_t time_
  * subdirectory that `after` lies in. */
 static void after_skip(const request_t *request, slice_t prefix, record_key_t *out) {
     record_key_user(out, request->after);
-    bool inside = request->shallow && key_prefixed(record_key(out), prefix);
+    bool inside = request->shallow && slice_starts_with(record_key(out), prefix);
     size_t size = inside ? subdirectory_size(record_key(out), prefix.size) : 0;
     if (size) {
         out->size = size;

@@ -243,9 +243,10 @@ static int lease_note(rebuild_t *self, slice_t key, slice_t value) {
     uint64_t id;
     (void) value;
     int rc = record_key_lease_parse(key, &id);
-    if (rc == 0 && id > self->meta.granted)
-        self->meta.granted = id;
-    return rc ? rc : facts_save(self, id, &(lease_facts_t){0});
+    if (rc)
+        return rc;
+    self->meta.granted = MAX_OF(self->meta.granted, id);
+    return facts_save(self, id, &(lease_facts_t){0});
 }
 
 static int lock_note(rebuild_t *self, slice_t key, slice_t value) {
@@ -286,7 +287,7 @@ static int lock_copy(rebuild_t *self, slice_t key, slice_t value) {
     lock_write(&lock, &self->record);
     if (self->record.failed)
         return DRAX_ENOMEM;
-    return record_put(self, key, (slice_t){self->record.data, self->record.size});
+    return record_put(self, key, slice_of_buffer(&self->record));
 }
 
 static int waiter_copy(rebuild_t *self, slice_t key, slice_t value) {
@@ -425,9 +426,8 @@ static int holes_add(rebuild_t *self) {
         buffer_reset(&self->record);
         hole_write(&(hole_t){.start = record_key(&span.start), .end = record_key(&span.end)},
                    &self->record);
-        rc = self->record.failed
-                 ? DRAX_ENOMEM
-                 : pair_put(self, index_key(&key), (slice_t){self->record.data, self->record.size});
+        rc = self->record.failed ? DRAX_ENOMEM
+                                 : pair_put(self, index_key(&key), slice_of_buffer(&self->record));
     }
     return rc;
 }
@@ -491,8 +491,7 @@ static int meta_write(rebuild_t *self, state_rebuilt_t *out) {
     meta_encode_stored(meta, &self->record);
     if (self->record.failed)
         return DRAX_ENOMEM;
-    state_pair_write(self->batch, (slice_t){key, sizeof key},
-                     (slice_t){self->record.data, self->record.size});
+    state_pair_write(self->batch, (slice_t){key, sizeof key}, slice_of_buffer(&self->record));
     return batch_flush(self);
 }
 

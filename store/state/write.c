@@ -69,7 +69,7 @@ static int value_keep(state_t *self, const request_t *request, user_t *user, sli
     self->keys_left -= keys;
     buffer_reset(&self->kept);
     buffer_append(&self->kept, user->record.value.data, user->record.value.size);
-    *out = (slice_t){self->kept.data, self->kept.size};
+    *out = slice_of_buffer(&self->kept);
     return self->kept.failed ? DRAX_ENOMEM : 0;
 }
 

@@ -51,16 +51,7 @@ static void loss_log(void *hint, const state_loss_t *loss) {
 }
 
 static void busy_forward(void *hint) {
-    const storage_options_t *options = &((rebuild_t *) hint)->storage->options;
-    if (options->busy)
-        options->busy(options->hint);
-}
-
-static void directory_remove(storage_actor_t *self, uint64_t number) {
-    char path[LIMIT_PATH_BYTES];
-    home_state_path(path, self->home, number);
-    /* On failure, the next start removes it. */
-    (void) self->options.fs->remove_tree(self->options.fs->self, path);
+    storage_watchdog_feed(&((rebuild_t *) hint)->storage->options);
 }
 
 static int source_open(rebuild_t *rebuild, kv_t **out) {
@@ -104,7 +95,7 @@ static int state_copy(rebuild_t *rebuild, state_rebuilt_t *out) {
         rc = state_rebuild(from, to, &options, out);
     kv_close(&from);
     kv_close(&to);
-    directory_remove(self, self->current.number + 2);
+    storage_state_remove(&self->options, self->current.number + 2);
     return rc;
 }
 
@@ -114,7 +105,7 @@ static int copy_report(storage_actor_t *self, const state_rebuilt_t *copy) {
     uint64_t damaged = self->current.number - 1;
     self->damage.rebuilt = true;
     if (copy->whole) {
-        directory_remove(self, damaged);
+        storage_state_remove(&self->options, damaged);
         log_warning(self->log, "the state was rebuilt from its own records, and no data was lost");
         storage_state_repaired(self, "the state was rebuilt");
         return 0;
@@ -138,7 +129,7 @@ int storage_state_rebuild(storage_actor_t *self) {
     if (rc) {
         log_warning(self->log, "the state cannot be rebuilt from its own records: %s",
                     error_text(rc));
-        directory_remove(self, next.number);
+        storage_state_remove(&self->options, next.number);
         return DRAX_EAGAIN;
     }
     rc = home_current_save(self->options.fs, self->home, &next);

@@ -45,6 +45,17 @@ int storage_detail_set(char *detail, size_t size, const char *what, int rc) {
     return rc;
 }
 
+void storage_state_remove(const storage_options_t *options, uint64_t number) {
+    char path[LIMIT_PATH_BYTES];
+    home_state_path(path, options->home, number);
+    (void) options->fs->remove_tree(options->fs->self, path);
+}
+
+void storage_watchdog_feed(const storage_options_t *options) {
+    if (options->busy)
+        options->busy(options->hint);
+}
+
 static int check_demand(storage_actor_t *self) {
     bool needless = self->damage.note.step == HOME_STEP_CHECK || self->options.salvage;
     return needless ? 0 : storage_damage_note(self, HOME_STEP_CHECK);
@@ -184,20 +195,17 @@ uint64_t storage_state_reached(storage_actor_t *self, uint64_t *term) {
 
 /* Creates an empty state in a new directory, to which the whole journal is then applied. */
 static int state_renew(storage_actor_t *self, sentence_t detail) {
-    const fs_t *fs = self->options.fs;
-    char path[LIMIT_PATH_BYTES];
-    home_state_path(path, self->home, self->current.number);
     state_close(&self->state);
     self->current = (home_current_t){.number = self->current.number + 1};
     int rc = storage_state_open(self, true, detail.text, detail.size);
     if (rc == 0)
-        rc = home_current_save(fs, self->home, &self->current);
+        rc = home_current_save(self->options.fs, self->home, &self->current);
     if (rc)
         return rc;
     self->damage.rebuilt = true;
     storage_state_repaired(self, "the state was replaced");
     log_warning(self->log, "the state is unusable: it is rebuilt from the write-ahead log");
-    (void) fs->remove_tree(fs->self, path); /* if this fails, the next start removes it */
+    storage_state_remove(&self->options, self->current.number - 1);
     return 0;
 }
 

@@ -71,8 +71,7 @@ int storage_scrub_all(storage_actor_t *self, bool *derived_sound) {
     int rc = state_flushed(self->state) ? DRAX_EAGAIN : 0;
     while (rc == DRAX_EAGAIN) {
         rc = step(self, derived_sound);
-        if (self->options.busy)
-            self->options.busy(self->options.hint);
+        storage_watchdog_feed(&self->options);
     }
     return rc;
 }
@@ -102,16 +101,15 @@ uint64_t storage_scrub_request(storage_actor_t *self) {
 
 static uint64_t pause_of(const storage_actor_t *self) {
     uint64_t pause_ms = self->options.scrub_ms ? self->options.scrub_ms : SCRUB_AGAIN_MS;
-    bool soon = self->damage.found == DAMAGE_UNREADABLE && pause_ms > SCRUB_DAMAGED_MS;
-    return soon ? SCRUB_DAMAGED_MS : pause_ms;
+    return self->damage.found == DAMAGE_UNREADABLE ? MIN_OF(pause_ms, SCRUB_DAMAGED_MS) : pause_ms;
 }
 
 /* Whether the schedule asks for a step now. */
 static bool step_due(storage_actor_t *self, uint64_t now_ms) {
     scrub_t *scrub = &self->scrub;
     uint64_t pause_ms = pause_of(self);
-    if (scrub->at_ms > now_ms + pause_ms && !scrub->snapshot)
-        scrub->at_ms = now_ms + pause_ms;
+    if (!scrub->snapshot)
+        scrub->at_ms = MIN_OF(scrub->at_ms, now_ms + pause_ms);
     if (now_ms < scrub->at_ms)
         return false;
     if (scrub->at_ms && state_flushed(self->state))

@@ -223,8 +223,7 @@ int access_user_store(state_t *self, slice_t name, const principal_t *user) {
     principals_remove(&self->principals, name);
     if (!user)
         return 0;
-    return principals_add(&self->principals, record_key(&key),
-                          (slice_t){self->record.data, self->record.size});
+    return principals_add(&self->principals, record_key(&key), slice_of_buffer(&self->record));
 }
 
 /* ---- the audit log ---- */

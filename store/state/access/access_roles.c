@@ -24,8 +24,7 @@ static int role_store(state_t *self, slice_t name, bool remove) {
     int rc = access_record_replace(self, &key, remove);
     if (rc || remove)
         return rc;
-    return roles_add(&self->principals.roles, record_key(&key),
-                     (slice_t){self->record.data, self->record.size});
+    return roles_add(&self->principals.roles, record_key(&key), slice_of_buffer(&self->record));
 }
 
 static void succeed(state_t *self, const request_t *request, outcome_t *out) {

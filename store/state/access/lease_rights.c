@@ -17,14 +17,10 @@
  * `key`. */
 static void grant_skip(record_key_t *out, uint64_t lease, const right_t *grant, slice_t key) {
     record_key_lease_key(out, lease, grant->path);
-    if (!grant->prefix) {
-        /* A directory covers the key of its own name, and separately the keys below it. */
+    if (grant->prefix)
+        record_key_after_prefix(out, record_key(out));
+    else /* a directory covers the key of its own name, and separately the keys below it */
         out->bytes[out->size++] = key.size == grant->path.size ? 0 : '/' + 1;
-        return;
-    }
-    while (out->bytes[out->size - 1] == UINT8_MAX) /* stops at PREFIX_LEASE_KEY at the latest */
-        out->size--;
-    out->bytes[out->size - 1]++;
 }
 
 /* Moves the walk past its key, or sets `*writable` to false. */

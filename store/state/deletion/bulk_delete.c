@@ -32,9 +32,8 @@ static int range_tombstone_store(state_t *self, const range_tombstone_t *tombsto
     buffer_t value = {0};
     range_tombstone_key(tombstone, &key);
     range_tombstone_value(tombstone, &value);
-    int rc = value.failed
-                 ? DRAX_ENOMEM
-                 : state_pair_set(self, record_key(&key), (slice_t){value.data, value.size});
+    int rc = value.failed ? DRAX_ENOMEM
+                          : state_pair_set(self, record_key(&key), slice_of_buffer(&value));
     buffer_free(&value);
     return rc;
 }

@@ -12,10 +12,6 @@
 
 static const slice_t no_key = {NULL, 0};
 
-static slice_t data_key(slice_t pair_key) {
-    return (slice_t){pair_key.data + 1, pair_key.size - 1};
-}
-
 /* DRAX_ENOTFOUND: the deletion has left no hole. */
 static int hole_find(state_t *self, uint64_t revision, uint64_t id, hole_t *out) {
     index_key_t key;
@@ -39,9 +35,8 @@ static int hole_store(state_t *self, const range_tombstone_t *tombstone, const s
     buffer_t value = {0};
     deletion_key(&key, PREFIX_HOLE, tombstone->revision, tombstone->number, no_key);
     hole_write(&hole, &value);
-    int rc = value.failed
-                 ? DRAX_ENOMEM
-                 : state_pair_set(self, index_key(&key), (slice_t){value.data, value.size});
+    int rc =
+        value.failed ? DRAX_ENOMEM : state_pair_set(self, index_key(&key), slice_of_buffer(&value));
     buffer_free(&value);
     return rc;
 }
@@ -116,7 +111,7 @@ int bulk_key_keep(state_t *self, const user_t *user) {
     uint8_t ordinal[4];
     index_key_t key;
     be32_write(ordinal, ended.ordinal);
-    deletion_key(&key, PREFIX_DELETED, ended.revision, tombstone->number, data_key(pair_key));
+    deletion_key(&key, PREFIX_DELETED, ended.revision, tombstone->number, data_key_of(pair_key));
     int rc = state_pair_set(self, index_key(&key), (slice_t){ordinal, versioned ? 4 : 0});
     return rc || !versioned ? rc : version_keep(self, user, ended);
 }
@@ -190,9 +185,9 @@ static int covered_open(deleted_t *self) {
     *remaining = *self->span;
     if (tombstone->lease) {
         record_key_lease_key(&remaining->start, tombstone->lease,
-                             data_key(record_key(&self->span->start)));
+                             data_key_of(record_key(&self->span->start)));
         record_key_lease_key(&remaining->end, tombstone->lease,
-                             data_key(record_key(&self->span->end)));
+                             data_key_of(record_key(&self->span->end)));
     }
     if (self->span->end.bytes[0] != PREFIX_USER ||
         kv_key_compare(record_key(&tombstone->span.end), record_key(&remaining->end)) < 0)
@@ -212,9 +207,9 @@ static int covered_open(deleted_t *self) {
 static int noted_open(deleted_t *self, uint64_t id) {
     slice_t end = record_key(&self->span->end);
     deletion_key(&self->first, PREFIX_DELETED, self->revision, id,
-                 data_key(record_key(&self->span->start)));
+                 data_key_of(record_key(&self->span->start)));
     deletion_key(&self->end, PREFIX_DELETED, self->revision, id + (end.data[0] != PREFIX_USER),
-                 data_key(end));
+                 data_key_of(end));
     slice_t first = index_key(&self->first);
     int rc = state_walk_range(self->state, &self->noted, first, index_key(&self->end));
     return rc ? rc : merge_seek(&self->noted, first);
@@ -226,7 +221,7 @@ static int covered_visit(deleted_t *self, bool previous, bulk_key_fn *visit, voi
     if (rc == 0)
         rc = record_parse(self->pair->value, &record);
     if (rc == 0)
-        rc = visit(hint, data_key(self->pair->key), previous ? &record : NULL);
+        rc = visit(hint, data_key_of(self->pair->key), previous ? &record : NULL);
     return rc ? rc : covered_find(self, merge_next(&self->covered));
 }
 
@@ -251,8 +246,9 @@ static int keys_merge(deleted_t *self, bool previous, bulk_key_fn *visit, void *
         uint64_t revision;
         if (self->noted.valid && deletion_key_parse(self->noted.key, &revision, &key))
             return DRAX_ECORRUPT;
-        bool covered = self->covered.valid &&
-                       (!self->noted.valid || kv_key_compare(data_key(self->pair->key), key) < 0);
+        bool covered =
+            self->covered.valid &&
+            (!self->noted.valid || kv_key_compare(data_key_of(self->pair->key), key) < 0);
         rc = covered ? covered_visit(self, previous, visit, hint)
                      : noted_visit(self, key, previous, visit, hint);
     }

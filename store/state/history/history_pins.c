@@ -23,8 +23,7 @@ void history_pin(state_t *self, uint64_t revision) {
 uint64_t history_pinned(const state_t *self) {
     uint64_t lowest = UINT64_MAX;
     for (const struct history_pin *pin = self->keep.pins; pin < self->keep.pins + 2; pin++)
-        if (pin->period && pin->period >= history_now_ms(self) / PIN_PERIOD_MS &&
-            pin->revision < lowest)
-            lowest = pin->revision;
+        if (pin->period && pin->period >= history_now_ms(self) / PIN_PERIOD_MS)
+            lowest = MIN_OF(lowest, pin->revision);
     return lowest;
 }

@@ -142,8 +142,7 @@ static int stretch_get(reading_t *self, const stretch_t **out) {
     stretch_t *stretch = calloc(1, sizeof *stretch);
     if (!stretch)
         return DRAX_ENOMEM;
-    int rc =
-        stretch_fill(self, stretch, end > state->meta.revision ? state->meta.revision + 1 : end);
+    int rc = stretch_fill(self, stretch, MIN_OF(end, state->meta.revision + 1));
     if (rc) {
         stretch_destroy(&stretch);
         return rc;

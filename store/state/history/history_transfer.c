@@ -92,8 +92,7 @@ static bool version_add(void *hint, const history_change_t *change) {
     if (change->previous.index)
         version_build(&import->version, change);
     version_key(&key, change->key, (moment_t){change->revision, change->ordinal});
-    kv_batch_put(self->batch, index_key(&key),
-                 (slice_t){import->version.data, import->version.size});
+    kv_batch_put(self->batch, index_key(&key), slice_of_buffer(&import->version));
     return true;
 }
 
@@ -106,7 +105,7 @@ int history_import(history_import_t *self, kv_batch_t *batch, slice_t key, slice
     if (rc == 0 && !record.dated) {
         rc = history_convert(&record, self->time_ms, version_add, &(importing_t){self, batch},
                              &self->record);
-        value = (slice_t){self->record.data, self->record.size};
+        value = slice_of_buffer(&self->record);
     }
     if (rc == 0 && (self->record.failed || self->version.failed))
         rc = DRAX_ENOMEM;

@@ -86,8 +86,7 @@ static int pair_find(past_walk_t *self) {
     if (!stands_at(&self->replaced, record_key(&self->replaced_key), &self->key))
         return DRAX_ENOTFOUND;
     self->is_version = true;
-    int rc = versions_find(&self->versions, (slice_t){key.data + 1, key.size - 1},
-                           (moment_t){self->revision + 1, 0});
+    int rc = versions_find(&self->versions, data_key_of(key), (moment_t){self->revision + 1, 0});
     self->lost = self->versions.ended.revision;
     return rc == 0 && self->versions.index > self->revision ? DRAX_ENOTFOUND : rc;
 }

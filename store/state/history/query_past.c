@@ -6,6 +6,7 @@
  */
 #include "store/state/history/query_past.h"
 
+#include "broker/base/minmax.h"
 #include "store/state/history/history_bulk.h"
 #include "store/state/history/past_walk.h"
 
@@ -13,8 +14,8 @@
 
 static int revision_check(const state_t *state, const request_t *request, buffer_t *refusal) {
     uint64_t revision = request->revision, oldest = history_oldest(state) - 1;
-    if (oldest < state->meta.compacted && !request->pinned)
-        oldest = state->meta.compacted;
+    if (!request->pinned)
+        oldest = MAX_OF(oldest, state->meta.compacted);
     if (state->applying) /* the outcome of an entry must not depend on the history */
         rpc_failure_with(refusal, RPC_INVALID_ARGUMENT,
                          "the option revision is not allowed in a transaction that writes",

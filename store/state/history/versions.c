@@ -10,17 +10,13 @@
 
 #define LINK_BYTES 8U
 
-static slice_t data_key(const record_key_t *key) {
-    return (slice_t){key->bytes + 1, key->size - 1};
-}
-
 /* ---- keeping ---- */
 
 int version_keep(state_t *self, const user_t *user, moment_t ended) {
     uint8_t link[LINK_BYTES];
     slice_t value = {link, sizeof link};
     index_key_t key;
-    version_key(&key, data_key(&user->key), ended);
+    version_key(&key, data_key_of(record_key(&user->key)), ended);
     if (user->at.node) {
         assert(!overlay_node_deleted(user->at.node));
         value = overlay_node_value(user->at.node);

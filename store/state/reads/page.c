@@ -71,11 +71,6 @@ void page_key_add(page_t *self, slice_t key) {
     pack_key(self->pairs, key.data, key.size);
 }
 
-/* The data key of a stored key. */
-static slice_t data_key(slice_t key) {
-    return (slice_t){key.data + 1, key.size - 1};
-}
-
 int page_record_add(page_t *self, slice_t key, const record_t *record) {
     if (!page_admits(self, key, record->value.size))
         return 0;
@@ -83,7 +78,7 @@ int page_record_add(page_t *self, slice_t key, const record_t *record) {
     bool expires = self->lives && (record->due_ms || record->lease);
     unsigned form = (self->keys_only ? 0u : PAIR_VALUE) | (self->full_pairs ? PAIR_FULL : 0u);
     map_t map = map_begin(self->pairs);
-    pair_fields_pack(&map, data_key(key), record, form);
+    pair_fields_pack(&map, data_key_of(key), record, form);
     if (self->sizes)
         map_uint(&map, "size", record->value_size);
     int rc = expires ? expiry_fields_pack(self, &map, record) : 0;
@@ -102,7 +97,7 @@ void page_pack(const page_t *self, buffer_t *out) {
 
 int page_keys_take(state_t *state, uint64_t keys) {
     bool excessive = keys > state->keys_left;
-    keys = excessive ? state->keys_left : keys;
+    keys = MIN_OF(keys, state->keys_left);
     state->keys_left -= keys;
     int rc = budget_cost(&state->budget, keys * LIMIT_KEY_COST_BYTES);
     return rc == 0 && excessive ? DRAX_ETOOLARGE : rc;
@@ -156,7 +151,7 @@ static int subdirectory_take(page_t *self, state_t *state, merge_t *walk, slice_
         rc = budget_effort(&state->budget, EFFORT_WALK_BYTES);
     if (rc || !page_has_room(self, prefix.size))
         return rc;
-    slice_t key = data_key(prefix);
+    slice_t key = data_key_of(prefix);
     self->count++;
     map_t map = map_begin(self->pairs);
     pack_key(map_entry(&map, "key"), key.data, key.size);

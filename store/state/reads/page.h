@@ -9,6 +9,7 @@
 
 #include <string.h>
 
+#include "broker/base/minmax.h"
 #include "store/state/internal.h"
 
 #define PAGE_WHOLE_BYTES LIMIT_REQUEST_MAX_BYTES
@@ -36,7 +37,7 @@ typedef struct page {
 
 static inline size_t page_most_bytes(const page_t *self) {
     size_t most = self->whole ? PAGE_WHOLE_BYTES : LIMIT_PAGE_BYTES;
-    return self->max_bytes && self->max_bytes < most ? (size_t) self->max_bytes : most;
+    return self->max_bytes ? (size_t) MIN_OF(self->max_bytes, most) : most;
 }
 
 /* An empty page, in the state's own buffer: one at a time. */
@@ -70,9 +71,5 @@ int range_page_fill(state_t *state, const request_t *request, page_t *page, uint
 read_handler_t lease_answer;
 /* Adds `"ttl_ms": N` to the map. N is at least 1, because what is due exists until it expires. */
 void ttl_field_pack(map_t *map, uint64_t due_ms, uint64_t time_ms);
-
-static inline bool key_prefixed(slice_t key, slice_t prefix) {
-    return key.size >= prefix.size && memcmp(key.data, prefix.data, prefix.size) == 0;
-}
 
 #endif

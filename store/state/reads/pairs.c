@@ -28,7 +28,7 @@ int state_lookup(state_t *self, slice_t key, found_t *out) {
     rc = kv_get(self->kv, key, &self->scratch);
     (void) budget_effort(&self->budget, EFFORT_LOOKUP_BYTES + self->scratch.size);
     if (rc == 0)
-        out->value = (slice_t){self->scratch.data, self->scratch.size};
+        out->value = slice_of_buffer(&self->scratch);
     return rc;
 }
 

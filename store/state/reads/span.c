@@ -3,18 +3,9 @@
 
 #include <assert.h>
 
-/* Gives the first key after all keys that start with `prefix`. */
-static void prefix_end(record_key_t *out, slice_t prefix) {
-    assert(prefix.size > 0 && prefix.data[0] != UINT8_MAX);
-    while (prefix.data[prefix.size - 1] == UINT8_MAX)
-        prefix.size--;
-    record_key_copy(out, prefix);
-    out->bytes[out->size - 1]++;
-}
-
 void span_of_prefix(span_t *out, slice_t prefix) {
     record_key_copy(&out->start, prefix);
-    prefix_end(&out->end, prefix);
+    record_key_after_prefix(&out->end, prefix);
 }
 
 void span_of_range(span_t *out, slice_t start, slice_t end) {
@@ -29,7 +20,7 @@ void span_of_filter(span_t *out, const filter_t *filter) {
     if (filter->keys == FILTER_KEY)
         record_key_after(&out->end, record_key(&out->start));
     if (filter->keys == FILTER_PREFIX)
-        prefix_end(&out->end, record_key(&out->start));
+        record_key_after_prefix(&out->end, record_key(&out->start));
 }
 
 void span_of_deletion(span_t *out, const deletion_t *deletion) {
@@ -42,12 +33,12 @@ void span_of_deletion(span_t *out, const deletion_t *deletion) {
         record_key_lease_key(&out->start, deletion->lease, (slice_t){NULL, 0});
     else
         record_key_user(&out->start, rpc_directory_prefix(deletion->directory, scratch));
-    prefix_end(&out->end, record_key(&out->start));
+    record_key_after_prefix(&out->end, record_key(&out->start));
 }
 
 bool span_is_prefix(const span_t *self) {
     record_key_t end;
-    prefix_end(&end, record_key(&self->start));
+    record_key_after_prefix(&end, record_key(&self->start));
     return kv_key_compare(record_key(&end), record_key(&self->end)) == 0;
 }
 
