@@ -144,7 +144,7 @@ typedef struct staging {
 
 typedef struct storage_scans {
     scan_queue_t waiting;
-    scan_queue_t long_ones; /* they need the reader */
+    scan_queue_t long_scans; /* they need the reader */
     reader_t reader;
     uint64_t flush_index;  /* the next long one waits for a flush of this index; 0: none does */
     size_t answered_bytes; /* since there last were no scans */
@@ -331,8 +331,11 @@ int storage_answer_send(storage_actor_t *self, uint64_t seq, size_t count);
 /* The same for answers from an earlier state, whose `applied` and `digest` are in `as`, with
  * `seq`. */
 int storage_answer_send_as(storage_actor_t *self, const message_batch_t *as, size_t count);
+/* Nothing was added to the batch, because the query is answered later. It differs from
+ * STATE_REFUSED, so that neither can be taken for the other. */
+#define ANSWER_DEFERRED 2
 /* Adds the answer to one query to that batch, unless it takes more than about `effort`: then it
- * returns what state_query_slice did. 1: it is answered later, from a view. */
+ * returns what state_query_slice did. ANSWER_DEFERRED: it needs a view. */
 int storage_query_answer(storage_actor_t *self, uint64_t token, slice_t bytes, uint64_t effort);
 void storage_batch_stamp(const storage_actor_t *self, message_t *message);
 

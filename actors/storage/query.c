@@ -32,7 +32,7 @@ void storage_queries_clear(storage_actor_t *self) {
     }
     self->queries_last = &self->queries;
     scan_queue_clear(&self->scans.waiting);
-    scan_queue_clear(&self->scans.long_ones);
+    scan_queue_clear(&self->scans.long_scans);
     reader_reset(&self->scans.reader);
     self->ready_id = 0;
     self->ready_index = 0;
@@ -175,7 +175,7 @@ static int decoded_answer(storage_actor_t *self, uint64_t token, const request_t
     if (rc == DRAX_ETOOLARGE) {
         out->size = before;
         rc = storage_view_wait(self, token, request, self->now_ms);
-        return rc ? rc : 1;
+        return rc ? rc : ANSWER_DEFERRED;
     }
     if (rc == DRAX_EAGAIN || rc == DRAX_EBUDGET) {
         out->size = before;
@@ -200,7 +200,7 @@ int storage_query_answer(storage_actor_t *self, uint64_t token, slice_t bytes, u
     return decoded_answer(self, token, decoded ? &request : NULL, effort);
 }
 
-/* 1: it is answered later. */
+/* ANSWER_DEFERRED: it is a scan, or needs a view. */
 static int query_answer(storage_actor_t *self, const query_item_t *item, uint64_t token,
                         slice_t bytes) {
     request_t request;
@@ -218,7 +218,7 @@ static int query_answer(storage_actor_t *self, const query_item_t *item, uint64_
                                       .deadline_ms = item->received_ms + LIMIT_REQUEST_TIMEOUT_MS});
     if (scan) /* else the gateway's deadline answers it */
         scan_queue_add(&self->scans.waiting, &scan);
-    return 1;
+    return ANSWER_DEFERRED;
 }
 
 static bool item_open(query_item_t *item) {

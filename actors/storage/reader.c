@@ -30,14 +30,17 @@ static void job_run(worker_job_t *job) {
 }
 
 static void job_done(worker_job_t *job) {
-    ((reader_t *) job)->finished = true;
+    reader_t *self = (reader_t *) job;
+    assert(self->phase == READER_RUNNING);
+    self->phase = READER_FINISHED;
 }
 
 int reader_start(reader_t *self, state_t *state, scan_t **scan, uint64_t time_ms) {
-    assert(!self->scan);
+    assert(self->phase == READER_IDLE && !self->scan);
     int rc = state_pin(state, &self->pinned);
     if (rc)
         return rc;
+    self->phase = READER_RUNNING;
     self->scan = *scan;
     *scan = NULL;
     self->time_ms = time_ms;
@@ -52,17 +55,17 @@ void reader_stop(reader_t *self) {
 }
 
 void reader_release(reader_t *self) {
-    if (!self->scan || self->finished)
+    if (self->phase != READER_RUNNING)
         return;
     reader_stop(self);
     worker_wait(self->worker);
-    assert(self->finished);
+    assert(self->phase == READER_FINISHED);
 }
 
 void reader_reset(reader_t *self) {
-    assert(self->scan || !self->finished);
+    assert(!self->scan == (self->phase == READER_IDLE));
     reader_release(self);
     scan_destroy(&self->scan);
     buffer_free(&self->outcome);
-    self->finished = false;
+    self->phase = READER_IDLE;
 }

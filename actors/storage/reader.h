@@ -15,11 +15,13 @@
 #include "actors/storage/worker.h"
 #include "store/state/state.h"
 
+typedef enum { READER_IDLE, READER_RUNNING, READER_FINISHED } reader_phase_t;
+
 typedef struct reader {
     worker_job_t job;
     worker_t *worker;
-    scan_t *scan; /* NULL: it is idle */
-    bool finished;
+    reader_phase_t phase;
+    scan_t *scan; /* NULL while it is idle */
     atomic_bool stop;
     kv_t *pinned;
     uint64_t time_ms;

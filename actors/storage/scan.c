@@ -48,8 +48,8 @@ static int scan_run(storage_actor_t *self, scan_t **scan, answers_t *answers, ui
         scan_queue_add(&self->scans.waiting, scan);
     } else if (rc == DRAX_EBUDGET) {
         (*scan)->applied = state_applied(self->state);
-        scan_queue_add(&self->scans.long_ones, scan);
-    } else if (rc < 0) {
+        scan_queue_add(&self->scans.long_scans, scan);
+    } else if (rc != ANSWER_DEFERRED) {
         return rc;
     }
     return 0;
@@ -71,7 +71,7 @@ static int scan_hand_back(storage_actor_t *self, const scan_t *scan, answers_t *
 /* The effort that one attempt may use. A failed attempt is wasted work, so attempts are shorter
  * while there are long scans, which have all failed one. */
 static uint64_t slice_of(const storage_actor_t *self) {
-    bool crowded = self->scans.long_ones.first || self->scans.reader.scan;
+    bool crowded = self->scans.long_scans.first || self->scans.reader.scan;
     return self->options.slice_bytes / (crowded ? 8 : 1);
 }
 
@@ -91,42 +91,63 @@ static int waiting_serve(storage_actor_t *self, answers_t *answers, uint64_t now
 
 /* ---- on the reader's thread ---- */
 
-/* Starts the next long scan if it can, and drops those that nobody waits for any more. */
-static int long_start(storage_actor_t *self, answers_t *answers, uint64_t now_ms) {
-    storage_scans_t *scans = &self->scans;
-    int rc = 0;
-    for (const scan_t *next; rc == 0 && (next = scan_queue_first(&scans->long_ones)) != NULL;) {
-        bool dropped = now_ms >= next->deadline_ms, returned = hands_back(self, next);
-        bool flushed = state_flushed(self->state) >= next->applied;
-        if (!dropped && !returned && (scans->reader.scan || (!flushed && can_flush(self))))
-            break;
-        scan_t *scan = scan_queue_take(&scans->long_ones);
-        if (!dropped && returned)
-            rc = scan_hand_back(self, scan, answers);
-        else if (!dropped && flushed)
-            rc = reader_start(&scans->reader, self->state, &scan, storage_time_ms(self, now_ms));
-        else if (!dropped)
-            rc = scan_run(self, &scan, answers, UINT64_MAX);
-        scan_destroy(&scan);
-        if (!dropped && !returned)
-            break;
-    }
-    return rc;
+/* What happens to the first of the long scans. */
+typedef enum {
+    LONG_WAIT,      /* for the reader, or for a flush */
+    LONG_DROP,      /* nobody waits for it any more */
+    LONG_HAND_BACK, /* see hands_back */
+    LONG_ON_READER,
+    LONG_ON_ACTOR /* see can_flush */
+} long_action_t;
+
+static long_action_t long_action(const storage_actor_t *self, uint64_t now_ms) {
+    const scan_t *next = scan_queue_first(&self->scans.long_scans);
+    if (!next)
+        return LONG_WAIT;
+    if (now_ms >= next->deadline_ms)
+        return LONG_DROP;
+    if (hands_back(self, next))
+        return LONG_HAND_BACK;
+    if (self->scans.reader.phase != READER_IDLE)
+        return LONG_WAIT;
+    if (state_flushed(self->state) >= next->applied)
+        return LONG_ON_READER;
+    return can_flush(self) ? LONG_WAIT : LONG_ON_ACTOR;
 }
 
-/* Appends the reader's outcome to self->scratch. Returns 1 if the scan needs a view and is answered
- * later. Permissions are checked again, because the sender may have lost them before the flush that
- * the reader saw. */
+/* Starts at most one long scan, after the ones before it that need no work. */
+static int long_start(storage_actor_t *self, answers_t *answers, uint64_t now_ms) {
+    storage_scans_t *scans = &self->scans;
+    for (long_action_t action; (action = long_action(self, now_ms)) != LONG_WAIT;) {
+        scan_t *scan = scan_queue_take(&scans->long_scans);
+        int rc = 0;
+        if (action == LONG_HAND_BACK)
+            rc = scan_hand_back(self, scan, answers);
+        else if (action == LONG_ON_READER)
+            rc = reader_start(&scans->reader, self->state, &scan, storage_time_ms(self, now_ms));
+        else if (action == LONG_ON_ACTOR)
+            rc = scan_run(self, &scan, answers, UINT64_MAX);
+        scan_destroy(&scan);
+        if (rc || action == LONG_ON_READER || action == LONG_ON_ACTOR)
+            return rc;
+    }
+    return 0;
+}
+
+/* Appends the reader's outcome to self->scratch. ANSWER_DEFERRED: the scan needs a view.
+ * Permissions are checked again, because the sender may have lost them before the flush that the
+ * reader saw. */
 static int long_answer(storage_actor_t *self, const reader_t *reader) {
-    assert(reader->scan && reader->finished);
+    assert(reader->phase == READER_FINISHED);
     request_t request;
     rpc_error_t error;
     refusal_t refusal = {0};
     buffer_t *out = &self->scratch;
     int rc = command_decode(reader->scan->query, &request, &error);
-    if (rc == 0 && reader->code == DRAX_ETOOLARGE)
-        return storage_view_wait(self, reader->scan->token, &request, self->now_ms) ? DRAX_ENOMEM
-                                                                                    : 1;
+    if (rc == 0 && reader->code == DRAX_ETOOLARGE) {
+        rc = storage_view_wait(self, reader->scan->token, &request, self->now_ms);
+        return rc ? rc : ANSWER_DEFERRED;
+    }
     size_t at = batch_add_begin(out, reader->scan->token);
     if (rc == 0)
         rc = storage_admit(self, &request, &refusal);
@@ -137,14 +158,14 @@ static int long_answer(storage_actor_t *self, const reader_t *reader) {
     else if (rc || reader->code != DRAX_EBUDGET) /* a stopped scan is returned unanswered */
         rc = storage_read_failed(self, rc ? rc : reader->code, out);
     batch_add_end(out, at);
-    return rc < 0 ? rc : 0;
+    return rc == STATE_REFUSED ? 0 : rc;
 }
 
 static int long_finish(storage_actor_t *self, uint64_t now_ms) {
     reader_t *reader = &self->scans.reader;
     if (reader->scan && now_ms >= reader->scan->deadline_ms)
         reader_stop(reader);
-    if (!reader->finished)
+    if (reader->phase != READER_FINISHED)
         return 0;
     batch_count_begin(&self->scratch);
     int rc = long_answer(self, reader);
@@ -152,7 +173,9 @@ static int long_finish(storage_actor_t *self, uint64_t now_ms) {
         .seq = reader->scan->seq, .applied = reader->applied, .digest = reader->digest};
     self->scans.answered_bytes += reader->outcome.size;
     reader_reset(reader);
-    return rc ? rc < 0 ? rc : 0 : storage_answer_send_as(self, &stamp, 1);
+    if (rc == ANSWER_DEFERRED)
+        return 0;
+    return rc ? rc : storage_answer_send_as(self, &stamp, 1);
 }
 
 /* ---- the turn ---- */
@@ -161,7 +184,7 @@ int storage_scan_turn(storage_actor_t *self, uint64_t now_ms) {
     storage_scans_t *scans = &self->scans;
     answers_t answers = {0};
     scans->flush_index = 0;
-    if (!scans->waiting.first && !scans->long_ones.first && !scans->reader.scan) {
+    if (!scans->waiting.first && !scans->long_scans.first && !scans->reader.scan) {
         scans->answered_bytes = 0;
         return 0;
     }
@@ -173,9 +196,10 @@ int storage_scan_turn(storage_actor_t *self, uint64_t now_ms) {
         rc = waiting_serve(self, &answers, now_ms);
     if (rc == 0)
         rc = long_start(self, &answers, now_ms);
-    const scan_t *next = scans->reader.scan ? NULL : scan_queue_first(&scans->long_ones);
+    const scan_t *next = scans->reader.scan ? NULL : scan_queue_first(&scans->long_scans);
     scans->flush_index = next ? next->applied : 0;
-    self->busy |= scans->waiting.first || scans->reader.finished || (next && !can_flush(self));
+    self->busy |= scans->waiting.first || scans->reader.phase == READER_FINISHED ||
+                  (next && !can_flush(self));
     return rc ? rc : answers_send(self, &answers);
 }
 

@@ -86,7 +86,9 @@ int bolt_open(bolt_t *self, spool_t *file, uint64_t size, size_t value_most_byte
 /* A cursor before the first pair of a bucket. DRAX_ENOTFOUND: there is no such bucket. */
 int bolt_cursor_open(bolt_cursor_t **out, const bolt_t *bolt, const char *bucket);
 void bolt_cursor_close(bolt_cursor_t **self);
-/* Returns 1 with the next pair, which is valid until the next call; 0 at the end; or an error. */
+enum { BOLT_END = 0, BOLT_PAIR };
+/* Returns BOLT_PAIR with the next pair, which is valid until the next call; BOLT_END; or an
+ * error. */
 int bolt_cursor_next(bolt_cursor_t *self, bolt_pair_t *out);
 /* The same for the last pair of the bucket. The cursor must be new. */
 int bolt_cursor_last(bolt_cursor_t *self, bolt_pair_t *out);

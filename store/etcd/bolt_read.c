@@ -156,7 +156,7 @@ static int pair_read(bolt_cursor_t *self, level_t *leaf, size_t index, bolt_pair
         return damaged(bolt, "its keys are out of order");
     buffer_reset(&self->last_key);
     buffer_append(&self->last_key, out->key.data, out->key.size);
-    return self->last_key.failed ? DRAX_ENOMEM : 1;
+    return self->last_key.failed ? DRAX_ENOMEM : BOLT_PAIR;
 }
 
 /* ---- cursors ---- */
@@ -176,7 +176,7 @@ static int pair_next(bolt_cursor_t *self, bool last, bolt_pair_t *out) {
         if (rc)
             return rc;
     }
-    return 0;
+    return BOLT_END;
 }
 
 int bolt_cursor_next(bolt_cursor_t *self, bolt_pair_t *out) {
@@ -193,10 +193,11 @@ static int bucket_enter(bolt_cursor_t *self, const char *name) {
     int rc = page_enter(self, self->bolt->directory);
     if (rc)
         return rc;
-    while ((rc = pair_next(self, false, &pair)) == 1 && slice_compare(pair.key, wanted) != 0) {
+    while ((rc = pair_next(self, false, &pair)) == BOLT_PAIR &&
+           slice_compare(pair.key, wanted) != 0) {
     }
-    if (rc != 1)
-        return rc ? rc : DRAX_ENOTFOUND;
+    if (rc != BOLT_PAIR)
+        return rc == BOLT_END ? DRAX_ENOTFOUND : rc;
     if (!self->is_bucket || pair.value.size < BOLT_BUCKET_BYTES)
         return damaged(self->bolt, "a bucket is invalid");
     self->depth = 0;

@@ -125,7 +125,7 @@ static int bucket_walk(etcd_reader_t *self, bucket_t bucket, visit_fn *visit) {
     int rc = bolt_cursor_open(&cursor, &self->bolt, bucket_name(bucket));
     if (rc)
         return rc == DRAX_ENOTFOUND ? 0 : rc;
-    for (self->visited = 0; rc == 0 && (rc = bolt_cursor_next(cursor, &pair)) == 1;
+    for (self->visited = 0; rc == 0 && (rc = bolt_cursor_next(cursor, &pair)) == BOLT_PAIR;
          self->visited++) {
         bool cut = pair.value.size < pair.value_size;
         rc = cut && bucket != BUCKET_KEY ? damaged(self, "a record is too large")
@@ -182,7 +182,7 @@ static int revision_find(etcd_reader_t *self) {
     if (rc == DRAX_ENOTFOUND)
         return conversion_fail(self->conversion, DRAX_ECORRUPT,
                                "it is a bbolt database, but not one of etcd");
-    if (rc == 0 && (rc = bolt_cursor_last(cursor, &last)) == 1)
+    if (rc == 0 && (rc = bolt_cursor_last(cursor, &last)) == BOLT_PAIR)
         rc = revision_parse(self, last.key, &self->revision);
     bolt_cursor_close(&cursor);
     if (rc == 0)
@@ -207,7 +207,7 @@ static int seal_check(etcd_reader_t *self) {
         rc = bucket_sealed(bucket) ? bucket_walk(self, bucket, sealed_visit) : 0;
     if (rc == 0)
         rc = bolt_cursor_open(&self->headers, &self->bolt, bucket_name(BUCKET_DRAX));
-    if (rc || (rc = bolt_cursor_next(self->headers, &seal)) != 1)
+    if (rc || (rc = bolt_cursor_next(self->headers, &seal)) != BOLT_PAIR)
         return rc == DRAX_ENOTFOUND ? 0 : rc;
     self->sealed = seal.key.data[0] == SEAL_KEY && seal.value.size == SEAL_BYTES &&
                    be64_read(seal.value.data) == self->revision &&
@@ -296,8 +296,10 @@ static int header_attach(etcd_reader_t *self, slice_t revision, record_t *record
     memcpy(bytes + 1, revision.data, ETCD_REVISION_BYTES);
     while (slice_compare(self->header.key, wanted) < 0) {
         int rc = bolt_cursor_next(self->headers, &self->header);
-        if (rc != 1)
-            return rc ? rc : damaged(self, "a record of Drax is missing"); /* the meta record */
+        if (rc == BOLT_END) /* the meta record should follow */
+            return damaged(self, "a record of Drax is missing");
+        if (rc != BOLT_PAIR)
+            return rc;
     }
     if (slice_compare(self->header.key, wanted) != 0)
         return 0;
@@ -465,7 +467,7 @@ static int entries_sum(etcd_reader_t *self) {
     sum_t sum = {0};
     sorted_t entry;
     int rc = sorter_rewind(self->sorter);
-    while (rc == 0 && (rc = sorter_next(self->sorter, &entry)) == 1)
+    while (rc == 0 && (rc = sorter_next(self->sorter, &entry)) == SORTER_ENTRY)
         rc = entry_sum(self, &entry, &sum);
     if (rc)
         return rc;
@@ -561,8 +563,8 @@ int etcd_reader_chunk(etcd_reader_t *self, uint64_t number, slice_t *out) {
     while (rc == 0 && !last && self->chunk.size < SNAPSHOT_CHUNK_BYTES) {
         sorted_t entry;
         rc = sorter_next(self->sorter, &entry);
-        last = rc == 0;
-        if (rc == 1)
+        last = rc == SORTER_END;
+        if (rc == SORTER_ENTRY)
             rc = chunk_entry_add(self, &entry);
     }
     if (rc == 0)

@@ -242,12 +242,12 @@ int sorter_next(sorter_t *self, sorted_t *out) {
     int rc = self->current ? run_advance(self, self->current) : 0;
     self->current = NULL;
     if (rc || !self->heap_size)
-        return rc;
+        return rc ? rc : SORTER_END;
     self->current = heap_pop(self);
     *out = self->current->entry;
     while (rc == 0 && self->heap_size && slice_compare(self->heap[0]->entry.key, out->key) == 0)
         rc = run_advance(self, heap_pop(self));
-    return rc ? rc : 1;
+    return rc ? rc : SORTER_ENTRY;
 }
 
 int sorter_value(sorter_t *self, slice_t *out) {

@@ -29,7 +29,8 @@ int sorter_add(sorter_t *self, slice_t key, slice_t note, slice_t value);
 
 /* Begins a pass. No entry may be added afterwards. */
 int sorter_rewind(sorter_t *self);
-/* Returns 1 with the next entry, 0 at the end, or an error. The entry, and the value that
+enum { SORTER_END = 0, SORTER_ENTRY };
+/* Returns SORTER_ENTRY with the next entry, SORTER_END, or an error. The entry, and the value that
  * sorter_value gives for it, are valid until the next call. */
 int sorter_next(sorter_t *self, sorted_t *out);
 int sorter_value(sorter_t *self, slice_t *out);

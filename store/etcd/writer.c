@@ -235,7 +235,7 @@ static int accounts_add(etcd_writer_t *self) {
     const uint8_t enabled = self->meta.config.keyed;
     sorted_t user;
     int rc = sorter_rewind(self->users);
-    while (rc == 0 && (rc = sorter_next(self->users, &user)) == 1)
+    while (rc == 0 && (rc = sorter_next(self->users, &user)) == SORTER_ENTRY)
         rc = user_add(self, user.key);
     sorter_destroy(&self->users);
     if (rc == 0) /* etcd would replace a revision of 0, and so break the seal */
@@ -303,13 +303,15 @@ static void warnings_give(const etcd_writer_t *self) {
 static int build_step(etcd_writer_t *self, bool values) {
     sorted_t entry;
     int found = sorter_next(self->sorter, &entry);
-    int rc = found < 0 ? found : 0;
-    bucket_t bucket = found == 1 ? (bucket_t) entry.key.data[0] : BUCKET_COUNT;
+    if (found < 0)
+        return found;
+    int rc = 0;
+    bucket_t bucket = found == SORTER_ENTRY ? (bucket_t) entry.key.data[0] : BUCKET_COUNT;
     while (rc == 0 && self->bucket < bucket)
         rc = bolt_builder_bucket_end(self->builder, bucket_name(self->bucket++));
     if (rc)
         return rc;
-    if (!found) {
+    if (found == SORTER_END) {
         rc = bolt_builder_end(self->builder, &self->layout);
         bolt_builder_destroy(&self->builder);
         return rc;

@@ -22,6 +22,7 @@
 
 #define KEPT_SUFFIX ".seg.damaged"
 #define NAME_BYTES 32u
+#define NAME_FOUND 1 /* ends the listing of a directory */
 
 /* ---- files that are not part of the journal ---- */
 
@@ -40,8 +41,8 @@ static int name_visit(void *hint, const char *name) {
     char canonical[NAME_BYTES];
     search->found = strtoull(name, NULL, 16);
     name_make(canonical, search->found, search->suffix);
-    return strcmp(name, canonical) == 0 && search->found >= search->low &&
-           search->found <= search->high;
+    bool in_range = search->found >= search->low && search->found <= search->high;
+    return in_range && strcmp(name, canonical) == 0 ? NAME_FOUND : 0;
 }
 
 /* Calls `action` for each file that matches `search`. The action must remove or rename the file. */
@@ -49,7 +50,7 @@ static int files_dispose(journal_t *self, search_t search,
                          int (*action)(const journal_t *self, uint64_t sequence)) {
     for (;;) {
         int rc = self->fs.list(self->fs.self, self->directory, name_visit, &search);
-        if (rc != 1)
+        if (rc != NAME_FOUND)
             return rc;
         rc = action(self, search.found);
         if (rc)

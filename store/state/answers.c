@@ -92,7 +92,7 @@ int answer_add(state_t *self, slice_t client, uint64_t seq, const answer_t *answ
         rc = state_pair_set(self, record_key(&key), answer->outcome);
     }
     self->meta.digest += answer_hash(answer, client, seq);
-    return rc ? rc : usage_answer_change(self, client, answer->outcome.size, 1);
+    return rc ? rc : usage_answer_change(self, client, answer->outcome.size, USAGE_TAKE);
 }
 
 static int page_lowest(slice_t page, unsigned *lowest) {
@@ -173,7 +173,7 @@ int answer_drop(state_t *self, slice_t client, const session_t *session, uint64_
         return rc;
     self->meta.digest -= answer_hash(&answer, client, seq);
     if (answer.code == ANSWER_APART)
-        rc = usage_answer_change(self, client, answer.outcome.size, -1);
+        rc = usage_answer_change(self, client, answer.outcome.size, USAGE_RELEASE);
     if (rc == 0 && answer.code == ANSWER_APART)
         rc = state_pair_delete(self, &at, record_key(&key));
     *bytes = answer.code == ANSWER_APART ? answer.outcome.size : 0;

@@ -43,7 +43,7 @@ static int derived_add(state_t *self, uint64_t number, const waiter_t *waiter) {
     record_key_next(&key, waiter->key, number);
     int rc = state_pair_set(self, record_key(&key), (slice_t){NULL, 0});
     if (rc == 0)
-        rc = usage_waiter_change(self, waiter, 1);
+        rc = usage_waiter_change(self, waiter, USAGE_TAKE);
     if (rc || !waiter->client.size)
         return rc;
     waiting_write(waiter, number, waiting);
@@ -56,7 +56,7 @@ static int derived_remove(state_t *self, uint64_t number, const waiter_t *waiter
     record_key_next(&key, waiter->key, number);
     int rc = state_pair_clear(self, record_key(&key));
     if (rc == 0)
-        rc = usage_waiter_change(self, waiter, -1);
+        rc = usage_waiter_change(self, waiter, USAGE_RELEASE);
     if (rc || !waiter->client.size)
         return rc;
     record_key_waiting(&key, waiter->client, waiter->seq);

@@ -1,6 +1,7 @@
 /* witness.c: see witness.h. */
 #include "actors/storage/repair/witness.h"
 
+#include <assert.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,6 +18,8 @@
 #define RETRY_MS 1000U
 
 typedef enum { PHASE_OPENING, PHASE_IDLE, PHASE_WRITING, PHASE_ENDED } phase_t;
+/* What the actor wants. After ORDER_ABANDON it no longer waits, so the thread frees the witness. */
+typedef enum { ORDER_RUN, ORDER_END, ORDER_ABANDON } order_t;
 
 struct witness {
     fs_t fs;
@@ -33,8 +36,7 @@ struct witness {
     sync_mark_t seen, latest;
     uint64_t waiting_ms; /* when the oldest mark that the thread has not taken was put; 0: none */
     uint64_t writing_ms; /* the same for the marks that it has taken and not written */
-    bool closing;
-    bool abandoned; /* witness_close has given up, so the thread frees the witness */
+    order_t order;
 };
 
 static void witness_free(witness_t *self) {
@@ -105,21 +107,21 @@ static void *thread_main(void *hint) {
     witness_t *self = hint;
     first_read(self);
     pthread_mutex_lock(&self->lock);
-    while (!self->closing) {
+    while (self->order == ORDER_RUN) {
         self->phase = behind(self) ? PHASE_WRITING : PHASE_IDLE;
         if (self->phase == PHASE_IDLE) {
             pthread_cond_wait(&self->changed, &self->lock);
             continue;
         }
         const struct timespec resume = deadline_in(latest_write(self) ? RETRY_MS : PAUSE_MS);
-        while (!self->closing && change_wait(self, &resume))
+        while (self->order == ORDER_RUN && change_wait(self, &resume))
             continue;
     }
-    if (behind(self) && !self->abandoned) /* its successor may have written a later mark */
+    if (behind(self) && self->order == ORDER_END) /* its successor may have written a later mark */
         (void) latest_write(self);
     self->phase = PHASE_ENDED;
     pthread_cond_broadcast(&self->changed);
-    bool abandoned = self->abandoned;
+    bool abandoned = self->order == ORDER_ABANDON;
     pthread_mutex_unlock(&self->lock);
     if (abandoned)
         witness_free(self);
@@ -172,6 +174,7 @@ int witness_open(witness_t **out, const witness_options_t *options, sync_mark_t 
 
 void witness_put(witness_t *self, const sync_mark_t *mark) {
     pthread_mutex_lock(&self->lock);
+    assert(self->order == ORDER_RUN);
     self->latest = *mark;
     if (!self->waiting_ms)
         self->waiting_ms = clock_now_ms();
@@ -196,12 +199,13 @@ static bool thread_end(witness_t *self) {
     const struct timespec deadline = deadline_in(WITNESS_WAIT_MS);
     const pthread_t thread = self->thread;
     pthread_mutex_lock(&self->lock);
-    self->closing = true;
+    self->order = ORDER_END;
     pthread_cond_broadcast(&self->changed);
     while (self->phase != PHASE_ENDED && change_wait(self, &deadline))
         continue;
     bool ended = self->phase == PHASE_ENDED;
-    self->abandoned = !ended;
+    if (!ended)
+        self->order = ORDER_ABANDON;
     pthread_mutex_unlock(&self->lock);
     (void) (ended ? pthread_join(thread, NULL) : pthread_detach(thread));
     return ended;

@@ -31,15 +31,14 @@ static held_t held_get(overlay_t *sums, uint64_t owner) {
     return held_find(sums, owner_key(&owner));
 }
 
-static int held_change(overlay_t *sums, slice_t holder, size_t bytes, int change) {
-    assert(change == 1 || change == -1);
+static int held_change(overlay_t *sums, slice_t holder, size_t bytes, usage_change_t change) {
     const uint64_t all = OWNER_ALL;
     const slice_t keys[] = {holder, owner_key(&all)};
     for (size_t i = 0; sums && i < 2; i++) {
         held_t held = held_find(sums, keys[i]);
-        assert(change > 0 || (held.count > 0 && held.bytes >= bytes));
-        held = change > 0 ? (held_t){held.count + 1, held.bytes + bytes}
-                          : (held_t){held.count - 1, held.bytes - bytes};
+        assert(change == USAGE_TAKE || (held.count > 0 && held.bytes >= bytes));
+        held = change == USAGE_TAKE ? (held_t){held.count + 1, held.bytes + bytes}
+                                    : (held_t){held.count - 1, held.bytes - bytes};
         uint8_t *room = overlay_put(sums, overlay_find(sums, keys[i]), keys[i], sizeof held);
         if (!room)
             return DRAX_ENOMEM;
@@ -59,7 +58,7 @@ static uint64_t client_owner(slice_t client) {
     return owned ? be64_read(client.data + LIMIT_CLIENT_ID_BYTES + 1) : OWNER_NOBODY;
 }
 
-int usage_answer_change(state_t *state, slice_t client, size_t size, int change) {
+int usage_answer_change(state_t *state, slice_t client, size_t size, usage_change_t change) {
     if (size <= USAGE_SMALL_ANSWER_BYTES)
         return 0;
     uint64_t owner = client_owner(client);
@@ -81,7 +80,7 @@ static int answer_count(state_t *state, merge_t *walk) {
     int rc = record_key_session_parse(walk->key, &client, &part, &seq);
     if (rc || part != SESSION_PART_OUTCOME)
         return rc;
-    return usage_answer_change(state, client, walk->size, 1);
+    return usage_answer_change(state, client, walk->size, USAGE_TAKE);
 }
 
 /* ---- waiters ---- */
@@ -116,7 +115,7 @@ static held_t waiters_of(overlay_t *sums, const principal_t *user) {
     return sum;
 }
 
-int usage_waiter_change(state_t *state, const waiter_t *waiter, int change) {
+int usage_waiter_change(state_t *state, const waiter_t *waiter, usage_change_t change) {
     const sender_t *sender = &waiter->sender;
     uint64_t owner = principals_id(&state->principals, sender);
     slice_t holder = sender->kind == SENDER_USER ? user_key(sender) : owner_key(&owner);
@@ -142,7 +141,7 @@ static int waiter_count(state_t *state, merge_t *walk) {
     int rc = merge_whole(walk);
     if (rc == 0)
         rc = waiter_parse(walk->value, &waiter);
-    return rc || waiter.lease ? rc : usage_waiter_change(state, &waiter, 1);
+    return rc || waiter.lease ? rc : usage_waiter_change(state, &waiter, USAGE_TAKE);
 }
 
 void usage_users_changed(usage_t *self) {

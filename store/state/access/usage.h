@@ -37,10 +37,11 @@ bool usage_waiter_fits(struct state *state, const sender_t *sender);
 /* Whether a request of `user` waits for a lock. Call usage_prepare first. */
 bool usage_user_waits(struct state *state, const principal_t *user);
 
-/* Reports that a response of `size` bytes was stored (`change` 1) or dropped (-1). DRAX_ENOMEM. */
-int usage_answer_change(struct state *state, slice_t client, size_t size, int change);
-/* Reports that a request started (`change` 1) or stopped (-1) waiting. DRAX_ENOMEM. */
-int usage_waiter_change(struct state *state, const waiter_t *waiter, int change);
+typedef enum { USAGE_TAKE, USAGE_RELEASE } usage_change_t;
+/* Reports that a response of `size` bytes was stored or dropped. DRAX_ENOMEM. */
+int usage_answer_change(struct state *state, slice_t client, size_t size, usage_change_t change);
+/* Reports that a request started or stopped waiting. DRAX_ENOMEM. */
+int usage_waiter_change(struct state *state, const waiter_t *waiter, usage_change_t change);
 /* Users have changed. If nobody waits, this frees the sums, which may name old public keys. */
 void usage_users_changed(usage_t *self);
 

@@ -41,14 +41,14 @@ static void pass_check(sorter_t *sorter, const unsigned newest[KEYS], bool value
     for (unsigned key = 0; key < KEYS; key++) {
         if (!newest[key])
             continue;
-        assert_int_equal(sorter_next(sorter, &entry), 1);
+        assert_int_equal(sorter_next(sorter, &entry), SORTER_ENTRY);
         assert_int_equal(be32_read(entry.key.data), key);
         assert_int_equal(be32_read(entry.note.data), newest[key]);
         assert_int_equal(entry.value_size, value_of(newest[key]).size);
         assert_true(!values || (sorter_value(sorter, &value) == 0 &&
                                 slice_compare(value, value_of(newest[key])) == 0));
     }
-    assert_int_equal(sorter_next(sorter, &entry), 0);
+    assert_int_equal(sorter_next(sorter, &entry), SORTER_END);
 }
 
 static void sorts_and_keeps_the_newest(void **state) {
@@ -163,14 +163,14 @@ static void tree_check(unsigned count) {
     assert_int_equal(bolt_cursor_open(&cursor, &bolt, "other"), DRAX_ENOTFOUND);
     assert_int_equal(bolt_cursor_open(&cursor, &bolt, "tree"), 0);
     for (unsigned i = 0; i < count; i++) {
-        assert_int_equal(bolt_cursor_next(cursor, &pair), 1);
+        assert_int_equal(bolt_cursor_next(cursor, &pair), BOLT_PAIR);
         assert_int_equal(slice_compare(pair.key, key_of(room, i)), 0);
         assert_int_equal(slice_compare(pair.value, value_of(i)), 0);
     }
-    assert_int_equal(bolt_cursor_next(cursor, &pair), 0);
+    assert_int_equal(bolt_cursor_next(cursor, &pair), BOLT_END);
     bolt_cursor_close(&cursor);
     assert_int_equal(bolt_cursor_open(&cursor, &bolt, "tree"), 0);
-    assert_int_equal(bolt_cursor_last(cursor, &pair), count > 0);
+    assert_int_equal(bolt_cursor_last(cursor, &pair), count ? BOLT_PAIR : BOLT_END);
     assert_true(!count || be32_read(pair.key.data) == count - 1);
     bolt_cursor_close(&cursor);
     spool_free(&file);

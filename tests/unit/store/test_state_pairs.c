@@ -270,7 +270,7 @@ static void stored_previous_pairs_are_bounded(void **state) {
                       &(request_t){.with_previous = true, .client = {(const uint8_t *) "c", 1}}),
         0);
     assert_int_equal(usage_answer_change(world->state, (slice_t){NULL, 0},
-                                         LIMIT_ANSWERS_BYTES / 2 - (1u << 20), 1),
+                                         LIMIT_ANSWERS_BYTES / 2 - (1u << 20), USAGE_TAKE),
                      0);
     for (unsigned seq = 1; seq <= 2; seq++) {
         snprintf(params, sizeof params,
