@@ -16,7 +16,7 @@ static void span_turn(storage_actor_t *self, audit_span_t *span, const char *wha
 
 void storage_audit_turn(storage_actor_t *self) {
     span_turn(self, &self->refusals, "refusals");
-    span_turn(self, &self->deeds, "administrative actions");
+    span_turn(self, &self->admin_actions, "administrative actions");
 }
 
 static bool has_room(audit_span_t *span, uint64_t most) {
@@ -29,7 +29,7 @@ static bool has_room(audit_span_t *span, uint64_t most) {
 void storage_audit(storage_actor_t *self, bool refusal, const char *line) {
     if (refusal && has_room(&self->refusals, AUDIT_REFUSALS))
         log_warning(self->log, "denied: %s", line);
-    else if (!refusal && has_room(&self->deeds, AUDIT_DEEDS))
+    else if (!refusal && has_room(&self->admin_actions, AUDIT_DEEDS))
         log_info(self->log, "administration: %s", line);
 }
 

@@ -14,12 +14,12 @@
 /* Progress is logged after each tenth of the state, but at least after this many bytes. */
 #define PROGRESS_MOST_BYTES (256U << 20)
 
-typedef struct conversion {
+typedef struct progress {
     storage_actor_t *storage;
     kv_t *to;
     uint64_t old_bytes;
     uint64_t logged_bytes;
-} conversion_t;
+} progress_t;
 
 static bool outdated(const storage_options_t *options, uint64_t number, uint64_t *bytes) {
     char path[LIMIT_PATH_BYTES];
@@ -92,7 +92,7 @@ static state_tolerance_t lose_nothing(void *hint, uint64_t applied, const config
 }
 
 static void progress_log(void *hint) {
-    conversion_t *self = hint;
+    progress_t *self = hint;
     storage_watchdog_feed(&self->storage->options);
     uint64_t bytes = kv_bytes(self->to);
     if (bytes <= self->logged_bytes + MIN_OF(self->old_bytes / 10, PROGRESS_MOST_BYTES))
@@ -105,9 +105,9 @@ static void progress_log(void *hint) {
 /* The state must be closed. */
 static int state_copy(storage_actor_t *self, uint64_t old_bytes) {
     const storage_options_t *options = &self->options;
-    conversion_t conversion = {.storage = self, .old_bytes = old_bytes};
+    progress_t progress = {.storage = self, .old_bytes = old_bytes};
     const state_rebuild_t rebuild = {
-        .hint = &conversion, .tolerance = lose_nothing, .busy = progress_log};
+        .hint = &progress, .tolerance = lose_nothing, .busy = progress_log};
     /* A compaction would double the old files, because the copy's iterator keeps its input. */
     const kv_leveldb_sizes_t frozen = {.no_upkeep = true, .frozen = true};
     state_rebuilt_t copy;
@@ -117,15 +117,15 @@ static int state_copy(storage_actor_t *self, uint64_t old_bytes) {
     int rc = kv_leveldb_open_sized(&from, path, false, options->fs, &frozen);
     home_state_path(path, self->home, self->current.number + 1);
     if (rc == 0)
-        rc = options->kv_open(options->kv_hint, &conversion.to, path, true);
+        rc = options->kv_open(options->kv_hint, &progress.to, path, true);
     if (rc == 0)
-        rc = state_rebuild(from, conversion.to, &rebuild, &copy);
+        rc = state_rebuild(from, progress.to, &rebuild, &copy);
     if (rc == 0 && copy.history_lost)
         log_warning(self->log, "the history is damaged and is left out: watches and reads "
                                "cannot start from an earlier revision");
     kv_close(&from);
     storage_watchdog_feed(options);
-    kv_close(&conversion.to);
+    kv_close(&progress.to);
     storage_watchdog_feed(options);
     return rc;
 }

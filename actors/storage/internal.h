@@ -195,7 +195,7 @@ struct storage_actor {
     char home[LIMIT_PATH_BYTES];
     int fatal;       /* not 0: the turn returns it */
     uint64_t now_ms; /* of the last event, for the workers' completions */
-    audit_span_t refusals, deeds;
+    audit_span_t refusals, admin_actions;
 
     bool formatted;
     bool vacant; /* the file `identity` says that nothing in the home counts */
@@ -410,7 +410,7 @@ int storage_loss_find(storage_actor_t *self, bool used);
 /* Whether the log may lack what was synced, or have in its place what that had replaced. */
 bool storage_loss_possible(const storage_actor_t *self);
 /* Logs what is lost, once the state has been recovered. */
-void storage_loss_tell(storage_actor_t *self);
+void storage_loss_log(storage_actor_t *self);
 /* After each sync of the journal, before anybody hears of it. */
 void storage_synced(storage_actor_t *self);
 /* Closes the notes; after a clean stop, with a mark that says so. */

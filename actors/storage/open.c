@@ -184,7 +184,7 @@ int storage_home_open(storage_actor_t *self, char *detail, size_t detail_size) {
     self->settle_index = journal_last_index(self->journal);
     self->settle_ms = UINT64_MAX; /* counted from the first turn */
     note_open(self);
-    storage_loss_tell(self);
+    storage_loss_log(self);
     self->damage.log_damaged |= self->mark.lost_index != 0;
     return 0;
 }
@@ -430,7 +430,7 @@ void storage_open_receive(storage_actor_t *self) {
     self->leader = false;
     self->opened = self->formatted;
     self->opened_ms = self->now_ms;
-    self->damage.told = DAMAGE_NONE;
+    self->damage.reported = DAMAGE_NONE;
     if (self->formatted) {
         int rc = journal_sync(self->journal);
         if (rc) {

@@ -14,15 +14,15 @@ static uint64_t capacity_bytes(const storage_actor_t *self, uint64_t used_bytes)
     return room < UINT64_MAX - used_bytes ? used_bytes + room : 0;
 }
 
-static void space_figures_set(const storage_actor_t *self, uint64_t unflushed_bytes) {
+static void space_metrics_set(const storage_actor_t *self, uint64_t unflushed_bytes) {
     if (!self->options.stats)
         return;
-    stats_storage_t *figures = &self->options.stats->storage;
+    stats_storage_t *metrics = &self->options.stats->storage;
     uint64_t used_bytes = self->space.state_bytes + unflushed_bytes;
-    metric_set(&figures->reserve_bytes, self->space.held_bytes);
-    metric_set(&figures->quota_bytes, self->options.quota_bytes);
-    metric_set(&figures->quota_used_bytes, used_bytes);
-    metric_set(&figures->capacity_bytes, capacity_bytes(self, used_bytes));
+    metric_set(&metrics->reserve_bytes, self->space.reserved_bytes);
+    metric_set(&metrics->quota_bytes, self->options.quota_bytes);
+    metric_set(&metrics->quota_used_bytes, used_bytes);
+    metric_set(&metrics->capacity_bytes, capacity_bytes(self, used_bytes));
 }
 
 static bool space_check_due(const storage_actor_t *self, uint64_t now_ms) {
@@ -52,7 +52,7 @@ static void space_turn(storage_actor_t *self, uint64_t now_ms) {
         self->fatal = DRAX_EIO;
     if (!self->flushing && !self->reserve) /* these jobs may be using the released space */
         space_replenish(space);
-    space_figures_set(self, unflushed_bytes);
+    space_metrics_set(self, unflushed_bytes);
     if (space_low(space) != was_low)
         self->status_applied = UINT64_MAX; /* forces a new status message to the gateway */
     /* A restarted raft actor knows nothing about the reserve, so the message is repeated for as

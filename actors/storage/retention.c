@@ -50,10 +50,10 @@ void storage_history_fit(storage_actor_t *self, uint64_t time_ms) {
     if (!self->options.stats)
         return;
     const history_status_t status = state_history_status(self->state);
-    stats_storage_t *figures = &self->options.stats->storage;
-    metric_set(&figures->history_age_ms, status.age_ms);
-    metric_set(&figures->history_bytes, status.bytes);
-    metric_set(&figures->history_short, status.cut_short);
+    stats_storage_t *metrics = &self->options.stats->storage;
+    metric_set(&metrics->history_age_ms, status.age_ms);
+    metric_set(&metrics->history_bytes, status.bytes);
+    metric_set(&metrics->history_short, status.cut_short);
 }
 
 /* A portable record has each value twice, as that of a put and as a previous value. A peer must

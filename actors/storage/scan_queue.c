@@ -1,16 +1,16 @@
-/* scan_queue.c: see scan_queue.h. A lane is the queue of one user.
+/* scan_queue.c: see scan_queue.h.
  *
- * Invariant: no lane is empty.
+ * Invariant: no user's queue is empty.
  */
 #include "actors/storage/scan_queue.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
-typedef struct scan_lane {
+typedef struct user_queue {
     TAILQ_HEAD(, scan) scans;
-    struct scan_lane *next;
-} scan_lane_t;
+    struct user_queue *next;
+} user_queue_t;
 
 scan_t *scan_new(const scan_t *spec) {
     scan_t *self = malloc(sizeof *self);
@@ -28,35 +28,35 @@ void scan_destroy(scan_t **self) {
     *self = NULL;
 }
 
-static void lane_append(scan_queue_t *self, scan_lane_t *lane) {
-    lane->next = NULL;
-    *(self->first ? &self->last->next : &self->first) = lane;
-    self->last = lane;
+static void user_queue_append(scan_queue_t *self, user_queue_t *queue) {
+    queue->next = NULL;
+    *(self->first ? &self->last->next : &self->first) = queue;
+    self->last = queue;
 }
 
-/* Returns the lane of `user`, and creates it if there is none. Returns NULL if out of memory. */
-static scan_lane_t *lane_of(scan_queue_t *self, uint64_t user) {
-    scan_lane_t *lane = self->first;
-    while (lane && TAILQ_FIRST(&lane->scans)->user != user)
-        lane = lane->next;
-    if (lane)
-        return lane;
-    lane = malloc(sizeof *lane);
-    if (lane) {
-        TAILQ_INIT(&lane->scans);
-        lane_append(self, lane);
+/* Returns the queue of `user`, and creates it if there is none. Returns NULL if out of memory. */
+static user_queue_t *user_queue_of(scan_queue_t *self, uint64_t user) {
+    user_queue_t *queue = self->first;
+    while (queue && TAILQ_FIRST(&queue->scans)->user != user)
+        queue = queue->next;
+    if (queue)
+        return queue;
+    queue = malloc(sizeof *queue);
+    if (queue) {
+        TAILQ_INIT(&queue->scans);
+        user_queue_append(self, queue);
     }
-    return lane;
+    return queue;
 }
 
 void scan_queue_add(scan_queue_t *self, scan_t **scan) {
-    scan_lane_t *lane = lane_of(self, (*scan)->user);
-    if (!lane) {
+    user_queue_t *queue = user_queue_of(self, (*scan)->user);
+    if (!queue) {
         scan_destroy(scan);
         return;
     }
-    assert(TAILQ_EMPTY(&lane->scans) || TAILQ_FIRST(&lane->scans)->user == (*scan)->user);
-    TAILQ_INSERT_TAIL(&lane->scans, *scan, link);
+    assert(TAILQ_EMPTY(&queue->scans) || TAILQ_FIRST(&queue->scans)->user == (*scan)->user);
+    TAILQ_INSERT_TAIL(&queue->scans, *scan, link);
     *scan = NULL;
 }
 
@@ -65,17 +65,17 @@ const scan_t *scan_queue_first(const scan_queue_t *self) {
 }
 
 scan_t *scan_queue_take(scan_queue_t *self) {
-    scan_lane_t *lane = self->first;
-    if (!lane)
+    user_queue_t *queue = self->first;
+    if (!queue)
         return NULL;
-    scan_t *scan = TAILQ_FIRST(&lane->scans);
+    scan_t *scan = TAILQ_FIRST(&queue->scans);
     assert(scan);
-    TAILQ_REMOVE(&lane->scans, scan, link);
-    self->first = lane->next;
-    if (TAILQ_EMPTY(&lane->scans))
-        free(lane);
+    TAILQ_REMOVE(&queue->scans, scan, link);
+    self->first = queue->next;
+    if (TAILQ_EMPTY(&queue->scans))
+        free(queue);
     else
-        lane_append(self, lane);
+        user_queue_append(self, queue);
     return scan;
 }
 

@@ -26,7 +26,7 @@ typedef struct scan {
 
 /* A zeroed struct is an empty queue. */
 typedef struct scan_queue {
-    struct scan_lane *first, *last; /* one for each user who has scans */
+    struct user_queue *first, *last; /* one for each user who has scans */
 } scan_queue_t;
 
 /* A copy of `spec` that shares its payload. NULL: out of memory. */

@@ -62,11 +62,11 @@ static bool available_read(const space_t *self, uint64_t *out) {
     uint64_t free_bytes = 0;
     if (fs->space(fs->self, self->options->home, &free_bytes) != 0)
         return false;
-    *out = free_bytes + MIN_OF(self->held_bytes, UINT64_MAX - free_bytes);
+    *out = free_bytes + MIN_OF(self->reserved_bytes, UINT64_MAX - free_bytes);
     return true;
 }
 
-/* A failure is not an error, because `held_bytes` has the actual size and the next check tries
+/* A failure is not an error, because `reserved_bytes` has the actual size and the next check tries
  * again. The file is not synced, because its size is read at startup. */
 static void file_resize(space_t *self, uint64_t bytes) {
     const fs_t *fs = self->options->fs;
@@ -76,16 +76,16 @@ static void file_resize(space_t *self, uint64_t bytes) {
         rc = fs->open(fs->self, self->path, true, &file);
     if (rc)
         return;
-    if (bytes < self->held_bytes)
+    if (bytes < self->reserved_bytes)
         (void) fs->truncate(file, bytes);
     else
-        (void) fs_allocate(fs, file, self->held_bytes, bytes);
-    (void) fs->size(file, &self->held_bytes);
+        (void) fs_allocate(fs, file, self->reserved_bytes, bytes);
+    (void) fs->size(file, &self->reserved_bytes);
     fs->close(&file);
 }
 
 static void file_shrink(space_t *self, uint64_t bytes) {
-    if (bytes < self->held_bytes)
+    if (bytes < self->reserved_bytes)
         file_resize(self, bytes);
 }
 
@@ -97,10 +97,10 @@ void space_open(space_t *self, const storage_options_t *options) {
     (void) snprintf(self->path, sizeof self->path, "%s/" RESERVE_NAME, options->home);
     if (!options->volume_bytes || fs->open(fs->self, self->path, false, &file) != 0)
         return;
-    (void) fs->size(file, &self->held_bytes);
+    (void) fs->size(file, &self->reserved_bytes);
     fs->close(&file);
     /* The state's size is not known yet, but the file was sized for it. */
-    if (available_read(self, &available) && available < 2 * self->held_bytes)
+    if (available_read(self, &available) && available < 2 * self->reserved_bytes)
         file_shrink(self, 0);
 }
 
@@ -111,18 +111,18 @@ void space_replenish(space_t *self) {
     uint64_t target = target_bytes(self, available), step = unit_bytes(self) / 4;
     uint64_t whole = restart_bytes(self) + working_bytes(self);
     assert(target <= available && target <= whole);
-    if (target > self->held_bytes + step)
-        file_resize(self, MIN_OF(target, self->held_bytes + GROWTH_MOST_BYTES));
-    else if (self->held_bytes > whole + step) /* the state has shrunk */
+    if (target > self->reserved_bytes + step)
+        file_resize(self, MIN_OF(target, self->reserved_bytes + GROWTH_MOST_BYTES));
+    else if (self->reserved_bytes > whole + step) /* the state has shrunk */
         file_shrink(self, whole);
-    else if (self->held_bytes <= restart_bytes(self)) /* the working space is released already */
-        file_shrink(self, target);
+    else if (self->reserved_bytes <= restart_bytes(self))
+        file_shrink(self, target); /* the working space is released already */
 }
 
 void space_release(space_t *self) {
     uint64_t available = 0;
-    if (self->held_bytes && available_read(self, &available) &&
-        available - self->held_bytes < working_bytes(self))
+    if (self->reserved_bytes && available_read(self, &available) &&
+        available - self->reserved_bytes < working_bytes(self))
         file_shrink(self, target_bytes(self, available));
 }
 

@@ -36,7 +36,7 @@
 typedef struct space {
     const storage_options_t *options;
     char path[LIMIT_PATH_BYTES];
-    uint64_t held_bytes;      /* the size of the file */
+    uint64_t reserved_bytes;  /* the size of the file */
     uint64_t state_bytes;     /* on disk, without `transient_bytes` */
     uint64_t transient_bytes; /* written by a compaction that has not removed its input yet */
     uint64_t steady_ms;       /* when there last were no transient bytes */

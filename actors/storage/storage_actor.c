@@ -162,7 +162,7 @@ static int turn(storage_actor_t *self, uint64_t now_ms) {
         upkeep_turn(self, now_ms);
     storage_late_turn(self, now_ms);
     storage_reserve_turn(self, now_ms);
-    storage_damage_tell(self);
+    storage_damage_report(self);
     if (self->written_changed || (self->written_ms && now_ms >= self->written_ms))
         storage_written_send(self);
     status_turn(self, now_ms);
@@ -266,7 +266,8 @@ static int leveldb_open(void *hint, kv_t **out, const char *directory, bool crea
     return kv_leveldb_open_sized(out, directory, create, fs_posix(), &sizes);
 }
 
-static int leveldb_remains(void *hint, kv_t **out, const char *directory, const char *scratch) {
+static int leveldb_open_damaged(void *hint, kv_t **out, const char *directory,
+                                const char *scratch) {
     (void) hint;
     return kv_leveldb_open_damaged(out, directory, scratch, fs_posix());
 }
@@ -298,7 +299,7 @@ int storage_actor_new(storage_actor_t **out, const storage_options_t *options, c
         self->options.kv_open = leveldb_open;
         self->options.kv_continuous = leveldb_continuous;
         self->options.kv_cut = leveldb_cut;
-        self->options.kv_remains = leveldb_remains;
+        self->options.kv_open_damaged = leveldb_open_damaged;
         self->options.kv_hint = self;
     }
     storage_retention_settle(&self->options);

@@ -38,7 +38,7 @@ typedef struct storage_options {
     /* Takes a damaged one back, as kv_leveldb_cut; NULL: with kv_open, it cannot. */
     int (*kv_cut)(void *kv_hint, const char *directory);
     /* Reads what is left of one that does not open, as kv_leveldb_open_damaged; may be NULL. */
-    int (*kv_remains)(void *kv_hint, kv_t **out, const char *directory, const char *scratch);
+    int (*kv_open_damaged)(void *kv_hint, kv_t **out, const char *directory, const char *scratch);
     void *kv_hint;
     worker_mode_t workers;
     bool join;        /* --peer was given: a home that nobody used is made anew */

@@ -15,7 +15,7 @@
 
 #include "broker/base/array.h"
 #include "broker/base/minmax.h"
-#include "store/etcd/accounts.h"
+#include "store/etcd/auth.h"
 #include "store/etcd/bolt.h"
 #include "store/etcd/sorter.h"
 #include "store/hash.h"
@@ -54,7 +54,7 @@ struct etcd_reader {
     /* What the file says: */
     uint64_t revision, compacted, fingerprint;
     bool authenticates;
-    bool sealed;          /* the bucket `drax` counts, instead of etcd's leases, users and roles */
+    bool unchanged;       /* the bucket `drax` counts, instead of etcd's leases, users and roles */
     etcd_lease_t *leases; /* in the order of their ids, which is also that of their numbers */
     size_t lease_count, lease_capacity;
     uint64_t first_lease;   /* its number */
@@ -138,7 +138,7 @@ static int bucket_walk(etcd_reader_t *self, bucket_t bucket, visit_fn *visit) {
     return rc;
 }
 
-/* ---- the revision, and the seal ---- */
+/* ---- the revision, and the checkpoint ---- */
 
 static int revision_parse(const etcd_reader_t *self, slice_t bytes, uint64_t *out) {
     bool marked = bytes.size == ETCD_REVISION_BYTES + 1;
@@ -192,27 +192,28 @@ static int revision_find(etcd_reader_t *self) {
     return rc;
 }
 
-static int sealed_visit(etcd_reader_t *self, bucket_t bucket, const bolt_pair_t *pair) {
+static int fingerprint_visit(etcd_reader_t *self, bucket_t bucket, const bolt_pair_t *pair) {
     self->fingerprint += fingerprint_of(bucket, pair->key, pair->value);
     if (bucket == BUCKET_AUTH && key_is(pair, ETCD_AUTH_ENABLED))
         self->authenticates = pair->value.size == 1 && pair->value.data[0] == 1;
     return 0;
 }
 
-/* The seal is the first pair of its bucket. */
-static int seal_check(etcd_reader_t *self) {
-    bolt_pair_t seal;
+/* The checkpoint is the first pair of its bucket. */
+static int checkpoint_check(etcd_reader_t *self) {
+    bolt_pair_t checkpoint;
     int rc = 0;
     for (bucket_t bucket = 0; rc == 0 && bucket < BUCKET_COUNT; bucket++)
-        rc = bucket_sealed(bucket) ? bucket_walk(self, bucket, sealed_visit) : 0;
+        rc = bucket_fingerprinted(bucket) ? bucket_walk(self, bucket, fingerprint_visit) : 0;
     if (rc == 0)
         rc = bolt_cursor_open(&self->headers, &self->bolt, bucket_name(BUCKET_DRAX));
-    if (rc || (rc = bolt_cursor_next(self->headers, &seal)) != BOLT_PAIR)
+    if (rc || (rc = bolt_cursor_next(self->headers, &checkpoint)) != BOLT_PAIR)
         return rc == DRAX_ENOTFOUND ? 0 : rc;
-    self->sealed = seal.key.data[0] == SEAL_KEY && seal.value.size == SEAL_BYTES &&
-                   be64_read(seal.value.data) == self->revision &&
-                   be64_read(seal.value.data + 8) == self->fingerprint;
-    if (!self->sealed)
+    self->unchanged = checkpoint.key.data[0] == CHECKPOINT_KEY &&
+                      checkpoint.value.size == CHECKPOINT_BYTES &&
+                      be64_read(checkpoint.value.data) == self->revision &&
+                      be64_read(checkpoint.value.data + 8) == self->fingerprint;
+    if (!self->unchanged)
         conversion_warn(
             self->conversion,
             "etcd has changed this data since Drax saved it, so what only Drax had is "
@@ -229,7 +230,7 @@ static int entry_add(etcd_reader_t *self, slice_t key, note_t note, slice_t valu
 
 static int own_visit(etcd_reader_t *self, bucket_t bucket, const bolt_pair_t *pair) {
     (void) bucket;
-    if (pair->key.data[0] == SEAL_KEY || pair->key.data[0] == PREFIX_USER)
+    if (pair->key.data[0] == CHECKPOINT_KEY || pair->key.data[0] == PREFIX_USER)
         return 0;
     if (pair->key.data[0] != PREFIX_META)
         return entry_add(self, pair->key, NOTE_RECORD, pair->value);
@@ -239,8 +240,8 @@ static int own_visit(etcd_reader_t *self, bucket_t bucket, const bolt_pair_t *pa
     return rc == DRAX_ECORRUPT ? damaged(self, "a record of Drax is invalid") : rc;
 }
 
-static int account_visit(etcd_reader_t *self, bucket_t bucket, const bolt_pair_t *pair) {
-    account_read_fn *read = bucket == BUCKET_USERS ? etcd_user_read : etcd_role_read;
+static int auth_visit(etcd_reader_t *self, bucket_t bucket, const bolt_pair_t *pair) {
+    auth_read_fn *read = bucket == BUCKET_USERS ? etcd_user_read : etcd_role_read;
     record_key_t key;
     buffer_reset(&self->record);
     int rc = read(self->conversion, pair->key, message_of(pair->value), self->visited, &key,
@@ -324,10 +325,10 @@ static int put_add(etcd_reader_t *self, const bolt_pair_t *pair, slice_t key) {
         return damaged(self, "the revisions of a pair are invalid");
     if (key.size - 1 + record.value.size > LIMIT_REQUEST_MAX_BYTES)
         return entry_add(self, key, NOTE_LARGE, (slice_t){NULL, 0});
-    int rc = self->sealed ? header_attach(self, pair->key, &record) : 0;
+    int rc = self->unchanged ? header_attach(self, pair->key, &record) : 0;
     if (rc)
         return rc;
-    if (!self->sealed)
+    if (!self->unchanged)
         note[0] = (uint8_t) lease_attach(self, protobuf_number(message, KV_LEASE), &record);
     record.hash = record_hash(&record, key);
     return sorter_add(self->sorter, key,
@@ -369,9 +370,9 @@ static int version_visit(etcd_reader_t *self, bucket_t bucket, const bolt_pair_t
 static int etcd_state_gather(etcd_reader_t *self) {
     int rc = bucket_walk(self, BUCKET_LEASE, lease_visit);
     if (rc == 0)
-        rc = bucket_walk(self, BUCKET_USERS, account_visit);
+        rc = bucket_walk(self, BUCKET_USERS, auth_visit);
     if (rc == 0)
-        rc = bucket_walk(self, BUCKET_ROLES, account_visit);
+        rc = bucket_walk(self, BUCKET_ROLES, auth_visit);
     self->meta =
         (meta_t){.portable = true,
                  .applied = 1,
@@ -386,9 +387,9 @@ static int etcd_state_gather(etcd_reader_t *self) {
 static int gather(etcd_reader_t *self) {
     int rc = revision_find(self);
     if (rc == 0)
-        rc = seal_check(self);
+        rc = checkpoint_check(self);
     if (rc == 0)
-        rc = self->sealed ? bucket_walk(self, BUCKET_DRAX, own_visit) : etcd_state_gather(self);
+        rc = self->unchanged ? bucket_walk(self, BUCKET_DRAX, own_visit) : etcd_state_gather(self);
     return rc ? rc : bucket_walk(self, BUCKET_KEY, version_visit);
 }
 
@@ -433,7 +434,7 @@ static int pair_sum(etcd_reader_t *self, const sorted_t *entry, sum_t *sum) {
     sum->expiring += record.due_ms != 0;
     self->orphans += entry->note.data[0] == NOTE_ORPHAN;
     self->largest_bytes = MAX_OF(self->largest_bytes, entry->key.size - 1 + entry->value_size);
-    if (!self->sealed && record.lease &&
+    if (!self->unchanged && record.lease &&
         ++self->leases[record.lease - self->first_lease].keys > LIMIT_LEASE_KEYS)
         return pair_refuse(self, entry, "its lease has more than 100,000 keys");
     return 0;
@@ -471,7 +472,7 @@ static int entries_sum(etcd_reader_t *self) {
         rc = entry_sum(self, &entry, &sum);
     if (rc)
         return rc;
-    if (!self->sealed)
+    if (!self->unchanged)
         sum_adopt(&sum, &self->meta);
     const meta_t *meta = &self->meta;
     if (!meta->portable || !sum_agrees(&sum, meta) ||

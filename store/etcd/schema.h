@@ -11,7 +11,7 @@
  *   auth        "authEnabled" -> u8;  "authRevision" -> u64
  *   authUsers   name -> User
  *   authRoles   name -> Role
- *   drax        "#" -> revision:u64 fingerprint:u64           the seal
+ *   drax        "#" -> revision:u64 fingerprint:u64           the checkpoint
  *               "k" revision -> its pair's record without the value, if it has a TTL or a lease
  *               the other pairs of a Drax snapshot as they are (record.h), except the history
  *
@@ -19,9 +19,9 @@
  *
  * The store's revision is the highest one in the buckets `key` and `meta`.
  *
- * etcd carries the bucket `drax` along without reading it. It counts only while the seal matches:
- * every change of a pair raises the revision, and the fingerprint is the sum of the hashes of the
- * sealed buckets, whose changes do not.
+ * etcd carries the bucket `drax` along without reading it. It counts only while the checkpoint
+ * matches: every change of a pair raises the revision, and the fingerprint is the sum of the hashes
+ * of the buckets whose changes do not.
  */
 #ifndef DRAX_STORE_ETCD_SCHEMA_H
 #define DRAX_STORE_ETCD_SCHEMA_H
@@ -36,8 +36,8 @@
 #define ETCD_FINISHED "finishedCompactRev"
 #define ETCD_SCHEDULED "scheduledCompactRev"
 #define ETCD_AUTH_ENABLED "authEnabled"
-#define SEAL_KEY '#'
-#define SEAL_BYTES 16U
+#define CHECKPOINT_KEY '#'
+#define CHECKPOINT_BYTES 16U
 
 /* In the order of their names. */
 typedef enum {
@@ -66,7 +66,7 @@ static inline const char *bucket_name(bucket_t bucket) {
     return names[bucket];
 }
 
-static inline bool bucket_sealed(bucket_t bucket) {
+static inline bool bucket_fingerprinted(bucket_t bucket) {
     return bucket == BUCKET_AUTH || bucket == BUCKET_ROLES || bucket == BUCKET_USERS ||
            bucket == BUCKET_LEASE;
 }

@@ -3,7 +3,7 @@
  *
  *   gathered = (entry value)*
  *   run      = entry* value*                  both in the order of the keys
- *   entry    = head_t key note
+ *   entry    = header_t key note
  *
  * While merging, the runs share half of the sorter's memory. Each needs at least twice
  * AHEAD_LEAST_BYTES, so beyond a thousand runs the memory grows by 1/2000 of the data.
@@ -20,17 +20,17 @@
 #define AHEAD_LEAST_BYTES ((size_t) 4 << 10)
 #define AHEAD_MOST_BYTES ((size_t) 256 << 10)
 
-typedef struct head {
+typedef struct header {
     uint32_t value_size;
     uint16_t key_size, note_size;
-} head_t;
+} header_t;
 
-typedef struct run {
+typedef struct sorted_run {
     uint64_t start, values_start;
     uint64_t at, value_at; /* of the entry after `entry` */
     sorted_t entry;        /* borrows from `entries` */
     window_t entries, values;
-} run_t;
+} sorted_run_t;
 
 struct sorter {
     spool_t spool;
@@ -38,13 +38,13 @@ struct sorter {
     buffer_t gathered;
     size_t *offsets; /* of the gathered entries */
     size_t count, capacity;
-    run_t *runs; /* oldest first */
+    sorted_run_t *runs; /* oldest first */
     size_t run_count, run_capacity;
-    run_t **heap; /* the runs that have an entry, except `current`; NULL while adding */
+    sorted_run_t **heap; /* the runs that have an entry, except `current`; NULL while adding */
     size_t heap_size;
-    run_t *current; /* whose entry was returned last */
-    size_t ahead;   /* how much a run reads at a time */
-    window_t large; /* for a value that is larger than that */
+    sorted_run_t *current; /* whose entry was returned last */
+    size_t ahead;          /* how much a run reads at a time */
+    window_t large;        /* for a value that is larger than that */
 };
 
 sorter_t *sorter_new(conversion_t *conversion) {
@@ -81,14 +81,15 @@ void sorter_destroy(sorter_t **self) {
 }
 
 static sorted_t entry_parse(const uint8_t *bytes) {
-    head_t head;
-    memcpy(&head, bytes, sizeof head);
-    const uint8_t *key = bytes + sizeof head;
-    return (sorted_t){{key, head.key_size}, {key + head.key_size, head.note_size}, head.value_size};
+    header_t header;
+    memcpy(&header, bytes, sizeof header);
+    const uint8_t *key = bytes + sizeof header;
+    return (sorted_t){
+        {key, header.key_size}, {key + header.key_size, header.note_size}, header.value_size};
 }
 
 static size_t entry_size(const sorted_t *entry) {
-    return sizeof(head_t) + entry->key.size + entry->note.size;
+    return sizeof(header_t) + entry->key.size + entry->note.size;
 }
 
 /* ---- making runs ---- */
@@ -130,8 +131,8 @@ static int run_make(sorter_t *self) {
         return 0;
     if (!ARRAY_RESERVE(self->runs, self->run_capacity, self->run_count + 1))
         return DRAX_ENOMEM;
-    run_t *run = &self->runs[self->run_count++];
-    *run = (run_t){.start = spool_size(&self->spool)};
+    sorted_run_t *run = &self->runs[self->run_count++];
+    *run = (sorted_run_t){.start = spool_size(&self->spool)};
     gathered_sort(self);
     int rc = gathered_write(self, false);
     run->values_start = spool_size(&self->spool);
@@ -145,14 +146,14 @@ static int run_make(sorter_t *self) {
 int sorter_add(sorter_t *self, slice_t key, slice_t note, slice_t value) {
     assert(!self->heap);
     assert(key.size <= UINT16_MAX && note.size <= UINT8_MAX && value.size <= UINT32_MAX);
-    const head_t head = {(uint32_t) value.size, (uint16_t) key.size, (uint16_t) note.size};
+    const header_t header = {(uint32_t) value.size, (uint16_t) key.size, (uint16_t) note.size};
     size_t index_bytes = 2 * self->count * sizeof *self->offsets; /* qsort makes a copy */
-    size_t size = sizeof head + key.size + note.size + value.size;
+    size_t size = sizeof header + key.size + note.size + value.size;
     int rc = self->gathered.size + index_bytes + size > self->memory_bytes ? run_make(self) : 0;
     if (rc || !ARRAY_RESERVE(self->offsets, self->capacity, self->count + 1))
         return rc ? rc : DRAX_ENOMEM;
     self->offsets[self->count++] = self->gathered.size;
-    buffer_append(&self->gathered, &head, sizeof head);
+    buffer_append(&self->gathered, &header, sizeof header);
     buffer_append(&self->gathered, key.data, key.size);
     buffer_append(&self->gathered, note.data, note.size);
     buffer_append(&self->gathered, value.data, value.size);
@@ -162,21 +163,21 @@ int sorter_add(sorter_t *self, slice_t key, slice_t note, slice_t value) {
 /* ---- merging ---- */
 
 /* Of equal keys, that of the newer run comes first. */
-static bool run_before(const run_t *a, const run_t *b) {
+static bool run_before(const sorted_run_t *a, const sorted_run_t *b) {
     int order = slice_compare(a->entry.key, b->entry.key);
     return order ? order < 0 : a > b;
 }
 
-static void heap_push(sorter_t *self, run_t *run) {
+static void heap_push(sorter_t *self, sorted_run_t *run) {
     size_t at = self->heap_size++;
     for (; at && run_before(run, self->heap[(at - 1) / 2]); at = (at - 1) / 2)
         self->heap[at] = self->heap[(at - 1) / 2];
     self->heap[at] = run;
 }
 
-static run_t *heap_pop(sorter_t *self) {
-    run_t *first = self->heap[0];
-    run_t *last = self->heap[--self->heap_size];
+static sorted_run_t *heap_pop(sorter_t *self) {
+    sorted_run_t *first = self->heap[0];
+    sorted_run_t *last = self->heap[--self->heap_size];
     size_t at = 0;
     for (size_t child = 1; child < self->heap_size; child = 2 * at + 1) {
         if (child + 1 < self->heap_size && run_before(self->heap[child + 1], self->heap[child]))
@@ -191,22 +192,22 @@ static run_t *heap_pop(sorter_t *self) {
 }
 
 /* Reads the next entry of a run that is not in the heap, and puts it there unless it has ended. */
-static int run_advance(sorter_t *self, run_t *run) {
+static int run_advance(sorter_t *self, sorted_run_t *run) {
     slice_t bytes;
-    head_t head;
+    header_t header;
     if (run->at == run->values_start)
         return 0;
-    int rc = spool_read(&self->spool, &run->entries, run->at, sizeof head, self->ahead, &bytes);
+    int rc = spool_read(&self->spool, &run->entries, run->at, sizeof header, self->ahead, &bytes);
     if (rc)
         return rc;
-    memcpy(&head, bytes.data, sizeof head);
-    size_t size = sizeof head + head.key_size + head.note_size;
+    memcpy(&header, bytes.data, sizeof header);
+    size_t size = sizeof header + header.key_size + header.note_size;
     rc = spool_read(&self->spool, &run->entries, run->at, size, self->ahead, &bytes);
     if (rc)
         return rc;
     run->entry = entry_parse(bytes.data);
     run->at += size;
-    run->value_at += head.value_size;
+    run->value_at += header.value_size;
     heap_push(self, run);
     return 0;
 }
@@ -220,7 +221,7 @@ static int merge_prepare(sorter_t *self) {
     self->ahead = AHEAD_LEAST_BYTES; /* a power of two, because buffers grow by doubling */
     while (2 * self->ahead <= share && self->ahead < AHEAD_MOST_BYTES)
         self->ahead *= 2;
-    self->heap = calloc(self->run_count + 1, sizeof(run_t *));
+    self->heap = calloc(self->run_count + 1, sizeof(sorted_run_t *));
     return self->heap ? 0 : DRAX_ENOMEM;
 }
 
@@ -229,7 +230,7 @@ int sorter_rewind(sorter_t *self) {
     self->heap_size = 0;
     self->current = NULL;
     for (size_t i = 0; rc == 0 && i < self->run_count; i++) {
-        run_t *run = &self->runs[i];
+        sorted_run_t *run = &self->runs[i];
         run->at = run->start;
         run->value_at = run->values_start;
         rc = run_advance(self, run);
@@ -251,7 +252,7 @@ int sorter_next(sorter_t *self, sorted_t *out) {
 }
 
 int sorter_value(sorter_t *self, slice_t *out) {
-    run_t *run = self->current;
+    sorted_run_t *run = self->current;
     assert(run);
     size_t size = run->entry.value_size;
     return spool_read(&self->spool, size > self->ahead ? &self->large : &run->values,

@@ -10,7 +10,7 @@
 
 #include "broker/base/array.h"
 #include "broker/base/minmax.h"
-#include "store/etcd/accounts.h"
+#include "store/etcd/auth.h"
 #include "store/etcd/bolt.h"
 #include "store/etcd/sorter.h"
 #include "store/record/meta.h"
@@ -59,7 +59,7 @@ static int entry_add(etcd_writer_t *self, bucket_t bucket, slice_t key, slice_t 
     buffer_reset(&self->key);
     buffer_append(&self->key, &number, 1);
     buffer_append(&self->key, key.data, key.size);
-    if (bucket_sealed(bucket))
+    if (bucket_fingerprinted(bucket))
         self->fingerprint += fingerprint_of(bucket, key, value);
     return self->key.failed ? DRAX_ENOMEM
                             : sorter_add(self->sorter, slice_of_buffer(&self->key), nothing, value);
@@ -154,11 +154,11 @@ static int lease_add(etcd_writer_t *self, slice_t key, slice_t value) {
     return message_add(self, BUCKET_LEASE, (slice_t){bytes, sizeof bytes});
 }
 
-static int role_add(etcd_writer_t *self, slice_t name, slice_t permits) {
+static int role_add(etcd_writer_t *self, slice_t name, slice_t grants) {
     if (!ARRAY_RESERVE(self->role_hashes, self->role_capacity, self->role_count + 1))
         return DRAX_ENOMEM;
     self->role_hashes[self->role_count++] = record_hash_plain(name, nothing);
-    etcd_role_write(name, permits, &self->message);
+    etcd_role_write(name, grants, &self->message);
     return message_add(self, BUCKET_ROLES, name);
 }
 
@@ -172,17 +172,17 @@ static bool role_exists(const etcd_writer_t *self, slice_t name) {
 
 /* In etcd only roles have rights, so a user's own grants become the role user:NAME. */
 static int own_role_add(etcd_writer_t *self, const principal_t *user, char name[OWN_ROLE_BYTES]) {
-    buffer_t permits = {0};
-    etcd_own_permits_write(user, &permits);
-    int rc = permits.failed ? DRAX_ENOMEM : 0;
-    if (rc == 0 && permits.size) {
+    buffer_t grants = {0};
+    etcd_own_grants_write(user, &grants);
+    int rc = grants.failed ? DRAX_ENOMEM : 0;
+    if (rc == 0 && grants.size) {
         size_t size = (size_t) snprintf(name, OWN_ROLE_BYTES, "user:%.*s", (int) user->name.size,
                                         (const char *) user->name.data);
         for (unsigned number = 2; role_exists(self, slice_of_text(name)); number++)
             (void) snprintf(name + size, OWN_ROLE_BYTES - size, ":%u", number);
-        rc = role_add(self, slice_of_text(name), slice_of_buffer(&permits));
+        rc = role_add(self, slice_of_text(name), slice_of_buffer(&grants));
     }
-    buffer_free(&permits);
+    buffer_free(&grants);
     return rc;
 }
 
@@ -231,14 +231,14 @@ static int record_visit(void *hint, slice_t key, slice_t value) {
     return rc ? rc : entry_add(self, BUCKET_DRAX, key, value);
 }
 
-static int accounts_add(etcd_writer_t *self) {
+static int auth_add(etcd_writer_t *self) {
     const uint8_t enabled = self->meta.config.keyed;
     sorted_t user;
     int rc = sorter_rewind(self->users);
     while (rc == 0 && (rc = sorter_next(self->users, &user)) == SORTER_ENTRY)
         rc = user_add(self, user.key);
     sorter_destroy(&self->users);
-    if (rc == 0) /* etcd would replace a revision of 0, and so break the seal */
+    if (rc == 0) /* etcd would replace a revision of 0, and so invalidate the checkpoint */
         rc = number_add(self, BUCKET_AUTH, "authRevision", 1);
     return rc ? rc
               : entry_add(self, BUCKET_AUTH, slice_of_text(ETCD_AUTH_ENABLED),
@@ -262,12 +262,13 @@ static int position_add(etcd_writer_t *self) {
     return rc || self->revision_marked ? rc : tombstone_add(self, nothing);
 }
 
-static int seal_add(etcd_writer_t *self) {
-    static const uint8_t key[] = {SEAL_KEY};
-    uint8_t seal[SEAL_BYTES];
-    be64_write(seal, self->meta.revision + !self->meta.revision);
-    be64_write(seal + 8, self->fingerprint);
-    return entry_add(self, BUCKET_DRAX, (slice_t){key, sizeof key}, (slice_t){seal, sizeof seal});
+static int checkpoint_add(etcd_writer_t *self) {
+    static const uint8_t key[] = {CHECKPOINT_KEY};
+    uint8_t checkpoint[CHECKPOINT_BYTES];
+    be64_write(checkpoint, self->meta.revision + !self->meta.revision);
+    be64_write(checkpoint + 8, self->fingerprint);
+    return entry_add(self, BUCKET_DRAX, (slice_t){key, sizeof key},
+                     (slice_t){checkpoint, sizeof checkpoint});
 }
 
 static void warnings_give(const etcd_writer_t *self) {
@@ -379,11 +380,11 @@ int etcd_writer_end(etcd_writer_t *self, uint64_t *size) {
     kv_t *nowhere = NULL;
     int rc = state_staging_finish(&self->staging, &nowhere);
     if (rc == 0)
-        rc = accounts_add(self);
+        rc = auth_add(self);
     if (rc == 0)
         rc = position_add(self);
     if (rc == 0)
-        rc = seal_add(self);
+        rc = checkpoint_add(self);
     if (rc == 0)
         rc = build_begin(self, NULL);
     while (rc == 0 && self->builder)

@@ -25,7 +25,7 @@
 #define HEX_DIGITS "0123456789abcdef"
 #define NUMBER_DIGITS 16u
 
-typedef enum { FOUND_NOTHING, FOUND_DATA, FOUND_UNREADABLE } found_t;
+typedef enum { FOUND_NOTHING, FOUND_DATA, FOUND_UNREADABLE } finding_t;
 
 static bool exists(const char *directory, const char *name) {
     char path[LIMIT_PATH_BYTES + 2 * NAME_MAX];
@@ -60,18 +60,18 @@ static bool is_unreadable_etcd(const char *path) {
 }
 
 /* Whether `path` is DATA or DATA/member. */
-static found_t directory_examine(const char *path) {
+static finding_t directory_examine(const char *path) {
     if (exists(path, "member/snap") || exists(path, "member/wal") || exists(path, "snap/db"))
         return FOUND_DATA;
     return is_unreadable_etcd(path) ? FOUND_UNREADABLE : FOUND_NOTHING;
 }
 
 /* `path` gets the entry that was found. */
-static found_t entries_examine(const char *home, char *path, size_t path_size) {
+static finding_t entries_examine(const char *home, char *path, size_t path_size) {
     DIR *directory = opendir(home);
     if (!directory)
         return FOUND_NOTHING;
-    found_t found = FOUND_NOTHING;
+    finding_t found = FOUND_NOTHING;
     for (const struct dirent *entry; found == FOUND_NOTHING && (entry = readdir(directory));) {
         if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
             continue;
@@ -92,7 +92,7 @@ int home_etcd_data_check(const char *home, char *detail, size_t detail_size) {
         return 0;
     char path[LIMIT_PATH_BYTES + NAME_MAX + 1];
     snprintf(path, sizeof path, "%s", home);
-    found_t found = directory_examine(home);
+    finding_t found = directory_examine(home);
     if (found == FOUND_NOTHING)
         found = entries_examine(home, path, sizeof path);
     if (found == FOUND_NOTHING)

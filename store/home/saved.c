@@ -17,13 +17,13 @@
 
 #define MAGIC "DRAXSNAP"
 #define VERSION 1u
-#define HEAD_BYTES 12
+#define HEADER_BYTES 12
 /* No chunk is larger: it holds about SNAPSHOT_CHUNK_BYTES, or one pair. */
 #define CHUNK_MAX_BYTES ((size_t) 2 * LIMIT_ENTRY_BYTES)
 #define PIPE_BLOCK_BYTES 16384U
 #define CONVERT_READ_PERCENT 50U
 
-_Static_assert(HEAD_BYTES == ETCD_SIGNATURE_BYTES, "the first bytes tell the formats apart");
+_Static_assert(HEADER_BYTES == ETCD_SIGNATURE_BYTES, "the first bytes tell the formats apart");
 
 typedef int chunk_fn(void *hint, uint64_t number, slice_t chunk);
 
@@ -47,20 +47,20 @@ static int content_fail(saved_t *self, int rc) {
 /* ---- writing ---- */
 
 int saved_begin(saved_t *self) {
-    uint8_t head[HEAD_BYTES] = MAGIC;
-    be32_write(head + sizeof MAGIC - 1, VERSION);
+    uint8_t header[HEADER_BYTES] = MAGIC;
+    be32_write(header + sizeof MAGIC - 1, VERSION);
     rewind(self->file);
     return ftruncate(fileno(self->file), 0) == 0 &&
-                   fwrite(head, 1, sizeof head, self->file) == sizeof head
+                   fwrite(header, 1, sizeof header, self->file) == sizeof header
                ? 0
                : system_fail(self);
 }
 
 int saved_add(saved_t *self, slice_t chunk) {
     assert(self->file);
-    uint8_t head[4];
-    be32_write(head, (uint32_t) chunk.size);
-    return fwrite(head, 1, sizeof head, self->file) == sizeof head &&
+    uint8_t header[4];
+    be32_write(header, (uint32_t) chunk.size);
+    return fwrite(header, 1, sizeof header, self->file) == sizeof header &&
                    fwrite(chunk.data, 1, chunk.size, self->file) == chunk.size
                ? 0
                : system_fail(self);
@@ -88,21 +88,21 @@ static FILE *input_open(void) {
 }
 
 int saved_open(saved_t *self) {
-    uint8_t head[HEAD_BYTES];
+    uint8_t header[HEADER_BYTES];
     self->file = strcmp(self->path, "-") == 0 ? input_open() : fopen(self->path, "re");
     if (!self->file)
         return system_fail(self);
-    int rc = file_read(self, head, sizeof head);
+    int rc = file_read(self, header, sizeof header);
     if (rc)
         return rc;
-    self->of_etcd = etcd_signature_matches(head);
+    self->of_etcd = etcd_signature_matches(header);
     if (self->of_etcd) {
         self->spool = spool_empty(&self->conversion);
-        return spool_append(&self->spool, (slice_t){head, sizeof head});
+        return spool_append(&self->spool, (slice_t){header, sizeof header});
     }
-    if (memcmp(head, MAGIC, sizeof MAGIC - 1) != 0)
+    if (memcmp(header, MAGIC, sizeof MAGIC - 1) != 0)
         return fail(self, DRAX_ECORRUPT, "not a snapshot of Drax or etcd");
-    if (be32_read(head + sizeof MAGIC - 1) != VERSION)
+    if (be32_read(header + sizeof MAGIC - 1) != VERSION)
         return fail(self, DRAX_ECORRUPT, "unsupported snapshot version");
     return 0;
 }
@@ -141,14 +141,14 @@ int saved_etcd_check(saved_t *self, const meta_t **meta) {
 }
 
 static int chunk_read(saved_t *self, slice_t *out) {
-    uint8_t head[4];
+    uint8_t header[4];
     uint64_t total = self->conversion.observer.progress ? file_size(self) : 0;
     if (total)
         conversion_progress(&self->conversion, 0, 100, (uint64_t) ftello(self->file), total);
-    int rc = file_read(self, head, sizeof head);
+    int rc = file_read(self, header, sizeof header);
     if (rc)
         return rc;
-    size_t size = be32_read(head);
+    size_t size = be32_read(header);
     if (size == 0 || size > CHUNK_MAX_BYTES)
         return fail(self, DRAX_ECORRUPT, "damaged");
     uint8_t *grown = realloc(self->room, size);
@@ -200,7 +200,7 @@ int saved_verify(saved_t *self, state_staging_visit_fn *visit, void *hint) {
 }
 
 int saved_rewind(saved_t *self) {
-    if (self->of_etcd || fseek(self->file, HEAD_BYTES, SEEK_SET) == 0)
+    if (self->of_etcd || fseek(self->file, HEADER_BYTES, SEEK_SET) == 0)
         return 0;
     return fail(self, DRAX_EIO, "a pipe cannot be read twice; save the snapshot to a file first");
 }

@@ -12,14 +12,14 @@
 #include "store/record/meta.h"
 #include "store/record/record.h"
 
-typedef struct due {
+typedef struct lease_due {
     uint64_t lease, due_ms;
-} due_t;
+} lease_due_t;
 
 typedef struct reading {
     saved_summary_t *summary;
-    uint64_t time_ms; /* the cluster time of the snapshot */
-    due_t *dues;      /* in the order of their leases */
+    uint64_t time_ms;  /* the cluster time of the snapshot */
+    lease_due_t *dues; /* in the order of their leases */
     size_t count, capacity;
     saved_key_fn *each;
     void *hint;
@@ -64,7 +64,7 @@ static int lease_note(reading_t *self, slice_t key, slice_t value) {
         return DRAX_ECORRUPT;
     if (!ARRAY_RESERVE(self->dues, self->capacity, self->count + 1))
         return DRAX_ENOMEM;
-    self->dues[self->count++] = (due_t){id, lease.due_ms};
+    self->dues[self->count++] = (lease_due_t){id, lease.due_ms};
     return 0;
 }
 
@@ -83,16 +83,17 @@ static int summary_visit(void *hint, slice_t key, slice_t value) {
 }
 
 static int due_compare(const void *a, const void *b) {
-    uint64_t left = ((const due_t *) a)->lease, right = ((const due_t *) b)->lease;
+    uint64_t left = ((const lease_due_t *) a)->lease, right = ((const lease_due_t *) b)->lease;
     return (left > right) - (left < right);
 }
 
 /* A key that was due but had not expired yet has 1 ms left, as in the protocol. */
 static uint64_t ttl_of(const reading_t *self, const record_t *record) {
-    const due_t wanted = {.lease = record->lease};
-    const due_t *found = record->lease && self->count
-                             ? bsearch(&wanted, self->dues, self->count, sizeof wanted, due_compare)
-                             : NULL;
+    const lease_due_t wanted = {.lease = record->lease};
+    const lease_due_t *found =
+        record->lease && self->count
+            ? bsearch(&wanted, self->dues, self->count, sizeof wanted, due_compare)
+            : NULL;
     uint64_t due_ms = found ? found->due_ms : record->due_ms;
     if (!due_ms)
         return 0;

@@ -1,11 +1,11 @@
 /* sync_note.c: see sync_note.h.
  *
- *   file = note note seal:u64         the notes alternate, so that one is always complete
+ *   file = note note clean:u64        the notes alternate, so that one is always complete
  *   note = number:u64 mark checksum:u64
  *   mark = the eight numbers of sync_mark_t, in the machine's byte order
  *
  * The note with the greater number is the last. `checksum` is the XXH3-64 of the bytes before it,
- * seeded with the journal's salt. `seal` is valid while it equals the checksum of the last note.
+ * seeded with the journal's salt. After a clean shutdown, `clean` equals the last `checksum`.
  */
 #include "store/journal/sync_note.h"
 
@@ -19,8 +19,8 @@
 #define NOTES 2u
 #define MARK_WORDS (sizeof(sync_mark_t) / sizeof(uint64_t))
 #define NOTE_WORDS (MARK_WORDS + 2u)
-#define SEAL_WORD (NOTES * NOTE_WORDS)
-#define FILE_BYTES ((SEAL_WORD + 1u) * sizeof(uint64_t))
+#define CLEAN_WORD (NOTES * NOTE_WORDS)
+#define FILE_BYTES ((CLEAN_WORD + 1u) * sizeof(uint64_t))
 
 _Static_assert(MARK_WORDS == 8, "a mark is eight numbers, without padding");
 
@@ -32,7 +32,7 @@ struct sync_note {
     sync_mark_t last;
     char path[LIMIT_PATH_BYTES];
     fs_file_t *file; /* of a note that is not mapped; `words` is then `copy` */
-    uint64_t copy[SEAL_WORD + 1U];
+    uint64_t copy[CLEAN_WORD + 1U];
 };
 
 /* The codes count down from the greatest boot. */
@@ -118,7 +118,7 @@ void sync_note_put(sync_note_t *self, const sync_mark_t *mark) {
     volatile uint64_t *slot = self->words + self->number % NOTES * NOTE_WORDS;
     for (unsigned i = 0; i < NOTE_WORDS; i++)
         slot[i] = words[i];
-    self->words[SEAL_WORD] = 0;
+    self->words[CLEAN_WORD] = 0;
     self->last = *mark;
 }
 
@@ -141,13 +141,13 @@ static uint64_t last_checksum(const sync_note_t *self) {
     return self->words[self->number % NOTES * NOTE_WORDS + NOTE_WORDS - 1];
 }
 
-int sync_note_seal(sync_note_t *self) {
-    self->words[SEAL_WORD] = last_checksum(self);
+int sync_note_clean_set(sync_note_t *self) {
+    self->words[CLEAN_WORD] = last_checksum(self);
     return sync_note_flush(self);
 }
 
-bool sync_note_sealed(const sync_note_t *self) {
-    return self->number && self->words[SEAL_WORD] == last_checksum(self);
+bool sync_note_is_clean(const sync_note_t *self) {
+    return self->number && self->words[CLEAN_WORD] == last_checksum(self);
 }
 
 void sync_note_close(sync_note_t **self) {

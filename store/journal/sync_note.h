@@ -45,10 +45,10 @@ bool sync_note_last(const sync_note_t *self, sync_mark_t *out);
 void sync_note_put(sync_note_t *self, const sync_mark_t *mark);
 /* Makes the last mark durable. Errors of the file system. */
 int sync_note_flush(sync_note_t *self);
-/* Durably records a clean shutdown. Any later mark, even one that an older release writes, breaks
- * the seal. Errors of the file system. */
-int sync_note_seal(sync_note_t *self);
-bool sync_note_sealed(const sync_note_t *self);
+/* Durably records a clean shutdown. Any later mark, even one that an older release writes, undoes
+ * that. Errors of the file system. */
+int sync_note_clean_set(sync_note_t *self);
+bool sync_note_is_clean(const sync_note_t *self);
 void sync_note_close(sync_note_t **self);
 
 #endif

@@ -4,7 +4,7 @@
 #include <assert.h>
 #include <xxhash.h>
 
-#define HEAD_BYTES 10u
+#define HEADER_BYTES 10u
 #define PASSWORD_BYTES (sizeof(uint64_t) + LIMIT_PASSWORD_HASH_BYTES)
 
 enum { USER_ADMIN = 1, USER_COMPACT = 2, USER_BACKUP = 4, USER_ROLES = 8, USER_PASSWORD = 16 };
@@ -75,7 +75,7 @@ static bool password_take(slice_t *rest, principal_t *out) {
 
 int principal_parse(slice_t key, slice_t value, principal_t *out) {
     if (key.size < 2 || key.size > 1 + LIMIT_USER_NAME_BYTES || key.data[0] != PREFIX_PRINCIPAL ||
-        value.size < HEAD_BYTES || value.data[8] > USER_FLAGS || value.data[9] > LIMIT_USER_KEYS)
+        value.size < HEADER_BYTES || value.data[8] > USER_FLAGS || value.data[9] > LIMIT_USER_KEYS)
         return DRAX_ECORRUPT;
     *out = (principal_t){.id = be64_read(value.data),
                          .name = after(key, 1),
@@ -84,10 +84,10 @@ int principal_parse(slice_t key, slice_t value, principal_t *out) {
                          .backup = value.data[8] & USER_BACKUP,
                          .key_count = value.data[9]};
     size_t keys_size = out->key_count * CURVE_KEY_BYTES;
-    if (value.size < HEAD_BYTES + keys_size)
+    if (value.size < HEADER_BYTES + keys_size)
         return DRAX_ECORRUPT;
-    memcpy(out->keys, value.data + HEAD_BYTES, keys_size);
-    slice_t rest = after(value, HEAD_BYTES + keys_size);
+    memcpy(out->keys, value.data + HEADER_BYTES, keys_size);
+    slice_t rest = after(value, HEADER_BYTES + keys_size);
     if (((value.data[8] & USER_ROLES) && !roles_take(&rest, out)) ||
         ((value.data[8] & USER_PASSWORD) && !password_take(&rest, out)))
         return DRAX_ECORRUPT;
@@ -116,9 +116,9 @@ void principal_write(const principal_t *self, buffer_t *out) {
     int flags = (self->admin ? USER_ADMIN : 0) | (self->compact ? USER_COMPACT : 0) |
                 (self->backup ? USER_BACKUP : 0) | (self->role_count ? USER_ROLES : 0) |
                 (self->password.size ? USER_PASSWORD : 0);
-    uint8_t head[HEAD_BYTES] = {[8] = (uint8_t) flags, [9] = (uint8_t) self->key_count};
-    be64_write(head, self->id);
-    buffer_append(out, head, sizeof head);
+    uint8_t header[HEADER_BYTES] = {[8] = (uint8_t) flags, [9] = (uint8_t) self->key_count};
+    be64_write(header, self->id);
+    buffer_append(out, header, sizeof header);
     buffer_append(out, self->keys, self->key_count * CURVE_KEY_BYTES);
     if (self->role_count)
         roles_write(self, out);
@@ -186,26 +186,26 @@ void principal_role_remove(principal_t *self, slice_t role) {
 
 /* ---- what a right covers ---- */
 
-static int right_permits_each(const right_t *self, permit_visit_fn *visit, void *hint) {
+static int right_grants_each(const right_t *self, range_grant_fn *visit, void *hint) {
     uint8_t start[LIMIT_GRANT_BYTES + 1], end[LIMIT_GRANT_BYTES + 1];
-    permit_t permit = {.start = self->path, .read = true, .write = self->write};
+    range_grant_t grant = {.start = self->path, .read = true, .write = self->write};
     if (!self->prefix && self->path.size) {
-        permit_t own_key = permit;
+        range_grant_t own_key = grant;
         own_key.single = true;
         int rc = visit(hint, &own_key);
         if (rc)
             return rc;
-        permit.start.data = memcpy(start, self->path.data, self->path.size);
-        start[permit.start.size++] = '/';
+        grant.start.data = memcpy(start, self->path.data, self->path.size);
+        start[grant.start.size++] = '/';
     }
-    permit.end = prefix_end(permit.start, end);
-    return visit(hint, &permit);
+    grant.end = prefix_end(grant.start, end);
+    return visit(hint, &grant);
 }
 
-int principal_permits_each(const principal_t *self, permit_visit_fn *visit, void *hint) {
-    int rc = self->backup ? right_permits_each(&backup_right, visit, hint) : 0;
+int principal_grants_each(const principal_t *self, range_grant_fn *visit, void *hint) {
+    int rc = self->backup ? right_grants_each(&backup_right, visit, hint) : 0;
     for (size_t i = 0; rc == 0 && i < self->right_count; i++)
-        rc = right_permits_each(&self->rights[i], visit, hint);
+        rc = right_grants_each(&self->rights[i], visit, hint);
     return rc;
 }
 

@@ -60,8 +60,8 @@ void principal_role_remove(principal_t *self, slice_t role);
 
 /* Visits the user's own grants as ranges, which are borrowed during the call. They are not sorted.
  * Stops at the first result that is not 0, and returns it. */
-typedef int permit_visit_fn(void *hint, const permit_t *permit);
-int principal_permits_each(const principal_t *self, permit_visit_fn *visit, void *hint);
+typedef int range_grant_fn(void *hint, const range_grant_t *grant);
+int principal_grants_each(const principal_t *self, range_grant_fn *visit, void *hint);
 
 /* The keys that a request accesses. */
 typedef struct reach {

@@ -17,7 +17,7 @@
  *           | "n" size:u16 key waiter:u64 -> "" derived: who is next for a lock
  *           | "o" node:u64 -> origin       blocks of a node's gateway
  *           | "p" client seq:u64 -> waiter:u64 arguments:u64 derived: a client's requests that wait
- *           | "r" name -> permit*          a role (role.h)
+ *           | "r" name -> grant*           a role (role.h)
  *           | "s" client -> session        exactly once: a client
  *           | "s" client page:u64 -> answers   its answers to the requests of a page
  *           | "s" client page:u64 at:u8 -> outcome   one that stands apart

@@ -3,12 +3,12 @@
 
 #include <assert.h>
 
-enum { PERMIT_READ = 1, PERMIT_WRITE = 2, PERMIT_SINGLE = 4 };
-enum { PERMIT_FLAGS = PERMIT_READ | PERMIT_WRITE | PERMIT_SINGLE };
+enum { GRANT_READ = 1, GRANT_WRITE = 2, GRANT_SINGLE = 4 };
+enum { GRANT_FLAGS = GRANT_READ | GRANT_WRITE | GRANT_SINGLE };
 
-/* ---- permits ---- */
+/* ---- grants ---- */
 
-bool permit_valid(const permit_t *self) {
+bool range_grant_valid(const range_grant_t *self) {
     if (self->start.size > LIMIT_PERMIT_BYTES || self->end.size > LIMIT_PERMIT_BYTES ||
         (!self->read && !self->write))
         return false;
@@ -21,7 +21,7 @@ slice_t range_first(slice_t start) {
     return start.size ? start : (slice_t){(const uint8_t *) "", 1};
 }
 
-int permit_compare(const permit_t *a, const permit_t *b) {
+int range_grant_compare(const range_grant_t *a, const range_grant_t *b) {
     int order = kv_key_compare(range_first(a->start), range_first(b->start));
     if (order == 0)
         order = b->single - a->single;
@@ -34,10 +34,10 @@ static void bound_write(slice_t bound, buffer_t *out) {
     buffer_append(out, bound.data, bound.size);
 }
 
-void permit_write(const permit_t *self, buffer_t *out) {
-    assert(permit_valid(self));
-    uint8_t flags = (uint8_t) ((self->read ? PERMIT_READ : 0) | (self->write ? PERMIT_WRITE : 0) |
-                               (self->single ? PERMIT_SINGLE : 0));
+void range_grant_write(const range_grant_t *self, buffer_t *out) {
+    assert(range_grant_valid(self));
+    uint8_t flags = (uint8_t) ((self->read ? GRANT_READ : 0) | (self->write ? GRANT_WRITE : 0) |
+                               (self->single ? GRANT_SINGLE : 0));
     buffer_append(out, &flags, sizeof flags);
     bound_write(self->start, out);
     bound_write(self->end, out);
@@ -52,17 +52,16 @@ static bool bound_take(slice_t *rest, slice_t *out) {
     return true;
 }
 
-bool permit_next(slice_t *permits, permit_t *out) {
-    if (!permits->size || permits->data[0] > PERMIT_FLAGS)
+bool range_grant_next(slice_t *grants, range_grant_t *out) {
+    if (!grants->size || grants->data[0] > GRANT_FLAGS)
         return false;
-    uint8_t flags = permits->data[0];
-    slice_t rest = {permits->data + 1, permits->size - 1};
-    *out = (permit_t){.single = flags & PERMIT_SINGLE,
-                      .read = flags & PERMIT_READ,
-                      .write = flags & PERMIT_WRITE};
+    uint8_t flags = grants->data[0];
+    slice_t rest = {grants->data + 1, grants->size - 1};
+    *out = (range_grant_t){
+        .single = flags & GRANT_SINGLE, .read = flags & GRANT_READ, .write = flags & GRANT_WRITE};
     if (!bound_take(&rest, &out->start) || !bound_take(&rest, &out->end))
         return false;
-    *permits = rest;
+    *grants = rest;
     return true;
 }
 
@@ -82,31 +81,31 @@ void record_key_role(record_key_t *out, slice_t name) {
 int role_parse(slice_t key, slice_t value, role_t *out) {
     if (key.size < 2 || key.size > 1 + LIMIT_ROLE_NAME_BYTES || key.data[0] != PREFIX_ROLE)
         return DRAX_ECORRUPT;
-    *out = (role_t){.name = {key.data + 1, key.size - 1}, .permits = value};
-    for (permit_t permit, before = {0}; permit_next(&value, &permit); before = permit) {
-        if (!permit_valid(&permit) || out->permit_count == LIMIT_ROLE_GRANTS ||
-            (out->permit_count && permit_compare(&before, &permit) >= 0))
+    *out = (role_t){.name = {key.data + 1, key.size - 1}, .grants = value};
+    for (range_grant_t grant, before = {0}; range_grant_next(&value, &grant); before = grant) {
+        if (!range_grant_valid(&grant) || out->grant_count == LIMIT_ROLE_GRANTS ||
+            (out->grant_count && range_grant_compare(&before, &grant) >= 0))
             return DRAX_ECORRUPT;
-        out->permit_count++;
+        out->grant_count++;
     }
     return value.size ? DRAX_ECORRUPT : 0;
 }
 
-size_t role_put(slice_t permits, const permit_t *permit, buffer_t *out) {
-    bool pending = permit->read || permit->write;
+size_t role_put(slice_t grants, const range_grant_t *grant, buffer_t *out) {
+    bool pending = grant->read || grant->write;
     size_t count = pending;
-    for (permit_t each; permit_next(&permits, &each);) {
-        int order = permit_compare(permit, &each);
+    for (range_grant_t each; range_grant_next(&grants, &each);) {
+        int order = range_grant_compare(grant, &each);
         if (pending && order <= 0) {
-            permit_write(permit, out);
+            range_grant_write(grant, out);
             pending = false;
         }
         if (order != 0) {
-            permit_write(&each, out);
+            range_grant_write(&each, out);
             count++;
         }
     }
     if (pending)
-        permit_write(permit, out);
+        range_grant_write(grant, out);
     return count;
 }

@@ -8,9 +8,9 @@
 #include "store/bytes.h"
 
 #define ESCAPED_ZERO 255U
-#define SUFFIX_BYTES 14U        /* the end of a name, and a moment */
-#define DELETION_HEAD_BYTES 17U /* a prefix, a revision and an id */
-#define HOLE_HEAD_BYTES 5U
+#define SUFFIX_BYTES 14U          /* the end of a name, and a moment */
+#define DELETION_HEADER_BYTES 17U /* a prefix, a revision and an id */
+#define HOLE_HEADER_BYTES 5U
 
 /* Writes the prefix and the name without its end. */
 static void name_write(index_key_t *out, slice_t key) {
@@ -62,15 +62,16 @@ void deletion_key(index_key_t *out, uint8_t prefix, uint64_t revision, uint64_t 
     be64_write(out->bytes + 1, revision);
     be64_write(out->bytes + 9, id);
     if (key.size)
-        memcpy(out->bytes + DELETION_HEAD_BYTES, key.data, key.size);
-    out->size = DELETION_HEAD_BYTES + key.size;
+        memcpy(out->bytes + DELETION_HEADER_BYTES, key.data, key.size);
+    out->size = DELETION_HEADER_BYTES + key.size;
 }
 
 int deletion_key_parse(slice_t stored, uint64_t *revision, slice_t *key) {
-    if (stored.size < DELETION_HEAD_BYTES || stored.size > DELETION_HEAD_BYTES + LIMIT_KEY_BYTES)
+    if (stored.size < DELETION_HEADER_BYTES ||
+        stored.size > DELETION_HEADER_BYTES + LIMIT_KEY_BYTES)
         return DRAX_ECORRUPT;
     *revision = be64_read(stored.data + 1);
-    *key = (slice_t){stored.data + DELETION_HEAD_BYTES, stored.size - DELETION_HEAD_BYTES};
+    *key = (slice_t){stored.data + DELETION_HEADER_BYTES, stored.size - DELETION_HEADER_BYTES};
     return 0;
 }
 
@@ -86,19 +87,20 @@ int deleted_version_key(index_key_t *out, slice_t key, slice_t value) {
 }
 
 void hole_write(const hole_t *self, buffer_t *out) {
-    uint8_t head[HOLE_HEAD_BYTES] = {self->has_keys};
-    be32_write(head + 1, (uint32_t) self->start.size);
-    buffer_append(out, head, sizeof head);
+    uint8_t header[HOLE_HEADER_BYTES] = {self->has_keys};
+    be32_write(header + 1, (uint32_t) self->start.size);
+    buffer_append(out, header, sizeof header);
     buffer_append(out, self->start.data, self->start.size);
     buffer_append(out, self->end.data, self->end.size);
 }
 
 int hole_parse(slice_t value, hole_t *out) {
-    if (value.size < HOLE_HEAD_BYTES || be32_read(value.data + 1) > value.size - HOLE_HEAD_BYTES)
+    if (value.size < HOLE_HEADER_BYTES ||
+        be32_read(value.data + 1) > value.size - HOLE_HEADER_BYTES)
         return DRAX_ECORRUPT;
     out->has_keys = value.data[0];
-    out->start = (slice_t){value.data + HOLE_HEAD_BYTES, be32_read(value.data + 1)};
+    out->start = (slice_t){value.data + HOLE_HEADER_BYTES, be32_read(value.data + 1)};
     out->end = (slice_t){out->start.data + out->start.size,
-                         value.size - HOLE_HEAD_BYTES - out->start.size};
+                         value.size - HOLE_HEADER_BYTES - out->start.size};
     return 0;
 }

@@ -6,7 +6,7 @@
 #include "broker/address.h"
 #include "broker/error.h"
 
-#define ENTRY_HEAD_BYTES 12u
+#define ENTRY_HEADER_BYTES 12u
 
 static const uint8_t prefix[] = {PREFIX_MEMBER_URLS};
 
@@ -31,19 +31,20 @@ static bool url_valid(slice_t url) {
 
 /* Takes one entry off the front of `rest`. Returns false if there is no complete one. */
 static bool entry_next(slice_t *rest, uint64_t *member, slice_t *url) {
-    if (rest->size < ENTRY_HEAD_BYTES || be32_read(rest->data + 8) > rest->size - ENTRY_HEAD_BYTES)
+    if (rest->size < ENTRY_HEADER_BYTES ||
+        be32_read(rest->data + 8) > rest->size - ENTRY_HEADER_BYTES)
         return false;
     *member = be64_read(rest->data);
-    *url = (slice_t){rest->data + ENTRY_HEAD_BYTES, be32_read(rest->data + 8)};
-    *rest = (slice_t){url->data + url->size, rest->size - ENTRY_HEAD_BYTES - url->size};
+    *url = (slice_t){rest->data + ENTRY_HEADER_BYTES, be32_read(rest->data + 8)};
+    *rest = (slice_t){url->data + url->size, rest->size - ENTRY_HEADER_BYTES - url->size};
     return true;
 }
 
 static void entry_add(buffer_t *out, uint64_t member, slice_t url) {
-    uint8_t head[ENTRY_HEAD_BYTES];
-    be64_write(head, member);
-    be32_write(head + 8, (uint32_t) url.size);
-    buffer_append(out, head, sizeof head);
+    uint8_t header[ENTRY_HEADER_BYTES];
+    be64_write(header, member);
+    be32_write(header + 8, (uint32_t) url.size);
+    buffer_append(out, header, sizeof header);
     buffer_append(out, url.data, url.size);
 }
 

@@ -36,7 +36,7 @@ static int watch_begin_answer(state_t *self, const request_t *request, uint64_t 
 
 static int get_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
     user_t user;
-    int rc = request->revision ? past_user_load(self, request, &user, out)
+    int rc = request->revision ? past_pair_load(self, request, &user, out)
                                : user_load(self, request->key, &user);
     if (rc)
         return rc;
@@ -122,7 +122,7 @@ static int list_answer(state_t *self, const request_t *request, uint64_t time_ms
     record_key_t prefix;
     record_key_user(&prefix, directory);
     page_t page = page_begin(self, request);
-    page.lives = request->lives ? self : NULL;
+    page.ttl_state = request->lives ? self : NULL;
     page.time_ms = time_ms;
     merge_t walk;
     bool any;

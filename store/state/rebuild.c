@@ -77,7 +77,7 @@ static void key_show(char out[SHOWN_BYTES], slice_t key) {
 }
 
 /* Returns the data key in a stored key, or an empty slice if the record is of another kind. */
-static slice_t user_key_of(slice_t pair_key) {
+static slice_t data_key_if_any(slice_t pair_key) {
     slice_t key;
     return pair_key.size && record_key_user_parse(pair_key, &key) == 0 ? key : (slice_t){NULL, 0};
 }
@@ -91,7 +91,7 @@ static void loss_report(rebuild_t *self, const state_loss_t *loss) {
 static void key_lose(rebuild_t *self, slice_t pair_key, const char *why) {
     char shown[SHOWN_BYTES];
     char text[SHOWN_BYTES + LIMIT_PATH_BYTES];
-    slice_t key = user_key_of(pair_key);
+    slice_t key = data_key_if_any(pair_key);
     key_show(shown, key);
     (void) snprintf(text, sizeof text, "the key '%s' is left out: %s", shown, why);
     loss_report(self, &(state_loss_t){.text = text, .keys = true, .single = true, .after = key});
@@ -103,8 +103,8 @@ static void range_lose(rebuild_t *self, const kv_damage_t *damage) {
     char text[2 * SHOWN_BYTES + LIMIT_PATH_BYTES];
     state_loss_t loss = {.text = text,
                          .keys = true,
-                         .after = user_key_of(damage->after),
-                         .before = user_key_of(damage->before)};
+                         .after = data_key_if_any(damage->after),
+                         .before = data_key_if_any(damage->before)};
     key_show(after, loss.after);
     key_show(before, loss.before);
     (void) snprintf(text, sizeof text, "any keys after '%s'%s%s%s are left out: %s", after,
@@ -323,7 +323,7 @@ static int lease_key_note(rebuild_t *self, slice_t key, const record_t *record) 
     return facts_save(self, record->lease, &facts);
 }
 
-static int user_copy(rebuild_t *self, slice_t key, slice_t value) {
+static int pair_copy(rebuild_t *self, slice_t key, slice_t value) {
     record_t record;
     if (self->gap && self->tolerance == STATE_LOSE_NOTHING)
         return DRAX_ECORRUPT; /* copying the rest would be wasted work */
@@ -392,7 +392,7 @@ static int linked_copy(rebuild_t *self) {
     if (rc == 0)
         rc = kind_walk(self, PREFIX_LOCK, lock_note);
     if (rc == 0)
-        rc = kind_walk(self, PREFIX_USER, user_copy);
+        rc = kind_walk(self, PREFIX_USER, pair_copy);
     if (rc == 0)
         rc = kind_copy(self, PREFIX_WAITER, waiter_copy,
                        "some requests that wait for a lock may be left out");

@@ -17,14 +17,14 @@ static void derived_put(sum_t *self, kv_batch_t *batch, const record_key_t *key)
     derived_add(self, batch, key, (slice_t){NULL, 0});
 }
 
-static void user_derive(sum_t *self, kv_batch_t *batch, slice_t user_key, const record_t *record) {
+static void pair_derive(sum_t *self, kv_batch_t *batch, slice_t data_key, const record_t *record) {
     record_key_t key;
     if (record->due_ms) {
-        record_key_due(&key, record->due_ms, user_key);
+        record_key_due(&key, record->due_ms, data_key);
         derived_put(self, batch, &key);
     }
     if (record->lease) {
-        record_key_lease_key(&key, record->lease, user_key);
+        record_key_lease_key(&key, record->lease, data_key);
         derived_put(self, batch, &key);
     }
 }
@@ -42,29 +42,29 @@ static void queue_derive(sum_t *self, kv_batch_t *batch, uint64_t number, const 
     derived_add(self, batch, &key, (slice_t){waiting, sizeof waiting});
 }
 
-static bool user_parse(slice_t key, slice_t value, slice_t *user_key, record_t *record) {
-    return record_key_user_parse(key, user_key) == 0 && user_key->size &&
-           user_key->size <= LIMIT_KEY_BYTES && record_parse(value, record) == 0;
+static bool pair_parse(slice_t key, slice_t value, slice_t *data_key, record_t *record) {
+    return record_key_user_parse(key, data_key) == 0 && data_key->size &&
+           data_key->size <= LIMIT_KEY_BYTES && record_parse(value, record) == 0;
 }
 
-static int user_add(sum_t *self, kv_batch_t *batch, slice_t key, slice_t value) {
+static int pair_add(sum_t *self, kv_batch_t *batch, slice_t key, slice_t value) {
     record_t record;
-    slice_t user_key;
-    if (!user_parse(key, value, &user_key, &record) || record.hash != record_hash(&record, key))
+    slice_t data_key;
+    if (!pair_parse(key, value, &data_key, &record) || record.hash != record_hash(&record, key))
         return DRAX_ECORRUPT;
     self->digest += record.hash;
     self->keys++;
     self->expiring += record.due_ms != 0;
-    user_derive(self, batch, user_key, &record);
+    pair_derive(self, batch, data_key, &record);
     return 0;
 }
 
 int sum_add_bulk_deleted(sum_t *self, slice_t key, slice_t value) {
     record_t record;
-    slice_t user_key;
-    if (!user_parse(key, value, &user_key, &record))
+    slice_t data_key;
+    if (!pair_parse(key, value, &data_key, &record))
         return DRAX_ECORRUPT;
-    user_derive(self, NULL, user_key, &record);
+    pair_derive(self, NULL, data_key, &record);
     return 0;
 }
 
@@ -202,7 +202,7 @@ static int member_urls_add(sum_t *self, slice_t key, slice_t value) {
 int sum_add(sum_t *self, kv_batch_t *derived, slice_t key, slice_t value) {
     switch (key.data[0]) {
     case PREFIX_USER:
-        return user_add(self, derived, key, value);
+        return pair_add(self, derived, key, value);
     case PREFIX_PRINCIPAL:
         return principal_add(self, key, value);
     case PREFIX_ROLE:

@@ -154,11 +154,11 @@ static damage_kind_t worst_damage(const storage_actor_t *self) {
     return self->damage.data_lost ? DAMAGE_DATA_LOST : DAMAGE_NONE;
 }
 
-void storage_damage_tell(storage_actor_t *self) {
+void storage_damage_report(storage_actor_t *self) {
     damage_kind_t kind = worst_damage(self);
-    if (!self->opened || kind == self->damage.told)
+    if (!self->opened || kind == self->damage.reported)
         return;
-    self->damage.told = kind;
+    self->damage.reported = kind;
     message_t message = {.kind = MESSAGE_DIGEST, .digest = {.digest = kind}};
     self->post->local(self->post->self, ACTOR_RAFT, &message);
 }

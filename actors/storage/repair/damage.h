@@ -32,11 +32,11 @@
 
 typedef struct damage {
     home_damage_t note;
-    damage_kind_t found; /* in the state that is open: DAMAGE_NONE or DAMAGE_UNREADABLE */
-    damage_kind_t told;  /* as reported to raft since its last OPEN */
-    bool repaired;       /* a file was repaired since this start */
-    bool rebuilt;        /* the state was rebuilt at this start */
-    bool stalled;        /* nothing is flushed, and no entry after stall_index is applied */
+    damage_kind_t found;    /* in the state that is open: DAMAGE_NONE or DAMAGE_UNREADABLE */
+    damage_kind_t reported; /* to raft, since its last OPEN */
+    bool repaired;          /* a file was repaired since this start */
+    bool rebuilt;           /* the state was rebuilt at this start */
+    bool stalled;           /* nothing is flushed, and no entry after stall_index is applied */
     uint64_t stall_index;
     uint64_t snapshot_least; /* a snapshot with a lower index would stall again */
     bool log_damaged;        /* the log was damaged or lost entries, and is not repaired yet */
@@ -74,6 +74,6 @@ bool storage_state_wanted(const storage_actor_t *self);
  * answers `status` with revision 0, because otherwise nobody would see the problem. */
 bool storage_state_overdue(const storage_actor_t *self, uint64_t now_ms);
 /* Tells raft what is wrong, if that has changed. */
-void storage_damage_tell(storage_actor_t *self);
+void storage_damage_report(storage_actor_t *self);
 
 #endif

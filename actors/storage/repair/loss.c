@@ -13,7 +13,7 @@
  *  3. A term and vote that the log has lost are written to it again before raft starts.
  *  4. A doubt stays noted until raft ends it, or the operator accepts the loss. The fact that the
  *     data directory is a copy is durable before anything overwrites the evidence.
- *  5. The seal of a clean shutdown is gone from the disk before the node acknowledges anything.
+ *  5. The record of a clean shutdown is gone from the disk before the node acknowledges anything.
  */
 #include <stdio.h>
 
@@ -144,7 +144,7 @@ static bool note_read(storage_actor_t *self, bool used, sync_mark_t *was) {
         log_warning(self->log, "cannot record syncs in the file synced: %s", error_text(rc));
     bool noted = rc == 0 && sync_note_last(self->synced, was);
     if (used && (rc || !made || self->damage.log_damaged))
-        self->doubt = doubt_since(self, was->machine, noted && sync_note_sealed(self->synced));
+        self->doubt = doubt_since(self, was->machine, noted && sync_note_is_clean(self->synced));
     /* It may be an image from before the node joined, and the node may have voted since. */
     if (!used && self->identity.machine)
         self->doubt = doubt_since(self, self->identity.machine, false);
@@ -175,7 +175,7 @@ int storage_loss_find(storage_actor_t *self, bool used) {
 
 void storage_loss_close(storage_actor_t *self) {
     if (self->synced && self->stopping)
-        (void) sync_note_seal(self->synced); /* without it, the next boot is in doubt */
+        (void) sync_note_clean_set(self->synced); /* without it, the next boot is in doubt */
     sync_note_close(&self->synced);
     witness_close(&self->witness);
 }
@@ -184,7 +184,7 @@ bool storage_loss_possible(const storage_actor_t *self) {
     return self->doubt || self->mark.lost_index;
 }
 
-void storage_loss_tell(storage_actor_t *self) {
+void storage_loss_log(storage_actor_t *self) {
     storage_synced(self); /* the state may have had what the log lacked */
     if (self->mark.lost_index)
         log_warning(self->log,

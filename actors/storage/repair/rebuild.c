@@ -13,7 +13,7 @@
 
 typedef struct rebuild {
     storage_actor_t *storage;
-    bool remains; /* the manifest is damaged, so whole batches with unknown keys may be missing */
+    bool manifest_damaged; /* so whole batches with unknown keys may be missing */
     buffer_t ranges;
 } rebuild_t;
 
@@ -39,7 +39,7 @@ static state_tolerance_t tolerance_choose(void *hint, uint64_t applied, const co
         return STATE_LOSE_ANYTHING;
     bool alone = config->count == 1 && config_member(config, self->identity.node) &&
                  !log_adds_members(self, applied);
-    bool doubted = rebuild->remains || self->damage.note.step == HOME_STEP_CHECK;
+    bool doubted = rebuild->manifest_damaged || self->damage.note.step == HOME_STEP_CHECK;
     return alone && !doubted ? STATE_LOSE_NAMED : STATE_LOSE_NOTHING;
 }
 
@@ -61,12 +61,13 @@ static int source_open(rebuild_t *rebuild, kv_t **out) {
     char scratch[LIMIT_PATH_BYTES];
     home_state_path(path, self->home, self->current.number);
     int rc = options->kv_open(options->kv_hint, out, path, false);
-    rebuild->remains = (rc == DRAX_ECORRUPT || rc == DRAX_ENOTFOUND) && options->kv_remains;
-    if (!rebuild->remains)
+    rebuild->manifest_damaged =
+        (rc == DRAX_ECORRUPT || rc == DRAX_ENOTFOUND) && options->kv_open_damaged;
+    if (!rebuild->manifest_damaged)
         return rc;
     home_state_path(scratch, self->home, self->current.number + 2);
     rc = options->fs->mkdir(options->fs->self, scratch);
-    return rc ? rc : options->kv_remains(options->kv_hint, out, path, scratch);
+    return rc ? rc : options->kv_open_damaged(options->kv_hint, out, path, scratch);
 }
 
 static int state_copy(rebuild_t *rebuild, state_rebuilt_t *out) {

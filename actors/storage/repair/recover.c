@@ -338,7 +338,7 @@ static int step_take(storage_actor_t *self, sentence_t detail) {
 
 /* The state failed to open with `rc`. It is rebuilt from its readable records only if the journal
  * lacks entries. */
-static int remains_open(storage_actor_t *self, int rc, sentence_t detail) {
+static int unopened_rebuild(storage_actor_t *self, int rc, sentence_t detail) {
     if (journal_first_index(self->journal) == 1 && !self->mark.lost_index)
         return rc;
     int copied = copy_open(self, detail);
@@ -366,7 +366,7 @@ int storage_state_recover(storage_actor_t *self, char *text, size_t size) {
     if (rc == 0)
         rc = step_take(self, detail);
     else if (!self->state && (rc == DRAX_ECORRUPT || rc == DRAX_ENOTFOUND))
-        rc = remains_open(self, rc, detail);
+        rc = unopened_rebuild(self, rc, detail);
     bool lost = rc == DRAX_ECOMPACTED || rc == DRAX_ENOTFOUND || rc == DRAX_EUNSOUND;
     if (lost || (rc == DRAX_ECORRUPT && !self->state))
         rc = state_replace(self, rc, detail);

@@ -142,7 +142,7 @@ int storage_salvage(const char *home, const log_t *log,
                                        .log = log,
                                        .kv_open = kv_shadow_open,
                                        .kv_cut = kv_shadow_cut,
-                                       .kv_remains = kv_shadow_open_damaged,
+                                       .kv_open_damaged = kv_shadow_open_damaged,
                                        .kv_hint = &fs,
                                        .workers = WORKER_INLINE,
                                        .salvage = true};

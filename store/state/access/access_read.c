@@ -3,8 +3,8 @@
  *   user   = {name, admin, compact?, backup?, password?, roles?: [name ...], keys: [digits ...],
  *             grants: [grant ...]}
  *   grant  = {directory | prefix, right: "read" | "write"}
- *   role   = {name, grants: [permit ...]}
- *   permit = {start, end: key | "" | false, right: "read" | "write" | "write_only"}
+ *   role   = {name, grants: [range ...]}
+ *   range  = {start, end: key | "" | false, right: "read" | "write" | "write_only"}
  *
  * The optional fields are left out if they are false or empty, because a stored response must be
  * the same as in earlier releases.
@@ -101,23 +101,23 @@ int user_get_answer(state_t *self, const request_t *request, uint64_t time_ms, b
 
 /* ---- roles ---- */
 
-static void permit_pack(buffer_t *out, const permit_t *permit) {
+static void grant_pack(buffer_t *out, const range_grant_t *grant) {
     map_t map = map_begin(out);
-    pack_key(map_entry(&map, "start"), permit->start.data, permit->start.size);
-    if (permit->single)
+    pack_key(map_entry(&map, "start"), grant->start.data, grant->start.size);
+    if (grant->single)
         map_bool(&map, "end", false);
     else
-        pack_key(map_entry(&map, "end"), permit->end.data, permit->end.size);
-    map_str(&map, "right", rpc_right_name(permit->read, permit->write));
+        pack_key(map_entry(&map, "end"), grant->end.data, grant->end.size);
+    map_str(&map, "right", rpc_right_name(grant->read, grant->write));
 }
 
 static void role_pack(buffer_t *out, const role_t *role) {
-    slice_t rest = role->permits;
+    slice_t rest = role->grants;
     map_t map = map_begin(out);
     pack_key(map_entry(&map, "name"), role->name.data, role->name.size);
-    pack_array(map_entry(&map, "grants"), role->permit_count);
-    for (permit_t permit; permit_next(&rest, &permit);)
-        permit_pack(out, &permit);
+    pack_array(map_entry(&map, "grants"), role->grant_count);
+    for (range_grant_t grant; range_grant_next(&rest, &grant);)
+        grant_pack(out, &grant);
 }
 
 int role_get_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {

@@ -6,15 +6,15 @@
  */
 #include "store/state/internal.h"
 
-static permit_t permit_of(const request_t *request) {
-    return (permit_t){.start = request->key,
-                      .end = request->end,
-                      .single = request->single,
-                      .read = request->may_read,
-                      .write = request->may_write};
+static range_grant_t grant_of(const request_t *request) {
+    return (range_grant_t){.start = request->key,
+                           .end = request->end,
+                           .single = request->single,
+                           .read = request->may_read,
+                           .write = request->may_write};
 }
 
-/* Replaces the role called `name` by one with the permits in self->record, or removes it. */
+/* Replaces the role called `name` by one with the grants in self->record, or removes it. */
 static int role_store(state_t *self, slice_t name, bool remove) {
     record_key_t key;
     if (self->record.failed)
@@ -51,9 +51,9 @@ int role_add_apply(state_t *self, const request_t *request, outcome_t *out) {
 }
 
 int role_grant_apply(state_t *self, const request_t *request, outcome_t *out) {
-    const permit_t permit = permit_of(request);
+    const range_grant_t grant = grant_of(request);
     const role_t *role = roles_named(&self->principals.roles, request->role);
-    if (!permit_valid(&permit))
+    if (!range_grant_valid(&grant))
         return access_refuse(self, RPC_INVALID_ARGUMENT, REASON_NONE,
                              "the range must not be empty, and its start and end may have up to "
                              "1024 bytes",
@@ -61,7 +61,7 @@ int role_grant_apply(state_t *self, const request_t *request, outcome_t *out) {
     if (!role)
         return absent_refuse(self, out);
     buffer_reset(&self->record);
-    if (role_put(role->permits, &permit, &self->record) > LIMIT_ROLE_GRANTS)
+    if (role_put(role->grants, &grant, &self->record) > LIMIT_ROLE_GRANTS)
         return access_refuse(self, RPC_TOO_LARGE, REASON_NONE, "a role has at most 256 grants",
                              out);
     succeed(self, request, out);
@@ -69,12 +69,12 @@ int role_grant_apply(state_t *self, const request_t *request, outcome_t *out) {
 }
 
 int role_revoke_apply(state_t *self, const request_t *request, outcome_t *out) {
-    const permit_t nothing = permit_of(request);
+    const range_grant_t nothing = grant_of(request);
     const role_t *role = roles_named(&self->principals.roles, request->role);
     if (!role)
         return absent_refuse(self, out);
     buffer_reset(&self->record);
-    if (role_put(role->permits, &nothing, &self->record) == role->permit_count)
+    if (role_put(role->grants, &nothing, &self->record) == role->grant_count)
         return access_refuse(self, RPC_INVALID_ARGUMENT, REASON_NOT_GRANTED,
                              "the role has no grant for exactly this range", out);
     succeed(self, request, out);

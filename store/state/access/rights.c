@@ -242,7 +242,7 @@ static int part_check(void *hint, const request_t *part, bool compare) {
     return method_check(self, part);
 }
 
-static int stranger_refuse(const sender_t *sender, refusal_t *out) {
+static int unknown_user_refuse(const sender_t *sender, refusal_t *out) {
     if (sender->name_size) {
         snprintf(out->text, sizeof out->text, "no user is called %s",
                  rpc_name_shown(sender_identity(sender)).text);
@@ -259,7 +259,7 @@ int rights_check(state_t *self, const principal_t *who, const request_t *request
     out->code = RPC_PERMISSION_DENIED;
     out->reason = who ? REASON_NONE : REASON_UNKNOWN_USER;
     if (!who)
-        return stranger_refuse(&request->sender, out);
+        return unknown_user_refuse(&request->sender, out);
     if (who == &principal_anybody && self->meta.config.keyed) {
         *out = (refusal_t){.code = RPC_UNAVAILABLE, .text = RPC_KEYS_ON_TEXT};
         return STATE_REFUSED;

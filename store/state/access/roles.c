@@ -4,17 +4,18 @@
 #include <assert.h>
 #include <stdlib.h>
 
-/* A role's permits are sorted by their start, so those that may cover a key are found by bisection.
+/* A role's grants are sorted by their start, so those that may cover a key are found by bisection.
  * Of them, only the one that reaches furthest matters. */
 typedef struct indexed {
-    permit_t permit;
-    const permit_t *furthest[2]; /* of this and the earlier ones that allow reading; and writing */
+    range_grant_t grant;
+    /* Of this grant and the earlier ones: among those that allow reading, and writing. */
+    const range_grant_t *furthest[2];
 } indexed_t;
 
 typedef struct role_node {
     RB_ENTRY(role_node) entry;
     role_t role;
-    indexed_t *index; /* one for each permit */
+    indexed_t *index; /* one for each grant */
     uint8_t pair[];   /* a copy of the stored key and value, which `role` points into */
 } role_node_t;
 
@@ -47,7 +48,7 @@ const role_t *roles_after(roles_t *self, slice_t name) {
 }
 
 /* Whether `a` covers a key after all that `b` covers. `b` may be NULL. */
-static bool reaches_further(const permit_t *a, const permit_t *b) {
+static bool reaches_further(const range_grant_t *a, const range_grant_t *b) {
     if (!b)
         return true;
     slice_t last_a = a->single ? a->start : a->end, last_b = b->single ? b->start : b->end;
@@ -58,16 +59,16 @@ static bool reaches_further(const permit_t *a, const permit_t *b) {
 }
 
 static int index_build(role_node_t *node) {
-    const permit_t *furthest[2] = {NULL, NULL};
-    slice_t rest = node->role.permits;
-    node->index = calloc(node->role.permit_count + 1, sizeof *node->index);
+    const range_grant_t *furthest[2] = {NULL, NULL};
+    slice_t rest = node->role.grants;
+    node->index = calloc(node->role.grant_count + 1, sizeof *node->index);
     if (!node->index)
         return DRAX_ENOMEM;
-    for (indexed_t *at = node->index; permit_next(&rest, &at->permit); at++) {
+    for (indexed_t *at = node->index; range_grant_next(&rest, &at->grant); at++) {
         for (size_t write = 0; write < 2; write++) {
-            bool allows = write ? at->permit.write : at->permit.read;
-            if (allows && reaches_further(&at->permit, furthest[write]))
-                furthest[write] = &at->permit;
+            bool allows = write ? at->grant.write : at->grant.read;
+            if (allows && reaches_further(&at->grant, furthest[write]))
+                furthest[write] = &at->grant;
             at->furthest[write] = furthest[write];
         }
     }
@@ -129,31 +130,31 @@ static bool search_endless(const search_t *self) {
     return self->found && !self->end->size;
 }
 
-/* Moves past a permit that starts at or before the position, and returns whether it has moved. */
-static bool permit_pass(search_t *self, const permit_t *permit) {
-    slice_t last = permit->single ? permit->start : permit->end;
+/* Moves past a grant that starts at or before the position, and returns whether it has moved. */
+static bool grant_pass(search_t *self, const range_grant_t *grant) {
+    slice_t last = grant->single ? grant->start : grant->end;
     int order = last.size ? kv_key_compare(last, self->at) : 1;
-    if (order < (permit->single ? 0 : 1))
+    if (order < (grant->single ? 0 : 1))
         return false;
     memcpy(self->end->bytes, last.data, last.size);
     self->end->bytes[last.size] = 0; /* the first key after a single one */
-    self->end->size = last.size + permit->single;
+    self->end->size = last.size + grant->single;
     self->at = (slice_t){self->end->bytes, self->end->size};
     self->found = true;
     return true;
 }
 
 static bool role_pass(search_t *self, const role_node_t *role) {
-    size_t before = 0, after = role->role.permit_count; /* the permits that start before `at` */
+    size_t before = 0, after = role->role.grant_count; /* the grants that start before `at` */
     while (before < after) {
         size_t middle = before + (after - before) / 2;
-        if (kv_key_compare(role->index[middle].permit.start, self->at) <= 0)
+        if (kv_key_compare(role->index[middle].grant.start, self->at) <= 0)
             before = middle + 1;
         else
             after = middle;
     }
-    const permit_t *permit = before ? role->index[before - 1].furthest[self->write] : NULL;
-    return permit && !search_endless(self) && permit_pass(self, permit);
+    const range_grant_t *grant = before ? role->index[before - 1].furthest[self->write] : NULL;
+    return grant && !search_endless(self) && grant_pass(self, grant);
 }
 
 /* Returns false if `key` is not covered. Otherwise it follows the run to its end, or until that is
@@ -168,7 +169,7 @@ static bool run_follow(roles_t *self, const principal_t *user, slice_t key, bool
     }
     for (size_t i = 0, idle = 0; idle < search.role_count;) {
         idle = role_pass(&search, search.roles[i]) ? 0 : idle + 1;
-        if (idle) /* a role that has moved the position often has the next permit too */
+        if (idle) /* a role that has moved the position often has the next grant too */
             i = (i + 1) % search.role_count;
         if (search.found && enough && kv_key_compare(search.at, *enough) >= 0)
             break;

@@ -11,38 +11,38 @@
 /* Every user may store this many bytes of responses, even if other users have filled the pool. */
 #define ANSWERS_LEAST_BYTES (1u << 20)
 
-typedef struct held {
+typedef struct amount {
     uint64_t count, bytes;
-} held_t;
+} amount_t;
 
 static slice_t owner_key(const uint64_t *owner) {
     return (slice_t){(const uint8_t *) owner, sizeof *owner};
 }
 
-static held_t held_find(overlay_t *sums, slice_t holder) {
-    held_t held = {0};
+static amount_t amount_find(overlay_t *sums, slice_t holder) {
+    amount_t amount = {0};
     const overlay_node_t *node = overlay_find(sums, holder);
     if (node)
-        memcpy(&held, overlay_node_value(node).data, sizeof held);
-    return held;
+        memcpy(&amount, overlay_node_value(node).data, sizeof amount);
+    return amount;
 }
 
-static held_t held_get(overlay_t *sums, uint64_t owner) {
-    return held_find(sums, owner_key(&owner));
+static amount_t amount_get(overlay_t *sums, uint64_t owner) {
+    return amount_find(sums, owner_key(&owner));
 }
 
-static int held_change(overlay_t *sums, slice_t holder, size_t bytes, usage_change_t change) {
+static int amount_change(overlay_t *sums, slice_t holder, size_t bytes, usage_change_t change) {
     const uint64_t all = OWNER_ALL;
     const slice_t keys[] = {holder, owner_key(&all)};
     for (size_t i = 0; sums && i < 2; i++) {
-        held_t held = held_find(sums, keys[i]);
-        assert(change == USAGE_TAKE || (held.count > 0 && held.bytes >= bytes));
-        held = change == USAGE_TAKE ? (held_t){held.count + 1, held.bytes + bytes}
-                                    : (held_t){held.count - 1, held.bytes - bytes};
-        uint8_t *room = overlay_put(sums, overlay_find(sums, keys[i]), keys[i], sizeof held);
+        amount_t amount = amount_find(sums, keys[i]);
+        assert(change == USAGE_TAKE || (amount.count > 0 && amount.bytes >= bytes));
+        amount = change == USAGE_TAKE ? (amount_t){amount.count + 1, amount.bytes + bytes}
+                                      : (amount_t){amount.count - 1, amount.bytes - bytes};
+        uint8_t *room = overlay_put(sums, overlay_find(sums, keys[i]), keys[i], sizeof amount);
         if (!room)
             return DRAX_ENOMEM;
-        memcpy(room, &held, sizeof held);
+        memcpy(room, &amount, sizeof amount);
     }
     return 0;
 }
@@ -62,15 +62,15 @@ int usage_answer_change(state_t *state, slice_t client, size_t size, usage_chang
     if (size <= USAGE_SMALL_ANSWER_BYTES)
         return 0;
     uint64_t owner = client_owner(client);
-    return held_change(state->usage.answers, owner_key(&owner), size, change);
+    return amount_change(state->usage.answers, owner_key(&owner), size, change);
 }
 
 bool usage_answer_fits(state_t *state, slice_t client) {
     overlay_t *sums = state->usage.answers;
     assert(sums); /* usage_prepare was called */
-    uint64_t own = held_get(sums, client_owner(client)).bytes;
+    uint64_t own = amount_get(sums, client_owner(client)).bytes;
     return own < ANSWERS_LEAST_BYTES ||
-           share_left(own, held_get(sums, OWNER_ALL).bytes, LIMIT_ANSWERS_BYTES);
+           share_left(own, amount_get(sums, OWNER_ALL).bytes, LIMIT_ANSWERS_BYTES);
 }
 
 static int answer_count(state_t *state, merge_t *walk) {
@@ -96,21 +96,21 @@ static slice_t user_key(const sender_t *user) {
     return user->name_size ? (slice_t){user->name, sizeof user->name} : public_key(&user->key);
 }
 
-static held_t held_add(held_t a, held_t b) {
-    return (held_t){a.count + b.count, a.bytes + b.bytes};
+static amount_t amount_add(amount_t a, amount_t b) {
+    return (amount_t){a.count + b.count, a.bytes + b.bytes};
 }
 
-static held_t waiters_of(overlay_t *sums, const principal_t *user) {
-    held_t sum = held_get(sums, user->id);
+static amount_t waiters_of(overlay_t *sums, const principal_t *user) {
+    amount_t sum = amount_get(sums, user->id);
     for (size_t i = 0; i < user->key_count; i++)
-        sum = held_add(sum, held_find(sums, public_key(&user->keys[i])));
+        sum = amount_add(sum, amount_find(sums, public_key(&user->keys[i])));
     if (user->password.size) {
         const curve_key_t key = principal_password_key(user);
-        sum = held_add(sum, held_find(sums, public_key(&key)));
+        sum = amount_add(sum, amount_find(sums, public_key(&key)));
     }
     if (user->name.size) {
         sender_t named = sender_named(user->name);
-        sum = held_add(sum, held_find(sums, user_key(&named)));
+        sum = amount_add(sum, amount_find(sums, user_key(&named)));
     }
     return sum;
 }
@@ -119,7 +119,8 @@ int usage_waiter_change(state_t *state, const waiter_t *waiter, usage_change_t c
     const sender_t *sender = &waiter->sender;
     uint64_t owner = principals_id(&state->principals, sender);
     slice_t holder = sender->kind == SENDER_USER ? user_key(sender) : owner_key(&owner);
-    return held_change(state->usage.waiters, holder, waiter->key.size + waiter->value.size, change);
+    return amount_change(state->usage.waiters, holder, waiter->key.size + waiter->value.size,
+                         change);
 }
 
 bool usage_user_waits(state_t *state, const principal_t *user) {
@@ -130,8 +131,8 @@ bool usage_user_waits(state_t *state, const principal_t *user) {
 bool usage_waiter_fits(state_t *state, const sender_t *sender) {
     const principal_t *user = principals_find(&state->principals, sender);
     assert(state->usage.waiters); /* usage_prepare was called */
-    held_t own = user ? waiters_of(state->usage.waiters, user) : (held_t){0};
-    held_t all = held_get(state->usage.waiters, OWNER_ALL);
+    amount_t own = user ? waiters_of(state->usage.waiters, user) : (amount_t){0};
+    amount_t all = amount_get(state->usage.waiters, OWNER_ALL);
     return share_left(own.bytes, all.bytes, LIMIT_WAITERS_BYTES) &&
            (!user || user->id == OWNER_NOBODY || share_left(own.count, all.count, LIMIT_WAITERS));
 }
@@ -145,7 +146,7 @@ static int waiter_count(state_t *state, merge_t *walk) {
 }
 
 void usage_users_changed(usage_t *self) {
-    if (self->waiters && held_get(self->waiters, OWNER_ALL).count == 0)
+    if (self->waiters && amount_get(self->waiters, OWNER_ALL).count == 0)
         overlay_destroy(&self->waiters);
 }
 

@@ -17,10 +17,10 @@
 /* Looks at the next `most` pairs, and gathers those that a range tombstone covers in self->pairs.
  * Sets `*more` if further pairs follow. */
 static int covered_gather(state_t *self, range_tombstone_t *tombstone, size_t most, merge_t *walk,
-                          merge_t *users, bool *more) {
+                          merge_t *data, bool *more) {
     int rc = merge_seek(walk, record_key(&tombstone->next));
     while (rc == 0 && walk->valid) {
-        const merge_t *at = tombstone->lease ? users : walk;
+        const merge_t *at = tombstone->lease ? data : walk;
         if (most-- == 0 || self->pairs.size > CLEAR_BYTES) {
             *more = true;
             memcpy(tombstone->next.bytes, walk->key.data, walk->key.size);
@@ -28,7 +28,7 @@ static int covered_gather(state_t *self, range_tombstone_t *tombstone, size_t mo
             return 0;
         }
         if (tombstone->lease)
-            rc = lease_pair_find(users, walk->key);
+            rc = lease_pair_find(data, walk->key);
         if (rc == 0 && range_tombstones_cover(&self->tombstones, at->key, at->value))
             rc = user_gather(self, at->key, at->value, at->size);
         if (rc == 0)
@@ -38,17 +38,17 @@ static int covered_gather(state_t *self, range_tombstone_t *tombstone, size_t mo
 }
 
 static int pairs_gather(state_t *self, range_tombstone_t *tombstone, size_t most, bool *more) {
-    merge_t walk, users = {0}; /* `users` is opened only for a lease */
+    merge_t walk, data = {0}; /* `data` is opened only for a lease */
     *more = false;
     buffer_reset(&self->pairs);
     const span_t *span = &tombstone->span;
     int rc = state_walk_range(self, &walk, record_key(&span->start), record_key(&span->end));
     if (rc)
         return rc;
-    rc = tombstone->lease ? state_walk(self, &users) : 0;
+    rc = tombstone->lease ? state_walk(self, &data) : 0;
     if (rc == 0) {
-        rc = covered_gather(self, tombstone, most, &walk, &users, more);
-        merge_close(&users);
+        rc = covered_gather(self, tombstone, most, &walk, &data, more);
+        merge_close(&data);
     }
     merge_close(&walk);
     return rc == 0 && self->pairs.failed ? DRAX_ENOMEM : rc;

@@ -11,7 +11,7 @@
 
 #define GAP_RECORDS 64u         /* a walk remembers a run of at least so many deleted keys */
 #define SINCE_BYTES (16u << 20) /* a larger `since` is dropped, which slows walks */
-#define SPAN_HEAD_BYTES 5u      /* of a stored span that is not a prefix */
+#define SPAN_HEADER_BYTES 5u    /* of a stored span that is not a prefix */
 
 /* ---- the list ---- */
 
@@ -50,9 +50,9 @@ void range_tombstone_value(const range_tombstone_t *tombstone, buffer_t *out) {
         buffer_append(out, span->start.bytes, span->start.size);
         return;
     }
-    uint8_t head[SPAN_HEAD_BYTES] = {0};
-    be32_write(head + 1, (uint32_t) span->start.size);
-    buffer_append(out, head, sizeof head);
+    uint8_t header[SPAN_HEADER_BYTES] = {0};
+    be32_write(header + 1, (uint32_t) span->start.size);
+    buffer_append(out, header, sizeof header);
     buffer_append(out, span->start.bytes, span->start.size);
     buffer_append(out, span->end.bytes, span->end.size);
 }
@@ -84,11 +84,11 @@ static int span_parse(slice_t value, span_t *out) {
         span_of_prefix(out, value);
         return 0;
     }
-    if (value.size < SPAN_HEAD_BYTES || value.data[0] != 0 ||
-        be32_read(value.data + 1) > value.size - SPAN_HEAD_BYTES)
+    if (value.size < SPAN_HEADER_BYTES || value.data[0] != 0 ||
+        be32_read(value.data + 1) > value.size - SPAN_HEADER_BYTES)
         return DRAX_ECORRUPT;
-    slice_t start = {value.data + SPAN_HEAD_BYTES, be32_read(value.data + 1)};
-    slice_t end = {start.data + start.size, value.size - SPAN_HEAD_BYTES - start.size};
+    slice_t start = {value.data + SPAN_HEADER_BYTES, be32_read(value.data + 1)};
+    slice_t end = {start.data + start.size, value.size - SPAN_HEADER_BYTES - start.size};
     if (!bound_valid(start) || !bound_valid(end))
         return DRAX_ECORRUPT;
     record_key_copy(&out->start, start);
@@ -157,15 +157,15 @@ bool range_tombstones_cover(const range_tombstones_t *self, slice_t pair_key, sl
            range_tombstones_of(self, pair_key, &record);
 }
 
-int lease_pair_find(merge_t *users, slice_t lease_key) {
+int lease_pair_find(merge_t *pairs, slice_t lease_key) {
     record_key_t key;
     uint64_t lease;
-    slice_t user_key;
-    int rc = record_key_lease_key_parse(lease_key, &lease, &user_key);
+    slice_t data_key;
+    int rc = record_key_lease_key_parse(lease_key, &lease, &data_key);
     if (rc)
         return rc;
-    record_key_user(&key, user_key);
-    rc = merge_find(users, record_key(&key));
+    record_key_user(&key, data_key);
+    rc = merge_find(pairs, record_key(&key));
     return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
 }
 
@@ -214,8 +214,8 @@ static int gap_skip(const gap_t *gap, merge_t *walk) {
 static const range_tombstone_t *range_tombstone_at(const range_tombstones_t *self,
                                                    const merge_t *walk) {
     record_t record;
-    bool user = self->count && walk->valid && walk->key.data[0] == PREFIX_USER;
-    return user && record_parse(walk->value, &record) == 0
+    bool is_pair = self->count && walk->valid && walk->key.data[0] == PREFIX_USER;
+    return is_pair && record_parse(walk->value, &record) == 0
                ? range_tombstones_of(self, walk->key, &record)
                : NULL;
 }

@@ -71,9 +71,9 @@ const range_tombstone_t *range_tombstones_first(const range_tombstones_t *self, 
                                                 const record_t *record);
 /* Whether a range tombstone covers this encoded record. A damaged record is never covered. */
 bool range_tombstones_cover(const range_tombstones_t *self, slice_t pair_key, slice_t bytes);
-/* Moves `users` to the data key that a lease's index record refers to. DRAX_ECORRUPT if that key
+/* Moves `pairs` to the data key that a lease's index record refers to. DRAX_ECORRUPT if that key
  * has no record. */
-int lease_pair_find(merge_t *users, slice_t lease_key);
+int lease_pair_find(merge_t *pairs, slice_t lease_key);
 /* Must be called for every write of a data key. */
 void range_tombstones_written(range_tombstones_t *self, slice_t pair_key);
 

@@ -154,7 +154,7 @@ typedef struct deleted {
     const range_tombstone_t *tombstone; /* NULL: it has been cleared */
     span_t remaining;                   /* the bounds of `covered` */
     merge_t covered;                    /* over data keys, or over a lease's index records */
-    merge_t users;                      /* for a lease: the data keys */
+    merge_t data;                       /* for a lease: the data keys */
     merge_t *pair;                      /* the one of these two that stands at the data key */
 } deleted_t;
 
@@ -164,7 +164,7 @@ static int covered_find(deleted_t *self, int rc) {
         record_t record;
         (void) budget_effort(&self->state->budget, LIMIT_KEY_COST_BYTES);
         if (self->tombstone->lease)
-            rc = lease_pair_find(&self->users, self->covered.key);
+            rc = lease_pair_find(&self->data, self->covered.key);
         if (rc == 0)
             rc = record_parse(self->pair->value, &record);
         if (rc || range_tombstones_first(&self->state->tombstones, self->pair->key, &record) ==
@@ -197,10 +197,10 @@ static int covered_open(deleted_t *self) {
         return 0;
 
     slice_t start = record_key(&remaining->start);
-    self->pair = tombstone->lease ? &self->users : &self->covered;
+    self->pair = tombstone->lease ? &self->data : &self->covered;
     int rc = state_walk_range(self->state, &self->covered, start, record_key(&remaining->end));
     if (rc == 0 && tombstone->lease)
-        rc = state_walk(self->state, &self->users);
+        rc = state_walk(self->state, &self->data);
     return rc ? rc : covered_find(self, merge_seek(&self->covered, start));
 }
 
@@ -280,6 +280,6 @@ int bulk_each(state_t *self, const history_change_t *change, const span_t *span,
         rc = keys_merge(&deleted, previous, visit, hint);
     merge_close(&deleted.noted);
     merge_close(&deleted.covered);
-    merge_close(&deleted.users);
+    merge_close(&deleted.data);
     return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
 }

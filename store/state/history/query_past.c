@@ -79,7 +79,7 @@ static int replaced_load(state_t *state, const request_t *request, user_t *out, 
     return loss_refuse(rc, lost, refusal);
 }
 
-int past_user_load(state_t *state, const request_t *request, user_t *out, buffer_t *refusal) {
+int past_pair_load(state_t *state, const request_t *request, user_t *out, buffer_t *refusal) {
     int rc = revision_check(state, request, refusal);
     if (rc)
         return rc;
@@ -102,7 +102,7 @@ int past_user_load(state_t *state, const request_t *request, user_t *out, buffer
 static int single_fill(state_t *state, const request_t *request, page_t *page, uint64_t *count,
                        buffer_t *refusal) {
     user_t user;
-    int rc = past_user_load(state, request, &user, refusal);
+    int rc = past_pair_load(state, request, &user, refusal);
     if (rc || !user.exists)
         return rc;
     *count = 1;

@@ -10,7 +10,7 @@
 #include "store/state/reads/page.h"
 
 /* As user_load, for the request's key. The record has no `due_ms`, and its lease may have ended. */
-int past_user_load(state_t *state, const request_t *request, user_t *out, buffer_t *refusal);
+int past_pair_load(state_t *state, const request_t *request, user_t *out, buffer_t *refusal);
 /* As range_page_fill. */
 int past_page_fill(state_t *state, const request_t *request, page_t *page, uint64_t *count,
                    buffer_t *refusal);

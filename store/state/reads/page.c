@@ -40,7 +40,7 @@ void ttl_field_pack(map_t *map, uint64_t due_ms, uint64_t time_ms) {
 
 static int expiry_fields_pack(const page_t *self, map_t *map, const record_t *record) {
     lease_use_t use = {.lease.due_ms = record->due_ms};
-    int rc = record->lease ? lease_load(self->lives, record->lease, &use) : 0;
+    int rc = record->lease ? lease_load(self->ttl_state, record->lease, &use) : 0;
     ttl_field_pack(map, use.lease.due_ms, self->time_ms);
     map_bool(map, "lock", record->locked);
     return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
@@ -75,7 +75,7 @@ int page_record_add(page_t *self, slice_t key, const record_t *record) {
     if (!page_admits(self, key, record->value.size))
         return 0;
     self->count++;
-    bool expires = self->lives && (record->due_ms || record->lease);
+    bool expires = self->ttl_state && (record->due_ms || record->lease);
     unsigned form = (self->keys_only ? 0u : PAIR_VALUE) | (self->full_pairs ? PAIR_FULL : 0u);
     map_t map = map_begin(self->pairs);
     pair_fields_pack(&map, data_key_of(key), record, form);

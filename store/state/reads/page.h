@@ -30,7 +30,7 @@ typedef struct page {
     uint64_t limit, max_bytes; /* 0: none */
     bool keys_only;
     bool full_pairs, whole, sizes; /* the options `full`, `whole` and `sizes` */
-    state_t *lives;                /* not NULL: pairs tell what is left of theirs, */
+    state_t *ttl_state;            /* if not NULL, pairs get their remaining TTL from it, */
     uint64_t time_ms;              /* at this time */
     bool full;                     /* `more` */
 } page_t;

@@ -505,7 +505,7 @@ static void alone_check(node_t *node, node_t *healthy, const char *damaged) {
         same_state_expect(node, healthy);
         return;
     }
-    EXPECT(node->storage->damage.told != DAMAGE_NONE);
+    EXPECT(node->storage->damage.reported != DAMAGE_NONE);
     EXPECT(strstr(damaged, ".ldb") ||
            strstr(damaged, ".vlog")); /* all other files can be rebuilt */
 }
@@ -701,7 +701,7 @@ static void a_member_keeps_its_damaged_state_until_it_has_another(void **state) 
     value_damage(&node, &original);
     log_command(&log, "[0, 1, \"put\", [\"d/150\", \"value 150.\"]]");
     run(&node, NULL);
-    assert_int_equal(node.storage->damage.told, DAMAGE_STALLED);
+    assert_int_equal(node.storage->damage.reported, DAMAGE_STALLED);
     assert_int_equal(node.storage->current.number, 1);
     assert_int_equal(state_applied(node.storage->state), log.count - 1);
     assert_in_range(keys_readable(&node), KEYS / 2, KEYS - 1);
@@ -724,11 +724,11 @@ static void a_node_that_is_alone_goes_on_without_what_it_cannot_read(void **stat
     value_damage(&node, &original);
     run(&node, NULL);
     unsigned readable = keys_readable(&node);
-    assert_int_equal(node.storage->damage.told, DAMAGE_UNREADABLE);
+    assert_int_equal(node.storage->damage.reported, DAMAGE_UNREADABLE);
     log_command(&log, "[0, 1, \"put\", [\"d/150\", \"value 150.\"]]");
     for (int life = 0; life < 2; life++) {
         run(&node, NULL);
-        assert_int_equal(node.storage->damage.told, DAMAGE_DATA_LOST);
+        assert_int_equal(node.storage->damage.reported, DAMAGE_DATA_LOST);
         assert_int_equal(read_key(&node, "d/150", "value 150."), RPC_OK);
         assert_int_equal(read_key(&node, "never", ""), RPC_KEY_NOT_FOUND);
         assert_int_equal(keys_readable(&node), readable + 1);
@@ -770,7 +770,7 @@ static void files_that_only_refer_to_others_are_recreated(void **state) {
         file_spoil(&node, names[i], 0, 16);
         node_start(&node);
         run(&node, NULL);
-        EXPECT(keys_readable(&node) == KEYS && node.storage->damage.told == DAMAGE_NONE);
+        EXPECT(keys_readable(&node) == KEYS && node.storage->damage.reported == DAMAGE_NONE);
         node_clear(&node);
     }
     node_clear(&original);
@@ -813,7 +813,7 @@ static void a_failure_that_survives_a_rebuild_does_not_loop(void **state) {
     log_command(&log, "[0, 1, \"put\", [\"later\", \"v\"]]");
     run(&node, NULL);
     assert_int_equal(node.restarts, 2);
-    assert_int_equal(node.storage->damage.told, DAMAGE_STALLED);
+    assert_int_equal(node.storage->damage.reported, DAMAGE_STALLED);
     assert_int_equal(state_applied(node.storage->state), log.count - 1);
     assert_int_equal(node.last, log.count); /* it still counts for the quorum */
     assert_int_equal(keys_readable(&node), KEYS);

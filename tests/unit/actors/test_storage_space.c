@@ -71,7 +71,7 @@ static void the_reserve_follows_the_state(void **state) {
     assert_int_equal(file_bytes(f), RESERVE_BYTES);
     f->space.state_bytes = 4 * UNIT_BYTES;
     space_replenish(&f->space);
-    assert_true(f->space.held_bytes >= RESERVE_BYTES + 2 * UNIT_BYTES);
+    assert_true(f->space.reserved_bytes >= RESERVE_BYTES + 2 * UNIT_BYTES);
     f->space.state_bytes = 0;
     space_replenish(&f->space);
     assert_int_equal(file_bytes(f), RESERVE_BYTES);
@@ -117,7 +117,7 @@ static void every_start_on_a_full_volume_finds_room(void **state) {
         space_open(&f->space, &f->options);
         assert_int_equal(file_bytes(f), 0);
         space_replenish(&f->space);
-        assert_true(f->space.held_bytes >= RESTART_BYTES / 2);
+        assert_true(f->space.reserved_bytes >= RESTART_BYTES / 2);
     }
 }
 
@@ -149,7 +149,7 @@ static void a_file_that_cannot_grow_is_tried_again(void **state) {
     fs_faulty_fail(f->disk, 5, 1, DRAX_ENOSPC);
     space_replenish(&f->space);
     assert_true(fs_faulty_failed(f->disk));
-    assert_int_equal(f->space.held_bytes, file_bytes(f));
+    assert_int_equal(f->space.reserved_bytes, file_bytes(f));
     space_replenish(&f->space);
     assert_int_equal(file_bytes(f), RESERVE_BYTES);
 }

@@ -104,7 +104,7 @@ static const slice_t bounds[] = {
 /* Adds a role with random grants, and marks the segments that they cover. */
 static void random_role_add(roles_t *roles, slice_t name, uint64_t *seed,
                             bool covered[2][SEGMENTS]) {
-    buffer_t permits = {0};
+    buffer_t grants = {0};
     record_key_t key;
     size_t count = 0;
     for (uint64_t left = random_next(seed) % 5; left; left--) {
@@ -112,24 +112,24 @@ static void random_role_add(roles_t *roles, slice_t name, uint64_t *seed,
         size_t end = first + 1 + random_next(seed) % (SEGMENTS - first) % 3;
         bool single = (first == 1 || first == 5) && end == first + 1 && random_next(seed) % 2;
         uint64_t right = 1 + random_next(seed) % 3;
-        const permit_t permit = {bounds[first], single ? bounds[SEGMENTS] : bounds[end], single,
-                                 right & 1, right & 2};
+        const range_grant_t grant = {bounds[first], single ? bounds[SEGMENTS] : bounds[end], single,
+                                     right & 1, right & 2};
         buffer_t changed = {0};
-        if (role_put((slice_t){permits.data, permits.size}, &permit, &changed) >
+        if (role_put((slice_t){grants.data, grants.size}, &grant, &changed) >
             count) { /* a new range */
             count++;
-            buffer_reset(&permits);
-            buffer_append(&permits, changed.data, changed.size);
+            buffer_reset(&grants);
+            buffer_append(&grants, changed.data, changed.size);
             for (size_t i = first; i < end; i++) {
-                covered[false][i] |= permit.read;
-                covered[true][i] |= permit.write;
+                covered[false][i] |= grant.read;
+                covered[true][i] |= grant.write;
             }
         }
         buffer_free(&changed);
     }
     record_key_role(&key, name);
-    assert_int_equal(roles_add(roles, record_key(&key), (slice_t){permits.data, permits.size}), 0);
-    buffer_free(&permits);
+    assert_int_equal(roles_add(roles, record_key(&key), (slice_t){grants.data, grants.size}), 0);
+    buffer_free(&grants);
 }
 
 static void coverage_check(roles_t *roles, const principal_t *user, const bool *covered,
@@ -342,7 +342,7 @@ static void a_cut_record_is_noticed(void **state) {
                          size < bytes.size ? DRAX_ECORRUPT : 0);
     assert_true(parsed.role_count == 2 && parsed.roles[0].data[0] == 'x');
     buffer_reset(&bytes);
-    permit_write(&(permit_t){.start = text("a"), .end = text("b"), .read = true}, &bytes);
+    range_grant_write(&(range_grant_t){.start = text("a"), .end = text("b"), .read = true}, &bytes);
     role_t role;
     for (size_t size = 1; size <= bytes.size; size++)
         assert_int_equal(role_parse(text("rr"), (slice_t){bytes.data, size}, &role),

@@ -1,5 +1,5 @@
-/* accounts.c: see accounts.h. */
-#include "store/etcd/accounts.h"
+/* auth.c: see auth.h. */
+#include "store/etcd/auth.h"
 
 #include <stdlib.h>
 
@@ -16,17 +16,17 @@ enum { ROLE_NAME = 1, ROLE_PERMISSIONS };
 enum { PERMISSION_TYPE = 1, PERMISSION_KEY, PERMISSION_END };
 enum { TYPE_READ, TYPE_WRITE, TYPE_READ_WRITE };
 
-/* Adds a permit to the others, and returns their number. Two for one range become one. */
-static size_t permits_merge(buffer_t *permits, permit_t added) {
-    slice_t rest = slice_of_buffer(permits);
-    buffer_t merged = {.failed = permits->failed};
-    for (permit_t old; permit_next(&rest, &old);) {
-        added.read |= old.read && permit_compare(&old, &added) == 0;
-        added.write |= old.write && permit_compare(&old, &added) == 0;
+/* Adds a grant to the others, and returns their number. Two for one range become one. */
+static size_t grants_merge(buffer_t *grants, range_grant_t added) {
+    slice_t rest = slice_of_buffer(grants);
+    buffer_t merged = {.failed = grants->failed};
+    for (range_grant_t old; range_grant_next(&rest, &old);) {
+        added.read |= old.read && range_grant_compare(&old, &added) == 0;
+        added.write |= old.write && range_grant_compare(&old, &added) == 0;
     }
-    size_t count = role_put(slice_of_buffer(permits), &added, &merged);
-    buffer_free(permits);
-    *permits = merged;
+    size_t count = role_put(slice_of_buffer(grants), &added, &merged);
+    buffer_free(grants);
+    *grants = merged;
     return count;
 }
 
@@ -85,13 +85,13 @@ int etcd_user_read(conversion_t *conversion, slice_t name, bytes_t message, size
     return out->failed ? DRAX_ENOMEM : 0;
 }
 
-static permit_t permit_of_etcd(slice_t key, slice_t range_end, unsigned type) {
+static range_grant_t grant_of_etcd(slice_t key, slice_t range_end, unsigned type) {
     bool endless = range_end.size == 1 && range_end.data[0] == 0;
-    return (permit_t){.start = key,
-                      .end = {range_end.data, endless ? 0 : range_end.size},
-                      .single = !range_end.size,
-                      .read = type == TYPE_READ || type == TYPE_READ_WRITE,
-                      .write = type == TYPE_WRITE || type == TYPE_READ_WRITE};
+    return (range_grant_t){.start = key,
+                           .end = {range_end.data, endless ? 0 : range_end.size},
+                           .single = !range_end.size,
+                           .read = type == TYPE_READ || type == TYPE_READ_WRITE,
+                           .write = type == TYPE_WRITE || type == TYPE_READ_WRITE};
 }
 
 int etcd_role_read(conversion_t *conversion, slice_t name, bytes_t message, size_t number,
@@ -108,11 +108,12 @@ int etcd_role_read(conversion_t *conversion, slice_t name, bytes_t message, size
             return conversion_damaged(conversion, "a role is invalid");
         if (type > TYPE_READ_WRITE)
             continue; /* it allows nothing in etcd either, and nor does an empty range */
-        permit_t permit = permit_of_etcd(field_slice(permission, PERMISSION_KEY),
-                                         field_slice(permission, PERMISSION_END), (unsigned) type);
-        if (permit.start.size > LIMIT_PERMIT_BYTES || permit.end.size > LIMIT_PERMIT_BYTES)
+        range_grant_t grant =
+            grant_of_etcd(field_slice(permission, PERMISSION_KEY),
+                          field_slice(permission, PERMISSION_END), (unsigned) type);
+        if (grant.start.size > LIMIT_PERMIT_BYTES || grant.end.size > LIMIT_PERMIT_BYTES)
             return refuse(conversion, "role", name, "a permission has a key of over 1024 bytes");
-        if (permit_valid(&permit) && permits_merge(out, permit) > LIMIT_ROLE_GRANTS)
+        if (range_grant_valid(&grant) && grants_merge(out, grant) > LIMIT_ROLE_GRANTS)
             return refuse(conversion, "role", name, "it has more than 256 permissions");
     }
     record_key_role(key, name);
@@ -147,28 +148,27 @@ void etcd_user_write(const principal_t *user, slice_t own_role, protobuf_t *out)
     slice_add(out, USER_OPTIONS, (slice_t){options, sizeof options});
 }
 
-void etcd_role_write(slice_t name, slice_t permits, protobuf_t *out) {
+void etcd_role_write(slice_t name, slice_t grants, protobuf_t *out) {
     const slice_t zero = {(const uint8_t *) "", 1};
     protobuf_t permission = {0};
     slice_add(out, ROLE_NAME, name);
-    for (permit_t permit; permit_next(&permits, &permit);) {
-        unsigned type = permit.read ? TYPE_READ_WRITE : TYPE_WRITE;
+    for (range_grant_t grant; range_grant_next(&grants, &grant);) {
+        unsigned type = grant.read ? TYPE_READ_WRITE : TYPE_WRITE;
         permission.size = 0;
-        protobuf_number_add(&permission, PERMISSION_TYPE, permit.write ? type : TYPE_READ);
-        slice_add(&permission, PERMISSION_KEY, permit.start.size ? permit.start : zero);
-        slice_add(&permission, PERMISSION_END,
-                  permit.single || permit.end.size ? permit.end : zero);
+        protobuf_number_add(&permission, PERMISSION_TYPE, grant.write ? type : TYPE_READ);
+        slice_add(&permission, PERMISSION_KEY, grant.start.size ? grant.start : zero);
+        slice_add(&permission, PERMISSION_END, grant.single || grant.end.size ? grant.end : zero);
         slice_add(out, ROLE_PERMISSIONS, slice_of_message(&permission));
     }
     out->failed |= permission.failed;
     free(permission.data);
 }
 
-static int permit_gather(void *permits, const permit_t *permit) {
-    (void) permits_merge(permits, *permit);
+static int grant_gather(void *grants, const range_grant_t *grant) {
+    (void) grants_merge(grants, *grant);
     return 0;
 }
 
-void etcd_own_permits_write(const principal_t *user, buffer_t *out) {
-    (void) principal_permits_each(user, permit_gather, out);
+void etcd_own_grants_write(const principal_t *user, buffer_t *out) {
+    (void) principal_grants_each(user, grant_gather, out);
 }
