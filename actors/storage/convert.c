@@ -1,6 +1,7 @@
 /* convert.c: see convert.h. */
 #include "actors/storage/convert.h"
 
+#include <assert.h>
 #include <stdio.h>
 
 #include "actors/storage/internal.h"
@@ -102,8 +103,8 @@ static void progress_log(void *hint) {
              (unsigned long long) (bytes >> 20), (unsigned long long) (self->old_bytes >> 20));
 }
 
-/* The state must be closed. */
 static int state_copy(storage_actor_t *self, uint64_t old_bytes) {
+    assert(!self->state);
     const storage_options_t *options = &self->options;
     progress_t progress = {.storage = self, .old_bytes = old_bytes};
     const state_rebuild_t rebuild = {
@@ -156,6 +157,7 @@ static int copy_failed(storage_actor_t *self, int rc, uint64_t old_bytes, char *
 
 /* After a failure CURRENT may name either directory, so both stay. */
 static int copy_install(storage_actor_t *self, char *detail, size_t detail_size) {
+    assert(!self->state);
     home_current_t next = self->current;
     next.number++;
     int rc = home_current_save(self->options.fs, self->home, &next);

@@ -61,6 +61,7 @@ void scan_queue_add(scan_queue_t *self, scan_t **scan) {
 }
 
 const scan_t *scan_queue_first(const scan_queue_t *self) {
+    assert(!self->first || !TAILQ_EMPTY(&self->first->scans));
     return self->first ? TAILQ_FIRST(&self->first->scans) : NULL;
 }
 

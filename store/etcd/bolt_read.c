@@ -1,6 +1,7 @@
 /* bolt_read.c: see bolt.h. */
 #include "store/etcd/bolt.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "broker/base/minmax.h"
@@ -88,6 +89,7 @@ int bolt_open(bolt_t *self, spool_t *file, uint64_t size, size_t value_most_byte
 
 /* Enters the node that takes `size` bytes of the file, which has them. */
 static int node_enter(bolt_cursor_t *self, uint64_t offset, uint64_t size) {
+    assert(self->depth < BOLT_LEVELS && size >= BOLT_HEADER_BYTES);
     const bolt_t *bolt = self->bolt;
     level_t *level = &self->levels[self->depth];
     size_t ahead = (size_t) MIN_OF(size, NODE_AHEAD_BYTES);
@@ -133,6 +135,7 @@ static int page_enter(bolt_cursor_t *self, uint64_t id) {
 
 static int pair_read(bolt_cursor_t *self, level_t *leaf, size_t index, bolt_pair_t *out) {
     const bolt_t *bolt = self->bolt;
+    assert(leaf->leaf && index < leaf->count);
     const uint8_t *element = leaf->elements + index * BOLT_ELEMENT_BYTES;
     uint64_t at = BOLT_HEADER_BYTES + index * BOLT_ELEMENT_BYTES + le_read(element + 4, 4);
     size_t key_size = (size_t) le_read(element + 8, 4);

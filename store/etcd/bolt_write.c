@@ -119,6 +119,7 @@ static void node_encode(const node_t *node, size_t count, bool buckets, uint8_t 
 static int node_write(bolt_builder_t *self, const node_t *node, size_t count, uint64_t *id) {
     size_t pages = pages_of(self, count * BOLT_ELEMENT_BYTES + data_size(node, count, true));
     unsigned kind = count && node->elements[0].child ? BOLT_BRANCH : BOLT_LEAF;
+    assert(kind == BOLT_LEAF || count >= BRANCH_LEAST); /* invariant 2 */
     *id = self->pages;
     self->pages += pages;
     if (!self->out)
@@ -131,6 +132,7 @@ static int node_write(bolt_builder_t *self, const node_t *node, size_t count, ui
 }
 
 static void node_drop(const bolt_builder_t *self, node_t *node, size_t count) {
+    assert(count <= node->count);
     size_t kept_size = data_size(node, count, self->out != NULL);
     if (!count)
         return;
@@ -204,6 +206,7 @@ int bolt_builder_bucket_end(bolt_builder_t *self, const char *name) {
 
 int bolt_builder_end(bolt_builder_t *self, bolt_layout_t *out) {
     assert(!self->levels[0].count);
+    assert(!self->levels[1].count); /* invariant 1: the last bucket has been ended */
     int rc = node_write(self, &self->directory, self->directory.count, &out->directory);
     out->page_size = self->page_size;
     out->pages = self->pages;

@@ -169,6 +169,7 @@ static bool run_before(const sorted_run_t *a, const sorted_run_t *b) {
 }
 
 static void heap_push(sorter_t *self, sorted_run_t *run) {
+    assert(self->heap_size < self->run_count);
     size_t at = self->heap_size++;
     for (; at && run_before(run, self->heap[(at - 1) / 2]); at = (at - 1) / 2)
         self->heap[at] = self->heap[(at - 1) / 2];
@@ -176,6 +177,7 @@ static void heap_push(sorter_t *self, sorted_run_t *run) {
 }
 
 static sorted_run_t *heap_pop(sorter_t *self) {
+    assert(self->heap_size > 0);
     sorted_run_t *first = self->heap[0];
     sorted_run_t *last = self->heap[--self->heap_size];
     size_t at = 0;

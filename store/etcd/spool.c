@@ -80,6 +80,7 @@ int spool_append(spool_t *self, slice_t bytes) {
             return rc ? rc : file_append(self, bytes);
     }
     buffer_append(&self->tail, bytes.data, bytes.size);
+    assert(self->tail.size <= TAIL_BYTES);
     return self->tail.failed ? DRAX_ENOMEM : 0;
 }
 

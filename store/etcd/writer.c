@@ -325,6 +325,7 @@ static int build_step(etcd_writer_t *self, bool values) {
 }
 
 static int build_begin(etcd_writer_t *self, buffer_t *out) {
+    assert(!self->builder);
     self->bucket = 0;
     self->builder = bolt_builder_new(self->layout.page_size, out);
     return self->builder ? sorter_rewind(self->sorter) : DRAX_ENOMEM;
@@ -373,6 +374,7 @@ void etcd_writer_destroy(etcd_writer_t **self) {
 }
 
 int etcd_writer_add(etcd_writer_t *self, slice_t chunk) {
+    assert(self->staging); /* etcd_writer_end was not called */
     return state_staging_add(self->staging, self->chunks++, chunk, state_chunk_last(chunk));
 }
 

@@ -13,6 +13,7 @@
  *
  * Invariant: after a crash at any step, the journal is either intact or is repaired again.
  */
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -103,6 +104,7 @@ static int last_segment_keep(recovery_t *self) {
 int repair_set_aside(recovery_t *self, size_t walked) {
     journal_t *journal = self->journal;
     search_t later = {.suffix = ".seg", .high = UINT64_MAX};
+    assert(journal->repair);
     if (!journal->last_index && !journal->reached)
         return DRAX_ECORRUPT; /* an empty log would look like that of a new node */
     if (walked) {
@@ -119,6 +121,7 @@ int repair_set_aside(recovery_t *self, size_t walked) {
 
 int repair_finish(recovery_t *self) {
     journal_t *journal = self->journal;
+    assert(journal->repair && journal->segment_count > 0);
     uint64_t first = journal->segments[0]->sequence;
     journal->damaged_upto = self->passed ? journal->last_index : 0;
     recovery_explain(self, "the log now begins after entry %" PRIu64 " and ends at entry %" PRIu64,

@@ -11,6 +11,7 @@
  *
  * Owns: these rules. Must not know: how an undamaged journal is opened (recovery.c).
  */
+#include <assert.h>
 #include <string.h>
 
 #include "store/journal/recovery.h"
@@ -81,6 +82,7 @@ bool salvage_resume(recovery_t *self, segment_t *segment) {
 }
 
 int salvage_walked(recovery_t *self, size_t *walked, int rc) {
+    assert(self->journal->salvage && *walked <= self->count);
     if (rc == 0 && self->sealed && *walked)
         return WALK_ENDED; /* the next segment is missing */
     if (rc != DRAX_ECORRUPT)

@@ -9,6 +9,7 @@
  */
 #include "store/journal/sync_note.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -123,6 +124,7 @@ void sync_note_put(sync_note_t *self, const sync_mark_t *mark) {
 }
 
 int sync_note_save(sync_note_t *self, const sync_mark_t *mark) {
+    assert(self->file); /* it is not mapped */
     sync_note_put(self, mark);
     return self->fs->pwritev(self->file, &(struct iovec){self->copy, FILE_BYTES}, 1, 0);
 }
@@ -142,6 +144,7 @@ static uint64_t last_checksum(const sync_note_t *self) {
 }
 
 int sync_note_clean_set(sync_note_t *self) {
+    assert(!self->file); /* it is mapped */
     self->words[CLEAN_WORD] = last_checksum(self);
     return sync_note_flush(self);
 }

@@ -173,6 +173,7 @@ bool principal_role_add(principal_t *self, slice_t role) {
     size_t at = role_position(self, role);
     memmove(self->roles + at + 1, self->roles + at, (self->role_count++ - at) * sizeof role);
     self->roles[at] = role;
+    assert(principal_has_role(self, role));
     return true;
 }
 
@@ -182,6 +183,7 @@ void principal_role_remove(principal_t *self, slice_t role) {
         return;
     size_t at = role_position(self, role);
     memmove(self->roles + at, self->roles + at + 1, (--self->role_count - at) * sizeof role);
+    assert(!principal_has_role(self, role)); /* it had the role only once */
 }
 
 /* ---- what a right covers ---- */

@@ -201,6 +201,7 @@ static int batch_grow(rebuild_t *self, slice_t key, slice_t value) {
 }
 
 static int pair_put(rebuild_t *self, slice_t key, slice_t value) {
+    assert(key.data[0] != PREFIX_META); /* meta_write comes last */
     state_pair_write(self->batch, key, value);
     return batch_grow(self, key, value);
 }

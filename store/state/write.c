@@ -6,6 +6,8 @@
  */
 #include "store/state/write.h"
 
+#include <assert.h>
+
 #include "broker/error.h"
 
 /* What a held lock's key demands of those who write it. The lock's token is its lease's number,
@@ -75,6 +77,7 @@ static int value_keep(state_t *self, const request_t *request, user_t *user, sli
 
 static int key_put(state_t *self, const request_t *request, user_t *user, life_t life,
                    outcome_t *out) {
+    assert(out->code == RPC_OK); /* invariant 1 */
     slice_t value = request->value;
     int rc = request->keep_value ? value_keep(self, request, user, &value) : 0;
     if (rc)
@@ -86,11 +89,13 @@ static int key_put(state_t *self, const request_t *request, user_t *user, life_t
     if (user->exists && user->record.locked)
         life = (life_t){.lease = user->record.lease, .locked = true};
     rc = user_put(self, user, value, life);
+    assert(self->meta.revision == self->change_revision); /* invariant 2 */
     out->index = out->revision = self->change_revision;
     return rc;
 }
 
 static int key_delete(state_t *self, user_t *user, outcome_t *out) {
+    assert(out->code == RPC_OK && user->exists); /* invariant 1 */
     uint64_t lock = user->record.locked ? user->record.lease : 0;
     int rc = user_delete(self, user, HISTORY_DELETE);
     if (rc == 0 && lock)

@@ -155,6 +155,7 @@ static damage_kind_t worst_damage(const storage_actor_t *self) {
 }
 
 void storage_damage_report(storage_actor_t *self) {
+    assert(self->damage.found == DAMAGE_NONE || self->damage.found == DAMAGE_UNREADABLE);
     damage_kind_t kind = worst_damage(self);
     if (!self->opened || kind == self->damage.reported)
         return;

@@ -15,9 +15,11 @@
  *     data directory is a copy is durable before anything overwrites the evidence.
  *  5. The record of a clean shutdown is gone from the disk before the node acknowledges anything.
  */
+#include <assert.h>
 #include <stdio.h>
 
 #include "actors/storage/internal.h"
+#include "broker/base/minmax.h"
 
 static bool ends_before(uint64_t term, uint64_t index, uint64_t other_term, uint64_t other_index) {
     return term < other_term || (term == other_term && index < other_index);
@@ -170,6 +172,7 @@ int storage_loss_find(storage_actor_t *self, bool used) {
         rc = vote_restore(self, &seen);
     if (rc == 0)
         storage_synced(self);
+    assert(rc || journal_term(self->journal) >= MAX_OF(was.term, seen.term)); /* invariant 3 */
     return rc;
 }
 

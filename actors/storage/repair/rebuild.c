@@ -8,6 +8,8 @@
  *
  * Invariant: the copy takes effect when CURRENT names it. Until then, the next start removes it.
  */
+#include <assert.h>
+
 #include "actors/storage/internal.h"
 #include "store/home/keyed.h"
 
@@ -119,6 +121,7 @@ static int copy_report(storage_actor_t *self, const state_rebuilt_t *copy) {
 }
 
 int storage_state_rebuild(storage_actor_t *self) {
+    assert(!self->state);
     rebuild_t rebuild = {.storage = self};
     state_rebuilt_t copy = {0};
     home_current_t next = self->current;

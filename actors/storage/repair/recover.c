@@ -30,6 +30,7 @@
  *  3. A state whose files are not continuous is served only after all of it has been read and has
  *     passed. A journal that may have lost entries is cut back only to such a state.
  */
+#include <assert.h>
 #include <stdio.h>
 
 #include "actors/storage/internal.h"
@@ -195,6 +196,7 @@ uint64_t storage_state_reached(storage_actor_t *self, uint64_t *term) {
 
 /* Creates an empty state in a new directory, to which the whole journal is then applied. */
 static int state_renew(storage_actor_t *self, sentence_t detail) {
+    assert(journal_first_index(self->journal) == 1); /* invariant 2 */
     state_close(&self->state);
     self->current = (home_current_t){.number = self->current.number + 1};
     int rc = storage_state_open(self, true, detail.text, detail.size);
@@ -316,6 +318,7 @@ static int records_check(storage_actor_t *self, sentence_t detail) {
 
 /* Takes the step that the damage note asks for (damage.h). The state must be open. */
 static int step_take(storage_actor_t *self, sentence_t detail) {
+    assert(self->state && !self->state_lost);
     home_step_t step = self->damage.note.step;
     if (step == HOME_STEP_NONE)
         return 0;

@@ -14,6 +14,8 @@
  *
  * Invariant: a pass counts for a request only if it began after that request.
  */
+#include <assert.h>
+
 #include "actors/storage/internal.h"
 
 #include "broker/base/minmax.h"
@@ -45,6 +47,7 @@ static int step(storage_actor_t *self, bool *derived_sound) {
     scrub_t *scrub = &self->scrub;
     payload_t *chunk = NULL;
     bool last = false;
+    assert(scrub->phase != SCRUB_FILES); /* the flusher writes files_code */
     int rc = scrub->files_code;
     if (rc == 0 && !scrub->snapshot)
         rc = state_snapshot_open(self->state, &scrub->snapshot);
@@ -85,6 +88,7 @@ static void pass_finish(storage_actor_t *self, int rc, bool derived_sound) {
         self->fatal = storage_rebuild_order(self);
     else if (self->damage.found != DAMAGE_NONE)
         storage_state_repaired(self, "the whole state can be read again");
+    assert(self->scrub.ended <= self->scrub.serves && self->scrub.serves <= self->scrub.requested);
     self->scrub.ended = self->scrub.serves;
     if (rc == 0 && derived_sound)
         self->scrub.passed = self->scrub.serves;
@@ -141,6 +145,8 @@ static void files_done(worker_job_t *job) {
 
 static void pass_begin(storage_actor_t *self) {
     scrub_t *scrub = &self->scrub;
+    /* A snapshot that was open already could be older than the requests. */
+    assert(scrub->phase == SCRUB_IDLE && !scrub->snapshot);
     scrub->phase = SCRUB_FILES;
     scrub->serves = scrub->requested;
     scrub->files_job = (worker_job_t){.run = files_run, .done = files_done};

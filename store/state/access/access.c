@@ -192,6 +192,7 @@ static why_t password_set(state_t *self, principal_t *user, slice_t hash) {
 }
 
 int access_record_replace(state_t *self, record_key_t *key, bool remove) {
+    assert(!self->changing); /* changes_undo does not restore self->principals */
     found_t at;
     int rc = state_lookup(self, record_key(key), &at);
     if (rc == 0)
@@ -331,6 +332,7 @@ int user_add_apply(state_t *self, const request_t *request, outcome_t *out) {
         return refuse(self, RPC_KEY_EXISTS, "there is a user of this name", out);
     if (self->principals.count >= LIMIT_USERS)
         return refuse(self, RPC_TOO_LARGE, "a cluster has 2048 users at most", out);
+    assert(self->command_id > PRINCIPAL_OPERATOR);
     principal_t user = {.id = self->command_id, .name = request->key};
     return grant_end(self, request, &user, out);
 }

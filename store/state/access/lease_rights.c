@@ -23,6 +23,11 @@ static void grant_skip(record_key_t *out, uint64_t lease, const right_t *grant, 
         out->bytes[out->size++] = key.size == grant->path.size ? 0 : '/' + 1;
 }
 
+static int skip_to(merge_t *walk, const record_key_t *next) {
+    assert(kv_key_compare(record_key(next), walk->key) > 0); /* so the search ends */
+    return merge_seek(walk, record_key(next));
+}
+
 /* Moves the walk past its key, or sets `*writable` to false. */
 static int key_pass(state_t *self, const principal_t *who, merge_t *walk, bool *writable) {
     uint64_t lease;
@@ -35,13 +40,13 @@ static int key_pass(state_t *self, const principal_t *who, merge_t *walk, bool *
     if (grant) {
         record_key_t next;
         grant_skip(&next, lease, grant, reach.key);
-        return merge_seek(walk, record_key(&next));
+        return skip_to(walk, &next);
     }
     run_end_t run;
     if (roles_write_run(&self->principals.roles, who, reach.key, &run)) {
         record_key_t next; /* after an endless run, that is the start of the next lease */
         record_key_lease_key(&next, lease + !run.size, (slice_t){run.bytes, run.size});
-        return merge_seek(walk, record_key(&next));
+        return skip_to(walk, &next);
     }
     user_t user;
     rc = user_head_load(self, reach.key, &user);

@@ -6,6 +6,8 @@
  * still be applied only once. So it keeps its "bare" name, which has no user id. No new request is
  * stored under a bare name, so all bare names have expired an hour later.
  */
+#include <assert.h>
+
 #include "store/state/internal.h"
 
 /* Sets `*found` if a record with this prefix has a bare name. Shorter names sort first, so it is
@@ -44,6 +46,7 @@ int owned_name(state_t *self, request_t *request, uint8_t scratch[RECORD_CLIENT_
         rc = session_knows(self, request->client, request->seq, &known);
     if (rc || known)
         return rc;
+    assert(self->author && request->client.size <= LIMIT_CLIENT_ID_BYTES);
     memset(scratch, 0, LIMIT_CLIENT_ID_BYTES);
     memcpy(scratch, request->client.data, request->client.size);
     scratch[LIMIT_CLIENT_ID_BYTES] = (uint8_t) request->client.size;

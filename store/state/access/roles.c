@@ -103,6 +103,7 @@ void roles_remove(roles_t *self, slice_t name) {
     role_node_t *node = node_find(self, name);
     if (!node)
         return;
+    assert(self->count > 0);
     RB_REMOVE(role_tree, &self->by_name, node);
     node_free(node);
     self->count--;
@@ -136,6 +137,7 @@ static bool grant_pass(search_t *self, const range_grant_t *grant) {
     int order = last.size ? kv_key_compare(last, self->at) : 1;
     if (order < (grant->single ? 0 : 1))
         return false;
+    assert(last.size < sizeof self->end->bytes); /* role_parse has checked it */
     memcpy(self->end->bytes, last.data, last.size);
     self->end->bytes[last.size] = 0; /* the first key after a single one */
     self->end->size = last.size + grant->single;

@@ -170,6 +170,7 @@ int lease_pair_find(merge_t *pairs, slice_t lease_key) {
 }
 
 void range_tombstones_written(range_tombstones_t *self, slice_t pair_key) {
+    assert(pair_key.size && pair_key.data[0] == PREFIX_USER);
     gaps_fill(&self->gaps, pair_key);
     for (size_t i = 0; i < self->count; i++) {
         range_tombstone_t *tombstone = self->items[i];

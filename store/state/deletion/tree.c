@@ -190,6 +190,7 @@ static int tree_apply(state_t *self, tree_t *tree) {
 }
 
 int tree_delete(state_t *self, const request_t *request, outcome_t *out) {
+    assert(self->applying);
     tree_t tree = {.first_lock = NO_LOCK};
     deletion_t deletion = {0};
     bool known = request_deletion(request, &deletion);

@@ -94,6 +94,7 @@ int bulk_load(state_t *self) {
 
 int bulk_key_keep(state_t *self, const user_t *user) {
     const range_tombstones_t *tombstones = &self->tombstones;
+    assert(tombstones->count > 0);
     slice_t pair_key = record_key(&user->key);
     const range_tombstone_t *tombstone =
         range_tombstones_first(tombstones, pair_key, &user->record);

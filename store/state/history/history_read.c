@@ -2,6 +2,7 @@
  *
  * Invariant: a page has all matching changes of a revision, each in the form asked for, or none.
  */
+#include <assert.h>
 #include <stdlib.h>
 
 #include "broker/base/minmax.h"
@@ -39,6 +40,7 @@ static bool page_full(const reading_t *self) {
 static int revision_drop(reading_t *self, uint64_t revision) {
     bool first = revision == self->query->from;
     if (revision == self->revision) {
+        assert(self->size <= self->out->size && self->count <= self->page->count);
         self->out->size = self->size;
         self->page->count = self->count;
     }

@@ -10,6 +10,8 @@
  *
  * Invariant: nothing is removed that a reader at state_history_first or later needs.
  */
+#include <assert.h>
+
 #include "broker/base/minmax.h"
 #include "store/bytes.h"
 #include "store/state/history/versions.h"
@@ -149,6 +151,7 @@ static int deletions_gather(trim_t *self, uint8_t prefix) {
 
 static int trim_run(trim_t *self) {
     state_t *state = self->state;
+    assert(!state->changing); /* changes_undo does not restore `oldest` */
     meta_history_t *history = &state->meta.history;
     bool records = oldest_goes(self);
     buffer_reset(&state->pairs);

@@ -6,6 +6,8 @@
  */
 #include "store/state/history/query_past.h"
 
+#include <assert.h>
+
 #include "broker/base/minmax.h"
 #include "store/state/history/history_bulk.h"
 #include "store/state/history/past_walk.h"
@@ -31,6 +33,7 @@ static int revision_check(const state_t *state, const request_t *request, buffer
 
 /* DRAX_ECOMPACTED: the change at `*lost` may have replaced a pair of the span without a version. */
 static int index_check(state_t *state, uint64_t revision, const span_t *span, uint64_t *lost) {
+    assert(!state->applying && revision <= state->meta.revision); /* see revision_check */
     *lost = state->meta.history.unindexed;
     return revision < *lost ? DRAX_ECOMPACTED : bulk_holes_check(state, revision, span, lost);
 }

@@ -1,6 +1,8 @@
 /* page.c: pairs into an answer, as many as a page holds. */
 #include "store/state/reads/page.h"
 
+#include <assert.h>
+
 #include "broker/error.h"
 
 page_t page_begin(state_t *self, const request_t *request) {
@@ -91,6 +93,7 @@ int page_add(page_t *self, slice_t key, slice_t bytes) {
 }
 
 void page_pack(const page_t *self, buffer_t *out) {
+    assert(!self->limit || self->count <= self->limit);
     pack_array(out, self->count);
     buffer_append(out, self->pairs->data, self->pairs->size);
 }

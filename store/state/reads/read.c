@@ -14,8 +14,11 @@ int state_query(state_t *self, const request_t *request, uint64_t time_ms, buffe
         return self->failed;
     assert(!self->applying && !self->changing);
     self->keys_left = UINT64_MAX;
-    return request->method == METHOD_TXN ? txn_answer(self, request, time_ms, out)
-                                         : query_answer(self, request, time_ms, out);
+    const uint64_t revision = self->meta.revision, digest = self->meta.digest;
+    int rc = request->method == METHOD_TXN ? txn_answer(self, request, time_ms, out)
+                                           : query_answer(self, request, time_ms, out);
+    assert(self->meta.revision == revision && self->meta.digest == digest);
+    return rc;
 }
 
 int state_query_slice(state_t *self, const request_t *request, uint64_t time_ms, uint64_t effort,

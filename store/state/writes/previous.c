@@ -62,6 +62,7 @@ static bool result_storable(state_t *self, const request_t *request, const buffe
 int previous_apply(state_t *self, write_handler_t *handler, const request_t *request,
                    outcome_t *out, buffer_t *answer) {
     assert(request->method == METHOD_PUT || request->method == METHOD_DELETE_RANGE);
+    const uint64_t digest = self->meta.digest;
     buffer_t previous = {0};
     bool too_large = false;
     int rc = request->method == METHOD_PUT ? replaced_pack(self, request, &previous)
@@ -79,6 +80,7 @@ int previous_apply(state_t *self, write_handler_t *handler, const request_t *req
     } else if (rc == 0) {
         rc = handler(self, request, out);
     }
+    assert(rc || out->code == RPC_OK || self->meta.digest == digest);
     if (rc == 0 && out->code == RPC_OK) {
         result_write(request, out, &previous, answer);
         out->written = true;
