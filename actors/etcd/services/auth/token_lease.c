@@ -9,7 +9,7 @@
 #define TOKEN_RENEWALS_MAX                                                                         \
     1024u /* under way; a token that finds no room is shared at its next use */
 
-static void lease_request_encode(encoder_t *out, method_t method, int64_t lease) {
+static void alias_request_encode(encoder_t *out, method_t method, int64_t lease) {
     encode_method(out, method, 1);
     encode_alias(out, lease);
     encode_options(out);
@@ -70,7 +70,7 @@ bool token_lease_renew(void *hint, const token_t *token, int64_t lease) {
     self->requester.sender = token_sender(token);
     LIST_INSERT_HEAD(&context->token_renewals, self, link);
     context->token_renewal_count++;
-    lease_request_encode(&self->request.body, METHOD_LEASE_KEEPALIVE, lease);
+    alias_request_encode(&self->request.body, METHOD_LEASE_KEEPALIVE, lease);
     renewal_send(self, keepalive_answered);
     return true;
 }
@@ -178,6 +178,6 @@ void token_lease_ask(context_t *context, call_t *call, const ProtobufCMessage *r
     if (takes_many_requests(call) && !request_copy(self, request))
         return;
     call_pause(call, true);
-    lease_request_encode(&self->task.request.body, METHOD_LEASE_GET, lease);
+    alias_request_encode(&self->task.request.body, METHOD_LEASE_GET, lease);
     task_ask(&self->task, NATIVE_REPEATABLE, lookup_answered);
 }

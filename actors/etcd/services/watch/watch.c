@@ -35,13 +35,20 @@
 #define NO_WATCH_ID (-1)
 #define TOO_MANY_TEXT "drax: too many watches"
 
+typedef enum {
+    WATCHER_CREATING, /* the client has not been told of it yet */
+    WATCHER_ACTIVE,
+    WATCHER_SUSPENDED /* it is in the stream's list of that name, and gets no credit */
+} watcher_state_t;
+
 typedef struct watcher {
     struct watch_stream *stream;
     upstream_watch_t upstream;
     event_options_t options;
-    bool progress_notify, suspended;
+    watcher_state_t state;
+    bool progress_notify;
     uint64_t start_revision;   /* as requested */
-    uint64_t created_revision; /* 0 until the client has been told of the watcher */
+    uint64_t created_revision; /* the store's, when the client was told of the watcher */
     uint64_t sent_ms;          /* the time of its last response */
     size_t kept_bytes;
     RB_ENTRY(watcher) by_id;
@@ -220,7 +227,7 @@ static void watcher_free(watcher_t *self) {
     watch_stream_t *stream = self->stream;
     metric_t *watches = &stream->task.context->stats->watches;
     upstream_watch_close(&self->upstream);
-    if (self->suspended)
+    if (self->state == WATCHER_SUSPENDED)
         TAILQ_REMOVE(&stream->suspended, self, in_suspended);
     RB_REMOVE(watcher_tree, &stream->watchers, self);
     assert(stream->count > 0);
@@ -234,6 +241,7 @@ static void watcher_announce(watcher_t *self, uint64_t revision) {
     Etcd__WatchResponse response = response_of(self->options.watch_id);
     response.created = true;
     response_send(self->stream, response, revision);
+    self->state = WATCHER_ACTIVE;
     self->created_revision = revision;
     if (!self->start_revision && revision > self->stream->sent_revision)
         self->stream->sent_revision = revision;
@@ -245,20 +253,22 @@ static void watcher_announce(watcher_t *self, uint64_t revision) {
 
 /* Gives the watcher credit, now or when the stream has drained. */
 static void watcher_continue(watcher_t *self) {
-    if (self->suspended)
+    assert(self->state != WATCHER_CREATING);
+    if (self->state == WATCHER_SUSPENDED)
         return;
-    self->suspended = call_congested(self->stream->task.call);
-    if (self->suspended)
+    if (call_congested(self->stream->task.call)) {
+        self->state = WATCHER_SUSPENDED;
         TAILQ_INSERT_TAIL(&self->stream->suspended, self, in_suspended);
-    else
+    } else {
         upstream_watch_resume(&self->upstream);
+    }
 }
 
 static void watcher_opened(void *hint, uint64_t revision) {
     watcher_t *self = hint;
     self->stream->progress.outdated = true;
     self->options.compacted = self->upstream.compacted_start;
-    if (self->created_revision)
+    if (self->state != WATCHER_CREATING)
         return;
     watcher_announce(self, revision);
     watcher_continue(self);
@@ -306,7 +316,7 @@ static void watcher_changed(void *hint, elements_t changes, uint64_t from) {
 }
 
 static void watcher_compacted(watcher_t *self, uint64_t compacted) {
-    if (!self->created_revision)
+    if (self->state == WATCHER_CREATING)
         watcher_announce(self, self->stream->task.context->node.revision);
     Etcd__WatchResponse response = response_of(self->options.watch_id);
     response.canceled = true;
@@ -316,7 +326,7 @@ static void watcher_compacted(watcher_t *self, uint64_t compacted) {
 
 static void watcher_refused(watcher_t *self, const native_answer_t *refusal) {
     watch_stream_t *stream = self->stream;
-    int64_t id = self->created_revision ? self->options.watch_id : NO_WATCH_ID;
+    int64_t id = self->state == WATCHER_CREATING ? NO_WATCH_ID : self->options.watch_id;
     if (refusal->code == RPC_PERMISSION_DENIED) {
         denial_send(stream, id, task_failure(&stream->task, refusal));
     } else {
@@ -327,7 +337,8 @@ static void watcher_refused(watcher_t *self, const native_answer_t *refusal) {
             call_log_refusal(stream->task.call, reason);
         refusal_send(stream, id, reason);
     }
-    stream->creating = stream->creating && self->created_revision;
+    if (self->state == WATCHER_CREATING)
+        stream->creating = false;
     pause_update(stream);
 }
 
@@ -487,8 +498,8 @@ static void suspended_resume(void *hint) {
             return;
         }
         TAILQ_REMOVE(&self->suspended, watcher, in_suspended);
-        assert(watcher->suspended);
-        watcher->suspended = false;
+        assert(watcher->state == WATCHER_SUSPENDED);
+        watcher->state = WATCHER_ACTIVE;
         upstream_watch_resume(&watcher->upstream);
     }
 }
