@@ -80,7 +80,6 @@ typedef struct stream {
         bool claimed; /* the next output is what it was made for */
     } reservation;    /* call_reserve */
 
-    input_state_t input;
     buffer_t in;
     size_t in_used;    /* the bytes before this offset have been delivered */
     size_t announced;  /* the size of the whole body, if the head has named it */
@@ -88,12 +87,13 @@ typedef struct stream {
     uint64_t input_ms; /* when input last arrived */
     jsonpb_scan_t scan;
     arena_t arena;
+    input_state_t input;
     bool paused; /* by the services */
 
-    output_state_t output;
     STAILQ_HEAD(, chunk) out;
     size_t out_bytes;  /* the whole size of the chunks in `out` */
     uint64_t moved_ms; /* when the client last took some, or there was none */
+    output_state_t output;
     parts_t parts;
     size_t parts_left; /* gRPC: the bytes of the response that are still to come */
     jsonpb_parts_t json_parts;
