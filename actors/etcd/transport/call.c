@@ -9,19 +9,12 @@ static stream_t *stream_of(call_t *call) {
     return (stream_t *) call;
 }
 
-static void prefix_write(uint8_t *data, size_t size) {
-    assert(size <= UINT32_MAX);
-    data[0] = 0;
-    for (unsigned i = 1; i < GRPC_PREFIX_BYTES; i++)
-        data[i] = (uint8_t) (size >> 8 * (GRPC_PREFIX_BYTES - 1 - i));
-}
-
 static void grpc_send(stream_t *self, const ProtobufCMessage *response) {
     size_t size = protobuf_c_message_get_packed_size(response);
     uint8_t *data = stream_output(self, GRPC_PREFIX_BYTES + size);
     if (!data)
         return;
-    prefix_write(data, size);
+    grpc_prefix_write(data, size);
     (void) protobuf_c_message_pack(response, data + GRPC_PREFIX_BYTES);
 }
 
@@ -115,7 +108,7 @@ bool call_set_size(call_t *self, uint64_t rest_bytes) {
     uint64_t size = stream->out_bytes - GRPC_PREFIX_BYTES + rest_bytes;
     if (size > call_max_response(self))
         return false;
-    prefix_write(STAILQ_FIRST(&stream->out)->data, (size_t) size);
+    grpc_prefix_write(STAILQ_FIRST(&stream->out)->data, (size_t) size);
     stream->parts = PARTS_FLOWING;
     stream->parts_left = (size_t) rest_bytes;
     stream->moved_ms = stream->server->now_ms;

@@ -17,6 +17,7 @@
 
 #include "actors/etcd/transport/etcd.pb-c.h"
 #include "actors/etcd/transport/methods.h"
+#include "broker/base/grpc.h"
 
 /* A call with at least this many unsent bytes is congested. */
 #define CALL_CONGESTED_BYTES ((size_t) 256 << 10)
@@ -24,27 +25,6 @@
 #define CALL_TOKEN_BYTES 320u
 #define CALL_NAME_BYTES 65u
 #define CALL_PEER_BYTES 46u
-
-typedef enum {
-    GRPC_OK = 0,
-    GRPC_CANCELLED = 1,
-    GRPC_UNKNOWN = 2,
-    GRPC_INVALID_ARGUMENT = 3,
-    GRPC_DEADLINE_EXCEEDED = 4,
-    GRPC_NOT_FOUND = 5,
-    GRPC_ALREADY_EXISTS = 6,
-    GRPC_PERMISSION_DENIED = 7,
-    GRPC_RESOURCE_EXHAUSTED = 8,
-    GRPC_FAILED_PRECONDITION = 9,
-    GRPC_ABORTED = 10,
-    GRPC_OUT_OF_RANGE = 11,
-    GRPC_UNIMPLEMENTED = 12,
-    GRPC_INTERNAL = 13,
-    GRPC_UNAVAILABLE = 14,
-    GRPC_DATA_LOSS = 15,
-    GRPC_UNAUTHENTICATED = 16,
-    GRPC_CODE_END
-} grpc_code_t;
 
 typedef struct call {
     etcd_method_t method;

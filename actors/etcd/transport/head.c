@@ -59,7 +59,7 @@ static bool content_is_grpc(slice_t type) {
     const uint8_t *parameters = type.size ? memchr(type.data, ';', type.size) : NULL;
     if (parameters)
         type.size = (size_t) (parameters - type.data);
-    return is(type, "application/grpc") || is(type, "application/grpc+proto");
+    return is(type, GRPC_CONTENT_TYPE) || is(type, "application/grpc+proto");
 }
 
 /* Stores "?" for a value that would be cut, because its start alone must not pass for it. */

@@ -222,7 +222,7 @@ static void response_begin(connection_t *connection, stream_t *stream) {
     headers.count = 0;
     if (stream->format == FORMAT_GRPC) {
         header_add(&headers, ":status", "200", false);
-        header_add(&headers, "content-type", "application/grpc", false);
+        header_add(&headers, "content-type", GRPC_CONTENT_TYPE, false);
         if (empty) {
             header_add(&headers, "grpc-accept-encoding", "identity,gzip", false);
             outcome_add(&headers, &stream->outcome);

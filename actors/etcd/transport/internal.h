@@ -25,9 +25,6 @@
 #include "actors/etcd/transport/tls/tls.h"
 #include "broker/pack/pack.h"
 
-/* Each gRPC message starts with `compressed:u8 size:u32`, big-endian. */
-#define GRPC_PREFIX_BYTES 5u
-
 /* One response message, or the body of an error. */
 typedef struct chunk {
     STAILQ_ENTRY(chunk) link;

@@ -150,15 +150,13 @@ static bool grpc_frame(stream_t *self, frame_t *out, problem_t *problem) {
     *out = (frame_t){.begun = rest.size > 0};
     if (rest.size < GRPC_PREFIX_BYTES)
         return true;
-    size_t size = 0;
-    for (unsigned i = 1; i < GRPC_PREFIX_BYTES; i++)
-        size = size << 8 | rest.data[i];
+    size_t size = grpc_prefix_size(rest.data);
     if (size > grpc_max_bytes(self))
         return too_large(self, problem);
     out->most = GRPC_PREFIX_BYTES + size;
     out->size = rest.size >= out->most ? out->most : 0;
     out->message = (slice_t){rest.data + GRPC_PREFIX_BYTES, size};
-    out->compressed = rest.data[0] != 0;
+    out->compressed = grpc_prefix_compressed(rest.data);
     return true;
 }
 

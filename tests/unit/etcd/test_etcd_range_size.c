@@ -13,7 +13,6 @@
 
 #define WAIT_STEPS 60000
 #define MESSAGE_BYTES 1024u
-#define GRPC_PREFIX_BYTES 5u
 #define REFUSAL "grpc-status: 8\ngrpc-message: drax: the response would have more than 2 GiB"
 
 typedef struct fixture {
@@ -133,11 +132,10 @@ static exchange_t *range_run(fixture_t *self, uint64_t value_bytes) {
 
 /* The size with which the response begins. The call is cancelled, to free its memory. */
 static uint64_t announced_bytes(exchange_t *call) {
-    uint32_t size;
     assert_true(!call->closed && call->body.size > GRPC_PREFIX_BYTES);
-    memcpy(&size, call->body.data + 1, sizeof size);
+    size_t size = grpc_prefix_size(call->body.data);
     exchange_cancel(call);
-    return be32toh(size);
+    return size;
 }
 
 static void the_largest_response_is_sent_and_one_byte_more_is_refused(void **state) {
