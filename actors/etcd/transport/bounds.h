@@ -57,6 +57,10 @@
 #define BOUND_LINGER_MS 5000u
 /* A client that moves nothing for this long has stalled, and is cut off if memory is needed. */
 #define BOUND_STALL_MS 3000u
+/* A client may not read while it processes what it has received. So it gets a second more for each
+ * time that its connection has read this many bytes, up to a maximum. */
+#define BOUND_STALL_BYTES_PER_S 16000000u
+#define BOUND_STALL_MAX_MS 15000u
 /* After this time, an idle connection or call must make room for another client. */
 #define BOUND_GRACE_MS 1000u
 /* How often the times above and the deadlines of calls are checked. */

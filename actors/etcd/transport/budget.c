@@ -145,6 +145,7 @@ static void wait_begin(budget_t *self, budget_share_t *share, budget_pool_t pool
     share->pool = pool;
     share->wanted = more;
     self->waiting++;
+    self->wanting[pool]++;
 }
 
 bool budget_ask(budget_t *self, budget_share_t *share, budget_pool_t pool, size_t more) {
@@ -170,8 +171,9 @@ void budget_withdraw(budget_t *self, budget_share_t *share) {
     if (!share->wanted)
         return;
     share->wanted = 0;
-    assert(self->waiting > 0);
+    assert(self->waiting > 0 && self->wanting[share->pool] > 0);
     self->waiting--;
+    self->wanting[share->pool]--;
     self->changed = true;
     TAILQ_REMOVE(&self->line, share, link);
 }

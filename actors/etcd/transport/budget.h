@@ -65,6 +65,7 @@ typedef struct budget {
     holding_t used;
     TAILQ_HEAD(, budget_share) line;
     size_t waiting;                  /* shares in the line */
+    size_t wanting[BUDGET_POOLS];    /* those of them that wait for each pool */
     bool blocked[BUDGET_POOLS];      /* a share in the line lacks only room */
     bool changed;                    /* since budget_grant has gone through the line */
     const budget_share_t *overdrawn; /* rule 4 */

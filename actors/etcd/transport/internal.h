@@ -160,6 +160,7 @@ struct connection {
     budget_share_t share; /* its user is that of its oldest call */
     holding_t held;       /* with its streams */
     uint64_t buffered_ms; /* since when it has had input or output that has not moved */
+    uint64_t read_bytes;  /* of all responses */
     uint64_t read_ms;     /* when its client last read a part of a response */
     uint64_t sent_ms;     /* when its client last sent a part of a request */
 

@@ -6,8 +6,8 @@
  * Invariants
  *  1. A call that waits for more than it was granted gives that up, because two such calls could
  *     wait for each other. In return it is first in line.
- *  2. A call is cut off only while memory is short, and only if its client has taken none of its
- *     response, or has sent none of the rest of its request, for BOUND_STALL_MS.
+ *  2. A call is cut off only while others need its memory, and only if its client has taken none of
+ *     its response, or has sent none of the rest of its request, for at least BOUND_STALL_MS.
  */
 #include <stddef.h>
 
@@ -94,20 +94,26 @@ bool memory_buffers_full(const server_t *server) {
     return budget->used.bytes[BUDGET_BUFFERS] > budget_size(budget, BUDGET_BUFFERS);
 }
 
-static bool is_short(const server_t *server) {
-    const budget_t *budget = &server->budget;
-    return budget->waiting || memory_buffers_full(server) ||
+/* Requests and responses have a pool each, and input that is not admitted yet shrinks both. */
+static bool is_memory_needed(const stream_t *self) {
+    const budget_t *budget = budget_of(self);
+    const size_t *held = self->share.held.bytes;
+    return (held[BUDGET_REQUESTS] && budget->wanting[BUDGET_REQUESTS]) ||
+           (held[BUDGET_RESPONSES] && budget->wanting[BUDGET_RESPONSES]) ||
+           (held[BUDGET_UPLOADS] && budget->waiting) || memory_buffers_full(self->server) ||
            budget->used.bytes[BUDGET_UPLOADS] > budget_size(budget, BUDGET_UPLOADS) / 2;
 }
 
 static bool is_reading_stalled(const stream_t *self) {
     const connection_t *connection = self->connection;
     uint64_t now_ms = self->server->now_ms;
+    uint64_t earned_ms = connection->read_bytes / BOUND_STALL_BYTES_PER_S * 1000;
+    uint64_t pause_ms = MIN_OF(BOUND_STALL_MS + earned_ms, BOUND_STALL_MAX_MS);
     if (self->out_bytes <= BOUND_SMALL_BYTES || !stream_ready(self) ||
-        now_ms < self->moved_ms + BOUND_STALL_MS)
+        now_ms < self->moved_ms + pause_ms)
         return false;
     /* The streams of a slow connection take turns, so one of them may not move for long. */
-    return now_ms >= connection->read_ms + BOUND_STALL_MS ||
+    return now_ms >= connection->read_ms + pause_ms ||
            (connection->protocol->blocks && connection->protocol->blocks(connection, self));
 }
 
@@ -133,7 +139,7 @@ void memory_sweep(stream_t *self) {
     /* It takes two sweeps, because this process itself may have stood still before the first. */
     bool unread = is_reading_stalled(self), was_stalled = self->stalled;
     self->stalled = unread || is_sending_stalled(self);
-    if (!self->stalled || !was_stalled || !is_short(server))
+    if (!self->stalled || !was_stalled || !is_memory_needed(self))
         return;
     server_evicted(server, unread ? "cut off a call whose client has stopped reading"
                                   : "cut off a call whose client has stopped sending");

@@ -358,6 +358,7 @@ void stream_consume(stream_t *self, size_t size) {
     chunk_t *chunk = STAILQ_FIRST(&self->out);
     assert(chunk && size <= chunk->size - chunk->sent);
     chunk->sent += size;
+    self->connection->read_bytes += size;
     self->moved_ms = self->connection->read_ms = self->server->now_ms;
     if (chunk->sent < chunk->size)
         return;

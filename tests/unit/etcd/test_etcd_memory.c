@@ -224,6 +224,42 @@ static void only_a_reader_that_has_stopped_is_cut_off(void **state) {
     assert_contains(port->logged, "stopped reading");
 }
 
+static void sweeps_run(port_t *port, unsigned ms) {
+    for (unsigned passed_ms = 0; passed_ms < ms; passed_ms += BOUND_SWEEP_MS)
+        port_wait(port, BOUND_SWEEP_MS);
+}
+
+static void a_reader_is_not_cut_off_for_writers_that_wait(void **state) {
+    port_t *port = *state;
+    exchange_t *paused = stalled_reply(client_new(port), MIB);
+    for (unsigned i = 0; i < 3; i++) {
+        client_t *writer = client_new(port);
+        upload(writer, NULL, 0);
+        upload(writer, NULL, 0);
+    }
+    sweeps_run(port, 2 * BOUND_STALL_MAX_MS);
+    assert_true(waiting(port) > 0);
+    exchange_resume(paused);
+    assert_contains(paused->headers, SUCCESS);
+}
+
+static void a_client_that_has_read_much_may_pause_for_longer(void **state) {
+    port_t *port = *state;
+    client_t *client = client_new(port);
+    for (unsigned i = 0; i < 100; i++) {
+        exchange_t *read = stalled_reply(client, 2 * MIB);
+        exchange_resume(read);
+        assert_contains(read->headers, SUCCESS);
+    }
+    exchange_t *paused = stalled_reply(client, 2 * MIB);
+    exchange_put(client_new(port));
+    assert_false(call_reserve(port->call, MIB));
+    sweeps_run(port, BOUND_STALL_MAX_MS);
+    assert_false(paused->closed);
+    port_wait(port, BOUND_SWEEP_MS);
+    assert_contains(paused->headers, UNAVAILABLE);
+}
+
 static void a_write_whose_result_is_lost_is_not_to_be_repeated(void **state) {
     port_t *port = *state;
     exchange_t *exchange = exchange_put(client_new(port));
@@ -349,6 +385,8 @@ int main(void) {
         PORT_TEST(a_slow_connection_leaves_room_for_others),
         PORT_TEST(a_response_that_is_larger_than_the_pool_gets_its_turn),
         PORT_TEST(only_a_reader_that_has_stopped_is_cut_off),
+        PORT_TEST(a_reader_is_not_cut_off_for_writers_that_wait),
+        PORT_TEST(a_client_that_has_read_much_may_pause_for_longer),
         PORT_TEST(a_write_whose_result_is_lost_is_not_to_be_repeated),
         PORT_TEST(a_reservation_that_is_never_used_ends),
         PORT_TEST(calls_that_collect_results_do_not_wait_for_each_other_forever),
