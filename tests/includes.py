@@ -11,7 +11,8 @@ import sys
 # What each folder shows to others.
 SHOWS = {
     "include": "drax drax_node",
-    "broker/base": "array clock minmax outfile protobuf utf8 web_user",
+    "broker/base": "array base64 clock etcd_signature grpc minmax outfile protobuf root_role slice utf8 varint"
+                   " web_user",
     "broker": "address curve error lateness limits location log lookup memory thread",
     "broker/text": "flag text zpl",
     "broker/x509": "chain",
@@ -19,7 +20,7 @@ SHOWS = {
     "broker/keys": "handshake keys local",
     "broker/pack": "map pack payload unpack",
     "broker/message": "block codec message past proxy roster sender share",
-    "broker/rpc": "members rpc",
+    "broker/rpc": "client members rpc",
     "broker/stats": "exposition stats",
     "broker/link": "endpoint link monitor queue zap",
     "broker/config": "config",
@@ -34,23 +35,23 @@ SHOWS = {
     "store/etcd": "conversion reader writer",
     "store/home": "accept claim contents etcd_data home keyed restore saved shadow",
     "actors": "actor",
-    "actors/raft/core": "raft",
+    "actors/raft/core": "raft rtt",
     "actors/raft": "raft_actor",
     "actors/storage": "salvage storage_actor worker",
     "actors/gateway": "envelope gateway_actor",
     "actors/life": "life loop",
-    "actors/draxd": "companion",
-    "actors/etcd/transport": "call certificates methods server",
+    "actors/draxd": "helper_process",
+    "actors/etcd/transport": "call certificates etcd.pb-c methods server",
     "actors/etcd/services": "services",
     "actors/etcd": "",
     "actors/node": "",
     "cli/libdrax": "",
     "cli/drax-cli": "cli interrupt",
-    "cli/drax-cli/text": "format json keylist records words",
+    "cli/drax-cli/text": "format json keylist records request_options words",
     "cli/drax-cli/bench": "bench",
     "cli/drax-cli/commands": "",
     "cli/drax-cli/doctor": "doctor",
-    "cli/survey": "backups survey",
+    "cli/status": "backups collector json_path",
     "cli/drax-web": "",
 }
 
@@ -99,10 +100,10 @@ MAY_SEE = {
     "cli/drax-cli": "include broker/text cli/drax-cli/text",
     "cli/drax-cli/text": "include broker/text",
     "cli/drax-cli/bench": "include cli/drax-cli cli/drax-cli/text",
-    "cli/drax-cli/commands": "include broker/text broker/x509 broker/password cli/drax-cli cli/drax-cli/text cli/drax-cli/bench cli/drax-cli/doctor cli/survey",
-    "cli/drax-cli/doctor": "include cli/drax-cli/text cli/survey",
-    "cli/survey": "include cli/drax-cli/text",
-    "cli/drax-web": "include broker broker/keys broker/config broker/stats cli/survey cli/drax-cli/text",
+    "cli/drax-cli/commands": "include actors/etcd/transport broker/text broker/x509 broker/password cli/drax-cli cli/drax-cli/text cli/drax-cli/bench cli/drax-cli/doctor cli/status",
+    "cli/drax-cli/doctor": "include cli/drax-cli/text cli/status",
+    "cli/status": "include cli/drax-cli/text",
+    "cli/drax-web": "include broker broker/keys broker/config broker/stats cli/status cli/drax-cli/text",
 }
 
 CORE = "actors/raft/core"
