@@ -3,6 +3,8 @@
 
 #include <assert.h>
 
+#include "broker/rpc/client.h"
+
 static int watch_compare(const upstream_watch_t *left, const upstream_watch_t *right) {
     return (left->id > right->id) - (left->id < right->id);
 }
@@ -13,11 +15,7 @@ RB_GENERATE_INTERNAL(upstream_watch_tree, upstream_watch, link, watch_compare,
 static void cancel_post(upstream_watches_t *self, const requester_t *requester, uint64_t id) {
     buffer_t *out = &self->message;
     buffer_reset(out);
-    pack_array(out, 4);
-    pack_uint(out, RPC_REQUEST);
-    pack_uint(out, 0);
-    pack_str(out, method_name(METHOD_WATCH_CANCEL));
-    pack_array(out, 1);
+    rpc_request_begin(out, 0, METHOD_WATCH_CANCEL, 1);
     pack_uint(out, id);
     native_post(self->native, requester, out);
 }
