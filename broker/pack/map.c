@@ -9,6 +9,9 @@
 #define FIXMAP_MAX_COUNT 15u
 #define MAP16 0xdeu
 #define MAP16_COUNT_BYTES 2u
+/* The header of a short string, which includes its length. */
+#define FIXSTR 0xa0u
+#define FIXSTR_MAX_BYTES 31u
 
 map_t map_begin(buffer_t *out) {
     map_t self = {.out = out, .header_at = out->size};
@@ -36,6 +39,20 @@ static void header_write(const map_t *self) {
     header[2] = (uint8_t) self->count;
 }
 
+/* As pack_str, in one step, which saves as much time as the counting costs. */
+static void name_write(buffer_t *out, const char *name) {
+    size_t size = strlen(name);
+    if (size > FIXSTR_MAX_BYTES) {
+        pack_str(out, name);
+        return;
+    }
+    uint8_t *room = buffer_extend(out, 1 + size);
+    if (room) {
+        room[0] = (uint8_t) (FIXSTR | size);
+        memcpy(room + 1, name, size); /* NOLINT(bugprone-not-null-terminated-result) */
+    }
+}
+
 buffer_t *map_entry(map_t *self, const char *name) {
     assert(self->count < UINT16_MAX);
     assert(self->out->failed || self->header_at < self->out->size);
@@ -44,7 +61,7 @@ buffer_t *map_entry(map_t *self, const char *name) {
     self->count++;
     if (!self->out->failed)
         header_write(self);
-    pack_str(self->out, name);
+    name_write(self->out, name);
     return self->out;
 }
 
