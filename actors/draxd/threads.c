@@ -12,6 +12,7 @@
 #include "actors/draxd/pid.h"
 #include "actors/draxd/process.h"
 #include "actors/draxd/watchdog.h"
+#include "broker/base/minmax.h"
 
 #define THREAD_COUNT 3
 
@@ -97,7 +98,7 @@ static int threads_turn(void *hint, uint64_t now_ms) {
 static uint64_t threads_deadline(const void *hint, uint64_t now_ms) {
     const threads_t *self = hint;
     uint64_t heartbeat_ms = self->actors[0].heartbeat_ms, check_ms = memory_deadline(&self->memory);
-    return heartbeat_ms && now_ms + heartbeat_ms < check_ms ? now_ms + heartbeat_ms : check_ms;
+    return heartbeat_ms ? MIN_OF(now_ms + heartbeat_ms, check_ms) : check_ms;
 }
 
 /* ---- starting and stopping ---- */

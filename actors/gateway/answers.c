@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "actors/gateway/internal.h"
+#include "broker/base/minmax.h"
 #include "broker/limits.h"
 #include "broker/message/proxy.h"
 
@@ -186,5 +187,5 @@ void gateway_client_gone(gateway_actor_t *self, account_t *account) {
 /* Adds a millisecond so that the wait never ends early, because `now_ms` is rounded down. */
 uint64_t gateway_wait_end(const request_t *request, uint64_t now_ms) {
     uint64_t end_ms = now_ms + (request->wait_ms != 0);
-    return request->wait_ms > LIMIT_INTEGER - end_ms ? LIMIT_INTEGER : end_ms + request->wait_ms;
+    return end_ms + MIN_OF(request->wait_ms, LIMIT_INTEGER - end_ms);
 }

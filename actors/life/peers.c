@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "broker/base/clock.h"
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "broker/link/endpoint.h"
 #include "broker/link/link.h"
@@ -254,10 +255,10 @@ static uint64_t peers_deadline(const void *hint, uint64_t now_ms) {
     (void) now_ms;
     for (size_t i = 0; i < self->count; i++) {
         const peer_t *peer = self->items[i];
-        if (lookup_wanted(peer) && peer->lookup_ms < at_ms)
-            at_ms = peer->lookup_ms;
-        if (peer->refused_ms && peer->handshake_ms < at_ms)
-            at_ms = peer->handshake_ms;
+        if (lookup_wanted(peer))
+            at_ms = MIN_OF(peer->lookup_ms, at_ms);
+        if (peer->refused_ms)
+            at_ms = MIN_OF(peer->handshake_ms, at_ms);
     }
     return at_ms;
 }

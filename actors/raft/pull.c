@@ -92,8 +92,7 @@ static void window_widen(pull_t *self, const payload_t *chunk) {
     uint64_t usual_bytes = (uint64_t) SNAPSHOT_WINDOW * SNAPSHOT_CHUNK_BYTES;
     uint64_t most = usual_bytes / (payload_size(chunk) + 1);
     most = MIN_OF(most, SNAPSHOT_WINDOW);
-    self->window = self->window < most ? self->window + 1 : most;
-    self->window += !self->window;
+    self->window = MAX_OF(MIN_OF(self->window + 1, most), 1u);
 }
 
 void raft_pull_chunk(raft_actor_t *self, message_t *message, uint64_t now_ms) {

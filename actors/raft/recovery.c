@@ -5,11 +5,11 @@
 #include <assert.h>
 
 #include "actors/raft/internal.h"
+#include "broker/base/minmax.h"
 
 /* The index that `draxd accept-loss` expects after a possible loss (store/home/accept.h). */
 static unsigned long long accept_index(const raft_actor_t *self) {
-    uint64_t last = raft_last_index(self->core);
-    return last ? last : 1;
+    return MAX_OF(raft_last_index(self->core), 1u);
 }
 
 static const char *doubt_cause(const raft_actor_t *self) {

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "broker/base/clock.h"
+#include "broker/base/minmax.h"
 
 static stats_t *stats_map(int fd) {
     void *memory = mmap(NULL, sizeof(stats_t), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
@@ -46,7 +47,7 @@ uint64_t stats_now_us(const stats_t *self) {
 void timing_add(timing_t *self, uint64_t took_us) {
     uint64_t steps = took_us ? (took_us - 1) / TIMING_FIRST_US : 0;
     unsigned bucket = steps ? 64u - (unsigned) __builtin_clzll(steps) : 0;
-    metric_add(&self->buckets[bucket < TIMING_BUCKETS ? bucket : TIMING_BUCKETS - 1], 1);
+    metric_add(&self->buckets[MIN_OF(bucket, TIMING_BUCKETS - 1)], 1);
     metric_add(&self->sum_us, took_us);
 }
 

@@ -3,6 +3,7 @@
 
 #include "broker/base/clock.h"
 #include "broker/base/minmax.h"
+#include "broker/pack/map.h"
 #include "broker/stats/stats.h"
 
 typedef struct served {
@@ -64,32 +65,23 @@ static void unreached_pack(const stats_raft_t *raft, buffer_t *out) {
 }
 
 static void settings_pack(const stats_t *self, buffer_t *out) {
-    pack_map(out, self->setting_count);
-    for (size_t i = 0; i < self->setting_count; i++) {
-        pack_str(out, self->settings[i].name);
-        pack_str(out, self->settings[i].value);
-    }
+    map_t map = map_begin(out);
+    for (size_t i = 0; i < self->setting_count; i++)
+        map_str(&map, self->settings[i].name, self->settings[i].value);
 }
 
 static void etcd_pack(const stats_etcd_t *etcd, buffer_t *out) {
-    pack_map(out, 10);
-    pack_str(out, "running");
-    pack_bool(out, metric_get(&etcd->process.running) != 0);
-    pack_str(out, "restarts");
-    pack_uint(out, metric_get(&etcd->process.restarts));
-    pack_str(out, "connections");
-    pack_uint(out, metric_get(&etcd->connections));
-    pack_named(out, "buffered_bytes", metric_get(&etcd->buffered_bytes));
-    pack_named(out, "refused", metric_get(&etcd->refused));
-    pack_named(out, "evictions", metric_get(&etcd->evictions));
-    pack_str(out, "cert_expiry_s");
-    pack_uint(out, metric_get(&etcd->cert_expiry_s));
-    pack_str(out, "ca_expiry_s");
-    pack_uint(out, metric_get(&etcd->ca_expiry_s));
-    pack_str(out, "client_expiry_s");
-    pack_uint(out, metric_get(&etcd->client_expiry_s));
-    pack_str(out, "reload_failed");
-    pack_bool(out, metric_get(&etcd->reload_failed) != 0);
+    map_t map = map_begin(out);
+    map_bool(&map, "running", metric_get(&etcd->process.running) != 0);
+    map_uint(&map, "restarts", metric_get(&etcd->process.restarts));
+    map_uint(&map, "connections", metric_get(&etcd->connections));
+    map_uint(&map, "buffered_bytes", metric_get(&etcd->buffered_bytes));
+    map_uint(&map, "refused", metric_get(&etcd->refused));
+    map_uint(&map, "evictions", metric_get(&etcd->evictions));
+    map_uint(&map, "cert_expiry_s", metric_get(&etcd->cert_expiry_s));
+    map_uint(&map, "ca_expiry_s", metric_get(&etcd->ca_expiry_s));
+    map_uint(&map, "client_expiry_s", metric_get(&etcd->client_expiry_s));
+    map_bool(&map, "reload_failed", metric_get(&etcd->reload_failed) != 0);
 }
 
 void stats_vitals_pack(const stats_t *self, buffer_t *out) {
@@ -124,19 +116,11 @@ void stats_vitals_pack(const stats_t *self, buffer_t *out) {
         {"writes", writes.count},
         {"writes_us", writes.took_us},
     };
-    const size_t count = sizeof numbers / sizeof *numbers;
-    bool etcd = metric_get(&self->etcd.enabled);
-    pack_map(out, count + 2 + etcd);
-    for (size_t i = 0; i < count; i++) {
-        pack_str(out, numbers[i].name);
-        pack_uint(out, MIN_OF(numbers[i].value, LIMIT_INTEGER));
-    }
-    pack_str(out, "unreached");
-    unreached_pack(&self->raft, out);
-    pack_str(out, "settings");
-    settings_pack(self, out);
-    if (!etcd)
-        return;
-    pack_str(out, "etcd");
-    etcd_pack(&self->etcd, out);
+    map_t map = map_begin(out);
+    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
+        map_uint(&map, numbers[i].name, MIN_OF(numbers[i].value, LIMIT_INTEGER));
+    unreached_pack(&self->raft, map_entry(&map, "unreached"));
+    settings_pack(self, map_entry(&map, "settings"));
+    if (metric_get(&self->etcd.enabled))
+        etcd_pack(&self->etcd, map_entry(&map, "etcd"));
 }

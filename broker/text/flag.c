@@ -7,6 +7,8 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "broker/base/minmax.h"
+
 #define LOAD_FLAGS "clients connections count duration key-size pipeline rate "
 #define RIGHTS_FLAGS "read write admin public-key "
 
@@ -81,7 +83,7 @@ int flag_next(const char *program, const char *command, int argc, char *const *a
               const char *letters, const struct option *options) {
     assert(letters[0] == '+' || letters[0] == '-');
     struct option only[2] = {{0}};
-    int at = optind > 0 ? optind : 1; /* 0 makes getopt_long start again */
+    int at = MAX_OF(optind, 1); /* 0 makes getopt_long start again */
     const struct option *found = at < argc ? old_flag(program, command, argv[at], options) : NULL;
     if (found)
         only[0] = *found;

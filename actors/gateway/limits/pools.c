@@ -7,6 +7,7 @@
 #include "broker/base/minmax.h"
 #include "broker/limits.h"
 #include "broker/message/past.h"
+#include "broker/pack/map.h"
 
 typedef struct pool_spec {
     const char *name; /* in `status`; NULL: not reported, because any heavy load fills it */
@@ -70,16 +71,13 @@ static void report_pack(const report_t *report, buffer_t *out) {
     pool_use_t soon = report->use;
     soon.used += soon.size / FULL_PARTS;
     soon.held += soon.size / FULL_PARTS;
-    pack_map(out, 6);
-    pack_str(out, "pool");
-    pack_str(out, report->name);
-    pack_named(out, "size", report->use.size);
-    pack_named(out, "used", report->use.used);
-    pack_str(out, "user");
-    pack_str(out, report->largest->name);
-    pack_named(out, "held", report->use.held);
-    pack_str(out, "full");
-    pack_bool(out, !share_allows(report->largest->kind, soon, 1));
+    map_t map = map_begin(out);
+    map_str(&map, "pool", report->name);
+    map_uint(&map, "size", report->use.size);
+    map_uint(&map, "used", report->use.used);
+    map_str(&map, "user", report->largest->name);
+    map_uint(&map, "held", report->use.held);
+    map_bool(&map, "full", !share_allows(report->largest->kind, soon, 1));
 }
 
 static bool is_reported(const report_t *report) {

@@ -95,12 +95,11 @@ bool acceptor_descriptors_left(unsigned count) {
 
 size_t acceptor_descriptors(const acceptor_t *self) {
     size_t end = descriptors_end();
-    return self->most && self->most < end ? self->most : end;
+    return self->most ? MIN_OF(self->most, end) : end;
 }
 
 unsigned acceptor_margin(const acceptor_t *self) {
-    size_t eighth = acceptor_descriptors(self) / 8;
-    return eighth < ACCEPTOR_FREE_MIN ? (unsigned) eighth : ACCEPTOR_FREE_MIN;
+    return (unsigned) MIN_OF(acceptor_descriptors(self) / 8, ACCEPTOR_FREE_MIN);
 }
 
 /* Whether free descriptors are running out. The kernel always assigns the lowest free number, so

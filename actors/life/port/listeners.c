@@ -236,7 +236,7 @@ static uint64_t listeners_deadline(const void *hint, uint64_t now_ms) {
     const listeners_t *self = hint;
     uint64_t at_ms = advertiser_deadline(&self->advertiser, now_ms);
     at_ms = MIN_OF(self->memory_monitor.wake_ms, at_ms);
-    return self->acceptor.paused && self->acceptor.next_ms < at_ms ? self->acceptor.next_ms : at_ms;
+    return self->acceptor.paused ? MIN_OF(self->acceptor.next_ms, at_ms) : at_ms;
 }
 
 /* ---- listening ---- */

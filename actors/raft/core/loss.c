@@ -19,6 +19,7 @@
 #include <assert.h>
 
 #include "actors/raft/core/internal.h"
+#include "broker/base/minmax.h"
 
 /* A member without a leader starts an election at least every second election timeout. */
 #define VOTE_STATE_TIMEOUTS 4u
@@ -180,7 +181,7 @@ static bool wait_turn(raft_t *self) {
     if (!wait_runs(self))
         loss->quorum_ms = 0;
     else if (!loss->quorum_ms)
-        loss->quorum_ms = self->now_ms ? self->now_ms : 1;
+        loss->quorum_ms = MAX_OF(self->now_ms, 1u);
     loss->given_up = loss->quorum_ms && self->now_ms >= loss->quorum_ms + self->options.doubt_ms;
     assert(!loss->given_up || !self->leader);
     return loss->given_up && !given_up;

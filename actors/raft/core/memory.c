@@ -8,10 +8,11 @@
  * proposals and entries that wait in the actor's inbox.
  */
 #include "actors/raft/core/internal.h"
+#include "broker/base/minmax.h"
 
 static uint64_t share(const raft_t *self, uint64_t parts, uint64_t most) {
     uint64_t bytes = self->options.memory_bytes / parts;
-    return bytes && bytes < most ? bytes : most;
+    return bytes ? MIN_OF(bytes, most) : most;
 }
 
 uint64_t memory_cache_bytes(const raft_t *self) {
@@ -19,7 +20,7 @@ uint64_t memory_cache_bytes(const raft_t *self) {
 }
 
 uint64_t memory_inflight_bytes(const raft_t *self) {
-    return share(self, 4 * (self->peer_count ? self->peer_count : 1), LIMIT_INFLIGHT_BYTES);
+    return share(self, 4 * MAX_OF(self->peer_count, 1u), LIMIT_INFLIGHT_BYTES);
 }
 
 /* Followers can commit entries that the leader's own disk has not written yet, so the uncommitted

@@ -8,6 +8,8 @@
 #include <assert.h>
 #include <stdbool.h>
 
+#include "broker/base/minmax.h"
+
 #define RAFT_RTT_WINDOW_MS 10000u
 
 void rtt_begin(rtt_t *self, uint64_t number, uint64_t now_ms) {
@@ -30,12 +32,10 @@ void rtt_end(rtt_t *self, uint64_t number, uint64_t now_ms) {
         self->least_ms = 0;
         self->since_ms = now_ms;
     }
-    if (!self->least_ms || self->took_ms < self->least_ms)
-        self->least_ms = self->took_ms;
+    self->least_ms = self->least_ms ? MIN_OF(self->took_ms, self->least_ms) : self->took_ms;
     assert(self->least_ms && rtt_shortest_ms(self) <= self->took_ms);
 }
 
 uint64_t rtt_shortest_ms(const rtt_t *self) {
-    bool before = self->before_ms && self->before_ms < self->least_ms;
-    return before ? self->before_ms : self->least_ms;
+    return self->before_ms ? MIN_OF(self->before_ms, self->least_ms) : self->least_ms;
 }
