@@ -18,6 +18,8 @@
 
 static const actor_t stopping_order[THREAD_COUNT] = {ACTOR_GATEWAY, ACTOR_RAFT, ACTOR_STORAGE};
 
+typedef enum { THREADS_STARTING, THREADS_READY, THREADS_STOPPING } threads_phase_t;
+
 typedef struct threads {
     settings_t *settings;
     life_options_t shared; /* the options that are the same for all actors */
@@ -28,7 +30,7 @@ typedef struct threads {
     notify_t notify;
     watchdog_t watchdog;
     memory_t memory;
-    bool announced, stopping;
+    threads_phase_t phase;
 } threads_t;
 
 /* ---- while the actors run ---- */
@@ -39,19 +41,22 @@ static int actors_check(void *hint, uint64_t now_ms) {
     (void) now_ms;
     for (size_t i = 0; i < THREAD_COUNT; i++) {
         ready = ready && self->actors[i].ready;
-        self->stopping = self->stopping || self->actors[i].ended;
+        if (self->actors[i].ended)
+            self->phase = THREADS_STOPPING;
     }
-    if (ready && !self->announced && !self->stopping) {
-        self->announced = true;
+    if (ready && self->phase == THREADS_STARTING) {
+        self->phase = THREADS_READY;
         process_ready_fd(self->settings);
         notify_state(&self->notify, "READY=1");
     }
-    for (size_t i = 0; self->stopping && i < THREAD_COUNT; i++)
+    if (self->phase != THREADS_STOPPING)
+        return 0;
+    for (size_t i = 0; i < THREAD_COUNT; i++)
         if (!self->actors[i].ended) {
             actor_thread_order(&self->actors[i], ORDER_STOP);
             return 0;
         }
-    return self->stopping ? LOOP_DONE : 0;
+    return LOOP_DONE;
 }
 
 static int signal_read(void *hint, uint64_t now_ms) {
@@ -60,8 +65,8 @@ static int signal_read(void *hint, uint64_t now_ms) {
         if (number == SIGHUP) {
             for (size_t i = 0; i < THREAD_COUNT; i++)
                 actor_thread_order(&self->actors[i], ORDER_KEYS_RELOAD);
-        } else if (!self->stopping) {
-            self->stopping = true;
+        } else if (self->phase != THREADS_STOPPING) {
+            self->phase = THREADS_STOPPING;
             notify_state(&self->notify, "STOPPING=1");
         }
     }

@@ -245,6 +245,7 @@ uint64_t raft_actor_random(raft_actor_t *self);
 void raft_actor_local(raft_actor_t *self, actor_t to, message_t *message);
 /* Applies to the current core and to later ones. */
 void raft_actor_watched(raft_actor_t *self, bool watched);
+bool raft_actor_connected(const raft_actor_t *self, uint64_t peer);
 /* Sends as this node, in the core's term. Returns false if the message could not be sent. */
 bool raft_actor_peer(raft_actor_t *self, uint64_t to, message_t *message);
 /* The boot number of the current core, or of the last one. */

@@ -39,13 +39,6 @@ static void changes_log(raft_actor_t *self) {
     config_assign(&self->logged, now);
 }
 
-static bool is_connected(const raft_actor_t *self, uint64_t id) {
-    for (size_t i = 0; i < RAFT_ADDRESSES; i++)
-        if (self->addresses[i].id == id)
-            return self->addresses[i].up;
-    return false;
-}
-
 /* The slot of the member `id`, or a free slot for 0. NULL if there is none. */
 static absence_t *absence_find(raft_actor_t *self, uint64_t id) {
     for (size_t i = 0; i < LIMIT_MEMBERS; i++)
@@ -80,7 +73,7 @@ static void absence_end(const raft_actor_t *self, absence_t *absence, const memb
 }
 
 static void member_watch(raft_actor_t *self, const member_t *member, uint64_t now_ms) {
-    bool connected = is_connected(self, member->id);
+    bool connected = raft_actor_connected(self, member->id);
     bool silent = raft_role(self->core) == RAFT_LEADER && raft_peer_silent(self->core, member->id);
     absence_t *absence = absence_find(self, member->id);
     if (connected && !silent) {

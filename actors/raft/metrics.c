@@ -11,13 +11,6 @@ static size_t slot_find(const stats_raft_t *metrics, uint64_t id) {
     return slot;
 }
 
-static bool connected(const raft_actor_t *self, uint64_t id) {
-    for (size_t i = 0; i < sizeof self->addresses / sizeof *self->addresses; i++)
-        if (self->addresses[i].id == id)
-            return self->addresses[i].up;
-    return false;
-}
-
 /* A peer keeps its slot, and with it its counters, for as long as it is a member. */
 static void peers_renew(const raft_actor_t *self, stats_raft_t *metrics, const config_t *config) {
     for (size_t i = 0; i < LIMIT_MEMBERS; i++)
@@ -29,7 +22,7 @@ static void peers_renew(const raft_actor_t *self, stats_raft_t *metrics, const c
         slot = slot < LIMIT_MEMBERS ? slot : slot_find(metrics, 0);
         if (id == self->node || slot == LIMIT_MEMBERS)
             continue;
-        metric_set(&metrics->peers[slot].connected, connected(self, id));
+        metric_set(&metrics->peers[slot].connected, raft_actor_connected(self, id));
         metric_set(&metrics->peers[slot].id, id);
     }
 }

@@ -22,6 +22,13 @@ uint64_t raft_actor_boot(const raft_actor_t *self) {
     return self->options.boot + self->cores;
 }
 
+bool raft_actor_connected(const raft_actor_t *self, uint64_t peer) {
+    for (size_t i = 0; i < RAFT_ADDRESSES; i++)
+        if (self->addresses[i].id == peer)
+            return self->addresses[i].up;
+    return false;
+}
+
 bool raft_actor_peer(raft_actor_t *self, uint64_t to, message_t *message) {
     message->cluster = self->cluster;
     message->from = self->node;

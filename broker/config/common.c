@@ -12,19 +12,19 @@ typedef struct reader {
     void *hint;
 } reader_t;
 
-static void text_give(const reader_t *self, setting_t setting, const char *text) {
+static void setting_report(const reader_t *self, setting_t setting, const char *text) {
     self->take(self->hint, setting_name(setting), text);
 }
 
 static void switch_give(const reader_t *self, setting_t setting, bool on) {
-    text_give(self, setting, on ? "on" : "off");
+    setting_report(self, setting, on ? "on" : "off");
 }
 
 static void number_give(const reader_t *self, setting_t setting, uint64_t number,
                         const char *unit) {
     char text[32];
     snprintf(text, sizeof text, "%" PRIu64 "%s", number, number ? unit : "");
-    text_give(self, setting, text);
+    setting_report(self, setting, text);
 }
 
 static void size_give(const reader_t *self, setting_t setting, uint64_t bytes) {
@@ -35,7 +35,7 @@ static void size_give(const reader_t *self, setting_t setting, uint64_t bytes) {
 static void time_give(const reader_t *self, setting_t setting, uint64_t ms) {
     bool whole = ms % MS_PER_S == 0;
     if (ms == UINT32_MAX)
-        text_give(self, setting, "forever");
+        setting_report(self, setting, "forever");
     else
         number_give(self, setting, whole ? ms / MS_PER_S : ms, whole ? "s" : "ms");
 }
@@ -43,7 +43,7 @@ static void time_give(const reader_t *self, setting_t setting, uint64_t ms) {
 static void etcd_give(const reader_t *self, const settings_t *settings) {
     switch_give(self, SETTING_ETCD_CERT, settings->etcd_cert[0]);
     switch_give(self, SETTING_ETCD_CA, settings->etcd_ca[0]);
-    text_give(self, SETTING_ETCD_VERSION, settings->etcd_version);
+    setting_report(self, SETTING_ETCD_VERSION, settings->etcd_version);
     time_give(self, SETTING_ETCD_TOKEN_TTL, (uint64_t) settings->etcd_token_ttl_s * MS_PER_S);
     time_give(self, SETTING_ETCD_PROGRESS_INTERVAL, settings->etcd_progress_ms);
     number_give(self, SETTING_MAX_TXN_OPS, settings->max_txn_ops, "");
@@ -59,7 +59,7 @@ void settings_common(const settings_t *self, settings_take_fn *take, void *hint)
     if (self->history_size_given) /* this is an upper bound, unlike a default of the same size */
         size_give(&reader, SETTING_HISTORY_SIZE, self->history_bytes);
     else
-        text_give(&reader, SETTING_HISTORY_SIZE, "default");
+        setting_report(&reader, SETTING_HISTORY_SIZE, "default");
     time_give(&reader, SETTING_HISTORY_AGE, self->history_age_ms);
     switch_give(&reader, SETTING_HISTORY_PREVIOUS, self->history_previous);
     time_give(&reader, SETTING_ELECTION_TIMEOUT,

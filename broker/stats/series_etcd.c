@@ -64,8 +64,8 @@ static void size_write(exposition_t *self, const stats_storage_t *storage) {
 }
 
 /* `offset` is that of a metric in stats_peer_t, or of its timing in a family of histograms. */
-static void peers_write(const exposition_t *self, const stats_raft_t *raft, const char *label,
-                        size_t offset) {
+static void peer_field_write(const exposition_t *self, const stats_raft_t *raft, const char *label,
+                             size_t offset) {
     for (size_t i = 0; i < LIMIT_MEMBERS; i++) {
         char labels[METRIC_LABELS_BYTES];
         const void *field = (const char *) &raft->peers[i] + offset;
@@ -78,19 +78,19 @@ static void peers_write(const exposition_t *self, const stats_raft_t *raft, cons
     }
 }
 
-static void network_write(exposition_t *self, const stats_raft_t *raft) {
+static void etcd_network_write(exposition_t *self, const stats_raft_t *raft) {
     metric_family(self, METRIC_HISTOGRAM, "etcd_network_peer_round_trip_time_seconds",
                   "Round-trip time of heartbeats, measured while this node is the leader.");
-    peers_write(self, raft, "To", offsetof(stats_peer_t, rtts));
+    peer_field_write(self, raft, "To", offsetof(stats_peer_t, rtts));
     metric_family(self, METRIC_COUNTER, "etcd_network_peer_sent_failures",
                   "Number of messages that could not be sent to a peer.");
-    peers_write(self, raft, "To", offsetof(stats_peer_t, send_failures));
+    peer_field_write(self, raft, "To", offsetof(stats_peer_t, send_failures));
     metric_family(self, METRIC_COUNTER, "etcd_network_peer_sent_bytes",
                   "Size of the messages that were sent to a peer.");
-    peers_write(self, raft, "To", offsetof(stats_peer_t, sent_bytes));
+    peer_field_write(self, raft, "To", offsetof(stats_peer_t, sent_bytes));
     metric_family(self, METRIC_COUNTER, "etcd_network_peer_received_bytes",
                   "Size of the messages that were received from a peer.");
-    peers_write(self, raft, "From", offsetof(stats_peer_t, received_bytes));
+    peer_field_write(self, raft, "From", offsetof(stats_peer_t, received_bytes));
 }
 
 static void memory_write(exposition_t *self, const stats_t *stats) {
@@ -154,7 +154,7 @@ void exposition_write_etcd(exposition_t *self, const stats_t *stats) {
     raft_write(self, stats);
     disk_write(self, &stats->storage);
     size_write(self, &stats->storage);
-    network_write(self, &stats->raft);
+    etcd_network_write(self, &stats->raft);
     memory_write(self, stats);
     exposition_write_calls(self, &stats->etcd);
 }

@@ -22,7 +22,8 @@ static bool serves_etcd(const advertiser_t *self) {
 void advertiser_open(advertiser_t *self, const life_options_t *options) {
     *self = (advertiser_t){.options = options};
     snprintf(self->path, sizeof self->path, "%s/" ADVERTISER_FILE, options->home);
-    self->due = serves_etcd(self) || access(self->path, F_OK) == 0;
+    if (serves_etcd(self) || access(self->path, F_OK) == 0)
+        self->state = ADVERTISER_DUE;
     /* Without the file, the worst case is that the URL is never withdrawn. */
     int fd = serves_etcd(self) ? open(self->path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : -1;
     if (fd >= 0)
@@ -39,10 +40,11 @@ static void request_pack(const advertiser_t *self, buffer_t *out) {
 }
 
 void advertiser_turn(advertiser_t *self, gateway_actor_t *gateway, uint64_t now_ms) {
-    if (!self->due || now_ms < self->next_ms || !gateway_actor_ops.ready(gateway))
+    if (self->state == ADVERTISER_DONE || now_ms < self->next_ms ||
+        !gateway_actor_ops.ready(gateway))
         return;
-    self->held = gateway_actor_unused(gateway);
-    if (self->held)
+    self->state = gateway_actor_unused(gateway) ? ADVERTISER_POSTPONED : ADVERTISER_DUE;
+    if (self->state == ADVERTISER_POSTPONED)
         return;
     self->first_ms = self->first_ms ? self->first_ms : now_ms;
     self->last_ms = now_ms;
@@ -59,7 +61,7 @@ void advertiser_turn(advertiser_t *self, gateway_actor_t *gateway, uint64_t now_
 }
 
 uint64_t advertiser_deadline(const advertiser_t *self, uint64_t now_ms) {
-    return self->due && self->next_ms > now_ms ? self->next_ms : UINT64_MAX;
+    return self->state != ADVERTISER_DONE && self->next_ms > now_ms ? self->next_ms : UINT64_MAX;
 }
 
 static void failure_take(advertiser_t *self, const rpc_response_t *response) {
@@ -79,14 +81,14 @@ bool advertiser_receive(advertiser_t *self, const envelope_t *envelope, slice_t 
     if (envelope->id_size)
         return false;
     if (rpc_response_read(&response, message) && response.code == RPC_OK)
-        self->due = false;
+        self->state = ADVERTISER_DONE;
     else
         failure_take(self, &response);
-    if (!self->due && !serves_etcd(self))
+    if (self->state == ADVERTISER_DONE && !serves_etcd(self))
         (void) unlink(self->path);
     return true;
 }
 
 bool advertiser_ready(const advertiser_t *self) {
-    return !self->due || self->held || self->failed;
+    return self->state != ADVERTISER_DUE || self->failed;
 }

@@ -18,11 +18,16 @@
 
 #define ADVERTISER_FILE "run/etcd.advertised"
 
+typedef enum {
+    ADVERTISER_DONE,     /* the cluster has the URL of this node's settings */
+    ADVERTISER_DUE,      /* it may have another one */
+    ADVERTISER_POSTPONED /* likewise, but the cluster is still unused */
+} advertiser_state_t;
+
 typedef struct advertiser {
     const life_options_t *options;
     char path[LIMIT_PATH_BYTES + sizeof ADVERTISER_FILE];
-    bool due;                   /* the cluster may have another URL than this node's settings */
-    bool held;                  /* it is due, but the cluster is still unused */
+    advertiser_state_t state;
     bool failed;                /* a failure has been logged, and readiness no longer waits */
     uint64_t first_ms, last_ms; /* the times of the first and the latest attempt; 0: none yet */
     uint64_t next_ms;           /* the earliest time for the next attempt */

@@ -10,6 +10,8 @@
 #include "broker/error.h"
 #include "broker/rpc/members.h"
 
+/* The index of the membership with which a cluster is bootstrapped. */
+#define INITIAL_INDEX 1u
 #define ERROR_SHOWN_BYTES 120u
 
 typedef enum {
@@ -81,7 +83,8 @@ static bool cluster_take(formation_t *self, uint64_t id, const rpc_node_t *node)
         return true;
     }
     config_t members = node->members;
-    members.index = index == 1 && config_voters(&members) == members.count;
+    bool initial = index == INITIAL_INDEX && config_voters(&members) == members.count;
+    members.index = initial ? INITIAL_INDEX : 0;
     raft_actor_joined(self->raft, node->cluster, &members);
     return true;
 }

@@ -18,7 +18,7 @@
 
 /* The timeout for one node's response. The node may be dead. If it completes the request anyway,
  * the next request finds that out. */
-#define JOIN_ANSWER_MS 2000u
+#define JOIN_RESPONSE_MS 2000u
 #define JOIN_PAUSE_MS 200u
 #define JOIN_REFUSED_MS 500u
 #define JOIN_LOOKUP_MS 20u
@@ -86,13 +86,13 @@ static const char *join_veto(void *hint, size_t peer, const config_t *members) {
     return self->refusal ? "" : rc ? self->guard.advice : NULL;
 }
 
-static bool answer_handle(contact_t *self, slice_t payload, uint64_t now_ms) {
+static bool response_handle(contact_t *self, slice_t payload, uint64_t now_ms) {
     join_t *join = self->join;
     return join->formation ? formation_hear(join->formation, self->peer, payload)
                            : rediscovery_hear(&join->rediscovery, self->peer, payload, now_ms);
 }
 
-static int answer_read(void *hint, uint64_t now_ms) {
+static int responses_read(void *hint, uint64_t now_ms) {
     contact_t *self = hint;
     zmq_msg_t frame;
     zmq_msg_init(&frame);
@@ -100,7 +100,7 @@ static int answer_read(void *hint, uint64_t now_ms) {
         if (zmq_msg_more(&frame))
             continue;
         slice_t payload = {zmq_msg_data(&frame), zmq_msg_size(&frame)};
-        if (!self->asked || !answer_handle(self, payload, now_ms))
+        if (!self->asked || !response_handle(self, payload, now_ms))
             continue;
         self->asked = false;
         self->deadline_ms = now_ms + JOIN_PAUSE_MS;
@@ -118,8 +118,7 @@ static int handshake_read(void *hint, uint64_t now_ms) {
     if (event < 0)
         return 0;
     contact_close(self);
-    self->join->rediscovery.peers[self->peer].own = false;
-    self->join->rediscovery.peers[self->peer].asked_ms = 0;
+    rediscovery_refused(&self->join->rediscovery, self->peer);
     handshake_refused(&self->handshake, self->endpoint);
     self->refused_ms = self->deadline_ms = now_ms;
     return 0;
@@ -172,7 +171,7 @@ static int contact_open(contact_t *self, uint64_t now_ms) {
     if (self->monitor && handshake_prepare(&self->handshake, &keys, self->socket) == 0 &&
         zmq_connect(self->socket, endpoint) == 0 &&
         loop_add(self->join->loop, self->monitor, -1, handshake_read, self) == 0 &&
-        loop_add(self->join->loop, self->socket, -1, answer_read, self) == 0)
+        loop_add(self->join->loop, self->socket, -1, responses_read, self) == 0)
         return 0;
     contact_close(self);
     return DRAX_ENOMEM;
@@ -191,7 +190,7 @@ static void contact_miss(contact_t *self) {
 
 static void contact_ask(contact_t *self, uint64_t now_ms) {
     int rc = self->socket ? 0 : contact_open(self, now_ms);
-    if (rc == DRAX_EAGAIN && now_ms - self->lookup_ms < JOIN_ANSWER_MS)
+    if (rc == DRAX_EAGAIN && now_ms - self->lookup_ms < JOIN_RESPONSE_MS)
         self->deadline_ms = now_ms + JOIN_LOOKUP_MS;
     else if (rc)
         contact_miss(self);
@@ -203,7 +202,7 @@ static void contact_ask(contact_t *self, uint64_t now_ms) {
     buffer_free(&request);
     loop_used(self->join->loop, self->socket);
     if (self->asked)
-        self->deadline_ms = now_ms + JOIN_ANSWER_MS;
+        self->deadline_ms = now_ms + JOIN_RESPONSE_MS;
 }
 
 /* Evaluates the probe that follows a failed handshake. Returns true if another attempt is worth
@@ -277,7 +276,8 @@ static void members_take(join_t *self) {
 static int keys_follow(join_t *self) {
     members_take(self);
     for (size_t i = 0; i < self->settings.peer_count; i++)
-        if (self->contacts[i].handshake.proved && self->rediscovery.peers[i].own)
+        if (self->contacts[i].handshake.proved &&
+            self->rediscovery.peers[i].state == REDISCOVERY_SAME_CLUSTER)
             return security_switch(self->security, true);
     return 0;
 }
@@ -301,9 +301,9 @@ static int join_turn(void *hint, uint64_t now_ms) {
     self->checked = self->checked || joins;
     if (refusal_find(self, id))
         return self->refusal;
+    /* A new data directory never starts unencrypted. */
     if (joins && security_off(self->security))
-        return security_switch(self->security,
-                               true); /* a new data directory never starts unencrypted */
+        return security_switch(self->security, true);
     if (self->formation && !joins)
         formation_end(self);
     if (joins && !self->formation) {

@@ -12,14 +12,16 @@
 #define OTHER_CLUSTER_PAUSE_MS (RAFT_FOREIGN_MS / 3)
 
 bool rediscovery_wants(const rediscovery_t *self, size_t peer, uint64_t now_ms) {
-    bool led, met = self->peers[peer].met;
+    rediscovery_state_t state = self->peers[peer].state;
     uint64_t asked_ms = self->peers[peer].asked_ms;
+    bool led;
     if (!raft_actor_cluster(self->raft, &led))
         return false;
-    if (!led || (!met && !asked_ms))
+    if (!led)
         return true;
-    return !self->peers[peer].settled &&
-           now_ms - asked_ms >= (met ? OTHER_CLUSTER_PAUSE_MS : SILENT_PAUSE_MS);
+    if (state == REDISCOVERY_UNKNOWN)
+        return !asked_ms || now_ms - asked_ms >= SILENT_PAUSE_MS;
+    return state == REDISCOVERY_OTHER_CLUSTER && now_ms - asked_ms >= OTHER_CLUSTER_PAUSE_MS;
 }
 
 bool rediscovery_ask(rediscovery_t *self, size_t peer, buffer_t *request, uint64_t now_ms) {
@@ -39,8 +41,8 @@ bool rediscovery_hear(rediscovery_t *self, size_t peer, slice_t payload, uint64_
         return false;
     if (rc || !own || !node.cluster)
         return true;
-    self->peers[peer].met = true;
-    self->peers[peer].settled = self->peers[peer].own = node.cluster == own;
+    self->peers[peer].state =
+        node.cluster == own ? REDISCOVERY_SAME_CLUSTER : REDISCOVERY_OTHER_CLUSTER;
     if (node.cluster != own) {
         raft_actor_met_other_cluster(self->raft, self->settings->peers[peer], node.cluster, now_ms);
     } else if (node.raft_addr[0]) {
@@ -50,4 +52,10 @@ bool rediscovery_hear(rediscovery_t *self, size_t peer, slice_t payload, uint64_
         raft_actor_met(self->raft, &member, now_ms);
     }
     return true;
+}
+
+void rediscovery_refused(rediscovery_t *self, size_t peer) {
+    self->peers[peer].asked_ms = 0;
+    if (self->peers[peer].state == REDISCOVERY_SAME_CLUSTER)
+        self->peers[peer].state = REDISCOVERY_UNCONFIRMED;
 }

@@ -15,6 +15,14 @@
 #include "broker/config/config.h"
 #include "broker/pack/pack.h"
 
+/* The cluster that a peer last reported. */
+typedef enum {
+    REDISCOVERY_UNKNOWN,
+    REDISCOVERY_OTHER_CLUSTER,
+    REDISCOVERY_SAME_CLUSTER,
+    REDISCOVERY_UNCONFIRMED /* the same cluster, but a handshake has failed since */
+} rediscovery_state_t;
+
 typedef struct rediscovery {
     raft_actor_t *raft; /* these three are borrowed */
     const settings_t *settings;
@@ -23,9 +31,7 @@ typedef struct rediscovery {
     struct {
         uint32_t msgid; /* of the last request */
         uint64_t asked_ms;
-        bool met;
-        bool settled; /* like `own`, but a failed handshake does not reset it */
-        bool own;     /* its last answer named this node's cluster */
+        rediscovery_state_t state;
     } peers[SETTINGS_PEERS_MAX];
 } rediscovery_t;
 
@@ -35,5 +41,7 @@ bool rediscovery_wants(const rediscovery_t *self, size_t peer, uint64_t now_ms);
 bool rediscovery_ask(rediscovery_t *self, size_t peer, buffer_t *request, uint64_t now_ms);
 /* Takes a response from the peer. Returns false if it does not answer the last request. */
 bool rediscovery_hear(rediscovery_t *self, size_t peer, slice_t payload, uint64_t now_ms);
+/* Records that a handshake with the peer has failed, so another node may have its address. */
+void rediscovery_refused(rediscovery_t *self, size_t peer);
 
 #endif

@@ -147,7 +147,7 @@ static void backlog_close(acceptor_t *self) {
         (void) pthread_join(thread, NULL);
 }
 
-static void change_log(acceptor_t *self, uint64_t now_ms) {
+static void pause_log(acceptor_t *self, uint64_t now_ms) {
     if (self->warned)
         log_info(self->log, "accepting new connections again");
     self->warned = self->paused && now_ms >= self->warn_ms;
@@ -196,7 +196,7 @@ void acceptor_turn(acceptor_t *self, uint64_t now_ms) {
     if (paused != self->paused && paused_set(self, paused)) {
         self->paused = paused;
         self->paused_ms = now_ms;
-        change_log(self, now_ms);
+        pause_log(self, now_ms);
     }
     if (self->paused)
         backlog_close(self);
