@@ -51,6 +51,7 @@ static interval_t *rotate(interval_t *node, int side) {
 static interval_t *balance(interval_t *node) {
     int side = height_of(node->children[1]) > height_of(node->children[0]);
     interval_t *child = node->children[side];
+    assert(height_of(child) <= height_of(node->children[!side]) + 2); /* it was balanced before */
     if (!child || child->height < height_of(node->children[!side]) + 2) {
         node_update(node);
         return node;

@@ -9,6 +9,9 @@
  *  1. Readiness never holds up a request: a learner serves clients too.
  *  2. No line logged here contains "ready", because scripts search the log for that word.
  */
+#include <assert.h>
+#include <string.h>
+
 #include "actors/gateway/internal.h"
 
 /* A step of the start that takes less than this is not logged. */
@@ -57,6 +60,7 @@ void gateway_readiness_turn(gateway_actor_t *self, uint64_t now_ms) {
         self->readiness_ms = now_ms + READINESS_QUIET_MS;
     } else if (now_ms >= self->readiness_ms) {
         self->readiness_ms = now_ms + READINESS_REPEAT_MS;
+        assert(!strstr(what, "ready")); /* invariant 2 */
         log_info(self->log, "waiting for %s: commit=%llu applied=%llu", what,
                  (unsigned long long) self->raft.commit, (unsigned long long) self->applied);
     }

@@ -68,6 +68,7 @@ void waits_close(waits_t *self, lock_item_t **item_p) {
     lock_item_t *item = *item_p;
     *item_p = NULL;
     RB_REMOVE(request_tree, &self->requests, item);
+    assert(!item->waiter || RB_FIND(waiter_tree, &self->waiters, item) == item); /* invariant 2 */
     if (item->waiter)
         RB_REMOVE(waiter_tree, &self->waiters, item);
     if (has_deadline(item))
@@ -124,7 +125,9 @@ lock_item_t *waits_next(lock_item_t *item) {
 }
 
 lock_item_t *waits_first_due(waits_t *self) {
-    return RB_MIN(deadline_tree, &self->deadlines);
+    lock_item_t *item = RB_MIN(deadline_tree, &self->deadlines);
+    assert(!item || has_deadline(item)); /* invariant 3 */
+    return item;
 }
 
 /* ---- life ---- */

@@ -220,6 +220,7 @@ static int lookup_read(void *hint, uint64_t now_ms) {
 
 static void lookup_open(peer_t *self) {
     assert(!self->lookup);
+    assert(!self->peers->options.transport); /* transport.h */
     if (lookup_new(&self->lookup, self->raft_addr) == 0 &&
         loop_add(self->peers->loop, NULL, lookup_fd(self->lookup), lookup_read, self) != 0)
         lookup_destroy(&self->lookup);

@@ -13,6 +13,7 @@
  *  1. While there is a leader, only the leader decides.
  *  2. Without a leader, the known address is valid as long as there is a connection to it.
  */
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -153,6 +154,7 @@ void raft_refused_addresses(const raft_actor_t *self, config_t *addresses) {
 }
 
 static void refused_tell(raft_actor_t *self, refused_t *refused) {
+    assert(raft_role(self->core) == RAFT_LEADER); /* invariant 1 */
     message_t out = {.kind = MESSAGE_MEMBERS, .to_boot = refused->boot};
     refused->told = message_config_set(&out, raft_config(self->core)) == 0 &&
                     raft_actor_peer(self, raft_claimant_id(refused->id), &out);
@@ -172,6 +174,7 @@ static const refused_t *copy_find(const raft_actor_t *self) {
  * node. The core remembers a copy after it has stopped, when only the real member is at that
  * address, so a copy is refused again only if it has answered since. */
 static void rivals_refuse(raft_actor_t *self, uint64_t now_ms) {
+    assert(raft_role(self->core) == RAFT_LEADER); /* invariant 1 */
     const config_t *config = raft_config(self->core);
     for (size_t i = 0; i < config->count; i++) {
         const member_t *member = &config->members[i];

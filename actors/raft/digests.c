@@ -117,6 +117,7 @@ static void told_add(raft_actor_t *self, uint64_t id, uint64_t digest) {
 /* The result of the round, for `agreed` in a HEARTBEAT. */
 static message_digest_t round_judge(raft_actor_t *self) {
     const digests_t *digests = &self->digests;
+    assert(raft_config_committed(self->core)->level >= LEVEL_DIGESTS); /* invariant 2 */
     size_t voters = config_voters(raft_config(self->core));
     bool equal = true;
     for (size_t i = 0; i < digests->told_count; i++) {

@@ -32,6 +32,7 @@ static uint64_t window(const raft_actor_t *self) {
 
 static void ask(raft_actor_t *self, uint64_t now_ms) {
     pull_t *pull = &self->pull;
+    assert(pull->from && pull->chunk <= pull->next && pull->next <= pull->asked);
     pull->news_ms = now_ms;
     for (; !pull->ended && pull->asked < pull->chunk + window(self); pull->asked++) {
         message_t out = {.kind = MESSAGE_SNAPSHOT_FETCH,

@@ -16,8 +16,10 @@ static bool is_plain(const handshake_t *self, const connect_keys_t *keys) {
 
 int handshake_prepare(const handshake_t *self, const connect_keys_t *keys, void *socket) {
     assert(keys->server_count <= KEYS_AT_ONCE);
-    if (is_plain(self, keys))
+    if (is_plain(self, keys)) {
+        assert(!keys->server_count || (keys->plain && !self->proved));
         return 0;
+    }
     const curve_key_t *server = &keys->servers[self->server % keys->server_count];
     if (zmq_setsockopt(socket, ZMQ_CURVE_SERVERKEY, server, CURVE_KEY_BYTES) != 0 ||
         zmq_setsockopt(socket, ZMQ_CURVE_PUBLICKEY, &keys->own.public_key, CURVE_KEY_BYTES) != 0)

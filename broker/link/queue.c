@@ -30,6 +30,7 @@ int link_queue_push(link_queue_t *self, message_t *message) {
     int rc = item ? 0 : DRAX_ENOMEM;
     pthread_mutex_lock(&self->lock);
     bool awake = self->awake;
+    assert(awake || STAILQ_EMPTY(&self->items)); /* no message waits without a wake-up */
     if (self->counts[message->actor] == LIMIT_LINK_QUEUE)
         rc = DRAX_EAGAIN;
     if (rc == 0) {

@@ -88,6 +88,7 @@ static bool seq_take(native_request_t *request) {
         (*at)->next_seq = 1;
         TAILQ_INIT(&(*at)->open);
     }
+    assert(!request->session && session_has_room(*at)); /* invariant 1 */
     request->session = *at;
     request->seq = (*at)->next_seq++;
     TAILQ_INSERT_TAIL(&(*at)->open, request, in_session);
@@ -124,7 +125,13 @@ bool native_was_sent(const native_request_t *request) {
     return request->state == REQUEST_SENT || request->uncertain;
 }
 
+static bool may_be_applied(const native_request_t *request) {
+    return request->uncertain && request->kind == NATIVE_WRITE;
+}
+
 static void request_finish(native_request_t *request, const native_answer_t *answer) {
+    assert(request->state != REQUEST_IDLE);                              /* invariant 2 */
+    assert(answer->code != RPC_UNAVAILABLE || !may_be_applied(request)); /* invariant 4 */
     native_answered_fn *answered = request->answered;
     void *hint = request->hint;
     native_cancel(request);
@@ -165,10 +172,6 @@ static void request_enqueue(void *hint) {
     }
     TAILQ_INSERT_TAIL(queue_of(request), request, in_queue);
     request_wait(request, REQUEST_QUEUED, request->deadline_ms - now, request_give_up);
-}
-
-static bool may_be_applied(const native_request_t *request) {
-    return request->uncertain && request->kind == NATIVE_WRITE;
 }
 
 /* The time for which a request waits for memory does not count. Returns false if it is too old. */
@@ -349,6 +352,8 @@ static void message_send(native_t *self, const native_request_t *request) {
 }
 
 static void request_send(native_t *self, native_request_t *request) {
+    assert(request->state == REQUEST_QUEUED);
+    assert(request->session || !may_be_applied(request)); /* invariant 1 */
     bool needs_seq = request->kind == NATIVE_WRITE && !request->untracked && !request->session;
     TAILQ_REMOVE(queue_of(request), request, in_queue);
     if ((needs_seq && !seq_take(request)) || !slot_take(self, request)) {
@@ -404,6 +409,7 @@ static void response_take(native_t *self, const rpc_response_t *response, size_t
     const slot_t slot = self->slots[msgid - 1];
     self->slots[msgid - 1] = (slot_t){.next_free = self->first_free};
     self->first_free = msgid;
+    assert(self->in_flight_bytes >= slot.bytes);
     self->in_flight_bytes -= slot.bytes;
     native_answer_t answer;
     answer_read(&answer, response);
@@ -411,6 +417,7 @@ static void response_take(native_t *self, const rpc_response_t *response, size_t
         self->options.orphaned(self->options.hint, &slot.requester, &answer.fields);
         return;
     }
+    assert(slot.request->state == REQUEST_SENT && slot.request->msgid == msgid);
     slot.request->state = REQUEST_PAUSED; /* it has no slot any more */
     answer_take(slot.request, &answer, bytes);
 }
@@ -472,6 +479,8 @@ void native_destroy(native_t **self_p) {
     *self_p = NULL;
     if (!self)
         return;
+    for (size_t needs = 0; needs < NEEDS_END; needs++)
+        assert(TAILQ_EMPTY(&self->queues[needs]));
     for (session_t *session = self->sessions, *next; session; session = next) {
         assert(TAILQ_EMPTY(&session->open));
         next = session->next;

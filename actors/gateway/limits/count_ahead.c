@@ -14,6 +14,7 @@
 #include "broker/base/minmax.h"
 
 static void storage_ask(gateway_actor_t *self, counting_t *counting) {
+    assert(self->raft.leader && self->now_ms < counting->deadline_ms);
     message_t message = {.kind = MESSAGE_QUERY};
     counting->ask_ms = self->now_ms + GATEWAY_READ_REPEAT_MS;
     buffer_reset(&self->scratch);

@@ -115,6 +115,7 @@ static write_queue_t *queue_of(gateway_actor_t *self, account_t *account) {
 
 void gateway_order(gateway_actor_t *self, uint64_t token, slice_t command, uint64_t received_ms) {
     pending_t *pending = pendings_find(self->pendings, token);
+    assert(pending && !pending->unchecked); /* unknown_users.c has released it */
     bool write = pending->kind == PENDING_WRITE;
     bool deletion = pending->counts_ahead;
     bool lacks_room = needs_room(pending) && (self->crowded || !has_room(self, pending));
@@ -217,6 +218,8 @@ static void queues_advance(gateway_actor_t *self, size_t most_requests) {
     struct write_queues waiting = TAILQ_HEAD_INITIALIZER(waiting);
     for (write_queue_t *queue; (queue = TAILQ_FIRST(&self->write_queues)) != NULL;) {
         TAILQ_REMOVE(&self->write_queues, queue, link);
+        assert(queue->account->write_queue == queue &&
+               !STAILQ_EMPTY(&queue->items)); /* invariant 2 */
         bool skipped = queue->account->share->held[POOL_REQUESTS] > most_requests;
         waiting_t *item = skipped ? NULL : queue_advance(self, queue);
         if (!item)

@@ -167,10 +167,12 @@ static void removed_free(shares_t *self) {
     size_t kept = 0;
     for (size_t i = 0; i < self->user_count; i++) {
         share_t *share = self->users[i];
-        if (share->removed && share_is_empty(share))
-            free(share);
-        else
+        if (!share->removed || !share_is_empty(share)) {
             self->users[kept++] = share;
+            continue;
+        }
+        assert(TAILQ_EMPTY(&share->asking)); /* each watch counts in its share */
+        free(share);
     }
     self->user_count = kept;
 }

@@ -235,9 +235,11 @@ static int member_order(const void *a, const void *b) {
 
 static void bootstrap(formation_t *self, uint64_t id) {
     static_assert(SETTINGS_PEERS_MAX <= LIMIT_MEMBERS, "every peer must fit into a membership");
+    assert(own_entry(self, id) == 0); /* only the first node of the list bootstraps */
     config_t members = {.level = UINT64_MAX, .count = self->settings->peer_count};
     for (size_t i = 0; i < members.count; i++) {
         const rpc_node_t *node = &self->peers[i].node;
+        assert(self->peers[i].state == PEER_NEW);
         members.members[i] = node->members.members[0];
         members.level = MIN_OF(members.level, node->members.level);
         if (node->awaits != id && node->node != id)

@@ -73,8 +73,9 @@ static void contact_close(contact_t *self) {
     self->asked = false;
 }
 
-/* The IP address and port that the contact was last opened to. Not for a node with a transport. */
+/* The IP address and port that the contact was last opened to. */
 static const char *contact_address(const contact_t *self) {
+    assert(!self->join->transport);
     return self->endpoint + strlen("tcp://");
 }
 
@@ -189,6 +190,7 @@ static void contact_miss(contact_t *self) {
 }
 
 static void contact_ask(contact_t *self, uint64_t now_ms) {
+    assert(!self->asked);
     int rc = self->socket ? 0 : contact_open(self, now_ms);
     if (rc == DRAX_EAGAIN && now_ms - self->lookup_ms < JOIN_RESPONSE_MS)
         self->deadline_ms = now_ms + JOIN_LOOKUP_MS;

@@ -11,6 +11,8 @@
  * Invariant: a pause for one node lasts at most CREDIT_MS, and its pauses take at most half of the
  * time. So a node that is always slow does not set the pace of the cluster.
  */
+#include <assert.h>
+
 #include "actors/raft/core/internal.h"
 
 #include "broker/base/minmax.h"
@@ -23,6 +25,7 @@ void raft_late(raft_t *self, bool late) {
 
 /* Moves `amount_ms` up or down, between 0 and CREDIT_MS. */
 static void credit_move(uint64_t *amount_ms, bool up, uint64_t by_ms) {
+    assert(*amount_ms <= CREDIT_MS);
     if (up)
         *amount_ms = MIN_OF(*amount_ms + by_ms, CREDIT_MS);
     else
