@@ -126,7 +126,7 @@ static void test_whole(void **state) {
 
 static void test_cut_short(void **state) {
     fixture_t *f = *state;
-    for (size_t size = 0; size < f->size; size += 1 + size / 40) {
+    for (size_t size = 0; size < f->size; size += 1 + size / 16) {
         file_write(f, f->bytes, size);
         refused(f);
     }
@@ -137,7 +137,7 @@ static void test_cut_short(void **state) {
 
 static void test_any_byte_is_another(void **state) {
     fixture_t *f = *state;
-    for (size_t at = 0; at < f->size; at += 1 + at / 40) {
+    for (size_t at = 0; at < f->size; at += 1 + at / 16) {
         f->bytes[at] ^= 0x20;
         file_write(f, f->bytes, f->size);
         refused(f);

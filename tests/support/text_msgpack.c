@@ -69,8 +69,11 @@ static const char *string_pack(buffer_t *out, const char *at, bool bin) {
         times = strtoul(at + 1, &end, 10);
         at = end;
     }
-    while (times-- > 0)
-        buffer_append(&all, once.data, once.size);
+    if (once.size == 1 && times > 0) /* most large values are made this way */
+        memset(buffer_extend(&all, times), once.data[0], times);
+    else
+        while (times-- > 0)
+            buffer_append(&all, once.data, once.size);
     if (bin)
         pack_bin(out, all.data, all.size);
     else

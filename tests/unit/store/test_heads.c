@@ -18,9 +18,11 @@
 #define KEYS 1000u
 
 static slice_t key_of(unsigned number, char text[HEADS_KEY_BYTES + 1]) {
-    int digits = number % 64 ? 8 : (int) HEADS_KEY_BYTES - 1; /* a few are as long as can be */
-    snprintf(text, HEADS_KEY_BYTES + 1, "k%0*u", digits, number);
-    return (slice_t){(const uint8_t *) text, strlen(text)};
+    size_t digits = number % 64 ? 8 : HEADS_KEY_BYTES - 1; /* a few are as long as can be */
+    text[0] = 'k';
+    for (size_t at = digits; at > 0; at--, number /= 10) /* snprintf would double the test's time */
+        text[at] = (char) ('0' + number % 10);
+    return (slice_t){(const uint8_t *) text, digits + 1};
 }
 
 static record_t record_of(uint64_t index) {

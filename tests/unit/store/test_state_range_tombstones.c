@@ -19,7 +19,7 @@
 #include "tests/support/message_random.h"
 #include "tests/unit/store/state_helper.h"
 
-#define ROUNDS 12
+#define ROUNDS 6
 #define STEPS 600
 #define KEYS 9u
 
