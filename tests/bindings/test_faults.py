@@ -7,11 +7,11 @@ import socket
 import threading
 
 from harness import DraxTestCase, Node, cli_run, wait_until
-from line import Line
+from slow_link import SlowLink
 from stranger import HERE, PATIENCE_S, Program, go, python
 
 
-class Cable(Line):
+class Cable(SlowLink):
     """A relay to a node, which can be cut and restored."""
 
     whole = True

@@ -2,13 +2,16 @@ add_test(NAME docs_links
          COMMAND ${DRAX_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/links.py ${CMAKE_SOURCE_DIR})
 add_test(NAME docs_folders COMMAND ${DRAX_PYTHON} -B ${CMAKE_SOURCE_DIR}/tests/folders.py
          ${CMAKE_SOURCE_DIR}/docs/internals/architecture.md)
+add_test(NAME docs_contributing
+         COMMAND ${DRAX_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/contributing.py
+         ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR} $<TARGET_FILE:test_state>)
 
 # The manual and its examples, run as they stand there, from an installed tree.
 set(DRAX_TEST_CFLAGS "")
 if(DRAX_SANITIZE)
   set(DRAX_TEST_CFLAGS "-fsanitize=address,undefined")
 endif()
-foreach(module test_pages test_lock_example test_coming)
+foreach(module test_pages test_lock_example test_migrating)
   add_test(NAME docs_${module} COMMAND ${DRAX_PYTHON} -B -m unittest -v ${module}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   set(environment DRAX_BIN=${CMAKE_BINARY_DIR}/bin DRAX_CFLAGS=${DRAX_TEST_CFLAGS}

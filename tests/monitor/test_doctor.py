@@ -14,7 +14,7 @@ from typing import Any
 import kernel
 from harness import BIN, CLI, Cluster, Node, cli_run, environment, ports_find, wait_until
 from keyed import KeyedTestCase, cli, key_give
-from line import Line
+from slow_link import SlowLink
 from watched import disk
 
 SETTLED_S = 30
@@ -149,7 +149,7 @@ class Doctor(KeyedTestCase):
     def test_a_closed_raft_port(self) -> None:
         cluster = self.made()
         last = cluster.nodes[2]
-        line = Line(last.raft_addr, 1000)
+        line = SlowLink(last.raft_addr, 1000)
         self.addCleanup(line.close)
         last.flags += ["--raft-advertise", line.addr]
         cluster.start()

@@ -5,7 +5,7 @@ import os
 import unittest
 
 from harness import DraxTestCase, Node, cli_run, put_until_done
-from line import Line
+from slow_link import SlowLink
 
 MBIT = 1000
 TIMEOUT_S = 20
@@ -17,11 +17,11 @@ def warning_wait(node: Node, text: str) -> str:
 
 
 class Addresses(DraxTestCase):
-    def named(self, name: str, peers: list[str]) -> tuple[Node, Line]:
+    def named(self, name: str, peers: list[str]) -> tuple[Node, SlowLink]:
         """A node that peers reach through a relay. The relay stands for a host name: as with DNS,
         a new target affects only new connections."""
         node = self.node(name, start=False, peers=peers)
-        relay = self.enterContext(contextlib.closing(Line(node.raft_addr, MBIT)))
+        relay = self.enterContext(contextlib.closing(SlowLink(node.raft_addr, MBIT)))
         node.flags = ["--raft-advertise", relay.addr]
         return node.start(), relay
 
@@ -60,7 +60,7 @@ class Addresses(DraxTestCase):
 
     def test_a_peer_name_leads_to_another_new_node_at_first(self) -> None:
         first, joining = self.node("first"), self.node("joining", start=False)
-        relay = self.enterContext(contextlib.closing(Line(self.waiting_node().addr, MBIT)))
+        relay = self.enterContext(contextlib.closing(SlowLink(self.waiting_node().addr, MBIT)))
         joining.peers = [relay.addr]
         joining.start(wait=False)
         assert joining.process

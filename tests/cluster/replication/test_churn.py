@@ -16,7 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any, NamedTuple
 
 from harness import DraxTestCase, Node, put_until_done, wait_until
-from line import Line
+from slow_link import SlowLink
 from wire import NoAnswer, RpcError
 
 VOTERS = 5
@@ -48,7 +48,7 @@ def out_of_order(history: list[Operation]) -> list[Operation]:
 class Churn(DraxTestCase):
     def setUp(self) -> None:
         super().setUp()
-        self.lines: dict[Node, Line] = {}
+        self.lines: dict[Node, SlowLink] = {}
         self.history: list[Operation] = []
         self.refused: set[bytes] = set()
         self.ending = threading.Event()
@@ -56,7 +56,8 @@ class Churn(DraxTestCase):
 
     def delayed_node(self) -> Node:
         node: Node = self.node(f"node{len(self.lines)}", start=False)
-        self.lines[node] = self.enterContext(contextlib.closing(Line(node.raft_addr, mbit=1000)))
+        link = SlowLink(node.raft_addr, mbit=1000)
+        self.lines[node] = self.enterContext(contextlib.closing(link))
         node.flags = ["--raft-advertise", self.lines[node].addr]
         return node
 

@@ -9,7 +9,7 @@ import unittest
 from collections.abc import Iterator
 
 from harness import DraxTestCase, Node, cli_run, pid_signal, ports_find, wait_until
-from line import Line
+from slow_link import SlowLink
 
 FAR_S = 0.3
 WIDE_MBIT = 1000.0
@@ -20,7 +20,7 @@ class Far(DraxTestCase):
     def far_node(self, name: str, peers: list[str]) -> Node:
         """Delays the messages to the node but not those from it, so a round trip takes FAR_S."""
         node: Node = self.node(name, peers=peers, start=False)
-        line = Line(node.raft_addr, WIDE_MBIT, FAR_S)
+        line = SlowLink(node.raft_addr, WIDE_MBIT, FAR_S)
         self.addCleanup(line.close)
         node.flags += ["--raft-advertise", line.addr]
         return node.start()

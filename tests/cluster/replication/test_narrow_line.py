@@ -3,7 +3,7 @@
 import json
 
 from harness import Cluster, DraxTestCase, Node, cli_run, wait_until
-from line import Line
+from slow_link import SlowLink
 from wire import NoAnswer, RpcError
 
 CLIENTS = 64
@@ -15,12 +15,12 @@ class NarrowLine(DraxTestCase):
 
     def setUp(self) -> None:
         super().setUp()
-        self.lines: list[Line] = []
+        self.lines: list[SlowLink] = []
         self.trio = Cluster(3)
         self.addCleanup(self.trio.close)
         self.nodes += self.trio.nodes
         for node in self.trio.nodes:
-            line = Line(node.raft_addr, self.mbit, 0.025)
+            line = SlowLink(node.raft_addr, self.mbit, 0.025)
             self.addCleanup(line.close)
             node.flags += ["--raft-advertise", line.addr]
         self.trio.start()
@@ -74,7 +74,7 @@ class NarrowClient(DraxTestCase):
 
     def test_a_large_value_is_written_and_read(self) -> None:
         node = self.node()
-        line = Line(node.addr, 1.5, 0.025)
+        line = SlowLink(node.addr, 1.5, 0.025)
         self.addCleanup(line.close)
         value = b"x" * 1400000
         code, out, err = cli_run("put", "large", "-", stdin=value, endpoints=line.addr)

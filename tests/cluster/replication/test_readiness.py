@@ -9,7 +9,7 @@ import urllib.error
 import urllib.request
 
 from harness import DraxTestCase, Process, ports_find
-from line import Line
+from slow_link import SlowLink
 
 TIMEOUT_S = 20
 
@@ -39,7 +39,7 @@ class Readiness(DraxTestCase):
         http = f"127.0.0.1:{ports_find(1)[0]}"
         node = self.node("joining", start=False, peers=[first.addr])
         # Heartbeats pass, but the data would take 16 s.
-        line = self.enterContext(contextlib.closing(Line(node.raft_addr, mbit=1)))
+        line = self.enterContext(contextlib.closing(SlowLink(node.raft_addr, mbit=1)))
         node.flags = ["--raft-advertise", line.addr, "--http", http, "--ready-fd", str(write_fd)]
         node.process = Process(node.argv(), {"NOTIFY_SOCKET": manager.getsockname()}, node.log,
                                pass_fds=[write_fd])

@@ -11,7 +11,7 @@ import zmq.utils.z85
 
 from harness import CLI, Node, cli_run, environment, wait_until
 from keyed import KeyedTestCase, User, cli, curve, key_give, pair_read
-from line import Line
+from slow_link import SlowLink
 from wire import Client, NoAnswer, request_pack
 
 EX_CONFIG = 78
@@ -141,8 +141,8 @@ class Clients(KeyedTestCase):
 
 
 class Nodes(KeyedTestCase):
-    def tap(self, addr: str) -> Line:
-        line = Line(addr, 1000)
+    def tap(self, addr: str) -> SlowLink:
+        line = SlowLink(addr, 1000)
         line.capture = bytearray()
         self.addCleanup(line.close)
         return line

@@ -46,7 +46,7 @@ class AsTyped(Typist):
             self.refused(f"--endpoints {form} count", why)
 
 
-class TheirWords(Typist):
+class Aliases(Typist):
     def test_data_dir_is_an_alias_for_home(self) -> None:
         """The directory is read, and found to be in use by the running node."""
         file = f"{self.directory()}/saved"

@@ -14,7 +14,7 @@ QUEUE_S = 0.1
 BUFFER_BYTES = 65536
 
 
-class Line:
+class SlowLink:
     def __init__(self, target: str, mbit: float, delay_s: float = 0.0) -> None:
         host, _, port = target.rpartition(":")
         self.target = (host, int(port))
@@ -65,7 +65,7 @@ class Line:
 class Direction:
     """One direction of a connection."""
 
-    def __init__(self, line: Line, source: socket.socket, sink: socket.socket) -> None:
+    def __init__(self, line: SlowLink, source: socket.socket, sink: socket.socket) -> None:
         self.line, self.source, self.sink = line, source, sink
         self.changed = threading.Condition()
         self.moving: collections.deque[tuple[float, bytes]] = collections.deque()
