@@ -2,6 +2,13 @@ pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
 
 find_program(DRAX_PYTHON python3 PATHS /usr/bin NO_DEFAULT_PATH REQUIRED)
 
+# gold links the two hundred test programs in half the time.
+include(CheckLinkerFlag)
+check_linker_flag(C -fuse-ld=gold DRAX_HAVE_GOLD)
+if(DRAX_HAVE_GOLD AND NOT DRAX_FUZZ AND NOT DRAX_SANITIZE STREQUAL "thread")
+  string(APPEND CMAKE_EXE_LINKER_FLAGS " -fuse-ld=gold")
+endif()
+
 # drax_test(NAME SOURCE… LIBS target…): one cmocka program, one ctest.
 function(drax_test name)
   cmake_parse_arguments(ARG "" "" "LIBS" ${ARGN})

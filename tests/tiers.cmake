@@ -1,7 +1,9 @@
 # Assigns each test to a tier, which becomes its ctest label:
 #
-#   test      ./run test: a quick pass through every part; all tests that no list below names
-#   check     ./run check: slower tests, and those that need more packages, such as etcd
+#   test      ./run test: a quick pass through every part, without sanitizers; all tests that are
+#             in neither of the first two lists
+#   check     ./run check: those tests again with sanitizers, slower tests, the tests of the manual,
+#             of compatibility and of installation, and those that need more packages
 #   release   ./run release: long runs
 #
 # The lists hold regular expressions for whole names. A test in both lists belongs to release.
@@ -11,17 +13,19 @@ set(check
   "chaos_.*"
   "cluster_bench_(compare|growth|storage)"
   "cluster_test_(churn|copies|damage|disk_loss|examples|far|host|key_change|lock_ThreeNodes)"
-  "cluster_test_(mixed_files|narrow_line|protocol_flood|salvage|shares|threads)"
+  "cluster_test_(mixed_files|narrow_line|protocol_flood|salvage|shares|threads|time_limits)"
   "cluster_test_watch_(Compacted|Credit|FirstPairs|Limits)"
-  "compat_(released.*|test_finish|v[23].*)"
-  docs_test_coming
+  "compat_.*"
+  "docs_(contributing|test_.*)"
   "etcd_check_.*"
   "fuzz_.*"
+  "install_.*"
   "monitor_test_(backup|doctor|members|page|prometheus)"
   "programs_.*"
   reconfigure
   sim_seeds
   "sweep_.*"
+  test_install
   "test_journal_(faults|memory)"
   test_libkv_node1
 )
@@ -41,6 +45,18 @@ set(release
   sweep_storage_all
   "test_libkv_node[23]"
   "threads_.*"
+)
+
+# These run none of Drax's code, so ./run check does not repeat them with sanitizers.
+set(scripts
+  circles
+  corpus_archives
+  counts
+  "docs_(folders|links)"
+  includes
+  lint_files
+  method_table
+  mutants_apply
 )
 
 # These take their numbers from the environment: ./run release runs them again, with larger ones.
@@ -66,7 +82,7 @@ set(thread
 # Only its own folder could change a test here, but ctest reads a file in each folder.
 set(file ${CMAKE_CURRENT_BINARY_DIR}/tiers.ctest)
 file(WRITE ${file} "")
-foreach(list check release more thread)
+foreach(list check release scripts more thread)
   list(JOIN ${list} "|" ${list})
 endforeach()
 get_property(folders DIRECTORY PROPERTY SUBDIRECTORIES)
@@ -79,8 +95,10 @@ foreach(folder ${CMAKE_CURRENT_SOURCE_DIR} ${folders})
       set(labels release)
     elseif(test MATCHES "^(${check})$")
       set(labels check)
-    else()
+    elseif(test MATCHES "^(${scripts})$")
       set(labels test)
+    else()
+      set(labels test check)
     endif()
     set(limits "")
     if(test MATCHES "^(${more})$")

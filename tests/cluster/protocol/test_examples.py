@@ -118,8 +118,7 @@ class Examples(DraxTestCase):
         self.silence_check(sys.executable, "-B", str(EXAMPLES / "client.py"))
 
     def test_node(self):
-        if not shutil.which("node") or not shutil.which("npm"):
-            self.skipTest("node and npm are not installed (./run test installs them)")
+        self.assertTrue(shutil.which("node") and shutil.which("npm"), "./run check installs node and npm")
         folder = self.directory()
         for name in ("package.json", "watch.js", "client.js", "lock.js"):
             shutil.copy(EXAMPLES / name, folder)
