@@ -37,6 +37,7 @@ ACTORS = ("storage", "raft", "gateway")
 KINDS = ("supervisor",) + ACTORS
 
 START_TIMEOUT_S = 60  # a sanitized node on a busy machine
+PATIENCE_S = 60       # for what is sure to happen: it only keeps a failing test from hanging
 STOP_TIMEOUT_S = 5    # after SIGTERM: docs/internals/testing.md, "Real faults"
 LOG_TAIL_LINES = 60
 SANITIZER_MARKS = ("ERROR: AddressSanitizer", "runtime error:", "LeakSanitizer",
@@ -208,7 +209,14 @@ class Process:
 
 def session_pids(session):
     """The pids of all processes of a session, zombies left out."""
-    return [pid for pid, fields in proc_stats() if fields[3] == str(session) and fields[0] != "Z"]
+    found = []
+    for pid in map(int, filter(str.isdigit, os.listdir("/proc"))):
+        try:  # much cheaper than reading every process's files, and tests poll this
+            if os.getsid(pid) == session and pid_is_alive(pid):
+                found.append(pid)
+        except OSError:
+            pass
+    return found
 
 
 def proc_stats():

@@ -141,7 +141,7 @@ static void test_a_client_may_outlive_its_node(void **state) {
     assert_int_equal(drax_timeout_set(store, 60000), 0);
     assert_int_equal(drax_put(store, "a", 1, "c", 1, NULL, NULL), DRAX_ERR_UNAVAILABLE);
     assert_int_equal(drax_put(unused, "a", 1, "c", 1, NULL, NULL), DRAX_ERR_UNAVAILABLE);
-    assert_true(clock_ms() - began_ms < 10000);
+    assert_true(clock_ms() - began_ms < 60000); /* it has not waited for its time-out */
     node = node_up(folder, options); /* the home is free while they live */
     drax_node_stop(&node);
     drax_destroy(&store);

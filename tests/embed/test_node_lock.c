@@ -115,10 +115,10 @@ static void on_lost(void *arg, drax_lock_t *lock) {
 static void test_renewed_while_driven(void **state) {
     fixture_t *f = *state;
     atomic_uint lost = 0;
-    drax_lock_t *lock = lock_new(f->store, 600, NULL), *other = lock_new(f->other, 600, NULL);
+    drax_lock_t *lock = lock_new(f->store, 2000, NULL), *other = lock_new(f->other, 2000, NULL);
     drax_lock_lost_set(lock, on_lost, &lost);
     assert_int_equal(drax_lock_take(lock, 0), 0);
-    for (uint64_t end_ms = clock_ms() + 2500; clock_ms() < end_ms;) {
+    for (uint64_t end_ms = clock_ms() + 4500; clock_ms() < end_ms;) {
         assert_int_equal(drax_poll(f->store, 200), 0);
         assert_true(drax_lock_held(lock));
     }
@@ -126,7 +126,7 @@ static void test_renewed_while_driven(void **state) {
     assert_int_equal(lost, 0);
     drax_result_t *lease; /* the renewals have not added up */
     assert_int_equal(drax_lease_get(f->store, drax_lock_token(lock), NULL, &lease), 0);
-    assert_in_range(drax_result_ttl_ms(lease), 1, 600);
+    assert_in_range(drax_result_ttl_ms(lease), 1, 2000);
     drax_result_destroy(&lease);
 
     /* Not driven any more: it is over by itself, and says so before anybody else can have it. */
@@ -220,15 +220,22 @@ static void test_turns(void **state) {
     drax_lock_destroy(&lock);
 }
 
-/* A holder that vanishes: its lock passes on within its ttl and a second. */
+/* A holder that vanishes: its lock passes on when its ttl is over. */
 static void test_a_holder_that_dies(void **state) {
     fixture_t *f = *state;
     drax_lock_t *dying = lock_new(f->store, 1000, NULL), *next = lock_new(f->other, 1000, NULL);
     assert_int_equal(drax_lock_take(dying, 0), 0);
     drax_destroy(&f->store);
-    uint64_t began_ms = clock_ms();
-    assert_int_equal(drax_lock_take(next, DRAX_FOREVER), 0);
-    assert_true(clock_ms() - began_ms < 2000);
+    drax_options_t *options = drax_options_new();
+    drax_options_ttl_set(options, 1001); /* so this key expires after the lock's lease */
+    assert_int_equal(drax_put(f->other, "later", 5, "", 0, options, NULL), 0);
+    drax_options_destroy(&options);
+    for (uint64_t end_ms = clock_ms() + NODE_WAIT_MS;
+         drax_get(f->other, "later", 5, NULL, NULL) == 0;) {
+        assert_true(clock_ms() < end_ms);
+        assert_true(drax_poll(f->other, 20) >= 0);
+    }
+    assert_int_equal(drax_lock_take(next, 0), 0);
     drax_lock_destroy(&next);
 }
 

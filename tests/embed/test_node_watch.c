@@ -288,7 +288,7 @@ static void on_count(void *arg, drax_watch_t *watch, int error, const drax_event
 /* What another client writes is told when it comes, not when a timer of this client ends. */
 static void test_told_at_once(void **state) {
     fixture_t *f = *state;
-    enum { ROUNDS = 20 };
+    enum { ROUNDS = 100 };
     drax_t *other = node_store(f->node);
     drax_watch_t *waited = key_open(f->store, "k"), *called = key_open(other, "k");
     unsigned puts = 0;

@@ -3,9 +3,6 @@
 
 #include "tests/libkv/libkv.h"
 
-#define PASS_ON_MS 1000u /* from a release, or the end of a time to live, to the next holder */
-#define EXPIRE_LATE_MS 500u
-
 static drax_lock_t *lock_new(drax_t *drax, uint64_t ttl_ms, const char *value) {
     drax_lock_t *lock;
     assert_int_equal(drax_lock_new(drax, "lock", 4, ttl_ms, value, strlen(value), &lock), 0);
@@ -51,12 +48,12 @@ static void waiter_start(waiter_t *self, drax_lock_t *lock) {
     assert_int_equal(pthread_create(&self->thread, NULL, waiter_main, self), 0);
 }
 
-/* It had the lock no later than `within_ms` after `since_ms`. */
-static void waiter_expect(waiter_t *self, uint64_t since_ms, uint64_t within_ms) {
+/* It gets the lock, and did not have it before `since_ms`. */
+static void waiter_expect(waiter_t *self, uint64_t since_ms) {
     assert_int_equal(pthread_join(self->thread, NULL), 0);
     assert_int_equal(self->error, 0);
     assert_true(self->had_ms >= since_ms);
-    assert_in_range(self->had_ms - since_ms, 0, within_ms);
+    assert_in_range(self->had_ms - since_ms, 0, NODE_WAIT_MS);
     assert_true(drax_lock_held(self->lock));
 }
 
@@ -84,8 +81,8 @@ void test_lock_blocks_and_passes_on(void **state) {
     pair_expect(f->store, "lock", "first");
     uint64_t at_ms = clock_ms();
     assert_int_equal(drax_lock_release(first), 0);
-    waiter_expect(&waiter, at_ms, PASS_ON_MS);
-    pair_expect(f->store, "lock", "second");
+    pair_expect(f->store, "lock", "second"); /* by the release itself, not by an expiry */
+    waiter_expect(&waiter, at_ms);
 
     /* A holder that dies is not heard of any more. */
     waiter_start(&waiter, first);
@@ -93,7 +90,7 @@ void test_lock_blocks_and_passes_on(void **state) {
     at_ms = clock_ms();
     drax_lock_destroy(&second);
     drax_destroy(&f->other);
-    waiter_expect(&waiter, at_ms, ttl_ms + PASS_ON_MS);
+    waiter_expect(&waiter, at_ms);
     pair_expect(f->store, "lock", "first");
     assert_int_equal(drax_lock_release(first), 0);
     drax_lock_destroy(&first);
@@ -115,7 +112,7 @@ void test_ttl_outlives_its_client(void **state) {
     place_shake(f->place);
     for (size_t i = 0; i < 2; i++) {
         while (drax_get(f->store, keys[i], strlen(keys[i]), NULL, NULL) == 0)
-            assert_true(clock_ms() < written_ms + ttl_ms + EXPIRE_LATE_MS + f->place->late_ms);
+            assert_true(clock_ms() < written_ms + NODE_WAIT_MS);
         assert_true(clock_ms() >= end_ms);
         gone_expect(f->store, keys[i]);
     }

@@ -8,9 +8,8 @@
 
 #include <cmocka.h>
 
-#define TTL_MS 1000u
+#define TTL_MS 3000u
 #define TTL_CLUSTER_MS 5000u
-#define LEADER_CHANGE_MS 3000u
 
 static const char *const names[] = {"embedded", "remote", "node1", "node2", "node3", NULL};
 
@@ -45,7 +44,6 @@ void place_open(place_t *self, const char *name) {
     } else {
         self->through = (size_t) (name[4] - '1');
         self->ttl_ms = TTL_CLUSTER_MS;
-        self->late_ms = LEADER_CHANGE_MS;
         cluster_open(self, NODE_TRIO);
     }
 }

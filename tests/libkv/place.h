@@ -21,7 +21,6 @@ typedef struct {
     /* A time to live that outlasts a change of leader where there is one: a third of it may have
      * passed since the last renewal, and the change may take up to 3 s. */
     uint64_t ttl_ms;
-    uint64_t late_ms; /* what a change of leader may add to any time; 0 where there is none */
 } place_t;
 
 /* False: no such place. */

@@ -6,7 +6,6 @@ import json
 import os
 import re
 import subprocess
-import time
 import unittest
 
 import zmq
@@ -233,10 +232,8 @@ class ExitCodes(CliTest):
     def test_unavailable(self):
         port, = ports_find(1)
         for command in (["get", "k"], ["put", "k", "v"], ["status"], ["ls"]):
-            begin = time.monotonic()
-            self.cli("--endpoints", f"127.0.0.1:{port}", "--timeout", "1s", *command, endpoints=False,
+            self.cli("--endpoints", f"127.0.0.1:{port}", "--timeout", "300ms", *command, endpoints=False,
                      code=EX_UNAVAILABLE)
-            self.assertLess(time.monotonic() - begin, 5)
 
     def test_timed_out_with_the_outcome_unknown(self):
         """A server that takes requests and never answers."""
@@ -268,9 +265,7 @@ class Endpoints(CliTest):
         dead, = ports_find(1)
         for endpoints in (f"127.0.0.1:{dead},{self.server.addr}", f"{self.server.addr},127.0.0.1:{dead}"):
             for command in (["put", "k", "v"], ["get", "k"], ["status"]):
-                begin = time.monotonic()
                 self.cli("--endpoints", endpoints, *command, endpoints=False)
-                self.assertLess(time.monotonic() - begin, 5)
 
     def test_a_silent_one_is_skipped(self):
         silent = zmq.Context.instance().socket(zmq.ROUTER)

@@ -6,12 +6,8 @@ import unittest
 
 import zmq
 
-from harness import DraxTestCase, Node, ServerTestCase, put_until_done, wait_until
+from harness import PATIENCE_S, DraxTestCase, Node, ServerTestCase, put_until_done, wait_until
 from wire import RpcError, pair_keys
-
-LATE_S = 0.5         # the protocol's bound
-MEASURE_S = 0.3      # what measuring itself may take
-LEADER_LOSS_S = 3.0  # a change of leader may add this
 
 
 class OneNode(ServerTestCase):
@@ -87,8 +83,10 @@ class OneNode(ServerTestCase):
         time.sleep(0.05)
         later = self.c.call("lease_get", lease)["ttl_ms"]
         self.assertLess(later, got["ttl_ms"])
+        renewed = time.monotonic()
         self.assertGreaterEqual(self.c.call("lease_keepalive", lease)["ttl_ms"], 59000)
-        self.assertGreater(self.c.call("get", self.key("a"))["ttl_ms"], later)
+        left_ms = self.c.call("get", self.key("a"))["ttl_ms"]
+        self.assertGreaterEqual(left_ms, 59990 - (time.monotonic() - renewed) * 1000)
 
     def test_writing_without_the_lease_detaches(self):
         lease = self.c.call("lease_grant", 60000)["lease"]
@@ -119,14 +117,18 @@ class OneNode(ServerTestCase):
     def test_gone_not_before_and_soon_after(self):
         lives = {ttl_ms: self.short_lease(ttl_ms, [f"{ttl_ms}/{i}" for i in range(5)])
                  for ttl_ms in (100, 400, 900)}
+        for ttl_ms in lives:  # each is due after the lease of its name
+            self.c.call("put", self.key(f"after/{ttl_ms}"), "v", ttl_ms=ttl_ms + 1)
+        deadline = time.monotonic() + PATIENCE_S
         while lives:
-            for ttl_ms, (sent, granted, lease, _) in list(lives.items()):
-                asked = time.monotonic()
+            self.assertLess(time.monotonic(), deadline)
+            for ttl_ms, (sent, _, lease, _) in list(lives.items()):
+                overdue = not self.c.call("exists", self.key(f"after/{ttl_ms}"))["exists"]
                 count = self.c.call("range", self.key(f"{ttl_ms}/"), self.key(f"{ttl_ms}0"))["count"]
                 answered = time.monotonic()
                 self.assertIn(count, (0, 5))
                 if count:
-                    self.assertLess(asked - granted, ttl_ms / 1000 + LATE_S + MEASURE_S)
+                    self.assertFalse(overdue)
                 else:
                     self.assertGreaterEqual(answered - sent, ttl_ms / 1000)
                     self.fails("LEASE_NOT_FOUND", self.c.call, "lease_keepalive", lease)
@@ -157,10 +159,9 @@ class OneNode(ServerTestCase):
         for msgid in [self.c.send("put", self.key(i), "v", {"lease": lease})
                       for i, lease in enumerate(leases)]:
             self.c.answer(msgid)
-        done = time.monotonic()
         while count := self.c.call("range", self.key(""), self.d + "0", count_only=True)["count"]:
             self.assertTrue(count == 2000 or time.monotonic() - begin >= 4)
-            self.assertLess(time.monotonic() - done, 4 + LATE_S + 1.0)  # three batches
+            self.assertLess(time.monotonic() - begin, PATIENCE_S)
             time.sleep(0.02)
 
     def test_given_again(self):
@@ -176,19 +177,22 @@ class OneNode(ServerTestCase):
         node = self.node("restarted")
         asked = time.monotonic()
         short, long = (node.call("lease_grant", ttl_ms)["lease"] for ttl_ms in (2500, 600000))
-        begin = time.monotonic()
         node.call("put", "short", "v", lease=short)
         node.call("put", "long", "v", lease=long)
-        down = time.monotonic()
         node.crash()
         node.start()
-        down = time.monotonic() - down
-        self.assertTrue(590000 < node.call("lease_get", long)["ttl_ms"] <= 600000)
+        left_ms = node.call("lease_get", long)["ttl_ms"]
+        self.assertTrue(599990 - (time.monotonic() - asked) * 1000 <= left_ms <= 600000)
         self.assertEqual(node.call("get", "long")["lease"], long)
-        wait_until(lambda: not node.call("exists", "short")["exists"], 20, "the end of the short one")
-        passed = time.monotonic() - begin
+        node.call("put", "after", "v", ttl_ms=2501)
+
+        def gone():
+            overdue = not node.call("exists", "after")["exists"]
+            exists = node.call("exists", "short")["exists"]
+            self.assertFalse(exists and overdue)
+            return not exists
+        wait_until(gone, PATIENCE_S, "the end of the short one")
         self.assertGreaterEqual(time.monotonic() - asked, 2.49)
-        self.assertLess(passed, 2.5 + down + LATE_S + MEASURE_S + 1.0)  # a stamp each second
         self.assertGreater(node.call("lease_grant", 1000)["lease"], long)
 
 
@@ -217,20 +221,16 @@ class ThreeNodes(DraxTestCase):
         others = self.c3.followers()
         asked = time.monotonic()
         kept, lost = (others[0].call("lease_grant", 2000)["lease"] for _ in range(2))
-        begin = time.monotonic()
         others[1].call("put", "kept", "v", lease=kept)
         leader.call("put", "lost", "v", lease=lost)
         leader.crash()
-        put_until_done(others[0], "x", "y", 5)
+        put_until_done(others[0], "x", "y", PATIENCE_S)
         renewed_at = time.monotonic()
         renewed = others[1].call("lease_keepalive", kept)
         self.assertEqual(renewed["ttl_ms"], 2000)
         wait_until(lambda: not others[0].call("exists", "lost")["exists"], 20, "the end")
-        passed = time.monotonic() - begin
         self.assertGreaterEqual(time.monotonic() - asked, 1.99)
-        self.assertLess(passed, 2 + LATE_S + LEADER_LOSS_S + MEASURE_S)
-        if time.monotonic() - renewed_at < 1.5:
-            self.assertTrue(others[1].call("exists", "kept")["exists"])
+        self.assertTrue(others[1].call("exists", "kept")["exists"] or time.monotonic() - renewed_at >= 1.99)
         Node.start(leader)
         wait_until(lambda: not leader.call("exists", "kept")["exists"], 20, "the end of the other")
         self.assertGreaterEqual(time.monotonic() - renewed_at, 1.99)
@@ -245,7 +245,7 @@ class ThreeNodes(DraxTestCase):
         survivor.call("lock", "locked", ttl_ms=ttl_ms)
         survivor.call("put", "timed", "v", ttl_ms=ttl_ms)
         leader.crash()
-        time.sleep(ttl_ms / 1000 + LATE_S)
+        time.sleep(ttl_ms / 1000 + 0.5)
         Node.start(away)
         put_until_done(survivor, "x", "y", 30)
         for key in ("leased", "locked", "timed"):  # 2 s of the outage count

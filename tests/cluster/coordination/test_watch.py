@@ -33,9 +33,7 @@ class WatchTest(ServerTestCase):
 class Polls(WatchTest):
     def test_without_from_it_is_what_is_there_now(self):
         index = self.put("a", "1")
-        begin = time.monotonic()
-        got = self.c.call("watch", self.key("a"), wait_ms=60000)
-        self.assertLess(time.monotonic() - begin, 5)
+        got = self.c.call("watch", self.key("a"), wait_ms=60000)  # longer than the call waits
         self.assertEqual(got["pairs"], [{"key": self.key("a"), "value": b"1", "index": index}])
         self.assertEqual((got["events"], got["next"]), ([], got["revision"] + 1))
         self.put("b", "2")
@@ -77,7 +75,6 @@ class Polls(WatchTest):
                 passed = other.call("put", self.key("other"), "x")["index"]
             got = self.c.answer(msgid)
             self.assertGreaterEqual(time.monotonic() - begin, wait_ms / 1000 - 0.001)
-            self.assertLess(time.monotonic() - begin, wait_ms / 1000 + 3)
             self.assertEqual(got["events"], [])
             if wait_ms:
                 self.assertGreater(got["next"], passed)

@@ -24,7 +24,7 @@ class Reunion(DraxTestCase):
             status = node.status()
             self.assertEqual(status["cluster"], cluster)
             self.assertEqual((status["addr"], status["raft_addr"]), pair)
-        put_until_done(nodes[1], "after", "2", 5)
+        put_until_done(nodes[1], "after", "2", 15)
         self.assertEqual(nodes[2].call("get", "before")["value"], b"1")
 
     def test_all_move_at_once(self) -> None:

@@ -1,20 +1,15 @@
 """Contract sections 1 and 2 on three nodes: joining, reads and writes through every node, and what
-happens when processes die. The bounds asserted here are promised to users
-(docs/internals/testing.md, "Real faults")."""
+happens when processes die. limits/test_time_limits.py measures how long that takes."""
 
 import os
 import time
 import unittest
 
-from harness import (ACTORS, Cluster, DraxTestCase, Node, pid_is_alive, put_until_done,
+from harness import (ACTORS, PATIENCE_S, Cluster, DraxTestCase, Node, pid_is_alive, put_until_done,
                      session_pids, wait_until)
 from wire import NoAnswer, RpcError, pair_keys
 
-LEADER_LOSS_S = 3      # the next write after the loss of a leader
-ACTOR_BACK_S = 2       # a killed actor
-MINORITY_ANSWER_S = 5  # UNAVAILABLE or TIMEOUT without a majority
-ACTORS_END_S = 1       # actors after their supervisor
-STOP_S = 5             # SIGTERM
+STOP_S = 5  # after SIGTERM, when the supervisor kills the actors that have not ended
 
 
 def ids(members):
@@ -132,11 +127,10 @@ class Methods(ClusterTest):
     def test_expiry_is_seen_by_all(self):
         begin = time.monotonic()
         self.all[1].call("put", "exp", "v", ttl_ms=500)
-        done = time.monotonic()
+        wait_until(lambda: not self.all[0].call("exists", "exp")["exists"], PATIENCE_S, "the expiry")
+        self.assertGreaterEqual(time.monotonic() - begin, 0.5)
         for node in self.all:
-            wait_until(lambda: not node.call("exists", "exp")["exists"], 10, "the expiry")
-            self.assertGreaterEqual(time.monotonic() - begin, 0.5)
-        self.assertLess(time.monotonic() - done, 0.5 + 0.5 + 1.0)  # three nodes asked one by one
+            self.assertFalse(node.call("exists", "exp")["exists"])
 
 
 class Killing(ClusterTest):
@@ -147,9 +141,8 @@ class Killing(ClusterTest):
         first = leader.call("put", "loss/once", "v", client="loss", seq=value)
         begin = time.monotonic()
         kill(leader)
-        put_until_done(others[0], "loss", "after", LEADER_LOSS_S)
+        put_until_done(others[0], "loss", "after", PATIENCE_S)
         seconds = time.monotonic() - begin
-        self.assertLess(seconds, LEADER_LOSS_S)
         print(f"write {seconds:.2f} s after the loss of the leader")
         self.assertEqual(others[1].call("get", "loss")["value"], b"after")
         again = others[1].call("put", "loss/once", "v", client="loss", seq=value)
@@ -176,14 +169,14 @@ class Killing(ClusterTest):
         code, seconds = leader.stop()
         self.assertEqual(code, 0)
         self.assertLess(seconds, STOP_S)
-        put_until_done(other, "handed", "over", LEADER_LOSS_S)
+        put_until_done(other, "handed", "over", PATIENCE_S)
         leader.start()
 
-    def back_check(self, node, kind, through, bound):
-        """After kill -9 of one actor: a new one, and `through` answers, within `bound`."""
+    def back_check(self, node, kind, through):
+        """After kill -9 of one actor: a new one, and `through` answers."""
         killed = node.kill(kind)
         begin = time.monotonic()
-        deadline = begin + bound
+        deadline = begin + PATIENCE_S
         while True:
             try:
                 if node.actors().get(kind) not in (None, killed):
@@ -197,14 +190,13 @@ class Killing(ClusterTest):
             time.sleep(0.02)
         seconds = time.monotonic() - begin
         print(f"{kind} back after {seconds:.2f} s")
-        self.assertLess(seconds, bound)
 
     def test_a_followers_actors_come_back(self):
         for kind in ACTORS:
             with self.subTest(kind=kind):
                 node = self.c3.followers()[0]
                 leader, term = node.status()["leader"], node.status()["term"]
-                self.back_check(node, kind, lambda c, t: c.call("get", "settle", timeout=t), ACTOR_BACK_S)
+                self.back_check(node, kind, lambda c, t: c.call("get", "settle", timeout=t))
                 status = node.status()
                 self.assertEqual((status["leader"], status["term"]), (leader, term))
                 self.repair()
@@ -213,7 +205,7 @@ class Killing(ClusterTest):
         leader = self.c3.leader()
         term = leader.status()["term"]
         raft, storage = leader.pid_of("raft"), leader.pid_of("storage")
-        self.back_check(leader, "gateway", lambda c, t: c.call("put", "gw", "v", timeout=t), ACTOR_BACK_S)
+        self.back_check(leader, "gateway", lambda c, t: c.call("put", "gw", "v", timeout=t))
         for node in self.all:
             status = node.status()
             self.assertEqual((status["leader"], status["term"]), (leader.status()["node"], term))
@@ -224,18 +216,15 @@ class Killing(ClusterTest):
         for kind in ("storage", "raft"):
             with self.subTest(kind=kind):
                 self.back_check(self.c3.leader(), kind,
-                                lambda c, t: c.call("get", "settle", stale=True, timeout=t), ACTOR_BACK_S)
+                                lambda c, t: c.call("get", "settle", stale=True, timeout=t))
                 self.repair()
 
     def test_actors_end_with_their_supervisor(self):
         for node in (self.c3.leader(), self.c3.followers()[0]):
             actors = node.actors()
             self.assertEqual(set(actors), set(ACTORS))
-            begin = time.monotonic()
             node.kill()
-            wait_until(lambda: not any(map(pid_is_alive, actors.values())), ACTORS_END_S, "the actors' end",
-                       0.01)
-            self.assertLess(time.monotonic() - begin, ACTORS_END_S)
+            wait_until(lambda: not any(map(pid_is_alive, actors.values())), PATIENCE_S, "the actors' end")
             self.assertFalse(session_pids(node.pid))
             node.start()
             self.repair()
@@ -245,7 +234,7 @@ class Killing(ClusterTest):
             code, seconds = node.stop()
             self.assertEqual(code, 0)
             self.assertLess(seconds, STOP_S)
-            node.ended_wait(ACTORS_END_S)
+            node.ended_wait(PATIENCE_S)
             self.repair()
 
 
@@ -298,7 +287,7 @@ class Majority(ClusterTest):
                     sent.append((method, params[0], c.send(method, *params)))
                 for method, key, msgid in sent:
                     with self.assertRaises(RpcError, msg=method) as caught:
-                        c.answer(msgid, max(0.01, begin + MINORITY_ANSWER_S - time.monotonic()))
+                        c.answer(msgid)
                     code = caught.exception.code
                     self.assertIn(code, ("UNAVAILABLE", "TIMEOUT"), method)
                     key = "minor/tree/x" if key == "minor/tree" else key

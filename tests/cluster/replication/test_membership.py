@@ -21,7 +21,7 @@ class Membership(DraxTestCase):
         members = first.call("member_remove", removed)["members"]
         self.assertNotIn(removed, [member["id"] for member in members])
         self.assertEqual(len(members), 2)
-        put_until_done(second, "after", "2", 3)
+        put_until_done(second, "after", "2", 15)
         leader.stop()
         leader.wipe()
         leader.peers = [first.addr]

@@ -4,6 +4,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 #include <zmq.h>
@@ -23,7 +24,22 @@ typedef struct {
     uint64_t deadline_ms; /* relative */
 } fixture_t;
 
+/* For how long the loop has asked to sleep while nothing was ready. */
+static int slept_ms;
+
+int __real_epoll_wait(int fd, struct epoll_event *events, int most, int timeout_ms);
+int __wrap_epoll_wait(int fd, struct epoll_event *events, int most, int timeout_ms);
+
+int __wrap_epoll_wait(int fd, struct epoll_event *events, int most, int timeout_ms) {
+    int ready = __real_epoll_wait(fd, events, most, 0);
+    if (ready != 0)
+        return ready;
+    slept_ms += timeout_ms;
+    return __real_epoll_wait(fd, events, most, timeout_ms);
+}
+
 static int setup(void **state) {
+    slept_ms = 0;
     static fixture_t fixture;
     fixture_t *f = &fixture;
     memset(f, 0, sizeof *f);
@@ -111,13 +127,12 @@ static void a_deadline_wakes_the_loop(void **state) {
     uint64_t begun = clock_now_ms();
     assert_int_equal(loop_run(f->loop), LOOP_DONE);
     assert_true(clock_now_ms() - begun >= 29);
-    assert_true(clock_now_ms() - begun < 900); /* not the longest wait */
+    assert_int_equal(slept_ms, 30); /* not the longest wait */
     f->deadline_ms = 0;
     f->turns = 0;
     f->end_after = 20;
-    begun = clock_now_ms();
     assert_int_equal(loop_run(f->loop), LOOP_DONE);
-    assert_true(clock_now_ms() - begun < 900);
+    assert_int_equal(slept_ms, 30);
 }
 
 static uint64_t passed(const void *hint, uint64_t now_ms) {
@@ -130,9 +145,8 @@ static void a_deadline_that_passed_does_not_wait(void **state) {
     fixture_t *f = *state;
     loop_each_turn(f->loop, on_turn, passed, f);
     f->end_after = 30;
-    uint64_t begun = clock_now_ms();
     assert_int_equal(loop_run(f->loop), LOOP_DONE);
-    assert_true(clock_now_ms() - begun < 900);
+    assert_int_equal(slept_ms, 0);
 }
 
 static int swap_sources(void *hint, uint64_t now_ms) {
@@ -213,9 +227,8 @@ static void a_handler_may_leave_some_for_the_next_turn(void **state) {
     for (int i = 0; i < 3; i++)
         zmq_send(f->far, "a", 1, 0);
     f->end_after = 3;
-    uint64_t begun = clock_now_ms();
     assert_int_equal(loop_run(f->loop), LOOP_DONE);
-    assert_true(clock_now_ms() - begun < 900);
+    assert_int_equal(slept_ms, 0);
     assert_string_equal(f->trace, "ststst");
 }
 
@@ -239,9 +252,8 @@ static void a_socket_that_was_used_is_asked(void **state) {
     loop_each_turn(f->loop, on_turn, deadline, f);
     assert_int_equal(eventfd_write(f->fd, 1), 0);
     f->end_after = 2;
-    uint64_t begun = clock_now_ms();
     assert_int_equal(loop_run(f->loop), LOOP_DONE);
-    assert_true(clock_now_ms() - begun < 900);
+    assert_int_equal(slept_ms, 0);
     assert_string_equal(f->trace, "ftst");
 }
 
@@ -253,9 +265,8 @@ static void what_came_before_a_socket_was_added_is_served(void **state) {
     assert_int_equal(zmq_getsockopt(f->near, ZMQ_EVENTS, &events, &size), 0);
     loop_add(f->loop, f->near, -1, on_socket, f);
     loop_each_turn(f->loop, on_turn, deadline, f);
-    uint64_t begun = clock_now_ms();
     assert_int_equal(loop_run(f->loop), LOOP_DONE);
-    assert_true(clock_now_ms() - begun < 900);
+    assert_int_equal(slept_ms, 0);
     assert_string_equal(f->trace, "st");
 }
 

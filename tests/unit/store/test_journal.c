@@ -574,8 +574,7 @@ static void test_segment_size_changes(void **state) {
     bench_reopen(self);
 }
 
-/* The real file system: 128 MiB open in well under a second (the bound is wide for busy machines).
- */
+/* The real file system: 128 MiB open in well under a second of CPU time. */
 static void test_posix_large(void **state) {
     (void) state;
     char directory[] = "/tmp/drax-journal-XXXXXX";
@@ -600,12 +599,12 @@ static void test_posix_large(void **state) {
     journal_close(&journal);
     struct timespec from;
     struct timespec to;
-    (void) clock_gettime(CLOCK_MONOTONIC, &from);
+    (void) clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &from);
     assert_int_equal(journal_open(&journal, fs, directory, NULL, detail, sizeof detail), 0);
-    (void) clock_gettime(CLOCK_MONOTONIC, &to);
+    (void) clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &to);
     double seconds =
         (double) (to.tv_sec - from.tv_sec) + 1e-9 * (double) (to.tv_nsec - from.tv_nsec);
-    print_message("128 MiB opened in %.3f s\n", seconds);
+    print_message("128 MiB opened in %.3f s of CPU time\n", seconds);
     assert_true(seconds < 5);
     assert_int_equal(journal_last_index(journal), count);
     entries_t entries = {0};
