@@ -157,6 +157,7 @@ static void request_serve(gateway_actor_t *self, envelope_t **envelope, const re
     pending_kind_t kind = kind_of(request);
     bool ordered = kind == PENDING_WRITE || request->method == METHOD_TXN;
     bool unchecked = ordered && gateway_write_needs_check(self, *envelope);
+    (*envelope)->irreplaceable = kind == PENDING_WRITE && !request->client.size;
     if (unchecked)
         kind = PENDING_READ;
     bool read = kind == PENDING_READ || kind == PENDING_STALE;
@@ -205,6 +206,7 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
     int rc = request_decode(payload, &request, &error);
     request.sender = (*envelope)->sender;
     (*envelope)->method = request.method;
+    (*envelope)->irreplaceable = false;
     (*envelope)->came_us = stats_now_us(self->options.stats);
     const rpc_error_t *objection =
         rc ? &error : gateway_proxy_refusal(self, *envelope, &request);

@@ -224,13 +224,15 @@ static bool request_refused(native_request_t *request, rpc_reason_t reason) {
         request_pause(request, reason); /* only a repetition can tell the earlier outcome */
         return true;
     }
-    bool passing = reason == REASON_NONE || reason == REASON_NOT_STORABLE;
-    if (reason != REASON_BUSY && (!passing || waited_ms >= RETRY_REFUSED_MS))
+    if (reason == REASON_NOT_STORABLE && !request->untracked) {
+        /* Its response need not be stored if it gives up being retried. It then cannot be fetched
+         * again either, so it needs room for the largest one. */
+        request->untracked = true;
+        (void) deadline_renew(request);
+    } else if (reason != REASON_BUSY && (reason != REASON_NONE || waited_ms >= RETRY_REFUSED_MS)) {
         return false;
+    }
     seq_release(request);
-    /* Its response need not be stored if it gives up being retried. It then cannot be fetched again
-     * either, so it needs room for the largest one. */
-    request->untracked |= reason == REASON_NOT_STORABLE;
     if (request->untracked && request->reserve &&
         !request->reserve(request->hint, LIMIT_TXN_ANSWER_BYTES))
         request_defer(request);

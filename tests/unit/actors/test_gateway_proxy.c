@@ -240,6 +240,19 @@ static void a_response_that_is_dropped_leaves_an_error(void **state) {
     assert_true(last_error_says_busy(fixture));
 }
 
+static void the_response_to_a_write_without_a_session_is_never_dropped(void **state) {
+    fixture_t *fixture = *state;
+    const char *outcome = "nil \"v\"*5000";
+    shares_resize(fixture->gateway->shares, POOL_UNSENT_BYTES, 1);
+    window_sends(fixture, 0);
+    sends(fixture, named("a"), PUT);
+    proposed_as(fixture, named("a"));
+    result_comes(fixture, 1, 1, &outcome);
+    no_answer_expected(fixture);
+    window_sends(fixture, 1);
+    answer_expected(fixture, CLIENT, "[1, 1, nil, \"v\"*5000]");
+}
+
 /* A read reaches storage after `waited_ms`, and gets no answer. */
 static void read_expires(fixture_t *fixture, uint64_t waited_ms) {
     sends(fixture, named("a"), "[0, 1, \"get\", [\"k\"]]");
@@ -271,6 +284,7 @@ int main(void) {
         TEST(a_write_waits_neither_for_a_read_nor_for_a_deletion),
         TEST(large_responses_wait_for_the_window),
         TEST(a_response_that_is_dropped_leaves_an_error),
+        TEST(the_response_to_a_write_without_a_session_is_never_dropped),
         TEST(a_read_that_expires_is_busy_only_if_it_has_waited),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

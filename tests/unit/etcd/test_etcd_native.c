@@ -225,6 +225,20 @@ static void a_write_without_a_seq_is_never_repeated(void **state) {
     assert_int_equal(self->code, RPC_TIMEOUT);
 }
 
+static void a_write_gives_up_its_seq_however_long_it_has_waited(void **state) {
+    fixture_t *self = *state;
+    put(self, &self->first, NATIVE_WRITE);
+    received_t attempt = receive(self);
+    turn(self, LIMIT_REQUEST_TIMEOUT_MS - 1);
+    respond_with(self, &self->first, attempt, RPC_UNAVAILABLE, REASON_NOT_STORABLE, 0);
+    assert_int_equal(self->answers, 0);
+    turn(self, PAUSE_MS);
+    attempt = receive(self);
+    turn(self, LIMIT_REQUEST_TIMEOUT_MS - 1);
+    respond(self, &self->first, attempt, RPC_OK);
+    assert_true(self->answers == 1 && self->code == RPC_OK);
+}
+
 static void later_writes_do_not_push_an_open_one_out_of_the_session(void **state) {
     fixture_t *self = *state;
     put(self, &self->first, NATIVE_WRITE);
@@ -347,6 +361,7 @@ int main(void) {
         TEST(a_write_keeps_its_seq_once_it_may_have_been_applied),
         TEST(a_refused_write_is_retried_for_a_while),
         TEST(a_write_without_a_seq_is_never_repeated),
+        TEST(a_write_gives_up_its_seq_however_long_it_has_waited),
         TEST(later_writes_do_not_push_an_open_one_out_of_the_session),
         TEST(a_silent_connection_is_replaced),
         TEST(a_denial_does_not_hide_that_a_write_may_have_been_applied),
