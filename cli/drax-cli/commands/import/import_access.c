@@ -7,12 +7,12 @@
 
 #include "broker/base/array.h"
 #include "broker/base/minmax.h"
+#include "broker/base/root_role.h"
 #include "broker/base/web_user.h"
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/import/grpc_client.h"
 
 #define TEXT_BYTES 256u /* more than any name that Drax accepts */
-#define ROOT_ROLE "root"
 
 static bool bytes_equal(slice_t a, slice_t b) {
     return a.size == b.size && slice_compare(a, b) == 0;
@@ -154,7 +154,7 @@ int access_role_import(access_import_t *self, slice_t name, const Etcd__RoleGetR
     char text[TEXT_BYTES];
     bool usable = false;
     int error = 0;
-    if (bytes_are(name, ROOT_ROLE)) /* it allows everything, whatever it lists */
+    if (bytes_are(name, ROLE_ROOT)) /* it allows everything, whatever it lists */
         role = &no_grants;
     if (text_copy(text, name))
         error = role_prepare(self, text, role, &usable);
@@ -163,7 +163,7 @@ int access_role_import(access_import_t *self, slice_t name, const Etcd__RoleGetR
     self->roles += usable;
     if (usable)
         return grants_copy(self, text, role);
-    return bytes_are(name, ROOT_ROLE) || unused_add(self, name) ? error : DRAX_ERR_NO_MEMORY;
+    return bytes_are(name, ROLE_ROOT) || unused_add(self, name) ? error : DRAX_ERR_NO_MEMORY;
 }
 
 /* ---- users ---- */
@@ -177,7 +177,7 @@ static bool role_unused(const access_import_t *self, slice_t role) {
 
 static bool user_has_role(const drax_field_t *user, slice_t role) {
     const drax_field_t *roles = drax_field_find(user, "roles");
-    bool found = bytes_are(role, ROOT_ROLE) && drax_field_bool(drax_field_find(user, "admin"));
+    bool found = bytes_are(role, ROLE_ROOT) && drax_field_bool(drax_field_find(user, "admin"));
     for (size_t i = 0; !found && i < drax_field_count(roles); i++)
         found = bytes_equal(field_bytes(drax_field_at(roles, i)), role);
     return found;
