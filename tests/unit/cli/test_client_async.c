@@ -14,6 +14,7 @@
 
 #include "cli/libdrax/client.h"
 #include "tests/support/gateway_fake.h"
+#include "tests/support/ports.h"
 
 #define PATIENCE_MS 20000
 
@@ -148,14 +149,25 @@ static gateway_action_t puts_are_mute(gateway_t *self, const request_t *request,
 }
 
 static void *put_run(void *arg) {
-    (void) drax_put(arg, "k", 1, "v", 1, NULL, NULL);
-    return NULL;
+    return drax_put(arg, "k", 1, "v", 1, NULL, NULL) == 0 ? arg : NULL;
+}
+
+/* The puts can succeed only if they are still waiting when a gateway appears that serves them. */
+static void puts_still_wait(gateway_t **gateway, unsigned port, pthread_t *threads, size_t count) {
+    gateway_stop(gateway);
+    *gateway = gateway_start(gateway_serve, port);
+    for (size_t i = 0; i < count; i++) {
+        void *succeeded;
+        assert_int_equal(pthread_join(threads[i], &succeeded), 0);
+        assert_non_null(succeeded);
+    }
 }
 
 static void test_descriptor_while_a_thread_waits(void **state) {
     (void) state;
-    gateway_t *gateway = gateway_start(puts_are_mute, 0);
-    drax_t *drax = client(gateway->address, 1500);
+    unsigned port = port_reserve();
+    gateway_t *gateway = gateway_start(puts_are_mute, port);
+    drax_t *drax = client(gateway->address, PATIENCE_MS);
     int fd = drax_fd(drax);
     pthread_t thread;
     uint64_t start_ms = now_ms();
@@ -163,13 +175,12 @@ static void test_descriptor_while_a_thread_waits(void **state) {
     while (gateway_count(gateway) == 0)
         assert_true(now_ms() < start_ms + PATIENCE_MS);
     tally_t tally = {0};
-    for (unsigned i = 1; i <= 20; i++) {
+    for (unsigned i = 1; i <= 200; i++) {
         get_submit(drax, NULL, &tally);
         loop_until_done(drax, fd);
         assert_int_equal(tally.ok, i);
     }
-    assert_true(now_ms() - start_ms < 1500); /* the thread still waits */
-    assert_int_equal(pthread_join(thread, NULL), 0);
+    puts_still_wait(&gateway, port, &thread, 1);
     drax_destroy(&drax);
     gateway_stop(&gateway);
 }
@@ -262,8 +273,9 @@ static void test_what_a_callback_submits_leaves_at_once(void **state) {
 
 static void test_a_slow_call_holds_up_nobody(void **state) {
     (void) state;
-    gateway_t *gateway = gateway_start(puts_are_mute, 0);
-    drax_t *drax = client(gateway->address, 1500);
+    unsigned port = port_reserve();
+    gateway_t *gateway = gateway_start(puts_are_mute, port);
+    drax_t *drax = client(gateway->address, PATIENCE_MS);
     pthread_t threads[3];
     uint64_t start_ms = now_ms();
     for (size_t i = 0; i < 3; i++)
@@ -272,15 +284,14 @@ static void test_a_slow_call_holds_up_nobody(void **state) {
         assert_true(now_ms() < start_ms + PATIENCE_MS);
     for (size_t i = 0; i < 200; i++)
         assert_int_equal(drax_get(drax, "k", 1, NULL, NULL), 0);
-    assert_true(now_ms() - start_ms < 1500);
     drax_options_t *options = drax_options_new();
     drax_options_timeout_set(options, 20); /* a deadline sooner than the driver's */
-    uint64_t put_ms = now_ms();
-    assert_int_equal(drax_put(drax, "k", 1, "v", 1, options, NULL), DRAX_ERR_TIMEOUT);
-    assert_true(now_ms() - put_ms < 1000);
+    for (size_t i = 0; i < 50; i++) { /* together too long, if each waited for the driver's timer */
+        int rc = drax_put(drax, "k", 1, "v", 1, options, NULL);
+        assert_true(rc == DRAX_ERR_TIMEOUT || rc == DRAX_ERR_UNAVAILABLE); /* sent, or not yet */
+    }
     drax_options_destroy(&options);
-    for (size_t i = 0; i < 3; i++)
-        assert_int_equal(pthread_join(threads[i], NULL), 0);
+    puts_still_wait(&gateway, port, threads, 3);
     drax_destroy(&drax);
     gateway_stop(&gateway);
 }

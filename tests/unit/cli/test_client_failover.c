@@ -13,6 +13,7 @@
 
 #include <cmocka.h>
 
+#include "cli/libdrax/limits.h"
 #include "drax.h"
 #include "tests/support/gateway_fake.h"
 #include "tests/support/ports.h"
@@ -57,10 +58,8 @@ static void test_dead_endpoint_is_skipped(void **state) {
     gateway_t *gateway = gateway_start(gateway_serve, 0);
     char endpoints[128];
     snprintf(endpoints, sizeof endpoints, DEAD ",%s", gateway->address);
-    drax_t *drax = client(endpoints, 5000);
-    uint64_t start_ms = now_ms();
+    drax_t *drax = client(endpoints, CLIENT_CONNECT_MS - 1); /* before the first is given up */
     assert_int_equal(drax_get(drax, "k", 1, NULL, NULL), 0);
-    assert_true(now_ms() - start_ms < 2000);
     drax_destroy(&drax);
     gateway_stop(&gateway);
 }
@@ -84,10 +83,10 @@ static void test_slow_endpoint(void **state) {
     char address[64], endpoints[160], detail[256];
     int fd = listener_open(address, sizeof address);
     snprintf(endpoints, sizeof endpoints, "%s,%s", address, gateway->address);
-    drax_t *drax = client(endpoints, 10000);
+    drax_t *drax = client(endpoints, CLIENT_CONNECT_MS - 1); /* before the first is given up */
     uint64_t start_ms = now_ms();
     assert_int_equal(drax_get(drax, "k", 1, NULL, NULL), 0);
-    assert_true(now_ms() - start_ms >= 300 && now_ms() - start_ms < 2000);
+    assert_true(now_ms() - start_ms >= CLIENT_HEDGE_MS);
     drax_destroy(&drax);
     /* Alone, it is given up after CLIENT_CONNECT_MS. */
     drax = client(address, 4500);
@@ -175,11 +174,9 @@ static void test_refusal_moves_on(void **state) {
 
 static void outcome_check(const char *endpoints, int read_error, int write_error, int admin_error) {
     drax_t *drax = client(endpoints, 300);
-    uint64_t start_ms = now_ms();
     assert_int_equal(drax_get(drax, "k", 1, NULL, NULL), read_error);
     assert_int_equal(drax_put(drax, "k", 1, "v", 1, NULL, NULL), write_error);
     assert_int_equal(drax_member_remove(drax, 1, NULL, NULL), admin_error);
-    assert_true(now_ms() - start_ms < 3 * 300 + 1500);
     drax_destroy(&drax);
 }
 
@@ -192,6 +189,9 @@ static void test_deadlines(void **state) {
                   DRAX_ERR_UNAVAILABLE);
     outcome_check(slow->address, DRAX_ERR_TIMEOUT, DRAX_ERR_TIMEOUT, DRAX_ERR_TIMEOUT);
     outcome_check(mute->address, DRAX_ERR_TIMEOUT, DRAX_ERR_TIMEOUT, DRAX_ERR_TIMEOUT);
+    /* A call that outlasted its deadline would make more attempts. */
+    assert_in_range(gateway_count(refuses), 0, 3 * 5);
+    assert_in_range(gateway_count(mute), 0, 3);
     /* Too little time for another attempt: none is begun. */
     size_t before = gateway_count(refuses);
     drax_t *drax = client(refuses->address, 90);
@@ -236,7 +236,8 @@ static void test_call_timeout(void **state) {
     drax_options_timeout_set(options, 500);
     uint64_t start_ms = now_ms();
     assert_int_equal(drax_get(drax, "k", 1, options, NULL), DRAX_ERR_TIMEOUT);
-    assert_true(now_ms() - start_ms >= 500 && now_ms() - start_ms < 2400);
+    assert_true(now_ms() - start_ms >= 500);
+    assert_int_equal(gateway_count(gateway), 1); /* with the client's 60 s, it would try again */
     drax_options_destroy(&options);
     drax_destroy(&drax);
     gateway_stop(&gateway);
@@ -336,14 +337,10 @@ static void test_silent_line_is_left(void **state) {
     char endpoints[160];
     line_open(&line, first, 1000);
     snprintf(endpoints, sizeof endpoints, "%s,%s", line.address, second->address);
-    drax_t *drax = client(endpoints, 20000);
-    uint64_t start_ms = now_ms();
-    while (gateway_count(second) == 0) {
-        start_ms = now_ms();
+    drax_t *drax = client(endpoints, CLIENT_ATTEMPT_MS - 1); /* before an attempt is given up */
+    while (gateway_count(second) == 0)
         assert_int_equal(drax_get(drax, "k", 1, NULL, NULL), 0);
-    }
     assert_true(gateway_count(first) > 3);
-    assert_true(now_ms() - start_ms < 4000);
     drax_destroy(&drax);
     line_close(&line);
     gateway_stop(&first);

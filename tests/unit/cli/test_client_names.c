@@ -5,22 +5,16 @@
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include <cmocka.h>
 
+#include "cli/libdrax/limits.h"
 #include "drax.h"
 #include "tests/support/gateway_fake.h"
 #include "tests/support/name_server.h"
 
 #define HERE "127.0.0.1"
 #define NOBODY "127.0.0.9" /* nothing listens there */
-
-static uint64_t now_ms(void) {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t) now.tv_sec * 1000 + (uint64_t) now.tv_nsec / 1000000;
-}
 
 /* A client whose endpoints are node.test, with the gateway's port, followed by `more`. */
 static drax_t *client(const gateway_t *gateway, const char *more) {
@@ -37,18 +31,17 @@ static void test_silent_name_server(void **state) {
     char more[80];
     snprintf(more, sizeof more, ",%s", gateway->address);
     name_server_silence(true);
-    uint64_t start_ms = now_ms();
+    /* The server stays silent, so a call that waited for the lookup would never return. */
     drax_t *drax = client(gateway, more);
+    drax_timeout_set(drax, CLIENT_CONNECT_MS - 1); /* before the first endpoint is given up */
     assert_int_equal(drax_get(drax, "k", 1, NULL, NULL), 0);
     drax_destroy(&drax);
-    assert_true(now_ms() - start_ms < 2000);
     /* With only that endpoint, the call keeps its deadline, and all attempts share one lookup. */
     unsigned asked = name_server_asked();
     drax = client(gateway, "");
     drax_timeout_set(drax, 4500);
     assert_int_equal(drax_get(drax, "k", 1, NULL, NULL), DRAX_ERR_UNAVAILABLE);
     drax_destroy(&drax);
-    assert_true(now_ms() - start_ms < 7500);
     assert_int_equal(name_server_asked(), asked + 1);
     name_server_silence(false);
     gateway_stop(&gateway);
