@@ -13,7 +13,7 @@ enum { TYPE_VARINT = 0, TYPE_FIXED64 = 1, TYPE_BYTES = 2, TYPE_FIXED32 = 5 };
 
 typedef struct field {
     uint64_t tag, number;
-    bytes_t bytes;
+    slice_t bytes;
 } field_t;
 
 /* ---- writing ---- */
@@ -44,15 +44,15 @@ void protobuf_bytes_add(protobuf_t *self, unsigned field, const void *data, size
 
 /* ---- reading ---- */
 
-static bool bytes_take(bytes_t *rest, uint64_t size, bytes_t *out) {
+static bool bytes_take(slice_t *rest, uint64_t size, slice_t *out) {
     if (size > rest->size)
         return false;
-    *out = (bytes_t){rest->data, (size_t) size};
-    *rest = (bytes_t){rest->data + size, rest->size - (size_t) size};
+    *out = (slice_t){rest->data, (size_t) size};
+    *rest = (slice_t){rest->data + size, rest->size - (size_t) size};
     return true;
 }
 
-static bool field_take(bytes_t *rest, field_t *out) {
+static bool field_take(slice_t *rest, field_t *out) {
     if (!varint_read(&rest->data, &rest->size, &out->tag))
         return false;
     switch (out->tag & TYPE_MASK) {
@@ -70,34 +70,34 @@ static bool field_take(bytes_t *rest, field_t *out) {
     }
 }
 
-static bool field_find(bytes_t *rest, unsigned field, unsigned type, field_t *out) {
+static bool field_find(slice_t *rest, unsigned field, unsigned type, field_t *out) {
     while (field_take(rest, out))
         if (out->tag == (field << TYPE_BITS | type))
             return true;
     return false;
 }
 
-bool protobuf_valid(bytes_t message) {
+bool protobuf_valid(slice_t message) {
     for (field_t field; message.size;)
         if (!field_take(&message, &field))
             return false;
     return true;
 }
 
-uint64_t protobuf_number(bytes_t message, unsigned field) {
+uint64_t protobuf_number(slice_t message, unsigned field) {
     field_t found = {0};
     return field_find(&message, field, TYPE_VARINT, &found) ? found.number : 0;
 }
 
-bool protobuf_next(bytes_t *rest, unsigned field, bytes_t *out) {
+bool protobuf_next(slice_t *rest, unsigned field, slice_t *out) {
     field_t found = {0};
     bool present = field_find(rest, field, TYPE_BYTES, &found);
-    *out = present ? found.bytes : (bytes_t){(const uint8_t *) "", 0};
+    *out = present ? found.bytes : (slice_t){(const uint8_t *) "", 0};
     return present;
 }
 
-bytes_t protobuf_bytes(bytes_t message, unsigned field) {
-    bytes_t bytes;
+slice_t protobuf_bytes(slice_t message, unsigned field) {
+    slice_t bytes;
     (void) protobuf_next(&message, field, &bytes);
     return bytes;
 }

@@ -1,5 +1,5 @@
-/* protobuf.h: the part of protobuf's wire format that is needed to read etcd's responses and
- * to read and write its snapshot files.
+/* protobuf.h: the part of protobuf's wire format that is needed to read and write etcd's
+ * snapshot files.
  *
  * Unknown fields are skipped, so that every release of etcd can be read. Reading allocates nothing,
  * and its results borrow from the message.
@@ -11,12 +11,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-typedef struct bytes {
-    const uint8_t *data;
-    size_t size;
-} bytes_t;
+#include "broker/base/slice.h"
 
-/* A message that is being built or received. It begins zeroed, and its owner frees `data`. */
+/* A message that is being built. It begins zeroed, and its owner frees `data`. */
 typedef struct protobuf {
     uint8_t *data;
     size_t size, capacity;
@@ -28,11 +25,11 @@ void protobuf_number_add(protobuf_t *self, unsigned field, uint64_t number);
 void protobuf_bytes_add(protobuf_t *self, unsigned field, const void *data, size_t size);
 
 /* Whether it consists of well-formed fields. Those of bytes are not looked into. */
-bool protobuf_valid(bytes_t message);
+bool protobuf_valid(slice_t message);
 /* A field that is absent, or that follows malformed bytes, is 0 or empty. */
-uint64_t protobuf_number(bytes_t message, unsigned field);
-bytes_t protobuf_bytes(bytes_t message, unsigned field);
+uint64_t protobuf_number(slice_t message, unsigned field);
+slice_t protobuf_bytes(slice_t message, unsigned field);
 /* Takes the next element of a repeated field of messages off `rest`. False if none is left. */
-bool protobuf_next(bytes_t *rest, unsigned field, bytes_t *out);
+bool protobuf_next(slice_t *rest, unsigned field, slice_t *out);
 
 #endif

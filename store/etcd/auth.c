@@ -44,8 +44,8 @@ static int name_refuse(conversion_t *conversion, const char *kind, slice_t name)
                   "its name is too long, begins with @, or is not printable UTF-8");
 }
 
-static slice_t password_read(const conversion_t *conversion, slice_t name, bytes_t message) {
-    slice_t hash = field_slice(message, USER_PASSWORD);
+static slice_t password_read(const conversion_t *conversion, slice_t name, slice_t message) {
+    slice_t hash = protobuf_bytes(message, USER_PASSWORD);
     if (!hash.size || protobuf_number(protobuf_bytes(message, USER_OPTIONS), OPTIONS_NO_PASSWORD))
         return (slice_t){NULL, 0};
     if (rpc_password_hash_valid(hash))
@@ -57,7 +57,7 @@ static slice_t password_read(const conversion_t *conversion, slice_t name, bytes
     return (slice_t){NULL, 0};
 }
 
-int etcd_user_read(conversion_t *conversion, slice_t name, bytes_t message, size_t number,
+int etcd_user_read(conversion_t *conversion, slice_t name, slice_t message, size_t number,
                    record_key_t *key, buffer_t *out) {
     if (!protobuf_valid(message))
         return conversion_damaged(conversion, "a user is invalid");
@@ -68,8 +68,7 @@ int etcd_user_read(conversion_t *conversion, slice_t name, bytes_t message, size
     principal_t user = {.id = USER_FIRST_ID + number,
                         .name = name,
                         .password = password_read(conversion, name, message)};
-    for (bytes_t field; protobuf_next(&message, USER_ROLES, &field);) {
-        const slice_t role = {field.data, field.size};
+    for (slice_t role; protobuf_next(&message, USER_ROLES, &role);) {
         if (slice_compare(name, slice_of_text(WEB_USER)) == 0) {
             conversion_warn(conversion, "the user '%s' gets no roles, because %s", WEB_USER,
                             WEB_USER_DANGER);
@@ -94,7 +93,7 @@ static range_grant_t grant_of_etcd(slice_t key, slice_t range_end, unsigned type
                            .write = type == TYPE_WRITE || type == TYPE_READ_WRITE};
 }
 
-int etcd_role_read(conversion_t *conversion, slice_t name, bytes_t message, size_t number,
+int etcd_role_read(conversion_t *conversion, slice_t name, slice_t message, size_t number,
                    record_key_t *key, buffer_t *out) {
     if (!protobuf_valid(message))
         return conversion_damaged(conversion, "a role is invalid");
@@ -102,15 +101,15 @@ int etcd_role_read(conversion_t *conversion, slice_t name, bytes_t message, size
         return name_refuse(conversion, "role", name);
     if (number >= LIMIT_ROLES)
         return refuse(conversion, "role", name, "there are more than 4096 roles");
-    for (bytes_t permission; protobuf_next(&message, ROLE_PERMISSIONS, &permission);) {
+    for (slice_t permission; protobuf_next(&message, ROLE_PERMISSIONS, &permission);) {
         uint64_t type = protobuf_number(permission, PERMISSION_TYPE);
         if (!protobuf_valid(permission))
             return conversion_damaged(conversion, "a role is invalid");
         if (type > TYPE_READ_WRITE)
             continue; /* it allows nothing in etcd either, and nor does an empty range */
         range_grant_t grant =
-            grant_of_etcd(field_slice(permission, PERMISSION_KEY),
-                          field_slice(permission, PERMISSION_END), (unsigned) type);
+            grant_of_etcd(protobuf_bytes(permission, PERMISSION_KEY),
+                          protobuf_bytes(permission, PERMISSION_END), (unsigned) type);
         if (grant.start.size > LIMIT_PERMIT_BYTES || grant.end.size > LIMIT_PERMIT_BYTES)
             return refuse(conversion, "role", name, "a permission has a key of over 1024 bytes");
         if (range_grant_valid(&grant) && grants_merge(out, grant) > LIMIT_ROLE_GRANTS)

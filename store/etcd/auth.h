@@ -9,7 +9,7 @@
 /* These two make the record for a pair of etcd's bucket, in the empty buffer `out`. `number` counts
  * the bucket's pairs from 0. DRAX_ETOOLARGE: it is beyond Drax's limits. DRAX_ECORRUPT,
  * DRAX_ENOMEM. They tell the conversion why. */
-typedef int auth_read_fn(conversion_t *conversion, slice_t name, bytes_t message, size_t number,
+typedef int auth_read_fn(conversion_t *conversion, slice_t name, slice_t message, size_t number,
                          record_key_t *key, buffer_t *out);
 auth_read_fn etcd_user_read;
 auth_read_fn etcd_role_read;

@@ -77,11 +77,6 @@ static bool key_is(const bolt_pair_t *pair, const char *text) {
 
 /* ---- the file ---- */
 
-bool etcd_signature_matches(const uint8_t head[ETCD_SIGNATURE_BYTES]) {
-    static const uint8_t first_page[ETCD_SIGNATURE_BYTES] = {[BOLT_KIND_AT] = BOLT_META};
-    return memcmp(head, first_page, sizeof first_page) == 0;
-}
-
 static int hash_compare(etcd_reader_t *self, spool_t *file, EVP_MD_CTX *hash, window_t *window) {
     const uint64_t size = spool_size(file) - ETCD_HASH_BYTES;
     uint8_t computed[ETCD_HASH_BYTES];
@@ -244,13 +239,12 @@ static int auth_visit(etcd_reader_t *self, bucket_t bucket, const bolt_pair_t *p
     auth_read_fn *read = bucket == BUCKET_USERS ? etcd_user_read : etcd_role_read;
     record_key_t key;
     buffer_reset(&self->record);
-    int rc = read(self->conversion, pair->key, message_of(pair->value), self->visited, &key,
-                  &self->record);
+    int rc = read(self->conversion, pair->key, pair->value, self->visited, &key, &self->record);
     return rc ? rc : entry_add(self, record_key(&key), NOTE_RECORD, slice_of_buffer(&self->record));
 }
 
 static int lease_visit(etcd_reader_t *self, bucket_t bucket, const bolt_pair_t *pair) {
-    const bytes_t message = message_of(pair->value);
+    const slice_t message = pair->value;
     etcd_lease_t lease = {.id = protobuf_number(message, LEASE_ID),
                           .ttl_s = protobuf_number(message, LEASE_TTL),
                           .remaining_s = protobuf_number(message, LEASE_REMAINING)};
@@ -314,12 +308,12 @@ static int header_attach(etcd_reader_t *self, slice_t revision, record_t *record
 }
 
 static int put_add(etcd_reader_t *self, const bolt_pair_t *pair, slice_t key) {
-    const bytes_t message = message_of(pair->value);
+    const slice_t message = pair->value;
     uint8_t note[1 + RECORD_HEADER_BYTES] = {NOTE_PAIR};
     record_t record = {.index = be64_read(pair->key.data),
                        .created = protobuf_number(message, KV_CREATED),
                        .version = protobuf_number(message, KV_VERSION),
-                       .value = field_slice(message, KV_VALUE)};
+                       .value = protobuf_bytes(message, KV_VALUE)};
     if (protobuf_number(message, KV_MODIFIED) != record.index || !record.created ||
         record.created > record.index || !record.version || record.version > LIMIT_INTEGER)
         return damaged(self, "the revisions of a pair are invalid");
@@ -346,7 +340,7 @@ static void stored_key_make(record_key_t *out, slice_t key) {
 }
 
 static int version_visit(etcd_reader_t *self, bucket_t bucket, const bolt_pair_t *pair) {
-    const slice_t name = field_slice(message_of(pair->value), KV_KEY);
+    const slice_t name = protobuf_bytes(pair->value, KV_KEY);
     const bool cut = pair->value.size < pair->value_size;
     record_key_t key;
     uint64_t revision = 0;
@@ -354,8 +348,7 @@ static int version_visit(etcd_reader_t *self, bucket_t bucket, const bolt_pair_t
     int rc = revision_parse(self, pair->key, &revision);
     if (rc || !pair->value_size) /* it only marks the revision, as after --bump-revision */
         return rc;
-    if (!name.size || revision > self->revision ||
-        (!cut && !protobuf_valid(message_of(pair->value))))
+    if (!name.size || revision > self->revision || (!cut && !protobuf_valid(pair->value)))
         return damaged(self, "a pair is invalid");
     stored_key_make(&key, name);
     if (pair->key.size > ETCD_REVISION_BYTES)

@@ -12,11 +12,7 @@
 #include "store/etcd/spool.h"
 #include "store/record/meta.h"
 
-#define ETCD_SIGNATURE_BYTES 12U
-
 typedef struct etcd_reader etcd_reader_t;
-
-bool etcd_signature_matches(const uint8_t head[ETCD_SIGNATURE_BYTES]);
 
 /* Borrows `file`. Without `chunks`, none can be read, and the values need no temporary space. The
  * leases get numbers as in a cluster that begins at `wall_us`, and etcd's ids as their aliases. */

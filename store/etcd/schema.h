@@ -79,13 +79,4 @@ static inline slice_t slice_of_message(const protobuf_t *message) {
     return (slice_t){message->data, message->size};
 }
 
-static inline bytes_t message_of(slice_t bytes) {
-    return (bytes_t){bytes.data, bytes.size};
-}
-
-static inline slice_t field_slice(bytes_t message, unsigned field) {
-    bytes_t bytes = protobuf_bytes(message, field);
-    return (slice_t){bytes.data, bytes.size};
-}
-
 #endif

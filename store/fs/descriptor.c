@@ -2,7 +2,8 @@
  *
  * A node whose actors are threads shares its descriptors with its clients' connections and with a
  * host program. A burst of connections can take the last one before the node closes some of them
- * (actors/life/port/crowd.h). That must neither stop the node nor look like a failed disk.
+ * (actors/life/port/connection_table.h). That must neither stop the node nor look like a failed
+ * disk.
  */
 #include <errno.h>
 #include <fcntl.h>

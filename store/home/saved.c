@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "broker/base/clock.h"
+#include "broker/base/etcd_signature.h"
 #include "broker/error.h"
 #include "broker/limits.h"
 #include "store/bytes.h"

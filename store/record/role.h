@@ -9,10 +9,8 @@
 #ifndef DRAX_STORE_ROLE_H
 #define DRAX_STORE_ROLE_H
 
+#include "broker/base/root_role.h"
 #include "store/record/record.h"
-
-/* A user has this role if it is an administrator. A record of that name has no effect. */
-#define ROLE_ROOT "root"
 
 /* One grant of a role. Unlike a user's own grant, it may allow writing without reading. */
 typedef struct range_grant {
