@@ -5,7 +5,7 @@
  *   write.c            the methods that write keys;  txn.c   transactions
  *   tree.c             delete_tree;  outcome.c   how what a command came to is told
  *   bulk_delete.c      many keys that go at once;  clear.c   what is left of them
- *   count_ahead.c      is a deletion a large one;  precount.c   what its keys add up to
+ *   precount_start.c   is a deletion a large one;  precount.c   what its keys add up to
  *   changes.c          taking back what a command did
  *   lease.c            leases and the keys on them
  *   lock.c             locks;  waiter.c   requests that wait for one
@@ -279,7 +279,7 @@ int lease_bulk_delete(state_t *self, uint64_t id, history_type_t type, gone_t *o
 /* Discards the cached counts of its keys, when a range tombstone is added or undone. */
 void range_tombstone_counts_forget(state_t *self, const range_tombstone_t *tombstone);
 
-/* ---- adding up ahead (count_ahead.c) ---- */
+/* ---- adding up ahead (precount_start.c) ---- */
 
 /* Somebody is about to delete that. */
 int count_ahead_apply(state_t *self, const deletion_t *deletion);

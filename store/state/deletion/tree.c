@@ -1,7 +1,7 @@
 /* tree.c: deletes all keys of a directory or a range at one revision (delete_tree, delete_range).
  *
  * A small span is deleted key by key. The keys of a large one are counted, unless that was
- * done ahead of time (count_ahead.c), and their records stay until clear.c removes them. Each node
+ * done ahead of time (precount.h), and their records stay until clear.c removes them. Each node
  * chooses between these two paths by itself, so both must have the same outcome and the same cost.
  * That is why both call tree_check.
  */

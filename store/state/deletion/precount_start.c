@@ -1,4 +1,4 @@
-/* count_ahead.c: decides whether a deletion is large, and counts its keys ahead of time if it is.
+/* precount_start.c: decides whether a deletion is large, and starts to count its keys if it is.
  *
  * Before a gateway proposes a deletion, it asks its own storage actor. For an expired lease, the
  * leader's storage actor checks by itself. A deletion is small if one step counts all its keys.
