@@ -1,13 +1,15 @@
-"""catchers.py: the programs that may catch a variant: how a broken one is made, run, and what it says.
+"""catchers.py: the tests that may catch a variant: what they need, how they are run, and what they say.
 
-One build of the unchanged sources serves all variants: a variant's files are compiled by the commands of that
-build, and linked before its libraries, so that the linker never takes the originals. The sources are not touched."""
-import json
+    drax_sim                                      the simulator
+    test_journal                                  a test program in C
+    test_client_watch.test_resume                 one case of a cmocka program
+    etcd/test_watch.Watch.test_ids_and_refusals   a folder of tests/, and a Python module, class or method there
+    cluster/cli.test_cli_lock.LockTest            the same, in a package"""
 import os
 import re
-import shlex
 import signal
 import subprocess
+import sys
 import tempfile
 import threading
 import time
@@ -19,6 +21,8 @@ from variant import TOP, VariantError
 RUN_SECONDS = 300
 
 SIM = "drax_sim"
+SEEDED = (SIM, "test_raft_random")
+PRODUCT = ["draxd", "drax-cli", "drax-etcd", "drax-web"]  # what a Python test may start
 
 
 @dataclass
@@ -37,14 +41,36 @@ CMOCKA = re.compile(r"^\[  FAILED  \] (?P<check>\w+)$")
 SCENARIO = re.compile(r"scenarios/(?P<check>\w+)\.txt:\d+: ")
 PATTERNS = (FAILED_SEED, RANDOM_SEED, ASSERTION, CMOCKA, SCENARIO)
 SEED_ALONE = re.compile(r"^(?:FAILED )?seed (?P<seed>\d+)\b")
+UNITTEST = re.compile(r"^(?:FAIL|ERROR): (?P<check>test\w+) \(")  # not setUpClass, which checks nothing
+UNITTEST_HANG = re.compile(r"^(TimeoutError|subprocess\.TimeoutExpired|\s+status = StatusCode\.DEADLINE_EXCEEDED)")
 
 
-def ninja_path(program):
-    if program == SIM:
-        return "tests/sim/drax_sim"
-    if program.startswith("test_sim_"):
-        return f"tests/sim/{program}"
-    return f"tests/{'raft' if program.startswith('test_raft') and program != 'test_raft_actor' else 'unit'}/{program}"
+def in_python(catcher):
+    return "/" in catcher
+
+
+def programs(catcher):
+    return PRODUCT if in_python(catcher) else [catcher.partition(".")[0]]
+
+
+def targets(catcher):
+    if in_python(catcher):
+        return [f"bin/{name}" for name in PRODUCT] + ["drax_memory_limit"]
+    return programs(catcher) + ["one_case"]
+
+
+def exists(catcher):
+    """Whether the test's file is there, and has the class and the case that are named."""
+    folder, _, name = catcher.rpartition("/")
+    parts = name.split(".")
+    if in_python(catcher):
+        path = TOP / "tests" / folder
+        while path.is_dir() and parts:
+            path /= parts.pop(0)
+        files = path.parent.glob(path.name + ".py")
+    else:
+        files = (TOP / "tests").rglob(parts.pop(0) + ".c")
+    return any(all(re.search(rf"\b{part}[(:]", file.read_text()) for part in parts) for file in files)
 
 
 def arguments(program, seeds, first):
@@ -57,71 +83,33 @@ def arguments(program, seeds, first):
     return []
 
 
-class Build:
-    """The optimized build of the sources as they are, and programs made from it."""
-
-    def __init__(self, folder):
-        self.folder = folder
-        self.compile = {}
-        self.links = {}
-
-    def make(self, programs):
-        options = ["-DCMAKE_BUILD_TYPE=RelWithDebInfo", "-DDRAX_TESTS=ON", "-DDRAX_SANITIZE=OFF"]
-        run = lambda *words: subprocess.run(words, check=True, stdout=subprocess.DEVNULL)
-        run("cmake", "-G", "Ninja", "-S", str(TOP), "-B", str(self.folder), *options)
-        run("ninja", "-C", str(self.folder), *(ninja_path(program) for program in programs))
-        for entry in json.loads((self.folder / "compile_commands.json").read_text()):
-            self.compile[os.path.relpath(entry["file"], TOP)] = shlex.split(entry["command"])
-        for program in programs:
-            commands = subprocess.run(["ninja", "-C", str(self.folder), "-t", "commands", ninja_path(program)],
-                                      check=True, stdout=subprocess.PIPE, text=True).stdout
-            link = shlex.split(commands.strip().splitlines()[-1])
-            self.links[program] = link[link.index("&&") + 1:len(link) - link[::-1].index("&&") - 1]
-
-    def tool(self, variant, words):
-        result = subprocess.run(words, cwd=self.folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-        if result.returncode:
-            lines = result.stdout.splitlines()[:4]
-            raise VariantError(f"{variant.name}: does not compile\n  " + "\n  ".join(lines))
-
-    def objects(self, variant, place):
-        """Compiles what the variant changes. Warnings are not errors: broken code may leave things unused."""
-        out = []
-        for file, text in variant.broken().items():
-            if file not in self.compile:
-                raise VariantError(f"{variant.name}: {file} is not compiled for itself")
-            source = place / file
-            source.parent.mkdir(parents=True, exist_ok=True)
-            source.write_text(text)
-            words = list(self.compile[file])
-            words[words.index("-o") + 1] = str(source) + ".o"
-            words[words.index("-c") + 1] = str(source)
-            self.tool(variant, words + ["-w"])
-            out.append(str(source) + ".o")
-        return out
-
-    def program(self, variant, program, objects, place):
-        words = list(self.links[program])
-        path = place / program
-        at = words.index("-o")
-        words[at + 1] = str(path)
-        self.tool(variant, words[:at] + objects + words[at:])
-        return path
+def start(installation, catcher, seeds, first, scratch):
+    """A test that fails leaves its files, so they all go to the folder `scratch`."""
+    build = installation.build
+    installation.add(programs(catcher))
+    env = {**os.environ, "TMPDIR": scratch, "XDG_STATE_HOME": scratch, "LD_LIBRARY_PATH": str(installation.lib)}
+    if in_python(catcher):
+        folder, _, name = catcher.rpartition("/")
+        command, cwd = [sys.executable, "-B", "-m", "unittest", "--failfast", name], TOP / "tests" / folder
+        env.update(DRAX_BIN=str(installation.bin), PYTHONPATH=f"{TOP}/tests/cluster:{TOP}/tests/monitor",
+                   DRAX_MEMORY_LIMIT_SHIM=str(build.folder / build.find("libdrax_memory_limit.so")))
+    else:
+        program, _, case = catcher.partition(".")
+        command, cwd = [str(installation.bin / program), *arguments(program, seeds, first)], scratch
+        if case:
+            env.update(DRAX_TEST_CASE=case, LD_PRELOAD=str(build.folder / build.find("libone_case.so")))
+    return subprocess.Popen(command, cwd=cwd, env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                            errors="replace", start_new_session=True)
 
 
-def seed_of(program, number):
-    return number if program in (SIM, "test_raft_random") else 0
-
-
-def run(program, path, seeds, first=1):
+def run(installation, catcher, seeds, first=1):
     """Runs until something is noticed. Returns Caught, or None when nothing was; raises VariantError when the
-    program ends in a way that no check explains."""
-    begin = time.monotonic()
+    test hangs, or ends in a way that no check explains."""
     check, seed, last = None, 0, []
-    with tempfile.TemporaryDirectory(prefix="drax-mutants-") as folder:
-        process = subprocess.Popen([str(path), *arguments(program, seeds, first)], cwd=folder, stdout=subprocess.PIPE,
-                                   stderr=subprocess.STDOUT, text=True, errors="replace", start_new_session=True,
-                                   env={**os.environ, "TMPDIR": folder})  # a test that fails leaves its files
+    patterns = (UNITTEST,) if in_python(catcher) else PATTERNS
+    with tempfile.TemporaryDirectory(prefix="drax-mutants-", ignore_cleanup_errors=True) as scratch:
+        process = start(installation, catcher, seeds, first, scratch)
+        begin = time.monotonic()
         hung = threading.Event()
 
         def stop():
@@ -134,26 +122,29 @@ def run(program, path, seeds, first=1):
             for line in process.stdout:
                 line = line.rstrip("\n")
                 last = last[-4:] + [line]
-                match = next((m for m in (p.search(line) for p in PATTERNS) if m), None)
+                match = next((m for m in (p.search(line) for p in patterns) if m), None)
                 if match and not check:
                     check = match["check"].strip()
                     if "Assertion" in line:
                         check = f"assert({check})"
                 alone = match if match and "seed" in match.groupdict() else SEED_ALONE.match(line)
-                if alone and not seed:
+                if alone and not seed and catcher in SEEDED:
                     seed = int(alone["seed"])
-                if check and seed and program == SIM:
-                    break  # the rest of the seeds tells nothing new
+                if in_python(catcher):  # it stops by itself, and ends its nodes first
+                    if check and UNITTEST_HANG.match(line):
+                        check = None
+                        hung.set()
+                elif check and (seed or catcher not in SEEDED):
+                    os.killpg(process.pid, signal.SIGKILL)  # the rest of the seeds or cases tells nothing new
+                    break
         finally:
             timer.cancel()
-            if process.poll() is None and not hung.is_set() and check:
-                os.killpg(process.pid, signal.SIGKILL)
             code = process.wait()
             process.stdout.close()
     if check:
-        return Caught(program, check, seed_of(program, seed), time.monotonic() - begin)
+        return Caught(catcher, check, seed, time.monotonic() - begin)
     if hung.is_set():
-        raise VariantError(f"{program} hangs for {RUN_SECONDS} s, and no check says so")
+        raise VariantError(f"{catcher} hangs, and no check says so")
     if code:
-        raise VariantError(f"{program} ended with {code}, and no check says why:\n  " + "\n  ".join(last))
+        raise VariantError(f"{catcher} ended with {code}, and no check says why:\n  " + "\n  ".join(last))
     return None

@@ -1,14 +1,16 @@
 #!/usr/bin/python3
 """Shows that deliberately broken variants of the code are caught, by whom, and within how many seeds.
 
-    run.py [--build FOLDER] [--jobs N] [--only NAME…] [--quick] [--with PROGRAM…] [--table FILE]
+    run.py [--build FOLDER] [--jobs N] [--only NAME…] [--quick] [--with TEST…] [--table FILE]
     run.py --list        the variants and what they break
-    run.py --check       only whether all of them still apply (the ctest mutants_apply)
+    run.py --check       only whether all of them still apply, and their tests exist (the ctest mutants_apply)
 
 A variant (variant.py) is caught when the simulator names a check or an assertion of the code fails. One that the
-simulator cannot see says why, and which program catches it instead. Ends with 1 when a variant survives, does not
-apply, does not compile, or ends in a way that no check explains; or when the unbroken code fails."""
+simulator cannot see says why, and which test catches it instead (catchers.py). A catch counts only if the same test
+passes on the unbroken code. Ends with 1 when a variant survives, does not apply, does not compile, hangs, or ends in
+a way that no check explains."""
 import argparse
+import contextlib
 import sys
 import tempfile
 import time
@@ -16,6 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import catchers
+import relink
 import variant as variants
 
 
@@ -23,38 +26,46 @@ def programs_of(variant, options):
     return options.programs or variant.programs() or [catchers.SIM]
 
 
-def outcome(build, variant, programs):
-    """(Caught or None, what went wrong or "")"""
+@contextlib.contextmanager
+def installed(build, variant):
+    with tempfile.TemporaryDirectory(prefix="variant-", dir=build.folder) as folder:
+        yield relink.Installation(build, variant, Path(folder))
+
+
+def outcome(build, variant, programs, unbroken):
+    """(Caught or None, what went wrong or ""). `unbroken` has the future of unbroken_fails for each program."""
     try:
-        with tempfile.TemporaryDirectory(prefix=variant.name + "-", dir=build.folder) as folder:
-            place = Path(folder)
-            objects = build.objects(variant, place)
-            for program in programs:
-                path = build.program(variant, program, objects, place)
-                caught = catchers.run(program, path, variant.seeds)
-                if caught and program == catchers.SIM and unbroken_fails(build, [program], 1, caught.seeds):
-                    return None, f"seed {caught.seeds} fails without it, too"
-                if caught:
-                    return caught, ""
-        return None, "survives"
+        with installed(build, variant) as installation:
+            caught = next(filter(None, (catchers.run(installation, one, variant.seeds) for one in programs)), None)
     except variants.VariantError as error:
         return None, str(error)
+    if not caught:
+        return None, "survives"
+    wrong = unbroken[caught.program].result()
+    if not wrong and caught.program == catchers.SIM:
+        wrong = unbroken_fails(build, catchers.SIM, 1, caught.seeds)
+    return (None, wrong) if wrong else (caught, "")
 
 
-def unbroken_fails(build, programs, seeds, first=1):
+def unbroken_fails(build, program, seeds, first=1):
     """What a program says of the code as it is; None when all is well."""
-    for program in programs:
-        caught = catchers.run(program, build.folder / catchers.ninja_path(program), seeds, first)
-        if caught:
-            return f"{program} fails on the code as it is: {caught.check} (seed {caught.seeds})"
-    return None
+    try:
+        with installed(build, None) as installation:
+            caught = catchers.run(installation, program, seeds, first)
+    except variants.VariantError as error:
+        return f"on the code as it is, {error}"
+    return caught and f"{program} fails on the code as it is: {caught.check} (seed {caught.seeds})"
+
+
+def catch_text(caught):
+    return caught.program if caught.program.endswith("." + caught.check) else f"{caught.program}: {caught.check}"
 
 
 def row(variant, caught, wrong):
     if not caught:
         return f"{variant.name:36} NOT CAUGHT  {wrong}"
     seeds = f"{caught.seeds:4} seeds" if caught.seeds else " " * 10
-    return f"{variant.name:36} {seeds} {caught.seconds:6.1f} s  {caught.program}: {caught.check}"
+    return f"{variant.name:36} {seeds} {caught.seconds:6.1f} s  {catch_text(caught)}"
 
 
 def table_write(path, results):
@@ -64,7 +75,7 @@ def table_write(path, results):
         for variant, caught, wrong in results:
             by = caught.check if caught else "**" + wrong.splitlines()[0] + "**"
             if caught and caught.program != catchers.SIM:
-                by = f"{caught.program}: {by}"
+                by = catch_text(caught)
             rule = f" ({variant.fields['rule']})" if "rule" in variant.fields else ""
             out.write(f"| `{variant.name}` | {variant.fields['breaks']}{rule} | {by} | "
                       f"{caught.seeds if caught and caught.seeds else ''} |\n")
@@ -85,6 +96,9 @@ def check(chosen):
     for variant in chosen:
         try:
             variant.broken()
+            for program in variant.programs():
+                if not catchers.exists(program):
+                    raise variants.VariantError(f"{variant.name}: there is no test {program}")
         except variants.VariantError as error:
             print(error)
             bad += 1
@@ -94,17 +108,14 @@ def check(chosen):
 
 def run_all(options, chosen):
     begin = time.monotonic()
-    build = catchers.Build(options.build.resolve())
     programs = sorted({name for variant in chosen for name in programs_of(variant, options)})
-    build.make(programs)
+    build = relink.Build(options.build.resolve(), {target for name in programs for target in catchers.targets(name)})
     print(f"built in {time.monotonic() - begin:.0f} s", flush=True)
-    wrong = None if options.only else unbroken_fails(build, programs, options.unbroken)
-    if wrong:
-        print(wrong)
-        return 1
     results = []
     with ThreadPoolExecutor(options.jobs) as pool:
-        outcomes = pool.map(lambda one: outcome(build, one, programs_of(one, options)), chosen)
+        # These start first, so a variant never waits for a run that has no thread.
+        unbroken = {name: pool.submit(unbroken_fails, build, name, options.unbroken) for name in programs}
+        outcomes = pool.map(lambda one: outcome(build, one, programs_of(one, options), unbroken), chosen)
         for variant, (caught, wrong) in zip(chosen, outcomes):
             results.append((variant, caught, wrong))
             print(row(variant, caught, wrong), flush=True)
@@ -123,7 +134,7 @@ def main():
     parser.add_argument("--jobs", type=int, default=2)
     parser.add_argument("--only", nargs="+", metavar="NAME")
     parser.add_argument("--quick", action="store_true", help="those marked quick")
-    parser.add_argument("--with", nargs="+", metavar="PROGRAM", dest="programs",
+    parser.add_argument("--with", nargs="+", metavar="TEST", dest="programs",
                         help="one of these must catch it, instead of the simulator or those it names")
     parser.add_argument("--unbroken", type=int, default=20, metavar="SEEDS", help="of the code as it is, first")
     parser.add_argument("--table", type=Path, metavar="FILE", help="writes what was caught, by whom, as a table in Markdown")

@@ -7,7 +7,7 @@ A file NAME.mutant holds one:
     quick: yes          part of the ctest sim_mutants                            optional
     seeds: 500          how many the simulator may take, instead of SEEDS        optional
     unseen: why the simulator cannot see it, or hardly ever does                 optional, then
-    by: test_journal_damage …      the programs one of which catches it          required
+    by: test_journal_damage …      the tests one of which catches it             required
     file: store/journal/journal.c
     old:
     |the lines as they stand,
@@ -16,7 +16,8 @@ A file NAME.mutant holds one:
     |what stands there instead
 
 `file`, `old` and `new` may be repeated, for a variant that breaks two places; several in one file follow
-one another. Lines that begin with # are comments. The old text must be in the file exactly once."""
+one another. Lines that begin with # are comments. The old text must be in the file exactly once.
+catchers.py says how `by` names a test. It needs no `unseen` for code that the simulator does not run at all."""
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -24,6 +25,7 @@ FOLDER = Path(__file__).resolve().parent
 TOP = FOLDER.parent.parent
 SEEDS = 600
 WORDS = {"breaks", "rule", "quick", "seeds", "unseen", "by"}
+NOT_SIMULATED = ("actors/etcd/", "cli/", "store/etcd/")
 
 
 class VariantError(Exception):
@@ -98,8 +100,9 @@ def load(path):
             raise VariantError(f"{path.name}: not understood: {line}")
     if "breaks" not in variant.fields or not variant.edits or old:
         raise VariantError(f"{path.name}: something is missing: breaks, file, old or new")
-    if ("unseen" in variant.fields) != ("by" in variant.fields):
-        raise VariantError(f"{path.name}: `unseen` and `by` go together")
+    unseen = "unseen" in variant.fields or all(edit[0].startswith(NOT_SIMULATED) for edit in variant.edits)
+    if unseen != ("by" in variant.fields):
+        raise VariantError(f"{path.name}: `by` is needed if, and only if, the simulator cannot see it")
     return variant
 
 
