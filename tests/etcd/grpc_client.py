@@ -125,6 +125,15 @@ class Stream:
             events += response.events
         return events
 
+    def until_progress(self) -> list[Any]:
+        """Asks for progress, and returns the responses before the answer. So an event that was lost
+        is missing from them, and is not waited for."""
+        self.send(progress_request={})
+        responses = []
+        while (response := self.next()).watch_id != -1:
+            responses.append(response)
+        return responses
+
 
 def credentials_load(node: EtcdNode, cert_of: EtcdUser | None) -> Any:
     paths = [node.secrets.ca, *((cert_of.key, cert_of.cert) if cert_of else ())]

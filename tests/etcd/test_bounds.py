@@ -20,6 +20,7 @@ from watched import fetch
 
 MIB = 1 << 20
 TIMEOUT_S = 60
+EVICTION_S = 20  # it takes 3 s, and a request that is not finished ends after 30 s anyway
 NODE_BYTES = 512 * MIB  # drax-etcd gets 96 MiB of it, and half of that is for buffers
 MAX_CONNECTIONS = 768
 MAX_CALLS = 3072
@@ -116,10 +117,11 @@ class Bounds(EtcdTestCase):
             self.grpc_call("Put", bytes(64 * MIB), compression=grpc.Compression.Gzip)
 
     def large_is_served_at_their_cost(self, evictions: int) -> None:
+        """No other client is connected, so only those that have stopped can be cut off."""
+        wait_until(lambda: self.evictions() > evictions, EVICTION_S, "an eviction")
         call(self.served, "kv/put", key=b64("large"), value=b64(LARGE))
         pairs = call(self.served, "kv/range", key=b64("large"))["kvs"]
         self.assertEqual(unb64(pairs[0]["value"]), LARGE)
-        self.assertGreater(self.evictions(), evictions)
 
     def evictions(self) -> int:
         return self.served.status()["vitals"]["etcd"]["evictions"]

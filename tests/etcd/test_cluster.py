@@ -59,7 +59,9 @@ class Cluster(EtcdTestCase):
         if write.exception():  # only a very slow machine gets here
             self.assertGreaterEqual(time.monotonic() - started, GIVE_UP_S)
         other.call("put", "once", "2")
-        self.assertEqual([(event.kv.value, event.kv.version) for event in stream.events(2)],
+        wait_until(lambda: not etcd.start("Range", key=b"once").exception(), 60, "both writes")
+        self.assertEqual([(event.kv.value, event.kv.version)
+                          for response in stream.until_progress() for event in response.events],
                          [(b"1", 1), (b"2", 2)])
 
     def test_a_node_without_a_quorum(self) -> None:

@@ -1,12 +1,14 @@
 """The Watch service: ids, filters, fragments, progress, compaction and slow readers."""
 
 from collections import defaultdict
+from typing import Any
 
 from etcd_harness import EtcdNode, EtcdTestCase
 from grpc_client import GrpcClient, prefix
-from harness import pid_rss
+from harness import pid_rss, wait_until
 
 DELETE = 1
+BEHIND_EVENTS = 40
 
 
 class Watch(EtcdTestCase):
@@ -97,16 +99,48 @@ class Watch(EtcdTestCase):
         got = self.stream.next()
         self.assertEqual((got.watch_id, got.header.revision), (-1, revision))
 
-    def test_progress_follows_the_events_of_a_watch_that_is_catching_up(self) -> None:
-        revisions = [self.etcd.put(b"behind", bytes(150000)) for _ in range(30)]
-        self.stream.create(key=b"idle")
-        self.stream.send(create_request={"key": b"behind", "start_revision": revisions[0]})
+    def progress_ask_while_behind(self, key: bytes) -> list[int]:
+        """Begins a watch that has more events than a stream takes unread, and asks for progress.
+        Returns the revisions of those events."""
+        revisions = [self.etcd.put(key, bytes(150000)) for _ in range(BEHIND_EVENTS)]
+        self.stream.send(create_request={"key": key, "start_revision": revisions[0]})
         self.stream.send(progress_request={})
-        self.stream.send(progress_request={})
+        return revisions
+
+    def responses_after_a_marker(self, count: int, **marker: Any) -> list[tuple[str, int]]:
+        """Creates a second watch, and returns the kinds and revisions of `count` other responses.
+        Requests are served in order, so the place of its response shows when the earlier ones
+        were served."""
+        self.stream.send(create_request={"key": b"marker", **marker})
+        self.stream.send(cancel_request={"watch_id": 99})  # it is taken when the others are sent
+        wait_until(self.stream.requests.empty, 60, "the requests to be sent")
         self.assertTrue(self.stream.next().created)
-        self.assertEqual([event.kv.mod_revision for event in self.stream.events(30)], revisions)
-        for got in self.stream.next(), self.stream.next():
-            self.assertEqual((got.watch_id, got.header.revision), (-1, revisions[-1]))
+        got: list[tuple[str, int]] = []
+        while len(got) <= count:
+            response = self.stream.next()
+            kind = "marker" if response.created else "progress"
+            got += ([("event", event.kv.mod_revision) for event in response.events]
+                    or [(kind, response.header.revision)])
+        kinds = [kind for kind, _ in got]
+        self.assertIn("event", kinds[kinds.index("marker"):], "the watch had caught up already")
+        return [each for each in got if each[0] != "marker"]
+
+    def test_progress_follows_the_events_of_a_watch_that_is_catching_up(self) -> None:
+        revisions = self.progress_ask_while_behind(b"behind")
+        self.stream.send(progress_request={})
+        wanted = [("event", each) for each in revisions] + [("progress", revisions[-1])] * 2
+        # A marker that began now would keep the progress back by itself, as in the next test.
+        self.assertEqual(self.responses_after_a_marker(len(wanted), start_revision=1 << 40), wanted)
+
+    def test_progress_is_not_below_the_start_of_a_later_watch(self) -> None:
+        """The watches with a filter catch up last. They send nothing, so the stream is not
+        congested meanwhile, and drax-etcd keeps asking how far they are."""
+        for _ in range(30):
+            self.stream.create(key=b"filtered", filters=["NOPUT"])
+        revisions = self.progress_ask_while_behind(b"late")
+        last = max(self.etcd.put(b"filtered", bytes(150000)) for _ in range(BEHIND_EVENTS))
+        self.assertEqual(self.responses_after_a_marker(len(revisions) + 1),
+                         [("event", each) for each in revisions] + [("progress", last)])
 
     def test_a_slow_reader_costs_little_memory_and_misses_nothing(self) -> None:
         watchers, value = 100, bytes(150000)  # 150 MB, if it were all buffered
@@ -122,8 +156,7 @@ class Watch(EtcdTestCase):
             self.assertEqual(prompt.events(1)[0].kv.mod_revision, revisions[-1])
         self.assertLess(pid_rss(self.server.etcd_pid()) - before, 80 << 20)
         seen: dict[int, list[int]] = defaultdict(list)
-        while sum(map(len, seen.values())) < watchers * len(revisions):
-            response = self.stream.next()
+        for response in self.stream.until_progress():
             self.assertTrue(response.events, response)
             seen[response.watch_id] += [event.kv.mod_revision for event in response.events]
         self.assertEqual(seen, {watch_id: revisions for watch_id in range(watchers)})
