@@ -88,12 +88,11 @@ class LockTest(EmptyServerTestCase):
         self.assertEqual(self.result(process)[0], 0)
 
     def test_lost(self):
-        process = self.start("lock", "k", "--ttl", "1s", "--", "sh", "-c", "echo up; exec sleep 60")
+        process = self.start("lock", "k", "--ttl", "1s", "--", "sh", "-c", "echo up; sleep 15; echo not ended")
         self.assertEqual(process.stdout.readline(), "up\n")  # drax-cli knows that it has the lock
         lease = self.c.call("get", "k")["lease"]
         self.c.call("lease_revoke", lease)
-        code, _, error = self.result(process)
-        self.assertEqual((code, error), (1, "drax-cli: LOCK_LOST: the lock was lost\n"))
+        self.assertEqual(self.result(process), (1, "", "drax-cli: LOCK_LOST: the lock was lost\n"))
 
     def test_lost_with_its_node(self):
         node = self.node()

@@ -306,6 +306,7 @@ static void a_pin_outlasts_compact_for_a_while(void **state) {
     age_set(world, UINT64_MAX, 20000);
     assert_true(is_readable(world, RANGE_AT("2", "pin"))); /* no page follows, so it pins nothing */
     assert_true(is_readable(world, RANGE_AT("4", "pinned")));
+    assert_true(is_readable(world, RANGE_AT("7", "pinned"))); /* the older pin stays */
     world_apply(world, CALL("compact", "9"));
     age_set(world, UINT64_MAX, 50000);
     assert_false(is_readable(world, RANGE_AT("4", "pin")));
