@@ -7,7 +7,8 @@
 #include "broker/base/minmax.h"
 #include "broker/limits.h"
 
-#define LARGEST_FIXMAP 0x8fu /* the first byte of a MessagePack map with 15 entries */
+/* native.c adds `client` and `seq` to a map's one-byte header, which can count up to 15. */
+#define OPTIONS_MAX 13u
 
 uint64_t native_integer(int64_t value) {
     if (value < 0)
@@ -69,16 +70,12 @@ void encode_lease(encoder_t *self, int64_t lease) {
 }
 
 void encode_options(encoder_t *self) {
-    self->options_at = self->bytes.size;
-    pack_map(&self->bytes, 0);
+    self->options = map_begin(&self->bytes);
 }
 
 void encode_option(encoder_t *self, const char *name) {
-    if (self->bytes.failed)
-        return;
-    assert(self->bytes.data[self->options_at] < LARGEST_FIXMAP);
-    self->bytes.data[self->options_at]++;
-    pack_str(&self->bytes, name);
+    assert(self->options.out == &self->bytes && self->options.count < OPTIONS_MAX);
+    (void) map_entry(&self->options, name);
 }
 
 void encode_flag(encoder_t *self, const char *name, bool value) {

@@ -6,12 +6,13 @@
 #ifndef DRAX_ACTORS_ETCD_ENCODE_H
 #define DRAX_ACTORS_ETCD_ENCODE_H
 
-#include "broker/pack/pack.h"
+#include "broker/pack/map.h"
 #include "broker/rpc/rpc.h"
 
+/* It must not move while options are added. */
 typedef struct encoder {
     buffer_t bytes;
-    size_t options_at; /* the offset of the latest map of options */
+    map_t options; /* the latest map of options */
 } encoder_t;
 
 /* A range of keys. It borrows its bounds, which may be longer than any key. */
@@ -30,7 +31,7 @@ void encode_alias(encoder_t *self, int64_t lease);
 void encode_lease(encoder_t *self, int64_t lease);
 
 void encode_options(encoder_t *self);
-/* Adds an option, whose value the caller writes next. A map has at most 15 options. */
+/* Adds an option, whose value the caller writes next. A map has at most 13 options. */
 void encode_option(encoder_t *self, const char *name);
 /* Adds the option only if `value` is true. */
 void encode_flag(encoder_t *self, const char *name, bool value);

@@ -331,7 +331,7 @@ static buffer_t *head_begin(native_t *self, const requester_t *requester) {
 static void message_send(native_t *self, const native_request_t *request) {
     buffer_t *head = head_begin(self, request->requester);
     const uint8_t *body = request->body.bytes.data;
-    size_t options_at = request->body.options_at;
+    size_t options_at = request->body.options.header_at;
     const uint8_t options = (uint8_t) (body[options_at] + (request->session ? 2 : 0));
     pack_array(head, 4);
     pack_uint(head, RPC_REQUEST);
