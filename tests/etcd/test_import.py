@@ -124,6 +124,12 @@ class Import(EtcdTestCase):
         code, err = self.import_during(lambda: self.old.call("LeaseRevoke", ID=LEASE), lease_add)
         self.assertEqual(code, 0, err)
 
+    def test_an_import_yields_to_another_one(self) -> None:
+        self.old.put(b"z")
+        code, err = self.import_during(lambda: self.new.put(MARKER, b""), lambda: None)
+        self.assertEqual((code, "another import has begun" in err), (EXIT_NOT, True), err)
+        self.assertEqual(self.new.keys(key=MARKER), [MARKER])
+
     def test_a_prefix_joins_other_data(self) -> None:
         self.new.put(b"app")
         self.old.put_all([b"app", b"app/a", b"app0"], b"old")
