@@ -213,7 +213,8 @@ static void only_a_reader_that_has_stopped_is_cut_off(void **state) {
     client_t *client = client_new(port);
     exchange_t *stopped = stalled_reply(client, MIB), *slow = stalled_reply(client, MIB);
     port_wait(port, 10 * (uint64_t) BOUND_STALL_MS);
-    assert_false(stopped->closed); /* nobody needs the memory */
+    port_wait(port, BOUND_SWEEP_MS); /* a stall must be seen twice */
+    assert_false(stopped->closed);   /* nobody needs the memory */
     assert_int_equal(nghttp2_submit_window_update(client->session, 0, slow->id, 1000), 0);
     exchange_put(client_new(port));
     assert_false(call_reserve(port->call, MIB));
