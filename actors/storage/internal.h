@@ -274,6 +274,19 @@ struct storage_actor {
     buffer_t scratch, outcome;
 };
 
+/* Removes the state directory `number`. If that fails, the next start removes it. */
+static inline void storage_state_remove(const storage_options_t *options, uint64_t number) {
+    char path[LIMIT_PATH_BYTES];
+    home_state_path(path, options->home, number);
+    (void) options->fs->remove_tree(options->fs->self, path);
+}
+
+/* Call this regularly during work that takes longer than a turn should. */
+static inline void storage_watchdog_feed(const storage_options_t *options) {
+    if (options->busy)
+        options->busy(options->hint);
+}
+
 /* write.c */
 void storage_write_receive(storage_actor_t *self, message_t *message);
 int storage_write_turn(storage_actor_t *self, uint64_t now_ms);
@@ -443,10 +456,6 @@ int storage_detail_set(char *detail, size_t size, const char *what, int rc);
 /* Notes whether the state's files need a check. Call this before they are first opened, because
  * that destroys the evidence. After an error of the file system they must not be opened. */
 int storage_state_inspect(storage_actor_t *self);
-/* Removes the state directory `number`. If that fails, the next start removes it. */
-void storage_state_remove(const storage_options_t *options, uint64_t number);
-/* Call this regularly during work that takes longer than a turn should. */
-void storage_watchdog_feed(const storage_options_t *options);
 /* What a state that was just opened has to be told. */
 void storage_state_set(storage_actor_t *self);
 /* The state directory that CURRENT names; `create`: there is none yet. */

@@ -46,17 +46,6 @@ int storage_detail_set(char *detail, size_t size, const char *what, int rc) {
     return rc;
 }
 
-void storage_state_remove(const storage_options_t *options, uint64_t number) {
-    char path[LIMIT_PATH_BYTES];
-    home_state_path(path, options->home, number);
-    (void) options->fs->remove_tree(options->fs->self, path);
-}
-
-void storage_watchdog_feed(const storage_options_t *options) {
-    if (options->busy)
-        options->busy(options->hint);
-}
-
 static int check_demand(storage_actor_t *self) {
     bool needless = self->damage.note.step == HOME_STEP_CHECK || self->options.salvage;
     return needless ? 0 : storage_damage_note(self, HOME_STEP_CHECK);
