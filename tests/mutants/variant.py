@@ -87,6 +87,8 @@ def load(path):
         if not colon:
             raise VariantError(f"{path.name}: not understood: {line}")
         if word == "file":
+            if not value.endswith((".c", ".cc")):
+                raise VariantError(f"{path.name}: only a file that is compiled by itself can be changed, not {value}")
             file = value
         elif word == "old":
             old, at = block(lines, at)
