@@ -32,11 +32,25 @@ def installed(build, variant):
         yield relink.Installation(build, variant, Path(folder))
 
 
+def attempt(installation, variant, program):
+    """Some variants need thousands of seeds, so the seed that caught one last time is tried first."""
+    if program != catchers.SIM:
+        return catchers.run(installation, program, variant.seeds)
+    note = installation.build.folder / "seeds" / variant.name
+    last = int(note.read_text() or 0) if note.exists() else 0
+    caught = 0 < last <= variant.seeds and catchers.run(installation, program, 1, last)
+    caught = caught or catchers.run(installation, program, variant.seeds)
+    if caught:
+        note.parent.mkdir(exist_ok=True)
+        note.write_text(str(caught.seeds))
+    return caught
+
+
 def outcome(build, variant, programs, unbroken):
     """(Caught or None, what went wrong or ""). `unbroken` has the future of unbroken_fails for each program."""
     try:
         with installed(build, variant) as installation:
-            caught = next(filter(None, (catchers.run(installation, one, variant.seeds) for one in programs)), None)
+            caught = next(filter(None, (attempt(installation, variant, one) for one in programs)), None)
     except variants.VariantError as error:
         return None, str(error)
     if not caught:
@@ -72,7 +86,7 @@ def table_write(path, results):
     """What was caught, by whom, as a table in Markdown."""
     with open(path, "w") as out:
         out.write("| variant | what it breaks | caught by | seeds |\n|---|---|---|---|\n")
-        for variant, caught, wrong in results:
+        for variant, caught, wrong in sorted(results, key=lambda result: result[0].name):
             by = caught.check if caught else "**" + wrong.splitlines()[0] + "**"
             if caught and caught.program != catchers.SIM:
                 by = catch_text(caught)
@@ -112,6 +126,7 @@ def run_all(options, chosen):
     build = relink.Build(options.build.resolve(), {target for name in programs for target in catchers.targets(name)})
     print(f"built in {time.monotonic() - begin:.0f} s", flush=True)
     results = []
+    chosen = sorted(chosen, key=lambda one: -one.seeds)  # the longest first, so that no job is left alone at the end
     with ThreadPoolExecutor(options.jobs) as pool:
         # These start first, so a variant never waits for a run that has no thread.
         unbroken = {name: pool.submit(unbroken_fails, build, name, options.unbroken) for name in programs}
