@@ -72,7 +72,7 @@ MAY_SEE = {
     "broker/pack": "broker",
     "broker/message": "broker broker/pack",
     "broker/rpc": "broker broker/pack broker/message",
-    "broker/stats": "broker broker/message broker/rpc",
+    "broker/stats": "broker broker/pack broker/message broker/rpc",
     "broker/link": "broker broker/keys broker/pack broker/message",
     "broker/config": "broker broker/text broker/message broker/keys",
     "store": "broker broker/pack",
