@@ -18,7 +18,7 @@ typedef struct envelope {
     uint64_t connection; /* distinguishes connections that reuse a routing id; 0 if unencrypted */
     uint64_t came_us;    /* the time of arrival, for the metrics; set by the gateway */
     method_t method;     /* for the metrics; set by the gateway */
-    bool irreplaceable;  /* the response cannot be fetched again; set by the gateway */
+    bool irreplaceable;  /* drax-etcd cannot fetch the response again; set by the gateway */
     sender_t sender;
     uint64_t user;    /* the id of the sender's user, or 0; set by the gateway before it sends */
     uint32_t size;    /* of bytes */

@@ -253,6 +253,24 @@ static void the_response_to_a_write_without_a_session_is_never_dropped(void **st
     answer_expected(fixture, CLIENT, "[1, 1, nil, \"v\"*5000]");
 }
 
+static void a_write_without_a_session_gets_all_the_time_of_its_block(void **state) {
+    fixture_t *fixture = *state;
+    for (unsigned i = 0; i <= GATEWAY_PACED_BLOCKS; i++) { /* the last one has to wait */
+        sends(fixture, named("a"), "[0, 1, \"txn\", [[], [[\"put\", [\"k\", \"v\"]]], []]]");
+        turn(fixture);
+        turn_at(fixture, fixture->now_ms + GATEWAY_GATHER_MS);
+    }
+    fixture->now_ms += 3000;
+    for (unsigned seq = 1; seq <= GATEWAY_PACED_BLOCKS; seq++)
+        result_comes_simple(fixture, seq);
+    fixture->answer_at = fixture->answer_count;
+    turn(fixture);
+    turn_at(fixture, fixture->now_ms + 3000);
+    no_answer_expected(fixture);
+    result_comes_simple(fixture, GATEWAY_PACED_BLOCKS + 1);
+    answer_expected(fixture, CLIENT, "[1, 1, nil, {\"revision\": 3}]");
+}
+
 /* A read reaches storage after `waited_ms`, and gets no answer. */
 static void read_expires(fixture_t *fixture, uint64_t waited_ms) {
     sends(fixture, named("a"), "[0, 1, \"get\", [\"k\"]]");
@@ -285,6 +303,7 @@ int main(void) {
         TEST(large_responses_wait_for_the_window),
         TEST(a_response_that_is_dropped_leaves_an_error),
         TEST(the_response_to_a_write_without_a_session_is_never_dropped),
+        TEST(a_write_without_a_session_gets_all_the_time_of_its_block),
         TEST(a_read_that_expires_is_busy_only_if_it_has_waited),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
