@@ -68,7 +68,8 @@ typedef struct stream {
 
     budget_share_t share;
     bool identified;      /* the services have said whose call it is */
-    bool stalled;         /* at the last sweep */
+    bool was_still;       /* its client had moved nothing for too long at the last sweep */
+    bool stalled;         /* and at the sweep before */
     size_t request_bytes; /* granted for the request that is arriving or being served */
     size_t held, kept;    /* by the services: call_hold and call_keep */
     struct {

@@ -54,10 +54,11 @@ bool memory_for_response(stream_t *self, size_t bytes) {
             return false;
         }
         self->reservation.bytes = bytes;
-        self->reservation.since_ms = self->server->now_ms;
         stream_memory_record(self);
     }
     self->reservation.claimed = bytes >= self->reservation.bytes / 2;
+    if (self->reservation.claimed)
+        self->reservation.since_ms = self->server->now_ms;
     return true;
 }
 
@@ -98,10 +99,12 @@ bool memory_buffers_full(const server_t *server) {
 static bool is_memory_needed(const stream_t *self) {
     const budget_t *budget = budget_of(self);
     const size_t *held = self->share.held.bytes;
+    bool many_uploads =
+        budget->used.bytes[BUDGET_UPLOADS] > budget_size(budget, BUDGET_UPLOADS) / 2;
     return (held[BUDGET_REQUESTS] && budget->wanting[BUDGET_REQUESTS]) ||
            (held[BUDGET_RESPONSES] && budget->wanting[BUDGET_RESPONSES]) ||
-           (held[BUDGET_UPLOADS] && budget->waiting) || memory_buffers_full(self->server) ||
-           budget->used.bytes[BUDGET_UPLOADS] > budget_size(budget, BUDGET_UPLOADS) / 2;
+           (held[BUDGET_UPLOADS] && (budget->waiting || many_uploads)) ||
+           memory_buffers_full(self->server);
 }
 
 static bool is_reading_stalled(const stream_t *self) {
@@ -137,9 +140,10 @@ void memory_sweep(stream_t *self) {
     if (self->input == INPUT_ARRIVING && !stream_awaits_input(self))
         self->input_ms = server->now_ms; /* it is not the client's turn */
     /* It takes two sweeps, because this process itself may have stood still before the first. */
-    bool unread = is_reading_stalled(self), was_stalled = self->stalled;
-    self->stalled = unread || is_sending_stalled(self);
-    if (!self->stalled || !was_stalled || !is_memory_needed(self))
+    bool unread = is_reading_stalled(self), still = unread || is_sending_stalled(self);
+    self->stalled = still && self->was_still;
+    self->was_still = still;
+    if (!self->stalled || !is_memory_needed(self))
         return;
     server_evicted(server, unread ? "cut off a call whose client has stopped reading"
                                   : "cut off a call whose client has stopped sending");

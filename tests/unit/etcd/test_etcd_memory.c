@@ -233,11 +233,9 @@ static void sweeps_run(port_t *port, unsigned ms) {
 static void a_reader_is_not_cut_off_for_writers_that_wait(void **state) {
     port_t *port = *state;
     exchange_t *paused = stalled_reply(client_new(port), MIB);
-    for (unsigned i = 0; i < 3; i++) {
-        client_t *writer = client_new(port);
+    client_t *writer = client_new(port);
+    for (unsigned i = 0; i < 120; i++) /* whose first windows fill half of the pool of uploads */
         upload(writer, NULL, 0);
-        upload(writer, NULL, 0);
-    }
     sweeps_run(port, 2 * BOUND_STALL_MAX_MS);
     assert_true(waiting(port) > 0);
     exchange_resume(paused);
@@ -280,6 +278,30 @@ static void a_reservation_that_is_never_used_ends(void **state) {
     assert_false(call_reserve(port->call, MIB));
     port_wait(port, BOUND_REQUEST_MS);
     assert_int_equal(port->drained, 1);
+}
+
+static void a_reservation_lasts_while_its_call_renews_it(void **state) {
+    port_t *port = *state;
+    exchange_put(client_new(port));
+    call_t *retrying = port->call;
+    assert_true(call_reserve(retrying, 2 * MIB));
+    exchange_put(client_new(port));
+    assert_false(call_reserve(port->call, MIB));
+    for (unsigned i = 0; i < 5; i++) {
+        sweeps_run(port, 4000);
+        assert_int_equal(port->drained, 0);
+        assert_true(call_reserve(retrying, 2 * MIB));
+    }
+}
+
+static void a_pause_of_the_port_itself_is_no_stall(void **state) {
+    port_t *port = *state;
+    exchange_watch(client_new(port))->stalled = true;
+    port_send(port, port->call, MIB);
+    port_wait(port, 10 * (uint64_t) BOUND_STALL_MS);
+    assert_false(call_stalled(port->call));
+    port_wait(port, BOUND_SWEEP_MS);
+    assert_true(call_stalled(port->call));
 }
 
 static void calls_that_collect_results_do_not_wait_for_each_other_forever(void **state) {
@@ -390,6 +412,8 @@ int main(void) {
         PORT_TEST(a_client_that_has_read_much_may_pause_for_longer),
         PORT_TEST(a_write_whose_result_is_lost_is_not_to_be_repeated),
         PORT_TEST(a_reservation_that_is_never_used_ends),
+        PORT_TEST(a_reservation_lasts_while_its_call_renews_it),
+        PORT_TEST(a_pause_of_the_port_itself_is_no_stall),
         PORT_TEST(calls_that_collect_results_do_not_wait_for_each_other_forever),
         PORT_TEST(what_is_kept_has_a_limit_and_shares),
         PORT_TEST(grpc_parts_wait_for_their_size),
