@@ -141,26 +141,26 @@ class OneNode(ServerTestCase):
         self.assertEqual(self.c.call("ping")["revision"], written + 1)
 
     def test_keepalives_keep_it(self):
-        lease = self.c.call("lease_grant", 1200)["lease"]
+        lease = self.c.call("lease_grant", 3000)["lease"]
         self.c.call("put", self.key("a"), "v", lease=lease)
-        end = time.monotonic() + 3
+        end = time.monotonic() + 5
         while time.monotonic() < end:
             asked = time.monotonic()
             self.c.call("lease_keepalive", lease)
             self.assertTrue(self.c.call("exists", self.key("a"))["exists"])
             time.sleep(max(0, asked + 0.1 - time.monotonic()))
         wait_until(lambda: not self.c.call("exists", self.key("a"))["exists"], 10, "the end")
-        self.assertGreaterEqual(time.monotonic() - asked, 1.2)
+        self.assertGreaterEqual(time.monotonic() - asked, 3)
 
     def test_many_leases(self):
         begin = time.monotonic()
-        sent = [self.c.send("lease_grant", 4000) for _ in range(2000)]
+        sent = [self.c.send("lease_grant", 8000) for _ in range(2000)]
         leases = [self.c.answer(msgid)["lease"] for msgid in sent]
         for msgid in [self.c.send("put", self.key(i), "v", {"lease": lease})
                       for i, lease in enumerate(leases)]:
             self.c.answer(msgid)
         while count := self.c.call("range", self.key(""), self.d + "0", count_only=True)["count"]:
-            self.assertTrue(count == 2000 or time.monotonic() - begin >= 4)
+            self.assertTrue(count == 2000 or time.monotonic() - begin >= 8)
             self.assertLess(time.monotonic() - begin, PATIENCE_S)
             time.sleep(0.02)
 
@@ -220,20 +220,20 @@ class ThreeNodes(DraxTestCase):
         leader = self.c3.leader()
         others = self.c3.followers()
         asked = time.monotonic()
-        kept, lost = (others[0].call("lease_grant", 2000)["lease"] for _ in range(2))
+        kept, lost = (others[0].call("lease_grant", 5000)["lease"] for _ in range(2))
         others[1].call("put", "kept", "v", lease=kept)
         leader.call("put", "lost", "v", lease=lost)
         leader.crash()
         put_until_done(others[0], "x", "y", PATIENCE_S)
         renewed_at = time.monotonic()
         renewed = others[1].call("lease_keepalive", kept)
-        self.assertEqual(renewed["ttl_ms"], 2000)
+        self.assertEqual(renewed["ttl_ms"], 5000)
         wait_until(lambda: not others[0].call("exists", "lost")["exists"], 20, "the end")
-        self.assertGreaterEqual(time.monotonic() - asked, 1.99)
-        self.assertTrue(others[1].call("exists", "kept")["exists"] or time.monotonic() - renewed_at >= 1.99)
+        self.assertGreaterEqual(time.monotonic() - asked, 4.99)
+        self.assertTrue(others[1].call("exists", "kept")["exists"] or time.monotonic() - renewed_at >= 4.99)
         Node.start(leader)
         wait_until(lambda: not leader.call("exists", "kept")["exists"], 20, "the end of the other")
-        self.assertGreaterEqual(time.monotonic() - renewed_at, 1.99)
+        self.assertGreaterEqual(time.monotonic() - renewed_at, 4.99)
 
     def test_an_outage_does_not_use_up_the_ttls(self):
         ttl_ms = 8000

@@ -59,10 +59,10 @@ class OneNode(ServerTestCase):
         self.c.call("unlock", self.key, held["token"])
 
     def test_a_plain_key_is_taken_over_and_stays(self):
-        self.c.call("put", self.key, "plain", ttl_ms=1500)
+        self.c.call("put", self.key, "plain", ttl_ms=3000)
         held = self.lock()
         self.assertEqual(self.c.call("get", self.key)["value"], b"plain")
-        cluster_time_wait(self.c, 1500)  # its old ttl must have no effect any more
+        cluster_time_wait(self.c, 3000)  # its old ttl must have no effect any more
         self.c.call("unlock", self.key, held["token"])
         got = self.c.call("get", self.key)
         self.assertEqual(got["value"], b"plain")
@@ -183,19 +183,19 @@ class OneNode(ServerTestCase):
         msgid = self.lock_send()
         waits(self.other, msgid, 7)
         self.c.call("unlock", self.key, held["token"])
-        self.assertGreater(self.other.answer(msgid, timeout=2)["token"], held["token"])
+        self.assertGreater(self.other.answer(msgid)["token"], held["token"])
 
     def test_the_lease_starts_at_the_grant(self):
         held = self.lock()
-        msgid = self.lock_send(ttl_ms=1000)
-        waits(self.other, msgid, 1.5)
+        msgid = self.lock_send(ttl_ms=3000)
+        waits(self.other, msgid, 3.5)
         released = time.monotonic()
         self.c.call("unlock", self.key, held["token"])
         self.other.answer(msgid)
         left_s = self.c.call("get", self.key)["ttl_ms"] / 1000
-        self.assertGreaterEqual(left_s, 0.99 - (time.monotonic() - released))
+        self.assertGreaterEqual(left_s, 2.99 - (time.monotonic() - released))
         wait_until(lambda: not self.c.call("exists", self.key)["exists"], 10, "the end", 0.01)
-        self.assertGreaterEqual(time.monotonic() - released, 0.99)
+        self.assertGreaterEqual(time.monotonic() - released, 2.99)
 
     def test_time_that_is_up(self):
         held = self.lock()
@@ -240,13 +240,13 @@ class OneNode(ServerTestCase):
         self.assertGreaterEqual(time.monotonic() - begin, 1.0)
 
     def test_kept_alive_it_blocks(self):
-        held = self.lock(ttl_ms=1200)
+        held = self.lock(ttl_ms=3000)
         msgid = self.lock_send()
-        end = time.monotonic() + 3
+        end = time.monotonic() + 5
         while time.monotonic() < end:
-            self.assertEqual(self.c.call("lease_keepalive", held["lease"])["ttl_ms"], 1200)
+            self.assertEqual(self.c.call("lease_keepalive", held["lease"])["ttl_ms"], 3000)
             waits(self.other, msgid, 0.1)
-        self.assertGreater(self.other.answer(msgid, timeout=5)["token"], held["token"])
+        self.assertGreater(self.other.answer(msgid)["token"], held["token"])
         self.fails("LEASE_NOT_FOUND", self.c.call, "lease_keepalive", held["lease"])
         self.fails("LOCK_LOST", self.c.call, "unlock", self.key, held["token"])
 

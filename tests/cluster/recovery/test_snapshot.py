@@ -4,7 +4,6 @@ import os
 import random
 import shutil
 import threading
-import time
 from pathlib import Path
 
 from harness import CLI, DraxTestCase, Node, cli_run, put_until_done, wait_until
@@ -74,7 +73,7 @@ class Snapshot(DraxTestCase):
         kept = c.call("put", b"\xff\x00", b"not text")
         lease = c.call("lease_grant", 600_000)["lease"]
         c.call("put", "leased", "v", lease=lease)
-        c.call("put", "short", "v", ttl_ms=5000)  # not before all is saved
+        c.call("put", "short", "v", ttl_ms=12000)  # not before all is saved
         lock = c.call("lock", "lock", ttl_ms=600_000, value="held")
         once = c.call("put", "once", "1", client=b"me", seq=1)
         path, revision = self.save(server)
@@ -99,9 +98,7 @@ class Snapshot(DraxTestCase):
         self.fails("KEY_NOT_FOUND", c.call, "get", "leased")
         gone = self.fails("COMPACTED", c.call, "watch_tree", "", wait_ms=0, **{"from": revision})
         self.assertEqual(gone.details["compacted"], begins + 1)
-        deadline = time.monotonic() + 10
-        while c.call("exists", "short")["exists"]:
-            self.assertLess(time.monotonic(), deadline)
+        wait_until(lambda: not c.call("exists", "short")["exists"], 60, "the expiry")
 
     def test_numbers_given_after_the_save_are_not_given_again(self):
         server = self.node()

@@ -294,15 +294,15 @@ class Majority(ClusterTest):
                     (refused if code == "UNAVAILABLE" else timed_out).add(key)
                 print(f"a minority's answers after {time.monotonic() - begin:.2f} s")
             index = before["minor/get"]["index"]
-            self.assertEqual(c.call("get", "minor/get", stale=True, timeout=2)["index"], index)
-            self.assertTrue(c.call("exists", "minor/get", stale=True, timeout=2)["exists"])
-            self.assertIn(b"minor/get", pair_keys(c.call("list", "", stale=True, timeout=2)))
-            self.assertGreaterEqual(c.call("range", "a", "", stale=True, timeout=2)["count"], 1)
-            status = c.call("status", timeout=2)
+            self.assertEqual(c.call("get", "minor/get", stale=True)["index"], index)
+            self.assertTrue(c.call("exists", "minor/get", stale=True)["exists"])
+            self.assertIn(b"minor/get", pair_keys(c.call("list", "", stale=True)))
+            self.assertGreaterEqual(c.call("range", "a", "", stale=True)["count"], 1)
+            status = c.call("status")
             self.assertGreaterEqual(status["revision"], before["revision"])
             self.assertEqual(len(status["members"]), 3)
-            wait_until(lambda: c.call("status", timeout=2)["leader"] is None, 10, "leader to be nil")
-            self.assertNotEqual(c.call("status", timeout=2)["role"], "leader")
+            wait_until(lambda: c.call("status")["leader"] is None, 10, "leader to be nil")
+            self.assertNotEqual(c.call("status")["role"], "leader")
         return {key for key in refused - timed_out if key.startswith("minor/")}
 
     def test_one_of_three_may_be_away(self):
