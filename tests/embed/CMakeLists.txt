@@ -8,7 +8,7 @@ drax_test(test_node_cluster test_node_cluster.c LIBS node_helper)
 drax_test(test_node_failure test_node_failure.c LIBS node_helper)
 drax_test(test_node_restore test_node_restore.c LIBS node_helper)
 drax_test(test_node_explain test_node_explain.c LIBS node_helper)
-drax_test(test_node_crowd test_node_crowd.c LIBS node_helper)
+drax_test(test_node_connections test_node_connections.c LIBS node_helper)
 
 # From an installed tree, as a stranger: symbols, sonames, pkg-config, C++, the examples.
 set(DRAX_TEST_CFLAGS "")
@@ -39,3 +39,5 @@ add_dependencies(test_host_plugin drax_node)
 # They wait for elections and leases: others run meanwhile, if these begin first.
 set_tests_properties(test_node_life test_node_cluster test_node_failure test_node_restore test_node_watch test_node_lock
                      PROPERTIES COST 30)
+set_tests_properties(test_node_called test_node_connections test_host_callbacks test_host_leases
+                     test_host_waits PROPERTIES COST 10)

@@ -12,3 +12,5 @@ foreach(file ${files})
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   set_tests_properties(etcd_${module} PROPERTIES COST 20 TIMEOUT 600 ENVIRONMENT "${environment}")
 endforeach()
+set_tests_properties(etcd_test_large etcd_test_monitoring etcd_test_snapshot_files
+                     etcd_test_token_use PROPERTIES COST 50) # the longest begin first

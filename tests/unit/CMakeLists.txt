@@ -46,4 +46,9 @@ target_link_options(test_kv_clean PRIVATE -Wl,--wrap=leveldb_iter_seek_to_first)
 target_compile_definitions(test_wire PRIVATE DRAX_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 target_compile_definitions(test_cli_program PRIVATE DRAX_CLI="$<TARGET_FILE:drax_cli>")
 add_dependencies(test_cli_program drax_cli)
-set_tests_properties(test_cli_program test_heads PROPERTIES COST 20) # the longest begin first
+# Tests that wait for timers run among those with real nodes. The others keep a processor busy, and
+# come last, where they delay nobody.
+get_property(waiting DIRECTORY PROPERTY TESTS)
+list(FILTER waiting INCLUDE REGEX "^test_(cli_program|client.*|link|mail.*|own|peers)$")
+set_tests_properties(${waiting} PROPERTIES COST 10)
+set_tests_properties(test_cli_program test_client_failover test_heads PROPERTIES COST 20)

@@ -7,7 +7,7 @@ from harness import DraxTestCase, Node, cli_run, ports_find, put_until_done, wai
 FOUND_S = 30
 
 
-class Reunion(DraxTestCase):
+class Rediscovery(DraxTestCase):
     def moved(self, nodes: list[Node], addresses: list[tuple[str, str]]) -> None:
         """Restarts all nodes at new addresses, and tells them only those addresses."""
         put_until_done(nodes[0], "before", "1", 15)

@@ -1,4 +1,5 @@
-/* test_node_crowd.c: more connections reach a port of an embedded node than it has descriptors for.
+/* test_node_connections.c: more connections reach a port of an embedded node than it has
+ * descriptors for.
  *
  * The test's own sockets have numbers above the limit, so they take nothing from the node.
  */
