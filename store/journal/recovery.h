@@ -41,9 +41,6 @@ void recovery_explain(recovery_t *self, const char *format, ...)
 /* Says what is damaged, and where. DRAX_ECORRUPT. */
 int recovery_corrupt(recovery_t *self, uint64_t sequence, uint64_t offset, const char *reason);
 
-/* The walk ends before a segment, because that has no header that counts. */
-#define WALK_ENDED 1
-
 /* ---- salvage.c ---- */
 
 /* Leaves the files out that the walk must not begin with. */

@@ -84,11 +84,11 @@ bool salvage_resume(recovery_t *self, segment_t *segment) {
 int salvage_walked(recovery_t *self, size_t *walked, int rc) {
     assert(self->journal->salvage && *walked <= self->count);
     if (rc == 0 && self->sealed && *walked)
-        return WALK_ENDED; /* the next segment is missing */
+        return 1; /* the next segment is missing */
     if (rc != DRAX_ECORRUPT)
         return rc;
     if (self->journal->segment_count == *walked)
-        return *walked ? WALK_ENDED : rc;
+        return *walked ? 1 : rc;
     (*walked)++; /* the damage is after the segment's header */
     return 0;
 }

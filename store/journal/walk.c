@@ -45,8 +45,8 @@ static bool header_agrees(const journal_t *journal, const header_t *header) {
            header->last_time_ms == journal->time_ms;
 }
 
-/* Takes the header in `data` as the beginning of segment number `i`. WALK_ENDED: there is
- * none. */
+/* Takes the header in `data` as the beginning of segment number `i`. 1: there is none, the walk
+ * ends. */
 static int header_take(recovery_t *self, size_t i, segment_t *segment) {
     journal_t *journal = self->journal;
     header_t header;
@@ -61,10 +61,10 @@ static int header_take(recovery_t *self, size_t i, segment_t *segment) {
         if (i == 0 && (self->count > 1 || segment->sequence != 1 ||
                        recovery_content_end(self, HEADER_BYTES) != HEADER_BYTES))
             return recovery_corrupt(self, segment->sequence, 0, "the header is damaged");
-        return WALK_ENDED;
+        return 1;
     }
     if (i > 0 && header.sequence < journal->first_sequence)
-        return WALK_ENDED; /* the file of a segment that was dropped, not begun anew */
+        return 1; /* the file of a segment that was dropped, not begun anew */
     if (header.capacity != self->size)
         return recovery_corrupt(self, segment->sequence, self->size,
                                 "the file size does not match its header");
@@ -193,7 +193,7 @@ static int records_walk(recovery_t *self, segment_t *segment) {
     return 0;
 }
 
-/* Takes segment number `i` whole. WALK_ENDED: it has no header that counts. */
+/* Takes segment number `i` whole. 1: it has no header that counts. */
 static int segment_walk(recovery_t *self, size_t i) {
     journal_t *journal = self->journal;
     segment_t *segment = calloc(1, sizeof *segment);
