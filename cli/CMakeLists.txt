@@ -30,8 +30,8 @@ file(GLOB DRAX_STATUS_SOURCES CONFIGURE_DEPENDS status/*.c)
 add_library(drax_cli_status STATIC ${DRAX_STATUS_SOURCES})
 target_link_libraries(drax_cli_status PUBLIC drax_cli_text Threads::Threads)
 
-# drax-cli: stands on include/ alone, and on ZeroMQ for the context that the connections of bench share; on
-# libdrax_node to restore a home.
+# drax-cli: stands on include/, and on ZeroMQ for the context that the connections of bench share; on
+# libdrax_node to restore a home; on the messages of etcd.proto to import from etcd.
 file(GLOB DRAX_CLI_SOURCES CONFIGURE_DEPENDS drax-cli/*.c drax-cli/commands/*.c drax-cli/commands/*/*.c
   drax-cli/bench/*.c drax-cli/doctor/*.c)
 list(REMOVE_ITEM DRAX_CLI_SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/drax-cli/bench/histogram.c)

@@ -41,7 +41,6 @@ set(release
   "compat_released_(counter|watch|watch_faults)"
   "compat_released_(client_)?cli_(bench|lock|shell|watch)"
   "compat_released_(cluster|examples|lease|lock|membership|readme|txn|libkv_node2)"
-  "lint_.*" # they fail: two help lines are too long, and older.txt is outdated
   sim_mutants
   "sim_seeds_.*"
   sweep_storage_all
@@ -56,6 +55,7 @@ set(scripts
   counts
   "docs_(folders|links)"
   includes
+  lint_files
   method_table
   mutants_apply
 )

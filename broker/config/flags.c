@@ -132,7 +132,7 @@ const char *settings_help(void) {
            "      The certificate authorities that sign the certificates of etcd clients.\n"
            "      Default: none, so clients cannot log in with a certificate.\n"
            "  --etcd-token-ttl TIME         DRAX_ETCD_TOKEN_TTL\n"
-           "      How long an etcd login with a password lasts after its last use. Default: 1h.\n"
+           "      How long an etcd login token lasts after its last use. Default: 1h.\n"
            "  --etcd-progress-interval TIME DRAX_ETCD_PROGRESS_INTERVAL\n"
            "      How often an idle etcd watch gets a progress notification, if it has asked\n"
            "      for them, from 100ms to 24h. Default: 10s.\n"

@@ -36,8 +36,17 @@ def history_reaches() -> bool:
 
 def made_since() -> set[str]:
     """Files that neither existed at BEGIN nor were moved from such a file, by git's history."""
-    names = git("diff", "--name-only", "-z", "--diff-filter=A", "-M30%", "-l0", BEGIN)
-    return set(names.split("\0"))
+    was = set(git("ls-tree", "-r", "--name-only", BEGIN).splitlines())
+    # Each commit's moves are followed, because a file may have changed completely over time.
+    moves = ("--name-status", "--diff-filter=R", "-M30%", "-l0")
+    history = git("log", "--reverse", "--topo-order", "--format=", *moves, f"{BEGIN}..")
+    for line in (history + git("diff", *moves, "HEAD")).splitlines():
+        source, _, target = line.partition("\t")[2].partition("\t")
+        if source in was:
+            was.remove(source)
+            was.add(target)
+    added = git("diff", "--name-only", "-z", "--diff-filter=A", "-M30%", "-l0", BEGIN)
+    return set(added.split("\0")) - was
 
 
 def renew() -> None:

@@ -56,7 +56,7 @@ const command_t commands_snapshot[] = {
     {"snapshot convert",
      "FILE ETCD-FILE",
      "Converts a snapshot to etcd's format",
-     "`etcdutl snapshot restore` accepts ETCD-FILE, and etcd then serves the same keys,\n"
+     "`etcdutl snapshot restore` accepts ETCD-FILE, and etcd serves the same keys,\n"
      "revisions, leases, users and roles. Drax can restore it too, with everything but\n"
      "the history. Warnings name what does not work in etcd, such as native TTLs and\n"
      "derived passwords. Needs no running node, and room for twice the snapshot beside\n"
