@@ -134,6 +134,8 @@ class OneNode(ServerTestCase):
                     self.fails("LEASE_NOT_FOUND", self.c.call, "lease_keepalive", lease)
                     del lives[ttl_ms]
             time.sleep(0.01)
+        wait_until(lambda: not self.c.call("exists", self.key("after/900"))["exists"], PATIENCE_S,
+                   "the last expiry, which would disturb the next test")
 
     def test_an_expiry_is_one_change(self):
         *_, written = self.short_lease(300, range(10))

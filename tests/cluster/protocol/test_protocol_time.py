@@ -111,8 +111,8 @@ class Ttl(ServerTestCase):
         for msgid in sent:
             self.c.answer(msgid)
         self.c.call("put", "after many", "v", ttl_ms=1001)
-        count = 1000
-        while count:
+        overdue = False
+        while not overdue:
             overdue = not self.c.call("exists", "after many")["exists"]
             count = self.c.call("range", "many/", "many0", count_only=True)["count"]
             self.assertTrue(count == 1000 or time.monotonic() - begin >= 1.0)
