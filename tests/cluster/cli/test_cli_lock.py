@@ -80,15 +80,15 @@ class LockTest(EmptyServerTestCase):
         self.run_cli("lock", "k", "--wait", "20s", "--", "true")
 
     def test_longer_than_its_ttl(self):
-        process = self.start("lock", "k", "--ttl", "1s", "--", "cat")  # which ends when its input does
+        process = self.start("lock", "k", "--ttl", "3s", "--", "cat")  # which ends when its input does
         self.held("k")
         began = time.monotonic()
-        while time.monotonic() - began < 2.5:
+        while time.monotonic() - began < 5:
             self.run_cli("lock", "k", "--wait", "0", "--", "true", code=1)
         self.assertEqual(self.result(process)[0], 0)
 
     def test_lost(self):
-        process = self.start("lock", "k", "--ttl", "1s", "--", "sh", "-c", "echo up; sleep 15; echo not ended")
+        process = self.start("lock", "k", "--ttl", "3s", "--", "sh", "-c", "echo up; sleep 15; echo not ended")
         self.assertEqual(process.stdout.readline(), "up\n")  # drax-cli knows that it has the lock
         lease = self.c.call("get", "k")["lease"]
         self.c.call("lease_revoke", lease)
@@ -96,7 +96,7 @@ class LockTest(EmptyServerTestCase):
 
     def test_lost_with_its_node(self):
         node = self.node()
-        process = self.start("lock", "k", "--ttl", "1s", server=node)
+        process = self.start("lock", "k", "--ttl", "3s", server=node)
         process.stdout.readline()
         node.crash()
         self.assertEqual(self.result(process)[0], 1)
