@@ -135,10 +135,10 @@ class Watch(EtcdTestCase):
     def test_progress_is_not_below_the_start_of_a_later_watch(self) -> None:
         """The watches with a filter catch up last. They send nothing, so the stream is not
         congested meanwhile, and drax-etcd keeps asking how far they are."""
-        for _ in range(30):
+        for _ in range(12):
             self.stream.create(key=b"filtered", filters=["NOPUT"])
         revisions = self.progress_ask_while_behind(b"late")
-        last = max(self.etcd.put(b"filtered", bytes(150000)) for _ in range(BEHIND_EVENTS))
+        last = max(self.etcd.put(b"filtered", bytes(150000)) for _ in range(4 * BEHIND_EVENTS))
         self.assertEqual(self.responses_after_a_marker(len(revisions) + 1),
                          [("event", each) for each in revisions] + [("progress", last)])
 
@@ -155,6 +155,7 @@ class Watch(EtcdTestCase):
             revisions.append(other.put(b"slow", value))
             self.assertEqual(prompt.events(1)[0].kv.mod_revision, revisions[-1])
         self.assertLess(pid_rss(self.server.etcd_pid()) - before, 80 << 20)
+        self.assertLess(self.server.status()["vitals"]["etcd"]["buffered_bytes"], 8 << 20)
         seen: dict[int, list[int]] = defaultdict(list)
         for response in self.stream.until_progress():
             self.assertTrue(response.events, response)
