@@ -382,7 +382,7 @@ typedef struct {
 } message_admin_t;
 
 /* MEMBERS has a config alone: the sender's latest membership. It says where to connect to, nothing
- * more; but to who is taken for no member, that it is none (actors/raft/exclusion.c). */
+ * more; but to who is taken for no member, that it is none (actors/raft/not_member.c). */
 
 typedef struct {
     actor_t actor;
