@@ -3,6 +3,7 @@
 Other tests check order or simulated time. Here each limit has several attempts, because a busy
 machine can delay one of them, whereas a wrong timer delays them all."""
 
+import signal
 import time
 from collections.abc import Callable
 from functools import partial
@@ -12,6 +13,7 @@ from harness import (
     PATIENCE_S,
     Cluster,
     DraxTestCase,
+    Node,
     cli_run,
     ports_find,
     put_until_done,
@@ -31,6 +33,16 @@ def duration(action: Callable[[], object]) -> float:
     begin = time.monotonic()
     action()
     return time.monotonic() - begin
+
+
+def expiry_wait(node: Node, key: str) -> None:
+    def gone() -> bool:
+        try:
+            return not node.call("exists", key)["exists"]
+        except (NoAnswer, RpcError):  # there is no leader yet
+            return False
+
+    wait_until(gone, PATIENCE_S, f"the expiry of {key}")
 
 
 class TimeLimits(DraxTestCase):
@@ -66,8 +78,8 @@ class TimeLimits(DraxTestCase):
                 self.within(LEADER_LOSS_S, partial(attempt, kind))
 
     def test_a_killed_actor_is_back(self) -> None:
-        def attempt(kind: str) -> float:
-            node = self.three.followers()[0]
+        def attempt(kind: str, role: str) -> float:
+            node = self.three.leader() if role == "leader" else self.three.followers()[0]
             killed = node.kill(kind)
 
             def back() -> bool:
@@ -80,8 +92,9 @@ class TimeLimits(DraxTestCase):
             return duration(lambda: wait_until(back, PATIENCE_S, f"a new {kind}"))
 
         for kind in ACTORS:
-            with self.subTest(kind):
-                self.within(ACTOR_BACK_S, partial(attempt, kind))
+            for role in "follower", "leader":
+                with self.subTest(f"{kind} of the {role}"):
+                    self.within(ACTOR_BACK_S, partial(attempt, kind, role))
 
     def test_actors_end_with_their_supervisor(self) -> None:
         def attempt() -> float:
@@ -106,14 +119,37 @@ class TimeLimits(DraxTestCase):
         self.within(NO_QUORUM_S, attempt)
 
     def test_a_key_expires(self) -> None:
-        def attempt() -> float:
-            client = self.client(self.three.followers()[0])
-            client.call("put", "short", "v", ttl_ms=100)
-            return duration(
-                lambda: wait_until(lambda: not client.call("exists", "short")["exists"], PATIENCE_S)
-            )
+        def attempt(count: int) -> float:
+            node = self.three.followers()[0]
+            client = self.client(node)
+            sent = [client.send("put", f"short/{n}", "v", {"ttl_ms": 100}) for n in range(count)]
+            for number in sent:
+                client.answer(number)
+            return duration(lambda: expiry_wait(node, f"short/{count - 1}"))
 
-        self.within(0.1 + LATE_S, attempt)
+        for count in 1, 1000:
+            with self.subTest(count):
+                self.within(0.1 + LATE_S, partial(attempt, count))
+
+    def test_a_key_expires_after_the_loss_of_the_leader(self) -> None:
+        def attempt() -> float:
+            leader, follower = self.three.leader(), self.three.followers()[0]
+            follower.call("put", "short", "v", ttl_ms=1000)
+            leader.crash()
+            return duration(lambda: expiry_wait(follower, "short"))
+
+        self.within(1 + LEADER_LOSS_S + LATE_S, attempt)
+
+    def test_a_key_expires_after_a_restart(self) -> None:
+        node = self.node()
+
+        def attempt() -> float:
+            node.call("put", "short", "v", ttl_ms=1000)
+            node.crash()
+            node.start()
+            return duration(lambda: expiry_wait(node, "short"))
+
+        self.within(1 + LATE_S, attempt)
 
     def test_the_lock_of_a_lost_holder_is_passed_on(self) -> None:
         def attempt() -> float:
@@ -149,3 +185,14 @@ class TimeLimits(DraxTestCase):
         for command in ["get", "k"], ["put", "k", "v"], ["status"], ["ls"]:
             with self.subTest(command):
                 self.within(2, partial(attempt, *command))  # without the flag, it would take 5 s
+
+    def test_a_call_that_gets_no_response_keeps_its_timeout(self) -> None:
+        node = self.node()
+        node.kill("storage", signal.SIGSTOP)
+        self.addCleanup(node.kill, "storage", signal.SIGCONT)
+
+        def get() -> None:
+            _, _, error = cli_run("--timeout", "300ms", "get", "k", endpoints=node.addr)
+            self.assertIn("no answer", error)
+
+        self.within(2, partial(duration, get))  # the node itself gives up after 4.5 s

@@ -36,7 +36,7 @@ static void test_silent_name_server(void **state) {
     drax_timeout_set(drax, CLIENT_CONNECT_MS - 1); /* before the first endpoint is given up */
     assert_int_equal(drax_get(drax, "k", 1, NULL, NULL), 0);
     drax_destroy(&drax);
-    /* With only that endpoint, the call keeps its deadline, and all attempts share one lookup. */
+    /* With only that endpoint, the call fails, and all its attempts share one lookup. */
     unsigned asked = name_server_asked();
     drax = client(gateway, "");
     drax_timeout_set(drax, 4500);
