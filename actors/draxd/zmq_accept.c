@@ -2,9 +2,9 @@
  *
  * ZeroMQ's ipc listener aborts if accept4 fails with EMFILE (the process is out of descriptors),
  * but tries again after ENFILE (the system is). Remote clients can take every descriptor faster
- * than the acceptor pauses the port (actors/life/port/acceptor.h), so a check in advance is not enough.
- * The dynamic linker prefers a program's own definition of accept4 to the C library's, and this one
- * reports EMFILE as ENFILE. The connection then waits until a descriptor is free.
+ * than the acceptor pauses the port (actors/life/port/acceptor.h), so a check in advance is not
+ * enough. The dynamic linker prefers a program's own definition of accept4 to the C library's, and
+ * this one reports EMFILE as ENFILE. The connection then waits until a descriptor is free.
  */
 #include <errno.h>
 #include <sys/socket.h>

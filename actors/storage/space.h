@@ -13,8 +13,8 @@
  *
  * A node is low on space if the free space and the file together are less than both parts, or if
  * the state has reached its quota. Raft is told, and once a quorum is low the gateways refuse the
- * writes that add data (actors/gateway/limits/space.h). Nothing is released merely because the volume is
- * full, because the program that is filling it would take that space too.
+ * writes that add data (actors/gateway/limits/space.h). Nothing is released merely because the
+ * volume is full, because the program that is filling it would take that space too.
  *
  * The reserve is a precaution: if its file cannot be made or resized, the node works without it.
  */
