@@ -3,6 +3,7 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "broker/base/array.h"
 #include "broker/base/minmax.h"
@@ -15,6 +16,10 @@
 #define PAIR_OVERHEAD_BYTES 12u       /* in a table: sizes, sequence number, Bloom filter */
 #define WASTE_LEAST_BYTES (64u << 10) /* less is within the error of the estimate */
 #define WASTE_SHARE 4u                /* a cell is compacted if 1/4 of it is waste */
+/* A table leaves out the start that a key shares with the key before it, except in every 16th key
+ * and at the start of a block. The blocks can be ignored if only this much of a key is compared. */
+#define SHARED_MOST_BYTES 64u
+#define RESTART_KEYS 16u
 
 /* ---- the cells ---- */
 
@@ -95,18 +100,34 @@ static bool iterator_before(const leveldb_iterator_t *at, slice_t key) {
     return leveldb_iter_valid(at) && kv_key_compare(iterator_key(at), key) < 0;
 }
 
+typedef struct key_start {
+    uint8_t bytes[SHARED_MOST_BYTES];
+    size_t size;
+} key_start_t;
+
+/* Estimates the bytes that `key` takes in a table after `previous`, and makes it the previous. */
+static size_t key_stored_bytes(key_start_t *previous, slice_t key) {
+    size_t shared = 0, most = MIN_OF(previous->size, key.size);
+    while (shared < most && previous->bytes[shared] == key.data[shared])
+        shared++;
+    previous->size = MIN_OF(key.size, sizeof previous->bytes);
+    memcpy(previous->bytes, key.data, previous->size);
+    return key.size - shared * (RESTART_KEYS - 1) / RESTART_KEYS;
+}
+
 /* Estimates the bytes of live pairs in a cell. `at` must not be past any of them. It only moves
  * forward, so that it crosses a long run of tombstones only once. */
 static uint64_t cell_live(const waste_scan_t *self, leveldb_t *db, leveldb_iterator_t *at,
                           size_t cell) {
     slice_t first = waste_scan_first(self, cell), end = waste_scan_end(self, cell);
     uint64_t most = READ_BYTES / self->count + READ_LEAST_BYTES, live = 0;
+    key_start_t previous = {.size = 0};
     if (iterator_before(at, first))
         leveldb_iter_seek(at, kv_leveldb_chars(first), first.size);
     for (; live < most && iterator_before(at, end); leveldb_iter_next(at)) {
         size_t value_size;
         (void) leveldb_iter_value(at, &value_size);
-        live += iterator_key(at).size + value_size + PAIR_OVERHEAD_BYTES;
+        live += key_stored_bytes(&previous, iterator_key(at)) + value_size + PAIR_OVERHEAD_BYTES;
     }
     if (!iterator_before(at, end))
         return live;

@@ -228,6 +228,39 @@ static void a_round_is_unfinished_while_obsolete_tables_remain(void **unused) {
     assert_in_range(disk_bytes(), 0, MIB / 4);
 }
 
+/* LevelDB stores little of each of these keys, because they differ only at the end. */
+static void the_live_bytes_of_similar_keys_are_estimated_well(void **unused) {
+    (void) unused;
+    static const int widths[] = {8, 40, 60, 300, 3000};
+    char text[3001];
+    for (size_t i = 0; i < sizeof widths / sizeof *widths; i++) {
+        kv_batch_t *batch = kv_batch_new(bench.kv);
+        for (unsigned number = 0; number < 5000; number++) {
+            int size = snprintf(text, sizeof text, "%0*u", widths[i], number);
+            kv_batch_put(batch, (slice_t){(const uint8_t *) text, (size_t) size}, (slice_t){0});
+        }
+        assert_int_equal(kv_write(bench.kv, batch, false), 0);
+        kv_batch_destroy(&batch);
+        assert_int_equal(kv_leveldb_flush((kv_leveldb_t *) bench.kv), 0);
+
+        leveldb_t *db = ((kv_leveldb_t *) bench.kv)->db;
+        waste_scan_t scan = {0};
+        uint64_t bytes = 0, live = 0;
+        assert_int_equal(waste_scan_list(&scan, db), 0);
+        assert_int_equal(waste_scan_measure(&scan, db), 0);
+        for (size_t cell = 0; cell < scan.count; cell++) {
+            bytes += scan.cells[cell].bytes;
+            live += scan.cells[cell].live;
+        }
+        waste_scan_free(&scan);
+        /* Too little would cause needless compactions, and too much would hide waste. */
+        assert_in_range(live, bytes * 9 / 10, widths[i] <= 60 ? bytes * 11 / 10 : UINT64_MAX);
+        kv_close(&bench.kv);
+        temp_dir_remove(&bench.dir);
+        assert_int_equal(bench_setup(NULL), 0);
+    }
+}
+
 static void pairs_written_after_a_waste_scan_are_not_waste(void **unused) {
     (void) unused;
     waste_scan_t scan = {0};
@@ -254,6 +287,7 @@ int main(void) {
         BENCH_TEST(old_tombstones_are_found_without_a_write),
         BENCH_TEST(space_comes_back_when_the_last_reader_is_done),
         BENCH_TEST(a_round_is_unfinished_while_obsolete_tables_remain),
+        BENCH_TEST(the_live_bytes_of_similar_keys_are_estimated_well),
         BENCH_TEST(pairs_written_after_a_waste_scan_are_not_waste),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
