@@ -21,6 +21,7 @@ set(check
   "etcd_check_.*"
   "fuzz_.*"
   "install_.*"
+  lint_files
   "monitor_test_(backup|doctor|members|page|prometheus)"
   "programs_.*"
   reconfigure
@@ -55,7 +56,6 @@ set(scripts
   counts
   "docs_(folders|links)"
   includes
-  lint_files
   method_table
   mutants_apply
 )

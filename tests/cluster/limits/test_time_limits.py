@@ -3,6 +3,7 @@
 Other tests check order or simulated time. Here each limit has several attempts, because a busy
 machine can delay one of them, whereas a wrong timer delays them all."""
 
+import math
 import signal
 import time
 from collections.abc import Callable
@@ -191,8 +192,10 @@ class TimeLimits(DraxTestCase):
         node.kill("storage", signal.SIGSTOP)
         self.addCleanup(node.kill, "storage", signal.SIGCONT)
 
-        def get() -> None:
-            _, _, error = cli_run("--timeout", "300ms", "get", "k", endpoints=node.addr)
-            self.assertIn("no answer", error)
+        def attempt() -> float:
+            begin = time.monotonic()
+            _, _, error = cli_run("--timeout", "1s", "get", "k", endpoints=node.addr)
+            was_sent = "no answer" in error
+            return time.monotonic() - begin if was_sent else math.inf
 
-        self.within(2, partial(duration, get))  # the node itself gives up after 4.5 s
+        self.within(3, attempt)  # the node itself gives up after 4.5 s
