@@ -157,8 +157,8 @@ static void request_serve(gateway_actor_t *self, envelope_t **envelope, const re
     pending_kind_t kind = kind_of(request);
     bool ordered = kind == PENDING_WRITE || request->method == METHOD_TXN;
     bool unchecked = ordered && gateway_write_needs_check(self, *envelope);
-    (*envelope)->irreplaceable =
-        kind == PENDING_WRITE && !request->client.size && (*envelope)->connection == CONNECTION_PROXY;
+    (*envelope)->irreplaceable = kind == PENDING_WRITE && !request->client.size &&
+                                 (*envelope)->connection == CONNECTION_PROXY;
     if (unchecked)
         kind = PENDING_READ;
     bool read = kind == PENDING_READ || kind == PENDING_STALE;

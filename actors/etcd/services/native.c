@@ -29,7 +29,7 @@
 /* A write that may have been applied must not be repeated after its session has been forgotten. */
 #define UNCERTAIN_MAX_MS (SESSION_IDLE_MS / 2)
 #define RECONNECT_MS 100u
-#define SILENCE_MS 10000u /* the gateway responds within 5 s, so the connection is broken */
+#define SILENCE_MS 10000u /* the gateway responds within 8 s, so the connection is broken */
 
 TAILQ_HEAD(request_list, native_request);
 
