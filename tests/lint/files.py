@@ -12,6 +12,7 @@ from pathlib import Path
 TOP = Path(__file__).resolve().parents[2]
 LIST = Path(__file__).with_name("older.txt")
 BEGIN = "f9901d5"  # the last commit without checks
+SPLIT = {"broker/address.c", "broker/address.h"}  # from older files, so git sees no move
 
 
 def git(*words: str) -> str:
@@ -34,25 +35,29 @@ def history_reaches() -> bool:
     return subprocess.run(command, capture_output=True, check=False).returncode == 0
 
 
-def made_since() -> set[str]:
-    """Files that neither existed at BEGIN nor were moved from such a file, by git's history."""
-    was = set(git("ls-tree", "-r", "--name-only", BEGIN).splitlines())
+def followed(names: set[str], commit: str) -> set[str]:
+    """The current names of the files that had these names at `commit`."""
+    names = set(names)
     # Each commit's moves are followed, because a file may have changed completely over time.
     moves = ("--name-status", "--diff-filter=R", "-M30%", "-l0")
-    history = git("log", "--reverse", "--topo-order", "--format=", *moves, f"{BEGIN}..")
+    history = git("log", "--reverse", "--topo-order", "--format=", *moves, f"{commit}..")
     for line in (history + git("diff", *moves, "HEAD")).splitlines():
         source, _, target = line.partition("\t")[2].partition("\t")
-        if source in was:
-            was.remove(source)
-            was.add(target)
-    added = git("diff", "--name-only", "-z", "--diff-filter=A", "-M30%", "-l0", BEGIN)
-    return set(added.split("\0")) - was
+        if source in names:
+            names.remove(source)
+            names.add(target)
+    return names
+
+
+def from_begin() -> set[str]:
+    """The current names of the files that existed at BEGIN."""
+    return followed(set(git("ls-tree", "-r", "--name-only", BEGIN).splitlines()) | SPLIT, BEGIN)
 
 
 def renew() -> None:
-    tracked = set(git("ls-files", "-z").split("\0"))
-    was = tracked - made_since()
-    kept = [name for name in present() if name in was and kind(name) and not name.endswith(".md")]
+    """Follows moves and removals. A file that is linted stays linted, even if it is old."""
+    written = git("log", "-1", "--format=%H", "--", str(LIST)).strip()
+    kept = sorted(followed(set(older()), written) & set(present()))
     LIST.write_text("".join(name + "\n" for name in kept), encoding="utf-8")
     print(f"{len(kept)} files")
 

@@ -18,7 +18,7 @@ class Older(unittest.TestCase):
         self.assertEqual(older, sorted(set(older)))
         self.assertLessEqual(len(older), OLDER_AT_FIRST)
         if files.history_reaches():  # a shallow clone can only count
-            new = sorted(set(older) & files.made_since())
+            new = sorted(set(older) - files.from_begin())
             self.assertEqual(new, [], "new files are checked: take them off tests/lint/older.txt")
 
 
