@@ -13,9 +13,9 @@
 
 /* The symbol is named here because glibc declares accept4 with a type that is not standard C. */
 __attribute__((visibility("default"))) int
-accept_patient(int listener, void *address, socklen_t *size, int flags) __asm__("accept4");
+accept4_override(int listener, void *address, socklen_t *size, int flags) __asm__("accept4");
 
-int accept_patient(int listener, void *address, socklen_t *size, int flags) {
+int accept4_override(int listener, void *address, socklen_t *size, int flags) {
     int fd = (int) syscall(SYS_accept4, listener, address, size, flags);
     if (fd < 0 && errno == EMFILE)
         errno = ENFILE;

@@ -259,7 +259,7 @@ void sockets_serve(sockets_t *self, uint64_t now_ms) {
     struct epoll_event events[EVENTS_PER_TURN];
     int count = epoll_wait(self->epoll, events, EVENTS_PER_TURN, 0);
     unsigned handshake_steps = 0;
-    bool newcomers = false;
+    bool listener_ready = false;
     /* Serving one client frees no other, so the rest of the events stay valid. */
     for (int i = 0; i < count; i++) {
         client_t *client = events[i].data.ptr;
@@ -267,11 +267,11 @@ void sockets_serve(sockets_t *self, uint64_t now_ms) {
             ++handshake_steps > HANDSHAKE_STEPS_PER_TURN)
             continue;
         if (!client)
-            newcomers = true;
+            listener_ready = true;
         else if (!client_serve(self, client, events[i].events, now_ms))
             client_close(client);
     }
-    for (size_t i = 0; newcomers && i < self->listener_count; i++)
+    for (size_t i = 0; listener_ready && i < self->listener_count; i++)
         listener_serve(self, self->listeners[i], now_ms);
 }
 

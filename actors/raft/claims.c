@@ -2,11 +2,11 @@
  * directory or were removed.
  *
  * The log says who the members are and at which addresses. A member that restarts at another
- * address announces that, and is believed once nobody answers at the old address (core/clone.c).
+ * address announces that, and is accepted once nobody answers at the old address (core/clone.c).
  * Any other claimant is told that it is refused, over a separate connection with the node id
  * raft_claimant_id(id).
  *
- * Owns: which claims are believed and which are refused. Must not know: what a refused node does
+ * Owns: which claims are accepted and which are refused. Must not know: what a refused node does
  * (not_member.c).
  *
  * Invariants
@@ -26,7 +26,7 @@
  * retransmitted only after a second. */
 #define ADDRESS_FIRST_MS 600u
 /* After this time without an answer, the connected node is taken not to be the member. */
-#define ADDRESS_MUTE_MS 3000u
+#define ADDRESS_SILENT_MS 3000u
 #define REFUSED_KEPT_MS 5000u
 
 static address_state_t *address_of(raft_actor_t *self, uint64_t id, uint64_t now_ms) {
@@ -68,7 +68,7 @@ void raft_address_heard(raft_actor_t *self, const message_t *message, uint64_t n
         break;
     }
     case MESSAGE_HEARTBEAT_RESULT:
-        if (message->from_boot == raft_rival(self->core, message->from))
+        if (message->from_boot == raft_clone_boot(self->core, message->from))
             address_of(self, message->from, now_ms)->refused_boot = 0;
         break;
     default:
@@ -81,12 +81,12 @@ static bool address_lost(const address_state_t *self, uint64_t now_ms, uint64_t 
     return !self->up && now_ms >= self->since_ms + for_ms;
 }
 
-static bool address_mute(const address_state_t *self, uint64_t now_ms) {
-    return self->up && now_ms - self->since_ms >= ADDRESS_MUTE_MS &&
-           now_ms - self->answered_ms >= ADDRESS_MUTE_MS;
+static bool address_silent(const address_state_t *self, uint64_t now_ms) {
+    return self->up && now_ms - self->since_ms >= ADDRESS_SILENT_MS &&
+           now_ms - self->answered_ms >= ADDRESS_SILENT_MS;
 }
 
-bool raft_claim_believed(raft_actor_t *self, uint64_t id, uint64_t boot, uint64_t now_ms) {
+bool raft_claim_accepted(raft_actor_t *self, uint64_t id, uint64_t boot, uint64_t now_ms) {
     const address_state_t *at = address_of(self, id, now_ms);
     uint64_t leader = raft_leader(self->core);
     if (leader == self->node) {
@@ -100,8 +100,8 @@ bool raft_claim_believed(raft_actor_t *self, uint64_t id, uint64_t boot, uint64_
         return false; /* the leader will put the new address into the log */
     /* Silence means nothing while there is a leader, because followers send each other no
      * requests. */
-    bool asked = now_ms - self->led_ms >= ADDRESS_MUTE_MS;
-    return address_lost(at, now_ms, ADDRESS_LOST_MS) || (asked && address_mute(at, now_ms));
+    bool asked = now_ms - self->led_ms >= ADDRESS_SILENT_MS;
+    return address_lost(at, now_ms, ADDRESS_LOST_MS) || (asked && address_silent(at, now_ms));
 }
 
 /* ---- refused nodes ---- */
@@ -133,7 +133,7 @@ void raft_claim_refuse(raft_actor_t *self, uint64_t id, uint64_t boot, const cha
     refused_t *refused = refused_find(self, id, boot);
     if (!refused)
         return; /* the table is full, and the node will ask again */
-    if (raft_rival(self->core, id) == boot && boot)
+    if (raft_clone_boot(self->core, id) == boot && boot)
         address_of(self, id, now_ms)->refused_boot = boot;
     refused->id = id;
     refused->boot = boot;
@@ -153,7 +153,7 @@ void raft_refused_addresses(const raft_actor_t *self, config_t *addresses) {
     }
 }
 
-static void refused_tell(raft_actor_t *self, refused_t *refused) {
+static void refusal_send(raft_actor_t *self, refused_t *refused) {
     assert(raft_role(self->core) == RAFT_LEADER); /* invariant 1 */
     message_t out = {.kind = MESSAGE_MEMBERS, .to_boot = refused->boot};
     refused->told = message_config_set(&out, raft_config(self->core)) == 0 &&
@@ -173,12 +173,12 @@ static const refused_t *copy_find(const raft_actor_t *self) {
 /* Refuses copies that answer at the member's own address, because a host name may resolve to either
  * node. The core remembers a copy after it has stopped, when only the real member is at that
  * address, so a copy is refused again only if it has answered since. */
-static void rivals_refuse(raft_actor_t *self, uint64_t now_ms) {
+static void clones_refuse(raft_actor_t *self, uint64_t now_ms) {
     assert(raft_role(self->core) == RAFT_LEADER); /* invariant 1 */
     const config_t *config = raft_config(self->core);
     for (size_t i = 0; i < config->count; i++) {
         const member_t *member = &config->members[i];
-        uint64_t boot = raft_rival(self->core, member->id);
+        uint64_t boot = raft_clone_boot(self->core, member->id);
         const refused_t *refused = refused_find(self, member->id, boot);
         if (boot && refused && !refused->id &&
             address_of(self, member->id, now_ms)->refused_boot != boot)
@@ -189,13 +189,13 @@ static void rivals_refuse(raft_actor_t *self, uint64_t now_ms) {
 void raft_claims_turn(raft_actor_t *self, uint64_t now_ms) {
     bool leads = raft_role(self->core) == RAFT_LEADER;
     if (leads)
-        rivals_refuse(self, now_ms);
+        clones_refuse(self, now_ms);
     for (size_t i = 0; i < RAFT_REFUSED_MAX; i++) {
         refused_t *refused = &self->refused[i];
         if (!leads || now_ms - refused->heard_ms >= REFUSED_KEPT_MS)
             *refused = (refused_t){0};
         else if (refused->id && !refused->told)
-            refused_tell(self, refused);
+            refusal_send(self, refused);
     }
     const refused_t *copy = copy_find(self);
     if (copy)

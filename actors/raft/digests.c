@@ -35,7 +35,7 @@ static bool digest_find(const digests_t *self, uint64_t index, uint64_t *out) {
     return false;
 }
 
-static void dispute_tell(raft_actor_t *self, const message_digest_t *agreed) {
+static void dispute_report(raft_actor_t *self, const message_digest_t *agreed) {
     if (agreed->index)
         raft_actor_problem_end(self, RAFT_PROBLEM_DISPUTE);
     else if (agreed->digest && self->problem == RAFT_PROBLEM_NONE)
@@ -46,7 +46,7 @@ static void dispute_tell(raft_actor_t *self, const message_digest_t *agreed) {
 
 static void agreed_compare(raft_actor_t *self, const message_digest_t *agreed) {
     uint64_t own;
-    dispute_tell(self, agreed);
+    dispute_report(self, agreed);
     if (!digest_find(&self->digests, agreed->index, &own) || own == agreed->digest)
         return;
     log_error(self->log, "this node's state differs from that of the other nodes at index=%llu",
@@ -72,7 +72,7 @@ static const char *const damage_texts[DAMAGE_KINDS] = {
 };
 
 /* `status` has room for one problem, and the others need an operator more urgently. */
-static void damage_tell(raft_actor_t *self) {
+static void damage_report(raft_actor_t *self) {
     const char *text = damage_texts[self->digests.damage];
     if (!text)
         raft_actor_problem_end(self, RAFT_PROBLEM_DAMAGE);
@@ -85,7 +85,7 @@ void raft_digest_keep(raft_actor_t *self, const message_digest_t *digest) {
     if (!digest->index) {
         digests->damage =
             digest->digest < DAMAGE_KINDS ? (damage_kind_t) digest->digest : DAMAGE_NONE;
-        damage_tell(self);
+        damage_report(self);
         return;
     }
     digests->kept[digests->next] = *digest;
@@ -96,14 +96,14 @@ void raft_digest_keep(raft_actor_t *self, const message_digest_t *digest) {
 /* ---- the leader ---- */
 
 /* How many voters have `digest` at the index of this round. */
-static size_t told_count(const digests_t *self, uint64_t digest) {
+static size_t voters_with(const digests_t *self, uint64_t digest) {
     size_t count = 0;
     for (size_t i = 0; i < self->told_count; i++)
         count += self->told[i].digest == digest;
     return count;
 }
 
-static void told_add(raft_actor_t *self, uint64_t id, uint64_t digest) {
+static void voter_digest_add(raft_actor_t *self, uint64_t id, uint64_t digest) {
     assert(self->digests.told_count <= LIMIT_MEMBERS);
     digests_t *digests = &self->digests;
     const member_t *member = config_member(raft_config(self->core), id);
@@ -121,7 +121,7 @@ static message_digest_t round_judge(raft_actor_t *self) {
     size_t voters = config_voters(raft_config(self->core));
     bool equal = true;
     for (size_t i = 0; i < digests->told_count; i++) {
-        if (told_count(digests, digests->told[i].digest) > voters / 2)
+        if (voters_with(digests, digests->told[i].digest) > voters / 2)
             return (message_digest_t){digests->asked, digests->told[i].digest};
         equal = equal && digests->told[i].digest == digests->told[0].digest;
     }
@@ -131,7 +131,7 @@ static message_digest_t round_judge(raft_actor_t *self) {
 void raft_digests_turn(raft_actor_t *self, uint64_t now_ms) {
     digests_t *digests = &self->digests;
     const config_t *config = raft_config_committed(self->core);
-    damage_tell(self);
+    damage_report(self);
     if (raft_role(self->core) != RAFT_LEADER || !config || config->level < LEVEL_DIGESTS) {
         digests->asked = 0;
         return;
@@ -145,7 +145,7 @@ void raft_digests_turn(raft_actor_t *self, uint64_t now_ms) {
     digests->told_count = 0;
     uint64_t own;
     if (digest_find(digests, digests->asked, &own))
-        told_add(self, self->node, own);
+        voter_digest_add(self, self->node, own);
     agreed_compare(self, &agreed);
 }
 
@@ -173,6 +173,6 @@ void raft_digest_heard(raft_actor_t *self, const message_t *message) {
             agreed_compare(self, &message->heartbeat.agreed);
     } else if (message->kind == MESSAGE_HEARTBEAT_RESULT && digests->asked &&
                message->heartbeat_result.digest.index == digests->asked) {
-        told_add(self, message->from, message->heartbeat_result.digest.digest);
+        voter_digest_add(self, message->from, message->heartbeat_result.digest.digest);
     }
 }

@@ -357,7 +357,7 @@ void raft_addresses_watch(raft_actor_t *self, uint64_t now_ms);
 void raft_address_connected(raft_actor_t *self, uint64_t id, bool up, uint64_t now_ms);
 void raft_address_heard(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 /* Whether to believe member `id`, with `boot` (0: unknown), that it has a new address. */
-bool raft_claim_believed(raft_actor_t *self, uint64_t id, uint64_t boot, uint64_t now_ms);
+bool raft_claim_accepted(raft_actor_t *self, uint64_t id, uint64_t boot, uint64_t now_ms);
 /* The node will be told that it is not a member. */
 void raft_claim_refuse(raft_actor_t *self, uint64_t id, uint64_t boot, const char *raft_addr,
                        uint64_t now_ms);

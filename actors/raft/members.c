@@ -122,7 +122,7 @@ static bool told_believed(raft_actor_t *self, const message_t *message, uint64_t
     uint64_t leader = raft_leader(self->core);
     if (!config_member(raft_config(self->core), message->from))
         return !leader || leader == message->from;
-    return raft_claim_believed(self, message->from, message->from_boot, now_ms);
+    return raft_claim_accepted(self, message->from, message->from_boot, now_ms);
 }
 
 void raft_members_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms) {
@@ -150,7 +150,7 @@ void raft_actor_met(raft_actor_t *self, const member_t *member, uint64_t now_ms)
         return;
     if (strcmp(known->raft_addr, member->raft_addr) == 0)
         moved_forget(self, member->id);
-    else if (raft_claim_believed(self, member->id, 0, now_ms))
+    else if (raft_claim_accepted(self, member->id, 0, now_ms))
         moved_keep(self, member);
     raft_members_connect(self);
 }
@@ -231,9 +231,10 @@ void raft_members_move(raft_actor_t *self, const message_admin_t *admin, uint64_
     if (near && strcmp(member->addr, admin->addr) == 0)
         return;
     if (own ? admin->token == raft_actor_boot(self)
-            : near || (member && raft_claim_believed(self, admin->id, admin->token, now_ms)))
+            : near || (member && raft_claim_accepted(self, admin->id, admin->token, now_ms)))
         member_move(self, admin);
-    else if (own || !member || (admin->token && raft_rival(self->core, admin->id) == admin->token))
+    else if (own || !member ||
+             (admin->token && raft_clone_boot(self->core, admin->id) == admin->token))
         raft_claim_refuse(self, admin->id, admin->token, admin->raft_addr, now_ms);
 }
 

@@ -38,7 +38,7 @@ void raft_recovery_log(raft_actor_t *self) {
         log_info(self->log, "recovery is complete: this node votes normally again");
 }
 
-static void wait_tell(raft_actor_t *self) {
+static void wait_report(raft_actor_t *self) {
     raft_actor_problem(self, RAFT_PROBLEM_WAITS,
                        "%s, so it may lack acknowledged writes. It waits for a leader, or until "
                        "all members are up. If the others are gone for good, stop this node and "
@@ -57,6 +57,6 @@ void raft_recovery_turn(raft_actor_t *self, uint64_t now_ms) {
     } else if (now_ms >= self->waits_ms + RAFT_LOST_MS &&
                (self->problem == RAFT_PROBLEM_NONE ||
                 self->problem == RAFT_PROBLEM_OTHER_CLUSTER)) {
-        wait_tell(self);
+        wait_report(self);
     }
 }

@@ -33,12 +33,12 @@ static int changes_send(storage_actor_t *self) {
     buffer_append(&batch, watch->changes.data, watch->changes.size);
     message_t message = {.kind = MESSAGE_CHANGES};
     storage_batch_stamp(self, &message);
-    message.batch.seq = watch->count ? watch->told : message.batch.revision;
+    message.batch.seq = watch->count ? watch->sent : message.batch.revision;
     message.batch.payload = buffer_take(&batch);
     buffer_free(&batch);
     buffer_reset(&watch->changes);
     watch->count = 0;
-    watch->told = message.batch.revision;
+    watch->sent = message.batch.revision;
     watch->skipping = false;
     watch->unheard_bytes += payload_size(message.batch.payload);
     if (!message.batch.payload)
@@ -90,7 +90,7 @@ int storage_changed(storage_actor_t *self, const entry_t *entry) {
 /* Not while the log is replayed after a start, because the gateway would be told of old users. */
 static int users_tell(storage_actor_t *self) {
     if (!self->state || self->state_lost || !storage_settled(self) ||
-        state_users_digest(self->state) == self->watch.users_told)
+        state_users_digest(self->state) == self->watch.users_sent)
         return 0;
     buffer_t roster = {0};
     state_users_pack(self->state, &roster);
@@ -101,7 +101,7 @@ static int users_tell(storage_actor_t *self) {
     buffer_free(&roster);
     if (!message.batch.payload)
         return DRAX_ENOMEM;
-    self->watch.users_told = state_users_digest(self->state);
+    self->watch.users_sent = state_users_digest(self->state);
     self->post->local(self->post->self, ACTOR_GATEWAY, &message);
     return 0;
 }
@@ -292,7 +292,7 @@ void storage_watch_clear(storage_actor_t *self) {
     self->watch.subscribed = false;
     self->watch.skipping = false;
     self->watch.unheard_bytes = 0;
-    self->watch.users_told = 0;
+    self->watch.users_sent = 0;
     self->watch.count = 0;
     buffer_free(&self->watch.changes);
     buffer_free(&self->watch.events);

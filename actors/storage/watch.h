@@ -40,8 +40,8 @@ typedef struct view_slot {
 /* The state for serving the gateway's watches. */
 typedef struct storage_watch {
     bool subscribed;
-    uint64_t told;    /* CHANGES messages were sent up to this revision */
-    buffer_t changes; /* the changes after `told`, as elements of a batch */
+    uint64_t sent;    /* CHANGES messages were sent up to this revision */
+    buffer_t changes; /* the changes after `sent`, as elements of a batch */
     size_t count;
     size_t unheard_bytes; /* of CHANGES that the gateway has not acknowledged */
     bool skipping;        /* changes were left out, and the gateway was not told of the gap yet */
@@ -53,7 +53,7 @@ typedef struct storage_watch {
     view_slot_t views[STORAGE_VIEWS];
     uint64_t view_count;
     uint64_t flushed_bytes; /* since the start; it determines the generation of a new view */
-    uint64_t users_told;    /* the digest of the users that the gateway knows */
+    uint64_t users_sent;    /* the digest of the users that the gateway knows */
 } storage_watch_t;
 
 /* watch.c */

@@ -362,7 +362,7 @@ static void leave(drax_t *self) {
 }
 
 void client_waiters_tell(drax_t *self, const void *what) {
-    notifiers_tell(&self->notifiers, what);
+    notifiers_fire(&self->notifiers, what);
     for (waiter_t *waiter = self->waiters; waiter; waiter = waiter->next)
         if (waiter->what == what)
             (void) pthread_cond_signal(&waiter->changed);

@@ -253,7 +253,7 @@ void drax_lock_lost_set(drax_lock_t *self, drax_lock_lost_fn *lost, void *arg) {
     client_enter(self->keeper.client);
     self->keeper.lock_lost = lost;
     self->keeper.arg = arg;
-    keeper_lost_tell(&self->keeper);
+    keeper_lost_schedule(&self->keeper);
     client_exit(self->keeper.client);
 }
 

@@ -245,7 +245,7 @@ static const char *status_take(drax_t *self, connection_t *connection, const ans
         return ready ? NULL : status_refused(self, connection, answer, now_ms);
     const drax_field_t *status = drax_result_map(answer->result);
     identity_verdict_t verdict = identity_judge(self, connection, status, now_ms);
-    if (verdict == IDENTITY_FOREIGN)
+    if (verdict == IDENTITY_OTHER)
         return "the node is not in this client's cluster";
     if (verdict == IDENTITY_OPEN)
         return NULL;

@@ -41,10 +41,10 @@ static void an_answer_to_what_was_sent_later_proves_a_copy(void **state) {
     assert_int_equal(raft_clone_check(core, 2, COPY), RAFT_CLONE_UNSURE);
     answer(core, BOOT, early); /* this answer may have been delayed */
     assert_int_equal(raft_clone_check(core, 2, COPY), RAFT_CLONE_UNSURE);
-    assert_int_equal(raft_rival(core, 2), 0);
+    assert_int_equal(raft_clone_boot(core, 2), 0);
     answer(core, BOOT, round_sent(core));
     assert_int_equal(raft_clone_check(core, 2, COPY), RAFT_CLONE_YES);
-    assert_int_equal(raft_rival(core, 2), COPY);
+    assert_int_equal(raft_clone_boot(core, 2), COPY);
     acknowledge(core, COPY);
     assert_int_equal(raft_match(core, 2), 0);
     acknowledge(core, BOOT);
@@ -65,7 +65,7 @@ static void a_silent_member_may_be_elsewhere(void **state) {
     assert_int_equal(raft_clone_check(core, 2, 0), RAFT_CLONE_NO);
     assert_int_equal(raft_clone_check(core, 2, COPY), RAFT_CLONE_NO);
     answer(core, COPY, round_sent(core)); /* so it has moved */
-    assert_int_equal(raft_rival(core, 2), 0);
+    assert_int_equal(raft_clone_boot(core, 2), 0);
     raft_destroy(&core);
 }
 
@@ -77,9 +77,9 @@ static void a_life_that_comes_back_is_not_over(void **state) {
     answer(core, BOOT, early);
     answer(core, COPY, early); /* it may simply have restarted */
     answer(core, BOOT, early);
-    assert_int_equal(raft_rival(core, 2), 0);
+    assert_int_equal(raft_clone_boot(core, 2), 0);
     answer(core, BOOT, round_sent(core));
-    assert_int_equal(raft_rival(core, 2), COPY);
+    assert_int_equal(raft_clone_boot(core, 2), COPY);
     acknowledge(core, COPY);
     assert_int_equal(raft_match(core, 2), 0);
     raft_destroy(&core);
@@ -89,7 +89,7 @@ static void who_does_not_lead_is_never_sure(void **state) {
     (void) state;
     raft_t *core = core_follower(3, CORE_BEGIN_MS);
     assert_int_equal(raft_clone_check(core, 2, COPY), RAFT_CLONE_UNSURE);
-    assert_int_equal(raft_rival(core, 2), 0);
+    assert_int_equal(raft_clone_boot(core, 2), 0);
     raft_destroy(&core);
 }
 

@@ -9,7 +9,7 @@
 #include "actors/etcd/transport/internal.h"
 
 /* Answers the request of Check, Watch or List. A Watch stays open. It needs no login, so like any
- * stream that the services do not hold, it makes room for newcomers. */
+ * stream that the services do not hold, it makes room for new clients. */
 void health_answer(stream_t *stream, const ProtobufCMessage *request);
 
 #endif

@@ -182,7 +182,7 @@ struct server {
     uint64_t last_connection_id;
     TAILQ_HEAD(, connection) connections, changed;
     /* What the services do not hold waits for its client, and may belong to no user. So it makes
-     * room for newcomers, the oldest first. */
+     * room for new clients, the oldest first. */
     TAILQ_HEAD(, connection) idle;
     TAILQ_HEAD(, stream) unserved;
     TAILQ_HEAD(, stream) due;

@@ -5,7 +5,7 @@
  * While there is no leader, all peers are asked repeatedly, because the members may all have moved
  * to addresses that the log does not have.
  *
- * Owns: which peers have answered. Must not know: sockets (join.h), and which claims are believed
+ * Owns: which peers have answered. Must not know: sockets (join.h), and which claims are accepted
  * (actors/raft/claims.c).
  */
 #ifndef DRAX_ACTORS_REDISCOVERY_H

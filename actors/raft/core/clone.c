@@ -4,20 +4,20 @@
  * Owns: the decision which of the two is the member. They differ only in their boot numbers. A
  * message from an earlier boot proves nothing, because messages can be delayed. But if the earlier
  * boot answers a heartbeat that was sent after the later boot was heard, both are running. The node
- * that was there first is the member, and the answers of the other node, its rival, are ignored.
+ * that was there first is the member, and the answers of the other node, the clone, are ignored.
  */
 #include <assert.h>
 
 #include "actors/raft/core/internal.h"
 
 /* Starts a heartbeat round, so that any answer to it is newer than all messages so far. */
-static void rival_watch(raft_t *self, progress_t *peer, uint64_t boot) {
+static void clone_probe(raft_t *self, progress_t *peer, uint64_t boot) {
     assert(boot && boot != peer->boot);
     peer->rival = boot;
     peer->rival_round = ++self->round;
 }
 
-static bool rival_proved(const progress_t *peer) {
+static bool clone_proved(const progress_t *peer) {
     return peer->rival && peer->round >= peer->rival_round;
 }
 
@@ -27,12 +27,12 @@ raft_clone_t raft_clone_check(raft_t *self, uint64_t id, uint64_t boot) {
         return RAFT_CLONE_UNSURE;
     if (boot && boot == peer->boot)
         return RAFT_CLONE_NO; /* the same process, under two addresses */
-    if (boot && boot == peer->rival && rival_proved(peer))
+    if (boot && boot == peer->rival && clone_proved(peer))
         return RAFT_CLONE_YES;
     if (self->now_ms - peer->heard_ms >= self->options.election_timeout_ms)
         return RAFT_CLONE_NO;
     if (boot && boot != peer->rival)
-        rival_watch(self, peer, boot);
+        clone_probe(self, peer, boot);
     return RAFT_CLONE_UNSURE;
 }
 
@@ -65,10 +65,10 @@ bool clone_is_sender(raft_t *self, progress_t *peer, const message_t *message) {
         peer->former = 0;
         progress_reborn(peer, former);
     }
-    return message->from_boot && message->from_boot == peer->rival && rival_proved(peer);
+    return message->from_boot && message->from_boot == peer->rival && clone_proved(peer);
 }
 
-uint64_t raft_rival(const raft_t *self, uint64_t id) {
+uint64_t raft_clone_boot(const raft_t *self, uint64_t id) {
     const progress_t *peer = self->role == RAFT_LEADER ? peer_get(self, id) : NULL;
-    return peer && rival_proved(peer) ? peer->rival : 0;
+    return peer && clone_proved(peer) ? peer->rival : 0;
 }

@@ -105,7 +105,7 @@ static uint64_t disk_wait_ms(const raft_t *self) {
     return self->write_count ? self->now_ms - self->writes[0].since_ms : 0;
 }
 
-static bool disk_is_outrun(const raft_t *self) {
+static bool disk_lags_others(const raft_t *self) {
     uint64_t others_ms = self->sample.others_ms;
     return disk_wait_ms(self) >= SLOW_FACTOR * MAX_OF(others_ms, OTHERS_MIN_MS);
 }
@@ -114,7 +114,7 @@ static bool disk_is_outrun(const raft_t *self) {
 static bool stall_needs_sample(const raft_t *self) {
     const sample_t *sample = &self->sample;
     uint64_t timeout_ms = self->options.election_timeout_ms;
-    return disk_wait_ms(self) >= timeout_ms / 2 && disk_is_outrun(self) &&
+    return disk_wait_ms(self) >= timeout_ms / 2 && disk_lags_others(self) &&
            sample->state != SAMPLE_SENT && sample->score < SLOW_SCORE &&
            self->now_ms - sample->begun_ms >= timeout_ms / SLOW_SCORE;
 }
@@ -154,7 +154,7 @@ void leadership_measure(raft_t *self) {
 static bool sample_lose(raft_t *self) {
     sample_t *sample = &self->sample;
     if (sample->state != SAMPLE_ACKNOWLEDGED || self->log.durable >= sample->index ||
-        !disk_is_outrun(self))
+        !disk_lags_others(self))
         return false;
     sample->state = SAMPLE_NONE;
     sample->score += sample->score < SLOW_SCORE;

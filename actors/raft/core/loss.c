@@ -146,12 +146,12 @@ bool loss_may_campaign(const raft_t *self) {
 bool loss_unanimous(const raft_t *self) {
     assert(self->role == RAFT_CANDIDATE);
     size_t voters = config_voters(log_config(&self->log));
-    size_t consenting = 0, lacking = 0;
+    size_t not_refused = 0, lacking = 0;
     for (size_t i = 0; i < self->vote_count; i++) {
-        consenting += self->votes[i].vote != VOTE_REFUSED;
+        not_refused += self->votes[i].vote != VOTE_REFUSED;
         lacking += self->votes[i].vote == VOTE_LACKING && raft_voter(self, self->votes[i].id);
     }
-    return consenting == log_electorate(&self->log)->count && lacking <= voters / 2;
+    return not_refused == log_electorate(&self->log)->count && lacking <= voters / 2;
 }
 
 /* ---- giving up ---- */
@@ -200,12 +200,12 @@ bool loss_asks(raft_t *self) {
     return true;
 }
 
-uint64_t loss_asker(const raft_t *self) {
+uint64_t loss_read_origin(const raft_t *self) {
     return self->options.boot | UINT64_C(1) << 63;
 }
 
 bool loss_index_hear(raft_t *self, const message_read_t *read) {
-    if (read->boot != loss_asker(self))
+    if (read->boot != loss_read_origin(self))
         return false;
     if (self->loss.doubt && read->read_id > self->loss.settled)
         self->loss.index = read->index;

@@ -63,11 +63,11 @@ bool loss_may_campaign(const raft_t *self);
 /* Whether the votes that this candidate has gathered, weak ones included, elect it. */
 bool loss_unanimous(const raft_t *self);
 
-/* Whether to ask the leader for its commit index now, by a read in the name of loss_asker. */
+/* Whether to ask the leader for its commit index now, by a read in the name of loss_read_origin. */
 bool loss_asks(raft_t *self);
 /* The id under which the core reads. It differs from any gateway's, which is a plain boot
  * number. */
-uint64_t loss_asker(const raft_t *self);
+uint64_t loss_read_origin(const raft_t *self);
 /* Takes the answer to a read. Returns false if the answer is for a gateway. */
 bool loss_index_hear(raft_t *self, const message_read_t *read);
 

@@ -23,7 +23,7 @@ raft_ready_t *raft_ready(raft_t *self) {
     if (loss_turn(self))
         election_terms_skip(self);
     if (loss_asks(self))
-        (void) raft_read(self, loss_asker(self), self->loss.question);
+        (void) raft_read(self, loss_read_origin(self), self->loss.question);
     if (self->role == RAFT_LEADER) {
         reads_flush(self);
         leader_flush(self);

@@ -166,7 +166,7 @@ int raft_member_move(raft_t *self, uint64_t id, const char *addr, const char *ra
 typedef enum { RAFT_CLONE_UNSURE, RAFT_CLONE_NO, RAFT_CLONE_YES } raft_clone_t;
 raft_clone_t raft_clone_check(raft_t *self, uint64_t id, uint64_t boot);
 /* The boot of the node that runs on a copy of the member's home, as the leader found; 0: none. */
-uint64_t raft_rival(const raft_t *self, uint64_t id);
+uint64_t raft_clone_boot(const raft_t *self, uint64_t id);
 
 /* What tells this node's key file from others: below LEVELS_REFUSED_END; 0: it has none. */
 void raft_key_mark_set(raft_t *self, uint64_t mark);

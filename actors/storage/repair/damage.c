@@ -95,8 +95,8 @@ int storage_turn_failed(storage_actor_t *self) {
     damage_log(self, DRAX_ECORRUPT);
     if (self->state_lost || (damage->stalled && applied >= damage->stall_index))
         return DRAX_ECORRUPT;
-    bool rebuilt_in_vain = damage->rebuilt && applied <= damage->note.index;
-    if (!damage->stalled && !rebuilt_in_vain)
+    bool rebuild_failed = damage->rebuilt && applied <= damage->note.index;
+    if (!damage->stalled && !rebuild_failed)
         return storage_rebuild_order(self);
     damage->note.index = applied;
     int rc = storage_damage_note(self, HOME_STEP_STALL);

@@ -99,11 +99,11 @@ static int state_alone(storage_actor_t *self) {
 static int origin_check(storage_actor_t *self, sentence_t detail) {
     uint64_t applied = state_applied(self->state);
     entries_t entries = {0};
-    bool foreign = !self->options.salvage && applied >= journal_first_index(self->journal) &&
-                   journal_read(self->journal, applied, 1, &entries) == 0 &&
-                   entries.items[0].time_ms != state_time_ms(self->state);
+    bool mismatch = !self->options.salvage && applied >= journal_first_index(self->journal) &&
+                    journal_read(self->journal, applied, 1, &entries) == 0 &&
+                    entries.items[0].time_ms != state_time_ms(self->state);
     entries_clear(&entries);
-    if (!foreign)
+    if (!mismatch)
         return 0;
     (void) snprintf(detail.text, detail.size,
                     "the state and the write-ahead log come from different data directories: they "

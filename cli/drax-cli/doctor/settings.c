@@ -17,31 +17,32 @@ static size_t holders_count(const json_t *report, const char *name, const char *
 }
 
 /* A member with another value that is at least as common as `value`, or NULL. */
-static const json_t *rival_find(const json_t *report, const char *name, const char *value) {
-    const json_t *member, *rival = NULL;
+static const json_t *differing_member_find(const json_t *report, const char *name,
+                                           const char *value) {
+    const json_t *member, *differing = NULL;
     size_t least = holders_count(report, name, value);
     for (size_t i = 0; (member = doctor_member(report, i)); i++) {
         const char *other = json_text_at(settings_of(member), name);
         size_t count = holders_count(report, name, other);
         if (other[0] && strcmp(other, value) != 0 && count >= least) {
-            rival = member;
+            differing = member;
             least = count + 1;
         }
     }
-    return rival;
+    return differing;
 }
 
 /* Returns true if it has added a finding. */
 static bool setting_judge(doctor_t *self, const json_t *member, const char *name) {
     const char *value = json_text_at(settings_of(member), name);
-    const json_t *rival = value[0] ? rival_find(self->report, name, value) : NULL;
-    if (rival)
+    const json_t *differing = value[0] ? differing_member_find(self->report, name, value) : NULL;
+    if (differing)
         doctor_find(self, "settings", member,
                     "its --%s is %s, but %s at %s. Give all members the same setting, and restart "
                     "those that you change, one at a time",
-                    name, value, json_text_at(settings_of(rival), name),
-                    json_text_at(rival, "addr"));
-    return rival != NULL;
+                    name, value, json_text_at(settings_of(differing), name),
+                    json_text_at(differing, "addr"));
+    return differing != NULL;
 }
 
 void doctor_settings_judge(doctor_t *self, const json_t *member) {

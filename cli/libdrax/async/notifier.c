@@ -112,7 +112,7 @@ const void *drax_notifier_next(drax_notifier_t *self) {
 
 void drax_notify(drax_t *self, const void *object) {
     client_enter(self);
-    notifiers_tell(&self->notifiers, object);
+    notifiers_fire(&self->notifiers, object);
     drax_notifier_t *each = object ? NULL : LIST_FIRST(&self->notifiers.all);
     for (; each; each = LIST_NEXT(each, of_client))
         while (!each->inherited && !TAILQ_EMPTY(&each->quiet))

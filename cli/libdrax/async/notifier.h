@@ -53,7 +53,7 @@ void notifiers_remove(notifiers_t *self, subscription_t *subscription);
 /* Marks the subscription as changed, and makes its notifier's descriptor readable. */
 void subscription_fire(subscription_t *self);
 /* Reports `object` to the notifiers that it was added to. */
-void notifiers_tell(notifiers_t *self, const void *object);
+void notifiers_fire(notifiers_t *self, const void *object);
 /* Silences all notifiers, in the child of a fork. */
 void notifiers_disown(notifiers_t *self);
 

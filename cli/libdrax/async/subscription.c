@@ -63,7 +63,7 @@ void subscription_fire(subscription_t *self) {
     self->changed = true;
 }
 
-void notifiers_tell(notifiers_t *self, const void *object) {
+void notifiers_fire(notifiers_t *self, const void *object) {
     subscription_t *each = notifiers_bucket_first(self, object);
     for (; each; each = LIST_NEXT(each, of_bucket))
         if (each->object == object)

@@ -199,7 +199,7 @@ identity_verdict_t identity_judge(drax_t *self, connection_t *connection,
         identity_found(connection, FOUND_OTHER_CLUSTER, now_ms);
         connection->other_cluster = cluster;
         if (!free_to_choose && !(serves && may_move(self, connection, status, now_ms)))
-            return IDENTITY_FOREIGN;
+            return IDENTITY_OTHER;
         assert(connection->origin == ORIGIN_GIVEN);
         verdict = free_to_choose ? IDENTITY_ADOPTED : IDENTITY_MOVED;
         self->identity.left = free_to_choose ? 0 : self->identity.cluster;

@@ -27,7 +27,7 @@
 typedef enum {
     IDENTITY_OPEN,    /* the client is not bound, and the node gives it no cluster */
     IDENTITY_SAME,    /* the node is in the client's cluster */
-    IDENTITY_FOREIGN, /* it is not, and the connection must be given up */
+    IDENTITY_OTHER,   /* it is not, and the connection must be given up */
     IDENTITY_ADOPTED, /* the client was not bound, and has taken the node's cluster id */
     IDENTITY_MOVED    /* the client has left its cluster for the node's */
 } identity_verdict_t;

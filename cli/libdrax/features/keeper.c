@@ -229,7 +229,7 @@ void keeper_fail(drax_keeper_t *self, int error, const char *detail) {
     snprintf(self->detail, sizeof self->detail, "%s",
              detail && detail[0] ? detail : drax_error_text(error));
     self->client->outcomes++;
-    keeper_lost_tell(self);
+    keeper_lost_schedule(self);
     if (self->attempt)
         attempt_end(self, error, NULL);
     client_waiters_tell(self->client, self);
@@ -270,7 +270,7 @@ void keepers_lose(drax_t *self, const char *detail) {
 
 /* ---- callbacks ---- */
 
-void keeper_lost_tell(drax_keeper_t *self) {
+void keeper_lost_schedule(drax_keeper_t *self) {
     lost_due_set(self, (self->lost || self->lock_lost) && self->state == KEEPER_LOST);
     if (!self->lost_due)
         return;
@@ -435,6 +435,6 @@ void drax_keeper_lost_set(drax_keeper_t *self, drax_keeper_lost_fn *lost, void *
     client_enter(self->client);
     self->lost = lost;
     self->arg = arg;
-    keeper_lost_tell(self);
+    keeper_lost_schedule(self);
     client_exit(self->client);
 }

@@ -77,7 +77,7 @@ void keeper_stop(drax_keeper_t *self);
 void keeper_fail(drax_keeper_t *self, int error, const char *detail);
 bool keeper_alive(const drax_keeper_t *self);
 /* Schedules the callback if the lease is lost. */
-void keeper_lost_tell(drax_keeper_t *self);
+void keeper_lost_schedule(drax_keeper_t *self);
 
 /* ---- for the router ---- */
 

@@ -123,15 +123,15 @@ int drax_credentials_password(const char *file, char password[DRAX_PASSWORD_BYTE
 }
 
 int drax_credentials_refresh(drax_t *self, const char *file, char *detail, size_t detail_size) {
-    credentials_t credentials, told;
+    credentials_t credentials, received;
     int error = user_file_load(&credentials, file, detail, detail_size);
     if (error == 0)
-        error = cluster_ask(self, credentials.endpoints, &told, detail, detail_size);
+        error = cluster_ask(self, credentials.endpoints, &received, detail, detail_size);
     if (error != 0)
         return error;
-    if (told.keys.plain) /* the response is unauthenticated, so it could be forged */
+    if (received.keys.plain) /* the response is unauthenticated, so it could be forged */
         return refuse(file, "authentication is not enabled in the cluster yet; run drax-cli key on",
                       detail, detail_size);
-    told.keys.own = credentials.keys.own;
-    return file_error(credentials_save(&told, file, true, detail, detail_size));
+    received.keys.own = credentials.keys.own;
+    return file_error(credentials_save(&received, file, true, detail, detail_size));
 }

@@ -16,7 +16,7 @@
 /* The pause between two rounds is the sum of these two terms, but at most ROUND_LATE_MS. */
 #define REST_LEAST_MS 5000u /* always */
 #define REST_FACTOR 10u     /* plus this times the last round's duration, */
-#define FRUITFUL_SHARE 8u   /* unless that round freed 1/8 of the store */
+#define FREED_SHARE 8u      /* unless that round freed 1/8 of the store */
 #define RETRIES_AFTER_DELETIONS 3u
 #define RETRY_MS 500u
 #define ROOM_MORE_BYTES (8u << 20) /* more free space that justifies a retry */
@@ -40,8 +40,8 @@
 static uint64_t round_due_ms(const compaction_thread_t *self) {
     if (self->wanted_ms == NEVER)
         return NEVER;
-    uint64_t calm_ms = MAX_OF(self->wanted_ms, self->busy_ms) + ROUND_SOON_MS;
-    return MAX_OF(self->rest_ms, MIN_OF(calm_ms, self->wanted_ms + ROUND_LATE_MS));
+    uint64_t idle_ms = MAX_OF(self->wanted_ms, self->busy_ms) + ROUND_SOON_MS;
+    return MAX_OF(self->rest_ms, MIN_OF(idle_ms, self->wanted_ms + ROUND_LATE_MS));
 }
 
 static void round_want(compaction_thread_t *self, uint64_t at_ms) {
@@ -81,10 +81,10 @@ static void round_run(kv_leveldb_t *store) {
     pthread_mutex_lock(&self->lock);
     self->compacting = false;
     /* Waste that a compaction cannot free must not cause endless rounds. */
-    bool fruitful = leveldb_env_bytes(store->env) < bytes - bytes / FRUITFUL_SHARE;
-    bool again = unfinished && (fruitful || self->retries); /* invariant 2 */
-    self->retries -= again && !fruitful;
-    uint64_t rest_ms = REST_LEAST_MS + (fruitful ? 0 : (ended_ms - began_ms) * REST_FACTOR);
+    bool freed_much = leveldb_env_bytes(store->env) < bytes - bytes / FREED_SHARE;
+    bool again = unfinished && (freed_much || self->retries); /* invariant 2 */
+    self->retries -= again && !freed_much;
+    uint64_t rest_ms = REST_LEAST_MS + (freed_much ? 0 : (ended_ms - began_ms) * REST_FACTOR);
     self->rest_ms = ended_ms + MIN_OF(rest_ms, ROUND_LATE_MS);
     if (again || rc == DRAX_ENOSPC || rc == DRAX_EAGAIN)
         round_want(self, ended_ms);

@@ -9,8 +9,7 @@
 #define PIN_PERIOD_MS 30000u
 
 uint64_t history_now_ms(const state_t *self) {
-    uint64_t told = self->keep.age.now_ms;
-    return MAX_OF(told, self->meta.time_ms);
+    return MAX_OF(self->keep.age.now_ms, self->meta.time_ms);
 }
 
 void history_pin(state_t *self, uint64_t revision) {

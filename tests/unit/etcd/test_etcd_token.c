@@ -45,11 +45,11 @@ static token_keys_t keys_of(pairs_t node) {
     return keys;
 }
 
-static bool accepts(const token_keys_t *opener, const token_keys_t *sealer) {
-    char sealed[TOKEN_TEXT_BYTES];
+static bool accepts(const token_keys_t *opener, const token_keys_t *signer) {
+    char issued[TOKEN_TEXT_BYTES];
     token_t token;
-    assert_true(token_seal(sealer, &TOKEN, sealed));
-    return token_open(opener, text(sealed), &token);
+    assert_true(token_sign(signer, &TOKEN, issued));
+    return token_open(opener, text(issued), &token);
 }
 
 static void a_password_gives_its_public_key(void **state) {
@@ -73,10 +73,10 @@ static void a_token_has_its_own_id_and_a_secret_alias(void **state) {
     char first[TOKEN_TEXT_BYTES], second[TOKEN_TEXT_BYTES], alias[17];
     token_t token = {0}, other;
     (void) state;
-    assert_true(token_seal(&keys, &TOKEN, first) && token_open(&keys, text(first), &token));
+    assert_true(token_sign(&keys, &TOKEN, first) && token_open(&keys, text(first), &token));
     assert_memory_equal(&token.key, &TOKEN.key, sizeof token.key);
     assert_int_equal(token.expires_s, EXPIRES_S);
-    assert_true(token_seal(&keys, &(token_t){.key = TOKEN.key, .expires_s = 1}, second));
+    assert_true(token_sign(&keys, &(token_t){.key = TOKEN.key, .expires_s = 1}, second));
     assert_true(token_open(&keys, text(second), &other) && other.id != token.id);
     const int64_t lease = token_alias(&keys, text(first));
     assert_true(lease > INT64_C(1) << 53 && lease != token_alias(&keys, text(second)));
@@ -117,7 +117,7 @@ static void the_cluster_is_told_ten_times_in_a_ttl(void **state) {
     assert_int_equal(told, 10);
 }
 
-static void a_displaced_token_falls_back_to_its_sealed_expiry(void **state) {
+static void a_displaced_token_falls_back_to_its_signed_expiry(void **state) {
     static token_uses_t uses;
     token_t tokens[TOKEN_USES_WAYS + 1]; /* all in one set */
     (void) state;
@@ -132,17 +132,17 @@ static void a_displaced_token_falls_back_to_its_sealed_expiry(void **state) {
 
 static void a_changed_token_is_refused(void **state) {
     const token_keys_t keys = keys_of((pairs_t){1, {pair_new()}}), none = {0};
-    char sealed[TOKEN_TEXT_BYTES];
+    char issued[TOKEN_TEXT_BYTES];
     token_t token;
     (void) state;
-    for (size_t i = 0; i + 1 < sizeof sealed; i++) {
-        assert_true(token_seal(&keys, &TOKEN, sealed));
-        assert_false(token_open(&keys, (slice_t){(const uint8_t *) sealed, i}, &token));
-        sealed[i] = sealed[i] == '0' ? '1' : '0';
-        assert_false(token_open(&keys, text(sealed), &token));
+    for (size_t i = 0; i + 1 < sizeof issued; i++) {
+        assert_true(token_sign(&keys, &TOKEN, issued));
+        assert_false(token_open(&keys, (slice_t){(const uint8_t *) issued, i}, &token));
+        issued[i] = issued[i] == '0' ? '1' : '0';
+        assert_false(token_open(&keys, text(issued), &token));
     }
     assert_false(accepts(&none, &keys));
-    assert_false(token_seal(&none, &TOKEN, sealed));
+    assert_false(token_sign(&none, &TOKEN, issued));
 }
 
 static void nodes_that_are_one_step_apart_accept_each_others_tokens(void **state) {
@@ -162,7 +162,7 @@ int main(void) {
         cmocka_unit_test(a_token_has_its_own_id_and_a_secret_alias),
         cmocka_unit_test(use_extends_a_token_until_it_has_lapsed),
         cmocka_unit_test(the_cluster_is_told_ten_times_in_a_ttl),
-        cmocka_unit_test(a_displaced_token_falls_back_to_its_sealed_expiry),
+        cmocka_unit_test(a_displaced_token_falls_back_to_its_signed_expiry),
         cmocka_unit_test(a_changed_token_is_refused),
         cmocka_unit_test(nodes_that_are_one_step_apart_accept_each_others_tokens),
     };

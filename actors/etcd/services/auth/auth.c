@@ -45,7 +45,7 @@ static void token_reply(task_t *task) {
                            .expires_s = (clock_wall_ms() + 999) / 1000 +
                                         context->settings->etcd_token_ttl_s};
     char text[TOKEN_TEXT_BYTES];
-    if (!token_seal(&context->logins.keys, &token, text)) {
+    if (!token_sign(&context->logins.keys, &token, text)) {
         task_fail(task, &failure_no_memory);
         return;
     }

@@ -73,7 +73,7 @@ uint64_t logins_ttl_ms(const logins_t *self);
 uint64_t logins_owner(const logins_t *self, const login_t *login, const call_t *call);
 /* The same for a call that has not been checked yet. Nothing is logged or extended. */
 uint64_t logins_claimed_owner(const logins_t *self, const call_t *call, bool required);
-/* Whether `sender` comes from the call's token, and the secret that sealed it has been dropped. */
+/* Whether `sender` comes from the call's token, and the secret that signed it has been dropped. */
 bool logins_outdated(const logins_t *self, const call_t *call, const sender_t *sender);
 
 /* A hash of the client's IP address. */

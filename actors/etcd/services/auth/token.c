@@ -10,7 +10,7 @@
 
 #include "broker/error.h"
 
-/* Keeps the sealing key apart from any other use of the node's secret key. */
+/* Keeps the signing key apart from any other use of the node's secret key. */
 #define DERIVATION_LABEL "drax etcd token 1"
 #define CLAIM_BYTES (CURVE_KEY_BYTES + sizeof(uint64_t))
 #define TOKEN_BYTES (CLAIM_BYTES + TOKEN_MAC_BYTES)
@@ -47,7 +47,7 @@ int token_keys_load(token_keys_t *self, const char *path, char *detail, size_t d
     return rc;
 }
 
-bool token_seal(const token_keys_t *keys, const token_t *token, char out[TOKEN_TEXT_BYTES]) {
+bool token_sign(const token_keys_t *keys, const token_t *token, char out[TOKEN_TEXT_BYTES]) {
     uint8_t bytes[TOKEN_BYTES];
     const uint64_t expires_s = htobe64(token->expires_s);
     memcpy(bytes, token->key.bytes, CURVE_KEY_BYTES);
@@ -69,9 +69,9 @@ static bool hex_parse(slice_t text, uint8_t out[TOKEN_BYTES]) {
     return true;
 }
 
-/* Returns the key that has sealed the token, or NULL. */
-static const uint8_t *seal_check(const token_keys_t *keys, slice_t text,
-                                 uint8_t bytes[TOKEN_BYTES]) {
+/* Returns the key that has signed the token, or NULL. */
+static const uint8_t *signature_check(const token_keys_t *keys, slice_t text,
+                                      uint8_t bytes[TOKEN_BYTES]) {
     uint8_t mac[TOKEN_MAC_BYTES];
     if (!hex_parse(text, bytes))
         return NULL;
@@ -90,7 +90,7 @@ static uint64_t number_read(const uint8_t *bytes) {
 
 bool token_open(const token_keys_t *keys, slice_t text, token_t *out) {
     uint8_t bytes[TOKEN_BYTES];
-    if (!seal_check(keys, text, bytes))
+    if (!signature_check(keys, text, bytes))
         return false;
     memcpy(out->key.bytes, bytes, CURVE_KEY_BYTES);
     out->expires_s = number_read(bytes + CURVE_KEY_BYTES);
@@ -100,7 +100,7 @@ bool token_open(const token_keys_t *keys, slice_t text, token_t *out) {
 
 int64_t token_alias(const token_keys_t *keys, slice_t text) {
     uint8_t bytes[TOKEN_BYTES], mac[TOKEN_MAC_BYTES];
-    const uint8_t *key = seal_check(keys, text, bytes);
+    const uint8_t *key = signature_check(keys, text, bytes);
     if (!key || !mac_compute(key, bytes, sizeof bytes, mac))
         return 0;
     /* It is positive, as etcd's ids are, and above every lease number. */

@@ -3,13 +3,13 @@
  * A derived password is a user's secret key, and a token names the matching public key, or the key
  * that stands for a chosen password (store/record/principal.h). So a login stores nothing, and its
  * token stops working when the user loses that key. A token is valid at every node, because the key
- * that seals it is derived from the cluster secrets. Use extends it beyond `expires_s`
+ * that signs it is derived from the cluster secrets. Use extends it beyond `expires_s`
  * (token_uses.h).
  *
  *   token = hexadecimal(public_key expires_s:u64 mac)
- *   mac   = HMAC-SHA256(sealing key, public_key expires_s)
+ *   mac   = HMAC-SHA256(signing key, public_key expires_s)
  *
- * There is one sealing key for each `node` key pair. As with those pairs, the first one is used and
+ * There is one signing key for each `node` key pair. As with those pairs, the first one is used and
  * both are accepted, so tokens stay valid until the last step of a rotation.
  */
 #ifndef DRAX_ACTORS_ETCD_TOKEN_H
@@ -22,7 +22,7 @@
 #define TOKEN_MAC_BYTES 32u
 #define TOKEN_TEXT_BYTES (2 * (CURVE_KEY_BYTES + sizeof(uint64_t) + TOKEN_MAC_BYTES) + 1)
 
-/* A zeroed struct seals no token and accepts none. */
+/* A zeroed struct signs no token and accepts none. */
 typedef struct token_keys {
     size_t count;
     uint8_t items[KEYS_AT_ONCE][TOKEN_MAC_BYTES];
@@ -31,7 +31,7 @@ typedef struct token_keys {
 typedef struct token {
     curve_key_t key;
     uint64_t expires_s; /* seconds since 1970 */
-    uint64_t id;        /* a part of the mac, which tells tokens apart; token_seal ignores it */
+    uint64_t id;        /* a part of the mac, which tells tokens apart; token_sign ignores it */
 } token_t;
 
 static inline sender_t token_sender(const token_t *token) {
@@ -46,8 +46,8 @@ bool password_key(curve_key_t *public_key, slice_t password);
  * case `self` is unchanged. */
 int token_keys_load(token_keys_t *self, const char *path, char *detail, size_t detail_size);
 /* Writes the token as NUL-terminated text. Returns false if there is no key or no memory. */
-bool token_seal(const token_keys_t *keys, const token_t *token, char out[TOKEN_TEXT_BYTES]);
-/* Returns false if the text is malformed, or was not sealed with one of the keys. */
+bool token_sign(const token_keys_t *keys, const token_t *token, char out[TOKEN_TEXT_BYTES]);
+/* Returns false if the text is malformed, or was not signed with one of the keys. */
 bool token_open(const token_keys_t *keys, slice_t text, token_t *out);
 /* The alias of the token's lease (token_lease.h), or 0 if the token cannot be opened. The token's
  * holder cannot compute it, and so cannot revive the token by granting that lease. Only an

@@ -19,8 +19,8 @@ static use_t *slot_of(token_uses_t *self, const token_t *token) {
 }
 
 static use_t use_of(const use_t *slot, const token_t *token) {
-    uint64_t sealed_ms = 1000 * token->expires_s;
-    return slot->id == token->id ? *slot : (use_t){token->id, sealed_ms, sealed_ms};
+    uint64_t signed_ms = 1000 * token->expires_s;
+    return slot->id == token->id ? *slot : (use_t){token->id, signed_ms, signed_ms};
 }
 
 token_state_t token_uses_extend(token_uses_t *self, const token_t *token, uint64_t now_ms,

@@ -1,6 +1,6 @@
 /* token_uses.h: remembers until when the tokens that are in use are valid, in constant memory.
  *
- * A token is valid until its sealed expiry or one TTL after its last use, whichever is later.
+ * A token is valid until its signed expiry or one TTL after its last use, whichever is later.
  * The cluster is told of the uses (token_lease.h), so this table is only a cache. A token that is
  * displaced from it loses at most the tenth of a TTL by which the cluster may be behind.
  *

@@ -41,12 +41,12 @@ bool reader_page_repeats(reader_t *self, const native_answer_t *answer) {
 }
 
 const failure_t *reader_unreadable(const reader_t *self, const native_answer_t *answer) {
-    static const failure_t outrun = {
+    static const failure_t not_kept = {
         GRPC_UNAVAILABLE, "drax: the node could not keep the revision while this range was being "
                           "read, because it is short of space or the client was too slow"};
     if (answer->code != RPC_COMPACTED && !native_is_future(answer))
         return NULL;
-    return self->selection.request->revision > 0 ? failure_of(answer, true, false) : &outrun;
+    return self->selection.request->revision > 0 ? failure_of(answer, true, false) : &not_kept;
 }
 
 /* ---- a range that is collected in memory ---- */

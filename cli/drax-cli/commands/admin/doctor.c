@@ -79,7 +79,7 @@ static drax_t *peer_open(const char *keys, const char *peer) {
 }
 
 /* A node with an empty data directory knows no members, so its --peer list is examined. */
-static int newcomer_examine(const cli_t *cli, const json_t *status, doctor_t *doctor) {
+static int joining_node_examine(const cli_t *cli, const json_t *status, doctor_t *doctor) {
     char *peers = strdup(json_text_at(status, "peers"));
     drax_t *member = NULL;
     doctor_find(doctor, "joining", status,
@@ -136,7 +136,7 @@ static int doctor_run(cli_t *cli) {
     int error = status_read(cli->drax, &status);
     if (error == 0)
         error = json_number_at(status, "cluster") ? examine(cli, cli->drax, &doctor)
-                                                  : newcomer_examine(cli, status, &doctor);
+                                                  : joining_node_examine(cli, status, &doctor);
     if (error != 0)
         failure_find(cli, error, &doctor);
     size_t count = json_array_size(doctor.findings);

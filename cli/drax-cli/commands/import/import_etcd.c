@@ -18,10 +18,10 @@
  * A higher revision does not show that, because leases go on expiring when all clients have
  * stopped. Nor does the same revision rule it out, because renewing a lease changes no key. */
 
-typedef struct census {
+typedef struct key_count {
     uint64_t revision;  /* that was imported */
     uint64_t permanent; /* keys without a lease */
-} census_t;
+} key_count_t;
 
 static bool in_use_fail(migration_t *self, const char *sign) {
     return migration_fail(self, EXIT_NOT,
@@ -30,13 +30,13 @@ static bool in_use_fail(migration_t *self, const char *sign) {
                           sign);
 }
 
-static bool census_take(migration_t *self, pairs_t *page, void *hint) {
-    census_t *census = hint;
+static bool keys_count(migration_t *self, pairs_t *page, void *hint) {
+    key_count_t *count = hint;
     for (size_t i = 0; i < page->count; i++) {
         slice_t key = page->items[i].key;
         char sign[2 * SHOWN_KEY_BYTES];
-        census->permanent += !page->items[i].lease;
-        if (page->items[i].modified <= census->revision)
+        count->permanent += !page->items[i].lease;
+        if (page->items[i].modified <= count->revision)
             continue;
         snprintf(sign, sizeof sign, "the key '%.*s' was written",
                  (int) MIN_OF(key.size, SHOWN_KEY_BYTES), (const char *) key.data);
@@ -45,11 +45,11 @@ static bool census_take(migration_t *self, pairs_t *page, void *hint) {
     return true;
 }
 
-static bool writes_check(migration_t *self, const census_t *before, const source_state_t *now) {
-    census_t after = {.revision = before->revision};
+static bool writes_check(migration_t *self, const key_count_t *before, const source_state_t *now) {
+    key_count_t after = {.revision = before->revision};
     if (now->revision == before->revision)
         return true;
-    return source_pages_visit(self, now, census_take, &after) &&
+    return source_pages_visit(self, now, keys_count, &after) &&
            (after.permanent == before->permanent || in_use_fail(self, "a key was deleted"));
 }
 
@@ -75,7 +75,7 @@ static bool observation_wait(migration_t *self) {
 }
 
 /* `now` becomes etcd's state at the end of the import. */
-static bool unused_check(migration_t *self, const census_t *before, source_state_t *now) {
+static bool unused_check(migration_t *self, const key_count_t *before, source_state_t *now) {
     if (self->settings->allow_writes)
         return source_state_read(self, now);
     return observation_wait(self) && renewals_check(self) && source_state_read(self, now) &&
@@ -95,14 +95,14 @@ static bool revision_raise(migration_t *self, const source_state_t *source, uint
     return true;
 }
 
-static bool page_import(migration_t *self, pairs_t *page, void *census) {
-    return census_take(self, page, census) && keys_page_write(self, page);
+static bool page_import(migration_t *self, pairs_t *page, void *count) {
+    return keys_count(self, page, count) && keys_page_write(self, page);
 }
 
-static bool data_copy(migration_t *self, const source_state_t *source, census_t *census) {
+static bool data_copy(migration_t *self, const source_state_t *source, key_count_t *count) {
     bool whole = !self->settings->prefix[0]; /* then also the leases that have no keys */
     if (!keys_begin(self) || (whole && !leases_import_all(self)) ||
-        !source_pages_visit(self, source, page_import, census) || !keys_waiters_write(self))
+        !source_pages_visit(self, source, page_import, count) || !keys_waiters_write(self))
         return false;
     return !self->refused ||
            migration_fail(self, EXIT_USAGE, "%" PRIu64 " keys cannot be imported", self->refused);
@@ -121,9 +121,9 @@ static bool steps_run(migration_t *self, source_state_t *source) {
     if (!source_login(self) || !source_state_read(self, source) || !keys_target_check(self) ||
         !revision_raise(self, source, &revision) || !users_copy(self))
         return false;
-    census_t census = {.revision = source->revision};
+    key_count_t count = {.revision = source->revision};
     progress_begin(&self->progress, "imported", source->keys, self->settings->progress);
-    return data_copy(self, source, &census) && unused_check(self, &census, &last) &&
+    return data_copy(self, source, &count) && unused_check(self, &count, &last) &&
            revision_raise(self, &last, &revision) && history_discard(self, revision) &&
            leases_renew_all(self) && keys_finish(self);
 }
