@@ -358,7 +358,6 @@ void gateway_result(gateway_actor_t *self, const message_batch_t *result, uint64
     if (result->seq > self->confirmed)
         self->confirmed = result->seq;
     batch_t batch;
-    grouping_t grouping;
     int rc = batch_open(&batch, payload_slice(result->payload));
     if (!block) { /* given up, or told for the second time */
         if (rc == 0)
@@ -371,12 +370,13 @@ void gateway_result(gateway_actor_t *self, const message_batch_t *result, uint64
         block_fail(self, block, RPC_TIMEOUT, "the result of the write was lost");
         return;
     }
-    grouping_begin(&grouping, self->pendings, &batch, block->tokens);
-    for (const grouped_t *item; (item = grouping_next(&grouping)) != NULL;) {
-        if (item->number)
-            gateway_lock_waits(self, item->token, item->number);
+    uint64_t waiter;
+    slice_t outcome;
+    for (size_t i = 0; batch_next(&batch, &waiter, &outcome) == 1; i++) {
+        if (waiter)
+            gateway_lock_waits(self, block->tokens[i], waiter);
         else
-            gateway_answer(self, item->token, item->outcome);
+            gateway_answer(self, block->tokens[i], outcome);
     }
     uint64_t took_ms = now_ms + LIMIT_REQUEST_TIMEOUT_MS - block->deadline_ms;
     window_earn(&self->window, block->bulk_bytes, took_ms, now_ms, self->raft.rtt_ms);

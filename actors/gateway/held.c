@@ -77,12 +77,12 @@ static void answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
 
 static void answers_give(gateway_actor_t *self, const payload_t *answers) {
     batch_t batch;
-    grouping_t grouping;
+    uint64_t token;
+    slice_t outcome;
     if (batch_open(&batch, payload_slice(answers)) != 0)
         return;
-    grouping_begin(&grouping, self->pendings, &batch, NULL);
-    for (const grouped_t *item; (item = grouping_next(&grouping)) != NULL;)
-        answer(self, item->token, item->outcome);
+    while (batch_next(&batch, &token, &outcome) == 1)
+        answer(self, token, outcome);
 }
 
 static void compare(gateway_actor_t *self, const payload_t *answers, uint64_t applied) {

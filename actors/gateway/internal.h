@@ -16,7 +16,7 @@
  *   unknown_users.c  writes from keys that belong to no known user
  *   pools.c          the sizes of the pools that users share, and their report
  *   answers.c        how a request ends
- *   pending.c, admission.c, grouping.c, shares.c, watches.c, intervals.c, waits.c: tables, which
+ *   pending.c, admission.c, shares.c, watches.c, intervals.c, waits.c: tables, which
  *   know no actor
  *
  * A file calls those below it, and its own, never one above: tests/circles.py.
@@ -26,7 +26,6 @@
 
 #include "actors/gateway/admission.h"
 #include "actors/gateway/gateway_actor.h"
-#include "actors/gateway/grouping.h"
 #include "actors/gateway/pending.h"
 #include "actors/gateway/waits.h"
 #include "actors/gateway/watches.h"

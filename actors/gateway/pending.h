@@ -42,7 +42,6 @@ typedef struct account {
     uint32_t reading;           /* reads that are with storage */
     uint32_t window;            /* how many may be; 0: none answered yet */
     size_t answer_bytes;        /* their answers' average size */
-    uint32_t grouped;           /* grouping.c */
     LIST_HEAD(, watch) watches; /* watches.h */
     uint32_t watch_count;
     struct write_queue *write_queue;   /* its requests that wait in order.c; NULL: none does */

@@ -8,7 +8,6 @@
 
 #include <cmocka.h>
 
-#include "actors/gateway/grouping.h"
 #include "actors/gateway/pending.h"
 #include "broker/error.h"
 #include "broker/limits.h"
@@ -273,57 +272,6 @@ static void accounts_are_bounded(void **state) {
     assert_true(open_one(pendings, 5, PENDING_READ));
 }
 
-/* Three connections in turn, for more than one part; the requests end as they are given out. */
-static void outcomes_are_grouped_by_connection(void **state) {
-    enum { CLIENTS = 3, COUNT = GROUPING_ITEMS + 2 * CLIENTS };
-    pendings_t *pendings = *state;
-    uint64_t tokens[COUNT];
-    buffer_t bytes = {0};
-    batch_begin(&bytes, COUNT);
-    for (uint32_t i = 0; i < COUNT; i++) {
-        tokens[i] = open_one(pendings, i % CLIENTS, PENDING_WRITE);
-        batch_add(&bytes, i, (slice_t){(const uint8_t *) "abc", i % CLIENTS});
-    }
-    batch_t batch;
-    grouping_t grouping;
-    assert_int_equal(batch_open(&batch, (slice_t){bytes.data, bytes.size}), 0);
-    grouping_begin(&grouping, pendings, &batch, tokens);
-    for (uint32_t begin = 0, end; begin < COUNT; begin = end) {
-        end = begin ? COUNT : GROUPING_ITEMS;
-        for (uint32_t first = begin; first < begin + CLIENTS; first++)
-            for (uint32_t i = first; i < end; i += CLIENTS) {
-                const grouped_t *item = grouping_next(&grouping);
-                assert_non_null(item);
-                assert_int_equal(item->number, i);
-                assert_int_equal(item->token, tokens[i]);
-                assert_int_equal(item->outcome.size, i % CLIENTS);
-                close_one(pendings, item->token);
-            }
-    }
-    assert_null(grouping_next(&grouping));
-    buffer_free(&bytes);
-}
-
-static void outcomes_of_ended_requests_are_given_out_too(void **state) {
-    pendings_t *pendings = *state;
-    uint64_t open = open_one(pendings, 1, PENDING_READ);
-    uint64_t ended = open_one(pendings, 1, PENDING_READ);
-    const uint64_t sent[] = {open, ended, open}, given[] = {open, open, ended};
-    buffer_t bytes = {0};
-    close_one(pendings, ended);
-    batch_begin(&bytes, 3);
-    for (size_t i = 0; i < 3; i++)
-        batch_add(&bytes, sent[i], (slice_t){NULL, 0});
-    batch_t batch;
-    grouping_t grouping;
-    assert_int_equal(batch_open(&batch, (slice_t){bytes.data, bytes.size}), 0);
-    grouping_begin(&grouping, pendings, &batch, NULL);
-    for (size_t i = 0; i < 3; i++)
-        assert_int_equal(grouping_next(&grouping)->token, given[i]);
-    assert_null(grouping_next(&grouping));
-    buffer_free(&bytes);
-}
-
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
@@ -339,8 +287,6 @@ int main(void) {
         T(unsent_answers_are_bounded),
         T(small_unsent_answers_cost_more_than_their_bytes),
         T(accounts_are_bounded),
-        T(outcomes_are_grouped_by_connection),
-        T(outcomes_of_ended_requests_are_given_out_too),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
