@@ -169,6 +169,8 @@ uint64_t kv_leveldb_worth_bytes(const kv_leveldb_t *self);
 uint64_t kv_leveldb_room(const kv_leveldb_t *self);
 /* The part of them that opening the database again would not need. */
 uint64_t kv_leveldb_spare_room(const kv_leveldb_t *self);
+/* Whether the disk has room to open the database again; true if that is not known. */
+bool kv_leveldb_may_reopen(const kv_leveldb_t *self);
 /* The size of LevelDB's own files. */
 uint64_t kv_leveldb_table_bytes(const kv_leveldb_t *self);
 /* Opens a view, which keeps the database from being reopened. DRAX_EAGAIN: it has to be first. */

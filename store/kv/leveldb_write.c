@@ -10,8 +10,8 @@
  * Invariant: after a write that failed nothing more is written to the same open database. LevelDB
  * may have left half a record in its log, and what follows such a record is lost at the next open.
  * The next write closes the database and opens it again first, which cuts the half record off; that
- * needs all iterators and snapshots closed (DRAX_EAGAIN until then). So a full disk heals by
- * itself.
+ * needs all iterators and snapshots closed (DRAX_EAGAIN until then), and room on the disk
+ * (DRAX_ENOSPC until then, while reads go on). So a full disk heals by itself.
  */
 #include <malloc.h>
 #include <stdlib.h>
@@ -280,6 +280,8 @@ static int batch_write(kv_leveldb_t *self, batch_ops_t *batch, bool sync) {
 static int database_reopen(kv_leveldb_t *self) {
     if (views_any(&self->views))
         return DRAX_EAGAIN;
+    if (self->db && !kv_leveldb_may_reopen(self))
+        return DRAX_ENOSPC;
     if (self->db)
         leveldb_close(self->db);
     value_cache_clear(self->values); /* the write that failed may count from now on */

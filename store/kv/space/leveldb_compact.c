@@ -28,6 +28,7 @@
 #define WORTH_SHARE 1024u              /* nor is less than 1/1024 of the store */
 #define LOG_SHARE 16u                  /* likewise for flushing the write buffer: 1/16 */
 #define ROOM_SPARE_BYTES (4u << 20)
+#define MANIFEST_BYTES (256u << 10) /* for the other files that opening writes */
 
 static uint64_t share_of_store(const kv_leveldb_t *self, unsigned parts) {
     uint64_t share = leveldb_env_bytes(self->env) / parts;
@@ -45,11 +46,22 @@ uint64_t kv_leveldb_room(const kv_leveldb_t *self) {
     return self->fs.space(self->fs.self, self->directory, &room) == 0 ? room : 0;
 }
 
-/* The free space that is needed to turn LevelDB's log into a table. Both opening the database and
- * flushing its write buffer do that. */
-static uint64_t log_room(const kv_leveldb_t *self) {
+/* The size that LevelDB's log may have as a table. Both opening the database and flushing its write
+ * buffer write that table. */
+static uint64_t log_table_bytes(const kv_leveldb_t *self) {
     uint64_t log_bytes = leveldb_env_log_bytes(self->env);
-    return log_bytes + log_bytes / 4 + ROOM_SPARE_BYTES;
+    return log_bytes + log_bytes / 4;
+}
+
+/* The free space that compactions and cleaning leave for that table. */
+static uint64_t log_room(const kv_leveldb_t *self) {
+    return log_table_bytes(self) + ROOM_SPARE_BYTES;
+}
+
+bool kv_leveldb_may_reopen(const kv_leveldb_t *self) {
+    uint64_t room = 0;
+    return self->fs.space(self->fs.self, self->directory, &room) != 0 ||
+           room >= log_table_bytes(self) + MANIFEST_BYTES;
 }
 
 uint64_t kv_leveldb_spare_room(const kv_leveldb_t *self) {

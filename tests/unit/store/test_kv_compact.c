@@ -7,8 +7,10 @@
 #include <cmocka.h>
 
 #include <dirent.h>
+#include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -187,6 +189,29 @@ static void leveldbs_own_compaction_does_not_fill_the_disk(void **unused) {
     assert_int_equal(keys_count(bench.kv), KEYS);
 }
 
+/* The limit on the size of files makes writes fail, as the full disk would. */
+static void reads_go_on_while_there_is_no_room_to_reopen(void **unused) {
+    (void) unused;
+    struct rlimit usual;
+    keys_write(0, KEYS / 10, VALUE_BYTES, 0);
+    keys_write(KEYS, KEYS + 1, LARGE_BYTES, 0);
+    kv_batch_t *batch = kv_batch_new(bench.kv);
+    kv_batch_delete(batch, (slice_t){(const uint8_t *) "k", 1});
+    bench.capacity = disk_bytes();
+    (void) signal(SIGXFSZ, SIG_IGN);
+    assert_int_equal(getrlimit(RLIMIT_FSIZE, &usual), 0);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){4096, usual.rlim_max}), 0);
+    int written = kv_write(bench.kv, batch, false), cleaned = kv_leveldb_clean(bench.kv);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &usual), 0);
+    kv_batch_destroy(&batch);
+    assert_true(written != 0 && cleaned != 0);
+    assert_int_equal(keys_count(bench.kv), KEYS / 10 + 1);
+
+    bench.capacity = disk_bytes() + 2 * MIB;
+    keys_write(0, 1, 0, 0);
+    assert_int_equal(keys_count(bench.kv), KEYS / 10);
+}
+
 /* As after a restart right after the deletion, or an upgrade. */
 static void old_tombstones_are_found_without_a_write(void **unused) {
     (void) unused;
@@ -284,6 +309,7 @@ int main(void) {
         BENCH_TEST(live_tables_are_left_alone),
         BENCH_TEST(a_compaction_does_not_fill_the_disk),
         BENCH_TEST(leveldbs_own_compaction_does_not_fill_the_disk),
+        BENCH_TEST(reads_go_on_while_there_is_no_room_to_reopen),
         BENCH_TEST(old_tombstones_are_found_without_a_write),
         BENCH_TEST(space_comes_back_when_the_last_reader_is_done),
         BENCH_TEST(a_round_is_unfinished_while_obsolete_tables_remain),
