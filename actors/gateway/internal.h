@@ -237,6 +237,7 @@ struct gateway_actor {
     admission_t admission;           /* reads that are not with storage yet */
     uint64_t read_id;                /* of the last linearizable query */
     uint64_t gather_until_ms;        /* reads wait for more; 0: none does */
+    uint64_t served_ms[2];           /* when storage last served a read; [1]: linearizable */
     uint64_t asked_id, asked_ms;     /* the last read index wanted, and when */
     buffer_t queries, stale_queries; /* this turn's, as batch elements */
     size_t query_count, stale_count;

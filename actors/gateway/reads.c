@@ -55,6 +55,13 @@ static void index_ask(gateway_actor_t *self, bool held, uint64_t now_ms) {
     self->post->local(self->post->self, ACTOR_RAFT, &message);
 }
 
+/* Did the read lose its time to other reads? Otherwise the node itself cannot serve it. */
+static bool read_waited(const gateway_actor_t *self, const pending_t *pending) {
+    uint64_t received_ms = pending->deadline_ms - LIMIT_REQUEST_TIMEOUT_MS;
+    return !pending->reading || pending->delayed ||
+           self->served_ms[pending->kind == PENDING_READ] > received_ms;
+}
+
 static void reads_expire(gateway_actor_t *self, uint64_t now_ms) {
     for (pending_t *pending = pendings_oldest(self->pendings);
          pending && now_ms >= pending->deadline_ms; pending = pendings_oldest(self->pendings)) {
@@ -65,7 +72,7 @@ static void reads_expire(gateway_actor_t *self, uint64_t now_ms) {
         else if (pending->kind == PENDING_LOCAL)
             gateway_local_answer(self, token);
         else
-            gateway_expire(self, token, false, !pending->reading || pending->delayed);
+            gateway_expire(self, token, false, read_waited(self, pending));
     }
 }
 
