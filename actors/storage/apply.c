@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "actors/storage/internal.h"
+#include "broker/base/minmax.h"
 
 /* ---- apply ---- */
 
@@ -218,6 +219,13 @@ static void block_propose(storage_actor_t *self, uint64_t now_ms) {
     self->post->local(self->post->self, ACTOR_RAFT, &message);
 }
 
+/* When an idle leader logs the time, if the next expiry is at `due_ms`. */
+static uint64_t timestamp_due_ms(const storage_actor_t *self, uint64_t due_ms) {
+    uint64_t logged_ms = state_time_ms(self->state);
+    uint64_t left_ms = due_ms > logged_ms ? due_ms - logged_ms : 0;
+    return logged_ms + MAX_OF(left_ms / STORAGE_CLOCK_SHARE, STORAGE_CLOCK_MS);
+}
+
 void storage_expire_turn(storage_actor_t *self, uint64_t now_ms) {
     if (!self->opened || !self->leader || !self->clock_at_ms || !state_has_expiries(self->state))
         return;
@@ -235,7 +243,7 @@ void storage_expire_turn(storage_actor_t *self, uint64_t now_ms) {
         rc = state_expire_block(self->state, time_ms - EXPIRY_SLACK_MS,
                                 self->options.wall_s ? self->options.wall_s() : 0, &self->scratch,
                                 &count);
-    else if (rc == 0 && time_ms >= state_time_ms(self->state) + STORAGE_CLOCK_MS) {
+    else if (rc == 0 && time_ms >= timestamp_due_ms(self, due_ms)) {
         /* Nothing was logged for a while: a stamp, or a restart would lose the time that passed. */
         rc = state_clock_block(self->state, &self->scratch);
         count = 1;

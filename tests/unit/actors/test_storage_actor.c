@@ -727,6 +727,21 @@ static void a_leader_proposes_what_is_due(void **state) {
     assert_null(fake_post_find(&f->post, MESSAGE_PROPOSE)); /* nothing with a due time is left */
 }
 
+static void an_idle_leader_logs_the_time_after_a_hundredth_of_the_ttl(void **state) {
+    fixture_t *f = *state;
+    format(f);
+    entry_t entry =
+        block_entry(1, 1, NODE, 1, 0, "[0, 1, \"put\", [\"k\", \"v\", {\"ttl_ms\": 3600000}]]");
+    write_comes(f, &entry, 1, 1); /* stamped 1001 */
+    turn(f);
+    clock_comes(f, 1001 + 35999, true);
+    turn(f);
+    assert_null(fake_post_find(&f->post, MESSAGE_PROPOSE));
+    clock_comes(f, 1001 + 36000, true);
+    turn(f);
+    assert_non_null(fake_post_find(&f->post, MESSAGE_PROPOSE));
+}
+
 /* ---- a full disk ---- */
 
 /* Needs a segment of its own. */
@@ -1569,6 +1584,7 @@ int main(void) {
         T(what_can_be_answered_does_not_wait_for_the_disk),
         T(a_fetch_holds_no_more_than_an_append),
         T(a_leader_proposes_what_is_due),
+        T(an_idle_leader_logs_the_time_after_a_hundredth_of_the_ttl),
         T(writes_wait_for_space),
         T(the_journal_keeps_as_much_as_it_is_told),
         T(the_journal_keeps_what_a_follower_is_fetching),
