@@ -46,22 +46,18 @@ uint64_t kv_leveldb_room(const kv_leveldb_t *self) {
     return self->fs.space(self->fs.self, self->directory, &room) == 0 ? room : 0;
 }
 
-/* The size that LevelDB's log may have as a table. Both opening the database and flushing its write
- * buffer write that table. */
-static uint64_t log_table_bytes(const kv_leveldb_t *self) {
-    uint64_t log_bytes = leveldb_env_log_bytes(self->env);
-    return log_bytes + log_bytes / 4;
-}
-
-/* The free space that compactions and cleaning leave for that table. */
+/* The free space that is needed to turn LevelDB's log into a table. Both opening the database and
+ * flushing its write buffer do that. */
 static uint64_t log_room(const kv_leveldb_t *self) {
-    return log_table_bytes(self) + ROOM_SPARE_BYTES;
+    uint64_t log_bytes = leveldb_env_log_bytes(self->env);
+    return log_bytes + log_bytes / 4 + ROOM_SPARE_BYTES;
 }
 
+/* Unlike log_room, this has no margin, because a node that cannot reopen cannot delete either. */
 bool kv_leveldb_may_reopen(const kv_leveldb_t *self) {
     uint64_t room = 0;
     return self->fs.space(self->fs.self, self->directory, &room) != 0 ||
-           room >= log_table_bytes(self) + MANIFEST_BYTES;
+           room >= leveldb_env_log_bytes(self->env) + MANIFEST_BYTES;
 }
 
 uint64_t kv_leveldb_spare_room(const kv_leveldb_t *self) {
