@@ -237,7 +237,7 @@ struct gateway_actor {
     admission_t admission;           /* reads that are not with storage yet */
     uint64_t read_id;                /* of the last linearizable query */
     uint64_t gather_until_ms;        /* reads wait for more; 0: none does */
-    uint64_t served_ms[2];           /* when storage last served a read; [1]: linearizable */
+    uint64_t served_late_ms[2];      /* when a read was last served late; [1]: linearizable */
     uint64_t asked_id, asked_ms;     /* the last read index wanted, and when */
     buffer_t queries, stale_queries; /* this turn's, as batch elements */
     size_t query_count, stale_count;
@@ -266,7 +266,7 @@ void gateway_fail(gateway_actor_t *self, uint64_t token, rpc_code_t code, const 
 /* Ends the request with UNAVAILABLE. */
 void gateway_refuse(gateway_actor_t *self, uint64_t token, rpc_reason_t reason, const char *text);
 /* Ends a request whose time is over: with TIMEOUT if it is a write that may still be applied, and
- * otherwise with UNAVAILABLE. `waited`: it spent some of that time waiting for room. */
+ * otherwise with UNAVAILABLE. `waited`: it lost some of that time to other requests. */
 void gateway_expire(gateway_actor_t *self, uint64_t token, bool exposed, bool waited);
 /* Its watches end at the end of the turn. */
 void gateway_client_gone(gateway_actor_t *self, account_t *account);

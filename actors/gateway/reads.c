@@ -55,11 +55,12 @@ static void index_ask(gateway_actor_t *self, bool held, uint64_t now_ms) {
     self->post->local(self->post->self, ACTOR_RAFT, &message);
 }
 
-/* Did the read lose its time to other reads? Otherwise the node itself cannot serve it. */
+/* Did the read lose its time to other reads? If it was with storage, the sign of that is that other
+ * reads had to wait there too, and were served. Otherwise a retry would fail in the same way. */
 static bool read_waited(const gateway_actor_t *self, const pending_t *pending) {
     uint64_t received_ms = pending->deadline_ms - LIMIT_REQUEST_TIMEOUT_MS;
-    return !pending->reading || pending->delayed ||
-           self->served_ms[pending->kind == PENDING_READ] > received_ms;
+    bool others_waited = self->served_late_ms[pending->kind == PENDING_READ] > received_ms;
+    return !pending->reading || pending->delayed || (others_waited && !parks(pending->method));
 }
 
 static void reads_expire(gateway_actor_t *self, uint64_t now_ms) {

@@ -10,7 +10,7 @@
  *  1. A write is applied at most once. It keeps its `client` and `seq` while its outcome is
  *     unknown, and no later write pushes that `seq` out of its session.
  *  2. A request is answered exactly once, unless it is cancelled. That takes at most
- *     NATIVE_GIVE_UP_MS, not counting the time that it waits for memory here or in the gateway.
+ *     NATIVE_GIVE_UP_MS, not counting the time that it waits for memory or for other requests.
  *  3. Callbacks run only from native_receive and from timeouts.
  *  4. A write that fails with UNAVAILABLE was not applied.
  */

@@ -288,14 +288,16 @@ static void a_read_that_expires_is_busy_only_if_it_has_waited(void **state) {
     assert_true(last_error_says_busy(*state));
 }
 
-/* A read is with storage until it expires, and meanwhile storage answers `other`. */
-static void read_is_overtaken(fixture_t *fixture, const char *other) {
+/* A read is with storage until it expires, and meanwhile storage answers `other` in `took_ms`. */
+static void read_is_overtaken(fixture_t *fixture, const char *other, uint64_t took_ms) {
     uint64_t deadline_ms = fixture->now_ms + LIMIT_REQUEST_TIMEOUT_MS;
     sends(fixture, named("a"), "[0, 1, \"get\", [\"k\"]]");
     assert_non_null(posted(fixture, MESSAGE_QUERY));
     fixture->now_ms += 100;
     sends(fixture, named("b"), other);
-    answer_comes(fixture, query_token(posted(fixture, MESSAGE_QUERY)), "nil 7");
+    uint64_t token = query_token(posted(fixture, MESSAGE_QUERY));
+    fixture->now_ms += took_ms;
+    answer_comes(fixture, token, "nil 7");
     answer_expected(fixture, CLIENT, "[1, 2, nil, 7]");
     fixture->now_ms = deadline_ms;
     (void) posted(fixture, MESSAGE_QUERY);
@@ -303,10 +305,12 @@ static void read_is_overtaken(fixture_t *fixture, const char *other) {
 }
 
 /* A node that has fallen behind still serves stale reads, so they prove nothing. */
-static void a_read_that_expires_is_busy_if_others_of_its_kind_were_served(void **state) {
-    read_is_overtaken(*state, "[0, 2, \"get\", [\"k\", {\"stale\": true}]]");
+static void a_read_that_expires_is_busy_if_others_of_its_kind_waited_too(void **state) {
+    read_is_overtaken(*state, "[0, 2, \"get\", [\"k\", {\"stale\": true}]]", 1000);
     assert_false(last_error_says_busy(*state));
-    read_is_overtaken(*state, "[0, 2, \"get\", [\"k\"]]");
+    read_is_overtaken(*state, "[0, 2, \"get\", [\"k\"]]", 10);
+    assert_false(last_error_says_busy(*state));
+    read_is_overtaken(*state, "[0, 2, \"get\", [\"k\"]]", 1000);
     assert_true(last_error_says_busy(*state));
     read_expires(*state, 0);
     assert_false(last_error_says_busy(*state));
@@ -329,7 +333,7 @@ int main(void) {
         TEST(the_response_to_a_write_without_a_session_is_never_dropped),
         TEST(a_write_without_a_session_gets_all_the_time_of_its_block),
         TEST(a_read_that_expires_is_busy_only_if_it_has_waited),
-        TEST(a_read_that_expires_is_busy_if_others_of_its_kind_were_served),
+        TEST(a_read_that_expires_is_busy_if_others_of_its_kind_waited_too),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
