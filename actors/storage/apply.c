@@ -223,7 +223,8 @@ static void block_propose(storage_actor_t *self, uint64_t now_ms) {
 static uint64_t timestamp_due_ms(const storage_actor_t *self, uint64_t due_ms) {
     uint64_t logged_ms = state_time_ms(self->state);
     uint64_t left_ms = due_ms > logged_ms ? due_ms - logged_ms : 0;
-    return logged_ms + MAX_OF(left_ms / STORAGE_CLOCK_SHARE, STORAGE_CLOCK_MS);
+    uint64_t pause_ms = MIN_OF(left_ms / STORAGE_CLOCK_SHARE, STORAGE_CLOCK_MOST_MS);
+    return logged_ms + MAX_OF(pause_ms, STORAGE_CLOCK_MS);
 }
 
 void storage_expire_turn(storage_actor_t *self, uint64_t now_ms) {
@@ -307,7 +308,7 @@ static void flush_done(worker_job_t *job) {
 }
 
 /* After a flush that found the disk full, the next try opens LevelDB again, which itself needs
- * room: a try that failed there would leave nothing to read from. */
+ * room: the reserve is not given away for a try that cannot succeed. */
 static bool flush_has_room(storage_actor_t *self, uint64_t now_ms) {
     if (!self->flush_no_space) {
         space_release(&self->space);

@@ -78,8 +78,9 @@
 /* For so long after a write or a query, more are expected. */
 #define STORAGE_IN_USE_MS 50u
 #define STORAGE_EXPIRE_RETRY_MS 500u
-/* A restart may lose this much time, or 1/100 of the time until the next expiry if that is more. */
+/* A restart may lose 1/100 of the time until the next expiry, within these bounds. */
 #define STORAGE_CLOCK_MS 1000u
+#define STORAGE_CLOCK_MOST_MS 60000u
 #define STORAGE_CLOCK_SHARE 100u
 #define STORAGE_STATUS_MS 100u
 #define STORAGE_SETTLE_MS 3000u

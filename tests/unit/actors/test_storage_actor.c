@@ -727,19 +727,26 @@ static void a_leader_proposes_what_is_due(void **state) {
     assert_null(fake_post_find(&f->post, MESSAGE_PROPOSE)); /* nothing with a due time is left */
 }
 
-static void an_idle_leader_logs_the_time_after_a_hundredth_of_the_ttl(void **state) {
-    fixture_t *f = *state;
+static void timestamp_expected_after(fixture_t *f, const char *put, uint64_t pause_ms) {
     format(f);
-    entry_t entry =
-        block_entry(1, 1, NODE, 1, 0, "[0, 1, \"put\", [\"k\", \"v\", {\"ttl_ms\": 3600000}]]");
+    entry_t entry = block_entry(1, 1, NODE, 1, 0, put);
     write_comes(f, &entry, 1, 1); /* stamped 1001 */
     turn(f);
-    clock_comes(f, 1001 + 35999, true);
+    clock_comes(f, 1000 + pause_ms, true);
     turn(f);
     assert_null(fake_post_find(&f->post, MESSAGE_PROPOSE));
-    clock_comes(f, 1001 + 36000, true);
+    clock_comes(f, 1001 + pause_ms, true);
     turn(f);
     assert_non_null(fake_post_find(&f->post, MESSAGE_PROPOSE));
+}
+
+static void an_idle_leader_logs_the_time_after_a_hundredth_of_the_ttl(void **state) {
+    timestamp_expected_after(*state, "[0, 1, \"put\", [\"k\", \"\", {\"ttl_ms\": 900000}]]", 9000);
+}
+
+static void an_idle_leader_logs_the_time_at_least_once_a_minute(void **state) {
+    timestamp_expected_after(*state, "[0, 1, \"put\", [\"k\", \"\", {\"ttl_ms\": 9000000}]]",
+                             60000);
 }
 
 /* ---- a full disk ---- */
@@ -1585,6 +1592,7 @@ int main(void) {
         T(a_fetch_holds_no_more_than_an_append),
         T(a_leader_proposes_what_is_due),
         T(an_idle_leader_logs_the_time_after_a_hundredth_of_the_ttl),
+        T(an_idle_leader_logs_the_time_at_least_once_a_minute),
         T(writes_wait_for_space),
         T(the_journal_keeps_as_much_as_it_is_told),
         T(the_journal_keeps_what_a_follower_is_fetching),
