@@ -1729,6 +1729,46 @@ static void a_follower_says_that_no_state_has_a_majority(void **state) {
     assert_string_equal(fake_post_find(&f->post, MESSAGE_RAFT_STATUS)->raft_status.problem, "");
 }
 
+/* The leader's digest at index 64 is 5. Returns what it has concluded after two rounds, in which a
+ * second voter of three answers with `digest`. */
+static message_digest_t round_ends(fixture_t *f, uint64_t digest) {
+    message_t result = {.kind = MESSAGE_HEARTBEAT_RESULT,
+                        .term = 2,
+                        .heartbeat_result = {.digest = {64, digest}}};
+    for (unsigned beat = 0; beat < 25; beat++) {
+        message_t copy = result;
+        f->now_ms += 100;
+        peer_comes(f, OTHER, &copy);
+        fake_post_skip(&f->post);
+        turn(f);
+    }
+    const message_t *heartbeat = fake_post_find(&f->post, MESSAGE_HEARTBEAT);
+    assert_non_null(heartbeat);
+    return heartbeat->heartbeat.agreed;
+}
+
+static void a_leader_names_only_the_digest_of_a_majority(void **state) {
+    fixture_t *f = *state;
+    config_t config = members_in_log();
+    config.level = LEVEL_DIGESTS;
+    storage_is_there(f);
+    opened_log_comes(f, (message_opened_t){.last_index = 1, .commit = 1}, &config);
+    peer_comes(f, LEADER, &(message_t){.kind = MESSAGE_HEARTBEAT});
+    peer_comes(f, LEADER, &(message_t){.kind = MESSAGE_TIMEOUT_NOW});
+    writes_carried_out(f);
+    message_t vote = {.kind = MESSAGE_VOTE_RESULT, .term = 2, .vote_result = {.granted = true}};
+    peer_comes(f, OTHER, &vote);
+    writes_carried_out(f);
+    message_t has_all = {.kind = MESSAGE_APPEND_RESULT, .term = 2, .append_result = {.index = 2}};
+    peer_comes(f, OTHER, &has_all);
+    digest_told(f, 64, 5);
+
+    assert_int_equal(round_ends(f, 6).index, 0);
+    message_digest_t agreed = round_ends(f, 5);
+    assert_int_equal(agreed.index, 64);
+    assert_int_equal(agreed.digest, 5);
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 #define J(name) cmocka_unit_test_setup_teardown(name, setup_join, teardown)
@@ -1802,6 +1842,7 @@ int main(void) {
         J(a_state_that_differs_is_found_out),
         J(only_failed_repairs_delay_the_next_one),
         J(a_follower_says_that_no_state_has_a_majority),
+        J(a_leader_names_only_the_digest_of_a_majority),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
