@@ -92,8 +92,8 @@ static void commands_of_one_turn_share_a_block(void **state) {
                                     "nil {\"index\": 2, \"revision\": 2}"};
     result_comes(f, 1, 3, outcomes);
     answer_expected(f, 'A', "[1, 1, nil, {\"index\": 1, \"revision\": 1}]");
-    answer_expected(f, 'A', "[1, 3, nil, {\"index\": 2, \"revision\": 2}]"); /* together */
     answer_expected(f, 'B', "[1, 2, [\"KEY_EXISTS\", \"is there\"], nil]");
+    answer_expected(f, 'A', "[1, 3, nil, {\"index\": 2, \"revision\": 2}]");
     no_answer_expected(f);
 }
 
