@@ -1,5 +1,6 @@
 """The proxy socket, on which drax-etcd makes native requests on behalf of users."""
 
+import time
 from typing import Any
 
 import msgpack
@@ -8,6 +9,7 @@ from etcd_harness import EtcdNode, EtcdTestCase, EtcdUser
 from keyed import cli
 from wire import Client
 
+EVENT_S = 30
 NOBODY = b""
 ITSELF = b"\xc1\x01"
 NO_LOGIN = "authentication is enabled, and the request names no user"
@@ -35,10 +37,12 @@ class Proxy(Client):
 
     def event(self) -> Any:
         """The next notification that has changes, or that ends a watch."""
-        while True:
+        deadline = time.monotonic() + EVENT_S
+        while time.monotonic() < deadline:
             body = msgpack.unpackb(self.raw_receive())[2][0]
             if body["events"] or "denied" in body:
                 return body
+        raise AssertionError(f"only progress was reported for {EVENT_S} s")
 
 
 class ProxyTestCase(EtcdTestCase):
