@@ -135,7 +135,7 @@ class Watch(EtcdTestCase):
     def test_progress_is_not_below_the_start_of_a_later_watch(self) -> None:
         """The watches with a filter catch up last. They send nothing, so the stream is not
         congested meanwhile, and drax-etcd keeps asking how far they are."""
-        for _ in range(12):
+        for _ in range(36):
             self.stream.create(key=b"filtered", filters=["NOPUT"])
         revisions = self.progress_ask_while_behind(b"late")
         last = max(self.etcd.put(b"filtered", bytes(150000)) for _ in range(4 * BEHIND_EVENTS))
