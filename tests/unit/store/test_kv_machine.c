@@ -18,6 +18,7 @@
 
 #define KEYS 2000
 #define VALUE_BYTES 500
+#define ROUNDS 200
 
 /* ---- the machine: these functions replace libc's, also for LevelDB ---- */
 
@@ -133,6 +134,19 @@ static int tables_open(void) {
     return count;
 }
 
+/* Reads can start a compaction, which has other tables open for a moment. So they are repeated
+ * until the count is as expected. */
+static int tables_open_after_reads(kv_t *kv, int expected) {
+    int count = -1;
+    for (int round = 0; round < ROUNDS && count != expected; round++) {
+        (void) usleep(round ? 100000 : 0);
+        for (int i = 0; i < KEYS; i++)
+            assert_int_equal(value_get(kv, i), 0);
+        count = tables_open();
+    }
+    return count;
+}
+
 static void few_descriptors(void **state) {
     temp_dir_t dir;
     struct rlimit was;
@@ -143,9 +157,7 @@ static void few_descriptors(void **state) {
         const struct rlimit limit = {.rlim_cur = 32 * kept + 31, .rlim_max = was.rlim_max};
         assert_int_equal(setrlimit(RLIMIT_NOFILE, &limit), 0);
         kv_t *kv = filled(&dir);
-        for (int i = 0; i < KEYS; i++)
-            assert_int_equal(value_get(kv, i), 0);
-        assert_int_equal(tables_open(), kept);
+        assert_int_equal(tables_open_after_reads(kv, (int) kept), kept);
         kv_close(&kv);
     }
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &was), 0);
