@@ -6,7 +6,7 @@
 #ifndef DRAX_BROKER_LIMITS_H
 #define DRAX_BROKER_LIMITS_H
 
-/* ---- what a client may send (docs/PROTOCOL.md) ---- */
+/* ---- what a client may send (docs/reference/PROTOCOL.md) ---- */
 #define LIMIT_KEY_BYTES 4096u
 #define LIMIT_REQUEST_DEFAULT_BYTES 1572864u
 #define LIMIT_REQUEST_MIN_BYTES 1024u          /* smallest --max-request accepted */
@@ -39,7 +39,7 @@
 #define LIMIT_ANSWERS_BYTES (512u << 20)   /* stored answers of transactions, of all users */
 #define LIMIT_WAITERS_BYTES (128u << 20)   /* keys and values of requests that wait for locks */
 
-/* ---- users (docs/SECURITY.md) ---- */
+/* ---- users (docs/reference/SECURITY.md) ---- */
 #define LIMIT_USERS 2048u
 #define LIMIT_USER_NAME_BYTES 64u
 #define LIMIT_USER_KEYS 32u

@@ -33,7 +33,7 @@
  *     callbacks for them. Watches continue in both. The child must call drax_fd again. The parent's
  *     ZeroMQ resources stay allocated in the child until exec or exit.
  *  9. A client stays with the first cluster that serves it, and does not use a node of another one.
- *     It moves only on signs of a restore or a rebuild, which docs/CLIENTS.md lists. Its leases
+ *     It moves only on signs of a restore or a rebuild, which CLIENTS.md lists. Its leases
  *     and locks are then lost, its watches end with DRAX_ERR_COMPACTED, and writes that were sent
  *     and not answered fail with DRAX_ERR_TIMEOUT.
  */

@@ -159,7 +159,7 @@ typedef struct drax_node_saved {
  * index, has every write that any of them acknowledged. Damaged data is left out, and is reported
  * as warnings to the log of the options.
  *
- * `file` is written as drax-cli writes its files (docs/CLI.md), so "-" means standard output. It is
+ * `file` is written as drax-cli writes its files (CLI.md), so "-" means standard output. It is
  * written only when the snapshot is complete and verified. Until then the snapshot is FILE.part,
  * beside a folder FILE.part.home that is about as large as the node's log; for a stream, both are
  * in $TMPDIR. `detail` is as for drax_node_start. DRAX_ERR_USAGE, DRAX_ERR_IN_USE (the data

@@ -1,6 +1,6 @@
 # Finds the libraries and tools that Drax is built with, and checks their versions. Everything that
 # is missing or too old is reported in one message. The minimums are chosen to admit RHEL 9, and
-# docs/INSTALL.md lists them.
+# docs/reference/INSTALL.md lists them.
 include(CheckSymbolExists)
 
 set(DRAX_MISSING "")

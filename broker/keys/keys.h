@@ -1,4 +1,4 @@
-/* keys.h: the cluster secret file and the credentials file (docs/SECURITY.md). Both are in ZPL,
+/* keys.h: the cluster secret file and the credentials file (SECURITY.md). Both are in ZPL,
  * with the keys in Z85.
  *
  *   cluster secrets  node = "PUBLIC SECRET"     once or twice: the first is used, both are accepted

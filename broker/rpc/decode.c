@@ -1,4 +1,4 @@
-/* decode.c: a client's payload to a request_t, by the rules of docs/PROTOCOL.md.
+/* decode.c: a client's payload to a request_t, by the rules of docs/reference/PROTOCOL.md.
  *
  *   payload = request | response | notification
  *   request = [0, msgid, method, [positional..., {options}?]]

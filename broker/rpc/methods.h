@@ -1,4 +1,4 @@
-/* methods.h: the table of the protocol's methods (docs/PROTOCOL.md). Include it through rpc.h.
+/* methods.h: the table of the protocol's methods (PROTOCOL.md). Include it through rpc.h.
  *
  * Each method has one row, in the section of the component that serves it. The enum, the decoder,
  * the permission check and every dispatch are generated from the rows, and no column has a default.

@@ -1,4 +1,4 @@
-/* rpc.h: the client protocol's requests and answers (docs/PROTOCOL.md).
+/* rpc.h: the client protocol's requests and answers (docs/reference/PROTOCOL.md).
  *
  * A request is decoded the same way in two places: by the gateway, to refuse it before it costs
  * anything, and by the state, to apply it. So a command in the log is the client's own payload, and
@@ -38,7 +38,7 @@ typedef enum {
     METHOD_KIND_LOCK   /* about a request that waits in the gateway: lock_cancel */
 } method_kind_t;
 
-/* What a user needs in order to call a method (docs/SECURITY.md). An administrator may call all. */
+/* What a user needs in order to call a method (SECURITY.md). An administrator may call all. */
 typedef enum {
     METHOD_RIGHT_ADMIN,
     METHOD_RIGHT_ANY_USER,

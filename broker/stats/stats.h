@@ -180,7 +180,7 @@ uint64_t stats_writes_failed(const stats_t *self);
 /* The name of a gRPC status code, which is below STATS_ETCD_CODES. */
 const char *stats_etcd_code_name(size_t code);
 
-/* The map `vitals` of a status (docs/PROTOCOL.md); nil where `self` is NULL. */
+/* The map `vitals` of a status (docs/reference/PROTOCOL.md); nil where `self` is NULL. */
 void stats_vitals_pack(const stats_t *self, buffer_t *out);
 
 #endif

@@ -15,7 +15,7 @@
 
 #include "drax.h"
 
-/* Exit codes: those of docs/CLI.md, and the values of sysexits.h for what it does not name. */
+/* Exit codes: those of CLI.md, and the values of sysexits.h for what it does not name. */
 enum {
     EXIT_OK = 0,
     EXIT_NOT = 1,    /* not found, or a comparison failed */

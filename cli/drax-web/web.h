@@ -1,4 +1,4 @@
-/* web.h: drax-web, the only process of a node that serves HTTP (docs/MONITORING.md).
+/* web.h: drax-web, the only process of a node that serves HTTP (docs/reference/MONITORING.md).
  *
  *   main.c      start and stop, as a child of the supervisor
  *   server.c    connections, routing, host checks and headers

@@ -1,4 +1,4 @@
-/* query.c: reads of the present state (docs/PROTOCOL.md).
+/* query.c: reads of the present state (docs/reference/PROTOCOL.md).
  *
  * Answers with pairs are pages (page.h): small, whatever is asked for.
  */

@@ -1,4 +1,4 @@
-/* session.c: exactly once (docs/PROTOCOL.md): the answers a client has had, in the state.
+/* session.c: exactly once (docs/reference/PROTOCOL.md): the answers a client has had, in the state.
  *
  * A session keeps the outcomes of its highest SESSION_ANSWERS seqs. An outcome is kept without what
  * the request itself tells (key, value): a repetition must bring the same arguments, and brings

@@ -1,4 +1,4 @@
-/* txn.c: transactions (docs/PROTOCOL.md): compares, then one of two lists of operations, all of
+/* txn.c: transactions (PROTOCOL.md): compares, then one of two lists of operations, all of
  * them or none.
  *
  * An operation is applied as its method would be, and sees what those before it did. When one is

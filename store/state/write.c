@@ -104,7 +104,7 @@ static int key_delete(state_t *self, user_t *user, outcome_t *out) {
     return rc;
 }
 
-/* ---- the methods (docs/PROTOCOL.md, "Methods") ---- */
+/* ---- the methods (docs/reference/PROTOCOL.md, "Methods") ---- */
 
 int put_apply(state_t *self, const request_t *request, outcome_t *out) {
     user_t user;

@@ -15,7 +15,7 @@ from burst import MSGID, Burst, Request, request
 
 TOP = "load"
 
-# The limits of docs/PROTOCOL.md.
+# The limits of docs/reference/PROTOCOL.md.
 KEY_BYTES = 4096
 VALUE_BYTES = 1_500_000  # nearly the default of --max-request
 TXN_OPERATIONS = 1024

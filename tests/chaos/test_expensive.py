@@ -38,7 +38,7 @@ from workload import SEED
 
 SECONDS = float(os.environ.get("DRAX_EXPENSIVE_SECONDS", "20"))
 KINDS = os.environ.get("DRAX_EXPENSIVE_KINDS", ",".join(expensive.KINDS)).split(",")
-PROTOCOL = pathlib.Path(__file__).resolve().parents[2] / "docs/PROTOCOL.md"
+PROTOCOL = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/PROTOCOL.md"
 
 DISK_BYTES = 2048 * MIB  # of one node
 PARALLEL_BURSTS = 3

@@ -1,4 +1,4 @@
-"""Clusters with authentication and their users, for the tests of docs/SECURITY.md."""
+"""Clusters with authentication and their users, for the tests of docs/reference/SECURITY.md."""
 
 import itertools
 import os

@@ -1,5 +1,5 @@
 """Watches as a stranger would hold them: one DEALER whose answers and notifications are told apart,
-and a checker of what a watch may say. Must not know: anything but docs/PROTOCOL.md."""
+and a checker of what a watch may say. Must not know: anything but docs/reference/PROTOCOL.md."""
 
 import time
 

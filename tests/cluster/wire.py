@@ -3,7 +3,7 @@
 Owns: encoding of requests, the strict check of every answer's shape, and Client: one socket with
 pipelined calls. Must not know: how nodes are started, or anything of the implementation.
 
-Every answer that passes through here is checked against docs/PROTOCOL.md's form, whatever the test is
+Every answer that passes through here is checked against PROTOCOL.md's form, whatever the test is
 about: `[1, msgid, error, result]`, exactly one of error and result, a known code, a map as result.
 """
 

@@ -22,12 +22,12 @@ PAGES = {
         "docs/TUTORIAL.md",
         "docs/OPERATING.md",
         "docs/RECOVERY.md",
-        "docs/SECURITY.md",
-        "docs/MONITORING.md",
-        "docs/ETCD.md",
-        "docs/CLI.md",
+        "docs/reference/SECURITY.md",
+        "docs/reference/MONITORING.md",
+        "docs/reference/ETCD.md",
+        "docs/reference/CLI.md",
         "docs/EMBEDDING.md",
-        "docs/PROTOCOL.md",
+        "docs/reference/PROTOCOL.md",
         "docs/PERFORMANCE.md",
     )
 }
@@ -118,8 +118,8 @@ class TestPages(Installed):
 
     def test_pages_for_operators(self) -> None:
         """They run at the same time, because they spend most of it waiting for nodes."""
-        pages = "OPERATING", "RECOVERY", "SECURITY", "MONITORING", "ETCD"
-        names = [f"docs/{page}.md" for page in pages]
+        names = ["docs/OPERATING.md", "docs/RECOVERY.md"]
+        names += [f"docs/reference/{page}.md" for page in ("SECURITY", "MONITORING", "ETCD")]
         pool = ThreadPoolExecutor(len(names))
         self.addCleanup(pool.shutdown)
         for name, check in [(name, pool.submit(self.page_check, name)) for name in names]:
@@ -127,13 +127,13 @@ class TestPages(Installed):
                 check.result()
 
     def test_cli(self) -> None:
-        self.page_check("docs/CLI.md")
+        self.page_check("docs/reference/CLI.md")
 
     def test_embedding(self) -> None:
         self.page_check("docs/EMBEDDING.md")
 
     def test_protocol(self) -> None:
-        self.page_check("docs/PROTOCOL.md")
+        self.page_check("docs/reference/PROTOCOL.md")
 
 
 class TestWords(unittest.TestCase):
@@ -159,7 +159,11 @@ class TestWords(unittest.TestCase):
 
     def test_every_command_and_flag_is_on_its_page(self) -> None:
         for program, name, pattern in (
-            (CLI, "docs/CLI.md", r"^  (?:-o, |-h, )?(?P<word>[a-z]+(?: [a-z]+)*|--[a-z]+)"),
+            (
+                CLI,
+                "docs/reference/CLI.md",
+                r"^  (?:-o, |-h, )?(?P<word>[a-z]+(?: [a-z]+)*|--[a-z]+)",
+            ),
             (DRAXD, "docs/OPERATING.md", r"^  (?P<word>--[a-z-]+)"),
         ):
             text = subprocess.run(

@@ -135,7 +135,7 @@ class Running(EtcdTestCase):
 
     def test_the_manual_lists_its_metrics_and_it_has_a_share_of_the_memory(self) -> None:
         node = self.etcd_node(env=limited(2048 * MIB), flags=with_http()["flags"])
-        with open("../../docs/MONITORING.md", encoding="utf-8") as page:
+        with open("../../docs/reference/MONITORING.md", encoding="utf-8") as page:
             manual = page.read()
         for line in fetch(http_addr(node), "/metrics").text.splitlines():
             if line.startswith("# TYPE drax_etcd_"):

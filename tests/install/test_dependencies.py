@@ -58,7 +58,7 @@ class Dependencies(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
 
     def test_the_manual_has_the_same_minimums(self) -> None:
-        page = (TOP / "docs/INSTALL.md").read_text()
+        page = (TOP / "docs/reference/INSTALL.md").read_text()
         wanted = re.findall(r"^drax_(?:package|library)\(\w+ (\S+) (\S+)", MODULE.read_text(), re.M)
         self.assertGreater(len(wanted), 10)
         for minimum, package in wanted:

@@ -1,4 +1,4 @@
-# What docs/MONITORING.md promises, with real nodes, Prometheus and Chromium. One module, one ctest.
+# What MONITORING.md promises, with real nodes, Prometheus and Chromium. One module, one ctest.
 add_library(drax_wrong_clock SHARED wrong_clock.c)
 target_link_libraries(drax_wrong_clock PRIVATE drax_options)
 

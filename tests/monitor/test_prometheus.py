@@ -80,6 +80,6 @@ class Prometheus(DraxTestCase):
         """The manual lists every metric of a node, and a node has every metric that the rules
         use."""
         for name in re.findall(r"# TYPE (?:drax_)?(\w+)", text):
-            self.assertIn(f"`{name}`", (TOP / "docs/MONITORING.md").read_text())
+            self.assertIn(f"`{name}`", (TOP / "docs/reference/MONITORING.md").read_text())
         for name in re.findall(r"drax_\w+", RULES.read_text()):
             self.assertRegex(text, rf"\n{name}\b")

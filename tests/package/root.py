@@ -38,7 +38,7 @@ def run(*argv: str | Path) -> str:
     return done.stdout
 
 
-def manual(heading: str, page: str = "INSTALL.md") -> list[str]:
+def manual(heading: str, page: str = "reference/INSTALL.md") -> list[str]:
     """The blocks of text below a heading."""
     section = (TOP / "docs" / page).read_text().split(f"# {heading}\n")[1].split("\n## ")[0]
     return [block.split("```")[0] for block in section.split("```text\n")[1:]]

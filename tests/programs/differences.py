@@ -1,6 +1,6 @@
 """The differences between etcd and Drax that the differential test allows.
 
-Each function here is one difference, and docs/ETCD.md lists them all. Everything else in two
+Each function here is one difference, and ETCD.md lists them all. Everything else in two
 responses must be equal.
 """
 

@@ -1,5 +1,5 @@
 """kube-apiserver logs in with a client certificate, and Patroni with a password. Both have only the
-rights that docs/ETCD.md names."""
+rights that docs/reference/ETCD.md names."""
 
 import os
 import shutil

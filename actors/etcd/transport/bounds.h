@@ -1,4 +1,4 @@
-/* bounds.h: the limits of the etcd port. docs/ETCD.md states them for users. The size of a request
+/* bounds.h: the limits of the etcd port. ETCD.md states them for users. The size of a request
  * is limited by the setting --max-request. */
 #ifndef DRAX_ACTORS_ETCD_BOUNDS_H
 #define DRAX_ACTORS_ETCD_BOUNDS_H

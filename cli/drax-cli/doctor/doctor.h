@@ -2,7 +2,7 @@
  *
  *   finding = {"finding": KIND, "node": ADDR?, "text": SENTENCES, "commands": [LINE...]?}
  *
- * Each text says what is wrong, and then what to do. docs/MONITORING.md lists the kinds.
+ * Each text says what is wrong, and then what to do. docs/reference/MONITORING.md lists the kinds.
  */
 #ifndef DRAX_CLI_DOCTOR_H
 #define DRAX_CLI_DOCTOR_H

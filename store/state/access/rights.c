@@ -1,4 +1,4 @@
-/* rights.c: checks the permissions of a request's sender (docs/SECURITY.md).
+/* rights.c: checks the permissions of a request's sender (docs/reference/SECURITY.md).
  *
  * Owns: the check of each right that broker/rpc/methods.h can name, and the text of a refusal. It
  * changes nothing in the state.

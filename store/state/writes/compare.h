@@ -1,4 +1,4 @@
-/* compare.h: evaluates the compares of a transaction (docs/PROTOCOL.md). It changes nothing.
+/* compare.h: evaluates the compares of a transaction (PROTOCOL.md). It changes nothing.
  *
  * Invariant: what a compare costs, and how many keys it counts as, depend on the live keys alone.
  * So all nodes agree on whether it exceeds a limit.

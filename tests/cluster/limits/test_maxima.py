@@ -1,4 +1,4 @@
-"""The largest requests that docs/PROTOCOL.md allows, all at once. An overloaded node answers every
+"""The largest requests that PROTOCOL.md allows, all at once. An overloaded node answers every
 client, and its processes survive. Afterwards it serves the same requests one by one."""
 
 import itertools

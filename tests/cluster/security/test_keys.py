@@ -1,4 +1,4 @@
-"""What authentication protects, and the errors for wrong secrets (docs/SECURITY.md)."""
+"""What authentication protects, and the errors for wrong secrets (docs/reference/SECURITY.md)."""
 
 import os
 import pathlib

@@ -1,4 +1,4 @@
-"""Permissions (docs/SECURITY.md), and that a revoked permission is gone on every node."""
+"""Permissions (docs/reference/SECURITY.md), and that a revoked permission is gone on every node."""
 
 import itertools
 import time

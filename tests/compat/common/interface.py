@@ -401,7 +401,7 @@ def go_types(signature: str) -> str:
 
 @functools.cache
 def named() -> Table:
-    docs, installed = text("docs/*.md"), "\n".join(
+    docs, installed = text("docs/**/*.md"), "\n".join(
         path.read_text()
         for path in BUILD.rglob("cmake_install.cmake")
         if "released" not in path.parts

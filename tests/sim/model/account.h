@@ -1,4 +1,4 @@
-/* account.h: a reference model of users and their permissions (docs/SECURITY.md).
+/* account.h: a reference model of users and their permissions (docs/reference/SECURITY.md).
  *
  * Account N has the name 'A' + N and one public key, whose first byte is N. Grants cover a few
  * fixed scopes. A request changes one thing, or adds the account with its key and one grant.

@@ -1,4 +1,4 @@
-/* model.h: the store of docs/PROTOCOL.md as a reference: what each method must come to.
+/* model.h: the store of docs/reference/PROTOCOL.md as a reference: what each method must come to.
  *
  * Owns: every key with all the versions it ever had, and the changes of every revision. Must not
  * know: the product's store (nothing is shared with store/), logs, blocks, sessions, time other

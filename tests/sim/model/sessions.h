@@ -1,4 +1,4 @@
-/* sessions.h: exactly once, as docs/PROTOCOL.md promises it: the answers that each
+/* sessions.h: exactly once, as docs/reference/PROTOCOL.md promises it: the answers that each
  * client has had.
  *
  * Owns: clients, the highest 1,024 seqs of each with answers and arguments, and which seqs wait for

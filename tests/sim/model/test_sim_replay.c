@@ -1,6 +1,6 @@
 /* test_sim_replay.c: the reference against the product's state, with random logs: blocks that
  * count and blocks that do not, clients that repeat themselves, expiries; and reads of the past.
- * What the two agree on was written twice, from docs/PROTOCOL.md. */
+ * What the two agree on was written twice, from docs/reference/PROTOCOL.md. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* test_wire.c: the worked examples of docs/PROTOCOL.md (clients) and docs/internals/messages.md
+/* test_wire.c: the worked examples of PROTOCOL.md (clients) and docs/internals/messages.md
  * (actors): the text and its bytes agree, and the decoders take what the pages say they take.
  *
  *   example = "```msgpack", one or more lines of text, "=>" and bytes in hex over some lines, "```"
@@ -19,7 +19,7 @@
 #include "broker/rpc/rpc.h"
 #include "tests/support/text_msgpack.h"
 
-#define CLIENTS_PAGE DRAX_SOURCE_DIR "/docs/PROTOCOL.md"
+#define CLIENTS_PAGE DRAX_SOURCE_DIR "/docs/reference/PROTOCOL.md"
 #define ACTORS_PAGE DRAX_SOURCE_DIR "/docs/internals/messages.md"
 #define OPENING "```msgpack\n"
 

@@ -1,4 +1,4 @@
-/* test_state.c: the rules of the methods (docs/PROTOCOL.md), one by one, as a user reads them. */
+/* test_state.c: the rules of the methods (PROTOCOL.md), one by one, as a user reads them. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-/* token.h: passwords and tokens (docs/SECURITY.md).
+/* token.h: passwords and tokens (docs/reference/SECURITY.md).
  *
  * A derived password is a user's secret key, and a token names the matching public key, or the key
  * that stands for a chosen password (store/record/principal.h). So a login stores nothing, and its
