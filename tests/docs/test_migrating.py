@@ -1,4 +1,4 @@
-"""docs/MIGRATING.md: both columns of its table are run, one on etcd and one on Drax."""
+"""MIGRATION-DETAILS.md: both columns of its table are run, one on etcd and one on Drax."""
 
 import base64
 import json
@@ -12,7 +12,7 @@ from harness import BIN, DraxTestCase, Process, environment, ports_find, wait_un
 from installed import SOURCE
 from wire import key_bytes
 
-PAGE = (SOURCE / "docs/MIGRATING.md").read_text(encoding="utf-8")
+PAGE = (SOURCE / "docs/reference/MIGRATION-DETAILS.md").read_text(encoding="utf-8")
 ROWS = re.findall(r"^\| (.+?) \| `(.+)` \| `(.+)` \|$", PAGE.replace(r"\|", "|"), re.M)
 ENDLESS = ("watch a prefix", "campaign in an election")
 # What both print. The other rows show in what the stores hold.

@@ -15,20 +15,26 @@ from machines import Machines, commands_install
 from pages import FILES, LANGUAGES, PROMPT, RUN, Shell, Step
 from pages import block_file, page_blocks, transcript_steps
 
+# The pages for operators. Those of one tour continue on the same machines, in this order.
+TOURS = (
+    ("docs/OPERATING.md", "docs/reference/UPGRADING.md"),
+    ("docs/RECOVERY.md", "docs/reference/FAILURES.md"),
+    ("docs/reference/CLUSTER.md", "docs/reference/DRAXD.md"),
+    ("docs/reference/ETCD.md", "docs/KUBERNETES.md"),
+    ("docs/reference/SECURITY.md",),
+    ("docs/reference/MONITORING.md",),
+)
 PAGES = {
     name: SOURCE / name
     for name in (
         "README.md",
         "docs/TUTORIAL.md",
-        "docs/OPERATING.md",
-        "docs/RECOVERY.md",
-        "docs/reference/SECURITY.md",
-        "docs/reference/MONITORING.md",
-        "docs/reference/ETCD.md",
-        "docs/reference/CLI.md",
         "docs/EMBEDDING.md",
-        "docs/reference/PROTOCOL.md",
         "docs/PERFORMANCE.md",
+        "docs/reference/CLI.md",
+        "docs/reference/LOGS.md",
+        "docs/reference/PROTOCOL.md",
+        *(name for tour in TOURS for name in tour),
     )
 }
 NOT_RUN_MOST = 3
@@ -61,13 +67,21 @@ class TestPages(Installed):
         super().setUpClass()
         commands_install(cls.top / "usr/bin")
 
-    def page_check(self, name: str) -> None:
-        """Every block of a page, in order, in one shell, with the sources' `docs` and `build`."""
-        directory = self.top / pathlib.Path(name).stem
+    def page_check(self, *names: str) -> None:
+        """Every block of the pages, in order, in one shell, with `docs` and `build` at hand."""
+        directory = self.top / pathlib.Path(names[0]).stem
         shell = Shell(directory, self.variables)
         self.addCleanup(shell.close)
         (directory / "docs").symlink_to(SOURCE / "docs")
         (directory / "build").symlink_to(BUILD)
+        for name in names:
+            self.blocks_check(shell, name)
+        for log in directory.rglob("*.log"):
+            sanitizer_check(
+                str(log), log.read_text(encoding="utf-8", errors="replace").splitlines()
+            )
+
+    def blocks_check(self, shell: Shell, name: str) -> None:
         files: set[str] = set()
         for block in page_blocks(page_text(name)):
             where = f"{name}:{block.line}"
@@ -86,10 +100,6 @@ class TestPages(Installed):
                 check(shell, block.text, where)
                 files -= set(re.findall(r"[\w.]+", block.text))
         self.assertEqual(files, set(), "programs that no command runs")
-        for log in directory.rglob("*.log"):
-            sanitizer_check(
-                str(log), log.read_text(encoding="utf-8", errors="replace").splitlines()
-            )
 
     def transcript_check(self, shell: Shell, transcript: str, where: str) -> None:
         for step in transcript_steps(transcript):
@@ -118,12 +128,10 @@ class TestPages(Installed):
 
     def test_pages_for_operators(self) -> None:
         """They run at the same time, because they spend most of it waiting for nodes."""
-        names = ["docs/OPERATING.md", "docs/RECOVERY.md"]
-        names += [f"docs/reference/{page}.md" for page in ("SECURITY", "MONITORING", "ETCD")]
-        pool = ThreadPoolExecutor(len(names))
+        pool = ThreadPoolExecutor(len(TOURS))
         self.addCleanup(pool.shutdown)
-        for name, check in [(name, pool.submit(self.page_check, name)) for name in names]:
-            with self.subTest(name):
+        for tour, check in [(tour, pool.submit(self.page_check, *tour)) for tour in TOURS]:
+            with self.subTest(tour[0]):
                 check.result()
 
     def test_cli(self) -> None:
@@ -164,7 +172,7 @@ class TestWords(unittest.TestCase):
                 "docs/reference/CLI.md",
                 r"^  (?:-o, |-h, )?(?P<word>[a-z]+(?: [a-z]+)*|--[a-z]+)",
             ),
-            (DRAXD, "docs/OPERATING.md", r"^  (?P<word>--[a-z-]+)"),
+            (DRAXD, "docs/reference/DRAXD.md", r"^  (?P<word>--[a-z-]+)"),
         ):
             text = subprocess.run(
                 [program, "--help"], capture_output=True, text=True, timeout=60, check=True
@@ -186,7 +194,8 @@ class TestWords(unittest.TestCase):
 
     def test_log_lines_are_those_of_the_sources(self) -> None:
         """The first column of the tables of log lines, `...` for what differs."""
-        tables = re.findall(r"^\| log line \|.*?\n$", page_text("docs/OPERATING.md"), re.M | re.S)
+        page = page_text("docs/reference/LOGS.md") + "\n"
+        tables = re.findall(r"^\| log line \|.*?\n$", page, re.M | re.S)
         cells = re.findall(r"^\| (`.*?) \|", "".join(tables), re.M)
         lines = re.findall(r"`([^`]+)`", "".join(cells))
         self.assertGreater(len(lines), 8)

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from harness import DRAXD, DraxTestCase, environment
 
-MANUAL = Path(__file__).resolve().parents[2] / "docs/MIGRATING.md"
+MANUAL = Path(__file__).resolve().parents[2] / "docs/reference/MIGRATION-DETAILS.md"
 # The flags of the etcd that kubeadm starts, and the settings that replace them.
 KUBEADM = {
     "advertise-client-urls": "--etcd-advertise (DRAX_ETCD_ADVERTISE)",

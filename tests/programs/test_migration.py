@@ -1,5 +1,5 @@
 """Moves kube-apiserver from a real etcd to Drax and back, and Patroni from etcd to Drax, by the
-steps in docs/MIGRATING.md. The commands and Patroni's settings are read from that page."""
+steps in the manual. The commands and Patroni's settings are read from its pages."""
 
 import http.client
 import json
@@ -19,13 +19,13 @@ from postgres import PatroniTestCase
 from programs import PATIENCE_S, ProgramTestCase
 from real_etcd import ETCDUTL, RealEtcd
 
-PAGE = pathlib.Path(__file__).parents[2] / "docs/MIGRATING.md"
+DOCS = pathlib.Path(__file__).parents[2] / "docs"
 OBJECTS = {MAPS: 8000, SECRETS: 1000, EVENTS: 1000}
 WRITERS = 8
 
 
-def page_blocks(heading: str) -> list[str]:
-    section = PAGE.read_text(encoding="utf-8").split(f"\n{heading}\n")[1].split("\n#")[0]
+def page_blocks(heading: str, page: str = "MIGRATING.md") -> list[str]:
+    section = (DOCS / page).read_text(encoding="utf-8").split(f"\n{heading}\n")[1].split("\n#")[0]
     return re.findall(r"^```\w+\n(.*?)^```$", section, re.M | re.S)
 
 
@@ -153,7 +153,8 @@ class Patroni(MigrationTestCase, PatroniTestCase):
                 for index in range(2)]
 
     def test_move(self) -> None:
-        prepare, pause, move, settings, resume = page_blocks("### Patroni")
+        blocks = page_blocks("### Patroni", "reference/MIGRATION-DETAILS.md")
+        prepare, pause, move, settings, resume = blocks
         etcd = RealEtcd(self)
         etcd.login_require("old", "secret", "/service/")
         self.variables |= {"ETCD": etcd.url, "ETCD_USER": "old", "SCOPE": "pg", "CONFIG": "n0.yml"}
