@@ -1,4 +1,4 @@
-/* draxd.c: the one binary of a node: supervisor, storage, raft or gateway (docs/OPERATING.md). */
+/* draxd.c: the one binary of a node: supervisor, storage, raft or gateway (DRAXD.md). */
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -10,7 +10,7 @@
 #include "broker/log.h"
 #include "broker/message/message.h"
 
-/* Exit codes (docs/OPERATING.md); the others are sysexits(3)'s. */
+/* Exit codes (docs/reference/DRAXD.md); the others are sysexits(3)'s. */
 #define EXIT_USAGE 64
 #define EXIT_UNAVAILABLE 69
 #define EXIT_SOFTWARE 70

@@ -1,4 +1,4 @@
-/* config.h: what the user set: flags, environment, ZPL file, defaults (docs/OPERATING.md).
+/* config.h: what the user set: flags, environment, ZPL file, defaults (DRAXD.md).
  *
  * Precedence: flag, environment, file, default. A bad flag is DRAX_EUSAGE (exit 64); a bad
  * environment value, a bad or missing file, or a bad value in it is DRAX_ECONFIG (exit 78).

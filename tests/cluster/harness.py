@@ -1,7 +1,7 @@
 """Real nodes for the tests: start, watch, kill, restart, clean up.
 
 Owns: processes, their ports, homes and logs. Must not know: the wire protocol beyond wire.Client,
-or anything of the implementation beyond docs/OPERATING.md (commands, flags, ready line).
+or anything of the implementation beyond docs/reference/DRAXD.md (commands, flags, ready line).
 
 Invariants:
 1. Whatever a test does, its processes end and its directories go: every Node is registered for

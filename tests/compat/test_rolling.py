@@ -1,7 +1,7 @@
 """An earlier release and the present one in one cluster, whose nodes are upgraded and downgraded.
 
 No request of a client fails meanwhile, whichever release the client is of, and nothing that was
-acknowledged is lost. A node is downgraded by the steps in docs/OPERATING.md. DRAX_COMPAT_ROUNDS
+acknowledged is lost. A node is downgraded by the steps in UPGRADING.md. DRAX_COMPAT_ROUNDS
 says how often the cluster goes there and back.
 
 DRAX_RELEASED is the folder of the earlier release's programs. Rolling works with every release,

@@ -1,4 +1,4 @@
-/* test_settings.c: the table of flags in docs/OPERATING.md: every source, which one wins, and what
+/* test_settings.c: the table of flags in DRAXD.md: every source, which one wins, and what
  * is refused.
  */
 #include <setjmp.h>
