@@ -12,7 +12,7 @@
 set(check
   bindings
   "chaos_.*"
-  "cluster_bench_(compare|growth|storage)"
+  "cluster_bench_(compare|growth|kube|storage)"
   "cluster_test_(churn|copies|damage|disk_loss|examples|far|host|key_change|lock_ThreeNodes)"
   "cluster_test_(mixed_files|narrow_line|protocol_flood|salvage|shares|threads|time_limits)"
   "cluster_test_watch_(Compacted|Credit|FirstPairs|Limits)"
@@ -36,6 +36,7 @@ set(check
 set(release
   "chaos_test_(etcd_)?mixed"
   cluster_bench_compare_TestRows
+  cluster_bench_kube_Rows
   "cluster_test_(counter|large_deletion|maxima)"
   "compat_(test|v[23])_rolling"
   "compat_released_(cli|node|protocol_flood|protocol_hostile|protocol_time|snapshot)"

@@ -21,6 +21,7 @@ import subprocess
 import sys
 import time
 
+import kube_report
 import report
 import soak_report
 import storage_report
@@ -100,7 +101,9 @@ def measured(rows, measure, setting):
 
 
 def page(found):
-    return report.markdown(found) + storage_report.section() + tenfold_report.section() + soak_report.section()
+    kube = kube_report.read(kube_report.KEPT)
+    return report.markdown(found, kube_report.sections(kube), kube_report.lines(kube),
+                           storage_report.section() + tenfold_report.section() + soak_report.section())
 
 
 def document_write(found):
@@ -110,9 +113,10 @@ def document_write(found):
     (DOCS / "performance.svg").write_text(plot_svg(found), encoding="utf-8")
 
 
-def document_renew():
-    """Writes the page again after the figures of another benchmark have changed."""
-    document_write(json.loads(KEPT.read_text(encoding="utf-8")))
+def document_renew(without=()):
+    """Writes the page again after the figures of another benchmark have changed. Drops the rows `without`."""
+    found = json.loads(KEPT.read_text(encoding="utf-8"))
+    document_write({name: kept for name, kept in found.items() if name not in without})
 
 
 def main():

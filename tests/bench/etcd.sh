@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# etcd.sh FOLDER: unpacks Debian 13's etcd-server (3.5.16) into FOLDER, unless it is there already.
+# etcd.sh FOLDER: unpacks Debian unstable's etcd-server (3.5.30) into FOLDER, unless it is there.
 #
 # The package comes from the Debian mirror that this machine's apt uses. apt keeps its lists for
 # that in a temporary folder, so nothing is installed and apt's configuration is unchanged.
@@ -17,7 +17,7 @@ trap 'rm -rf "$work"' EXIT
 cd "$work"
 mkdir -p lists/partial "$out"
 keyring=/usr/share/keyrings/debian-archive-keyring.gpg
-echo "deb [signed-by=$keyring] $mirror trixie main" >sources.list
+echo "deb [signed-by=$keyring] $mirror sid main" >sources.list
 apt=(apt-get -qq -o "Dir::Etc::SourceList=$work/sources.list" -o Dir::Etc::SourceParts=-
     -o "Dir::State::Lists=$work/lists" -o "Dir::Cache=$work" -o Dir::State::Status=/dev/null)
 "${apt[@]}" update

@@ -2,6 +2,12 @@
 also its least and its most, as "FIGURE_spread".
 
 Stores are measured in turns, each when the servers have done what earlier work left to them.
+
+- Before each round, the servers get up to a minute to become idle, and a second to warm up.
+- Clients of Drax and etcd ask the leader. rows.py gives the number of connections that they share.
+- etcd is restarted before the gets, because after writes it reads at a fraction of its normal rate.
+- The latency of a watch event counts from the time at which the put was scheduled (Drax) or
+  actually sent (etcd). etcd's writer has its own connection.
 """
 
 import contextlib

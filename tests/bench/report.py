@@ -1,10 +1,8 @@
 """Figures of rows as text: a line while it runs, and docs/PERFORMANCE.md."""
 
-import datetime
-import os
-import platform
 import textwrap
 
+import stamp
 from plot import peers_found, times_better
 from rows import ROWS
 
@@ -14,10 +12,12 @@ NAMES = ("drax", "threads", "base", *PEERS)
 HEAD = """\
 # Performance
 
-This page compares Drax with other stores that run the same workloads on the same machine, one after
-the other. Look at the ratios, because the absolute figures will differ on your hardware. Each
-figure is a median, followed by the range of the rounds. The [method](#method) and its
-[limits](#limits-of-these-measurements) are described below.
+This page compares Drax with etcd, which runs the same workloads on the same machine. Look at the
+ratios, because the absolute figures will differ on your hardware. If a row has several rounds, its
+figure is their median, and their range is in parentheses.
+
+The text under each table names the versions that were measured. etcd 3.5.30 is the newest version
+that Debian packages. Newer releases of etcd (3.6 and 3.7) exist, and were not measured.
 
 """
 
@@ -48,49 +48,43 @@ shows the throughput of Drax, the throughput of etcd, and their ratio.
 Drax uses its default settings. etcd uses the timeouts that its documentation recommends for each
 link: a heartbeat interval of one round trip, and an election timeout of ten heartbeats."""
 
-DATES = """\
-This table lists the rows by the names that `./run bench --rows` accepts. The number of keys applies
-to the rows that do not give their own."""
-
 METHOD = """\
+Unless a table says otherwise, each store runs three servers on loopback with default settings, and
+syncs every write to disk. The stores take turns, round by round. Values have 256 bytes, clients
+send their requests to the leader, and each client waits for its response before it sends the next
+request. etcd is restarted before the gets, because it reads slowly after writes. The programs in
+`tests/bench/` describe each workload in detail, and the files `performance*.json` beside this page
+have every figure.
+
 <!-- not run: it takes long -->
 ```sh
-./run bench --beside etcd,threads --rows put256,get256    # about 6 minutes
-./run bench --rows all --write                            # several hours; regenerates this page
+./run bench --beside etcd,threads --rows put256,get256   # 6 minutes; --help lists the rows
+./run bench kubernetes     # 25 minutes; needs the kube-apiserver that ./run interop installs
+./run bench storage        # 8 minutes; --scale 10 measures ten times the data
+./run bench tenfold
+./run bench soak           # two hours
 ```
 
-These commands unpack Debian 13's etcd 3.5.16 into `build/`, install Debian's ZooKeeper without
-starting its service, and build the load generators for both (`tests/bench/go`).
-`tests/bench/rows.py` defines all rows, including those that are not on this page.
+These commands unpack the etcd of Debian unstable into `build/`, without installing it. With
+`--write`, they also update this page."""
 
-- Each store runs three servers on loopback with default settings, and syncs every write to disk.
-  Unless a row says otherwise, values have 256 bytes.
-- For every store, 64 clients share 16 connections, 256 clients share 32, and 1,000 clients share
-  64. Each client waits for its response before it sends the next request.
-- Clients of Drax and etcd send their requests to the leader. Unless a row says otherwise, its
-  watchers share 10 connections.
-- Before each round, the benchmark waits up to a minute for the servers to finish their background
-  work. Then it warms them up with the same workload for a second.
-- etcd is restarted before the gets, because after writes it serves reads at a fraction of its
-  normal rate.
-- The stores take turns, round by round. The rows that kill or stop a leader have 11 rounds.
-  [performance.json](performance.json) has every figure."""
-
-# Further points of the method. Each is shown if the page has that kind of row, or that peer.
+# Notes on the rows of rows.py. Each is shown if the page has that kind of row, or that peer.
 NOTES = {
     "zookeeper": """\
 - Clients of ZooKeeper use all servers, and a linearizable get is a `sync` followed by a `get`. Its
   heap has 512 MB, or 2 GB for a million keys or 200 values of 1 MB.""",
     "api": """\
-- The rows for the etcd API send the same requests to both stores, with etcd's Go client 3.4.""",
+- The rows for the etcd API use etcd's Go client 3.4 for both stores. In the other rows, Drax gets
+  its requests through its native protocol.""",
     "large": """\
 - The rows with values of 1 MB use 20 different values, except for the row that uses 200.""",
     "catch_up": """\
-- In `catch_up`, a fourth server joins while the store takes 1,000 puts a second. The time runs from
-  its start to its first linearizable read. etcd's quota is raised to 8 GiB for this row.""",
+- The new server joins while the store takes 1,000 puts a second, and has caught up when it serves a
+  linearizable read. etcd's quota is raised to 8 GiB for this row.""",
+    "failover": """\
+- The time to the next write includes the start of a command-line client.""",
     "kubernetes": """\
-- In `kubernetes`, 32 clients of one kube-apiserver 1.34 create ConfigMaps of 4 kB, and then replace
-  each one. Every round has new servers. `./run interop test_kubernetes` installs kube-apiserver.""",
+- 32 clients of one kube-apiserver 1.34 create ConfigMaps of 4 kB, and then replace each one.""",
     "million": """\
 - Disk and memory use with a million keys are measured after the servers have been idle for 6 s.""",
     "tree": """\
@@ -100,30 +94,19 @@ NOTES = {
 LIMITS = """\
 - **Everything runs on one machine.** There is no real network between the servers. The slower your
   network is, the more it limits both stores, and the smaller the difference between them becomes.
-  The `line` rows simulate such networks (`tests/cluster/hosts.c`).
+- **The speed of this virtual machine varies by half** from day to day, so do not compare the
+  figures of different runs.
 - **The load generators share the CPUs with the servers**, which favors a store whose client needs
   little CPU.
 - **Drax gains from batching.** With few clients, most of its CPU time goes into
   [passing messages between its processes](internals/architecture.md#the-cost-of-a-request).
-- **Server CPU** counts the servers' processes, but not kernel threads.
-- **The latency of a watch event** counts from the time at which the put was scheduled (Drax) or
-  actually sent (etcd). etcd's writer has its own connection.
-- **Failover and restart times** are measured with a command-line client, and include the time that
-  the client needs to start.
-- **Memory** is resident memory. Memory that the processes of one server share is counted once for
-  each process."""
-
-
-def machine():
-    with open("/proc/cpuinfo", encoding="utf-8") as cpuinfo:
-        model = next((line.split(":")[1].strip() for line in cpuinfo if line.startswith("model name")), platform.machine())
-    return f"{os.cpu_count()} CPUs ({model}), {platform.system()} {platform.release().partition('-')[0]}"
+- **CPU time and memory** are those of the servers' processes, without the kernel's threads and its
+  page cache."""
 
 
 def setting(arguments, peers):
     """What a row's figures depend on beside its plan."""
-    return {"date": str(datetime.date.today()), "machine": machine(), "rounds": arguments.rounds,
-            "seconds": arguments.seconds, "keys": arguments.keys, "peers": ", ".join(peers)}
+    return {**stamp.now(peers), "rounds": arguments.rounds, "seconds": arguments.seconds, "keys": arguments.keys}
 
 
 def scale_of(value, unit):
@@ -201,12 +184,15 @@ def peers_table(found):
     return table(["work", "drax", *peers, *(f"better than {peer}" for peer in peers)], cells)
 
 
-def slower_list(found):
+def slower_list(found, more=()):
     """The figures in which a peer is ahead, taken from the data so that none can be forgotten."""
+    def behind(line, figures, peer):
+        own, other = (figures.get(name, {}).get(line.figure) for name in ("drax", peer))
+        return None not in (own, other) and (own > other if line.less else own < other)
+
     items = [textwrap.fill(f"- {title}: {cell(line, figures, 'drax')}, against {cell(line, figures, peer)} for {peer}",
                            width=100, subsequent_indent="  ")
-             for line, title, figures in lines_found(found) for peer in PEERS
-             if line.figure in figures.get(peer, {}) and times_better(line, figures, peer) < 1]
+             for line, title, figures in (*more, *lines_found(found)) for peer in PEERS if behind(line, figures, peer)]
     return ["## Where Drax is slower", "", *items, ""] if items else []
 
 
@@ -266,7 +252,10 @@ def beside(line, figures):
     return f"{cell(line, figures, 'drax')} vs {cell(line, figures, 'etcd')}: {times_better(line, figures, 'etcd'):.1f}x"
 
 
-def secure_table(kept):
+def secure_table(found):
+    if "secure" not in found:
+        return []
+    kept = found["secure"]
     figures, row = kept["figures"], next(row for row in ROWS if row.kind == "secure")
     return table(["work", "drax", "drax unencrypted", "etcd with TLS", "ratio to unencrypted", "ratio to etcd"],
                  [[title, *(cell(line, figures, name) for name in ("drax", "base", "etcd")),
@@ -301,7 +290,7 @@ def grown_text(kept):
 def span(values):
     """As "3", or "1 to 4"."""
     least, most = min(values), max(values)
-    return f"{least:g}" if least == most else f"{least:g} to {most:g}"
+    return f"{least:,g}" if least == most else f"{least:,g} to {most:,g}"
 
 
 def rounds(rows):
@@ -309,37 +298,35 @@ def rounds(rows):
     return counts + (" round" if counts == "1" else " rounds")
 
 
-def settings(found):
-    """A table row for each machine and day, which names the rows that were measured then."""
-    kinds = {}
-    for name, kept in found.items():
-        kinds.setdefault((kept["machine"], kept["date"], kept["peers"], kept["keys"]), {})[name] = kept
-    return [[date, machine, peers, f"{rounds(rows.values())} of {span([kept['seconds'] for kept in rows.values()])} s",
-             f"{keys:,}", ", ".join(f"`{name}`" for name in rows)]
-            for (machine, date, peers, keys), rows in kinds.items()]
+def section(title, text, table_of, found, peers=False):
+    """A heading, a text, the table that table_of() makes, and how its rows were measured; nothing if it has no rows."""
+    shown = {name: kept for name, kept in found.items() if table_of({name: kept})[2:]}
+    return [f"## {title}", "", text, "", *table_of(shown), "", stamp.caption(shown, peers), ""] if shown else []
 
 
-def section(title, text, rows):
-    """A heading, a text and a table; nothing if the table has only its head."""
-    return [f"## {title}", "", text, "", *rows, ""] if rows[2:] else []
-
-
-def method(found):
+def overview(found):
+    """What stands above the table of all stores."""
     shown = {row.kind for row in ROWS if row.name in found} | set(peers_found(found))
-    return ["## Method", "", METHOD, *(note for name, note in NOTES.items() if name in shown), "", DATES, "",
-            *table(["date", "machine", "compared with", "duration", "keys", "rows"], settings(found)), ""]
+    rows = found.values()
+    text = (f"These rows were measured in {rounds(rows)}, or in 11 if the leader is killed or stopped. Unless a row "
+            f"gives its own size, the store has {span([kept['keys'] for kept in rows])} keys and a round takes "
+            f"{span([kept['seconds'] for kept in rows])} s.")
+    return "\n".join([textwrap.fill(text, 100), "", *(note for name, note in NOTES.items() if name in shown), "",
+                      "![How many times better Drax is than the other stores](performance.svg)"])
 
 
-def markdown(found):
-    """The document from {row: {setting, plan, figures}}."""
-    lines = ["![How many times better Drax is than the other stores](performance.svg)", "",
-             *peers_table(found), "", *slower_list(found),
-             *section("One process", THREADS, threads_table(found)),
-             *section("Tail latency and CPU time", COSTS, costs_table(found)),
-             *section("Pauses", PAUSES, alone_table(found)),
-             *section("Scaling", BASE, base_table(found)),
+def markdown(found, first=(), first_lines=(), last=()):
+    """The document from {row: {setting, plan, figures}}. `first` and `last` are the sections of other benchmarks, and
+    `first_lines` the figures of `first`, as lines_found() gives them."""
+    lines = [*first,
+             *section("Throughput, latency and failover", overview(found), peers_table, found, True),
+             *slower_list(found, first_lines),
+             *section("One process", THREADS, threads_table, found),
+             *section("Tail latency and CPU time", COSTS, costs_table, found, True),
+             *section("Pauses", PAUSES, alone_table, found),
+             *section("Scaling", BASE, base_table, found),
              *([grown_text(found["keys"]), ""] if "keys" in found else []),
-             *section("Encryption and authentication", SECURE, secure_table(found["secure"]) if "secure" in found else []),
-             *section("Slow networks", FAR, hosts_table(found)),
-             *method(found), "## Limits of these measurements", "", LIMITS]
+             *section("Encryption and authentication", SECURE, secure_table, found, True),
+             *section("Slow networks", FAR, hosts_table, found, True),
+             *last, "## Method", "", METHOD, "", "## Limits of these measurements", "", LIMITS]
     return HEAD + "\n".join(lines) + "\n"

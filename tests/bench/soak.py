@@ -9,14 +9,13 @@ docs/PERFORMANCE.md.
 
 import argparse
 import contextlib
-import datetime
 import itertools
 import json
 import sys
 
 import compare
-import report
 import soak_report
+import stamp
 from soak_load import windows
 
 KEYS = 100_000
@@ -32,7 +31,7 @@ def main() -> int:
     arguments = parser.parse_args()
     if arguments.minutes < 1:
         parser.error("--minutes must be at least 1")
-    setting = f"Measured {datetime.date.today()} on {report.machine()}."
+    setting = stamp.now()
     minutes = []
     with contextlib.closing(windows(KEYS, RATE, 60)) as source:
         for window in itertools.islice(source, arguments.minutes):
@@ -41,7 +40,7 @@ def main() -> int:
     if arguments.write:
         soak_report.keep(setting, minutes)
         compare.document_renew()
-    print(f"{setting}\n\n{soak_report.periods_table(minutes)}")
+    print(f"{soak_report.periods_table(minutes)}\n\n{stamp.caption({'soak': setting})}")
     return int(any(minute["failed"] for minute in minutes))
 
 

@@ -2,6 +2,18 @@
 
 The live data has a constant size, but most key names are used only once. Anything that grows with
 the number of requests, keys, leases or connections therefore shows as a rising figure.
+
+Three nodes with the etcd API run five workloads at once. The latency of each counts from its
+scheduled start. The first three connect again every minute, and the last two keep their
+connections.
+
+- 1,000 puts and 1,000 linearizable gets a second at the leader.
+- 50 puts a second that reach 100 watchers on a follower.
+- 20 locks a second, each acquired and released.
+- 20 times a second: a new lease with one key, 10 new keys with a TTL, and a page of 100 such keys.
+  All of them expire after 30 s.
+- 20 times a second, through the etcd API: five new jobs of 4,000 bytes replace those in a queue,
+  and its head is read. Nobody calls Compact.
 """
 
 import contextlib

@@ -1,6 +1,6 @@
 """The section of docs/PERFORMANCE.md about the long mixed load.
 
-The figures are kept in docs/performance-soak.json as {"setting": text, "minutes": [figures]}.
+The figures are kept in docs/performance-soak.json as {"setting": stamp, "minutes": [figures]}.
 """
 
 import json
@@ -8,6 +8,7 @@ import math
 import pathlib
 import statistics
 
+import stamp
 from report import number, table
 
 Minutes = list[dict[str, int]]
@@ -28,26 +29,10 @@ LINES = {
 }
 
 METHOD = """\
-Latency is measured for each minute, and the table shows the median of those values. Memory and disk
-space are sampled once a minute, and the table shows the highest sample.
-[performance-soak.json](performance-soak.json) has the figures of every minute. The disk space
-includes up to 256 MiB of [history](OPERATING.md#configuration), the write-ahead log and the
-[reserve for a full disk](OPERATING.md#a-full-disk), but no history that is kept by age. A failed
-run is a minute in which a request of one workload failed.
-
-`./run bench soak --write` repeats the measurement. Three nodes with the etcd API and 100,000 keys
-run five workloads at once, which keep two CPUs almost fully busy. Each has a fixed rate, and its
-latency counts from the scheduled start. The first three connect again every minute, and the last
-two keep their connections.
-
-- 1,000 puts and 1,000 linearizable gets a second at the leader.
-- 50 puts a second that reach 100 watchers on a follower.
-- 20 locks a second, each acquired and released.
-- 20 times a second: a new lease with one key, 10 new keys with a TTL, and a page of 100 such keys.
-  All of them expire after 30 s.
-- 20 times a second, through the etcd API: five new jobs of 4,000 bytes replace those in a queue,
-  and its head is read. Nobody calls Compact.
-"""
+Three nodes with 100,000 keys run five workloads at fixed rates, which keep two CPUs almost fully
+busy. Latencies are medians of the minutes, and memory and disk space are the highest samples. The
+disk space includes history, the write-ahead log and the reserve for a full disk. A failed run is a
+minute in which a request of one workload failed."""
 
 
 def summary(values: list[int], unit: str) -> str:
@@ -69,14 +54,14 @@ def periods_table(minutes: Minutes) -> str:
     return "\n".join(table(["minutes", *heads], rows))
 
 
-def keep(setting: str, minutes: Minutes) -> None:
+def keep(setting: stamp.Stamp, minutes: Minutes) -> None:
     lines = ",\n".join(f" {json.dumps(minute)}" for minute in minutes)
     text = f'{{"setting": {json.dumps(setting)}, "minutes": [\n{lines}\n]}}\n'
     KEPT.write_text(text, encoding="utf-8")
 
 
-def section() -> str:
+def section() -> list[str]:
     """With the figures that are kept."""
     kept = json.loads(KEPT.read_text(encoding="utf-8"))
-    parts = ["## Two hours of mixed load", kept["setting"], periods_table(kept["minutes"]), METHOD]
-    return "\n" + "\n\n".join(parts)
+    figures, caption = periods_table(kept["minutes"]), stamp.caption({"soak": kept["setting"]})
+    return ["## Two hours of mixed load", "", METHOD, "", figures, "", caption, ""]

@@ -8,15 +8,14 @@ figures in docs/performance-storage.json and renews docs/PERFORMANCE.md.
 """
 
 import argparse
-import datetime
 import json
-import subprocess
 import sys
 import time
 
 import compare
-import report
+import stamp
 import storage_report
+from peers import Etcd
 from storage_rows import ROWS, Figures, Plan
 from wire import NoAnswer, RpcError
 
@@ -37,19 +36,11 @@ def arguments_parse() -> argparse.Namespace:
     return arguments
 
 
-def setting(plan: Plan) -> str:
-    text = f"Measured {datetime.date.today()} on {report.machine()}"
-    if plan.etcd:  # its first line is "etcd Version: 3.5.16"
-        version = subprocess.check_output([plan.etcd, "--version"], text=True).split()[2]
-        text += f", against etcd {version}"
-    return text + "."
-
-
-def keep(plan: Plan, figures: Figures) -> None:
+def keep(plan: Plan, setting: stamp.Stamp, figures: Figures) -> None:
     """Beside the figures of other rows that are kept already."""
-    kept, scale = storage_report.kept_read(), f"{plan.scale:g}"
-    figures = kept.get(scale, {}).get("figures", {}) | figures
-    kept[scale] = {"setting": setting(plan), "figures": figures}
+    kept = storage_report.kept_read()
+    lines = kept.setdefault(f"{plan.scale:g}", {})
+    lines |= {name: dict(found, setting=setting) for name, found in figures.items()}
     storage_report.KEPT.write_text(json.dumps(kept, indent=1) + "\n", encoding="utf-8")
     compare.document_renew()
 
@@ -57,6 +48,8 @@ def keep(plan: Plan, figures: Figures) -> None:
 def main() -> int:
     arguments = arguments_parse()
     plan = Plan(arguments.scale, arguments.etcd if arguments.scale <= 1 else None)
+    Etcd.executable = plan.etcd or ""
+    setting = stamp.now([Etcd.version()] if plan.etcd else [])
     figures: Figures = {}
     failed = False
     for name in arguments.rows.split(","):
@@ -68,8 +61,8 @@ def main() -> int:
             print(f"{name}: failed: {problem!r}", file=sys.stderr)
             failed = True
     if arguments.write:
-        keep(plan, figures)
-    print(f"{setting(plan)} The scale is {plan.scale:g}.\n")
+        keep(plan, setting, figures)
+    print(f"{stamp.caption({'all': setting})} The scale is {plan.scale:g}.\n")
     print(storage_report.figures_table(figures, {}))
     return int(failed)
 

@@ -1,13 +1,14 @@
 """The storage benchmarks' goals, and their section of docs/PERFORMANCE.md.
 
-The figures are kept in docs/performance-storage.json as {scale: {"setting": text, "figures": ...}}.
+The figures are kept in docs/performance-storage.json as
+{scale: {line: {"setting": stamp, store: figure}}}.
 """
 
 import json
 import pathlib
-import textwrap
 from typing import Any, NamedTuple
 
+import stamp
 from report import number, table
 
 KEPT = pathlib.Path(__file__).resolve().parents[2] / "docs/performance-storage.json"
@@ -34,42 +35,10 @@ LINES = {
 }
 
 METHOD = """\
-The speed of this virtual machine varies by half from day to day, and the expiry rows vary by a
-quarter between runs. The factors in the last column compare with the first column. Two costs grow
-faster than the data. Each expiry takes longer once the keys and leases no longer fit in memory,
-because they must be read from LevelDB. Each page with `count` takes longer in a larger store,
-because counting visits about a thousandth of the store's keys.
-
-<!-- not run: it takes long -->
-```sh
-./run bench storage --write               # about 8 minutes; --rows NAME,... measures some rows
-./run bench storage --scale 10 --write    # Drax alone, with ten times the data
-```
-
-The first command unpacks Debian 13's etcd 3.5.16 into `build/`, without installing it. Each row
-starts three new servers on loopback with default settings, and clients ask the leader. Both stores
-get the same requests from the same Python program. For `queue` and `pages` it uses plain sockets
-instead of the ZeroMQ and gRPC libraries, and does not decode the pairs in an answer. Values have
-256 bytes unless a row says otherwise.
-
-- **`queue`**: jobs pass through a queue that holds 50 at a time. The figure is the median time of a
-  `range` with `limit: 1`. The stores take turns with rounds of 100 reads. The first row times five
-  rounds as soon as Drax has finished its jobs, which etcd has done earlier. The second times 15
-  rounds, and waits for idle servers before each. etcd is compacted first, which is not timed.
-- **`pages`**: one client reads all keys, page after page. The figure is the median of three rounds.
-  etcd has no option to leave the count out.
-- **`heavy`**: one client keeps 200 reads outstanding for 5 s, while another sends 150 puts a second
-  to the same node. Each kind of read is measured three times, and the median counts. Up to one
-  round in ten has a p99 above 50 ms, and the highest was 248 ms. The figure is for the worst of
-  seven kinds of read: counts of 100,000 keys, `keys_only` over these keys and over 1,000 values of
-  60 kB, pages of 1 MiB, txns of 1,024 ranges, gets of 100 values of 1 MB, and txns that compare
-  1,024 such values.
-- **`leases`, `ttl`**: every TTL is chosen to end at the same moment, and each lease has one key.
-  The figure is the time from that moment until no key is left, polled every 20 ms.
-- **`space`**: 75,000 random values of 4,000 bytes are removed by one `delete_tree`, and nothing is
-  written afterwards. The figure is the largest `state/` folder of the three nodes. The deletion is
-  retried if it times out, as the client libraries do. At ten times the data it does time out.
-"""
+These rows show what deleted keys, long reads and mass expiry cost. The factors in the last column
+compare with the first column. Two costs grow faster than the data. Each expiry takes longer once
+the keys and leases no longer fit in memory, and each page with `count` takes longer in a larger
+store. The row with heavy reads shows a median, but up to one round in ten has a p99 above 50 ms."""
 
 
 def shown(value: float, unit: str) -> str:
@@ -117,12 +86,16 @@ def kept_read() -> dict[str, Any]:
     return json.loads(KEPT.read_text(encoding="utf-8")) if KEPT.exists() else {}
 
 
-def section() -> str:
+def section() -> list[str]:
     """With the figures that are kept."""
-    kept = kept_read()
-    parts = ["## Storage"]
-    if "1" in kept:
-        parts.append(textwrap.fill(kept["1"]["setting"], 100))
-        tenfold = kept.get("10", {}).get("figures", {})
-        parts.append(figures_table(kept["1"]["figures"], tenfold, goals=False))
-    return "\n" + "\n\n".join([*parts, METHOD])
+    normal, large = (kept_read().get(scale, {}) for scale in ("1", "10"))
+    if not normal:
+        return []
+    shown = [name for name in large if name in normal]
+    settings = {name: line["setting"] for name, line in normal.items()}
+    captions = [stamp.caption(settings), ""]
+    if any(large[name]["setting"]["commit"] != settings[name]["commit"] for name in shown):
+        later = {name: large[name]["setting"] for name in shown}
+        captions += [stamp.caption(later, start="The last column was measured"), ""]
+    figures = figures_table(normal, large, goals=False)
+    return ["## Storage", "", METHOD, "", figures, "", *captions]

@@ -1,6 +1,10 @@
 """The measurements of the storage benchmarks. Each row starts clusters of its own.
 
 A row returns {line: {store: figure}}, in seconds or bytes. storage.py names the lines and judges.
+
+Each cluster has three servers on loopback with default settings, and clients ask the leader. Both
+stores get the same requests (storage_clients.py). Values have 256 bytes unless a row says
+otherwise.
 """
 
 import collections
@@ -16,6 +20,7 @@ import time
 from collections.abc import Callable, Iterator
 
 from burst import SERVED, Burst, Request, Target, request
+from etcd_api import UnpackedEtcd
 from harness import wait_until
 from peers import Etcd
 from small_puts import SmallPuts
@@ -49,18 +54,6 @@ class Plan:
     def seconds(self, full: float) -> float:
         """Waiting times shrink for a small trial, but do not grow."""
         return full * min(1.0, self.scale * 10)
-
-
-class UnpackedEtcd(Etcd):
-    """etcd from a program that is not installed, and without the load generator in go/."""
-
-    def __init__(self, executable: str) -> None:
-        self.executable = executable
-        super().__init__("")
-
-    def leads(self, i: int) -> bool:
-        with contextlib.closing(EtcdClient(self.endpoint(i))) as client:
-            return client.status()[0]
 
 
 @contextlib.contextmanager
@@ -117,6 +110,9 @@ def random_fill(client: Client, keys: list[bytes], size: int) -> None:
 
 
 def queue(plan: Plan) -> Figures:
+    """Jobs pass through a queue that holds 50 at a time. The figure is the median time of a range
+    with a limit of 1, first as soon as Drax has finished its jobs, and then on idle servers. etcd
+    is compacted first, which is not timed."""
     jobs = list(batches(names("queue", plan.count(200_000)), BATCH))
 
     def head_s(client: StoreClient) -> float:
@@ -140,6 +136,7 @@ def queue(plan: Plan) -> Figures:
 
 
 def pages(plan: Plan) -> Figures:
+    """One client reads all keys, page after page. etcd has no option to leave the count out."""
     keys = names("paged", plan.count(200_000))
 
     def paging_s(client: StoreClient, count: bool) -> float:
@@ -192,6 +189,8 @@ def put_p99_s(addr: str, reads: list[Request], seconds: float) -> tuple[float, i
 
 
 def heavy(plan: Plan) -> Figures:
+    """One client keeps heavy reads outstanding, while another sends 150 puts a second to the same
+    node. The figure is the median of the rounds for the worst kind of read."""
     small, large = names("small", plan.count(100_000)), names("large", plan.count(100))
     with drax_alone() as (drax, client):
         random_fill(client, small, len(VALUE))
@@ -234,6 +233,7 @@ def lateness_s(client: Client, keys: list[bytes], due: float) -> float:
 
 
 def leases(plan: Plan) -> Figures:
+    """Each lease has one key, and all TTLs are chosen to end at the same moment."""
     keys = names("due", plan.count(20_000))
     with drax_alone() as (_, client):
         due = time.monotonic() + 2 + len(keys) / 3000
@@ -245,6 +245,7 @@ def leases(plan: Plan) -> Figures:
 
 
 def ttl(plan: Plan) -> Figures:
+    """All TTLs are chosen to end at the same moment."""
     keys = names("due", plan.count(200_000))
     with drax_alone() as (_, client):
         due = time.monotonic() + 2 + len(keys) / 12_000
@@ -280,6 +281,9 @@ def tree_delete(client: Client, directory: str) -> int:
 
 
 def space(plan: Plan) -> Figures:
+    """One delete_tree removes random values, and nothing is written afterwards. The figure is the
+    largest state/ folder of the three nodes. At ten times the data, the deletion times out and is
+    retried, as the client libraries would do."""
     keys = names("old", plan.count(75_000))
     with drax_alone() as (drax, client):
         random_fill(client, keys, 4000)

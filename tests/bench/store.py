@@ -25,7 +25,6 @@ import load
 from harness import CLI, DRAXD, Cluster, environment, pid_rss, pid_signal, proc_stats
 from hosts import Loopback
 
-TICKS = os.sysconf("SC_CLK_TCK")
 FILL_TIMEOUT_S = 1800
 LEADER_TIMEOUT_S = 60
 QUIET_WINDOW_S = 0.5
@@ -70,12 +69,8 @@ class Store:
 
     def cpu_s(self):
         """Processor seconds that the servers have used, without the kernel's own threads."""
-        total = 0
-        for pid in self.pids():
-            with open(f"/proc/{pid}/stat", encoding="ascii", errors="replace") as stat:
-                fields = stat.read().rpartition(")")[2].split()
-            total += int(fields[11]) + int(fields[12])
-        return total / TICKS
+        # The clock of clock_getcpuclockid(3). The ticks in /proc are too coarse for an idle server.
+        return sum(time.clock_gettime(~pid << 3 | 2) for pid in self.pids())
 
     def memory_mb(self):
         """Resident, the mean of the servers; what processes of a server share is counted for each."""

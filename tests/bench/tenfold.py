@@ -2,6 +2,10 @@
 
     tenfold.py [--peers DIR] [--rows NAME,...] [--write]
 
+Each figure is the median of three rounds of 10 s, or of 11 rounds if the leader is killed or
+stopped. `catch_up` and `kubernetes` have one round. The large size of `catch_up` needs 45 GB of
+disk space.
+
 DIR holds `etcdload`, which the row `api` needs. A row that fails or takes too long is reported
 and makes the exit code 1. --write keeps the figures in docs/performance-tenfold.json and renews
 docs/PERFORMANCE.md.
@@ -9,14 +13,13 @@ docs/PERFORMANCE.md.
 
 import argparse
 import dataclasses
-import datetime
 import json
 import sys
 import time
 from typing import Any
 
 import compare
-import report
+import stamp
 import tenfold_report
 from measure import SMALL_KEYS, Measure
 from rows import Row
@@ -48,7 +51,7 @@ def main() -> int:
     if not set(arguments.rows.split(",")) <= set(SIZES):
         parser.error(f"the rows are {', '.join(SIZES)}")
     rows = compare.rows_chosen(arguments.rows)
-    setting = f"{datetime.date.today()} on {report.machine()}"
+    setting = stamp.now()
     found = {}
     with (
         Measure([Drax], arguments.peers, ROUNDS, SECONDS, SMALL_KEYS) as normal,
@@ -66,7 +69,7 @@ def main() -> int:
         text = json.dumps(tenfold_report.kept_read() | found, indent=1)
         tenfold_report.KEPT.write_text(text + "\n", encoding="utf-8")
         compare.document_renew()
-    print(f"Measured {setting}.\n\n{tenfold_report.sizes_table(found)}")
+    print(f"{tenfold_report.sizes_table(found)}\n\n{stamp.caption({'all': setting})}")
     return int(len(found) < len(rows))
 
 

@@ -1,14 +1,14 @@
 """The large size of each row, and the section of docs/PERFORMANCE.md that compares the two sizes.
 
 The figures are kept in docs/performance-tenfold.json as {row: {"normal": ..., "large": ...}},
-together with the date and the machine of each row.
+together with the "setting" (stamp.py) of each row.
 """
 
 import json
 import pathlib
-import textwrap
 from typing import Any, NamedTuple
 
+import stamp
 from report import number, table
 from rows import ROWS
 
@@ -41,16 +41,9 @@ SIZES = {
 }
 
 METHOD = """\
-`./run bench tenfold --write` measures Drax alone, at the normal size and then at the large size.
-Each figure is the median of three rounds of 10 s, or of 11 rounds if the leader is killed or
-stopped. Catching up and kube-apiserver have only one round. These figures come from a separate run,
-so they differ from those in the first table. The large size of `catch_up` needs 45 GB of disk.
-
-The large size of watch fan-out has only 6.5 times as many watchers, because a node accepts at most
-65,536 watches. The delivery time grows by more than that factor, probably because each put waits
-for the deliveries of the previous put. A single put reaches 10,000 watchers in 0.09 s and 65,000 in
-0.65 s (`drax-cli bench watch --watchers N --count 1 --clients 1 --connections 10`).
-"""
+Drax runs alone, at the normal size and then at the large size. This is a separate run, so the
+figures differ from those above. The large size of the watch row has only 6.5 times as many
+watchers, because a node accepts at most 65,536 watches."""
 
 
 def sizes_table(found: dict[str, Any]) -> str:
@@ -67,9 +60,8 @@ def kept_read() -> dict[str, Any]:
     return json.loads(KEPT.read_text(encoding="utf-8")) if KEPT.exists() else {}
 
 
-def section() -> str:
+def section() -> list[str]:
     """With the figures that are kept."""
     kept = kept_read()
-    settings = " and ".join(sorted({row["setting"] for row in kept.values()}))
-    parts = ["## Ten times the size", textwrap.fill(f"Measured {settings}.", 100)]
-    return "\n" + "\n\n".join([*parts, sizes_table(kept), METHOD])
+    caption = stamp.caption({name: row["setting"] for name, row in kept.items()})
+    return ["## Ten times the size", "", METHOD, "", sizes_table(kept), "", caption, ""]

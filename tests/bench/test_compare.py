@@ -26,7 +26,8 @@ SMALL = {"large": {"keys": 20}, "watch": {"rate": 1000, "watchers": 5, "connecti
          "tree": {"keys": 1000}, "steady": {"rate": 200, "seconds": 0.5}, "catch_up": {"keys": 100, "rate": 50}}
 ONE_HOST = [row for row in ROWS if not row.apart]
 SHORT = {"FAILOVERS": 1, "RESTARTS": 1, "WARM_S": 0.1, "SMALL_KEYS": 500}
-SETTING = {"date": "2000-01-01", "machine": "none", "rounds": 1, "seconds": 1, "keys": 1, "peers": "none"}
+SETTING = {"date": "2000-01-01", "machine": "none", "rounds": 1, "seconds": 1, "keys": 1, "peers": "none",
+           "commit": "none"}
 
 
 def setUpModule():
@@ -69,7 +70,7 @@ class TestGoals(unittest.TestCase):
         kept["figures"]["threads"]["p50_us"] = 0.1
         self.assertEqual(report.goals_table({"put1": kept})[2:],
                          ["| put, 1 client, p50 | 0.45x etcd | 0.6x etcd | 0.4x etcd | required |"])
-        self.assertNotIn("required", report.markdown({"put1": kept}) + storage_report.section())
+        self.assertNotIn("required", report.markdown({"put1": kept}) + "".join(storage_report.section()))
 
     def test_the_page_lists_where_drax_is_slower(self):
         kept = made_up(ROWS[0])
@@ -127,7 +128,8 @@ class TestDocument(unittest.TestCase):
         text = report.markdown({"put1": kept})
         self.assertNotIn("zookeeper", text + plot_svg({"put1": kept}))
         self.assertEqual([line for line in text.splitlines() if line.startswith("## ")],
-                         ["## Tail latency and CPU time", "## Method", "## Limits of these measurements"])
+                         ["## Throughput, latency and failover", "## Tail latency and CPU time", "## Method",
+                          "## Limits of these measurements"])
 
     def test_the_published_figures_follow_the_method(self):
         """At least five rounds of 10 s, and no etcd older than 3.5."""
