@@ -4,12 +4,15 @@
 #include <string.h>
 
 #include "actors/life/peers.h"
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "broker/link/endpoint.h"
 #include "broker/link/link.h"
 
 /* HELLO is repeated this often until the neighbour has answered. */
 #define MAIL_HELLO_MS 100u
+/* The pause after a HELLO that could not be sent. The first one always precedes the connection. */
+#define MAIL_HELLO_UNSENT_MS 5u
 /* Messages that wait for one neighbour; beyond, it counts as gone and must say HELLO anew. */
 #define MAIL_WAITING_MAX 65536u
 
@@ -22,6 +25,7 @@ typedef struct {
     link_outlet_t *outlet; /* NULL: not a neighbour of this actor */
     uint64_t boot;         /* 0: not there */
     uint64_t lost;         /* the boot it had when it was given up */
+    uint64_t hello_at;     /* when to ask again while it is not there */
     waiting_t *first, **last;
     size_t count;
 } neighbour_t;
@@ -33,7 +37,6 @@ struct mail {
     link_inbox_t *peer_inbox; /* raft alone */
     neighbour_t neighbours[ACTOR_END];
     peers_t *peers;
-    uint64_t hello_at;
     uint64_t malformed; /* messages dropped as such */
     post_t post;
 };
@@ -141,15 +144,20 @@ static uint64_t post_boot(void *hint, actor_t neighbour) {
     return self->neighbours[neighbour].boot;
 }
 
-/* A HELLO that asks is repeated until it is answered. The answer goes before all that follows it,
- * so it waits with that while the outlet is still connecting to the neighbour's new life. */
-static void hello_send(mail_t *self, actor_t to, bool reply) {
+/* A HELLO that asks is repeated until it is answered. */
+static void hello_ask(mail_t *self, actor_t to, uint64_t now_ms) {
     neighbour_t *neighbour = &self->neighbours[to];
-    message_t message = hello_make(self, to, reply);
-    if (reply && (neighbour->first || send_now(self, to, &message) == DRAX_EAGAIN))
+    message_t message = hello_make(self, to, false);
+    bool sent = link_send(neighbour->outlet, &message) == 0;
+    neighbour->hello_at = now_ms + (sent ? MAIL_HELLO_MS : MAIL_HELLO_UNSENT_MS);
+}
+
+/* The answer goes before all that follows it, so it waits with that while the outlet is still
+ * connecting to the neighbour's new life. */
+static void hello_answer(mail_t *self, actor_t to) {
+    message_t message = hello_make(self, to, true);
+    if (self->neighbours[to].first || send_now(self, to, &message) == DRAX_EAGAIN)
         waiting_push(self, to, &message);
-    else if (!reply)
-        (void) link_send(neighbour->outlet, &message);
 }
 
 /* ---- peers ---- */
@@ -189,7 +197,7 @@ static void hello_receive(mail_t *self, const message_t *message, uint64_t now_m
         neighbour->boot = message->from_boot;
     }
     if (!message->hello.reply)
-        hello_send(self, actor, true);
+        hello_answer(self, actor);
     if (anew) {
         log_debug(self->options.log, "connected to the %s actor", actor_name(actor));
         self->options.ops->neighbour(self->options.self, actor, now_ms);
@@ -261,15 +269,12 @@ static int peer_inbox_read(void *hint, uint64_t now_ms) {
 
 static int mail_turn(void *hint, uint64_t now_ms) {
     mail_t *self = hint;
-    bool hello = now_ms >= self->hello_at;
-    if (hello)
-        self->hello_at = now_ms + MAIL_HELLO_MS;
     for (actor_t actor = ACTOR_NONE; actor < ACTOR_END; actor++) {
         neighbour_t *neighbour = &self->neighbours[actor];
         if (!neighbour->outlet)
             continue;
-        if (!neighbour->boot && hello && !neighbour->first)
-            hello_send(self, actor, false);
+        if (!neighbour->boot && now_ms >= neighbour->hello_at && !neighbour->first)
+            hello_ask(self, actor, now_ms);
         waiting_flush(self, actor);
     }
     return 0;
@@ -277,14 +282,15 @@ static int mail_turn(void *hint, uint64_t now_ms) {
 
 static uint64_t mail_deadline(const void *hint, uint64_t now_ms) {
     const mail_t *self = hint;
+    uint64_t at_ms = UINT64_MAX;
     for (actor_t actor = ACTOR_NONE; actor < ACTOR_END; actor++) {
         const neighbour_t *neighbour = &self->neighbours[actor];
         if (neighbour->first)
             return now_ms + 1;
         if (neighbour->outlet && !neighbour->boot)
-            return self->hello_at;
+            at_ms = MIN_OF(neighbour->hello_at, at_ms);
     }
-    return UINT64_MAX;
+    return at_ms;
 }
 
 /* ---- life ---- */
@@ -397,10 +403,10 @@ void mail_attach(mail_t *self, void *actor) {
 void mail_begin_again(mail_t *self, void *actor, uint64_t boot) {
     self->options.self = actor;
     self->options.boot = boot;
-    self->hello_at = 0;
     for (actor_t neighbour = ACTOR_NONE; neighbour < ACTOR_END; neighbour++) {
         waiting_clear(&self->neighbours[neighbour]);
         self->neighbours[neighbour].boot = self->neighbours[neighbour].lost = 0;
+        self->neighbours[neighbour].hello_at = 0;
     }
 }
 
