@@ -175,7 +175,12 @@ bool raft_actor_keyed(const raft_actor_t *self) {
 static int core_bootstrap(raft_actor_t *self) {
     config_t first = self->hint.count ? self->hint : raft_config_alone(self);
     first.keyed = self->keys_on;
-    return raft_bootstrap(self->core, &first);
+    int rc = raft_bootstrap(self->core, &first);
+    /* A new cluster has no leader to wait for. The node that bootstrapped it does wait, because the
+     * others cannot answer it yet, and as a candidate it would refuse some of them its pre-vote. */
+    if (rc == 0 && first.count > 1 && self->awaits != self->node)
+        raft_election_hasten(self->core);
+    return rc;
 }
 
 void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms) {

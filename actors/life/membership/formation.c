@@ -13,6 +13,8 @@
 /* The index of the membership with which a cluster is bootstrapped. */
 #define INITIAL_INDEX 1u
 #define ERROR_SHOWN_BYTES 120u
+/* How many responses of a peer are followed by a short pause, once any peer's state changes. */
+#define HURRIED_RESPONSES 50u
 
 typedef enum {
     PEER_UNKNOWN, /* not queried yet, or its first response is pending */
@@ -26,6 +28,7 @@ typedef struct peer {
     uint32_t msgid;
     bool adds; /* the pending request is member_add, not status */
     peer_state_t state;
+    uint64_t responses; /* since the state of any peer last changed */
     rpc_node_t node;
 } peer_t;
 
@@ -346,7 +349,11 @@ static void status_handle(formation_t *self, size_t index, const rpc_node_t *nod
     peer_t *peer = &self->peers[index];
     const char *veto =
         node && self->veto ? self->veto(self->veto_hint, index, &node->members) : NULL;
-    peer->state = !node ? PEER_SILENT : veto ? PEER_UNKNOWN : state_of(node);
+    peer_state_t state = !node ? PEER_SILENT : veto ? PEER_UNKNOWN : state_of(node);
+    for (size_t i = 0; state != peer->state && i < self->settings->peer_count; i++)
+        self->peers[i].responses = 0;
+    peer->state = state;
+    peer->responses++;
     if (node)
         peer->node = *node;
     if (veto && veto[0])
@@ -381,6 +388,13 @@ bool formation_hear(formation_t *self, size_t peer, slice_t payload) {
     else if (!self->stuck)
         refusal_log(self, &response);
     return true;
+}
+
+bool formation_hurries(const formation_t *self, size_t peer) {
+    assert(peer < SETTINGS_PEERS_MAX);
+    const peer_t *asked = &self->peers[peer];
+    return (asked->state == PEER_NEW || asked->state == PEER_STARTS) &&
+           asked->responses <= HURRIED_RESPONSES;
 }
 
 void formation_miss(formation_t *self, size_t peer) {

@@ -39,6 +39,10 @@ void formation_veto_set(formation_t *self, formation_veto_fn *veto, void *hint);
 bool formation_ask(formation_t *self, size_t peer, buffer_t *request);
 /* Handles a message from the peer. Returns false if it is not the response to the last request. */
 bool formation_hear(formation_t *self, size_t peer, slice_t payload);
+/* Whether the peer, which has just responded, should be asked again after only a short pause,
+ * because a bootstrap may be under way. This is false for a member of a cluster: the full pause
+ * before member_add lets the other peers report that they are in a different cluster. */
+bool formation_hurries(const formation_t *self, size_t peer);
 /* Records that the peer did not respond in time. */
 void formation_miss(formation_t *self, size_t peer);
 

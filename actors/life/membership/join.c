@@ -20,6 +20,7 @@
  * the next request finds that out. */
 #define JOIN_RESPONSE_MS 2000u
 #define JOIN_PAUSE_MS 200u
+#define JOIN_HURRIED_MS 10u
 #define JOIN_REFUSED_MS 500u
 #define JOIN_LOOKUP_MS 20u
 /* A connection is replaced after this time, because the host name may resolve to another node by
@@ -103,8 +104,10 @@ static int responses_read(void *hint, uint64_t now_ms) {
         slice_t payload = {zmq_msg_data(&frame), zmq_msg_size(&frame)};
         if (!self->asked || !response_handle(self, payload, now_ms))
             continue;
+        const formation_t *formation = self->join->formation;
+        bool hurries = formation && formation_hurries(formation, self->peer);
         self->asked = false;
-        self->deadline_ms = now_ms + JOIN_PAUSE_MS;
+        self->deadline_ms = now_ms + (hurries ? JOIN_HURRIED_MS : JOIN_PAUSE_MS);
     }
     zmq_msg_close(&frame);
     return 0;
@@ -160,12 +163,16 @@ static int contact_open(contact_t *self, uint64_t now_ms) {
         reach_warn(&self->join->guard, contact_address(self));
     self->opened_ms = now_ms;
     int linger = 0, ipv6 = strchr(endpoint, '[') != NULL;
+    /* Nodes that start together open their ports within milliseconds of each other. */
+    int reconnect_ms = JOIN_HURRIED_MS, reconnect_max_ms = JOIN_PAUSE_MS;
     int64_t max = (int64_t) LIMIT_REQUEST_MAX_BYTES;
     self->socket = zmq_socket(self->join->context, ZMQ_DEALER);
     if (!self->socket)
         return DRAX_ENOMEM;
     zmq_setsockopt(self->socket, ZMQ_LINGER, &linger, sizeof linger);
     zmq_setsockopt(self->socket, ZMQ_IPV6, &ipv6, sizeof ipv6);
+    zmq_setsockopt(self->socket, ZMQ_RECONNECT_IVL, &reconnect_ms, sizeof reconnect_ms);
+    zmq_setsockopt(self->socket, ZMQ_RECONNECT_IVL_MAX, &reconnect_max_ms, sizeof reconnect_max_ms);
     zmq_setsockopt(self->socket, ZMQ_MAXMSGSIZE, &max, sizeof max);
     self->monitor = monitor_new(self->join->context, self->socket,
                                 ZMQ_EVENT_HANDSHAKE_SUCCEEDED | HANDSHAKE_FAILURES);

@@ -38,6 +38,11 @@ void election_hasten(raft_t *self) {
     self->deadline_ms = self->now_ms + raft_random(self, RAFT_SOON_MIN_MS, RAFT_SOON_MAX_MS + 1);
 }
 
+void raft_election_hasten(raft_t *self) {
+    assert(self->role != RAFT_LEADER);
+    election_hasten(self);
+}
+
 void election_terms_skip(raft_t *self) {
     uint64_t term = raft_term_skip(self->term, raft_random(self, 0, UINT64_MAX));
     become_follower(self, term < RAFT_NUMBER_MAX ? term : self->term, 0);

@@ -83,6 +83,9 @@ void raft_destroy(raft_t **self);
  * once that is durable. DRAX_EINVAL when the log is not empty, or, alone, a term is known in which
  * this node did not vote for itself. */
 int raft_bootstrap(raft_t *self, const config_t *config);
+/* Starts the next pre-vote within a few tens of milliseconds, not after the election timeout.
+ * This is always safe, because a node that has a leader refuses a pre-vote. Not for a leader. */
+void raft_election_hasten(raft_t *self);
 
 /* ---- events ---- */
 

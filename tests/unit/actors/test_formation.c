@@ -197,6 +197,62 @@ static void quorum_loss_is_logged(void **state) {
     assert_null(format_sent(f));
 }
 
+static void only_peers_without_a_cluster_are_asked_again_soon(void **state) {
+    fixture_t *f = *state;
+    unsigned hurried = 0;
+    for (unsigned i = 0; i < 100; i++) {
+        is_new(f, 1, 7, OWN, LIST);
+        hurried += formation_hurries(f->formation, 1);
+    }
+    assert_in_range(hurried, 1, 99); /* the third node may stay away for hours */
+    is_new(f, 2, 6, 0, LIST);
+    is_new(f, 1, 7, OWN, LIST);
+    assert_true(formation_hurries(f->formation, 1));
+    answers(f, 1,
+            "{\"cluster\": 44, \"node\": 7, \"peers\": \"\", \"level\": 1, \"members_index\": 9, "
+            "\"commit\": 9, \"members\": ["
+            "{\"id\": 7, \"addr\": \"b:1\", \"raft_addr\": \"b:2\", \"role\": \"voter\"}]}");
+    assert_false(formation_hurries(f->formation, 1));
+}
+
+/* Completes the FORMAT message of a node that enters a new cluster. Returns whether the node asks
+ * for pre-votes long before an election timeout has passed. */
+static bool starts_an_election_soon(fixture_t *f) {
+    const message_t *format = format_sent(f);
+    assert_non_null(format);
+    message_t opened = {.kind = MESSAGE_OPENED,
+                        .actor = ACTOR_STORAGE,
+                        .opened = {.formatted = true,
+                                   .cluster = format->format.cluster,
+                                   .node = OWN,
+                                   .first_index = 1,
+                                   .runs = calloc(1, sizeof *opened.opened.runs),
+                                   .run_count = 1}};
+    assert_int_equal(message_config_set(&opened, message_config(format)), 0);
+    raft_actor_ops.receive(f->raft, &opened, 0);
+    assert_int_equal(raft_actor_ops.turn(f->raft, 0), 0);
+    assert_int_equal(raft_actor_ops.turn(f->raft, RAFT_ELECTION_TIMEOUT_MS / 8), 0);
+    return fake_post_find(&f->post, MESSAGE_PRE_VOTE) != NULL;
+}
+
+static void an_initial_member_does_not_wait_for_a_leader(void **state) {
+    fixture_t *f = *state;
+    answers(f, 1,
+            "{\"cluster\": 44, \"node\": 7, \"peers\": \"" LIST "\", \"level\": 1, "
+            "\"members_index\": 1, \"commit\": 0, \"members\": ["
+            "{\"id\": 5, \"addr\": \"a:1\", \"raft_addr\": \"a:2\", \"role\": \"voter\"}, "
+            "{\"id\": 7, \"addr\": \"b:1\", \"raft_addr\": \"b:2\", \"role\": \"voter\"}]}");
+    assert_true(starts_an_election_soon(f));
+}
+
+static void the_node_that_bootstraps_leaves_the_election_to_the_others(void **state) {
+    fixture_t *f = *state;
+    is_new(f, 0, OWN, OWN, LIST);
+    is_new(f, 1, 7, OWN, LIST);
+    is_new(f, 2, 6, OWN, LIST);
+    assert_false(starts_an_election_soon(f));
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -207,6 +263,9 @@ int main(void) {
         T(a_late_initial_member_joins),
         T(an_uncommitted_membership_does_not_count),
         T(quorum_loss_is_logged),
+        T(only_peers_without_a_cluster_are_asked_again_soon),
+        T(an_initial_member_does_not_wait_for_a_leader),
+        T(the_node_that_bootstraps_leaves_the_election_to_the_others),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
