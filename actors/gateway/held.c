@@ -60,7 +60,7 @@ static void read_returned(gateway_actor_t *self, pending_t *pending, uint64_t to
 static void answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
     pending_t *pending = pendings_find(self->pendings, token);
     if (pending && outcome.size && pending->kind != PENDING_WRITE &&
-        self->now_ms + LIMIT_REQUEST_TIMEOUT_MS >= pending->deadline_ms + GATEWAY_LATE_MS)
+        self->now_ms >= pending_received_ms(pending) + GATEWAY_LATE_MS)
         self->served_late_ms[pending->kind == PENDING_READ] = self->now_ms;
     if (outcome.size == 0)
         read_returned(self, pending, token);

@@ -96,6 +96,11 @@ typedef struct pending {
     uint32_t older, newer; /* list by age, of all but writes; index + 1, 0 = none */
 } pending_t;
 
+/* When the gateway received the request. */
+static inline uint64_t pending_received_ms(const pending_t *self) {
+    return self->deadline_ms - LIMIT_REQUEST_TIMEOUT_MS;
+}
+
 typedef struct pendings pendings_t;
 
 /* `seed` makes tokens of another life of the gateway unlikely to be taken for ours. DRAX_ENOMEM. */

@@ -58,7 +58,7 @@ static void index_ask(gateway_actor_t *self, bool held, uint64_t now_ms) {
 /* Did the read lose its time to other reads? If it was with storage, the sign of that is that other
  * reads had to wait there too, and were served. Otherwise a retry would fail in the same way. */
 static bool read_waited(const gateway_actor_t *self, const pending_t *pending) {
-    uint64_t received_ms = pending->deadline_ms - LIMIT_REQUEST_TIMEOUT_MS;
+    uint64_t received_ms = pending_received_ms(pending);
     bool others_waited = self->served_late_ms[pending->kind == PENDING_READ] > received_ms;
     return !pending->reading || pending->delayed || (others_waited && !parks(pending->method));
 }
@@ -102,8 +102,7 @@ static void reads_take(gateway_actor_t *self, uint64_t now_ms) {
     self->gather_until_ms = 0;
     pending_t *pending;
     while ((pending = admission_next(&self->admission, self->pendings)) != NULL) {
-        uint64_t received_ms = pending->deadline_ms - LIMIT_REQUEST_TIMEOUT_MS;
-        pending->delayed = now_ms >= received_ms + GATEWAY_LATE_MS;
+        pending->delayed = now_ms >= pending_received_ms(pending) + GATEWAY_LATE_MS;
         query_add(self, pending);
     }
 }

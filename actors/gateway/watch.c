@@ -106,9 +106,8 @@ static watch_t *watch_open(gateway_actor_t *self, const pending_t *pending,
         .view = beginning->view,
         .credit = is_poll(request) ? 1 : credit,
         .heartbeat_ms = heartbeat_ms,
-        .due_ms = is_poll(request)
-                      ? gateway_wait_end(request, pending->deadline_ms - LIMIT_REQUEST_TIMEOUT_MS)
-                      : self->now_ms + heartbeat_ms};
+        .due_ms = is_poll(request) ? gateway_wait_end(request, pending_received_ms(pending))
+                                   : self->now_ms + heartbeat_ms};
     envelope_t *envelope = envelope_copy(pending->envelope);
     watch_t *watch =
         envelope ? watches_open(self->watch.table, &spec, pending->account, &envelope) : NULL;

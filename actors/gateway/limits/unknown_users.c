@@ -32,8 +32,7 @@ static void write_release(gateway_actor_t *self, pending_t *pending) {
     uint64_t token = pendings_checked(self->pendings, pending, !read);
     if (pending->lock)
         pending->lock->token = token;
-    gateway_order(self, token, payload_slice(command),
-                  pending->deadline_ms - LIMIT_REQUEST_TIMEOUT_MS);
+    gateway_order(self, token, payload_slice(command), pending_received_ms(pending));
     payload_unref(&command);
 }
 
