@@ -7,7 +7,7 @@ DIR holds load generators for the peers, `etcdload` and `zkload` (go/build.sh ma
 peer's Debian package, that peer is left out. --rows names rows of rows.py; without it all are measured but those that
 take long to set up. A row that fails or takes too long is left out, said so, and makes the exit code 1.
 --write keeps the figures in docs/performance.json, beside those of other rows that are there, and renews
-docs/PERFORMANCE.md and docs/performance.svg from all of them.
+docs/PERFORMANCE.md, docs/performance.svg and the table in README.md from all of them.
 """
 
 import argparse
@@ -22,6 +22,7 @@ import sys
 import time
 
 import kube_report
+import readme
 import report
 import soak_report
 import storage_report
@@ -111,6 +112,7 @@ def document_write(found):
     KEPT.write_text(json.dumps(found, indent=1) + "\n", encoding="utf-8")
     (DOCS / "PERFORMANCE.md").write_text(page(found), encoding="utf-8")
     (DOCS / "performance.svg").write_text(plot_svg(found), encoding="utf-8")
+    readme.PATH.write_text(readme.renewed(found), encoding="utf-8")
 
 
 def document_renew(without=()):

@@ -11,6 +11,7 @@ import xml.etree.ElementTree
 import compare
 import kernel
 import load
+import readme
 import report
 import storage_report
 from against import judged
@@ -143,6 +144,7 @@ class TestDocument(unittest.TestCase):
         found = json.loads((DOCS / "performance.json").read_text(encoding="utf-8"))
         self.assertEqual((DOCS / "PERFORMANCE.md").read_text(encoding="utf-8"), compare.page(found))
         self.assertEqual((DOCS / "performance.svg").read_text(encoding="utf-8"), plot_svg(found))
+        self.assertEqual(readme.PATH.read_text(encoding="utf-8"), readme.renewed(found))
 
 
 class Fails(Drax):

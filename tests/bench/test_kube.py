@@ -12,6 +12,7 @@ import unittest.mock
 import compare
 import kube
 import kube_report
+import readme
 import stamp
 from kube_report import ROWS
 from kube_rows import MEASURES, Round
@@ -34,6 +35,7 @@ class Copy(unittest.TestCase):
         self.results = self.folder / "results.json"
         self.patch("compare.DOCS", self.folder)
         self.patch("compare.KEPT", pathlib.Path(shutil.copy(compare.KEPT, self.folder)))
+        self.patch("readme.PATH", pathlib.Path(shutil.copy(readme.PATH, self.folder)))
         self.patch("kube_report.KEPT", self.folder / "kept.json")
 
     def patch(self, name: str, value: object) -> None:
@@ -67,6 +69,8 @@ class Publishing(Copy):
         self.assertIn(f"{row} 0.50x |", self.page())
         self.assertIn("in 2 rounds with Drax commit abc against etcd 3.5.99", self.page())
         self.assertIn("| idle: memory | 1.00 MB | 4.00 MB | 0.25x |", self.page())
+        self.assertIn(row, readme.PATH.read_text(encoding="utf-8"))
+        self.assertIn("3.5.99 in rows 1 to 3, and", readme.PATH.read_text(encoding="utf-8"))
 
     def test_only_the_rows_that_were_run_are_written(self) -> None:
         self.measure("requests", [made_up("requests", 1)], "--write")
@@ -79,6 +83,7 @@ class Publishing(Copy):
     def test_kube_apiserver_is_shown_once(self) -> None:
         self.measure("apiserver", [made_up("apiserver")], "--write")
         self.assertNotIn("kubernetes", kube_report.read(compare.KEPT))
+        self.assertEqual(readme.PATH.read_text(encoding="utf-8").count("| kube-apiserver: CPU"), 1)
 
     def test_a_trial_is_not_published(self) -> None:
         self.measure("pods", [made_up("pods")], "--scale", "0.1")
