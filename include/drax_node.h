@@ -195,6 +195,12 @@ DRAX_API int drax_node_snapshot_read(const char *file, drax_node_snapshot_t *out
                                      drax_node_pair_fn *each, void *hint, char *detail,
                                      size_t detail_size);
 
+/* Like drax_node_snapshot_read without `each`, but also sets `*cluster` to the id of the cluster
+ * that saved the file. That is 0 if etcd has written or changed the data, or if the file was saved
+ * before cluster version 3. */
+DRAX_API int drax_node_snapshot_info(const char *file, drax_node_snapshot_t *out, uint64_t *cluster,
+                                     char *detail, size_t detail_size);
+
 /* Checks the snapshot `from`, and then overwrites the file `to`, which may be the same one, with a
  * snapshot that both etcd and Drax can restore. If that fails, `to` may be incomplete. It needs
  * temporary space of the snapshot's size beside `to`. Of the options, only the log and the progress

@@ -171,8 +171,8 @@ static bool key_pass(void *hint, const saved_key_t *key) {
     return visitor->each(visitor->hint, &pair);
 }
 
-int drax_node_snapshot_read(const char *file, drax_node_snapshot_t *out, drax_node_pair_fn *each,
-                            void *hint, char *detail, size_t detail_size) {
+static int file_read(const char *file, drax_node_snapshot_t *out, uint64_t *cluster,
+                     visitor_t visitor, char *detail, size_t detail_size) {
     char scratch[DRAX_NODE_DETAIL_BYTES];
     if (detail_size == 0) {
         detail = scratch;
@@ -181,9 +181,21 @@ int drax_node_snapshot_read(const char *file, drax_node_snapshot_t *out, drax_no
     detail[0] = '\0';
     saved_t saved = {.path = file, .detail = detail, .detail_size = detail_size};
     saved_summary_t summary;
-    int rc = saved_read(&saved, &summary, each ? key_pass : NULL, &(visitor_t){each, hint});
+    int rc = saved_read(&saved, &summary, visitor.each ? key_pass : NULL, &visitor);
     *out = (drax_node_snapshot_t){summary.revision, summary.keys, summary.leases, summary.time_s};
+    *cluster = summary.cluster;
     return error_report(rc, detail, detail_size);
+}
+
+int drax_node_snapshot_read(const char *file, drax_node_snapshot_t *out, drax_node_pair_fn *each,
+                            void *hint, char *detail, size_t detail_size) {
+    uint64_t cluster;
+    return file_read(file, out, &cluster, (visitor_t){each, hint}, detail, detail_size);
+}
+
+int drax_node_snapshot_info(const char *file, drax_node_snapshot_t *out, uint64_t *cluster,
+                            char *detail, size_t detail_size) {
+    return file_read(file, out, cluster, (visitor_t){0}, detail, detail_size);
 }
 
 int drax_node_snapshot_check(const char *file, char *detail, size_t detail_size) {

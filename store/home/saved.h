@@ -60,7 +60,8 @@ int saved_check(const char *path, char *detail, size_t detail_size);
 
 typedef struct saved_summary {
     uint64_t revision, keys, leases;
-    uint64_t time_s; /* Unix time of the last change; 0 if the history does not have it */
+    uint64_t time_s;  /* Unix time of the last change; 0 if the history does not have it */
+    uint64_t cluster; /* its id; 0 if the file does not name it */
 } saved_summary_t;
 
 typedef struct saved_key {

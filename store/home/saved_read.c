@@ -27,8 +27,10 @@ typedef struct reading {
 } reading_t;
 
 static void meta_take(reading_t *self, const meta_t *meta) {
-    *self->summary =
-        (saved_summary_t){.revision = meta->revision, .keys = meta->keys, .leases = meta->leases};
+    *self->summary = (saved_summary_t){.revision = meta->revision,
+                                       .keys = meta->keys,
+                                       .leases = meta->leases,
+                                       .cluster = meta->cluster & LIMIT_INTEGER};
     self->time_ms = meta->time_ms;
 }
 

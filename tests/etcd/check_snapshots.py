@@ -53,11 +53,13 @@ class Snapshots(EtcdTestCase):
             restored.close()
 
     def test_empty_store(self) -> None:
-        cli("snapshot", "save", self.file, endpoints=self.node().addr)
+        node = self.node()
+        cli("snapshot", "save", self.file, endpoints=node.addr)
         cli("snapshot", "convert", self.file, self.file)
         self.assertEqual(data_of(RealEtcd(self, snapshot=self.file)),
                          {"revision": "1", "leases": {}, "pairs": {}})
-        self.assertEqual(cli("snapshot", "info", self.file)[0], "revision\t0\nkeys\t0\nleases\t0\n")
+        self.assertEqual(cli("snapshot", "info", self.file)[0],
+                         f"revision\t0\nkeys\t0\nleases\t0\ncluster\t{node.status()['cluster']}\n")
 
     def test_watch_from_the_last_revision(self) -> None:
         node = self.etcd_node()

@@ -75,11 +75,12 @@ const command_t commands_snapshot[] = {
      check_run},
     {"snapshot info",
      "FILE",
-     "Prints a snapshot's revision, key count and date",
+     "Prints a snapshot's revision, size, date and cluster",
      "Verifies the file, and needs no running node. Prints one field per line:\n"
-     "revision, keys, leases and date. The date is that of the last change before the\n"
-     "save, in UTC. It is left out if the file does not record it. To see the keys,\n"
-     "use export --from-snapshot FILE.\n",
+     "revision, keys, leases, date and cluster. The date is that of the last change\n"
+     "before the save, in UTC. The cluster is the id that status prints. These two are\n"
+     "left out if the file does not record them. To see the keys, use\n"
+     "export --from-snapshot FILE.\n",
      1,
      1,
      {{0}},
@@ -335,21 +336,26 @@ static int check_run(cli_t *cli) {
 static int info_run(cli_t *cli) {
     char detail[DRAX_NODE_DETAIL_BYTES], date[32] = "";
     drax_node_snapshot_t info;
+    uint64_t cluster;
     struct tm parts;
-    if (drax_node_snapshot_read(cli->arguments[0], &info, NULL, NULL, detail, sizeof detail) != 0)
+    if (drax_node_snapshot_info(cli->arguments[0], &info, &cluster, detail, sizeof detail) != 0)
         return cli_fail(EXIT_IO, "%s", detail);
     if (info.time_s && gmtime_r(&(time_t){(time_t) info.time_s}, &parts))
         (void) strftime(date, sizeof date, "%Y-%m-%dT%H:%M:%SZ", &parts);
     if (cli->output == OUTPUT_JSON) {
-        json_t *line = json_pack("{s:I, s:I, s:I, s:s*}", "revision", (json_int_t) info.revision,
-                                 "keys", (json_int_t) info.keys, "leases",
-                                 (json_int_t) info.leases, "date", date[0] ? date : NULL);
+        json_t *line =
+            json_pack("{s:I, s:I, s:I, s:s*, s:o*}", "revision", (json_int_t) info.revision, "keys",
+                      (json_int_t) info.keys, "leases", (json_int_t) info.leases, "date",
+                      date[0] ? date : NULL, "cluster",
+                      cluster ? json_integer((json_int_t) cluster) : NULL);
         return json_line_print(stdout, line) ? EXIT_OK : cli_fail(EXIT_SYSTEM, "out of memory");
     }
     printf("revision\t%" PRIu64 "\nkeys\t%" PRIu64 "\nleases\t%" PRIu64 "\n", info.revision,
            info.keys, info.leases);
     if (date[0])
         printf("date\t%s\n", date);
+    if (cluster)
+        printf("cluster\t%" PRIu64 "\n", cluster);
     return EXIT_OK;
 }
 

@@ -179,13 +179,18 @@ class Snapshots(Folder):
         file = self.saved()
         info = json.loads(cli_run("snapshot", "info", file, "-o", "json")[1])
         self.assertEqual((info["revision"], info["keys"]), (self.revision, 3))
+        self.assertEqual(info["cluster"], self.c.call("status")["cluster"])
         date = calendar.timegm(time.strptime(info["date"], "%Y-%m-%dT%H:%M:%SZ"))
         self.assertTrue(before - 1 <= date <= time.time(), info)
         self.prints(f"snapshot info {file}", "".join(f"{k}\t{v}\n" for k, v in info.items()))
 
     def test_info_without_a_date(self) -> None:
-        self.typed(f"--endpoints {self.node().addr} snapshot save {self.top}/empty")
-        self.prints(f"snapshot info {self.top}/empty", "revision\t0\nkeys\t0\nleases\t0\n")
+        node = self.node()
+        lines = f"revision\t0\nkeys\t0\nleases\t0\ncluster\t{node.status()['cluster']}\n"
+        self.typed(f"--endpoints {node.addr} snapshot save {self.top}/empty")
+        self.prints(f"snapshot info {self.top}/empty", lines)
+        self.typed(f"snapshot convert {self.top}/empty {self.top}/etcd.db")
+        self.prints(f"snapshot info {self.top}/etcd.db", lines)
 
     def test_export_equals_that_of_the_cluster(self) -> None:
         self.fill("app", "app/", "app0", "apple/b", "gone/c")
