@@ -1,4 +1,4 @@
-/* backup.c: reads the state of the daily backups for /metrics.
+/* backup.c: reads the state of the daily backups for /metrics and /api/cluster.
  *
  * The metrics must be available while the node hangs. So after a call has timed out, the scrapes
  * use the previous values for a while.

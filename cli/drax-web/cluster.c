@@ -1,5 +1,7 @@
 /* cluster.c: serves /api/cluster, the report of collector.h. The report is cached, so the members
  * are queried at most five times a second, however many browsers are open. */
+#include <time.h>
+
 #include "cli/drax-web/web.h"
 
 #define MEMBER_TIMEOUT_MS 700u
@@ -14,9 +16,20 @@ static void status_trim(json_t *holder) {
     (void) json_object_del(holder, "detail");
 }
 
+/* The host and the file of the backup are left out, for the same reason. */
+static void backups_add(web_t *self) {
+    const backups_t backups = backups_recent(self);
+    const time_t now = time(NULL);
+    (void) json_object_set_new(self->report, "backup",
+                               json_pack("{s:b,s:b}", "failed", backups_failed(&backups, now),
+                                         "overdue", backups_overdue(&backups, now)));
+}
+
 static void report_renew(web_t *self) {
     json_decref(self->report);
     self->report_error = collector_report(self->collector, MEMBER_TIMEOUT_MS, &self->report);
+    if (!self->report_error)
+        backups_add(self);
     self->report_us = stats_now_us(self->stats);
     const json_t *members = json_object_get(self->report, "members");
     status_trim(self->report);

@@ -100,6 +100,7 @@ static void note_parse(backup_note_t *self, const char *value, size_t size, long
     json_t *json = size <= NOTE_BYTES ? json_loadb(value, size, 0, NULL) : NULL;
     self->time_s = json_number_at(json, "time");
     self->exit_code = json_number_at(json, "exit");
+    self->copy = json_is_true(json_at(json, "copy"));
     word_copy(self->host, sizeof self->host, json_text_at(json, "host"));
     word_copy(self->file, sizeof self->file, json_text_at(json, "file"));
     self->flaw = self->time_s <= 0                            ? "is malformed"
@@ -155,4 +156,9 @@ bool backups_failed(const backups_t *self, long long now_s) {
     bool superseded = backup_note_valid(&self->record) && self->record.index > attempt->index;
     return backup_note_valid(attempt) && !superseded &&
            (attempt->exit_code || now_s - attempt->time_s >= ATTEMPT_LONGEST_S);
+}
+
+bool backups_overdue(const backups_t *self, long long now_s) {
+    const backup_note_t *record = &self->record;
+    return record->index && (record->flaw || (now_s - record->time_s) / 3600 >= BACKUP_OVERDUE_H);
 }

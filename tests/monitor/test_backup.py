@@ -2,15 +2,22 @@
 
 import json
 import os
+import re
+import shutil
+import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
 import kernel
-from harness import DraxTestCase, Node, cli_run, wait_until
+from harness import CLI, DraxTestCase, Node, cli_run, environment, wait_until
 from keyed import KeyedTestCase, cli, key_give
-from watched import disk, metrics, with_http
+from test_page import browser_open
+from watched import api, disk, http_addr, metrics, with_http
+
+UNIT = Path(__file__).resolve().parents[2] / "packaging/systemd/drax-backup.service"
+OLD = [f"drax-2020-01-0{day}-000000.snapshot" for day in (1, 2, 3)]
 
 
 def setUpModule() -> None:
@@ -76,6 +83,139 @@ class Backup(DraxTestCase):
         node = self.node()
         self.assertEqual(cli("backup", self.directory(), endpoints=node.addr), "")
         self.assertEqual(node.status()["revision"], 0)
+
+
+class Copy(DraxTestCase):
+    """With a COMMAND that copies each file to another place."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.first = self.node(**with_http())
+        self.first.call("put", "k", "v")
+        # A shell would not take this name for one word.
+        self.folder = Path(disk(self, "100m"), "a b; exit 3 '$(exit 4)")
+        self.folder.mkdir()
+        self.remote = Path(self.directory())
+        self.copy = ["--", "cp", "{}", str(self.remote)]
+
+    def backup(self, *words: str) -> tuple[int, str, str]:
+        code, out, err = cli_run("backup", str(self.folder), *words, endpoints=self.first.addr)
+        return code, out.decode(), err
+
+    def kept(self) -> list[str]:
+        return sorted(path.name for path in self.folder.glob("*.snapshot"))
+
+    def copies(self) -> list[str]:
+        return sorted(os.listdir(self.remote))
+
+    def failed_wait(self, failed: bool) -> None:
+        wait_until(lambda: metrics(self.first)["backup_failed"] == failed, 30, "the metric")
+        report = {"failed": failed, "overdue": False}
+        wait_until(lambda: api(http_addr(self.first), "cluster").get("backup") == report, 30)
+
+    def test_each_file_is_copied_once(self) -> None:
+        code, out, err = self.backup("--", "echo", "{}{}")
+        (name,) = self.kept()
+        file = self.folder / name
+        self.assertEqual((code, out, err), (0, f"{file}\n", f"{{}}{{}} {file}\n"))
+        self.assertEqual(self.backup("--", "false")[:2], (0, ""))
+
+    def test_a_failure_is_reported_until_the_file_is_copied(self) -> None:
+        self.assertEqual(self.backup("--", "false")[:2], (74, ""))
+        (name,) = self.kept()
+        self.failed_wait(True)
+        said = cli_run("doctor", endpoints=self.first.addr)[1].decode()
+        self.assertRegex(said, "backup: .* its copy command failed")
+
+        self.first.call("put", "k", "later")
+        code, _, err = self.backup("--", "no-such-program")
+        self.assertEqual(code, 74)
+        self.assertIn("cannot run no-such-program", err)
+        self.assertEqual(self.backup(*self.copy)[0], 0)
+        self.assertEqual((self.kept(), self.copies()), ([name], [name]))
+        self.assertEqual(cli("get", "k", endpoints=self.first.addr), "later\n")
+        self.assertIn('"v"', cli("export", "--from-snapshot", str(self.remote / name)))
+        self.failed_wait(False)
+
+    def test_the_web_ui_shows_a_failure(self) -> None:
+        self.backup("--", "false")
+        browser = browser_open(self.directory())
+        self.addCleanup(browser.quit)
+        browser.get(f"http://{http_addr(self.first)}/")
+
+        def notes() -> str:
+            return browser.execute_script("return document.getElementById('notes').textContent")
+
+        wait_until(lambda: "Backups: the last backup failed" in notes(), 60, "the note")
+        self.backup(*self.copy)
+        wait_until(lambda: "Backups" not in notes(), 60, "the end of the note")
+
+    def test_a_command_that_hangs_is_ended_with_its_children(self) -> None:
+        """backup returns only when the child has closed standard error."""
+        code, _, err = self.backup("--copy-timeout", "200ms", "--", "sh", "-c", "sleep 999 & wait")
+        self.assertEqual(code, 74)
+        self.assertIn("did not finish within --copy-timeout", err)
+        self.failed_wait(True)
+
+    def test_only_copied_files_are_pruned(self) -> None:
+        for name in OLD:
+            (self.folder / name).touch()
+        picky = ["--", "sh", "-c", 'case $1 in *2020-01-02*) exit 1; esac; cp "$1" "$0"']
+        self.assertEqual(self.backup("--keep", "1", *picky, str(self.remote))[0], 74)
+        today = self.kept()[-1]
+        self.assertEqual((self.kept(), self.copies()), ([*OLD[:2], today], [OLD[2], today]))
+        self.failed_wait(True)
+        self.assertEqual(self.backup("--keep", "1", *self.copy)[:2], (0, ""))
+        self.assertEqual(self.copies(), [*OLD, today])
+        self.assertCountEqual(os.listdir(self.folder), [today, f"{today}.copied"])
+        self.failed_wait(False)
+
+    def test_a_disk_that_is_full_of_uncopied_files_recovers(self) -> None:
+        (self.folder / OLD[0]).write_bytes(bytes(85 << 20))
+        (self.folder / OLD[1]).touch()
+        codes = [self.backup("--keep", "1", "--", "true")[0] for _ in range(2)]
+        self.assertEqual(codes, [74, 0])
+
+    def test_files_are_copied_when_the_cluster_is_gone(self) -> None:
+        self.backup("--", "false")
+        self.first.close()
+        self.assertEqual(self.backup("--timeout", "200ms", *self.copy)[0], 69)
+        self.assertEqual((self.copies(), len(self.kept())), (self.kept(), 1))
+
+    def test_a_backup_that_was_not_copied_does_not_count(self) -> None:
+        cli("backup", disk(self, "10m"), endpoints=self.first.addr)
+        self.assertEqual(self.backup(*self.copy)[0], 0)
+        self.assertEqual(len(self.copies()), 1)
+
+    def test_a_file_of_another_cluster_is_not_todays_backup(self) -> None:
+        other = self.node()
+        other.call("put", "k", "other")
+        foreign = Path(cli("backup", disk(self, "10m"), endpoints=other.addr).strip())
+        shutil.copy(foreign, self.folder / re.sub(r"\d{6}", "000000", foreign.name))
+        file = self.backup(*self.copy)[1].rstrip("\n")
+        info = json.loads(cli("snapshot", "info", file, "-o", "json"))
+        self.assertEqual(info["cluster"], self.first.status()["cluster"])
+
+    def test_bad_command_lines(self) -> None:
+        for words in ["14"], ["--"], ["--copy-timeout", "1m"], ["x", "--", "true"]:
+            self.assertEqual((self.backup(*words)[0], self.kept()), (64, []), words)
+
+    def unit_run(self, **variables: str) -> int:
+        """Runs the unit's command with its variables, but without its sandbox."""
+        text = UNIT.read_text().replace("\\\n", " ")
+        (script,) = re.findall(r"^ExecStart=/bin/sh -ec '(.*)'$", text, re.M)
+        script = script.replace("$$", "$").replace("/usr/bin/drax-cli", CLI)
+        words = " ".join(re.findall("^Environment=(.*)", text, re.M)).split()
+        given = dict(word.split("=") for word in words) | variables
+        given |= {"DIRECTORY": str(self.folder), "DRAX_ENDPOINTS": self.first.addr}
+        return subprocess.run(["sh", "-ec", script], env=environment(given), timeout=60).returncode
+
+    def test_the_unit(self) -> None:
+        self.assertEqual((self.unit_run(), len(self.kept())), (0, 1))
+        day_pass(self.first)
+        self.assertEqual(self.unit_run(COPY='false "$1" | cat'), 74)
+        self.assertEqual(self.unit_run(COPY='cp "$1" "$TO"', TO=str(self.remote)), 0)
+        self.assertEqual(self.copies(), self.kept())
 
 
 class Watched(KeyedTestCase):

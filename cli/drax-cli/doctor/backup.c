@@ -3,33 +3,36 @@
 
 #include "cli/drax-cli/doctor/doctor.h"
 
-#define OVERDUE_H 36
 #define CHECK_LOG "Check journalctl -u drax-backup for the cause"
 #define BACKUP_NOW "To make a backup now, run drax-cli backup DIR"
+#define COPY_NOW "To try again now, run systemctl start drax-backup on that machine"
 
 static void attempt_judge(doctor_t *self, const backups_t *backups) {
     const backup_note_t *attempt = &backups->attempt;
     char outcome[64] = "has not finished";
     if (!backups_failed(backups, self->now_s))
         return;
-    if (attempt->exit_code)
+    if (attempt->copy)
+        snprintf(outcome, sizeof outcome, "failed, because its copy command failed");
+    else if (attempt->exit_code)
         snprintf(outcome, sizeof outcome, "failed with exit code %lld", attempt->exit_code);
     long long ago_s = self->now_s > attempt->time_s ? self->now_s - attempt->time_s : 0;
     json_t *finding =
         doctor_find(self, "backup", NULL,
                     "the backup that was started %lld minutes ago (%s on %s) %s. " CHECK_LOG,
                     ago_s / 60, attempt->file, attempt->host, outcome);
-    doctor_advise_change(self, finding, BACKUP_NOW);
+    doctor_advise_change(self, finding, "%s", attempt->copy ? COPY_NOW : BACKUP_NOW);
 }
 
-static void record_judge(doctor_t *self, const backup_note_t *record) {
+static void record_judge(doctor_t *self, const backups_t *backups) {
+    const backup_note_t *record = &backups->record;
     json_t *finding = NULL;
     if (record->flaw)
         finding =
             doctor_find(self, "backup", NULL,
                         "no backup of this cluster is known, because the key " BACKUP_RECORD " %s",
                         record->flaw);
-    else if (record->index && (self->now_s - record->time_s) / 3600 >= OVERDUE_H)
+    else if (backups_overdue(backups, self->now_s))
         finding = doctor_find(self, "backup", NULL,
                               "the last backup is %lld hours old (%s on %s). " CHECK_LOG,
                               (self->now_s - record->time_s) / 3600, record->file, record->host);
@@ -38,5 +41,5 @@ static void record_judge(doctor_t *self, const backup_note_t *record) {
 
 void doctor_backups_judge(doctor_t *self, const backups_t *backups) {
     attempt_judge(self, backups);
-    record_judge(self, &backups->record);
+    record_judge(self, backups);
 }

@@ -7,13 +7,14 @@ import { plotsAdd } from "./plots.js";
 import { count, duration, size } from "./text.js";
 
 /**
- * As in docs/PROTOCOL.md and cli/status/collector.h.
+ * As in docs/reference/PROTOCOL.md and cli/status/collector.h.
  * @typedef {{running: boolean, connections: number}} Etcd
  * @typedef {Record<string, number> & {unreached: number[], etcd?: Etcd}} Vitals
  * @typedef {{addr: string, role: string, leader: number?, term: number, revision: number,
  *   commit: number, applied: number, version: string, node: number, no_space: boolean,
  *   problem?: string, warning?: string, vitals?: Vitals}} Status
  * @typedef {{id: number, role: string, addr: string, status?: Status, error?: string}} Member
+ * @typedef {{failed: boolean, overdue: boolean}} Backup
  */
 
 const PAUSE_MS = 400;
@@ -29,8 +30,8 @@ export async function clusterFollow() {
   }
 }
 
-/** @param {{failure?: string, status: Status, members: Member[]}} report */
-function show({ failure, status, members }) {
+/** @param {{failure?: string, status: Status, members: Member[], backup?: Backup}} report */
+function show({ failure, status, members, backup }) {
   byId("live").classList.toggle("old", Boolean(failure));
   if (failure) {
     verdictShow("bad", "This node is not responding",
@@ -44,7 +45,7 @@ function show({ failure, status, members }) {
   const best = leader?.status ?? status;
   verdictShow(...verdict(members, leader));
   patch(byId("here"), `connected to ${status.addr}`);
-  patch(byId("notes"), ...members.flatMap(notes));
+  patch(byId("notes"), ...members.flatMap(notes), ...backupNotes(backup));
   patch(byId("facts"), ...facts({
     Keys: best.vitals ? count(best.vitals.keys) : "–",
     Revision: count(best.revision),
@@ -91,7 +92,19 @@ function notes({ addr, status }) {
   const etcd = status?.vitals?.etcd?.running === false && "its etcd API is down";
   return [status?.problem, status?.no_space && "its disk is full", etcd, status?.warning]
     .filter(Boolean)
-    .map((text) => html("li", { class: "card" }, html("strong", {}, addr), `: ${text}`));
+    .map((text) => note(addr, String(text)));
+}
+
+/** @param {Backup} [backup] */
+function backupNotes(backup) {
+  const problem = backup?.failed ? "the last backup failed"
+    : backup?.overdue && "no backup is known from the last 36 hours";
+  return problem ? [note("Backups", `${problem}. Run drax-cli doctor for advice.`)] : [];
+}
+
+/** @param {string} subject @param {string} text */
+function note(subject, text) {
+  return html("li", { class: "card" }, html("strong", {}, subject), `: ${text}`);
 }
 
 /** @param {Member} member @param {number} commit */

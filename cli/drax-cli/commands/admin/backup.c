@@ -1,13 +1,15 @@
 /* backup.c: saves one snapshot per day, no matter how many machines run the command or how often.
  *
  *   check for today's backup -> lock -> check again -> note the attempt -> save, verify, sync
- *   -> record -> prune
+ *   -> copy -> record -> copy older files -> prune
+ *
+ * To copy a file is to pass it to the operator's COMMAND. An empty FILE.copied marks its success.
  *
  * Invariants
- *  1. The record names only a file that was complete and synced. If a process dies before it writes
- *     the record, the next run saves that day's backup.
- *  2. Only files that match this command's naming pattern are removed, and never the one that was
- *     just saved.
+ *  1. The record names only a file that was complete, synced and, with a COMMAND, copied. If a
+ *     process dies before it writes the record, the next run makes that day's backup.
+ *  2. Only files that match this command's naming pattern are removed, and never today's. A run
+ *     with a COMMAND removes no backup that has not been copied.
  *  3. Nothing that an untrusted user writes to the keys of backups.h prevents a day's backup, or
  *     displaces the backups of earlier days.
  */
@@ -24,13 +26,18 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "broker/base/clock.h"
+#include "broker/base/minmax.h"
 #include "cli/drax-cli/cli.h"
+#include "cli/drax-cli/commands/admin/backup_copy.h"
 #include "cli/drax-cli/text/json.h"
 #include "cli/status/backups.h"
 #include "cli/status/collector.h"
+#include "drax_node.h"
 
 #define LOCK_TTL_MS 120000u
 #define KEEP_DEFAULT 14u
+#define COPY_TIMEOUT_DEFAULT_MS 1800000u /* less than TimeoutStartSec in drax-backup.service */
 #define SPARED_PERCENT 20u
 #define DAY_S 86400
 /* The time is in UTC, so that the names sort by age. */
@@ -38,31 +45,47 @@
 #define NAME_DAY_BYTES (sizeof "drax-2000-01-01" - 1)
 #define NN "[0-9][0-9]"
 #define NAME_PATTERN "drax-" NN NN "-" NN "-" NN "-" NN NN NN ".snapshot"
+#define MARK_SUFFIX ".copied"
+
+enum { OPTION_KEEP, OPTION_COPY_TIMEOUT };
 
 static int backup_run(cli_t *cli);
 
 const command_t commands_backup[] = {
     {"backup",
-     "DIR [--keep N]",
+     "DIR [--keep N] [--copy-timeout DURATION] [-- COMMAND...]",
      "Saves today's backup, unless it already exists",
      "Run this from a timer on every node. One of the nodes saves the backup for the\n"
      "day (UTC), verifies it, and prints its file name. The command never writes into\n"
      "the last 20% of a disk. The location of the latest backup is stored in the "
      "key\n" BACKUP_RECORD ". drax-cli doctor and the metrics report a backup that fails.\n"
      "\n"
-     "  --keep N   number of backups to keep in DIR; older ones are removed\n"
-     "             (default 14)\n",
+     "COMMAND copies a backup to another place, for example: -- scp {} vault:drax/\n"
+     "It runs without a shell. The file's path replaces the argument {}, or else is\n"
+     "appended. If COMMAND fails, the backup fails with exit code 74. Every run copies\n"
+     "the backups in DIR that have not been copied yet, and removes none of those.\n"
+     "\n"
+     "  --keep N                  number of backups to keep in DIR; older ones are\n"
+     "                            removed (default 14)\n"
+     "  --copy-timeout DURATION   time limit for all copies of one run (default 30m)\n",
      1,
-     1,
-     {{"keep", FLAG_NUMBER}},
+     SIZE_MAX,
+     {[OPTION_KEEP] = {"keep", FLAG_NUMBER},
+      [OPTION_COPY_TIMEOUT] = {"copy-timeout", FLAG_DURATION}},
      backup_run},
     {0}};
 
 typedef struct backup {
     cli_t *cli;
     uint64_t keep;
-    long long cluster;
+    const char *const *command; /* NULL: none */
+    uint64_t copy_left_ms;
+    long long cluster; /* 0 if nothing may be written to it */
     backups_t notes;
+    char today[NAME_MAX + 1]; /* the name of today's newest backup in `folder`, or empty */
+    /* What has happened in this run: */
+    bool saved, copied, copy_failed;
+    bool yielded; /* to another process, which holds the lock */
     char host[HOST_NAME_MAX + 1];
     char folder[PATH_MAX];
 } backup_t;
@@ -75,6 +98,10 @@ static int is_backup(const struct dirent *entry) {
 
 static int is_unfinished(const struct dirent *entry) {
     return fnmatch(NAME_PATTERN "*.part", entry->d_name, 0) == 0;
+}
+
+static int is_mark(const struct dirent *entry) {
+    return fnmatch(NAME_PATTERN MARK_SUFFIX, entry->d_name, 0) == 0;
 }
 
 typedef struct listing {
@@ -102,25 +129,35 @@ static bool same_day(const char *name, const char *other) {
     return strncmp(name, other, NAME_DAY_BYTES) == 0;
 }
 
-static bool folder_has_today(const backup_t *self) {
+static void today_find(backup_t *self) {
     char name[NAME_MAX];
-    bool found = false;
     listing_t files = listing_read(self, is_backup);
     name_format(name, time(NULL));
+    self->today[0] = '\0';
     for (int i = 0; i < files.count; i++)
-        found = found || same_day(files.entries[i]->d_name, name);
+        if (same_day(files.entries[i]->d_name, name))
+            snprintf(self->today, sizeof self->today, "%s", files.entries[i]->d_name);
     listing_free(&files);
-    return found;
 }
 
 typedef struct path {
-    char text[PATH_MAX + NAME_MAX + 2];
+    char text[PATH_MAX + NAME_MAX + 1 + sizeof MARK_SUFFIX];
 } path_t;
 
 static path_t path_of(const backup_t *self, const char *name) {
     path_t path;
     snprintf(path.text, sizeof path.text, "%s/%s", self->folder, name);
     return path;
+}
+
+static path_t mark_of(const backup_t *self, const char *name) {
+    path_t path;
+    snprintf(path.text, sizeof path.text, "%s/%s" MARK_SUFFIX, self->folder, name);
+    return path;
+}
+
+static bool copy_due(const backup_t *self, const char *name) {
+    return self->command && access(mark_of(self, name).text, F_OK) != 0;
 }
 
 static int file_remove(const char *path) {
@@ -143,9 +180,21 @@ static void unfinished_remove(const backup_t *self) {
     listing_free(&files);
 }
 
-/* Removes the oldest backups beyond --keep, except `spared`. Backups that are not the first of
- * their day go before all others, so that repeated backups cannot displace earlier days. */
-static int backups_prune(const backup_t *self, const char *spared) {
+/* Removes the marks of backups that no longer exist. */
+static void marks_prune(const backup_t *self) {
+    listing_t marks = listing_read(self, is_mark);
+    for (int i = 0; i < marks.count; i++) {
+        path_t mark = path_of(self, marks.entries[i]->d_name), file = mark;
+        file.text[strlen(file.text) - strlen(MARK_SUFFIX)] = '\0';
+        if (access(file.text, F_OK) != 0 && errno == ENOENT)
+            (void) file_remove(mark.text);
+    }
+    listing_free(&marks);
+}
+
+/* Removes the oldest backups beyond --keep. Backups that are not the first of their day go before
+ * all others, so that repeated backups cannot displace earlier days. */
+static int backups_prune(const backup_t *self) {
     listing_t files = listing_read(self, is_backup);
     if (files.count < 0)
         return cli_fail(EXIT_IO, "%s: %s", self->folder, strerror(errno));
@@ -155,12 +204,51 @@ static int backups_prune(const backup_t *self, const char *spared) {
         for (int i = 0; i < files.count && left > self->keep; i++) {
             const char *name = files.entries[i]->d_name;
             bool repeated = i > 0 && same_day(name, files.entries[i - 1]->d_name);
-            if (repeated != (pass == 0) || strcmp(name, spared) == 0)
+            if (repeated != (pass == 0) || strcmp(name, self->today) == 0 || copy_due(self, name))
                 continue;
             assert(is_backup(files.entries[i]));
             left--;
             code = file_remove(path_of(self, name).text) == EXIT_OK ? code : EXIT_IO;
         }
+    }
+    listing_free(&files);
+    marks_prune(self);
+    return code;
+}
+
+/* ---- copying ---- */
+
+static int file_copy(backup_t *self, const char *name) {
+    const uint64_t deadline_ms = clock_now_ms() + self->copy_left_ms;
+    int code = backup_copy(self->cli->drax, self->command, path_of(self, name).text, deadline_ms);
+    const uint64_t now_ms = clock_now_ms();
+    self->copy_left_ms = deadline_ms > now_ms ? deadline_ms - now_ms : 0;
+    self->copy_failed = code != EXIT_OK;
+    if (self->copy_failed)
+        return code;
+    self->copied = true;
+    /* The mark is not synced, because without it the file is only copied again. */
+    const path_t mark = mark_of(self, name);
+    int fd = open(mark.text, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return cli_fail(EXIT_IO, "cannot write %s: %s", mark.text, strerror(errno));
+    (void) close(fd);
+    return EXIT_OK;
+}
+
+/* Copies what is left from earlier runs, newest first, until a copy fails. */
+static int backlog_copy(backup_t *self) {
+    listing_t files = listing_read(self, is_backup);
+    int code = EXIT_OK;
+    for (int i = files.count - 1; i >= 0 && code == EXIT_OK; i--) {
+        const char *name = files.entries[i]->d_name;
+        const path_t file = path_of(self, name);
+        if (!copy_due(self, name))
+            continue;
+        if (access(file.text, R_OK) == 0)
+            code = file_copy(self, name);
+        else /* for example, root has saved it */
+            cli_fail(EXIT_OK, "warning: cannot copy %s: %s", file.text, strerror(errno));
     }
     listing_free(&files);
     return code;
@@ -170,10 +258,11 @@ static int backups_prune(const backup_t *self, const char *spared) {
 
 /* The text of a note with the number `name`, which is left out if NULL. NULL: out of memory. */
 static char *note_format(const backup_t *self, time_t at, const char *file, const char *name,
-                         json_int_t number) {
-    json_t *note = json_pack("{s:I,s:o,s:o,s:I}", "time", (json_int_t) at, "host",
+                         json_int_t number, bool copy) {
+    json_t *note = json_pack("{s:I,s:o,s:o,s:I,s:o*}", "time", (json_int_t) at, "host",
                              json_from_bytes(self->host, strlen(self->host)), "file",
-                             json_from_bytes(file, strlen(file)), "cluster", self->cluster);
+                             json_from_bytes(file, strlen(file)), "cluster", self->cluster, "copy",
+                             copy ? json_true() : NULL);
     bool whole = note && (!name || json_object_set_new(note, name, json_integer(number)) == 0);
     char *text = whole ? json_dumps(note, 0) : NULL;
     json_decref(note);
@@ -188,7 +277,8 @@ static int note_put(const backup_t *self, const char *key, const char *text) {
 /* Notes that an attempt has failed with `code`, or with EXIT_OK that it begins. The backup does not
  * depend on this note, so an error is ignored. */
 static void attempt_note(const backup_t *self, time_t began, int code) {
-    char *text = note_format(self, began, self->folder, code ? "exit" : NULL, code);
+    char *text =
+        note_format(self, began, self->folder, code ? "exit" : NULL, code, self->copy_failed);
     (void) note_put(self, BACKUP_ATTEMPT, text);
     free(text);
 }
@@ -198,7 +288,7 @@ static void attempt_clear(const backup_t *self) {
 }
 
 static int record_write(const backup_t *self, time_t now, const char *file, uint64_t revision) {
-    char *text = note_format(self, now, file, "revision", (json_int_t) revision);
+    char *text = note_format(self, now, file, "revision", (json_int_t) revision, self->copied);
     int error = note_put(self, BACKUP_RECORD, text), code = EXIT_OK;
     if (error == 0) {
         puts(self->cli->output == OUTPUT_JSON ? text : file);
@@ -213,20 +303,21 @@ static int record_write(const backup_t *self, time_t now, const char *file, uint
 }
 
 /* Whether today's backup is still needed. If not, or after an error, prints the reason and sets
- * `*code` to the exit code. A record whose writer is unknown needs a file here to confirm it. */
+ * `*code` to the exit code. A record whose writer is unknown needs a file here to confirm it, and
+ * with a COMMAND, only a backup that was copied counts. */
 static bool backup_due(backup_t *self, int *code) {
-    const backup_note_t *record = &self->notes.record, *attempt = &self->notes.attempt;
+    const backup_note_t *record = &self->notes.record;
     time_t now = time(NULL);
     int error = backups_read(&self->notes, self->cli->drax, self->cluster, now, false);
     if (error != 0) {
         *code = cli_call_fail(self->cli, error);
         return false;
     }
+    today_find(self);
     if (!backup_note_valid(record) || record->time_s / DAY_S != now / DAY_S ||
-        (record->writer != BACKUP_WRITER_TRUSTED && !folder_has_today(self)))
+        (record->writer != BACKUP_WRITER_TRUSTED && !self->today[0]) ||
+        (self->command && !record->copy))
         return true;
-    if (attempt->exit_code && strcmp(attempt->host, self->host) == 0)
-        attempt_clear(self); /* this machine works again */
     *code =
         cli_fail(EXIT_OK, "today's backup already exists: %s on %s", record->file, record->host);
     return false;
@@ -246,24 +337,46 @@ static bool lock_holder_trusted(const backup_t *self) {
 
 /* ---- the command ---- */
 
-static int backup_make(const backup_t *self) {
-    assert(self->keep >= 1);
+/* Whether an earlier run has saved today's backup of this cluster, but has not copied it. Using
+ * that file again keeps a failing COMMAND from adding a file to the disk every hour. */
+static bool today_reuse(const backup_t *self, time_t *at, uint64_t *revision) {
+    drax_node_snapshot_t info;
+    uint64_t cluster;
+    struct tm parts = {0};
+    if (!self->today[0] || !copy_due(self, self->today) ||
+        !strptime(self->today, NAME_FORMAT, &parts) || timegm(&parts) > *at ||
+        drax_node_snapshot_info(path_of(self, self->today).text, &info, &cluster, NULL, 0) != 0 ||
+        (cluster && cluster != (uint64_t) self->cluster))
+        return false;
+    *at = timegm(&parts);
+    *revision = info.revision;
+    return true;
+}
+
+static int today_save(backup_t *self, time_t now, uint64_t *revision) {
     char name[NAME_MAX];
-    uint64_t revision;
-    time_t now = time(NULL);
     name_format(name, now);
-    const path_t file = path_of(self, name);
+    (void) unlink(mark_of(self, name).text); /* of a backup from the same second */
+    int code = cli_snapshot_save(self->cli, path_of(self, name).text, SPARED_PERCENT, revision);
+    self->saved = code == EXIT_OK;
+    if (self->saved)
+        snprintf(self->today, sizeof self->today, "%s", name);
+    return code;
+}
+
+static int backup_make(backup_t *self) {
+    uint64_t revision;
+    time_t at = time(NULL);
     unfinished_remove(self);
     /* An earlier attempt stays, so that a failure is reported until a backup succeeds. */
     if (!backup_note_valid(&self->notes.attempt) ||
         self->notes.attempt.index < self->notes.record.index)
-        attempt_note(self, now, EXIT_OK);
-    int code = cli_snapshot_save(self->cli, file.text, SPARED_PERCENT, &revision);
-    if (code != EXIT_OK)
-        return code;
-    code = record_write(self, now, file.text, revision);
-    int pruned = backups_prune(self, name);
-    return code == EXIT_OK ? pruned : code;
+        attempt_note(self, at, EXIT_OK);
+    int code = today_reuse(self, &at, &revision) ? EXIT_OK : today_save(self, at, &revision);
+    if (code == EXIT_OK && self->command)
+        code = file_copy(self, self->today);
+    return code == EXIT_OK ? record_write(self, at, path_of(self, self->today).text, revision)
+                           : code;
 }
 
 static int backup_lock_and_make(backup_t *self) {
@@ -274,7 +387,8 @@ static int backup_lock_and_make(backup_t *self) {
     if (error == 0)
         error = drax_lock_take(lock, 0);
     /* The lock only avoids duplicate work, so no failure to get it prevents the backup. */
-    if (error == DRAX_ERR_CANNOT_LOCK && lock_holder_trusted(self))
+    self->yielded = error == DRAX_ERR_CANNOT_LOCK && lock_holder_trusted(self);
+    if (self->yielded)
         code = cli_fail(EXIT_OK, "another process is saving today's backup");
     else if (backup_due(self, &code))
         code = backup_make(self);
@@ -293,28 +407,75 @@ static int folder_open(backup_t *self, const char *folder) {
     return code;
 }
 
-static int backup_run(cli_t *cli) {
-    backup_t self = {.cli = cli, .keep = cli->given[0] ? cli->number[0] : KEEP_DEFAULT};
-    time_t began = time(NULL);
+/* Sets `cluster`, or prints why there can be no backup now. */
+static int cluster_find(backup_t *self) {
     json_t *status;
-    if (self.keep == 0)
-        return cli_fail(EXIT_USAGE, "--keep must be at least 1");
-    (void) gethostname(self.host, sizeof self.host - 1);
-    int code = folder_open(&self, cli->arguments[0]), error = status_read(cli->drax, &status);
+    int error = status_read(self->cli->drax, &status);
     if (error != 0)
-        return code == EXIT_OK ? cli_call_fail(cli, error) : code;
-    self.cluster = json_number_at(status, "cluster");
-    bool unused =
-        !json_number_at(status, "revision") && json_array_size(json_at(status, "members")) == 1;
+        return cli_call_fail(self->cli, error);
+    /* Write nothing to an unused node, because only such a node can still join another cluster. */
+    if (json_number_at(status, "revision") || json_array_size(json_at(status, "members")) != 1)
+        self->cluster = json_number_at(status, "cluster");
+    else
+        cli_fail(EXIT_OK, "there is nothing to back up, because no key has been written yet");
     json_decref(status);
-    if (unused) /* write nothing, because only an unused node can still join another cluster */
-        return code != EXIT_OK
-                   ? code
-                   : cli_fail(EXIT_OK,
-                              "there is nothing to back up, because no key has been written yet");
-    if (code == EXIT_OK && backup_due(&self, &code))
-        code = backup_lock_and_make(&self);
+    return EXIT_OK;
+}
+
+static int first_failure(int code, int next) {
+    return code != EXIT_OK ? code : next;
+}
+
+/* Also follows a failure to save, because the cluster may be gone, or the disk may be full of
+ * backups that wait for their copy. */
+static int folder_finish(backup_t *self) {
+    assert(self->keep >= 1);
+    int code = self->command && !self->copy_failed && !self->yielded ? backlog_copy(self) : EXIT_OK;
+    return self->saved || self->copied ? first_failure(code, backups_prune(self)) : code;
+}
+
+static void outcome_note(const backup_t *self, time_t began, int code) {
+    const backup_note_t *attempt = &self->notes.attempt;
+    /* A pod has a new host name in every run, so a copy that succeeds also counts as a recovery. */
+    bool recovered = strcmp(attempt->host, self->host) == 0 || (attempt->copy && self->copied);
     if (code != EXIT_OK)
-        attempt_note(&self, began, code);
+        attempt_note(self, began, code);
+    else if (attempt->exit_code && recovered && !self->yielded)
+        attempt_clear(self);
+}
+
+static int arguments_take(backup_t *self) {
+    const cli_t *cli = self->cli;
+    bool timed = cli->given[OPTION_COPY_TIMEOUT];
+    self->keep = cli->given[OPTION_KEEP] ? cli->number[OPTION_KEEP] : KEEP_DEFAULT;
+    self->command = cli->argument_count > 1 ? cli->arguments + 1 : NULL;
+    self->copy_left_ms =
+        timed ? MIN_OF(cli->number[OPTION_COPY_TIMEOUT], INT64_MAX) : COPY_TIMEOUT_DEFAULT_MS;
+    if (self->keep == 0)
+        return cli_fail(EXIT_USAGE, "--keep must be at least 1");
+    if (self->command && (!cli->dashes || cli->before_dashes != 1))
+        return cli_fail(EXIT_USAGE, "too many arguments; a COMMAND goes after DIR and --");
+    /* For example, a script has expanded a variable that is not set. */
+    if (!self->command && (timed || (cli->dashes && cli->before_dashes == 1)))
+        return cli_fail(EXIT_USAGE, "the COMMAND that copies the backup is missing after --");
+    return EXIT_OK;
+}
+
+static int backup_run(cli_t *cli) {
+    backup_t self = {.cli = cli};
+    time_t began = time(NULL);
+    int code = arguments_take(&self);
+    if (code != EXIT_OK)
+        return code;
+    (void) gethostname(self.host, sizeof self.host - 1);
+    int opened = folder_open(&self, cli->arguments[0]);
+    today_find(&self);
+    code = first_failure(opened, cluster_find(&self));
+    if (code == EXIT_OK && self.cluster && backup_due(&self, &code))
+        code = backup_lock_and_make(&self);
+    if (opened == EXIT_OK)
+        code = first_failure(code, folder_finish(&self));
+    if (self.cluster)
+        outcome_note(&self, began, code);
     return code;
 }
