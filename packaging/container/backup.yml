@@ -1,5 +1,5 @@
 # A daily backup of the cluster in statefulset.yml. It needs the Secret "drax-backup". See
-# docs/CONTAINERS.md.
+# docs/reference/CONTAINERS.md.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata: {name: drax-backups}

@@ -1,4 +1,4 @@
-# Three Drax nodes on one machine, for development. See docs/CONTAINERS.md. In this directory:
+# Three Drax nodes on one machine, for development. See docs/reference/CONTAINERS.md. In this directory:
 #
 #   docker compose run --rm --entrypoint drax-cli drax1 key new /etc/drax/drax.key
 #   docker compose up --wait

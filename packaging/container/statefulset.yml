@@ -1,4 +1,4 @@
-# Three Drax nodes in Kubernetes. They need the Secret "drax". See docs/CONTAINERS.md.
+# Three Drax nodes in Kubernetes. They need the Secret "drax". See docs/reference/CONTAINERS.md.
 apiVersion: v1
 kind: Service
 metadata: {name: drax}

@@ -43,7 +43,7 @@ def wait_for(condition: Callable[[], object], what: str) -> None:
 
 def documented(command: str) -> list[str]:
     """The words of a command, which must be in the manual."""
-    pages = (TOP / "docs/INSTALL.md", TOP / "docs/CONTAINERS.md")
+    pages = (TOP / "docs/reference/INSTALL.md", TOP / "docs/reference/CONTAINERS.md")
     assert any(command in page.read_text() for page in pages), f"not in the manual: {command}"
     return command.split()
 
