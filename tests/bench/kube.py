@@ -33,8 +33,10 @@ from kube_rows import MEASURES, STORES, Round
 from measure import medians
 from peers import Etcd
 from rows import Row
+from wire import NoAnswer, RpcError
 
 RESULTS = pathlib.Path(__file__).resolve().parents[2] / "build/bench-kubernetes.json"
+FAILURES = AssertionError, OSError, NoAnswer, RpcError, compare.TooLong, subprocess.SubprocessError
 
 
 def arguments_parse(argv: list[str]) -> argparse.Namespace:
@@ -96,7 +98,7 @@ def measure(rows: list[Row], arguments: argparse.Namespace) -> tuple[Found, bool
                 kube_report.update(arguments.results, found)
                 took_s = time.monotonic() - begin
                 print(f"{row.name}: saved round {len(rounds)} ({took_s:.0f} s)", file=sys.stderr)
-        except (AssertionError, OSError, compare.TooLong, subprocess.SubprocessError) as problem:
+        except FAILURES as problem:
             print(f"{row.name}: failed: {problem!r}", file=sys.stderr)
             complete = False
     return found, complete

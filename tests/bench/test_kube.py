@@ -16,6 +16,7 @@ import readme
 import stamp
 from kube_report import ROWS
 from kube_rows import MEASURES, Round
+from wire import NoAnswer
 
 SETTING = {"date": "2000-01-01", "machine": "a machine", "commit": "abc", "peers": "etcd 3.5.99"}
 
@@ -71,6 +72,15 @@ class Publishing(Copy):
         self.assertIn("| idle: memory | 1.00 MB | 4.00 MB | 0.25x |", self.page())
         self.assertIn(row, readme.PATH.read_text(encoding="utf-8"))
         self.assertIn("3.5.99 in rows 1 to 3, and", readme.PATH.read_text(encoding="utf-8"))
+
+    def test_a_row_that_fails_does_not_end_the_run(self) -> None:
+        measures = {
+            "pods": unittest.mock.Mock(side_effect=NoAnswer),
+            "idle": unittest.mock.Mock(return_value=made_up("idle")),
+        }
+        with unittest.mock.patch.dict(MEASURES, measures):
+            self.assertEqual(self.main("--rows", "pods,idle"), 1)
+        self.assertEqual(list(kube_report.read(self.results)), ["idle"])
 
     def test_only_the_rows_that_were_run_are_written(self) -> None:
         self.measure("requests", [made_up("requests", 1)], "--write")
