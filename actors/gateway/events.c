@@ -323,6 +323,18 @@ static void pairs_take(gateway_actor_t *self, watch_t *watch, const past_answer_
     gateway_watch_ask(self, watch);
 }
 
+/* A read error may pass, and damage is repaired from the log or from a peer. So the watch asks
+ * again. But a node that is alone may never recover, and then its client has to begin anew. */
+static bool unreadable_wait(gateway_actor_t *self, watch_t *watch) {
+    if (!watch->give_up_ms)
+        watch->give_up_ms = self->now_ms + GATEWAY_UNREADABLE_MS;
+    if (self->now_ms >= watch->give_up_ms)
+        return false;
+    watch->share->ask_ms = self->now_ms + GATEWAY_NO_ROOM_MS;
+    gateway_watch_ask(self, watch);
+    return true;
+}
+
 static void past_take(gateway_actor_t *self, watch_t *watch, const past_answer_t *answer) {
     watch->asked = false;
     if (answer->denied.size && watch->envelope->sender.kind == SENDER_ANYBODY) {
@@ -333,6 +345,9 @@ static void past_take(gateway_actor_t *self, watch_t *watch, const past_answer_t
         denied_tell(self, watch, answer->denied);
         return;
     }
+    if (answer->unreadable && unreadable_wait(self, watch))
+        return;
+    watch->give_up_ms = 0;
     if (answer->compacted) {
         compacted_tell(self, watch, answer->compacted);
         return;

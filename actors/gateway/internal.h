@@ -69,6 +69,8 @@
 #define GATEWAY_QUESTIONS 32u
 /* A user's watches pause so long when there is no room for what they are told. */
 #define GATEWAY_NO_ROOM_MS 50u
+/* A watch waits so long for history that storage cannot read, and then ends as compacted. */
+#define GATEWAY_UNREADABLE_MS 30000u
 /* Up to this size, what is sent to a client or comes with a request counts as small. */
 #define GATEWAY_SMALL_BYTES 512u
 /* Without watches, changes are still wanted for this long: pollers come back. */

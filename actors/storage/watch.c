@@ -159,6 +159,7 @@ static int changes_find(storage_actor_t *self, const past_question_t *question,
     }
     if (rc) {
         out->compacted = state_revision(self->state) + 1;
+        out->unreadable = true;
         return storage_read_failed(self, rc, NULL);
     }
     out->next = page.next;

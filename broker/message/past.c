@@ -59,10 +59,11 @@ void past_answer_write(buffer_t *out, const past_answer_t *answer) {
         pack_key(out, answer->denied.data, answer->denied.size);
         return;
     }
-    pack_array(out, 4);
+    pack_array(out, 5);
     pack_uint(out, answer->compacted);
     pack_uint(out, answer->next);
     pack_bool(out, answer->more);
+    pack_bool(out, answer->unreadable);
     pack_array(out, answer->count);
     buffer_append(out, answer->events.data, answer->events.size);
 }
@@ -73,10 +74,11 @@ int past_answer_read(past_answer_t *out, slice_t bytes) {
     if (out->denied.size)
         return 0;
     in = unpack_begin(bytes);
-    unpack_arity(&in, 4);
+    unpack_arity(&in, 5);
     out->compacted = unpack_uint(&in, LIMIT_INTEGER);
     out->next = unpack_uint(&in, LIMIT_INTEGER);
     out->more = unpack_bool(&in);
+    out->unreadable = unpack_bool(&in);
     out->count = unpack_array(&in, SIZE_MAX);
     out->events = in.rest;
     return in.code;

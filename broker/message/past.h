@@ -1,13 +1,15 @@
 /* past.h: what gateway and storage say to each other about changes of keys.
  *
  *   HISTORY: batch of [token, question]      question = sender [kind, from, filter]
- *   PAST:    batch of [token, answer]        answer = [compacted, next, more, [event ...]] | denied
+ *   PAST:    batch of [token, answer]        answer = [compacted, next, more, unreadable, [event ...]]
+ *                                                   | denied
  *   CHANGES: batch of [revision, event]      event: as clients get it, in the richest form known
  *                                            filter = [keys, key:bin, end:bin, form]
  *
  * The changes that match a filter, from a revision on: `compacted` is 0, or the next revision that
  * is worth asking for, if `from` is not kept in that form; `next` the first revision that was not
- * looked at: an answer may be short; `more` is false.
+ * looked at: an answer may be short; `more` is false. `unreadable` comes with `compacted`, and says
+ * that the changes were not discarded, but cannot be read from the disk now.
  * The next page of the view `from` (storage/view.c): pairs instead of events, `more` when there is
  * another page, `next` as for a watch that has them all; `compacted` when the view is gone.
  * `denied` is a str: why the sender (sender.h) may not read that any more.
@@ -64,6 +66,7 @@ typedef struct past_answer {
     size_t count;
     slice_t events; /* `count` of them, one behind the other */
     slice_t denied; /* with a size: nothing else counts */
+    bool unreadable;
 } past_answer_t;
 
 void past_answer_write(buffer_t *out, const past_answer_t *answer);

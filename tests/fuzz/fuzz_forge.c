@@ -195,6 +195,7 @@ static void past_build(fuzz_input_t *in, const fuzz_near_t *near, buffer_t *out)
     static buffer_t events;
     past_answer_t answer = {.compacted = fuzz_byte(in) % 4, .count = fuzz_byte(in) % 3};
     answer.next = fuzz_number(in, near->index);
+    answer.unreadable = answer.compacted == 3;
     buffer_reset(&events);
     for (size_t i = 0; i < answer.count; i++)
         event_build(in, near, &events);

@@ -15,6 +15,7 @@
 #include "broker/pack/unpack.h"
 #include "tests/support/memory_refused.h"
 #include "tests/support/text_msgpack.h"
+#include "actors/gateway/internal.h"
 #include "tests/unit/actors/gateway_fixture.h"
 
 #define EVENT(key, index)                                                                          \
@@ -79,20 +80,28 @@ static uint64_t question_expected(fixture_t *f, uint64_t from, bool tree, const 
     return token;
 }
 
-static void past_comes(fixture_t *f, uint64_t token, uint64_t compacted, uint64_t next,
-                       size_t count, const char *events) {
-    buffer_t batch = {0}, bytes = {0}, packed = {0};
-    text_msgpack(&packed, events); /* an array, whose head is one byte */
-    past_answer_t answer = {compacted, next, false, count, {packed.data + 1, packed.size - 1}, {0}};
-    past_answer_write(&bytes, &answer);
+static void past_answer_comes(fixture_t *f, uint64_t token, const past_answer_t *answer) {
+    buffer_t batch = {0}, bytes = {0};
+    past_answer_write(&bytes, answer);
     batch_begin(&batch, 1);
     batch_add(&batch, token, (slice_t){bytes.data, bytes.size});
     message_t message = {.kind = MESSAGE_PAST};
     message.batch.payload = buffer_take(&batch);
     buffer_free(&batch);
     buffer_free(&bytes);
-    buffer_free(&packed);
     message_comes(f, ACTOR_STORAGE, &message);
+}
+
+static void past_comes(fixture_t *f, uint64_t token, uint64_t compacted, uint64_t next,
+                       size_t count, const char *events) {
+    buffer_t packed = {0};
+    text_msgpack(&packed, events); /* an array, whose head is one byte */
+    past_answer_comes(f, token,
+                      &(past_answer_t){.compacted = compacted,
+                                       .next = next,
+                                       .count = count,
+                                       .events = {packed.data + 1, packed.size - 1}});
+    buffer_free(&packed);
 }
 
 /* ---- the client ---- */
@@ -528,6 +537,37 @@ static void compacted_is_told(void **state) {
     nothing_expected(f);
 }
 
+static void unreadable_comes(fixture_t *f, uint64_t from) {
+    past_answer_comes(f, question_expected(f, from, false, "k"),
+                      &(past_answer_t){.compacted = 21, .unreadable = true});
+}
+
+static void a_watch_waits_for_history_that_is_unreadable(void **state) {
+    fixture_t *f = *state;
+    uint64_t query = query_sent(f, 'A', WATCH_K_10);
+    storage_is_at(f, 20);
+    answer_comes(f, query, FROM_10);
+    uint64_t watch = watch_expected(f, 'A', 1, "\"next\": 10, \"revision\": 20, \"pairs\": []");
+    turn(f);
+    unreadable_comes(f, 10);
+    turn(f);
+    nothing_expected(f);
+    turn_at(f, f->now_ms + GATEWAY_NO_ROOM_MS);
+    past_comes(f, question_expected(f, 10, false, "k"), 0, 12, 1, "[" EVENT("k", 11) "]");
+    event_expected(f, 'A', watch, "\"events\": [" EVENT("k", 11) "], \"next\": 12");
+
+    /* Each failure that follows a success has the whole time again. */
+    turn(f);
+    unreadable_comes(f, 12);
+    turn_at(f, f->now_ms + GATEWAY_UNREADABLE_MS - GATEWAY_NO_ROOM_MS);
+    unreadable_comes(f, 12);
+    event_expected(f, 'A', watch, "\"events\": [], \"next\": 12"); /* a heartbeat */
+    no_answer_expected(f);
+    turn_at(f, f->now_ms + GATEWAY_NO_ROOM_MS);
+    unreadable_comes(f, 12);
+    event_expected(f, 'A', watch, "\"compacted\": 21, \"events\": []");
+}
+
 static void compacted_needs_no_credit(void **state) {
     fixture_t *f = *state;
     uint64_t watch = watch_begins(f, 'A', WATCH_K, 5);
@@ -546,18 +586,12 @@ static void compacted_needs_no_credit(void **state) {
 /* ---- first pairs in pages ---- */
 
 static void pairs_come(fixture_t *f, uint64_t watch, bool more, const char *pair) {
-    buffer_t batch = {0}, bytes = {0}, packed = {0};
+    buffer_t packed = {0};
     text_msgpack(&packed, pair);
-    past_answer_t answer = {0, 6, more, 1, {packed.data, packed.size}, {0}};
-    past_answer_write(&bytes, &answer);
-    batch_begin(&batch, 1);
-    batch_add(&batch, watch, (slice_t){bytes.data, bytes.size});
-    message_t message = {.kind = MESSAGE_PAST};
-    message.batch.payload = buffer_take(&batch);
-    buffer_free(&batch);
-    buffer_free(&bytes);
+    past_answer_comes(
+        f, watch,
+        &(past_answer_t){.next = 6, .more = more, .count = 1, .events = {packed.data, packed.size}});
     buffer_free(&packed);
-    message_comes(f, ACTOR_STORAGE, &message);
 }
 
 static void page_expected(fixture_t *f, uint64_t view, past_kind_t kind) {
@@ -877,6 +911,7 @@ int main(void) {
         TEST(another_storage_is_asked_again),
         cmocka_unit_test(a_question_that_memory_fails_is_asked_again),
         TEST(compacted_is_told),
+        TEST(a_watch_waits_for_history_that_is_unreadable),
         TEST(compacted_needs_no_credit),
         TEST(first_pairs_come_before_events),
         TEST(a_view_ends_with_its_watch),
