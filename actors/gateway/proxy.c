@@ -50,11 +50,10 @@ const rpc_error_t *gateway_proxy_refusal(const gateway_actor_t *self, const enve
     static const rpc_error_t bad_name = {RPC_PERMISSION_DENIED, "no user can have this name",
                                          REASON_NONE};
     static const rpc_error_t reserved = {
-        RPC_INVALID_ARGUMENT, "the options max_bytes, pin, pinned and sizes are only for drax-etcd",
+        RPC_INVALID_ARGUMENT, "the options max_bytes, pin and pinned are only for drax-etcd",
         REASON_NONE};
     if (envelope->connection != CONNECTION_PROXY)
-        return request->max_bytes || request->pin || request->pinned || request->sizes ? &reserved
-                                                                                       : NULL;
+        return request->max_bytes || request->pin || request->pinned ? &reserved : NULL;
     if (gateway_proxy_lacks_login(self, envelope))
         return &no_login;
     bool bad = envelope->sender.name_size && !rpc_name_valid(sender_identity(&envelope->sender));

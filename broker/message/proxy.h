@@ -13,11 +13,10 @@
  * up proxy_counted of the responses on a connection. The gateway sends a counted response only
  * while that sum is below the latest limit, and otherwise queues it like one for a slow client.
  *
- * Only here, `range` has four more options, and `txn` has the first of them:
+ * Only here, `range` has three more options, and `txn` has the first of them:
  *
  *   max_bytes  lowers the size of a page, or the most that a txn may return. A txn that writes may
  *              have it from cluster version 3 on.
- *   sizes      each pair has the `size` of its value, also with keys_only
  *   pin        if more pages follow, the history keeps the revision for at least 30 s
  *   pinned     likewise in any case, and `compact` does not hide the revision. The result has
  *              `room`, the bytes that the history can keep.

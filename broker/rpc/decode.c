@@ -415,7 +415,7 @@ static int options_decode(slice_t *rest, size_t count, request_t *out, rpc_error
         if (!flag && option_decode(option, rest, out, &wanted) != 0)
             return rpc_invalid(error, wanted);
     }
-    out->reads_alone = seen & (OPTION_AS | OPTION_LIVES | OPTIONS_PROXY);
+    out->reads_alone = seen & (OPTION_AS | OPTION_LIVES | OPTION_SIZES | OPTIONS_PROXY);
     if ((seen & OPTION_COUNT) && out->level < LEVEL_BOUNDS)
         out->level = LEVEL_BOUNDS;
     if (seen & OPTIONS_VERSION_2)

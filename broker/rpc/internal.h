@@ -100,7 +100,7 @@ typedef uint64_t option_t;
 #define OPTIONS_WRITE (OPTIONS_ONCE | OPTION_FENCE)
 #define OPTIONS_PUT (OPTIONS_WRITE | OPTION_TTL_MS | OPTION_LEASE)
 /* The options of a range on the proxy socket (message/proxy.h). */
-#define OPTIONS_PROXY (OPTION_PIN | OPTION_PINNED | OPTION_SIZES | OPTION_MAX_BYTES)
+#define OPTIONS_PROXY (OPTION_PIN | OPTION_PINNED | OPTION_MAX_BYTES)
 /* The options that need cluster version 2. */
 #define OPTIONS_VERSION_2                                                                          \
     (OPTION_FULL | OPTION_WHOLE | OPTION_SHALLOW | OPTION_PREVIOUS | OPTION_KEEP_VALUE |           \

@@ -96,11 +96,11 @@
   ROW(5, EXISTS, "exists", exists_answer, 0, READ_KEY, IN_TXN, POINT, (PARAM_KEY), OPTION_STALE)   \
   ROW(6, LIST, "list", list_answer, 0, READ_DIRECTORY, IN_TXN, SCAN,                               \
       (PARAM_DIRECTORY), OPTION_KEYS_ONLY | OPTION_LIMIT | OPTION_AFTER | OPTION_STALE |           \
-      OPTION_AS | OPTION_LIVES | OPTION_FULL | OPTION_SHALLOW)                                     \
+      OPTION_AS | OPTION_LIVES | OPTION_FULL | OPTION_SHALLOW | OPTION_SIZES)                      \
   ROW(7, RANGE, "range", range_answer, 0, READ_RANGE, IN_TXN, SCAN,                                \
       (PARAM_START, PARAM_END), OPTION_LIMIT | OPTION_REVERSE | OPTION_KEYS_ONLY |                 \
       OPTION_COUNT_ONLY | OPTION_STALE | OPTION_COUNT | OPTION_FULL | OPTION_WHOLE |               \
-      OPTION_REVISION | OPTIONS_PROXY)                                                             \
+      OPTION_REVISION | OPTION_SIZES | OPTIONS_PROXY)                                              \
   ROW(14, LEASE_GET, "lease_get", lease_answer, 0, OWN_LEASE, NO_TXN, POINT,                       \
       (PARAM_LEASE), OPTION_WITH_KEYS | OPTION_AFTER | OPTION_LIMIT)                               \
   ROW(20, MEMBER_LIST, "member_list", members_answer, 0, ANY_USER, NO_TXN, POINT,                  \

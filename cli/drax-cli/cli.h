@@ -83,6 +83,7 @@ struct cli {
 /* Each ends with an entry whose name is NULL. */
 extern const flag_t cli_global_flags[];
 extern const command_t commands_read[];
+extern const command_t commands_du[];
 extern const command_t commands_kv[];
 extern const command_t commands_change[];
 extern const command_t commands_health[];

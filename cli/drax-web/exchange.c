@@ -15,6 +15,12 @@ slice_t exchange_argument(const exchange_t *self, const char *name) {
     return (slice_t){(const uint8_t *) (value ? value : ""), size};
 }
 
+bool exchange_number(const exchange_t *self, const char *name, uint64_t *out) {
+    const char *text = (const char *) exchange_argument(self, name).data;
+    *out = 0;
+    return !text || format_number_parse(text, out);
+}
+
 const char *exchange_header(const exchange_t *self, const char *name) {
     const char *value = MHD_lookup_connection_value(self->connection, MHD_HEADER_KIND, name);
     return value ? value : "";

@@ -19,6 +19,7 @@
     X(history, js, SCRIPT)                                                                         \
     X(json, js, SCRIPT)                                                                            \
     X(keys, js, SCRIPT)                                                                            \
+    X(sizes, js, SCRIPT)                                                                           \
     X(value, js, SCRIPT)
 
 #define EMBED(name, suffix, type)                                                                  \

@@ -8,7 +8,6 @@
  * the other reads of the web UI, this one needs a quorum.
  */
 #include "broker/base/minmax.h"
-#include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"
 #include "cli/drax-web/web.h"
 
@@ -55,12 +54,10 @@ static int page_ask(const web_t *web, slice_t key, uint64_t from, drax_result_t 
 
 void history_serve(exchange_t *exchange) {
     slice_t key = exchange_argument(exchange, "key");
-    const char *from_text = (const char *) exchange_argument(exchange, "from").data;
     drax_result_t *page = NULL;
-    uint64_t from = 0;
-    int error = from_text && !format_number_parse(from_text, &from)
-                    ? DRAX_ERR_INVALID_ARGUMENT
-                    : key_read_check(exchange->web, key);
+    uint64_t from;
+    int error = exchange_number(exchange, "from", &from) ? key_read_check(exchange->web, key)
+                                                         : DRAX_ERR_INVALID_ARGUMENT;
     if (error == 0)
         error = page_ask(exchange->web, key, from, &page);
     if (error == 0)

@@ -38,8 +38,7 @@ typedef struct walk {
 
 /* ---- requests to the node ---- */
 
-/* The user whose rights apply, or NULL if the node has no cluster secret file. */
-static const char *user_of(const web_t *web) {
+const char *web_user(const web_t *web) {
     return web->settings.key[0] ? WEB_USER : NULL;
 }
 
@@ -57,14 +56,14 @@ static int node_read(const web_t *web, const char *method, slice_t key,
 }
 
 static int value_ask(const web_t *web, slice_t key, drax_result_t **out) {
-    const request_option_t options[] = {{"stale", .on = true}, {"as", .text = user_of(web)}, {0}};
+    const request_option_t options[] = {{"stale", .on = true}, {"as", .text = web_user(web)}, {0}};
     return node_read(web, "get", key, options, out);
 }
 
 static int page_ask(const walk_t *self, drax_result_t **out) {
     const request_option_t options[] = {
         {"stale", .on = true},
-        {"as", .text = user_of(self->web)},
+        {"as", .text = web_user(self->web)},
         {"keys_only", .on = true},
         {"limit", .number = self->find_size ? SEARCH_PAGE_KEYS : LEVEL_PAGE_KEYS},
         {"after", .key = {self->after, self->after_size}},
@@ -75,7 +74,7 @@ static int page_ask(const walk_t *self, drax_result_t **out) {
 int key_read_check(const web_t *web, slice_t key) {
     drax_result_t *result = NULL;
     int error = key.size ? 0 : DRAX_ERR_INVALID_ARGUMENT;
-    if (error == 0 && user_of(web))
+    if (error == 0 && web_user(web))
         error = value_ask(web, key, &result);
     drax_result_destroy(&result);
     return error == DRAX_ERR_KEY_NOT_FOUND ? 0 : error;
@@ -185,7 +184,7 @@ static int walk_run(walk_t *self, slice_t after, slice_t find) {
 
 /* ---- responses ---- */
 
-static void grants_serve(exchange_t *exchange) {
+void grants_serve(exchange_t *exchange) {
     drax_result_t *user;
     int error = drax_user_get(exchange->web->drax, WEB_USER, NULL, &user);
     if (error != 0 && error != DRAX_ERR_KEY_NOT_FOUND) {

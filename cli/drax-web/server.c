@@ -22,15 +22,11 @@ static const struct route {
     void (*serve)(exchange_t *exchange);
     bool any_host;
 } routes[] = {
-    {"/metrics", metrics_serve, true},
-    {"/livez", livez_serve, true},
-    {"/readyz", readyz_serve, true},
-    {"/health", health_serve, true},
-    {"/api/cluster", cluster_serve, false},
-    {"/api/keys", keys_serve, false},
-    {"/api/value", value_serve, false},
-    {"/api/history", history_serve, false},
-    {NULL, files_serve, false},
+    {"/metrics", metrics_serve, true},      {"/livez", livez_serve, true},
+    {"/readyz", readyz_serve, true},        {"/health", health_serve, true},
+    {"/api/cluster", cluster_serve, false}, {"/api/keys", keys_serve, false},
+    {"/api/value", value_serve, false},     {"/api/history", history_serve, false},
+    {"/api/sizes", sizes_serve, false},     {NULL, files_serve, false},
 };
 
 static const char *const headers[][2] = {

@@ -7,6 +7,7 @@
  *   cluster.c   /api/cluster            as a client of all members
  *   keys.c      /api/keys, /api/value   as a client of this node
  *   history.c   /api/history            likewise
+ *   sizes.c     /api/sizes              likewise
  *   backup.c    the metrics of backups  likewise
  *   files.c     the web UI, from page/
  *   exchange.c  one request and its response
@@ -55,6 +56,8 @@ typedef struct exchange {
 
 /* The value of a query parameter. `data` is NULL if the URL has no such parameter. */
 slice_t exchange_argument(const exchange_t *self, const char *name);
+/* Reads a parameter that is a number. A missing one is 0. Returns false if it is not a number. */
+bool exchange_number(const exchange_t *self, const char *name, uint64_t *out);
 const char *exchange_header(const exchange_t *self, const char *name); /* "" if it is missing */
 /* Responds with `json`, and takes ownership of it. NULL means that memory ran out. */
 void exchange_json(exchange_t *self, json_t *json);
@@ -63,6 +66,10 @@ void exchange_fail(exchange_t *self, int error);
 /* The bytes as a string in base64. NULL: out of memory. */
 json_t *bytes_json(const void *data, size_t size);
 
+/* The user whose rights apply, or NULL if the node has no cluster secret file (keys.c). */
+const char *web_user(const web_t *web);
+/* Responds with the directories that the web UI may show (keys.c). */
+void grants_serve(exchange_t *exchange);
 /* Returns 0 if the web UI may show `key`, even if that does not exist. Otherwise an error of
  * drax_get (keys.c). */
 int key_read_check(const web_t *web, slice_t key);
@@ -77,6 +84,7 @@ void cluster_serve(exchange_t *exchange);
 void keys_serve(exchange_t *exchange);
 void value_serve(exchange_t *exchange);
 void history_serve(exchange_t *exchange);
+void sizes_serve(exchange_t *exchange);
 void files_serve(exchange_t *exchange);
 
 /* Serves on `listener`, and takes ownership of it, until MHD_stop_daemon. Returns NULL on

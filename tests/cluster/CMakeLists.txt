@@ -53,6 +53,7 @@ drax_cluster_test(cli test_cli_everyday 15)
 drax_cluster_test(cli test_cli_clients 25)
 drax_cluster_test(cli test_cli_looks 10)
 drax_cluster_test(cli test_cli_ranges 10)
+drax_cluster_test(cli test_cli_du 10)
 
 drax_cluster_test(replication test_cluster 100 Killing)
 drax_cluster_test(replication test_membership 60)

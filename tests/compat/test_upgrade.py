@@ -5,8 +5,8 @@ from __future__ import annotations
 import unittest
 
 import test_rolling
-from harness import BIN, wait_until
-from test_rolling import RELEASED, WRITES_BETWEEN, Member
+from harness import BIN, cli_run, wait_until
+from test_rolling import PATIENCE, RELEASED, WRITES_BETWEEN, Member
 
 LONG_MS = 3_600_000
 
@@ -37,6 +37,15 @@ class Upgrade(test_rolling.Mixed):
     def levels(self) -> set[int]:
         return {member.status()["level"] for member in self.members}
 
+    def sizes_need_only_an_upgraded_node(self, old: Member, new: Member) -> None:
+        self.write(new, "put", "sized/k", "v")
+        alone = {"DRAX_DISCOVERY": "off"}
+        code, out, _ = cli_run(PATIENCE, "du", "sized", endpoints=new.addr, env=alone)
+        self.assertEqual((code, out), (0, b"8\t1\t(total)\n8\t1\tsized/k\n"))
+        code, out, error = cli_run(PATIENCE, "du", endpoints=old.addr, env=alone)
+        self.assertEqual((code, out), (64, b""))
+        self.assertIn("release 0.4.0 or later", error)
+
     def test_there_and_back_and_finished(self) -> None:
         """The cluster's first lease is granted while it is mixed, by a leader of this release."""
         self.start(RELEASED, RELEASED, RELEASED)
@@ -50,6 +59,7 @@ class Upgrade(test_rolling.Mixed):
             self.trees_delete(member)
             self.large_values_read(member)
             self.states_agree()
+        self.sizes_need_only_an_upgraded_node(old=first, new=second)
         self.change(first, BIN)
         self.assertEqual(self.levels(), {2})
         self.assertEqual(self.finish(), (0, b"3\n"))

@@ -5,6 +5,7 @@ import http.client
 import os
 import signal
 import socket
+from typing import Any
 
 from harness import DraxTestCase, Node, pid_argv, pid_signal, session_pids, wait_until
 from keyed import KeyedTestCase, cli, key_give
@@ -19,6 +20,10 @@ def listing(node: Node, directory: bytes, find: bytes = b"") -> list[bytes]:
         if not page["after"]:
             return found
         after = base64.b64decode(page["after"])
+
+
+def largest(response: Any) -> list[tuple[bytes, int, int]]:
+    return [(base64.b64decode(e["name"]), e["keys"], e["bytes"]) for e in response["largest"]]
 
 
 def figure_wait(node: Node, name: str, value: float) -> None:
@@ -149,6 +154,20 @@ class OneNode(DraxTestCase):
         self.assertEqual(listing(self.server, b"", b"/b"), [b"a//B"])
         self.assertEqual(listing(self.server, b"m/", b"/2"), [folder + b"2" for folder in many])
 
+    def test_sizes_continue_where_another_request_stopped(self) -> None:
+        keys = [b"\0/a/1", b"\0/a/2", b"\0/a/3", b"\0/b", b"other"]
+        self.c.call("txn", [], [["put", [key, "12345"]] for key in keys], [])
+        whole = api(self.addr, "sizes", dir=b"\0/")
+        self.assertEqual(largest(whole), [(b"\0/a/", 3, 30), (b"\0/b", 1, 8)])
+        self.assertEqual((whole["keys"], whole["bytes"], whole["next"]), (4, 38, None))
+        for done in 1, 2, 3:
+            position = {"after": keys[done - 1], "keys": b"%d" % done, "bytes": b"%d0" % done}
+            self.assertEqual(api(self.addr, "sizes", dir=b"\0/", **position), whole)
+        self.assertEqual(api(self.addr, "sizes", dir="none/")["largest"], [])
+        for query in "keys=x", "bytes=-1", "after=" + "k" * 4097, "dir=" + "k" * 4097:
+            self.assertEqual(fetch(self.addr, f"/api/sizes?{query}").status, 400, query[:9])
+        self.assertEqual(fetch(self.addr, "/api/sizes", Host="c.test").status, 421)
+
 
 class Starting(DraxTestCase):
     def test_a_port_in_use_is_said(self) -> None:
@@ -205,6 +224,14 @@ class WithKeys(KeyedTestCase):
         cli("user", "grant", "web", "--read", "open", endpoints=self.first.home)
         for key, status in ("open/a", 200), ("open/b", 200), ("secret/a", 403), ("secret/b", 403):
             self.assertEqual(fetch(addr, f"/api/history?key={key}").status, status, key)
+
+    def test_sizes_need_the_same_grant(self) -> None:
+        addr = http_addr(self.first)
+        self.assertEqual(api(addr, "sizes", dir="open/"), {"grants": []})
+        cli("user", "grant", "web", "--read", "open", endpoints=self.first.home)
+        self.assertEqual(largest(api(addr, "sizes", dir="open/")), [(b"open/a", 1, 7)])
+        for directory in "", "/", "secret/":
+            self.assertEqual(api(addr, "sizes", dir=directory), {"grants": ["b3Blbg=="]})
 
     def test_as_gives_nobody_more(self) -> None:
         client = self.connect(self.user(read=["open"]))

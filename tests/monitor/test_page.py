@@ -161,6 +161,23 @@ class Page(DraxTestCase):
         self.press(Keys.BACKSPACE * 5)  # all of them fit, and the page takes no more than it shows
         self.step_shows()
 
+    def test_sizes(self) -> None:
+        self.click("Sizes")
+        self.shows("#sizes td:first-child", "hosts/", "odd/", "config/")
+        self.shows("#sizes td:nth-child(3)", "2.7 MB", "1 MB", "47 B")
+        self.shows("#sizes-total", "3.7 MB in 100,009 keys")
+        self.looks_check("sizes")
+        self.click("hosts/")
+        self.shows("#sizes td:first-child", *(f"rack-{n:03}/" for n in range(100)), "300 more")
+        self.shows("#sizes td:last-child", *["250"] * 100, "75,000")
+        self.browser.get(f"http://{http_addr(self.all.nodes[0])}/#sizes?dir=odd/")
+        by_size = sorted(ODD, key=lambda odd: -len(os.fsencode(odd[0]) + os.fsencode(odd[1])))
+        self.shows("#sizes td:first-child", *(name for _, _, name, _ in by_size))
+        self.assertEqual(self.texts("main img, main b"), [])
+        self.looks_check("sizes-odd")
+        self.click(MARKUP)
+        self.shows("#value pre", f"</pre>{MARKUP}")
+
     def test_text_stays_text(self) -> None:
         self.click("Keys")
         self.click("odd/")
@@ -224,3 +241,7 @@ class Page(DraxTestCase):
         self.shows("#entries a", "app/open/")
         self.press("/", "name")
         self.shows("#entries a", "app/open/name")
+        self.click("Sizes")
+        self.shows("#sizes td", "app/open/")
+        self.click("app/open/")
+        self.shows("#sizes-total", "14 B in 1 key")

@@ -107,14 +107,27 @@ function entriesTake(own, entries, after) {
 }
 
 /**
+ * The widest readable directories under the unreadable directory `refused`.
+ * @param {string} refused @param {string[]} grants
+ */
+export function grantsBelow(refused, grants) {
+  const below = grants.map((grant) => `${grant}/`)
+    .filter((dir) => dir.startsWith(refused) && dir !== refused);
+  return below.filter((dir) => !below.some((wide) => wide !== dir && dir.startsWith(wide)));
+}
+
+export function grantAdvice() {
+  return ["The web UI shows only the keys that the user web can read. To show a directory to " +
+    "everyone who can reach the web UI, run:",
+    html("code", {}, "drax-cli user grant web --read DIR")];
+}
+
+/**
  * Lists the readable parts of an unreadable directory.
  * @param {Walk} own @param {string[]} grants
  */
 function grantsTake(own, grants) {
-  const refused = own.todo.shift()?.dir ?? "";
-  const below = grants.map((grant) => `${grant}/`)
-    .filter((dir) => dir.startsWith(refused) && dir !== refused);
-  const dirs = below.filter((dir) => !below.some((wide) => wide !== dir && dir.startsWith(wide)));
+  const dirs = grantsBelow(own.todo.shift()?.dir ?? "", grants);
   if (own.find) own.todo.push(...dirs.map((dir) => ({ dir, after: "" })));
   else own.entries.push(...dirs.map((key) => ({ key, folder: true })));
 }
@@ -151,11 +164,7 @@ function rowMake({ key, folder }) {
 function summary({ failure, grants }, more) {
   const rows = list.childElementCount;
   if (failure) return [failure];
-  if (grants) {
-    return ["The web UI shows only the keys that the user web can read. To show a directory to " +
-      "everyone who can reach the web UI, run:",
-      html("code", {}, "drax-cli user grant web --read DIR")];
-  }
+  if (grants) return grantAdvice();
   if (more) return [`Showing the first ${count(rows)}`];
   if (listing.find) return [`${count(rows)} found`];
   if (rows || listing.dir) return [`${count(rows)} here`];

@@ -4,14 +4,18 @@
 import { clusterFollow } from "./cluster.js";
 import { byId } from "./dom.js";
 import { keysShow } from "./keys.js";
+import { sizesShow } from "./sizes.js";
+
+const VIEWS = ["cluster", "keys", "sizes"];
 
 function route() {
-  const chosen = location.hash.startsWith("#keys") ? "keys" : "cluster";
-  for (const view of ["cluster", "keys"]) {
+  const chosen = VIEWS.find((view) => location.hash.startsWith(`#${view}`)) ?? "cluster";
+  for (const view of VIEWS) {
     byId(view).hidden = view !== chosen;
     byId(`to-${view}`).ariaCurrent = view === chosen ? "page" : null;
   }
   if (chosen === "keys") keysShow();
+  if (chosen === "sizes") sizesShow();
 }
 
 addEventListener("hashchange", route);

@@ -15,7 +15,7 @@ void rows_begin(rows_t *self, const cli_t *cli, const char *const *head) {
         table_text(&self->table, head[i]);
 }
 
-static void cell_add(rows_t *self, const void *bytes, size_t size) {
+void rows_bytes(rows_t *self, const void *bytes, size_t size) {
     if (self->aligned) {
         table_bytes(&self->table, bytes, size);
         return;
@@ -26,7 +26,7 @@ static void cell_add(rows_t *self, const void *bytes, size_t size) {
 }
 
 void rows_text(rows_t *self, const char *text) {
-    cell_add(self, text, strlen(text));
+    rows_bytes(self, text, strlen(text));
 }
 
 void rows_number(rows_t *self, uint64_t number) {
@@ -39,7 +39,7 @@ void rows_field(rows_t *self, const drax_field_t *field, const char *otherwise) 
     size_t size;
     const void *bytes = drax_field_bytes(field, &size);
     if (bytes)
-        cell_add(self, bytes, size);
+        rows_bytes(self, bytes, size);
     else if (drax_field_kind(field) == DRAX_FIELD_INTEGER)
         rows_number(self, drax_field_uint(field));
     else

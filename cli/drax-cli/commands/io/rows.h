@@ -13,6 +13,7 @@ typedef struct rows {
 
 /* `head` is the NULL-terminated list of column names, which only a table shows. */
 void rows_begin(rows_t *self, const cli_t *cli, const char *const *head);
+void rows_bytes(rows_t *self, const void *bytes, size_t size);
 void rows_text(rows_t *self, const char *text);
 void rows_number(rows_t *self, uint64_t number);
 /* Prints `otherwise` if the field is neither bytes nor an integer. */
