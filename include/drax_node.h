@@ -236,6 +236,14 @@ DRAX_API int drax_node_voters_wait(drax_node_t *self, size_t count, uint64_t tim
  * people, and may change between releases. Takes up to a second. */
 DRAX_API void drax_node_explain(drax_node_t *self, char *out, size_t size);
 
+/* Returns the node's metrics in Prometheus' text format, as a NUL-terminated string that the caller
+ * releases with free(). They are those of draxd's /metrics, without the series about processes,
+ * backups and the etcd API, and without drax_mvcc_db_total_size_in_bytes. The call does not wait
+ * for the node, so it also works while the node hangs or after it has failed. After an error *out
+ * is NULL. DRAX_ERR_NO_MEMORY. */
+DRAX_API int drax_node_metrics(drax_node_t *self, char **out);
+#define DRAX_NODE_METRICS_CONTENT_TYPE "text/plain; version=0.0.4; charset=utf-8"
+
 /* Waits until the node has ended by itself, which it does when one of its actors cannot go on (the
  * disk failed; memory ran out): nothing that was not durable has been acknowledged then, the others
  * of the cluster go on without it, and the threads are gone. It is not started again by itself: the

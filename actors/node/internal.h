@@ -49,6 +49,7 @@ struct drax_node {
     void *context;
     zap_t *zap; /* NULL: the node has no key */
     int locks[NODE_LOCKS];
+    stats_t stats;
     part_t parts[NODE_PARTS]; /* in the order of their dependence: storage, raft, gateway */
 
     pthread_mutex_t lock; /* guards what follows */
@@ -73,6 +74,9 @@ void node_stop_next(drax_node_t *self);
 bool node_over(const drax_node_t *self);
 /* When the last part has ended: gives the home up and ends what clients wait for. */
 void node_close(drax_node_t *self);
+
+/* Before the threads start: adds the settings to the metrics. */
+void node_metrics_open(drax_node_t *self);
 
 /* The thread of a part. */
 void *part_main(void *part);

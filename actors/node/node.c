@@ -293,6 +293,7 @@ static int node_new(drax_node_t **out, const drax_node_options_t *options, char 
     self->log_hint = options->log_hint;
     self->ended = options->ended;
     self->ended_hint = options->ended_hint;
+    node_metrics_open(self);
     for (size_t i = 0; i < NODE_LOCKS; i++)
         self->locks[i] = -1;
     for (size_t i = 0; i < NODE_PARTS; i++) {

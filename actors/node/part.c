@@ -36,10 +36,11 @@ static void part_hindered(void *hint, const char *obstacle) {
 }
 
 static int part_make(part_t *self, char *detail, size_t detail_size) {
-    const drax_node_t *node = self->node;
+    drax_node_t *node = self->node;
     life_options_t options = {.actor = self->actor,
                               .settings = &node->settings,
                               .log = &self->log,
+                              .stats = &node->stats,
                               .context = node->context,
                               .zap = node->zap,
                               .home = node->settings.home,
@@ -76,6 +77,7 @@ static bool parts_made(part_t *self) {
 /* The last thing that a part does. The last part of a node that had started tells the host. */
 static void part_end(part_t *self, int rc, const char *what) {
     drax_node_t *node = self->node;
+    metric_set(&node->stats.actors[self->actor].running, 0);
     pthread_mutex_lock(&node->lock);
     if (rc)
         part_fail(self, rc, what);

@@ -191,6 +191,12 @@ func (c *Cluster) Explain() string {
 	return c.node.Explain()
 }
 
+// Metrics returns the node's metrics in Prometheus' text format. Serve them with the Content-Type
+// node.MetricsContentType. After the node has stopped, the error matches client.ErrClosed.
+func (c *Cluster) Metrics() (string, error) {
+	return c.node.Metrics()
+}
+
 // ReloadKey makes the node read its cluster secret file again.
 func (c *Cluster) ReloadKey() error {
 	return c.node.ReloadKey()

@@ -153,6 +153,20 @@ func TestClusterRemovesAMember(t *testing.T) {
 	})
 }
 
+func TestClusterReturnsItsMetrics(t *testing.T) {
+	var network memoryNetwork
+	cluster := start(t, network.config("a", ""))
+	check(t, cluster.KVStore().Put("k", nil, nil))
+	eventually(t, "the key to be counted", func() bool {
+		text, err := cluster.Metrics()
+		check(t, err)
+		return strings.Contains(text, "\ndrax_keys 1\n")
+	})
+	cluster.Shutdown()
+	_, err := cluster.Metrics()
+	fails(t, err, client.ErrClosed)
+}
+
 func TestClusterBootstrapsFromAList(t *testing.T) {
 	var network memoryNetwork
 	first := start(t, network.config("a", "a,b"))

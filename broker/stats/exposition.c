@@ -4,6 +4,8 @@
 #include <assert.h>
 #include <inttypes.h>
 
+#define SECONDS_BYTES 32
+
 void metric_family(exposition_t *self, metric_kind_t kind, const char *name, const char *help) {
     static const char *const kinds[] = {"gauge", "counter", "histogram"};
     const char *suffix = kind == METRIC_COUNTER && !self->open_metrics ? "_total" : "";
@@ -31,19 +33,29 @@ void metric_single(exposition_t *self, metric_kind_t kind, const char *name, uin
     metric_sample(self, "", value);
 }
 
+/* Avoids %f and %g, which print a decimal comma if an embedded node's program has such a locale. */
+static void seconds_format(char out[SECONDS_BYTES], uint64_t us) {
+    int size = snprintf(out, SECONDS_BYTES, "%" PRIu64 ".%06" PRIu64, us / 1000000, us % 1000000);
+    while (out[size - 1] == '0')
+        size--;
+    out[size - (out[size - 1] == '.')] = '\0';
+}
+
 void metric_histogram(const exposition_t *self, const char *labels, const timing_t *timing) {
     assert(self->name && self->kind == METRIC_HISTOGRAM);
     uint64_t count = 0;
     for (unsigned i = 0; i < TIMING_BUCKETS; i++) {
-        char bound[16] = "+Inf";
+        char bound[SECONDS_BYTES] = "+Inf";
         if (i + 1 < TIMING_BUCKETS)
-            snprintf(bound, sizeof bound, "%g", (TIMING_FIRST_US << i) / 1e6);
+            seconds_format(bound, TIMING_FIRST_US << i);
         count += metric_get(&timing->buckets[i]);
         fprintf(self->out, "%s_bucket{%s%sle=\"%s\"} %" PRIu64 "\n", self->name, labels,
                 labels[0] ? "," : "", bound, count);
     }
+    char sum[SECONDS_BYTES];
+    seconds_format(sum, metric_get(&timing->sum_us));
     line_begin(self, "_sum", labels);
-    fprintf(self->out, " %.6f\n", (double) metric_get(&timing->sum_us) / 1e6);
+    fprintf(self->out, " %s\n", sum);
     line_begin(self, "_count", labels);
     fprintf(self->out, " %" PRIu64 "\n", count);
 }

@@ -37,6 +37,8 @@ void metric_single(exposition_t *self, metric_kind_t kind, const char *name, uin
 
 /* Writes everything that `stats` has. It makes no system call except to write `out`. */
 void exposition_write(exposition_t *self, const stats_t *stats);
+/* The part of that which is not about processes or the etcd API, for an embedded node. */
+void exposition_write_node(exposition_t *self, const stats_t *stats);
 /* The part of that with etcd's names. */
 void exposition_write_etcd(exposition_t *self, const stats_t *stats);
 /* The part of that which drax-etcd counts itself, and so also knows without a supervisor. */

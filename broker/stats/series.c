@@ -261,7 +261,7 @@ static void settings_write(exposition_t *self, const stats_t *stats) {
     }
 }
 
-void exposition_write(exposition_t *self, const stats_t *stats) {
+void exposition_write_node(exposition_t *self, const stats_t *stats) {
     server_write(self, stats);
     settings_write(self, stats);
     proposals_write(self, stats);
@@ -270,6 +270,10 @@ void exposition_write(exposition_t *self, const stats_t *stats) {
     network_write(self, &stats->raft);
     requests_write(self, &stats->gateway);
     clients_write(self, &stats->gateway);
+}
+
+void exposition_write(exposition_t *self, const stats_t *stats) {
+    exposition_write_node(self, stats);
     actors_write(self, stats->actors, &stats->etcd);
     if (!metric_get(&stats->etcd.enabled))
         return;

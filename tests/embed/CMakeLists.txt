@@ -8,6 +8,7 @@ drax_test(test_node_cluster test_node_cluster.c LIBS node_helper)
 drax_test(test_node_failure test_node_failure.c LIBS node_helper)
 drax_test(test_node_restore test_node_restore.c LIBS node_helper)
 drax_test(test_node_explain test_node_explain.c LIBS node_helper)
+drax_test(test_node_metrics test_node_metrics.c LIBS node_helper)
 drax_test(test_node_connections test_node_connections.c LIBS node_helper)
 
 # From an installed tree, as a stranger: symbols, sonames, pkg-config, C++, the examples.

@@ -55,6 +55,10 @@ static void test_a_disk_that_fails(void **state) {
     assert_non_null(strstr(told.detail, "storage: cannot go on"));
     assert_int_equal(drax_node_ready_wait(node, NODE_WAIT_MS), DRAX_ERR_STORAGE);
     assert_int_equal(drax_get(store, "a", 1, NULL, NULL), DRAX_ERR_UNAVAILABLE);
+    char *metrics;
+    assert_int_equal(drax_node_metrics(node, &metrics), 0);
+    assert_non_null(strstr(metrics, "\ndrax_server_has_leader 0\n"));
+    free(metrics);
 
     drax_node_t *other; /* the home is free again before the node is stopped */
     assert_int_equal(drax_node_start(&other, options, NULL, 0), 0);

@@ -158,6 +158,18 @@ func (n *Node) Explain() string {
 	return n.tunnels.Explain(C.GoString(&text[0]))
 }
 
+// MetricsContentType is the HTTP Content-Type of the text that Metrics returns.
+const MetricsContentType = C.DRAX_NODE_METRICS_CONTENT_TYPE
+
+// Metrics returns the node's metrics in Prometheus' text format. It does not wait for the node, so
+// it also works while the node hangs. After Stop, its error matches client.ErrClosed.
+func (n *Node) Metrics() (string, error) {
+	var text *C.char
+	code := n.use(func() C.int { return C.drax_node_metrics(n.node, &text) })
+	defer C.free(unsafe.Pointer(text))
+	return C.GoString(text), libdrax.Failure(int(code), "")
+}
+
 const stopped = "the node has been stopped"
 
 //export draxGoEnded
