@@ -31,8 +31,12 @@ const DefaultJoinTimeout = 10 * time.Second
 
 const joinPoll = 10 * time.Millisecond
 
-// ErrKeyNotFound is libkv's error of that name.
-var ErrKeyNotFound = store.ErrKeyNotFound
+// These are libkv's errors of the same names.
+var (
+	ErrKeyNotFound      = store.ErrKeyNotFound
+	ErrKeyModified      = store.ErrKeyModified
+	ErrCallNotSupported = store.ErrCallNotSupported
+)
 
 // DialerFn opens a connection to the node that has the address addr.
 type DialerFn = client.DialerFn

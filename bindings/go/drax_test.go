@@ -167,6 +167,40 @@ func TestClusterReturnsItsMetrics(t *testing.T) {
 	fails(t, err, client.ErrClosed)
 }
 
+// The README lists these as differences from the original Drax, and says what to use instead.
+func TestClusterBehavesAsThePortingGuideSays(t *testing.T) {
+	var network memoryNetwork
+	kv := start(t, network.config("a", "")).KVStore()
+	for _, key := range []string{"app", "app/a", "apple"} {
+		check(t, kv.Put(key, []byte("v"), nil))
+	}
+	listed, err := kv.List("app")
+	check(t, err)
+	prefixed, _, err := kv.Range(patient(t), "app", client.PrefixEnd("app"))
+	check(t, err)
+	if len(listed) != 1 || listed[0].Key != "app/a" || len(prefixed) != 3 {
+		t.Fatal(listed, prefixed)
+	}
+
+	values, err := kv.Watch("app", patient(t).Done())
+	check(t, err)
+	expect := func(exists bool) {
+		if pair, open := <-values; !open || (pair.Value != nil) != exists {
+			t.Fatal(pair, open)
+		}
+	}
+	expect(true)
+	check(t, kv.Delete("app"))
+	expect(false)
+	fails(t, kv.Delete("app"), drax.ErrKeyNotFound)
+	check(t, kv.Put("app", nil, nil))
+	expect(true)
+	_, _, err = kv.AtomicPut("app", nil, nil, nil)
+	fails(t, err, store.ErrKeyExists)
+	_, _, err = kv.AtomicPut("app", nil, listed[0], nil)
+	fails(t, err, drax.ErrKeyModified)
+}
+
 func TestClusterBootstrapsFromAList(t *testing.T) {
 	var network memoryNetwork
 	first := start(t, network.config("a", "a,b"))
