@@ -1,7 +1,5 @@
-# Three Drax nodes on one machine, for development. See docs/reference/CONTAINERS.md. In this directory:
-#
-#   docker compose run --rm --entrypoint drax-cli drax1 key new /etc/drax/drax.key
-#   docker compose up --wait
+# Three Drax nodes on one machine, for development. Before the first start, create their secrets in
+# the volume "secret", as docs/reference/CONTAINERS.md describes.
 name: drax
 
 x-node: &node
@@ -10,6 +8,10 @@ x-node: &node
   environment:
     DRAX_PEER: drax1:2380,drax2:2380,drax3:2380
     DRAX_KEY: /etc/drax/drax.key
+    DRAX_ETCD: 0.0.0.0:2379
+    DRAX_ETCD_CERT: /etc/drax/server-drax1.crt # has the names of all three nodes
+    DRAX_ETCD_KEY: /etc/drax/server-drax1.key
+    DRAX_ETCD_CA: /etc/drax/ca.crt
   healthcheck: {test: [CMD, drax-cli, health], interval: 5s, start_period: 30s}
   read_only: true
   tmpfs: [/tmp]
@@ -19,17 +21,17 @@ services:
   drax1:
     <<: *node
     hostname: drax1
-    ports: ["127.0.0.1:2380:2380"]
+    ports: ["127.0.0.1:2379:2379", "127.0.0.1:2380:2380"]
     volumes: ["data1:/var/lib/drax", "secret:/etc/drax"]
   drax2:
     <<: *node
     hostname: drax2
-    ports: ["127.0.0.1:2390:2380"]
+    ports: ["127.0.0.1:2389:2379", "127.0.0.1:2390:2380"]
     volumes: ["data2:/var/lib/drax", "secret:/etc/drax"]
   drax3:
     <<: *node
     hostname: drax3
-    ports: ["127.0.0.1:2400:2380"]
+    ports: ["127.0.0.1:2399:2379", "127.0.0.1:2400:2380"]
     volumes: ["data3:/var/lib/drax", "secret:/etc/drax"]
 
 volumes: {data1: {}, data2: {}, data3: {}, secret: {}}

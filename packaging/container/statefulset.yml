@@ -1,4 +1,5 @@
-# Three Drax nodes in Kubernetes. They need the Secret "drax". See docs/reference/CONTAINERS.md.
+# Three Drax nodes in Kubernetes. They need the Secrets "drax" and "drax-tls". See
+# docs/reference/CONTAINERS.md.
 apiVersion: v1
 kind: Service
 metadata: {name: drax}
@@ -7,6 +8,7 @@ spec:
   publishNotReadyAddresses: true # the nodes must find each other before they can be ready
   selector: {app: drax}
   ports:
+    - {name: etcd, port: 2379}
     - {name: clients, port: 2380}
     - {name: raft, port: 2381}
     - {name: http, port: 2382}
@@ -55,8 +57,13 @@ spec:
             - name: DRAX_PEER
               value: drax-0.$(DOMAIN):2380,drax-1.$(DOMAIN):2380,drax-2.$(DOMAIN):2380
             - {name: DRAX_KEY, value: /etc/drax/drax.key}
+            - {name: DRAX_ETCD, value: "0.0.0.0:2379"}
+            - {name: DRAX_ETCD_CERT, value: /etc/drax-tls/tls.crt}
+            - {name: DRAX_ETCD_KEY, value: /etc/drax-tls/tls.key}
+            - {name: DRAX_ETCD_CA, value: /etc/drax-tls/ca.crt}
             - {name: DRAX_HTTP, value: "0.0.0.0:2382"}
           ports:
+            - {name: etcd, containerPort: 2379}
             - {name: clients, containerPort: 2380}
             - {name: raft, containerPort: 2381}
             - {name: http, containerPort: 2382}
@@ -72,9 +79,11 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/drax}
             - {name: secret, mountPath: /etc/drax, readOnly: true}
+            - {name: tls, mountPath: /etc/drax-tls, readOnly: true}
             - {name: tmp, mountPath: /tmp}
       volumes:
         - {name: secret, secret: {secretName: drax, defaultMode: 0440}}
+        - {name: tls, secret: {secretName: drax-tls, defaultMode: 0440}}
         - {name: tmp, emptyDir: {}} # for `drax-cli snapshot save -`
   volumeClaimTemplates:
     - metadata: {name: data}

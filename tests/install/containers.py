@@ -10,6 +10,8 @@ The caller must have a network and a process namespace of its own; `./run dist t
 import functools
 import json
 import os
+import re
+import shlex
 import shutil
 import signal
 import stat
@@ -44,8 +46,9 @@ def wait_for(condition: Callable[[], object], what: str) -> None:
 def documented(command: str) -> list[str]:
     """The words of a command, which must be in the manual."""
     pages = (TOP / "docs/reference/INSTALL.md", TOP / "docs/reference/CONTAINERS.md")
-    assert any(command in page.read_text() for page in pages), f"not in the manual: {command}"
-    return command.split()
+    texts = (re.sub(r"\\\n *", "", page.read_text()) for page in pages)
+    assert any(command in text for text in texts), f"not in the manual: {command}"
+    return shlex.split(command)
 
 
 @functools.cache
@@ -87,9 +90,16 @@ class Network:
         for command in ("link set lo up", "link set eth0 up", f"address add {address}/16 dev eth0"):
             run("nsenter", f"--target={pid}", "--net", "ip", *command.split())
         self.names[name] = address
+        self.publish()
+        return address
+
+    def publish(self) -> None:
         self.file.write_text("".join(f"{ip} {host}\n" for host, ip in self.names.items()))
         self.server.send_signal(signal.SIGHUP)
-        return address
+
+    def forget(self, name: str) -> None:
+        if self.names.pop(name, None):
+            self.publish()
 
     def close(self) -> None:
         self.server.kill()
@@ -133,6 +143,20 @@ class Container:
         folder.chmod(0o2775)
         return folder
 
+    def volume_take(self, path: str, other: "Container") -> None:
+        """Moves a volume from a container that does not need it meanwhile."""
+        here = self.root / path.lstrip("/")
+        if here.exists():
+            here.rmdir()
+        (other.root / path.lstrip("/")).rename(here)
+
+    def program_add(self, name: str) -> None:
+        """Copies a program of this machine, with its libraries."""
+        program = str(shutil.which(name))
+        needs = subprocess.run(["ldd", program], capture_output=True, text=True, check=False).stdout
+        run("cp", "--parents", "--dereference", program, *re.findall(r"/\S+", needs), self.root)
+        self.environment["PATH"] += f":{os.path.dirname(program)}"
+
     def command(self, argv: Iterable[str]) -> list[str]:
         uid, gid = self.user.split(":")
         enter = [str(shutil.which("nsenter")), f"--target={self.sandbox.pid}", "--net", "--uts"]
@@ -156,10 +180,10 @@ class Container:
         assert done.returncode == 0, f"{argv}: {done.returncode}\n{done.stderr.decode()}"
         return done.stdout.decode()
 
-    def start(self, *argv: str) -> None:
+    def start(self, *argv: str, stdin: int = subprocess.DEVNULL) -> None:
         with self.log.open("ab") as log:
             self.process = subprocess.Popen(
-                self.command(argv), env=self.environment, stdin=subprocess.DEVNULL, stderr=log
+                self.command(argv), env=self.environment, stdin=stdin, stderr=log
             )
 
     def pid(self) -> int:
@@ -175,13 +199,16 @@ class Container:
         wait_for(ready, self.name)
 
     def stop(self, number: int = signal.SIGTERM) -> int:
-        """Ends process 1 and the sandbox, and returns the exit code."""
+        """Ends process 1, the sandbox and its name in DNS, and returns the exit code."""
         code = 0
         if self.process:
             if self.process.poll() is None:
                 os.kill(self.pid(), number)
             code = self.process.wait(TIMEOUT_S)
+            if self.process.stdin:
+                self.process.stdin.close()
         self.process = None
+        self.network.forget(self.name)
         self.sandbox.kill()
         self.sandbox.wait()
         return code

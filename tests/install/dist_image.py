@@ -7,6 +7,8 @@ the volumes and the probes from those files, and containers.py provides what the
 import json
 import os
 import re
+import signal
+import subprocess
 import urllib.request
 from pathlib import Path
 from typing import Any
@@ -16,6 +18,12 @@ from containers import DIST, TOP, Container, ContainerTestCase, documented, role
 
 FOLDER = TOP / "packaging/container"
 ADD_USER = "drax-cli user add app --write app --file -"
+SAVE = "drax-cli snapshot save -"
+ETCD_GET = (
+    "etcdctl --endpoints https://{host}:2379 "
+    "--cacert {pki}/ca.crt --cert {pki}/user-app.crt --key {pki}/user-app.key get app/color"
+)
+PATIENCE = ("--dial-timeout=30s", "--command-timeout=30s")
 
 
 def manifest(file: str, kind: str) -> Any:
@@ -51,31 +59,67 @@ class Image(ContainerTestCase):
         client.exec("drax-cli", "--endpoints", "node:2380", "put", "color", "red")
         self.assertEqual(node.exec("drax-cli", "get", "color"), "red\n")
 
-    def test_compose(self) -> None:
-        services = yaml.safe_load((FOLDER / "compose.yml").read_text())["services"]
-        nodes = []
-        for name, service in services.items():
+
+class Compose(ContainerTestCase):
+    def setUp(self) -> None:
+        super().setUp()
+        self.services = yaml.safe_load((FOLDER / "compose.yml").read_text())["services"]
+        self.nodes = []
+        for name, service in self.services.items():
             self.assertEqual((service["image"], service["hostname"]), (self.image["Name"], name))
             self.assertIn("secret:/etc/drax", service["volumes"])
-            nodes.append(self.from_image(name))
-            nodes[-1].environment |= service["environment"]
-        nodes[0].exec("drax-cli", *documented("key new /etc/drax/drax.key"))
-        for node in nodes[1:]:  # the volume that they share
-            run("cp", "-p", nodes[0].root / "etc/drax/drax.key", node.root / "etc/drax")
-        for node in nodes:
+            self.nodes.append(self.from_image(name))
+            self.nodes[-1].environment |= service["environment"]
+        first, names = self.nodes[0], "drax1,drax2,drax3,localhost,127.0.0.1"
+        first.exec("drax-cli", *documented("key new /etc/drax/drax.key"))
+        first.exec("drax-cli", *documented(f"cert new /etc/drax --server {names} --user app"))
+        for node in self.nodes[1:]:  # the volume that they share
+            run("cp", "-a", first.root / "etc/drax", node.root / "etc")
+        for node in self.nodes:
             node.start(*self.image["Entrypoint"])
-        for node, service in zip(nodes, services.values()):
+        self.healthy_wait()
+        self.credentials = first.exec(*documented(ADD_USER))
+
+    def healthy_wait(self) -> None:
+        for node, service in zip(self.nodes, self.services.values()):
             check = service["healthcheck"]["test"][1:]
             wait_for(lambda: node.attempt(*check).returncode == 0, f"a healthy {node.name}")
-        wait_for(lambda: roles(nodes[0]) == ["voter"] * 3, "three voters")
+        wait_for(lambda: roles(self.nodes[0]) == ["voter"] * 3, "three voters")
 
+    def test_clients_on_the_host(self) -> None:
         # Like the host, this client cannot resolve the services' names.
         host = self.from_image("host")
         (host.root / "etc/resolv.conf").write_text("")
-        host.environment["DRAX_CREDENTIALS"] = nodes[0].exec(*documented(ADD_USER))
-        host.environment["DRAX_ENDPOINTS"] = ",".join(f"{node.address}:2380" for node in nodes)
+        host.environment["DRAX_CREDENTIALS"] = self.credentials
+        host.environment["DRAX_ENDPOINTS"] = ",".join(f"{n.address}:2380" for n in self.nodes)
         host.exec("drax-cli", "put", "app/color", "red")
-        self.assertEqual(nodes[2].exec("drax-cli", "get", "app/color"), "red\n")
+
+        # No port is published here, so etcdctl reaches 127.0.0.1 from the node's own container.
+        for node, service in zip(self.nodes, self.services.values()):
+            self.assertTrue(any(port.endswith(":2379") for port in service["ports"]))
+            node.program_add("etcdctl")
+            run("cp", "-a", node.root / "etc/drax", node.root / "var/lib/drax/pki")
+            get = documented(ETCD_GET.format(host="127.0.0.1", pki="pki"))
+            self.assertEqual(node.exec(*get, *PATIENCE), "app/color\nred\n")
+
+    def test_restore(self) -> None:
+        first = self.nodes[0]
+        first.exec("drax-cli", "put", "app/color", "red")
+        snapshot = first.attempt(*documented(SAVE)).stdout
+        first.exec("drax-cli", "put", "app/color", "blue")
+        for node in self.nodes:
+            self.assertEqual(node.stop(), 0)
+        for node in self.nodes:  # `docker compose run` does not put the service's name into DNS
+            node.sandbox_create()
+            self.network.forget(node.name)
+            node.exec(*self.image["Entrypoint"], documented("run --rm $node set-aside")[-1])
+        restore = documented("snapshot restore - /var/lib/drax/home drax1:2380")
+        first.exec("drax-cli", *restore, stdin=snapshot)
+        for node in reversed(self.nodes):
+            node.recreate(*self.image["Entrypoint"])
+        self.healthy_wait()
+        for node in self.nodes:
+            self.assertEqual(node.exec("drax-cli", "--timeout=30s", "get", "app/color"), "red\n")
 
 
 class Kubernetes(ContainerTestCase):
@@ -84,8 +128,26 @@ class Kubernetes(ContainerTestCase):
     def setUp(self) -> None:
         super().setUp()
         self.set = manifest("statefulset.yml", "StatefulSet")["spec"]
-        tool = self.from_image("tool")
-        self.secrets = {"drax": {"drax.key": tool.exec(*documented("drax-cli key new -"))}}
+        self.secrets: dict[str, dict[str, str]] = {}
+        self.operator = self.from_image("operator")
+        names = "drax.default.svc,*.drax.default.svc"
+        self.operator.exec(*self.manual(f"drax-cli cert new pki --server '{names}'"))
+        self.operator.exec(*documented("drax-cli key new pki/drax.key"))
+        self.secret_create("drax", "pki/drax.key")
+        pair = (f"tls.{kind}=pki/server-drax.default.svc.{kind}" for kind in ("crt", "key"))
+        self.secret_create("drax-tls", "pki/ca.crt", *pair)
+
+    def manual(self, command: str) -> list[str]:
+        """A command of the manual, in the namespace of these tests."""
+        return [word.replace("default", self.NAMESPACE) for word in documented(command)]
+
+    def secret_create(self, name: str, *sources: str) -> None:
+        command = " --from-file ".join([f"create secret generic {name}", *sources])
+        self.secrets[name] = {}
+        for source in self.manual(command)[5::2]:
+            key, _, path = source.rpartition("=")
+            file = self.operator.root / self.operator.directory.lstrip("/") / path
+            self.secrets[name][key or file.name] = file.read_text()
 
     def bare_pod(self, name: str, namespace: str, subdomain: str = "pods") -> Container:
         search = [f"{namespace}.svc.cluster.local", "svc.cluster.local", "cluster.local"]
@@ -123,7 +185,7 @@ class Kubernetes(ContainerTestCase):
             if secret := volumes.get(mount["name"], {}).get("secret"):
                 self.secret_mount(folder, secret, spec["securityContext"]["fsGroup"])
         known: dict[str, str] = {}
-        for entry in container["env"]:
+        for entry in container.get("env", []):
             known[entry["name"]] = self.variable(entry, name, known)
         pod.environment |= known
         return pod
@@ -154,10 +216,23 @@ class Kubernetes(ContainerTestCase):
         for kind in ("livenessProbe", "readinessProbe"):
             wait_for(lambda: self.probe(pod, kind), f"the {kind} of {pod.name}")
 
+    def client(self, node: Container) -> Container:
+        """A pod in another namespace, with the user app's credentials and its certificate."""
+        client = self.bare_pod("app", "shop")
+        client.environment["DRAX_CREDENTIALS"] = node.exec(*documented(ADD_USER))
+        self.operator.exec(*documented("drax-cli cert new pki --user app"))
+        self.secret_create("drax-app-tls", "pki/ca.crt", "pki/user-app.crt", "pki/user-app.key")
+        self.secret_mount(client.volume("/pki"), {"secretName": "drax-app-tls"}, 900)
+        client.program_add("etcdctl")
+        return client
+
+    def etcd_get(self, client: Container, ordinal: int) -> str:
+        get = self.manual(ETCD_GET.format(host="drax-0.drax.default.svc", pki="/pki"))
+        return client.exec(*(word.replace("drax-0", f"drax-{ordinal}") for word in get), *PATIENCE)
+
     def test_a_client_in_another_namespace_survives_a_rolling_restart(self) -> None:
         pods = self.pods_start(*range(self.set["replicas"]))
-        client = self.bare_pod("app", "shop")
-        client.environment["DRAX_CREDENTIALS"] = pods[0].exec(*documented(ADD_USER))
+        client = self.client(pods[0])
         for number, pod in enumerate(reversed(pods)):
             client.exec("drax-cli", "--timeout", "30s", "put", f"app/{number}", "x")
             pod.recreate(*self.image["Entrypoint"])
@@ -172,16 +247,66 @@ class Kubernetes(ContainerTestCase):
         self.secrets["drax-backup"] = {"credentials": credentials}
         spec = manifest("backup.yml", "CronJob")["spec"]["jobTemplate"]["spec"]["template"]["spec"]
         job = self.pod("drax-backup-1", spec)
-        file = job.exec(*spec["containers"][0]["command"]).strip()
+        command = spec["containers"][0]["command"]
+        self.assertEqual(job.attempt(*command, "--", "no-such-tool").returncode, 74)
+        file = job.exec(*command, "--", "drax-cli", "snapshot", "check", "{}").strip()
         self.assertEqual(job.exec("drax-cli", "snapshot", "check", file), "ok\n")
         self.assertEqual(json.loads(first.exec("drax-cli", "get", ".drax/backup"))["file"], file)
-        self.assertEqual(job.exec(*spec["containers"][0]["command"]), "")
+        self.assertEqual(job.exec(*command), "")
         self.assertEqual(job.attempt("drax-cli", "get", "color").returncode, 77)
 
-        saved = first.attempt(*documented("drax-cli snapshot save -"))
+        saved = first.attempt(*documented(SAVE))
         self.assertEqual(saved.returncode, 0, saved.stderr)
         verdict = first.exec("drax-cli", "snapshot", "check", "-", stdin=saved.stdout)
         self.assertEqual(verdict, "ok\n")
+
+    def maintenance_start(self, pods: list[Container]) -> list[Container]:
+        """Starts the idle pods, each with the volume of one of the stopped `pods`."""
+        items = manifest("maintenance.yml", "List")["items"]
+        idle = []
+        for ordinal, (item, pod) in enumerate(zip(items, pods)):
+            self.assertEqual(item["metadata"]["name"], f"drax-maintenance-{ordinal}")
+            claim = item["spec"]["volumes"][0]["persistentVolumeClaim"]["claimName"]
+            template = self.set["volumeClaimTemplates"][0]["metadata"]["name"]
+            self.assertEqual(claim, f"{template}-drax-{ordinal}")
+            (container,) = item["spec"]["containers"]
+            idle.append(self.pod(item["metadata"]["name"], item["spec"]))
+            idle[-1].volume_take("/var/lib/drax", pod)
+            stdin = subprocess.PIPE if container["stdin"] else subprocess.DEVNULL
+            idle[-1].start(*container["command"], stdin=stdin)
+        return idle
+
+    def test_etcd_clients_keep_their_certificates_across_a_restore(self) -> None:
+        pods = self.pods_start(0, 1, 2)
+        client = self.client(pods[0])
+        client.exec("drax-cli", "--timeout=30s", "put", "app/color", "red")
+        self.assertEqual(self.etcd_get(client, 0), "app/color\nred\n")
+        snapshot = pods[0].attempt(*documented(SAVE)).stdout
+        client.exec("drax-cli", "--timeout=30s", "put", "app/color", "blue")
+
+        self.assertEqual([pod.stop() for pod in pods], [0, 0, 0])
+        idle = self.maintenance_start(pods)
+        for pod in idle:
+            self.assertEqual(pod.exec(*documented("draxd set-aside")), "/var/lib/drax/home/old-1\n")
+        restore = "drax-cli snapshot restore - /var/lib/drax/home drax-0.drax.default.svc:2380"
+        self.assertEqual(idle[0].exec(*self.manual(restore), stdin=snapshot), "1000000001\n")
+        for pod, helper in zip(pods, idle):
+            assert helper.process and helper.process.poll() is None, helper.log.read_text()
+            helper.stop(signal.SIGKILL)
+            pod.volume_take("/var/lib/drax", helper)
+
+        # The two empty nodes start first, and must not form a cluster of their own.
+        for pod in pods[1:]:
+            pod.recreate(*self.image["Entrypoint"])
+        for pod in pods[1:]:
+            wait_for(lambda: self.probe(pod, "livenessProbe"), f"the start of {pod.name}")
+        pods[0].recreate(*self.image["Entrypoint"])
+        for pod in pods:
+            self.pod_wait(pod)
+        wait_for(lambda: roles(pods[0]) == ["voter"] * 3, "three voters")
+        for ordinal in range(3):
+            self.assertEqual(self.etcd_get(client, ordinal), "app/color\nred\n")
+        self.assertEqual(client.exec("drax-cli", "--timeout=30s", "get", "app/color"), "red\n")
 
     def test_scaling_up_and_down(self) -> None:
         first, second, _ = self.pods_start(0, 1, 2)
@@ -189,8 +314,7 @@ class Kubernetes(ContainerTestCase):
         added = self.pods_start(3, 4)
         wait_for(lambda: roles(first) == ["voter"] * 5, "five voters")
         for ordinal in (4, 3):
-            command = documented(f"drax-cli member remove drax-{ordinal}.drax.default.svc:2380")
-            first.exec(*(word.replace("default", self.NAMESPACE) for word in command))
+            first.exec(*self.manual(f"drax-cli member remove drax-{ordinal}.drax.default.svc:2380"))
         for pod in added:
             pod.stop()
         self.assertEqual(roles(first), ["voter"] * 3)
