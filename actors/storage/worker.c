@@ -148,11 +148,12 @@ bool worker_step(worker_t *self) {
 
 void worker_collect(worker_t *self) {
     eventfd_t count;
-    if (self->mode == WORKER_THREAD)
-        (void) eventfd_read(self->fd, &count);
     for (;;) {
         pthread_mutex_lock(&self->lock);
         worker_job_t *job = queue_pop(&self->finished);
+        /* Under the lock and last, so that `fd` is readable only while a job can be collected. */
+        if (!job && self->mode == WORKER_THREAD)
+            (void) eventfd_read(self->fd, &count);
         pthread_mutex_unlock(&self->lock);
         if (!job)
             return;

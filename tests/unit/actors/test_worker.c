@@ -87,15 +87,39 @@ static void jobs_run_elsewhere_and_in_order(void **state) {
         assert_false(pthread_equal(jobs[i].ran_on, pthread_self()));
         assert_true(pthread_equal(jobs[i].done_on, pthread_self()));
     }
-    /* The descriptor is quiet once all is collected (it may have spoken for a job that was
-     * collected already), and speaks again. */
-    worker_collect(worker);
+    /* The descriptor is quiet once all is collected, and speaks again. */
     struct pollfd waiting = {worker_fd(worker), POLLIN, 0};
     assert_int_equal(poll(&waiting, 1, 0), 0);
     test_job_t more = job_make('d');
     worker_submit(worker, &more.job);
     collect_until(worker, &more);
     worker_destroy(&worker);
+}
+
+static struct {
+    worker_t *worker;
+    test_job_t second;
+} chain;
+
+/* Submits the second job, and waits until the descriptor is readable. */
+static void done_and_submit(worker_job_t *job) {
+    done(job);
+    worker_submit(chain.worker, &chain.second.job);
+    assert_int_equal(poll(&(struct pollfd){worker_fd(chain.worker), POLLIN, 0}, 1, 60000), 1);
+}
+
+/* Otherwise a loop that collects only while it has a job would never sleep again. */
+static void a_job_that_ends_during_a_collection_leaves_the_descriptor_quiet(void **state) {
+    (void) state;
+    assert_int_equal(worker_new(&chain.worker, WORKER_THREAD), 0);
+    test_job_t first = job_make('a');
+    first.job.done = done_and_submit;
+    chain.second = job_make('b');
+    worker_submit(chain.worker, &first.job);
+    collect_until(chain.worker, &chain.second);
+    int readable = poll(&(struct pollfd){worker_fd(chain.worker), POLLIN, 0}, 1, 0);
+    worker_destroy(&chain.worker);
+    assert_int_equal(readable, 0);
 }
 
 static void the_end_waits_for_all(void **state) {
@@ -139,6 +163,8 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(without_a_thread_a_job_is_done_at_once, setup),
         cmocka_unit_test_setup(jobs_run_elsewhere_and_in_order, setup),
+        cmocka_unit_test_setup(a_job_that_ends_during_a_collection_leaves_the_descriptor_quiet,
+                               setup),
         cmocka_unit_test_setup(the_end_waits_for_all, setup),
         cmocka_unit_test_setup(deferred_jobs_run_when_told, setup),
     };
