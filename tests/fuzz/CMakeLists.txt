@@ -73,6 +73,9 @@ drax_fuzz(import LIBS drax_cli_text)
 drax_fuzz(etcd_request LIBS drax_etcd_transport PkgConfig::ZLIB)
 drax_fuzz(etcd_port SOURCES ${CMAKE_SOURCE_DIR}/tests/unit/etcd/tls_client.c
   LIBS drax_etcd_transport)
+if(DRAX_FUZZ)
+  set_tests_properties(fuzz_etcd_port PROPERTIES COST 30) # the longest, so it begins first
+endif()
 
 add_library(fuzz_post STATIC fuzz_post.c)
 target_link_libraries(fuzz_post PUBLIC fuzz_forge drax_actors)
