@@ -81,6 +81,7 @@ def go() -> pathlib.Path:
     env = {
         "GO111MODULE": "off",
         "GOFLAGS": "-ldflags=-w",
+        "GOGC": "400",  # the compiler needs a quarter less time
         "GOPATH": f"{top()}/go:/usr/share/gocode",
         "GOBIN": str(programs),
         "GOCACHE": str(top() / "go/cache"),

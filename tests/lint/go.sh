@@ -12,5 +12,6 @@ if gofmt -l "$@" | grep .; then
     echo "are not as gofmt has them"
     exit 1
 fi
+export GOGC=400 # the compiler needs a quarter less time
 GO111MODULE=off GOPATH=$folder:/usr/share/gocode GOCACHE=$folder/cache PKG_CONFIG=true \
     CGO_CFLAGS="'-I$PWD/include'" CGO_LDFLAGS=-Wl,--unresolved-symbols=ignore-all go vet drax/...

@@ -7,6 +7,7 @@
 
 A check's findings are printed as its tool gives them. Ends with 1 when there are any."""
 
+import json
 import os
 import re
 import shutil
@@ -57,10 +58,21 @@ class Job(NamedTuple):
     confirmation: Command | None = None  # if the command complains, this one decides
 
 
+def commands_write(build: Path) -> Path:
+    """Returns a folder with one compile command for each file. Several programs compile the same
+    sources, and clang-tidy would check a file once for each of them."""
+    commands = json.loads((build / "compile_commands.json").read_text())
+    first = {command["file"]: command for command in reversed(commands)}
+    folder = build / "lint"
+    folder.mkdir(exist_ok=True)
+    (folder / "compile_commands.json").write_text(json.dumps(list(first.values())))
+    return folder
+
+
 def jobs_c(names: list[str], options: Options) -> list[Job]:
     """clang-tidy reads headers where sources include them, and is told which it may speak of."""
     headers = "|".join(re.escape(str(files.TOP / name)) for name in names if name.endswith(".h"))
-    tidy: Command = ["clang-tidy", "--quiet", "-p", options.build]
+    tidy: Command = ["clang-tidy", "--quiet", "-p", commands_write(options.build)]
     tidy.append(f"--header-filter=^({headers or '-'})$")
     jobs = [Job("clang-format", ["clang-format", "--dry-run", "--Werror", *names])]
     for name in names:
