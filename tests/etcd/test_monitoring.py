@@ -75,9 +75,11 @@ class Cluster(EtcdTestCase):
         other = next(one for one in self.drax.nodes if one not in (leader, node))
         to, sender = f'To="{other.status()["node"]:x}"', f'From="{leader.status()["node"]:x}"'
         wait_until(lambda: total(other, "peer_received_bytes", sender) > MIB, 30, "the bytes")
-        self.assertGreater(total(leader, "peer_sent_bytes", to), MIB)
+        # The sender counts a message after it has sent it.
+        wait_until(lambda: total(leader, "peer_sent_bytes", to) > MIB, 30, "the sent bytes")
         self.assertLess(total(leader, "peer_sent_bytes", to), 4 * MIB)
-        self.assertGreater(total(leader, "etcd_network_peer_round_trip", "_count", to), 0)
+        wait_until(lambda: total(leader, "etcd_network_peer_round_trip", "_count", to), 30,
+                   "a round trip")
 
         # The alert etcdMembersDown needs failures that go on.
         other.crash()

@@ -1,6 +1,7 @@
 """drax-cli reads etcd's snapshot files, and a node serves them. check_snapshots.py has the tests
 with a real etcd."""
 
+import contextlib
 import hashlib
 import json
 import os
@@ -180,7 +181,10 @@ class SnapshotCall(EtcdTestCase):
 
     @staticmethod
     def temporary_files(node: EtcdNode) -> list[str]:
-        names = [str(fd.resolve()) for fd in pathlib.Path(f"/proc/{node.etcd_pid()}/fd").iterdir()]
+        names = []
+        for fd in pathlib.Path(f"/proc/{node.etcd_pid()}/fd").iterdir():
+            with contextlib.suppress(FileNotFoundError):  # it was closed meanwhile
+                names.append(os.readlink(fd))
         return [name for name in names if name.startswith(node.home) and "(deleted)" in name]
 
     def test_calls_take_turns(self) -> None:

@@ -44,6 +44,15 @@ def files_copy(source: pathlib.Path, names: set[pathlib.Path], target: pathlib.P
         shutil.copy2(source / name, target / name)
 
 
+def frozen(pid: int) -> bool:
+    """After SIGSTOP, each thread still completes its system call, which may remove a file."""
+    try:
+        stats = [path.read_text() for path in pathlib.Path(f"/proc/{pid}/task").glob("*/stat")]
+    except OSError:  # a thread has just ended
+        return False
+    return all(stat.rpartition(")")[2].split()[0] == "T" for stat in stats)
+
+
 def pairs_read(node: Node, **options: Any) -> tuple[int, Pairs] | None:
     """The revision and all pairs, or None if the node does not serve them now."""
     pairs: Pairs = {}
@@ -118,6 +127,7 @@ class History:
         if how == "frozen":
             for pid in pids:
                 pid_signal(pid, signal.SIGSTOP)
+            wait_until(lambda: all(map(frozen, pids)), START_TIMEOUT_S, "stopped actors")
         elif how == "stopped":
             self.node.stop()
         else:
