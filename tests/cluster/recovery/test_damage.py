@@ -112,6 +112,15 @@ class WithPeers(DamageTestCase):
         flip(node, SEGMENTS, LARGE[-100:])
         self.heals(node, "the state was replaced")
 
+    def test_a_watch_gets_the_events_that_were_unreadable_at_first(self) -> None:
+        node, text = self.members[2], random.Random(2).randbytes(5000)
+        node.flags += ["--history-previous", "on"]  # so the history reads the value log
+        revision = node.restart().call("put", "watched", text)["revision"]
+        flip(node.restart(), SEGMENTS, text[-100:])
+        result = node.call("watch", "watched", {"from": revision, "wait_ms": 50_000}, timeout=60)
+        self.assertEqual([event["value"] for event in result["events"]], [text])
+        log_wait(node, "reads of that part fail")
+
     def test_a_node_without_its_state_is_elected_if_only_it_has_the_last_entry(self) -> None:
         first, ahead, behind = self.members
         behind.stop()
