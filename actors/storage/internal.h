@@ -70,7 +70,7 @@
 #define STORAGE_FETCHED_MS 3000u
 #define STORAGE_FETCHED_KEEP_FACTOR 8u
 /* So much later raft hears of a write that was acknowledged from here. */
-#define STORAGE_WRITTEN_MS 5u
+#define STORAGE_WRITTEN_MS 25u
 /* The gateway is waited for with the first entries, and the results in them, after an OPEN. */
 #define STORAGE_GATEWAY_MS 500u
 /* Looked at in one turn, where keys were deleted. */
