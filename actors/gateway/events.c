@@ -191,6 +191,7 @@ struct visit {
     gateway_actor_t *self;
     uint64_t revision;
     slice_t event;
+    bool watched;
 };
 
 static void watch_fall_behind(gateway_actor_t *self, watch_t *watch, uint64_t revision) {
@@ -232,6 +233,7 @@ static void group_tell(gateway_actor_t *self, watch_group_t *group, uint64_t nex
 static void group_visit(void *hint, watch_group_t *group) {
     struct visit *visit = hint;
     gateway_actor_t *self = visit->self;
+    visit->watched = true;
     if (!group->live)
         return;
     if (!group->is_touched) {
@@ -244,7 +246,7 @@ static void group_visit(void *hint, watch_group_t *group) {
     if (!group->event_count++)
         group->event_first = visit->revision;
     group->event_last = visit->revision;
-    /* If the event lacks fields, the watches fall behind, and storage ends them at it. */
+    /* If the event lacks fields, the watches fall behind. Storage then loads it, or ends them. */
     if (!copy_allowed(self, visit->event.size) ||
         !event_append(&group->events, visit->event, group->filter.form))
         group->events.failed = true;
@@ -289,8 +291,11 @@ void gateway_changes(gateway_actor_t *self, const message_batch_t *changes) {
         live_jump(self, changes->seq);
     while (batch_next(&batch, &visit.revision, &visit.event) == 1) {
         slice_t key;
+        visit.watched = false;
         if (event_key(visit.event, &key) == 0)
             watches_match(self->watch.table, key, group_visit, &visit);
+        if (!visit.watched)
+            gateway_watch_list_unwatched(self);
     }
     watch_group_t *group;
     while ((group = SLIST_FIRST(&self->watch.touched)) != NULL) {

@@ -141,6 +141,9 @@ typedef struct asked {
     share_t *share; /* that it counts against, also after the watch has ended */
 } asked_t;
 
+/* The list of the watched keys that storage has (watch_list.c). A stale one has too many. */
+typedef enum { WATCH_LIST_NONE, WATCH_LIST_EXACT, WATCH_LIST_STALE } watch_list_t;
+
 typedef struct gateway_watches {
     watches_t *table;
     bool subscribed;          /* storage is to tell changes */
@@ -154,6 +157,8 @@ typedef struct gateway_watches {
     size_t asked_count;
     size_t copied_bytes; /* of large events, in this turn */
     size_t heard_bytes;  /* of CHANGES that were not acknowledged yet */
+    watch_list_t list;
+    size_t unwatched; /* changes that no watch wanted, which count towards the next list */
     SLIST_HEAD(, watch_group) touched;
     account_t *gone;    /* linked by gone_next */
     buffer_t questions; /* for the next HISTORY */
@@ -424,8 +429,6 @@ void gateway_watch_begin(gateway_actor_t *self, const request_t *request);
 void gateway_watch_answer(gateway_actor_t *self, uint64_t token, slice_t outcome);
 /* Storage has answered a request that is gone. If the answer has opened a view, closes it. */
 void gateway_watch_orphan(gateway_actor_t *self, slice_t outcome);
-/* Tells storage something that needs no answer, with the next questions: PAST_END, PAST_HEARD. */
-void gateway_storage_notify(gateway_actor_t *self, past_kind_t kind, uint64_t number);
 /* The question of the watch `id` is not with storage any more. */
 void gateway_question_end(gateway_actor_t *self, uint64_t id);
 void gateway_credit(gateway_actor_t *self, const envelope_t *envelope, const request_t *request);
@@ -446,6 +449,19 @@ void gateway_watches_tell(gateway_actor_t *self); /* raft, whether there are any
 void gateway_watches_stop(gateway_actor_t *self);
 void gateway_watches_turn(gateway_actor_t *self);
 uint64_t gateway_watches_deadline(const gateway_actor_t *self);
+
+/* questions.c */
+void gateway_question_put(gateway_actor_t *self, uint64_t token, const past_question_t *question,
+                          buffer_t *scratch);
+/* Tells storage something that needs no answer, with the next questions. */
+void gateway_storage_tell(gateway_actor_t *self, const past_question_t *notice);
+/* The same for a notice that has only a number, such as PAST_END. */
+void gateway_storage_notify(gateway_actor_t *self, past_kind_t kind, uint64_t number);
+
+/* watch_list.c */
+void gateway_watch_list_unwatched(gateway_actor_t *self); /* a change matched no watch */
+void gateway_watch_list_opened(gateway_actor_t *self, const watch_t *watch);
+void gateway_watch_list_closing(gateway_actor_t *self, const watch_t *watch);
 
 /* events.c */
 void gateway_changes(gateway_actor_t *self, const message_batch_t *changes);

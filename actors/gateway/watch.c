@@ -112,6 +112,8 @@ static watch_t *watch_open(gateway_actor_t *self, const pending_t *pending,
     watch_t *watch =
         envelope ? watches_open(self->watch.table, &spec, pending->account, &envelope) : NULL;
     free(envelope);
+    if (watch)
+        gateway_watch_list_opened(self, watch);
     return watch;
 }
 
@@ -220,14 +222,6 @@ static bool questions_send(gateway_actor_t *self, size_t count) {
     return true;
 }
 
-static void question_put(gateway_actor_t *self, uint64_t token, const past_question_t *question,
-                         buffer_t *scratch) {
-    buffer_reset(scratch);
-    past_question_write(scratch, question);
-    batch_add(&self->watch.questions, token, (slice_t){scratch->data, scratch->size});
-    self->watch.questions.failed = self->watch.questions.failed || scratch->failed;
-}
-
 static void question_add(gateway_actor_t *self, const watch_t *watch, buffer_t *scratch) {
     past_question_t question = {.kind = PAST_CHANGES,
                                 .filter = watch->group->filter,
@@ -237,15 +231,7 @@ static void question_add(gateway_actor_t *self, const watch_t *watch, buffer_t *
         question.kind = PAST_PAGE;
         question.from = watch->view;
     }
-    question_put(self, watch->id, &question, scratch);
-}
-
-void gateway_storage_notify(gateway_actor_t *self, past_kind_t kind, uint64_t number) {
-    past_question_t question = {.kind = kind, .from = number};
-    buffer_t bytes = {0};
-    question_put(self, 0, &question, &bytes);
-    self->watch.notices++;
-    buffer_free(&bytes);
+    gateway_question_put(self, watch->id, &question, scratch);
 }
 
 static void question_begin(gateway_actor_t *self, watch_t *watch) {
@@ -304,6 +290,7 @@ void gateway_watches_again(gateway_actor_t *self) {
     while (self->watch.asked_count)
         gateway_question_end(self, self->watch.asked[0].watch);
     self->watch.notices = self->watch.heard_bytes = 0;
+    self->watch.list = WATCH_LIST_NONE;
     buffer_reset(&self->watch.questions);
     self->watch.subscribed = false;
     self->watch.live_known = false;
@@ -388,6 +375,7 @@ void gateway_watch_end(gateway_actor_t *self, watch_t *watch, const buffer_t *ou
         gateway_respond(self, account, envelope, watch->msgid,
                         (slice_t){outcome->data, outcome->size});
     }
+    gateway_watch_list_closing(self, watch);
     watches_close(self->watch.table, watch);
     account_settle(self->pendings, account);
     if (watches_count(self->watch.table) == 0)

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "actors/storage/internal.h"
+#include "broker/base/minmax.h"
 #include "broker/pack/map.h"
 #include "store/state/access/users.h"
 
@@ -58,12 +59,10 @@ void storage_subscribe(storage_actor_t *self, bool on) {
 
 #define CHANGES_SKIPPED 1
 
-static int change_add(void *hint, const history_change_t *change) {
-    storage_actor_t *self = hint;
+/* Adds what is in self->outcome to the changes. */
+static int outcome_add(storage_actor_t *self, uint64_t revision) {
     storage_watch_t *watch = &self->watch;
-    buffer_reset(&self->outcome);
-    history_change_pack(&self->outcome, change, history_change_form(change));
-    batch_add(&watch->changes, change->revision, (slice_t){self->outcome.data, self->outcome.size});
+    batch_add(&watch->changes, revision, (slice_t){self->outcome.data, self->outcome.size});
     watch->count++;
     if (self->outcome.failed || watch->changes.failed)
         return DRAX_ENOMEM;
@@ -71,11 +70,28 @@ static int change_add(void *hint, const history_change_t *change) {
                                                                                  : 0;
 }
 
+static int change_add(void *hint, const history_change_t *change) {
+    storage_actor_t *self = hint;
+    buffer_reset(&self->outcome);
+    history_change_pack(&self->outcome, change, history_change_form(change));
+    return outcome_add(self, change->revision);
+}
+
+/* Sends only the key of a change that nobody watches. If that fails, change_add fails likewise. */
+static bool unwatched_add(void *hint, uint64_t revision, slice_t key) {
+    storage_actor_t *self = hint;
+    if (watched_keys_has(&self->watch.watched, key))
+        return false;
+    buffer_reset(&self->outcome);
+    pack_bin(&self->outcome, key.data, key.size);
+    return outcome_add(self, revision) == 0;
+}
+
 int storage_changed(storage_actor_t *self, const entry_t *entry) {
     storage_watch_t *watch = &self->watch;
     if (!watch->subscribed || watch->skipping)
         return 0;
-    int rc = state_changes(self->state, entry, change_add, self);
+    int rc = state_changes(self->state, entry, unwatched_add, change_add, self);
     if (rc == CHANGES_SKIPPED) {
         watch->skipping = true;
         watch->skip_ms = self->now_ms;
@@ -208,6 +224,33 @@ static int question_serve(storage_actor_t *self, const past_question_t *question
                                        : changes_find(self, question, out);
 }
 
+/* False: it is a question that wants an answer. */
+static bool notice_take(storage_actor_t *self, const past_question_t *notice) {
+    storage_watch_t *watch = &self->watch;
+    switch (notice->kind) {
+    case PAST_CHANGES:
+    case PAST_PAGE:
+        return false;
+    case PAST_END:
+        storage_view_close(self, notice->from);
+        break;
+    case PAST_HEARD:
+        watch->unheard_bytes -= MIN_OF(notice->from, watch->unheard_bytes);
+        self->busy = self->busy || watch->skipping; /* the gap can be told now */
+        break;
+    case PAST_LIST_BEGIN:
+        watched_keys_begin(&watch->watched);
+        break;
+    case PAST_LIST_ADD:
+        watched_keys_add(&watch->watched, &notice->filter);
+        break;
+    case PAST_LIST_END:
+        watched_keys_end(&watch->watched);
+        break;
+    }
+    return true;
+}
+
 /* 1: it wants no answer. */
 static int question_answer(storage_actor_t *self, uint64_t token, slice_t bytes, uint64_t now_ms) {
     past_question_t question;
@@ -215,16 +258,8 @@ static int question_answer(storage_actor_t *self, uint64_t token, slice_t bytes,
     int rc = past_question_read(&question, bytes);
     if (rc)
         return rc;
-    if (question.kind == PAST_END) {
-        storage_view_close(self, question.from);
+    if (notice_take(self, &question))
         return 1;
-    }
-    if (question.kind == PAST_HEARD) {
-        size_t *unheard = &self->watch.unheard_bytes;
-        *unheard -= question.from < *unheard ? question.from : *unheard;
-        self->busy = self->busy || self->watch.skipping; /* the gap can be told now */
-        return 1;
-    }
     buffer_reset(&self->watch.events);
     refusal_t refusal;
     rc = question_serve(self, &question, &refusal, &answer, now_ms);
@@ -294,6 +329,7 @@ void storage_watch_clear(storage_actor_t *self) {
     self->watch.skipping = false;
     self->watch.unheard_bytes = 0;
     self->watch.users_sent = 0;
+    self->watch.watched.state = WATCHED_ALL;
     self->watch.count = 0;
     buffer_free(&self->watch.changes);
     buffer_free(&self->watch.events);

@@ -3,6 +3,7 @@
 #define DRAX_ACTORS_STORAGE_WATCH_H
 
 #include "actors/storage/storage_actor.h"
+#include "actors/storage/watched_keys.h"
 #include "broker/message/block.h"
 #include "broker/message/past.h"
 #include "broker/message/share.h"
@@ -54,6 +55,7 @@ typedef struct storage_watch {
     uint64_t view_count;
     uint64_t flushed_bytes; /* since the start; it determines the generation of a new view */
     uint64_t users_sent;    /* the digest of the users that the gateway knows */
+    watched_keys_t watched;
 } storage_watch_t;
 
 /* watch.c */

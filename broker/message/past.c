@@ -48,7 +48,7 @@ int past_question_read(past_question_t *out, slice_t bytes) {
     out->sender = sender_take(&bytes);
     unpack_t in = unpack_begin(bytes);
     unpack_arity(&in, 3);
-    out->kind = (past_kind_t) unpack_uint(&in, PAST_HEARD);
+    out->kind = (past_kind_t) unpack_uint(&in, PAST_LIST_END);
     out->from = unpack_uint(&in, LIMIT_INTEGER);
     filter_read(&in, &out->filter);
     return unpack_end(&in);
@@ -87,7 +87,8 @@ int past_answer_read(past_answer_t *out, slice_t bytes) {
 int event_key(slice_t event, slice_t *key) {
     item_t item;
     int rc = unpack_item(&event, &item);
-    for (int i = 0; rc == 0 && i < 4; i++) /* "type", its value, "key", its value */
+    int items = rc == 0 && item.type == ITEM_MAP ? 4 : 0; /* "type", its value, "key", its value */
+    for (int i = 0; rc == 0 && i < items; i++)
         rc = unpack_item(&event, &item);
     if (rc == 0 && item.type != ITEM_STR && item.type != ITEM_BIN)
         rc = DRAX_EPROTO;

@@ -3,7 +3,8 @@
  *   HISTORY: batch of [token, question]      question = sender [kind, from, filter]
  *   PAST:    batch of [token, answer]        answer = [compacted, next, more, unreadable, [event ...]]
  *                                                   | denied
- *   CHANGES: batch of [revision, event]      event: as clients get it, in the richest form known
+ *   CHANGES: batch of [revision, event]      event: as clients get it, in the richest form known;
+ *                                                   or only the key:bin, if nobody watches that
  *                                            filter = [keys, key:bin, end:bin, form]
  *
  * The changes that match a filter, from a revision on: `compacted` is 0, or the next revision that
@@ -14,7 +15,9 @@
  * another page, `next` as for a watch that has them all; `compacted` when the view is gone.
  * `denied` is a str: why the sender (sender.h) may not read that any more.
  * The end of a view is not answered. Nor is PAST_HEARD, by which the gateway acknowledges `from`
- * more bytes of CHANGES, each time it has worked through PAST_HEARD_BYTES.
+ * more bytes of CHANGES, each time it has worked through PAST_HEARD_BYTES. Nor is the list of the
+ * filters that are watched: PAST_LIST_BEGIN, a PAST_LIST_ADD for each, and PAST_LIST_END. All keys
+ * count as watched before the first list, and from the beginning of a list to its end.
  */
 #ifndef DRAX_BROKER_PAST_H
 #define DRAX_BROKER_PAST_H
@@ -24,6 +27,9 @@
 /* Views that storage keeps open at a time. Users share them (share.h). */
 #define PAST_VIEWS 16u
 #define PAST_HEARD_BYTES (512u << 10)
+/* The longest list, and the bytes of its keys. Storage compares each change with all of it. */
+#define PAST_LIST_FILTERS 256u
+#define PAST_LIST_BYTES (32u << 10)
 
 /* The fields of an event. Each form adds fields after those of the form before it. */
 typedef enum {
@@ -47,7 +53,15 @@ typedef struct filter {
 
 bool filter_covers(const filter_t *self, slice_t key);
 
-typedef enum { PAST_CHANGES, PAST_PAGE, PAST_END, PAST_HEARD } past_kind_t;
+typedef enum {
+    PAST_CHANGES,
+    PAST_PAGE,
+    PAST_END,
+    PAST_HEARD,
+    PAST_LIST_BEGIN,
+    PAST_LIST_ADD,
+    PAST_LIST_END
+} past_kind_t;
 
 typedef struct past_question {
     past_kind_t kind;
@@ -72,7 +86,7 @@ typedef struct past_answer {
 void past_answer_write(buffer_t *out, const past_answer_t *answer);
 int past_answer_read(past_answer_t *out, slice_t bytes);
 
-/* The key of an event. */
+/* The key of an element of CHANGES. */
 int event_key(slice_t event, slice_t *key);
 /* Appends the event in `form`. Returns false, and appends nothing, if it lacks such fields. */
 bool event_append(buffer_t *out, slice_t event, event_form_t form);

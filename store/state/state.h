@@ -99,10 +99,13 @@ void state_stop_set(state_t *self, const atomic_bool *stop);
 /* Is called for each change of a key, with all that is known of it. Anything but 0 ends the pass,
  * and is its result. */
 typedef int history_event_fn(void *hint, const history_change_t *event);
+/* Is called before a value is loaded. If it returns true, that change is not visited. */
+typedef bool history_skip_fn(void *hint, uint64_t revision, slice_t key);
 /* Visits what the last entry applied has changed; `entry` is that entry. Only when it did
  * (state_applied_t's `changed`). DRAX_ECOMPACTED: it is too much to be read at once; state_history
- * has it, if it is kept at all. */
-int state_changes(state_t *self, const entry_t *entry, history_event_fn *visit, void *hint);
+ * has it, if it is kept at all. `skips` may be NULL. */
+int state_changes(state_t *self, const entry_t *entry, history_skip_fn *skips,
+                  history_event_fn *visit, void *hint);
 
 /* An entry may delete any number of keys. It takes as long as looking at each of them; meanwhile
  * `busy` is called now and then. Their records stay, if there are many, until state_clear has taken

@@ -69,6 +69,8 @@ static int event_visit(events_t *self) {
 static int change_visit(events_t *self, bool repeats) {
     history_change_t *change = &self->change;
     record_t record;
+    if (self->skips && self->skips(self->hint, change->revision, change->key))
+        return 0;
     int rc = change->value_indexed ? written_read(self, repeats, &record) : 0;
     if (rc)
         return rc;
@@ -116,9 +118,11 @@ void events_close(events_t *self) {
     versions_close(&self->versions);
 }
 
-int state_changes(state_t *self, const entry_t *entry, history_event_fn *visit, void *hint) {
+int state_changes(state_t *self, const entry_t *entry, history_skip_fn *skips,
+                  history_event_fn *visit, void *hint) {
     events_t events = {.state = self,
                        .filter = {.keys = FILTER_PREFIX, .form = EVENT_PREVIOUS},
+                       .skips = skips,
                        .visit = visit,
                        .hint = hint};
     const buffer_t *bytes = &self->history.record;

@@ -13,7 +13,8 @@ typedef struct events {
     state_t *state;
     /* An event has its previous pair only with the form EVENT_PREVIOUS, and if that was kept. */
     filter_t filter;
-    uint64_t from; /* earlier revisions are left out */
+    uint64_t from;          /* earlier revisions are left out */
+    history_skip_fn *skips; /* may be NULL */
     history_event_fn *visit;
     void *hint;
 

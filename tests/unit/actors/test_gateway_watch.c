@@ -583,6 +583,68 @@ static void compacted_needs_no_credit(void **state) {
     no_answer_expected(f);
 }
 
+/* ---- the list of watched keys ---- */
+
+/* Changes of a key that nobody watches, from `revision` on. Returns the next revision. */
+static uint64_t unwatched_come(fixture_t *f, uint64_t revision) {
+    for (unsigned i = 0; i < 40; i++)
+        change_comes(f, revision++, EVENT("other", 1));
+    turn(f);
+    return revision;
+}
+
+/* Storage is sent these notices: < and > begin and end a list, and a letter adds that key. */
+static void notices_expected(fixture_t *f, const char *expected) {
+    batch_t batch;
+    uint64_t token;
+    slice_t bytes;
+    char found[8] = "";
+    message_t *message = fake_post_expect(&f->post, MESSAGE_HISTORY);
+    assert_int_equal(batch_open(&batch, payload_slice(message->batch.payload)), 0);
+    assert_int_equal(batch.count, strlen(expected));
+    for (size_t i = 0; batch_next(&batch, &token, &bytes) == 1; i++) {
+        past_question_t notice;
+        assert_int_equal(past_question_read(&notice, bytes), 0);
+        if (notice.kind == PAST_LIST_ADD)
+            found[i] = (char) notice.filter.key.data[0];
+        else if (notice.kind == PAST_LIST_BEGIN || notice.kind == PAST_LIST_END)
+            found[i] = notice.kind == PAST_LIST_BEGIN ? '<' : '>';
+    }
+    assert_string_equal(found, expected);
+    nothing_expected(f);
+}
+
+static void storage_is_told_which_keys_are_watched(void **state) {
+    fixture_t *f = *state;
+    (void) watch_begins(f, 'A', WATCH_K, 5);
+    uint64_t next = unwatched_come(f, 6);
+    notices_expected(f, "<k>");
+    (void) watch_begins(f, 'B', WATCH_K, next - 1); /* its key is in the list */
+    next = unwatched_come(f, next);
+    nothing_expected(f);
+
+    uint64_t tree = watch_begins(f, 'C', TREE_A, next - 1);
+    turn(f);
+    notices_expected(f, "<");
+    next = unwatched_come(f, next);
+    notices_expected(f, "<ka>");
+
+    watch_says(f, 'C', CANCEL, tree);
+    f->answer_at = f->answer_count;
+    (void) unwatched_come(f, next);
+    notices_expected(f, "<k>");
+}
+
+static void a_watch_that_gets_only_a_key_reads_the_history(void **state) {
+    fixture_t *f = *state;
+    uint64_t watch = watch_begins(f, 'A', WATCH_K, 5);
+    change_comes(f, 6, "b\"k\"");
+    no_answer_expected(f);
+    turn(f);
+    past_comes(f, question_expected(f, 6, false, "k"), 0, 7, 1, "[" EVENT("k", 6) "]");
+    event_expected(f, 'A', watch, "\"events\": [" EVENT("k", 6) "], \"next\": 7");
+}
+
 /* ---- first pairs in pages ---- */
 
 static void pairs_come(fixture_t *f, uint64_t watch, bool more, const char *pair) {
@@ -913,6 +975,8 @@ int main(void) {
         TEST(compacted_is_told),
         TEST(a_watch_waits_for_history_that_is_unreadable),
         TEST(compacted_needs_no_credit),
+        TEST(storage_is_told_which_keys_are_watched),
+        TEST(a_watch_that_gets_only_a_key_reads_the_history),
         TEST(first_pairs_come_before_events),
         TEST(a_view_ends_with_its_watch),
         TEST(pages_need_credit_and_are_kept_for_a_slow_reader),

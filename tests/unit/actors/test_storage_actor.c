@@ -562,6 +562,58 @@ static void a_watch_waits_until_the_log_is_applied_again(void **state) {
     assert_int_equal(fake_post_waiting(&f->post, MESSAGE_PAST), 1);
 }
 
+/* The gateway begins a list that has `key` so many times, and may end it. */
+static void watched_list_comes(fixture_t *f, const char *key, size_t count, bool ends) {
+    buffer_t notice = {0}, batch = {0};
+    batch_begin(&batch, 1 + count + ends);
+    for (size_t i = 0; i < 1 + count + ends; i++) {
+        past_kind_t kind = i <= count ? PAST_LIST_ADD : PAST_LIST_END;
+        buffer_reset(&notice);
+        past_question_write(&notice, &(past_question_t){.kind = i ? kind : PAST_LIST_BEGIN,
+                                                        .filter.key = {(const uint8_t *) key, 1}});
+        batch_add(&batch, 0, (slice_t){notice.data, notice.size});
+    }
+    comes(f, ACTOR_GATEWAY,
+          &(message_t){.kind = MESSAGE_HISTORY, .batch = {.payload = buffer_take(&batch)}});
+    buffer_free(&notice);
+    buffer_free(&batch);
+    turn(f);
+}
+
+/* Puts the key "k". Tells whether the gateway gets the whole event, and not only the key. */
+static bool put_is_sent_whole(fixture_t *f, uint64_t index) {
+    batch_t batch;
+    buffer_t out = {0};
+    uint64_t revision;
+    slice_t event, key;
+    put_comes(f, index, index, "value", index);
+    turn(f);
+    const message_t *changes = fake_post_find(&f->post, MESSAGE_CHANGES);
+    assert_int_equal(batch_open(&batch, payload_slice(changes->batch.payload)), 0);
+    assert_int_equal(batch_next(&batch, &revision, &event), 1);
+    assert_int_equal(event_key(event, &key), 0);
+    assert_true(key.size == 1 && key.data[0] == 'k');
+    bool whole = event_append(&out, event, EVENT_PLAIN);
+    buffer_free(&out);
+    return whole;
+}
+
+static void only_the_key_of_an_unwatched_change_is_sent(void **state) {
+    fixture_t *f = *state;
+    format(f);
+    comes(f, ACTOR_GATEWAY, &(message_t){.kind = MESSAGE_SUBSCRIBE, .subscribe = {true}});
+    (void) fake_post_find(&f->post, MESSAGE_CHANGES);
+    assert_true(put_is_sent_whole(f, 1));
+    watched_list_comes(f, "x", PAST_LIST_FILTERS, true);
+    assert_false(put_is_sent_whole(f, 2));
+    watched_list_comes(f, "x", 1, false);
+    assert_true(put_is_sent_whole(f, 3));
+    watched_list_comes(f, "k", 1, true);
+    assert_true(put_is_sent_whole(f, 4));
+    watched_list_comes(f, "x", PAST_LIST_FILTERS + 1, true);
+    assert_true(put_is_sent_whole(f, 5));
+}
+
 static void a_stop_flushes(void **state) {
     fixture_t *f = *state;
     format(f);
@@ -1585,6 +1637,7 @@ int main(void) {
         T(a_stale_read_does_not_wait_for_ever),
         T(a_watch_waits_until_the_log_is_applied_again),
         T(a_stop_flushes),
+        T(only_the_key_of_an_unwatched_change_is_sent),
         T(a_read_does_not_wait_for_the_index_of_an_earlier_one),
         T(a_read_waits_until_it_is_safe),
         T(a_read_whose_answer_is_held_does_not_wait),

@@ -223,7 +223,7 @@ static void the_last_entrys_changes_are_at_hand(void **state) {
     (void) state;
     world_begin(&world, &log);
     story_apply(&world);
-    assert_int_equal(state_changes(world.state, &log.items[log.count - 1], deletion_note, &names),
+    assert_int_equal(state_changes(world.state, &log.items[log.count - 1], NULL, deletion_note, &names),
                      0);
     assert_int_equal(names.size, 6);
     assert_memory_equal(names.data, "a/xa/z", 6);
@@ -732,7 +732,7 @@ static uint64_t both_apply(world_t *world, const char *first, const char *second
     assert_true(applied.changed);
     assert_int_equal(state_revision(world->state), revision + 1);
     const entry_t *entry = &world->log->items[world->log->count - 1];
-    assert_int_equal(state_changes(world->state, entry, deletion_note, NULL), DRAX_ECOMPACTED);
+    assert_int_equal(state_changes(world->state, entry, NULL, deletion_note, NULL), DRAX_ECOMPACTED);
     buffer_free(&block);
     buffer_free(&command);
     return revision;

@@ -171,7 +171,7 @@ static void both_apply(trial_t *self, const char *command) {
     assert_string_equal(world_apply(&self->world, command), expected);
     const entry_t *entry = &self->plain_log.items[self->plain_log.count - 1];
     if (state_revision(self->plain.state) > revision)
-        assert_int_equal(state_changes(self->plain.state, entry, event_note, self), 0);
+        assert_int_equal(state_changes(self->plain.state, entry, NULL, event_note, self), 0);
     self->bulk_steps += self->world.state->tombstones.count > 0;
 }
 
