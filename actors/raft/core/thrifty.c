@@ -9,7 +9,8 @@
  * committed, at most RAFT_THRIFTY_MS later, in one APPEND for all that came meanwhile.
  *
  * Who is quick is found out by a race: an entry that goes to everybody, every RAFT_RACE_MS. Those
- * who acknowledge it first are the first until the next one.
+ * who acknowledge it first are the first until the next one. A follower that has forwarded an
+ * uncommitted entry comes before them, because it is sent that entry in any case.
  *
  * A slow follower must not be waited for while another is idle: when what was sent is not
  * acknowledged by enough of them after RAFT_HEDGE_MS, everything goes to everybody, and does so for
@@ -57,20 +58,29 @@ void thrifty_acknowledged(raft_t *self, progress_t *peer) {
         peer->place = ++self->thrifty.arrived;
 }
 
-/* Who arrived is before who did not; then who holds more of the log. */
-static bool before(const progress_t *a, const progress_t *b) {
+/* A peer that waits for an entry, because it has forwarded it, gets the entries in any case. */
+static bool forwarder(const raft_t *self, const progress_t *peer) {
+    return peer->commit_wanted > self->commit;
+}
+
+/* A forwarder is first. Who arrived is before who did not; then who holds more of the log. */
+static bool before(const raft_t *self, const progress_t *a, const progress_t *b) {
+    if (forwarder(self, a) != forwarder(self, b))
+        return forwarder(self, a);
     if (a->place != b->place)
         return b->place == 0 || (a->place && a->place < b->place);
     return a->match > b->match || (a->match == b->match && a < b);
 }
 
-/* Whether those before it make a majority with this node. */
+/* Whether all entries are committed, or those before it make a majority with this node. */
 static bool spare(const raft_t *self, const progress_t *peer) {
+    if (self->commit >= self->log.last)
+        return true;
     size_t count = 0;
     for (size_t i = 0; i < self->peer_count; i++) {
         const progress_t *other = &self->peers[i];
         count += other->state == PROGRESS_REPLICATE && raft_voter(self, other->id) &&
-                 before(other, peer);
+                 before(self, other, peer);
     }
     return count >= config_voters(log_config(&self->log)) / 2;
 }
