@@ -65,6 +65,7 @@ DRAX_API void drax_node_options_destroy(drax_node_options_t **self);
  *   history-age     keep changes this long, even beyond the default history-size   0
  *   history-previous   keep previous values, for reads at a revision: on or off    off
  *   election-timeout   how long a leader may be silent, 500ms to 10s               800ms
+ *   group-commit       how long the leader may wait to commit writes together      0
  *   power-loss-wait    how long to wait for missing members after a power loss, or forever   30s
  *   witness-dir     a directory outside `home`, for a file that detects restores of it      none
  *   log-level       error, warning, info or debug               info

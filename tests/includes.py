@@ -35,7 +35,7 @@ SHOWS = {
     "store/etcd": "conversion reader writer",
     "store/home": "accept claim contents etcd_data home keyed restore saved shadow",
     "actors": "actor",
-    "actors/raft/core": "raft rtt",
+    "actors/raft/core": "group raft rtt",
     "actors/raft": "raft_actor",
     "actors/storage": "salvage storage_actor worker",
     "actors/gateway": "envelope gateway_actor",

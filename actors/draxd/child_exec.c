@@ -16,7 +16,7 @@
 #include "actors/draxd/threads.h"
 #include "actors/draxd/watchdog.h"
 
-#define ARGV_WORDS 64
+#define ARGV_WORDS 72
 
 /* Whether the dynamic loader was run as the program, as the archive's launcher does. In that case
  * /proc/self/exe is the loader, and argv[0] is the launcher's absolute path. */
@@ -81,7 +81,8 @@ void child_exec(const child_exec_t *self) {
     if (settings->election_timeout_ms)
         snprintf(election_timeout, sizeof election_timeout, "%ums", settings->election_timeout_ms);
     char history[32] = "", history_age[16], power_loss_wait[16] = "", token_ttl[16] = "";
-    char progress[16] = "", txn_ops[16] = "";
+    char progress[16] = "", txn_ops[16] = "", group_commit[16];
+    snprintf(group_commit, sizeof group_commit, "%ums", settings->group_commit_ms);
     if (settings->etcd[0]) {
         snprintf(token_ttl, sizeof token_ttl, "%us", settings->etcd_token_ttl_s);
         snprintf(progress, sizeof progress, "%ums", settings->etcd_progress_ms);
@@ -123,6 +124,7 @@ void child_exec(const child_exec_t *self) {
     flag_add(argv, "--history-age", history_age);
     flag_add(argv, "--history-previous", settings->history_previous ? "on" : "off");
     flag_add(argv, "--election-timeout", election_timeout);
+    flag_add(argv, "--group-commit", group_commit);
     flag_add(argv, "--power-loss-wait", power_loss_wait);
     flag_add(argv, "--witness-dir", settings->witness_dir[0] ? settings->witness_dir : "none");
     flag_add(argv, "--http", settings->http);

@@ -268,7 +268,10 @@ static size_t under_way(const gateway_actor_t *self) {
  * over sooner than a read: so it also waits for a share of what is in hand, for GATEWAY_MIXED_MS. */
 static uint64_t open_until(const gateway_actor_t *self) {
     uint64_t opened_ms = self->open->deadline_ms - LIMIT_REQUEST_TIMEOUT_MS;
-    if (self->raft.rtt_ms < GATEWAY_FAR_MS && self->open->count < under_way(self))
+    size_t before = under_way(self);
+    if (before && before < self->options.group_size)
+        return 0; /* the leader may be waiting for it */
+    if (self->raft.rtt_ms < GATEWAY_FAR_MS && self->open->count < before)
         return opened_ms + GATEWAY_GATHER_MS;
     if (self->open->count < gateway_reads_in_hand(self) / GATEWAY_MIXED_SHARE)
         return opened_ms + GATEWAY_MIXED_MS;

@@ -50,6 +50,7 @@ typedef struct gateway_options {
     uint64_t boot, seed;
     uint64_t max_request_bytes;
     uint64_t memory_bytes; /* that all of it may take, about; 0: as much as limits.h allows */
+    size_t group_size;     /* the writes that the leader's group commit may wait for */
     bool ready_as_learner; /* the node is ready as soon as it serves, even if it cannot vote */
     const char *addr, *raft_addr; /* as advertised; borrowed */
     const char *peers; /* --peer, for `status`; borrowed, NULL for none */

@@ -16,6 +16,7 @@
 #ifndef DRAX_ACTORS_RAFT_ACTOR_H
 #define DRAX_ACTORS_RAFT_ACTOR_H
 
+#include "actors/raft/core/group.h"
 #include "actors/actor.h"
 #include "broker/curve.h"
 #include "broker/log.h"
@@ -36,6 +37,7 @@ typedef struct raft_actor_options {
     const char *raft_addr; /* advertised to peers; borrowed */
     /* 0: RAFT_ELECTION_TIMEOUT_MS */
     uint32_t election_timeout_ms;
+    uint32_t group_commit_ms; /* 0: there is no group commit */
 } raft_actor_options_t;
 
 int raft_actor_new(raft_actor_t **out, const raft_actor_options_t *options);

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "actors/raft/internal.h"
+#include "broker/message/block.h"
 
 static void core_drop(raft_actor_t *self) {
     if (!self->core)
@@ -172,6 +173,12 @@ bool raft_actor_keyed(const raft_actor_t *self) {
 }
 
 /* Those who found a cluster together have talked to each other: all have keys on, or none. */
+/* Storage's own blocks, which expire keys, have no client. */
+static size_t block_writes(const payload_t *payload) {
+    block_t block;
+    return block_open(&block, payload_slice(payload)) == 0 && block.node ? block.count : 0;
+}
+
 static int core_bootstrap(raft_actor_t *self) {
     config_t first = self->hint.count ? self->hint : raft_config_alone(self);
     first.keyed = self->keys_on;
@@ -218,7 +225,9 @@ void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t 
                               .doubt_ms = self->options.doubt_ms,
                               .memory_bytes = self->options.memory_bytes,
                               .patient = patient,
-                              .thrifty = true};
+                              .thrifty = true,
+                              .group_commit_ms = self->options.group_commit_ms,
+                              .block_writes = block_writes};
     raft_boot_t boot = {.term = opened->term,
                         .vote = opened->vote,
                         .first_index = opened->first_index,

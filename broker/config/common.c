@@ -64,6 +64,7 @@ void settings_common(const settings_t *self, settings_take_fn *take, void *hint)
     switch_give(&reader, SETTING_HISTORY_PREVIOUS, self->history_previous);
     time_give(&reader, SETTING_ELECTION_TIMEOUT,
               self->election_timeout_ms ? self->election_timeout_ms : RAFT_ELECTION_TIMEOUT_MS);
+    time_give(&reader, SETTING_GROUP_COMMIT, self->group_commit_ms);
     time_give(&reader, SETTING_POWER_LOSS_WAIT,
               self->power_loss_wait_ms ? self->power_loss_wait_ms : RAFT_DOUBT_MS);
 }

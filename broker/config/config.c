@@ -441,6 +441,8 @@ static int etcd_complete(loading_t *self) {
         settings->history_bytes = SETTINGS_HISTORY_ETCD_BYTES;
     if (self->origins[SETTING_HISTORY_AGE] == ORIGIN_DEFAULT)
         settings->history_age_ms = SETTINGS_HISTORY_ETCD_MS;
+    if (self->origins[SETTING_GROUP_COMMIT] == ORIGIN_DEFAULT)
+        settings->group_commit_ms = SETTINGS_GROUP_COMMIT_ETCD_MS;
     return settings->etcd_advertise[0] ? 0 : etcd_advertise_default(self);
 }
 

@@ -28,6 +28,7 @@
  * earlier, so it expects up to ten minutes of history. */
 #define SETTINGS_HISTORY_ETCD_BYTES (UINT64_C(256) << 20)
 #define SETTINGS_HISTORY_ETCD_MS 600000u
+#define SETTINGS_GROUP_COMMIT_ETCD_MS 4u
 #define SETTINGS_TOKEN_TTL_DEFAULT_S 3600u
 #define SETTINGS_TXN_OPS_DEFAULT 128u /* as in etcd */
 /* kubeadm needs 3.5.24. The only feature that kube-apiserver enables by the number is the progress
@@ -83,6 +84,7 @@ typedef struct settings {
     bool history_previous;  /* history keeps the previous value of each change; set if `etcd` is */
     /* 0: RAFT_ELECTION_TIMEOUT_MS */
     uint32_t election_timeout_ms;
+    uint32_t group_commit_ms;           /* 0: there is no group commit */
     uint32_t power_loss_wait_ms;        /* 0: RAFT_DOUBT_MS; UINT32_MAX: forever */
     char witness_dir[LIMIT_PATH_BYTES]; /* absolute; "": there is none */
     bool threads;  /* a supervisor starts the actors in one process */

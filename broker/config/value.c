@@ -47,6 +47,7 @@ static const char *max_txn_ops_set(settings_t *settings, const char *value);
 static const char *history_size_set(settings_t *settings, const char *value);
 static const char *history_age_set(settings_t *settings, const char *value);
 static const char *history_previous_set(settings_t *settings, const char *value);
+static const char *group_commit_set(settings_t *settings, const char *value);
 
 /* Decides what happens to characters that were pasted by mistake. */
 typedef enum { FORM_TEXT, FORM_ADDRESSES, FORM_PATH } form_t;
@@ -92,6 +93,7 @@ static const struct {
     [SETTING_HISTORY_PREVIOUS] = {"history-previous", "DRAX_HISTORY_PREVIOUS", history_previous_set,
                                   FORM_TEXT},
     [SETTING_LOG_FORMAT] = {"log-format", "DRAX_LOG_FORMAT", log_format_set, FORM_TEXT},
+    [SETTING_GROUP_COMMIT] = {"group-commit", "DRAX_GROUP_COMMIT", group_commit_set, FORM_TEXT},
 };
 
 int setting_store(loading_t *self, setting_t setting, origin_t origin, const char *where,
@@ -263,6 +265,15 @@ static const char *election_timeout_set(settings_t *settings, const char *value)
         ms > SETTINGS_ELECTION_TIMEOUT_MAX_MS)
         return "a duration from 500ms to 10s, for example 1500ms";
     settings->election_timeout_ms = (uint32_t) ms;
+    return NULL;
+}
+
+static const char *group_commit_set(settings_t *settings, const char *value) {
+    const uint64_t most_ms = 50;
+    uint64_t ms;
+    if (!text_duration_parse(value, &ms) || ms > most_ms)
+        return "a duration of up to 50ms, for example 4ms, or 0 for none";
+    settings->group_commit_ms = (uint32_t) ms;
     return NULL;
 }
 

@@ -241,6 +241,7 @@ void sim_restart(sim_t *self, uint64_t id) {
                               .seed = self->seed * 1000003 + id * 101 + node->boot,
                               .cache_bytes = self->cache_bytes,
                               .doubt_ms = self->doubt_ms,
+                              .group_commit_ms = self->group_commit_ms,
                               .thrifty = self->thrifty};
     raft_boot_t boot = {.term = node->term,
                         .vote = node->vote,

@@ -76,7 +76,7 @@ typedef struct sim {
     uint64_t now_ms;
     uint64_t cache_bytes;
     bool thrifty;
-    uint32_t doubt_ms; /* as in raft_options_t */
+    uint32_t doubt_ms, group_commit_ms; /* as in raft_options_t */
     /* Committed entries may be given up. There is no one history then, but a node must not answer
      * a read from another history than its leader's. */
     bool may_lose;

@@ -223,6 +223,7 @@ static void seed_run(uint64_t seed) {
                               .boot = 9,
                               .seed = seed,
                               .cache_bytes = roll(2) ? 500 : 0,
+                              .group_commit_ms = seed % 3 ? 0 : 5,
                               .thrifty = seed % 2};
     raft_boot_t boot = {.term = 2,
                         .first_index = 1,

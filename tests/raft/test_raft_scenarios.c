@@ -230,6 +230,10 @@ static void do_thrifty(player_t *self, char **words) {
     self->sim.thrifty = true;
 }
 
+static void do_group(player_t *self, char **words) {
+    self->sim.group_commit_ms = (uint32_t) number(words[1]);
+}
+
 static void do_cache(player_t *self, char **words) {
     self->sim.cache_bytes = number(words[1]);
 }
@@ -497,6 +501,7 @@ static const struct {
     {"cluster", do_cluster},     {"bootstrap", do_bootstrap},
     {"join", do_join},           {"cache", do_cache},
     {"thrifty", do_thrifty},     {"watched", do_watched},
+    {"group", do_group},
     {"crash", do_crash},         {"restart", do_restart},
     {"status", do_status},       {"timeout", do_timeout},
     {"tick", do_tick},           {"run", do_run},

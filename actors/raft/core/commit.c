@@ -87,8 +87,9 @@ void leader_commit_advance(raft_t *self) {
     backlog_commit(&self->backlog, index);
     const config_t *config = log_config(&self->log);
     bool membership = config->index > before && config->index <= index;
+    bool busy = group_writes_overlap(&self->group); /* then watches hear of several at a time */
     for (size_t i = 0; i < self->peer_count; i++)
-        if (membership || self->peers[i].watched)
+        if (membership || (self->peers[i].watched && !busy))
             peer_commit_want(&self->peers[i], index);
 }
 

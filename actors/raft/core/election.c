@@ -215,6 +215,7 @@ static void become_leader(raft_t *self) {
     self->heartbeat_due_ms = self->now_ms + self->options.heartbeat_ms;
     backlog_reset(&self->backlog);
     self->thrifty = (thrifty_t){0};
+    self->group = (group_t){.wait_ms = self->options.group_commit_ms};
     self->sample = (sample_t){0};
     self->commit_ms = self->now_ms;
     peers_sync(self);

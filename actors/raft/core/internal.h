@@ -9,6 +9,7 @@
  * progress.c    one peer as the leader sees it
  * rtt.c        how long a message takes to a peer and back
  * thrifty.c     whom the leader tells later
+ * group.c       whether new entries wait for more (group commit)
  * read_index.c  linearizable reads
  * membership.c  one change at a time, automatic promotion
  * clone.c       which of two nodes that run under one id is the member
@@ -32,6 +33,7 @@
 #ifndef DRAX_RAFT_INTERNAL_H
 #define DRAX_RAFT_INTERNAL_H
 
+#include "actors/raft/core/group.h"
 #include "actors/raft/core/loss.h"
 #include "actors/raft/core/raft.h"
 #include "broker/error.h"
@@ -319,6 +321,7 @@ struct raft {
     bool transfer_sent;
     backlog_t backlog;
     thrifty_t thrifty;
+    group_t group;
     sample_t sample;
 
     /* gathered for the next ready */
@@ -340,6 +343,12 @@ struct raft {
     read_states_t ready_reads, ready_failed;
     raft_fetch_t ready_fetches[RAFT_PROGRESS_MAX];
 };
+
+/* The last entry that may be written and sent now. Any later ones wait for a group commit. */
+static inline uint64_t raft_released(const raft_t *self) {
+    return self->role == RAFT_LEADER && group_waits(&self->group) ? self->log.offered
+                                                                  : self->log.last;
+}
 
 /* raft.c */
 uint64_t raft_random(raft_t *self, uint64_t from, uint64_t to); /* from <= x < to */

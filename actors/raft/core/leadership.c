@@ -120,7 +120,7 @@ static bool stall_needs_sample(const raft_t *self) {
 }
 
 static bool has_new_entry(const raft_t *self) {
-    return self->log.last > self->log.offered;
+    return raft_released(self) > self->log.offered;
 }
 
 bool leadership_wants_sample(const raft_t *self) {

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "actors/raft/core/internal.h"
+#include "broker/base/minmax.h"
 
 /* Time is corrected downwards no more often: halves of a millisecond would be lost. */
 #define TIME_SLEW_MS 16u
@@ -172,12 +173,12 @@ void raft_tick(raft_t *self, uint64_t now_ms) {
 }
 
 uint64_t raft_deadline_ms(const raft_t *self) {
-    if (self->log.offered < self->log.last)
+    if (self->log.offered < raft_released(self))
         return self->now_ms; /* the next ready has more to write */
     if (self->role != RAFT_LEADER)
         return self->deadline_ms;
-    uint64_t thrifty_ms = thrifty_deadline_ms(self);
-    return thrifty_ms < self->heartbeat_due_ms ? thrifty_ms : self->heartbeat_due_ms;
+    uint64_t at = MIN_OF(thrifty_deadline_ms(self), self->heartbeat_due_ms);
+    return group_waits(&self->group) ? MIN_OF(at, self->group.until_ms) : at;
 }
 
 uint64_t raft_time_ms(const raft_t *self) {
@@ -326,12 +327,13 @@ static void ready_write(raft_t *self, raft_ready_t *ready) {
     ready->entries = &self->ready_entries;
     ready->term = self->term;
     ready->vote = self->vote;
-    if (!self->hard_dirty && log->offered == log->last)
+    bool entries = log->offered < raft_released(self);
+    if (!self->hard_dirty && !entries)
         return;
     if (array_reserve((void **) &self->writes, &self->write_capacity, self->write_count + 1,
                       sizeof *self->writes))
         return;
-    if (log->offered < log->last &&
+    if (entries &&
         log_slice(log, log->offered + 1, UINT64_MAX, LIMIT_WRITE_ENTRIES, &self->ready_entries))
         return;
     log->offered += self->ready_entries.count;

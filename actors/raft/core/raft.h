@@ -54,6 +54,9 @@ typedef struct raft_options {
     uint32_t doubt_ms;            /* the wait after a power loss; 0: RAFT_DOUBT_MS */
     bool patient;                 /* an only voter waits for its election timeout like any other */
     bool thrifty;                 /* followers that no majority needs are told later */
+    uint32_t group_commit_ms;     /* how long a leader's entries may wait for more (group.c) */
+    /* Counts the writes of clients in a block, for group commit. NULL: each block has one. */
+    size_t (*block_writes)(const payload_t *block);
 } raft_options_t;
 
 /* What storage holds durably (borrowed during raft_new). */

@@ -15,12 +15,16 @@
 #include <string.h>
 
 #include "actors/raft/core/internal.h"
+#include "broker/base/minmax.h"
 
 static void peer_flush(raft_t *self, progress_t *peer);
 static void leaving_drop(raft_t *self);
 static void offer_send(raft_t *self, progress_t *peer);
 
 void leader_flush(raft_t *self) {
+    if (self->transfer_to)
+        group_hurry(&self->group);
+    group_turn(&self->group, commit_reportable(self), self->now_ms);
     leadership_measure(self);
     thrifty_turn(self);
     for (size_t i = 0; i < self->peer_count; i++)
@@ -68,6 +72,12 @@ void handle_forward(raft_t *self, progress_t *peer, const message_t *message) {
     peer_commit_want(peer, self->log.last);
 }
 
+static size_t entry_writes(const raft_t *self, const entry_t *entry) {
+    if (entry->kind != ENTRY_BLOCK)
+        return 0;
+    return self->options.block_writes ? self->options.block_writes(entry->payload) : 1;
+}
+
 int leader_append(raft_t *self, entry_kind_t kind, payload_t *payload, config_t *config) {
     int rc = log_reserve(&self->log, 1, config != NULL);
     if (rc)
@@ -77,6 +87,7 @@ int leader_append(raft_t *self, entry_kind_t kind, payload_t *payload, config_t 
     if (config)
         config->index = entry.index;
     backlog_add(&self->backlog, entry.index, entry_size(&entry));
+    group_add(&self->group, entry.index, entry_writes(self, &entry));
     log_append(&self->log, &entry);
     if (config)
         peers_sync(self);
@@ -195,13 +206,15 @@ static void pipeline_send(raft_t *self, progress_t *peer) {
     if (thrifty_waits(self, peer))
         return;
     bool sent = false;
-    while (peer->next <= self->log.last && !progress_full(peer, memory_inflight_bytes(self))) {
+    uint64_t last = raft_released(self);
+    while (peer->next <= last && !progress_full(peer, memory_inflight_bytes(self))) {
         if (peer->fetching || peer->next < self->log.cached) {
             fetch_ask(self, peer);
             break;
         }
         entries_t entries = {0};
-        if (log_slice(&self->log, peer->next, LIMIT_APPEND_BYTES, LIMIT_APPEND_ENTRIES, &entries))
+        size_t count = MIN_OF(last - peer->next + 1, LIMIT_APPEND_ENTRIES);
+        if (log_slice(&self->log, peer->next, LIMIT_APPEND_BYTES, count, &entries))
             break;
         append_send(self, peer, &entries);
         sent = true;

@@ -31,7 +31,7 @@
 
 static void race_begin(raft_t *self) {
     thrifty_t *thrifty = &self->thrifty;
-    thrifty->race = self->log.last;
+    thrifty->race = raft_released(self);
     thrifty->race_ms = self->now_ms + RAFT_RACE_MS;
     thrifty->arrived = 0;
     for (size_t i = 0; i < self->peer_count; i++)
@@ -43,13 +43,13 @@ void thrifty_turn(raft_t *self) {
     uint64_t held = commit_reportable(self);
     bool late = thrifty->awaited > held && self->now_ms >= thrifty->hedge_ms;
     bool paused = self->now_ms < thrifty->paused_ms;
-    if (self->log.last > held && ((late && !paused) || self->now_ms >= thrifty->race_ms))
+    if (raft_released(self) > held && ((late && !paused) || self->now_ms >= thrifty->race_ms))
         race_begin(self);
     if (late)
         thrifty->paused_ms = self->now_ms + RAFT_HEDGE_PAUSE_MS;
     if (thrifty->awaited > held && !late)
         return;
-    thrifty->awaited = self->log.last > held ? self->log.last : 0;
+    thrifty->awaited = raft_released(self) > held ? raft_released(self) : 0;
     thrifty->hedge_ms = self->now_ms + RAFT_HEDGE_MS;
 }
 
@@ -74,7 +74,7 @@ static bool before(const raft_t *self, const progress_t *a, const progress_t *b)
 
 /* Whether all entries are committed, or those before it make a majority with this node. */
 static bool spare(const raft_t *self, const progress_t *peer) {
-    if (self->commit >= self->log.last)
+    if (self->commit >= raft_released(self))
         return true;
     size_t count = 0;
     for (size_t i = 0; i < self->peer_count; i++) {
@@ -88,12 +88,12 @@ static bool spare(const raft_t *self, const progress_t *peer) {
 static bool entries_wait(const raft_t *self, const progress_t *peer) {
     return self->options.thrifty && self->now_ms >= self->thrifty.paused_ms &&
            peer->next > self->thrifty.race && peer->next > self->sample.index &&
-           self->transfer_to == 0 && peer->next + RAFT_THRIFTY_ENTRIES > self->log.last &&
+           self->transfer_to == 0 && peer->next + RAFT_THRIFTY_ENTRIES > raft_released(self) &&
            raft_voter(self, peer->id) && raft_voter(self, self->options.id) && spare(self, peer);
 }
 
 bool thrifty_waits(raft_t *self, progress_t *peer) {
-    bool entries = peer->next <= self->log.last;
+    bool entries = peer->next <= raft_released(self);
     bool lacks = entries || peer_lacks_commit(self, peer);
     bool wanted = peer->commit_wanted > peer->commit_sent;
     bool due = peer->due_ms && self->now_ms >= peer->due_ms;
@@ -149,7 +149,7 @@ uint64_t thrifty_deadline_ms(const raft_t *self) {
         if (peer->due_ms == 0)
             continue;
         at = peer->due_ms < at ? peer->due_ms : at;
-        entries |= peer->next <= self->log.last;
+        entries |= peer->next <= raft_released(self);
     }
     if (entries && self->thrifty.awaited && self->thrifty.hedge_ms < at)
         at = self->thrifty.hedge_ms;

@@ -56,6 +56,9 @@
 #define EXTENDED_IN_1000 300u
 #define SCHEDULE_EXTENDED_STREAM 40u
 
+#define GROUP_COMMIT_IN_1000 500u
+#define SCHEDULE_GROUP_COMMIT_STREAM 41u
+
 typedef enum {
     AIM_LINKS, /* two sets of slots */
     AIM_SLOT,
@@ -319,6 +322,12 @@ static void keyed_draw(schedule_t *self) {
     self->keyed = !self->old_ms && stream_chance(&random, KEYED_IN_1000);
 }
 
+static void group_commit_draw(schedule_t *self) {
+    stream_t random = stream_new(self->seed, SCHEDULE_GROUP_COMMIT_STREAM);
+    if (stream_chance(&random, GROUP_COMMIT_IN_1000))
+        self->group_commit_ms = stream_chance(&random, 500) ? 4 : between(&random, 1, 50);
+}
+
 static void extended_draw(schedule_t *self) {
     stream_t random = stream_new(self->seed, SCHEDULE_EXTENDED_STREAM);
     self->extended = stream_chance(&random, EXTENDED_IN_1000) ? between(&random, 1, 2) : 0;
@@ -402,5 +411,6 @@ void schedule_draw(schedule_t *self, uint64_t seed, uint32_t nodes) {
     stories_draw(self);
     keyed_draw(self);
     extended_draw(self);
+    group_commit_draw(self);
     qsort(self->faults, self->count, sizeof self->faults[0], fault_order);
 }

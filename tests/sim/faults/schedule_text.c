@@ -74,6 +74,7 @@ static const struct {
     {"old_ms", offsetof(schedule_t, old_ms)},
     {"keyed", offsetof(schedule_t, keyed)},
     {"extended", offsetof(schedule_t, extended)},
+    {"group_commit_ms", offsetof(schedule_t, group_commit_ms)},
     {"codec", offsetof(schedule_t, codec)},
 };
 
@@ -137,7 +138,8 @@ static bool line_read(schedule_t *self, const char *line) {
     if (strcmp(name, "seed") == 0) {
         schedule_draw(self, number, 0);
         self->count = 0;
-        self->extended = 0; /* so that schedules from before this field still replay exactly */
+        /* So that schedules from before these fields still replay exactly. */
+        self->extended = self->group_commit_ms = 0;
         return true;
     }
     for (size_t i = 0; i < FIELDS; i++) {

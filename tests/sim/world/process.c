@@ -302,6 +302,10 @@ static uint32_t doubt_ms(const machine_t *machine) {
     return at_stake ? RAFT_DOUBT_FOREVER : schedule_doubt_ms(schedule);
 }
 
+static uint32_t group_commit_ms(const machine_t *machine) {
+    return machine->levels == LEVELS_SPOKEN ? machine->world->schedule->group_commit_ms : 0;
+}
+
 static int raft_make(process_t *self) {
     machine_t *machine = self->machine;
     raft_actor_options_t options = {.post = &self->post,
@@ -310,6 +314,7 @@ static int raft_make(process_t *self) {
                                     .seed = stream_next(&self->world->random),
                                     .levels = machine->levels,
                                     .doubt_ms = doubt_ms(machine),
+                                    .group_commit_ms = group_commit_ms(machine),
                                     .join = joining_has_peers(machine),
                                     .addr = machine->addr,
                                     .raft_addr = machine->raft_addr};
@@ -327,6 +332,7 @@ static int gateway_make(process_t *self) {
                                  .boot = self->boot,
                                  .seed = stream_next(&self->world->random),
                                  .max_request_bytes = LIMIT_REQUEST_DEFAULT_BYTES,
+                                 .group_size = group_size(group_commit_ms(self->machine)),
                                  .addr = self->machine->addr,
                                  .raft_addr = self->machine->raft_addr,
                                  .peers = self->machine->joining.peers,

@@ -33,6 +33,20 @@ static void three_proposed(fixture_t *f) {
     nothing_expected(f);
 }
 
+static void the_writes_that_a_group_commit_waits_for_leave_at_once(void **state) {
+    fixture_t *f = *state;
+    f->gateway->options.group_size = 3;
+    status_comes(f, 5, 1);
+    for (unsigned seq = 1; seq <= 3; seq++) {
+        client_sends(f, 'A', PUT_1);
+        turn(f);
+        propose_expected(f, seq, seq - 1, 1);
+    }
+    client_sends(f, 'A', PUT_1);
+    turn(f);
+    nothing_expected(f);
+}
+
 static void a_write_waits_for_a_leader(void **state) {
     fixture_t *f = *state;
     client_sends(f, 'A', PUT_1);
@@ -687,6 +701,7 @@ int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, fixture_new, fixture_destroy)
     const struct CMUnitTest tests[] = {
         T(a_write_waits_for_a_leader),
+        T(the_writes_that_a_group_commit_waits_for_leave_at_once),
         T(a_boot_is_above_those_that_are_replayed),
         T(no_block_is_repeated_under_another_id),
         T(commands_of_one_turn_share_a_block),

@@ -591,6 +591,21 @@ static void test_etcd_tuning(void **state) {
     assert_true(settings->max_txn_ops == 1024 && settings->etcd_progress_ms == 600000);
 }
 
+static void test_group_commit(void **state) {
+    fixture_t *fixture = *state;
+    const settings_t *settings = &fixture->settings;
+    assert_int_equal(LOAD(fixture, "--home", "/h"), 0);
+    assert_int_equal(settings->group_commit_ms, 0);
+    assert_int_equal(LOAD(fixture, "--etcd", "a:1"), 0);
+    assert_int_equal(settings->group_commit_ms, 4);
+    assert_int_equal(LOAD(fixture, "--etcd", "a:1", "--group-commit=0"), 0);
+    assert_int_equal(settings->group_commit_ms, 0);
+    assert_int_equal(load_file(fixture, "group-commit = 50ms\n"), 0);
+    assert_int_equal(settings->group_commit_ms, 50);
+    assert_int_equal(LOAD(fixture, "--group-commit=5"), DRAX_EUSAGE); /* a number is seconds */
+    assert_says(fixture, "a duration of up to 50ms");
+}
+
 static void test_history_age(void **state) {
     fixture_t *fixture = *state;
     const settings_t *settings = &fixture->settings;
@@ -698,6 +713,7 @@ int main(void) {
         TEST(test_etcd_addresses),
         TEST(test_etcd_tuning),
         TEST(test_history_age),
+        TEST(test_group_commit),
         TEST(test_etcd_tls),
         TEST(test_etcd_refusals),
     };
