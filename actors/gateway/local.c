@@ -45,10 +45,16 @@ static void keys_pack(const gateway_keys_t *keys, sender_kind_t asker, buffer_t 
     pack_text(out, "warning", keys->warning);
 }
 
+/* A restored node has had no write of its own, and a node that joins may know only the founder. */
+static bool node_unused(const gateway_actor_t *self) {
+    return gateway_actor_unused(self) && self->revision == 0 &&
+           config_member(&self->members, self->raft.node);
+}
+
 static void status_pack(const gateway_actor_t *self, const sender_t *sender, buffer_t *out) {
     sender_kind_t asker = sender->kind;
     const message_raft_status_t *raft = &self->raft;
-    pack_map(out, 29);
+    pack_map(out, 30);
     pack_named(out, "cluster", raft->cluster);
     pack_named(out, "node", raft->node);
     pack_str(out, "addr"); /* where it is now; the members' are in the log, and may be older */
@@ -68,6 +74,8 @@ static void status_pack(const gateway_actor_t *self, const sender_t *sender, buf
     pack_str(out, "peers");
     pack_str(out, self->options.peers ? self->options.peers : "");
     pack_id(out, "awaits", raft->awaits);
+    pack_str(out, "unused");
+    pack_bool(out, node_unused(self));
     pack_str(out, "version");
     pack_str(out, DRAX_VERSION);
     pack_str(out, "no_space");

@@ -411,7 +411,7 @@ static void ping_and_status_need_nobody(void **state) {
                     "[1, 9, nil, {\"cluster\": 0, \"node\": 0, \"addr\": \"h:1\", "
                     "\"raft_addr\": \"h:2\", \"role\": \"learner\", \"leader\": nil, "
                     "\"term\": 0, \"revision\": 0, \"commit\": 0, \"applied\": 0, \"members\": [], "
-                    "\"members_index\": 0, \"peers\": \"\", \"awaits\": nil, "
+                    "\"members_index\": 0, \"peers\": \"\", \"awaits\": nil, \"unused\": false, "
                     "\"version\": \"" DRAX_VERSION
                     "\", \"no_space\": false, \"loss\": \"none\", \"problem\": nil, "
                     "\"digest\": \"0000000000000000\", \"verified_s\": nil, "
@@ -551,7 +551,8 @@ static void status_tells_what_is_known(void **state) {
                     "\"term\": 3, \"revision\": 30, \"commit\": 41, \"applied\": 41, "
                     "\"members\": [{\"id\": 7, \"addr\": \"h:1\", \"raft_addr\": \"h:2\", "
                     "\"role\": \"voter\"}], \"members_index\": 12, \"peers\": \"\", "
-                    "\"awaits\": nil, \"version\": \"" DRAX_VERSION "\", \"no_space\": true, "
+                    "\"awaits\": nil, \"unused\": false, "
+                    "\"version\": \"" DRAX_VERSION "\", \"no_space\": true, "
                     "\"loss\": \"none\", \"problem\": nil, "
                     "\"digest\": \"0000000000abcdef\", \"verified_s\": nil, "
                     "\"level\": 0, \"upgrade_due\": true, "
