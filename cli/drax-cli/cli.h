@@ -97,6 +97,7 @@ extern const command_t commands_user[];
 extern const command_t commands_role[];
 extern const command_t commands_key[];
 extern const command_t commands_cert[];
+extern const command_t commands_bundle[];
 extern const command_t commands_transfer[]; /* import */
 extern const command_t commands_export[];
 extern const command_t commands_snapshot[];

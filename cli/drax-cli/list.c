@@ -3,12 +3,19 @@
 
 #include "cli/drax-cli/internal.h"
 
-static const command_t *const groups[] = {
-    commands_read,    commands_du,     commands_kv,       commands_change,   commands_watch,
-    commands_history, commands_lock,   commands_lease,    commands_txn,      commands_cluster,
-    commands_health,  commands_doctor, commands_verify,   commands_user,     commands_role,
-    commands_key,     commands_cert,   commands_transfer, commands_export,   commands_snapshot,
-    commands_backup,  commands_bench,  commands_shell,    commands_complete, NULL};
+static const command_t *const groups[] = {commands_read,     commands_du,
+                                          commands_kv,       commands_change,
+                                          commands_watch,    commands_history,
+                                          commands_lock,     commands_lease,
+                                          commands_txn,      commands_cluster,
+                                          commands_health,   commands_doctor,
+                                          commands_verify,   commands_user,
+                                          commands_role,     commands_key,
+                                          commands_cert,     commands_bundle,
+                                          commands_transfer, commands_export,
+                                          commands_snapshot, commands_backup,
+                                          commands_bench,    commands_shell,
+                                          commands_complete, NULL};
 
 const flag_t cli_global_flags[] = {{"endpoints", FLAG_TEXT}, {"timeout", FLAG_DURATION},
                                    {"output", FLAG_TEXT},    {"help", FLAG_SWITCH},

@@ -41,6 +41,7 @@ drax_cluster_test(coordination test_watch 40 FirstPairs Credit Limits Compacted)
 
 drax_cluster_test(cli test_cli 80)
 drax_cluster_test(cli test_cli_bench 30)
+drax_cluster_test(cli test_cli_bundle 30)
 drax_cluster_test(cli test_cli_lock 30)
 drax_cluster_test(cli test_cli_command 30)
 drax_cluster_test(cli test_cli_watch 25)

@@ -9,6 +9,8 @@
  *  3. A file appears completely or not at all, and a key appears before its certificate. So the
  *     command can be run again after a failure.
  */
+#include "cli/drax-cli/commands/access/cert.h"
+
 #include <assert.h>
 #include <dirent.h>
 #include <errno.h>
@@ -25,7 +27,6 @@
 
 #include "broker/base/minmax.h"
 #include "cli/drax-cli/cli.h"
-#include "cli/drax-cli/commands/access/certificate.h"
 #include "cli/drax-cli/commands/io/output.h"
 #include "cli/drax-cli/text/format.h"
 
@@ -171,14 +172,24 @@ static int authority_check(const folder_t *self) {
     return EXIT_OK;
 }
 
+static int authority_open(folder_t *self) {
+    int code = file_exists(self, "ca.crt") ? authority_read(self) : authority_create(self);
+    return code == EXIT_OK ? authority_check(self) : code;
+}
+
+static void authority_close(folder_t *self) {
+    X509_free(self->authority.certificate);
+    EVP_PKEY_free(self->authority.key);
+}
+
 /* ---- the certificates that the command line names ---- */
 
 static certificate_role_t role_of(const cli_t *cli, size_t at) {
     return cli->texts[at].flag == OPTION_SERVER ? CERTIFICATE_SERVER : CERTIFICATE_USER;
 }
 
-static void file_name(char out[NAME_MAX + 1], certificate_role_t role, const char *names,
-                      const char *suffix) {
+void cert_file_name(char out[NAME_MAX + 1], certificate_role_t role, const char *names,
+                    const char *suffix) {
     char stem[FILE_STEM_BYTES];
     if (role == CERTIFICATE_USER) {
         format_file_stem(stem, sizeof stem, names);
@@ -191,8 +202,8 @@ static void file_name(char out[NAME_MAX + 1], certificate_role_t role, const cha
 
 static int issue(const folder_t *self, certificate_role_t role, const char *names) {
     char name[NAME_MAX + 1], key_name[NAME_MAX + 1];
-    file_name(name, role, names, "crt");
-    file_name(key_name, role, names, "key");
+    cert_file_name(name, role, names, "crt");
+    cert_file_name(key_name, role, names, "key");
     if (!self->renew && file_exists(self, name))
         return cli_fail(EXIT_NOT, "%s/%s exists and was kept; add --renew to replace it",
                         self->path, name);
@@ -209,13 +220,37 @@ static int issue(const folder_t *self, certificate_role_t role, const char *name
 
 /* A certificate that exists already does not stop the others. */
 static int named_issue(folder_t *self, const cli_t *cli) {
-    int code = file_exists(self, "ca.crt") ? authority_read(self) : authority_create(self);
-    if (code == EXIT_OK)
-        code = authority_check(self);
+    int code = authority_open(self);
     for (size_t i = 0; i < cli->text_count && code <= EXIT_NOT; i++) {
         int own = issue(self, role_of(cli, i), cli->texts[i].text);
         code = MAX_OF(own, code);
     }
+    return code;
+}
+
+static int kept_check(const folder_t *self, const char *name, const char *names) {
+    X509 *certificate = NULL;
+    int code = file_read(self, name, &certificate, NULL);
+    if (code == EXIT_OK && !certificate_has_hosts(certificate, names))
+        cli_fail(EXIT_OK,
+                 "warning: %s/%s was kept, but is not valid for all of %s; to replace it, run "
+                 "drax-cli cert new %s --server %s --renew",
+                 self->path, name, names, self->path, names);
+    X509_free(certificate);
+    return code;
+}
+
+/* An existing certificate needs no authority, so it may come from one that is kept elsewhere. */
+int cert_server_ensure(const char *path, int fd, const char *names) {
+    folder_t self = {.path = path, .fd = fd, .days = DAYS_DEFAULT};
+    char name[NAME_MAX + 1];
+    cert_file_name(name, CERTIFICATE_SERVER, names, "crt");
+    if (file_exists(&self, name))
+        return kept_check(&self, name, names);
+    int code = authority_open(&self);
+    if (code == EXIT_OK)
+        code = issue(&self, CERTIFICATE_SERVER, names);
+    authority_close(&self);
     return code;
 }
 
@@ -305,8 +340,7 @@ static int new_run(cli_t *cli) {
     if (code != EXIT_OK)
         return code;
     code = cli->text_count ? named_issue(&self, cli) : all_renew(&self);
-    X509_free(self.authority.certificate);
-    EVP_PKEY_free(self.authority.key);
+    authority_close(&self);
     (void) close(self.fd);
     return code;
 }

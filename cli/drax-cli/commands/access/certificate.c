@@ -54,6 +54,17 @@ bool certificate_names_valid(certificate_role_t role, const char *names) {
     return true;
 }
 
+bool certificate_has_hosts(X509 *self, const char *names) {
+    while (names) {
+        char host[HOST_BYTES];
+        host_next(&names, host);
+        if ((host_is_address(host) ? X509_check_ip_asc(self, host, 0)
+                                   : X509_check_host(self, host, 0, 0, NULL)) != 1)
+            return false;
+    }
+    return true;
+}
+
 /* ---- building ---- */
 
 EVP_PKEY *certificate_key_new(void) {

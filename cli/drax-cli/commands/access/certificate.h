@@ -23,6 +23,9 @@ typedef struct authority {
 /* `names` is a user name, or a server's host names and IP addresses separated by commas. */
 bool certificate_names_valid(certificate_role_t role, const char *names);
 
+/* Whether a server's certificate is valid for all of `names`. */
+bool certificate_has_hosts(X509 *self, const char *names);
+
 /* Creates an ECDSA P-256 key. Returns NULL on failure. */
 EVP_PKEY *certificate_key_new(void);
 

@@ -1,0 +1,161 @@
+/* node.c: see node.h. */
+#include "cli/drax-cli/commands/bundle/node.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <spawn.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "broker/text/zpl.h"
+#include "cli/drax-cli/cli.h"
+#include "cli/drax-cli/commands/bundle/node_file.h"
+#include "cli/drax-cli/commands/bundle/settings.h"
+#include "cli/status/collector.h"
+#include "cli/status/json_path.h"
+
+#define PUBLIC_KEY_SIZE 40u /* in Z85 */
+
+/* ---- cluster secret files (broker/keys/keys.h) ---- */
+
+/* Whether `listener` has the pair of this name that `caller` uses, which is its first. */
+static bool pair_accepted(const char *caller, const char *listener, const char *name) {
+    char *used = settings_value(caller, name), *known = settings_value(listener, name);
+    bool accepted =
+        strlen(used) > PUBLIC_KEY_SIZE && memmem(known, strlen(known), used, PUBLIC_KEY_SIZE);
+    free(used);
+    free(known);
+    return accepted;
+}
+
+static bool secrets_accepted(const char *caller, const char *listener) {
+    return pair_accepted(caller, listener, "node") && pair_accepted(caller, listener, "server");
+}
+
+bool secrets_compatible(const char *first_path, const char *second_path) {
+    char *a = NULL, *b = NULL;
+    mode_t mode;
+    bool compatible = !zpl_load(first_path, &a, &mode) && !zpl_load(second_path, &b, &mode) &&
+                      secrets_accepted(a, b) && secrets_accepted(b, a);
+    free(a);
+    free(b);
+    return compatible;
+}
+
+/* ---- other programs ---- */
+
+/* The environment without the DRAX_ variables, which the service does not get from this shell. The
+ * caller frees the array. */
+static char **environment_new(void) {
+    size_t count = 0, kept = 0;
+    while (environ[count])
+        count++;
+    char **variables = (char **) calloc(count + 1, sizeof *variables);
+    for (size_t i = 0; variables && i < count; i++)
+        if (strncmp(environ[i], "DRAX_", strlen("DRAX_")) != 0)
+            variables[kept++] = environ[i];
+    return variables;
+}
+
+/* Returns 0 or an errno value. */
+static int program_start(pid_t *pid, const char *const *argv, int output) {
+    posix_spawn_file_actions_t actions;
+    int error = posix_spawn_file_actions_init(&actions);
+    if (error)
+        return error;
+    char **variables = environment_new();
+    error = variables ? posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO) : ENOMEM;
+    if (!error) /* the cast is safe, because exec changes no argument */
+        error =
+            posix_spawnp(pid, argv[0], &actions, NULL, (char *const *) (uintptr_t) argv, variables);
+    free((void *) variables);
+    (void) posix_spawn_file_actions_destroy(&actions);
+    return error;
+}
+
+/* Runs a program, whose standard output goes to `output`. Returns whether it succeeded. */
+static bool program_run(const char *const *argv, int output) {
+    pid_t pid;
+    int status = 0;
+    fflush(stdout);
+    int error = program_start(&pid, argv, output);
+    if (!error && waitpid(pid, &status, 0) != pid)
+        error = errno;
+    if (error)
+        cli_fail(EXIT_SYSTEM, "cannot run %s: %s", argv[0], strerror(error));
+    return !error && WIFEXITED(status) && WEXITSTATUS(status) == 0;
+}
+
+/* Copies the value from the line of `summary` that begins with `start`. */
+static bool row_read(const char *summary, const char *start, char *out, size_t size) {
+    const char *value = strstr(summary, start);
+    if (!value)
+        return false;
+    value += strlen(start);
+    value += strspn(value, " ");
+    return (size_t) snprintf(out, size, "%.*s", (int) strcspn(value, "\n"), value) < size;
+}
+
+int node_configuration_check(node_t *self, const char *const *argv) {
+    char summary[2 * PATH_MAX] = "\n";
+    int output = memfd_create("summary", MFD_CLOEXEC);
+    if (output < 0)
+        return cli_fail(EXIT_SYSTEM, "cannot run %s: %s", argv[0], strerror(errno));
+    bool valid = program_run(argv, output) &&
+                 pread(output, summary + 1, sizeof summary - 2, 0) > 0 &&
+                 row_read(summary, "\nhome ", self->home, sizeof self->home) &&
+                 row_read(summary, "\nadvertise ", self->advertise, sizeof self->advertise);
+    (void) close(output);
+    if (valid)
+        return EXIT_OK;
+    return cli_fail(EXIT_CONFIG, "draxd check-config did not accept the new configuration, so "
+                                 "nothing was changed");
+}
+
+int node_service_run(const char *verb, const char *service) {
+    const char *const argv[] = {"systemctl", verb, "--no-block", service, NULL};
+    if (program_run(argv, STDERR_FILENO))
+        return EXIT_OK;
+    return cli_fail(EXIT_SYSTEM,
+                    "the files are installed, but systemctl %s %s failed; without systemd, use "
+                    "--service none",
+                    verb, service);
+}
+
+/* ---- the node's state ---- */
+
+static bool entry_missing(const char *home, const char *name) {
+    return access(path_join(home, name).text, F_OK) != 0 && errno == ENOENT;
+}
+
+static node_state_t state_of(const json_t *status) {
+    if (json_is_true(json_at(status, "unused")))
+        return NODE_EMPTY;
+    const json_t *members = json_at(status, "members");
+    bool alone = json_array_size(members) == 1 &&
+                 json_number_at(json_array_get(members, 0), "id") == json_number_at(status, "node");
+    return alone ? NODE_SINGLE : NODE_MEMBER;
+}
+
+int node_ask(node_t *self, uint64_t timeout_ms) {
+    self->state = NODE_EMPTY;
+    if (entry_missing(self->home, "journal") && entry_missing(self->home, "state"))
+        return EXIT_OK;
+    drax_t *drax = NULL;
+    json_t *status = NULL;
+    int error = drax_new(&drax, self->home);
+    if (error == 0)
+        error = drax_timeout_set(drax, timeout_ms);
+    if (error == 0)
+        error = status_read(drax, &status);
+    self->state = error ? NODE_SILENT : state_of(status);
+    self->moves = !error && !json_text_is(status, "addr", self->advertise);
+    json_decref(status);
+    drax_destroy(&drax);
+    if (error == DRAX_ERR_NO_MEMORY || error == DRAX_ERR_SYSTEM)
+        return cli_fail(EXIT_SYSTEM, "%s", drax_error_text(error));
+    return EXIT_OK;
+}
