@@ -29,9 +29,9 @@ function(drax_manual target name section summary)
 endfunction()
 
 drax_manual(drax_cli drax-cli 1 "use and administer a Drax cluster" reference/CLI.md)
-drax_manual(draxd draxd 8 "a node of a Drax cluster" reference/DRAXD.md OPERATING.md
-            RECOVERY.md reference/INSTALL.md reference/CLUSTER.md reference/UPGRADING.md
-            reference/FAILURES.md reference/SECURITY.md reference/LOGS.md)
+drax_manual(draxd draxd 8 "a node of a Drax cluster" reference/DRAXD.md PRODUCTION.md
+            OPERATING.md RECOVERY.md reference/INSTALL.md reference/CLUSTER.md
+            reference/UPGRADING.md reference/FAILURES.md reference/SECURITY.md reference/LOGS.md)
 drax_manual(drax_web drax-web 8 "metrics, health checks and web UI of a Drax node"
             reference/MONITORING.md)
 drax_manual(drax_etcd drax-etcd 8 "the etcd v3 API of a Drax node" reference/ETCD.md)

@@ -50,16 +50,37 @@ reload() {
     until tail -n "+$((before + 1))" "$log" | grep -q ' node=.* server='; do sleep 0.01; done
 }
 
+# install_on NAME: runs "drax-cli bundle install -" on another machine. Every machine has all
+# loopback addresses, so its node is told which one is its own, and listens only there.
+install_on() {
+    export MACHINE=${MACHINE%/*}/$1 MACHINE_IP=127.0.0.1${1#m}
+    local config=$MACHINE/etc/drax/drax.conf
+    grep -q '^addr' "$config" || echo "addr = $MACHINE_IP:$MACHINE_PORT" >>"$config"
+    sed "s/0\.0\.0\.0:/$MACHINE_IP:/g" |
+        drax-cli --timeout 1m bundle install - --config "$config" --service drax
+}
+
+# Does what drax-backup.service does with the variable COPY.
+backup() {
+    local copy
+    copy=$(sed -n 's/^COPY=//p' "$MACHINE/etc/drax/backup.env")
+    drax-cli --timeout 1m backup "$MACHINE/var/backups/drax" -- bash -ec "$copy" COPY >>"$log"
+}
+
 case "${0##*/} $*" in
+# The package's single node is where no other node finds it.
+"apt install --no-install-recommends ./drax-"*) MACHINE_PORT=$((MACHINE_PORT + 20)) start ;;
+"ssh m"[1-9]" drax-cli bundle install -") install_on "$1" ;;
+"systemctl start drax-backup") backup ;;
 "systemctl start drax") start ;;
 "systemctl start --no-block drax") launch ;;
-"systemctl stop drax" | "systemctl disable --now drax drax-backup.timer") stop TERM ;;
+"systemctl stop drax" | "systemctl disable --quiet --now drax drax-backup.timer") stop TERM ;;
 "systemctl restart drax") stop TERM; start ;;
-"systemctl reload drax") reload ;;
+"systemctl restart --no-block drax") stop TERM; launch ;;
+"systemctl reload drax" | "systemctl reload-or-restart --no-block drax") reload ;;
 "journalctl -u drax -o cat") cat "$log" ;;
 "runuser -u drax -- "*) DRAX_ADDR=$(own_address) exec "${@:4}" ;;
-"chown drax $MACHINE/"*) ls "${@:2}" >/dev/null ;;
-"scp $MACHINE/"*" m"[1-9]":/"* | "scp pki/"*" m"[1-9]":/"*) cp "$1" "$MACHINE/../${2/:/}" ;;
+"scp $MACHINE/"*" m"[1-9]":/"*) cp "$1" "$MACHINE/../${2/:/}" ;;
 # Not a real command: the machine dies with its disk, and is reinstalled when it is next used.
 "lose-machine ") stop KILL; mv "$MACHINE" "$MACHINE.lost.$$" ;;
 *) echo "not simulated: ${0##*/} $*" >&2; exit 1 ;;

@@ -20,15 +20,25 @@ import shlex
 from installed import SOURCE
 from pages import Shell
 
-SIMULATED = ("systemctl", "journalctl", "runuser", "chown", "scp", "lose-machine")
-DIRECTORIES = ("etc/drax", "var/lib/drax", "var/backups/drax", "root", "run")
+SIMULATED = ("apt", "systemctl", "journalctl", "runuser", "scp", "ssh", "lose-machine")
+DIRECTORIES = ("etc/drax", "var/lib/drax", "var/backups/drax", "mnt/backups", "root", "run")
 ABSOLUTE_PATH = re.compile(r"""(?<![^\s<>='"])/(?!dev/null)""")
+# The pages run at the same time, so a request can take longer than the default of 5 s.
+PATIENT_CLI = 'drax-cli() { command drax-cli --timeout 30s "$@"; };'
+WAITS_FOR_DEAD_NODES = re.compile(r"\b(doctor|health|status|verify)\b")
+BUNDLE_HOSTS = re.compile(r"(bundle \w+ \w+)((?: m\d| \$host)+)")
 
 
 def commands_install(directory: pathlib.Path) -> None:
     """`directory` must come before the system's directories in the PATH of every page."""
     for name in SIMULATED:
         (directory / name).symlink_to(SOURCE / "tests/docs/machine.sh")
+
+
+def addresses(hosts: str) -> str:
+    """The hosts of a `bundle` command as addresses with the port, which Shell then moves."""
+    hosts = re.sub(r"m(\d)", r"127.0.0.1\1:2380", hosts)
+    return hosts.replace("$host", "127.0.0.1${host#m}:2380")
 
 
 class Machines:
@@ -39,7 +49,7 @@ class Machines:
         self.top = shell.directory
 
     def install(self, name: str) -> None:
-        """As the package does, except that the node is not started."""
+        """As the package does, except that only the simulated `apt` starts the node."""
         root = self.top / name
         for directory in DIRECTORIES:
             (root / directory).mkdir(parents=True)
@@ -52,12 +62,12 @@ class Machines:
         """A page's text with the paths of machine `name`, and addresses in place of host names."""
         text = ABSOLUTE_PATH.sub(f"{self.top / name}/", text)
         text = text.replace("0.0.0.0:", f"{name}:")
-        text = re.sub(r"--server m(\d)", r"\g<0>,127.0.0.1\1", text)
+        text = BUNDLE_HOSTS.sub(lambda match: match[1] + addresses(match[2]), text)
         return re.sub(r"\bm(\d):(?=\d)", r"127.0.0.1\1:", text)
 
     def moved_back(self, text: str) -> str:
         text = re.sub(rf"{re.escape(str(self.top))}/m\d", "", text)
-        return re.sub(r"\b127\.0\.0\.1(\d):", r"m\1:", text)
+        return re.sub(r"\b127\.0\.0\.1(\d)\b", r"m\1", text)
 
     def script(self, name: str, command: str) -> str:
         """A subshell that runs `command` in root's home directory on machine `name`."""
@@ -68,10 +78,13 @@ class Machines:
             "MACHINE_PORT": 2380 + self.shell.shift,
             "MACHINE_UNIT": SOURCE / "packaging/systemd/drax.service",
             "HOME": root / "root",
+            "ETCDCTL_DIAL_TIMEOUT": "30s",
+            "ETCDCTL_COMMAND_TIMEOUT": "30s",
             "DRAX_ENDPOINTS": root / "var/lib/drax",  # or drax-cli would try the real one
         }
         words = " ".join(f"{key}={shlex.quote(str(value))}" for key, value in variables.items())
-        return f"(export {words}; cd || exit\n{self.moved(name, command)}\n)"
+        patience = "" if WAITS_FOR_DEAD_NODES.search(command) else PATIENT_CLI
+        return f"(export {words}; {patience} cd || exit\n{self.moved(name, command)}\n)"
 
     def run(self, names: list[str], command: str) -> tuple[int, str]:
         """(exit code, what it printed). The code is 0 only if it is 0 on every machine."""

@@ -17,10 +17,11 @@ from pages import block_file, page_blocks, transcript_steps
 
 # The pages for operators. Those of one tour continue on the same machines, in this order.
 TOURS = (
+    ("docs/PRODUCTION.md", "docs/KUBERNETES.md"),
     ("docs/OPERATING.md", "docs/reference/UPGRADING.md"),
     ("docs/RECOVERY.md", "docs/reference/FAILURES.md"),
     ("docs/reference/CLUSTER.md", "docs/reference/DRAXD.md"),
-    ("docs/reference/ETCD.md", "docs/KUBERNETES.md"),
+    ("docs/reference/ETCD.md",),
     ("docs/reference/SECURITY.md",),
     ("docs/reference/MONITORING.md",),
 )
@@ -38,6 +39,7 @@ PAGES = {
     )
 }
 NOT_RUN_MOST = 3
+PRODUCTION_COMMANDS_MOST = 15
 # Commands that only look at a cluster that may still be settling. An operator would repeat them.
 REPEATABLE = re.compile(r"journalctl|curl|drax-cli (-o table )?(status|member list|health)")
 SETTLE_TIMEOUT_S = 30
@@ -164,6 +166,23 @@ class TestWords(unittest.TestCase):
                 name,
             )
         self.assertLessEqual(left_out, NOT_RUN_MOST)
+
+    def test_the_way_to_production_is_short(self) -> None:
+        """A command counts once for each machine, and so does a step that is only described."""
+        section = page_text("docs/PRODUCTION.md").split("\n## ")[1]
+        count = 0
+        for part in re.split(r"^\*\*\d+\. ", section, flags=re.M)[1:]:
+            blocks = [block for block in page_blocks(part) if block.language == "console"]
+            steps = [step for block in blocks for step in transcript_steps(block.text)]
+            count += not steps
+            for step in steps:
+                loop = re.match(r"for \w+ in (.*); do", step.command)
+                count += len(step.machines) * (len(loop[1].split()) if loop else 1)
+        self.assertIn(count, range(1, PRODUCTION_COMMANDS_MOST + 1))
+
+    def test_no_recipe_erases_a_directory(self) -> None:
+        for page in (SOURCE / "docs").rglob("*.md"):
+            self.assertNotIn("rm -rf", page.read_text(encoding="utf-8"), page)
 
     def test_every_command_and_flag_is_on_its_page(self) -> None:
         for program, name, pattern in (

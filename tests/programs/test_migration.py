@@ -102,7 +102,7 @@ class Kubernetes(MigrationTestCase, ApiServerTestCase):
         return self.objects_list()
 
     def test_there_and_back(self) -> None:
-        move, _, secure = page_blocks("## Move from etcd")
+        move, secure = page_blocks("## Move from etcd")
         save, restore = page_blocks("## Go back to etcd")
         first, *others = self.drax.nodes
         etcd = RealEtcd(self, tls=True, secrets=self.drax.secrets)
@@ -174,9 +174,9 @@ class Patroni(MigrationTestCase, PatroniTestCase):
             self.stop(member)
         print(self.typed(f"export ETCDCTL_PASSWORD=secret\n{move}"))
         etcd.process.close()
-        os.mkdir(f"{self.folder}/pki")
-        shutil.copy(self.drax.secrets.ca, f"{self.folder}/pki")
-        os.chmod(f"{self.folder}/pki/ca.crt", 0o644)
+        os.mkdir(f"{self.folder}/cluster")
+        shutil.copy(self.drax.secrets.ca, f"{self.folder}/cluster")
+        os.chmod(f"{self.folder}/cluster/ca.crt", 0o644)
         settings = self.on_this_cluster(settings).replace("PASSWORD", password)
         etcd3 = dict(re.findall(r"^  (\w+): (.*)$", settings, re.M))
         members = [self.member_start(index, **etcd3) for index in range(2)]
