@@ -5,7 +5,6 @@ Here they meet the real units, the service user and mounted data directories.
 """
 
 import re
-import shlex
 import time
 
 from machine import PATIENCE_S, Machine
@@ -13,18 +12,16 @@ from pages import Ids, Step, page_blocks, transcript_steps
 from root import TOP
 
 # Commands that only look at a cluster that may still be settling. An operator would repeat them.
-REPEATABLE = re.compile(r"journalctl|drax-cli member list")
-SCP = re.compile(r"scp (\S+) m(\d):(\S+)")
-LOSE_MACHINE = "systemctl kill -s KILL drax; systemctl stop drax; rm -rf /var/lib/drax/*"
+REPEATABLE = re.compile(r"journalctl|drax-cli (-o table status|member list)")
+# Leaves a machine as it was before the packages were installed, except for its mounts.
+LOSE_MACHINE = """systemctl kill -s KILL drax; systemctl stop drax
+dpkg --purge drax-server; rm -rf /etc/drax"""
 
 
 def step_run(step: Step, machines: list[Machine], ids: Ids) -> str:
     """Runs a command on the machines that its prompt names, and returns what they printed."""
     chosen = [machines[int(name[1]) - 1] for name in step.machines]
     command = ids.given(step.command).replace("lose-machine", LOSE_MACHINE)
-    if copy := SCP.match(command):
-        text = chosen[0].run(f"cat {copy[1]}")
-        return machines[int(copy[2]) - 1].run(f"printf %s {shlex.quote(text)} >{copy[3]}")
     if REPEATABLE.match(command):
         command = f"{command.strip()} || true"
     for machine in chosen:  # through a pipe, because drax-cli prints more on a terminal
@@ -39,6 +36,14 @@ def step_check(step: Step, machines: list[Machine], ids: Ids) -> None:
         assert time.monotonic() < deadline, f"{step.command}prints\n{said}\nand not\n{step.shown}"
         ids.present = dict(known)
         time.sleep(1)
+
+
+def section_steps(name: str, heading: str) -> list[Step]:
+    """The commands that the reader sees below a heading."""
+    text = (TOP / "docs" / name).read_text(encoding="utf-8")
+    blocks = page_blocks(text.split(f"\n## {heading}\n")[1].split("\n## ")[0])
+    shown = [block.text for block in blocks if block.language == "console"]
+    return transcript_steps("".join(shown))
 
 
 def page_run(name: str, machines: list[Machine]) -> None:

@@ -1,17 +1,16 @@
-"""Three machines with systemd, from installation to purge. Each step depends on the earlier ones.
-
-The data directories are mount points, as the manual recommends for a dedicated disk."""
+"""The packages on machines with systemd. In each test, a step depends on the earlier ones."""
 
 import json
 import re
-import shlex
 import time
 import unittest
+from collections.abc import Callable
 
 from harness import wait_until
 from machine import PATIENCE_S, Machine, disks_make, root_make
-from recipes import page_run
-from root import manual, work
+from pages import Ids
+from recipes import LOSE_MACHINE, page_run, section_steps, step_check, step_run
+from root import Root
 
 # The same packages under a higher version.
 NEWER = r"""
@@ -68,11 +67,97 @@ drax-cli get first >/dev/null
 """
 # With the default timeout, because a call that begins before the node has started cannot find it.
 VOTERS_WAIT = "until [ $(command drax-cli member list | grep -c voter) = 3 ]; do sleep 1; done"
+# The emulated machines do not need the etcd API here, and its certificates would expire in 2037.
+BUNDLE_FROM_M1 = """
+drax-cli bundle new cluster m1 m2 m3 --key /etc/drax/drax.key
+sed -i /^etcd/d cluster/drax.conf
+"""
+INSTALL_ON = "drax-cli bundle pack cluster {0} | ssh {0} drax-cli bundle install -"
+# /mnt/backups stands for a network file system. The timer must not make the day's backup before the
+# page has written its key.
+BEFORE_PRODUCTION = r"""
+cp /packages/*.deb .
+install -d -m 1777 /mnt/backups
+mkdir /etc/systemd/system/drax-backup.timer.d
+printf '%s\n' '[Timer]' OnCalendar= OnCalendar=2100-01-01 \
+    >/etc/systemd/system/drax-backup.timer.d/never.conf
+"""
+COLOR_GET = """etcdctl --endpoints https://{}:2379 --cacert cluster/ca.crt \
+    --cert cluster/user-app.crt --key cluster/user-app.key get app/color --print-value-only"""
 
 
-class ThreeMachines(unittest.TestCase):
+class MachinesTestCase(unittest.TestCase):
+    machines: list[Machine]
+
+    def steps_run(self, *steps: Callable[[], None]) -> None:
+        for step in steps:
+            begin = time.monotonic()
+            step()
+            print(f"{step.__name__}: {time.monotonic() - begin:.0f} s", flush=True)
+
+    def everywhere(self, script: str) -> list[str]:
+        """At the same time."""
+        for machine in self.machines:
+            machine.begin(script)
+        return [machine.end() for machine in self.machines]
+
+    def machines_boot(self, root: Root, count: int) -> None:
+        disks = disks_make(root)
+        self.machines = []
+        for number in range(1, count + 1):
+            self.machines.append(Machine(root, disks, number))
+            self.addCleanup(self.machines[-1].close)
+            wait_until(root.path.with_suffix(".wire4").exists, 60, "the hub")
+        for machine in self.machines:
+            machine.boot_wait()
+
+
+class Production(MachinesTestCase):
+    def test_from_fresh_machines_to_a_restore(self) -> None:
+        self.steps_run(self.boot, self.page, self.files, self.restore_on_new_machines)
+
+    def boot(self) -> None:
+        self.machines_boot(root_make("production"), 4)
+        self.everywhere(BEFORE_PRODUCTION)
+
+    def page(self) -> None:
+        """It replaces m3, and adds and removes m4."""
+        page_run("PRODUCTION.md", self.machines)
+        self.machines.pop()
+        self.assertEqual(self.machines[0].run(COLOR_GET.format("m3")), "blue\n")
+        self.machines[0].run("curl -sf m3:2382/metrics | grep '^drax_server_voters 3'")
+
+    def files(self) -> None:
+        wanted = (
+            "backup.env:root:600 ca.crt:root:644 drax.conf:root:644 drax.key:drax:600 "
+            "drax.key.old-1:drax:600 server.crt:root:644 server.key:drax:600"
+        )
+        for said in self.everywhere("cd /etc/drax; stat -c %n:%U:%a $(ls -A)"):
+            self.assertEqual(sorted(said.split()), sorted(wanted.split()))
+
+    def restore_on_new_machines(self) -> None:
+        """Only the bundle and the copy of the backup are left."""
+        first = self.machines[0]
+        self.everywhere(LOSE_MACHINE)
+        apt, _, _, install, status, *_ = section_steps("PRODUCTION.md", "Set up the cluster")
+        ids = Ids()
+        for step in apt, install, status:
+            step_check(step, self.machines, ids)
+        first.run("cp /mnt/backups/*.snapshot /var/backups/drax/manual.snapshot")
+        for step in section_steps("RECOVERY.md", "Restore a backup"):
+            if "greeting" not in step.command:
+                step_run(step, self.machines, ids)
+        self.everywhere(VOTERS_WAIT)
+        for host in "m1", "m2", "m3":
+            self.assertEqual(first.run(COLOR_GET.format(host)), "blue\n")
+        self.assertEqual(first.run("drax-cli --endpoints ./app.drax get app/color"), "blue\n")
+
+
+class ThreeMachines(MachinesTestCase):
+    """The data directories are mount points, as the manual recommends for a dedicated disk."""
+
     def test_from_installation_to_purge(self) -> None:
-        for step in (
+        self.steps_run(
             self.boot,
             self.install,
             self.memory,
@@ -84,28 +169,12 @@ class ThreeMachines(unittest.TestCase):
             self.rescue_as_doctor_says,
             self.recipes_of_the_manual,
             self.purge,
-        ):
-            begin = time.monotonic()
-            step()
-            print(f"{step.__name__}: {time.monotonic() - begin:.0f} s", flush=True)
-
-    def everywhere(self, script: str) -> list[str]:
-        """At the same time."""
-        for machine in self.machines:
-            machine.begin(script)
-        return [machine.end() for machine in self.machines]
+        )
 
     def boot(self) -> None:
-        root = root_make()
+        root = root_make("booted")
         root.run(NEWER)
-        disks = disks_make(root)
-        self.machines: list[Machine] = []
-        for number in 1, 2, 3:
-            self.machines.append(Machine(root, disks, number))
-            self.addCleanup(self.machines[-1].close)
-            wait_until((work() / "wire3").exists, 60, "the hub")
-        for machine in self.machines:
-            machine.boot_wait()
+        self.machines_boot(root, 3)
 
     def install(self) -> None:
         self.everywhere(MOUNT + "dpkg -i /packages/*.deb; systemctl stop drax-backup.timer")
@@ -136,11 +205,12 @@ class ThreeMachines(unittest.TestCase):
             self.assertRegex(machine.end(), r"\n1\nok\n$")
 
     def cluster(self) -> None:
-        others, each = manual("Three machines")
-        key = self.machines[0].run("cat /etc/drax/drax.key")
-        for machine in self.machines[1:]:
-            machine.run(f"printf %s {shlex.quote(key)} >drax.key\n{others}")
-        self.everywhere(f"sed -i s/^#http/http/ /etc/drax/drax.conf\n{each}")
+        """The bundle adopts m1 with its data."""
+        first, *others = self.machines
+        first.run(BUNDLE_FROM_M1 + INSTALL_ON.format("m1"))
+        for machine in others:
+            machine.run("systemctl stop drax; draxd set-aside")
+            first.run(INSTALL_ON.format(f"m{machine.number}"))
         self.everywhere(VOTERS_WAIT)
         said = self.everywhere("drax-cli get first; curl -s --retry 7 -f localhost:2382/readyz")
         self.assertEqual(said, ["m1\nok\n"] * 3)
@@ -205,21 +275,21 @@ class ThreeMachines(unittest.TestCase):
         self.assertEqual(self.everywhere("drax-cli get first"), ["m1\n"] * 3)
 
     def recipes_of_the_manual(self) -> None:
-        """The page begins with machines on which the package has just been installed."""
-        self.everywhere(
-            "systemctl stop drax; draxd set-aside; sed -i /^peer/d /etc/drax/drax.conf"
-        )
+        """The first page installs the bundle on empty nodes."""
+        self.everywhere("systemctl stop drax; draxd set-aside")
         page_run("RECOVERY.md", self.machines)
+        page_run("reference/FAILURES.md", self.machines)
         foreign = "find /var/lib/drax -type d ! -user drax ! -name lost+found"
         self.assertEqual(self.everywhere(foreign), [""] * 3)
 
     def purge(self) -> None:
         """The backups on their own disk stay, and so does the user who owns them."""
-        machine = self.machines[1]
+        machine = self.machines[0]
         machine.run("install -o drax /dev/null /var/backups/drax/drax-kept.snapshot")
         machine.run("dpkg --purge $(ls /packages | cut -d_ -f1)")
         left = machine.run(
-            """stat -c %U /var/backups/drax/drax-kept.snapshot; ls -A /var/lib/drax; ss -Hltn
+            """stat -c %U /var/backups/drax/drax-kept.snapshot; ls -A /var/lib/drax
+            rm /etc/drax/{ca.crt,server.*}; rmdir /etc/drax; ss -Hltn 'sport != :22'
             umount /var/lib/drax /var/backups/drax; rmdir /var/lib/drax /var/backups/drax
             rm -r /etc/systemd/system/drax.service.d
             find /etc /usr /var /run -iname '*drax*' -print -o -nouser -print"""
