@@ -14,7 +14,7 @@ SHOWS = {
     "broker/base": "array base64 clock etcd_signature grpc minmax outfile protobuf root_role slice utf8 varint"
                    " web_user",
     "broker": "address curve error lateness limits location log lookup memory thread",
-    "broker/text": "flag text zpl",
+    "broker/text": "flag nearest text zpl",
     "broker/x509": "chain",
     "broker/password": "bcrypt",
     "broker/keys": "handshake keys local",

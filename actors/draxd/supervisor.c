@@ -248,9 +248,13 @@ static bool stop_step(supervisor_t *self, uint64_t now_ms) {
 static int keys_check(const settings_t *settings, const log_t *log) {
     char detail[LIMIT_LOG_LINE_BYTES];
     keys_t keys;
+    bool missing = settings->key[0] && access(settings->key, F_OK) != 0;
     int rc = home_keys_open(settings, &keys, detail, sizeof detail);
     if (rc)
         log_error(log, "%s", detail);
+    else if (missing)
+        log_info(log, "created the cluster secret file %s, because it did not exist",
+                 settings->key);
     return rc == 0 ? 0 : rc == DRAX_ECONFIG ? EXIT_CONFIG : EXIT_CANTCREAT;
 }
 

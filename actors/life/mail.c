@@ -1,5 +1,6 @@
 #include "actors/life/mail.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -324,9 +325,15 @@ static int peer_inbox_open(mail_t *self, char *detail, size_t detail_size) {
     if (!self->options.raft_bind)
         return 0;
     transport_bind_endpoint(endpoint, self->options.raft_bind);
-    return link_inbox_new_keyed(&self->peer_inbox, self->options.context, LINK_PEER, endpoint,
-                                security && security->on ? &security->keys.node : NULL,
-                                self->options.election_ms, detail, detail_size);
+    int rc = link_inbox_new_keyed(&self->peer_inbox, self->options.context, LINK_PEER, endpoint,
+                                  security && security->on ? &security->keys.node : NULL,
+                                  self->options.election_ms, detail, detail_size);
+    if (rc && !self->options.transport) {
+        size_t used = strlen(detail);
+        snprintf(detail + used, detail_size - used,
+                 "; this is --raft-addr, which by default is --addr with the next port");
+    }
+    return rc;
 }
 
 int mail_keys_change(mail_t *self, loop_t *loop, char *detail, size_t detail_size) {

@@ -47,6 +47,12 @@ static int line_read(reader_t *self, const char *name, const char *value) {
             self->loading, DRAX_ECONFIG,
             "%s:%u: the line has an unknown name: '%s', which is a setting of etcd: %s", self->path,
             self->at.line, log_escape(shown, sizeof shown, name, strlen(name)), advice);
+    const char *meant = setting < 0 && !self->at.hint[0] ? setting_nearest(name) : NULL;
+    if (meant)
+        return loading_fail(self->loading, DRAX_ECONFIG,
+                            "%s:%u: the line has an unknown name: '%s'; did you mean %s?",
+                            self->path, self->at.line,
+                            log_escape(shown, sizeof shown, name, strlen(name)), meant);
     if (setting < 0)
         return file_fail(self, "has an unknown name", name);
     if (self->seen[setting] && setting != SETTING_PEER)

@@ -239,7 +239,15 @@ static int flag_unknown(loading_t *self, int flag, const char *text) {
         return loading_fail(self, DRAX_EUSAGE, "%s: expected no value", shown);
     if (settings_etcd_flag(text, self->detail, self->detail_size))
         return DRAX_EUSAGE;
-    return loading_fail(self, DRAX_EUSAGE, "unknown flag '%s'%s", shown, text_hint(hint, text));
+    char name[64];
+    text_hint(hint, text);
+    text += strspn(text, "-");
+    snprintf(name, sizeof name, "%.*s", (int) strcspn(text, "="), text);
+    const char *meant = hint[0] ? NULL : setting_nearest(name);
+    if (meant)
+        return loading_fail(self, DRAX_EUSAGE, "unknown flag '%s'; did you mean --%s?", shown,
+                            meant);
+    return loading_fail(self, DRAX_EUSAGE, "unknown flag '%s'%s", shown, hint);
 }
 
 static int ready_fd_set(loading_t *self, const char *value) {
@@ -287,6 +295,11 @@ static int command_set(loading_t *self, const char *word, bool *has_command) {
     text_hint(hint, word);
     if (self->settings->command == SETTINGS_ACCEPT_LOSS && !self->settings->lost_index)
         return lost_index_set(self, word, shown);
+    if (strchr(word, ':'))
+        return loading_fail(self, DRAX_EUSAGE,
+                            "unexpected argument '%s': an address belongs to a flag, and several "
+                            "addresses are separated by commas%s",
+                            shown, hint);
     if (*has_command)
         return loading_fail(self, DRAX_EUSAGE, "unexpected argument '%s'%s", shown, hint);
     for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {

@@ -67,6 +67,8 @@ typedef struct loading {
 const char *setting_name(setting_t setting);        /* as in the file, and after -- */
 const char *setting_environment(setting_t setting); /* DRAX_… */
 int setting_find(const char *name);                 /* a setting_t, or -1 */
+/* The name of the setting that the unknown `name` resembles most, or NULL. */
+const char *setting_nearest(const char *name);
 
 /* Checks `value` and stores it, unless a higher origin has been stored before; higher ones must
  * come first. `where` names the source for the detail line. DRAX_EUSAGE when `origin` is a flag,

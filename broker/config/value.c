@@ -13,6 +13,7 @@
 #include "broker/address.h"
 #include "broker/error.h"
 #include "broker/log.h"
+#include "broker/text/nearest.h"
 #include "broker/text/text.h"
 
 /* Returns NULL, or what was expected instead of `value`. */
@@ -159,6 +160,13 @@ int setting_find(const char *name) {
         if (name_is(name, table[setting].name))
             return setting;
     return -1;
+}
+
+const char *setting_nearest(const char *name) {
+    nearest_t nearest = {.word = name};
+    for (int setting = 0; setting < SETTING_COUNT; setting++)
+        nearest_add(&nearest, table[setting].name);
+    return nearest.found;
 }
 
 bool setting_printable(const char *value) {

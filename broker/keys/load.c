@@ -74,6 +74,8 @@ static const char *line_take(content_t *self, const char *name, const char *valu
 
 /* ---- files ---- */
 
+#define PEM_START "-----BEGIN "
+
 /* Kubernetes mounts a Secret as a symbolic link to a file of mode 0644 or 0440, and systemd gives a
  * credential the mode 0440. */
 static bool is_mounted_secret(const char *path, mode_t mode) {
@@ -94,6 +96,13 @@ static int content_parse(content_t *self, char *text, const char *name, char *de
     zpl_t at = {0};
     at.rest = text;
     text_plain(text, strlen(text)); /* every name and value is ASCII */
+    if (strncmp(text, PEM_START, strlen(PEM_START)) == 0) {
+        snprintf(detail, detail_size,
+                 "%s: this PEM file is for TLS, which only the etcd API uses. Drax's own protocol "
+                 "needs a file from drax-cli key new or drax-cli user add",
+                 name);
+        return DRAX_ECONFIG;
+    }
     while (zpl_next(&at))
         at.problem = line_take(self, at.name, at.value);
     if (at.problem)

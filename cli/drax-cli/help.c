@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/text/nearest.h"
 #include "cli/drax-cli/internal.h"
-#include "cli/drax-cli/text/words.h"
 
 /* The width of help texts, and the column at which the summaries of commands begin. */
 enum { HELP_COLUMNS = 80, SUMMARY_COLUMN = 29 };

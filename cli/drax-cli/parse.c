@@ -11,9 +11,9 @@
 #include <string.h>
 
 #include "broker/text/flag.h"
+#include "broker/text/nearest.h"
 #include "cli/drax-cli/internal.h"
 #include "cli/drax-cli/text/format.h"
-#include "cli/drax-cli/text/words.h"
 
 /* In the order of cli_global_flags. The command's own flags start at OPTION_FLAG. */
 enum { OPTION_ENDPOINTS, OPTION_TIMEOUT, OPTION_OUTPUT, OPTION_HELP, OPTION_VERSION, OPTION_FLAG };

@@ -80,7 +80,7 @@ static int lock_take(int *fd, const char *home, const char *name, int kind, char
     if (lock_wait(*fd, kind))
         return 0;
     snprintf(detail, detail_size, "the data directory %s is in use: another node or process "
-                                  "holds %s", home,
+                                  "holds its lock file (%s)", home,
              name);
     close(*fd);
     *fd = -1;

@@ -273,7 +273,7 @@ static void bootstrap_turn(formation_t *self, uint64_t id) {
         log_once(
             self,
             "waiting: no answer from --peer %s: check that a node is running there, that this is "
-            "its --addr and not its raft port, and that the port is open",
+            "its --addr and not its etcd or raft port, and that the port is open",
             self->list);
     else if (own == self->settings->peer_count)
         log_once(

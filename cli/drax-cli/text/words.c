@@ -1,6 +1,5 @@
 #include "cli/drax-cli/text/words.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -115,26 +114,4 @@ char *words_quote(const char *word) {
     }
     *to = '\0';
     return quoted;
-}
-
-/* Is `b` made of `a` by so many letters that are added, left out, changed or swapped? */
-static bool within(const char *a, const char *b, unsigned edits) {
-    for (; *a && tolower((unsigned char) *a) == *b; a++)
-        b++;
-    if (edits-- == 0 || (!*a && !*b))
-        return !*a && !*b;
-    bool swapped = *a && *b && a[0] == b[1] && a[1] == b[0];
-    return (*a && within(a + 1, b, edits)) || (*b && within(a, b + 1, edits)) ||
-           (*a && *b && within(a + 1, b + 1, edits)) || (swapped && within(a + 2, b + 2, edits));
-}
-
-void nearest_add(nearest_t *self, const char *name) {
-    size_t size = strlen(self->word);
-    bool begins = size > 2 && strncasecmp(name, self->word, size) == 0;
-    unsigned edits = within(self->word, name, 1)               ? 1
-                     : begins                                  ? 2
-                     : size > 4 && within(self->word, name, 2) ? 3
-                                                               : 0;
-    if (edits && (!self->found || edits < self->edits))
-        *self = (nearest_t){self->word, name, edits};
 }

@@ -39,12 +39,4 @@ void words_free(words_t *self);
  * of memory. */
 char *words_quote(const char *word);
 
-/* Which of some names a mistyped word was meant to be. Begins with `word` alone. */
-typedef struct nearest {
-    const char *word, *found; /* borrowed; NULL: none is near */
-    unsigned edits;
-} nearest_t;
-
-void nearest_add(nearest_t *self, const char *name);
-
 #endif

@@ -255,6 +255,8 @@ static void test_bad_flags(void **state) {
     } bad[] = {
         {{"--nonsense"}, "unknown flag '--nonsense'"},
         {{"-x"}, "unknown flag '-x'"},
+        {{"--peers=a:1"}, "unknown flag '--peers=a:1'; did you mean --peer?"},
+        {{"--peer", "a:1", "b:1"}, "unexpected argument 'b:1': an address belongs to a flag"},
         {{"--addr"}, "--addr: expected a value"},
         {{"--help=yes"}, "--help=yes: expected no value"},
         {{"--addr", "nonsense"}, "--addr: expected HOST:PORT, not 'nonsense'"},
@@ -333,6 +335,7 @@ static void test_bad_files(void **state) {
     fixture_t *fixture = *state;
     const char *const bad[][2] = {
         {"addr = a:1\nadress = b:1\n", ":2: the line has an unknown name: 'adress'"},
+        {"hom = x\n", ":1: the line has an unknown name: 'hom'; did you mean home?"},
         {"config = x\n", ":1: the line has an unknown name: 'config'"},
         {"ready-fd = 3\n", ":1: the line has an unknown name: 'ready-fd'"},
         {"\n\naddr = nonsense\n", ":3: addr: expected HOST:PORT, not 'nonsense'"},
