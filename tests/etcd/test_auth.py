@@ -237,7 +237,7 @@ class OpenStreams(EtcdTestCase):
         self.calls_open("removed", by_certificate=True)
         self.server.call("user_remove", "removed")
         self.all_calls_end(DENIED)
-        log_wait(self.server, "failed login: the certificate names no user")
+        log_wait(self.server, "failed login: no user has the certificate's common name")
 
     def test_revoke(self) -> None:
         self.calls_open("revoked")

@@ -19,7 +19,7 @@
 #include "broker/log.h"
 #include "broker/stats/stats.h"
 
-#define LOGIN_UNKNOWN_NAME_TEXT "the certificate names no user"
+#define LOGIN_UNKNOWN_NAME_TEXT "no user has the certificate's common name"
 
 /* What a method requires while authentication is enabled. */
 typedef enum {

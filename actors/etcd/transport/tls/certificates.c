@@ -5,6 +5,7 @@
  * file is replaced, and ignores a file that is written again with the same content. */
 #include "actors/etcd/transport/tls/certificates.h"
 
+#include <arpa/inet.h>
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -28,6 +29,7 @@
 #define FILE_TOO_LARGE "it is larger than 256 KiB"
 #define SENTENCE_BYTES (LIMIT_PATH_BYTES + 256)
 #define DATE_BYTES 32u
+#define NAMES_BYTES 256u
 
 struct certificates {
     const settings_t *settings;
@@ -226,6 +228,53 @@ static const char *certificate_fault(SSL_CTX *context, uint64_t now_s) {
     return NULL;
 }
 
+/* Writes as many of the certificate's host names and IP addresses as fit. */
+static void names_list(const X509 *own, char out[NAMES_BYTES]) {
+    GENERAL_NAMES *names = X509_get_ext_d2i(own, NID_subject_alt_name, NULL, NULL);
+    out[0] = '\0';
+    for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
+        char text[NAMES_BYTES] = "";
+        int type;
+        const void *value = GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(names, i), &type);
+        if (type != GEN_DNS && type != GEN_IPADD)
+            continue;
+        const unsigned char *bytes = ASN1_STRING_get0_data(value);
+        size_t size = (size_t) ASN1_STRING_length(value), used = strlen(out);
+        if (type == GEN_DNS)
+            log_escape(text, sizeof text, bytes, size);
+        else if (size == sizeof(struct in_addr) || size == sizeof(struct in6_addr))
+            (void) inet_ntop(size == sizeof(struct in_addr) ? AF_INET : AF_INET6, bytes, text,
+                             sizeof text);
+        int length = snprintf(out + used, NAMES_BYTES - used, "%s%s", used ? ", " : "", text);
+        if (used + (size_t) length >= NAMES_BYTES) {
+            memcpy(out + NAMES_BYTES - sizeof "...", "...", sizeof "...");
+            break;
+        }
+    }
+    GENERAL_NAMES_free(names);
+}
+
+/* Warns if the certificate is not valid for the host that the node advertises. That is no reason to
+ * refuse it, because all clients may use another name. As in Go, the common name does not count. */
+static void host_check(const certificates_t *self) {
+    char host[LIMIT_ADDR_BYTES], names[NAMES_BYTES];
+    const char *address = self->settings->etcd_advertise;
+    bool bracket = address[0] == '[';
+    (void) snprintf(host, sizeof host, "%s", address + bracket);
+    host[strcspn(host, bracket ? "]" : ":")] = '\0';
+    X509 *own = SSL_CTX_get0_certificate(self->context);
+    if (!host[0] || X509_check_ip_asc(own, host, 0) == 1 ||
+        X509_check_host(own, host, 0, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, NULL) == 1)
+        return;
+    names_list(own, names);
+    log_warning(self->log,
+                "clients that connect to %s will reject %s (--etcd-cert): %s%s. Use a certificate "
+                "for %s, or set --etcd-advertise to the address that clients use",
+                host, self->settings->etcd_cert,
+                names[0] ? "it is valid only for " : "it has no subject alternative name", names,
+                host);
+}
+
 /* Replaces the context, or returns false and leaves the reason in `attempt`. */
 static bool certificates_load(certificates_t *self, attempt_t *attempt, uint64_t now_s) {
     self->tried_hash = files_hash(self->settings); /* first, so that no later change is missed */
@@ -244,6 +293,9 @@ static bool certificates_load(certificates_t *self, attempt_t *attempt, uint64_t
     if (fault)
         log_warning(self->log, "clients will reject %s (--etcd-cert): %s",
                     self->settings->etcd_cert, fault);
+    else
+        host_check(self);
+    ERR_clear_error();
     return true;
 }
 

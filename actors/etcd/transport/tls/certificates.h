@@ -19,7 +19,8 @@ typedef struct certificates certificates_t;
 
 /* Borrows its arguments for its lifetime. `settings` must name a certificate and a key. Returns
  * NULL, and logs why, if a file is unusable. A certificate that clients will reject, for example an
- * expired one, causes only a warning, because a failure would also stop the node's other ports. */
+ * expired one or one for another host, causes only a warning, because a failure would also stop the
+ * node's other ports. */
 certificates_t *certificates_new(const settings_t *settings, const log_t *log, stats_etcd_t *stats,
                                  uint64_t now_s);
 void certificates_destroy(certificates_t **self);

@@ -6,6 +6,7 @@
 #define LOG_INTERVAL_MS 10000u
 #define LOG_LINES 5u /* in each interval */
 #define WHY_BYTES 200u
+#define ZEROMQ_GREETING 0xffu /* the first byte that a native client sends */
 
 void handshake_report(connection_t *connection, const char *why) {
     server_t *server = connection->server;
@@ -50,6 +51,10 @@ void handshake_receive(connection_t *connection, slice_t *bytes) {
     char why[WHY_BYTES];
     if (!connection->tls && isupper(bytes->data[0])) { /* HTTP/1 and HTTP/2 begin with a method */
         plain_text_refuse(connection);
+        return;
+    }
+    if (!connection->tls && bytes->data[0] == ZEROMQ_GREETING) {
+        handshake_fail(connection, "the client speaks Drax's own protocol, so it must use --addr");
         return;
     }
     if (!connection->tls)
