@@ -65,6 +65,9 @@ static const struct {
     {"status|health", "cluster", "all"},
     {"snapshot save", "data-dir", "home"},
     {"export", "snapshot", "from-snapshot"},
+    {"import", "cacert", "etcd-ca"},
+    {"import", "cert", "etcd-cert"},
+    {"import", "key", "etcd-key"},
 };
 
 static const advice_t command_advice[] = {
@@ -101,6 +104,7 @@ static const advice_t command_advice[] = {
     {"member update", "member list, after starting the node at its new address: the node announces "
                       "the change itself"},
     {"catalog|services", "put services/NAME/ID ADDRESS --ttl 30s, and ls services"},
+    {"unlock", "lease revoke TOKEN: otherwise a lock ends with the command that holds it"},
     {"session", "lease grant DURATION, or lock KEY COMMAND"},
     {"operator|endpoint|cluster|config", "status --all"},
 };
@@ -115,7 +119,7 @@ static const advice_t flag_advice[] = {
     {"prev-kv", "put, del and watch take --previous"},
     {"sort-by|order", "keys are listed in byte order; pipe them to sort or tac"},
     {"consistency", "reads are linearizable unless you use --stale"},
-    {"cas|modify-index", "type cas KEY VALUE --index N, or cad KEY --index N"},
+    {"cas|modify-index|index", "type cas KEY VALUE --index N, or cad KEY --index N"},
     {"acquire|release|session", "type lock KEY COMMAND"},
     {"r|rf|recursive|recurse", "ls DIR and rmtree DIR are always recursive"},
     {"scan|pattern", "type keys 'PATTERN*'"},

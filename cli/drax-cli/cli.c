@@ -59,11 +59,42 @@ int cli_error_exit(int error) {
     }
 }
 
+/* Nodes store their responses to writes, so they cannot improve these texts. They also serve other
+ * clients, so they do not name drax-cli's commands and flags. */
+static const char *detail_reworded(const cli_t *cli, const char *detail) {
+    static const struct {
+        const char *command; /* NULL for all commands */
+        const char *sent, *shown;
+    } texts[] = {
+        {NULL, "the key's index is another one",
+         "the key has a different index, or does not exist; see get KEY --index"},
+        {NULL, "the lock is held", "another client holds a lock on the key"},
+        {NULL, "the lock is not held under this token", "the lock has expired or was released"},
+        {NULL, "the key of a held lock lives as long as the lock",
+         "a locked key cannot get a TTL or another lease"},
+        {NULL, "the user may not have this lock any more",
+         "the user has lost the right to take this lock"},
+        {NULL, "there is no such lease",
+         "there is no such lease; it may have expired or been revoked"},
+        {NULL, "the transaction answers or goes over too much",
+         "the transaction covers too many keys, or its response is too large; split it"},
+        {NULL, "no leader with a quorum was reached in time",
+         "no leader with a quorum was reached in time; run drax-cli doctor to find out why"},
+        {"ls", "there is nothing under this directory",
+         "there is no key in this directory; --prefix also matches a part of a name"},
+    };
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+        if (strcmp(detail, texts[i].sent) == 0 &&
+            (!texts[i].command || strcmp(texts[i].command, cli->command->name) == 0))
+            return texts[i].shown;
+    return detail;
+}
+
 int cli_call_fail(cli_t *cli, int error) {
     char detail[256];
     drax_error_detail(cli->drax, detail, sizeof detail);
     return cli_fail(cli_error_exit(error), "%s: %s", drax_error_name(error),
-                    detail[0] ? detail : drax_error_text(error));
+                    detail[0] ? detail_reworded(cli, detail) : drax_error_text(error));
 }
 
 int cli_key_fail(cli_t *cli, int error, const char *key) {

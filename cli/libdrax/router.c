@@ -17,6 +17,7 @@
 
 #include "broker/base/clock.h"
 #include "broker/error.h"
+#include "broker/text/text.h"
 #include "cli/libdrax/client.h"
 #include "cli/libdrax/runtime/context.h"
 #include "cli/libdrax/endpoints/discovery.h"
@@ -163,6 +164,16 @@ static bool key_outdated(drax_t *self, const connection_t *connection) {
     return curve_compare(&connection->own_key, &self->target.keys.own.public_key) != 0;
 }
 
+#define NO_NODE_TEXT                                                                               \
+    "cannot connect, although the port is open: it may be a node's --etcd or --http port, or the " \
+    "node is hung. Use the node's --addr, by default port " TEXT_PORT
+
+/* Behind a route, the program itself accepts the connection, so an open port says nothing. */
+static const char *unopened_text(const connection_t *connection) {
+    bool accepted = connection->liveness.fd >= 0 && !connection->route->find;
+    return accepted && !connection->promising ? NO_NODE_TEXT : "cannot connect";
+}
+
 static void connection_down(drax_t *self, connection_t *connection, uint64_t now_ms) {
     bool ready = connection->state == CONNECTION_READY;
     size_t current = self->current;
@@ -171,7 +182,7 @@ static void connection_down(drax_t *self, connection_t *connection, uint64_t now
     connection_lost(self, connection,
                     ready                  ? "connection lost"
                     : connection->nameless ? "no such host name"
-                    : !self->target.local  ? "cannot connect"
+                    : !self->target.local  ? unopened_text(connection)
                     : connection->refused
                         ? "the local socket is only for root and the node's own user"
                         : "the node is down: no node with --key is running in this data directory",
@@ -463,10 +474,7 @@ static const char *silence_text(const call_t *call, uint64_t now_ms) {
 }
 
 static const char *opening_text(const connection_t *connection) {
-    if (connection->liveness.fd < 0)
-        return "cannot connect in time";
-    return "cannot connect, although the port is open: it is a node's --http port or belongs to "
-           "another program, or the node is hung";
+    return connection->liveness.fd < 0 ? "cannot connect in time" : NO_NODE_TEXT;
 }
 
 static const connection_t *given_first(const drax_t *self) {
