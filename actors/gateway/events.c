@@ -329,11 +329,14 @@ static void pairs_take(gateway_actor_t *self, watch_t *watch, const past_answer_
 }
 
 /* A read error may pass, and damage is repaired from the log or from a peer. So the watch asks
- * again. But a node that is alone may never recover, and then its client has to begin anew. */
+ * again. But a node that is alone may never recover, and then its client has to begin anew. The
+ * time is the node's and not the watch's, because each long poll is a new watch. */
 static bool unreadable_wait(gateway_actor_t *self, watch_t *watch) {
-    if (!watch->give_up_ms)
-        watch->give_up_ms = self->now_ms + GATEWAY_UNREADABLE_MS;
-    if (self->now_ms >= watch->give_up_ms)
+    gateway_watches_t *all = &self->watch;
+    if (!all->unreadable_last_ms || self->now_ms >= all->unreadable_last_ms + GATEWAY_READABLE_MS)
+        all->unreadable_first_ms = self->now_ms;
+    all->unreadable_last_ms = self->now_ms;
+    if (self->now_ms >= all->unreadable_first_ms + GATEWAY_UNREADABLE_MS)
         return false;
     watch->share->ask_ms = self->now_ms + GATEWAY_NO_ROOM_MS;
     gateway_watch_ask(self, watch);
@@ -352,7 +355,6 @@ static void past_take(gateway_actor_t *self, watch_t *watch, const past_answer_t
     }
     if (answer->unreadable && unreadable_wait(self, watch))
         return;
-    watch->give_up_ms = 0;
     if (answer->compacted) {
         compacted_tell(self, watch, answer->compacted);
         return;

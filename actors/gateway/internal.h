@@ -69,8 +69,10 @@
 #define GATEWAY_QUESTIONS 32u
 /* A user's watches pause so long when there is no room for what they are told. */
 #define GATEWAY_NO_ROOM_MS 50u
-/* A watch waits so long for history that storage cannot read, and then ends as compacted. */
+/* Watches wait so long for history that storage cannot read, and then end as compacted. The time
+ * begins anew once there has been no such failure for GATEWAY_READABLE_MS. */
 #define GATEWAY_UNREADABLE_MS 30000u
+#define GATEWAY_READABLE_MS 5000u
 /* Up to this size, what is sent to a client or comes with a request counts as small. */
 #define GATEWAY_SMALL_BYTES 512u
 /* Without watches, changes are still wanted for this long: pollers come back. */
@@ -157,6 +159,7 @@ typedef struct gateway_watches {
     size_t asked_count;
     size_t copied_bytes; /* of large events, in this turn */
     size_t heard_bytes;  /* of CHANGES that were not acknowledged yet */
+    uint64_t unreadable_first_ms, unreadable_last_ms; /* of failures to read history; 0: none */
     watch_list_t list;
     size_t unwatched; /* changes that no watch wanted, which count towards the next list */
     SLIST_HEAD(, watch_group) touched;

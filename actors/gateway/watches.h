@@ -34,7 +34,6 @@ typedef struct watch {
     uint64_t credit;    /* notifications that it may get */
     uint64_t due_ms;    /* when it is to hear something at the latest */
     uint64_t heartbeat_ms;
-    uint64_t give_up_ms; /* when it ends if its history is still unreadable; 0: it is readable */
     envelope_t *envelope;
     account_t *account;
     share_t *share; /* that it counts against */

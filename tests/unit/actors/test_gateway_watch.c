@@ -10,12 +10,12 @@
 
 #include <cmocka.h>
 
+#include "actors/gateway/internal.h"
 #include "broker/error.h"
 #include "broker/message/past.h"
 #include "broker/pack/unpack.h"
 #include "tests/support/memory_refused.h"
 #include "tests/support/text_msgpack.h"
-#include "actors/gateway/internal.h"
 #include "tests/unit/actors/gateway_fixture.h"
 
 #define EVENT(key, index)                                                                          \
@@ -305,8 +305,7 @@ static void what_concerns_it_not_needs_no_credit(void **state) {
 
 static void short_heartbeats_slow_down_with_many_watches(void **state) {
     fixture_t *f = *state;
-    uint64_t watch =
-        watch_begins(f, 'A', "[0, 1, \"watch\", [\"k\", {\"heartbeat_ms\": 100}]]", 5);
+    uint64_t watch = watch_begins(f, 'A', "[0, 1, \"watch\", [\"k\", {\"heartbeat_ms\": 100}]]", 5);
     turn_at(f, f->now_ms + 99);
     no_answer_expected(f);
     turn_at(f, f->now_ms + 1);
@@ -555,17 +554,34 @@ static void a_watch_waits_for_history_that_is_unreadable(void **state) {
     turn_at(f, f->now_ms + GATEWAY_NO_ROOM_MS);
     past_comes(f, question_expected(f, 10, false, "k"), 0, 12, 1, "[" EVENT("k", 11) "]");
     event_expected(f, 'A', watch, "\"events\": [" EVENT("k", 11) "], \"next\": 12");
+}
 
-    /* Each failure that follows a success has the whole time again. */
+/* A long poll meets unreadable history, and asks again after a second. Tells whether it has ended
+ * as compacted then; otherwise it gets its event. */
+static bool poll_gives_up(fixture_t *f) {
+    uint64_t query = query_sent(f, 'A', POLL_K_10);
+    storage_is_at(f, 20);
+    answer_comes(f, query, FROM_10);
     turn(f);
-    unreadable_comes(f, 12);
-    turn_at(f, f->now_ms + GATEWAY_UNREADABLE_MS - GATEWAY_NO_ROOM_MS);
-    unreadable_comes(f, 12);
-    event_expected(f, 'A', watch, "\"events\": [], \"next\": 12"); /* a heartbeat */
-    no_answer_expected(f);
-    turn_at(f, f->now_ms + GATEWAY_NO_ROOM_MS);
-    unreadable_comes(f, 12);
-    event_expected(f, 'A', watch, "\"compacted\": 21, \"events\": []");
+    unreadable_comes(f, 10);
+    if (f->answer_at < f->answer_count) {
+        const buffer_t *answer = &f->answers[f->answer_at++].bytes;
+        assert_non_null(memmem(answer->data, answer->size, "COMPACTED", 9));
+        return true;
+    }
+    turn_at(f, f->now_ms + 1000);
+    past_comes(f, question_expected(f, 10, false, "k"), 0, 12, 1, "[" EVENT("k", 11) "]");
+    assert_int_equal(++f->answer_at, f->answer_count);
+    return false;
+}
+
+static void polls_end_as_compacted_if_history_stays_unreadable(void **state) {
+    fixture_t *f = *state;
+    for (unsigned seconds = 0; seconds < GATEWAY_UNREADABLE_MS / 1000; seconds++)
+        assert_false(poll_gives_up(f));
+    assert_true(poll_gives_up(f));
+    f->now_ms += GATEWAY_READABLE_MS;
+    assert_false(poll_gives_up(f));
 }
 
 static void compacted_needs_no_credit(void **state) {
@@ -652,7 +668,8 @@ static void pairs_come(fixture_t *f, uint64_t watch, bool more, const char *pair
     text_msgpack(&packed, pair);
     past_answer_comes(
         f, watch,
-        &(past_answer_t){.next = 6, .more = more, .count = 1, .events = {packed.data, packed.size}});
+        &(past_answer_t){
+            .next = 6, .more = more, .count = 1, .events = {packed.data, packed.size}});
     buffer_free(&packed);
 }
 
@@ -974,6 +991,7 @@ int main(void) {
         cmocka_unit_test(a_question_that_memory_fails_is_asked_again),
         TEST(compacted_is_told),
         TEST(a_watch_waits_for_history_that_is_unreadable),
+        TEST(polls_end_as_compacted_if_history_stays_unreadable),
         TEST(compacted_needs_no_credit),
         TEST(storage_is_told_which_keys_are_watched),
         TEST(a_watch_that_gets_only_a_key_reads_the_history),
