@@ -463,6 +463,7 @@ void gateway_storage_notify(gateway_actor_t *self, past_kind_t kind, uint64_t nu
 
 /* watch_list.c */
 void gateway_watch_list_unwatched(gateway_actor_t *self); /* a change matched no watch */
+void gateway_watch_list_withdraw(gateway_actor_t *self);  /* storage sends all changes again */
 void gateway_watch_list_opened(gateway_actor_t *self, const watch_t *watch);
 void gateway_watch_list_closing(gateway_actor_t *self, const watch_t *watch);
 

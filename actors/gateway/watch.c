@@ -272,10 +272,13 @@ static void questions_turn(gateway_actor_t *self) {
     }
     buffer_free(&bytes);
     size_t count = self->watch.asked_count - before + self->watch.notices;
-    if (count && !questions_send(self, count))
+    bool lost = count && !questions_send(self, count), notices = self->watch.notices;
+    if (lost)
         questions_take_back(self, before);
     buffer_reset(&self->watch.questions);
     self->watch.notices = 0;
+    if (lost && notices) /* one of them may have withdrawn the list */
+        gateway_watch_list_withdraw(self);
 }
 
 /* Storage came anew: what was asked is forgotten there, and where it is will be told. */

@@ -47,12 +47,16 @@ void gateway_watch_list_unwatched(gateway_actor_t *self) {
         list_send(self);
 }
 
+void gateway_watch_list_withdraw(gateway_actor_t *self) {
+    gateway_storage_notify(self, PAST_LIST_BEGIN, 0); /* a list that has no end */
+    self->watch.list = WATCH_LIST_NONE;
+}
+
 void gateway_watch_list_opened(gateway_actor_t *self, const watch_t *watch) {
     if (!own_filter(watch))
         return;
     if (self->watch.list != WATCH_LIST_NONE)
-        gateway_storage_notify(self, PAST_LIST_BEGIN, 0); /* which has no end */
-    self->watch.list = WATCH_LIST_NONE;
+        gateway_watch_list_withdraw(self);
     self->watch.unwatched = 0;
 }
 

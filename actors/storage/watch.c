@@ -224,7 +224,7 @@ static int question_serve(storage_actor_t *self, const past_question_t *question
                                        : changes_find(self, question, out);
 }
 
-/* False: it is a question that wants an answer. */
+/* Carries out a notice. Returns false for a question, which needs an answer instead. */
 static bool notice_take(storage_actor_t *self, const past_question_t *notice) {
     storage_watch_t *watch = &self->watch;
     switch (notice->kind) {
