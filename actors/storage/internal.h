@@ -69,8 +69,10 @@
  * no larger than this multiple of what it usually keeps. */
 #define STORAGE_FETCHED_MS 3000u
 #define STORAGE_FETCHED_KEEP_FACTOR 8u
-/* So much later raft hears of a write that was acknowledged from here. */
+/* So much later raft hears of a write that was acknowledged from here; at once after so many bytes,
+ * because raft keeps the entries in memory until then. */
 #define STORAGE_WRITTEN_MS 25u
+#define STORAGE_WRITTEN_BYTES (1u << 20)
 /* The gateway is waited for with the first entries, and the results in them, after an OPEN. */
 #define STORAGE_GATEWAY_MS 500u
 /* Looked at in one turn, where keys were deleted. */
@@ -231,6 +233,7 @@ struct storage_actor {
     uint64_t retry_ms;
     bool written_changed; /* raft is to hear at once: of a write, first_index or no_space */
     uint64_t written_ms;  /* or until then; 0: of nothing */
+    size_t written_bytes; /* of the entries that raft has not heard of */
     tail_t tail;
 
     uint64_t clock_ms, clock_at_ms; /* cluster time, and when it was told; 0: never */

@@ -122,8 +122,11 @@ static int write_append(storage_actor_t *self, message_write_t *write) {
         return rc;
     if (from)
         tail_truncate(&self->tail, from);
-    for (size_t i = 0; i < entries->count; i++)
+    for (size_t i = 0; i < entries->count; i++) {
+        self->written_bytes += entry_size(&entries->items[i]);
         tail_push(&self->tail, &entries->items[i], self->sizes.tail);
+    }
+    self->written_changed |= self->written_bytes >= STORAGE_WRITTEN_BYTES;
     return 0;
 }
 
@@ -140,7 +143,7 @@ static bool reserve_left(const storage_actor_t *self) {
 
 void storage_written_send(storage_actor_t *self) {
     self->written_changed = false;
-    self->written_ms = 0;
+    self->written_ms = self->written_bytes = 0;
     if (!self->opened)
         return;
     message_t message = {.kind = MESSAGE_WRITTEN,

@@ -376,6 +376,17 @@ static void the_leader_is_told_at_once_and_raft_later(void **state) {
     assert_int_equal(fake_post_expect(&f->post, MESSAGE_WRITTEN)->written.ack.to, 0);
 }
 
+static void raft_is_told_at_once_of_many_bytes(void **state) {
+    fixture_t *f = *state;
+    format(f);
+    fake_post_skip(&f->post);
+    for (uint64_t index = 1; index <= STORAGE_WRITTEN_BYTES / 32; index++) /* each is larger */
+        put_to_acknowledge(f, index, 1, 0);
+    turn(f);
+    assert_int_equal(fake_post_waiting(&f->post, MESSAGE_APPEND_RESULT), 1);
+    assert_int_equal(fake_post_waiting(&f->post, MESSAGE_WRITTEN), 1);
+}
+
 static void a_leader_that_cannot_be_told_is_left_to_raft(void **state) {
     fixture_t *f = *state;
     format(f);
@@ -1626,6 +1637,7 @@ int main(void) {
         T(a_home_is_formatted_once),
         T(writes_are_answered_once_a_turn),
         T(the_leader_is_told_at_once_and_raft_later),
+        T(raft_is_told_at_once_of_many_bytes),
         T(a_leader_that_cannot_be_told_is_left_to_raft),
         T(what_is_replaced_is_not_acknowledged),
         T(the_leader_is_connected_to),
