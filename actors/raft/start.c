@@ -172,13 +172,13 @@ bool raft_actor_keyed(const raft_actor_t *self) {
     return self->core && raft_keyed(self->core);
 }
 
-/* Those who found a cluster together have talked to each other: all have keys on, or none. */
 /* Storage's own blocks, which expire keys, have no client. */
 static size_t block_writes(const payload_t *payload) {
     block_t block;
     return block_open(&block, payload_slice(payload)) == 0 && block.node ? block.count : 0;
 }
 
+/* Those who found a cluster together have talked to each other: all have keys on, or none. */
 static int core_bootstrap(raft_actor_t *self) {
     config_t first = self->hint.count ? self->hint : raft_config_alone(self);
     first.keyed = self->keys_on;

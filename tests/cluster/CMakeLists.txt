@@ -64,6 +64,7 @@ drax_cluster_test(replication test_churn 15)
 drax_cluster_test(replication test_bootstrap 60)
 drax_cluster_test(replication test_narrow_line 40)
 drax_cluster_test(replication test_far 20)
+drax_cluster_test(replication test_group_commit 3)
 drax_cluster_test(replication test_linear 1)
 
 drax_cluster_test(recovery test_copies 75)

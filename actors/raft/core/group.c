@@ -8,9 +8,9 @@
  * group does not wait at all. Writes that have left already count too, because their clients will
  * not send another one yet.
  *
- * The expected number is learned, and is at most group_size. It rises when more writes
- * overlap than were expected, falls when fewer do, and is 1 after a pause. So a lone client never
- * waits, and two clients never wait for a third.
+ * The expected number is learned, and is at most group_size. It rises when more writes overlap than
+ * were expected, falls when fewer do, and is 1 after a pause. So a client that has been alone does
+ * not wait, and two clients do not wait for a third.
  *
  * Safety is not affected. The entries are in the log, and only their write and their APPENDs are
  * late, as with a slow disk and a slow network.
@@ -24,7 +24,7 @@
 #define WAIT_PER_WRITE_MS 2U
 /* Each further write that is expected takes this much credit. */
 #define CREDIT_PER_WRITE 8U
-/* What an unexpected write earns. One stray write can overlap two others, which must not suffice. */
+/* What an unexpected write earns. A stray write can overlap two others, which must not suffice. */
 #define CREDIT_EARNED 3U
 /* After a pause of this many waits, nothing is known about the clients. */
 #define PAUSE_WAITS 10U

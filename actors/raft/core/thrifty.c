@@ -63,7 +63,7 @@ static bool forwarder(const raft_t *self, const progress_t *peer) {
     return peer->commit_wanted > self->commit;
 }
 
-/* A forwarder is first. Who arrived is before who did not; then who holds more of the log. */
+/* Forwarders come first, then the order of the last race, and then the longer log. */
 static bool before(const raft_t *self, const progress_t *a, const progress_t *b) {
     if (forwarder(self, a) != forwarder(self, b))
         return forwarder(self, a);
