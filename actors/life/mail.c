@@ -12,7 +12,8 @@
 
 /* HELLO is repeated this often until the neighbour has answered. */
 #define MAIL_HELLO_MS 100u
-/* The pause after a HELLO that could not be sent. The first one always precedes the connection. */
+/* The first pause after a HELLO that could not be sent, which doubles up to MAIL_HELLO_MS. The
+ * first HELLO always precedes the connection. */
 #define MAIL_HELLO_UNSENT_MS 5u
 /* Messages that wait for one neighbour; beyond, it counts as gone and must say HELLO anew. */
 #define MAIL_WAITING_MAX 65536u
@@ -27,6 +28,7 @@ typedef struct {
     uint64_t boot;         /* 0: not there */
     uint64_t lost;         /* the boot it had when it was given up */
     uint64_t hello_at;     /* when to ask again while it is not there */
+    uint32_t hello_ms;     /* the pause after the last HELLO */
     waiting_t *first, **last;
     size_t count;
 } neighbour_t;
@@ -150,7 +152,9 @@ static void hello_ask(mail_t *self, actor_t to, uint64_t now_ms) {
     neighbour_t *neighbour = &self->neighbours[to];
     message_t message = hello_make(self, to, false);
     bool sent = link_send(neighbour->outlet, &message) == 0;
-    neighbour->hello_at = now_ms + (sent ? MAIL_HELLO_MS : MAIL_HELLO_UNSENT_MS);
+    uint32_t doubled_ms = MAX_OF(2 * neighbour->hello_ms, MAIL_HELLO_UNSENT_MS);
+    neighbour->hello_ms = sent ? MAIL_HELLO_MS : MIN_OF(doubled_ms, MAIL_HELLO_MS);
+    neighbour->hello_at = now_ms + neighbour->hello_ms;
 }
 
 /* The answer goes before all that follows it, so it waits with that while the outlet is still
