@@ -37,7 +37,7 @@ PODS = (
     cost("create and replace {count:,} Pods: written to disk", "written_gb", "GB", 1.3, 0.6),
     cost("list {count:,} Pods in pages of 10,000", "list10000_s", "s", 1, 0.3),
     cost("list {count:,} Pods in pages of 500", "list500_s", "s", 1, 0.3),
-    cost("p99 of Lease updates during the lists", "lease_p99_us", "us", 0.5, 0.1),
+    cost("p99 of Lease updates, beside two lists", "lease_p99_us", "us", 0.5, 0.1),
     cost("peak memory per server with {count:,} Pods", "peak_mb", "MB", 0.3, 0.1),
     cost("restart of a follower, until its first write", "restart_s", "s", 0.25, 0.05),
 )
@@ -83,7 +83,8 @@ SECTIONS = {
         "Requests through the etcd API",
         "The Kubernetes writes are transactions with values of 4 kB that go to all three servers "
         "and have a watcher. These rows use a load generator in C, which needs less CPU time than "
-        "etcd's Go client.",
+        "etcd's Go client. They do not show that [group commit](reference/DRAXD.md#group-commit) "
+        "can delay a watch on a follower by 10 ms.",
     ),
     "idle": ("An idle server", "Each store runs as a single server that offers the etcd API."),
 }

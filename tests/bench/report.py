@@ -101,7 +101,8 @@ LIMITS = """\
 - **Drax gains from batching.** With few clients, most of its CPU time goes into
   [passing messages between its processes](internals/architecture.md#the-cost-of-a-request).
 - **CPU time and memory** are those of the servers' processes, without the kernel's threads and its
-  page cache."""
+  page cache. But etcd maps its database, so its figure includes the pages of that file which it has
+  touched. The kernel can reclaim those pages."""
 
 
 def setting(arguments, peers):
