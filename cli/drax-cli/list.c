@@ -3,8 +3,8 @@
 
 #include "cli/drax-cli/internal.h"
 
-static const command_t *const groups[] = {commands_read,     commands_du,
-                                          commands_kv,       commands_change,
+static const command_t *const groups[] = {commands_read,     commands_kv,
+                                          commands_change,   commands_du,
                                           commands_watch,    commands_history,
                                           commands_lock,     commands_lease,
                                           commands_txn,      commands_cluster,

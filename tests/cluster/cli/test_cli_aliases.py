@@ -123,6 +123,8 @@ class Aliases(Typist):
     def test_one_line_says_what_to_type(self) -> None:
         for line, why in (
             ("gte k", "did you mean 'get'"),
+            ("pu k v", "did you mean 'put'"),
+            ("dl k", "did you mean 'del'"),
             ("member lsit", "did you mean 'member list'"),
             ("get k --prefxi", "did you mean --prefix"),
             ("get k \u2013prefix", "type --prefix"),
