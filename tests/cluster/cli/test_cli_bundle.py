@@ -246,6 +246,23 @@ class Files(BundleTestCase):
         for name in "a\nquota = 1GiB", "a'\"":
             self.refusal_check(self.machine(etc=name), self.pack(), EX_USAGE, "cannot name")
 
+    def test_etcd_clients_are_not_cut_off_by_another_authority(self) -> None:
+        machine = self.machine()
+        machine.install(self.pack())
+        Path(machine.home, "journal").mkdir(parents=True)  # a stopped node with data
+        quick, reload = ("--timeout", "100ms"), ("updated", ["reload-or-restart"])
+        cli("cert", "new", self.bundle, "--renew")
+        self.assertEqual(machine.install(self.pack(), *quick), reload)
+
+        shutil.rmtree(self.bundle)
+        self.bundle_new("--key", machine.key)
+        self.refusal_check(machine, self.pack(), EX_NOT, "etcd clients would be cut off", *quick)
+        authority = self.bundle / "ca.crt"
+        new = authority.read_text()
+        for text in new + (machine.etc / "ca.crt").read_text(), new:
+            authority.write_text(text)
+            self.assertEqual(machine.install(self.pack(), *quick), reload)
+
     def test_an_interrupted_installation_is_completed(self) -> None:
         machine, packed = self.machine(), self.pack()
         before = contents(machine.etc)

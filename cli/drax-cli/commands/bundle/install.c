@@ -5,7 +5,8 @@
  *  1. The data directory is never changed, and neither is the setting that names it. Only draxd
  *     discards a cluster, and only one to which no client has written (actors/storage/open.c).
  *  2. A node that may have data gets only secrets that its current ones accept, so it is never cut
- *     off from its cluster. A member of a larger cluster is never restarted.
+ *     off from its cluster. It also keeps one of the authorities that sign its etcd clients'
+ *     certificates. A member of a larger cluster is never restarted.
  *  3. A refusal changes nothing. Each file is replaced atomically, and the configuration last, so
  *     it never names a missing file. After an interruption the command can be run again.
  *  4. A file that did not come from this bundle is kept under another name.
@@ -252,13 +253,29 @@ static int foreign_refuse(const install_t *self) {
                     self->config_name);
 }
 
+/* A node reloads its certificates by itself, so it would refuse its clients within seconds. */
+static int authority_check(const install_t *self) {
+    char *old = settings_value(self->old_settings, "etcd-ca");
+    int code = EXIT_OK;
+    if (self->tls && authorities_replaced(old, path_join(self->staging.text, FILE_CA).text))
+        code =
+            cli_fail(EXIT_NOT,
+                     "%s: the bundle has another certificate authority than %s, so the node's "
+                     "etcd clients would be cut off" UNCHANGED ". Create the bundle in the "
+                     "directory that has the current certificates. To move to the new "
+                     "authority, first put both into the ca.crt of the bundle and of all clients",
+                     self->host.name, old);
+    free(old);
+    return code;
+}
+
 static int node_check(install_t *self, uint64_t timeout_ms) {
     int code = node_ask(&self->node, timeout_ms);
     self->same_cluster =
         secrets_compatible(self->old_secrets, path_join(self->staging.text, FILE_SECRETS).text);
-    if (code != EXIT_OK || self->same_cluster || self->node.state == NODE_EMPTY)
+    if (code != EXIT_OK || self->node.state == NODE_EMPTY)
         return code;
-    return foreign_refuse(self);
+    return self->same_cluster ? authority_check(self) : foreign_refuse(self);
 }
 
 /* ---- moving the files into place ---- */

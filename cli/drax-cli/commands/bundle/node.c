@@ -3,6 +3,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <openssl/err.h>
+#include <openssl/pem.h>
 #include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
@@ -43,6 +45,29 @@ bool secrets_compatible(const char *first_path, const char *second_path) {
     free(a);
     free(b);
     return compatible;
+}
+
+/* ---- certificate authorities ---- */
+
+static bool authority_listed(const X509 *authority, const char *path) {
+    BIO *file = BIO_new_file(path, "r");
+    bool listed = false;
+    for (X509 *each; file && (each = PEM_read_bio_X509(file, NULL, NULL, NULL)); X509_free(each))
+        listed |= EVP_PKEY_eq(X509_get0_pubkey(each), X509_get0_pubkey(authority)) == 1;
+    BIO_free(file);
+    return listed;
+}
+
+bool authorities_replaced(const char *old_path, const char *new_path) {
+    BIO *file = BIO_new_file(old_path, "r");
+    bool any = false, kept = false;
+    for (X509 *each; file && (each = PEM_read_bio_X509(file, NULL, NULL, NULL)); X509_free(each)) {
+        any = true;
+        kept |= authority_listed(each, new_path);
+    }
+    BIO_free(file);
+    ERR_clear_error();
+    return any && !kept;
 }
 
 /* ---- other programs ---- */

@@ -13,6 +13,10 @@
  * consecutive steps of a rotation. False if a file cannot be read. */
 bool secrets_compatible(const char *first_path, const char *second_path);
 
+/* Whether the first file has certificate authorities, and the second has none of them. A renewed
+ * certificate counts as the same authority, because it has the same key. */
+bool authorities_replaced(const char *old_path, const char *new_path);
+
 typedef enum {
     NODE_EMPTY,  /* it has no data directory, or no client has written to its single-node cluster */
     NODE_SILENT, /* it has a data directory, and does not respond on its local socket */
