@@ -11,7 +11,7 @@ from typing import Any
 
 from harness import BIN, DRAXD, DraxTestCase, Node, cli_run, environment, ports_find, wait_until
 
-EX_NOT, EX_USAGE, EX_IO, EX_CONFIG = 1, 64, 74, 78
+EX_NOT, EX_USAGE, EX_SYSTEM, EX_IO, EX_CONFIG = 1, 64, 71, 74, 78
 PATIENCE_S = 120
 HOSTS = [f"127.0.0.{number}" for number in (11, 12, 13)]
 STARTING = "installed, and the node is starting"
@@ -146,7 +146,8 @@ class Directory(BundleTestCase):
         self.assertFalse(self.bundle.exists())
 
     def test_adding_and_removing_change_only_the_peers(self) -> None:
-        cli("bundle", "new", self.bundle, "a,a.example.org,10.0.0.1", "fd00::2")
+        said = cli("bundle", "new", self.bundle, "a,a.example.org,10.0.0.1", "fd00::2")
+        self.assertIn("only two nodes, a and fd00::2", said)
         self.setting_add("quota = 1GiB # for now")
         config = self.bundle / "drax.conf"
         before = config.read_text()
@@ -223,7 +224,11 @@ class Files(BundleTestCase):
         self.refusal_check(machine, packed.replace("PRIVATE", "PUBLIC"), EX_CONFIG, "server.key")
         self.setting_add("quota = much")
         self.refusal_check(machine, self.pack(), EX_CONFIG, "quota")
-        cli("bundle", "install", "-", "--config", machine.config, code=EX_USAGE)
+        install = "bundle", "install", "-", "--config", machine.config
+        cli(*install, code=EX_USAGE)
+        said = cli(*install, "--service", "none", stdin=packed.encode(),
+                   env={"PATH": machine.base}, code=EX_SYSTEM)
+        self.assertIn("is drax-server installed", said)
 
     def test_the_data_directory_is_never_forgotten(self) -> None:
         machine, packed = self.machine(), self.pack()

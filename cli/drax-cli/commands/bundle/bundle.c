@@ -304,7 +304,15 @@ static int new_run(cli_t *cli) {
                                     "example: drax-cli bundle new cluster m1 m2 m3");
     bundle_t self = {.fd = -1};
     code = bundle_open(&self, cli->arguments[0], true);
-    return bundle_close(&self, code == EXIT_OK ? bundle_fill(&self, cli, &hosts) : code);
+    if (code == EXIT_OK)
+        code = bundle_fill(&self, cli, &hosts);
+    /* This is also what three hosts without DIR give. */
+    if (code == EXIT_OK && hosts.count == 2)
+        cli_fail(EXIT_OK,
+                 "warning: the bundle in the directory %s has only two nodes, %s and %s, which "
+                 "tolerate no failure",
+                 self.directory, hosts.items[0].name, hosts.items[1].name);
+    return bundle_close(&self, code);
 }
 
 /* ---- bundle add and bundle remove ---- */

@@ -101,17 +101,20 @@ static int program_start(pid_t *pid, const char *const *argv, int output) {
     return error;
 }
 
-/* Runs a program, whose standard output goes to `output`. Returns whether it succeeded. */
-static bool program_run(const char *const *argv, int output) {
+typedef enum { PROGRAM_SUCCEEDED, PROGRAM_FAILED, PROGRAM_NOT_RUN } outcome_t;
+
+/* Runs a program, whose standard output goes to `output`. */
+static outcome_t program_run(const char *const *argv, int output) {
     pid_t pid;
     int status = 0;
     fflush(stdout);
     int error = program_start(&pid, argv, output);
     if (!error && waitpid(pid, &status, 0) != pid)
         error = errno;
-    if (error)
-        cli_fail(EXIT_SYSTEM, "cannot run %s: %s", argv[0], strerror(error));
-    return !error && WIFEXITED(status) && WEXITSTATUS(status) == 0;
+    if (!error)
+        return WIFEXITED(status) && WEXITSTATUS(status) == 0 ? PROGRAM_SUCCEEDED : PROGRAM_FAILED;
+    cli_fail(EXIT_SYSTEM, "cannot run %s: %s", argv[0], strerror(error));
+    return PROGRAM_NOT_RUN;
 }
 
 /* Copies the value from the line of `summary` that begins with `start`. */
@@ -129,20 +132,25 @@ int node_configuration_check(node_t *self, const char *const *argv) {
     int output = memfd_create("summary", MFD_CLOEXEC);
     if (output < 0)
         return cli_fail(EXIT_SYSTEM, "cannot run %s: %s", argv[0], strerror(errno));
-    bool valid = program_run(argv, output) &&
+    const outcome_t outcome = program_run(argv, output);
+    bool valid = outcome == PROGRAM_SUCCEEDED &&
                  pread(output, summary + 1, sizeof summary - 2, 0) > 0 &&
                  row_read(summary, "\nhome ", self->home, sizeof self->home) &&
                  row_read(summary, "\nadvertise ", self->advertise, sizeof self->advertise);
     (void) close(output);
     if (valid)
         return EXIT_OK;
+    if (outcome == PROGRAM_NOT_RUN)
+        return cli_fail(EXIT_SYSTEM, "nothing was changed; is drax-server installed, and is draxd "
+                                     "in the PATH?");
     return cli_fail(EXIT_CONFIG, "draxd check-config did not accept the new configuration, so "
-                                 "nothing was changed");
+                                 "nothing was changed. Correct the file in the bundle, or this "
+                                 "machine's own settings, and install the bundle again");
 }
 
 int node_service_run(const char *verb, const char *service) {
     const char *const argv[] = {"systemctl", verb, "--no-block", service, NULL};
-    if (program_run(argv, STDERR_FILENO))
+    if (program_run(argv, STDERR_FILENO) == PROGRAM_SUCCEEDED)
         return EXIT_OK;
     return cli_fail(EXIT_SYSTEM,
                     "the files are installed, but systemctl %s %s failed; without systemd, use "

@@ -160,6 +160,7 @@ int node_file_load(json_t **out, const char *name) {
     if (is_valid(*out))
         return EXIT_OK;
     return cli_fail(EXIT_USAGE,
-                    "%s is not the complete output of drax-cli bundle pack; nothing was changed",
+                    "%s is not the complete output of drax-cli bundle pack DIR HOST; nothing was "
+                    "changed",
                     piped ? "standard input" : name);
 }
