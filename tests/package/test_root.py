@@ -118,7 +118,7 @@ class Installed(unittest.TestCase):
         self.addCleanup(self.root.run, "dpkg -i /packages/*.deb")
         self.root.run("apt-get remove -qy '*drax*'; test ! -e /usr/bin/draxd")
         self.root.run("dpkg -i /packages/*.deb")
-        self.root.run(NODE + "drax-cli get config/color; drax-cli backup /var/backups/drax")
+        self.root.run(NODE + "drax-cli get config/color; drax-cli backup /var/backups/drax -- true")
         self.root.run("apt-get purge -qy '*drax*'")
         left = self.root.run(
             """find / -xdev -path /packages -prune -o -iname '*drax*' -print -o -nouser -print
