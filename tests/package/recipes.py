@@ -30,7 +30,8 @@ def step_run(step: Step, machines: list[Machine], ids: Ids) -> str:
 
 
 def step_check(step: Step, machines: list[Machine], ids: Ids) -> None:
-    deadline = time.monotonic() + (PATIENCE_S if REPEATABLE.match(step.command) else 0)
+    # A call that begins while its node restarts takes all of PATIENCE_S, and then fails.
+    deadline = time.monotonic() + (2 * PATIENCE_S if REPEATABLE.match(step.command) else 0)
     known = dict(ids.present)
     while not ids.output_matches(step.command, step.shown, said := step_run(step, machines, ids)):
         assert time.monotonic() < deadline, f"{step.command}prints\n{said}\nand not\n{step.shown}"
