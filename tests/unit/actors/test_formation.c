@@ -226,9 +226,9 @@ static bool starts_an_election_soon(fixture_t *f) {
                                    .cluster = format->format.cluster,
                                    .node = OWN,
                                    .first_index = 1,
-                                   .runs = calloc(1, sizeof *opened.opened.runs),
                                    .run_count = 1}};
     assert_int_equal(message_config_set(&opened, message_config(format)), 0);
+    opened.opened.runs = calloc(1, sizeof *opened.opened.runs);
     raft_actor_ops.receive(f->raft, &opened, 0);
     assert_int_equal(raft_actor_ops.turn(f->raft, 0), 0);
     assert_int_equal(raft_actor_ops.turn(f->raft, RAFT_ELECTION_TIMEOUT_MS / 8), 0);
