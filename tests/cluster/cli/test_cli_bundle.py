@@ -268,6 +268,26 @@ class Files(BundleTestCase):
             authority.write_text(text)
             self.assertEqual(machine.install(self.pack(), *quick), reload)
 
+    def test_etcd_clients_are_not_cut_off_from_a_node_without_etcd_ca(self) -> None:
+        machine, quick = self.machine(), ("--timeout", "100ms")
+        Path(machine.home, "journal").mkdir(parents=True)  # a stopped node with data
+        old = self.bundle.rename(self.bundle.with_name("old"))
+        names = [f"server-{HOSTS[0]}.{ending}" for ending in ("crt", "key")]
+        config = (machine.config.read_text() + f"etcd = {HOSTS[0]}:{self.port - 1}\n"
+                  f"etcd-cert = {old / names[0]}\netcd-key = {old / names[1]}\n")
+        machine.config.write_text(config)
+        self.bundle_new("--key", machine.key)
+        other = self.pack()
+        self.refusal_check(machine, other, EX_NOT, "etcd clients would be cut off", *quick)
+
+        same_certificate, both_authorities = json.loads(other), json.loads(other)
+        same_certificate["files"] |= {"server.crt": (old / names[0]).read_text(),
+                                      "server.key": (old / names[1]).read_text()}
+        both_authorities["files"]["ca.crt"] += (old / "ca.crt").read_text()
+        for packed in same_certificate, both_authorities:
+            machine.config.write_text(config)
+            machine.install(json.dumps(packed), *quick)
+
     def test_an_interrupted_installation_is_completed(self) -> None:
         machine, packed = self.machine(), self.pack()
         before = contents(machine.etc)

@@ -6,7 +6,8 @@
  *     discards a cluster, and only one to which no client has written (actors/storage/open.c).
  *  2. A node that may have data gets only secrets that its current ones accept, so it is never cut
  *     off from its cluster. It also keeps one of the authorities that sign its etcd clients'
- *     certificates. A member of a larger cluster is never restarted.
+ *     certificates, or without etcd-ca, the one that has signed its own certificate. A member of a
+ *     larger cluster is never restarted.
  *  3. A refusal changes nothing. Each file is replaced atomically, and the configuration last, so
  *     it never names a missing file. After an interruption the command can be run again.
  *  4. A file that did not come from this bundle is kept under another name.
@@ -255,9 +256,13 @@ static int foreign_refuse(const install_t *self) {
 
 /* A node reloads its certificates by itself, so it would refuse its clients within seconds. */
 static int authority_check(const install_t *self) {
-    char *old = settings_value(self->old_settings, "etcd-ca");
+    const path_t authorities = path_join(self->staging.text, FILE_CA);
+    const path_t certificate = path_join(self->staging.text, FILE_CERTIFICATE);
+    bool has_ca = settings_have(self->old_settings, "etcd-ca");
+    char *old = settings_value(self->old_settings, has_ca ? "etcd-ca" : "etcd-cert");
     int code = EXIT_OK;
-    if (self->tls && authorities_replaced(old, path_join(self->staging.text, FILE_CA).text))
+    if (self->tls && (has_ca ? authorities_replaced(old, authorities.text)
+                             : issuer_replaced(old, certificate.text, authorities.text)))
         code =
             cli_fail(EXIT_NOT,
                      "%s: the bundle has another certificate authority than %s, so the node's "

@@ -49,25 +49,50 @@ bool secrets_compatible(const char *first_path, const char *second_path) {
 
 /* ---- certificate authorities ---- */
 
-static bool authority_listed(const X509 *authority, const char *path) {
+typedef bool match_t(X509 *first, X509 *second);
+
+static bool key_same(X509 *first, X509 *second) {
+    return EVP_PKEY_eq(X509_get0_pubkey(first), X509_get0_pubkey(second)) == 1;
+}
+
+static bool certificate_same(X509 *first, X509 *second) {
+    return X509_cmp(first, second) == 0;
+}
+
+static bool signed_by(X509 *certificate, X509 *authority) {
+    EVP_PKEY *key = X509_get0_pubkey(authority);
+    return key && X509_verify(certificate, key) == 1;
+}
+
+static bool match_listed(X509 *certificate, const char *path, match_t *match) {
     BIO *file = BIO_new_file(path, "r");
     bool listed = false;
     for (X509 *each; file && (each = PEM_read_bio_X509(file, NULL, NULL, NULL)); X509_free(each))
-        listed |= EVP_PKEY_eq(X509_get0_pubkey(each), X509_get0_pubkey(authority)) == 1;
+        listed |= match(certificate, each);
     BIO_free(file);
     return listed;
 }
 
-bool authorities_replaced(const char *old_path, const char *new_path) {
+/* Whether the first file has certificates, and none of them has a match in the second. */
+static bool none_matches(const char *old_path, const char *new_path, match_t *match) {
     BIO *file = BIO_new_file(old_path, "r");
     bool any = false, kept = false;
     for (X509 *each; file && (each = PEM_read_bio_X509(file, NULL, NULL, NULL)); X509_free(each)) {
         any = true;
-        kept |= authority_listed(each, new_path);
+        kept |= match_listed(each, new_path, match);
     }
     BIO_free(file);
     ERR_clear_error();
     return any && !kept;
+}
+
+bool authorities_replaced(const char *old_path, const char *new_path) {
+    return none_matches(old_path, new_path, key_same);
+}
+
+bool issuer_replaced(const char *old_path, const char *new_path, const char *authorities_path) {
+    return none_matches(old_path, new_path, certificate_same) &&
+           none_matches(old_path, authorities_path, signed_by);
 }
 
 /* ---- other programs ---- */

@@ -17,6 +17,10 @@ bool secrets_compatible(const char *first_path, const char *second_path);
  * certificate counts as the same authority, because it has the same key. */
 bool authorities_replaced(const char *old_path, const char *new_path);
 
+/* Whether the first file has a certificate chain that shares no certificate with the second, and
+ * that none of the authorities in the third file has signed. */
+bool issuer_replaced(const char *old_path, const char *new_path, const char *authorities_path);
+
 typedef enum {
     NODE_EMPTY,  /* it has no data directory, or no client has written to its single-node cluster */
     NODE_SILENT, /* it has a data directory, and does not respond on its local socket */
