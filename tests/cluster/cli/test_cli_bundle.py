@@ -288,6 +288,24 @@ class Files(BundleTestCase):
             machine.config.write_text(config)
             machine.install(json.dumps(packed), *quick)
 
+    def test_a_step_of_a_rotation_is_not_undone(self) -> None:
+        machine, quick = self.machine(), ("--timeout", "100ms")
+        machine.install(self.pack())
+        Path(machine.home, "journal").mkdir(parents=True)  # a stopped node with data
+        for pair in "node", "server":
+            for step in "add", "swap", "drop":
+                behind = self.pack()
+                cli("key", step, pair, self.bundle / "drax.key")
+                if (pair, step) == ("server", "drop"):  # by hand, which keeps no copy
+                    cli("key", step, pair, machine.key)
+                machine.install(self.pack(), *quick)
+                self.refusal_check(machine, behind, EX_NOT, "would undo a step", *quick)
+        for path in list(machine.etc.glob("drax.key.old-*")):
+            path.unlink()
+        current = machine.key.read_bytes()
+        machine.install(behind, *quick)
+        self.assertEqual(contents(machine.etc)["drax.key.old-1"], current)
+
     def test_an_interrupted_installation_is_completed(self) -> None:
         machine, packed = self.machine(), self.pack()
         before = contents(machine.etc)
@@ -353,7 +371,8 @@ class Nodes(BundleTestCase):
         cli("key", "swap", "node", self.bundle / "drax.key")
         self.refusal_check(first, self.pack(), EX_NOT, "is a member of a cluster")
         self.assertEqual(first.install(added), ("updated", reload))
-        self.assertEqual([path.name for path in first.etc.glob("*.old-*")], ["drax.key.old-1"])
+        self.assertCountEqual([path.name for path in first.etc.glob("*.old-*")],
+                              ["drax.key.old-1", "drax.key.old-2"])
         cli("key", "swap", "node", self.bundle / "drax.key")
 
         # A replacement waits while the members are down.

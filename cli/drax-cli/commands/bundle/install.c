@@ -10,7 +10,8 @@
  *     larger cluster is never restarted.
  *  3. A refusal changes nothing. Each file is replaced atomically, and the configuration last, so
  *     it never names a missing file. After an interruption the command can be run again.
- *  4. A file that did not come from this bundle is kept under another name.
+ *  4. A file that did not come from this bundle is kept under another name. So is every
+ *     earlier cluster secret file, by which a bundle that is behind a rotation is recognized.
  */
 #include "cli/drax-cli/commands/bundle/install.h"
 
@@ -36,6 +37,7 @@
 #define SERVICE_DEFAULT "drax"
 #define SERVICE_USER "drax"
 #define STAGING_NAME ".bundle"
+#define KEPT_INFIX ".old-"
 #define UNCHANGED "; nothing was changed"
 
 typedef struct install {
@@ -274,13 +276,38 @@ static int authority_check(const install_t *self) {
     return code;
 }
 
+static int is_kept_secrets(const struct dirent *entry) {
+    return strncmp(entry->d_name, FILE_SECRETS KEPT_INFIX, strlen(FILE_SECRETS KEPT_INFIX)) == 0;
+}
+
+static int rotation_check(const install_t *self) {
+    const path_t next = path_join(self->staging.text, FILE_SECRETS);
+    struct dirent **entries;
+    int code = EXIT_OK, count = scandir(self->directory, &entries, is_kept_secrets, alphasort);
+    if (count < 0)
+        return io_fail("list", self->directory);
+    for (int i = 0; i < count; i++) {
+        const path_t kept = path_join(self->directory, entries[i]->d_name);
+        if (code == EXIT_OK && secrets_return(kept.text, self->old_secrets, next.text))
+            code = cli_fail(EXIT_NOT,
+                            "%s: the bundle would undo a step of a rotation, because it brings "
+                            "back secrets from %s" UNCHANGED ". Copy the node's drax.key into the "
+                            "bundle. If you do want to go back, first move that older file away",
+                            self->host.name, kept.text);
+        free(entries[i]);
+    }
+    free((void *) entries);
+    return code;
+}
+
 static int node_check(install_t *self, uint64_t timeout_ms) {
     int code = node_ask(&self->node, timeout_ms);
     self->same_cluster =
         secrets_compatible(self->old_secrets, path_join(self->staging.text, FILE_SECRETS).text);
     if (code != EXIT_OK || self->node.state == NODE_EMPTY)
         return code;
-    return self->same_cluster ? authority_check(self) : foreign_refuse(self);
+    code = self->same_cluster ? rotation_check(self) : foreign_refuse(self);
+    return code == EXIT_OK ? authority_check(self) : code;
 }
 
 /* ---- moving the files into place ---- */
@@ -288,7 +315,7 @@ static int node_check(install_t *self, uint64_t timeout_ms) {
 static bool file_keep(const install_t *self, const char *name) {
     for (unsigned number = 1;; number++) {
         char kept[NAME_MAX + 1];
-        snprintf(kept, sizeof kept, "%.200s.old-%u", name, number);
+        snprintf(kept, sizeof kept, "%.200s" KEPT_INFIX "%u", name, number);
         if (linkat(self->fd, name, self->fd, kept, 0) == 0)
             return fsync(self->fd) == 0;
         if (errno != EEXIST)
@@ -299,7 +326,8 @@ static bool file_keep(const install_t *self, const char *name) {
 /* An equal file is replaced too, which corrects its owner and its mode. */
 static int file_place(install_t *self, const char *name) {
     bool is_config = strcmp(name, FILE_SETTINGS) == 0; /* it keeps the node's own lines */
-    bool updates = self->same_cluster && settings_have_section(self->old_settings);
+    bool updates = self->same_cluster && settings_have_section(self->old_settings) &&
+                   strcmp(name, FILE_SECRETS) != 0;
     const path_t target = path_join(self->directory, is_config ? self->config_name : name);
     json_t *old = node_file_bytes_read(target.text);
     bool equal = json_equal(old, json_object_get(self->files, name));

@@ -47,6 +47,38 @@ bool secrets_compatible(const char *first_path, const char *second_path) {
     return compatible;
 }
 
+/* Whether `next` has a pair of this name that `earlier` has too, but `current` does not. */
+static bool pair_returns(const char *earlier, const char *current, const char *next,
+                         const char *name) {
+    char *before = settings_value(earlier, name), *now = settings_value(current, name);
+    char *pairs = settings_value(next, name), *rest = NULL;
+    bool returns = false;
+    for (char *pair = strtok_r(pairs, ",", &rest); pair; pair = strtok_r(NULL, ",", &rest))
+        returns |= strstr(before, pair) && !strstr(now, pair);
+    free(before);
+    free(now);
+    free(pairs);
+    return returns;
+}
+
+static bool secrets_equal(const char *a, const char *b) {
+    return settings_value_equal(a, b, "node") && settings_value_equal(a, b, "server");
+}
+
+bool secrets_return(const char *earlier_path, const char *current_path, const char *next_path) {
+    char *earlier = NULL, *current = NULL, *next = NULL;
+    mode_t mode;
+    bool returns = !zpl_load(earlier_path, &earlier, &mode) &&
+                   !zpl_load(current_path, &current, &mode) && !zpl_load(next_path, &next, &mode) &&
+                   !secrets_equal(current, next) &&
+                   (secrets_equal(earlier, next) || pair_returns(earlier, current, next, "node") ||
+                    pair_returns(earlier, current, next, "server"));
+    free(earlier);
+    free(current);
+    free(next);
+    return returns;
+}
+
 /* ---- certificate authorities ---- */
 
 typedef bool match_t(X509 *first, X509 *second);

@@ -13,6 +13,11 @@
  * consecutive steps of a rotation. False if a file cannot be read. */
 bool secrets_compatible(const char *first_path, const char *second_path);
 
+/* Whether a change from the current file to the next one goes back to the earlier one, or brings
+ * back a pair of it that has been dropped. The last two files alone cannot tell, because each step
+ * of a rotation, when it is undone, looks like another step. False if a file cannot be read. */
+bool secrets_return(const char *earlier_path, const char *current_path, const char *next_path);
+
 /* Whether the first file has certificate authorities, and the second has none of them. A renewed
  * certificate counts as the same authority, because it has the same key. */
 bool authorities_replaced(const char *old_path, const char *new_path);
