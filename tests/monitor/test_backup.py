@@ -170,6 +170,20 @@ class Copy(DraxTestCase):
         self.assertCountEqual(os.listdir(self.folder), [today, f"{today}.copied"])
         self.failed_wait(False)
 
+    def test_a_run_without_a_command_keeps_the_files_that_wait_for_a_copy(self) -> None:
+        for name in OLD:
+            (self.folder / name).touch()
+        self.assertEqual(self.backup("--", "false")[0], 74)
+        (self.folder / self.kept()[-1]).unlink()  # today's
+        later = [name.replace("2020", "2021") for name in OLD]  # no command has seen these
+        for name in later:
+            (self.folder / name).touch()
+        today = Path(self.backup("--keep", "2")[1].rstrip("\n")).name
+        self.assertEqual(self.kept(), [*OLD, later[2], today])
+        self.assertEqual(self.backup("--keep", "1", *self.copy)[0], 0)
+        self.assertLessEqual({*OLD, later[2], today}, set(self.copies()))
+        self.assertEqual(list(self.folder.glob("*.uncopied")), [])
+
     def test_a_disk_that_is_full_of_uncopied_files_recovers(self) -> None:
         (self.folder / OLD[0]).write_bytes(bytes(85 << 20))
         (self.folder / OLD[1]).touch()

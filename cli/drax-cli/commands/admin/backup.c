@@ -4,12 +4,14 @@
  *   -> copy -> record -> copy older files -> prune
  *
  * To copy a file is to pass it to the operator's COMMAND. An empty FILE.copied marks its success.
+ * Until then, an empty FILE.uncopied tells the runs without a COMMAND that the file is waiting.
  *
  * Invariants
  *  1. The record names only a file that was complete, synced and, with a COMMAND, copied. If a
  *     process dies before it writes the record, the next run makes that day's backup.
  *  2. Only files that match this command's naming pattern are removed, and never today's. A run
- *     with a COMMAND removes no backup that has not been copied.
+ *     with a COMMAND removes no backup that has not been copied, and no run removes one that is
+ *     waiting for its copy.
  *  3. Nothing that an untrusted user writes to the keys of backups.h prevents a day's backup, or
  *     displaces the backups of earlier days.
  */
@@ -45,7 +47,8 @@
 #define NAME_DAY_BYTES (sizeof "drax-2000-01-01" - 1)
 #define NN "[0-9][0-9]"
 #define NAME_PATTERN "drax-" NN NN "-" NN "-" NN "-" NN NN NN ".snapshot"
-#define MARK_SUFFIX ".copied"
+#define MARK_COPIED ".copied"
+#define MARK_WAITING ".uncopied"
 
 enum { OPTION_KEEP, OPTION_COPY_TIMEOUT };
 
@@ -101,7 +104,8 @@ static int is_unfinished(const struct dirent *entry) {
 }
 
 static int is_mark(const struct dirent *entry) {
-    return fnmatch(NAME_PATTERN MARK_SUFFIX, entry->d_name, 0) == 0;
+    return fnmatch(NAME_PATTERN MARK_COPIED, entry->d_name, 0) == 0 ||
+           fnmatch(NAME_PATTERN MARK_WAITING, entry->d_name, 0) == 0;
 }
 
 typedef struct listing {
@@ -141,7 +145,7 @@ static void today_find(backup_t *self) {
 }
 
 typedef struct path {
-    char text[PATH_MAX + NAME_MAX + 1 + sizeof MARK_SUFFIX];
+    char text[PATH_MAX + NAME_MAX + 1 + sizeof MARK_WAITING];
 } path_t;
 
 static path_t path_of(const backup_t *self, const char *name) {
@@ -150,14 +154,21 @@ static path_t path_of(const backup_t *self, const char *name) {
     return path;
 }
 
-static path_t mark_of(const backup_t *self, const char *name) {
+static path_t mark_of(const backup_t *self, const char *name, const char *suffix) {
     path_t path;
-    snprintf(path.text, sizeof path.text, "%s/%s" MARK_SUFFIX, self->folder, name);
+    snprintf(path.text, sizeof path.text, "%s/%s%s", self->folder, name, suffix);
     return path;
 }
 
 static bool copy_due(const backup_t *self, const char *name) {
-    return self->command && access(mark_of(self, name).text, F_OK) != 0;
+    return self->command && access(mark_of(self, name, MARK_COPIED).text, F_OK) != 0;
+}
+
+static bool mark_write(const char *path) {
+    int fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (fd >= 0)
+        (void) close(fd);
+    return fd >= 0;
 }
 
 static int file_remove(const char *path) {
@@ -185,7 +196,8 @@ static void marks_prune(const backup_t *self) {
     listing_t marks = listing_read(self, is_mark);
     for (int i = 0; i < marks.count; i++) {
         path_t mark = path_of(self, marks.entries[i]->d_name), file = mark;
-        file.text[strlen(file.text) - strlen(MARK_SUFFIX)] = '\0';
+        bool copied = fnmatch("*" MARK_COPIED, mark.text, 0) == 0;
+        file.text[strlen(file.text) - strlen(copied ? MARK_COPIED : MARK_WAITING)] = '\0';
         if (access(file.text, F_OK) != 0 && errno == ENOENT)
             (void) file_remove(mark.text);
     }
@@ -207,7 +219,9 @@ static int backups_prune(const backup_t *self) {
             if (repeated != (pass == 0) || strcmp(name, self->today) == 0 || copy_due(self, name))
                 continue;
             assert(is_backup(files.entries[i]));
-            left--;
+            left--; /* also for a waiting file, which must not displace a newer backup */
+            if (!self->command && access(mark_of(self, name, MARK_WAITING).text, F_OK) == 0)
+                continue;
             code = file_remove(path_of(self, name).text) == EXIT_OK ? code : EXIT_IO;
         }
     }
@@ -218,7 +232,17 @@ static int backups_prune(const backup_t *self) {
 
 /* ---- copying ---- */
 
+/* An error is ignored, because a full disk must not prevent the copy. */
+static void waiting_mark(const backup_t *self) {
+    listing_t files = listing_read(self, is_backup);
+    for (int i = 0; i < files.count; i++)
+        if (copy_due(self, files.entries[i]->d_name))
+            (void) mark_write(mark_of(self, files.entries[i]->d_name, MARK_WAITING).text);
+    listing_free(&files);
+}
+
 static int file_copy(backup_t *self, const char *name) {
+    waiting_mark(self);
     const uint64_t deadline_ms = clock_now_ms() + self->copy_left_ms;
     int code = backup_copy(self->cli->drax, self->command, path_of(self, name).text, deadline_ms);
     const uint64_t now_ms = clock_now_ms();
@@ -227,12 +251,11 @@ static int file_copy(backup_t *self, const char *name) {
     if (self->copy_failed)
         return code;
     self->copied = true;
+    (void) unlink(mark_of(self, name, MARK_WAITING).text);
     /* The mark is not synced, because without it the file is only copied again. */
-    const path_t mark = mark_of(self, name);
-    int fd = open(mark.text, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-    if (fd < 0)
+    const path_t mark = mark_of(self, name, MARK_COPIED);
+    if (!mark_write(mark.text))
         return cli_fail(EXIT_IO, "cannot write %s: %s", mark.text, strerror(errno));
-    (void) close(fd);
     return EXIT_OK;
 }
 
@@ -356,7 +379,7 @@ static bool today_reuse(const backup_t *self, time_t *at, uint64_t *revision) {
 static int today_save(backup_t *self, time_t now, uint64_t *revision) {
     char name[NAME_MAX];
     name_format(name, now);
-    (void) unlink(mark_of(self, name).text); /* of a backup from the same second */
+    (void) unlink(mark_of(self, name, MARK_COPIED).text); /* of a backup from the same second */
     int code = cli_snapshot_save(self->cli, path_of(self, name).text, SPARED_PERCENT, revision);
     self->saved = code == EXIT_OK;
     if (self->saved)
