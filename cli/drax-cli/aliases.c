@@ -43,6 +43,7 @@ static const struct {
     {"users|user ls", "user list", NULL},
     {"role delete|role rm", "role remove", NULL},
     {"roles|role ls", "role list", NULL},
+    {"bundle create|bundle init", "bundle new", NULL},
 };
 
 static const struct {

@@ -160,6 +160,19 @@ class Directory(BundleTestCase):
                          before.replace("a:2380,[fd00::2]:2380", "c:2380,[fd00::4]:2380"))
         cli("bundle", "pack", self.bundle, "a", code=EX_NOT)
 
+    def test_a_newcomers_mistakes_are_named(self) -> None:
+        top, new = self.bundle.parent, ("bundle", "new", self.bundle, "a", "b")
+        for words, code, text in (
+            (("bundle", "new", top / "1", "a:2379", "b", "c"), 0, "etcd API will be on port 2378"),
+            (("bundle", "create", top / "2", "a", "b"), 0, "drax.conf"),
+            (("bundle", "install", top), EX_USAGE, f"run: drax-cli bundle pack {top} HOST |"),
+            (("bundle", "pack", top, "a"), EX_IO, "is not a bundle"),
+            ((*new, "--key", top / "missing"), EX_CONFIG, "No such file"),
+            ((*new, "--key", top / "1/ca.key"), EX_CONFIG, "ca.key is not a cluster secret file"),
+        ):
+            with self.subTest(text):
+                self.assertIn(text, cli(*words, code=code))
+
     def test_a_node_gets_no_other_private_key(self) -> None:
         self.bundle_new()
         cli("cert", "new", self.bundle, "--user", "app")
@@ -229,6 +242,18 @@ class Files(BundleTestCase):
         said = cli(*install, "--service", "none", stdin=packed.encode(),
                    env={"PATH": machine.base}, code=EX_SYSTEM)
         self.assertIn("is drax-server installed", said)
+
+    def test_only_helpful_messages_of_draxd_are_shown(self) -> None:
+        machine = self.machine()
+        with self.subTest("the wrong machine"):
+            said = machine.install(self.pack(HOSTS[1]), code=EX_CONFIG)[0]
+            self.assertNotIn("will reject", said)
+        packed = json.loads(self.pack(HOSTS[1])) | {"address": f"{HOSTS[0]}:{self.port}"}
+        self.assertIn("will reject", machine.install(json.dumps(packed))[0])
+        self.setting_add("quota = much")
+        said = machine.install(self.pack(), code=EX_CONFIG)[0]
+        self.assertIn("the line 'quota = much' in drax.conf", said)
+        self.assertNotIn(".bundle", said)
 
     def test_the_data_directory_is_never_forgotten(self) -> None:
         machine, packed = self.machine(), self.pack()

@@ -133,8 +133,12 @@ static int bundle_open(bundle_t *self, const char *directory, bool create) {
     if (self->fd < 0)
         return cli_fail(EXIT_IO, "cannot open %s: %s", directory, strerror(errno));
     (void) flock(self->fd, LOCK_EX); /* some network file systems cannot lock a directory */
-    if (create && is_missing(self->settings_path.text))
-        return EXIT_OK;
+    if (is_missing(self->settings_path.text))
+        return create ? EXIT_OK
+                      : cli_fail(EXIT_IO,
+                                 "%s is not a bundle, because it has no " FILE_SETTINGS
+                                 "; see drax-cli help bundle new",
+                                 directory);
     int code = settings_text_load(self->settings_path.text, &self->settings);
     return code == EXIT_OK ? hosts_read(&self->hosts, self->settings, self->settings_path.text)
                            : code;
@@ -244,8 +248,11 @@ static char *settings_first(const hosts_t *hosts) {
 }
 
 static int secrets_copy(const char *from, const char *path) {
+    if (faccessat(AT_FDCWD, from, R_OK, AT_EACCESS) != 0)
+        return cli_fail(EXIT_CONFIG, "cannot read %s: %s", from, strerror(errno));
     if (!secrets_compatible(from, from))
-        return cli_fail(EXIT_CONFIG, "%s cannot be read, or is not a cluster secret file", from);
+        return cli_fail(EXIT_CONFIG, "%s is not a cluster secret file, such as a node's drax.key",
+                        from);
     if (!is_missing(path))
         return secrets_compatible(from, path)
                    ? EXIT_OK
@@ -313,6 +320,11 @@ static int new_run(cli_t *cli) {
                  "warning: the bundle in the directory %s has only two nodes, %s and %s, which "
                  "tolerate no failure",
                  self.directory, hosts.items[0].name, hosts.items[1].name);
+    if (code == EXIT_OK && hosts.items[0].port == HOST_PORT_DEFAULT - 1)
+        cli_fail(EXIT_OK,
+                 "warning: the etcd API will be on port %u, because the PORT in HOST:PORT is "
+                 "Drax's own port. To get the etcd API on %u, create a bundle without ports",
+                 hosts.items[0].port - 1, hosts.items[0].port);
     return bundle_close(&self, code);
 }
 

@@ -212,6 +212,32 @@ static int files_stage(install_t *self) {
 
 /* ---- checks ---- */
 
+static void line_quote(const char *text, unsigned long number) {
+    for (const char *end; number > 1 && (end = strchr(text, '\n')); number--)
+        text = end + 1;
+    fprintf(stderr, "the line '%.*s' in " FILE_SETTINGS, (int) strcspn(text, "\n"), text);
+}
+
+/* Prints what draxd has said, but without the staging directory, which is about to be removed. A
+ * line number is replaced by the line, because it counts in a file that the user has never seen. */
+static void messages_print(const install_t *self) {
+    const path_t staging = path_join(self->staging.text, "");
+    const char *rest = self->node.messages;
+    for (const char *found; (found = strstr(rest, staging.text));) {
+        fprintf(stderr, "%.*s", (int) (found - rest), rest);
+        rest = found + strlen(staging.text);
+        char *end = NULL;
+        unsigned long number = 0;
+        if (strncmp(rest, FILE_SETTINGS ":", strlen(FILE_SETTINGS ":")) == 0)
+            number = strtoul(rest + strlen(FILE_SETTINGS ":"), &end, 10);
+        if (number > 0) {
+            line_quote(self->new_settings, number);
+            rest = end;
+        }
+    }
+    fputs(rest, stderr);
+}
+
 static int configuration_check(install_t *self) {
     const path_t config = path_join(self->staging.text, FILE_SETTINGS);
     const char *address = json_text_at(self->packed, "address");
@@ -223,7 +249,17 @@ static int configuration_check(install_t *self) {
         argv[5 + 2 * i] = staged[i].text;
     }
     int code = node_configuration_check(&self->node, argv);
-    if (code != EXIT_OK || strcmp(self->node.advertise, address) == 0)
+    /* On the wrong machine, draxd's warnings about the certificate would point the wrong way. */
+    bool misplaced = code == EXIT_OK && strcmp(self->node.advertise, address) != 0;
+    if (!misplaced)
+        messages_print(self);
+    if (code == EXIT_CONFIG)
+        return cli_fail(code,
+                        "draxd check-config did not accept the new configuration" UNCHANGED
+                        ". Correct the file in the bundle and pack it again, or correct this "
+                        "machine's own settings in %s/%s",
+                        self->directory, self->config_name);
+    if (!misplaced)
         return code;
     return cli_fail(EXIT_CONFIG,
                     "these files are for %s, but this machine's node would have the address %s. "

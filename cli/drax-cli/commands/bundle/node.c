@@ -143,13 +143,15 @@ static char **environment_new(void) {
 }
 
 /* Returns 0 or an errno value. */
-static int program_start(pid_t *pid, const char *const *argv, int output) {
+static int program_start(pid_t *pid, const char *const *argv, int output, int errors) {
     posix_spawn_file_actions_t actions;
     int error = posix_spawn_file_actions_init(&actions);
     if (error)
         return error;
     char **variables = environment_new();
     error = variables ? posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO) : ENOMEM;
+    if (!error && errors != STDERR_FILENO)
+        error = posix_spawn_file_actions_adddup2(&actions, errors, STDERR_FILENO);
     if (!error) /* the cast is safe, because exec changes no argument */
         error =
             posix_spawnp(pid, argv[0], &actions, NULL, (char *const *) (uintptr_t) argv, variables);
@@ -160,12 +162,12 @@ static int program_start(pid_t *pid, const char *const *argv, int output) {
 
 typedef enum { PROGRAM_SUCCEEDED, PROGRAM_FAILED, PROGRAM_NOT_RUN } outcome_t;
 
-/* Runs a program, whose standard output goes to `output`. */
-static outcome_t program_run(const char *const *argv, int output) {
+/* Runs a program, whose standard output goes to `output`, and its standard error to `errors`. */
+static outcome_t program_run(const char *const *argv, int output, int errors) {
     pid_t pid;
     int status = 0;
     fflush(stdout);
-    int error = program_start(&pid, argv, output);
+    int error = program_start(&pid, argv, output, errors);
     if (!error && waitpid(pid, &status, 0) != pid)
         error = errno;
     if (!error)
@@ -189,7 +191,13 @@ int node_configuration_check(node_t *self, const char *const *argv) {
     int output = memfd_create("summary", MFD_CLOEXEC);
     if (output < 0)
         return cli_fail(EXIT_SYSTEM, "cannot run %s: %s", argv[0], strerror(errno));
-    const outcome_t outcome = program_run(argv, output);
+    int errors = memfd_create("messages", MFD_CLOEXEC);
+    const outcome_t outcome = program_run(argv, output, errors < 0 ? STDERR_FILENO : errors);
+    if (errors >= 0) {
+        ssize_t size = pread(errors, self->messages, sizeof self->messages - 1, 0);
+        self->messages[size > 0 ? size : 0] = '\0';
+        (void) close(errors);
+    }
     bool valid = outcome == PROGRAM_SUCCEEDED &&
                  pread(output, summary + 1, sizeof summary - 2, 0) > 0 &&
                  row_read(summary, "\nhome ", self->home, sizeof self->home) &&
@@ -200,14 +208,12 @@ int node_configuration_check(node_t *self, const char *const *argv) {
     if (outcome == PROGRAM_NOT_RUN)
         return cli_fail(EXIT_SYSTEM, "nothing was changed; is drax-server installed, and is draxd "
                                      "in the PATH?");
-    return cli_fail(EXIT_CONFIG, "draxd check-config did not accept the new configuration, so "
-                                 "nothing was changed. Correct the file in the bundle, or this "
-                                 "machine's own settings, and install the bundle again");
+    return EXIT_CONFIG;
 }
 
 int node_service_run(const char *verb, const char *service) {
     const char *const argv[] = {"systemctl", verb, "--no-block", service, NULL};
-    if (program_run(argv, STDERR_FILENO) == PROGRAM_SUCCEEDED)
+    if (program_run(argv, STDERR_FILENO, STDERR_FILENO) == PROGRAM_SUCCEEDED)
         return EXIT_OK;
     return cli_fail(EXIT_SYSTEM,
                     "the files are installed, but systemctl %s %s failed; without systemd, use "

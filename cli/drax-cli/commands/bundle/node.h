@@ -36,13 +36,15 @@ typedef enum {
 typedef struct node {
     char home[PATH_MAX];
     char advertise[HOST_ADDRESS_BYTES]; /* with the new configuration */
+    char messages[4 * PATH_MAX];        /* the warnings and errors of `draxd check-config` */
     node_state_t state;
     bool moves; /* it runs with another address than `advertise` */
 } node_t;
 
 /* These functions report their failures and return an exit code. */
 
-/* Runs `draxd check-config`, and sets `home` and `advertise`. `argv` is its whole command line. */
+/* Runs `draxd check-config`, and sets `home`, `advertise` and `messages`. `argv` is its whole
+ * command line. It returns EXIT_CONFIG without a report, because the caller prints `messages`. */
 int node_configuration_check(node_t *self, const char *const *argv);
 /* Sets `state` and `moves`. */
 int node_ask(node_t *self, uint64_t timeout_ms);

@@ -150,8 +150,14 @@ static bool is_valid(json_t *self) {
 /* jansson's message is not shown, because it quotes the input, which has secrets. */
 int node_file_load(json_t **out, const char *name) {
     bool piped = strcmp(name, "-") == 0;
-    FILE *in = piped ? stdin : fopen(name, "re");
+    struct stat status;
     *out = NULL;
+    if (!piped && stat(name, &status) == 0 && S_ISDIR(status.st_mode))
+        return cli_fail(EXIT_USAGE,
+                        "%s is a directory; run: drax-cli bundle pack %s HOST | drax-cli bundle "
+                        "install -",
+                        name, name);
+    FILE *in = piped ? stdin : fopen(name, "re");
     if (!in)
         return cli_fail(EXIT_IO, "cannot read %s: %s", name, strerror(errno));
     *out = json_loadf(in, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, NULL);
