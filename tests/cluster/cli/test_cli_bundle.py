@@ -4,6 +4,7 @@ tests/docs runs the common case, which is docs/PRODUCTION.md. This file has the 
 
 import json
 import os
+import re
 import shutil
 import subprocess
 from pathlib import Path
@@ -14,6 +15,7 @@ from harness import BIN, DRAXD, DraxTestCase, Node, cli_run, environment, ports_
 EX_NOT, EX_USAGE, EX_SYSTEM, EX_IO, EX_CONFIG = 1, 64, 71, 74, 78
 PATIENCE_S = 120
 HOSTS = [f"127.0.0.{number}" for number in (11, 12, 13)]
+POSTRM = Path(__file__).resolve().parents[3] / "packaging/debian/drax-server.postrm"
 STARTING = "installed, and the node is starting"
 
 
@@ -330,6 +332,19 @@ class Files(BundleTestCase):
         current = machine.key.read_bytes()
         machine.install(behind, *quick)
         self.assertEqual(contents(machine.etc)["drax.key.old-1"], current)
+
+    def test_a_purge_of_the_package_leaves_no_secret(self) -> None:
+        machine, root = self.machine(), Path(self.directory())
+        for path in machine.etc / "server.key", self.bundle / "backup.env":
+            path.write_text("secret")
+        machine.install(self.pack())
+        etc = shutil.copytree(machine.etc, root / "etc/drax")
+        (etc / ".bundle").mkdir()
+        # Every absolute path becomes a relative one, so the script stays in `root`.
+        script = re.sub(r"""(?<=[\s"'=])/(?=\w)""", "./", POSTRM.read_text())
+        subprocess.run(["sh", "-c", script, "postrm", "purge"], cwd=root, check=True,
+                       timeout=PATIENCE_S)
+        self.assertCountEqual(os.listdir(etc), ["ca.crt", "drax.conf", "server.crt"])
 
     def test_an_interrupted_installation_is_completed(self) -> None:
         machine, packed = self.machine(), self.pack()
