@@ -152,7 +152,8 @@ class Causes(Typist):
             addr = f"127.0.0.1:{other.getsockname()[1]}"
             for timeout in "1s", "5s":
                 line = f"--endpoints {addr} --timeout {timeout} get k"
-                self.refused(line, f"{addr}: cannot connect, although the port is open", 69)
+                self.refused(line, f"{addr}: cannot connect, although the port is open: no node "
+                             "responds there. The node may be stopping", 69)
 
     def test_a_limit_and_its_flag(self) -> None:
         self.refused("put k -", "--max-request", stdin=bytes(1600000))
