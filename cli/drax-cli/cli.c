@@ -9,8 +9,6 @@
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"
 
-#define OPEN_PORT_TEXT "cannot connect, although the port is open"
-
 int cli_fail(int code, const char *format, ...) {
     char text[1024];
     va_list arguments;
@@ -95,15 +93,6 @@ static const char *detail_reworded(const cli_t *cli, const char *detail) {
 int cli_call_fail(cli_t *cli, int error) {
     char detail[256];
     drax_error_detail(cli->drax, detail, sizeof detail);
-    /* The library's advice names only a wrong port and a hung node. */
-    const char *open_port = strstr(detail, OPEN_PORT_TEXT);
-    if (open_port)
-        return cli_fail(cli_error_exit(error),
-                        "%s: %.*s" OPEN_PORT_TEXT ": no node responds there. The node may be "
-                        "stopping or hung, or a proxy may have no node behind it. If this address "
-                        "has never worked, check that it is a node's --addr, and not its --etcd or "
-                        "--http port",
-                        drax_error_name(error), (int) (open_port - detail), detail);
     return cli_fail(cli_error_exit(error), "%s: %s", drax_error_name(error),
                     detail[0] ? detail_reworded(cli, detail) : drax_error_text(error));
 }

@@ -165,8 +165,8 @@ static bool key_outdated(drax_t *self, const connection_t *connection) {
 }
 
 #define NO_NODE_TEXT                                                                               \
-    "cannot connect, although the port is open: it may be a node's --etcd or --http port, or the " \
-    "node is hung. Use the node's --addr, by default port " TEXT_PORT
+    "cannot connect, although the port is open: no node responds there. The node may be stopping " \
+    "or hung, or this is its --etcd or --http port, not its --addr"
 
 /* Behind a route, the program itself accepts the connection, so an open port says nothing. */
 static const char *unopened_text(const connection_t *connection) {

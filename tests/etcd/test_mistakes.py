@@ -15,7 +15,7 @@ class Mistakes(EtcdTestCase):
     def test_drax_cli_at_the_etcd_port(self) -> None:
         for tls in False, True:
             node = self.etcd_node(tls=tls)
-            advice = "it may be a node's --etcd or --http port"
+            advice = "this is its --etcd or --http port"
             # On a busy machine, the timeout can pass before the connection is made.
             for seconds in 1, 4, 16:
                 code, _, said = cli_run("get", "k", f"--timeout={seconds}", endpoints=node.etcd)
