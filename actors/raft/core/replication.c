@@ -186,12 +186,17 @@ static void append_send(raft_t *self, progress_t *peer, entries_t *entries) {
     peer->commit_sent = commit < last ? commit : last;
 }
 
+/* The entries of the peer's next APPEND, which must be in memory and released. */
+static int append_slice(const raft_t *self, const progress_t *peer, entries_t *out) {
+    size_t count = MIN_OF(raft_released(self) - peer->next + 1, LIMIT_APPEND_ENTRIES);
+    return log_slice(&self->log, peer->next, LIMIT_APPEND_BYTES, count, out);
+}
+
 static void probe_send(raft_t *self, progress_t *peer) {
     entries_t entries = {0};
     /* Without memory, or with nothing in memory to send, an empty probe does as well. */
-    if (!peer->probe_empty && peer->next >= self->log.cached && peer->next <= self->log.last)
-        (void) log_slice(&self->log, peer->next, LIMIT_APPEND_BYTES, LIMIT_APPEND_ENTRIES,
-                         &entries);
+    if (!peer->probe_empty && peer->next >= self->log.cached && peer->next <= raft_released(self))
+        (void) append_slice(self, peer, &entries);
     append_send(self, peer, &entries);
 }
 
@@ -213,8 +218,7 @@ static void pipeline_send(raft_t *self, progress_t *peer) {
             break;
         }
         entries_t entries = {0};
-        size_t count = MIN_OF(last - peer->next + 1, LIMIT_APPEND_ENTRIES);
-        if (log_slice(&self->log, peer->next, LIMIT_APPEND_BYTES, count, &entries))
+        if (append_slice(self, peer, &entries))
             break;
         append_send(self, peer, &entries);
         sent = true;
