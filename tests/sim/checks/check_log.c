@@ -305,6 +305,21 @@ void check_promise_kept(checks_t *self, unsigned slot, uint64_t applied) {
     }
 }
 
+/* Entries that wait for a group commit are recorded in the turn that stamps them. The leader
+ * may be paused for any time before it writes them. */
+static void waiting_entries_check(checks_t *self, unsigned slot, const raft_t *core) {
+    const raft_log_t *log = &core->log;
+    entries_t entries = {0};
+    if (raft_released(core) == log->last ||
+        !known_hash(self, log->offered, log_term(log, log->offered)))
+        return;
+    if (log_slice(log, log->offered + 1, UINT64_MAX, SIZE_MAX, &entries) != 0)
+        abort();
+    for (size_t i = 0; i < entries.count; i++)
+        entry_check(self, slot, &entries.items[i], log_term(log, entries.items[i].index - 1));
+    entries_clear(&entries);
+}
+
 void check_raft_turn(checks_t *self, unsigned slot) {
     const struct raft_actor *actor = world_raft(self->world, slot);
     slot_checks_t *at = &self->slots[slot];
@@ -324,6 +339,7 @@ void check_raft_turn(checks_t *self, unsigned slot) {
     commit_check(self, slot, actor->core);
     at->turn_term = actor->core->term;
     leader_check(self, slot, actor->core);
+    waiting_entries_check(self, slot, actor->core);
     if (actor->core->role == RAFT_LEADER)
         (void) check_time_led(self);
 }
