@@ -75,7 +75,7 @@ const command_t commands_snapshot[] = {
      check_run},
     {"snapshot info",
      "FILE",
-     "Prints a snapshot's revision, size, date and cluster",
+     "Prints a snapshot's revision, date and cluster",
      "Verifies the file, and needs no running node. Prints one field per line:\n"
      "revision, keys, leases, date and cluster. The date is that of the last change\n"
      "before the save, in UTC. The cluster is the id that status prints. These two are\n"
