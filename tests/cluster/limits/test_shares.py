@@ -154,9 +154,8 @@ class Connections(KeyedTestCase):
         with socket.socket(socket.AF_UNIX) as local:
             self.first.kill("gateway", signal.SIGSTOP)
             wait_until(lambda: stopped(gateway), TIMEOUT_S, "that the gateway stops")
-            used = {int(name) for name in os.listdir(f"/proc/{gateway}/fd")}
-            lowest_free = min(set(range(DESCRIPTORS)) - used)
-            resource.prlimit(gateway, resource.RLIMIT_NOFILE, (lowest_free, DESCRIPTORS))
+            # Only the standard streams are below this limit, so no connection that ends frees one.
+            resource.prlimit(gateway, resource.RLIMIT_NOFILE, (3, DESCRIPTORS))
             local.connect(os.path.join(self.first.home, "run", "admin.ipc"))
             self.first.kill("gateway", signal.SIGCONT)
             local.settimeout(1)
