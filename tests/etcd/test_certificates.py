@@ -97,7 +97,9 @@ class Command(EtcdTestCase):
         (self.folder / "ca.key").write_text("nothing")
         self.assertIn("not a private key", self.new("--user", "b", code=78)[1])
         (self.folder / "ca.key").unlink()
-        self.assertEqual(self.new("--user", "b", code=74)[0], [])
+        written, err = self.new("--user", "b", code=74)
+        self.assertEqual(written, [])
+        self.assertIn("Copy the private key of ca.crt there", err)
 
     def test_a_bad_command_line_writes_nothing(self) -> None:
         self.new(code=64)

@@ -152,6 +152,11 @@ static int authority_create(folder_t *self) {
 static int authority_read(folder_t *self) {
     authority_t *authority = &self->authority;
     int code = file_read(self, "ca.crt", &authority->certificate, NULL);
+    if (code == EXIT_OK && !file_exists(self, "ca.key") && errno == ENOENT)
+        return cli_fail(EXIT_IO,
+                        "cannot sign a certificate, because %s has no ca.key. Copy the private key "
+                        "of ca.crt there, or create the certificate with that authority's own tools",
+                        self->path);
     if (code == EXIT_OK)
         code = file_read(self, "ca.key", NULL, &authority->key);
     if (code == EXIT_OK && X509_check_private_key(authority->certificate, authority->key) != 1)
