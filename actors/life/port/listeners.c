@@ -128,7 +128,7 @@ static void plain_warn(listeners_t *self) {
         return;
     snprintf(self->warning, sizeof self->warning,
              "%s%sanyone who can reach it can read, change and delete everything. %s (see "
-             "SECURITY.md)",
+             "reference/SECURITY.md)",
              address_loopback(open) ? settings->addr : open,
              etcd && settings->etcd_cert[0] ? " has no authentication: "
                                             : " is unencrypted and has no authentication: ",

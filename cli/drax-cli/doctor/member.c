@@ -59,7 +59,9 @@ static void silence_judge(doctor_t *self, const json_t *member) {
             doctor_find(self, "down", member,
                         "the node does not respond. Start it, and open its client and raft ports");
         doctor_advise_change(self, finding,
-                             "If it is permanently lost, run drax-cli member remove %lld", id);
+                             "If it is permanently lost, start a new node at its address, or run "
+                             "drax-cli member remove %lld",
+                             id);
     }
 }
 
