@@ -8,6 +8,13 @@ file(ARCHIVE_EXTRACT INPUT ${ARCHIVE} DESTINATION ${TOP})
 set(sources ${TOP}/drax-0.1.0)
 configure_file(${CMAKE_CURRENT_LIST_DIR}/CMakeLists.txt ${sources}/tests/CMakeLists.txt COPYONLY)
 
+# That release's drax-cli bench refuses more than 10,000 watchers, and the present one more than
+# 65,536. The test of bad arguments runs with both, so it gets a number that both refuse.
+set(test ${sources}/tests/cluster/test_cli_bench.py)
+file(READ ${test} text)
+string(REPLACE [["--watchers", "10001"]] [["--watchers", "65537"]] text "${text}")
+file(WRITE ${test} "${text}")
+
 # Warnings were errors then; compilers learn new ones.
 execute_process(COMMAND_ERROR_IS_FATAL ANY
   COMMAND ${CMAKE_COMMAND} -G ${GENERATOR} -S ${sources} -B ${TOP}/build
