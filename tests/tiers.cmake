@@ -77,7 +77,7 @@ set(thread
   "test_host_(callbacks|waits)"
   test_libkv_embedded
   test_peers
-  "test_node_(cluster|failure|keys|life|lock|watch)"
+  "test_node_(cluster|failure|keys|life|lock|metrics|watch)"
   test_worker
 )
 
