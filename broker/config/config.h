@@ -28,7 +28,7 @@
  * earlier, so it expects up to ten minutes of history. */
 #define SETTINGS_HISTORY_ETCD_BYTES (UINT64_C(256) << 20)
 #define SETTINGS_HISTORY_ETCD_MS 600000u
-#define SETTINGS_GROUP_COMMIT_ETCD_MS 4u
+#define SETTINGS_GROUP_COMMIT_ETCD_MS 1u
 #define SETTINGS_TOKEN_TTL_DEFAULT_S 3600u
 #define SETTINGS_TXN_OPS_DEFAULT 128u /* as in etcd */
 /* kubeadm needs 3.5.24. The only feature that kube-apiserver enables by the number is the progress

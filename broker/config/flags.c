@@ -171,7 +171,7 @@ const char *settings_help(void) {
            "      from 500ms to 10s. Default: 800ms.\n"
            "  --group-commit TIME           DRAX_GROUP_COMMIT\n"
            "      While clients write at the same time, the leader waits at most this long\n"
-           "      to commit a few writes together. Default: 0, or 4ms with --etcd.\n"
+           "      to commit a few writes together. Default: 0, or 1ms with --etcd.\n"
            "  --power-loss-wait TIME        DRAX_POWER_LOSS_WAIT\n"
            "      How long to wait for missing members after a power loss, or forever.\n"
            "      Default: 30s.\n"

@@ -325,7 +325,7 @@ static void keyed_draw(schedule_t *self) {
 static void group_commit_draw(schedule_t *self) {
     stream_t random = stream_new(self->seed, SCHEDULE_GROUP_COMMIT_STREAM);
     if (stream_chance(&random, GROUP_COMMIT_IN_1000))
-        self->group_commit_ms = stream_chance(&random, 500) ? 4 : between(&random, 1, 50);
+        self->group_commit_ms = stream_chance(&random, 500) ? 1 : between(&random, 1, 50);
 }
 
 static void extended_draw(schedule_t *self) {

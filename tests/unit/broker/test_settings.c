@@ -600,7 +600,7 @@ static void test_group_commit(void **state) {
     assert_int_equal(LOAD(fixture, "--home", "/h"), 0);
     assert_int_equal(settings->group_commit_ms, 0);
     assert_int_equal(LOAD(fixture, "--etcd", "a:1"), 0);
-    assert_int_equal(settings->group_commit_ms, 4);
+    assert_int_equal(settings->group_commit_ms, 1);
     assert_int_equal(LOAD(fixture, "--etcd", "a:1", "--group-commit=0"), 0);
     assert_int_equal(settings->group_commit_ms, 0);
     assert_int_equal(load_file(fixture, "group-commit = 50ms\n"), 0);
