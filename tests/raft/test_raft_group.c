@@ -128,6 +128,18 @@ static void the_last_client_soon_stops_waiting(void **state) {
     assert_false(group_writes_overlap(&self.group));
 }
 
+static void writes_seldom_wait_if_waits_often_run_out(void **state) {
+    (void) state;
+    leader_t self = leader_new(WAIT_MS);
+    unsigned late = 0;
+    for (unsigned i = 0; i < 60; i++) {
+        late += rounds_run(&self, 1, 2);
+        late += rounds_run(&self, 1, 1);
+        assert_true(group_writes_overlap(&self.group));
+    }
+    assert_in_range(late, 1, 20); /* of 60 lone writes */
+}
+
 static void a_write_after_a_pause_does_not_wait(void **state) {
     (void) state;
     leader_t self = leader_with_many_clients();
@@ -179,6 +191,7 @@ int main(void) {
         cmocka_unit_test(the_wait_counts_from_the_first_entry),
         cmocka_unit_test(an_entry_with_enough_writes_or_with_none_does_not_wait),
         cmocka_unit_test(the_last_client_soon_stops_waiting),
+        cmocka_unit_test(writes_seldom_wait_if_waits_often_run_out),
         cmocka_unit_test(a_write_after_a_pause_does_not_wait),
         cmocka_unit_test(nothing_waits_if_it_is_off),
         cmocka_unit_test(the_core_asks_for_a_turn_when_the_wait_ends),

@@ -9,8 +9,8 @@
  * not send another one yet.
  *
  * The expected number is learned, and is at most group_size. It rises when more writes overlap than
- * were expected, falls when fewer do, and is 1 after a pause. So a client that has been alone does
- * not wait, and two clients do not wait for a third.
+ * were expected, falls when a wait runs out, and is 1 after a pause. So a client that has been
+ * alone does not wait, two clients do not wait for a third, and writes seldom wait in vain.
  *
  * Safety is not affected. The entries are in the log, and only their write and their APPENDs are
  * late, as with a slow disk and a slow network.
@@ -26,6 +26,8 @@
 #define CREDIT_PER_WRITE 8U
 /* What an unexpected write earns. A stray write can overlap two others, which must not suffice. */
 #define CREDIT_EARNED 3U
+/* What a wait costs if it runs out. With less, the median write gets slower at moderate rates. */
+#define CREDIT_LOST 4U
 /* After a pause of this many waits, nothing is known about the clients. */
 #define PAUSE_WAITS 10U
 
@@ -77,7 +79,9 @@ void group_turn(group_t *self, uint64_t commit, uint64_t now_ms) {
     size_t credit_max = CREDIT_PER_WRITE * group_size(self->wait_ms) - 1;
     if (writes > expected)
         self->credit = MIN_OF(self->credit + CREDIT_EARNED, credit_max);
-    else if (self->credit && (writes < expected || writes == 1))
+    else if (writes < expected)
+        self->credit -= MIN_OF(self->credit, CREDIT_LOST);
+    else if (self->credit && writes == 1)
         self->credit--;
     self->state = GROUP_EMPTY;
 }
@@ -87,5 +91,5 @@ bool group_waits(const group_t *self) {
 }
 
 bool group_writes_overlap(const group_t *self) {
-    return expected_writes(self) > 1;
+    return self->credit > 0;
 }
