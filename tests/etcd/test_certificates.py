@@ -84,6 +84,19 @@ class Command(EtcdTestCase):
         self.assertTrue(self.verifies("server-m1.crt", "sslserver", "-verify_hostname", "m3"))
         self.assertIn("ca.crt expires in", self.new("--user", "b", "--days", "4000")[1])
 
+    def test_a_renewal_keeps_the_other_certificates_of_a_file(self) -> None:
+        self.new("--user", "old")
+        other = self.folder.rename(self.folder.with_name("other"))
+        self.new("--server", "m1")
+        second = (other / "ca.crt").read_text()
+        for name in "ca.crt", "server-m1.crt":  # a second authority, and a chain
+            with open(self.folder / name, "a", encoding="ascii") as file:
+                file.write(second)
+        self.assertEqual(self.new("--renew")[0], ["ca.crt", "server-m1.crt"])
+        for name in "ca.crt", "server-m1.crt":
+            text = (self.folder / name).read_text()
+            self.assertEqual((text.count("BEGIN"), text.endswith(second)), (2, True))
+
     def test_files_of_another_authority_are_not_used(self) -> None:
         self.new("--user", "root")
         other = self.folder.rename(self.folder.with_name("other"))

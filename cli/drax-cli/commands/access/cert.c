@@ -5,7 +5,8 @@
  * Invariants
  *  1. A private key is never replaced. So a renewal changes one file, and a node that reloads at
  *     that moment cannot see a certificate and a key that do not match.
- *  2. A certificate is replaced only with --renew.
+ *  2. A certificate is replaced only with --renew, and only the first one of its file. The others
+ *     stay, because they are its chain, or further authorities in ca.crt.
  *  3. A file appears completely or not at all, and a key appears before its certificate. So the
  *     command can be run again after a failure.
  */
@@ -104,6 +105,29 @@ static int file_read(const folder_t *self, const char *name, X509 **certificate,
                             key ? "private key" : "certificate");
 }
 
+/* Copies all but the first certificate of the file `name`, if that exists. */
+static int others_copy(const folder_t *self, const char *name, FILE *out) {
+    int fd = openat(self->fd, name, O_RDONLY | O_CLOEXEC);
+    FILE *in = fd < 0 ? NULL : fdopen(fd, "r");
+    if (!in) {
+        int code = errno == ENOENT ? EXIT_OK : file_fail(self, "read", name);
+        if (fd >= 0)
+            (void) close(fd);
+        return code;
+    }
+    bool written = true;
+    X509_free(PEM_read_X509(in, NULL, NULL, NULL));
+    for (X509 *other; written && (other = PEM_read_X509(in, NULL, NULL, NULL)); X509_free(other))
+        written = PEM_write_X509(out, other);
+    int code = EXIT_OK;
+    if (ferror(in))
+        code = file_fail(self, "read", name);
+    else if (!written)
+        code = openssl_fail(self, name);
+    (void) fclose(in);
+    return code;
+}
+
 /* Writes a certificate or a key, depending on which of the two is not NULL. */
 static int file_write(const folder_t *self, const char *name, X509 *certificate, EVP_PKEY *key) {
     assert(!certificate != !key);
@@ -115,7 +139,10 @@ static int file_write(const folder_t *self, const char *name, X509 *certificate,
         return code;
     bool written = key ? PEM_write_PrivateKey(output.file, key, NULL, NULL, 0, NULL, NULL)
                        : PEM_write_X509(output.file, certificate);
-    code = output_end(&output, written ? EXIT_OK : openssl_fail(self, name));
+    code = written ? EXIT_OK : openssl_fail(self, name);
+    if (code == EXIT_OK && certificate)
+        code = others_copy(self, name, output.file);
+    code = output_end(&output, code);
     if (code == EXIT_OK)
         puts(path);
     return code;
@@ -153,14 +180,18 @@ static int authority_read(folder_t *self) {
     authority_t *authority = &self->authority;
     int code = file_read(self, "ca.crt", &authority->certificate, NULL);
     if (code == EXIT_OK && !file_exists(self, "ca.key") && errno == ENOENT)
-        return cli_fail(EXIT_IO,
-                        "cannot sign a certificate, because %s has no ca.key. Copy the private key "
-                        "of ca.crt there, or create the certificate with that authority's own tools",
-                        self->path);
+        return cli_fail(
+            EXIT_IO,
+            "cannot sign a certificate, because %s has no ca.key. Copy the private key "
+            "of ca.crt there, or create the certificate with that authority's own tools",
+            self->path);
     if (code == EXIT_OK)
         code = file_read(self, "ca.key", NULL, &authority->key);
     if (code == EXIT_OK && X509_check_private_key(authority->certificate, authority->key) != 1)
-        return cli_fail(EXIT_CONFIG, "%s/ca.key is not the key of ca.crt", self->path);
+        return cli_fail(EXIT_CONFIG,
+                        "%s/ca.key is not the key of ca.crt; if that file has several authorities, "
+                        "put this key's first",
+                        self->path);
     return code;
 }
 
