@@ -230,6 +230,13 @@ class Files(BundleTestCase):
              "drax.key": (0o600, *service), "server.key": (0o600, *service),
              "backup.env": (0o600, *mine), "backup.ssh": (0o600, *service)})
 
+    def test_a_file_that_was_changed_on_the_node_is_kept(self) -> None:
+        machine, packed = self.machine(), self.pack()
+        machine.install(packed)
+        (machine.etc / "server.key").write_text("renewed by hand")
+        machine.install(packed)
+        self.assertEqual(contents(machine.etc).get("server.key.old-1"), b"renewed by hand")
+
     def test_bad_input_changes_nothing(self) -> None:
         machine, packed = self.machine(), self.pack()
         for text in ("", packed[:-3], "[]", packed.replace('"ca.crt"', '"other"'),

@@ -92,8 +92,7 @@ const command_t commands_bundle[] = {
      "Sets up this machine's node from bundle pack",
      "Run it as root. A FILE of - means standard input. It checks the configuration,\n"
      "and writes the files to /etc/drax. Settings in drax.conf that the bundle lacks\n"
-     "stay. Earlier cluster secret files, and files that did not come from this\n"
-     "bundle, are kept as NAME.old-N.\n"
+     "stay. Any other file that it changes is kept as NAME.old-N.\n"
      "\n"
      "A node that was never written to is restarted, and becomes a member. A member\n"
      "reloads its secrets and certificates; if a setting has changed, the command\n"

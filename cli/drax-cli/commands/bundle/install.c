@@ -10,8 +10,8 @@
  *     larger cluster is never restarted.
  *  3. A refusal changes nothing. Each file is replaced atomically, and the configuration last, so
  *     it never names a missing file. After an interruption the command can be run again.
- *  4. A file that did not come from this bundle is kept under another name. So is every
- *     earlier cluster secret file, by which a bundle that is behind a rotation is recognized.
+ *  4. A file that is replaced by other contents is kept under another name, except for the
+ *     configuration. The kept cluster secret files show whether a bundle is behind a rotation.
  */
 #include "cli/drax-cli/commands/bundle/install.h"
 
@@ -54,7 +54,6 @@ typedef struct install {
     uid_t uid;         /* of the node's user */
     gid_t gid;
     node_t node;
-    bool same_cluster; /* the node's current secrets accept the new ones */
     bool changed;
 } install_t;
 
@@ -338,11 +337,11 @@ static int rotation_check(const install_t *self) {
 
 static int node_check(install_t *self, uint64_t timeout_ms) {
     int code = node_ask(&self->node, timeout_ms);
-    self->same_cluster =
-        secrets_compatible(self->old_secrets, path_join(self->staging.text, FILE_SECRETS).text);
     if (code != EXIT_OK || self->node.state == NODE_EMPTY)
         return code;
-    code = self->same_cluster ? rotation_check(self) : foreign_refuse(self);
+    bool same_cluster =
+        secrets_compatible(self->old_secrets, path_join(self->staging.text, FILE_SECRETS).text);
+    code = same_cluster ? rotation_check(self) : foreign_refuse(self);
     return code == EXIT_OK ? authority_check(self) : code;
 }
 
@@ -362,14 +361,12 @@ static bool file_keep(const install_t *self, const char *name) {
 /* An equal file is replaced too, which corrects its owner and its mode. */
 static int file_place(install_t *self, const char *name) {
     bool is_config = strcmp(name, FILE_SETTINGS) == 0; /* it keeps the node's own lines */
-    bool updates = self->same_cluster && settings_have_section(self->old_settings) &&
-                   strcmp(name, FILE_SECRETS) != 0;
     const path_t target = path_join(self->directory, is_config ? self->config_name : name);
     json_t *old = node_file_bytes_read(target.text);
     bool equal = json_equal(old, json_object_get(self->files, name));
     json_decref(old);
     self->changed |= !equal;
-    if (!equal && !updates && !is_config && !file_keep(self, name))
+    if (!equal && !is_config && !file_keep(self, name))
         return io_fail("keep a copy of", target.text);
     if (rename(path_join(self->staging.text, name).text, target.text) != 0 || fsync(self->fd) != 0)
         return io_fail("replace", target.text);

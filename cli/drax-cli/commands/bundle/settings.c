@@ -170,10 +170,6 @@ static span_t section_find(const char *own) {
     return span.end ? span : (span_t){0};
 }
 
-bool settings_have_section(const char *own) {
-    return section_find(own).end != NULL;
-}
-
 static void section_print(FILE *out, const char *section) {
     fputs(SECTION_BEGIN ": \"drax-cli bundle install\" replaces this section.\n", out);
     for (line_t line = {.rest = section}; line_next(&line);)

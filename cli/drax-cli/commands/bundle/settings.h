@@ -29,7 +29,6 @@ char *settings_replace(const char *text, const char *name, const char *value);
 /* A node's file `own` with `section` between two marker lines, in place of an earlier section. The
  * other lines of `own` stay, but become comments if `section` has the same setting. */
 char *settings_merge(const char *own, const char *section);
-bool settings_have_section(const char *own);
 
 /* A stream that collects a string. After text_end, the caller frees `text`. */
 typedef struct text_builder {
