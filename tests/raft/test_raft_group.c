@@ -147,6 +147,14 @@ static void a_write_after_a_pause_does_not_wait(void **state) {
     assert_false(entry_waits(&self, 1));
 }
 
+static void an_expiry_after_a_pause_does_not_count_as_overlapping(void **state) {
+    (void) state;
+    leader_t self = leader_with_many_clients();
+    assert_false(waits_after(&self, 100));
+    assert_false(entry_waits(&self, 0));
+    assert_false(group_writes_overlap(&self.group));
+}
+
 static void nothing_waits_if_it_is_off(void **state) {
     (void) state;
     leader_t self = leader_new(0);
@@ -193,6 +201,7 @@ int main(void) {
         cmocka_unit_test(the_last_client_soon_stops_waiting),
         cmocka_unit_test(writes_seldom_wait_if_waits_often_run_out),
         cmocka_unit_test(a_write_after_a_pause_does_not_wait),
+        cmocka_unit_test(an_expiry_after_a_pause_does_not_count_as_overlapping),
         cmocka_unit_test(nothing_waits_if_it_is_off),
         cmocka_unit_test(the_core_asks_for_a_turn_when_the_wait_ends),
     };

@@ -24,7 +24,7 @@
 #define WAIT_PER_WRITE_MS 2U
 /* Each further write that is expected takes this much credit. */
 #define CREDIT_PER_WRITE 8U
-/* What an unexpected write earns. A stray write can overlap two others, which must not suffice. */
+/* What an unexpected write earns. A stray write can overlap two others, and must cause no wait. */
 #define CREDIT_EARNED 3U
 /* What a wait costs if it runs out. With less, the median write gets slower at moderate rates. */
 #define CREDIT_LOST 4U
@@ -63,13 +63,14 @@ void group_hurry(group_t *self) {
 }
 
 void group_turn(group_t *self, uint64_t commit, uint64_t now_ms) {
+    bool added = self->state == GROUP_NEW || self->state == GROUP_URGENT;
+    if (added && now_ms > self->until_ms + (uint64_t) PAUSE_WAITS * self->wait_ms)
+        self->credit = 0;
     if (self->state == GROUP_URGENT || !self->wait_ms)
         self->state = GROUP_EMPTY;
     if (self->state == GROUP_EMPTY)
         return;
     if (self->state == GROUP_NEW) {
-        if (now_ms > self->until_ms + (uint64_t) PAUSE_WAITS * self->wait_ms)
-            self->credit = 0;
         self->state = GROUP_WAITING;
         self->until_ms = now_ms + self->wait_ms;
     }

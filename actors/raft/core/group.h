@@ -37,7 +37,7 @@ void group_hurry(group_t *self);
 /* Decides whether the new entries wait. Call it once for each ready, before anything is sent. */
 void group_turn(group_t *self, uint64_t commit, uint64_t now_ms);
 bool group_waits(const group_t *self);
-/* Whether the writes of several clients have overlapped recently. Never true without `wait_ms`. */
+/* Whether some of the last few writes have overlapped. Never true without `wait_ms`. */
 bool group_writes_overlap(const group_t *self);
 
 #endif
