@@ -575,7 +575,7 @@ static bool poll_gives_up(fixture_t *f) {
     return false;
 }
 
-static void polls_end_as_compacted_if_history_stays_unreadable(void **state) {
+static void polls_end_as_compacted_if_reads_of_history_keep_failing(void **state) {
     fixture_t *f = *state;
     for (unsigned seconds = 0; seconds < GATEWAY_UNREADABLE_MS / 1000; seconds++)
         assert_false(poll_gives_up(f));
@@ -991,7 +991,7 @@ int main(void) {
         cmocka_unit_test(a_question_that_memory_fails_is_asked_again),
         TEST(compacted_is_told),
         TEST(a_watch_waits_for_history_that_is_unreadable),
-        TEST(polls_end_as_compacted_if_history_stays_unreadable),
+        TEST(polls_end_as_compacted_if_reads_of_history_keep_failing),
         TEST(compacted_needs_no_credit),
         TEST(storage_is_told_which_keys_are_watched),
         TEST(a_watch_that_gets_only_a_key_reads_the_history),
