@@ -48,6 +48,7 @@ rm /etc/systemd/system/timers.target.wants/*
 # Every script begins with this. The manual uses ssh only to run drax-cli.
 PROLOGUE = f"""export DRAX_RESTART_WAIT={PATIENCE_S} DEBIAN_FRONTEND=noninteractive
 export ETCDCTL_DIAL_TIMEOUT={PATIENCE_S}s ETCDCTL_COMMAND_TIMEOUT={PATIENCE_S}s
+apt() {{ command apt --yes "$@"; }}
 ssh() {{ command ssh "$@" --timeout {PATIENCE_S}; }}
 drax-cli() {{ command drax-cli --timeout {PATIENCE_S} "$@"; }}
 """
