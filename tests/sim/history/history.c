@@ -172,6 +172,13 @@ static void waiting_remove(history_t *self, uint64_t msgid) {
         }
 }
 
+/* Senders with a name come through drax-etcd's socket. */
+static bool cannot_be_retried(const operation_t *operation) {
+    return operation->station.sender.name_size && !operation->wrong &&
+           request_kind(&operation->request) == METHOD_KIND_WRITE &&
+           !operation->request.client.size;
+}
+
 static void time_check(history_t *self, operation_t *operation, uint64_t awake_ms) {
     const replayed_t *replayed = operation->due_ms == UINT64_MAX
                                      ? replay_find(self->replay, operation->request.msgid)
@@ -179,6 +186,9 @@ static void time_check(history_t *self, operation_t *operation, uint64_t awake_m
     if (replayed && replayed->answered)
         operation->due_ms = awake_ms + HISTORY_LOCK_CHECK_MS; /* it waits no longer */
     if (awake_ms <= operation->station.awake_ms || awake_ms <= operation->due_ms)
+        return;
+    if (cannot_be_retried(operation) &&
+        awake_ms - operation->station.awake_ms <= HISTORY_UNRETRIED_MS + HISTORY_WAY_MS)
         return;
     uint64_t waited_ms = awake_ms - operation->due_ms;
     if (waited_ms > HISTORY_ANSWER_MS + HISTORY_WAY_MS)

@@ -6,7 +6,8 @@
  * Judged at once, against the reference (replay.h):
  *   answered once     an answer belongs to a request of that connection that has none yet
  *   in time           a gateway that lives and runs answers within 5 s, after the time that the
- *                     request may wait; a lock within 5 s of lock_cancel, and 10 s of its grant
+ *                     request may wait; a lock within 5 s of lock_cancel, and 10 s of its grant;
+ *                     a write of drax-etcd without a session may take 8 s
  *   exact answers     what a command or a read comes to, at its place in the log
  *   real time         no answer of before something that had been told when the request was sent
  *   stale reads       of some revision that was, never going back at one life of a node
@@ -28,6 +29,8 @@
 /* What the protocol allows, and what the way to the gateway and back may take. */
 #define HISTORY_ANSWER_MS 5000u
 #define HISTORY_WAY_MS 500u
+/* What drax-etcd allows for a write that it cannot retry (docs/internals/work.md, "Pacing"). */
+#define HISTORY_UNRETRIED_MS 8000u
 /* How often a gateway asks what became of those that wait for locks. */
 #define HISTORY_LOCK_CHECK_MS 5000u
 

@@ -309,6 +309,20 @@ static void test_late_answer(void **state) {
     (void) msgid;
 }
 
+static void test_late_answer_to_a_write_that_cannot_be_retried(void **state) {
+    bench_t *self = *state;
+    station_t later = here;
+    later.sender = (sender_t){.kind = SENDER_USER, .name_size = 1};
+    request_t request = {.method = METHOD_PUT, .key = text("k"), .value = text("v")};
+    (void) ask(self, &later, request);
+    later.awake_ms += HISTORY_UNRETRIED_MS + HISTORY_WAY_MS;
+    history_overdue(self->history, &later);
+    expect(self, NULL);
+    later.awake_ms++;
+    history_overdue(self->history, &later);
+    expect(self, "answered in time");
+}
+
 static void test_order_of_a_connection(void **state) {
     bench_t *self = *state;
     uint32_t first = put(self, "k", "a"), second = put(self, "k", "b");
@@ -639,6 +653,7 @@ int main(void) {
         TEST(test_unavailable_and_committed),
         TEST(test_unavailable_and_committed_later),
         TEST(test_late_answer),
+        TEST(test_late_answer_to_a_write_that_cannot_be_retried),
         TEST(test_order_of_a_connection),
         TEST(test_lock_handed_on),
         TEST(test_granted_while_another_holds_it),
