@@ -21,6 +21,8 @@ from rows import Line, Row
 from store import Drax
 
 TOLERATED = 0.03
+# These kinds of rows start only this build's programs.
+OWN_BUILD_ONLY = ("secure", "api", "catch_up", "kubernetes")
 Figures = dict[str, Any]
 
 
@@ -63,8 +65,10 @@ def main() -> int:
 
     if not os.access(Other.draxd, os.X_OK) or not os.access(Other.cli, os.X_OK):
         parser.error(f"{arguments.folder} does not hold draxd and drax-cli")
-    # The other build may have neither encryption nor the etcd API.
-    rows = [row for row in rows_chosen(arguments.rows) if row.kind not in ("secure", "api")]
+    chosen = rows_chosen(arguments.rows)
+    rows = [row for row in chosen if row.kind not in OWN_BUILD_ONLY]
+    for row in (row for row in chosen if row not in rows):
+        print(f"{row.name} is left out, because it runs only with this build", file=sys.stderr)
     if any(row.kind == "line" for row in rows):
         network_enter()
     failed = False
