@@ -15,7 +15,8 @@
  * When a quorum has been healthy for SERVING_PATIENCE_US without a new fault anywhere, each of its
  * nodes is sent a write, which must succeed within SERVING_ANSWER_US. The sum is the time that
  * docs/internals/testing.md, "Real faults", promises for the next write. The write changes nothing,
- * because it deletes a key that does not exist.
+ * because it deletes a key that does not exist. A node whose state is lost counts for the quorum,
+ * because it has its log. But its own write may fail, as it cannot apply it before its repair.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -49,7 +50,7 @@ typedef struct serving {
     order_t order;
     uint64_t since_us;    /* when `order` last changed */
     uint64_t asked_us;    /* 0: not asked yet */
-    uint32_t served;      /* those that have answered */
+    uint32_t served;      /* those that have answered, or need not */
     unsigned slow;        /* the leader, if its disk is slow; otherwise WORLD_SLOTS */
     uint64_t slow_us;     /* since when */
     uint32_t learners;    /* in order */
@@ -205,6 +206,9 @@ static void ask(serving_t *self) {
         listener_t listener = {self, served, broken, NULL};
         if (!(self->order.slots >> slot & 1))
             continue;
+        const storage_actor_t *storage = world_storage(self->world, slot);
+        if (storage && storage->state_lost)
+            self->served |= 1u << slot;
         self->connections[slot] = world_connect(self->world, slot, &listener);
         connection_ask(self->world, self->connections[slot], SERVING_MSGID + self->requests++,
                        "delete", "serving", NULL);
