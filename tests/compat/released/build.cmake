@@ -15,10 +15,10 @@ file(READ ${test} text)
 string(REPLACE [["--watchers", "10001"]] [["--watchers", "65537"]] text "${text}")
 file(WRITE ${test} "${text}")
 
-# Warnings were errors then; compilers learn new ones.
+# Warnings were errors then; compilers learn new ones. No optimization, to build quickly.
 execute_process(COMMAND_ERROR_IS_FATAL ANY
   COMMAND ${CMAKE_COMMAND} -G ${GENERATOR} -S ${sources} -B ${TOP}/build
-  -DCMAKE_BUILD_TYPE=Release -DCMAKE_C_FLAGS=-w -DDRAX_BESIDE=${DRAXD})
+  -DCMAKE_BUILD_TYPE=None -DCMAKE_C_FLAGS=-w -DDRAX_BESIDE=${DRAXD})
 cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
 execute_process(COMMAND_ERROR_IS_FATAL ANY COMMAND ${CMAKE_COMMAND} --build ${TOP}/build
   --parallel ${cores} --target draxd drax_cli test_libkv)
