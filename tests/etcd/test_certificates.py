@@ -97,6 +97,26 @@ class Command(EtcdTestCase):
             text = (self.folder / name).read_text()
             self.assertEqual((text.count("BEGIN"), text.endswith(second)), (2, True))
 
+    def test_a_renewal_does_not_drop_a_damaged_certificate(self) -> None:
+        self.new("--user", "a")
+        whole = (self.folder / "ca.crt").read_text()
+        lines = whole.splitlines(keepends=True)
+        for damaged in "".join(lines[:2] + lines[3:]) + whole, "".join(lines[:-1]):
+            (self.folder / "ca.crt").write_text(whole + damaged)
+            before = self.contents()
+            self.assertIn("a certificate in it is damaged", self.new("--renew", code=78)[1])
+            self.assertEqual(self.contents(), before)
+
+    def test_a_certificate_from_a_new_authority_loses_the_old_chain(self) -> None:
+        self.new("--server", "m1")
+        other = self.folder.rename(self.folder.with_name("other"))
+        self.new("--user", "a")
+        chain = "".join((other / name).read_text() for name in ("server-m1.crt", "ca.crt"))
+        (self.folder / "server-m1.crt").write_text(chain)
+        self.new("--server", "m1", "--renew")
+        self.assertTrue(self.verifies("server-m1.crt", "sslserver"))
+        self.assertEqual((self.folder / "server-m1.crt").read_text().count("BEGIN"), 1)
+
     def test_files_of_another_authority_are_not_used(self) -> None:
         self.new("--user", "root")
         other = self.folder.rename(self.folder.with_name("other"))

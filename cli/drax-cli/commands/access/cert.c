@@ -6,7 +6,7 @@
  *  1. A private key is never replaced. So a renewal changes one file, and a node that reloads at
  *     that moment cannot see a certificate and a key that do not match.
  *  2. A certificate is replaced only with --renew, and only the first one of its file. The others
- *     stay, because they are its chain, or further authorities in ca.crt.
+ *     are its chain, or further authorities in ca.crt. They stay unless its authority changes.
  *  3. A file appears completely or not at all, and a key appears before its certificate. So the
  *     command can be run again after a failure.
  */
@@ -105,7 +105,23 @@ static int file_read(const folder_t *self, const char *name, X509 **certificate,
                             key ? "private key" : "certificate");
 }
 
-/* Copies all but the first certificate of the file `name`, if that exists. */
+/* Copies the remaining certificates of `in`, which is the file `name`. */
+static int rest_copy(const folder_t *self, const char *name, FILE *in, FILE *out) {
+    for (X509 *next; (next = PEM_read_X509(in, NULL, NULL, NULL));) {
+        bool written = PEM_write_X509(out, next);
+        X509_free(next);
+        if (!written)
+            return openssl_fail(self, name);
+    }
+    unsigned long error = ERR_peek_last_error();
+    if (ERR_GET_LIB(error) != ERR_LIB_PEM || ERR_GET_REASON(error) != PEM_R_NO_START_LINE)
+        return cli_fail(EXIT_CONFIG,
+                        "%s/%s was not renewed, because a certificate in it is damaged", self->path,
+                        name);
+    return EXIT_OK;
+}
+
+/* Copies all but the first certificate of the file `name`, if our authority signed the first. */
 static int others_copy(const folder_t *self, const char *name, FILE *out) {
     int fd = openat(self->fd, name, O_RDONLY | O_CLOEXEC);
     FILE *in = fd < 0 ? NULL : fdopen(fd, "r");
@@ -115,15 +131,12 @@ static int others_copy(const folder_t *self, const char *name, FILE *out) {
             (void) close(fd);
         return code;
     }
-    bool written = true;
-    X509_free(PEM_read_X509(in, NULL, NULL, NULL));
-    for (X509 *other; written && (other = PEM_read_X509(in, NULL, NULL, NULL)); X509_free(other))
-        written = PEM_write_X509(out, other);
-    int code = EXIT_OK;
-    if (ferror(in))
+    X509 *first = PEM_read_X509(in, NULL, NULL, NULL);
+    bool ours = first && X509_verify(first, self->authority.key) == 1;
+    X509_free(first);
+    int code = ours ? rest_copy(self, name, in, out) : EXIT_OK;
+    if (code == EXIT_OK && ferror(in))
         code = file_fail(self, "read", name);
-    else if (!written)
-        code = openssl_fail(self, name);
     (void) fclose(in);
     return code;
 }
@@ -190,7 +203,7 @@ static int authority_read(folder_t *self) {
     if (code == EXIT_OK && X509_check_private_key(authority->certificate, authority->key) != 1)
         return cli_fail(EXIT_CONFIG,
                         "%s/ca.key is not the key of ca.crt; if that file has several authorities, "
-                        "put this key's first",
+                        "the one that signs must come first, and ca.key must be its key",
                         self->path);
     return code;
 }
