@@ -16,7 +16,8 @@
  * nodes is sent a write, which must succeed within SERVING_ANSWER_US. The sum is the time that
  * docs/internals/testing.md, "Real faults", promises for the next write. The write changes nothing,
  * because it deletes a key that does not exist. A node whose state is lost counts for the quorum,
- * because it has its log. But its own write may fail, as it cannot apply it before its repair.
+ * because it has its log. But it applies nothing until it is repaired, so its own writes may fail
+ * during the first SERVING_REPAIR_US.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -27,6 +28,7 @@
 #define SERVING_STEP_US 50000u
 #define SERVING_PATIENCE_US 2000000u
 #define SERVING_ANSWER_US 1000000u
+#define SERVING_REPAIR_US 5000000u
 /* How long it may take until eight samples, one second apart, have shown that a disk is slow, and
  * the least factor by which its syncs are then slower than the other nodes' acknowledgements. */
 #define SERVING_SLOW_US 18000000u
@@ -207,7 +209,7 @@ static void ask(serving_t *self) {
         if (!(self->order.slots >> slot & 1))
             continue;
         const storage_actor_t *storage = world_storage(self->world, slot);
-        if (storage && storage->state_lost)
+        if (storage && storage->state_lost && self->asked_us - self->since_us < SERVING_REPAIR_US)
             self->served |= 1u << slot;
         self->connections[slot] = world_connect(self->world, slot, &listener);
         connection_ask(self->world, self->connections[slot], SERVING_MSGID + self->requests++,

@@ -29,7 +29,7 @@
 /* What the protocol allows, and what the way to the gateway and back may take. */
 #define HISTORY_ANSWER_MS 5000u
 #define HISTORY_WAY_MS 500u
-/* What drax-etcd allows for a write that it cannot retry (docs/internals/work.md, "Pacing"). */
+/* The bound for a write that drax-etcd cannot retry (docs/internals/work.md, "Pacing"). */
 #define HISTORY_UNRETRIED_MS 8000u
 /* How often a gateway asks what became of those that wait for locks. */
 #define HISTORY_LOCK_CHECK_MS 5000u
