@@ -117,12 +117,15 @@ void gaps_clear(gaps_t *self) {
     items_remove(self, 0, self->count);
 }
 
-void gaps_add(gaps_t *self, const gap_t *gap) {
+size_t gaps_add(gaps_t *self, const gap_t *gap) {
     gap_t joined = *gap;
-    size_t first = position_find(self, gap->low, true), end = first;
+    size_t first = position_find(self, gap->low, true), end = first, lowered = 0;
     for (; end < self->count && !ends_before(gap, self->items[end].gap.low, false); end++) {
         const gap_t *other = &self->items[end].gap;
-        if (kv_key_compare(other->low, joined.low) < 0)
+        int order = kv_key_compare(other->low, joined.low);
+        if (end == first)
+            lowered = self->items[end].lowered + (order > 0);
+        if (order < 0)
             joined.low = other->low;
         if (!other->high.size || ends_before(&joined, other->high, false))
             joined.high = other->high;
@@ -130,9 +133,11 @@ void gaps_add(gaps_t *self, const gap_t *gap) {
         joined.cost = MAX_OF(joined.cost, other->cost);
     }
     gaps_item_t item = item_make(&joined, false);
+    item.lowered = lowered;
     item_use(self, &item);
     items_remove(self, first, end - first);
     item_insert(self, &item);
+    return lowered;
 }
 
 void gaps_fill(gaps_t *self, slice_t key) {

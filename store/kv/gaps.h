@@ -28,6 +28,7 @@ typedef struct gaps_item {
     size_t shared;  /* the length of the bounds' common prefix */
     uint64_t used;  /* when it was last added or found; 0: not since a new key split it */
     uint64_t worth; /* its cost, plus `floor` at that time */
+    size_t lowered; /* how often it has grown at its low end */
 } gaps_item_t;
 
 /* A zeroed struct is an empty set. */
@@ -39,8 +40,9 @@ typedef struct gaps {
 } gaps_t;
 
 void gaps_clear(gaps_t *self);
-/* Copies the gap, and joins it with those that it overlaps or touches. */
-void gaps_add(gaps_t *self, const gap_t *gap);
+/* Copies the gap, and joins it with those that it overlaps or touches. Returns how often the result
+ * has grown at its low end. */
+size_t gaps_add(gaps_t *self, const gap_t *gap);
 /* Reports that `key` becomes live. A gap that contains it is split. */
 void gaps_fill(gaps_t *self, slice_t key);
 /* Returns the gap that contains `key` or, with `or_ends`, ends at it. Returns NULL if there is

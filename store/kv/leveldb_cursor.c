@@ -5,10 +5,12 @@
 #include <stdlib.h>
 
 #include "broker/base/clock.h"
+#include "broker/base/minmax.h"
 #include "store/kv/leveldb_internal.h"
 
 #define LONG_RUN_FACTOR 50u          /* a long run takes this many times `slow_ns` to cross */
 #define SLOW_VALUE_BYTES (16u << 10) /* reading this much of a value takes less than `slow_ns` */
+#define LOWERED_MOST 8u              /* see run_measure */
 
 static const slice_t no_key = {NULL, 0};
 
@@ -168,25 +170,26 @@ static bool is_long_run(const cursor_t *self, uint64_t cost_ns) {
 }
 
 /* Invariants 2 and 3. A cursor that has met damage may have missed keys. Sharing a gap during a
- * write takes a pass over the whole batch, which pays only for a long run. */
-static void gap_offer(cursor_t *self, uint64_t cost_ns) {
+ * write takes a pass over the whole batch, which pays only for a long run. Returns what gaps_add
+ * does. */
+static size_t gap_offer(cursor_t *self, uint64_t cost_ns) {
     cursors_t *shared = self->shared;
     if (has_failed(self) || !bounds_kept(self))
-        return;
+        return 0;
     const gap_t gap = {bytes_of(&self->low), bytes_of(&self->high), self->version, cost_ns};
     if (!self->own)
         self->own = calloc(1, sizeof *self->own);
-    if (self->own)
-        gaps_add(self->own, &gap);
+    size_t own_lowered = self->own ? gaps_add(self->own, &gap) : 0, shared_lowered = 0;
     pthread_mutex_lock(&shared->lock);
     assert(self->version <= shared->version && shared->written <= shared->version);
     if (self->version >= shared->written && (!shared->writing || is_long_run(self, cost_ns))) {
-        gaps_add(&shared->gaps, &gap);
+        shared_lowered = gaps_add(&shared->gaps, &gap);
         shared->any = true;
         if (shared->writing)
             leveldb_writebatch_iterate(shared->writing, shared, put_fill, delete_ignore);
     }
     pthread_mutex_unlock(&shared->lock);
+    return MAX_OF(own_lowered, shared_lowered);
 }
 
 /* The gap ends where the cursor stands. False: that cannot be noted, as is so for the empty key. */
@@ -271,28 +274,22 @@ static void error_forget(cursor_t *self) {
         leveldb_iter_destroy(failed);
 }
 
-/* After a slow seek that began outside any gap. Going back finds where the run begins, which may be
- * far below the key that was sought. */
+/* Goes back from where a seek has ended, to find where the run begins. Without this, each of a
+ * series of descending seeks would cross the run again. But it may take any time, even if the seek
+ * was slow only because it read from the disk, and going back takes several times as long as going
+ * forward. So it is done only after LOWERED_MOST such seeks. */
 static void run_measure(cursor_t *self) {
-    if (has_failed(self) || !high_set(self))
-        return;
     step_back(self, move_begin(self));
     if (has_failed(self)) /* of a block that the caller has not asked for */
         error_forget(self);
     high_seek(self);
 }
 
-/* After a seek over a long run, notes the gap from `key` upwards. That saves run_measure's walk
- * back, which takes several times as long. False: nothing was noted, for example because an earlier
- * seek has ended at this pair, so that the whole run is worth measuring. */
-static bool seek_note(cursor_t *self, slice_t key, uint64_t cost_ns) {
-    if (!is_long_run(self, cost_ns) || !cursor_valid(self) ||
-        gap_take(self, cursor_key(self), true))
-        return false;
+/* After a slow seek to `key`, which lies in no gap. */
+static void seek_note(cursor_t *self, slice_t key, uint64_t cost_ns) {
     gaps_bound(&self->low, key, false);
-    if (high_set(self))
-        gap_offer(self, cost_ns);
-    return true;
+    if (high_set(self) && gap_offer(self, cost_ns) >= LOWERED_MOST)
+        run_measure(self);
 }
 
 /* After a move upwards from `low`. If it was slow, it has crossed a gap. */
@@ -331,8 +328,8 @@ void cursor_seek(cursor_t *self, slice_t key) {
     uint64_t began_ns = move_begin(self);
     plain_seek(self, key);
     uint64_t cost_ns = stands_at(self, key) ? 0 : move_cost(self, began_ns);
-    if (cost_ns && !seek_note(self, key, cost_ns))
-        run_measure(self);
+    if (cost_ns)
+        seek_note(self, key, cost_ns);
 }
 
 void cursor_find(cursor_t *self, slice_t key) {

@@ -45,10 +45,16 @@ int history_seek(merge_t *walk, uint64_t revision, history_reader_t *out) {
     return head_read(walk, merge_seek(walk, (slice_t){key, sizeof key}), out);
 }
 
+/* Tries a seek forward first. Going back from beyond the last flushed record crosses all tombstones
+ * that follow the history twice, and the way back is much slower. */
 int history_seek_holder(merge_t *walk, uint64_t revision, history_reader_t *out) {
     uint8_t key[HISTORY_KEY_BYTES];
+    history_key(key, revision);
+    int rc = merge_find(walk, (slice_t){key, sizeof key});
+    if (rc != DRAX_ENOTFOUND)
+        return head_read(walk, rc, out);
     history_key(key, revision + 1);
-    int rc = head_read(walk, merge_seek_before(walk, (slice_t){key, sizeof key}), out);
+    rc = head_read(walk, merge_seek_before(walk, (slice_t){key, sizeof key}), out);
     return rc ? rc : history_seek(walk, out->head.first, out);
 }
 

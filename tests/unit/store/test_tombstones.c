@@ -14,9 +14,11 @@
 #include <stdlib.h>
 
 #include "broker/error.h"
+#include "store/kv/leveldb_internal.h"
 #include "store/overlay/merge.h"
 #include "tests/support/kv_helper.h"
 #include "tests/support/message_random.h"
+#include "tests/unit/store/state_helper.h"
 
 #define KEY_BYTES 16
 #define RUN 50000u
@@ -202,15 +204,20 @@ static void moves_make(kv_t *kv, size_t missing) {
     kv_iterator_destroy(&at);
 }
 
-static void a_run_in_the_tables_is_read_once(void **unused) {
-    (void) unused;
-    temp_dir_t dir;
-    temp_dir_make(&dir);
-    kv_t *kv = store_open(&dir, 1);
+/* A new store whose tables have a run between keys 0 and RUN. */
+static kv_t *run_make(temp_dir_t *dir) {
+    temp_dir_make(dir);
+    kv_t *kv = store_open(dir, 1);
     keys_write(kv, 0, RUN + 1, true);
     keys_write(kv, 1, RUN, false);
     kv_close(&kv); /* opening it again moves the log into a table */
-    kv = store_open(&dir, 1);
+    return store_open(dir, 1);
+}
+
+static void a_run_in_the_tables_is_read_once(void **unused) {
+    (void) unused;
+    temp_dir_t dir;
+    kv_t *kv = run_make(&dir);
     moves_make(kv, RUN / 2);
     keys_write(kv, RUN + 1, RUN + 2, true);
     uint64_t before = bytes_read();
@@ -221,17 +228,41 @@ static void a_run_in_the_tables_is_read_once(void **unused) {
     temp_dir_remove(&dir);
 }
 
+/* The bytes that `count` seeks read, as a percentage of the store. Each goes `step` keys lower than
+ * the one before, from the end of the run on. */
+static uint64_t descent_percent(size_t count, size_t step) {
+    char text[KEY_BYTES];
+    temp_dir_t dir;
+    kv_t *kv = run_make(&dir);
+    uint64_t before = bytes_read();
+    for (size_t i = 1; i <= count; i++) {
+        kv_iterator_t *at = kv_iterator_new(kv);
+        kv_iterator_seek(at, key_of(RUN - i * step, text));
+        key_assert(kv_iterator_key(at), RUN);
+        kv_iterator_destroy(&at);
+    }
+    uint64_t percent = (bytes_read() - before) * 100 / kv_bytes(kv);
+    kv_close(&kv);
+    temp_dir_remove(&dir);
+    return percent;
+}
+
+static void seeks_at_the_end_of_a_run_do_not_read_it(void **unused) {
+    (void) unused;
+    assert_in_range(descent_percent(3, 1), 0, 20);
+}
+
+static void descending_seeks_read_a_run_only_a_few_times(void **unused) {
+    (void) unused;
+    assert_in_range(descent_percent(99, RUN / 100), 0, 400);
+}
+
 /* It may not share what it learns, because the write could have put a key into the run. */
 static void an_iterator_older_than_a_write_reads_a_run_once(void **unused) {
     (void) unused;
     char text[KEY_BYTES];
     temp_dir_t dir;
-    temp_dir_make(&dir);
-    kv_t *kv = store_open(&dir, 1);
-    keys_write(kv, 0, RUN + 1, true);
-    keys_write(kv, 1, RUN, false);
-    kv_close(&kv);
-    kv = store_open(&dir, 1);
+    kv_t *kv = run_make(&dir);
     kv_iterator_t *at = kv_iterator_new(kv);
     keys_write(kv, RUN / 2, RUN / 2 + 1, true);
     uint64_t before = 0;
@@ -272,6 +303,40 @@ static void a_bounded_walk_within_a_run_reads_nothing(void **unused) {
     }
     assert_in_range(bytes_read() - before, 0, 1000);
     kv_close(&kv);
+    temp_dir_remove(&dir);
+}
+
+/* The run directly follows the records of the history. */
+static void a_watch_that_catches_up_does_not_read_a_run(void **unused) {
+    (void) unused;
+    temp_dir_t dir;
+    world_t world;
+    entries_t log = {0};
+    history_page_t page;
+    buffer_t events = {0};
+    temp_dir_make(&dir);
+    kv_t *kv = store_open(&dir, UINT64_MAX); /* so that no gap is known */
+    world_open(&world, kv);
+    world.log = &log;
+    world_fill(&world, "z/", 1, "\"v\"");
+    world_flush(&world);
+    keys_write(kv, 0, RUN, false);
+    assert_int_equal(kv_leveldb_flush((kv_leveldb_t *) kv), 0);
+    world_fill(&world, "z/", 1, "\"w\"");
+    world_flush(&world);
+
+    const history_query_t query = {.filter = {FILTER_PREFIX, slice("z/")},
+                                   .from = state_revision(world.state),
+                                   .bytes = LIMIT_EVENTS_BYTES,
+                                   .scan_bytes = LIMIT_EVENTS_BYTES};
+    const history_source_t source = {&world, world_entry};
+    uint64_t before = bytes_read();
+    assert_int_equal(state_history(world.state, &query, &source, &events, &page), 0);
+    assert_int_equal(page.count, 1);
+    assert_in_range(bytes_read() - before, 0, kv_bytes(kv) / 5);
+    buffer_free(&events);
+    entries_clear(&log);
+    world_close(&world);
     temp_dir_remove(&dir);
 }
 
@@ -373,6 +438,9 @@ int main(void) {
         cmocka_unit_test(a_walk_ends_at_its_bound),
         cmocka_unit_test(jumps_match_a_model),
         cmocka_unit_test(a_run_in_the_tables_is_read_once),
+        cmocka_unit_test(seeks_at_the_end_of_a_run_do_not_read_it),
+        cmocka_unit_test(descending_seeks_read_a_run_only_a_few_times),
+        cmocka_unit_test(a_watch_that_catches_up_does_not_read_a_run),
         cmocka_unit_test(a_walk_over_long_values_reads_them_once),
         cmocka_unit_test(a_costly_gap_outlasts_many_cheap_ones_but_not_all),
         cmocka_unit_test(an_iterator_older_than_a_write_reads_a_run_once),
