@@ -46,6 +46,13 @@ typedef enum {
     GROWTH_NONE
 } growth_t;
 
+/* The manual compaction that is running. */
+typedef enum {
+    MANUAL_NONE,
+    MANUAL_FLUSH, /* it only turns the write buffer into a table */
+    MANUAL_RANGE
+} manual_t;
+
 typedef struct kv_leveldb {
     kv_t kv;
     char *directory;
@@ -80,8 +87,10 @@ typedef struct kv_leveldb {
 
     cursors_t cursors;
     compaction_thread_t thread;
-    bool manual;                 /* a manual compaction runs; guarded by `write_lock` */
-    atomic_uint waiting_writers; /* for that compaction */
+    manual_t manual;                 /* guarded by `write_lock` */
+    atomic_uint waiting_writers;     /* for that compaction */
+    _Atomic uint64_t burst_began_ms; /* of the latest burst of writes (leveldb_backlog.c) */
+    _Atomic uint64_t burst_ends_ms;  /* unless another large batch comes before then */
     _Atomic growth_t growth;
     atomic_bool stopped; /* a table was refused for lack of room since the database was opened */
 } kv_leveldb_t;
@@ -129,8 +138,8 @@ int kv_leveldb_value_read(const kv_leveldb_t *self, slice_t record, size_t bytes
 
 /* ---- leveldb_backlog.c ---- */
 
-/* Waits until a manual compaction may start, or until LevelDB has stopped for lack of room. The
- * caller holds a view, but no lock. DRAX_EAGAIN if that takes too long, or if the store closes. */
+/* Waits until a range may be compacted, or until LevelDB has stopped for lack of room. The caller
+ * holds a view, but no lock. DRAX_EAGAIN if that takes too long, or if the store closes. */
 int kv_leveldb_backlog_wait(const kv_leveldb_t *self);
 /* Takes `write_lock` as soon as LevelDB can take a write or, if `exclusive`, as soon as no manual
  * compaction runs. */
@@ -181,7 +190,7 @@ void kv_leveldb_restore(kv_leveldb_t *self);
 bool kv_leveldb_may_grow(void *store);
 /* `flush`: the write buffer may hold tombstones. `*unfinished`: another round may free more,
  * because this one has compacted or obsolete tables remain. No lock is held. DRAX_ENOSPC;
- * DRAX_EAGAIN as of kv_write, or if LevelDB is busy with its own compactions; disk errors. */
+ * DRAX_EAGAIN as of kv_write, or if LevelDB is busy with compactions or writes; disk errors. */
 int kv_leveldb_round(kv_leveldb_t *self, bool flush, bool *unfinished);
 /* Writes all of the write buffer to synced tables. No lock is held. Errors as of a round. */
 int kv_leveldb_flush(kv_leveldb_t *self);

@@ -4,6 +4,13 @@
 
 #include "store/kv/kv.h"
 
+/* Waits until another thread has made the condition true, and fails the test after a minute. */
+#define AWAIT(condition)                                                                           \
+    for (int waited_ms = 0; !(condition); waited_ms++) {                                           \
+        assert_in_range(waited_ms, 0, 60000);                                                      \
+        (void) usleep(1000);                                                                       \
+    }
+
 typedef struct temp_dir {
     char path[256];
 } temp_dir_t;

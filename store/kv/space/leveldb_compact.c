@@ -130,16 +130,16 @@ static int database_probe(kv_leveldb_t *self) {
 }
 
 /* Flushes the write buffer, and then compacts from `first` to `last` inclusive. */
-static int range_compact(kv_leveldb_t *self, slice_t first, slice_t last, growth_t growth) {
+static int range_compact(kv_leveldb_t *self, slice_t first, slice_t last, manual_t manual) {
     kv_leveldb_write_lock(self, true);
-    assert(!self->manual && views_any(&self->views)); /* invariant 1 */
-    self->manual = true;
-    self->growth = growth;
+    assert(self->manual == MANUAL_NONE && views_any(&self->views)); /* invariant 1 */
+    self->manual = manual;
+    self->growth = manual == MANUAL_FLUSH ? GROWTH_FOR_LOG : GROWTH_WHILE_ROOM;
     pthread_mutex_unlock(&self->write_lock);
     leveldb_compact_range(self->db, kv_leveldb_chars(first), first.size, kv_leveldb_chars(last),
                           last.size);
     pthread_mutex_lock(&self->write_lock);
-    self->manual = false;
+    self->manual = MANUAL_NONE;
     self->growth = kv_leveldb_growth_usual(self);
     int rc = database_probe(self);
     pthread_mutex_unlock(&self->write_lock);
@@ -150,7 +150,7 @@ static int range_compact(kv_leveldb_t *self, slice_t first, slice_t last, growth
  * earlier. */
 static int buffer_flush(kv_leveldb_t *self) {
     const slice_t none = {NULL, 0};
-    return log_fits(self) ? range_compact(self, none, none, GROWTH_FOR_LOG) : DRAX_ENOSPC;
+    return log_fits(self) ? range_compact(self, none, none, MANUAL_FLUSH) : DRAX_ENOSPC;
 }
 
 int kv_leveldb_flush(kv_leveldb_t *self) {
@@ -216,7 +216,7 @@ static int piece_compact(kv_leveldb_t *self, const waste_scan_t *scan, size_t fi
     if (rc)
         return rc;
     rc = range_compact(self, waste_scan_first(scan, first),
-                       key_below(&last, waste_scan_end(scan, end - 1)), GROWTH_WHILE_ROOM);
+                       key_below(&last, waste_scan_end(scan, end - 1)), MANUAL_RANGE);
     buffer_free(&last);
     return rc;
 }

@@ -26,7 +26,7 @@ static struct {
     temp_dir_t dir, blocker_dir;
     kv_t *kv;
     kv_t *blocker; /* a second store, which can block the compaction thread that all stores share */
-    atomic_bool blocking, blocked, round_over;
+    atomic_bool blocking, blocked, round_over, written;
     int round_code;
 } bench;
 
@@ -97,10 +97,7 @@ static void compaction_block(void) {
     bench.blocking = true;
     keys_write(bench.blocker, 10, VALUE_BYTES);
     keys_write(bench.blocker, KEYS, VALUE_BYTES);
-    for (int waited_ms = 0; !bench.blocked; waited_ms++) {
-        assert_in_range(waited_ms, 0, 60000);
-        (void) usleep(1000);
-    }
+    AWAIT(bench.blocked)
 }
 
 static unsigned long level_0_tables(void) {
@@ -140,6 +137,56 @@ static void a_round_waits_for_the_backlog(void **unused) {
     assert_int_equal(level_0_tables(), 0);
 }
 
+static void a_round_waits_for_a_burst_of_writes(void **unused) {
+    (void) unused;
+    uint64_t began_ms = clock_now_ms();
+    keys_write(bench.kv, 10, VALUE_BYTES);
+    assert_int_equal(store()->burst_ends_ms, 0);
+    keys_write(bench.kv, 2, VALUE_BYTES);
+    assert_in_range(store()->burst_ends_ms, began_ms + 2000, clock_now_ms() + 2000);
+
+    store()->burst_ends_ms = UINT64_MAX; /* however slow this test is */
+    store()->thread.stopping = true;     /* which ends the wait */
+    assert_int_equal(kv_leveldb_backlog_wait(store()), DRAX_EAGAIN);
+    kv_tighten(bench.kv, true);
+    assert_int_equal(kv_leveldb_backlog_wait(store()), 0);
+    kv_tighten(bench.kv, false);
+    store()->burst_began_ms -= 120000;
+    keys_write(bench.kv, 2, VALUE_BYTES);
+    assert_int_equal(kv_leveldb_backlog_wait(store()), 0);
+}
+
+/* ---- writes during a flush of the write buffer ---- */
+
+static void *flush_main(void *unused) {
+    bench.round_code = kv_leveldb_flush(store());
+    return unused;
+}
+
+static void *writer_main(void *unused) {
+    keys_write(bench.kv, KEYS, VALUE_BYTES);
+    bench.written = true;
+    return unused;
+}
+
+static void a_flush_of_a_full_buffer_delays_no_write(void **unused) {
+    (void) unused;
+    pthread_t flush, writer;
+    store_open(256 * KIB);
+    keys_write(bench.kv, 10, VALUE_BYTES);
+    compaction_block();
+    assert_true(thread_start(&flush, flush_main, NULL));
+    AWAIT(store()->growth == GROWTH_FOR_LOG)
+    assert_true(thread_start(&writer, writer_main, NULL));
+    AWAIT(bench.written || store()->waiting_writers)
+    bool written = bench.written;
+    bench.blocking = false;
+    pthread_join(flush, NULL);
+    pthread_join(writer, NULL);
+    assert_true(written);
+    assert_int_equal(bench.round_code, 0);
+}
+
 /* ---- writes during a round ---- */
 
 static void *round_main(void *unused) {
@@ -176,6 +223,8 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         BENCH_TEST(a_backlog_delays_a_large_batch),
         BENCH_TEST(a_round_waits_for_the_backlog),
+        BENCH_TEST(a_round_waits_for_a_burst_of_writes),
+        BENCH_TEST(a_flush_of_a_full_buffer_delays_no_write),
         BENCH_TEST(a_round_ends_although_writes_continue),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -16,12 +16,6 @@
 #define LIVE_BYTES (KEYS * VALUE_BYTES)
 #define PATIENCE_MS 60000
 
-#define AWAIT(condition)                                                                           \
-    for (int waited_ms = 0; !(condition); waited_ms++) {                                           \
-        assert_in_range(waited_ms, 0, PATIENCE_MS);                                                \
-        (void) usleep(1000);                                                                       \
-    }
-
 static value_bench_t bench;
 static _Atomic uint64_t room, peak_bytes;
 

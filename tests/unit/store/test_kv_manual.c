@@ -23,14 +23,7 @@
 #define KEYS 1000u /* 4 MB */
 #define BUFFER_BYTES (256u << 10)
 #define TINY_KEYS 25000u /* they fill the write buffer, although they have fewer bytes */
-#define PATIENCE_MS 60000
-#define WAKE_US 50000u /* lets a thread that LevelDB has woken run first */
-
-#define AWAIT(condition)                                                                           \
-    for (int waited_ms = 0; !(condition); waited_ms++) {                                           \
-        assert_in_range(waited_ms, 0, PATIENCE_MS);                                                \
-        (void) usleep(1000);                                                                       \
-    }
+#define WAKE_US 50000u   /* lets a thread that LevelDB has woken run first */
 
 typedef enum { FAULT_LOG_SYNC, FAULT_FULL_DISK, FAULT_ABORT } fault_t;
 
