@@ -368,10 +368,14 @@ static bool gap_jump_back(cursor_t *self) {
 
 void cursor_seek_before(cursor_t *self, slice_t key) {
     self->stepped = false;
-    if (gap_take(self, key, true) && gap_jump_back(self))
+    bool in_gap = gap_take(self, key, true);
+    if (in_gap && gap_jump_back(self))
         return;
     uint64_t began_ns = move_begin(self);
-    plain_seek(self, key);
+    if (in_gap)
+        high_seek(self);
+    else
+        plain_seek(self, key);
     step_back(self, began_ns);
 }
 

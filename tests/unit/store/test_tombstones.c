@@ -183,7 +183,7 @@ static uint64_t bytes_read(void) {
 
 static kv_t *store_open(const temp_dir_t *dir, uint64_t slow_ns) {
     kv_t *kv;
-    kv_leveldb_sizes_t sizes = {.slow_ns = slow_ns};
+    kv_leveldb_sizes_t sizes = {.slow_ns = slow_ns, .no_upkeep = true};
     assert_int_equal(kv_leveldb_open_sized(&kv, dir->path, true, fs_posix(), &sizes), 0);
     return kv;
 }
@@ -255,6 +255,22 @@ static void seeks_at_the_end_of_a_run_do_not_read_it(void **unused) {
 static void descending_seeks_read_a_run_only_a_few_times(void **unused) {
     (void) unused;
     assert_in_range(descent_percent(99, RUN / 100), 0, 400);
+}
+
+static void a_seek_back_does_not_cross_a_known_gap_forward(void **unused) {
+    (void) unused;
+    char text[KEY_BYTES];
+    temp_dir_t dir;
+    kv_t *kv = run_make(&dir);
+    kv_iterator_t *at = kv_iterator_new(kv);
+    kv_iterator_seek(at, key_of(1, text));
+    uint64_t before = bytes_read();
+    kv_iterator_seek_before(at, key_of(2, text));
+    key_assert(kv_iterator_key(at), 0);
+    assert_in_range(bytes_read() - before, 0, kv_bytes(kv) * 3 / 2);
+    kv_iterator_destroy(&at);
+    kv_close(&kv);
+    temp_dir_remove(&dir);
 }
 
 /* It may not share what it learns, because the write could have put a key into the run. */
@@ -440,6 +456,7 @@ int main(void) {
         cmocka_unit_test(a_run_in_the_tables_is_read_once),
         cmocka_unit_test(seeks_at_the_end_of_a_run_do_not_read_it),
         cmocka_unit_test(descending_seeks_read_a_run_only_a_few_times),
+        cmocka_unit_test(a_seek_back_does_not_cross_a_known_gap_forward),
         cmocka_unit_test(a_watch_that_catches_up_does_not_read_a_run),
         cmocka_unit_test(a_walk_over_long_values_reads_them_once),
         cmocka_unit_test(a_costly_gap_outlasts_many_cheap_ones_but_not_all),
