@@ -49,7 +49,8 @@ typedef enum {
 /* The manual compaction that is running. */
 typedef enum {
     MANUAL_NONE,
-    MANUAL_FLUSH, /* it only turns the write buffer into a table */
+    MANUAL_FLUSH,       /* it only turns the write buffer into a table */
+    MANUAL_TIGHT_FLUSH, /* the same, in the room that is kept for opening the database */
     MANUAL_RANGE
 } manual_t;
 
@@ -87,10 +88,9 @@ typedef struct kv_leveldb {
 
     cursors_t cursors;
     compaction_thread_t thread;
-    manual_t manual;                 /* guarded by `write_lock` */
-    atomic_uint waiting_writers;     /* for that compaction */
-    _Atomic uint64_t burst_began_ms; /* of the latest burst of writes (leveldb_backlog.c) */
-    _Atomic uint64_t burst_ends_ms;  /* unless another large batch comes before then */
+    manual_t manual;             /* guarded by `write_lock` */
+    atomic_uint waiting_writers; /* for that compaction */
+    uint64_t deferred_ms; /* since when writes have kept rounds from compacting; 0: they have not */
     _Atomic growth_t growth;
     atomic_bool stopped; /* a table was refused for lack of room since the database was opened */
 } kv_leveldb_t;
@@ -138,6 +138,9 @@ int kv_leveldb_value_read(const kv_leveldb_t *self, slice_t record, size_t bytes
 
 /* ---- leveldb_backlog.c ---- */
 
+/* Whether the write buffer and level 0 together hold more than level 1 may. The caller holds a
+ * view. */
+bool kv_leveldb_top_large(const kv_leveldb_t *self);
 /* Waits until a range may be compacted, or until LevelDB has stopped for lack of room. The caller
  * holds a view, but no lock. DRAX_EAGAIN if that takes too long, or if the store closes. */
 int kv_leveldb_backlog_wait(const kv_leveldb_t *self);

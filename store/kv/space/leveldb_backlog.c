@@ -14,11 +14,9 @@
  * table cannot be written. The first error is hidden from LevelDB (leveldb_env_sync_error), and
  * invariant 2 rules out the second. An error of the compaction itself is safe.
  *
- * So writes wait if they fill the buffer while a range is being compacted. That takes seconds, and
- * longer if much was written just before, so it does not start during a burst of large batches.
- *
  * Flushing the write buffer is a manual compaction too, of a range that has only the empty key. The
- * state has no such key, so no tables are merged, neither problem arises, and no write has to wait.
+ * state has no such key, so no tables are merged, and neither problem arises. Writes are held back
+ * for a flush only on a nearly full disk, where a longer log might not fit into a table any more.
  *
  * Owns: when writes and rounds wait. Must not know what a round compacts.
  *
@@ -42,11 +40,6 @@
 #define DELAY_MS_PER_MIB 4u
 /* A round keeps the database from being reopened, so it must not wait for long. */
 #define ROUND_WAIT_MS 10000u
-/* A batch of 1/4 of the write buffer begins or prolongs a burst, which ends this long after it. */
-#define BURST_SHARE 4u
-#define BURST_REST_MS 2000u
-/* Rounds go on if a burst lasts longer than this, because the waste would otherwise stay. */
-#define BURST_MOST_MS 120000u
 #define POLL_US 10000u
 /* Roughly what a deletion takes in the write buffer. */
 #define TOMBSTONE_BYTES 64u
@@ -58,16 +51,14 @@ static bool backlog_exists(leveldb_t *db) {
            property_level(db, 1).mib > LEVEL_1_MIB;
 }
 
-static bool burst_comes_first(const kv_leveldb_t *self) {
-    uint64_t now_ms = clock_now_ms();
-    return now_ms < self->burst_ends_ms && now_ms < self->burst_began_ms + BURST_MOST_MS &&
-           !self->tight;
+bool kv_leveldb_top_large(const kv_leveldb_t *self) {
+    uint64_t buffer_mib = leveldb_env_log_bytes(self->env) >> 20;
+    return buffer_mib + property_level(self->db, 0).mib > LEVEL_1_MIB;
 }
 
 int kv_leveldb_backlog_wait(const kv_leveldb_t *self) {
     uint64_t until_ms = clock_now_ms() + ROUND_WAIT_MS;
-    while (!self->stopped &&
-           (self->waiting_writers || burst_comes_first(self) || backlog_exists(self->db))) {
+    while (!self->stopped && (self->waiting_writers || backlog_exists(self->db))) {
         if (self->thread.stopping || clock_now_ms() >= until_ms)
             return DRAX_EAGAIN;
         (void) usleep(POLL_US);
@@ -83,9 +74,9 @@ static bool buffer_full(const kv_leveldb_t *self) {
 }
 
 static bool write_waits(const kv_leveldb_t *self, bool exclusive) {
-    if (exclusive)
-        return self->manual != MANUAL_NONE;
-    return self->manual == MANUAL_RANGE && buffer_full(self);
+    if (self->manual == MANUAL_NONE)
+        return false;
+    return exclusive || (self->manual != MANUAL_FLUSH && buffer_full(self));
 }
 
 void kv_leveldb_write_lock(kv_leveldb_t *self, bool exclusive) {
@@ -105,13 +96,6 @@ static uint64_t delay_ms(leveldb_t *db, uint64_t bytes) {
     return (excess * excess * DELAY_MS_PER_MIB * bytes) >> 20;
 }
 
-static void burst_prolong(kv_leveldb_t *self) {
-    uint64_t now_ms = clock_now_ms();
-    if (now_ms >= self->burst_ends_ms)
-        self->burst_began_ms = now_ms;
-    self->burst_ends_ms = now_ms + BURST_REST_MS;
-}
-
 void kv_leveldb_write_admit(kv_leveldb_t *self, uint64_t deletions, uint64_t bytes) {
     bytes += deletions * TOMBSTONE_BYTES;
     uint64_t began_ms = clock_now_ms();
@@ -119,8 +103,6 @@ void kv_leveldb_write_admit(kv_leveldb_t *self, uint64_t deletions, uint64_t byt
     while (!self->write_failed && !self->stopped &&
            clock_now_ms() - began_ms < delay_ms(self->db, bytes))
         (void) usleep(POLL_US);
-    if (bytes >= self->buffer_bytes / BURST_SHARE)
-        burst_prolong(self);
 }
 
 int kv_leveldb_database_write(kv_leveldb_t *self, leveldb_writebatch_t *batch, bool sync) {

@@ -13,6 +13,8 @@
  *     write cannot be known in advance, so it is stopped when the free space falls to what opening
  *     the database needs. LevelDB refuses all writes after that, so the next round or batch reopens
  *     it, which also removes the unfinished tables.
+ *  3. Writes may have to wait for a piece, so it includes no more than 10 MiB of recent writes,
+ *     unless space is short or heavy writing has deferred all pieces for DEFERRED_MOST_MS.
  */
 #include <assert.h>
 
@@ -28,7 +30,10 @@
 #define WORTH_SHARE 1024u              /* nor is less than 1/1024 of the store */
 #define LOG_SHARE 16u                  /* likewise for flushing the write buffer: 1/16 */
 #define ROOM_SPARE_BYTES (4u << 20)
+#define ROOMY_BYTES (256u << 20)    /* for the writes that go on during a flush */
 #define MANIFEST_BYTES (256u << 10) /* for the other files that opening writes */
+#define DRAIN_FLUSHES 4u            /* LevelDB merges level 0 when that has so many tables */
+#define DEFERRED_MOST_MS 120000u
 
 static uint64_t share_of_store(const kv_leveldb_t *self, unsigned parts) {
     uint64_t share = leveldb_env_bytes(self->env) / parts;
@@ -71,6 +76,10 @@ uint64_t kv_leveldb_table_bytes(const kv_leveldb_t *self) {
 
 static bool log_fits(const kv_leveldb_t *self) {
     return kv_leveldb_room(self) >= log_room(self);
+}
+
+static bool nearly_full(const kv_leveldb_t *self) {
+    return kv_leveldb_spare_room(self) < log_room(self) + ROOMY_BYTES;
 }
 
 bool kv_leveldb_may_grow(void *store) {
@@ -134,7 +143,8 @@ static int range_compact(kv_leveldb_t *self, slice_t first, slice_t last, manual
     kv_leveldb_write_lock(self, true);
     assert(self->manual == MANUAL_NONE && views_any(&self->views)); /* invariant 1 */
     self->manual = manual;
-    self->growth = manual == MANUAL_FLUSH ? GROWTH_FOR_LOG : GROWTH_WHILE_ROOM;
+    if (manual != MANUAL_FLUSH)
+        self->growth = manual == MANUAL_RANGE ? GROWTH_WHILE_ROOM : GROWTH_FOR_LOG;
     pthread_mutex_unlock(&self->write_lock);
     leveldb_compact_range(self->db, kv_leveldb_chars(first), first.size, kv_leveldb_chars(last),
                           last.size);
@@ -150,7 +160,8 @@ static int range_compact(kv_leveldb_t *self, slice_t first, slice_t last, manual
  * earlier. */
 static int buffer_flush(kv_leveldb_t *self) {
     const slice_t none = {NULL, 0};
-    return log_fits(self) ? range_compact(self, none, none, MANUAL_FLUSH) : DRAX_ENOSPC;
+    manual_t manual = nearly_full(self) ? MANUAL_TIGHT_FLUSH : MANUAL_FLUSH;
+    return log_fits(self) ? range_compact(self, none, none, manual) : DRAX_ENOSPC;
 }
 
 int kv_leveldb_flush(kv_leveldb_t *self) {
@@ -180,11 +191,15 @@ static int key_touch(const kv_leveldb_t *self, leveldb_writebatch_t *batch, slic
 }
 
 /* Rewrites the first key of each cell, because LevelDB compacts a table of the deepest level only
- * if a key moves down into it. Each table that reaches into a cell spans the cell's first key. */
-static int cells_touch(kv_leveldb_t *self, const waste_scan_t *scan, size_t first, size_t end) {
+ * if a key moves down into it. Each table that reaches into a cell spans the cell's first key.
+ * With `to_end`, it also touches the key at which the last cell of the scan ends. */
+static int cells_touch(kv_leveldb_t *self, const waste_scan_t *scan, size_t first, size_t end,
+                       bool to_end) {
+    if (!log_fits(self))
+        return DRAX_ENOSPC;
     leveldb_writebatch_t *batch = leveldb_writebatch_create();
     kv_leveldb_write_lock(self, false);
-    int rc = 0;
+    int rc = to_end ? key_touch(self, batch, waste_scan_end(scan, scan->count - 1)) : 0;
     for (size_t cell = first; rc == 0 && cell < end; cell++)
         rc = key_touch(self, batch, waste_scan_first(scan, cell));
     if (rc == 0)
@@ -207,12 +222,45 @@ static slice_t key_below(buffer_t *out, slice_t key) {
     return out->failed ? key : (slice_t){out->data, out->size};
 }
 
+/* Adds a table to level 0 that overlaps all others, so that LevelDB merges them together. */
+static int top_extend(kv_leveldb_t *self, const waste_scan_t *scan) {
+    int rc = cells_touch(self, scan, 0, 1, true);
+    return rc ? rc : buffer_flush(self);
+}
+
+/* A manual compaction begins by merging the write buffer and level 0, which can take much longer
+ * than the piece itself. This makes LevelDB merge them in its own compactions, for which no write
+ * waits. DRAX_EAGAIN: writes have filled them again. */
+static int top_drain(kv_leveldb_t *self, const waste_scan_t *scan) {
+    int rc = kv_leveldb_backlog_wait(self);
+    for (unsigned i = 0; rc == 0 && !self->stopped && kv_leveldb_top_large(self); i++) {
+        rc = i < DRAIN_FLUSHES ? top_extend(self, scan) : DRAX_EAGAIN;
+        if (rc == 0)
+            rc = kv_leveldb_backlog_wait(self);
+    }
+    return rc;
+}
+
+/* Keeps invariant 3. */
+static int piece_prepare(kv_leveldb_t *self, const waste_scan_t *scan) {
+    uint64_t now_ms = clock_now_ms();
+    bool overdue = self->deferred_ms && now_ms - self->deferred_ms >= DEFERRED_MOST_MS;
+    if (overdue || self->tight || nearly_full(self))
+        return kv_leveldb_backlog_wait(self);
+    int rc = top_drain(self, scan);
+    if (rc != DRAX_EAGAIN)
+        self->deferred_ms = 0;
+    else if (!self->deferred_ms)
+        self->deferred_ms = now_ms;
+    return rc;
+}
+
 static int piece_compact(kv_leveldb_t *self, const waste_scan_t *scan, size_t first, size_t end) {
     assert(first < end && end <= scan->count);
     buffer_t last = {0};
-    int rc = kv_leveldb_backlog_wait(self);
+    int rc = piece_prepare(self, scan);
     if (rc == 0)
-        rc = log_fits(self) ? cells_touch(self, scan, first, end) : DRAX_ENOSPC;
+        rc = cells_touch(self, scan, first, end, false);
     if (rc)
         return rc;
     rc = range_compact(self, waste_scan_first(scan, first),
@@ -262,6 +310,8 @@ static int waste_compact(kv_leveldb_t *self, bool *compacted) {
         rc = buffer_flush(self);
     if (*compacted && rc == 0)
         rc = pieces_compact(self, &scan);
+    if (rc == 0)
+        self->deferred_ms = 0;
     waste_scan_free(&scan);
     return rc;
 }

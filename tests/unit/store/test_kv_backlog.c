@@ -11,9 +11,11 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "broker/thread.h"
 #include "store/kv/leveldb_internal.h"
+#include "store/kv/leveldb_property.h"
 #include "tests/support/kv_helper.h"
 
 #define KIB ((size_t) 1 << 10)
@@ -27,6 +29,8 @@ static struct {
     kv_t *kv;
     kv_t *blocker; /* a second store, which can block the compaction thread that all stores share */
     atomic_bool blocking, blocked, round_over, written;
+    atomic_uint level_0_mib;
+    uint64_t room;
     int round_code;
 } bench;
 
@@ -137,23 +141,67 @@ static void a_round_waits_for_the_backlog(void **unused) {
     assert_int_equal(level_0_tables(), 0);
 }
 
-static void a_round_waits_for_a_burst_of_writes(void **unused) {
-    (void) unused;
-    uint64_t began_ms = clock_now_ms();
-    keys_write(bench.kv, 10, VALUE_BYTES);
-    assert_int_equal(store()->burst_ends_ms, 0);
-    keys_write(bench.kv, 2, VALUE_BYTES);
-    assert_in_range(store()->burst_ends_ms, began_ms + 2000, clock_now_ms() + 2000);
+/* ---- recent writes before a round ---- */
 
-    store()->burst_ends_ms = UINT64_MAX; /* however slow this test is */
-    store()->thread.stopping = true;     /* which ends the wait */
-    assert_int_equal(kv_leveldb_backlog_wait(store()), DRAX_EAGAIN);
+/* Notes the size of level 0 whenever the compaction of a range asks for the free space. */
+static int level_0_note(void *self, const char *path, uint64_t *bytes) {
+    (void) self;
+    (void) path;
+    if (store()->growth == GROWTH_WHILE_ROOM)
+        bench.level_0_mib = MAX_OF(bench.level_0_mib, property_level(store()->db, 0).mib);
+    *bytes = UINT64_MAX;
+    return 0;
+}
+
+/* Leaves 12 MB in level 0, of which half is waste. */
+static void waste_make(void) {
+    keys_write(bench.kv, 1, VALUE_BYTES);
+    keys_write(bench.kv, 2, 0);
+    store_open(0);
+    assert_in_range(property_level(store()->db, 0).mib, 11, 12);
+}
+
+static void leveldb_merges_recent_writes_before_a_range_is_compacted(void **unused) {
+    (void) unused;
+    waste_make();
+    store()->fs.space = level_0_note;
+    assert_int_equal(kv_leveldb_compact(bench.kv), 0);
+    assert_in_range(kv_bytes(bench.kv), 0, KEYS * VALUE_BYTES * 6 / 10);
+    assert_int_equal(bench.level_0_mib, 0);
+}
+
+/* A further file that counts as a log makes it seem that writes always refill the buffer. */
+static void endless_writes_feign(void) {
+    char path[sizeof bench.dir.path + 16];
+    (void) snprintf(path, sizeof path, "%s/feigned.log", bench.dir.path);
+    FILE *file = fopen(path, "we");
+    assert_non_null(file);
+    assert_int_equal(ftruncate(fileno(file), (off_t) KEYS * VALUE_BYTES), 0);
+    assert_int_equal(fclose(file), 0);
+}
+
+static void endless_writes_defer_a_round_for_two_minutes(void **unused) {
+    (void) unused;
+    endless_writes_feign();
+    waste_make();
+    assert_int_equal(kv_leveldb_compact(bench.kv), DRAX_EAGAIN);
+    assert_int_not_equal(store()->deferred_ms, 0);
+
+    keys_write(bench.kv, 1, 0);
+    assert_int_equal(kv_leveldb_flush(store()), 0);
+    store()->deferred_ms -= 120000;
+    assert_int_equal(kv_leveldb_compact(bench.kv), 0);
+    assert_int_equal(store()->deferred_ms, 0);
+    assert_in_range(kv_bytes(bench.kv) - (uint64_t) KEYS * VALUE_BYTES, 0, 256 * KIB);
+}
+
+static void endless_writes_defer_no_round_if_space_is_short(void **unused) {
+    (void) unused;
+    endless_writes_feign();
+    waste_make();
     kv_tighten(bench.kv, true);
-    assert_int_equal(kv_leveldb_backlog_wait(store()), 0);
-    kv_tighten(bench.kv, false);
-    store()->burst_began_ms -= 120000;
-    keys_write(bench.kv, 2, VALUE_BYTES);
-    assert_int_equal(kv_leveldb_backlog_wait(store()), 0);
+    assert_int_equal(kv_leveldb_compact(bench.kv), 0);
+    assert_int_equal(level_0_tables(), 0);
 }
 
 /* ---- writes during a flush of the write buffer ---- */
@@ -169,22 +217,49 @@ static void *writer_main(void *unused) {
     return unused;
 }
 
-static void a_flush_of_a_full_buffer_delays_no_write(void **unused) {
-    (void) unused;
+static int room_tell(void *self, const char *path, uint64_t *bytes) {
+    (void) self;
+    (void) path;
+    *bytes = bench.room;
+    return 0;
+}
+
+static bool flush_runs(void) {
+    pthread_mutex_lock(&store()->write_lock);
+    bool runs = store()->manual != MANUAL_NONE;
+    pthread_mutex_unlock(&store()->write_lock);
+    return runs;
+}
+
+/* Whether a write succeeds while a full buffer is flushed, on a disk with `room` free bytes. */
+static bool write_passes_a_flush(uint64_t room) {
     pthread_t flush, writer;
+    bench.room = room;
+    bench.written = false;
     store_open(256 * KIB);
+    store()->fs.space = room_tell;
     keys_write(bench.kv, 10, VALUE_BYTES);
     compaction_block();
     assert_true(thread_start(&flush, flush_main, NULL));
-    AWAIT(store()->growth == GROWTH_FOR_LOG)
+    AWAIT(flush_runs())
     assert_true(thread_start(&writer, writer_main, NULL));
     AWAIT(bench.written || store()->waiting_writers)
     bool written = bench.written;
     bench.blocking = false;
     pthread_join(flush, NULL);
     pthread_join(writer, NULL);
-    assert_true(written);
     assert_int_equal(bench.round_code, 0);
+    return written;
+}
+
+static void a_flush_holds_back_no_write(void **unused) {
+    (void) unused;
+    assert_true(write_passes_a_flush(UINT64_MAX));
+}
+
+static void a_flush_on_a_nearly_full_disk_holds_back_writes(void **unused) {
+    (void) unused;
+    assert_false(write_passes_a_flush(16 * KIB * KIB));
 }
 
 /* ---- writes during a round ---- */
@@ -223,8 +298,11 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         BENCH_TEST(a_backlog_delays_a_large_batch),
         BENCH_TEST(a_round_waits_for_the_backlog),
-        BENCH_TEST(a_round_waits_for_a_burst_of_writes),
-        BENCH_TEST(a_flush_of_a_full_buffer_delays_no_write),
+        BENCH_TEST(leveldb_merges_recent_writes_before_a_range_is_compacted),
+        BENCH_TEST(endless_writes_defer_a_round_for_two_minutes),
+        BENCH_TEST(endless_writes_defer_no_round_if_space_is_short),
+        BENCH_TEST(a_flush_holds_back_no_write),
+        BENCH_TEST(a_flush_on_a_nearly_full_disk_holds_back_writes),
         BENCH_TEST(a_round_ends_although_writes_continue),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
