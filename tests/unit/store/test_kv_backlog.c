@@ -30,7 +30,7 @@ static struct {
     kv_t *blocker; /* a second store, which can block the compaction thread that all stores share */
     atomic_bool blocking, blocked, round_over, written;
     atomic_uint level_0_mib;
-    uint64_t room;
+    _Atomic uint64_t room; /* free bytes on the disk */
     int round_code;
 } bench;
 
@@ -38,11 +38,20 @@ static kv_leveldb_t *store(void) {
     return (kv_leveldb_t *) bench.kv;
 }
 
+static int room_tell(void *self, const char *path, uint64_t *bytes) {
+    (void) self;
+    (void) path;
+    *bytes = bench.room;
+    return 0;
+}
+
 /* A store that is open is closed first. */
 static void store_open(size_t buffer_bytes) {
     kv_leveldb_sizes_t sizes = {.buffer = buffer_bytes, .no_upkeep = true};
     kv_close(&bench.kv);
-    assert_int_equal(kv_leveldb_open_sized(&bench.kv, bench.dir.path, true, fs_posix(), &sizes), 0);
+    fs_t fs = *fs_posix();
+    fs.space = room_tell;
+    assert_int_equal(kv_leveldb_open_sized(&bench.kv, bench.dir.path, true, &fs, &sizes), 0);
 }
 
 /* Writes every `step`-th key in one batch, or deletes it if `size` is 0. */
@@ -65,6 +74,7 @@ static int bench_setup(void **unused) {
     (void) unused;
     temp_dir_make(&bench.dir);
     temp_dir_make(&bench.blocker_dir);
+    bench.room = UINT64_MAX;
     store_open(0);
     return 0;
 }
@@ -187,9 +197,13 @@ static void endless_writes_defer_a_round_for_two_minutes(void **unused) {
     assert_int_equal(kv_leveldb_compact(bench.kv), DRAX_EAGAIN);
     assert_int_not_equal(store()->deferred_ms, 0);
 
+    waste_make();
+    store()->deferred_ms = clock_now_ms() - 60000;
+    assert_int_equal(kv_leveldb_compact(bench.kv), DRAX_EAGAIN);
+
     keys_write(bench.kv, 1, 0);
     assert_int_equal(kv_leveldb_flush(store()), 0);
-    store()->deferred_ms -= 120000;
+    store()->deferred_ms -= 60000;
     assert_int_equal(kv_leveldb_compact(bench.kv), 0);
     assert_int_equal(store()->deferred_ms, 0);
     assert_in_range(kv_bytes(bench.kv) - (uint64_t) KEYS * VALUE_BYTES, 0, 256 * KIB);
@@ -200,6 +214,15 @@ static void endless_writes_defer_no_round_if_space_is_short(void **unused) {
     endless_writes_feign();
     waste_make();
     kv_tighten(bench.kv, true);
+    assert_int_equal(kv_leveldb_compact(bench.kv), 0);
+    assert_int_equal(level_0_tables(), 0);
+}
+
+static void endless_writes_defer_no_round_on_a_nearly_full_disk(void **unused) {
+    (void) unused;
+    endless_writes_feign();
+    waste_make();
+    bench.room = 100 * KIB * KIB;
     assert_int_equal(kv_leveldb_compact(bench.kv), 0);
     assert_int_equal(level_0_tables(), 0);
 }
@@ -217,13 +240,6 @@ static void *writer_main(void *unused) {
     return unused;
 }
 
-static int room_tell(void *self, const char *path, uint64_t *bytes) {
-    (void) self;
-    (void) path;
-    *bytes = bench.room;
-    return 0;
-}
-
 static bool flush_runs(void) {
     pthread_mutex_lock(&store()->write_lock);
     bool runs = store()->manual != MANUAL_NONE;
@@ -237,7 +253,6 @@ static bool write_passes_a_flush(uint64_t room) {
     bench.room = room;
     bench.written = false;
     store_open(256 * KIB);
-    store()->fs.space = room_tell;
     keys_write(bench.kv, 10, VALUE_BYTES);
     compaction_block();
     assert_true(thread_start(&flush, flush_main, NULL));
@@ -301,6 +316,7 @@ int main(void) {
         BENCH_TEST(leveldb_merges_recent_writes_before_a_range_is_compacted),
         BENCH_TEST(endless_writes_defer_a_round_for_two_minutes),
         BENCH_TEST(endless_writes_defer_no_round_if_space_is_short),
+        BENCH_TEST(endless_writes_defer_no_round_on_a_nearly_full_disk),
         BENCH_TEST(a_flush_holds_back_no_write),
         BENCH_TEST(a_flush_on_a_nearly_full_disk_holds_back_writes),
         BENCH_TEST(a_round_ends_although_writes_continue),
