@@ -18,6 +18,13 @@ function(drax_test name)
   set_tests_properties(${name} PROPERTIES TIMEOUT 600)
 endfunction()
 
+# drax_tests_find(OUT PATTERN…): the names of the matching files, without folder and extension.
+function(drax_tests_find out)
+  file(GLOB files CONFIGURE_DEPENDS ${ARGN})
+  list(TRANSFORM files REPLACE "^.*/([^/.]+)[^/]*$" "\\1")
+  set(${out} ${files} PARENT_SCOPE)
+endfunction()
+
 add_subdirectory(support)
 add_subdirectory(unit)
 add_subdirectory(raft)
@@ -44,6 +51,8 @@ add_test(NAME method_table COMMAND ${DRAX_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}
   ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
 add_test(NAME reconfigure
   COMMAND ${DRAX_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/reconfigure.py ${CMAKE_SOURCE_DIR})
+add_test(NAME registered
+  COMMAND ${DRAX_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/registered.py ${CMAKE_BINARY_DIR})
 add_test(NAME counts COMMAND ${DRAX_PYTHON} -B -m unittest -v test_counts
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 

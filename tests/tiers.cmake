@@ -15,6 +15,7 @@ set(check
   "cluster_bench_(compare|growth|kube|storage)"
   "cluster_test_(churn|copies|damage|disk_loss|examples|far|host|key_change|lock_ThreeNodes)"
   "cluster_test_(mixed_files|narrow_line|protocol_flood|salvage|shares|threads|time_limits)"
+  cluster_test_service_user
   "cluster_test_watch_(Compacted|Credit|FirstPairs|Limits)"
   "compat_.*"
   "docs_(contributing|test_.*)"
@@ -59,6 +60,7 @@ set(scripts
   includes
   method_table
   mutants_apply
+  registered
 )
 
 # These take their numbers from the environment: ./run release runs them again, with larger ones.

@@ -20,26 +20,26 @@ drax_chaos_test(test_memory 60)
 drax_chaos_test(test_mixed 40)
 drax_chaos_test(test_hang 40)
 drax_chaos_test(test_slow_disk 60)
-drax_chaos_test(test_same_line 15)
-drax_chaos_test(test_lossy_line 25)
-drax_chaos_test(test_reserve 20)
-drax_chaos_test(test_salvage 10)
-drax_chaos_test(test_loopback 20)
-drax_chaos_test(test_witness 12)
-
 drax_chaos_test(test_etcd_faults 35)
 drax_chaos_test(test_etcd_mixed 40)
 add_test(NAME chaos_test_revisions COMMAND ${DRAX_PYTHON} -B -m unittest -v test_revisions
          WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+
+# The other modules take less than 30 s. Two need the optimized build and the whole machine: see
+# `./run expensive`.
+drax_tests_find(modules test_*.py)
+list(REMOVE_ITEM modules test_expensive test_etcd_expensive)
+foreach(module ${modules})
+  if(NOT TEST chaos_${module})
+    drax_chaos_test(${module} 20)
+  endif()
+endforeach()
 
 add_library(drax_slow_disk SHARED slow_disk.c)
 target_link_libraries(drax_slow_disk PRIVATE drax_options ${CMAKE_DL_LIBS})
 set_property(TEST chaos_test_slow_disk APPEND PROPERTY
              ENVIRONMENT "DRAX_SLOW_DISK_SHIM=$<TARGET_FILE:drax_slow_disk>")
 
-# test_expensive needs the optimized build and the whole machine: see `./run expensive`.
-drax_chaos_test(test_gateway_memory 12)
-drax_chaos_test(test_small_memory 15)
 add_library(drax_memory_limit SHARED memory_limit.c)
 target_link_libraries(drax_memory_limit PRIVATE drax_options ${CMAKE_DL_LIBS})
 set_property(TEST chaos_test_gateway_memory chaos_test_small_memory

@@ -11,7 +11,8 @@ set(DRAX_TEST_CFLAGS "")
 if(DRAX_SANITIZE)
   set(DRAX_TEST_CFLAGS "-fsanitize=address,undefined")
 endif()
-foreach(module test_pages test_lock_example test_migrating)
+drax_tests_find(modules test_*.py)
+foreach(module ${modules})
   add_test(NAME docs_${module} COMMAND ${DRAX_PYTHON} -B -m unittest -v ${module}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   set(environment DRAX_BIN=${CMAKE_BINARY_DIR}/bin DRAX_CFLAGS=${DRAX_TEST_CFLAGS}

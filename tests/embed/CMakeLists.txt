@@ -2,14 +2,10 @@
 add_library(node_helper STATIC node_helper.c)
 target_link_libraries(node_helper PUBLIC drax_node drax_store drax_support_ports PkgConfig::CMOCKA)
 
-drax_test(test_node_keys test_node_keys.c LIBS node_helper)
-drax_test(test_node_life test_node_life.c LIBS node_helper)
-drax_test(test_node_cluster test_node_cluster.c LIBS node_helper)
-drax_test(test_node_failure test_node_failure.c LIBS node_helper)
-drax_test(test_node_restore test_node_restore.c LIBS node_helper)
-drax_test(test_node_explain test_node_explain.c LIBS node_helper)
-drax_test(test_node_metrics test_node_metrics.c LIBS node_helper)
-drax_test(test_node_connections test_node_connections.c LIBS node_helper)
+drax_tests_find(names test_node_*.c)
+foreach(name ${names})
+  drax_test(${name} ${name}.c LIBS node_helper)
+endforeach()
 
 # From an installed tree, as a stranger: symbols, sonames, pkg-config, C++, the examples.
 set(DRAX_TEST_CFLAGS "")
@@ -20,15 +16,13 @@ add_test(NAME test_install COMMAND ${DRAX_PYTHON} -B -m unittest -v test_install
          WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 set_tests_properties(test_install PROPERTIES TIMEOUT 300 ENVIRONMENT
   "DRAX_SOURCE=${CMAKE_SOURCE_DIR};DRAX_BUILD=${CMAKE_BINARY_DIR};DRAX_CFLAGS=${DRAX_TEST_CFLAGS};DRAX_VERSION_MAJOR=${PROJECT_VERSION_MAJOR};PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/cluster")
-drax_test(test_node_watch test_node_watch.c LIBS node_helper)
-drax_test(test_node_ranges test_node_ranges.c LIBS node_helper)
-drax_test(test_node_lock test_node_lock.c LIBS node_helper)
-drax_test(test_node_called test_node_called.c LIBS node_helper)
 
 # A client as hosts use it: with threads, signals and fork(); the libraries as plugins.
 add_library(host_helper STATIC host_helper.c)
 target_link_libraries(host_helper PUBLIC node_helper)
-foreach(name test_host_callbacks test_host_waits test_host_fork test_host_leases)
+drax_tests_find(names test_host_*.c)
+list(REMOVE_ITEM names test_host_plugin)
+foreach(name ${names})
   drax_test(${name} ${name}.c LIBS host_helper)
 endforeach()
 drax_test(test_host_plugin test_host_plugin.c LIBS drax_options ${CMAKE_DL_LIBS})

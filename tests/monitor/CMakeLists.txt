@@ -9,8 +9,8 @@ set(environment
   DRAX_WRONG_CLOCK_SHIM=$<TARGET_FILE:drax_wrong_clock>
   PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/cluster
 )
-foreach(module test_backup test_doctor test_etcd_settings test_history_age test_http test_members
-               test_page test_prometheus test_settings)
+drax_tests_find(modules test_*.py)
+foreach(module ${modules})
   add_test(NAME monitor_${module} COMMAND ${DRAX_PYTHON} -B -m unittest -v ${module}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   set_tests_properties(monitor_${module} PROPERTIES COST 60 TIMEOUT 900 ENVIRONMENT "${environment}"

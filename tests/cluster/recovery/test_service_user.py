@@ -66,7 +66,11 @@ class ServiceUser(DraxTestCase):
 
     def test_a_failed_restore_leaves_no_file_of_root(self) -> None:
         (self.top / "cut").write_bytes(b"DRAXSNAP\0\0\0\1\0\0")
-        self.assertEqual(cli_run("snapshot", "restore", f"{self.top}/cut", str(self.home))[0], 74)
+        restore = "snapshot", "restore", f"{self.top}/cut", str(self.home)
+        self.assertEqual(cli_run(*restore)[0], 74)
+        self.assertEqual(os.listdir(self.home), [])
+        (self.home / "lock").touch()  # a restore keeps a lock file that it has not created
+        self.assertEqual(cli_run(*restore)[0], 74)
         self.assertEqual(owners(self.home), {(UID, GID)})
 
     def test_root_gives_away_only_the_files_of_the_node(self) -> None:
