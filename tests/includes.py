@@ -13,7 +13,7 @@ SHOWS = {
     "include": "drax drax_node",
     "broker/base": "array base64 clock etcd_signature grpc minmax outfile protobuf root_role slice utf8 varint"
                    " web_user",
-    "broker": "address curve error lateness limits location log lookup memory thread",
+    "broker": "address curve error limits location log lookup memory thread",
     "broker/text": "flag nearest text zpl",
     "broker/x509": "chain",
     "broker/password": "bcrypt",
@@ -107,7 +107,7 @@ MAY_SEE = {
 }
 
 CORE = "actors/raft/core"
-CORE_SEES = ("broker/base/array.h", "broker/base/minmax.h", "broker/error.h", "broker/lateness.h",
+CORE_SEES = ("broker/base/array.h", "broker/base/minmax.h", "broker/error.h",
              "broker/limits.h", "broker/message/message.h")
 CORE_SYSTEM = ("assert.h", "stdbool.h", "stddef.h", "stdint.h", "stdlib.h", "string.h")
 

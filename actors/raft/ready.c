@@ -44,7 +44,6 @@ void raft_status_send(raft_actor_t *self) {
         uint64_t time_ms = raft_time_ms(self->core);
         status->time_ms = time_ms ? time_ms : 1; /* to the gateway, 0 means unknown */
         status->cluster_full = raft_cluster_full(self->core);
-        status->cluster_late = raft_cluster_late(self->core);
         status->loss = raft_loss(self->core);
         status->refused = raft_refused(self->core);
         status->rtt_ms = raft_leader_rtt_ms(self);

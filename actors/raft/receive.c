@@ -44,7 +44,6 @@ static void written(raft_actor_t *self, const message_written_t *written) {
     raft_written(self->core, written->seq);
     raft_compacted(self->core, written->first_index);
     raft_reserve(self->core, written->reserve_left);
-    raft_late(self->core, written->late);
     if (written->no_space != self->no_space) {
         self->no_space = written->no_space;
         raft_space(self->core, written->no_space);

@@ -188,19 +188,6 @@ int storage_apply_turn(storage_actor_t *self, uint64_t now_ms) {
     return 0;
 }
 
-/* A slow flush counts too, before the overlay is full, because then small writes would wait. */
-void storage_late_turn(storage_actor_t *self, uint64_t now_ms) {
-    bool late = false;
-    if (self->opened && self->state && !self->state_lost && !self->damage.stalled) {
-        late = lateness_update(&self->lateness, state_applied(self->state), self->commit, now_ms,
-                               LATENESS_MS);
-        late |= self->flushing && now_ms >= self->frozen_ms + LATENESS_MS &&
-                state_overlay_bytes(self->state) > self->sizes.overlay / 2;
-    }
-    self->written_changed |= late != self->late;
-    self->late = late;
-}
-
 /* ---- time ---- */
 
 uint64_t storage_time_ms(const storage_actor_t *self, uint64_t now_ms) {

@@ -34,7 +34,6 @@
 #include "actors/storage/watch.h"
 #include "actors/storage/repair/witness.h"
 #include "broker/error.h"
-#include "broker/lateness.h"
 #include "broker/message/block.h"
 #include "store/home/home.h"
 #include "store/journal/commit_note.h"
@@ -246,8 +245,6 @@ struct storage_actor {
     uint64_t ready_id, ready_index;
     bool busy;         /* more to do at once */
     uint32_t behind;   /* turns in a row that left committed entries to be applied */
-    lateness_t lateness;
-    bool late;         /* as raft is told */
     uint64_t asked_ms; /* when the last write or query came */
     uint64_t clear_ms; /* when clearing goes on; 0: it does not pause */
 
@@ -324,7 +321,6 @@ void tail_clear(tail_t *self);
 
 /* apply.c */
 int storage_apply_turn(storage_actor_t *self, uint64_t now_ms);
-void storage_late_turn(storage_actor_t *self, uint64_t now_ms);
 /* Until when apply waits for a gateway that is not there; 0: it does not. */
 uint64_t storage_gateway_awaited_ms(const storage_actor_t *self, uint64_t now_ms);
 void storage_expire_turn(storage_actor_t *self, uint64_t now_ms);

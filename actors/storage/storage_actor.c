@@ -160,7 +160,6 @@ static int turn(storage_actor_t *self, uint64_t now_ms) {
         return rc;
     if (!self->damage.stalled)
         upkeep_turn(self, now_ms);
-    storage_late_turn(self, now_ms);
     storage_reserve_turn(self, now_ms);
     storage_damage_report(self);
     if (self->written_changed || (self->written_ms && now_ms >= self->written_ms))

@@ -152,7 +152,6 @@ void storage_written_send(storage_actor_t *self) {
                                      .applied = state_applied(self->state),
                                      .no_space = storage_no_space(self),
                                      .reserve_left = reserve_left(self),
-                                     .late = self->late,
                                      .ack = self->acked}};
     self->acked.to = 0;
     self->post->local(self->post->self, ACTOR_RAFT, &message);

@@ -6,13 +6,13 @@
  *                  no_space, gateway_boot, [index, term, index, term ...], [config ...], hint,
  *                  lost_index, lost_term, doubt, restored, confirmed]
  *   write       = [seq, has_hard_state, term, vote, commit, time_ms, leader, ack, entries]
- *   written     = [seq, first_index, applied, no_space, reserve_left, late, ack]
+ *   written     = [seq, first_index, applied, no_space, reserve_left, ack]
  *   ack         = [to, boot, term, index], or nil
  *   fetch       = [peer, from, max_bytes, code]
  *   fetched     = [peer, from, max_bytes, code, entries]
  *   clock       = [time_ms, leader, term, doubt]
  *   digest      = [index, digest]
- *   raft_status = [cluster, node, role, leader, term, commit, no_space, cluster_full, cluster_late,
+ *   raft_status = [cluster, node, role, leader, term, commit, no_space, cluster_full,
  *                  gateway_boot, time_ms, loss, refused, problem, awaits, rtt_ms, config,
  *                  [wait of each member ...]]
  *   read        = [boot, read_id, held]
@@ -201,24 +201,22 @@ static void write_decode(decoder_t *in, message_t *message) {
 
 static void written_encode(encoder_t *out, const message_t *message) {
     buffer_t *header = &out->frames->header;
-    pack_array(header, 7);
+    pack_array(header, 6);
     pack_uint(header, message->written.seq);
     pack_uint(header, message->written.first_index);
     pack_uint(header, message->written.applied);
     pack_bool(header, message->written.no_space);
     pack_bool(header, message->written.reserve_left);
-    pack_bool(header, message->written.late);
     ack_encode(header, &message->written.ack);
 }
 
 static void written_decode(decoder_t *in, message_t *message) {
-    unpack_arity(&in->in, 7);
+    unpack_arity(&in->in, 6);
     message->written.seq = unpack_uint(&in->in, UINT64_MAX);
     message->written.first_index = codec_index_read(&in->in);
     message->written.applied = codec_index_read(&in->in);
     message->written.no_space = unpack_bool(&in->in);
     message->written.reserve_left = unpack_bool(&in->in);
-    message->written.late = unpack_bool(&in->in);
     ack_decode(&in->in, &message->written.ack);
 }
 
@@ -286,7 +284,7 @@ static void clock_decode(decoder_t *in, message_t *message) {
 static void raft_status_encode(encoder_t *out, const message_t *message) {
     const message_raft_status_t *status = &message->raft_status;
     buffer_t *header = &out->frames->header;
-    pack_array(header, 18);
+    pack_array(header, 17);
     pack_uint(header, status->cluster);
     pack_uint(header, status->node);
     pack_uint(header, status->role);
@@ -295,7 +293,6 @@ static void raft_status_encode(encoder_t *out, const message_t *message) {
     pack_uint(header, status->commit);
     pack_bool(header, status->no_space);
     pack_bool(header, status->cluster_full);
-    pack_bool(header, status->cluster_late);
     pack_uint(header, status->gateway_boot);
     pack_uint(header, status->time_ms);
     pack_uint(header, status->loss);
@@ -312,7 +309,7 @@ static void raft_status_encode(encoder_t *out, const message_t *message) {
 
 static void raft_status_decode(decoder_t *in, message_t *message) {
     message_raft_status_t *status = &message->raft_status;
-    unpack_arity(&in->in, 18);
+    unpack_arity(&in->in, 17);
     status->cluster = unpack_uint(&in->in, UINT64_MAX);
     status->node = codec_id_read(&in->in);
     status->role = (raft_role_t) unpack_uint(&in->in, RAFT_LEARNER);
@@ -321,7 +318,6 @@ static void raft_status_decode(decoder_t *in, message_t *message) {
     status->commit = codec_index_read(&in->in);
     status->no_space = unpack_bool(&in->in);
     status->cluster_full = unpack_bool(&in->in);
-    status->cluster_late = unpack_bool(&in->in);
     status->gateway_boot = unpack_uint(&in->in, UINT64_MAX);
     status->time_ms = codec_index_read(&in->in);
     status->loss = (raft_loss_t) unpack_uint(&in->in, RAFT_LOSS_KNOWN);

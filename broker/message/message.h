@@ -449,7 +449,6 @@ typedef struct {
     uint64_t applied;
     bool no_space;
     bool reserve_left; /* in spite of no_space, writes that free space can still be made */
-    bool late;         /* with applying committed entries */
     message_ack_t ack; /* to nobody: none left since the last WRITTEN */
 } message_written_t;
 
@@ -478,7 +477,6 @@ typedef struct {
     uint64_t term, commit;
     bool no_space;
     bool cluster_full;     /* no quorum has space: writes that add data are to be refused */
-    bool cluster_late;     /* a voter is falling behind: heavy writes are to wait */
     uint64_t gateway_boot; /* a new gateway must take a boot above this */
     uint64_t time_ms;
     raft_loss_t loss;

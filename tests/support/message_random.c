@@ -178,7 +178,6 @@ static void raft_status_random(message_t *message, uint64_t *seed) {
     out->commit = index_any(seed);
     out->no_space = flag(seed);
     out->cluster_full = flag(seed);
-    out->cluster_late = flag(seed);
     out->gateway_boot = any(seed);
     out->time_ms = index_any(seed);
     out->loss = (raft_loss_t) (random_next(seed) % (RAFT_LOSS_KNOWN + 1));
@@ -327,7 +326,6 @@ static void body_random(message_t *out, uint64_t *seed) {
         out->written.applied = index_any(seed);
         out->written.no_space = flag(seed);
         out->written.reserve_left = flag(seed);
-        out->written.late = flag(seed);
         ack_random(&out->written.ack, seed);
         break;
     case MESSAGE_FETCH:

@@ -6,8 +6,6 @@
  *     expensive entries can be ahead of another client's put.
  *   - It is a bulk write, which means that its connection has more than LIGHT_BYTES of open
  *     requests, and the blocks in flight have reached their size limit (window.h).
- *   - A voter is falling behind, the write is expensive or comes from such a connection, and
- *     its connection or its user is above the LIGHT_ limits.
  *   - It is a deletion whose keys are being counted (count_ahead.c).
  *   - An earlier request of its connection waits, because requests are applied in the order sent.
  *
@@ -64,9 +62,6 @@ static bool needs_room(const pending_t *pending) {
 }
 
 static bool has_room(const gateway_actor_t *self, const pending_t *pending) {
-    if (self->raft.cluster_late &&
-        (is_bulk(pending) || pending->share->held[POOL_REQUESTS] > LIGHT_REQUESTS))
-        return false;
     return (!pending->scans || gateway_blocks_take_paced(self, pending->bytes)) &&
            (!is_bulk(pending) || !gateway_blocks_full(self));
 }

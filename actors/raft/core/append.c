@@ -137,8 +137,6 @@ static void heartbeat_answer(raft_t *self, uint64_t to, uint64_t round) {
     answer.to_boot |= self->key_mark << LEVELS_REFUSED_SHIFT;
     if (self->options.levels && self->write_count == 0)
         answer.to_boot |= LEVELS_IDLE;
-    if (self->options.levels && pause_asks(self))
-        answer.to_boot |= LEVELS_LATE;
     answer.heartbeat_result.round = round;
     answer.heartbeat_result.watched = self->watched;
     message_hold(self, &answer);
@@ -146,7 +144,6 @@ static void heartbeat_answer(raft_t *self, uint64_t to, uint64_t round) {
 
 void handle_heartbeat(raft_t *self, const message_t *message) {
     self->leader_levels = levels_alone(message->to_boot) & ~LEVELS_LATE;
-    self->pause.told = message->to_boot & LEVELS_LATE;
     self->leader_refused = levels_refused(message->to_boot);
     self->leader_no_space = message->to_boot & LEVELS_NO_SPACE;
     raft_time_learn(self, message->heartbeat.time_ms);

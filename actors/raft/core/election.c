@@ -96,7 +96,6 @@ static void candidate_begin(raft_t *self, bool pre_vote, bool transfer) {
     self->role = RAFT_CANDIDATE;
     self->leader = 0;
     self->leader_no_space = false;
-    self->pause.told = false;
     self->pre_vote = pre_vote;
     self->transfer_vote = transfer;
     self->stood_ms = self->now_ms;
@@ -235,7 +234,6 @@ void become_follower(raft_t *self, uint64_t term, uint64_t leader) {
         self->snapshot_given = false;
         self->snapshot_from = 0;
         self->leader_no_space = false;
-        self->pause.told = false;
     }
     if (term > self->term)
         term_begin(self, term, 0);

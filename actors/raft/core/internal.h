@@ -16,7 +16,6 @@
  * leadership.c  when a leader steps down, and who should lead instead
  * transfer.c    leadership transfer, and stepping down
  * memory.c      how many bytes of entries may be in memory
- * pause.c       a pause of heavy writes, for a voter that is falling behind
  * space.c       full disks: whether writes are taken
  * loss.c        how a node votes whose disk lost what it had acknowledged
  * fork.c        leaders whose history cannot be this node's
@@ -37,7 +36,6 @@
 #include "actors/raft/core/loss.h"
 #include "actors/raft/core/raft.h"
 #include "broker/error.h"
-#include "broker/lateness.h"
 
 /* Terms, indexes and times beyond this are refused, so that arithmetic on them cannot wrap. */
 #define RAFT_NUMBER_MAX (UINT64_C(1) << 62)
@@ -57,7 +55,7 @@
 /* Set beside the levels in a HEARTBEAT_RESULT if the sender has no write in progress. Release 0.2.0
  * never sets it, and reads it as part of the highest level, which only has to be high enough. */
 #define LEVELS_IDLE (UINT64_C(1) << 31)
-/* Likewise, in a HEARTBEAT too: a voter asks heavy writers to pause (pause.c). */
+/* Likewise, in a HEARTBEAT too: releases before 0.5.0 ask for a pause with it. It is ignored. */
 #define LEVELS_LATE (UINT64_C(1) << 30)
 
 /* ---- log.c ---- */
@@ -118,9 +116,6 @@ typedef struct progress {
     uint64_t levels;  /* that it speaks, as its heartbeats' results tell */
     uint64_t key_mark; /* likewise */
     bool no_space;    /* likewise: its disk is full */
-    bool late;        /* likewise: it asks for a pause (pause.c) */
-    lateness_t lag;   /* whether its acknowledgements trail the commit index */
-    uint64_t pause_spent_ms; /* of its credit for pauses */
     uint64_t busy_ms; /* when its log last grew, or it last reported a write in progress */
     uint64_t missed;  /* transfers to it that came to nothing */
     uint64_t refused; /* blocks of it that were not taken, modulo LEVELS_REFUSED_END */
@@ -227,17 +222,11 @@ typedef struct sample {
     unsigned score;
 } sample_t;
 
-typedef struct pause {
-    bool late;          /* this node's storage */
-    bool told;          /* the leader said that a voter asks for a pause */
-    uint64_t earned_ms; /* by not being late */
-} pause_t;
-
 typedef struct raft_seen {
     raft_role_t role;
     raft_loss_t loss;
     uint64_t term, leader, config_index, refused;
-    bool cluster_full, cluster_late;
+    bool cluster_full;
     bool any;
 } raft_seen_t;
 
@@ -278,7 +267,6 @@ struct raft {
     uint64_t leader_refused; /* blocks of this node, as its last heartbeat said */
     bool reserve_left;    /* as raft_reserve says */
     bool leader_no_space; /* the leader refuses writes */
-    pause_t pause;
     bool yielded;         /* this node, whose disk is full, let its turn to stand pass */
     struct {
         uint64_t id;
@@ -495,11 +483,6 @@ uint64_t memory_cache_bytes(const raft_t *self);
 uint64_t memory_inflight_bytes(const raft_t *self); /* to each peer */
 /* Whether a leader holds so many bytes of entries that it must refuse proposals for now. */
 bool memory_full(const raft_t *self, uint64_t uncommitted_bytes);
-
-/* pause.c */
-void pause_tick(raft_t *self, uint64_t passed_ms);
-/* Whether this node asks for a pause. */
-bool pause_asks(const raft_t *self);
 
 /* space.c */
 /* Whether the peer has room, as far as is known. */

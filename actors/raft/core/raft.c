@@ -161,10 +161,8 @@ int raft_bootstrap(raft_t *self, const config_t *config) {
 /* ---- time ---- */
 
 void raft_tick(raft_t *self, uint64_t now_ms) {
-    if (now_ms > self->now_ms) {
-        pause_tick(self, now_ms - self->now_ms);
+    if (now_ms > self->now_ms)
         self->now_ms = now_ms;
-    }
     if (self->role == RAFT_LEADER) {
         leader_tick(self);
         return;
@@ -368,13 +366,12 @@ static bool status_moved(raft_t *self) {
                        config ? config->index : 0,
                        raft_refused(self),
                        raft_cluster_full(self),
-                       raft_cluster_late(self),
                        true};
     raft_seen_t *seen = &self->seen;
     bool moved = !seen->any || seen->role != now.role || seen->loss != now.loss ||
                  seen->term != now.term || seen->leader != now.leader ||
                  seen->config_index != now.config_index || seen->refused != now.refused ||
-                 seen->cluster_full != now.cluster_full || seen->cluster_late != now.cluster_late;
+                 seen->cluster_full != now.cluster_full;
     *seen = now;
     return moved;
 }

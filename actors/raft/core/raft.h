@@ -131,10 +131,6 @@ void raft_reserve(raft_t *self, bool reserve_left);
 /* No quorum has space, as far as this node knows. A change is reported as ready.status_changed. */
 bool raft_cluster_full(const raft_t *self);
 
-/* Whether storage is late with applying committed entries; false at first. */
-void raft_late(raft_t *self, bool late);
-/* A voter is late and asks heavy writers to pause. A change is reported as ready.status_changed. */
-bool raft_cluster_late(const raft_t *self);
 
 /* The answer to ready.fetches[…]: entries for `peer` (taken over), or DRAX_ECOMPACTED. */
 void raft_fetched(raft_t *self, uint64_t peer, int code, entries_t *entries);

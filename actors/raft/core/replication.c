@@ -290,8 +290,6 @@ void heartbeat_send(raft_t *self, progress_t *peer) {
     message.to_boot = levels_with(self->options.levels, space_lacks(self));
     if (message.to_boot)
         message.to_boot |= peer->refused << LEVELS_REFUSED_SHIFT;
-    if (message.to_boot && raft_cluster_late(self))
-        message.to_boot |= LEVELS_LATE;
     uint64_t commit = self->commit < peer->held ? self->commit : peer->held;
     message.heartbeat.commit = commit;
     message.heartbeat.round = self->round;
@@ -352,7 +350,6 @@ void handle_heartbeat_result(raft_t *self, progress_t *peer, const message_t *me
     rtt_end(&peer->rtt, peer->round, self->now_ms);
     peer->watched = message->heartbeat_result.watched;
     peer->levels = levels_alone(message->to_boot) & ~(LEVELS_IDLE | LEVELS_LATE);
-    peer->late = message->to_boot & LEVELS_LATE;
     peer->key_mark = levels_key_mark(message->to_boot);
     if (!(message->to_boot & LEVELS_IDLE))
         peer->busy_ms = self->now_ms;

@@ -70,34 +70,6 @@ static void connections_take_turns(void **state) {
     assert_int_equal(command.data[2], 9);
 }
 
-static void lateness_comes(fixture_t *f, bool late) {
-    message_t message = {.kind = MESSAGE_RAFT_STATUS,
-                         .raft_status = {.cluster = 99,
-                                         .node = GATEWAY_NODE,
-                                         .role = RAFT_LEADER,
-                                         .leader = GATEWAY_NODE,
-                                         .term = 1,
-                                         .cluster_late = late}};
-    message_comes(f, ACTOR_RAFT, &message);
-}
-
-static void heavy_writers_wait_while_a_voter_is_late(void **state) {
-    fixture_t *f = *state;
-    lateness_comes(f, true);
-    for (unsigned i = 0; i < 100; i++)
-        client_sends(f, 'A', TXN);
-    client_sends(f, 'B', PUT);
-    turn(f);
-    turn_at(f, f->now_ms + GATEWAY_GATHER_MS);
-    propose_expected(f, 1, 0, 64 + 1);
-    nothing_expected(f);
-    lateness_comes(f, false);
-    turn(f);
-    turn_at(f, f->now_ms + GATEWAY_GATHER_MS);
-    propose_expected(f, 2, 1, 100 - 64);
-    no_answer_expected(f);
-}
-
 static void what_waits_too_long_is_refused(void **state) {
     fixture_t *f = *state;
     paced_blocks_fill(f);
@@ -253,7 +225,6 @@ int main(void) {
         TEST(a_put_passes_the_transactions_of_another_client),
         TEST(a_flood_of_transactions_goes_into_later_entries),
         TEST(connections_take_turns),
-        TEST(heavy_writers_wait_while_a_voter_is_late),
         TEST(what_waits_too_long_is_refused),
         TEST(a_write_that_waited_does_not_shorten_the_time_of_others),
         TEST(the_window_of_large_writes_follows_the_throughput),
