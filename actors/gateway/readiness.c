@@ -46,8 +46,9 @@ bool gateway_ready(const void *hint) {
     return !awaited(hint);
 }
 
+/* Raft's status covers earlier gateways, but it may lag behind this gateway's own proposals. */
 bool gateway_actor_unused(const gateway_actor_t *self) {
-    return self->members.count <= 1 && !self->raft.gateway_boot;
+    return self->members.count <= 1 && !self->raft.gateway_boot && !self->seq;
 }
 
 void gateway_readiness_turn(gateway_actor_t *self, uint64_t now_ms) {

@@ -224,6 +224,16 @@ bool storage_home_unused(storage_actor_t *self) {
            configs > 0;
 }
 
+/* A lower bound for the last boot id that this node's gateway has written with. Because 0 means
+ * that the node is unused, the bound is 1 if there may be writes that the state does not show. */
+static uint64_t gateway_boot_floor(storage_actor_t *self) {
+    uint64_t boot = state_gateway_boot(self->state, self->identity.node);
+    size_t configs = 0;
+    if (boot || state_revision(self->state)) /* either shows that the node is in use */
+        return boot;
+    return self->state_lost || !tail_unused(self, &configs) ? 1 : 0;
+}
+
 int storage_home_vacate(storage_actor_t *self, const config_t *callers) {
     log_info(self->log, "discarding this single-node cluster, to which no client has written");
     self->formatted = false;
@@ -403,7 +413,7 @@ void storage_opened_send(storage_actor_t *self) {
         opened->time_ms =
             stamped > state_time_ms(self->state) ? stamped : state_time_ms(self->state);
         opened->no_space = storage_no_space(self);
-        opened->gateway_boot = state_gateway_boot(self->state, self->identity.node);
+        opened->gateway_boot = gateway_boot_floor(self);
         opened->runs = malloc(run_count * sizeof *opened->runs);
         if (opened->runs) {
             memcpy(opened->runs, runs, run_count * sizeof *runs);

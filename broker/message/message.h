@@ -410,7 +410,7 @@ typedef struct {
     uint64_t lost_index, lost_term;
     raft_doubt_t doubt;
     bool no_space;
-    uint64_t gateway_boot; /* last boot of this node's gateway seen in the state */
+    uint64_t gateway_boot; /* a lower bound for the last boot of this node's gateway */
     bool restored;         /* the home was made from a snapshot */
     bool confirmed;        /* the operator wants this cluster although another one calls it */
     size_t run_count;      /* runs[0].index is first_index - 1 (0 when never compacted) */
