@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(drax VERSION 0.4.0 LANGUAGES C CXX DESCRIPTION "Small replicated key/value store")
+project(drax VERSION 0.5.0 LANGUAGES C CXX DESCRIPTION "Small replicated key/value store")
 
 set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_STANDARD_REQUIRED ON)
