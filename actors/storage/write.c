@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "actors/storage/internal.h"
+#include "broker/base/array.h"
+#include "broker/base/minmax.h"
 
 /* ---- the tail: written, not yet applied ---- */
 
@@ -81,11 +83,36 @@ static void commit_receive(storage_actor_t *self, uint64_t commit) {
         self->writes_newest->message.write.commit = commit;
 }
 
+/* Moves the entries of `next` to the end of `self`, if they continue it. On a network volume, each
+ * append costs a round trip, so writes that wait must share one. */
+static bool write_join(message_write_t *self, message_write_t *next) {
+    entries_t *all = &self->entries, *more = &next->entries;
+    size_t count = all->count + more->count;
+    if (next->seq != self->seq + 1 || next->has_hard_state || !all->count || !more->count)
+        return false;
+    if (more->items[0].index != all->items[all->count - 1].index + 1 ||
+        count > LIMIT_WRITE_ENTRIES || !ARRAY_RESERVE(all->items, all->capacity, count))
+        return false;
+    memcpy(all->items + all->count, more->items, more->count * sizeof *more->items);
+    all->count = count;
+    more->count = 0;
+    self->seq = next->seq;
+    self->commit = MAX_OF(self->commit, next->commit);
+    self->ack = next->ack;
+    return true;
+}
+
 void storage_write_receive(storage_actor_t *self, message_t *message) {
     if (!self->opened)
         return;
     if (message->write.seq == 0) {
         commit_receive(self, message->write.commit);
+        return;
+    }
+    /* An append is all or nothing, and a full disk may have room for the earlier write alone. */
+    if (self->writes && !storage_no_space(self) &&
+        write_join(&self->writes_newest->message.write, &message->write)) {
+        self->seq_received++;
         return;
     }
     write_item_t *item = message->write.seq == self->seq_received + 1 ? malloc(sizeof *item) : NULL;

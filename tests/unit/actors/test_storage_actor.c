@@ -52,6 +52,13 @@ static int open_unless_full(void *self, const char *path, bool create, fs_file_t
     return create && disk_full ? DRAX_ENOSPC : fs_posix()->open(self, path, create, out);
 }
 
+static unsigned appends;
+
+static int append_counted(fs_file_t *file, struct iovec *parts, int count, uint64_t offset) {
+    appends++;
+    return fs_posix()->append(file, parts, count, offset);
+}
+
 static int kv_open(void *hint, kv_t **out, const char *directory, bool create) {
     (void) hint;
     int rc = kv_leveldb_open(out, directory, create);
@@ -81,6 +88,7 @@ static int start(fixture_t *f) {
 static void fixture_init(fixture_t *f) {
     fs = *fs_posix();
     fs.open = open_unless_full;
+    fs.append = append_counted;
     disk_full = false;
     kv_calls_left = -1;
     temp_dir_make(&f->home);
@@ -810,6 +818,45 @@ static void an_idle_leader_logs_the_time_after_a_hundredth_of_the_ttl(void **sta
 static void an_idle_leader_logs_the_time_at_least_once_a_minute(void **state) {
     timestamp_expected_after(*state, "[0, 1, \"put\", [\"k\", \"\", {\"ttl_ms\": 9000000}]]",
                              60000);
+}
+
+/* ---- a slow disk ---- */
+
+static void waiting_writes_share_one_append(void **state) {
+    fixture_t *f = *state;
+    format(f);
+    appends = 0;
+    for (uint64_t index = 1; index <= 10; index++)
+        put_to_acknowledge(f, index, 1, index - 1);
+    turn(f);
+    assert_int_equal(appends, 1);
+    acknowledgement_expected(f, 1, 10);
+    assert_int_equal(fake_post_waiting(&f->post, MESSAGE_RESULT), 9);
+    for (uint64_t i = 0; i <= LIMIT_WRITE_ENTRIES; i++)
+        put_to_acknowledge(f, 11 + i, 1, 0);
+    assert_int_equal(f->storage->writes->message.write.entries.count, LIMIT_WRITE_ENTRIES);
+}
+
+static void a_replacement_or_a_vote_is_not_joined(void **state) {
+    fixture_t *f = *state;
+    format(f);
+    put_to_acknowledge(f, 1, 1, 0);
+    put_to_acknowledge(f, 1, 2, 0);
+    entry_t entry = put_entry(2, 3, 2, "v");
+    write_comes(f, &entry, 3, 0);
+    turn(f);
+    restart(f);
+    assert_int_equal(open_now(f)->term, 3);
+    assert_int_equal(journal_term_at(f->storage->journal, 1), 2);
+}
+
+static void a_missing_write_is_not_hidden_by_a_join(void **state) {
+    fixture_t *f = *state;
+    format(f);
+    put_to_acknowledge(f, 1, 1, 0);
+    f->seq++;
+    put_to_acknowledge(f, 2, 1, 0);
+    assert_int_equal(storage_actor_ops.turn(f->storage, f->now_ms), DRAX_EPROTO);
 }
 
 /* ---- a full disk ---- */
@@ -1658,6 +1705,9 @@ int main(void) {
         T(a_leader_proposes_what_is_due),
         T(an_idle_leader_logs_the_time_after_a_hundredth_of_the_ttl),
         T(an_idle_leader_logs_the_time_at_least_once_a_minute),
+        T(waiting_writes_share_one_append),
+        T(a_replacement_or_a_vote_is_not_joined),
+        T(a_missing_write_is_not_hidden_by_a_join),
         T(writes_wait_for_space),
         T(the_journal_keeps_as_much_as_it_is_told),
         T(the_journal_keeps_what_a_follower_is_fetching),
