@@ -293,6 +293,9 @@ static inline void storage_watchdog_feed(const storage_options_t *options) {
 /* write.c */
 void storage_write_receive(storage_actor_t *self, message_t *message);
 int storage_write_turn(storage_actor_t *self, uint64_t now_ms);
+/* Takes the commit index of the first waiting write, which must exist, as far as it is valid
+ * without the write. */
+void storage_commit_synced(storage_actor_t *self);
 void storage_writes_clear(storage_actor_t *self);
 void storage_written_send(storage_actor_t *self);
 bool storage_no_space(const storage_actor_t *self);

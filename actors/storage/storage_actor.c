@@ -128,14 +128,22 @@ static void upkeep_turn(storage_actor_t *self, uint64_t now_ms) {
         storage_members_keep(self, journal_first_index(self->journal) - 1);
 }
 
+/* What can be answered does not wait for the disk; others work on it meanwhile. */
+static int answers_turn(storage_actor_t *self, uint64_t now_ms) {
+    storage_commit_synced(self);
+    int rc = self->behind ? 0 : storage_apply_turn(self, now_ms); /* a backlog: once a turn */
+    if (rc == 0)
+        rc = storage_changes_turn(self);
+    return rc ? rc : storage_query_turn(self, now_ms);
+}
+
 static int turn(storage_actor_t *self, uint64_t now_ms) {
     self->now_ms = now_ms;
     self->busy = false;
     if (self->fatal)
         return self->fatal;
     storage_audit_turn(self);
-    /* What can be answered does not wait for the disk; others work on it meanwhile. */
-    int rc = self->writes ? storage_query_turn(self, now_ms) : 0;
+    int rc = self->writes ? answers_turn(self, now_ms) : 0;
     if (rc == 0)
         rc = storage_snapshot_turn(self, now_ms);
     if (rc == 0)

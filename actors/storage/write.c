@@ -83,6 +83,19 @@ static void commit_receive(storage_actor_t *self, uint64_t commit) {
         self->writes_newest->message.write.commit = commit;
 }
 
+/* A write's commit index may be conditional: it counts this node's copy of an entry that is not
+ * synced yet. The same quorum already has the entries before it. But counting commits only entries
+ * of the leader's term (dissertation 3.6.2), so the synced log must end in that term. A write that
+ * ends in the term of the synced log also replaces none of it. */
+void storage_commit_synced(storage_actor_t *self) {
+    const message_write_t *write = &self->writes->message.write;
+    const entries_t *entries = &write->entries;
+    uint64_t synced = journal_last_index(self->journal);
+    if (!write->has_hard_state && entries->count &&
+        entries->items[entries->count - 1].term == journal_term_at(self->journal, synced))
+        commit_raise(self, MIN_OF(write->commit, entries->items[0].index - 1));
+}
+
 /* Moves the entries of `next` to the end of `self`, if they continue it. On a network volume, each
  * append costs a round trip, so writes that wait must share one. */
 static bool write_join(message_write_t *self, message_write_t *next) {

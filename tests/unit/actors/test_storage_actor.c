@@ -859,6 +859,52 @@ static void a_missing_write_is_not_hidden_by_a_join(void **state) {
     assert_int_equal(storage_actor_ops.turn(f->storage, f->now_ms), DRAX_EPROTO);
 }
 
+/* Entries 1 and 2 of term 1 are synced. Then a write commits all up to its own entry. Returns how
+ * many results leave before that write is synced. */
+static size_t results_before_the_sync(fixture_t *f, uint64_t index, uint64_t term) {
+    format(f);
+    put_comes(f, 1, 1, "one", 0);
+    put_comes(f, 2, 2, "two", 0);
+    write_comes(f, NULL, term, 0);
+    turn(f);
+    put_to_acknowledge(f, index, term, index);
+    turn(f);
+    assert_int_equal(fake_post_waiting(&f->post, MESSAGE_RESULT), index);
+    acknowledgement_expected(f, term, index);
+    return index - fake_post_waiting(&f->post, MESSAGE_RESULT);
+}
+
+static void committed_writes_are_answered_before_the_next_sync(void **state) {
+    assert_int_equal(results_before_the_sync(*state, 3, 1), 2);
+}
+
+static void entries_of_an_earlier_term_wait_for_the_sync(void **state) {
+    assert_int_equal(results_before_the_sync(*state, 3, 2), 0);
+}
+
+static void a_replaced_entry_is_not_answered_before_the_sync(void **state) {
+    assert_int_equal(results_before_the_sync(*state, 2, 2), 0);
+}
+
+static void a_conditional_commit_is_dropped_with_its_write(void **state) {
+    fixture_t *f = *state;
+    format(f);
+    put_comes(f, 1, 1, "one", 0);
+    turn(f);
+    disk_full = true;
+    uint64_t count = SEGMENT_BYTES / 32; /* each is larger */
+    for (uint64_t index = 2; index <= count; index++)
+        put_to_acknowledge(f, index, 1, index);
+    turn(f);
+    disk_full = false;
+    uint64_t synced = open_now(f)->last_index;
+    assert_in_range(synced, 1, count - 1);
+    put_to_acknowledge(f, synced + 1, 2, 0);
+    turns_until(f, f->now_ms + 600);
+    acknowledgement_expected(f, 2, synced + 1);
+    assert_int_equal(state_applied(f->storage->state), synced);
+}
+
 /* ---- a full disk ---- */
 
 /* Needs a segment of its own. */
@@ -1708,6 +1754,10 @@ int main(void) {
         T(waiting_writes_share_one_append),
         T(a_replacement_or_a_vote_is_not_joined),
         T(a_missing_write_is_not_hidden_by_a_join),
+        T(committed_writes_are_answered_before_the_next_sync),
+        T(entries_of_an_earlier_term_wait_for_the_sync),
+        T(a_replaced_entry_is_not_answered_before_the_sync),
+        T(a_conditional_commit_is_dropped_with_its_write),
         T(writes_wait_for_space),
         T(the_journal_keeps_as_much_as_it_is_told),
         T(the_journal_keeps_what_a_follower_is_fetching),
