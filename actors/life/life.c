@@ -216,6 +216,7 @@ static int storage_make(life_t *self, char *detail, size_t detail_size) {
                                  .witness = witness ? self->witness : NULL,
                                  .join = self->options.settings->peer_count > 0,
                                  .wall_s = wall_s,
+                                 .clock_ms = clock_now_ms,
                                  .busy = self->options.busy,
                                  .hint = self->options.hint};
     int rc = storage_actor_new(&self->storage, &options, detail, detail_size);

@@ -64,6 +64,9 @@
 /* A read whose index never came is forgotten; its gateway has given up long before. */
 #define STORAGE_QUERY_MS 10000u
 #define STORAGE_RETRY_MS 250u
+/* A sync that takes this long is logged, but at most one in each period. */
+#define STORAGE_SLOW_SYNC_MS 1000u
+#define STORAGE_SLOW_SYNC_PERIOD_MS 5000u
 /* Entries that were fetched for a follower stay for one to two such periods, while the journal is
  * no larger than this multiple of what it usually keeps. */
 #define STORAGE_FETCHED_MS 3000u
@@ -233,6 +236,8 @@ struct storage_actor {
     bool written_changed; /* raft is to hear at once: of a write, first_index or no_space */
     uint64_t written_ms;  /* or until then; 0: of nothing */
     size_t written_bytes; /* of the entries that raft has not heard of */
+    uint64_t sync_ms;      /* how long the last sync took, with its appends */
+    uint64_t sync_warn_ms; /* no slow sync is logged before this time */
     tail_t tail;
 
     uint64_t clock_ms, clock_at_ms; /* cluster time, and when it was told; 0: never */

@@ -244,12 +244,26 @@ static void write_blocked_set(storage_actor_t *self, bool blocked) {
         log_info(self->log, "there is disk space for the write-ahead log again");
 }
 
+static uint64_t clock_read(const storage_actor_t *self) {
+    return self->options.clock_ms ? self->options.clock_ms() : 0;
+}
+
+static void sync_measure(storage_actor_t *self, uint64_t began_ms) {
+    uint64_t ended_ms = clock_read(self);
+    self->sync_ms = ended_ms - began_ms;
+    if (self->sync_ms < STORAGE_SLOW_SYNC_MS || ended_ms < self->sync_warn_ms)
+        return;
+    self->sync_warn_ms = ended_ms + STORAGE_SLOW_SYNC_PERIOD_MS;
+    log_warning(self->log, "slow disk: a sync of the write-ahead log took %llu ms",
+                (unsigned long long) self->sync_ms);
+}
+
 int storage_write_turn(storage_actor_t *self, uint64_t now_ms) {
     if (!self->writes)
         write_blocked_set(self, false); /* what found no room was given up since */
     if (!self->opened || (self->write_blocked && now_ms < self->retry_ms))
         return 0;
-    uint64_t appended = self->seq_durable;
+    uint64_t appended = self->seq_durable, began_ms = clock_read(self);
     message_ack_t ack = {0};
     while (self->writes) {
         write_item_t *item = self->writes;
@@ -282,6 +296,7 @@ int storage_write_turn(storage_actor_t *self, uint64_t now_ms) {
         }
         stats_synced(self->options.stats, began_us);
         storage_synced(self);
+        sync_measure(self, began_ms);
         self->seq_durable = appended;
         if (ack.to)
             acknowledge(self, &ack, now_ms);

@@ -53,6 +53,11 @@ static int open_unless_full(void *self, const char *path, bool create, fs_file_t
 }
 
 static unsigned appends;
+static uint64_t append_ms; /* how long each takes */
+
+static uint64_t disk_clock_ms(void) {
+    return appends * append_ms;
+}
 
 static int append_counted(fs_file_t *file, struct iovec *parts, int count, uint64_t offset) {
     appends++;
@@ -74,6 +79,7 @@ static int start(fixture_t *f) {
                                  .post = &f->post.post,
                                  .log = &f->log,
                                  .kv_open = kv_open,
+                                 .clock_ms = disk_clock_ms,
                                  .seed = 3,
                                  .machine = 1,
                                  .join = f->join,
@@ -89,6 +95,7 @@ static void fixture_init(fixture_t *f) {
     fs = *fs_posix();
     fs.open = open_unless_full;
     fs.append = append_counted;
+    append_ms = 0;
     disk_full = false;
     kv_calls_left = -1;
     temp_dir_make(&f->home);
@@ -903,6 +910,25 @@ static void a_conditional_commit_is_dropped_with_its_write(void **state) {
     turns_until(f, f->now_ms + 600);
     acknowledgement_expected(f, 2, synced + 1);
     assert_int_equal(state_applied(f->storage->state), synced);
+}
+
+static void slow_syncs_count(void *hint, log_level_t level, const char *actor, const char *text) {
+    (void) level;
+    (void) actor;
+    *(unsigned *) hint += strstr(text, "slow disk") != NULL;
+}
+
+static void slow_syncs_are_logged_at_a_limited_rate(void **state) {
+    static unsigned lines;
+    fixture_t *f = *state;
+    format(f);
+    f->log = (log_t){LOG_LEVEL_WARNING, "storage", slow_syncs_count, &lines};
+    for (uint64_t index = 1; index <= 20; index++) {
+        append_ms = index <= 10 ? 999 : 1000;
+        put_comes(f, index, index, "v", index);
+        turn(f);
+    }
+    assert_int_equal(lines, 2);
 }
 
 /* ---- a full disk ---- */
@@ -1758,6 +1784,7 @@ int main(void) {
         T(entries_of_an_earlier_term_wait_for_the_sync),
         T(a_replaced_entry_is_not_answered_before_the_sync),
         T(a_conditional_commit_is_dropped_with_its_write),
+        T(slow_syncs_are_logged_at_a_limited_rate),
         T(writes_wait_for_space),
         T(the_journal_keeps_as_much_as_it_is_told),
         T(the_journal_keeps_what_a_follower_is_fetching),
