@@ -58,6 +58,7 @@ static int entry_apply(storage_actor_t *self, const entry_t *entry, uint64_t now
                   (unsigned long long) entry->index, error_text(rc));
         return rc;
     }
+    self->commit_ms = storage_time_ms(self, now_ms) - state_time_ms(self->state);
     storage_digest_keep(self);
     if (entry->index % self->options.digest_step == 0)
         digest_tell(self);
@@ -208,9 +209,13 @@ static void block_propose(storage_actor_t *self, uint64_t now_ms) {
 
 /* When an idle leader logs the time, if the next expiry is at `due_ms`. */
 static uint64_t timestamp_due_ms(const storage_actor_t *self, uint64_t due_ms) {
+    if (state_applied(self->state) < journal_last_index(self->journal))
+        return UINT64_MAX; /* not idle: the entries in flight have timestamps */
     uint64_t logged_ms = state_time_ms(self->state);
     uint64_t left_ms = due_ms > logged_ms ? due_ms - logged_ms : 0;
-    uint64_t pause_ms = MIN_OF(left_ms / STORAGE_CLOCK_SHARE, STORAGE_CLOCK_MOST_MS);
+    uint64_t took_ms = MAX_OF(self->commit_ms, self->sync_ms);
+    uint64_t pause_ms = MAX_OF(left_ms / STORAGE_CLOCK_SHARE, took_ms * STORAGE_CLOCK_COMMITS);
+    pause_ms = MIN_OF(pause_ms, STORAGE_CLOCK_MOST_MS);
     return logged_ms + MAX_OF(pause_ms, STORAGE_CLOCK_MS);
 }
 

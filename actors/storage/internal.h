@@ -86,6 +86,8 @@
 #define STORAGE_CLOCK_MS 1000u
 #define STORAGE_CLOCK_MOST_MS 60000u
 #define STORAGE_CLOCK_SHARE 100u
+/* It may also lose the time of this many commits, so that timestamps leave slow disks idle. */
+#define STORAGE_CLOCK_COMMITS 10u
 #define STORAGE_STATUS_MS 100u
 #define STORAGE_SETTLE_MS 3000u
 /* At the indexes that are multiples of this, raft is told the state's digest: the same on all nodes.
@@ -244,6 +246,7 @@ struct storage_actor {
     bool leader;
     bool proposing; /* an expiry or clock block is under way */
     uint64_t proposed_ms;
+    uint64_t commit_ms; /* the age of the last entry at the start of the turn that applied it */
     uint64_t expire_ms; /* when the next expiry is to be proposed, if that is still to come */
 
     query_item_t *queries, **queries_last;

@@ -931,6 +931,25 @@ static void slow_syncs_are_logged_at_a_limited_rate(void **state) {
     assert_int_equal(lines, 2);
 }
 
+#define PUT_FOR_A_MINUTE "[0, 1, \"put\", [\"k\", \"\", {\"ttl_ms\": 60000}]]"
+
+static void timestamps_leave_a_slow_disk_idle(void **state) {
+    append_ms = 2000;
+    timestamp_expected_after(*state, PUT_FOR_A_MINUTE, 20000);
+}
+
+static void timestamps_leave_slow_followers_idle(void **state) {
+    fixture_t *f = *state;
+    timestamp_expected_after(f, PUT_FOR_A_MINUTE, 1000);
+    write_comes(f, &(entry_t){.index = 2, .term = 1, .time_ms = 2001, .kind = ENTRY_NOOP}, 1, 1);
+    turns_until(f, f->now_ms + 2000);
+    commit_comes(f, 2);
+    turns_until(f, f->now_ms + 17900);
+    assert_null(fake_post_find(&f->post, MESSAGE_PROPOSE));
+    turns_until(f, f->now_ms + 100);
+    assert_non_null(fake_post_find(&f->post, MESSAGE_PROPOSE));
+}
+
 /* ---- a full disk ---- */
 
 /* Needs a segment of its own. */
@@ -1785,6 +1804,8 @@ int main(void) {
         T(a_replaced_entry_is_not_answered_before_the_sync),
         T(a_conditional_commit_is_dropped_with_its_write),
         T(slow_syncs_are_logged_at_a_limited_rate),
+        T(timestamps_leave_a_slow_disk_idle),
+        T(timestamps_leave_slow_followers_idle),
         T(writes_wait_for_space),
         T(the_journal_keeps_as_much_as_it_is_told),
         T(the_journal_keeps_what_a_follower_is_fetching),
