@@ -1,7 +1,8 @@
 """One user sends expensive but legal requests to three nodes that have 512 MiB of memory each.
 
-No actor may end, and the small puts of a second user must all succeed without a retry. Their
-latency is reported, but not judged. The requests are in expensive.py.
+No actor may end, and the small puts of a second user must all succeed. A put may be retried once at
+another node, because a quorum does not wait for the slowest one. The latency of the puts is
+reported, but not judged. The requests are in expensive.py.
 
     DRAX_EXPENSIVE_SECONDS   how long to go on; every kind of request is sent at least once
     DRAX_EXPENSIVE_KINDS     the kinds to send, separated by commas; all if it is not set
@@ -124,7 +125,8 @@ def puts_report(puts: list[Put], generator: Generator) -> None:
     ordered = sorted(puts, key=lambda put: put.seconds)
     p50, p99, slowest = ordered[len(puts) // 2], ordered[len(puts) * 99 // 100], ordered[-1]
     print(
-        f"small puts: {len(puts)}, p50 {p50.seconds * 1000:.0f} ms, "
+        f"small puts: {len(puts)}, {sum(put.retries for put in puts)} retried, "
+        f"p50 {p50.seconds * 1000:.0f} ms, "
         f"p99 {p99.seconds * 1000:.0f} ms, maximum {slowest.seconds * 1000:.0f} ms "
         f"(during {generator.kinds_at(slowest.sent)})"
     )
@@ -214,7 +216,8 @@ class Expensive(KeyedTestCase):
         print(f"DRAX_TEST_SEED={SEED}, {LIMIT_BYTES // MIB} MiB for each node", flush=True)
         target = self.target_prepare()
         meter = Meter(self.nodes)
-        second_user = SmallPuts(target.addrs, self.user(write=[small_puts.DIRECTORY]).keys)
+        keys = self.user(write=[small_puts.DIRECTORY]).keys
+        second_user = SmallPuts(target.addrs, keys, retries=1)
         self.addCleanup(second_user.close)
         generator = Generator(target)
         self.generate(generator, meter)
