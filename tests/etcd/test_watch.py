@@ -132,15 +132,53 @@ class Watch(EtcdTestCase):
         # A marker that began now would keep the progress back by itself, as in the next test.
         self.assertEqual(self.responses_after_a_marker(len(wanted), start_revision=1 << 40), wanted)
 
-    def test_progress_is_not_below_the_start_of_a_later_watch(self) -> None:
+    def progress_follows_a_later_watch(self, resumed: bool) -> None:
         """The watches with a filter catch up last. They send nothing, so the stream is not
         congested meanwhile, and drax-etcd keeps asking how far they are."""
         for _ in range(36):
             self.stream.create(key=b"filtered", filters=["NOPUT"])
         revisions = self.progress_ask_while_behind(b"late")
         last = max(self.etcd.put(b"filtered", bytes(150000)) for _ in range(4 * BEHIND_EVENTS))
-        self.assertEqual(self.responses_after_a_marker(len(revisions) + 1),
+        start = last + 1 if resumed else 0
+        self.assertEqual(self.responses_after_a_marker(len(revisions) + 1, start_revision=start),
                          [("event", each) for each in revisions] + [("progress", last)])
+
+    def test_progress_is_not_below_the_start_of_a_later_watch(self) -> None:
+        self.progress_follows_a_later_watch(resumed=False)
+
+    def test_progress_is_not_below_the_start_of_a_resumed_watch(self) -> None:
+        self.progress_follows_a_later_watch(resumed=True)
+
+    def test_progress_is_not_below_a_notification(self) -> None:
+        """An idle watch is told its progress while those with a filter are catching up."""
+        node = self.etcd_node("notifying", flags=["--etcd-progress-interval", "100ms"])
+        etcd = GrpcClient(self, node)
+        stream = etcd.stream()
+        start = min(etcd.put(b"filtered", bytes(150000)) for _ in range(BEHIND_EVENTS))
+        idle = stream.create(key=b"idle", progress_notify=True).watch_id
+        for _ in range(30):
+            stream.send(create_request={"key": b"filtered", "filters": ["NOPUT"],
+                                        "start_revision": start})
+        stream.send(progress_request={})
+        for _ in range(4 * BEHIND_EVENTS):
+            etcd.put(b"filtered", bytes(150000))
+        told = 0
+        while (response := stream.next()).watch_id != -1:
+            if response.watch_id == idle:
+                told = response.header.revision
+        self.assertGreaterEqual(response.header.revision, told)
+
+    def test_a_current_watch_outlives_a_compaction_and_a_crash_of_the_gateway(self) -> None:
+        node = self.etcd_node("crashing")
+        etcd = GrpcClient(self, node)
+        stream = etcd.stream()
+        stream.create(key=b"quiet")
+        floor = max(etcd.put(b"busy") for _ in range(2))
+        self.assertEqual(stream.until_progress(), [])
+        etcd.call("Compact", revision=floor)
+        node.kill("gateway")
+        wait_until(lambda: not etcd.start("Put", key=b"quiet").exception(), 60, "a write")
+        self.assertEqual(stream.events(1)[0].kv.mod_revision, floor + 1)
 
     def test_a_slow_reader_costs_little_memory_and_misses_nothing(self) -> None:
         watchers, value = 100, bytes(150000)  # 150 MB, if it were all buffered
@@ -149,6 +187,8 @@ class Watch(EtcdTestCase):
         other = GrpcClient(self, self.server)
         prompt = other.stream()
         prompt.create(key=b"slow")
+        # The watches have passed these revisions, so they do not need them to continue.
+        other.call("Compact", revision=max(other.put(b"elsewhere") for _ in range(2)))
         before = pid_rss(self.server.etcd_pid())
         revisions = []
         for _ in range(10):

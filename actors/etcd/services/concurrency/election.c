@@ -119,13 +119,12 @@ static void observer_restart(candidates_t *self) {
         range_read(&self->reader, &self->range, observed_read);
 }
 
-static void observed_changed(void *hint, elements_t changes, uint64_t from) {
+static void observed_changed(void *hint, elements_t changes) {
     candidates_t *self = hint;
     task_t *task = hint;
     pair_list_t *leader = &self->reader.selection.pairs;
     if (changes.count && !call_reserve(task->call, changes.bytes.size)) {
-        upstream_watch_close(&self->upstream);
-        self->upstream.next = from;
+        upstream_watch_rewind(&self->upstream, changes);
         return;
     }
     for (fields_t change; elements_next_map(&changes, &change);) {

@@ -150,9 +150,8 @@ static void ahead_find(waiter_t *self) {
     range_read(&self->candidates.reader, range, ahead_read);
 }
 
-static void ahead_changed(void *hint, elements_t changes, uint64_t from) {
+static void ahead_changed(void *hint, elements_t changes) {
     waiter_t *self = hint;
-    (void) from;
     for (fields_t change; elements_next_map(&changes, &change);) {
         if (!field_is(&change, "type", "put")) {
             ahead_find(self);

@@ -45,6 +45,13 @@ void upstream_watch_close(upstream_watch_t *self) {
     self->state = UPSTREAM_WATCH_CLOSED;
 }
 
+void upstream_watch_rewind(upstream_watch_t *self, elements_t changes) {
+    fields_t first;
+    upstream_watch_close(self);
+    if (elements_next_map(&changes, &first))
+        self->next = field_number(&first, "index");
+}
+
 static void watch_end(upstream_watch_t *self, uint64_t compacted, const native_answer_t *refusal) {
     upstream_watch_close(self);
     self->handler->ended(self->hint, compacted, refusal);
@@ -110,8 +117,9 @@ static void watch_reopen(upstream_watch_t *self) {
 }
 
 static void watch_notified(upstream_watch_t *self, const fields_t *fields) {
-    uint64_t compacted = field_number(fields, "compacted"), from = self->next;
+    uint64_t compacted = field_number(fields, "compacted");
     if (field_bytes(fields, "denied").size) {
+        self->next = compacted; /* here, the first revision that the gateway has not sent */
         watch_reopen(self);
         return;
     }
@@ -123,7 +131,7 @@ static void watch_notified(upstream_watch_t *self, const fields_t *fields) {
     if (changes.count && self->credit)
         self->credit--;
     self->next = field_number(fields, "next");
-    self->handler->changed(self->hint, changes, from);
+    self->handler->changed(self->hint, changes);
 }
 
 void upstream_watches_notified(void *hint, const fields_t *fields) {

@@ -19,8 +19,8 @@
 typedef struct upstream_watch_handler {
     /* The watch has begun, or begun again, with the store at `revision`. May be NULL. */
     void (*opened)(void *hint, uint64_t revision);
-    /* The changes from the revision `from` up to the watch's `next`. A heartbeat has none. */
-    void (*changed)(void *hint, elements_t changes, uint64_t from);
+    /* The new changes, which all come before the watch's `next`. A heartbeat has none. */
+    void (*changed)(void *hint, elements_t changes);
     /* The watch is closed. `compacted` is the oldest revision that can be watched, or else it is 0
      * and `refusal` says why the watch is not possible. */
     void (*ended)(void *hint, uint64_t compacted, const native_answer_t *refusal);
@@ -32,7 +32,8 @@ typedef struct upstream_watches {
     buffer_t message;
 } upstream_watches_t;
 
-/* The owner sets the first group of fields while the watch is closed. */
+/* The owner sets the first group of fields while the watch is closed. It may raise `next` at any
+ * time, if watch_progress has shown that the watch is further. */
 typedef struct upstream_watch {
     upstream_watches_t *watches;
     const requester_t *requester;
@@ -55,6 +56,8 @@ typedef struct upstream_watch {
 void upstream_watch_resume(upstream_watch_t *self);
 /* Keeps `next`, so that the watch can be resumed. Does nothing if the watch is closed. */
 void upstream_watch_close(upstream_watch_t *self);
+/* Closes the watch, which will deliver its latest `changes`, at least one, again when resumed. */
+void upstream_watch_rewind(upstream_watch_t *self, elements_t changes);
 
 /* The callbacks of native_options_t. `hint` is the upstream_watches_t. */
 void upstream_watches_notified(void *hint, const fields_t *fields);

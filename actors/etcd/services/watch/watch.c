@@ -17,7 +17,9 @@
  *  1. All upstream watches of a stream have one origin, so a response to watch_progress follows
  *     their events.
  *  2. A reported progress is a revision up to which every watcher has been sent everything, and is
- *     not below any event that was sent. Clients resume from it.
+ *     not below any event or progress that was sent. Clients resume from it.
+ *  3. An upstream watch begins again after the last progress that its client was told. From an
+ *     earlier revision, it would report a lower progress, and a compaction could end it.
  */
 #include <assert.h>
 #include <stdio.h>
@@ -171,6 +173,15 @@ static void progress_retry(watch_stream_t *self) {
                   PROGRESS_RETRY_MS + self->count / 32, progress_ask, self);
 }
 
+static void progress_send(watch_stream_t *self, uint64_t reached) {
+    watcher_t *watcher;
+    RB_FOREACH(watcher, watcher_tree, &self->watchers) {
+        watcher->upstream.next = MAX_OF(reached + 1, watcher->upstream.next);
+    }
+    self->sent_revision = reached;
+    response_send(self, response_of(NO_WATCH_ID), reached);
+}
+
 static void progress_answered(void *hint, const native_answer_t *answer) {
     watch_stream_t *self = hint;
     uint64_t reached = field_number(&answer->fields, "progress");
@@ -187,7 +198,7 @@ static void progress_answered(void *hint, const native_answer_t *answer) {
         return;
     }
     assert(self->progress.state != PROGRESS_NONE);
-    response_send(self, response_of(NO_WATCH_ID), reached);
+    progress_send(self, reached);
     self->progress.target = 0;
     if (self->progress.state == PROGRESS_WANTED_AGAIN) {
         self->progress.state = PROGRESS_WANTED;
@@ -243,8 +254,10 @@ static void watcher_announce(watcher_t *self, uint64_t revision) {
     response_send(self->stream, response, revision);
     self->state = WATCHER_ACTIVE;
     self->created_revision = revision;
-    if (!self->start_revision && revision > self->stream->sent_revision)
-        self->stream->sent_revision = revision;
+    /* A client that resumes a watch has seen everything before its start on another stream. */
+    uint64_t seen = self->start_revision ? self->start_revision - 1 : revision;
+    if (seen <= revision)
+        self->stream->sent_revision = MAX_OF(seen, self->stream->sent_revision);
     self->sent_ms = self->stream->task.context->timeouts.now_ms;
     self->stream->creating = false;
     self->stream->admitted = true;
@@ -290,10 +303,11 @@ static void watcher_idle(watcher_t *self) {
         revision + 1 < self->start_revision || call_congested(stream->task.call))
         return;
     self->sent_ms = context->timeouts.now_ms;
+    stream->sent_revision = MAX_OF(revision, stream->sent_revision);
     response_send(stream, response_of(self->options.watch_id), revision);
 }
 
-static void watcher_changed(void *hint, elements_t changes, uint64_t from) {
+static void watcher_changed(void *hint, elements_t changes) {
     watcher_t *self = hint;
     watch_stream_t *stream = self->stream;
     if (!changes.count) {
@@ -303,8 +317,7 @@ static void watcher_changed(void *hint, elements_t changes, uint64_t from) {
     bool congested = call_congested(stream->task.call);
     if ((congested && stream->excess_bytes >= EXCESS_BYTES) ||
         !call_reserve(stream->task.call, events_bytes(changes))) {
-        upstream_watch_close(&self->upstream);
-        self->upstream.next = from;
+        upstream_watch_rewind(&self->upstream, changes);
         watcher_continue(self);
         return;
     }
