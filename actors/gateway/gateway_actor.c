@@ -84,6 +84,15 @@ static void unsent_turn(gateway_actor_t *self) {
 
 /* ---- requests ---- */
 
+/* Whether the request names the place from which it continues, so that a read index would not
+ * change what it gets. Native watches still take one: their clients resume them all at once, and
+ * rely on its failure to leave a node that has no quorum. */
+static bool continues(const envelope_t *envelope, const request_t *request) {
+    if (method_watches(request->method))
+        return request->from && envelope->connection == CONNECTION_PROXY;
+    return request->method == METHOD_SNAPSHOT && request->snapshot;
+}
+
 static pending_kind_t kind_of(const request_t *request) {
     switch (request_kind(request)) {
     case METHOD_KIND_READ:
@@ -154,7 +163,7 @@ static connection_handler_t *const connection_handlers[METHOD_END] = {METHODS_CO
 
 static void request_serve(gateway_actor_t *self, envelope_t **envelope, const request_t *request,
                           slice_t payload, uint64_t now_ms) {
-    pending_kind_t kind = kind_of(request);
+    pending_kind_t kind = continues(*envelope, request) ? PENDING_STALE : kind_of(request);
     bool ordered = kind == PENDING_WRITE || request->method == METHOD_TXN;
     bool unchecked = ordered && gateway_write_needs_check(self, *envelope);
     (*envelope)->irreplaceable = kind == PENDING_WRITE && !request->client.size &&

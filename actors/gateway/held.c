@@ -57,6 +57,19 @@ static void read_returned(gateway_actor_t *self, pending_t *pending, uint64_t to
     gateway_read(self, token);
 }
 
+/* A node that is behind may not know the user's rights or the start revision yet. So a watch that
+ * its state refuses, or that starts beyond its next revision, is asked again with a read index. */
+static void watch_answer(gateway_actor_t *self, pending_t *pending, uint64_t token,
+                         slice_t outcome) {
+    if (pending->kind == PENDING_STALE &&
+        (rpc_outcome_code(outcome) != RPC_OK || pending->from > self->revision + 1)) {
+        pendings_turn_into(self->pendings, pending, PENDING_READ);
+        gateway_read(self, token);
+    } else {
+        gateway_watch_answer(self, token, outcome);
+    }
+}
+
 static void answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
     pending_t *pending = pendings_find(self->pendings, token);
     if (pending && outcome.size && pending->kind != PENDING_WRITE &&
@@ -71,7 +84,7 @@ static void answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
     else if (pending->kind == PENDING_WRITE)
         deletion_answer(pending, outcome);
     else if (method_watches(pending->method))
-        gateway_watch_answer(self, token, outcome);
+        watch_answer(self, pending, token, outcome);
     else if (pending->txn_read || method_kind(pending->method) == METHOD_KIND_READ)
         gateway_answer(self, token, outcome);
     else if (!gateway_permission_answer(self, token, outcome))

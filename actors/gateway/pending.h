@@ -85,6 +85,7 @@ typedef struct pending {
     uint32_t generation;
     uint32_t msgid;
     method_t method;
+    uint64_t from; /* watches: the start revision; 0: none */
     envelope_t *envelope;
     account_t *account;
     share_t *share;         /* that it counts against: the account's when it was opened */

@@ -420,7 +420,8 @@ static void unsubscribe_turn(gateway_actor_t *self) {
     if (!self->watch.subscribed || watches_count(self->watch.table) ||
         self->now_ms < self->watch.unsubscribe_ms)
         return;
-    if (pendings_count_kind(self->pendings, PENDING_READ)) { /* one of them may be a watch */
+    if (pendings_count_kind(self->pendings, PENDING_READ) || /* one of them may be a watch */
+        pendings_count_kind(self->pendings, PENDING_STALE)) {
         self->watch.unsubscribe_ms = self->now_ms + GATEWAY_LINGER_MS;
         return;
     }

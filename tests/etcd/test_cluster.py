@@ -4,9 +4,10 @@ import signal
 import time
 from typing import Any
 
-from etcd_harness import EtcdTestCase
+from etcd_harness import EtcdTestCase, login
 from grpc_client import HAS_LEADER, GrpcClient, error_of, prefix
 from harness import pid_signal, wait_until
+from user_client import DENIED, UserClient, cancel_reason
 
 NO_LEADER = "UNAVAILABLE etcdserver: no leader"
 GIVE_UP_S = 7
@@ -63,6 +64,29 @@ class Cluster(EtcdTestCase):
         self.assertEqual([(event.kv.value, event.kv.version)
                           for response in stream.until_progress() for event in response.events],
                          [(b"1", 1), (b"2", 2)])
+
+    def test_the_rights_of_resumed_watches_on_a_node_that_is_behind(self) -> None:
+        cluster = self.etcd_cluster(3, key=True)
+        users = cluster.user_add("revoked", read=["app"]), cluster.user_add("granted")
+        leader, node = cluster.leader(), cluster.followers()[0]
+        revoked, granted = (UserClient(self, node, login(node, user)) for user in users)
+        start = node.call("put", "app/k", "before")["index"]
+        raft = node.kill("raft", signal.SIGSTOP)
+        leader.call("user_revoke", "revoked", read=["app"])
+        leader.call("user_grant", "granted", read=["app"])
+        leader.call("put", "app/k", "after")
+
+        new, ahead, past, current = granted.stream(), *(revoked.stream() for _ in range(3))
+        new.send(create_request={"key": b"app/k", "start_revision": start})
+        ahead.send(create_request={"key": b"app/k", "start_revision": start + 2})
+        self.assertFalse(past.create(key=b"app/k", start_revision=start).canceled)
+        self.assertFalse(current.create(key=b"app/k", start_revision=start + 1).canceled)
+        self.assertEqual([event.kv.value for event in past.events(1)], [b"before"])
+        pid_signal(raft, signal.SIGCONT)
+        for stream in ahead, past, current:
+            self.assertEqual(stream.next().cancel_reason, cancel_reason(DENIED))
+        self.assertFalse(new.next().canceled)
+        self.assertEqual([event.kv.value for event in new.events(2)], [b"before", b"after"])
 
     def test_a_node_without_a_quorum(self) -> None:
         nodes: list[Any] = self.etcd_cluster(3).nodes

@@ -100,11 +100,21 @@ static void lease_judge(history_t *self, const operation_t *operation) {
         attached_judge(self, operation);
 }
 
+/* Whether the node's own state may decide. Besides stale reads, it may accept a watch on the proxy
+ * socket that does not start beyond its next revision. It may never refuse one. */
+static bool may_be_stale(const operation_t *operation) {
+    const request_t *request = &operation->request;
+    const reply_t *reply = &operation->reply;
+    bool resumed = method_watches(request->method) && request->from && request->sender.name_size;
+    return request->stale ||
+           (resumed && reply->code == RPC_OK && request->from <= reply->revision + 1);
+}
+
 /* A read at a revision, or a watch from one, that was served. */
 static void floor_judge(history_t *self, const operation_t *operation, uint64_t revision) {
     rpc_code_t code = operation->reply.code;
     bool served = code == RPC_OK || code == RPC_KEY_NOT_FOUND;
-    if (served && revision && revision < operation->floor_compacted && !operation->request.stale)
+    if (served && revision && revision < operation->floor_compacted && !may_be_stale(operation))
         history_violated(self, "compacted", operation, "revision %llu is served, below %llu",
                          U(revision), U(operation->floor_compacted));
 }
@@ -191,7 +201,7 @@ static bool rights_judge(history_t *self, const operation_t *operation) {
         return true; /* that depends on the keys that the lease had at an unknown revision */
     if (reply->code == RPC_INVALID_ARGUMENT && request->with_previous)
         return true; /* a watch on a node that does not keep previous pairs */
-    uint64_t floor = local || request->stale ? 0 : operation->floor_index;
+    uint64_t floor = local || may_be_stale(operation) ? 0 : operation->floor_index;
     if (!replay_ever(self->replay, request, !denied, floor, local ? 0 : reply->revision))
         history_violated(self, "rights", operation, "%s, which is right at no entry from %llu on",
                          denied ? "denied" : "served", U(floor));

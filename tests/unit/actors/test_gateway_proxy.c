@@ -316,6 +316,64 @@ static void a_read_that_expires_is_busy_if_others_of_its_kind_waited_too(void **
     assert_false(last_error_says_busy(*state));
 }
 
+#define RESUME "[0, 1, \"watch\", [\"k\", {\"from\": 10}]]"
+#define RESUMED "nil {\"next\": 10, \"view\": 0}"
+
+static void only_what_continues_needs_no_read_index(void **state) {
+    static const struct {
+        const char *request;
+        uint64_t connection, leader;
+        bool indexed;
+    } rows[] = {
+        {RESUME, CONNECTION_PROXY, GATEWAY_NODE, false},
+        {RESUME, CONNECTION_PROXY, 0, false},
+        {RESUME, CONNECTION_LOCAL, GATEWAY_NODE, true},
+        {"[0, 1, \"watch\", [\"k\"]]", CONNECTION_PROXY, GATEWAY_NODE, true},
+        {"[0, 1, \"snapshot\", [0, 0]]", CONNECTION_LOCAL, GATEWAY_NODE, true},
+        {"[0, 1, \"snapshot\", [5, 1]]", CONNECTION_LOCAL, GATEWAY_NODE, false},
+    };
+    fixture_t *fixture = *state;
+    cluster_becomes(fixture, LEVEL_BOUNDS, false);
+    fixture->gateway->revision = 9;
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        fixture->gateway->raft.leader = rows[i].leader;
+        sends_on(fixture, rows[i].connection, ANYBODY, rows[i].request);
+        const message_t *query = posted(fixture, MESSAGE_QUERY);
+        assert_int_equal(query->batch.read_id != 0, rows[i].indexed);
+        answer_comes(fixture, query_token(query), "nil {}");
+        assert_int_equal(fixture->answer_count, i + 1);
+    }
+}
+
+static void answered_after_a_read_index(fixture_t *fixture, uint64_t revision,
+                                        const char *outcome) {
+    fixture->gateway->revision = revision;
+    sends(fixture, KEY_OF_A, RESUME);
+    answer_comes(fixture, query_token(posted(fixture, MESSAGE_QUERY)), outcome);
+    no_answer_expected(fixture);
+    const message_t *query = posted(fixture, MESSAGE_QUERY);
+    assert_int_not_equal(query->batch.read_id, 0);
+    answer_comes(fixture, query_token(query), outcome);
+    assert_int_equal(fixture->answer_count, 1);
+}
+
+static void a_watch_is_refused_only_after_a_read_index(void **state) {
+    answered_after_a_read_index(*state, 9, "[\"PERMISSION_DENIED\", \"text\"] nil");
+}
+
+static void a_watch_ahead_of_the_node_takes_a_read_index(void **state) {
+    answered_after_a_read_index(*state, 8, RESUMED);
+}
+
+static void a_watch_that_waits_for_storage_keeps_the_subscription(void **state) {
+    fixture_t *fixture = *state;
+    gateway_watch_begin(fixture->gateway, &(request_t){.method = METHOD_WATCH});
+    fixture->now_ms += GATEWAY_LINGER_MS;
+    sends(fixture, KEY_OF_A, RESUME);
+    turn(fixture);
+    assert_true(fixture->gateway->watch.subscribed);
+}
+
 int main(void) {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, fixture_destroy)
     const struct CMUnitTest tests[] = {
@@ -334,6 +392,10 @@ int main(void) {
         TEST(a_write_without_a_session_gets_all_the_time_of_its_block),
         TEST(a_read_that_expires_is_busy_only_if_it_has_waited),
         TEST(a_read_that_expires_is_busy_if_others_of_its_kind_waited_too),
+        TEST(only_what_continues_needs_no_read_index),
+        TEST(a_watch_is_refused_only_after_a_read_index),
+        TEST(a_watch_ahead_of_the_node_takes_a_read_index),
+        TEST(a_watch_that_waits_for_storage_keeps_the_subscription),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
