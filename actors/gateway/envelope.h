@@ -5,6 +5,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "broker/message/proxy.h"
 #include "broker/rpc/rpc.h"
 
 /* The `connection` of all messages on the local socket, and on the proxy socket. For the latter,
@@ -20,6 +21,7 @@ typedef struct envelope {
     method_t method;     /* for the metrics; set by the gateway */
     bool irreplaceable;  /* drax-etcd cannot fetch the response again; set by the gateway */
     sender_t sender;
+    call_info_t caller;
     uint64_t user;    /* the id of the sender's user, or 0; set by the gateway before it sends */
     uint32_t size;    /* of bytes */
     uint32_t id_size; /* of the routing id, which begins at bytes + 2 */

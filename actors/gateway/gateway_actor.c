@@ -187,6 +187,7 @@ static void request_serve(gateway_actor_t *self, envelope_t **envelope, const re
     }
     pending_t *pending = pendings_find(self->pendings, token);
     pending->taken_ms = self->taken_ms;
+    pending->key = slow_log_key(request);
     if (unchecked)
         pendings_uncheck(self->pendings, pending);
     if (method_watches(request->method))

@@ -23,6 +23,7 @@ struct pendings {
     size_t reading;     /* of all accounts */
     zhashx_t *accounts; /* by routing id */
     TAILQ_HEAD(, account) unsent;
+    slow_log_t slow_log;
 };
 
 /* ---- accounts ---- */
@@ -292,6 +293,7 @@ void pendings_close(pendings_t *self, pending_t *pending, envelope_t **envelope,
     pending->account->bytes -= pending->bytes;
     pending->account->requests--;
     payload_unref(&pending->request);
+    payload_unref(&pending->key);
     pending->kind = PENDING_FREE;
     pending->generation = (pending->generation + 1) & 0x7fffffffu;
     self->free[self->free_count++] = (uint32_t) (pending - self->slots);
@@ -379,6 +381,10 @@ void pendings_bound(pendings_t *self, size_t bytes) {
     shares_resize(self->shares, POOL_UNSENT_BYTES, bytes);
 }
 
+slow_log_t *pendings_slow_log(pendings_t *self) {
+    return &self->slow_log;
+}
+
 shares_t *pendings_shares(pendings_t *self) {
     return self->shares;
 }
@@ -392,6 +398,7 @@ void pendings_destroy(pendings_t **self_p) {
             continue;
         free(self->slots[i].envelope);
         payload_unref(&self->slots[i].request);
+        payload_unref(&self->slots[i].key);
     }
     account_t *account = self->accounts ? zhashx_first(self->accounts) : NULL;
     zlistx_t *all = account ? zlistx_new() : NULL;

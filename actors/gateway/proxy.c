@@ -31,6 +31,7 @@ bool gateway_proxy_take(gateway_actor_t *self, envelope_t *envelope, slice_t *pa
         return false;
     }
     envelope->id_size = envelope->size - 2;
+    envelope->caller = proxy_caller_take(payload);
     sender_t sender = sender_take(payload);
     /* Without authentication there are no users, whatever a client's certificate says. */
     bool ignored = sender.kind == SENDER_USER && !gateway_requires_logins(self);

@@ -241,6 +241,15 @@ static int sender_read(clients_t *self, sender_t *out, uint64_t *connection) {
     return 0;
 }
 
+/* Only the clients of the TCP port have an address. */
+static call_info_t caller_read(const clients_t *self) {
+    call_info_t caller = {0};
+    const char *address = self->connection ? NULL : zmq_msg_gets(&self->frame, "Peer-Address");
+    if (address)
+        strncpy(caller.address, address, sizeof caller.address - 1);
+    return caller;
+}
+
 /* Is it still the connection that asked? A node's pair may have been dropped meanwhile, too. */
 static bool asker_there(clients_t *self, const envelope_t *envelope) {
     const sender_t *sender = &envelope->sender;
@@ -269,6 +278,7 @@ int clients_receive(clients_t *self, envelope_t **envelope, slice_t *payload) {
         return DRAX_ENOMEM;
     (*envelope)->connection = connection;
     (*envelope)->sender = sender;
+    (*envelope)->caller = caller_read(self);
     (*envelope)->user = 0;
     (*envelope)->size = size;
     (*envelope)->id_size = id_size;

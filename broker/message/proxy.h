@@ -1,8 +1,9 @@
 /* proxy.h: the messages on the proxy socket, between drax-etcd and the gateway.
  *
- *   request  = origin-frame, [sender] message     sender: see sender.h
- *   response = origin-frame, message              also a notification
- *   window   = 0xc1 0 limit:u64                   big-endian; it has no origin
+ *   request  = origin-frame, [caller] [sender] message    sender: see sender.h
+ *   response = origin-frame, message                      also a notification
+ *   window   = 0xc1 0 limit:u64                           big-endian; it has no origin
+ *   caller   = 0xc1 0xff call_info_t                      as it is in memory
  *
  * A message is one of the native protocol. The origin has 8 bytes, and names the etcd connection
  * that the request comes from. The gateway treats each origin like a connection of its own, but
@@ -28,11 +29,38 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "broker/pack/payload.h"
+#include "broker/pack/pack.h"
 
 #define PROXY_SMALL_BYTES 4096u
 #define PROXY_QUEUE_MESSAGES 1024 /* that ZeroMQ queues on each side */
 #define PROXY_WINDOW_MESSAGE_BYTES 10u
+#define PROXY_CALLER_MARK "\xc1\xff"
+
+/* The client behind a request, for the log of slow requests. */
+typedef struct call_info {
+    uint64_t began_ms; /* of its call, on the monotonic clock; 0: when the request arrives */
+    char address[48];  /* padded with zeros; empty if there is none */
+} call_info_t;
+
+/* Appends nothing if the caller has no address. */
+static inline void proxy_caller_write(buffer_t *out, const call_info_t *caller) {
+    if (!caller->address[0])
+        return;
+    buffer_append(out, PROXY_CALLER_MARK, strlen(PROXY_CALLER_MARK));
+    buffer_append(out, caller, sizeof *caller);
+}
+
+/* Removes the caller from the start of `message`. Returns all zeros if there is none. */
+static inline call_info_t proxy_caller_take(slice_t *message) {
+    call_info_t caller = {0};
+    size_t mark = strlen(PROXY_CALLER_MARK), size = mark + sizeof caller;
+    if (message->size < size || memcmp(message->data, PROXY_CALLER_MARK, mark) != 0)
+        return caller;
+    memcpy(&caller, message->data + mark, sizeof caller);
+    caller.address[sizeof caller.address - 1] = '\0';
+    *message = (slice_t){message->data + size, message->size - size};
+    return caller;
+}
 
 /* Small responses are not counted, so they never wait for large ones of other origins. */
 static inline size_t proxy_counted(size_t size) {

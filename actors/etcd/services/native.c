@@ -323,6 +323,7 @@ static bool slot_take(native_t *self, native_request_t *request) {
 /* Begins a message in the scratch buffer. */
 static buffer_t *head_begin(native_t *self, const requester_t *requester) {
     buffer_reset(&self->head);
+    proxy_caller_write(&self->head, &requester->caller);
     sender_write(&self->head, &requester->sender);
     return &self->head;
 }

@@ -22,6 +22,7 @@
 #include "actors/etcd/services/encode.h"
 #include "actors/etcd/services/fields.h"
 #include "actors/etcd/services/timeout.h"
+#include "broker/message/proxy.h"
 #include "broker/message/sender.h"
 
 #define NATIVE_GIVE_UP_MS 7000u /* as long as etcd waits, with its default settings */
@@ -53,6 +54,7 @@ typedef void native_answered_fn(void *hint, const native_answer_t *answer);
 /* On whose behalf a request is sent. It must not change or move until the request is idle. */
 typedef struct requester {
     sender_t sender;
+    call_info_t caller;
     uint64_t origin; /* the etcd connection; 0: drax-etcd itself */
     native_needs_t needs;
 } requester_t;

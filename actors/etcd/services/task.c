@@ -5,6 +5,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+/* These calls can be slow although each of their pages or attempts is quick. Others may wait by
+ * design, so only their native requests are timed. */
+static bool is_timed_as_a_whole(etcd_method_t method) {
+    return method == ETCD_METHOD_RANGE || method == ETCD_METHOD_PUT || method == ETCD_METHOD_TXN ||
+           method == ETCD_METHOD_DELETE_RANGE;
+}
+
 task_t *task_new(context_t *context, const service_t *service, call_t *call, const login_t *login) {
     assert(service->size >= sizeof(task_t) && !call->data);
     if (!call_set_owner(call, logins_owner(&context->logins, login, call))) {
@@ -23,6 +30,9 @@ task_t *task_new(context_t *context, const service_t *service, call_t *call, con
     self->requester = (requester_t){.sender = login->sender,
                                     .origin = call->connection,
                                     .needs = login->open ? NEEDS_CLUSTER : NEEDS_REVISION};
+    memcpy(self->requester.caller.address, call->peer, sizeof call->peer);
+    if (is_timed_as_a_whole(call->method))
+        self->requester.caller.began_ms = context->timeouts.now_ms;
     self->denial = login->denial;
     LIST_INSERT_HEAD(&context->tasks, self, link);
     call->data = self;

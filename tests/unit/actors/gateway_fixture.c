@@ -32,7 +32,7 @@ static void log_count(void *hint, log_level_t level, const char *actor, const ch
     fixture_t *f = hint;
     (void) level;
     (void) actor;
-    (void) text;
+    snprintf(f->log_line, sizeof f->log_line, "%s", text);
     f->log_lines++;
 }
 

@@ -23,6 +23,7 @@ typedef struct fixture {
     gateway_actor_t *gateway;
     log_t log;
     unsigned log_lines;
+    char log_line[1024]; /* the last one */
     uint64_t now_ms;
     char refusing; /* this client takes no answers */
     int refusing_code;

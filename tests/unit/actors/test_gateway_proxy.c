@@ -374,6 +374,42 @@ static void a_watch_that_waits_for_storage_keeps_the_subscription(void **state) 
     assert_true(fixture->gateway->watch.subscribed);
 }
 
+/* Storage answers the read at once, but the etcd call to which it belongs is `age_ms` old. */
+static void read_of_a_call(fixture_t *fixture, uint64_t age_ms, const char *request) {
+    buffer_t bytes = {0};
+    proxy_caller_write(&bytes, &(call_info_t){fixture->now_ms - age_ms, "192.0.2.1"});
+    sender_write(&bytes, &KEY_OF_A);
+    text_msgpack(&bytes, request);
+    bytes_send(fixture, CONNECTION_PROXY, (slice_t){bytes.data, bytes.size});
+    buffer_free(&bytes);
+    answer_comes(fixture, query_token(posted(fixture, MESSAGE_QUERY)), "nil {}");
+}
+
+static void slow_requests_are_logged_at_a_limited_rate(void **state) {
+    static const char get[] = "[0, 1, \"get\", [\"k\"]]";
+    fixture_t *fixture = *state;
+    read_of_a_call(fixture, SLOW_REQUEST_MS - 1, get);
+    assert_int_equal(fixture->log_lines, 0);
+    for (int i = 0; i < 3; i++)
+        read_of_a_call(fixture, SLOW_REQUEST_MS, get);
+    assert_int_equal(fixture->log_lines, 1);
+    fixture->now_ms += SLOW_LOG_INTERVAL_MS;
+    read_of_a_call(fixture, 700, "[0, 1, \"user_get\", [\"secret\"]]");
+    assert_string_equal(fixture->log_line, "slow request: method=user_get api=etcd took_ms=700 "
+                                           "result=OK user=a address=192.0.2.1 unlogged=2 key=");
+}
+
+static void watches_locks_and_the_proxy_itself_are_not_slow(void **state) {
+    fixture_t *fixture = *state;
+    read_of_a_call(fixture, SLOW_REQUEST_MS, "[0, 1, \"watch\", [\"k\"]]");
+    sends(fixture, KEY_OF_A, PUT);
+    sends_on(fixture, CONNECTION_LOCAL, ANYBODY, "[0, 1, \"lock\", [\"k\"]]");
+    turn(fixture);
+    turn_at(fixture, fixture->now_ms + LIMIT_REQUEST_TIMEOUT_MS);
+    assert_int_equal(fixture->answer_count, 3);
+    assert_string_equal(fixture->log_line, "");
+}
+
 int main(void) {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, fixture_destroy)
     const struct CMUnitTest tests[] = {
@@ -396,6 +432,8 @@ int main(void) {
         TEST(a_watch_is_refused_only_after_a_read_index),
         TEST(a_watch_ahead_of_the_node_takes_a_read_index),
         TEST(a_watch_that_waits_for_storage_keeps_the_subscription),
+        TEST(slow_requests_are_logged_at_a_limited_rate),
+        TEST(watches_locks_and_the_proxy_itself_are_not_slow),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

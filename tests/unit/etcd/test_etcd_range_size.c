@@ -91,6 +91,7 @@ static void gateway_serve(fixture_t *self) {
     memcpy(&origin, bytes, sizeof origin);
     slice_t message = {bytes, (size_t) zmq_recv(self->gateway, bytes, sizeof bytes, 0)};
     assert_in_range(message.size, 1, sizeof bytes);
+    (void) proxy_caller_take(&message);
     (void) sender_take(&message);
     request_t request;
     rpc_error_t error;
