@@ -97,17 +97,12 @@ class Passwords(EtcdTestCase):
             self.assertNotIn(secret[:16], "\n".join(self.server.log))
 
     def test_a_flood_of_failures_locks_nobody_out(self) -> None:
-        flooder = UserClient(self, self.server)
-        errors: set[str] = set()
-
-        def flood_is_refused() -> bool:
-            attempts = [flooder.start("Authenticate", name="app", password="") for _ in range(50)]
-            login(self.server, self.user)
-            errors.update(error_of(attempt.result) for attempt in attempts)
-            return len(errors) > 1
-        wait_until(flood_is_refused, TIMEOUT_S, "the refusal of a flood")
-        self.assertEqual(errors,
-                         {WRONG_PASSWORD, "RESOURCE_EXHAUSTED etcdserver: too many requests"})
+        proxy = UserClient(self, self.server)  # all its clients share one connection
+        attempts = [proxy.start("Authenticate", name="app", password="") for _ in range(50)]
+        wait_until(lambda: any(attempt.done() for attempt in attempts), TIMEOUT_S, "a refusal")
+        self.assertTrue(proxy.call("Authenticate", name="app", password=self.user.password).token)
+        login(self.server, self.user)
+        self.assertEqual({error_of(attempt.result) for attempt in attempts}, {WRONG_PASSWORD})
 
 
 class Tokens(EtcdTestCase):

@@ -14,7 +14,6 @@ from harness import CLI, cli_run
 from user_client import DENIED, INVALID_TOKEN, WRONG_PASSWORD, UserClient
 
 HASH_OF_SECRET = "$2a$04$snzGSamnmZpKO9dcUJI.6ei1CY5F4Og6sLetLxHcxQDzw9g2r4wim"  # etcd's, of sécret
-TOO_MANY = "RESOURCE_EXHAUSTED etcdserver: too many requests"
 
 
 class RolesTestCase(EtcdTestCase):
@@ -84,7 +83,7 @@ class Passwords(RolesTestCase):
         self.logged_in("none", "sécret")
 
     def test_guesses_neither_stop_the_port_nor_lock_others_out(self) -> None:
-        self.admin.call("UserAdd", name="app", password="right")
+        self.admin.call("UserAdd", name="app", hashedPassword=b64(HASH_OF_SECRET))
         self.server.call("user_add", "slow", password_hash=HASH_OF_SECRET.replace("$04$", "$15$"))
         flooder = UserClient(self, self.server)
         slow = flooder.start("Authenticate", name="slow", password="guess")
@@ -92,9 +91,10 @@ class Passwords(RolesTestCase):
         for _ in range(5):
             self.admin.put(b"k")
         self.assertFalse(slow.done())
-        self.logged_in("app", "right")
+        self.logged_in("app", "sécret")
+        self.assertTrue(flooder.call("Authenticate", name="app", password="sécret").token)
         errors = [error_of(guess.result) for guess in guesses]
-        self.assertEqual(set(errors), {WRONG_PASSWORD, TOO_MANY})
+        self.assertEqual(set(errors), {WRONG_PASSWORD})
 
 
 class Roles(RolesTestCase):

@@ -46,22 +46,16 @@ static int fixture_close(void **state) {
 static void a_client_that_waits_gets_two_attempts_a_second(void **state) {
     logins_t *logins = &((fixture_t *) *state)->logins;
     uint64_t now_ms = 0;
-    for (unsigned i = 0; i < 105; i++) {
-        assert_false(logins_blocked(logins, &attacker, now_ms));
+    for (unsigned i = 0; i < 105; i++)
         now_ms += logins_penalty_ms(logins, &attacker, now_ms);
-    }
     assert_int_equal(now_ms, 50000);
     assert_int_equal(logins_penalty_ms(logins, &attacker, now_ms + 2500), 0);
 }
 
-static void a_flood_blocks_only_its_own_connection(void **state) {
+static void a_flood_delays_only_its_own_address(void **state) {
     logins_t *logins = &((fixture_t *) *state)->logins;
     for (unsigned i = 0; i < 1000; i++)
         assert_in_range(logins_penalty_ms(logins, &attacker, 0), 0, 2000);
-    assert_true(logins_blocked(logins, &attacker, 1999));
-    assert_false(logins_blocked(logins, &attacker, 2000));
-    assert_false(logins_blocked(logins, &neighbour, 0));
-    assert_false(logins_blocked(logins, &(call_t){.connection = 1 + THROTTLE_SLOTS}, 0));
     assert_int_equal(logins_penalty_ms(logins, &neighbour, 0), 2000);
     assert_int_equal(logins_penalty_ms(logins, &other_address, 0), 0);
 }
@@ -91,7 +85,7 @@ static void many_addresses_do_not_flood_the_log(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(a_client_that_waits_gets_two_attempts_a_second),
-        TEST(a_flood_blocks_only_its_own_connection),
+        TEST(a_flood_delays_only_its_own_address),
         TEST(a_flood_does_not_hide_other_failures_in_the_log),
         TEST(many_addresses_do_not_flood_the_log),
     };

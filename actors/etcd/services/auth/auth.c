@@ -30,8 +30,6 @@ static void login_attempt_fail(task_t *task, const char *reason) {
     uint64_t now_ms = context->timeouts.now_ms;
     uint64_t penalty_ms = logins_penalty_ms(&context->logins, task->call, now_ms);
     logins_log_failure(&context->logins, task->call, reason, request_of(task)->name, now_ms);
-    if (logins_blocked(&context->logins, task->call, now_ms))
-        hasher_refuse(context->hasher, task->call->connection);
     if (penalty_ms)
         timeout_start(&((login_attempt_t *) task)->penalty, &context->timeouts, penalty_ms,
                       penalty_ended, task);
@@ -118,11 +116,8 @@ static void holder_found(void *hint, const native_answer_t *answer) {
 }
 
 static void password_check(task_t *task) {
-    context_t *context = task->context;
     curve_key_t *key = &((login_attempt_t *) task)->key;
-    if (logins_blocked(&context->logins, task->call, context->timeouts.now_ms)) {
-        attempt_refuse(task);
-    } else if (!password_key(key, slice_of_text(request_of(task)->password))) {
+    if (!password_key(key, slice_of_text(request_of(task)->password))) {
         chosen_check(task);
     } else {
         task->requester.sender = (sender_t){.kind = SENDER_USER, .key = *key};

@@ -180,16 +180,6 @@ void hasher_cancel(hasher_t *self, hashing_t **job) {
     *job = NULL;
 }
 
-void hasher_refuse(hasher_t *self, uint64_t connection) {
-    pthread_mutex_lock(&self->lock);
-    for (hashing_t *job = TAILQ_FIRST(&self->queue), *next; job; job = next) {
-        next = TAILQ_NEXT(job, link);
-        if (job->connection == connection)
-            job_refuse(self, job);
-    }
-    pthread_mutex_unlock(&self->lock);
-}
-
 int hasher_fd(const hasher_t *self) {
     return self->fd;
 }

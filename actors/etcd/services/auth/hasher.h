@@ -45,8 +45,6 @@ void hasher_destroy(hasher_t **self);
 bool hasher_add(hasher_t *self, const hashing_spec_t *spec, hashing_t **job);
 /* The callback of `*job`, which may be NULL, will not be called. */
 void hasher_cancel(hasher_t *self, hashing_t **job);
-/* Refuses the jobs of this connection that have not begun. */
-void hasher_refuse(hasher_t *self, uint64_t connection);
 
 /* A descriptor that is readable while hasher_report has work. */
 int hasher_fd(const hasher_t *self);

@@ -5,8 +5,6 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
-#include "broker/base/minmax.h"
-
 #define FAILURES_BURST 5u
 #define FAILURES_INTERVAL_MS 500u
 #define PENALTY_MAX_MS 2000u /* less than the time for which clients wait */
@@ -34,7 +32,6 @@ bool logins_open(logins_t *self, const settings_t *settings, const log_t *log,
     self->address_failures = (throttle_t){.burst = FAILURES_BURST,
                                           .interval_ms = FAILURES_INTERVAL_MS,
                                           .max_wait_ms = PENALTY_MAX_MS};
-    self->connection_failures = self->address_failures;
     self->address_lines =
         (throttle_t){.burst = ADDRESS_LINES_BURST, .interval_ms = ADDRESS_LINES_INTERVAL_MS};
     self->all_lines = (throttle_t){.burst = ALL_LINES_BURST, .interval_ms = ALL_LINES_INTERVAL_MS};
@@ -72,14 +69,7 @@ void logins_log_failure(logins_t *self, const call_t *call, const char *reason, 
 }
 
 uint64_t logins_penalty_ms(logins_t *self, const call_t *call, uint64_t now_ms) {
-    uint64_t connection_ms = throttle_count(&self->connection_failures, call->connection, now_ms);
-    uint64_t address_ms =
-        throttle_count(&self->address_failures, logins_address(self, call), now_ms);
-    return MAX_OF(address_ms, connection_ms);
-}
-
-bool logins_blocked(const logins_t *self, const call_t *call, uint64_t now_ms) {
-    return throttle_wait_ms(&self->connection_failures, call->connection, now_ms) > 0;
+    return throttle_count(&self->address_failures, logins_address(self, call), now_ms);
 }
 
 /* ---- tokens and certificates ---- */

@@ -5,9 +5,9 @@
  * nothing about a user is cached here. The gateway also refuses requests without a login, so it is
  * harmless that drax-etcd learns of `key on` a moment late.
  *
- * The limits on failed logins protect the node and its log. They never refuse a correct password
- * from another connection, even one from the same address, so nobody can lock a user out. As in
- * etcd, it is the cost of bcrypt that slows down the guessing of a chosen password.
+ * The limits on failed logins protect the node and its log. They delay only the responses to wrong
+ * passwords, because behind a proxy, all clients have the same address and the same connection. As
+ * in etcd, it is the cost of bcrypt that slows down the guessing of a chosen password.
  */
 #ifndef DRAX_ACTORS_ETCD_LOGIN_H
 #define DRAX_ACTORS_ETCD_LOGIN_H
@@ -49,7 +49,7 @@ typedef struct logins {
     bool (*share)(void *hint, const token_t *token, int64_t lease);
     void *hint;
     uint64_t seed; /* of the hashes of addresses */
-    throttle_t address_failures, connection_failures, address_lines, all_lines;
+    throttle_t address_failures, address_lines, all_lines;
     uint64_t unlogged; /* failures since the last line in the log */
 } logins_t;
 
@@ -83,7 +83,5 @@ void logins_log_failure(logins_t *self, const call_t *call, const char *reason, 
                         uint64_t now_ms);
 /* Takes note of a wrong password, and returns how long its response must wait. */
 uint64_t logins_penalty_ms(logins_t *self, const call_t *call, uint64_t now_ms);
-/* Whether the call's connection has sent so many wrong passwords that no more are checked. */
-bool logins_blocked(const logins_t *self, const call_t *call, uint64_t now_ms);
 
 #endif

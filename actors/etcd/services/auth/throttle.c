@@ -13,7 +13,7 @@ static uint64_t busy_ms(const throttle_t *self, uint64_t subject, uint64_t now_m
                                                                     : 0;
 }
 
-uint64_t throttle_wait_ms(const throttle_t *self, uint64_t subject, uint64_t now_ms) {
+static uint64_t wait_ms(const throttle_t *self, uint64_t subject, uint64_t now_ms) {
     uint64_t busy = busy_ms(self, subject, now_ms);
     return busy > burst_ms(self) ? busy - burst_ms(self) : 0;
 }
@@ -23,7 +23,7 @@ uint64_t throttle_count(throttle_t *self, uint64_t subject, uint64_t now_ms) {
     uint64_t most = burst_ms(self) + self->max_wait_ms;
     self->slots[subject % THROTTLE_SLOTS] =
         (struct throttle_slot){subject, now_ms + MIN_OF(busy, most)};
-    return throttle_wait_ms(self, subject, now_ms);
+    return wait_ms(self, subject, now_ms);
 }
 
 bool throttle_allow(throttle_t *self, uint64_t subject, uint64_t now_ms) {

@@ -26,7 +26,5 @@ typedef struct throttle {
 uint64_t throttle_count(throttle_t *self, uint64_t subject, uint64_t now_ms);
 /* Counts an event only if it need not wait, and returns whether it did. */
 bool throttle_allow(throttle_t *self, uint64_t subject, uint64_t now_ms);
-/* How long the last event that was counted must still wait. */
-uint64_t throttle_wait_ms(const throttle_t *self, uint64_t subject, uint64_t now_ms);
 
 #endif
