@@ -96,7 +96,8 @@ bool helper_process_open(helper_process_t *self, int argc, char **argv, int *exi
     stats_open(self);
     self->notify = notify_open();
     self->watchdog = watchdog_asked();
-    self->memory_bytes = memory_etcd_share(memory_group_limit(""));
+    self->node_bytes = memory_group_limit("");
+    self->memory_bytes = memory_etcd_share(self->node_bytes);
     self->memory = memory_allow(self->memory_bytes, &self->log);
     return true;
 }
@@ -116,11 +117,13 @@ void helper_process_turn(helper_process_t *self, uint64_t now_ms) {
     self->turn_ms = now_ms;
     notify_turn(&self->notify);
     watchdog_turn(&self->watchdog, &self->notify, now_ms);
+    if (now_ms >= memory_deadline(&self->memory))
+        self->memory.borrowed = memory_etcd_loan(self->node_bytes, self->node_stats);
     memory_turn(&self->memory, now_ms);
     metric_set(&metrics->turn_ms, now_ms);
     metric_set(&metrics->memory_bytes, self->memory.present);
     metric_set(&metrics->resident_bytes, self->memory.resident);
-    metric_set(&metrics->memory_most_bytes, self->memory.most);
+    metric_set(&metrics->memory_most_bytes, self->memory.most + self->memory.borrowed);
 }
 
 uint64_t helper_process_deadline(const helper_process_t *self) {

@@ -28,6 +28,10 @@
 #define LEAST_REQUESTS 32u
 /* drax-etcd gets about as much as the gateway, because both buffer requests and responses. */
 #define ETCD_SIXTEENTHS 3u
+/* Its connections may take a quarter of the node's memory on top of that. The maximum is enough for
+ * about as many clients as the gateway has watches for one user. */
+#define ETCD_CONNECTION_PARTS 4u
+#define ETCD_CONNECTIONS_MAX_BYTES ((uint64_t) 2 << 30)
 
 /* ---- current usage ---- */
 
@@ -93,6 +97,12 @@ uint64_t memory_etcd_share(uint64_t node_bytes) {
     return MIN_OF(share, LIMIT_ACTOR_BYTES);
 }
 
+uint64_t memory_etcd_connections(uint64_t node_bytes) {
+    uint64_t machine_bytes = (uint64_t) sysconf(_SC_PHYS_PAGES) * (uint64_t) sysconf(_SC_PAGESIZE);
+    uint64_t bytes = MIN_OF(node_bytes, machine_bytes) / ETCD_CONNECTION_PARTS;
+    return MIN_OF(bytes, ETCD_CONNECTIONS_MAX_BYTES);
+}
+
 uint64_t memory_for_actors(uint64_t node_bytes, bool etcd) {
     return node_bytes - (etcd ? memory_etcd_share(node_bytes) : 0);
 }
@@ -109,18 +119,33 @@ uint64_t memory_share(actor_t actor, uint64_t node_bytes) {
     return MIN_OF(share, most);
 }
 
+/* Lend only three quarters, because the metrics of other processes are up to a second old. */
+static uint64_t lendable(uint64_t shares, uint64_t used) {
+    return shares > used ? (shares - used) / 4 * 3 : 0;
+}
+
 uint64_t memory_loan(actor_t borrower, uint64_t node_bytes, const stats_t *stats) {
-    uint64_t shares = 0, used = 0;
+    uint64_t etcd_share = node_bytes / (16 - ETCD_SIXTEENTHS) * ETCD_SIXTEENTHS;
+    uint64_t etcd_used = metric_get(&stats->etcd.process.memory_bytes);
+    uint64_t shares = 0, used = etcd_used > etcd_share ? etcd_used - etcd_share : 0;
     for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_GATEWAY; actor++) {
         if (actor == borrower)
             continue;
         shares += memory_share(actor, node_bytes);
         used += metric_get(&stats->actors[actor].memory_bytes);
     }
-    /* Lend only three quarters, because the other actors' metrics are up to a second old. */
-    uint64_t unused = shares > used ? (shares - used) / 4 * 3 : 0;
     uint64_t most = memory_share(borrower, UINT64_MAX) - memory_share(borrower, node_bytes);
-    return MIN_OF(unused, most);
+    return MIN_OF(lendable(shares, used), most);
+}
+
+uint64_t memory_etcd_loan(uint64_t node_bytes, const stats_t *stats) {
+    uint64_t used = 0;
+    /* Actors that are threads all report their process, and only one reports it as resident. */
+    for (actor_t actor = ACTOR_STORAGE; stats && actor <= ACTOR_GATEWAY; actor++)
+        if (metric_get(&stats->actors[actor].resident_bytes))
+            used += metric_get(&stats->actors[actor].memory_bytes);
+    uint64_t unused = lendable(memory_for_actors(node_bytes, true), used);
+    return MIN_OF(unused, memory_etcd_connections(node_bytes));
 }
 
 uint64_t memory_least(uint64_t max_request_bytes) {

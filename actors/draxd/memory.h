@@ -36,7 +36,11 @@ uint64_t memory_deadline(const memory_t *self);
 
 /* drax-etcd's share of its node's memory limit. */
 uint64_t memory_etcd_share(uint64_t node_bytes);
-/* What is left of that limit for the three actors, to be passed as `node_bytes` below. */
+/* What drax-etcd's connections may take beyond that share. It also follows the machine's memory. */
+uint64_t memory_etcd_connections(uint64_t node_bytes);
+/* How much of that the actors can spare now, according to `stats`, which may be NULL. */
+uint64_t memory_etcd_loan(uint64_t node_bytes, const stats_t *stats);
+/* What is left of the node's limit for the three actors, to be passed as `node_bytes` below. */
 uint64_t memory_for_actors(uint64_t node_bytes, bool etcd);
 /* An actor's share of its node's memory limit. */
 uint64_t memory_share(actor_t actor, uint64_t node_bytes);

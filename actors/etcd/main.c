@@ -54,6 +54,7 @@ static bool program_open(program_t *self) {
         .node_stats = process->node_stats,
         .certificates = self->certificates,
         .memory_bytes = (size_t) (process->memory_bytes / TRANSPORT_MEMORY_DIVISOR),
+        .connections_bytes = (size_t) memory_etcd_connections(process->node_bytes),
         .max_connections = sockets_max_connections(),
     });
     self->sockets = self->server ? sockets_new(self->server, process->listeners) : NULL;

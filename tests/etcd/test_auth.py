@@ -299,7 +299,7 @@ class KeyOn(EtcdTestCase):
 
 
 class Shares(EtcdTestCase):
-    """With 512 MiB, a node has room for 768 connections and 48 MiB of buffers."""
+    """With 1,024 files and 512 MiB, a node has room for 768 connections and 48 MiB of buffers."""
 
     server: EtcdNode
     greedy: str
@@ -308,7 +308,7 @@ class Shares(EtcdTestCase):
     @classmethod
     def setUpClass(cls) -> None:
         super().setUpClass()
-        cls.server = cls.class_etcd_node(key=True, env={
+        cls.server = cls.class_etcd_node(key=True, prefix=["prlimit", "--nofile=1024"], env={
             "LD_PRELOAD": os.environ["DRAX_MEMORY_LIMIT_SHIM"],
             "TEST_MEMORY_LIMIT_BYTES": str(512 << 20),
             "ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=1:verify_asan_link_order=0"})
@@ -333,19 +333,23 @@ class Shares(EtcdTestCase):
         # The body never ends, so neither does a stream whose watch was denied.
         request = (f"POST /v3/watch HTTP/1.1\r\nAuthorization: {token}\r\n"
                    f"Transfer-Encoding: chunked\r\n\r\n{len(body):x}\r\n{body}\r\n").encode()
-        for count in range(768):
+        for count in range(769):
             client = socket.create_connection((host, int(port)), TIMEOUT_S)
             self.addCleanup(client.close)
             client.sendall(request)
             response = client.recv(4096)
             if not response.startswith(b"HTTP/1.1 200"):
-                self.assertIn(b"429", response)
+                self.assertIn(b"too many connections", response)
                 return count
         self.fail("no watch was refused")
 
     def test_connections(self) -> None:
-        self.assertEqual(self.watches_until_refused(self.greedy), 384)
-        self.assertEqual(self.watches_until_refused("forged"), 192)
+        self.assertEqual(self.watches_until_refused(self.greedy), 768)
+        self.assertEqual(self.watches_until_refused("forged"), 0)
+        for path in "/livez", "/readyz", "/metrics":
+            with contextlib.closing(http_connection(self.server)) as probe:
+                probe.request("GET", path)
+                self.assertEqual(probe.getresponse().status, 200)
         self.another_user_is_served()
 
     def test_memory(self) -> None:

@@ -22,8 +22,9 @@ MIB = 1 << 20
 TIMEOUT_S = 60
 EVICTION_S = 20  # it takes 3 s, and a request that is not finished ends after 30 s anyway
 NODE_BYTES = 512 * MIB  # drax-etcd gets 96 MiB of it, and half of that is for buffers
-MAX_CONNECTIONS = 768
-MAX_CALLS = 3072
+MAX_FILES = 1024
+MAX_CONNECTIONS = MAX_FILES - 256
+MAX_CALLS = 3072 + 2 * MAX_CONNECTIONS
 LARGE = bytes(MIB)
 HTTP2_GREETING = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0"
 
@@ -55,7 +56,7 @@ class Bounds(EtcdTestCase):
             "TEST_MEMORY_LIMIT_BYTES": str(NODE_BYTES),
             "ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=1:verify_asan_link_order=0",
         }
-        cls.served = cls.class_etcd_node(env=env)
+        cls.served = cls.class_etcd_node(env=env, prefix=["prlimit", f"--nofile={MAX_FILES}"])
         cls.pid = cls.served.etcd_pid()
         call(cls.served, "kv/put", key=b64("large"), value=b64(LARGE))
 
@@ -187,9 +188,9 @@ class Bounds(EtcdTestCase):
     def test_too_many_calls(self) -> None:
         path = b"/etcdserverpb.Watch/Watch"
         headers = b"\x83\x04%c%s\x0f\x10\x10application/grpc" % (len(path), path)  # in HPACK
-        streams = b"".join(frame(1, 4, 2 * i + 1, headers) for i in range(MAX_CALLS // 2))
+        streams = b"".join(frame(1, 4, 2 * i + 1, headers) for i in range(MAX_CALLS // 3))
         ping = frame(6, 0, 0, b"all seen")
-        clients = [self.connect(HTTP2_GREETING + streams + ping) for _ in range(2)]
+        clients = [self.connect(HTTP2_GREETING + streams + ping) for _ in range(3)]
         for client in clients:
             received = b""
             while b"all seen" not in received:  # the ping comes back after the streams are open

@@ -142,7 +142,7 @@ class Running(EtcdTestCase):
                 self.assertIn(f"`{line.split()[2].removeprefix('drax_')}`", manual)
         name = 'actor_memory_limit_bytes{actor="etcd"}'
         limit = wait_until(lambda: metrics(node)[name], 30, name)
-        self.assertTrue(384 * MIB < limit < 1024 * MIB, limit)
+        self.assertTrue(640 * MIB < limit < 1024 * MIB, limit)  # 384 MiB and a loan
 
     def test_without_the_flag_only_the_setting_is_reported(self) -> None:
         node = self.node(**with_http())

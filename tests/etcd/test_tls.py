@@ -1,5 +1,6 @@
 """TLS on the etcd port, with real sockets and clients. tests/unit/etcd has the details."""
 
+import json
 import os
 import shutil
 import socket
@@ -25,6 +26,11 @@ from harness import wait_until
 MIB = 1 << 20
 TIMEOUT_S = 60
 HUGE_HELLO = b"\x16\x03\x01\x00\x04\x01\x02\x00\x00"  # claims to have 128 KiB
+LIMITED = {
+    "LD_PRELOAD": os.environ["DRAX_MEMORY_LIMIT_SHIM"],
+    "TEST_MEMORY_LIMIT_BYTES": str(512 * MIB),
+    "ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=1:verify_asan_link_order=0",
+}
 
 
 def logged(node: EtcdNode, text: str) -> str:
@@ -97,12 +103,7 @@ class Tls(EtcdTestCase):
         self.assertEqual([event.kv.value for event in watch.events(2)], [b"1", b"2"])
 
     def test_stalled_handshakes_stay_within_the_memory_limit(self) -> None:
-        env = {
-            "LD_PRELOAD": os.environ["DRAX_MEMORY_LIMIT_SHIM"],
-            "TEST_MEMORY_LIMIT_BYTES": str(512 * MIB),  # drax-etcd gets 96 MiB
-            "ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=1:verify_asan_link_order=0",
-        }
-        node = self.etcd_node(tls=True, env=env)
+        node = self.etcd_node(tls=True, env=LIMITED)
         pid, user = node.etcd_pid(), EtcdUser(node.secrets, "app")
         client = GrpcClient(self, node, user)
         watch = client.stream()
@@ -120,6 +121,25 @@ class Tls(EtcdTestCase):
         wait_until(admitted, TIMEOUT_S, "room for a new client")
         watch.events(2)
         self.assertEqual(node.etcd_pid(), pid, "drax-etcd was restarted")
+
+    def test_one_login_has_400_watching_connections_for_each_128_mib(self) -> None:
+        env = {**LIMITED, "TEST_MEMORY_LIMIT_BYTES": str(128 * MIB)}
+        node = self.etcd_node(key=True, tls=True, env=env)
+        token = login(node, node.user_add("app", write=["app"]))
+        context, host = node.tls_context(None), node.etcd.split(":")[0]
+        body = json.dumps({"create_request": {"key": b64("app/k")}})
+        request = (f"POST /v3/watch HTTP/1.1\r\nAuthorization: {token}\r\n"
+                   f"Content-Length: {len(body)}\r\n\r\n{body}")
+        clients = []
+        for _ in range(400):
+            clients.append(context.wrap_socket(self.connect(node, b""), server_hostname=host))
+            self.addCleanup(clients[-1].close)
+            clients[-1].sendall(request.encode())
+        for client in clients:
+            self.assertIn(b'"created":true', client.recv(4096))
+        call(node, "kv/put", token=token, key=b64("app/k"))
+        for client in clients:
+            self.assertIn(b'"events"', client.recv(4096))
 
     def test_only_drax_etcd_links_tls_and_http(self) -> None:
         for program, linked in ("draxd", False), ("drax-etcd", True):

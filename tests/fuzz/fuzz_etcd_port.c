@@ -103,6 +103,10 @@ static void call_step(call_t **slot, unsigned step, uint8_t number) {
         call_pause(call, number & 1);
     } else if (step == STEP_HOLD) {
         bool (*const declare[])(call_t *, size_t) = {call_hold, call_reserve, call_keep};
+        if (!call_admit(call, number % 4u)) {
+            *slot = NULL;
+            return;
+        }
         (void) call_set_owner(call, number % 4u);
         (void) declare[number % 3u](call, pair.value.len);
     } else {
@@ -279,6 +283,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         .stats = &stats,
         .certificates = tls ? certificates_get() : NULL,
         .memory_bytes = MEMORY_BYTES,
+        .connections_bytes = MEMORY_BYTES,
         .max_connections = CLIENTS - 1,
     });
     assert(self.server);

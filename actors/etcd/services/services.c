@@ -37,6 +37,10 @@ static task_t *task_begin(context_t *context, call_t *call, login_t login) {
         call_fail(call, login.denial->code, "%s", login.denial->text);
         return NULL;
     }
+    /* Probes and logins are served even if the port has no place for their connection. */
+    uint64_t user = login.denial ? 0 : logins_owner(&context->logins, &login, call);
+    if (!login.open && !call_admit(call, user))
+        return NULL;
     if (!login.open && !login.denial)
         node_called(&context->node);
     return task_new(context, service, call, &login);

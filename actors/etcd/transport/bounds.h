@@ -18,13 +18,17 @@
 
 /* ---- connections and calls ---- */
 
-/* Connections may use half of the memory and calls a quarter, at these estimated costs. */
-#define BOUND_CONNECTION_BYTES ((size_t) 32 << 10)
+/* Estimated costs. That of a connection is for HTTP/2 with a full table of headers. */
+#define BOUND_CONNECTION_BYTES ((size_t) 44 << 10)
 #define BOUND_CALL_BYTES ((size_t) 4 << 10)
+/* Calls may use a quarter of the memory, and each possible connection adds room for this many. So
+ * one user, who gets half of the calls, can have a watch on every connection. */
+#define BOUND_CALLS_ADDED 2u
 /* A request or a response that takes only this much is included, so it never waits for memory. */
 #define BOUND_SMALL_BYTES ((size_t) 3 << 10)
 #define BOUND_CALLS_PER_CONNECTION 4096u
-/* Connections and calls beyond their limits that are kept until they have been told so. */
+/* Connections and calls beyond their limits that are kept until they have been told so. Such a
+ * connection may still gain a place (places.c). */
 #define BOUND_SURPLUS_CONNECTIONS 32u
 #define BOUND_SURPLUS_CALLS 256u
 
@@ -40,7 +44,7 @@
 
 /* What a session adds to the estimated cost of its connection, and what its handshake adds to that.
  * While a ClientHello is incomplete, OpenSSL has allocated the size that its header claims. */
-#define BOUND_TLS_BYTES ((size_t) 32 << 10)
+#define BOUND_TLS_BYTES ((size_t) 28 << 10)
 #define BOUND_HANDSHAKE_BYTES ((size_t) 64 << 10)
 #define BOUND_HELLO_BYTES ((size_t) 192 << 10)
 #define BOUND_HANDSHAKE_INPUT_BYTES ((size_t) 32 << 10) /* all that the client sends in it */

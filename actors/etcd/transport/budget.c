@@ -17,8 +17,8 @@ static int user_compare(const budget_user_t *left, const budget_user_t *right) {
 
 RB_GENERATE_INTERNAL(user_tree, budget_user, link, user_compare, static __attribute__((unused)))
 
-void budget_init(budget_t *self, size_t limit) {
-    *self = (budget_t){.limit = limit};
+void budget_init(budget_t *self, size_t limit, size_t calls_bytes) {
+    *self = (budget_t){.limit = limit, .calls_bytes = calls_bytes};
     TAILQ_INIT(&self->line);
 }
 
@@ -31,7 +31,7 @@ size_t budget_fixed(const budget_t *self) {
 
 size_t budget_size(const budget_t *self, budget_pool_t pool) {
     if (pool == BUDGET_CALLS)
-        return self->limit / 4;
+        return self->calls_bytes;
     if (pool == BUDGET_UPLOADS) /* which shares its room with what is kept */
         return self->limit / 4 * 3 - self->used.bytes[BUDGET_KEPT];
     if (pool != BUDGET_REQUESTS && pool != BUDGET_RESPONSES)

@@ -13,7 +13,7 @@
  *     go beyond the size of the pool.
  *
  * Nobody can wait for the other pools. They are only counted here, and what they leave of the limit
- * is divided between requests and responses.
+ * is divided between requests and responses, which always get at least a quarter of it.
  *
  * Must not know: what the bytes are for, or the time.
  */
@@ -62,6 +62,7 @@ typedef struct budget_share {
 
 typedef struct budget {
     size_t limit;
+    size_t calls_bytes; /* the size of BUDGET_CALLS */
     holding_t used;
     TAILQ_HEAD(, budget_share) line;
     size_t waiting;                  /* shares in the line */
@@ -72,7 +73,7 @@ typedef struct budget {
     RB_HEAD(user_tree, budget_user) users;
 } budget_t;
 
-void budget_init(budget_t *self, size_t limit);
+void budget_init(budget_t *self, size_t limit, size_t calls_bytes);
 size_t budget_size(const budget_t *self, budget_pool_t pool);
 /* The sum of the pools that nobody can wait for. */
 size_t budget_fixed(const budget_t *self);

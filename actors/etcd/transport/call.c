@@ -239,6 +239,16 @@ bool call_keep(call_t *self, size_t bytes) {
     return true;
 }
 
+bool call_admit(call_t *self, uint64_t id) {
+    stream_t *stream = stream_of(self);
+    if (!stream->connection || place_claim(stream->connection, id))
+        return true;
+    server_refused(stream->server, "refused a connection, because too many are open");
+    call_fail(self, GRPC_UNAVAILABLE, "drax: too many connections; this node allows %zu",
+              stream->server->max_connections);
+    return false;
+}
+
 bool call_set_owner(call_t *self, uint64_t id) {
     stream_t *stream = stream_of(self);
     return !stream->connection || stream_set_user(stream, id);

@@ -29,6 +29,7 @@ static void connection_memory_record(connection_t *self) {
 
 static void connection_kill(connection_t *self) {
     connection_advance(self, PHASE_DEAD);
+    place_surplus_end(self);
     connection_memory_record(self);
     connection_mark_idle(self);
     connection_mark_changed(self);
@@ -48,14 +49,26 @@ void connection_expire(connection_t *self) {
 
 /* ---- opening and closing ---- */
 
-/* Whether another connection fits, if necessary in place of the one that has been idle longest. */
+/* Whether another connection fits, if necessary in place of an idle one without a user. */
 static bool place_find(server_t *server) {
-    if (server->connection_count - server->surplus_count < server->max_connections)
+    if (place_is_free(server))
         return true;
     connection_t *idle = TAILQ_FIRST(&server->idle);
     if (idle && server->now_ms >= idle->idle_ms + BOUND_GRACE_MS) {
         server_evicted(server, "closed an idle connection, because too many are open");
         connection_dismiss(idle);
+        return true;
+    }
+    return false;
+}
+
+/* The same for a surplus connection. Those that have had time to log in must not keep others out. */
+static bool surplus_place_find(server_t *server) {
+    if (server->surplus_count < BOUND_SURPLUS_CONNECTIONS)
+        return true;
+    connection_t *oldest = TAILQ_FIRST(&server->surplus);
+    if (server->now_ms >= oldest->opened_ms + BOUND_GRACE_MS) {
+        connection_dismiss(oldest);
         return true;
     }
     server_refused(server, "refused a connection, because too many are open");
@@ -65,7 +78,7 @@ static bool place_find(server_t *server) {
 connection_t *connection_open(server_t *server, void *socket, const char *peer, uint64_t now_ms) {
     server->now_ms = now_ms;
     bool surplus = !place_find(server);
-    if (surplus && server->surplus_count == BOUND_SURPLUS_CONNECTIONS)
+    if (surplus && !surplus_place_find(server))
         return NULL;
     connection_t *self = malloc(sizeof *self);
     if (!self)
@@ -75,6 +88,7 @@ connection_t *connection_open(server_t *server, void *socket, const char *peer, 
         .server = server,
         .socket = socket,
         .id = ++server->last_connection_id,
+        .opened_ms = now_ms,
         .deadline_ms = now_ms + (surplus ? BOUND_LINGER_MS : greeting_ms),
         .share = {.connection = &self->held},
         .surplus = surplus,
@@ -83,6 +97,8 @@ connection_t *connection_open(server_t *server, void *socket, const char *peer, 
     TAILQ_INIT(&self->streams);
     TAILQ_INSERT_TAIL(&server->connections, self, link);
     connection_mark_idle(self);
+    if (surplus)
+        TAILQ_INSERT_TAIL(&server->surplus, self, surplus_link);
     server->surplus_count += surplus;
     budget_set(&server->budget, &self->share, BUDGET_CONNECTIONS, server->connection_bytes);
     metric_set(&server->options.stats->connections, ++server->connection_count);
@@ -109,7 +125,6 @@ void connection_close(connection_t **pointer) {
     budget_close(&server->budget, &self->share);
     TAILQ_REMOVE(&server->changed, self, changed_link);
     TAILQ_REMOVE(&server->connections, self, link);
-    server->surplus_count -= self->surplus;
     metric_set(&server->options.stats->connections, --server->connection_count);
     buffer_free(&self->in);
     buffer_free(&self->out);

@@ -92,7 +92,7 @@ static int on_head(http_parser *parser) {
     head_add(&self->head, slice_of_text(":method"), slice_of_text(http_method_str(parser->method)));
     if (!connection->surplus)
         connection->deadline_ms = UINT64_MAX;
-    self->keep_alive = http_should_keep_alive(parser) && !connection->surplus;
+    self->keep_alive = http_should_keep_alive(parser);
     self->stream = requests_begin(connection, &self->head);
     if (!self->stream)
         return -1;
@@ -175,7 +175,7 @@ static void head_write(connection_t *connection, stream_t *stream) {
     self->chunked = !sized && modern;
     /* The rest of a refused request may be huge, or may never come. */
     self->keep_alive &= (sized || modern) && (self->parsed || !stream_has_ended(stream));
-    self->keep_alive &= connection->admission == ADMISSION_OPEN;
+    self->keep_alive &= connection->admission == ADMISSION_OPEN && !connection->surplus;
     char line[LINE_BYTES];
     (void) snprintf(line, sizeof line, "HTTP/1.1 %u %s\r\nContent-Type: %s\r\n",
                     stream->http_status, problem_http_reason(stream->http_status),

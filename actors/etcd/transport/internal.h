@@ -9,6 +9,7 @@
  *   health.c          answers grpc.health.v1 without the services
  *   metrics.c         answers /metrics without the services
  *   call.c            from the services to the output of a stream
+ *   places.c          decides which connection gives way when there are too many
  *   memory.c          makes streams wait for memory, and cuts off those that have stalled
  *   stream.c          the buffers and the lifetime of a stream
  *
@@ -150,15 +151,15 @@ struct connection {
     void *session;              /* the protocol's state */
     TAILQ_HEAD(, stream) streams;
     size_t serving_count; /* of these, how many the services hold */
-    TAILQ_ENTRY(connection) link, changed_link, idle_link;
+    TAILQ_ENTRY(connection) link, changed_link, idle_link, surplus_link;
     bool changed, idle; /* whether it is in these lists of the server */
-    uint64_t idle_ms;
+    uint64_t opened_ms, idle_ms;
     uint64_t deadline_ms; /* it is closed at this time; UINT64_MAX: never */
 
     buffer_t in;  /* what the protocol has not taken yet */
     buffer_t out; /* before encryption */
     size_t out_sent;
-    budget_share_t share; /* its user is that of its oldest call */
+    budget_share_t share; /* its user is that of its last call with a login */
     holding_t held;       /* with its streams */
     uint64_t buffered_ms; /* since when it has had input or output that has not moved */
     uint64_t read_bytes;  /* of all responses */
@@ -167,7 +168,8 @@ struct connection {
 
     connection_phase_t phase;
     admission_t admission;
-    bool surplus; /* it is beyond the limit, so its requests are refused */
+    bool surplus;  /* it is beyond the limit, and in the server's list of that name */
+    bool searched; /* for a place, in vain; that takes too long to repeat it for each call */
 };
 
 struct server {
@@ -180,10 +182,10 @@ struct server {
     size_t unpacked_bytes; /* from gzip, in this turn */
     bool scraped;          /* /metrics has been answered in this turn */
     uint64_t last_connection_id;
-    TAILQ_HEAD(, connection) connections, changed;
+    TAILQ_HEAD(, connection) connections, changed, surplus;
     /* What the services do not hold waits for its client, and may belong to no user. So it makes
      * room for new clients, the oldest first. */
-    TAILQ_HEAD(, connection) idle;
+    TAILQ_HEAD(, connection) idle; /* only those without a user */
     TAILQ_HEAD(, stream) unserved;
     TAILQ_HEAD(, stream) due;
     bool logins_required;
@@ -250,6 +252,14 @@ void metrics_open(stats_etcd_t *stats);
 /* Answers /metrics, which anybody may ask for. So that it cannot delay other clients, only one
  * stream is answered in a turn, and the others are woken again. False: out of memory. */
 bool metrics_answer(stream_t *stream, problem_t *problem);
+
+/* ---- places.c ---- */
+
+bool place_is_free(const server_t *server);
+/* Takes the connection out of the surplus ones, if it is among them. */
+void place_surplus_end(connection_t *self);
+/* Gives the connection to `user`, unless that is 0. Returns false if it remains surplus. */
+bool place_claim(connection_t *self, uint64_t user);
 
 /* ---- memory.c ---- */
 

@@ -61,10 +61,6 @@ static void counting_begin(stream_t *self, const route_t *route) {
 
 static bool room_check(stream_t *self, bool fits, problem_t *problem) {
     server_t *server = self->server;
-    if (self->connection->surplus)
-        return problem_set(problem, GRPC_UNAVAILABLE,
-                           "drax: too many connections; this node allows %zu",
-                           server->max_connections);
     if (fits)
         return true;
     server_refused(server, "refused a call, because too many are open");
@@ -108,8 +104,7 @@ static bool route_follow(stream_t *self, const head_t *head, problem_t *problem)
 
 stream_t *requests_begin(connection_t *connection, const head_t *head) {
     server_t *server = connection->server;
-    bool fits = server->stream_count < server->max_streams ||
-                (!connection->surplus && stream_displace(server));
+    bool fits = server->stream_count < server->max_streams || stream_displace(server);
     if (server->stream_count >= server->max_streams + BOUND_SURPLUS_CALLS) {
         server_refused(server, "refused a call, because too many are open");
         return NULL;

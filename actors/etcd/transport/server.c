@@ -14,12 +14,15 @@ server_t *server_new(const server_options_t *options) {
     size_t memory = options->memory_bytes;
     self->options = *options;
     self->connection_bytes = BOUND_CONNECTION_BYTES + (options->certificates ? BOUND_TLS_BYTES : 0);
-    self->max_connections = MIN_OF(options->max_connections, memory / 2 / self->connection_bytes);
-    self->max_streams = memory / 4 / BOUND_CALL_BYTES;
-    budget_init(&self->budget, memory);
+    size_t with_calls = self->connection_bytes + BOUND_CALLS_ADDED * BOUND_CALL_BYTES;
+    self->max_connections =
+        MIN_OF(options->max_connections, options->connections_bytes / with_calls);
+    self->max_streams = memory / 4 / BOUND_CALL_BYTES + BOUND_CALLS_ADDED * self->max_connections;
+    budget_init(&self->budget, memory, self->max_streams * BOUND_CALL_BYTES);
     metrics_open(options->stats);
     TAILQ_INIT(&self->connections);
     TAILQ_INIT(&self->changed);
+    TAILQ_INIT(&self->surplus);
     TAILQ_INIT(&self->idle);
     TAILQ_INIT(&self->due);
     TAILQ_INIT(&self->unserved);

@@ -29,7 +29,8 @@ typedef struct server_options {
     stats_etcd_t *stats;
     const stats_t *node_stats;          /* for /metrics; NULL without a supervisor */
     const certificates_t *certificates; /* NULL exactly if the settings name no certificate */
-    size_t memory_bytes;                /* for connections, calls and their buffers */
+    size_t memory_bytes;                /* for calls and buffers */
+    size_t connections_bytes;           /* for connections, in addition */
     size_t max_connections;             /* the memory may allow fewer */
 } server_options_t;
 

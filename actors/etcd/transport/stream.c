@@ -27,7 +27,8 @@ static void limit_warn(server_t *self, const char *what) {
     size_t bytes = budget_fixed(&self->budget) + used[BUDGET_REQUESTS] + used[BUDGET_RESPONSES];
     log_warning(self->options.log, "%s connections=%zu/%zu calls=%zu/%zu memory_mib=%zu/%zu", what,
                 self->connection_count, self->max_connections, self->stream_count,
-                self->max_streams, bytes >> 20, self->budget.limit >> 20);
+                self->max_streams, bytes >> 20,
+                (self->budget.limit + self->options.connections_bytes) >> 20);
 }
 
 void server_refused(server_t *self, const char *what) {
@@ -56,7 +57,8 @@ void connection_mark_changed(connection_t *self) {
 void connection_mark_idle(connection_t *self) {
     if (self->idle)
         TAILQ_REMOVE(&self->server->idle, self, idle_link);
-    self->idle = !self->serving_count && self->phase != PHASE_DEAD && !self->surplus;
+    self->idle =
+        !self->serving_count && self->phase != PHASE_DEAD && !self->surplus && !self->share.user;
     self->idle_ms = self->server->now_ms;
     if (self->idle)
         TAILQ_INSERT_TAIL(&self->server->idle, self, idle_link);
@@ -70,30 +72,14 @@ static void unserved_set(stream_t *self, bool unserved) {
         TAILQ_INSERT_TAIL(&self->server->unserved, self, unserved_link);
 }
 
-/* A connection counts for a user only while it has calls, because an idle one makes room. */
-static void connection_user_update(connection_t *self) {
-    const stream_t *stream = self->serving_count ? TAILQ_FIRST(&self->streams) : NULL;
-    while (stream && !stream->serving)
-        stream = TAILQ_NEXT(stream, sibling);
-    const budget_user_t *user = stream ? stream->share.user : NULL;
-    budget_assign(&self->server->budget, &self->share, user ? user->id : 0);
-}
-
 bool stream_set_user(stream_t *self, uint64_t id) {
     budget_t *budget = &self->server->budget;
-    connection_t *connection = self->connection;
     budget_share_t *share = &self->share;
     self->identified = true;
     budget_set(budget, share, BUDGET_CALLS, 0);
     budget_assign(budget, share, id);
     bool within = budget_user_may_take(budget, share, BUDGET_CALLS);
     budget_set(budget, share, BUDGET_CALLS, BOUND_CALL_BYTES);
-    if (share->user != connection->share.user) {
-        budget_set(budget, &connection->share, BUDGET_CONNECTIONS, 0);
-        within = within && budget_user_may_take(budget, share, BUDGET_CONNECTIONS);
-        budget_set(budget, &connection->share, BUDGET_CONNECTIONS, self->server->connection_bytes);
-    }
-    connection_user_update(connection);
     return within;
 }
 
@@ -105,8 +91,6 @@ void stream_set_serving(stream_t *self, bool serving) {
         unserved_set(self, !serving);
     }
     self->serving = serving;
-    if (connection && !serving)
-        connection_user_update(connection);
 }
 
 void stream_wake(stream_t *self) {
@@ -244,7 +228,6 @@ void stream_release(stream_t *self) {
     TAILQ_REMOVE(&connection->streams, self, sibling);
     connection->serving_count -= self->serving;
     connection_mark_idle(connection);
-    connection_user_update(connection);
     unserved_set(self, false);
     budget_close(&self->server->budget, &self->share);
     self->connection = NULL;

@@ -19,6 +19,8 @@ void text_check(const char *text, const char *part, const char *file, int line) 
 static void on_request(void *hint, call_t *call, const ProtobufCMessage *request, uint64_t now_ms) {
     port_t *self = hint;
     assert_true(protobuf_c_message_check(request) && now_ms == self->now_ms);
+    if (!call_admit(call, (uint8_t) call->token[0]))
+        return;
     self->call = call;
     self->requests++;
 }
@@ -93,6 +95,7 @@ int port_start(port_t *self, call_handler_t handler) {
         .stats = &self->stats,
         .certificates = self->certificates,
         .memory_bytes = PORT_MEMORY_BYTES,
+        .connections_bytes = PORT_MEMORY_BYTES,
         .max_connections = PORT_MAX_CONNECTIONS,
     });
     return self->server ? 0 : -1;

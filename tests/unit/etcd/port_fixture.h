@@ -19,7 +19,8 @@
 
 #define PORT_MEMORY_BYTES ((size_t) 4 << 20)
 #define PORT_MAX_CONNECTIONS 8u
-#define PORT_MAX_CALLS 256u /* follows from the memory */
+#define PORT_MAX_CALLS 272u /* follows from the memory and the connections */
+#define PORT_CONNECTION_CALLS 128u
 #define PORT_REQUEST_BYTES ((size_t) 200000)
 
 typedef struct port {

@@ -148,12 +148,12 @@ static void calls_are_limited(void **state) {
     client_t *clients[] = {client_new(port), client_new(port), client_new(port)};
     exchange_t *first = exchange_watch(clients[0]);
     for (unsigned i = 1; i < PORT_MAX_CALLS; i++)
-        exchange_watch(clients[i % 2]);
+        exchange_watch(clients[i % 3]);
     assert_int_equal(nghttp2_session_get_remote_settings(clients[0]->session,
                                                          NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS),
-                     PORT_MAX_CALLS / 2);
+                     PORT_CONNECTION_CALLS);
     assert_contains(exchange_put(clients[2])->headers,
-                    "8\ngrpc-message: drax: too many open calls; this node allows 256\n");
+                    "8\ngrpc-message: drax: too many open calls; this node allows 272\n");
     exchange_cancel(first);
     exchange_put(clients[2]);
     assert_int_equal(port->requests, PORT_MAX_CALLS + 1);
@@ -165,7 +165,7 @@ static void a_call_that_sends_nothing_makes_room(void **state) {
     exchange_t *watch = exchange_watch(clients[0]);
     exchange_t *oldest = exchange_new(clients[1], "/etcdserverpb.Watch/Watch", NULL, NULL);
     for (unsigned i = 2; i < PORT_MAX_CALLS; i++)
-        exchange_new(clients[i % 2], "/etcdserverpb.Watch/Watch", NULL, NULL);
+        exchange_new(clients[i % 3], "/etcdserverpb.Watch/Watch", NULL, NULL);
     assert_contains(exchange_put(clients[2])->headers, "too many open calls");
     port_wait(port, BOUND_GRACE_MS);
     exchange_put(clients[2]);

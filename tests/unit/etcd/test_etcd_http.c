@@ -184,6 +184,59 @@ static void connections_are_limited(void **state) {
     assert_true(!idle->connection && port->requests == PORT_MAX_CONNECTIONS);
 }
 
+/* A new connection with a watch of the user, which is one letter, or empty for no login. */
+static client_t *watcher_new(port_t *port, const char *user) {
+    char header[32];
+    client_t *client = client_new(port);
+    (void) snprintf(header, sizeof header, "Authorization: %s\r\n", user);
+    client_post(client, "/v3/watch", user[0] ? header : "", "{}");
+    return client;
+}
+
+static bool is_admitted(port_t *port, const char *user) {
+    unsigned before = port->requests;
+    watcher_new(port, user);
+    return port->requests > before;
+}
+
+static void a_user_gives_way_only_to_a_user_who_holds_fewer(void **state) {
+    port_t *port = *state;
+    client_t *modest = watcher_new(port, "c");
+    port_reply(port, port->call, 1);
+    client_t *busy = watcher_new(port, "a"), *idle = watcher_new(port, "a");
+    port_reply(port, port->call, 1);
+    client_t *anonymous = watcher_new(port, "");
+    for (unsigned i = 4; i < PORT_MAX_CONNECTIONS; i++)
+        assert_true(is_admitted(port, "a"));
+    port_wait(port, BOUND_GRACE_MS);
+    assert_false(is_admitted(port, ""));
+    assert_true(is_admitted(port, "b") && !anonymous->connection && idle->connection);
+    assert_true(is_admitted(port, "b") && !idle->connection && busy->connection);
+    assert_true(is_admitted(port, "b") && !busy->connection);
+    assert_false(is_admitted(port, "b") || is_admitted(port, "a")); /* they hold three and four */
+    port_wait(port, BOUND_REQUEST_MS);
+    assert_int_equal(metric_get(&port->stats.connections), PORT_MAX_CONNECTIONS);
+    assert_true(modest->connection && metric_get(&port->stats.evictions) == 3);
+}
+
+static void a_user_who_leaks_connections_replaces_its_own(void **state) {
+    port_t *port = *state;
+    for (unsigned i = 0; i < 2 * PORT_MAX_CONNECTIONS; i++) {
+        assert_true(is_admitted(port, "a"));
+        port_reply(port, port->call, 1);
+        port_wait(port, BOUND_GRACE_MS);
+    }
+    assert_int_equal(metric_get(&port->stats.evictions), PORT_MAX_CONNECTIONS);
+}
+
+static void refused_connections_do_not_keep_another_user_out(void **state) {
+    port_t *port = *state;
+    for (unsigned i = 0; i < PORT_MAX_CONNECTIONS + BOUND_SURPLUS_CONNECTIONS; i++)
+        assert_int_equal(is_admitted(port, "a"), i < PORT_MAX_CONNECTIONS);
+    port_wait(port, BOUND_GRACE_MS);
+    assert_true(is_admitted(port, "b"));
+}
+
 static void a_client_that_does_not_read_is_dropped_for_others(void **state) {
     port_t *port = *state;
     client_t *slow = client_new(port), *other = client_new(port);
@@ -214,6 +267,9 @@ int main(void) {
         PORT_TEST(a_refusal_does_not_wait_for_the_rest),
         PORT_TEST(unfinished_requests_time_out),
         PORT_TEST(connections_are_limited),
+        PORT_TEST(a_user_gives_way_only_to_a_user_who_holds_fewer),
+        PORT_TEST(a_user_who_leaks_connections_replaces_its_own),
+        PORT_TEST(refused_connections_do_not_keep_another_user_out),
         PORT_TEST(a_client_that_does_not_read_is_dropped_for_others),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
