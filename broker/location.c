@@ -112,7 +112,7 @@ static void lookup_wait(const lookup_t *lookup, uint64_t end_ms) {
             return;
 }
 
-bool locations_find(location_t *out, const char *const *addresses, size_t count) {
+bool locations_find(location_t *out, const char *const *addresses, size_t count, unsigned wait_ms) {
     assert(count <= LOCATIONS_MAX);
     struct ifaddrs *interfaces = NULL;
     lookup_t *lookups[LOCATIONS_MAX] = {0};
@@ -121,7 +121,7 @@ bool locations_find(location_t *out, const char *const *addresses, size_t count)
     for (size_t i = 0; i < count; i++)
         if (!address_numeric(addresses[i]) && !location_loopback(addresses[i]))
             (void) lookup_new(&lookups[i], addresses[i]);
-    uint64_t end_ms = clock_now_ms() + LOCATION_LOOKUP_MS;
+    uint64_t end_ms = clock_now_ms() + wait_ms;
     for (size_t i = 0; i < count; i++) {
         if (lookups[i])
             lookup_wait(lookups[i], end_ms);

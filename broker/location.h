@@ -5,7 +5,11 @@
 #include "broker/address.h"
 
 #define LOCATIONS_MAX 16u
+/* How long an actor may wait for lookups. */
 #define LOCATION_LOOKUP_MS 3000u
+/* How long a node waits that cannot start without the result. The resolver knows up to three name
+ * servers, and takes 5 s to give up on each one that is down. */
+#define LOCATION_START_MS 12000u
 
 typedef enum {
     LOCATION_UNKNOWN, /* a host name that cannot be resolved just now */
@@ -23,8 +27,8 @@ typedef struct location {
 } location_t;
 
 /* Locates at most LOCATIONS_MAX valid addresses. Resolves host names in parallel, and blocks for at
- * most LOCATION_LOOKUP_MS. Returns false if the machine's interfaces cannot be listed. */
-bool locations_find(location_t *out, const char *const *addresses, size_t count);
+ * most `wait_ms`. Returns false if the machine's interfaces cannot be listed. */
+bool locations_find(location_t *out, const char *const *addresses, size_t count, unsigned wait_ms);
 
 /* Whether the address is LOCATION_LOOPBACK, in any spelling. Asks no name server. */
 bool location_loopback(const char *address);

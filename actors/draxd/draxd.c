@@ -12,11 +12,13 @@
 #include "actors/draxd/run.h"
 #include "actors/draxd/supervisor.h"
 #include "actors/draxd/threads.h"
+#include "broker/base/clock.h"
 #include "broker/error.h"
 #include "broker/keys/keys.h"
 
 #define NAMES_RETRY_MS 1000
 #define NAMES_RETRIES 30u /* then it goes on without: they may be gone for good */
+#define NAMES_WAIT_MS 120000u /* for all tries together, if no name server responds */
 
 static int text_print(const char *text) {
     return fputs(text, stdout) < 0 || fflush(stdout) != 0 ? EXIT_SOFTWARE : 0;
@@ -134,7 +136,8 @@ int main(int argc, char **argv) {
     int rc = settings_load(&settings, argc, argv, detail, sizeof detail);
     settings_warn(&settings);
     unsigned tries = settings.command == SETTINGS_CHECK ? 1 : NAMES_RETRIES;
-    for (unsigned i = 0; settings.unplaced && i < tries; i++) {
+    uint64_t end_ms = clock_now_ms() + NAMES_WAIT_MS;
+    for (unsigned i = 0; settings.unplaced && i < tries && clock_now_ms() < end_ms; i++) {
         if (i > 0 && !names_wait(&settings))
             return 0;
         rc = settings_load_here(&settings, argc, argv, detail, sizeof detail);

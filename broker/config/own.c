@@ -22,7 +22,7 @@ own_t own_find(const settings_t *settings, unsigned port) {
     for (size_t i = 0; i < settings->peer_count; i++)
         if (!port || address_port(settings->peers[i]) == port)
             peers[asked++] = settings->peers[i];
-    if (!asked || !locations_find(locations, peers, asked))
+    if (!asked || !locations_find(locations, peers, asked, LOCATION_START_MS))
         return own;
     for (size_t i = 0; i < asked; i++) {
         location_kind_t kind = locations[i].kind;
@@ -53,7 +53,8 @@ bool settings_loopback_only(const settings_t *self) {
         return address_port(advertised) == address_port(self->raft_addr);
     location_t location;
     return strcmp(advertised, self->raft_addr) == 0 && !address_numeric(advertised) &&
-           locations_find(&location, &advertised, 1) && location.kind == LOCATION_OWN_NAME;
+           locations_find(&location, &advertised, 1, LOCATION_LOOKUP_MS) &&
+           location.kind == LOCATION_OWN_NAME;
 }
 
 static void advice_write(const settings_t *self, const char *other, const location_t *location,
@@ -81,7 +82,7 @@ reach_t settings_reach(const settings_t *self, const char *const *others, size_t
                        char advice[SETTINGS_ADVICE_BYTES]) {
     location_t locations[LOCATIONS_MAX];
     reach_t reach = REACH_POSSIBLE;
-    if (!count || !locations_find(locations, others, count))
+    if (!count || !locations_find(locations, others, count, LOCATION_LOOKUP_MS))
         return reach;
     for (size_t i = 0; i < count && reach != REACH_IMPOSSIBLE; i++) {
         if (locations[i].kind != LOCATION_ELSEWHERE && locations[i].kind != LOCATION_UNKNOWN)

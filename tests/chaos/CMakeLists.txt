@@ -46,3 +46,10 @@ set_property(TEST chaos_test_gateway_memory chaos_test_small_memory
              APPEND PROPERTY ENVIRONMENT
              "DRAX_MEMORY_LIMIT_SHIM=$<TARGET_FILE:drax_memory_limit>"
              "DRAX_SANITIZED=$<BOOL:${DRAX_SANITIZE}>")
+
+# It checks no time limits, so it need not wait for the others.
+add_library(drax_names SHARED names.c)
+target_link_libraries(drax_names PRIVATE drax_options ${CMAKE_DL_LIBS})
+set_property(TEST chaos_test_names PROPERTY RESOURCE_LOCK)
+set_property(TEST chaos_test_names APPEND PROPERTY
+             ENVIRONMENT "DRAX_NAMES_SHIM=$<TARGET_FILE:drax_names>")

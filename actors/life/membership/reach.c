@@ -39,7 +39,7 @@ static const member_t *voters_unreachable(const settings_t *settings, const conf
 
 static bool is_elsewhere(const char *number) {
     location_t location;
-    return !location_loopback(number) && locations_find(&location, &number, 1) &&
+    return !location_loopback(number) && locations_find(&location, &number, 1, 0) &&
            location.kind == LOCATION_ELSEWHERE;
 }
 

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "broker/config/config.h"
+#include "broker/location.h"
 #include "tests/support/name_server.h"
 
 static settings_t load(char *peers) {
@@ -32,7 +33,7 @@ static void test_silent_name_server(void **state) {
     name_server_silence(true);
     time_t begin = time(NULL);
     settings_t settings = load("me.test:2400,far.test:2380,other.test:2380");
-    assert_true(time(NULL) - begin < 6);
+    assert_true(time(NULL) - begin < 2 * LOCATION_START_MS / 1000); /* one wait for all names */
     assert_true(settings.unplaced);
     name_server_silence(false);
 }

@@ -1,0 +1,58 @@
+"""A member that listens on its host name, while lookups are slow or their result changes.
+
+All addresses are on the loopback interface of a private network namespace."""
+
+import os
+import unittest
+from pathlib import Path
+
+import kernel
+from harness import DraxTestCase, Node, put_until_done
+
+OLD, NEW, FIRST = "192.0.2.1", "192.0.2.2", "198.51.100.1"
+TIMEOUT_S = 60
+
+
+def setUpModule() -> None:
+    kernel.require("network-namespaces", kernel.network_enter)
+    for number in OLD, NEW:
+        kernel.command("ip", "address", "add", number, "dev", "lo")
+    # No interface has this address, so it counts as another machine's.
+    kernel.command("ip", "route", "add", "local", FIRST, "dev", "lo")
+
+
+class Listed(Node):
+    """A node that has to find its address in its list of peers."""
+
+    def argv(self, *command: str) -> list[str]:
+        return [self.draxd, "--home", self.home, "--peer", ",".join(self.peers), *self.flags]
+
+    def is_ready_line(self, line: str) -> bool:
+        return "ready addr=member.test:2380" in line
+
+
+class Names(DraxTestCase):
+    def setUp(self) -> None:
+        """With two voters, a write succeeds only if the member takes part."""
+        super().setUp()
+        self.names = Path(self.directory())
+        (self.names / "member.test").write_text(OLD)
+        env = {
+            "LD_PRELOAD": os.environ["DRAX_NAMES_SHIM"],
+            "DRAX_NAMES": str(self.names),
+            "ASAN_OPTIONS": "exitcode=99:verify_asan_link_order=0",
+        }
+        self.first = self.node("first", host=FIRST, env=env)
+        self.member = Listed("member", [self.first.addr, "member.test:2380"], env=env)
+        self.nodes.append(self.member)
+        self.addCleanup(self.member.close)
+
+    def test_a_restart_while_each_lookup_takes_5_s(self) -> None:
+        self.member.start().stop()
+        (self.names / "slow").touch()
+        self.member.start(wait=False).ready_wait(TIMEOUT_S)
+        put_until_done(self.first, "key", "value", TIMEOUT_S)
+
+
+if __name__ == "__main__":
+    unittest.main()
