@@ -137,20 +137,38 @@ bool locations_find(location_t *out, const char *const *addresses, size_t count,
     return true;
 }
 
-/* With SO_REUSEADDR, only a listener makes bind fail, and the bound socket hinders nobody. */
-bool location_in_use(const char *loopback) {
+/* Returns 0 if `address` can be bound, and otherwise the errno. A host name stands for loopback.
+ * With SO_REUSEADDR, only a listener causes EADDRINUSE, and the bound socket hinders nobody. */
+static int bind_probe(const char *address) {
     const int on = 1;
     ip_t ip;
-    if (!ip_parse(&ip, loopback) && !ip_parse(&ip, "127.0.0.1:1"))
-        return false;
-    ip_port_set(&ip, address_port(loopback));
+    if (!ip_parse(&ip, address) && !ip_parse(&ip, "127.0.0.1:1"))
+        return EINVAL;
+    ip_port_set(&ip, address_port(address));
     int fd = socket(ip.any.sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
-        return false;
-    bool used = setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
-                bind(fd, &ip.any, sizeof ip) != 0 && errno == EADDRINUSE;
+        return errno;
+    bool bound = setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
+                 bind(fd, &ip.any, sizeof ip) == 0;
+    int error = bound ? 0 : errno;
     (void) close(fd);
-    return used;
+    return error;
+}
+
+bool location_in_use(const char *loopback) {
+    return bind_probe(loopback) == EADDRINUSE;
+}
+
+bool location_unserved(const lookup_t *lookup) {
+    char first[ENDPOINT_BYTES], next[ENDPOINT_BYTES];
+    const char *number = first + SCHEME_BYTES;
+    if (lookup_take(lookup, 0, first) != 0 || bind_probe(number) != 0)
+        return false;
+    for (size_t turn = 1; lookup_take(lookup, turn, next) == 0 && strcmp(next, first) != 0; turn++)
+        if (bind_probe(next + SCHEME_BYTES) == EADDRINUSE)
+            return false;
+    location_t location;
+    return locations_find(&location, &number, 1, 0) && location.kind == LOCATION_HERE;
 }
 
 /* Connecting a datagram socket only selects the route. */

@@ -3,6 +3,7 @@
 #define DRAX_BROKER_LOCATION_H
 
 #include "broker/address.h"
+#include "broker/lookup.h"
 
 #define LOCATIONS_MAX 16u
 /* How long an actor may wait for lookups. */
@@ -35,6 +36,10 @@ bool location_loopback(const char *address);
 
 /* Whether a program listens on this loopback address. Sends nothing. */
 bool location_in_use(const char *loopback);
+
+/* Whether the first address that `lookup` has found is LOCATION_HERE and its port is free, and no
+ * program listens on any of its other addresses. Sends nothing. */
+bool location_unserved(const lookup_t *lookup);
 
 /* Writes the address, with `port`, from which this machine would connect to `target`. Sends
  * nothing. Returns false if there is no route. */

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "actors/draxd/child_exec.h"
+#include "actors/draxd/name_watch.h"
 #include "actors/draxd/process.h"
 #include "actors/draxd/watchdog.h"
 #include "actors/life/loop.h"
@@ -31,6 +32,7 @@ typedef struct child {
     uint64_t start_ms; /* when to start it, while it is not running */
     uint32_t backoff_ms;
     char path[PATH_MAX]; /* of a program of its own */
+    name_watch_t names;
 } child_t;
 
 typedef struct supervisor {
@@ -229,6 +231,29 @@ static void hung_kill(supervisor_t *self, uint64_t now_ms) {
     }
 }
 
+/* ---- children whose host name has moved ---- */
+
+static const char *child_addresses(const settings_t *settings, actor_t actor) {
+    if (child_is_program(actor))
+        return actor == CHILD_WEB ? settings->http : settings->etcd;
+    if (actor == ACTOR_STORAGE)
+        return "";
+    return actor == ACTOR_GATEWAY ? settings->addr : settings->raft_addr;
+}
+
+static void moved_restart(supervisor_t *self, uint64_t now_ms) {
+    for (int i = 0; i < self->count; i++) {
+        child_t *child = &self->children[i];
+        /* Only the process with the actor threads sends heartbeats before its ports are open. */
+        bool listens = child->ready || (child->beat_ms && child->actor != CHILD_ACTORS);
+        if (!child->pid || !listens || !name_watch_turn(&child->names, now_ms))
+            continue;
+        log_warning(self->log, "%s has a new IP address: restarting %s to listen there",
+                    child->names.address, child_name(child->actor));
+        (void) kill(child->pid, SIGTERM);
+    }
+}
+
 /* ---- stopping: etcd, gateway, raft, storage, web, each when the one before it has gone ---- */
 
 static bool stop_step(supervisor_t *self, uint64_t now_ms) {
@@ -308,6 +333,7 @@ static int supervise(supervisor_t *self) {
             if (!self->announced)
                 announce(self, now_ms);
             hung_kill(self, now_ms);
+            moved_restart(self, now_ms);
             for (int i = 0; i < self->count; i++)
                 if (!self->children[i].pid && now_ms >= self->children[i].start_ms)
                     child_start(self, &self->children[i], now_ms);
@@ -320,6 +346,7 @@ static int supervise(supervisor_t *self) {
 static bool child_add(supervisor_t *self, actor_t actor, const char *flag) {
     child_t *child = &self->children[self->count++];
     *child = (child_t){.actor = actor, .ready_fd = -1};
+    child->names.addresses = child_addresses(self->settings, actor);
     if (!child_is_program(actor) || child_program_find(actor, child->path))
         return true;
     log_error(self->log, "%s needs %s: %s", flag, child->path, strerror(errno));
@@ -369,6 +396,8 @@ int supervisor_run(settings_t *settings, const log_t *log) {
         log_warning(log, "cannot create the shared memory for metrics: %s", strerror(errno));
     }
     code = supervise(&self);
+    for (int i = 0; i < self.count; i++)
+        lookup_destroy(&self.children[i].names.lookup);
     if (code == 0)
         log_info(log, "stopped");
     return code;

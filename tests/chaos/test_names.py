@@ -3,11 +3,12 @@
 All addresses are on the loopback interface of a private network namespace."""
 
 import os
+import socket
 import unittest
 from pathlib import Path
 
 import kernel
-from harness import DraxTestCase, Node, put_until_done
+from harness import DraxTestCase, Node, ports_find, put_until_done, wait_until
 
 OLD, NEW, FIRST = "192.0.2.1", "192.0.2.2", "198.51.100.1"
 TIMEOUT_S = 60
@@ -19,6 +20,11 @@ def setUpModule() -> None:
         kernel.command("ip", "address", "add", number, "dev", "lo")
     # No interface has this address, so it counts as another machine's.
     kernel.command("ip", "route", "add", "local", FIRST, "dev", "lo")
+
+
+def listens(number: str, port: int) -> bool:
+    with socket.socket() as probe:
+        return probe.connect_ex((number, port)) == 0
 
 
 class Listed(Node):
@@ -51,6 +57,16 @@ class Names(DraxTestCase):
         self.member.start().stop()
         (self.names / "slow").touch()
         self.member.start(wait=False).ready_wait(TIMEOUT_S)
+        put_until_done(self.first, "key", "value", TIMEOUT_S)
+
+    def test_all_ports_follow_the_name(self) -> None:
+        etcd, http = ports_find(2)
+        self.member.flags = ["--etcd", f"member.test:{etcd}", "--http", f"member.test:{http}"]
+        self.member.start()
+        (self.names / "member.test").write_text(NEW)
+        for port in 2380, 2381, etcd, http:
+            wait_until(lambda: listens(NEW, port), TIMEOUT_S, f"port {port} at the new address")
+            self.assertFalse(listens(OLD, port))
         put_until_done(self.first, "key", "value", TIMEOUT_S)
 
 

@@ -30,7 +30,9 @@ target_sources(test_child_exec PRIVATE
   ${CMAKE_SOURCE_DIR}/actors/draxd/child_exec.c ${CMAKE_SOURCE_DIR}/actors/draxd/notify.c
   ${CMAKE_SOURCE_DIR}/actors/draxd/watchdog.c)
 target_link_options(test_child_exec PRIVATE -Wl,--wrap=execv) # a machine without /proc
-foreach(name test_client_names test_own test_peers test_reach)
+target_sources(test_name_watch PRIVATE ${CMAKE_SOURCE_DIR}/actors/draxd/name_watch.c)
+target_link_options(test_name_watch PRIVATE -Wl,--wrap=getifaddrs,--wrap=freeifaddrs,--wrap=bind)
+foreach(name test_client_names test_name_watch test_own test_peers test_reach)
   target_link_libraries(${name} PRIVATE name_server)
 endforeach()
 # A copy of libdrax that counts its basic blocks. It takes precedence over the shared library.
