@@ -39,7 +39,8 @@ set(release
   cluster_bench_compare_TestRows
   cluster_bench_kube_Rows
   "cluster_test_(counter|large_deletion|maxima)"
-  "compat_(test|v[23])_rolling"
+  "compat_.*_rolling"
+  "compat_(test_finish|v2_released|v[23]_mixed)"
   "compat_released_(cli|node|protocol_flood|protocol_hostile|protocol_time|snapshot)"
   "compat_released_(counter|watch|watch_faults)"
   "compat_released_(client_)?cli_(bench|lock|shell|watch)"
@@ -67,7 +68,7 @@ set(scripts
 set(more
   "chaos_test_(etcd_mixed|kills|mixed|partition|power)"
   "cluster_test_(counter|mixed_files|protocol_flood|watch_faults)"
-  "compat_(test|v[23])_rolling"
+  "compat_.*_rolling"
   sweep_node
   test_storage_damage
 )

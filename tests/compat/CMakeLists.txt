@@ -43,14 +43,15 @@ function(drax_compat_release name release seconds)
                        TIMEOUT 3600)
 
   drax_compat_test(${name}_rolling 300 ${top} test_rolling.Rolling)
-  drax_compat_test(${name}_mixed ${seconds} ${top} ${ARGN} test_downgrade)
+  drax_compat_test(${name}_mixed ${seconds} ${top} ${ARGN})
   set_tests_properties(compat_${name}_rolling compat_${name}_mixed PROPERTIES
                        FIXTURES_REQUIRED released_${name})
   set_tests_properties(compat_${name}_rolling PROPERTIES RUN_SERIAL ON)
 endfunction()
 
-drax_compat_release(v2 0.2.0 60 test_rolling.Mixed) # commit b39963d
-drax_compat_release(v3 0.3.0 40 test_upgrade.Upgrade) # commit 4e1b0e0a
+drax_compat_release(v2 0.2.0 60 test_rolling.Mixed test_downgrade) # commit b39963d
+drax_compat_release(v3 0.3.0 40 test_upgrade.Upgrade test_downgrade) # commit 4e1b0e0a
+drax_compat_release(v4 0.4.0 20 test_upgrade.SameVersion) # commit 5b1dbc93
 
 drax_compat_test(v3_convert 30 ${released}/0.3.0 test_convert)
 drax_compat_test(v3_convert_faults 20 ${released}/0.3.0 test_convert_faults)

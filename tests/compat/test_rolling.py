@@ -24,6 +24,7 @@ from wire import NoAnswer, RpcError
 from workload import LoadTestCase
 
 RELEASED = os.environ.get("DRAX_RELEASED", "")
+CONVERTED = "0.1.0", "0.2.0", "0.3.0"  # these releases cannot open the present state
 ROUNDS = int(os.environ.get("DRAX_COMPAT_ROUNDS", "1"))
 WRITES_BETWEEN = 50
 RECORDS = 300  # of an import
@@ -140,7 +141,7 @@ class RollingTestCase(LoadTestCase):
 
     def change(self, member: Member, folder: str) -> None:
         """The member goes on with the program of another release."""
-        if folder == RELEASED:
+        if folder == RELEASED and released_version() in CONVERTED:
             self.downgrade(member)
             return
         self.assertEqual(member.stop()[0], 0)

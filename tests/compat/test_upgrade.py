@@ -1,4 +1,4 @@
-"""A short rolling upgrade from release 0.3.0, whose programs are in DRAX_RELEASED."""
+"""Short rolling upgrades from the release whose programs are in DRAX_RELEASED."""
 
 from __future__ import annotations
 
@@ -82,6 +82,26 @@ class Upgrade(test_rolling.Mixed):
         self.progress_wait(WRITES_BETWEEN)
         self.load_end()
         self.states_agree()
+
+
+class SameVersion(Upgrade):
+    """Release 0.4.0 has the present cluster version and formats, so there is nothing to finish."""
+
+    def test_there_and_back_and_finished(self) -> None:
+        """Each release leads the other, and 0.4.0 opens the data that this release has written."""
+        self.start(RELEASED, RELEASED, RELEASED)
+        first, second, third = self.members
+        self.last_id = self.write(first, "lease_grant", LONG_MS)["lease"]
+        for member, folder in (first, BIN), (second, BIN), (third, BIN), (first, RELEASED):
+            self.change(member, folder)
+            self.lead(member)
+            self.assertEqual(self.finish(), (0, b"3\n"))
+            for each in self.members:
+                self.ids_continue(each)
+            self.trees_delete(member)
+            self.large_values_read(member)
+            self.states_agree()
+        self.assertFalse(first.logged("snapshot installed"))
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 #!/bin/sh
-# check.sh PROGRAM BUILD_DIR: runs the check of one release, for check-v2.sh and check-v3.sh.
+# check.sh PROGRAM BUILD_DIR: runs the check of one release, for ../v*/check-v*.sh.
 #
 # BUILD_DIR has the programs in bin/, and the libraries. Its sources are where its CMakeCache.txt
 # says, or in DRAX_SOURCE. Needs cc, python3-zmq, python3-msgpack, python3-cffi, and the ports 27310

@@ -195,6 +195,7 @@ def cli_results() -> Table:
             first = out.decode().replace(str(TOP), "").replace(output, "NAME").partition("\n")[0]
             name = line.replace("~", "NAME")
             if output == "plain":
+                first = first.partition("\tdigest ")[0]
                 first = re.sub(r"\d+", "N", re.sub(r"\b[0-9a-f]{64}\b", "KEY", first))
                 found["cliout", name] = f"exit {code}" + (
                     ""
@@ -217,6 +218,7 @@ def cli_results() -> Table:
 
 OPTIONS = """stale keys_only count_only reverse limit after ttl_ms lease client seq fence id from
 wait_ms value admin keys read write as lives""".split()
+LATER_CALLS: list[list[Any]] = []  # a later release adds its calls here, and its commands to LINES
 
 
 @functools.cache
@@ -251,7 +253,7 @@ def rpc_results() -> Table:
         ["user_rekey", "r", {"keys": ["cd" * 32]}],
         ["user_remove", "r"],
     ]
-    for method, *params in calls:
+    for method, *params in calls + LATER_CALLS:
         error, result = node.call("admin", method, *params)
         positional = [param for param in params if not isinstance(param, dict)]
         if error:
@@ -359,8 +361,12 @@ def python_fits(then: str, now: str) -> bool:
 @functools.cache
 def go() -> Table:
     found = {("gomodule", search(r"module (\S+)", text("bindings/go/go.mod"))[1]): ""}
-    for package in "client", "node":
-        code = re.sub(r"//.*", "", text(f"bindings/go/{package}/*.go"))
+    for package, folder in ("client", "client/"), ("node", "node/"), ("drax", ""):
+        code = re.sub(r"//.*", "", text(f"bindings/go/{folder}*.go"))
+        for struct, block in re.findall(r"(?ms)^type ([A-Z]\w*) struct \{$(.*?)^\}", code):
+            for members, kind in re.findall(r"(?m)^\t([A-Z]\w*(?:, \w+)*) +(\S.*)", block):
+                for name in members.split(", "):
+                    found["go", f"{package}.{struct}.{name}"] = flat(kind)
         for receiver, name, rest in re.findall(
             r"(?ms)^func (?:\(\w+ \*?([A-Z]\w*)\) )?([A-Z]\w*)(\(.*?) \{$", code
         ):
