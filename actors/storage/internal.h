@@ -110,6 +110,7 @@ typedef struct query_item {
     batch_t cursor;
     bool begun;
     uint64_t received_ms;
+    uint64_t index; /* the first read index that was named for it; 0: none yet */
     struct query_item *next;
 } query_item_t;
 

@@ -56,6 +56,10 @@ void storage_read_ready(storage_actor_t *self, const message_t *message) {
      * a raft that died may have named one of writes that never came to the journal. */
     if (message->read.read_id < self->ready_id)
         return;
+    /* A read keeps the index that it has. On a node that lags, it would never reach the newest. */
+    for (query_item_t *item = self->queries; item; item = item->next)
+        if (!item->index && item->message.batch.read_id <= self->ready_id)
+            item->index = self->ready_index;
     self->ready_id = message->read.read_id;
     self->ready_index = message->read.index;
 }
@@ -68,6 +72,8 @@ static bool query_safe(const storage_actor_t *self, const query_item_t *item) {
         return state_applied(self->state) >= item->message.batch.applied;
     if (read_id == 0)
         return item->message.batch.seq || storage_settled(self);
+    if (item->index && state_applied(self->state) >= item->index)
+        return true;
     return read_id <= self->ready_id && state_applied(self->state) >= self->ready_index;
 }
 

@@ -667,6 +667,19 @@ static void a_read_does_not_wait_for_the_index_of_an_earlier_one(void **state) {
     answer_expected(f, 80, "one");
 }
 
+static void a_read_does_not_wait_for_the_index_of_a_later_one(void **state) {
+    fixture_t *f = *state;
+    format(f);
+    query_comes(f, 7, 70);
+    query_comes(f, 8, 80);
+    read_ready_comes(f, 7, 1);
+    read_ready_comes(f, 8, 2);
+    put_comes(f, 1, 1, "one", 1);
+    turn(f);
+    answer_expected(f, 70, "one");
+    assert_null(fake_post_find(&f->post, MESSAGE_ANSWER));
+}
+
 static void a_read_waits_until_it_is_safe(void **state) {
     fixture_t *f = *state;
     format(f);
@@ -1789,6 +1802,7 @@ int main(void) {
         T(a_stop_flushes),
         T(only_the_key_of_an_unwatched_change_is_sent),
         T(a_read_does_not_wait_for_the_index_of_an_earlier_one),
+        T(a_read_does_not_wait_for_the_index_of_a_later_one),
         T(a_read_waits_until_it_is_safe),
         T(a_read_whose_answer_is_held_does_not_wait),
         T(what_can_be_answered_does_not_wait_for_the_disk),
