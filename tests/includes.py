@@ -11,7 +11,7 @@ import sys
 # What each folder shows to others.
 SHOWS = {
     "include": "drax drax_node",
-    "broker/base": "array base64 clock etcd_signature grpc minmax outfile protobuf root_role slice utf8 varint"
+    "broker/base": "array availability base64 clock etcd_signature grpc minmax outfile protobuf root_role slice utf8 varint"
                    " web_user",
     "broker": "address curve error limits location log lookup memory thread",
     "broker/text": "flag nearest text zpl",

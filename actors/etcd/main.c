@@ -60,6 +60,8 @@ static bool program_open(program_t *self) {
     self->sockets = self->server ? sockets_new(self->server, process->listeners) : NULL;
     if (!self->sockets)
         log_error(&process->log, "cannot start: %s", strerror(errno));
+    else
+        server_set_availability(self->server, AVAILABILITY_STARTING, clock_now_ms());
     return self->sockets != NULL;
 }
 
@@ -103,6 +105,7 @@ static void turn(program_t *self, bool sockets_ready, uint64_t now_ms) {
     server_turn(self->server, now_ms);
     if (services_run(self))
         services_turn(self->services, now_ms);
+    server_set_availability(self->server, services_availability(self->services), now_ms);
     server_turn(self->server, now_ms);
     sockets_flush(self->sockets, now_ms);
     helper_process_turn(&self->process, now_ms);

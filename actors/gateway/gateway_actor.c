@@ -204,6 +204,16 @@ static void request_serve(gateway_actor_t *self, envelope_t **envelope, const re
         gateway_admin(self, token, request);
 }
 
+/* Whether the request fails at once, so that its client tries another node. A client of the local
+ * socket has no other node. */
+static bool is_turned_away(const gateway_actor_t *self, const envelope_t *envelope,
+                           const request_t *request) {
+    if (!probe_refuses(&self->probe) || envelope->connection == CONNECTION_LOCAL)
+        return false;
+    method_kind_t kind = request_kind(request);
+    return kind == METHOD_KIND_WRITE || (kind == METHOD_KIND_READ && !request->stale);
+}
+
 void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t payload,
                            uint64_t now_ms) {
     request_t request;
@@ -240,6 +250,10 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
         connection_handlers[request.method](self, envelope, &request);
     } else if (self->stopping) {
         refuse(self, envelope, request.msgid, RPC_UNAVAILABLE, REASON_NONE, "the node is stopping");
+    } else if (is_turned_away(self, *envelope, &request)) {
+        const char *why = availability_text(self->probe.availability);
+        refuse(self, envelope, request.msgid, RPC_UNAVAILABLE, REASON_ASIDE,
+               self->raft.problem[0] ? self->raft.problem : why);
     } else {
         request_serve(self, envelope, &request, payload, now_ms);
     }
@@ -257,6 +271,7 @@ void gateway_learn(gateway_actor_t *self, const message_batch_t *batch) {
         self->digest = batch->digest;
     }
     self->no_space = batch->no_space;
+    probe_storage_heard(&self->probe);
 }
 
 /* Not before the level is committed: without it the release before may come back, and must be able
@@ -288,6 +303,7 @@ static void raft_status(gateway_actor_t *self, const message_t *message) {
     level_learn(self, status);
     if (!changed || !status->leader)
         return;
+    probe_hasten(&self->probe);
     gateway_blocks_backdate(self, time_ms);
     /* A new leader may not have what was sent to the old one: the same again, in order. */
     gateway_blocks_again(self);
@@ -375,6 +391,19 @@ static void gateway_neighbour(void *hint, actor_t neighbour, uint64_t now_ms) {
 
 /* ---- turns ---- */
 
+static void availability_turn(gateway_actor_t *self) {
+    availability_t before = self->probe.availability;
+    if (probe_turn(&self->probe, &self->raft, &self->members, self->now_ms))
+        gateway_reads_probe(self);
+    availability_t now = self->probe.availability;
+    if (now == before)
+        return;
+    if (availability_is_aside(now))
+        log_warning(self->log, "stepping aside: %s", availability_text(now));
+    else if (availability_is_aside(before))
+        log_info(self->log, "no longer stepping aside: %s", availability_text(now));
+}
+
 static int gateway_turn(void *hint, uint64_t now_ms) {
     gateway_actor_t *self = hint;
     now_set(self, now_ms);
@@ -389,6 +418,8 @@ static int gateway_turn(void *hint, uint64_t now_ms) {
     gateway_order_turn(self);
     bool block_left = gateway_blocks_turn(self, now_ms);
     gateway_reads_turn(self, block_left, now_ms);
+    if (self->options.probes)
+        availability_turn(self);
     unsent_turn(self);
     gateway_events_turn(self);
     gateway_watches_turn(self);
@@ -410,6 +441,8 @@ static uint64_t gateway_deadline(const void *hint, uint64_t now_ms) {
     at = locks < at ? locks : at;
     uint64_t readiness = gateway_readiness_deadline(self);
     at = readiness < at ? readiness : at;
+    if (self->options.probes && self->probe.due_ms < at)
+        at = self->probe.due_ms;
     if (pendings_unsent(self->pendings) && now_ms + GATEWAY_UNSENT_RETRY_MS < at)
         at = now_ms + GATEWAY_UNSENT_RETRY_MS;
     if (self->stopping && self->stop_ms < at)
@@ -442,6 +475,7 @@ static void gateway_figures(void *hint, uint64_t now_ms) {
     (void) now_ms;
     for (lock_item_t *item = waits_first(self->locks.waits); item; item = waits_next(item))
         waiting++;
+    metric_set(&figures->availability, self->probe.availability);
     metric_set(&figures->locks_waiting, waiting);
     metric_set(&figures->writes_pending,
                pendings_count_kind(self->pendings, PENDING_WRITE) - waiting);

@@ -77,6 +77,8 @@ static void answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
         self->served_late_ms[pending->kind == PENDING_READ] = self->now_ms;
     if (outcome.size == 0)
         read_returned(self, pending, token);
+    else if (token & GATEWAY_PROBE_TOKEN)
+        probe_answered(&self->probe, token & ~GATEWAY_PROBE_TOKEN, self->now_ms);
     else if (!pending)
         gateway_watch_orphan(self, outcome);
     else if (pending->unchecked)

@@ -16,6 +16,7 @@
  *   unknown_users.c  writes from keys that belong to no known user
  *   pools.c          the sizes of the pools that users share, and their report
  *   answers.c        how a request ends
+ *   probe.c          whether the node serves or steps aside
  *   pending.c, admission.c, shares.c, watches.c, intervals.c, waits.c: tables, which
  *   know no actor
  *
@@ -27,6 +28,7 @@
 #include "actors/gateway/admission.h"
 #include "actors/gateway/gateway_actor.h"
 #include "actors/gateway/pending.h"
+#include "actors/gateway/probe.h"
 #include "actors/gateway/waits.h"
 #include "actors/gateway/watches.h"
 #include "actors/gateway/limits/window.h"
@@ -101,6 +103,8 @@
 #define GATEWAY_LATE_MS 250u
 /* Of a command of the gateway's own. */
 #define GATEWAY_NO_TOKEN UINT64_MAX
+/* The token of a probe is this bit and the time when it was sent. */
+#define GATEWAY_PROBE_TOKEN (UINT64_C(1) << 62)
 /* `ping` and `status` wait this long for a node that is just starting. */
 #define GATEWAY_LOCAL_MS 3500u
 
@@ -226,6 +230,7 @@ struct gateway_actor {
     bool no_space;
     const char *awaited;   /* what the node's start waits for */
     uint64_t readiness_ms; /* when to log that; 0: no turn yet; UINT64_MAX: the start is over */
+    probe_t probe;
 
     uint64_t block_boot;                 /* 0: not chosen yet */
     uint64_t block_node;                 /* for which it was chosen */
@@ -352,6 +357,8 @@ uint64_t gateway_locks_deadline(const gateway_actor_t *self);
 size_t gateway_reads_in_hand(const gateway_actor_t *self);
 /* `block_left`: in this turn, so reads that would wait for more go along. */
 void gateway_reads_turn(gateway_actor_t *self, bool block_left, uint64_t now_ms);
+/* Sends the reads of probe.h. */
+void gateway_reads_probe(gateway_actor_t *self);
 void gateway_reads_again(gateway_actor_t *self);
 void gateway_reads_refused(gateway_actor_t *self);
 uint64_t gateway_reads_deadline(const gateway_actor_t *self);

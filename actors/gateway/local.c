@@ -54,7 +54,7 @@ static bool node_unused(const gateway_actor_t *self) {
 static void status_pack(const gateway_actor_t *self, const sender_t *sender, buffer_t *out) {
     sender_kind_t asker = sender->kind;
     const message_raft_status_t *raft = &self->raft;
-    pack_map(out, 30);
+    pack_map(out, 31);
     pack_named(out, "cluster", raft->cluster);
     pack_named(out, "node", raft->node);
     pack_str(out, "addr"); /* where it is now; the members' are in the log, and may be older */
@@ -82,6 +82,7 @@ static void status_pack(const gateway_actor_t *self, const sender_t *sender, buf
     pack_bool(out, self->no_space || raft->no_space);
     pack_str(out, "loss"); /* on this node's disk, of what it had acknowledged */
     pack_str(out, raft_loss_name(raft->loss));
+    pack_text(out, "availability", availability_name(self->probe.availability));
     pack_str(out, "problem");
     if (raft->problem[0])
         pack_str(out, raft->problem);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "actors/gateway/internal.h"
+#include "broker/rpc/client.h"
 
 /* Storage may answer these later than at once, and then at a state that it does not name. */
 static bool parks(method_t method) {
@@ -124,6 +125,31 @@ void gateway_reads_turn(gateway_actor_t *self, bool block_left, uint64_t now_ms)
     queries_send(self, &self->queries, &self->query_count, self->read_id, held);
     queries_send(self, &self->stale_queries, &self->stale_count, 0, false);
     self->query_parks = false;
+}
+
+static void probe_send(gateway_actor_t *self, uint64_t read_id, uint64_t sent_ms) {
+    buffer_t query = {0};
+    batch_begin(&query, 1);
+    size_t start = batch_add_begin(&query, GATEWAY_PROBE_TOKEN | sent_ms);
+    sender_write(&query, &(sender_t){.kind = SENDER_LOCAL});
+    rpc_request_begin(&query, 0, METHOD_WHOAMI, 0);
+    batch_add_end(&query, start);
+    message_t message = {.kind = MESSAGE_QUERY,
+                         .batch = {.read_id = read_id, .payload = buffer_take(&query)}};
+    if (message.batch.payload)
+        self->post->local(self->post->self, ACTOR_STORAGE, &message);
+    buffer_free(&query);
+}
+
+/* A probe does not queue behind the clients' reads, and is not repeated, because the next follows. */
+void gateway_reads_probe(gateway_actor_t *self) {
+    if (probe_doubts_storage(&self->probe))
+        probe_send(self, 0, 0);
+    if (!self->raft.leader)
+        return;
+    self->read_id++;
+    index_ask(self, false, self->now_ms);
+    probe_send(self, self->read_id, self->now_ms);
 }
 
 /* Storage came anew: it has forgotten the queries. */

@@ -290,6 +290,7 @@ static int gateway_make(life_t *self, char *detail, size_t detail_size) {
                                  .max_request_bytes = self->options.settings->max_request_bytes,
                                  .memory_bytes = self->options.memory_bytes,
                                  .group_size = group_size(self->options.settings->group_commit_ms),
+                                 .probes = true,
                                  .ready_as_learner = self->options.inproc != NULL,
                                  .addr = self->options.settings->advertise,
                                  .raft_addr = self->options.settings->raft_advertise,

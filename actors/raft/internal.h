@@ -223,6 +223,7 @@ struct raft_actor {
     bool no_space;
     uint64_t status_ms; /* when the next status is due */
     uint64_t status_commit;
+    uint64_t missing;    /* as in message_raft_status_t */
     message_ack_t acked; /* by storage, as the last WRITTEN of this turn says; to nobody: none */
     raft_role_t status_role;
     raft_loss_t status_loss;

@@ -63,6 +63,18 @@ static bool learners_wait(const raft_actor_t *self) {
     return raft_role(self->core) == RAFT_LEADER && config_voters(config) < config->count;
 }
 
+/* An entry is of no use to a node that cannot apply it, so such a node counts as storing none. */
+static void missing_update(raft_actor_t *self) {
+    damage_kind_t damage = self->digests.damage;
+    bool stuck = self->no_space || damage == DAMAGE_STALLED || damage == DAMAGE_STATE_LOST;
+    uint64_t stored = stuck ? 0 : raft_commit_stored(self->core);
+    uint64_t committed = raft_leader_commit(self->core), before = self->missing;
+    if (stored >= self->missing)
+        self->missing = committed > stored ? committed : 0;
+    if (self->missing != before)
+        self->status_due = true;
+}
+
 static int raft_turn(void *hint, uint64_t now_ms) {
     raft_actor_t *self = hint;
     if (self->fatal)
@@ -83,6 +95,7 @@ static int raft_turn(void *hint, uint64_t now_ms) {
         raft_recovery_turn(self, now_ms);
         raft_digests_turn(self, now_ms);
         raft_pushes_turn(self, now_ms);
+        missing_update(self);
         if (self->status_commit != raft_commit(self->core) || learners_wait(self))
             raft_status_send(self);
     }

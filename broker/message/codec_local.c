@@ -12,8 +12,8 @@
  *   fetched     = [peer, from, max_bytes, code, entries]
  *   clock       = [time_ms, leader, term, doubt]
  *   digest      = [index, digest]
- *   raft_status = [cluster, node, role, leader, term, commit, no_space, cluster_full,
- *                  gateway_boot, time_ms, loss, refused, problem, awaits, rtt_ms, config,
+ *   raft_status = [cluster, node, role, leader, term, commit, no_space, cluster_full, excluded,
+ *                  missing, gateway_boot, time_ms, loss, refused, problem, awaits, rtt_ms, config,
  *                  [wait of each member ...]]
  *   read        = [boot, read_id, held]
  *   subscribe   = [on]
@@ -284,7 +284,7 @@ static void clock_decode(decoder_t *in, message_t *message) {
 static void raft_status_encode(encoder_t *out, const message_t *message) {
     const message_raft_status_t *status = &message->raft_status;
     buffer_t *header = &out->frames->header;
-    pack_array(header, 17);
+    pack_array(header, 19);
     pack_uint(header, status->cluster);
     pack_uint(header, status->node);
     pack_uint(header, status->role);
@@ -293,6 +293,8 @@ static void raft_status_encode(encoder_t *out, const message_t *message) {
     pack_uint(header, status->commit);
     pack_bool(header, status->no_space);
     pack_bool(header, status->cluster_full);
+    pack_bool(header, status->excluded);
+    pack_uint(header, status->missing);
     pack_uint(header, status->gateway_boot);
     pack_uint(header, status->time_ms);
     pack_uint(header, status->loss);
@@ -309,7 +311,7 @@ static void raft_status_encode(encoder_t *out, const message_t *message) {
 
 static void raft_status_decode(decoder_t *in, message_t *message) {
     message_raft_status_t *status = &message->raft_status;
-    unpack_arity(&in->in, 17);
+    unpack_arity(&in->in, 19);
     status->cluster = unpack_uint(&in->in, UINT64_MAX);
     status->node = codec_id_read(&in->in);
     status->role = (raft_role_t) unpack_uint(&in->in, RAFT_LEARNER);
@@ -318,6 +320,8 @@ static void raft_status_decode(decoder_t *in, message_t *message) {
     status->commit = codec_index_read(&in->in);
     status->no_space = unpack_bool(&in->in);
     status->cluster_full = unpack_bool(&in->in);
+    status->excluded = unpack_bool(&in->in);
+    status->missing = codec_index_read(&in->in);
     status->gateway_boot = unpack_uint(&in->in, UINT64_MAX);
     status->time_ms = codec_index_read(&in->in);
     status->loss = (raft_loss_t) unpack_uint(&in->in, RAFT_LOSS_KNOWN);

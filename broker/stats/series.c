@@ -2,6 +2,7 @@
  * after that prefix. */
 #include <inttypes.h>
 
+#include "broker/base/availability.h"
 #include "broker/stats/exposition.h"
 
 static void server_write(exposition_t *self, const stats_t *stats) {
@@ -144,6 +145,9 @@ static uint64_t denied_sum(const stats_gateway_t *gateway) {
 }
 
 static void clients_write(exposition_t *self, const stats_gateway_t *gateway) {
+    metric_single(self, METRIC_GAUGE, "drax_server_stepped_aside",
+                  availability_is_aside((availability_t) metric_get(&gateway->availability)),
+                  "1 if this node cannot serve and sends its clients elsewhere, otherwise 0.");
     metric_single(self, METRIC_GAUGE, "drax_watches", metric_get(&gateway->watches),
                   "Number of active watches on this node.");
     metric_single(self, METRIC_GAUGE, "drax_locks_waiting", metric_get(&gateway->locks_waiting),

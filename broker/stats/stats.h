@@ -93,6 +93,7 @@ typedef struct stats_raft {
 } stats_raft_t;
 
 typedef struct stats_gateway {
+    metric_t availability; /* an availability_t */
     metric_t writes_pending, watches, locks_waiting;
     metric_t refused[RPC_CODE_END]; /* requests that the gateway refused at once */
     struct {

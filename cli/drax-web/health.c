@@ -1,9 +1,10 @@
 /* health.c: serves /livez and /readyz, in the format that Kubernetes' own components use, and
  * /health, in etcd's format.
  *
- * None of them fails because of a full disk or a finding of `doctor`, because a restart would not
- * fix those.
+ * A full disk or a finding of `doctor` alone fails none of them, because a restart would not fix
+ * those.
  */
+#include "broker/base/availability.h"
 #include "cli/drax-web/web.h"
 
 typedef struct check {
@@ -58,14 +59,22 @@ static check_t running_check(const stats_t *stats, actor_t actor) {
                          : "it is down, or not ready yet"};
 }
 
+static availability_t availability_of(const stats_t *stats) {
+    return (availability_t) metric_get(&stats->gateway.availability);
+}
+
+/* A node that has stepped aside has dealt with its storage, and a restart would not fix a disk. */
 static checks_t live_checks(const stats_t *stats) {
-    return (checks_t){{alive_check(stats, ACTOR_STORAGE), alive_check(stats, ACTOR_RAFT),
-                       alive_check(stats, ACTOR_GATEWAY)}};
+    check_t storage = alive_check(stats, ACTOR_STORAGE);
+    storage.ok = storage.ok || availability_is_aside(availability_of(stats));
+    return (checks_t){{storage, alive_check(stats, ACTOR_RAFT), alive_check(stats, ACTOR_GATEWAY)}};
 }
 
 static checks_t ready_checks(const stats_t *stats) {
     bool applied = metric_get(&stats->storage.applied) >= metric_get(&stats->raft.commit_before);
+    availability_t availability = availability_of(stats);
     return (checks_t){{
+        {"serving", !availability_is_aside(availability), availability_text(availability)},
         running_check(stats, ACTOR_STORAGE),
         running_check(stats, ACTOR_RAFT),
         running_check(stats, ACTOR_GATEWAY),

@@ -43,7 +43,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no leader. Run drax-cli doctor."
       - alert: DraxProblem
-        expr: drax_server_has_problem == 1
+        expr: drax_server_has_problem == 1 or drax_server_stepped_aside == 1
         for: 1m
         labels: {severity: critical}
         annotations:

@@ -178,6 +178,8 @@ static void raft_status_random(message_t *message, uint64_t *seed) {
     out->commit = index_any(seed);
     out->no_space = flag(seed);
     out->cluster_full = flag(seed);
+    out->excluded = flag(seed);
+    out->missing = index_any(seed);
     out->gateway_boot = any(seed);
     out->time_ms = index_any(seed);
     out->loss = (raft_loss_t) (random_next(seed) % (RAFT_LOSS_KNOWN + 1));

@@ -17,7 +17,7 @@ const failure_t *failure_of(const native_answer_t *answer, bool has_leader, bool
     case RPC_UNAVAILABLE:
         if (answer->reason == REASON_NO_SPACE)
             return &failure_no_space;
-        if (!has_leader)
+        if (!has_leader && answer->reason != REASON_ASIDE)
             return &failure_no_leader;
         return answer->text.size ? &busy : &failure_timed_out;
     case RPC_TIMEOUT:

@@ -5,10 +5,9 @@
 
 /* Time without a leader is counted in polls, so that a pause of this process does not count. */
 #define POLL_MS 250u
-#define SILENT_POLLS 4u
-#define CUT_OFF_POLLS 13u
-#define PROBE_POLLS 4u
-#define STALLED_POLLS 24u /* the pause between probes, and the 5 s that a read may take */
+#define STARTING_POLL_MS 20u /* because gRPC clients are waiting */
+#define SILENT_MS 1000u
+#define CUT_OFF_MS 3000u
 
 static void node_ask(node_t *self, native_request_t *request, native_answered_fn *answered) {
     native_ask(self->native, &self->requester, request, NATIVE_REPEATABLE, answered, self);
@@ -61,20 +60,14 @@ static void first_read_answered(void *hint, const native_answer_t *answer) {
         first_write(hint);
 }
 
-/* Makes a linearizable read, unless the request is still in use. */
-static void read_ask(node_t *self, native_request_t *request, native_answered_fn *answered) {
-    if (request->state != REQUEST_IDLE)
-        return;
-    encode_method(&request->body, METHOD_EXISTS, 1);
-    pack_str(&request->body.bytes, NODE_FIRST_KEY);
-    encode_options(&request->body);
-    node_ask(self, request, answered);
-}
-
 /* A node at revision 0 may merely be behind, so a linearizable read decides. */
 static void first_read(node_t *self) {
-    if (!self->ready && self->called && self->cluster)
-        read_ask(self, &self->first, first_read_answered);
+    if (self->ready || !self->called || !self->cluster || self->first.state != REQUEST_IDLE)
+        return;
+    encode_method(&self->first.body, METHOD_EXISTS, 1);
+    pack_str(&self->first.body.bytes, NODE_FIRST_KEY);
+    encode_options(&self->first.body);
+    node_ask(self, &self->first, first_read_answered);
 }
 
 void node_called(node_t *self) {
@@ -102,7 +95,11 @@ void node_update(node_t *self, const fields_t *status) {
     raise_to(&self->term, field_number(status, "term"));
     raise_to(&self->revision, revision);
     if (self->leader)
-        self->leaderless_polls = 0;
+        self->leaderless_ms = 0;
+    /* A restart of the gateway alone does not close the port. */
+    availability_t availability = availability_parse(field_bytes(status, "availability"));
+    if (availability != AVAILABILITY_STARTING || !availability_is_open(self->availability))
+        self->availability = availability;
     if (cluster && revision)
         ready_set(self, true);
     first_read(self);
@@ -119,26 +116,15 @@ static void status_ask(node_t *self) {
     node_ask(self, &self->status, status_answered);
 }
 
-static void probe_answered(void *hint, const native_answer_t *answer) {
-    node_t *self = hint;
-    if (answer->code != RPC_UNAVAILABLE && answer->code != RPC_TIMEOUT)
-        self->stalled_polls = 0;
-}
-
 static void poll_due(void *hint) {
     node_t *self = hint;
-    bool was_cut_off = node_is_cut_off(self);
-    timeout_start(&self->poll, self->timeouts, POLL_MS, poll_due, self);
+    unsigned poll_ms = self->availability == AVAILABILITY_STARTING ? STARTING_POLL_MS : POLL_MS;
+    timeout_start(&self->poll, self->timeouts, poll_ms, poll_due, self);
     if (self->status.state == REQUEST_IDLE)
         status_ask(self);
-    if (self->leaderless_polls < CUT_OFF_POLLS)
-        self->leaderless_polls++;
-    if (self->called && self->stalled_polls < STALLED_POLLS)
-        self->stalled_polls++;
-    /* A node can know the leader and still get no changes, for example if its disk is full. */
-    if (self->stalled_polls >= PROBE_POLLS)
-        read_ask(self, &self->probe, probe_answered);
-    if (!was_cut_off && node_is_cut_off(self))
+    if (self->leaderless_ms <= CUT_OFF_MS)
+        self->leaderless_ms += poll_ms;
+    if (node_is_cut_off(self))
         self->leader_lost(self->hint);
 }
 
@@ -152,15 +138,14 @@ void node_stop(node_t *self) {
     timeout_stop(&self->poll);
     native_cancel(&self->status);
     native_cancel(&self->first);
-    native_cancel(&self->probe);
 }
 
 bool node_has_leader(const node_t *self) {
-    return self->leader && self->leaderless_polls <= SILENT_POLLS;
+    return self->leader && self->leaderless_ms <= SILENT_MS;
 }
 
 bool node_is_cut_off(const node_t *self) {
-    return self->leaderless_polls >= CUT_OFF_POLLS || self->stalled_polls >= STALLED_POLLS;
+    return self->leaderless_ms > CUT_OFF_MS || self->availability == AVAILABILITY_STALLED;
 }
 
 Etcd__ResponseHeader node_header(node_t *self, uint64_t revision) {

@@ -10,26 +10,27 @@
 
 #include "actors/etcd/services/native.h"
 #include "actors/etcd/transport/call.h"
+#include "broker/base/availability.h"
 
 #define NODE_FIRST_KEY "drax-etcd-first-revision"
 
 typedef struct node {
     native_t *native;
     timeouts_t *timeouts;
-    void (*leader_lost)(void *hint); /* called when node_is_cut_off becomes true */
+    void (*leader_lost)(void *hint); /* called at each poll while node_is_cut_off */
     void *hint;
 
     uint64_t cluster, id, leader;
-    uint64_t version;          /* of the cluster */
-    uint64_t term, revision;   /* the highest that were seen */
-    unsigned leaderless_polls; /* since the last status that named a leader */
-    unsigned stalled_polls;    /* since the last probe that was served */
-    bool called;               /* a client has made a call */
-    bool ready;                /* the clients' requests are admitted */
-    bool authenticates;        /* it is known that authentication is enabled, which is for good */
+    uint64_t version;        /* of the cluster */
+    uint64_t term, revision; /* the highest that were seen */
+    unsigned leaderless_ms;  /* since the last status that named a leader */
+    availability_t availability;
+    bool called;        /* a client has made a call */
+    bool ready;         /* the clients' requests are admitted */
+    bool authenticates; /* it is known that authentication is enabled, which is for good */
     timeout_t poll;
     requester_t requester; /* drax-etcd itself */
-    native_request_t status, first, probe;
+    native_request_t status, first;
 } node_t;
 
 /* The first group of fields must be set, and the others zero. */
@@ -41,8 +42,7 @@ void node_called(node_t *self);
 void node_update(node_t *self, const fields_t *status);
 
 bool node_has_leader(const node_t *self);
-/* Whether the node has had no leader, or no gateway, for 3 s, or has not been able to serve the
- * probe, a linearizable read once a second, for 5 s. */
+/* Whether the node has had no leader, or no gateway, for 3 s, or is stalled. */
 bool node_is_cut_off(const node_t *self);
 /* A header with a revision that the store has reached. 0 stands for the highest one seen. */
 Etcd__ResponseHeader node_header(node_t *self, uint64_t revision);

@@ -50,8 +50,13 @@ static void request_serve(task_t *task, const ProtobufCMessage *request) {
     if (!task)
         return;
     task->message = request;
-    if (task->call->needs_leader && node_is_cut_off(&task->context->node))
+    const node_t *node = &task->context->node;
+    /* The gateway cannot turn away a request that waits here for the first revision. */
+    bool held_back = !node->ready && task->call->method != ETCD_METHOD_STATUS;
+    if (task->call->needs_leader && node_is_cut_off(node))
         task_fail(task, &failure_no_leader);
+    else if (held_back && availability_is_aside(node->availability))
+        task_fail(task, &(failure_t){GRPC_UNAVAILABLE, availability_text(node->availability)});
     else
         task->service->request(task);
 }
@@ -92,7 +97,9 @@ static void on_drained(void *hint, call_t *call, uint64_t now_ms) {
 
 static void on_cancel(void *hint, call_t *call, uint64_t now_ms) {
     (void) context_at(hint, now_ms);
-    if (call->data)
+    if (call->data && call->dismissed)
+        task_free(call->data);
+    else if (call->data)
         task_abandon(call->data);
 }
 
@@ -124,6 +131,10 @@ void services_reload(services_t *self) {
 
 bool services_logins_required(const services_t *self) {
     return self->context.node.authenticates;
+}
+
+availability_t services_availability(const services_t *self) {
+    return self->context.node.availability;
 }
 
 call_handler_t services_handler(services_t *self) {

@@ -11,6 +11,7 @@
 #define DRAX_ACTORS_ETCD_SERVICES_H
 
 #include "actors/etcd/transport/call.h"
+#include "broker/base/availability.h"
 #include "broker/config/config.h"
 #include "broker/log.h"
 #include "broker/stats/stats.h"
@@ -29,6 +30,7 @@ void services_destroy(services_t **self);
 void services_reload(services_t *self);
 /* Whether authentication is known to be enabled. Once it is, it stays enabled. */
 bool services_logins_required(const services_t *self);
+availability_t services_availability(const services_t *self);
 
 call_handler_t services_handler(services_t *self);
 /* A descriptor that becomes readable when a turn is needed. It never changes. */

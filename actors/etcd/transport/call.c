@@ -21,7 +21,7 @@ static void grpc_send(stream_t *self, const ProtobufCMessage *response) {
 static void json_put(jsonpb_writer_t *writer, const stream_t *stream,
                      const ProtobufCMessage *response) {
     if (stream->format == FORMAT_HEALTH) {
-        jsonpb_put(writer, "{\"health\":\"true\",\"reason\":\"\"}\n");
+        jsonpb_put(writer, HEALTHY_TEXT);
         return;
     }
     bool streams = stream->shape != SHAPE_UNARY;

@@ -35,6 +35,9 @@ typedef struct call {
     /* Set by the services if a write is applied, but its result is still to be fetched or sent.
      * While it is set, any error reaches the client as GRPC_DATA_LOSS. */
     bool irrevocable;
+    /* Set by the transport when it ends the call so that its client goes elsewhere. Nothing may be
+     * undone for it, because a Lock that is repeated there takes over the same key. */
+    bool dismissed;
 
     /* Who is calling. None of this changes during a call. */
     bool probe;     /* the call is the read behind /health, /readyz or /livez */

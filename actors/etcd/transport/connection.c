@@ -142,13 +142,20 @@ static bool handshake_waits(const connection_t *self) {
     return connection_is_handshaking(self) && !self->tls && self->in.size;
 }
 
+/* The start of HTTP/2 is kept until the node has caught up. As with etcd, a gRPC client counts the
+ * node as connecting meanwhile, so it uses other nodes, or waits if it knows none. */
+static bool http2_waits(const connection_t *self) {
+    return self->phase == PHASE_OPEN && !self->protocol && !connection_is_handshaking(self) &&
+           self->in.size >= strlen(HTTP2_START);
+}
+
 connection_state_t connection_state(const connection_t *self) {
     if (self->phase == PHASE_DEAD)
         return CONNECTION_DEAD;
     size_t encrypted = self->tls ? tls_output(self->tls).size : 0;
     if (self->phase == PHASE_CLOSING)
         return self->out.size || encrypted ? CONNECTION_READING : CONNECTION_FINISHED;
-    if (encrypted >= BOUND_TLS_OUTPUT_BYTES || handshake_waits(self))
+    if (encrypted >= BOUND_TLS_OUTPUT_BYTES || handshake_waits(self) || http2_waits(self))
         return CONNECTION_WAITING;
     return !self->protocol || self->protocol->wants_input(self) ? CONNECTION_READING
                                                                 : CONNECTION_WAITING;
@@ -171,12 +178,14 @@ bool connection_is_handshaking(const connection_t *self) {
 static void protocol_choose(connection_t *self, slice_t first) {
     size_t needed = strlen(HTTP2_START), size = MIN_OF(first.size, needed);
     bool http2 = memcmp(first.data, HTTP2_START, size) == 0;
-    if (http2 && size < needed)
+    availability_t availability = self->server->availability;
+    if (http2 && (size < needed || availability == AVAILABILITY_STARTING))
         return;
     if (!self->tls && first.data[0] == TLS_HANDSHAKE_RECORD)
         handshake_report(self, "this node has no --etcd-cert, so its URL must begin with http://");
     const protocol_t *protocol = http2 ? &protocol_http2 : &protocol_http1;
-    if (protocol->open(self))
+    bool refused = http2 && availability_is_aside(availability);
+    if (!refused && protocol->open(self))
         self->protocol = protocol;
     else
         connection_advance(self, PHASE_DEAD);
@@ -251,6 +260,9 @@ void connection_sweep(connection_t *self) {
         self->buffered_ms = server->now_ms;
         connection_receive(self, (slice_t){first.data, first.size}, server->now_ms);
         buffer_free(&first);
+    } else if (http2_waits(self) && server->availability != AVAILABILITY_STARTING) {
+        input_offer(self, (slice_t){self->in.data, self->in.size});
+        connection_mark_changed(self);
     } else if (full && self->share.held.bytes[BUDGET_BUFFERS] && !handshake_waits(self) &&
                server->now_ms >= self->buffered_ms + BOUND_STALL_MS) {
         server_evicted(server, "closed a connection whose client has stopped");

@@ -1,6 +1,6 @@
 /* internal.h: the state that the files of the transport share. Each calls only those below it:
  *
- *   stop.c            a planned stop
+ *   stop.c            a planned stop, and stepping aside
  *   server.c          turns and timeouts
  *   connection.c      the bytes of a connection, and the choice of its protocol
  *   handshake.c       admits a client by its TLS handshake
@@ -25,6 +25,8 @@
 #include "actors/etcd/transport/server.h"
 #include "actors/etcd/transport/tls/tls.h"
 #include "broker/pack/pack.h"
+
+#define HEALTHY_TEXT "{\"health\":\"true\",\"reason\":\"\"}\n"
 
 /* One response message, or the body of an error. */
 typedef struct chunk {
@@ -189,6 +191,7 @@ struct server {
     TAILQ_HEAD(, stream) unserved;
     TAILQ_HEAD(, stream) due;
     bool logins_required;
+    availability_t availability;
     struct {
         uint64_t until_ms;
         unsigned logged;
@@ -197,6 +200,7 @@ struct server {
     struct {
         server_phase_t phase;
         uint64_t began_ms, step_ms;
+        uint64_t last_id; /* of the connections that end; UINT64_MAX: the process stops */
     } stop;
 };
 

@@ -70,6 +70,7 @@ static bool room_check(stream_t *self, bool fits, problem_t *problem) {
 
 static bool route_follow(stream_t *self, const head_t *head, problem_t *problem) {
     const route_t *route = self->route = head->route;
+    availability_t availability = self->server->availability;
     switch (route->kind) {
     case ROUTE_REFUSED:
         return problem_set(problem, route->code, "%s", route->text);
@@ -82,8 +83,12 @@ static bool route_follow(stream_t *self, const head_t *head, problem_t *problem)
     case ROUTE_METRICS:
         break;
     case ROUTE_READY:
+        self->format = FORMAT_HEALTH;
+        break;
     case ROUTE_ALIVE:
         self->format = FORMAT_HEALTH;
+        if (!availability_is_open(availability)) /* a restart would not help, so nothing is read */
+            stream_reply(self, HEALTHY_TEXT, strlen(HEALTHY_TEXT));
         break;
     case ROUTE_GRPC_HEALTH:
     case ROUTE_METHOD:
@@ -92,6 +97,9 @@ static bool route_follow(stream_t *self, const head_t *head, problem_t *problem)
         break;
     }
     self->shape = route->shape;
+    if (availability_is_aside(availability) &&
+        (route->kind == ROUTE_READY || route->shape != SHAPE_UNARY))
+        return problem_set(problem, GRPC_UNAVAILABLE, "drax: %s", availability_text(availability));
     self->announced = route->shape == SHAPE_STREAMS ? 0 : (size_t) head->content_length;
     self->call.method = route->method;
     self->call.needs_leader = head->needs_leader || route->kind == ROUTE_READY;

@@ -13,6 +13,7 @@ server_t *server_new(const server_options_t *options) {
         return NULL;
     size_t memory = options->memory_bytes;
     self->options = *options;
+    self->availability = AVAILABILITY_SERVING;
     self->connection_bytes = BOUND_CONNECTION_BYTES + (options->certificates ? BOUND_TLS_BYTES : 0);
     size_t with_calls = self->connection_bytes + BOUND_CALLS_ADDED * BOUND_CALL_BYTES;
     self->max_connections =
@@ -144,25 +145,4 @@ connection_t *server_next_changed(server_t *self) {
         connection->changed = false;
     }
     return connection;
-}
-
-/* ---- stopping ---- */
-
-void server_end_calls(server_t *self, uint64_t now_ms) {
-    static const problem_t stopped = {GRPC_UNAVAILABLE, "etcdserver: server stopped"};
-    connection_t *connection;
-    stream_t *stream;
-    TAILQ_FOREACH(connection, &self->connections, link) {
-        TAILQ_FOREACH(stream, &connection->streams, sibling) {
-            stream_end(stream, &stopped);
-        }
-    }
-    server_turn(self, now_ms);
-}
-
-void server_end_connections(server_t *self) {
-    connection_t *connection;
-    TAILQ_FOREACH(connection, &self->connections, link) {
-        connection_dismiss(connection);
-    }
 }

@@ -6,13 +6,15 @@
  * arrived, and then server_turn. For each connection from server_next_changed, it then writes the
  * output and follows connection_state.
  *
- * The services are called only from server_turn, server_stop, server_end_calls and server_destroy.
+ * The services are called only from server_turn, server_stop, server_set_availability,
+ * server_end_calls and server_destroy.
  */
 #ifndef DRAX_ACTORS_ETCD_SERVER_H
 #define DRAX_ACTORS_ETCD_SERVER_H
 
 #include "actors/etcd/transport/call.h"
 #include "actors/etcd/transport/tls/certificates.h"
+#include "broker/base/availability.h"
 #include "broker/config/config.h"
 #include "broker/log.h"
 #include "broker/pack/payload.h"
@@ -60,6 +62,10 @@ typedef enum {
 /* Begins or continues a planned stop. Open no more connections, and call this before every turn
  * until it returns SERVER_STOPPED, which takes at most 4 s. */
 server_phase_t server_stop(server_t *self, uint64_t now_ms);
+
+/* Call this in every turn. While the node is starting, HTTP/2 connections wait. When it steps
+ * aside, the connections end as in a planned stop, and only HTTP/1 without streams is accepted. */
+void server_set_availability(server_t *self, availability_t availability, uint64_t now_ms);
 
 /* Stopping at once has two steps, and output should be written after each. The first fails all
  * calls, so that their clients try another node. The second closes all connections. */

@@ -7,6 +7,8 @@
  * because its write could otherwise be applied just before the time for answers is over.
  *
  * A step waits only while some connection needs it, so a port without clients stops at once.
+ *
+ * A node that steps aside ends the connections that it has in the same way, and then runs on.
  */
 #include "actors/etcd/transport/internal.h"
 #include "broker/limits.h"
@@ -22,6 +24,8 @@
 #define DRAIN_MS 3000u
 #define CLOSE_MS 4000u
 _Static_assert(CLOSE_MS < SUPERVISOR_STOP_MS, "the supervisor would kill the process");
+
+static const problem_t stopped = {GRPC_UNAVAILABLE, "etcdserver: server stopped"};
 
 /* Whether only the client, or another client, decides when the call ends. */
 static bool is_open_ended(const stream_t *stream) {
@@ -39,7 +43,6 @@ static bool answer_is_awaited(const stream_t *stream, uint64_t now_ms) {
 }
 
 static void unstarted_end(stream_t *stream) {
-    static const problem_t stopped = {GRPC_UNAVAILABLE, "etcdserver: server stopped"};
     if (!stream->serving && stream->input != INPUT_DELIVERED)
         stream_end(stream, &stopped);
 }
@@ -55,7 +58,7 @@ static bool connection_stop(connection_t *self, admission_t admission) {
             connection_dismiss(self);
         return false;
     }
-    if (self->protocol && self->admission != admission) {
+    if (self->protocol && self->admission < admission) {
         self->admission = admission;
         self->protocol->stop(self);
         connection_mark_changed(self);
@@ -72,21 +75,54 @@ static bool connection_stop(connection_t *self, admission_t admission) {
     return busy;
 }
 
-server_phase_t server_stop(server_t *self, uint64_t now_ms) {
-    self->now_ms = now_ms;
-    if (self->stop.phase == SERVER_RUNNING) {
-        self->stop.phase = SERVER_DRAINING;
-        self->stop.began_ms = now_ms;
-    } else if (self->connection_count && now_ms < self->stop.step_ms) {
-        return self->stop.phase;
+static void calls_end(server_t *self, uint64_t last_id, uint64_t now_ms) {
+    connection_t *connection;
+    stream_t *stream;
+    TAILQ_FOREACH(connection, &self->connections, link) {
+        if (connection->id > last_id)
+            continue;
+        TAILQ_FOREACH(stream, &connection->streams, sibling) {
+            stream->call.dismissed = true;
+            stream_end(stream, &stopped);
+        }
     }
+    server_turn(self, now_ms);
+}
+
+static void connections_end(server_t *self, uint64_t last_id) {
+    connection_t *connection;
+    TAILQ_FOREACH(connection, &self->connections, link) {
+        if (connection->id <= last_id)
+            connection_dismiss(connection);
+    }
+}
+
+void server_end_calls(server_t *self, uint64_t now_ms) {
+    calls_end(self, UINT64_MAX, now_ms);
+}
+
+void server_end_connections(server_t *self) {
+    connections_end(self, UINT64_MAX);
+}
+
+static void stop_begin(server_t *self, uint64_t last_id, uint64_t now_ms) {
+    self->stop.phase = SERVER_DRAINING;
+    self->stop.began_ms = self->stop.step_ms = now_ms;
+    self->stop.last_id = last_id;
+}
+
+static server_phase_t stop_continue(server_t *self, uint64_t now_ms) {
+    self->now_ms = now_ms;
+    if (self->connection_count && now_ms < self->stop.step_ms)
+        return self->stop.phase;
     self->stop.step_ms = now_ms + STEP_MS;
     uint64_t elapsed_ms = now_ms - self->stop.began_ms;
     admission_t admission = elapsed_ms < NOTICE_MS ? ADMISSION_ENDING : ADMISSION_CLOSED;
     size_t busy = 0;
     connection_t *connection;
     TAILQ_FOREACH(connection, &self->connections, link) {
-        busy += connection_stop(connection, admission);
+        if (connection->id <= self->stop.last_id)
+            busy += connection_stop(connection, admission);
     }
     if (self->stop.phase == SERVER_DRAINING && (!busy || elapsed_ms >= DRAIN_MS)) {
         if (busy)
@@ -95,9 +131,29 @@ server_phase_t server_stop(server_t *self, uint64_t now_ms) {
                         "have been applied connections=%zu",
                         DRAIN_MS, busy);
         self->stop.phase = SERVER_CLOSING;
-        server_end_calls(self, now_ms);
+        calls_end(self, self->stop.last_id, now_ms);
     }
     if (!self->connection_count || elapsed_ms >= CLOSE_MS)
         self->stop.phase = SERVER_STOPPED;
     return self->stop.phase;
+}
+
+server_phase_t server_stop(server_t *self, uint64_t now_ms) {
+    if (self->stop.last_id != UINT64_MAX)
+        stop_begin(self, UINT64_MAX, now_ms);
+    return stop_continue(self, now_ms);
+}
+
+void server_set_availability(server_t *self, availability_t availability, uint64_t now_ms) {
+    if (self->stop.last_id == UINT64_MAX)
+        return;
+    if (availability_is_aside(availability) && !availability_is_aside(self->availability))
+        stop_begin(self, self->last_connection_id, now_ms);
+    if (availability != self->availability)
+        self->sweep_ms = now_ms; /* for the connections that wait */
+    self->availability = availability;
+    if (self->stop.phase != SERVER_RUNNING && stop_continue(self, now_ms) == SERVER_STOPPED) {
+        connections_end(self, self->stop.last_id);
+        self->stop.phase = SERVER_RUNNING;
+    }
 }

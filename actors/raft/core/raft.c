@@ -419,6 +419,14 @@ uint64_t raft_leader_levels(const raft_t *self) {
     return self->role == RAFT_LEADER ? self->options.levels : self->leader_levels;
 }
 
+uint64_t raft_leader_commit(const raft_t *self) {
+    return self->leader_commit;
+}
+
+uint64_t raft_commit_stored(const raft_t *self) {
+    return self->commit < self->log.durable ? self->commit : self->log.durable;
+}
+
 uint64_t raft_commit(const raft_t *self) {
     return self->commit;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "broker/base/availability.h"
 #include "broker/base/minmax.h"
 #include "cli/drax-cli/doctor/doctor.h"
 
@@ -81,6 +82,12 @@ static void ports_judge(doctor_t *self, const json_t *member) {
 /* ---- what the member reports about itself ---- */
 
 static void reports_judge(doctor_t *self, const json_t *member) {
+    availability_t availability =
+        availability_parse(slice_of_text(json_text_at(member, "status.availability")));
+    if (availability_is_aside(availability))
+        doctor_find(self, "aside", member,
+                    "%s. Its clients use the other nodes. Check its disk, its network and its log",
+                    availability_text(availability));
     if (json_at(member, "status.problem"))
         doctor_find(self, "problem", member, "%s", json_text_at(member, "status.problem"));
     if (json_text_is(member, "status.loss", "known"))

@@ -333,6 +333,7 @@ static int gateway_make(process_t *self) {
                                  .seed = stream_next(&self->world->random),
                                  .max_request_bytes = LIMIT_REQUEST_DEFAULT_BYTES,
                                  .group_size = group_size(group_commit_ms(self->machine)),
+                                 .probes = true,
                                  .addr = self->machine->addr,
                                  .raft_addr = self->machine->raft_addr,
                                  .peers = self->machine->joining.peers,

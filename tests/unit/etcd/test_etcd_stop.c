@@ -143,6 +143,66 @@ static void no_call_and_no_client_holds_up_a_stop(void **state) {
     assert_non_null(deaf->connection);
 }
 
+/* ---- a node that does not serve ---- */
+
+static void stay(port_t *port, availability_t availability, uint64_t ms) {
+    for (uint64_t end_ms = port->now_ms + ms; port->now_ms < end_ms; port_run(port)) {
+        port->now_ms += 50;
+        server_set_availability(port->server, availability, port->now_ms);
+    }
+}
+
+static void grpc_waits_while_the_node_starts(void **state) {
+    port_t *port = *state;
+    stay(port, AVAILABILITY_STARTING, 50);
+    client_t *client = client_new(port);
+    exchange_put(client);
+    stay(port, AVAILABILITY_STARTING, 1000);
+    assert_true(client->connection && port->requests == 0);
+    stay(port, AVAILABILITY_SERVING, 50);
+    assert_int_equal(port->requests, 1);
+}
+
+static void stepping_aside_ends_only_the_earlier_connections(void **state) {
+    port_t *port = *state;
+    client_t *client = client_new(port);
+    exchange_t *watch = exchange_watch(client), *put = exchange_put(client);
+    call_t *put_call = port->call;
+    stay(port, AVAILABILITY_LEFT_BEHIND, 1000);
+    assert_true(client->goaway);
+    client_t *later = client_new(port);
+    client_post(later, "/v3/kv/range", "", "{}");
+    port_reply(port, put_call, 1);
+    assert_contains(put->headers, "grpc-status: 0\n");
+    stay(port, AVAILABILITY_LEFT_BEHIND, CLOSE_MS);
+    assert_contains(watch->headers, "grpc-status: 14\n");
+    assert_true(!client->connection && later->connection && port->cancelled == 1);
+    stay(port, AVAILABILITY_SERVING, 50);
+    exchange_put(client_new(port));
+    assert_int_equal(port->requests, 4);
+}
+
+static void a_node_that_is_aside_takes_no_grpc_and_no_streams(void **state) {
+    port_t *port = *state;
+    stay(port, AVAILABILITY_NOT_MEMBER, 50);
+    client_t *grpc = client_new(port), *json = client_new(port);
+    exchange_put(grpc);
+    client_post(json, "/v3/watch", "", "{}");
+    assert_contains(client_read(json), "it was removed");
+    assert_true(!grpc->connection && port->requests == 0);
+}
+
+static void a_stop_may_begin_while_the_node_steps_aside(void **state) {
+    port_t *port = *state;
+    exchange_put(client_new(port));
+    stay(port, AVAILABILITY_LEFT_BEHIND, 1000);
+    client_post(client_new(port), PUT, "", "{}");
+    assert_int_equal(stop_after(port, 0), SERVER_DRAINING);
+    server_set_availability(port->server, AVAILABILITY_SERVING, port->now_ms + CLOSE_MS);
+    assert_int_equal(stop_after(port, CLOSE_MS), SERVER_STOPPED);
+    assert_int_equal(port->cancelled, 2);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         PORT_TEST(a_port_without_connections_stops_at_once),
@@ -154,6 +214,10 @@ int main(void) {
         PORT_TEST(an_http1_stream_ends_with_its_connection),
         PORT_TEST(a_slow_reader_gets_all_of_its_response),
         PORT_TEST(no_call_and_no_client_holds_up_a_stop),
+        PORT_TEST(grpc_waits_while_the_node_starts),
+        PORT_TEST(stepping_aside_ends_only_the_earlier_connections),
+        PORT_TEST(a_node_that_is_aside_takes_no_grpc_and_no_streams),
+        PORT_TEST(a_stop_may_begin_while_the_node_steps_aside),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,6 +7,8 @@
 #define LOG_LINES 5u /* in each interval */
 #define WHY_BYTES 200u
 #define ZEROMQ_GREETING 0xffu /* the first byte that a native client sends */
+#define ALPN_HTTP2 "\x02h2"
+#define ALPN_HTTP1 "\x08http/1.1\x08http/1.0"
 
 void handshake_report(connection_t *connection, const char *why) {
     server_t *server = connection->server;
@@ -27,7 +29,8 @@ void handshake_report(connection_t *connection, const char *why) {
 
 /* The connection lingers, so that the client can read why it was refused. */
 static void handshake_fail(connection_t *connection, const char *why) {
-    handshake_report(connection, why);
+    if (!availability_is_aside(connection->server->availability)) /* all gRPC clients fail then */
+        handshake_report(connection, why);
     connection_advance(connection, PHASE_CLOSING);
     connection->deadline_ms = connection->server->now_ms + BOUND_LINGER_MS;
 }
@@ -46,6 +49,13 @@ static tls_verify_t verify_choose(const server_t *server) {
     return server->logins_required ? TLS_VERIFY_OPTIONAL : TLS_VERIFY_REQUIRED;
 }
 
+/* Probes and scrapers speak both versions of HTTP, and must not wait or be refused with gRPC. */
+static const char *protocols_choose(const server_t *server) {
+    if (availability_is_open(server->availability))
+        return ALPN_HTTP2 ALPN_HTTP1;
+    return availability_is_aside(server->availability) ? ALPN_HTTP1 : ALPN_HTTP1 ALPN_HTTP2;
+}
+
 void handshake_receive(connection_t *connection, slice_t *bytes) {
     server_t *server = connection->server;
     char why[WHY_BYTES];
@@ -58,8 +68,8 @@ void handshake_receive(connection_t *connection, slice_t *bytes) {
         return;
     }
     if (!connection->tls)
-        connection->tls =
-            tls_new(certificates_context(server->options.certificates), verify_choose(server));
+        connection->tls = tls_new(certificates_context(server->options.certificates),
+                                  verify_choose(server), protocols_choose(server));
     if (!connection->tls)
         connection_advance(connection, PHASE_DEAD);
     else if (!tls_handshake(connection->tls, bytes, why, sizeof why))

@@ -39,11 +39,10 @@ struct tls {
 /* The choice only tells the client what it may speak. Its first bytes decide, as without TLS. */
 static int protocol_select(SSL *ssl, const unsigned char **out, unsigned char *out_size,
                            const unsigned char *offered, unsigned size, void *hint) {
-    static const unsigned char served[] = "\x02h2\x08http/1.1\x08http/1.0";
-    (void) ssl;
+    const char *served = SSL_get_app_data(ssl);
     (void) hint;
-    int rc = SSL_select_next_proto((unsigned char **) out, out_size, served, sizeof served - 1,
-                                   offered, size);
+    int rc = SSL_select_next_proto((unsigned char **) out, out_size, (const unsigned char *) served,
+                                   (unsigned) strlen(served), offered, size);
     return rc == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_ALERT_FATAL;
 }
 
@@ -126,7 +125,7 @@ static void session_free(tls_t *self) {
     ERR_clear_error();
 }
 
-tls_t *tls_new(SSL_CTX *context, tls_verify_t verify) {
+tls_t *tls_new(SSL_CTX *context, tls_verify_t verify, const char *protocols) {
     static const int modes[] = {
         [TLS_VERIFY_NONE] = SSL_VERIFY_NONE,
         [TLS_VERIFY_OPTIONAL] = SSL_VERIFY_PEER,
@@ -136,7 +135,7 @@ tls_t *tls_new(SSL_CTX *context, tls_verify_t verify) {
     if (!self)
         return NULL;
     self->ssl = SSL_new(context);
-    BIO *bio = self->ssl ? bio_new(self) : NULL;
+    BIO *bio = self->ssl && SSL_set_app_data(self->ssl, protocols) ? bio_new(self) : NULL;
     if (!bio) {
         tls_destroy(&self);
         return NULL;

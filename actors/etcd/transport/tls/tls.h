@@ -30,8 +30,9 @@ SSL_CTX *tls_context_new(void);
 /* The end of a certificate's validity, in seconds since 1970. At least 1. */
 uint64_t tls_expiry_s(const X509 *certificate);
 
-/* Keeps its own reference to `context`. NULL if memory has run out. */
-tls_t *tls_new(SSL_CTX *context, tls_verify_t verify);
+/* Keeps its own reference to `context`. `protocols` is static, and lists what is offered in ALPN's
+ * format, the preferred first. NULL if memory has run out. */
+tls_t *tls_new(SSL_CTX *context, tls_verify_t verify, const char *protocols);
 void tls_destroy(tls_t **self);
 
 tls_state_t tls_state(const tls_t *self);

@@ -1,0 +1,125 @@
+/* probe.c: see probe.h. */
+#include "actors/gateway/probe.h"
+
+#include "broker/base/minmax.h"
+#include "broker/limits.h"
+
+#define OPEN_INTERVAL_MS 1000U
+#define CLOSED_INTERVAL_MS 250U
+#define PROMPT_MS 1000U /* a node that lags by less has caught up */
+#define FAILED_MS 5000U
+#define KEPT_UP_MS 3000U
+#define SOUND_MS 10000U
+#define UNLED_MS 60000U
+/* Storage is also silent during a sync, so this is far longer than a request may take. */
+#define STORAGE_DOWN_MS 10000U
+
+static bool is_led(const message_raft_status_t *raft) {
+    return raft->leader && raft->leader != raft->node;
+}
+
+static bool all_are_full(const message_raft_status_t *raft) {
+    return raft->no_space && raft->cluster_full;
+}
+
+static bool leader_commits_without_it(const message_raft_status_t *raft) {
+    return is_led(raft) && raft->missing && !all_are_full(raft);
+}
+
+static bool is_current(const probe_t *self) {
+    return self->served_ms && self->turn_ms < self->served_ms + PROMPT_MS;
+}
+
+/* The reason to step aside, or AVAILABILITY_SERVING if there is none. */
+static availability_t fault_find(const probe_t *self, const message_raft_status_t *raft,
+                                 const config_t *members) {
+    /* A new member is not listed either while it copies the start of the leader's log. */
+    bool unlisted = members->count && !config_member(members, raft->node);
+    if (raft->excluded || (unlisted && (self->has_opened || !raft->leader)))
+        return AVAILABILITY_NOT_MEMBER;
+    if (self->silent_ms >= STORAGE_DOWN_MS) {
+        bool joining = members->count && !raft->cluster; /* so storage has no state to read */
+        return joining ? AVAILABILITY_NOT_MEMBER : AVAILABILITY_STORAGE_DOWN;
+    }
+    if (self->behind_ms >= FAILED_MS && leader_commits_without_it(raft))
+        return AVAILABILITY_LEFT_BEHIND;
+    return AVAILABILITY_SERVING;
+}
+
+/* Whether a starting member opens: it has caught up, or waiting longer would not help. */
+static bool start_is_over(const probe_t *self, const message_raft_status_t *raft) {
+    bool serves_slowly = self->unserved_ms < FAILED_MS && self->sound_ms >= SOUND_MS;
+    bool stays_full = all_are_full(raft) && self->sound_ms >= KEPT_UP_MS;
+    return is_current(self) || serves_slowly || stays_full || self->unled_ms >= UNLED_MS;
+}
+
+static availability_t decide(const probe_t *self, availability_t fault,
+                             const message_raft_status_t *raft, const config_t *members) {
+    if (availability_is_aside(fault))
+        return fault;
+    if (!self->has_opened) {
+        bool joined = raft->cluster && config_member(members, raft->node);
+        if (!joined || !start_is_over(self, raft))
+            return self->sound_ms < SOUND_MS ? self->availability : AVAILABILITY_STARTING;
+    } else if (availability_is_aside(self->availability) && self->current_ms < KEPT_UP_MS &&
+               self->sound_ms < SOUND_MS) {
+        return self->availability;
+    }
+    /* A node that is about to step aside is not stalled, so that its watches move and go on. */
+    bool failing = self->unserved_ms >= OPEN_INTERVAL_MS + FAILED_MS;
+    bool leaving = leader_commits_without_it(raft) && self->unserved_ms < STORAGE_DOWN_MS;
+    return failing && !leaving ? AVAILABILITY_STALLED : AVAILABILITY_SERVING;
+}
+
+static void timers_advance(probe_t *self, const message_raft_status_t *raft, uint64_t now_ms) {
+    uint64_t passed_ms = self->turn_ms ? MIN_OF(now_ms - self->turn_ms, OPEN_INTERVAL_MS) : 0;
+    self->turn_ms = now_ms;
+    self->unserved_ms += passed_ms;
+    self->silent_ms += passed_ms;
+    self->sound_ms += passed_ms;
+    self->current_ms = is_current(self) ? self->current_ms + passed_ms : 0;
+    self->unled_ms = is_led(raft) ? 0 : self->unled_ms + passed_ms;
+    if (raft->missing != self->missing)
+        self->behind_ms = 0;
+    else if (leader_commits_without_it(raft)) /* an election only suspends this timer */
+        self->behind_ms += passed_ms;
+    self->missing = raft->missing;
+}
+
+bool probe_turn(probe_t *self, const message_raft_status_t *raft, const config_t *members,
+                uint64_t now_ms) {
+    timers_advance(self, raft, now_ms);
+    availability_t fault = fault_find(self, raft, members);
+    if (availability_is_aside(fault))
+        self->sound_ms = 0;
+    self->availability = decide(self, fault, raft, members);
+    bool open = availability_is_open(self->availability);
+    self->has_opened = self->has_opened || open;
+    if (now_ms < self->due_ms)
+        return false;
+    self->due_ms = now_ms + (open ? OPEN_INTERVAL_MS : CLOSED_INTERVAL_MS);
+    return true;
+}
+
+void probe_hasten(probe_t *self) {
+    self->due_ms = 0;
+}
+
+void probe_answered(probe_t *self, uint64_t sent_ms, uint64_t now_ms) {
+    if (sent_ms <= self->served_ms || now_ms > sent_ms + LIMIT_REQUEST_TIMEOUT_MS)
+        return;
+    self->served_ms = sent_ms;
+    self->unserved_ms = self->behind_ms = 0;
+}
+
+void probe_storage_heard(probe_t *self) {
+    self->silent_ms = 0;
+}
+
+bool probe_doubts_storage(const probe_t *self) {
+    return self->silent_ms >= 2 * (uint64_t) OPEN_INTERVAL_MS;
+}
+
+bool probe_refuses(const probe_t *self) {
+    return availability_is_aside(self->availability) && !is_current(self);
+}

@@ -1,0 +1,49 @@
+/* probe.h: decides whether this node serves clients, or steps aside so that they go elsewhere.
+ *
+ * etcd's Go client sends an equal share of its calls to every node that accepts its connection. So
+ * the gateway probes its own node with a linearizable read. A failing probe alone is no reason to
+ * step aside, because without a quorum, or if all disks are slow or full, no other node is better.
+ *
+ *   starting --caught up, or no leader for a minute--> open (serving or stalled)
+ *   starting or open --a fault of this node--> aside
+ *   aside --it keeps up, or the fault has been gone for 10 s--> open, or starting if it never was
+ *
+ * Owns: that decision and its timers. It sends nothing, and no timer here affects safety.
+ */
+#ifndef DRAX_ACTORS_GATEWAY_PROBE_H
+#define DRAX_ACTORS_GATEWAY_PROBE_H
+
+#include "broker/base/availability.h"
+#include "broker/message/message.h"
+
+/* All zeros at the start. Others may read the first two fields. */
+typedef struct probe {
+    availability_t availability;
+    uint64_t due_ms; /* of the next probe */
+
+    bool has_opened;
+    uint64_t turn_ms;
+    uint64_t served_ms; /* when the latest probe that succeeded was sent; 0: none has */
+    uint64_t missing;   /* as in raft's last status */
+    /* For how long each of these has been true. A pause of this process does not count. */
+    uint64_t unserved_ms; /* no probe has succeeded */
+    uint64_t silent_ms;   /* storage has sent nothing */
+    uint64_t behind_ms;   /* no probe has succeeded, and the entry `missing` has not been stored */
+    uint64_t current_ms;  /* probes succeed promptly */
+    uint64_t sound_ms;    /* there is no reason to step aside */
+    uint64_t unled_ms;    /* no other node leads */
+} probe_t;
+
+/* Updates `availability`. Returns true if a probe is to be sent now. */
+bool probe_turn(probe_t *self, const message_raft_status_t *raft, const config_t *members,
+                uint64_t now_ms);
+/* Makes the next probe due at once. */
+void probe_hasten(probe_t *self);
+void probe_answered(probe_t *self, uint64_t sent_ms, uint64_t now_ms);
+void probe_storage_heard(probe_t *self);
+/* Whether storage has been so quiet that a stale read must show whether it runs. */
+bool probe_doubts_storage(const probe_t *self);
+/* Whether requests that need a quorum are to fail at once. */
+bool probe_refuses(const probe_t *self);
+
+#endif

@@ -1,0 +1,157 @@
+/* test_probe.c: when a node opens, steps aside and returns. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "actors/gateway/probe.h"
+
+#define NODE 7U
+#define LEADER 5U
+#define STEP_MS 50U
+#define LONG_MS 120000U
+
+typedef enum { READS_SUCCEED, READS_ARE_SLOW, READS_FAIL, STORAGE_SILENT } behaviour_t;
+
+typedef struct node {
+    probe_t probe;
+    message_raft_status_t raft;
+    config_t members;
+    uint64_t now_ms;
+} node_t;
+
+/* Runs until the node's availability is `wanted`, and returns how long that took, or `most_ms`. */
+static uint64_t run(node_t *self, behaviour_t behaviour, availability_t wanted, uint64_t most_ms) {
+    for (uint64_t ms = 0; ms < most_ms; ms += STEP_MS, self->now_ms += STEP_MS) {
+        bool due = probe_turn(&self->probe, &self->raft, &self->members, self->now_ms);
+        if (self->probe.availability == wanted)
+            return ms;
+        if (due && behaviour != STORAGE_SILENT)
+            probe_storage_heard(&self->probe);
+        if (due && behaviour <= READS_ARE_SLOW)
+            probe_answered(&self->probe, self->now_ms - (behaviour == READS_ARE_SLOW ? 4000 : 0),
+                           self->now_ms);
+    }
+    return most_ms;
+}
+
+#define assert_after(node, behaviour, state, ms)                                                   \
+    assert_in_range(run(node, behaviour, AVAILABILITY_##state, LONG_MS) + 500, ms, (ms) + 1000)
+#define assert_never(node, behaviour, state)                                                       \
+    assert_int_equal(run(node, behaviour, AVAILABILITY_##state, LONG_MS), LONG_MS)
+
+static node_t starting(void) {
+    return (node_t){.raft = {.cluster = 1, .node = NODE, .leader = LEADER},
+                    .members = {.count = 2, .members = {{.id = LEADER}, {.id = NODE}}},
+                    .now_ms = LONG_MS};
+}
+
+static node_t serving(void) {
+    node_t node = starting();
+    assert_after(&node, READS_SUCCEED, SERVING, 0);
+    return node;
+}
+
+static node_t left_behind(void) {
+    node_t node = serving();
+    node.raft.missing = 9;
+    assert_after(&node, READS_FAIL, LEFT_BEHIND, 5000);
+    assert_true(probe_refuses(&node.probe));
+    return node;
+}
+
+static void a_starting_node_opens_when_it_has_caught_up(void **unused) {
+    (void) unused;
+    node_t node = starting();
+    assert_never(&node, READS_FAIL, STALLED);
+    node.raft.missing = 9;
+    assert_after(&node, READS_FAIL, LEFT_BEHIND, 5000);
+    assert_after(&node, READS_SUCCEED, SERVING, 0);
+}
+
+static void a_starting_node_opens_if_waiting_does_not_help(void **unused) {
+    (void) unused;
+    node_t alone = starting(), slow = starting(), full = starting();
+    alone.raft.leader = 0;
+    assert_after(&alone, READS_FAIL, STALLED, 60000);
+    assert_after(&slow, READS_ARE_SLOW, SERVING, 10000);
+    full.raft.no_space = full.raft.cluster_full = true;
+    assert_after(&full, READS_FAIL, SERVING, 3000);
+}
+
+static void a_node_that_is_no_member_stays_closed(void **unused) {
+    (void) unused;
+    node_t joining = starting(), removed = serving(), rejected = serving();
+    joining.raft = (message_raft_status_t){.node = NODE};
+    assert_never(&joining, READS_FAIL, STALLED);
+    removed.members.count = 1;
+    assert_after(&removed, READS_FAIL, NOT_MEMBER, 0);
+    removed.raft.leader = 0;
+    assert_never(&removed, READS_FAIL, STALLED);
+    rejected.raft.excluded = true;
+    assert_after(&rejected, READS_FAIL, NOT_MEMBER, 0);
+}
+
+static void lag_or_a_full_disk_alone_is_no_reason(void **unused) {
+    (void) unused;
+    node_t node = serving();
+    node.raft.missing = 9;
+    node.raft.no_space = true;
+    assert_never(&node, READS_ARE_SLOW, LEFT_BEHIND);
+    node.raft.cluster_full = true;
+    assert_never(&node, READS_FAIL, LEFT_BEHIND);
+}
+
+static void an_overloaded_node_that_stores_its_entries_stays(void **unused) {
+    (void) unused;
+    node_t node = serving();
+    for (node.raft.missing = 1; node.raft.missing < 20; node.raft.missing++)
+        assert_int_equal(run(&node, READS_FAIL, AVAILABILITY_LEFT_BEHIND, 4000), 4000);
+    assert_int_equal(node.probe.availability, AVAILABILITY_STALLED);
+}
+
+static void an_outage_or_a_pause_is_not_held_against_the_node(void **unused) {
+    (void) unused;
+    node_t node = serving();
+    node.raft.missing = 9;
+    node.raft.leader = 0;
+    assert_after(&node, READS_FAIL, STALLED, 6000);
+    assert_never(&node, READS_FAIL, LEFT_BEHIND);
+    node.raft.leader = LEADER;
+    node.now_ms += LONG_MS;
+    assert_after(&node, READS_FAIL, LEFT_BEHIND, 4000);
+}
+
+static void it_returns_when_it_has_kept_up(void **unused) {
+    (void) unused;
+    node_t node = left_behind();
+    assert_int_equal(run(&node, READS_SUCCEED, AVAILABILITY_SERVING, 1000), 1000);
+    assert_false(probe_refuses(&node.probe));
+    assert_after(&node, READS_SUCCEED, SERVING, 2500);
+}
+
+static void it_returns_without_a_leader_only_if_its_storage_runs(void **unused) {
+    (void) unused;
+    node_t node = left_behind();
+    node.raft.leader = 0;
+    assert_after(&node, READS_FAIL, STALLED, 10000);
+    assert_after(&node, STORAGE_SILENT, STORAGE_DOWN, 10000);
+    assert_never(&node, STORAGE_SILENT, STALLED);
+    assert_after(&node, READS_FAIL, STALLED, 10000);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_starting_node_opens_when_it_has_caught_up),
+        cmocka_unit_test(a_starting_node_opens_if_waiting_does_not_help),
+        cmocka_unit_test(a_node_that_is_no_member_stays_closed),
+        cmocka_unit_test(lag_or_a_full_disk_alone_is_no_reason),
+        cmocka_unit_test(an_overloaded_node_that_stores_its_entries_stays),
+        cmocka_unit_test(an_outage_or_a_pause_is_not_held_against_the_node),
+        cmocka_unit_test(it_returns_when_it_has_kept_up),
+        cmocka_unit_test(it_returns_without_a_leader_only_if_its_storage_runs),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
