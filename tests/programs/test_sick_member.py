@@ -1,0 +1,232 @@
+"""kube-apiserver and a native client work on three members while one of them is sick.
+
+Each row of FAULTS runs for a follower and for the leader, and each node has a real file system of
+its own. It needs root, and a process of its own. DRAX_SICK_FAULTS selects rows, separated by
+commas."""
+
+import contextlib
+import itertools
+import os
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import disk
+import kernel
+import network
+from apiserver import MAPS, ApiServerTestCase
+from etcd_harness import EtcdCluster, EtcdTestCase
+from grpc_client import GrpcClient
+from harness import PATIENCE_S, cli_run, put_until_done
+
+GRACE_S = 15  # calls that begin this soon after a fault may fail
+OBSERVED_S = 8
+CALL_INTERVAL_S = 0.03
+DISK_BYTES = 1 << 30
+# The narrow link stands for a large store: catching up on the ballast takes more than 10 s.
+BALLAST_MB, NARROW_LINK = 24, "16mbit"
+
+
+class Clients:
+    """Begins calls at a fixed rate, and never repeats one."""
+
+    def __init__(self, test, sick):
+        self.test = test
+        self.endpoints = ",".join(dict.fromkeys([sick.addr, *test.drax.addrs()]))
+        self.results = []  # when each call began, and its error or ""
+        self.ended = threading.Event()
+        self.thread = threading.Thread(target=self.run)
+        self.thread.start()
+
+    def kubernetes(self, *request):
+        response = self.test.api(*request)
+        return "" if response.ok else f"{request}: {response}"
+
+    def native(self, *words):
+        code, _, error = cli_run(*words, endpoints=self.endpoints)
+        return f"{words}: {error}" if code else ""
+
+    def run(self):
+        calls = itertools.cycle([
+            (self.kubernetes, MAPS, "POST", {"metadata": {"generateName": "sick-"}}),
+            (self.kubernetes, "/api/v1/namespaces/default"),
+            (self.kubernetes, f"{MAPS}?limit=1"),  # this needs kube-apiserver's watch to be current
+            (self.native, "put", "native", "v"),
+            (self.native, "get", "native"),
+        ])
+        with ThreadPoolExecutor(256) as pool:
+            while not self.ended.wait(CALL_INTERVAL_S):
+                self.results.append((time.monotonic(), pool.submit(*next(calls))))
+
+    def close(self):
+        self.ended.set()
+        self.thread.join()
+
+    def failures(self):
+        return [(began, call.result()) for began, call in self.results if call.result()]
+
+
+class SickMember(ApiServerTestCase):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        network.enter()
+        disk.enter()
+
+    def drax_start(self):
+        cluster = EtcdCluster(3)
+        self.disks = {}
+        for node in cluster.nodes:
+            self.disks[node] = disk.Disk(DISK_BYTES)
+            self.addCleanup(self.disks[node].close)
+            node.home = os.path.join(self.disks[node].path, "home")
+        self.nodes += cluster.nodes
+        self.addCleanup(cluster.close)
+        cluster.start()
+        for node in cluster.nodes:
+            node.peers = cluster.addrs()
+        return cluster
+
+    def other(self, node):
+        return next(other for other in self.drax.nodes if other is not node)
+
+    def ballast_write(self, node, megabytes=BALLAST_MB):
+        for number in range(megabytes):
+            put_until_done(node, f"ballast/{number}", os.urandom(1_000_000), PATIENCE_S)
+
+    def start_slowly(self, node):
+        port = node.raft_addr.split(":")[1]
+        for words in ("qdisc add dev lo root handle 1: htb",
+                      f"class add dev lo parent 1: classid 1:1 htb rate {NARROW_LINK}",
+                      f"filter add dev lo parent 1: protocol ip u32 match ip dport {port} 0xffff "
+                      "flowid 1:1"):
+            kernel.command("tc", *words.split())
+        try:
+            began = time.monotonic()
+            node.start()
+            put_until_done(node, "native", "v", PATIENCE_S)
+            self.assertGreater(time.monotonic() - began, 7, "no call could have timed out")
+        finally:
+            kernel.command("tc", "qdisc", "del", "dev", "lo", "root")
+
+    # Each fault begins, yields, and is then repaired.
+
+    def killed(self, node):
+        node.crash()
+        yield
+        node.start()
+
+    def replaced(self, node):
+        node.stop()
+        node.wipe()
+        self.start_slowly(node)
+        yield
+
+    def far_behind(self, node):
+        node.stop()
+        self.ballast_write(self.other(node))
+        self.start_slowly(node)
+        yield
+
+    def removed(self, node):
+        self.other(node).call("member_remove", node.status()["node"])
+        yield
+        node.stop()
+        node.wipe()
+        node.start()
+
+    def full(self, node):
+        def lags():
+            self.disks[node].fill()
+            self.ballast_write(self.other(node), 8)
+            return self.other(node).status()["applied"] > node.status()["applied"] + 30
+
+        self.eventually("the node has used up its reserve", lags)
+        yield
+        self.disks[node].drain()
+
+    def read_only(self, node):
+        kernel.command("mount", "-o", "remount,abort", self.disks[node].path)
+        yield
+        node.stop()
+        node.ended_wait(PATIENCE_S)
+        self.disks[node].repower()
+        node.start()
+
+    def frozen(self, node):
+        kernel.command("fsfreeze", "--freeze", self.disks[node].path)
+        try:
+            yield
+        finally:
+            kernel.command("fsfreeze", "--unfreeze", self.disks[node].path)
+
+    # The fault, for how long calls may fail, and whether the node must then be aside.
+    FAULTS = [
+        (killed, GRACE_S, False),
+        (replaced, 0, False),
+        (far_behind, 0, False),
+        (removed, GRACE_S, True),
+        (full, GRACE_S, True),
+        (read_only, GRACE_S, True),
+        (frozen, GRACE_S, True),
+    ]
+
+    def connected_wait(self):
+        """Until every node serves and has its share of kube-apiserver's connections."""
+        def connected():
+            found = [node.status() for node in self.drax.nodes]
+            counts = [status["vitals"]["etcd"]["connections"] for status in found]
+            return (all(status["availability"] == "serving" for status in found) and
+                    min(counts) == max(counts) > 0)
+
+        self.drax.voters_wait(3)
+        self.eventually("kube-apiserver uses all members", connected)
+
+    def row_run(self, role, fault, grace_s, steps_aside):
+        node = self.drax.leader() if role == "leader" else self.drax.followers()[0]
+        with contextlib.closing(Clients(self, node)) as clients:
+            with contextlib.contextmanager(fault)(self, node):
+                struck = time.monotonic()
+                if grace_s:
+                    time.sleep(grace_s + OBSERVED_S)
+                aside = node.alive() and node.status()["availability"] != "serving"
+            self.connected_wait()
+        failures = [(round(began - struck, 1), error) for began, error in clients.failures()]
+        print(f"{fault.__name__} {role}: {len(failures)} of {len(clients.results)} calls failed",
+              f"(the last began after {failures[-1][0]} s)" if failures else "", flush=True)
+        self.assertFalse([each for each in failures if not grace_s or each[0] > grace_s])
+        self.assertTrue(aside or not steps_aside, "the fault had no effect")
+
+    def test_clients_go_on(self):
+        self.ballast_write(self.drax.nodes[0])
+        self.drax.nodes[0].call("put", "native", "v")
+        self.server_start()
+        self.connected_wait()
+        chosen = os.environ.get("DRAX_SICK_FAULTS")
+        rows = [row for row in self.FAULTS if not chosen or row[0].__name__ in chosen.split(",")]
+        self.assertTrue(rows)
+        for row, role in itertools.product(rows, ("follower", "leader")):
+            with self.subTest(fault=row[0].__name__, role=role):
+                self.row_run(role, *row)
+
+
+class Overload(EtcdTestCase):
+    def test_it_closes_no_connection(self):
+        cluster = self.etcd_cluster(3)
+        watches = [GrpcClient(self, node).stream(timeout_s=600) for node in cluster.nodes]
+        for watch in watches:
+            watch.create(key=b"k")
+
+        def flood(node, size):
+            words = ["bench", "put", "--clients", "512", "--connections", "8", "--keys", "2000",
+                     "--value-size", size, "--duration", "30s"]
+            return cli_run(*words, endpoints=node.addr, timeout=300)
+
+        with ThreadPoolExecutor(6) as pool:
+            list(pool.map(flood, cluster.nodes * 2, ["100"] * 3 + ["200000"] * 3))
+        put_until_done(cluster.nodes[0], "k", "v", PATIENCE_S)
+        for node, watch in zip(cluster.nodes, watches):
+            self.assertEqual(len(watch.events(1)), 1)
+            self.assertFalse([line for line in node.log if "stepping aside" in line])
+        self.assertTrue([line for node in cluster.nodes for line in node.log
+                         if "slow request" in line], "the nodes were not overloaded")
