@@ -91,9 +91,7 @@ static size_t proposed_most_bytes(const gateway_actor_t *self) {
 }
 
 bool gateway_blocks_take_paced(const gateway_actor_t *self, size_t size) {
-    size_t most =
-        self->raft.rtt_ms < GATEWAY_FAR_MS ? GATEWAY_PACED_BLOCKS : GATEWAY_FAR_PACED_BLOCKS;
-    return self->paced_blocks < most || open_takes_paced(self, size);
+    return self->paced_blocks < GATEWAY_PACED_BLOCKS || open_takes_paced(self, size);
 }
 
 bool gateway_blocks_full(const gateway_actor_t *self) {

@@ -91,10 +91,9 @@
 #define GATEWAY_COUNT_AHEAD_MS 3000u
 #define GATEWAY_COUNT_AHEAD_AGAIN_MS 10u
 #define GATEWAY_ANNOUNCE_MS 1000u
-/* Blocks without a result that hold commands whose cost depends on the data (order.c); and where
- * results come from afar, so that most of these blocks are still on the network. */
-#define GATEWAY_PACED_BLOCKS 2u
-#define GATEWAY_FAR_PACED_BLOCKS 8u
+/* Blocks without a result that hold commands whose cost depends on the data (order.c). With fewer,
+ * txns could not keep a slow disk or a long link busy. */
+#define GATEWAY_PACED_BLOCKS 8u
 /* A block takes so many of these commands, of so many bytes, or one larger command. Then ordinary
  * ones stay within the budget of their entry. */
 #define GATEWAY_PACED_COMMANDS 256u

@@ -36,20 +36,22 @@ static void a_put_passes_the_transactions_of_another_client(void **state) {
     sent_alone(f, 'A', PUT); /* behind its own transaction */
     nothing_expected(f);
     sent_alone(f, 'B', PUT);
-    propose_expected(f, 3, 2, 1);
+    propose_expected(f, GATEWAY_PACED_BLOCKS + 1, GATEWAY_PACED_BLOCKS, 1);
     result_comes_simple(f, 1);
     turn(f);
-    propose_expected(f, 4, 3, 2);
+    turn_at(f, f->now_ms + GATEWAY_GATHER_MS);
+    propose_expected(f, GATEWAY_PACED_BLOCKS + 2, GATEWAY_PACED_BLOCKS + 1, 2);
 }
 
 static void a_flood_of_transactions_goes_into_later_entries(void **state) {
     fixture_t *f = *state;
     status_comes(f, 5, 1);
-    for (unsigned i = 0; i < 1000; i++)
+    for (unsigned i = 0; i < 9 * GATEWAY_PACED_COMMANDS; i++)
         client_sends(f, 'A', TXN);
     turn(f);
-    propose_expected(f, 1, 0, GATEWAY_PACED_COMMANDS);
-    propose_expected(f, 2, 1, GATEWAY_PACED_COMMANDS);
+    turn_at(f, f->now_ms + GATEWAY_GATHER_MS);
+    for (unsigned seq = 1; seq <= 8; seq++)
+        propose_expected(f, seq, seq - 1, GATEWAY_PACED_COMMANDS);
     nothing_expected(f);
     no_answer_expected(f);
 }
@@ -64,7 +66,9 @@ static void connections_take_turns(void **state) {
     client_sends(f, 'B', "[0, 9, \"unlock\", [\"k\", 1]]");
     result_comes_simple(f, 1);
     turn(f);
-    const message_t *proposal = propose_expected(f, 3, 2, 6);
+    turn_at(f, f->now_ms + GATEWAY_GATHER_MS);
+    const message_t *proposal =
+        propose_expected(f, GATEWAY_PACED_BLOCKS + 1, GATEWAY_PACED_BLOCKS, 6);
     assert_int_equal(block_open(&block, payload_slice(proposal->propose.payload)), 0);
     assert_int_equal(block_next(&block, &command) + block_next(&block, &command), 2);
     assert_int_equal(command.data[2], 9);
@@ -85,11 +89,11 @@ static void a_write_that_waited_does_not_shorten_the_time_of_others(void **state
     uint64_t sent_ms = f->now_ms;
     sent_alone(f, 'B', TXN);
     f->now_ms += 2000;
-    result_comes_simple(f, 1);
-    result_comes_simple(f, 2);
+    for (unsigned seq = 1; seq <= GATEWAY_PACED_BLOCKS; seq++)
+        result_comes_simple(f, seq);
     f->answer_at = f->answer_count;
     sent_alone(f, 'C', PUT);
-    propose_expected(f, 3, 2, 2);
+    propose_expected(f, GATEWAY_PACED_BLOCKS + 1, GATEWAY_PACED_BLOCKS, 2);
     turn_at(f, sent_ms + LIMIT_REQUEST_TIMEOUT_MS);
     error_expected(f, 'B', 3, "TIMEOUT");
     no_answer_expected(f);

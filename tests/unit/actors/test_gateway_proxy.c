@@ -268,7 +268,7 @@ static void a_write_without_a_session_gets_all_the_time_of_its_block(void **stat
     turn_at(fixture, fixture->now_ms + 3000);
     no_answer_expected(fixture);
     result_comes_simple(fixture, GATEWAY_PACED_BLOCKS + 1);
-    answer_expected(fixture, CLIENT, "[1, 1, nil, {\"revision\": 3}]");
+    answer_expected(fixture, CLIENT, "[1, 1, nil, {\"revision\": 9}]");
 }
 
 /* A read reaches storage after `waited_ms`, and gets no answer. */
