@@ -214,9 +214,9 @@ class OpenStreams(EtcdTestCase):
         self.assertEqual([error_of(waiter.result) for waiter in self.waiters], [error] * 2)
         self.queue_wait(1)
 
-    def all_calls_end(self, error: str) -> None:
+    def all_calls_end(self, error: str, watch_error: str) -> None:
         self.waiting_calls_end(error)
-        self.assertEqual(error_of(self.watch.next), error)
+        self.assertEqual(error_of(self.watch.next), watch_error)
         self.keeper.send(ID=self.lease)
         self.assertEqual(error_of(self.keeper.next), error)
 
@@ -224,14 +224,14 @@ class OpenStreams(EtcdTestCase):
         self.calls_open("rekeyed")
         new = EtcdUser(self.server.secrets, "rekeyed")
         self.server.call("user_rekey", "rekeyed", keys=[new.hex])
-        self.all_calls_end(INVALID_TOKEN)
+        self.all_calls_end(INVALID_TOKEN, LOG_IN_AGAIN)
         client = UserClient(self, self.server, login(self.server, new))
         self.assertEqual(client.first_response("LeaseKeepAlive", ID=self.lease)[1].TTL, 600)
 
     def test_remove(self) -> None:
         self.calls_open("removed", by_certificate=True)
         self.server.call("user_remove", "removed")
-        self.all_calls_end(DENIED)
+        self.all_calls_end(DENIED, DENIED)
         log_wait(self.server, "failed login: no user has the certificate's common name")
 
     def test_revoke(self) -> None:

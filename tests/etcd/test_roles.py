@@ -11,7 +11,7 @@ import keyed
 from etcd_harness import EtcdNode, EtcdTestCase, EtcdUser, b64, call, login
 from grpc_client import error_of, prefix
 from harness import CLI, cli_run
-from user_client import DENIED, INVALID_TOKEN, WRONG_PASSWORD, UserClient
+from user_client import DENIED, INVALID_TOKEN, LOG_IN_AGAIN, WRONG_PASSWORD, UserClient
 
 HASH_OF_SECRET = "$2a$04$snzGSamnmZpKO9dcUJI.6ei1CY5F4Og6sLetLxHcxQDzw9g2r4wim"  # etcd's, of sécret
 
@@ -43,7 +43,8 @@ class Passwords(RolesTestCase):
         watch = chosen.stream()
         self.assertTrue(watch.create(**prefix(b"app/")).created)
         self.admin.call("UserChangePassword", name="app", password="ab" * 32)  # like a derived one
-        self.assertEqual(error_of(watch.next), INVALID_TOKEN)
+        self.assertEqual(error_of(watch.next), LOG_IN_AGAIN)
+        self.assertIn("invalid auth token", chosen.stream().create(key=b"app/k").cancel_reason)
         self.assertEqual(error_of(chosen.put, b"app/k"), INVALID_TOKEN)
         self.assertEqual(error_of(self.logged_in, "app", "first"), WRONG_PASSWORD)
         self.logged_in("app", "ab" * 32).put(b"app/k")

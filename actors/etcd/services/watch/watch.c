@@ -146,12 +146,13 @@ static void denial_send(watch_stream_t *self, int64_t watch_id, const failure_t 
     refusal_send(self, watch_id, reason);
 }
 
-/* Ends the task. After `key on`, clientv3 opens another stream only if it is told UNAVAILABLE. */
+/* Ends the task. After `key on`, or after its password was set again, a client can log in and
+ * resume. clientv3 does so only if it is told UNAVAILABLE. */
 static void login_lost(watch_stream_t *self, const native_answer_t *answer) {
-    if (answer->reason == REASON_NO_LOGIN)
-        task_fail(&self->task, &failure_login_outdated);
-    else
-        task_fail_native(&self->task, answer);
+    const failure_t *failure = task_failure(&self->task, answer);
+    if (failure == &failure_no_login || (failure == &failure_invalid_token && self->admitted))
+        failure = &failure_login_outdated;
+    task_fail(&self->task, failure);
 }
 
 /* ---- progress on request ---- */
