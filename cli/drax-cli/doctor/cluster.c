@@ -119,6 +119,8 @@ void doctor_judge(doctor_t *self) {
         doctor_find(self, "leader", NULL,
                     "the cluster has no leader and cannot accept writes. Fix the problems listed "
                     "below, and check the nodes' logs");
+    /* The node that was asked may be no member, or respond only on its local socket. */
+    doctor_availability_judge(self, json_at(self->report, "status"));
     for (size_t i = 0; (member = doctor_member(self->report, i)); i++)
         doctor_member_judge(self, member);
     for (size_t i = 0; (member = doctor_member(self->report, i)); i++)

@@ -26,6 +26,7 @@ typedef struct doctor {
 void doctor_judge(doctor_t *self);
 /* Adds the findings about one member (member.c). */
 void doctor_member_judge(doctor_t *self, const json_t *member);
+void doctor_availability_judge(doctor_t *self, const json_t *status);
 /* Adds the findings about one member's resource pools (pools.c). */
 void doctor_pools_judge(doctor_t *self, const json_t *member);
 /* Adds the findings about one member's settings (settings.c). */

@@ -81,13 +81,17 @@ static void ports_judge(doctor_t *self, const json_t *member) {
 
 /* ---- what the member reports about itself ---- */
 
-static void reports_judge(doctor_t *self, const json_t *member) {
+void doctor_availability_judge(doctor_t *self, const json_t *status) {
     availability_t availability =
-        availability_parse(slice_of_text(json_text_at(member, "status.availability")));
+        availability_parse(slice_of_text(json_text_at(status, "availability")));
     if (availability_is_aside(availability))
-        doctor_find(self, "aside", member,
-                    "%s. Its clients use the other nodes. Check its disk, its network and its log",
+        doctor_find(self, "aside", status, "%s. Its log has the details",
                     availability_text(availability));
+}
+
+static void reports_judge(doctor_t *self, const json_t *member) {
+    if (json_number_at(member, "id") != json_number_at(self->report, "status.node"))
+        doctor_availability_judge(self, json_at(member, "status"));
     if (json_at(member, "status.problem"))
         doctor_find(self, "problem", member, "%s", json_text_at(member, "status.problem"));
     if (json_text_is(member, "status.loss", "known"))
