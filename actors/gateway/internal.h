@@ -16,6 +16,7 @@
  *   unknown_users.c  writes from keys that belong to no known user
  *   pools.c          the sizes of the pools that users share, and their report
  *   answers.c        how a request ends
+ *   slow_log.c       the log of slow requests
  *   probe.c          whether the node serves or steps aside
  *   pending.c, admission.c, shares.c, watches.c, intervals.c, waits.c: tables, which
  *   know no actor
