@@ -417,8 +417,8 @@ static void test_upgrade(void **state) {
     assert_int_equal(raft_upgrade(core, 0, &index), DRAX_EINVAL); /* it is of the release before */
     levels_told(core, 3, (uint64_t) (LEVEL_LAST + 1) << 32 | (LEVEL_LAST + 2));
     assert_int_equal(raft_upgrade(core, 0, &index), DRAX_EINVAL); /* of one that is too late */
-    levels_told(core, 3, (LEVEL_LAST - 1) | LEVELS_LATE);
-    assert_int_equal(raft_upgrade(core, 0, &index), DRAX_EINVAL); /* that bit is not a version */
+    levels_told(core, 3, (LEVEL_LAST - 1) | UINT64_C(1) << 30);
+    assert_int_equal(raft_upgrade(core, 0, &index), DRAX_EINVAL); /* bit 30 is not a version */
     levels_told(core, 3, (uint64_t) LEVEL_LAST << 32 | (LEVEL_LAST + 2));
     assert_int_equal(raft_config(core)->level, 0);
     assert_int_equal(raft_upgrade(core, 0, &index), 0);
