@@ -37,10 +37,9 @@ static availability_t fault_find(const probe_t *self, const message_raft_status_
     bool unlisted = members->count && !config_member(members, raft->node);
     if (raft->excluded || (unlisted && (self->has_opened || !raft->leader)))
         return AVAILABILITY_NOT_MEMBER;
-    if (self->silent_ms >= STORAGE_DOWN_MS) {
-        bool joining = members->count && !raft->cluster; /* so storage has no state to read */
-        return joining ? AVAILABILITY_NOT_MEMBER : AVAILABILITY_STORAGE_DOWN;
-    }
+    bool alone = members->count == 1; /* so its clients have nowhere to go */
+    if (self->silent_ms >= STORAGE_DOWN_MS && !alone)
+        return AVAILABILITY_STORAGE_DOWN;
     if (self->behind_ms >= FAILED_MS && leader_commits_without_it(raft))
         return AVAILABILITY_LEFT_BEHIND;
     return AVAILABILITY_SERVING;
@@ -65,10 +64,10 @@ static availability_t decide(const probe_t *self, availability_t fault,
                self->sound_ms < SOUND_MS) {
         return self->availability;
     }
-    /* A node that is about to step aside is not stalled, so that its watches move and go on. */
-    bool failing = self->unserved_ms >= OPEN_INTERVAL_MS + FAILED_MS;
-    bool leaving = leader_commits_without_it(raft) && self->unserved_ms < STORAGE_DOWN_MS;
-    return failing && !leaving ? AVAILABILITY_STALLED : AVAILABILITY_SERVING;
+    /* Stalling ends etcd watches for good, so it waits if the node is likely to step aside. */
+    bool leaving = leader_commits_without_it(raft) || self->silent_ms >= FAILED_MS;
+    uint64_t stall_ms = FAILED_MS + (leaving ? STORAGE_DOWN_MS : OPEN_INTERVAL_MS);
+    return self->unserved_ms >= stall_ms ? AVAILABILITY_STALLED : AVAILABILITY_SERVING;
 }
 
 static void timers_advance(probe_t *self, const message_raft_status_t *raft, uint64_t now_ms) {

@@ -42,6 +42,13 @@ static uint64_t run(node_t *self, behaviour_t behaviour, availability_t wanted, 
 #define assert_never(node, behaviour, state)                                                       \
     assert_int_equal(run(node, behaviour, AVAILABILITY_##state, LONG_MS), LONG_MS)
 
+static void closed_check(node_t *self, behaviour_t behaviour) {
+    for (uint64_t ms = 0; ms < LONG_MS; ms += STEP_MS) {
+        run(self, behaviour, AVAILABILITY_END, STEP_MS);
+        assert_false(availability_is_open(self->probe.availability));
+    }
+}
+
 static node_t starting(void) {
     return (node_t){.raft = {.cluster = 1, .node = NODE, .leader = LEADER},
                     .members = {.count = 2, .members = {{.id = LEADER}, {.id = NODE}}},
@@ -65,7 +72,7 @@ static node_t left_behind(void) {
 static void a_starting_node_opens_when_it_has_caught_up(void **unused) {
     (void) unused;
     node_t node = starting();
-    assert_never(&node, READS_FAIL, STALLED);
+    closed_check(&node, READS_FAIL);
     node.raft.missing = 9;
     assert_after(&node, READS_FAIL, LEFT_BEHIND, 5000);
     assert_after(&node, READS_SUCCEED, SERVING, 0);
@@ -85,11 +92,11 @@ static void a_node_that_is_no_member_stays_closed(void **unused) {
     (void) unused;
     node_t joining = starting(), removed = serving(), rejected = serving();
     joining.raft = (message_raft_status_t){.node = NODE};
-    assert_never(&joining, READS_FAIL, STALLED);
+    closed_check(&joining, READS_FAIL);
     removed.members.count = 1;
     assert_after(&removed, READS_FAIL, NOT_MEMBER, 0);
     removed.raft.leader = 0;
-    assert_never(&removed, READS_FAIL, STALLED);
+    closed_check(&removed, READS_FAIL);
     rejected.raft.excluded = true;
     assert_after(&rejected, READS_FAIL, NOT_MEMBER, 0);
 }
@@ -138,8 +145,17 @@ static void it_returns_without_a_leader_only_if_its_storage_runs(void **unused) 
     node.raft.leader = 0;
     assert_after(&node, READS_FAIL, STALLED, 10000);
     assert_after(&node, STORAGE_SILENT, STORAGE_DOWN, 10000);
-    assert_never(&node, STORAGE_SILENT, STALLED);
+    closed_check(&node, STORAGE_SILENT);
     assert_after(&node, READS_FAIL, STALLED, 10000);
+}
+
+static void silent_storage_closes_a_member_but_not_a_single_node(void **unused) {
+    (void) unused;
+    node_t member = serving(), single = serving();
+    assert_never(&member, STORAGE_SILENT, STALLED);
+    assert_int_equal(member.probe.availability, AVAILABILITY_STORAGE_DOWN);
+    single.members = (config_t){.count = 1, .members = {{.id = NODE}}};
+    assert_never(&single, STORAGE_SILENT, STORAGE_DOWN);
 }
 
 int main(void) {
@@ -152,6 +168,7 @@ int main(void) {
         cmocka_unit_test(an_outage_or_a_pause_is_not_held_against_the_node),
         cmocka_unit_test(it_returns_when_it_has_kept_up),
         cmocka_unit_test(it_returns_without_a_leader_only_if_its_storage_runs),
+        cmocka_unit_test(silent_storage_closes_a_member_but_not_a_single_node),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
