@@ -396,6 +396,8 @@ static void availability_turn(gateway_actor_t *self) {
     if (probe_turn(&self->probe, &self->raft, &self->members, self->now_ms))
         gateway_reads_probe(self);
     availability_t now = self->probe.availability;
+    if (self->options.stats) /* at once, because /readyz must agree with readiness */
+        metric_set(&self->options.stats->gateway.availability, now);
     if (now == before)
         return;
     if (availability_is_aside(now))
@@ -475,7 +477,6 @@ static void gateway_figures(void *hint, uint64_t now_ms) {
     (void) now_ms;
     for (lock_item_t *item = waits_first(self->locks.waits); item; item = waits_next(item))
         waiting++;
-    metric_set(&figures->availability, self->probe.availability);
     metric_set(&figures->locks_waiting, waiting);
     metric_set(&figures->writes_pending,
                pendings_count_kind(self->pendings, PENDING_WRITE) - waiting);

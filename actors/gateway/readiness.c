@@ -1,8 +1,8 @@
 /* readiness.c: when the node is ready, and what it logs until then.
  *
  * Rolling updates stop the next node as soon as this one is ready. So a node of draxd is ready only
- * when the cluster can count on it: it is a voter in a committed membership, has applied the log up
- * to that membership, and is not recovering from data loss. The `ready addr=` line, --ready-fd,
+ * when the cluster can count on it: it is a voter in a committed membership, has applied the log and
+ * caught up, and is not recovering from data loss. The `ready addr=` line, --ready-fd,
  * READY=1 and /readyz all wait for the gateway. An embedded node is ready as soon as it can serve.
  *
  * Invariants
@@ -20,10 +20,13 @@
 
 /* A full or damaged disk can keep a voter from applying. `status` reports that, and waiting would
  * not help. */
+static bool is_stuck(const gateway_actor_t *self) {
+    return self->no_space || self->raft.no_space || self->raft.problem[0];
+}
+
 static bool membership_reached(const gateway_actor_t *self) {
-    bool stuck = self->no_space || self->raft.no_space || self->raft.problem[0];
     uint64_t index = self->members.index;
-    return index <= self->applied || (stuck && index <= self->raft.commit);
+    return index <= self->applied || (is_stuck(self) && index <= self->raft.commit);
 }
 
 /* What the node still waits for, or NULL if it is ready. */
@@ -39,7 +42,10 @@ static const char *awaited(const gateway_actor_t *self) {
         return "this learner to catch up with the leader and become a voter";
     if (raft->loss == RAFT_LOSS_POSSIBLE || raft->loss == RAFT_LOSS_KNOWN)
         return "the leader to send what this node may have lost, so that it can vote";
-    return membership_reached(self) ? NULL : "the latest membership to be committed and applied";
+    if (!membership_reached(self))
+        return "the latest membership to be committed and applied";
+    bool closed = self->options.probes && !availability_is_open(self->probe.availability);
+    return closed && !is_stuck(self) ? "this node to catch up with the leader" : NULL;
 }
 
 bool gateway_ready(const void *hint) {

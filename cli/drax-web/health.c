@@ -74,7 +74,7 @@ static checks_t ready_checks(const stats_t *stats) {
     bool applied = metric_get(&stats->storage.applied) >= metric_get(&stats->raft.commit_before);
     availability_t availability = availability_of(stats);
     return (checks_t){{
-        {"serving", !availability_is_aside(availability), availability_text(availability)},
+        {"serving", availability_is_open(availability), availability_text(availability)},
         running_check(stats, ACTOR_STORAGE),
         running_check(stats, ACTOR_RAFT),
         running_check(stats, ACTOR_GATEWAY),

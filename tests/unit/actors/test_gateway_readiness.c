@@ -55,6 +55,15 @@ static void only_an_embedded_node_is_ready_as_a_learner(void **state) {
     assert_true(ready_with(f, status, PROMOTION));
 }
 
+static void a_returning_voter_waits_until_it_has_caught_up(void **state) {
+    fixture_t *f = *state;
+    const message_raft_status_t status = {.leader = LEADER, .role = RAFT_FOLLOWER};
+    f->gateway->options.probes = true;
+    assert_false(ready_with(f, status, PROMOTION));
+    f->gateway->probe.availability = AVAILABILITY_SERVING;
+    assert_true(ready_with(f, status, PROMOTION));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_new, fixture_destroy)
 
 int main(void) {
@@ -63,6 +72,7 @@ int main(void) {
         TEST(a_voter_with_a_full_disk_waits_only_for_the_commit),
         TEST(a_voter_that_recovers_from_data_loss_is_not_ready),
         TEST(only_an_embedded_node_is_ready_as_a_learner),
+        TEST(a_returning_voter_waits_until_it_has_caught_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
