@@ -43,11 +43,17 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no leader. Run drax-cli doctor."
       - alert: DraxProblem
-        expr: drax_server_has_problem == 1 or drax_server_stepped_aside == 1
+        expr: drax_server_has_problem == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} reports a problem. Run drax-cli doctor to see it."
+      - alert: DraxSteppedAside
+        expr: drax_server_stepped_aside == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not serve clients. Run drax-cli doctor."
       - alert: DraxLeaderChanges
         expr: max by (job) (increase(drax_server_leader_changes_seen_total[15m])) > 6
         for: 5m

@@ -59,6 +59,17 @@ tests:
         eval_time: 45m
         exp_samples:
           - {labels: '{alertname="DraxProblem", instance="a"}', value: 1}
+  - name: a node catches up, and later stays aside
+    interval: 1m
+    input_series:
+      - series: drax_server_stepped_aside{job="drax", instance="a"}
+        values: 0+0x14 1+0x4 0 1+0x30
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="DraxSteppedAside", instance="a"}', value: 1}
   - name: a rolling restart, then leaders that do not last
     interval: 1m
     input_series:
