@@ -111,6 +111,8 @@ static void watch_idle(gateway_actor_t *self, watch_t *watch) {
     heartbeat_plan(self, watch);
     if (watch->account->unsent)
         return; /* it has something to read */
+    if (probe_refuses(&self->probe) && watch->envelope->connection != CONNECTION_LOCAL)
+        return; /* the silence makes its client watch elsewhere */
     event_begin(&self->watch.note, watch, 2);
     events_add(&self->watch.note, none, 0);
     named_add(&self->watch.note, "next", next);

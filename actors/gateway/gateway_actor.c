@@ -210,8 +210,8 @@ static bool is_turned_away(const gateway_actor_t *self, const envelope_t *envelo
                            const request_t *request) {
     if (!probe_refuses(&self->probe) || envelope->connection == CONNECTION_LOCAL)
         return false;
-    method_kind_t kind = request_kind(request);
-    return kind == METHOD_KIND_WRITE || (kind == METHOD_KIND_READ && !request->stale);
+    pending_kind_t kind = kind_of(request);
+    return kind == PENDING_WRITE || kind == PENDING_READ;
 }
 
 void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t payload,

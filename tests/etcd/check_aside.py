@@ -49,6 +49,8 @@ class Aside(EtcdTestCase):
         with self.assertRaisesRegex(EtcdError, "does not serve"):
             call(sick, "kv/put", cert_of=user, key=b64("k"))
         self.assertIn("does not serve", str(self.fails("UNAVAILABLE", sick.call, "get", "k")))
+        self.assertIn("does not serve",
+                      str(self.fails("UNAVAILABLE", sick.call, "member_remove", 1)))
 
         leader.crash()
         other.crash()
@@ -76,7 +78,7 @@ class Aside(EtcdTestCase):
         self.assertIn("UNAVAILABLE", error_of(GrpcClient(self, gone).call, "Status"))
         self.assertEqual(gone.status()["availability"], "not_member")
         self.assertTrue(gone.call("exists", "k", stale=True)["exists"])
-        self.assertIn(b"removed", cli_run("doctor", endpoints=gone.addr)[1])
+        self.assertRegex(cli_run("doctor", endpoints=gone.addr)[1], b"aside: .*it was removed")
 
         def says_why():
             with self.assertRaises(HTTPError) as caught:
@@ -84,3 +86,4 @@ class Aside(EtcdTestCase):
             return b"it was removed" in caught.exception.read()
 
         wait_until(says_why, PATIENCE_S, "the reason in /readyz")
+        self.assertIn("\ndrax_server_stepped_aside 1\n", get(gone, "/metrics"))

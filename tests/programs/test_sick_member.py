@@ -21,6 +21,7 @@ from harness import PATIENCE_S, cli_run, put_until_done
 
 GRACE_S = 15  # calls that begin this soon after a fault may fail
 OBSERVED_S = 8
+ASIDE = ("not_member", "storage_down", "left_behind")
 CALL_INTERVAL_S = 0.03
 DISK_BYTES = 1 << 30
 # The narrow link stands for a large store: catching up on the ballast takes more than 10 s.
@@ -189,7 +190,7 @@ class SickMember(ApiServerTestCase):
                 struck = time.monotonic()
                 if grace_s:
                     time.sleep(grace_s + OBSERVED_S)
-                aside = node.alive() and node.status()["availability"] != "serving"
+                aside = node.alive() and node.status()["availability"] in ASIDE
             self.connected_wait()
         failures = [(round(began - struck, 1), error) for began, error in clients.failures()]
         print(f"{fault.__name__} {role}: {len(failures)} of {len(clients.results)} calls failed",

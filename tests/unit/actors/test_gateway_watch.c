@@ -323,6 +323,17 @@ static void short_heartbeats_slow_down_with_many_watches(void **state) {
     event_expected(f, 'A', watch, "\"events\": [], \"next\": 6");
 }
 
+static void a_node_that_is_aside_sends_no_heartbeats(void **state) {
+    fixture_t *f = *state;
+    uint64_t watch = watch_begins(f, 'A', "[0, 1, \"watch\", [\"k\", {\"heartbeat_ms\": 100}]]", 5);
+    f->gateway->probe.availability = AVAILABILITY_LEFT_BEHIND;
+    turn_at(f, f->now_ms + 100);
+    no_answer_expected(f);
+    f->gateway->probe.availability = AVAILABILITY_SERVING;
+    turn_at(f, f->now_ms + 100);
+    event_expected(f, 'A', watch, "\"events\": [], \"next\": 6");
+}
+
 static void a_client_that_does_not_read_falls_behind(void **state) {
     fixture_t *f = *state;
     uint64_t watch = watch_begins(f, 'A', WATCH_K, 5);
@@ -981,6 +992,7 @@ int main(void) {
         TEST(a_watch_without_credit_keeps_its_place_alone),
         TEST(what_concerns_it_not_needs_no_credit),
         TEST(short_heartbeats_slow_down_with_many_watches),
+        TEST(a_node_that_is_aside_sends_no_heartbeats),
         TEST(a_client_that_does_not_read_falls_behind),
         TEST(a_client_that_is_gone_frees_its_watches),
         TEST(from_the_past_to_the_present),
