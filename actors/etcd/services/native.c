@@ -229,6 +229,9 @@ static bool request_refused(native_request_t *request, rpc_reason_t reason) {
          * again either, so it needs room for the largest one. */
         request->untracked = true;
         (void) deadline_renew(request);
+    } else if (reason == REASON_ASIDE) {
+        if (waited_ms >= RETRY_PAUSE_MS) /* one pause, because some callers ask again at once */
+            return false;
     } else if (reason != REASON_BUSY && (reason != REASON_NONE || waited_ms >= RETRY_REFUSED_MS)) {
         return false;
     }

@@ -305,6 +305,16 @@ static received_t deferred_put(fixture_t *self) {
     return attempt;
 }
 
+static void a_node_that_is_aside_fails_a_request_after_one_pause(void **state) {
+    fixture_t *self = *state;
+    put(self, &self->first, NATIVE_WRITE);
+    respond_with(self, &self->first, receive(self), RPC_UNAVAILABLE, REASON_ASIDE, 0);
+    assert_int_equal(self->answers, 0);
+    turn(self, PAUSE_MS);
+    respond_with(self, &self->first, receive(self), RPC_UNAVAILABLE, REASON_ASIDE, 0);
+    assert_true(self->answers == 1 && self->code == RPC_UNAVAILABLE);
+}
+
 static void a_result_without_room_is_fetched_again(void **state) {
     fixture_t *self = *state;
     received_t attempt = deferred_put(self);
@@ -366,6 +376,7 @@ int main(void) {
         TEST(a_silent_connection_is_replaced),
         TEST(a_denial_does_not_hide_that_a_write_may_have_been_applied),
         TEST(a_busy_gateway_is_asked_until_it_has_room),
+        TEST(a_node_that_is_aside_fails_a_request_after_one_pause),
         TEST(a_result_without_room_is_fetched_again),
         TEST(a_write_is_not_repeated_after_its_session_may_have_ended),
         TEST(the_window_follows_what_has_been_received),
