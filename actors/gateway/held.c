@@ -61,8 +61,10 @@ static void read_returned(gateway_actor_t *self, pending_t *pending, uint64_t to
  * its state refuses, or that starts beyond its next revision, is asked again with a read index. */
 static void watch_answer(gateway_actor_t *self, pending_t *pending, uint64_t token,
                          slice_t outcome) {
-    if (pending->kind == PENDING_STALE &&
-        (rpc_outcome_code(outcome) != RPC_OK || pending->from > self->revision + 1)) {
+    if (!pending->reading) { /* the query was repeated, and this is the second answer */
+        gateway_watch_orphan(self, outcome);
+    } else if (pending->kind == PENDING_STALE &&
+               (rpc_outcome_code(outcome) != RPC_OK || pending->from > self->revision + 1)) {
         pendings_turn_into(self->pendings, pending, PENDING_READ);
         gateway_read(self, token);
     } else {

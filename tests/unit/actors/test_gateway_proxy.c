@@ -349,7 +349,9 @@ static void answered_after_a_read_index(fixture_t *fixture, uint64_t revision,
                                         const char *outcome) {
     fixture->gateway->revision = revision;
     sends(fixture, KEY_OF_A, RESUME);
-    answer_comes(fixture, query_token(posted(fixture, MESSAGE_QUERY)), outcome);
+    uint64_t token = query_token(posted(fixture, MESSAGE_QUERY));
+    answer_comes(fixture, token, outcome);
+    answer_comes(fixture, token, outcome); /* as if the query had been repeated */
     no_answer_expected(fixture);
     const message_t *query = posted(fixture, MESSAGE_QUERY);
     assert_int_not_equal(query->batch.read_id, 0);
