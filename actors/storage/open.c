@@ -231,7 +231,8 @@ static uint64_t gateway_boot_floor(storage_actor_t *self) {
     size_t configs = 0;
     if (boot || state_revision(self->state)) /* either shows that the node is in use */
         return boot;
-    return self->state_lost || !tail_unused(self, &configs) ? 1 : 0;
+    bool lost = self->state_lost || self->mark.lost_index || self->damage.log_damaged;
+    return lost || !tail_unused(self, &configs) ? 1 : 0;
 }
 
 int storage_home_vacate(storage_actor_t *self, const config_t *callers) {

@@ -289,7 +289,7 @@ uint64_t raft_term(const raft_t *self);
 uint64_t raft_vote(const raft_t *self);
 uint64_t raft_leader(const raft_t *self); /* 0: unknown */
 uint64_t raft_commit(const raft_t *self);
-uint64_t raft_leader_commit(const raft_t *self); /* the highest that another leader has reported */
+uint64_t raft_leader_commit(const raft_t *self); /* as the term's leader has reported it */
 uint64_t raft_commit_stored(const raft_t *self); /* the last committed entry on this node's disk */
 uint64_t raft_last_index(const raft_t *self);
 uint64_t raft_last_term(const raft_t *self);
