@@ -8,6 +8,7 @@
 #define CLOSED_INTERVAL_MS 250U
 #define PROMPT_MS 1000U /* a node that lags by less has caught up */
 #define FAILED_MS 5000U
+#define BEHIND_MS (FAILED_MS - OPEN_INTERVAL_MS) /* it may take a probe to learn of the commit */
 #define KEPT_UP_MS 3000U
 #define SOUND_MS 10000U
 #define UNLED_MS 60000U
@@ -40,7 +41,8 @@ static availability_t fault_find(const probe_t *self, const message_raft_status_
     bool alone = members->count == 1; /* so its clients have nowhere to go */
     if (self->silent_ms >= STORAGE_DOWN_MS && !alone)
         return AVAILABILITY_STORAGE_DOWN;
-    if (self->behind_ms >= FAILED_MS && leader_commits_without_it(raft))
+    if (self->unserved_ms >= FAILED_MS && self->behind_ms >= BEHIND_MS &&
+        leader_commits_without_it(raft))
         return AVAILABILITY_LEFT_BEHIND;
     return AVAILABILITY_SERVING;
 }

@@ -14,6 +14,9 @@
 
 #include "actors/raft/internal.h"
 
+/* If a follower hears of an entry's commit later than this, the disks of the quorum are slow too. */
+#define PROMPT_COMMIT_MS 2000u
+
 static void core_tick(raft_actor_t *self, uint64_t now_ms) {
     raft_tick(self->core, now_ms);
     raft_quorum_rtt_tick(self, now_ms);
@@ -69,8 +72,9 @@ static void missing_update(raft_actor_t *self) {
     bool stuck = self->no_space || damage == DAMAGE_STALLED || damage == DAMAGE_STATE_LOST;
     uint64_t stored = stuck ? 0 : raft_commit_stored(self->core);
     uint64_t committed = raft_leader_commit(self->core), before = self->missing;
+    bool prompt = stuck || raft_write_wait_ms(self->core, committed) < PROMPT_COMMIT_MS;
     if (stored >= self->missing)
-        self->missing = committed > stored ? committed : 0;
+        self->missing = committed > stored && prompt ? committed : 0;
     if (self->missing != before)
         self->status_due = true;
 }

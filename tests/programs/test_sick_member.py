@@ -10,6 +10,7 @@ import os
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import disk
 import kernel
@@ -211,8 +212,26 @@ class SickMember(ApiServerTestCase):
                 self.row_run(role, *row)
 
 
-class Overload(EtcdTestCase):
-    def test_it_closes_no_connection(self):
+class AllAreSlow(EtcdTestCase):
+    def test_slow_disks_close_no_connection(self):
+        folder = Path(self.directory())
+        source = Path(disk.__file__).with_name("slow_disk.c")
+        kernel.command("cc", "-shared", "-fPIC", "-D_GNU_SOURCE", "-o", f"{folder}/shim", source)
+        cluster = self.etcd_cluster(
+            3, env={"LD_PRELOAD": f"{folder}/shim", "DRAX_SLOW_DISK": f"{folder}/delay"})
+        clients = [GrpcClient(self, node) for node in cluster.nodes]
+        clients[0].put(b"k")
+        (folder / "delay").write_text("7000")
+        puts = []
+        for client in clients * 100:
+            puts.append(client.start("Put", key=b"k"))
+            time.sleep(0.15)
+        (folder / "delay").unlink()
+        self.assertTrue([put for put in puts if put.exception()], "the disks were not slow")
+        for node in cluster.nodes:
+            self.assertFalse([line for line in node.log if "stepping aside" in line])
+
+    def test_overload_closes_no_connection(self):
         cluster = self.etcd_cluster(3)
         watches = [GrpcClient(self, node).stream(timeout_s=600) for node in cluster.nodes]
         for watch in watches:
@@ -224,7 +243,8 @@ class Overload(EtcdTestCase):
             return cli_run(*words, endpoints=node.addr, timeout=300)
 
         with ThreadPoolExecutor(6) as pool:
-            list(pool.map(flood, cluster.nodes * 2, ["100"] * 3 + ["200000"] * 3))
+            runs = list(pool.map(flood, cluster.nodes * 2, ["100"] * 3 + ["200000"] * 3))
+        print(*(output.decode() + errors for _, output, errors in runs), sep="\n")
         put_until_done(cluster.nodes[0], "k", "v", PATIENCE_S)
         for node, watch in zip(cluster.nodes, watches):
             self.assertEqual(len(watch.events(1)), 1)

@@ -285,6 +285,13 @@ bool raft_disk_stalled(const raft_t *self) {
            self->now_ms - self->writes[0].since_ms > self->options.election_timeout_ms;
 }
 
+uint64_t raft_write_wait_ms(const raft_t *self, uint64_t index) {
+    for (size_t i = 0; index > self->log.durable && i < self->write_count; i++)
+        if (self->writes[i].last >= index)
+            return self->now_ms - self->writes[i].since_ms;
+    return 0;
+}
+
 bool raft_hard_durable(const raft_t *self) {
     return !self->hard_dirty && self->hard_seq <= self->written_seq;
 }

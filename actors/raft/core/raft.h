@@ -291,6 +291,8 @@ uint64_t raft_leader(const raft_t *self); /* 0: unknown */
 uint64_t raft_commit(const raft_t *self);
 uint64_t raft_leader_commit(const raft_t *self); /* as the term's leader has reported it */
 uint64_t raft_commit_stored(const raft_t *self); /* the last committed entry on this node's disk */
+/* For how long the entry has been waiting for this node's disk; 0 if it is not. */
+uint64_t raft_write_wait_ms(const raft_t *self, uint64_t index);
 uint64_t raft_last_index(const raft_t *self);
 uint64_t raft_last_term(const raft_t *self);
 uint64_t raft_time_ms(const raft_t *self);       /* cluster time now, as far as this node knows */

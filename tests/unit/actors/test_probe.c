@@ -74,7 +74,7 @@ static void a_starting_node_opens_when_it_has_caught_up(void **unused) {
     node_t node = starting();
     closed_check(&node, READS_FAIL);
     node.raft.missing = 9;
-    assert_after(&node, READS_FAIL, LEFT_BEHIND, 5000);
+    assert_after(&node, READS_FAIL, LEFT_BEHIND, 4000);
     assert_after(&node, READS_SUCCEED, SERVING, 0);
 }
 
@@ -128,7 +128,7 @@ static void an_outage_or_a_pause_is_not_held_against_the_node(void **unused) {
     assert_never(&node, READS_FAIL, LEFT_BEHIND);
     node.raft.leader = LEADER;
     node.now_ms += LONG_MS;
-    assert_after(&node, READS_FAIL, LEFT_BEHIND, 4000);
+    assert_after(&node, READS_FAIL, LEFT_BEHIND, 3000);
 }
 
 static void it_returns_when_it_has_kept_up(void **unused) {
