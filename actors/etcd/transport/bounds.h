@@ -21,9 +21,10 @@
 /* Estimated costs. That of a connection is for HTTP/2 with a full table of headers. */
 #define BOUND_CONNECTION_BYTES ((size_t) 44 << 10)
 #define BOUND_CALL_BYTES ((size_t) 4 << 10)
-/* Calls may use a quarter of the memory, and each possible connection adds room for this many. So
- * one user, who gets half of the calls, can have a watch on every connection. */
+/* Calls may use a quarter of the memory, and each possible connection adds room for this many. */
 #define BOUND_CALLS_ADDED 2u
+/* A logged-in user is held to its fair share only in the last of so many parts of the calls. */
+#define BOUND_CALLS_RESERVE_PARTS 16u
 /* A request or a response that takes only this much is included, so it never waits for memory. */
 #define BOUND_SMALL_BYTES ((size_t) 3 << 10)
 #define BOUND_CALLS_PER_CONNECTION 4096u

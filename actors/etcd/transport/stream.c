@@ -78,7 +78,10 @@ bool stream_set_user(stream_t *self, uint64_t id) {
     self->identified = true;
     budget_set(budget, share, BUDGET_CALLS, 0);
     budget_assign(budget, share, id);
-    bool within = budget_user_may_take(budget, share, BUDGET_CALLS);
+    bool logged_in = share->user == self->connection->share.user;
+    size_t most = self->server->max_streams;
+    bool ample = self->server->stream_count <= most - most / BOUND_CALLS_RESERVE_PARTS;
+    bool within = (logged_in && ample) || budget_user_may_take(budget, share, BUDGET_CALLS);
     budget_set(budget, share, BUDGET_CALLS, BOUND_CALL_BYTES);
     return within;
 }

@@ -159,6 +159,30 @@ static void calls_are_limited(void **state) {
     assert_int_equal(port->requests, PORT_MAX_CALLS + 1);
 }
 
+/* Opens calls for the owner until one is beyond its share, and returns how many were within. */
+static unsigned share_fill(port_t *port, uint64_t owner, bool logged_in) {
+    client_t *clients[] = {client_new(port), client_new(port), client_new(port)};
+    for (unsigned count = 0; count < PORT_MAX_CALLS; count++) {
+        exchange_t *watch = exchange_watch(clients[count % 3]);
+        assert_true(call_admit(port->call, logged_in ? owner : 0));
+        if (!call_set_owner(port->call, owner)) {
+            exchange_cancel(watch);
+            return count;
+        }
+    }
+    return PORT_MAX_CALLS;
+}
+
+static void one_login_gets_all_calls_but_a_reserve(void **state) {
+    const unsigned reserve = PORT_MAX_CALLS / 16;
+    assert_int_equal(share_fill(*state, 'a', true), PORT_MAX_CALLS - reserve);
+    assert_int_equal(share_fill(*state, 'b', true), (reserve + 1) / 2);
+}
+
+static void a_client_without_a_login_gets_half_of_the_calls(void **state) {
+    assert_int_equal(share_fill(*state, 'a', false), PORT_MAX_CALLS / 2);
+}
+
 static void a_call_that_sends_nothing_makes_room(void **state) {
     port_t *port = *state;
     client_t *clients[] = {client_new(port), client_new(port), client_new(port)};
@@ -250,6 +274,8 @@ int main(void) {
         PORT_TEST(a_slow_stream_holds_back_only_itself),
         PORT_TEST(a_paused_stream_stops_its_sender),
         PORT_TEST(calls_are_limited),
+        PORT_TEST(one_login_gets_all_calls_but_a_reserve),
+        PORT_TEST(a_client_without_a_login_gets_half_of_the_calls),
         PORT_TEST(a_call_that_sends_nothing_makes_room),
         PORT_TEST(a_connection_whose_calls_send_nothing_is_idle),
         PORT_TEST(the_token_stays_with_its_call),
