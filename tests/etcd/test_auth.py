@@ -344,13 +344,26 @@ class Shares(EtcdTestCase):
         self.fail("no watch was refused")
 
     def test_connections(self) -> None:
+        removed = login(self.server, self.server.user_add("removed", write=["/"]))
+        self.server.call("user_remove", "removed")
         self.assertEqual(self.watches_until_refused(self.greedy), 768)
         self.assertEqual(self.watches_until_refused("forged"), 0)
         for path in "/livez", "/readyz", "/metrics":
             with contextlib.closing(http_connection(self.server)) as probe:
                 probe.request("GET", path)
                 self.assertEqual(probe.getresponse().status, 200)
+        self.keeps_no_place(removed)
         self.another_user_is_served()
+
+    def keeps_no_place(self, token: str) -> None:
+        """The second connection with this token takes the place of the first."""
+        first, second = http_connection(self.server), http_connection(self.server)
+        for client in first, second:
+            self.addCleanup(client.close)
+            body = json.dumps({"key": b64("k")})
+            client.request("POST", "/v3/kv/range", body, {"Authorization": token})
+            self.assertIn(b"invalid auth token", client.getresponse().read())
+        self.assertEqual(first.sock.recv(1), b"")
 
     def test_memory(self) -> None:
         client = UserClient(self, self.server, self.greedy)

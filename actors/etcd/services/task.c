@@ -127,11 +127,12 @@ const failure_t *task_failure(task_t *self, const native_answer_t *answer) {
     logins_t *logins = &self->context->logins;
     uint64_t now_ms = self->context->timeouts.now_ms;
     bool has_token = !self->requester.sender.name_size;
-    if (answer->reason == REASON_UNKNOWN_USER && has_token)
-        logins_log_failure(logins, self->call, "the token's password was revoked", "", now_ms);
-    if (answer->reason == REASON_UNKNOWN_USER && !has_token)
-        logins_log_failure(logins, self->call, LOGIN_UNKNOWN_NAME_TEXT, self->call->common_name,
-                           now_ms);
+    if (answer->reason == REASON_UNKNOWN_USER) {
+        const char *why = has_token ? "the token's password was revoked" : LOGIN_UNKNOWN_NAME_TEXT;
+        const char *name = has_token ? "" : self->call->common_name;
+        logins_log_failure(logins, self->call, why, name, now_ms);
+        call_login_rejected(self->call);
+    }
     return failure_of(answer, node_has_leader(&self->context->node), has_token);
 }
 

@@ -5,10 +5,6 @@
 #include "actors/etcd/transport/internal.h"
 #include "broker/base/clock.h"
 
-static stream_t *stream_of(call_t *call) {
-    return (stream_t *) call;
-}
-
 static void grpc_send(stream_t *self, const ProtobufCMessage *response) {
     size_t size = protobuf_c_message_get_packed_size(response);
     uint8_t *data = stream_output(self, GRPC_PREFIX_BYTES + size);
@@ -237,16 +233,6 @@ bool call_keep(call_t *self, size_t bytes) {
         stream->request_bytes = 0;
     stream_memory_record(stream);
     return true;
-}
-
-bool call_admit(call_t *self, uint64_t id) {
-    stream_t *stream = stream_of(self);
-    if (!stream->connection || place_claim(stream->connection, id))
-        return true;
-    server_refused(stream->server, "refused a connection, because too many are open");
-    call_fail(self, GRPC_UNAVAILABLE, "drax: too many connections; this node allows %zu",
-              stream->server->max_connections);
-    return false;
 }
 
 bool call_set_owner(call_t *self, uint64_t id) {

@@ -124,8 +124,10 @@ bool call_keep(call_t *self, size_t bytes);
 /* Claims a place for the call's connection, in the name of the logged-in user `id`, or of nobody if
  * that is 0. If there is none, it fails the call as call_fail does, and returns false. */
 bool call_admit(call_t *self, uint64_t id);
+/* Takes the call's user off its connection, which is then the first to give way. */
+void call_login_rejected(call_t *self);
 /* Declares that the call belongs to the user `id`, or to none if that is 0. Users share the port by
- * the rule in broker/message/share.h. Returns false if this user may have no more calls. */
+ * the rule in broker/message/share.h and BOUND_CALLS_RESERVE_PARTS. False: no more calls. */
 bool call_set_owner(call_t *self, uint64_t id);
 
 #endif

@@ -27,9 +27,17 @@ static void connection_memory_record(connection_t *self) {
     budget_set(&self->server->budget, &self->share, BUDGET_BUFFERS, bytes > KEPT_BYTES ? bytes : 0);
 }
 
+void connection_surplus_end(connection_t *self) {
+    if (!self->surplus)
+        return;
+    self->surplus = false;
+    self->server->surplus_count--;
+    TAILQ_REMOVE(&self->server->surplus, self, surplus_link);
+}
+
 static void connection_kill(connection_t *self) {
     connection_advance(self, PHASE_DEAD);
-    place_surplus_end(self);
+    connection_surplus_end(self);
     connection_memory_record(self);
     connection_mark_idle(self);
     connection_mark_changed(self);
@@ -51,10 +59,10 @@ void connection_expire(connection_t *self) {
 
 /* Whether another connection fits, if necessary in place of an idle one without a user. */
 static bool place_find(server_t *server) {
-    if (place_is_free(server))
+    if (server_has_room(server))
         return true;
     connection_t *idle = TAILQ_FIRST(&server->idle);
-    if (idle && server->now_ms >= idle->idle_ms + BOUND_GRACE_MS) {
+    if (idle && connection_is_idle(idle)) {
         server_evicted(server, "closed an idle connection, because too many are open");
         connection_dismiss(idle);
         return true;
@@ -67,7 +75,9 @@ static bool surplus_place_find(server_t *server) {
     if (server->surplus_count < BOUND_SURPLUS_CONNECTIONS)
         return true;
     connection_t *oldest = TAILQ_FIRST(&server->surplus);
-    if (server->now_ms >= oldest->opened_ms + BOUND_GRACE_MS) {
+    while (oldest && connection_may_log_in(oldest))
+        oldest = TAILQ_NEXT(oldest, surplus_link);
+    if (oldest && server->now_ms >= oldest->opened_ms + BOUND_GRACE_MS) {
         connection_dismiss(oldest);
         return true;
     }

@@ -171,6 +171,7 @@ struct connection {
     connection_phase_t phase;
     admission_t admission;
     bool surplus;  /* it is beyond the limit, and in the server's list of that name */
+    bool claimed;  /* it has made a call that needs a place, unlike a probe or a login */
     bool searched; /* for a place, in vain; that takes too long to repeat it for each call */
 };
 
@@ -206,12 +207,29 @@ struct server {
 
 /* ---- states ---- */
 
+static inline stream_t *stream_of(call_t *call) {
+    return (stream_t *) call;
+}
+
 static inline bool stream_has_ended(const stream_t *self) {
     return self->output >= OUTPUT_ENDED;
 }
 
 static inline bool stream_is_broken(const stream_t *self) {
     return self->output >= OUTPUT_BROKEN;
+}
+
+static inline bool server_has_room(const server_t *self) {
+    return self->connection_count - self->surplus_count < self->max_connections;
+}
+
+static inline bool connection_is_idle(const connection_t *self) {
+    return !self->serving_count && self->server->now_ms >= self->idle_ms + BOUND_GRACE_MS;
+}
+
+/* It is new, waits for the check of its password, or has just got its token. */
+static inline bool connection_may_log_in(const connection_t *self) {
+    return !self->claimed && !connection_is_idle(self);
 }
 
 /* These two do nothing if that state, or a later one, has been reached. */
@@ -227,6 +245,8 @@ static inline void connection_advance(connection_t *self, connection_phase_t pha
 
 /* ---- connection.c ---- */
 
+/* Takes the connection out of the surplus ones, if it is among them. */
+void connection_surplus_end(connection_t *self);
 /* Says goodbye, and asks for the connection to be closed. */
 void connection_dismiss(connection_t *self);
 /* Dismisses a connection whose deadline has passed. */
@@ -256,14 +276,6 @@ void metrics_open(stats_etcd_t *stats);
 /* Answers /metrics, which anybody may ask for. So that it cannot delay other clients, only one
  * stream is answered in a turn, and the others are woken again. False: out of memory. */
 bool metrics_answer(stream_t *stream, problem_t *problem);
-
-/* ---- places.c ---- */
-
-bool place_is_free(const server_t *server);
-/* Takes the connection out of the surplus ones, if it is among them. */
-void place_surplus_end(connection_t *self);
-/* Gives the connection to `user`, unless that is 0. Returns false if it remains surplus. */
-bool place_claim(connection_t *self, uint64_t user);
 
 /* ---- memory.c ---- */
 

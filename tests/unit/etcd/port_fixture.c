@@ -19,7 +19,7 @@ void text_check(const char *text, const char *part, const char *file, int line) 
 static void on_request(void *hint, call_t *call, const ProtobufCMessage *request, uint64_t now_ms) {
     port_t *self = hint;
     assert_true(protobuf_c_message_check(request) && now_ms == self->now_ms);
-    if (!call_admit(call, (uint8_t) call->token[0]))
+    if (call->method != ETCD_METHOD_AUTHENTICATE && !call_admit(call, (uint8_t) call->token[0]))
         return;
     self->call = call;
     self->requests++;

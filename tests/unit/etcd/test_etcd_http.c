@@ -237,6 +237,43 @@ static void refused_connections_do_not_keep_another_user_out(void **state) {
     assert_true(is_admitted(port, "b"));
 }
 
+static client_t *login_begin(port_t *port) {
+    client_t *client = client_new(port);
+    client_post(client, "/v3/auth/authenticate", "", "{}");
+    return client;
+}
+
+static void an_idle_connection_gives_way_before_a_login(void **state) {
+    port_t *port = *state;
+    client_t *login = login_begin(port), *idle = watcher_new(port, "a");
+    port_reply(port, port->call, 1);
+    for (unsigned i = 2; i < PORT_MAX_CONNECTIONS; i++)
+        watcher_new(port, "a");
+    port_wait(port, BOUND_GRACE_MS);
+    assert_true(is_admitted(port, "b") && !idle->connection && login->connection);
+    assert_true(is_admitted(port, "b") && !login->connection);
+}
+
+static void logins_do_not_push_each_other_out(void **state) {
+    port_t *port = *state;
+    for (unsigned i = 1; i < PORT_MAX_CONNECTIONS + BOUND_SURPLUS_CONNECTIONS; i++)
+        login_begin(port);
+    client_t *silent = client_new(port);
+    port_wait(port, BOUND_GRACE_MS);
+    assert_true(login_begin(port)->connection && !silent->connection);
+    assert_true(!client_new(port)->connection && port->cancelled == 0);
+}
+
+static void a_connection_that_gives_way_gets_goaway(void **state) {
+    port_t *port = *state;
+    client_t *oldest = client_new(port);
+    exchange_watch(oldest);
+    for (unsigned i = 1; i < PORT_MAX_CONNECTIONS; i++)
+        watcher_new(port, "a");
+    port_wait(port, BOUND_GRACE_MS);
+    assert_true(is_admitted(port, "b") && !oldest->connection && oldest->goaway);
+}
+
 static void a_client_that_does_not_read_is_dropped_for_others(void **state) {
     port_t *port = *state;
     client_t *slow = client_new(port), *other = client_new(port);
@@ -270,6 +307,9 @@ int main(void) {
         PORT_TEST(a_user_gives_way_only_to_a_user_who_holds_fewer),
         PORT_TEST(a_user_who_leaks_connections_replaces_its_own),
         PORT_TEST(refused_connections_do_not_keep_another_user_out),
+        PORT_TEST(an_idle_connection_gives_way_before_a_login),
+        PORT_TEST(logins_do_not_push_each_other_out),
+        PORT_TEST(a_connection_that_gives_way_gets_goaway),
         PORT_TEST(a_client_that_does_not_read_is_dropped_for_others),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
