@@ -123,7 +123,7 @@ bool gateway_answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
     uint32_t msgid = pending->msgid;
     envelope_t *envelope;
     account_t *account;
-    slow_log_answered(pendings_slow_log(self->pendings), self->log, pending, outcome, self->now_ms);
+    slow_log_answered(&self->slow_log, self->log, pending, outcome, self->now_ms);
     response_make(self, pending->envelope, msgid, outcome);
     if (pending->reading)
         admission_answered(&self->admission, pending->account, outcome.size);

@@ -30,6 +30,7 @@
 #include "actors/gateway/gateway_actor.h"
 #include "actors/gateway/pending.h"
 #include "actors/gateway/probe.h"
+#include "actors/gateway/slow_log.h"
 #include "actors/gateway/waits.h"
 #include "actors/gateway/watches.h"
 #include "actors/gateway/limits/window.h"
@@ -231,6 +232,7 @@ struct gateway_actor {
     const char *awaited;   /* what the node's start waits for */
     uint64_t readiness_ms; /* when to log that; 0: no turn yet; UINT64_MAX: the start is over */
     probe_t probe;
+    slow_log_t slow_log;
 
     uint64_t block_boot;                 /* 0: not chosen yet */
     uint64_t block_node;                 /* for which it was chosen */

@@ -23,7 +23,6 @@ struct pendings {
     size_t reading;     /* of all accounts */
     zhashx_t *accounts; /* by routing id */
     TAILQ_HEAD(, account) unsent;
-    slow_log_t slow_log;
 };
 
 /* ---- accounts ---- */
@@ -379,10 +378,6 @@ int pendings_new(pendings_t **out, uint64_t seed) {
 void pendings_bound(pendings_t *self, size_t bytes) {
     shares_resize(self->shares, POOL_REQUEST_BYTES, bytes);
     shares_resize(self->shares, POOL_UNSENT_BYTES, bytes);
-}
-
-slow_log_t *pendings_slow_log(pendings_t *self) {
-    return &self->slow_log;
 }
 
 shares_t *pendings_shares(pendings_t *self) {

@@ -13,7 +13,6 @@
 
 #include "actors/gateway/envelope.h"
 #include "actors/gateway/limits/shares.h"
-#include "actors/gateway/slow_log.h"
 #include "broker/rpc/rpc.h"
 
 /* For the proxy socket, a response of up to this size is never dropped. */
@@ -114,8 +113,6 @@ void pendings_destroy(pendings_t **self);
 void pendings_bound(pendings_t *self, size_t bytes);
 /* The pools, which it owns. POOL_REQUESTS must not be made larger than LIMIT_GATEWAY_PENDING. */
 shares_t *pendings_shares(pendings_t *self);
-/* The state of the log of slow requests, which it also owns. */
-slow_log_t *pendings_slow_log(pendings_t *self);
 /* As shares_users_set; each account then draws on the share of the user who has its key now. */
 int pendings_users_set(pendings_t *self, payload_t *roster);
 

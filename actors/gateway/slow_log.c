@@ -3,7 +3,6 @@
 
 #include <inttypes.h>
 
-#include "actors/gateway/pending.h"
 #include "broker/base/minmax.h"
 
 /* A txn_visit_fn that stops at the first part. */
@@ -24,10 +23,11 @@ payload_t *slow_log_key(const request_t *request) {
     return payload_copy(key.data, MIN_OF(key.size, SLOW_KEY_BYTES + 1));
 }
 
-/* Locks, watches, and ping and status at a starting node wait by design. The requests that
- * drax-etcd makes for itself would take the place of its clients' requests in the log. */
+/* Locks, watches, verify, changes of the cluster, and ping and status at a starting node wait by
+ * design. drax-etcd's own requests would take the place of its clients' requests in the log. */
 static bool is_exempt(const pending_t *pending) {
     return pending->method == METHOD_LOCK || method_watches(pending->method) ||
+           pending->method == METHOD_VERIFY || pending->kind == PENDING_ADMIN ||
            pending->kind == PENDING_LOCAL ||
            (account_is_proxied(pending->account) && !pending->envelope->caller.address[0]);
 }

@@ -37,6 +37,7 @@ static void bytes_send(fixture_t *fixture, uint64_t connection, slice_t bytes) {
     envelope_t *envelope = calloc(1, sizeof *envelope + sizeof frame);
     assert_non_null(envelope);
     envelope->connection = connection;
+    envelope->sender.kind = connection == CONNECTION_LOCAL ? SENDER_LOCAL : SENDER_ANYBODY;
     envelope->size = sizeof frame;
     envelope->id_size = 1;
     memcpy(envelope->bytes, frame, sizeof frame);
@@ -412,6 +413,17 @@ static void watches_locks_and_the_proxy_itself_are_not_slow(void **state) {
     assert_string_equal(fixture->log_line, "");
 }
 
+static void verify_and_changes_of_the_cluster_are_not_slow(void **state) {
+    fixture_t *fixture = *state;
+    read_of_a_call(fixture, SLOW_REQUEST_MS, "[0, 1, \"verify\", [0, 0]]");
+    sends_on(fixture, CONNECTION_LOCAL, ANYBODY, "[0, 1, \"member_remove\", [2]]");
+    turn(fixture);
+    assert_int_equal(fixture->answer_count, 1);
+    turn_at(fixture, fixture->now_ms + LIMIT_REQUEST_TIMEOUT_MS);
+    assert_int_equal(fixture->answer_count, 2);
+    assert_int_equal(fixture->gateway->slow_log.next_ms, 0);
+}
+
 int main(void) {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, fixture_destroy)
     const struct CMUnitTest tests[] = {
@@ -436,6 +448,7 @@ int main(void) {
         TEST(a_watch_that_waits_for_storage_keeps_the_subscription),
         TEST(slow_requests_are_logged_at_a_limited_rate),
         TEST(watches_locks_and_the_proxy_itself_are_not_slow),
+        TEST(verify_and_changes_of_the_cluster_are_not_slow),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
