@@ -61,6 +61,16 @@ def single_check(node: Node, facts: Facts, *parts: str) -> None:
     expect(f"{node.home}: stops", node.stop() == 0)
 
 
+def certificates_backdate() -> None:
+    """Replaces the archive's certificates with copies that are valid whatever the clock says."""
+    packed = Path("packed").read_text()
+    for path in Path("bundle").glob("*.crt"):
+        backdated = (HERE / "backdated" / path.name).read_text()
+        packed = packed.replace(json.dumps(path.read_text()), json.dumps(backdated))
+        path.write_text(backdated)
+    Path("packed").write_text(packed)
+
+
 def bundle_install() -> None:
     """Installs the old packed file, and then one from the old bundle after a change."""
     Path("etc").mkdir()
@@ -80,6 +90,7 @@ def bundle_install() -> None:
 
 
 def bundle_check() -> None:
+    certificates_backdate()
     bundle_install()
     node = start("restored", PORT, "--config", "etc/drax.conf")  # the flags keep it on loopback
     wait("service with the bundle", node.serves)
