@@ -31,6 +31,13 @@ from harness import (
 ETCDCTL_ENV = {"PATH": os.environ["PATH"], "ETCDCTL_API": "3"}
 
 
+def memory_peak(pid: int) -> int:
+    """The most bytes that the process has had resident, without the files that it has mapped."""
+    with open(f"/proc/{pid}/status", encoding="utf-8") as status:
+        kib = {line.split(":")[0]: int(line.split()[1]) for line in status if " kB" in line}
+    return (kib["VmHWM"] - kib["RssFile"] - kib["RssShmem"]) << 10
+
+
 class EtcdError(Exception):
     """An error response of the JSON API. `status` is HTTP's, and `code` is gRPC's."""
 

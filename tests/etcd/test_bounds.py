@@ -14,14 +14,15 @@ from collections.abc import Iterator
 from typing import Any
 
 import grpc
-from etcd_harness import EtcdError, EtcdNode, EtcdTestCase, b64, call, unb64
+from etcd_harness import EtcdError, EtcdNode, EtcdTestCase, b64, call, memory_peak, unb64
 from harness import wait_until
 from watched import fetch
 
 MIB = 1 << 20
 TIMEOUT_S = 60
 EVICTION_S = 20  # it takes 3 s, and a request that is not finished ends after 30 s anyway
-NODE_BYTES = 512 * MIB  # drax-etcd gets 96 MiB of it, and half of that is for buffers
+NODE_BYTES = 512 * MIB
+SHARE_BYTES = 96 * MIB  # drax-etcd's share without its loan; half of that is for buffers
 MAX_FILES = 1024
 MAX_CONNECTIONS = MAX_FILES - 256
 MAX_CALLS = 3072 + 2 * MAX_CONNECTIONS
@@ -47,6 +48,7 @@ def post(path: str, **fields: Any) -> bytes:
 class Bounds(EtcdTestCase):
     served: EtcdNode
     pid: int
+    start_bytes: int
 
     @classmethod
     def setUpClass(cls) -> None:
@@ -59,12 +61,14 @@ class Bounds(EtcdTestCase):
         cls.served = cls.class_etcd_node(env=env, prefix=["prlimit", f"--nofile={MAX_FILES}"])
         cls.pid = cls.served.etcd_pid()
         call(cls.served, "kv/put", key=b64("large"), value=b64(LARGE))
+        cls.start_bytes = memory_peak(cls.pid)
 
     def tearDown(self) -> None:
         self.doCleanups()
         wait_until(lambda: self.connections() == 0, TIMEOUT_S, "the end of all connections")
         call(self.served, "kv/put", key=b64("small"))
         self.assertEqual(self.served.etcd_pid(), self.pid, "drax-etcd was restarted")
+        self.assertLess(memory_peak(self.pid) - self.start_bytes, SHARE_BYTES)
 
     def connections(self) -> int:
         return self.served.status()["vitals"]["etcd"]["connections"]

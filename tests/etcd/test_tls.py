@@ -18,6 +18,7 @@ from etcd_harness import (
     call,
     etcdctl,
     login,
+    memory_peak,
     unb64,
 )
 from grpc_client import GrpcClient
@@ -108,6 +109,7 @@ class Tls(EtcdTestCase):
         client = GrpcClient(self, node, user)
         watch = client.stream()
         self.assertTrue(watch.create(key=b"k").created)
+        start_bytes = memory_peak(pid)
         for _ in range(600):
             self.connect(node, HUGE_HELLO)
         client.put(b"k")
@@ -121,6 +123,7 @@ class Tls(EtcdTestCase):
         wait_until(admitted, TIMEOUT_S, "room for a new client")
         watch.events(2)
         self.assertEqual(node.etcd_pid(), pid, "drax-etcd was restarted")
+        self.assertLess(memory_peak(pid) - start_bytes, 96 * MIB)  # its share without a loan
 
     def test_one_login_has_400_watching_connections_for_each_128_mib(self) -> None:
         env = {**LIMITED, "TEST_MEMORY_LIMIT_BYTES": str(128 * MIB)}
