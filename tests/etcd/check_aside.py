@@ -49,8 +49,8 @@ class Aside(EtcdTestCase):
         with self.assertRaisesRegex(EtcdError, "does not serve"):
             call(sick, "kv/put", cert_of=user, key=b64("k"))
         self.assertIn("does not serve", str(self.fails("UNAVAILABLE", sick.call, "get", "k")))
-        self.assertIn("does not serve",
-                      str(self.fails("UNAVAILABLE", sick.call, "member_remove", 1)))
+        refusal = self.fails("UNAVAILABLE", self.client(sick, **user.keys).call, "member_remove", 1)
+        self.assertIn("does not serve", str(refusal))
 
         leader.crash()
         other.crash()
