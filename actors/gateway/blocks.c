@@ -74,7 +74,12 @@ void gateway_client_write(gateway_actor_t *self, pending_t *pending, slice_t com
     /* A request that has waited in order.c is older than the block. */
     if (pending->taken_ms && pending->taken_ms < block->taken_ms)
         block->taken_ms = pending->taken_ms;
-    self->paced_blocks += paced && !block->paced;
+    bool heavy = pending->wide && self->raft.rtt_ms < GATEWAY_FAR_MS;
+    size_t weight = heavy ? GATEWAY_WIDE_BLOCK_WEIGHT : 1;
+    if (paced && weight > block->weight) {
+        self->paced_blocks += weight - block->weight;
+        block->weight = weight;
+    }
     block->paced += paced;
     block->paced_bytes += paced ? command.size : 0;
     block->bulk_bytes += bulk ? command.size : 0;
@@ -123,7 +128,7 @@ static void block_remove(gateway_actor_t *self, block_item_t *block) {
         self->open = NULL;
     self->block_bytes -= block->bytes;
     self->bulk_bytes -= block->bulk_bytes;
-    self->paced_blocks -= block->paced != 0;
+    self->paced_blocks -= block->weight;
     block_free(block);
 }
 

@@ -96,6 +96,9 @@
 /* Blocks without a result that hold commands whose cost depends on the data (order.c). With fewer,
  * txns could not keep a slow disk or a long link busy. */
 #define GATEWAY_PACED_BLOCKS 8u
+/* A block with a write that may touch many keys counts as this many, because it can take long to
+ * apply. On a long link it counts as one, because most blocks are then still on the network. */
+#define GATEWAY_WIDE_BLOCK_WEIGHT 4u
 /* A block takes so many of these commands, of so many bytes, or one larger command. Then ordinary
  * ones stay within the budget of their entry. */
 #define GATEWAY_PACED_COMMANDS 256u
@@ -118,6 +121,7 @@ typedef struct block_item {
     size_t bytes;
     uint64_t number; /* counts the blocks of this life of the gateway, from 1 */
     size_t paced, paced_bytes; /* commands whose cost depends on the data */
+    size_t weight;             /* its part of paced_blocks */
     size_t bulk_bytes;         /* of commands that count against the window */
     uint64_t late_ms; /* the earliest deadline of a command that has its own; UINT64_MAX: none */
     uint64_t *tokens;

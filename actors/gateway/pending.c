@@ -185,6 +185,25 @@ static void age_remove(pendings_t *self, const pending_t *pending) {
         self->newest = pending->older;
 }
 
+/* A conditional write of Kubernetes has three parts: a compare, a put or delete, and a get. */
+#define NARROW_TXN_PARTS 8u
+
+/* A txn_visit_fn that counts the parts in `hint`. */
+static int part_widens(void *hint, const request_t *part, bool compare) {
+    size_t *count = hint;
+    (void) compare;
+    return ++*count > NARROW_TXN_PARTS || (method_scans(part->method) && !part->single);
+}
+
+static bool is_wide(const request_t *request) {
+    size_t count = 0;
+    if (request->method == METHOD_UNKNOWN || request_kind(request) != METHOD_KIND_WRITE)
+        return false;
+    if (request->method == METHOD_TXN)
+        return txn_visit(request, part_widens, &count) != 0;
+    return part_widens(&count, request, false) != 0;
+}
+
 int pendings_open(pendings_t *self, envelope_t **envelope, pending_kind_t kind,
                   const request_t *request, payload_t *bytes, size_t size, uint64_t deadline_ms,
                   uint64_t *token) {
@@ -206,6 +225,7 @@ int pendings_open(pendings_t *self, envelope_t **envelope, pending_kind_t kind,
     deletion_t deletion;
     *pending = (pending_t){.kind = kind,
                            .scans = request->method != METHOD_UNKNOWN && request_scans(request),
+                           .wide = is_wide(request),
                            .counts_ahead = request_deletion(request, &deletion),
                            .generation = generation,
                            .msgid = request->msgid,

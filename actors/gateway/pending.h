@@ -76,6 +76,7 @@ typedef enum { DELETION_UNKNOWN, DELETION_READY, DELETION_LARGE } deletion_state
 typedef struct pending {
     pending_kind_t kind;
     deletion_state_t deletion;
+    bool wide;                /* it is a write that may touch many keys */
     bool scans, counts_ahead; /* as request_scans and request_deletion */
     bool txn_read; /* it counts in its account's txn_reads */
     bool unchecked; /* a write that is a read until its key is known to be a user's */

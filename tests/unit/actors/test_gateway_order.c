@@ -56,6 +56,20 @@ static void a_flood_of_transactions_goes_into_later_entries(void **state) {
     no_answer_expected(f);
 }
 
+static void only_two_blocks_with_ranges_are_in_flight(void **state) {
+    fixture_t *f = *state;
+    status_comes(f, 5, 1);
+    for (unsigned i = 0; i < 3; i++)
+        sent_alone(f, 'A', "[0, 3, \"txn\", [[], [[\"delete\", [\"k\"]], [\"list\", [\"d\"]]], []]]");
+    propose_expected(f, 1, 0, 1);
+    propose_expected(f, 2, 1, 1);
+    nothing_expected(f);
+    result_comes_simple(f, 1);
+    turn(f);
+    turn_at(f, f->now_ms + GATEWAY_GATHER_MS);
+    propose_expected(f, 3, 2, 1);
+}
+
 static void connections_take_turns(void **state) {
     fixture_t *f = *state;
     block_t block;
@@ -228,6 +242,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(a_put_passes_the_transactions_of_another_client),
         TEST(a_flood_of_transactions_goes_into_later_entries),
+        TEST(only_two_blocks_with_ranges_are_in_flight),
         TEST(connections_take_turns),
         TEST(what_waits_too_long_is_refused),
         TEST(a_write_that_waited_does_not_shorten_the_time_of_others),
