@@ -52,10 +52,11 @@ class EtcdFaults(EtcdLoadTestCase):
         self.recovery_wait()
         self.response_lose()
         self.recovery_wait()
-        self.hasleader_check(self.fault(Isolation, node=self.arena.cluster.leader()))
-        # This node still hears the leader but applies nothing, like a node whose disk is full.
+        self.hasleader_check(self.fault(Isolation, node=self.arena.cluster.leader()), NO_LEADER)
+        # This node still hears the leader but applies nothing, so it steps aside.
         follower = self.arena.cluster.followers()[0]
-        self.hasleader_check(self.fault(Pause, node=follower, kind="storage"))
+        self.hasleader_check(self.fault(Pause, node=follower, kind="storage"),
+                             "etcdserver: server stopped")
         self.load_end()
 
     def fault(self, fault_type: type[Fault], **target: Any) -> Fault:
@@ -78,9 +79,9 @@ class EtcdFaults(EtcdLoadTestCase):
                 follower.kill("gateway")
             write.result()
 
-    def hasleader_check(self, fault: Fault) -> None:
+    def hasleader_check(self, fault: Fault, error: str) -> None:
         with self.hasleader_stream(fault.node) as stream, fault:
-            self.assertEqual(error_of(stream.next), f"UNAVAILABLE {NO_LEADER}")
+            self.assertEqual(error_of(stream.next), f"UNAVAILABLE {error}")
         with self.hasleader_stream(fault.node):
             pass  # the node accepts such streams again
 
