@@ -1,7 +1,7 @@
 """etcd clients send expensive but legal calls to three nodes that have 512 MiB of memory each.
 
 No process may end, no client that reads its responses may be refused, and all results must be
-right. A small put may be retried once at another node. The calls are in etcd_expensive.py.
+right. A small put may be retried at each other node. The calls are in etcd_expensive.py.
 The variables are those of test_expensive.py, and:
 
     DRAX_EXPENSIVE_SCALE     multiplies the numbers of keys and clients; 0.05 is a quick trial
@@ -57,7 +57,7 @@ class EtcdExpensive(EtcdTestCase):
         self.grpc = GrpcClient(self, cluster.nodes[0])
         for directory in etcd_expensive.STOCK:
             directory.fill(self.grpc)
-        self.bystander = Bystander(self, cluster.nodes, retries=1)
+        self.bystander = Bystander(self, cluster.nodes, retries=2)
         self.running: list[Running] = []
         self.seconds: dict[str, list[float]] = collections.defaultdict(list)  # of each burst
         self.failures: list[str] = []

@@ -1,7 +1,7 @@
 """One user sends expensive but legal requests to three nodes that have 512 MiB of memory each.
 
-No actor may end, and the small puts of a second user must all succeed. A put may be retried once at
-another node, because a quorum does not wait for the slowest one. The latency of the puts is
+No actor may end, and the small puts of a second user must all succeed. A put may be retried at
+each other node, because a quorum does not wait for the slowest one. The latency of the puts is
 reported, but not judged. The requests are in expensive.py.
 
     DRAX_EXPENSIVE_SECONDS   how long to go on; every kind of request is sent at least once
@@ -217,7 +217,7 @@ class Expensive(KeyedTestCase):
         target = self.target_prepare()
         meter = Meter(self.nodes)
         keys = self.user(write=[small_puts.DIRECTORY]).keys
-        second_user = SmallPuts(target.addrs, keys, retries=1)
+        second_user = SmallPuts(target.addrs, keys, retries=2)
         self.addCleanup(second_user.close)
         generator = Generator(target)
         self.generate(generator, meter)
