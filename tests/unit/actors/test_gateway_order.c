@@ -60,7 +60,8 @@ static void only_two_blocks_with_ranges_are_in_flight(void **state) {
     fixture_t *f = *state;
     status_comes(f, 5, 1);
     for (unsigned i = 0; i < 3; i++)
-        sent_alone(f, 'A', "[0, 3, \"txn\", [[], [[\"delete\", [\"k\"]], [\"list\", [\"d\"]]], []]]");
+        sent_alone(f, 'A',
+                   "[0, 3, \"txn\", [[], [[\"delete\", [\"k\"]], [\"list\", [\"d\"]]], []]]");
     propose_expected(f, 1, 0, 1);
     propose_expected(f, 2, 1, 1);
     nothing_expected(f);
