@@ -111,7 +111,6 @@ void checks_turn(checks_t *self, unsigned slot, actor_t actor) {
 
 void checks_sent(checks_t *self, unsigned slot, actor_t actor, actor_t to,
                  const message_t *message) {
-    (void) actor;
     if (passed_over(self, slot))
         return;
     if (to == ACTOR_NONE) {
@@ -119,6 +118,9 @@ void checks_sent(checks_t *self, unsigned slot, actor_t actor, actor_t to,
         check_copy(self, slot, message);
         return;
     }
+    /* Storage answers before its next sync, in which it may die without ending the turn. */
+    if (actor == ACTOR_STORAGE && to == ACTOR_GATEWAY)
+        check_promise_kept(self, slot, message->batch.applied);
     switch (message->kind) {
     case MESSAGE_OPENED:
         check_opened(self, slot, &message->opened);
