@@ -1,8 +1,8 @@
 /* readiness.c: when the node is ready, and what it logs until then.
  *
  * Rolling updates stop the next node as soon as this one is ready. So a node of draxd is ready only
- * when the cluster can count on it: it is a voter in a committed membership, has applied the log and
- * caught up, and is not recovering from data loss. The `ready addr=` line, --ready-fd,
+ * when the cluster can count on it: it is a voter in a committed membership, has applied the log
+ * and caught up, and is not recovering from data loss. The `ready addr=` line, --ready-fd,
  * READY=1 and /readyz all wait for the gateway. An embedded node is ready as soon as it can serve.
  *
  * Invariants

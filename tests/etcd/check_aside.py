@@ -5,6 +5,7 @@ import contextlib
 import json
 import signal
 import socket
+from typing import Any
 from urllib.error import HTTPError
 from urllib.request import ProxyHandler, build_opener
 
@@ -13,14 +14,14 @@ from grpc_client import HAS_LEADER, GrpcClient, error_of
 from harness import PATIENCE_S, cli_run, pid_signal, ports_find, wait_until
 
 
-def get(node, path):
+def get(node: Any, path: str) -> str:
     with contextlib.closing(http_connection(node)) as connection:
         connection.request("GET", path)
         response = connection.getresponse()
         return f"{response.status} {response.read().decode()}"
 
 
-def protocol_chosen(node):
+def protocol_chosen(node: Any) -> Any:
     context = node.tls_context()
     context.set_alpn_protocols(["h2", "http/1.1"])
     host, port = node.etcd.split(":")
@@ -29,7 +30,7 @@ def protocol_chosen(node):
 
 
 class Aside(EtcdTestCase):
-    def test_a_member_with_hanging_storage_steps_aside_until_the_others_die(self):
+    def test_a_member_with_hanging_storage_steps_aside_until_the_others_die(self) -> None:
         cluster = self.etcd_cluster(3, tls=True, key=True)
         user = cluster.user_add("app", admin=True)
         leader, (sick, other) = cluster.leader(), cluster.followers()
@@ -59,7 +60,7 @@ class Aside(EtcdTestCase):
         wait_until(lambda: protocol_chosen(sick) == "h2", PATIENCE_S, "its return", 0.2)
         self.assertEqual(GrpcClient(self, sick, user).keys(key=b"k", serializable=True), [b"k"])
 
-    def test_a_removed_member_ends_its_streams_and_stays_closed(self):
+    def test_a_removed_member_ends_its_streams_and_stays_closed(self) -> None:
         cluster = self.etcd_cluster(2)
         leader, gone = cluster.leader(), cluster.followers()[0]
         call(gone, "kv/put", key=b64("k"))
@@ -80,7 +81,7 @@ class Aside(EtcdTestCase):
         self.assertTrue(gone.call("exists", "k", stale=True)["exists"])
         self.assertRegex(cli_run("doctor", endpoints=gone.addr)[1], b"aside: .*it was removed")
 
-        def says_why():
+        def says_why() -> bool:
             with self.assertRaises(HTTPError) as caught:
                 build_opener(ProxyHandler({})).open(f"http://{web}/readyz")
             return b"it was removed" in caught.exception.read()

@@ -9,8 +9,10 @@ import itertools
 import os
 import threading
 import time
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import Any
 
 import disk
 import kernel
@@ -32,24 +34,24 @@ BALLAST_MB, NARROW_LINK = 24, "16mbit"
 class Clients:
     """Begins calls at a fixed rate, and never repeats one."""
 
-    def __init__(self, test, sick):
+    def __init__(self, test: Any, sick: Any) -> None:
         self.test = test
         self.endpoints = ",".join(dict.fromkeys([sick.addr, *test.drax.addrs()]))
-        self.results = []  # when each call began, and its error or ""
+        self.results: list[tuple[float, Any]] = []  # each call's start, and its future error or ""
         self.ended = threading.Event()
         self.thread = threading.Thread(target=self.run)
         self.thread.start()
 
-    def kubernetes(self, *request):
+    def kubernetes(self, *request: Any) -> str:
         response = self.test.api(*request)
         return "" if response.ok else f"{request}: {response}"
 
-    def native(self, *words):
+    def native(self, *words: str) -> str:
         code, _, error = cli_run(*words, endpoints=self.endpoints)
         return f"{words}: {error}" if code else ""
 
-    def run(self):
-        calls = itertools.cycle([
+    def run(self) -> None:
+        calls: Iterator[Any] = itertools.cycle([
             (self.kubernetes, MAPS, "POST", {"metadata": {"generateName": "sick-"}}),
             (self.kubernetes, "/api/v1/namespaces/default"),
             (self.kubernetes, f"{MAPS}?limit=1"),  # this needs kube-apiserver's watch to be current
@@ -60,22 +62,22 @@ class Clients:
             while not self.ended.wait(CALL_INTERVAL_S):
                 self.results.append((time.monotonic(), pool.submit(*next(calls))))
 
-    def close(self):
+    def close(self) -> None:
         self.ended.set()
         self.thread.join()
 
-    def failures(self):
+    def failures(self) -> list[tuple[float, str]]:
         return [(began, call.result()) for began, call in self.results if call.result()]
 
 
 class SickMember(ApiServerTestCase):
     @classmethod
-    def setUpClass(cls):
+    def setUpClass(cls) -> None:
         super().setUpClass()
         network.enter()
         disk.enter()
 
-    def drax_start(self):
+    def drax_start(self) -> Any:
         cluster = EtcdCluster(3)
         self.disks = {}
         for node in cluster.nodes:
@@ -89,14 +91,14 @@ class SickMember(ApiServerTestCase):
             node.peers = cluster.addrs()
         return cluster
 
-    def other(self, node):
+    def other(self, node: Any) -> Any:
         return next(other for other in self.drax.nodes if other is not node)
 
-    def ballast_write(self, node, megabytes=BALLAST_MB):
+    def ballast_write(self, node: Any, megabytes: int = BALLAST_MB) -> None:
         for number in range(megabytes):
             put_until_done(node, f"ballast/{number}", os.urandom(1_000_000), PATIENCE_S)
 
-    def start_slowly(self, node):
+    def start_slowly(self, node: Any) -> None:
         port = node.raft_addr.split(":")[1]
         for words in ("qdisc add dev lo root handle 1: htb",
                       f"class add dev lo parent 1: classid 1:1 htb rate {NARROW_LINK}",
@@ -113,32 +115,32 @@ class SickMember(ApiServerTestCase):
 
     # Each fault begins, yields, and is then repaired.
 
-    def killed(self, node):
+    def killed(self, node: Any) -> Iterator[None]:
         node.crash()
         yield
         node.start()
 
-    def replaced(self, node):
+    def replaced(self, node: Any) -> Iterator[None]:
         node.stop()
         node.wipe()
         self.start_slowly(node)
         yield
 
-    def far_behind(self, node):
+    def far_behind(self, node: Any) -> Iterator[None]:
         node.stop()
         self.ballast_write(self.other(node))
         self.start_slowly(node)
         yield
 
-    def removed(self, node):
+    def removed(self, node: Any) -> Iterator[None]:
         self.other(node).call("member_remove", node.status()["node"])
         yield
         node.stop()
         node.wipe()
         node.start()
 
-    def full(self, node):
-        def lags():
+    def full(self, node: Any) -> Iterator[None]:
+        def lags() -> bool:
             self.disks[node].fill()
             self.ballast_write(self.other(node), 8)
             return self.other(node).status()["applied"] > node.status()["applied"] + 30
@@ -147,7 +149,7 @@ class SickMember(ApiServerTestCase):
         yield
         self.disks[node].drain()
 
-    def read_only(self, node):
+    def read_only(self, node: Any) -> Iterator[None]:
         kernel.command("mount", "-o", "remount,abort", self.disks[node].path)
         yield
         node.stop()
@@ -155,7 +157,7 @@ class SickMember(ApiServerTestCase):
         self.disks[node].repower()
         node.start()
 
-    def frozen(self, node):
+    def frozen(self, node: Any) -> Iterator[None]:
         kernel.command("fsfreeze", "--freeze", self.disks[node].path)
         try:
             yield
@@ -173,9 +175,9 @@ class SickMember(ApiServerTestCase):
         (frozen, GRACE_S, True),
     ]
 
-    def connected_wait(self):
+    def connected_wait(self) -> None:
         """Until every node serves and has its share of kube-apiserver's connections."""
-        def connected():
+        def connected() -> bool:
             found = [node.status() for node in self.drax.nodes]
             counts = [status["vitals"]["etcd"]["connections"] for status in found]
             return (all(status["availability"] == "serving" for status in found) and
@@ -184,7 +186,7 @@ class SickMember(ApiServerTestCase):
         self.drax.voters_wait(3)
         self.eventually("kube-apiserver uses all members", connected)
 
-    def row_run(self, role, fault, grace_s, steps_aside):
+    def row_run(self, role: str, fault: Any, grace_s: int, steps_aside: bool) -> None:
         node = self.drax.leader() if role == "leader" else self.drax.followers()[0]
         with contextlib.closing(Clients(self, node)) as clients:
             with contextlib.contextmanager(fault)(self, node):
@@ -199,7 +201,7 @@ class SickMember(ApiServerTestCase):
         self.assertFalse([each for each in failures if not grace_s or each[0] > grace_s])
         self.assertTrue(aside or not steps_aside, "the fault had no effect")
 
-    def test_clients_go_on(self):
+    def test_clients_go_on(self) -> None:
         self.ballast_write(self.drax.nodes[0])
         self.drax.nodes[0].call("put", "native", "v")
         self.server_start()
@@ -213,7 +215,7 @@ class SickMember(ApiServerTestCase):
 
 
 class AllAreSlow(EtcdTestCase):
-    def test_slow_disks_close_no_connection(self):
+    def test_slow_disks_close_no_connection(self) -> None:
         folder = Path(self.directory())
         source = Path(disk.__file__).with_name("slow_disk.c")
         kernel.command("cc", "-shared", "-fPIC", "-D_GNU_SOURCE", "-o", f"{folder}/shim", source)
@@ -231,13 +233,13 @@ class AllAreSlow(EtcdTestCase):
         for node in cluster.nodes:
             self.assertFalse([line for line in node.log if "stepping aside" in line])
 
-    def test_overload_closes_no_connection(self):
+    def test_overload_closes_no_connection(self) -> None:
         cluster = self.etcd_cluster(3)
         watches = [GrpcClient(self, node).stream(timeout_s=600) for node in cluster.nodes]
         for watch in watches:
             watch.create(key=b"k")
 
-        def flood(node, size):
+        def flood(node: Any, size: str) -> Any:
             words = ["bench", "put", "--clients", "512", "--connections", "8", "--keys", "2000",
                      "--value-size", size, "--duration", "30s"]
             return cli_run(*words, endpoints=node.addr, timeout=300)

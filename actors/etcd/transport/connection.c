@@ -70,7 +70,8 @@ static bool place_find(server_t *server) {
     return false;
 }
 
-/* The same for a surplus connection. Those that have had time to log in must not keep others out. */
+/* The same for a surplus connection. Those that have had time to log in must not keep
+ * others out. */
 static bool surplus_place_find(server_t *server) {
     if (server->surplus_count < BOUND_SURPLUS_CONNECTIONS)
         return true;

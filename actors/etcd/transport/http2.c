@@ -364,7 +364,8 @@ static nghttp2_session *session_new(connection_t *connection) {
 }
 
 static bool settings_submit(nghttp2_session *session, const server_t *server) {
-    /* One connection can never take all calls, and the first windows of its calls fit the memory. */
+    /* One connection can never take all calls, and the first windows of its calls fit the
+     * memory. */
     size_t fitting = server->budget.limit / 2 / BOUND_STREAM_WINDOW_BYTES;
     size_t max_calls = MIN_OF(fitting, BOUND_CALLS_PER_CONNECTION);
     const nghttp2_settings_entry settings[] = {
