@@ -73,7 +73,9 @@ static void missing_update(raft_actor_t *self) {
     uint64_t stored = stuck ? 0 : raft_commit_stored(self->core);
     uint64_t committed = raft_leader_commit(self->core), before = self->missing;
     bool prompt = stuck || raft_write_wait_ms(self->core, committed) < PROMPT_COMMIT_MS;
-    if (stored >= self->missing)
+    if (!stuck && raft_write_wait_ms(self->core, committed + 1) >= PROMPT_COMMIT_MS)
+        self->missing = 0; /* the quorum has stalled too, just after that entry */
+    else if (stored >= self->missing)
         self->missing = committed > stored && prompt ? committed : 0;
     if (self->missing != before)
         self->status_due = true;
