@@ -12,7 +12,7 @@
  *   space.c     the disk reserve and the quota
  *   query.c     reads, parked until they are safe
  *   scan.c      reads that visit many keys: in slices, or on the thread of reader.c
- *   snapshot.c  snapshots, sent and received
+ *   snapshot.c  sending snapshots;  receive.c   receiving and installing them
  *   backup.c    snapshots for clients
  *   loss.c      what the disk has lost of what it had synced
  *   damage.c    what is done about damage, and how it is reported
@@ -379,14 +379,17 @@ int storage_snapshot_read(storage_actor_t *self, message_snapshot_t *out,
 /* The revision of the snapshot `session`; 0: there is none. */
 uint64_t storage_snapshot_revision(const storage_actor_t *self, uint64_t session);
 void storage_snapshot_fetch(storage_actor_t *self, const message_t *message, uint64_t now_ms);
-void storage_snapshot_chunk(storage_actor_t *self, message_t *message);
-int storage_snapshot_turn(storage_actor_t *self, uint64_t now_ms);
-/* When raft is next told that a snapshot is wanted; UINT64_MAX: none is. */
-uint64_t storage_ask_ms(const storage_actor_t *self);
-void storage_snapshots_clear(storage_actor_t *self);
+void storage_snapshot_turn(storage_actor_t *self, uint64_t now_ms);
 /* Ends all that are being sent; their receivers begin again. */
 void storage_sessions_close(storage_actor_t *self);
 uint64_t storage_snapshot_pin(const storage_actor_t *self);
+
+/* receive.c */
+void storage_snapshot_chunk(storage_actor_t *self, message_t *message);
+int storage_receive_turn(storage_actor_t *self, uint64_t now_ms);
+/* When raft is next told that a snapshot is wanted; UINT64_MAX: none is. */
+uint64_t storage_ask_ms(const storage_actor_t *self);
+void storage_snapshots_clear(storage_actor_t *self);
 
 /* scrub.c */
 void storage_scrub_turn(storage_actor_t *self, uint64_t now_ms);

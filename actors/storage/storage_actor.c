@@ -144,8 +144,9 @@ static int turn(storage_actor_t *self, uint64_t now_ms) {
         return self->fatal;
     storage_audit_turn(self);
     int rc = self->writes ? answers_turn(self, now_ms) : 0;
+    storage_snapshot_turn(self, now_ms);
     if (rc == 0)
-        rc = storage_snapshot_turn(self, now_ms);
+        rc = storage_receive_turn(self, now_ms);
     if (rc == 0)
         rc = storage_write_turn(self, now_ms);
     if (rc == 0)

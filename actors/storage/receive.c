@@ -1,0 +1,246 @@
+/* receive.c: receives a snapshot from the leader, and installs it.
+ *
+ * The flusher's thread stores the chunks in a new state directory. After the last chunk, replacing
+ * the file CURRENT commits the new state. Then the journal restarts after the snapshot, and raft
+ * sends OPEN again.
+ */
+#include <string.h>
+
+#include "actors/storage/internal.h"
+
+static void staged_send(storage_actor_t *self, uint64_t session, uint64_t chunk, bool last,
+                        int code) {
+    message_t out = {.kind = MESSAGE_SNAPSHOT_STAGED};
+    out.snapshot.session = session;
+    out.snapshot.chunk = chunk;
+    out.snapshot.last = last;
+    out.snapshot.code = code;
+    self->post->local(self->post->self, ACTOR_RAFT, &out);
+}
+
+static bool staging_busy(const staging_t *self) {
+    return self->stored < self->received;
+}
+
+static void staging_drop(storage_actor_t *self) {
+    staging_t *staging = &self->staging;
+    if (!staging->active || staging_busy(staging))
+        return;
+    if (staging->state)
+        state_staging_abort(&staging->state, &staging->kv);
+    kv_close(&staging->kv);
+    char path[LIMIT_PATH_BYTES];
+    home_state_path(path, self->home, staging->number);
+    (void) self->options.fs->remove_tree(self->options.fs->self,
+                                         path); /* again at the next start */
+    memset(staging, 0, sizeof *staging);
+}
+
+static int staging_begin(storage_actor_t *self, uint64_t session) {
+    staging_drop(self);
+    staging_t *staging = &self->staging;
+    char path[LIMIT_PATH_BYTES];
+    uint64_t number = self->current.number + 1;
+    home_state_path(path, self->home, number);
+    int rc = self->options.fs->remove_tree(self->options.fs->self, path);
+    kv_t *kv = NULL;
+    if (rc == 0)
+        rc = self->options.kv_open(self->options.kv_hint, &kv, path, true);
+    if (rc == 0)
+        rc = state_staging_open(&staging->state, &kv);
+    if (rc) {
+        kv_close(&kv);
+        return rc;
+    }
+    staging->active = true;
+    staging->session = session;
+    staging->number = number;
+    return 0;
+}
+
+/* After an error, state_staging_add refuses the chunks that follow. */
+static void stage_run(worker_job_t *job) {
+    staged_chunk_t *staged = (staged_chunk_t *) job;
+    staging_t *staging = staged->staging;
+    const message_snapshot_t *chunk = &staged->message.snapshot;
+    staged->code =
+        state_staging_add(staging->state, chunk->chunk, payload_slice(chunk->payload), chunk->last);
+    if (staged->code == 0 && chunk->last)
+        staged->code = state_staging_finish(&staging->state, &staging->kv);
+}
+
+static void stage_done(worker_job_t *job) {
+    staged_chunk_t *staged = (staged_chunk_t *) job;
+    staging_t *staging = staged->staging;
+    storage_actor_t *self =
+        (storage_actor_t *) (void *) ((char *) staging - offsetof(storage_actor_t, staging));
+    uint64_t chunk = staging->stored++;
+    message_clear(&staged->message);
+    if (staged->code && !staging->failed) {
+        log_error(self->log, "cannot accept a received snapshot chunk=%llu: %s",
+                  (unsigned long long) chunk, error_text(staged->code));
+        staged_send(self, staging->session, chunk, false, staged->code);
+        staging->failed = true;
+    }
+    if (staging->failed)
+        staging_drop(self);
+    else if (staging->ended && !staging_busy(staging))
+        self->install_due = true; /* done in the turn, when no flush is under way */
+    else
+        staged_send(self, staging->session, chunk, false, 0);
+}
+
+static void stage_submit(storage_actor_t *self, message_t *message) {
+    staging_t *staging = &self->staging;
+    staged_chunk_t *staged = &staging->chunks[staging->received++ % SNAPSHOT_WINDOW];
+    if (message->snapshot.last) {
+        staging->ended = true;
+        staging->last = message->snapshot;
+        staging->last.payload = NULL;
+    }
+    *staged = (staged_chunk_t){
+        .job = {.run = stage_run, .done = stage_done}, .staging = staging, .message = *message};
+    memset(message, 0, sizeof *message);
+    worker_submit(self->flusher, &staged->job);
+}
+
+/* While the flusher has chunks, only the one that follows them can be added. */
+static bool staging_takes(const staging_t *self, const message_snapshot_t *chunk) {
+    if (!staging_busy(self))
+        return true;
+    return chunk->session == self->session && chunk->chunk == self->received && !self->ended &&
+           !self->failed && self->received - self->stored < SNAPSHOT_WINDOW;
+}
+
+static bool in_journal(const storage_actor_t *self, const message_snapshot_t *snapshot) {
+    return snapshot->index <= journal_last_index(self->journal) &&
+           journal_term_at(self->journal, snapshot->index) == snapshot->snapshot_term;
+}
+
+/* Is the snapshot of no use: applied already, or in the log, whose later entries it would take
+ * away? */
+static bool superseded(const storage_actor_t *self, const message_snapshot_t *snapshot) {
+    if (storage_state_wanted(self)) /* then it must only reach to where the log begins */
+        return snapshot->index + 1 < journal_first_index(self->journal) ||
+               snapshot->index < self->damage.snapshot_least;
+    return snapshot->index <= state_applied(self->state) || in_journal(self, snapshot);
+}
+
+void storage_snapshot_chunk(storage_actor_t *self, message_t *message) {
+    staging_t *staging = &self->staging;
+    const message_snapshot_t *chunk = &message->snapshot;
+    if (!self->opened || !staging_takes(staging, chunk) || self->install_due)
+        return; /* raft asks again */
+    if (superseded(self, chunk)) {
+        staged_send(self, chunk->session, chunk->chunk, false, DRAX_EEXIST);
+        return;
+    }
+    int rc = 0;
+    if (chunk->chunk == 0 && (!staging->active || staging->session != chunk->session))
+        rc = staging_begin(self, chunk->session);
+    if (rc) {
+        log_error(self->log, "cannot prepare to receive a snapshot: %s", error_text(rc));
+        staged_send(self, chunk->session, chunk->chunk, false, rc);
+        return;
+    }
+    if (!staging->active || staging->session != chunk->session ||
+        chunk->chunk > staging->received) {
+        staged_send(self, chunk->session, chunk->chunk, false, DRAX_EINVAL);
+        return;
+    }
+    if (chunk->chunk < staging->received) { /* asked for twice; it is here */
+        staged_send(self, chunk->session, chunk->chunk, false, 0);
+        return;
+    }
+    stage_submit(self, message);
+}
+
+/* The new state takes the old one's place. A crash before CURRENT is replaced leaves the old state,
+ * one after it is finished by the next start (open.c). */
+static int install(storage_actor_t *self) {
+    staging_t *staging = &self->staging;
+    const message_snapshot_t *meta = &staging->last;
+    uint64_t old_number = self->current.number;
+    home_current_t current = {staging->number, meta->index, meta->snapshot_term};
+    int rc = home_current_save(self->options.fs, self->home, &current);
+    if (rc)
+        return rc;
+    self->current = current;
+    storage_sessions_close(self);
+    state_close(&self->state);
+    rc = state_open(&self->state, &staging->kv);
+    if (rc)
+        return rc;
+    storage_state_set(self);
+    if (!in_journal(self, meta)) /* a state that was lost needs the entries after it */
+        rc = journal_reset(self->journal, meta->index, meta->snapshot_term);
+    if (rc)
+        return rc;
+    if (storage_state_wanted(self))
+        storage_state_repaired(self, "the state was replaced by the leader's");
+    self->state_lost = false;
+    char path[LIMIT_PATH_BYTES];
+    home_state_path(path, self->home, old_number);
+    (void) self->options.fs->remove_tree(self->options.fs->self,
+                                         path); /* again at the next start */
+    log_info(self->log, "snapshot installed index=%llu term=%llu keys=%llu",
+             (unsigned long long) meta->index, (unsigned long long) meta->snapshot_term,
+             (unsigned long long) state_keys(self->state));
+    return 0;
+}
+
+uint64_t storage_ask_ms(const storage_actor_t *self) {
+    if (!storage_state_wanted(self) || !self->opened)
+        return UINT64_MAX;
+    return self->state_asked_ms + STORAGE_ASK_MS;
+}
+
+/* Raft knows who leads; a pull that is under way goes on. */
+static void state_ask(storage_actor_t *self, uint64_t now_ms) {
+    if (now_ms < storage_ask_ms(self))
+        return;
+    self->state_asked_ms = now_ms;
+    message_t message = {.kind = MESSAGE_SNAPSHOT_FETCH};
+    self->post->local(self->post->self, ACTOR_RAFT, &message);
+}
+
+int storage_receive_turn(storage_actor_t *self, uint64_t now_ms) {
+    state_ask(self, now_ms);
+    if (!self->install_due || self->flushing || self->scrub.phase == SCRUB_FILES)
+        return 0;
+    if (superseded(self, &self->staging.last)) { /* entries came first, of a new leader */
+        self->install_due = false;
+        staged_send(self, self->staging.session, self->staging.last.chunk, false, DRAX_EEXIST);
+        staging_drop(self);
+        return 0;
+    }
+    /* A state that has served may be ahead of the snapshot. After a start, reads wait for the log
+     * to be applied again, and the other actors know that they have to ask again. */
+    bool restart = storage_state_wanted(self) && !self->state_lost;
+    int rc = install(self);
+    if (rc) {
+        log_error(self->log, "cannot install a snapshot: %s", error_text(rc));
+        return rc;
+    }
+    uint64_t session = self->staging.session, chunk = self->staging.last.chunk;
+    memset(&self->staging, 0, sizeof self->staging);
+    self->install_due = false;
+    if (restart)
+        return STORAGE_RESTART;
+    /* The log begins anew: what raft wrote before this does not fit it any more. */
+    self->opened = false;
+    storage_writes_clear(self);
+    tail_clear(&self->tail);
+    self->commit = state_applied(self->state);
+    self->dirty_ms = self->flush_retry_ms = 0;
+    self->flush_no_space = false; /* what found no room is replaced by what has found it */
+    staged_send(self, session, chunk, true, 0);
+    if (self->watch.subscribed)
+        storage_subscribe(self, true); /* a gap in what it hears: it asks for what is in between */
+    return 0;
+}
+
+void storage_snapshots_clear(storage_actor_t *self) {
+    staging_drop(self);
+    storage_sessions_close(self);
+}
