@@ -157,15 +157,14 @@ uint64_t storage_gateway_awaited_ms(const storage_actor_t *self, uint64_t now_ms
 int storage_apply_turn(storage_actor_t *self, uint64_t now_ms) {
     uint32_t behind = self->behind;
     self->behind = 0;
-    if (!self->opened || self->install_due || self->state_lost ||
-        storage_gateway_awaited_ms(self, now_ms))
+    if (!self->opened || self->install_due || storage_gateway_awaited_ms(self, now_ms))
         return 0;
     uint64_t last = journal_last_index(self->journal);
     uint64_t upto = self->commit < last ? self->commit : last;
     size_t budget = STORAGE_APPLY_BYTES;
     if (self->note)
         commit_note_put(self->note, upto); /* before anybody can see what it comes to */
-    if (self->damage.stalled && upto > self->damage.stall_index)
+    if (self->phase == STORAGE_STALLED && upto > self->damage.stall_index)
         upto = self->damage.stall_index;
     while (budget && state_applied(self->state) < upto) {
         if (overlay_full(self))
@@ -192,7 +191,7 @@ int storage_apply_turn(storage_actor_t *self, uint64_t now_ms) {
 /* ---- time ---- */
 
 uint64_t storage_time_ms(const storage_actor_t *self, uint64_t now_ms) {
-    uint64_t stamped = self->state ? state_time_ms(self->state) : 0;
+    uint64_t stamped = storage_has_state(self) ? state_time_ms(self->state) : 0;
     uint64_t told = self->clock_at_ms ? self->clock_ms + (now_ms - self->clock_at_ms) : 0;
     return told > stamped ? told : stamped;
 }
@@ -346,7 +345,7 @@ void storage_clear_turn(storage_actor_t *self, uint64_t now_ms) {
     if (now_ms < self->clear_ms)
         return;
     self->clear_ms = 0;
-    if (!self->state || !state_clears(self->state) || self->state_lost || self->stopping ||
+    if (!state_clears(self->state) || self->stopping ||
         state_overlay_bytes(self->state) > self->sizes.flush_most) /* the flush comes first */
         return;
     int rc = state_clear(self->state, STORAGE_CLEAR_RECORDS);
@@ -364,7 +363,7 @@ void storage_clear_turn(storage_actor_t *self, uint64_t now_ms) {
 }
 
 void storage_precount_turn(storage_actor_t *self) {
-    if (!self->state || !state_precounts(self->state) || self->state_lost || self->stopping)
+    if (!state_precounts(self->state) || self->stopping)
         return;
     int rc = state_precount(self->state);
     if (rc) {
@@ -406,7 +405,7 @@ static bool replay_long(const storage_actor_t *self) {
 }
 
 void storage_flush_turn(storage_actor_t *self, uint64_t now_ms) {
-    if (!self->state || self->flushing || self->install_due || now_ms < self->flush_retry_ms)
+    if (self->flushing || self->install_due || now_ms < self->flush_retry_ms)
         return;
     bool due =
         self->dirty_ms && (self->flush_retry_ms || now_ms >= storage_flush_ms(self) ||

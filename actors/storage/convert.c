@@ -171,7 +171,7 @@ static int copy_install(storage_actor_t *self, char *detail, size_t detail_size)
 
 int storage_convert(storage_actor_t *self, char *detail, size_t detail_size) {
     uint64_t old_bytes = 0;
-    if (!self->state || storage_state_wanted(self) ||
+    if (!storage_has_state(self) || storage_state_wanted(self) ||
         !outdated(&self->options, self->current.number, &old_bytes))
         return 0;
     log_info(self->log, "converting the state of an earlier release keys=%llu bytes=%llu",
@@ -182,7 +182,7 @@ int storage_convert(storage_actor_t *self, char *detail, size_t detail_size) {
     if (rc)
         return copy_failed(self, rc, old_bytes, detail, detail_size);
     rc = copy_install(self, detail, detail_size);
-    if (rc == 0)
+    if (rc == 0 && storage_has_state(self))
         log_info(self->log, "the state is converted bytes=%llu",
                  (unsigned long long) state_disk_bytes(self->state));
     return rc;

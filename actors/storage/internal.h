@@ -111,7 +111,7 @@ typedef struct query_item {
     bool begun;
     uint64_t received_ms;
     uint64_t index; /* the first read index that was named for it; 0: none yet */
-    struct query_item *next;
+    TAILQ_ENTRY(query_item) link;
 } query_item_t;
 
 /* Entries that were written and wait to be applied: a contiguous run. */
@@ -195,6 +195,15 @@ typedef struct storage_fetched {
     uint64_t period, index; /* index 0: none */
 } storage_fetched_t;
 
+/* The transitions are drawn at the head of storage_actor.c. */
+typedef enum {
+    STORAGE_EMPTY,      /* there is no file `identity` */
+    STORAGE_VACANT,     /* that file names no cluster, so all other files may be discarded */
+    STORAGE_STATE_LOST, /* there is a journal, but `state` is NULL */
+    STORAGE_STALLED,    /* the state is damaged: it is read, but not flushed (damage.h) */
+    STORAGE_SERVING
+} storage_phase_t;
+
 struct storage_actor {
     storage_options_t options;
     storage_sizes_t sizes;
@@ -207,8 +216,7 @@ struct storage_actor {
     uint64_t now_ms; /* of the last event, for the workers' completions */
     audit_span_t refusals, admin_actions;
 
-    bool formatted;
-    bool vacant; /* the file `identity` says that nothing in the home counts */
+    storage_phase_t phase;
     home_identity_t identity;
     home_current_t current;
     journal_t *journal;
@@ -218,7 +226,6 @@ struct storage_actor {
     sync_mark_t mark;    /* as noted last */
     raft_doubt_t doubt;
     state_t *state;
-    bool state_lost; /* it is empty, and waits for a snapshot of the leader's */
     uint64_t state_asked_ms;
     uint64_t members_index; /* at which this life last saved the file `members`; 0: it has not */
     damage_t damage;
@@ -250,7 +257,7 @@ struct storage_actor {
     uint64_t commit_ms; /* the age of the last entry at the start of the turn that applied it */
     uint64_t expire_ms; /* when the next expiry is to be proposed, if that is still to come */
 
-    query_item_t *queries, **queries_last;
+    TAILQ_HEAD(, query_item) queries;
     uint64_t ready_id, ready_index;
     bool busy;         /* more to do at once */
     uint32_t behind;   /* turns in a row that left committed entries to be applied */
@@ -285,6 +292,19 @@ struct storage_actor {
     bool stopping;
     buffer_t scratch, outcome;
 };
+
+static inline bool storage_has_log(const storage_actor_t *self) {
+    return self->phase != STORAGE_EMPTY && self->phase != STORAGE_VACANT;
+}
+
+static inline bool storage_has_state(const storage_actor_t *self) {
+    return self->phase == STORAGE_STALLED || self->phase == STORAGE_SERVING;
+}
+
+/* The last applied index, or 0 without a state. */
+static inline uint64_t storage_applied(const storage_actor_t *self) {
+    return storage_has_state(self) ? state_applied(self->state) : 0;
+}
 
 /* Removes the state directory `number`. If that fails, the next start removes it. */
 static inline void storage_state_remove(const storage_options_t *options, uint64_t number) {
@@ -350,7 +370,9 @@ uint64_t storage_time_ms(const storage_actor_t *self, uint64_t now_ms);
 /* query.c */
 void storage_query_receive(storage_actor_t *self, message_t *message, uint64_t now_ms);
 void storage_read_ready(storage_actor_t *self, const message_t *message);
-int storage_query_turn(storage_actor_t *self, uint64_t now_ms);
+int storage_query_turn(storage_actor_t *self);
+/* Drops the queries that have waited for STORAGE_QUERY_MS, and still cannot be answered. */
+void storage_queries_expire(storage_actor_t *self, uint64_t now_ms);
 void storage_queries_clear(storage_actor_t *self);
 /* The batch that batch_count_begin began in self->scratch, as one ANSWER with the `seq` of its
  * query; nothing when `count` is 0. */
@@ -479,8 +501,7 @@ void storage_state_set(storage_actor_t *self);
 int storage_state_open(storage_actor_t *self, bool create, char *detail, size_t detail_size);
 /* How far the state reaches, whatever the journal says; 0: there is none that can be used. */
 uint64_t storage_state_reached(storage_actor_t *self, uint64_t *term);
-/* Opens the state, whatever became of it, so that the journal goes on from it; or leaves an empty
- * one (`state_lost`) that nothing is applied to or read from until a snapshot takes its place.
+/* Opens the state, whatever became of it, so that the journal goes on from it, and sets the phase.
  * `detail` is empty, and gets a sentence on failure: DRAX_ECORRUPT, … */
 int storage_state_recover(storage_actor_t *self, char *detail, size_t detail_size);
 /* Restarts storage, which then does not open the state. */

@@ -130,9 +130,10 @@ static int names_load(storage_actor_t *self, const char **repair, char *detail,
         return 0; /* a new home, or one whose making was cut short: FORMAT makes it */
     if (rc)
         return storage_detail_set(detail, detail_size, "cannot read the file identity", rc);
-    self->vacant = !self->identity.cluster;
-    if (self->vacant)
+    if (!self->identity.cluster) {
+        self->phase = STORAGE_VACANT;
         return 0;
+    }
     rc = home_current_load(fs, self->home, &self->current);
     if (rc == DRAX_ENOTFOUND) {
         rc = current_renew(self);
@@ -177,9 +178,8 @@ int storage_home_open(storage_actor_t *self, char *detail, size_t detail_size) {
         rc = storage_log_recovered(self);
     if (rc)
         return storage_detail_set(detail, detail_size, "cannot open the data directory", rc);
-    self->formatted = true;
-    self->commit = state_applied(self->state);
-    if (self->state_lost) /* what the journal lacks was applied */
+    self->commit = storage_applied(self);
+    if (self->phase == STORAGE_STATE_LOST) /* what the journal lacks was applied */
         self->commit = journal_first_index(self->journal) - 1;
     self->settle_index = journal_last_index(self->journal);
     self->settle_ms = UINT64_MAX; /* counted from the first turn */
@@ -211,7 +211,7 @@ static bool tail_unused(storage_actor_t *self, size_t *configs) {
 }
 
 bool storage_home_unused(storage_actor_t *self) {
-    if (!self->formatted || self->identity.restored || self->state_lost || self->mark.lost_index)
+    if (!storage_has_state(self) || self->identity.restored || self->mark.lost_index)
         return false;
     if (self->damage.log_damaged)
         return false; /* what it lost may have been written by a client */
@@ -227,17 +227,19 @@ bool storage_home_unused(storage_actor_t *self) {
 /* A lower bound for the last boot id that this node's gateway has written with. Because 0 means
  * that the node is unused, the bound is 1 if there may be writes that the state does not show. */
 static uint64_t gateway_boot_floor(storage_actor_t *self) {
+    if (self->phase == STORAGE_STATE_LOST)
+        return 1;
     uint64_t boot = state_gateway_boot(self->state, self->identity.node);
     size_t configs = 0;
     if (boot || state_revision(self->state)) /* either shows that the node is in use */
         return boot;
-    bool lost = self->state_lost || self->mark.lost_index || self->damage.log_damaged;
+    bool lost = self->mark.lost_index || self->damage.log_damaged;
     return lost || !tail_unused(self, &configs) ? 1 : 0;
 }
 
 int storage_home_vacate(storage_actor_t *self, const config_t *callers) {
     log_info(self->log, "discarding this single-node cluster, to which no client has written");
-    self->formatted = false;
+    self->phase = STORAGE_VACANT;
     int rc = home_identity_save(self->options.fs, self->home, &(home_identity_t){.hint = *callers});
     return rc ? rc : DRAX_EVACATED;
 }
@@ -271,7 +273,7 @@ static int journal_check_unused(storage_actor_t *self) {
 static int leftovers_remove(storage_actor_t *self) {
     const fs_t *fs = self->options.fs;
     char path[LIMIT_PATH_BYTES];
-    int rc = self->vacant ? 0 : journal_check_unused(self);
+    int rc = self->phase == STORAGE_VACANT ? 0 : journal_check_unused(self);
     home_journal_path(path, self->home);
     if (rc == 0)
         rc = fs->remove_tree(fs->self, path);
@@ -286,7 +288,8 @@ static int node_keep(storage_actor_t *self, uint64_t node, const config_t *calle
         (home_identity_t){.node = node, .hint = *callers, .machine = self->options.machine};
     if (rc == 0)
         rc = home_identity_save(self->options.fs, self->home, &self->identity);
-    self->vacant = rc == 0;
+    if (rc == 0)
+        self->phase = STORAGE_VACANT;
     return rc;
 }
 
@@ -329,7 +332,7 @@ int storage_format(storage_actor_t *self, const message_t *message) {
         return rc;
     }
     state_cluster_set(self->state, format->cluster);
-    self->formatted = true;
+    self->phase = STORAGE_SERVING;
     log_info(self->log, "data directory initialized cluster=%llu node=%llu",
              (unsigned long long) format->cluster, (unsigned long long) format->node);
     return 0;
@@ -340,7 +343,7 @@ int storage_format(storage_actor_t *self, const message_t *message) {
 /* The membership when `*applied` was applied. False: raft is to know none, and so never stands.
  * Without a state, a node leads only to hand its log to another voter (recover.c). */
 static bool config_base(const storage_actor_t *self, uint64_t *applied, config_t *config) {
-    if (!self->state_lost) {
+    if (self->phase != STORAGE_STATE_LOST) {
         *applied = state_applied(self->state);
         *config = *state_config(self->state);
         return true;
@@ -382,7 +385,7 @@ static size_t configs_gather(storage_actor_t *self, config_t **out) {
     }
     *out = configs;
     bool alone = count && config_voters(&configs[count - 1]) == 1;
-    return self->state_lost && alone ? 0 : count;
+    return self->phase == STORAGE_STATE_LOST && alone ? 0 : count;
 }
 
 static uint64_t known_committed(const storage_actor_t *self) {
@@ -394,9 +397,9 @@ static uint64_t known_committed(const storage_actor_t *self) {
 void storage_opened_send(storage_actor_t *self) {
     message_t out = {.kind = MESSAGE_OPENED};
     message_opened_t *opened = &out.opened;
-    opened->formatted = self->formatted;
+    opened->formatted = storage_has_log(self);
     opened->node = self->identity.node;
-    if (self->formatted) {
+    if (storage_has_log(self)) {
         size_t run_count;
         const term_run_t *runs = journal_runs(self->journal, &run_count);
         opened->cluster = self->identity.cluster;
@@ -410,9 +413,9 @@ void storage_opened_send(storage_actor_t *self) {
         opened->lost_index = self->mark.lost_index;
         opened->lost_term = self->mark.lost_term;
         opened->doubt = self->doubt;
-        uint64_t stamped = journal_time_ms(self->journal);
-        opened->time_ms =
-            stamped > state_time_ms(self->state) ? stamped : state_time_ms(self->state);
+        opened->time_ms = journal_time_ms(self->journal);
+        if (storage_has_state(self) && state_time_ms(self->state) > opened->time_ms)
+            opened->time_ms = state_time_ms(self->state);
         opened->no_space = storage_no_space(self);
         opened->gateway_boot = gateway_boot_floor(self);
         opened->runs = malloc(run_count * sizeof *opened->runs);
@@ -439,10 +442,10 @@ void storage_open_receive(storage_actor_t *self) {
     storage_writes_clear(self);
     self->seq_received = self->seq_durable = 0;
     self->leader = false;
-    self->opened = self->formatted;
+    self->opened = storage_has_log(self);
     self->opened_ms = self->now_ms;
     self->damage.reported = DAMAGE_NONE;
-    if (self->formatted) {
+    if (storage_has_log(self)) {
         int rc = journal_sync(self->journal);
         if (rc) {
             self->fatal = rc;

@@ -12,25 +12,22 @@
 
 void storage_batch_stamp(const storage_actor_t *self, message_t *message) {
     message->batch.no_space = storage_no_space(self);
-    if (!self->state)
+    if (!storage_has_state(self))
         return;
     message->batch.revision = state_revision(self->state);
     message->batch.applied = state_applied(self->state);
     message->batch.digest = state_digest(self->state);
 }
 
-static void query_free(query_item_t *item) {
+static void query_drop(storage_actor_t *self, query_item_t *item) {
+    TAILQ_REMOVE(&self->queries, item, link);
     message_clear(&item->message);
     free(item);
 }
 
 void storage_queries_clear(storage_actor_t *self) {
-    while (self->queries) {
-        query_item_t *next = self->queries->next;
-        query_free(self->queries);
-        self->queries = next;
-    }
-    self->queries_last = &self->queries;
+    while (!TAILQ_EMPTY(&self->queries))
+        query_drop(self, TAILQ_FIRST(&self->queries));
     scan_queue_clear(&self->scans.waiting);
     scan_queue_clear(&self->scans.long_scans);
     reader_reset(&self->scans.reader);
@@ -45,8 +42,7 @@ void storage_query_receive(storage_actor_t *self, message_t *message, uint64_t n
     item->message = *message;
     item->received_ms = now_ms;
     memset(message, 0, sizeof *message);
-    *self->queries_last = item;
-    self->queries_last = &item->next;
+    TAILQ_INSERT_TAIL(&self->queries, item, link);
 }
 
 void storage_read_ready(storage_actor_t *self, const message_t *message) {
@@ -57,7 +53,8 @@ void storage_read_ready(storage_actor_t *self, const message_t *message) {
     if (message->read.read_id < self->ready_id)
         return;
     /* A read keeps the index that it has. On a node that lags, it would never reach the newest. */
-    for (query_item_t *item = self->queries; item; item = item->next)
+    query_item_t *item;
+    TAILQ_FOREACH(item, &self->queries, link)
         if (!item->index && item->message.batch.read_id <= self->ready_id)
             item->index = self->ready_index;
     self->ready_id = message->read.read_id;
@@ -65,8 +62,6 @@ void storage_read_ready(storage_actor_t *self, const message_t *message) {
 }
 
 static bool query_safe(const storage_actor_t *self, const query_item_t *item) {
-    if (!self->state || self->state_lost)
-        return false;
     uint64_t read_id = item->message.batch.read_id;
     if (item->message.batch.applied)
         return state_applied(self->state) >= item->message.batch.applied;
@@ -265,24 +260,12 @@ static int item_answer(storage_actor_t *self, query_item_t *item, size_t *budget
     return rc ? rc : 1;
 }
 
-/* Those that came later are not to wait for all that it asks for. */
-static void query_last(storage_actor_t *self, query_item_t **at) {
-    query_item_t *item = *at;
-    if (!item->next)
-        return;
-    *at = item->next;
-    while (*at)
-        at = &(*at)->next;
-    item->next = NULL;
-    *at = item;
-    self->queries_last = &item->next;
-}
-
 /* Answers are larger than the gateway reckoned: it asks again, for as much as it has room for. */
 static int small_hand_back(storage_actor_t *self) {
     size_t count = 0;
     batch_count_begin(&self->scratch);
-    for (query_item_t *item = self->queries; item; item = item->next) {
+    query_item_t *item;
+    TAILQ_FOREACH(item, &self->queries, link) {
         uint64_t token;
         slice_t bytes;
         if (!item->message.batch.small || !item_open(item))
@@ -293,36 +276,35 @@ static int small_hand_back(storage_actor_t *self) {
     return self->scratch.failed ? DRAX_ENOMEM : storage_answer_send(self, 0, count);
 }
 
-int storage_query_turn(storage_actor_t *self, uint64_t now_ms) {
+int storage_query_turn(storage_actor_t *self) {
     size_t budget = STORAGE_ANSWER_BYTES;
-    uint64_t until_effort =
-        self->state ? state_effort(self->state) + STORAGE_QUERY_EFFORT_BYTES : 0;
-    query_item_t **at = &self->queries;
-    while (*at) {
-        query_item_t *item = *at;
-        bool keep = !query_safe(self, item) && now_ms < item->received_ms + STORAGE_QUERY_MS;
-        bool over = false;
-        if (query_safe(self, item)) {
-            int rc = item_answer(self, item, &budget, &until_effort);
-            if (rc < 0)
-                return rc;
-            keep = over = rc == 1;
-        }
-        if (over) {
-            query_last(self, at);
-        } else if (keep) {
-            at = &item->next;
+    uint64_t until_effort = state_effort(self->state) + STORAGE_QUERY_EFFORT_BYTES;
+    query_item_t *item, *next;
+    TAILQ_FOREACH_SAFE(item, &self->queries, link, next) {
+        if (!query_safe(self, item))
+            continue;
+        int more = item_answer(self, item, &budget, &until_effort);
+        if (more < 0)
+            return more;
+        if (more) { /* those that came later are not to wait for all that it asks for */
+            TAILQ_REMOVE(&self->queries, item, link);
+            TAILQ_INSERT_TAIL(&self->queries, item, link);
         } else {
-            *at = item->next;
-            query_free(item);
+            query_drop(self, item);
         }
-        if (over || !budget) {
+        if (more || !budget) {
             self->busy = true;
             break;
         }
     }
-    self->queries_last = &self->queries;
-    while (*self->queries_last)
-        self->queries_last = &(*self->queries_last)->next;
     return budget ? 0 : small_hand_back(self);
+}
+
+void storage_queries_expire(storage_actor_t *self, uint64_t now_ms) {
+    query_item_t *item, *next;
+    TAILQ_FOREACH_SAFE(item, &self->queries, link, next) {
+        bool answerable = storage_has_state(self) && query_safe(self, item);
+        if (!answerable && now_ms >= item->received_ms + STORAGE_QUERY_MS)
+            query_drop(self, item);
+    }
 }

@@ -166,8 +166,10 @@ static int install(storage_actor_t *self) {
     if (rc)
         return rc;
     self->current = current;
+    bool repairs = storage_state_wanted(self);
     storage_sessions_close(self);
     state_close(&self->state);
+    self->phase = STORAGE_STATE_LOST;
     rc = state_open(&self->state, &staging->kv);
     if (rc)
         return rc;
@@ -176,9 +178,9 @@ static int install(storage_actor_t *self) {
         rc = journal_reset(self->journal, meta->index, meta->snapshot_term);
     if (rc)
         return rc;
-    if (storage_state_wanted(self))
+    if (repairs)
         storage_state_repaired(self, "the state was replaced by the leader's");
-    self->state_lost = false;
+    self->phase = STORAGE_SERVING;
     char path[LIMIT_PATH_BYTES];
     home_state_path(path, self->home, old_number);
     (void) self->options.fs->remove_tree(self->options.fs->self,
@@ -216,7 +218,7 @@ int storage_receive_turn(storage_actor_t *self, uint64_t now_ms) {
     }
     /* A state that has served may be ahead of the snapshot. After a start, reads wait for the log
      * to be applied again, and the other actors know that they have to ask again. */
-    bool restart = storage_state_wanted(self) && !self->state_lost;
+    bool restart = storage_state_wanted(self) && self->phase != STORAGE_STATE_LOST;
     int rc = install(self);
     if (rc) {
         log_error(self->log, "cannot install a snapshot: %s", error_text(rc));

@@ -33,21 +33,23 @@ static bool space_check_due(const storage_actor_t *self, uint64_t now_ms) {
 
 static void space_turn(storage_actor_t *self, uint64_t now_ms) {
     space_t *space = &self->space;
-    if (!self->journal || !space_limit(&self->options) || !space_check_due(self, now_ms))
+    if (!space_limit(&self->options) || !space_check_due(self, now_ms))
         return;
     space->check_ms = now_ms + SPACE_CHECK_MS;
     space->check_synced = journal_synced(self->journal);
-    if (!self->state)
-        return;
     if (!self->flushing && !self->flush_no_space) /* a snapshot may have replaced a failed flush */
         space_flushed(space);
     bool was_low = space_low(space);
-    uint64_t unflushed_bytes = state_overlay_bytes(self->state) + space->frozen_bytes;
-    space_measure(space, state_disk_bytes(self->state), now_ms);
+    bool has_state = storage_has_state(self);
+    uint64_t unflushed_bytes =
+        has_state ? state_overlay_bytes(self->state) + space->frozen_bytes : 0;
+    space_measure(space, has_state ? state_disk_bytes(self->state) : 0, now_ms);
     space_check(space, unflushed_bytes);
     uint64_t history_bytes = space_history_bytes(space, self->options.keep_bytes);
-    storage_history_fit(self, storage_time_ms(self, now_ms));
-    state_tighten(self->state, space_tight(space));
+    if (has_state) {
+        storage_history_fit(self, storage_time_ms(self, now_ms));
+        state_tighten(self->state, space_tight(space));
+    }
     if (history_bytes < self->options.keep_bytes && journal_rest(self->journal) != 0)
         self->fatal = DRAX_EIO;
     if (!self->flushing && !self->reserve) /* these jobs may be using the released space */
@@ -92,7 +94,7 @@ static void reserve_done(worker_job_t *job) {
 
 void storage_reserve_turn(storage_actor_t *self, uint64_t now_ms) {
     space_turn(self, now_ms);
-    if (!self->journal || self->reserve || now_ms < self->reserve_retry_ms)
+    if (self->reserve || now_ms < self->reserve_retry_ms)
         return;
     self->reserve = journal_reserve_begin(self->journal);
     if (!self->reserve)

@@ -155,7 +155,7 @@ static uint64_t follower_pin(const storage_actor_t *self, uint64_t first, uint64
 }
 
 void storage_members_keep(storage_actor_t *self, uint64_t dropped) {
-    if (!self->state || self->state_lost || self->members_index >= dropped)
+    if (self->members_index >= dropped)
         return;
     self->members_index = state_applied(self->state);
     int rc = home_members_save(self->options.fs, self->home, journal_salt(self->journal),

@@ -35,7 +35,7 @@ static int answers_send(storage_actor_t *self, answers_t *answers) {
 
 /* A node that cannot flush has to answer long scans here, whatever they cost. */
 static bool can_flush(const storage_actor_t *self) {
-    return !self->flush_no_space && !self->damage.stalled;
+    return !self->flush_no_space && self->phase == STORAGE_SERVING;
 }
 
 static int scan_run(storage_actor_t *self, scan_t **scan, answers_t *answers, uint64_t effort) {
@@ -188,8 +188,6 @@ int storage_scan_turn(storage_actor_t *self, uint64_t now_ms) {
         scans->answered_bytes = 0;
         return 0;
     }
-    if (!self->state || self->state_lost)
-        return 0;
     int rc = long_finish(self, now_ms);
     batch_count_begin(&self->scratch);
     if (rc == 0)

@@ -64,7 +64,7 @@ static snapshot_session_t *backup_place(storage_actor_t *self) {
 }
 
 static int session_open(storage_actor_t *self, uint64_t peer, snapshot_session_t **out) {
-    if (state_flushed(self->state) == 0)
+    if (!storage_has_state(self) || state_flushed(self->state) == 0)
         return DRAX_EAGAIN;
     snapshot_session_t *session =
         peer == BACKUP_PEER ? backup_place(self) : session_place(self, peer);

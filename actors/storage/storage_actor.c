@@ -1,5 +1,24 @@
 /* storage_actor.c: the storage actor's life, messages and turns.
  *
+ * A start enters the phase that fits the data directory (open.c, repair/recover.c). "Restart" means
+ * that the actor is destroyed and created again in the same process.
+ *
+ *     EMPTY --- FORMAT without a cluster ---> VACANT
+ *       |                                      |  ^
+ *     FORMAT                              FORMAT  restart: an unused cluster of one is discarded
+ *       v                                      v  |
+ *     +--------------------- SERVING ---------------------+
+ *       |                     ^      |                    ^
+ *     restart: the      a snapshot   restart: a rebuild   a snapshot is installed,
+ *     state is unusable is installed does not help        and a restart follows
+ *       v                     |      v                    |
+ *     +------ STATE_LOST -----+      +------ STALLED -----+
+ *
+ *   the work of a turn                                      runs in
+ *   log_turn      raft's writes, received snapshots         SERVING, STALLED, STATE_LOST
+ *   state_turn    applying, reads, watches                  SERVING, STALLED
+ *   upkeep_turn   expiry, clearing, flushes, the scrub      SERVING
+ *
  * Owns: the order of the work in a turn, when the next one is due, and how the actor ends. Must not
  * know: how any of that work is done (internal.h has the map).
  */
@@ -21,7 +40,7 @@ static void storage_receive(void *hint, message_t *message, uint64_t now_ms) {
         storage_open_receive(self);
         break;
     case MESSAGE_FORMAT:
-        if (!self->formatted)
+        if (!storage_has_log(self))
             self->fatal = storage_format(self, message);
         else if (!message->format.cluster && storage_home_unused(self))
             self->fatal = storage_home_vacate(self, message_config(message));
@@ -37,7 +56,7 @@ static void storage_receive(void *hint, message_t *message, uint64_t now_ms) {
         storage_read_ready(self, message);
         break;
     case MESSAGE_DIGEST:
-        if (self->state && !self->state_lost)
+        if (storage_has_state(self))
             storage_state_differs(self, &message->digest);
         break;
     case MESSAGE_CLOCK:
@@ -83,7 +102,7 @@ static void storage_neighbour(void *hint, actor_t neighbour, uint64_t now_ms) {
 }
 
 static void settle_turn(storage_actor_t *self, uint64_t now_ms) {
-    if (!self->settle_ms || self->state_lost)
+    if (!self->settle_ms)
         return;
     if (self->settle_ms == UINT64_MAX)
         self->settle_ms = now_ms + STORAGE_SETTLE_MS;
@@ -91,15 +110,15 @@ static void settle_turn(storage_actor_t *self, uint64_t now_ms) {
         journal_last_index(self->journal); /* a new leader may have cut the journal's end */
     uint64_t wanted = self->settle_index < last ? self->settle_index : last;
     uint64_t applied = state_applied(self->state);
-    if (self->damage.stalled && wanted > self->damage.stall_index)
+    if (self->phase == STORAGE_STALLED && wanted > self->damage.stall_index)
         wanted = self->damage.stall_index;
     if (applied >= wanted || (applied >= self->settle_floor && now_ms >= self->settle_ms))
         self->settle_ms = 0;
 }
 
 static bool status_news(const storage_actor_t *self) {
-    uint64_t applied = self->state ? state_applied(self->state) : 0;
-    uint64_t first = self->state ? state_history_first(self->state) : 1;
+    uint64_t applied = storage_applied(self);
+    uint64_t first = storage_has_state(self) ? state_history_first(self->state) : 1;
     return self->status_applied != applied || self->status_first != first;
 }
 
@@ -108,8 +127,8 @@ static void status_turn(storage_actor_t *self, uint64_t now_ms) {
     if (now_ms < self->status_ms || !known || !status_news(self))
         return;
     self->status_ms = now_ms + STORAGE_STATUS_MS;
-    self->status_applied = self->state ? state_applied(self->state) : 0;
-    self->status_first = self->state ? state_history_first(self->state) : 1;
+    self->status_applied = storage_applied(self);
+    self->status_first = storage_has_state(self) ? state_history_first(self->state) : 1;
     message_t message = {.kind = MESSAGE_STORE_STATUS};
     storage_batch_stamp(self, &message);
     message.batch.seq = self->status_first;
@@ -124,8 +143,8 @@ static void upkeep_turn(storage_actor_t *self, uint64_t now_ms) {
     storage_flush_turn(self, now_ms);
     storage_scrub_turn(self, now_ms);
     storage_log_repair_turn(self);
-    if (self->state) /* after a start or a snapshot; a compaction has done it already */
-        storage_members_keep(self, journal_first_index(self->journal) - 1);
+    /* After a start or a snapshot; a compaction has done it already. */
+    storage_members_keep(self, journal_first_index(self->journal) - 1);
 }
 
 /* What can be answered does not wait for the disk; others work on it meanwhile. */
@@ -134,7 +153,30 @@ static int answers_turn(storage_actor_t *self, uint64_t now_ms) {
     int rc = self->behind ? 0 : storage_apply_turn(self, now_ms); /* a backlog: once a turn */
     if (rc == 0)
         rc = storage_changes_turn(self);
-    return rc ? rc : storage_query_turn(self, now_ms);
+    return rc ? rc : storage_query_turn(self);
+}
+
+static int log_turn(storage_actor_t *self, uint64_t now_ms) {
+    int rc = storage_receive_turn(self, now_ms);
+    return rc ? rc : storage_write_turn(self, now_ms);
+}
+
+static int state_turn(storage_actor_t *self, uint64_t now_ms) {
+    storage_snapshot_turn(self, now_ms);
+    int rc = storage_apply_turn(self, now_ms);
+    if (rc == 0)
+        rc = storage_changes_turn(self);
+    settle_turn(self, now_ms);
+    if (rc == 0)
+        rc = storage_query_turn(self);
+    /* The leader does not wait for this node, so its reads must not make it fall behind. */
+    bool long_reads = self->behind % STORAGE_BEHIND_TURNS == 0;
+    if (rc == 0 && long_reads)
+        rc = storage_scan_turn(self, now_ms);
+    /* Until the log is applied again, the state may lack the user of a watch, or its grants. */
+    if (rc == 0 && long_reads && storage_settled(self))
+        rc = storage_history_turn(self, now_ms);
+    return rc ? rc : storage_view_turn(self, now_ms);
 }
 
 static int turn(storage_actor_t *self, uint64_t now_ms) {
@@ -143,33 +185,18 @@ static int turn(storage_actor_t *self, uint64_t now_ms) {
     if (self->fatal)
         return self->fatal;
     storage_audit_turn(self);
-    int rc = self->writes ? answers_turn(self, now_ms) : 0;
-    storage_snapshot_turn(self, now_ms);
-    if (rc == 0)
-        rc = storage_receive_turn(self, now_ms);
-    if (rc == 0)
-        rc = storage_write_turn(self, now_ms);
-    if (rc == 0)
-        rc = storage_apply_turn(self, now_ms);
-    if (rc == 0)
-        rc = storage_changes_turn(self);
-    settle_turn(self, now_ms);
-    if (rc == 0)
-        rc = storage_query_turn(self, now_ms);
-    /* The leader does not wait for this node, so its reads must not make it fall behind. */
-    bool long_reads = self->behind % STORAGE_BEHIND_TURNS == 0;
-    if (rc == 0 && long_reads)
-        rc = storage_scan_turn(self, now_ms);
-    /* Until the log is applied again, the state may lack the user of a watch, or its grants. */
-    if (rc == 0 && long_reads && storage_settled(self))
-        rc = storage_history_turn(self, now_ms);
-    if (rc == 0 && self->state)
-        rc = storage_view_turn(self, now_ms);
+    int rc = storage_has_state(self) && self->writes ? answers_turn(self, now_ms) : 0;
+    if (rc == 0 && storage_has_log(self))
+        rc = log_turn(self, now_ms);
+    if (rc == 0 && storage_has_state(self))
+        rc = state_turn(self, now_ms);
     if (rc)
         return rc;
-    if (!self->damage.stalled)
+    if (self->phase == STORAGE_SERVING)
         upkeep_turn(self, now_ms);
-    storage_reserve_turn(self, now_ms);
+    if (storage_has_log(self))
+        storage_reserve_turn(self, now_ms);
+    storage_queries_expire(self, now_ms);
     storage_damage_report(self);
     if (self->written_changed || (self->written_ms && now_ms >= self->written_ms))
         storage_written_send(self);
@@ -180,7 +207,7 @@ static int turn(storage_actor_t *self, uint64_t now_ms) {
 static int storage_turn(void *hint, uint64_t now_ms) {
     storage_actor_t *self = hint;
     int rc = turn(self, now_ms);
-    return rc == DRAX_ECORRUPT && self->state ? storage_turn_failed(self) : rc;
+    return rc == DRAX_ECORRUPT && storage_has_log(self) ? storage_turn_failed(self) : rc;
 }
 
 static uint64_t earlier(uint64_t a, uint64_t b) {
@@ -192,7 +219,7 @@ static uint64_t storage_deadline(const void *hint, uint64_t now_ms) {
     if (self->busy)
         return now_ms;
     uint64_t at = earlier(storage_ask_ms(self), storage_scan_deadline(self, now_ms));
-    if (self->dirty_ms && !self->flushing && !self->damage.stalled)
+    if (self->dirty_ms && !self->flushing && self->phase == STORAGE_SERVING)
         at = earlier(at, storage_flush_ms(self));
     if (self->release_ms && !self->flushing)
         at = earlier(at, self->release_ms);
@@ -204,15 +231,15 @@ static uint64_t storage_deadline(const void *hint, uint64_t now_ms) {
         at = earlier(at, self->written_ms);
     if (storage_gateway_awaited_ms(self, now_ms))
         at = earlier(at, storage_gateway_awaited_ms(self, now_ms));
-    if (self->settle_ms && !self->state_lost)
+    if (self->settle_ms && storage_has_state(self))
         at = earlier(at, self->settle_ms);
-    else if (self->state && !self->state_lost && status_news(self))
+    else if (storage_has_state(self) && status_news(self))
         at = earlier(at, self->status_ms);
     if (self->opened && self->leader && self->state && state_has_expiries(self->state))
         at = earlier(at, now_ms + 50);
     if (self->expire_ms > now_ms)
         at = earlier(at, self->expire_ms);
-    if (self->scrub.at_ms > now_ms && self->state && !self->state_lost)
+    if (self->scrub.at_ms > now_ms && storage_has_state(self))
         at = earlier(at, self->scrub.at_ms);
     if (self->reserve_retry_ms > now_ms)
         at = earlier(at, self->reserve_retry_ms);
@@ -232,7 +259,7 @@ static void storage_stop(void *hint, uint64_t now_ms) {
 static bool storage_stopped(const void *hint) {
     const storage_actor_t *self = hint;
     bool clean = !self->dirty_ms && !self->flushing;
-    bool stuck = self->flush_no_space || self->damage.stalled;
+    bool stuck = self->flush_no_space || self->phase == STORAGE_STALLED;
     return self->stopping && (clean || stuck) && !self->reserve;
 }
 
@@ -244,9 +271,9 @@ static bool storage_ready(const void *hint) {
 static void storage_figures(void *hint, uint64_t now_ms) {
     const storage_actor_t *self = hint;
     stats_storage_t *figures = &self->options.stats->storage;
-    bool whole = self->state && !self->state_lost;
+    bool whole = storage_has_state(self);
     (void) now_ms;
-    metric_set(&figures->applied, whole ? state_applied(self->state) : 0);
+    metric_set(&figures->applied, storage_applied(self));
     metric_set(&figures->revision, whole ? state_revision(self->state) : 0);
     metric_set(&figures->keys, whole ? state_keys(self->state) : 0);
     metric_set(&figures->repaired_s, self->damage.note.repaired_s);
@@ -326,7 +353,7 @@ int storage_actor_new(storage_actor_t **out, const storage_options_t *options, c
     self->post = options->post;
     self->log = options->log;
     snprintf(self->home, sizeof self->home, "%s", options->home);
-    self->queries_last = &self->queries;
+    TAILQ_INIT(&self->queries);
     self->watch.questions_last = &self->watch.questions;
     self->watch.waits_last = &self->watch.waits;
     self->watch.view_count = options->seed & (LIMIT_INTEGER >> 1); /* not those of another life */
@@ -349,8 +376,9 @@ int storage_actor_new(storage_actor_t **out, const storage_options_t *options, c
         return storage_actor_new(out, options, detail, detail_size);
     if (rc)
         return rc;
-    if (self->state) { /* the reserve is taken back before a flush or a stop can postpone that */
-        space_measure(&self->space, state_disk_bytes(self->state), 0);
+    /* The reserve is taken back before a flush or a stop can postpone that. */
+    if (storage_has_log(self)) {
+        space_measure(&self->space, storage_has_state(self) ? state_disk_bytes(self->state) : 0, 0);
         space_replenish(&self->space);
     }
     *out = self;
@@ -365,8 +393,7 @@ void storage_actor_destroy(storage_actor_t **self_p) {
     worker_destroy(&self->scans.reader.worker);
     worker_destroy(&self->flusher);
     worker_destroy(&self->reserver);
-    if (self->state)
-        storage_snapshots_clear(self);
+    storage_snapshots_clear(self);
     storage_writes_clear(self);
     storage_queries_clear(self);
     storage_watch_clear(self);

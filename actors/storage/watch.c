@@ -105,8 +105,7 @@ int storage_changed(storage_actor_t *self, const entry_t *entry) {
 
 /* Not while the log is replayed after a start, because the gateway would be told of old users. */
 static int users_tell(storage_actor_t *self) {
-    if (!self->state || self->state_lost || !storage_settled(self) ||
-        state_users_digest(self->state) == self->watch.users_sent)
+    if (!storage_settled(self) || state_users_digest(self->state) == self->watch.users_sent)
         return 0;
     buffer_t roster = {0};
     state_users_pack(self->state, &roster);
@@ -298,12 +297,10 @@ int storage_history_turn(storage_actor_t *self, uint64_t now_ms) {
     storage_watch_t *watch = &self->watch;
     size_t count = 0;
     int rc = 0;
-    if (self->state_lost)
-        return 0;
     buffer_reset(&self->scratch);
-    uint64_t until = self->state ? state_effort(self->state) + STORAGE_QUERY_EFFORT_BYTES : 0;
+    uint64_t until = state_effort(self->state) + STORAGE_QUERY_EFFORT_BYTES;
     /* As many as fit into a turn; each costs up to STORAGE_SCAN_BYTES of reading. */
-    while (self->state && watch->questions && count < STORAGE_QUESTIONS &&
+    while (watch->questions && count < STORAGE_QUESTIONS &&
            self->scratch.size < STORAGE_SCAN_BYTES && state_effort(self->state) < until) {
         uint64_t token;
         slice_t bytes;

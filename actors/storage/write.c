@@ -150,10 +150,10 @@ void storage_write_receive(storage_actor_t *self, message_t *message) {
 static int write_append(storage_actor_t *self, message_write_t *write) {
     entries_t *entries = &write->entries;
     uint64_t from = entries->count ? entries->items[0].index : 0;
-    if (from && from <= state_applied(self->state)) {
+    if (from && from <= storage_applied(self)) {
         log_error(self->log,
                   "internal error: raft tried to overwrite applied entries from=%llu applied=%llu",
-                  (unsigned long long) from, (unsigned long long) state_applied(self->state));
+                  (unsigned long long) from, (unsigned long long) storage_applied(self));
         return DRAX_EPROTO;
     }
     int rc = journal_append(self->journal, write->has_hard_state, write->term, write->vote,
@@ -189,7 +189,7 @@ void storage_written_send(storage_actor_t *self) {
     message_t message = {.kind = MESSAGE_WRITTEN,
                          .written = {.seq = self->seq_durable,
                                      .first_index = journal_first_index(self->journal),
-                                     .applied = state_applied(self->state),
+                                     .applied = storage_applied(self),
                                      .no_space = storage_no_space(self),
                                      .reserve_left = reserve_left(self),
                                      .ack = self->acked}};
@@ -201,7 +201,7 @@ void storage_written_send(storage_actor_t *self) {
 
 /* One connection is enough: to whoever leads. */
 static void leader_connect(storage_actor_t *self, uint64_t leader) {
-    const config_t *config = state_config(self->state);
+    const config_t *config = storage_has_state(self) ? state_config(self->state) : &config_none;
     if (self->connected == leader && self->connected_index == config->index)
         return;
     const member_t *member = config_member(config, leader);

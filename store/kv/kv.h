@@ -1,6 +1,6 @@
 /* kv.h: the ordered-store seam under the state: get, iterate, batch, snapshot.
  *
- * Production uses LevelDB (leveldb.c); the simulator and tests use memory.c, which is tested
+ * Production uses LevelDB (leveldb.c); the simulator and tests use kv_memory.c, which is tested
  * against LevelDB with the same random operations. Every call returns 0 or a DRAX_E…
  * (DRAX_ENOTFOUND, DRAX_EIO, DRAX_ECORRUPT, DRAX_ENOSPC, DRAX_ENOMEM, DRAX_EINUSE, DRAX_EMFILE). A
  * missing file is DRAX_ECORRUPT. DRAX_EMFILE is not damage: no descriptor became free in time.
@@ -76,9 +76,6 @@ int kv_leveldb_open_sized(kv_t **out, const char *directory, bool create, const 
 int kv_leveldb_compact(kv_t *kv);
 /* Likewise, one pass of the cleaning that frees the dead values in the value log. */
 int kv_leveldb_clean(kv_t *kv);
-int kv_memory_open(kv_t **out);
-/* Whether a store of kv_memory_open has an open iterator. */
-bool kv_memory_viewed(kv_t *kv);
 /* A read-only store that shows `kv` as it is now, and may be read on any one thread at a time. It
  * counts as an open iterator of `kv` (see kv_write) and must be closed first. It makes no batches,
  * and its iterators do not skip damage. DRAX_ENOMEM. */

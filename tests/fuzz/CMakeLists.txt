@@ -58,14 +58,14 @@ if(DRAX_FUZZ)
   set_source_files_properties(fuzz_cut.c ${CMAKE_SOURCE_DIR}/store/kv/repair/leveldb_cut.c
     TARGET_DIRECTORY fuzz_cut drax_store PROPERTIES COMPILE_OPTIONS -fno-inline)
 endif()
-drax_fuzz(apply LIBS fuzz_forge drax_store)
-drax_fuzz(snapshot LIBS fuzz_forge drax_store)
+drax_fuzz(apply LIBS fuzz_forge drax_support)
+drax_fuzz(snapshot LIBS fuzz_forge drax_support)
 drax_fuzz(etcd_file LIBS drax_store OpenSSL::Crypto)
 drax_fuzz(home LIBS fuzz_fs drax_actors)
 drax_fuzz(settings LIBS drax_broker)
 drax_fuzz(keys LIBS drax_broker)
 drax_fuzz(zap LIBS drax_broker)
-drax_fuzz(users LIBS fuzz_forge drax_store)
+drax_fuzz(users LIBS fuzz_forge drax_support)
 # The client's decoder is hidden in its library: compiled in here.
 drax_fuzz(answer SOURCES ${CMAKE_SOURCE_DIR}/cli/libdrax/result.c ${CMAKE_SOURCE_DIR}/cli/libdrax/fields.c
   ${CMAKE_SOURCE_DIR}/cli/libdrax/error.c LIBS drax_cli_text drax_broker)
@@ -79,12 +79,12 @@ endif()
 
 add_library(fuzz_post STATIC fuzz_post.c)
 target_link_libraries(fuzz_post PUBLIC fuzz_forge drax_actors)
-drax_fuzz(storage LIBS fuzz_post fuzz_fs)
+drax_fuzz(storage LIBS fuzz_post fuzz_fs drax_support)
 drax_fuzz(raft_actor LIBS fuzz_post)
 drax_fuzz(gateway LIBS fuzz_post)
 
 add_executable(fuzz_seeds fuzz_seeds.c)
-target_link_libraries(fuzz_seeds PRIVATE drax_support_broker drax_store)
+target_link_libraries(fuzz_seeds PRIVATE drax_support_broker drax_support)
 
 add_test(NAME corpus_archives COMMAND ${DRAX_PYTHON} -B -m unittest -v test_merge
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})

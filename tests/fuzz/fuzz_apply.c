@@ -13,6 +13,7 @@
 #include "broker/message/block.h"
 #include "store/state/state.h"
 #include "tests/fuzz/fuzz_forge.h"
+#include "tests/support/kv_helper.h"
 
 #define STEPS_MAX 32u
 #define NODE 1u

@@ -15,6 +15,7 @@
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/message_random.h"
 #include "tests/support/text_msgpack.h"
+#include "tests/support/kv_helper.h"
 
 static const char *const requests[] = {
     "[0, 1, \"ping\", []]",

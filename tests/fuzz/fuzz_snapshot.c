@@ -14,6 +14,7 @@
 #include "store/state/snapshot.h"
 #include "store/state/state.h"
 #include "tests/fuzz/fuzz_forge.h"
+#include "tests/support/kv_helper.h"
 
 #define CHUNKS_MAX 4u
 #define CHUNK_MAX_BYTES 2048u

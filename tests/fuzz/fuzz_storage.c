@@ -14,6 +14,7 @@
 #include "tests/fuzz/fuzz_forge.h"
 #include "tests/fuzz/fuzz_fs.h"
 #include "tests/fuzz/fuzz_post.h"
+#include "tests/support/kv_helper.h"
 
 #define STEPS_MAX 32u
 #define SEGMENT_BYTES 4096u

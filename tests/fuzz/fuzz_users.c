@@ -10,6 +10,7 @@
 #include "broker/message/block.h"
 #include "store/state/state.h"
 #include "tests/fuzz/fuzz_forge.h"
+#include "tests/support/kv_helper.h"
 
 #define STEPS_MAX 16u
 #define KEYS 3u /* that users are given; one more sends as well */

@@ -1,5 +1,5 @@
 # What several kinds of tests stand on.
-add_library(drax_support STATIC fs_faulty.c fs_faulty_node.c kv_helper.c)
+add_library(drax_support STATIC fs_faulty.c fs_faulty_node.c kv_helper.c kv_memory.c)
 target_link_libraries(drax_support PUBLIC drax_store)
 add_library(drax_support_ports STATIC ports.c)
 target_link_libraries(drax_support_ports PUBLIC drax_options)

@@ -18,6 +18,11 @@ typedef struct temp_dir {
 void temp_dir_make(temp_dir_t *out);
 void temp_dir_remove(temp_dir_t *self);
 
+/* An empty store in memory (kv_memory.c). */
+int kv_memory_open(kv_t **out);
+/* Whether such a store has an open iterator. */
+bool kv_memory_viewed(kv_t *kv);
+
 /* Passes everything on to `inner` (taken over) until `*calls_left` calls that can fail were made;
  * the next ones all fail with `code`. A negative *calls_left never fails. */
 kv_t *kv_faulty_new(kv_t *inner, long *calls_left, int code);

@@ -11,7 +11,7 @@ set(SHIM LD_PRELOAD=$<TARGET_FILE:drax_faults>
   ASAN_OPTIONS=verify_asan_link_order=0:detect_leaks=0:allocator_may_return_null=1)
 
 add_executable(sweep_storage sweep_storage.c sweep_node.c)
-target_link_libraries(sweep_storage PRIVATE drax_actors)
+target_link_libraries(sweep_storage PRIVATE drax_actors drax_support)
 add_test(NAME sweep_storage COMMAND sweep_storage ${DRAX_SWEEP_RUNS})
 add_test(NAME sweep_storage_all COMMAND sweep_storage 0)
 set_tests_properties(sweep_storage PROPERTIES ENVIRONMENT "${SHIM}" TIMEOUT 600 COST 70)

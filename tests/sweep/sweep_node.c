@@ -12,6 +12,7 @@
 #include "broker/error.h"
 #include "broker/message/block.h"
 #include "broker/rpc/rpc.h"
+#include "tests/support/kv_helper.h"
 
 #define NODE 1u
 #define BOOT 7u

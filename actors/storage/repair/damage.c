@@ -91,12 +91,15 @@ int storage_turn_failed(storage_actor_t *self) {
         log_error(self->log, "this node's log is damaged: storage restarts to repair it");
         return STORAGE_RESTART;
     }
+    if (self->phase == STORAGE_STATE_LOST)
+        return DRAX_ECORRUPT;
     uint64_t applied = state_applied(self->state);
+    bool stalled = self->phase == STORAGE_STALLED;
     damage_log(self, DRAX_ECORRUPT);
-    if (self->state_lost || (damage->stalled && applied >= damage->stall_index))
+    if (stalled && applied >= damage->stall_index)
         return DRAX_ECORRUPT;
     bool rebuild_failed = damage->rebuilt && applied <= damage->note.index;
-    if (!damage->stalled && !rebuild_failed)
+    if (!stalled && !rebuild_failed)
         return storage_rebuild_order(self);
     damage->note.index = applied;
     int rc = storage_damage_note(self, HOME_STEP_STALL);
@@ -107,7 +110,7 @@ int storage_turn_failed(storage_actor_t *self) {
  * gone. */
 void storage_stall(storage_actor_t *self) {
     damage_t *damage = &self->damage;
-    damage->stalled = true;
+    self->phase = STORAGE_STALLED;
     damage->stall_index = damage->note.index;
     if (damage->note.step == HOME_STEP_STALL) /* even an undamaged state may fail at that entry */
         damage->snapshot_least = damage->stall_index + 1;
@@ -137,17 +140,19 @@ void storage_state_repaired(storage_actor_t *self, const char *how) {
 }
 
 bool storage_state_wanted(const storage_actor_t *self) {
-    return self->state_lost || self->damage.stalled || self->damage.found != DAMAGE_NONE;
+    return self->phase == STORAGE_STATE_LOST || self->phase == STORAGE_STALLED ||
+           self->damage.found != DAMAGE_NONE;
 }
 
 bool storage_state_overdue(const storage_actor_t *self, uint64_t now_ms) {
-    return self->state_lost && self->opened && now_ms >= self->opened_ms + STORAGE_SETTLE_MS;
+    return self->phase == STORAGE_STATE_LOST && self->opened &&
+           now_ms >= self->opened_ms + STORAGE_SETTLE_MS;
 }
 
 static damage_kind_t worst_damage(const storage_actor_t *self) {
-    if (self->state_lost)
+    if (self->phase == STORAGE_STATE_LOST)
         return DAMAGE_STATE_LOST;
-    if (self->damage.stalled)
+    if (self->phase == STORAGE_STALLED)
         return DAMAGE_STALLED;
     if (self->damage.found != DAMAGE_NONE)
         return self->damage.found;

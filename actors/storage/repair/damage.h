@@ -32,12 +32,11 @@
 
 typedef struct damage {
     home_damage_t note;
-    damage_kind_t found;    /* in the state that is open: DAMAGE_NONE or DAMAGE_UNREADABLE */
-    damage_kind_t reported; /* to raft, since its last OPEN */
-    bool repaired;          /* a file was repaired since this start */
-    bool rebuilt;           /* the state was rebuilt at this start */
-    bool stalled;           /* nothing is flushed, and no entry after stall_index is applied */
-    uint64_t stall_index;
+    damage_kind_t found;     /* in the state that is open: DAMAGE_NONE or DAMAGE_UNREADABLE */
+    damage_kind_t reported;  /* to raft, since its last OPEN */
+    bool repaired;           /* a file was repaired since this start */
+    bool rebuilt;            /* the state was rebuilt at this start */
+    uint64_t stall_index;    /* in STORAGE_STALLED, no entry after it is applied */
     uint64_t snapshot_least; /* a snapshot with a lower index would stall again */
     bool log_damaged;        /* the log was damaged or lost entries, and is not repaired yet */
     uint64_t forgot_ms;      /* when the history in the damaged part was dropped; 0: not yet */

@@ -57,7 +57,7 @@ static int damage_drop(storage_actor_t *self, uint64_t upto) {
 }
 
 void storage_log_repair_turn(storage_actor_t *self) {
-    if (!self->damage.log_damaged || storage_loss_possible(self) || self->state_lost)
+    if (!self->damage.log_damaged || storage_loss_possible(self))
         return;
     uint64_t upto = journal_damaged_upto(self->journal);
     int rc = upto ? damage_drop(self, upto) : 0;

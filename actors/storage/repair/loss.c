@@ -48,7 +48,7 @@ void storage_synced(storage_actor_t *self) {
 }
 
 void storage_doubt_set(storage_actor_t *self, raft_doubt_t doubt) {
-    if (self->doubt == doubt || !self->formatted)
+    if (self->doubt == doubt || !storage_has_log(self))
         return;
     self->doubt = doubt;
     storage_synced(self);

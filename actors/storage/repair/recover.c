@@ -200,16 +200,10 @@ static int state_renew(storage_actor_t *self, sentence_t detail) {
     return 0;
 }
 
-/* Uses an empty state in memory until a snapshot arrives. The files on disk stay until then. */
+/* Works without a state until a snapshot arrives. The files on disk stay until then. */
 static int state_await(storage_actor_t *self, const char *reason) {
-    kv_t *kv;
     state_close(&self->state);
-    int rc = kv_memory_open(&kv);
-    if (rc == 0)
-        rc = state_open(&self->state, &kv);
-    if (rc)
-        return rc;
-    self->state_lost = true;
+    self->phase = STORAGE_STATE_LOST;
     (void) check_demand(self); /* the node still votes on a full disk */
     log_error(
         self->log,
@@ -307,7 +301,7 @@ static int records_check(storage_actor_t *self, sentence_t detail) {
 
 /* Takes the step that the damage note asks for (damage.h). The state must be open. */
 static int step_take(storage_actor_t *self, sentence_t detail) {
-    assert(self->state && !self->state_lost);
+    assert(self->state);
     home_step_t step = self->damage.note.step;
     if (step == HOME_STEP_NONE)
         return 0;
@@ -339,6 +333,7 @@ static int unopened_rebuild(storage_actor_t *self, int rc, sentence_t detail) {
 
 int storage_state_recover(storage_actor_t *self, char *text, size_t size) {
     sentence_t detail = {text, size};
+    self->phase = STORAGE_SERVING; /* unless a step below loses the state, or stalls */
     if (home_differs(self->options.fs, self->home, self->current.number)) {
         (void) snprintf(text, size, "it differed from that of the other nodes");
         return state_replace(self, DRAX_ECORRUPT, detail);
@@ -362,5 +357,5 @@ int storage_state_recover(storage_actor_t *self, char *text, size_t size) {
     bool lost = rc == DRAX_ECOMPACTED || rc == DRAX_ENOTFOUND || rc == DRAX_EUNSOUND;
     if (lost || (rc == DRAX_ECORRUPT && !self->state))
         rc = state_replace(self, rc, detail);
-    return rc || self->state_lost ? rc : history_check(self);
+    return rc || self->phase == STORAGE_STATE_LOST ? rc : history_check(self);
 }

@@ -54,7 +54,7 @@ static int journal_apply(storage_actor_t *self) {
     int rc = 0;
     self->opened = true;
     self->commit = journal_last_index(self->journal);
-    if (self->damage.stalled && self->damage.stall_index < self->commit) {
+    if (self->phase == STORAGE_STALLED && self->damage.stall_index < self->commit) {
         self->commit = self->damage.stall_index;
         log_warning(self->log, "the entries after %llu cannot be applied, and are left out",
                     (unsigned long long) self->commit);
@@ -107,7 +107,7 @@ static int state_export(storage_actor_t *self, sink_t *sink) {
     rc = chunks_export(self, sink);
     if (sink->failed || (rc != DRAX_ECORRUPT && rc != DRAX_EUNSOUND && rc != DRAX_EIO))
         return rc;
-    bool tried = self->damage.rebuilt || self->damage.stalled;
+    bool tried = self->damage.rebuilt || self->phase == STORAGE_STALLED;
     return tried ? DRAX_ECORRUPT : storage_rebuild_order(self);
 }
 
@@ -117,7 +117,7 @@ static int home_read(const storage_options_t *options, sink_t *sink, salvaged_t 
     int rc = storage_actor_new(&self, options, detail, detail_size);
     if (rc)
         return rc;
-    if (self->state_lost) {
+    if (self->phase == STORAGE_STATE_LOST) {
         snprintf(detail, detail_size,
                  "the state is unusable and cannot be rebuilt, because the write-ahead log only "
                  "begins at entry %llu",

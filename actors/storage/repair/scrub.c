@@ -154,7 +154,7 @@ static void pass_begin(storage_actor_t *self) {
 }
 
 void storage_scrub_turn(storage_actor_t *self, uint64_t now_ms) {
-    if (!self->state || self->state_lost || self->stopping)
+    if (self->stopping)
         return;
     if (!step_requested(self) && !step_due(self, now_ms))
         return;

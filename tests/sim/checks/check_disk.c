@@ -96,8 +96,7 @@ void check_disk_turn(checks_t *self, unsigned slot) {
         at->replaced_from = UINT64_MAX;
     at->unrepaired = storage->journal && journal_damaged_upto(storage->journal);
     uint64_t flushed = storage->state ? state_flushed(storage->state) : UINT64_MAX;
-    if (storage->state && !storage->state_lost &&
-        journal_first_index(storage->journal) > flushed + 1)
+    if (storage->state && journal_first_index(storage->journal) > flushed + 1)
         world_fail(self->world, "flushed before compacted",
                    "slot %u: its journal begins at %llu, its state is flushed up to %llu", slot,
                    U(journal_first_index(storage->journal)), U(flushed));

@@ -24,7 +24,7 @@ static void digest_check(checks_t *self, unsigned slot, uint64_t applied, uint64
  * loss, could not be made, or was dropped as the log may have lost what it speaks of.
  */
 static void settle_note(slot_checks_t *at, const struct storage_actor *storage) {
-    if (at->settled || !storage->state)
+    if (at->settled || !storage_has_log(storage))
         return;
     at->forgetful = at->forgetful || !storage->note || storage_loss_possible(storage);
     bool blank = storage_state_overdue(storage, storage->now_ms); /* it has nothing to show */

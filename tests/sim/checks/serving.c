@@ -209,7 +209,8 @@ static void ask(serving_t *self) {
         if (!(self->order.slots >> slot & 1))
             continue;
         const storage_actor_t *storage = world_storage(self->world, slot);
-        if (storage && storage->state_lost && self->asked_us - self->since_us < SERVING_REPAIR_US)
+        if (storage && storage->phase == STORAGE_STATE_LOST &&
+            self->asked_us - self->since_us < SERVING_REPAIR_US)
             self->served |= 1u << slot;
         self->connections[slot] = world_connect(self->world, slot, &listener);
         connection_ask(self->world, self->connections[slot], SERVING_MSGID + self->requests++,

@@ -13,6 +13,7 @@
 #include "tests/sim/checks/checks_internal.h"
 #include "tests/sim/users/requests.h"
 #include "tests/support/fs_faulty.h"
+#include "tests/support/kv_helper.h"
 
 #define SLOTS 3u
 

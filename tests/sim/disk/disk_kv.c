@@ -13,6 +13,7 @@
 #include "broker/error.h"
 #include "store/kv/backend.h"
 #include "tests/sim/disk/disk_internal.h"
+#include "tests/support/kv_helper.h"
 
 /* A store wants this much room to write at all. */
 #define STORE_ROOM_BYTES 4096u

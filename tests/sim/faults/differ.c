@@ -6,7 +6,7 @@
 #include "store/state/internal.h"
 
 bool storage_differ(storage_actor_t *self, uint64_t by) {
-    if (!self || !self->state || self->state_lost)
+    if (!self || !storage_has_state(self))
         return false;
     self->state->meta.digest += by;
     return true;

@@ -164,7 +164,7 @@ void stranger_watch(machine_t *self) {
     stranger_t *stranger = &self->stranger;
     const raft_actor_t *raft = self->processes[ACTOR_RAFT].raft;
     const storage_actor_t *storage = self->processes[ACTOR_STORAGE].storage;
-    uint64_t cluster = storage && storage->formatted ? storage->identity.cluster : 0;
+    uint64_t cluster = storage && storage_has_log(storage) ? storage->identity.cluster : 0;
     if (storage && stranger->kept && cluster != stranger->kept)
         world_fail(world, "strangers keep their data", "n%u has left cluster %llu", self->slot,
                    (unsigned long long) stranger->kept);

@@ -13,6 +13,7 @@
 #include "tests/sim/array.h"
 #include "tests/sim/model/replay.h"
 #include "tests/sim/users/requests.h"
+#include "tests/support/kv_helper.h"
 
 #define COMMANDS_MAX 8u
 

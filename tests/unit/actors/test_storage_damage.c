@@ -477,7 +477,7 @@ static void flips_sweep(size_t members, check_fn *check) {
 
 static void member_check(node_t *node, node_t *leader, const char *damaged) {
     node_start(node);
-    EXPECT(!node->storage->state_lost ||
+    EXPECT(node->storage->phase != STORAGE_STATE_LOST ||
            (!strstr(damaged, ".log") && !strstr(damaged, "MANIFEST")));
     /* Entries that it acknowledged and has now lost must still count when it votes. */
     EXPECT(node->last == node->entries->count ||

@@ -160,7 +160,7 @@ static void restart_expected(fixture_t *f, uint64_t applied, uint64_t digest) {
 }
 
 static uint64_t stop(fixture_t *f) {
-    uint64_t digest = state_digest(f->storage->state);
+    uint64_t digest = f->storage->state ? state_digest(f->storage->state) : 0;
     storage_actor_destroy(&f->storage);
     fake_post_skip(&f->post);
     return digest;
@@ -306,7 +306,7 @@ static void a_state_that_nothing_makes_up_comes_from_the_leader(void **state) {
         assert_int_equal(opened->last_index, 9);
         assert_int_equal(opened->config_count, 0);
         turn(&f);
-        assert_int_equal(state_applied(f.storage->state), 0);
+        assert_int_equal(f.storage->phase, STORAGE_STATE_LOST);
         assert_int_equal(fake_post_waiting(&f.post, MESSAGE_SNAPSHOT_FETCH), 1);
         assert_int_equal(fake_post_waiting(&f.post, MESSAGE_STORE_STATUS), 0);
         silence_expected(&f);

@@ -9,6 +9,7 @@
 #include "broker/message/block.h"
 #include "broker/pack/unpack.h"
 #include "tests/support/text_msgpack.h"
+#include "tests/support/kv_helper.h"
 
 #define SHOWN_BYTES 40u
 

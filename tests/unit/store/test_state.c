@@ -13,6 +13,7 @@
 #include "broker/message/block.h"
 #include "tests/support/text_msgpack.h"
 #include "tests/unit/store/state_helper.h"
+#include "tests/support/kv_helper.h"
 
 static int world_setup(void **state) {
     static world_t world;

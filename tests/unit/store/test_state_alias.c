@@ -11,6 +11,7 @@
 #include "broker/error.h"
 #include "broker/message/block.h"
 #include "store/state/internal.h"
+#include "tests/support/kv_helper.h"
 #include "tests/support/text_msgpack.h"
 #include "tests/unit/store/state_helper.h"
 

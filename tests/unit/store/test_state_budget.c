@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "store/state/internal.h"
+#include "tests/support/kv_helper.h"
 #include "tests/support/message_random.h"
 #include "tests/unit/store/state_helper.h"
 

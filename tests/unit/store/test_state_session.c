@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "tests/unit/store/state_helper.h"
+#include "tests/support/kv_helper.h"
 
 #define HOUR_MS 3600000u
 

@@ -1,4 +1,4 @@
-/* memory.c: an ordered store in memory that behaves as LevelDB does, for tests and the
+/* kv_memory.c: an ordered store in memory that behaves as LevelDB does, for tests and the
  * simulator.
  *
  * Owns: every version of every key, in a tree sorted by key and then by falling sequence number. A
@@ -20,6 +20,7 @@
 
 #include "broker/error.h"
 #include "store/kv/backend.h"
+#include "tests/support/kv_helper.h"
 
 typedef struct version {
     RB_ENTRY(version) link;
