@@ -265,6 +265,7 @@ static void flush_run(worker_job_t *job) {
 static void flush_done(worker_job_t *job) {
     storage_actor_t *self = flush_job_owner(job);
     self->flushing = false;
+    self->busy |= long_reads_want_flush(&self->long_reads, self->state);
     int rc = state_thaw(self->state, self->flush_code);
     bool full = self->flush_code == DRAX_ENOSPC;
     if (full != self->flush_no_space) {
@@ -276,7 +277,7 @@ static void flush_done(worker_job_t *job) {
             log_info(self->log, "there is disk space for the state again");
     }
     if (self->flush_code == DRAX_EAGAIN)
-        storage_sessions_close(self); /* LevelDB has to be opened again, and they hold it open */
+        long_reads_end_all(&self->long_reads); /* LevelDB has to be reopened, and they hold it */
     if (full && journal_used_release(self->journal) != 0)
         self->fatal = DRAX_EIO;
     if (full || self->flush_code == DRAX_EAGAIN || self->flush_code == DRAX_EMFILE) {
@@ -293,7 +294,7 @@ static void flush_done(worker_job_t *job) {
         /* After a failure the flush was of an older overlay: what came since is still to go. */
         if (!self->dirty_ms && state_flushed(self->state) < state_applied(self->state))
             self->dirty_ms = self->now_ms;
-        if (storage_compact(self, storage_snapshot_pin(self)) != 0)
+        if (storage_compact(self) != 0)
             self->fatal = DRAX_EIO;
     }
 }
@@ -410,9 +411,8 @@ void storage_flush_turn(storage_actor_t *self, uint64_t now_ms) {
     bool due =
         self->dirty_ms && (self->flush_retry_ms || now_ms >= storage_flush_ms(self) ||
                            state_overlay_bytes(self->state) >= flush_bytes(self) ||
-                           replay_long(self) || storage_view_wants_flush(self) || self->stopping ||
-                           state_flushed(self->state) < self->scans.flush_index ||
-                           state_flushed(self->state) < self->scrub.flush_index);
+                           replay_long(self) || self->stopping ||
+                           long_reads_want_flush(&self->long_reads, self->state));
     if (!due) {
         if (state_release_due(self->state))
             self->release_ms = now_ms;

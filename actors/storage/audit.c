@@ -54,3 +54,11 @@ int storage_admit(storage_actor_t *self, const request_t *request, refusal_t *ou
                                "disk, and no other node has them"};
     return STATE_REFUSED;
 }
+
+int storage_admit_or_refuse(storage_actor_t *self, const request_t *request, buffer_t *out) {
+    refusal_t refusal;
+    int rc = storage_admit(self, request, &refusal);
+    if (rc == STATE_REFUSED)
+        rpc_failure_because(out, refusal.code, refusal.reason, refusal.text);
+    return rc;
+}

@@ -12,6 +12,7 @@
  *   space.c     the disk reserve and the quota
  *   query.c     reads, parked until they are safe
  *   scan.c      reads that visit many keys: in slices, or on the thread of reader.c
+ *   long_read.c   how scans, views, snapshots and the scrub wait for a flush and hold a state
  *   snapshot.c  sending snapshots;  receive.c   receiving and installing them
  *   backup.c    snapshots for clients
  *   loss.c      what the disk has lost of what it had synced
@@ -125,7 +126,7 @@ typedef struct snapshot_session {
     uint64_t id; /* 0: free */
     uint64_t peer;
     state_snapshot_t *snapshot;
-    uint64_t pin; /* the journal keeps what is after it */
+    long_read_t read;
     bool complete; /* the last chunk was read; it may be asked for again */
     uint64_t used_ms;
     uint64_t chunk_count; /* 0 until the last chunk was built */
@@ -156,7 +157,6 @@ typedef struct storage_scans {
     scan_queue_t waiting;
     scan_queue_t long_scans; /* they need the reader */
     reader_t reader;
-    uint64_t flush_index;  /* the next long one waits for a flush of this index; 0: none does */
     size_t answered_bytes; /* since there last were no scans */
 } storage_scans_t;
 
@@ -171,6 +171,7 @@ typedef struct scrub {
     worker_job_t files_job;
     int files_code;
     state_snapshot_t *snapshot; /* NULL: no record was read yet */
+    long_read_t read;
     uint64_t chunk, at_ms;      /* the next one, and when */
     /* Requests are numbered from 1. These are the last one that was made, that the current pass
      * serves, whose pass has ended, and whose pass found nothing wrong. */
@@ -277,6 +278,7 @@ struct storage_actor {
     journal_reserve_t *reserve;
     uint64_t reserve_retry_ms;
 
+    long_reads_t long_reads;
     storage_scans_t scans;
     storage_watch_t watch;
 
@@ -290,7 +292,7 @@ struct storage_actor {
     uint64_t status_ms;                    /* when STORE_STATUS is due */
     uint64_t status_applied, status_first; /* as last told */
     bool stopping;
-    buffer_t scratch, outcome;
+    buffer_t scratch, outcome, events;
 };
 
 static inline bool storage_has_log(const storage_actor_t *self) {
@@ -342,8 +344,7 @@ uint64_t storage_snapshot_history_bytes(const storage_actor_t *self, bool for_pe
  * journal drops the entries up to that index, which must have been applied. */
 void storage_members_keep(storage_actor_t *self, uint64_t dropped);
 void storage_fetch(storage_actor_t *self, const message_t *message);
-/* `pin`: the last index that may go, because snapshots under way need the entries after it. */
-int storage_compact(storage_actor_t *self, uint64_t pin);
+int storage_compact(storage_actor_t *self);
 int storage_history_settle(storage_actor_t *self, const history_source_t *source);
 
 /* reserve.c */
@@ -385,7 +386,7 @@ int storage_answer_send_as(storage_actor_t *self, const message_batch_t *as, siz
 #define ANSWER_DEFERRED 2
 /* Adds the answer to one query to that batch, unless it takes more than about `effort`: then it
  * returns what state_query_slice did. ANSWER_DEFERRED: it needs a view. */
-int storage_query_answer(storage_actor_t *self, uint64_t token, slice_t bytes, uint64_t effort);
+int storage_query_answer(storage_actor_t *self, const scan_t *query, uint64_t effort);
 void storage_batch_stamp(const storage_actor_t *self, message_t *message);
 
 /* scan.c */
@@ -402,21 +403,17 @@ int storage_snapshot_read(storage_actor_t *self, message_snapshot_t *out,
 uint64_t storage_snapshot_revision(const storage_actor_t *self, uint64_t session);
 void storage_snapshot_fetch(storage_actor_t *self, const message_t *message, uint64_t now_ms);
 void storage_snapshot_turn(storage_actor_t *self, uint64_t now_ms);
-/* Ends all that are being sent; their receivers begin again. */
-void storage_sessions_close(storage_actor_t *self);
-uint64_t storage_snapshot_pin(const storage_actor_t *self);
 
 /* receive.c */
 void storage_snapshot_chunk(storage_actor_t *self, message_t *message);
 int storage_receive_turn(storage_actor_t *self, uint64_t now_ms);
 /* When raft is next told that a snapshot is wanted; UINT64_MAX: none is. */
 uint64_t storage_ask_ms(const storage_actor_t *self);
-void storage_snapshots_clear(storage_actor_t *self);
+/* Discards a snapshot that is being received, unless the flusher still has chunks of it. */
+void storage_staging_drop(storage_actor_t *self);
 
 /* scrub.c */
 void storage_scrub_turn(storage_actor_t *self, uint64_t now_ms);
-/* Before the state is closed. */
-void storage_scrub_close(storage_actor_t *self);
 /* Makes a whole pass now. DRAX_EUNSOUND: the records do not match the digest. Other errors are those
  * of reading. Without an error, `*derived_sound` says whether the derived records are correct. */
 int storage_scrub_all(storage_actor_t *self, bool *derived_sound);
@@ -510,6 +507,8 @@ void storage_state_differs(storage_actor_t *self, const message_digest_t *others
 /* audit.c */
 /* As state_admit, with a line for the log. */
 int storage_admit(storage_actor_t *self, const request_t *request, refusal_t *out);
+/* Likewise, but appends the outcome of a refusal to `out`. */
+int storage_admit_or_refuse(storage_actor_t *self, const request_t *request, buffer_t *out);
 void storage_audit(storage_actor_t *self, bool refusal, const char *line);
 state_audit_fn storage_audit_command;
 void storage_audit_turn(storage_actor_t *self);

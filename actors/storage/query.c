@@ -147,13 +147,10 @@ static int read_answer(storage_actor_t *self, const request_t *request, uint64_t
 /* Likewise. Of what the gateway serves itself it asks whether the user may, and hears its name. */
 static int request_answer(storage_actor_t *self, const request_t *request, uint64_t effort,
                           buffer_t *out) {
-    refusal_t refusal;
     deletion_t deletion;
     if (request_deletion(request, &deletion))
         return deletion_count_ahead(self, request, &deletion, effort, out);
-    int rc = storage_admit(self, request, &refusal);
-    if (rc == STATE_REFUSED)
-        rpc_failure_because(out, refusal.code, refusal.reason, refusal.text);
+    int rc = storage_admit_or_refuse(self, request, out);
     if (rc)
         return rc < 0 ? rc : 0;
     if (request_kind(request) == METHOD_KIND_READ || request->sender.kind != SENDER_USER)
@@ -164,18 +161,18 @@ static int request_answer(storage_actor_t *self, const request_t *request, uint6
 }
 
 /* As storage_query_answer. `request` is NULL if the query could not be decoded. */
-static int decoded_answer(storage_actor_t *self, uint64_t token, const request_t *request,
+static int decoded_answer(storage_actor_t *self, const scan_t *query, const request_t *request,
                           uint64_t effort) {
     int rc = 0;
     buffer_t *out = &self->scratch;
-    size_t before = out->size, at = batch_add_begin(out, token), begin = out->size;
+    size_t before = out->size, at = batch_add_begin(out, query->token), begin = out->size;
     if (request)
         rc = request_answer(self, request, effort, out);
     else
         rpc_failure(out, RPC_INVALID_ARGUMENT, "not a read");
     if (rc == DRAX_ETOOLARGE) {
         out->size = before;
-        rc = storage_view_wait(self, token, request, self->now_ms);
+        rc = storage_view_wait(self, query);
         return rc ? rc : ANSWER_DEFERRED;
     }
     if (rc == DRAX_EAGAIN || rc == DRAX_EBUDGET) {
@@ -194,11 +191,11 @@ static int decoded_answer(storage_actor_t *self, uint64_t token, const request_t
     return out->failed ? DRAX_ENOMEM : 0;
 }
 
-int storage_query_answer(storage_actor_t *self, uint64_t token, slice_t bytes, uint64_t effort) {
+int storage_query_answer(storage_actor_t *self, const scan_t *query, uint64_t effort) {
     request_t request;
     rpc_error_t error;
-    bool decoded = command_decode(bytes, &request, &error) == 0;
-    return decoded_answer(self, token, decoded ? &request : NULL, effort);
+    bool decoded = command_decode(query->query, &request, &error) == 0;
+    return decoded_answer(self, query, decoded ? &request : NULL, effort);
 }
 
 /* ANSWER_DEFERRED: it is a scan, or needs a view. */
@@ -207,16 +204,17 @@ static int query_answer(storage_actor_t *self, const query_item_t *item, uint64_
     request_t request;
     rpc_error_t error;
     bool decoded = command_decode(bytes, &request, &error) == 0;
-    if (!decoded || !request_scans(&request))
-        return decoded_answer(self, token, decoded ? &request : NULL, UINT64_MAX);
     const message_batch_t *batch = &item->message.batch;
-    scan_t *scan = scan_new(&(scan_t){.user = state_sender_id(self->state, &request.sender),
-                                      .token = token,
-                                      .seq = batch->seq,
-                                      .small = batch->small,
-                                      .payload = batch->payload,
-                                      .query = bytes,
-                                      .deadline_ms = item->received_ms + LIMIT_REQUEST_TIMEOUT_MS});
+    scan_t query = {.token = token,
+                    .seq = batch->seq,
+                    .small = batch->small,
+                    .payload = batch->payload,
+                    .query = bytes,
+                    .deadline_ms = item->received_ms + LIMIT_REQUEST_TIMEOUT_MS};
+    if (!decoded || !request_scans(&request))
+        return decoded_answer(self, &query, decoded ? &request : NULL, UINT64_MAX);
+    query.user = state_sender_id(self->state, &request.sender);
+    scan_t *scan = scan_new(&query);
     if (scan) /* else the gateway's deadline answers it */
         scan_queue_add(&self->scans.waiting, &scan);
     return ANSWER_DEFERRED;

@@ -35,11 +35,22 @@ static void job_done(worker_job_t *job) {
     self->phase = READER_FINISHED;
 }
 
-int reader_start(reader_t *self, state_t *state, scan_t **scan, uint64_t time_ms) {
+static void reader_release(void *reader) {
+    reader_t *self = reader;
+    if (self->phase != READER_RUNNING)
+        return;
+    reader_stop(self);
+    worker_wait(self->worker);
+    assert(self->phase == READER_FINISHED);
+}
+
+int reader_start(reader_t *self, long_reads_t *reads, state_t *state, scan_t **scan,
+                 uint64_t time_ms) {
     assert(self->phase == READER_IDLE && !self->scan);
     int rc = state_pin(state, &self->pinned);
     if (rc)
         return rc;
+    long_read_begin(reads, &self->read, reader_release, self);
     self->phase = READER_RUNNING;
     self->scan = *scan;
     *scan = NULL;
@@ -54,17 +65,9 @@ void reader_stop(reader_t *self) {
     atomic_store(&self->stop, true);
 }
 
-void reader_release(reader_t *self) {
-    if (self->phase != READER_RUNNING)
-        return;
-    reader_stop(self);
-    worker_wait(self->worker);
-    assert(self->phase == READER_FINISHED);
-}
-
 void reader_reset(reader_t *self) {
     assert(!self->scan == (self->phase == READER_IDLE));
-    reader_release(self);
+    long_read_end(&self->read);
     scan_destroy(&self->scan);
     buffer_free(&self->outcome);
     self->phase = READER_IDLE;

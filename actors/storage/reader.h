@@ -1,7 +1,4 @@
-/* reader.h: answers one long read at a time on a separate thread, from the flushed state.
- *
- * A read must see one revision, but the actor's state changes with every entry. So a long read gets
- * its own state, on a snapshot of the ordered store, and the actor keeps working meanwhile.
+/* reader.h: answers one long scan at a time on a separate thread (long_read.h).
  *
  *   idle -- reader_start --> running -- the job is collected --> finished -- reader_reset --> idle
  *
@@ -11,6 +8,7 @@
 #ifndef DRAX_ACTORS_STORAGE_READER_H
 #define DRAX_ACTORS_STORAGE_READER_H
 
+#include "actors/storage/long_read.h"
 #include "actors/storage/scan_queue.h"
 #include "actors/storage/worker.h"
 #include "store/state/state.h"
@@ -23,6 +21,7 @@ typedef struct reader {
     reader_phase_t phase;
     scan_t *scan; /* NULL while it is idle */
     atomic_bool stop;
+    long_read_t read;
     kv_t *pinned;
     uint64_t time_ms;
     /* The result of the read, once it has finished: */
@@ -33,13 +32,11 @@ typedef struct reader {
 
 /* Starts `*scan` on the flushed part of `state`, and takes ownership of the scan. `time_ms` is the
  * cluster time. After DRAX_ENOMEM the caller still owns the scan. */
-int reader_start(reader_t *self, state_t *state, scan_t **scan, uint64_t time_ms);
+int reader_start(reader_t *self, long_reads_t *reads, state_t *state, scan_t **scan,
+                 uint64_t time_ms);
 /* Asks a running read to end soon. */
 void reader_stop(reader_t *self);
-/* Stops a running read and waits for it. Afterwards the reader no longer refers to the actor's
- * state. */
-void reader_release(reader_t *self);
-/* Like reader_release, and also discards the read and its result. */
+/* Stops a running read, waits for it, and discards the read and its result. */
 void reader_reset(reader_t *self);
 
 #endif

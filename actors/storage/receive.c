@@ -22,22 +22,19 @@ static bool staging_busy(const staging_t *self) {
     return self->stored < self->received;
 }
 
-static void staging_drop(storage_actor_t *self) {
+void storage_staging_drop(storage_actor_t *self) {
     staging_t *staging = &self->staging;
     if (!staging->active || staging_busy(staging))
         return;
     if (staging->state)
         state_staging_abort(&staging->state, &staging->kv);
     kv_close(&staging->kv);
-    char path[LIMIT_PATH_BYTES];
-    home_state_path(path, self->home, staging->number);
-    (void) self->options.fs->remove_tree(self->options.fs->self,
-                                         path); /* again at the next start */
+    storage_state_remove(&self->options, staging->number);
     memset(staging, 0, sizeof *staging);
 }
 
 static int staging_begin(storage_actor_t *self, uint64_t session) {
-    staging_drop(self);
+    storage_staging_drop(self);
     staging_t *staging = &self->staging;
     char path[LIMIT_PATH_BYTES];
     uint64_t number = self->current.number + 1;
@@ -83,7 +80,7 @@ static void stage_done(worker_job_t *job) {
         staging->failed = true;
     }
     if (staging->failed)
-        staging_drop(self);
+        storage_staging_drop(self);
     else if (staging->ended && !staging_busy(staging))
         self->install_due = true; /* done in the turn, when no flush is under way */
     else
@@ -167,7 +164,7 @@ static int install(storage_actor_t *self) {
         return rc;
     self->current = current;
     bool repairs = storage_state_wanted(self);
-    storage_sessions_close(self);
+    long_reads_end_all(&self->long_reads);
     state_close(&self->state);
     self->phase = STORAGE_STATE_LOST;
     rc = state_open(&self->state, &staging->kv);
@@ -181,10 +178,7 @@ static int install(storage_actor_t *self) {
     if (repairs)
         storage_state_repaired(self, "the state was replaced by the leader's");
     self->phase = STORAGE_SERVING;
-    char path[LIMIT_PATH_BYTES];
-    home_state_path(path, self->home, old_number);
-    (void) self->options.fs->remove_tree(self->options.fs->self,
-                                         path); /* again at the next start */
+    storage_state_remove(&self->options, old_number);
     log_info(self->log, "snapshot installed index=%llu term=%llu keys=%llu",
              (unsigned long long) meta->index, (unsigned long long) meta->snapshot_term,
              (unsigned long long) state_keys(self->state));
@@ -213,7 +207,7 @@ int storage_receive_turn(storage_actor_t *self, uint64_t now_ms) {
     if (superseded(self, &self->staging.last)) { /* entries came first, of a new leader */
         self->install_due = false;
         staged_send(self, self->staging.session, self->staging.last.chunk, false, DRAX_EEXIST);
-        staging_drop(self);
+        storage_staging_drop(self);
         return 0;
     }
     /* A state that has served may be ahead of the snapshot. After a start, reads wait for the log
@@ -240,9 +234,4 @@ int storage_receive_turn(storage_actor_t *self, uint64_t now_ms) {
     if (self->watch.subscribed)
         storage_subscribe(self, true); /* a gap in what it hears: it asks for what is in between */
     return 0;
-}
-
-void storage_snapshots_clear(storage_actor_t *self) {
-    staging_drop(self);
-    storage_sessions_close(self);
 }

@@ -165,8 +165,11 @@ void storage_members_keep(storage_actor_t *self, uint64_t dropped) {
 }
 
 /* Keeps a number of revisions or of bytes of the log, whichever is less, and all entries that the
- * history needs. Never drops an entry that is not flushed yet or is after `pin`. */
-int storage_compact(storage_actor_t *self, uint64_t pin) {
+ * history needs. Never drops an entry that is not flushed yet or that a long read needs. */
+int storage_compact(storage_actor_t *self) {
+    if (self->staging.active && storage_state_wanted(self))
+        return 0; /* the journal must continue from the snapshot that replaces a damaged state */
+    uint64_t pin = long_reads_log_pin(&self->long_reads);
     uint64_t first = journal_first_index(self->journal);
     uint64_t flushed = state_flushed(self->state);
     uint64_t revision = state_revision(self->state);

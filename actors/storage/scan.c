@@ -42,7 +42,7 @@ static int scan_run(storage_actor_t *self, scan_t **scan, answers_t *answers, ui
     int rc = (*scan)->seq == answers->seq ? 0 : answers_send(self, answers);
     answers->seq = (*scan)->seq;
     if (rc == 0)
-        rc = storage_query_answer(self, (*scan)->token, (*scan)->query, effort);
+        rc = storage_query_answer(self, *scan, effort);
     answers->count += rc == 0;
     if (rc == DRAX_EAGAIN) {
         scan_queue_add(&self->scans.waiting, scan);
@@ -124,7 +124,8 @@ static int long_start(storage_actor_t *self, answers_t *answers, uint64_t now_ms
         if (action == LONG_HAND_BACK)
             rc = scan_hand_back(self, scan, answers);
         else if (action == LONG_ON_READER)
-            rc = reader_start(&scans->reader, self->state, &scan, storage_time_ms(self, now_ms));
+            rc = reader_start(&scans->reader, &self->long_reads, self->state, &scan,
+                              storage_time_ms(self, now_ms));
         else if (action == LONG_ON_ACTOR)
             rc = scan_run(self, &scan, answers, UINT64_MAX);
         scan_destroy(&scan);
@@ -141,21 +142,19 @@ static int long_answer(storage_actor_t *self, const reader_t *reader) {
     assert(reader->phase == READER_FINISHED);
     request_t request;
     rpc_error_t error;
-    refusal_t refusal = {0};
     buffer_t *out = &self->scratch;
     int rc = command_decode(reader->scan->query, &request, &error);
     if (rc == 0 && reader->code == DRAX_ETOOLARGE) {
-        rc = storage_view_wait(self, reader->scan->token, &request, self->now_ms);
+        rc = storage_view_wait(self, reader->scan);
         return rc ? rc : ANSWER_DEFERRED;
     }
+    bool stopped = reader->code == DRAX_EBUDGET; /* then it is returned unanswered */
     size_t at = batch_add_begin(out, reader->scan->token);
     if (rc == 0)
-        rc = storage_admit(self, &request, &refusal);
-    if (rc == STATE_REFUSED)
-        rpc_failure_because(out, refusal.code, refusal.reason, refusal.text);
-    else if (rc == 0 && reader->code == 0)
+        rc = storage_admit_or_refuse(self, &request, out);
+    if (rc == 0 && reader->code == 0)
         buffer_append(out, reader->outcome.data, reader->outcome.size);
-    else if (rc || reader->code != DRAX_EBUDGET) /* a stopped scan is returned unanswered */
+    else if (rc < 0 || (rc == 0 && !stopped))
         rc = storage_read_failed(self, rc ? rc : reader->code, out);
     batch_add_end(out, at);
     return rc == STATE_REFUSED ? 0 : rc;
@@ -183,7 +182,6 @@ static int long_finish(storage_actor_t *self, uint64_t now_ms) {
 int storage_scan_turn(storage_actor_t *self, uint64_t now_ms) {
     storage_scans_t *scans = &self->scans;
     answers_t answers = {0};
-    scans->flush_index = 0;
     if (!scans->waiting.first && !scans->long_scans.first && !scans->reader.scan) {
         scans->answered_bytes = 0;
         return 0;
@@ -195,16 +193,13 @@ int storage_scan_turn(storage_actor_t *self, uint64_t now_ms) {
     if (rc == 0)
         rc = long_start(self, &answers, now_ms);
     const scan_t *next = scans->reader.scan ? NULL : scan_queue_first(&scans->long_scans);
-    scans->flush_index = next ? next->applied : 0;
-    self->busy |= scans->waiting.first || scans->reader.phase == READER_FINISHED ||
-                  (next && !can_flush(self));
+    bool startable = next && (long_read_ready(&self->long_reads, self->state, next->applied) ||
+                              !can_flush(self));
+    self->busy |= scans->waiting.first || scans->reader.phase == READER_FINISHED || startable;
     return rc ? rc : answers_send(self, &answers);
 }
 
 uint64_t storage_scan_deadline(const storage_actor_t *self, uint64_t now_ms) {
-    const storage_scans_t *scans = &self->scans;
-    if (scans->flush_index && state_flushed(self->state) >= scans->flush_index)
-        return now_ms;
-    const scan_t *running = scans->reader.scan;
+    const scan_t *running = self->scans.reader.scan;
     return running && running->deadline_ms > now_ms ? running->deadline_ms : UINT64_MAX;
 }

@@ -10,19 +10,8 @@
 
 #define COMPLETE_IDLE_MS 1000u
 
-/* History in a snapshot may name any entry that the journal had when it was opened. */
-uint64_t storage_snapshot_pin(const storage_actor_t *self) {
-    /* The journal must go on from a snapshot that is to replace a damaged state. */
-    uint64_t pin = self->staging.active && storage_state_wanted(self) ? 0 : UINT64_MAX;
-    for (size_t i = 0; i < ALL_SESSIONS; i++) {
-        const snapshot_session_t *session = &self->sessions[i];
-        if (session->id && session->pin < pin)
-            pin = session->pin;
-    }
-    return pin;
-}
-
-static void session_close(snapshot_session_t *session) {
+static void session_close(void *reader) {
+    snapshot_session_t *session = reader;
     state_snapshot_close(&session->snapshot);
     memset(session, 0, sizeof *session);
 }
@@ -68,8 +57,7 @@ static int session_open(storage_actor_t *self, uint64_t peer, snapshot_session_t
         return DRAX_EAGAIN;
     snapshot_session_t *session =
         peer == BACKUP_PEER ? backup_place(self) : session_place(self, peer);
-    if (session->id)
-        session_close(session);
+    long_read_end(&session->read);
     history_source_t source = {self, storage_entry_find};
     int rc = state_snapshot_open(self->state, &session->snapshot);
     if (rc)
@@ -80,7 +68,9 @@ static int session_open(storage_actor_t *self, uint64_t peer, snapshot_session_t
     session->id = (self->options.seed + ++self->session_count) & LIMIT_INTEGER;
     session->id += !session->id;
     session->peer = peer;
-    session->pin = journal_first_index(self->journal) - 1;
+    long_read_begin(&self->long_reads, &session->read, session_close, session);
+    /* History in a snapshot may name any entry that the journal has now. */
+    session->read.log_pin = journal_first_index(self->journal) - 1;
     *out = session;
     return 0;
 }
@@ -101,6 +91,7 @@ int storage_snapshot_read(storage_actor_t *self, message_snapshot_t *out,
             return DRAX_ENOTFOUND;
     }
     session->used_ms = now_ms;
+    session->read.end_ms = now_ms + SNAPSHOT_IDLE_MS;
     out->session = session->id;
     out->index = state_snapshot_index(session->snapshot);
     out->snapshot_term = state_snapshot_term(session->snapshot);
@@ -156,23 +147,11 @@ void storage_snapshot_fetch(storage_actor_t *self, const message_t *message, uin
     self->post->local(self->post->self, ACTOR_RAFT, &out);
 }
 
-void storage_sessions_close(storage_actor_t *self) {
-    for (size_t i = 0; i < ALL_SESSIONS; i++)
-        if (self->sessions[i].id)
-            session_close(&self->sessions[i]);
-    reader_release(&self->scans.reader);
-    storage_scrub_close(self);
-    storage_views_close(self);
-}
-
 /* A session's view keeps deleted data on the disk, so it ends early when space is short. */
-static uint64_t session_end_ms(const storage_actor_t *self, const snapshot_session_t *session) {
-    bool early = session->complete && space_low(&self->space);
-    return session->used_ms + (early ? COMPLETE_IDLE_MS : SNAPSHOT_IDLE_MS);
-}
-
 void storage_snapshot_turn(storage_actor_t *self, uint64_t now_ms) {
+    if (!space_low(&self->space))
+        return;
     for (size_t i = 0; i < ALL_SESSIONS; i++)
-        if (self->sessions[i].id && now_ms > session_end_ms(self, &self->sessions[i]))
-            session_close(&self->sessions[i]);
+        if (self->sessions[i].complete && now_ms > self->sessions[i].used_ms + COMPLETE_IDLE_MS)
+            long_read_end(&self->sessions[i].read);
 }

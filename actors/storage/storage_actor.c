@@ -140,8 +140,8 @@ static void upkeep_turn(storage_actor_t *self, uint64_t now_ms) {
     storage_expire_turn(self, now_ms);
     storage_precount_turn(self);
     storage_clear_turn(self, now_ms);
-    storage_flush_turn(self, now_ms);
     storage_scrub_turn(self, now_ms);
+    storage_flush_turn(self, now_ms);
     storage_log_repair_turn(self);
     /* After a start or a snapshot; a compaction has done it already. */
     storage_members_keep(self, journal_first_index(self->journal) - 1);
@@ -162,6 +162,7 @@ static int log_turn(storage_actor_t *self, uint64_t now_ms) {
 }
 
 static int state_turn(storage_actor_t *self, uint64_t now_ms) {
+    long_reads_expire(&self->long_reads, now_ms);
     storage_snapshot_turn(self, now_ms);
     int rc = storage_apply_turn(self, now_ms);
     if (rc == 0)
@@ -355,7 +356,7 @@ int storage_actor_new(storage_actor_t **out, const storage_options_t *options, c
     snprintf(self->home, sizeof self->home, "%s", options->home);
     TAILQ_INIT(&self->queries);
     self->watch.questions_last = &self->watch.questions;
-    self->watch.waits_last = &self->watch.waits;
+    TAILQ_INIT(&self->watch.waits);
     self->watch.view_count = options->seed & (LIMIT_INTEGER >> 1); /* not those of another life */
     self->status_first = 1;
     rc = worker_new(&self->flusher, options->workers);
@@ -389,11 +390,11 @@ void storage_actor_destroy(storage_actor_t **self_p) {
     storage_actor_t *self = *self_p;
     if (!self)
         return;
-    reader_reset(&self->scans.reader);
+    long_reads_end_all(&self->long_reads);
     worker_destroy(&self->scans.reader.worker);
     worker_destroy(&self->flusher);
     worker_destroy(&self->reserver);
-    storage_snapshots_clear(self);
+    storage_staging_drop(self);
     storage_writes_clear(self);
     storage_queries_clear(self);
     storage_watch_clear(self);

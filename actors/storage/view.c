@@ -14,7 +14,6 @@
  *   query -- too large --> waits -- flushed --> view: answer with page 1, page 2 … last page
  */
 #include <assert.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "actors/storage/internal.h"
@@ -29,44 +28,18 @@
 
 /* ---- waiting for a flush ---- */
 
-static slice_t slice_keep(uint8_t *room, slice_t bytes) {
-    if (bytes.size)
-        memcpy(room, bytes.data, bytes.size);
-    return (slice_t){room, bytes.size};
-}
-
-int storage_view_wait(storage_actor_t *self, uint64_t token, const request_t *request,
-                      uint64_t now_ms) {
-    view_wait_t *wait = calloc(1, sizeof *wait);
+int storage_view_wait(storage_actor_t *self, const scan_t *query) {
+    scan_t *wait = scan_new(query);
     if (!wait)
         return DRAX_ENOMEM;
-    uint8_t scratch[LIMIT_KEY_BYTES + 1];
-    wait->filter = request_filter(request, scratch);
-    wait->filter.key = slice_keep(wait->key, wait->filter.key);
-    wait->filter.end = slice_keep(wait->end, wait->filter.end);
-    wait->token = token;
-    wait->sender = request->sender;
-    wait->backup = request->method == METHOD_SNAPSHOT;
     wait->applied = state_applied(self->state);
-    wait->since_ms = now_ms;
-    *self->watch.waits_last = wait;
-    self->watch.waits_last = &wait->next;
+    TAILQ_INSERT_TAIL(&self->watch.waits, wait, link);
     return 0;
 }
 
-bool storage_view_wants_flush(const storage_actor_t *self) {
-    for (const view_wait_t *wait = self->watch.waits; wait; wait = wait->next)
-        if (state_flushed(self->state) < wait->applied)
-            return true;
-    return false;
-}
-
-static void wait_drop(storage_actor_t *self, view_wait_t **at) {
-    view_wait_t *wait = *at;
-    *at = wait->next;
-    if (!wait->next)
-        self->watch.waits_last = at;
-    free(wait);
+static void wait_drop(storage_actor_t *self, scan_t *wait) {
+    TAILQ_REMOVE(&self->watch.waits, wait, link);
+    scan_destroy(&wait);
 }
 
 /* ---- sharing the views ---- */
@@ -141,10 +114,15 @@ static view_slot_t *slot_free(storage_actor_t *self, const sender_t *sender, uin
     return slot;
 }
 
-static void idle_close(storage_actor_t *self, uint64_t now_ms) {
-    for (size_t i = 0; i < STORAGE_VIEWS; i++)
-        if (self->watch.views[i].id && now_ms > self->watch.views[i].used_ms + VIEW_IDLE_MS)
-            storage_view_close(self, self->watch.views[i].id);
+static void slot_close(void *reader) {
+    view_slot_t *slot = reader;
+    state_view_close(&slot->view);
+    memset(slot, 0, sizeof *slot);
+}
+
+static void slot_use(view_slot_t *slot, uint64_t now_ms) {
+    slot->used_ms = now_ms;
+    slot->read.end_ms = now_ms + VIEW_IDLE_MS;
 }
 
 /* ---- pages ---- */
@@ -163,83 +141,71 @@ static void first_pack(buffer_t *out, const view_slot_t *slot, const buffer_t *p
     map_bool(&map, "more", more);
 }
 
-static int first_answer(storage_actor_t *self, const view_wait_t *wait, view_slot_t *slot,
-                        uint64_t now_ms) {
+static int first_answer(storage_actor_t *self, const request_t *request, view_slot_t *slot,
+                        buffer_t *out) {
+    uint8_t scratch[LIMIT_KEY_BYTES + 1];
+    const filter_t filter = request_filter(request, scratch);
+    buffer_t *pairs = &self->events;
     size_t count = 0;
     bool more = false;
     slot->id = ++self->watch.view_count;
-    slot->used_ms = now_ms;
-    buffer_reset(&self->watch.events);
-    buffer_reset(&self->outcome);
-    int rc = state_view_open(self->state, &wait->filter, &slot->view);
+    long_read_begin(&self->long_reads, &slot->read, slot_close, slot);
+    slot_use(slot, self->now_ms);
+    buffer_reset(pairs);
+    int rc = state_view_open(self->state, &filter, &slot->view);
     if (rc == 0)
-        rc = state_view_page(slot->view, &self->watch.events, &count, &more);
+        rc = state_view_page(slot->view, pairs, &count, &more);
     if (rc == 0)
-        first_pack(&self->outcome, slot, &self->watch.events, count, more);
+        first_pack(out, slot, pairs, count, more);
     if (rc || !more)
-        storage_view_close(self, slot->id);
-    if (rc)
-        rc = storage_read_failed(self, rc, &self->outcome);
-    if (rc)
-        return rc;
-    batch_add(&self->scratch, wait->token, (slice_t){self->outcome.data, self->outcome.size});
-    return self->outcome.failed || self->scratch.failed ? DRAX_ENOMEM : 0;
+        long_read_end(&slot->read);
+    return rc ? storage_read_failed(self, rc, out) : 0;
 }
 
-static int backup_answer(storage_actor_t *self, uint64_t token, uint64_t now_ms) {
-    const request_t begin = {.method = METHOD_SNAPSHOT};
-    buffer_reset(&self->outcome);
-    int rc = storage_backup_answer(self, &begin, now_ms, &self->outcome);
-    batch_add(&self->scratch, token, (slice_t){self->outcome.data, self->outcome.size});
-    if (rc)
-        return rc;
-    return self->outcome.failed || self->scratch.failed ? DRAX_ENOMEM : 0;
-}
-
-/* What is flushed is later than the query, whose sender may have lost its rights since. */
-static int wait_answer(storage_actor_t *self, const view_wait_t *wait, view_slot_t *slot,
-                       uint64_t now_ms) {
-    const request_t request = wait->backup
-                                  ? (request_t){.method = METHOD_SNAPSHOT, .sender = wait->sender}
-                                  : filter_request(&wait->filter, &wait->sender);
-    refusal_t refusal;
-    int rc = storage_admit(self, &request, &refusal);
+/* Adds the answer to self->scratch. ANSWER_DEFERRED: no view is free. What is flushed is later than
+ * the query, whose sender may have lost its rights since. */
+static int wait_answer(storage_actor_t *self, const scan_t *wait, uint64_t now_ms) {
+    request_t request;
+    rpc_error_t error;
+    int rc = command_decode(wait->query, &request, &error);
+    assert(rc == 0); /* it was decoded before it began to wait */
+    bool backup = request.method == METHOD_SNAPSHOT;
+    view_slot_t *slot = backup ? NULL : slot_free(self, &request.sender, now_ms);
+    if (!backup && !slot)
+        return ANSWER_DEFERRED;
+    buffer_t *out = &self->scratch;
+    size_t at = batch_add_begin(out, wait->token);
+    rc = storage_admit_or_refuse(self, &request, out);
     if (rc == 0)
-        return wait->backup ? backup_answer(self, wait->token, now_ms)
-                            : first_answer(self, wait, slot, now_ms);
+        rc = backup ? storage_backup_answer(self, &request, now_ms, out)
+                    : first_answer(self, &request, slot, out);
+    batch_add_end(out, at);
     if (rc < 0)
         return rc;
-    buffer_reset(&self->outcome);
-    rpc_failure_because(&self->outcome, refusal.code, refusal.reason, refusal.text);
-    batch_add(&self->scratch, wait->token, (slice_t){self->outcome.data, self->outcome.size});
-    return self->outcome.failed || self->scratch.failed ? DRAX_ENOMEM : 0;
+    return out->failed ? DRAX_ENOMEM : 0;
 }
 
 int storage_view_turn(storage_actor_t *self, uint64_t now_ms) {
     size_t count = 0;
     batch_count_begin(&self->scratch);
-    idle_close(self, now_ms);
-    view_wait_t **at = &self->watch.waits;
-    while (*at && self->scratch.size < STORAGE_ANSWER_BYTES) {
-        view_wait_t *wait = *at;
-        if (now_ms > wait->since_ms + LIMIT_REQUEST_TIMEOUT_MS) {
-            wait_drop(self, at); /* the gateway has given up */
+    scan_t *wait, *next;
+    TAILQ_FOREACH_SAFE(wait, &self->watch.waits, link, next) {
+        if (now_ms > wait->deadline_ms) {
+            wait_drop(self, wait); /* the gateway has given up */
             continue;
         }
-        if (state_flushed(self->state) < wait->applied)
+        if (self->scratch.size >= STORAGE_ANSWER_BYTES ||
+            !long_read_ready(&self->long_reads, self->state, wait->applied))
             break;
-        view_slot_t *slot = wait->backup ? NULL : slot_free(self, &wait->sender, now_ms);
-        if (!wait->backup && !slot) {
-            at = &wait->next;
+        int rc = wait_answer(self, wait, now_ms);
+        if (rc == ANSWER_DEFERRED)
             continue;
-        }
-        int rc = wait_answer(self, wait, slot, now_ms);
         if (rc) {
             log_error(self->log, "cannot read the state for a watch or a backup: %s",
                       error_text(rc));
             return rc;
         }
-        wait_drop(self, at);
+        wait_drop(self, wait);
         count++;
     }
     self->busy = self->busy || self->scratch.size >= STORAGE_ANSWER_BYTES;
@@ -258,8 +224,8 @@ int storage_view_page(storage_actor_t *self, uint64_t id, past_answer_t *out, ui
     out->compacted = slot ? 0 : state_history_first(self->state);
     if (!slot)
         return 0;
-    slot->used_ms = now_ms;
-    buffer_t *pairs = &self->watch.events;
+    slot_use(slot, now_ms);
+    buffer_t *pairs = &self->events;
     int rc = state_view_page(slot->view, pairs, &out->count, &out->more);
     if (rc) {
         storage_view_close(self, id);
@@ -277,19 +243,13 @@ int storage_view_page(storage_actor_t *self, uint64_t id, past_answer_t *out, ui
 
 void storage_view_close(storage_actor_t *self, uint64_t id) {
     view_slot_t *slot = slot_find(self, id);
-    if (!slot)
-        return;
-    state_view_close(&slot->view);
-    memset(slot, 0, sizeof *slot);
-}
-
-void storage_views_close(storage_actor_t *self) {
-    for (size_t i = 0; i < STORAGE_VIEWS; i++)
-        storage_view_close(self, self->watch.views[i].id);
+    if (slot)
+        long_read_end(&slot->read);
 }
 
 void storage_views_clear(storage_actor_t *self) {
-    storage_views_close(self);
-    while (self->watch.waits)
-        wait_drop(self, &self->watch.waits);
+    for (size_t i = 0; i < STORAGE_VIEWS; i++)
+        long_read_end(&self->watch.views[i].read);
+    while (!TAILQ_EMPTY(&self->watch.waits))
+        wait_drop(self, TAILQ_FIRST(&self->watch.waits));
 }

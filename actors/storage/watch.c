@@ -166,7 +166,7 @@ static int changes_find(storage_actor_t *self, const past_question_t *question,
                              .from = question->from,
                              .bytes = LIMIT_EVENTS_BYTES,
                              .scan_bytes = STORAGE_SCAN_BYTES};
-    buffer_t *events = &self->watch.events;
+    buffer_t *events = &self->events;
     int rc = state_history(self->state, &query, &source, events, &page);
     if (rc == DRAX_ECOMPACTED) {
         out->compacted = page.next;
@@ -192,7 +192,7 @@ int storage_history_answer(storage_actor_t *self, const request_t *request, buff
                              .from = request->from > first ? request->from : first,
                              .bytes = LIMIT_EVENTS_BYTES,
                              .scan_bytes = STORAGE_SCAN_BYTES};
-    buffer_t *events = &self->watch.events;
+    buffer_t *events = &self->events;
     history_page_t page;
     buffer_reset(events);
     int rc = state_history(self->state, &query, &source, events, &page);
@@ -259,7 +259,7 @@ static int question_answer(storage_actor_t *self, uint64_t token, slice_t bytes,
         return rc;
     if (notice_take(self, &question))
         return 1;
-    buffer_reset(&self->watch.events);
+    buffer_reset(&self->events);
     refusal_t refusal;
     rc = question_serve(self, &question, &refusal, &answer, now_ms);
     if (rc)
@@ -329,7 +329,7 @@ void storage_watch_clear(storage_actor_t *self) {
     self->watch.watched.state = WATCHED_ALL;
     self->watch.count = 0;
     buffer_free(&self->watch.changes);
-    buffer_free(&self->watch.events);
+    buffer_free(&self->events);
     entries_clear(&self->watch.run);
     while (self->watch.questions)
         question_drop(self);

@@ -2,6 +2,8 @@
 #ifndef DRAX_ACTORS_STORAGE_WATCH_H
 #define DRAX_ACTORS_STORAGE_WATCH_H
 
+#include "actors/storage/long_read.h"
+#include "actors/storage/scan_queue.h"
 #include "actors/storage/storage_actor.h"
 #include "actors/storage/watched_keys.h"
 #include "broker/message/block.h"
@@ -18,20 +20,10 @@ typedef struct question_item {
     struct question_item *next;
 } question_item_t;
 
-/* A request that waits for the state to be flushed up to `applied`: a watch whose initial pairs
- * need a view, or a client that wants a snapshot. */
-typedef struct view_wait {
-    uint64_t token, applied, since_ms;
-    bool backup;
-    filter_t filter; /* of a watch; borrows from the next two */
-    uint8_t key[LIMIT_KEY_BYTES + 1], end[LIMIT_KEY_BYTES];
-    struct view_wait *next;
-    sender_t sender;
-} view_wait_t;
-
 typedef struct view_slot {
     uint64_t id; /* 0: free */
     state_view_t *view;
+    long_read_t read;
     uint64_t used_ms;
     sender_kind_t kind; /* with `user`: the sender whose share it counts against */
     uint64_t user;
@@ -48,9 +40,8 @@ typedef struct storage_watch {
     bool skipping;        /* changes were left out, and the gateway was not told of the gap yet */
     uint64_t skip_ms;     /* when the skipping began */
     question_item_t *questions, **questions_last;
-    entries_t run;   /* entries that were read ahead from the journal */
-    buffer_t events; /* of the response that is being built */
-    view_wait_t *waits, **waits_last;
+    entries_t run;            /* entries that were read ahead from the journal */
+    TAILQ_HEAD(, scan) waits; /* for a flush, and then for a free view */
     view_slot_t views[STORAGE_VIEWS];
     uint64_t view_count;
     uint64_t flushed_bytes; /* since the start; it determines the generation of a new view */
@@ -73,15 +64,12 @@ int storage_history_turn(storage_actor_t *self, uint64_t now_ms);
 void storage_watch_clear(storage_actor_t *self);
 
 /* view.c */
-/* Makes `request`, a watch or the start of a snapshot, wait for a flush. DRAX_ENOMEM. */
-int storage_view_wait(storage_actor_t *self, uint64_t token, const request_t *request,
-                      uint64_t now_ms);
-bool storage_view_wants_flush(const storage_actor_t *self);
+/* Makes `query`, a watch or the start of a snapshot, wait for a flush. DRAX_ENOMEM. */
+int storage_view_wait(storage_actor_t *self, const scan_t *query);
 int storage_view_turn(storage_actor_t *self, uint64_t now_ms);
 /* The next page of a view. */
 int storage_view_page(storage_actor_t *self, uint64_t id, past_answer_t *out, uint64_t now_ms);
 void storage_view_close(storage_actor_t *self, uint64_t id);
-void storage_views_close(storage_actor_t *self);
 /* Closes all views, and also drops the requests that wait for one. */
 void storage_views_clear(storage_actor_t *self);
 

@@ -26,12 +26,16 @@
 #define SCRUB_STEP_MS 20u
 #define SCRUB_BYTES 262144u /* per step */
 
-void storage_scrub_close(storage_actor_t *self) {
-    if (self->scrub.snapshot)
-        state_snapshot_close(&self->scrub.snapshot);
-    self->scrub.chunk = 0;
-    if (self->scrub.phase == SCRUB_RECORDS)
-        self->scrub.phase = SCRUB_IDLE;
+static void pass_close(void *reader) {
+    scrub_t *scrub = reader;
+    state_snapshot_close(&scrub->snapshot);
+    scrub->chunk = 0;
+    scrub->phase = SCRUB_IDLE;
+}
+
+static void records_begin(storage_actor_t *self) {
+    self->scrub.phase = SCRUB_RECORDS;
+    long_read_begin(&self->long_reads, &self->scrub.read, pass_close, &self->scrub);
 }
 
 static void passed_record(storage_actor_t *self) {
@@ -47,7 +51,7 @@ static int step(storage_actor_t *self, bool *derived_sound) {
     scrub_t *scrub = &self->scrub;
     payload_t *chunk = NULL;
     bool last = false;
-    assert(scrub->phase != SCRUB_FILES); /* the flusher writes files_code */
+    assert(scrub->phase == SCRUB_RECORDS); /* before that, the flusher writes files_code */
     int rc = scrub->files_code;
     if (rc == 0 && !scrub->snapshot)
         rc = state_snapshot_open(self->state, &scrub->snapshot);
@@ -65,13 +69,16 @@ static int step(storage_actor_t *self, bool *derived_sound) {
         passed_record(self);
     else if (rc == 0)
         log_error(self->log, "this node's state is damaged: a derived record is stale or missing");
-    storage_scrub_close(self);
+    long_read_end(&scrub->read);
     return rc;
 }
 
 int storage_scrub_all(storage_actor_t *self, bool *derived_sound) {
     *derived_sound = true;
-    int rc = state_flushed(self->state) ? DRAX_EAGAIN : 0;
+    if (!state_flushed(self->state))
+        return 0;
+    records_begin(self);
+    int rc = DRAX_EAGAIN;
     while (rc == DRAX_EAGAIN) {
         rc = step(self, derived_sound);
         storage_watchdog_feed(&self->options);
@@ -97,7 +104,7 @@ static void pass_finish(storage_actor_t *self, int rc, bool derived_sound) {
 uint64_t storage_scrub_request(storage_actor_t *self) {
     scrub_t *scrub = &self->scrub;
     if (scrub->ended == scrub->requested)
-        storage_scrub_close(self); /* nobody waits for a scheduled pass */
+        long_read_end(&scrub->read); /* nobody waits for a scheduled pass */
     scrub->flush_index = state_applied(self->state);
     self->busy = true;
     return ++scrub->requested;
@@ -123,10 +130,11 @@ static bool step_due(storage_actor_t *self, uint64_t now_ms) {
 }
 
 /* Whether a request asks for one. A new pass waits for a flush, unless the disk is full. */
-static bool step_requested(const storage_actor_t *self) {
+static bool step_requested(storage_actor_t *self) {
     const scrub_t *scrub = &self->scrub;
     uint64_t flushed = state_flushed(self->state);
-    bool recent = flushed >= scrub->flush_index || self->flush_no_space;
+    bool recent =
+        long_read_ready(&self->long_reads, self->state, scrub->flush_index) || self->flush_no_space;
     return scrub->ended < scrub->requested && flushed && (scrub->phase != SCRUB_IDLE || recent);
 }
 
@@ -140,7 +148,7 @@ static void files_run(worker_job_t *job) {
 }
 
 static void files_done(worker_job_t *job) {
-    files_job_owner(job)->scrub.phase = SCRUB_RECORDS;
+    records_begin(files_job_owner(job));
 }
 
 static void pass_begin(storage_actor_t *self) {
