@@ -47,6 +47,7 @@ add_subdirectory(install)
 add_subdirectory(lint)
 add_test(NAME includes COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/includes.py ${CMAKE_SOURCE_DIR})
 add_test(NAME circles COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/circles.py ${CMAKE_BINARY_DIR})
+add_test(NAME parts COMMAND ${DRAX_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/parts.py)
 add_test(NAME method_table COMMAND ${DRAX_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/method_table.py
   ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
 add_test(NAME reconfigure

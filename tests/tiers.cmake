@@ -55,6 +55,7 @@ set(release
 # These run none of Drax's code, so ./run check does not repeat them with sanitizers.
 set(scripts
   circles
+  parts
   corpus_archives
   counts
   "docs_(folders|links)"

@@ -15,8 +15,8 @@ static void span_turn(storage_actor_t *self, audit_span_t *span, const char *wha
 }
 
 void storage_audit_turn(storage_actor_t *self) {
-    span_turn(self, &self->refusals, "refusals");
-    span_turn(self, &self->admin_actions, "administrative actions");
+    span_turn(self, &self->audit.refusals, "refusals");
+    span_turn(self, &self->audit.admin_actions, "administrative actions");
 }
 
 static bool has_room(audit_span_t *span, uint64_t most) {
@@ -27,9 +27,9 @@ static bool has_room(audit_span_t *span, uint64_t most) {
 }
 
 void storage_audit(storage_actor_t *self, bool refusal, const char *line) {
-    if (refusal && has_room(&self->refusals, AUDIT_REFUSALS))
+    if (refusal && has_room(&self->audit.refusals, AUDIT_REFUSALS))
         log_warning(self->log, "denied: %s", line);
-    else if (!refusal && has_room(&self->admin_actions, AUDIT_DEEDS))
+    else if (!refusal && has_room(&self->audit.admin_actions, AUDIT_DEEDS))
         log_info(self->log, "administration: %s", line);
 }
 

@@ -3,7 +3,7 @@
  * The actor's state changes with every entry. So long scans, the views of watches, snapshots and
  * the scrub all read the flushed state, which the store keeps unchanged for them:
  *
- *   waiting -- long_read_ready, after a flush --> long_read_begin --> open -- long_read_end --> ended
+ *   waiting -- a flush --> ready -- long_read_begin --> open -- long_read_end --> ended
  *
  * An open read keeps old files and write buffers, and the store cannot be closed or reopened under
  * it. So the actor may end it at any time, and its client then has to start again.

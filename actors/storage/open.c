@@ -19,30 +19,6 @@
 
 /* ---- opening what the home holds ---- */
 
-/* What was known to be committed before this start counts at once; without the note the node serves
- * all the same. A note of what the log may have lost would speak of what comes in its place.
- * The same holds for a note from a later time than the log. */
-static void note_open(storage_actor_t *self) {
-    const fs_t *fs = self->options.fs;
-    char path[LIMIT_PATH_BYTES];
-    home_commit_path(path, self->home);
-    int rc = commit_note_open(&self->note, fs, path, journal_salt(self->journal));
-    bool later = rc == 0 && commit_note_index(self->note) > journal_last_index(self->journal);
-    if (later || storage_loss_possible(self)) {
-        commit_note_close(&self->note);
-        rc = fs->remove(fs->self, path);
-        if (rc == 0 || rc == DRAX_ENOTFOUND)
-            rc = commit_note_open(&self->note, fs, path, journal_salt(self->journal));
-    }
-    if (rc) {
-        log_warning(self->log, "cannot record the commit index in %s: %s", path, error_text(rc));
-        return;
-    }
-    self->settle_floor = commit_note_index(self->note);
-    if (self->settle_floor > self->commit)
-        self->commit = self->settle_floor;
-}
-
 typedef struct state_search {
     uint64_t after;
     uint64_t found; /* the lowest number of a state directory beyond `after`; 0: none */
@@ -160,7 +136,7 @@ int storage_home_open(storage_actor_t *self, char *detail, size_t detail_size) {
     rc = storage_state_inspect(self);
     if (rc)
         return storage_detail_set(detail, detail_size, "cannot write the file state/DAMAGE", rc);
-    self->scrub.passed_s = home_verified(self->options.fs, self->home);
+    storage_scrub_open(self);
     rc = stale_states_remove(self);
     if (rc)
         return storage_detail_set(detail, detail_size, "cannot remove an old state", rc);
@@ -178,14 +154,8 @@ int storage_home_open(storage_actor_t *self, char *detail, size_t detail_size) {
         rc = storage_log_recovered(self);
     if (rc)
         return storage_detail_set(detail, detail_size, "cannot open the data directory", rc);
-    self->commit = storage_applied(self);
-    if (self->phase == STORAGE_STATE_LOST) /* what the journal lacks was applied */
-        self->commit = journal_first_index(self->journal) - 1;
-    self->settle_index = journal_last_index(self->journal);
-    self->settle_ms = UINT64_MAX; /* counted from the first turn */
-    note_open(self);
+    storage_apply_open(self);
     storage_loss_log(self);
-    self->damage.log_damaged |= self->mark.lost_index != 0;
     return 0;
 }
 
@@ -211,9 +181,9 @@ static bool tail_unused(storage_actor_t *self, size_t *configs) {
 }
 
 bool storage_home_unused(storage_actor_t *self) {
-    if (!storage_has_state(self) || self->identity.restored || self->mark.lost_index)
+    if (!storage_has_state(self) || self->identity.restored)
         return false;
-    if (self->damage.log_damaged)
+    if (storage_log_damaged(self))
         return false; /* what it lost may have been written by a client */
     if (self->identity.hint.count > 1)
         return false; /* it joined, though its log may end where the founder was still alone */
@@ -233,8 +203,7 @@ static uint64_t gateway_boot_floor(storage_actor_t *self) {
     size_t configs = 0;
     if (boot || state_revision(self->state)) /* either shows that the node is in use */
         return boot;
-    bool lost = self->mark.lost_index || self->damage.log_damaged;
-    return lost || !tail_unused(self, &configs) ? 1 : 0;
+    return storage_log_damaged(self) || !tail_unused(self, &configs) ? 1 : 0;
 }
 
 int storage_home_vacate(storage_actor_t *self, const config_t *callers) {
@@ -316,7 +285,7 @@ int storage_format(storage_actor_t *self, const message_t *message) {
     if (rc == 0)
         rc = home_current_save(fs, self->home, &self->current);
     if (rc == 0)
-        note_open(self);
+        storage_commit_open(self);
     uint64_t drawn_on = self->identity.node == format->node ? self->identity.machine : 0;
     self->identity = (home_identity_t){.cluster = format->cluster,
                                        .node = format->node,
@@ -388,11 +357,6 @@ static size_t configs_gather(storage_actor_t *self, config_t **out) {
     return self->phase == STORAGE_STATE_LOST && alone ? 0 : count;
 }
 
-static uint64_t known_committed(const storage_actor_t *self) {
-    uint64_t last = journal_last_index(self->journal);
-    return self->commit < last ? self->commit : last;
-}
-
 /* What cannot be told whole is not told: raft takes it for all there is. */
 void storage_opened_send(storage_actor_t *self) {
     message_t out = {.kind = MESSAGE_OPENED};
@@ -409,10 +373,8 @@ void storage_opened_send(storage_actor_t *self) {
         opened->vote = journal_vote(self->journal);
         opened->first_index = journal_first_index(self->journal);
         opened->last_index = journal_last_index(self->journal);
-        opened->commit = known_committed(self);
-        opened->lost_index = self->mark.lost_index;
-        opened->lost_term = self->mark.lost_term;
-        opened->doubt = self->doubt;
+        opened->commit = storage_committed(self);
+        storage_loss_report(self, opened);
         opened->time_ms = journal_time_ms(self->journal);
         if (storage_has_state(self) && state_time_ms(self->state) > opened->time_ms)
             opened->time_ms = state_time_ms(self->state);
@@ -440,11 +402,10 @@ void storage_opened_send(storage_actor_t *self) {
  * back. */
 void storage_open_receive(storage_actor_t *self) {
     storage_writes_clear(self);
-    self->seq_received = self->seq_durable = 0;
     self->leader = false;
     self->opened = storage_has_log(self);
     self->opened_ms = self->now_ms;
-    self->damage.reported = DAMAGE_NONE;
+    storage_damage_report_again(self);
     if (storage_has_log(self)) {
         int rc = journal_sync(self->journal);
         if (rc) {

@@ -20,19 +20,20 @@ void storage_batch_stamp(const storage_actor_t *self, message_t *message) {
 }
 
 static void query_drop(storage_actor_t *self, query_item_t *item) {
-    TAILQ_REMOVE(&self->queries, item, link);
+    TAILQ_REMOVE(&self->queries.items, item, link);
     message_clear(&item->message);
     free(item);
 }
 
+void storage_queries_init(storage_actor_t *self) {
+    TAILQ_INIT(&self->queries.items);
+}
+
 void storage_queries_clear(storage_actor_t *self) {
-    while (!TAILQ_EMPTY(&self->queries))
-        query_drop(self, TAILQ_FIRST(&self->queries));
-    scan_queue_clear(&self->scans.waiting);
-    scan_queue_clear(&self->scans.long_scans);
-    reader_reset(&self->scans.reader);
-    self->ready_id = 0;
-    self->ready_index = 0;
+    while (!TAILQ_EMPTY(&self->queries.items))
+        query_drop(self, TAILQ_FIRST(&self->queries.items));
+    self->queries.ready_id = 0;
+    self->queries.ready_index = 0;
 }
 
 void storage_query_receive(storage_actor_t *self, message_t *message, uint64_t now_ms) {
@@ -42,7 +43,7 @@ void storage_query_receive(storage_actor_t *self, message_t *message, uint64_t n
     item->message = *message;
     item->received_ms = now_ms;
     memset(message, 0, sizeof *message);
-    TAILQ_INSERT_TAIL(&self->queries, item, link);
+    TAILQ_INSERT_TAIL(&self->queries.items, item, link);
 }
 
 void storage_read_ready(storage_actor_t *self, const message_t *message) {
@@ -50,15 +51,15 @@ void storage_read_ready(storage_actor_t *self, const message_t *message) {
         return;
     /* An index that is safe for a later read is safe for the earlier ones too, also if it is lower:
      * a raft that died may have named one of writes that never came to the journal. */
-    if (message->read.read_id < self->ready_id)
+    if (message->read.read_id < self->queries.ready_id)
         return;
     /* A read keeps the index that it has. On a node that lags, it would never reach the newest. */
     query_item_t *item;
-    TAILQ_FOREACH(item, &self->queries, link)
-        if (!item->index && item->message.batch.read_id <= self->ready_id)
-            item->index = self->ready_index;
-    self->ready_id = message->read.read_id;
-    self->ready_index = message->read.index;
+    TAILQ_FOREACH(item, &self->queries.items, link)
+        if (!item->index && item->message.batch.read_id <= self->queries.ready_id)
+            item->index = self->queries.ready_index;
+    self->queries.ready_id = message->read.read_id;
+    self->queries.ready_index = message->read.index;
 }
 
 static bool query_safe(const storage_actor_t *self, const query_item_t *item) {
@@ -66,10 +67,11 @@ static bool query_safe(const storage_actor_t *self, const query_item_t *item) {
     if (item->message.batch.applied)
         return state_applied(self->state) >= item->message.batch.applied;
     if (read_id == 0)
-        return item->message.batch.seq || storage_settled(self);
+        return item->message.batch.seq || apply_settled(&self->apply);
     if (item->index && state_applied(self->state) >= item->index)
         return true;
-    return read_id <= self->ready_id && state_applied(self->state) >= self->ready_index;
+    return read_id <= self->queries.ready_id &&
+           state_applied(self->state) >= self->queries.ready_index;
 }
 
 int storage_answer_send(storage_actor_t *self, uint64_t seq, size_t count) {
@@ -214,9 +216,7 @@ static int query_answer(storage_actor_t *self, const query_item_t *item, uint64_
     if (!decoded || !request_scans(&request))
         return decoded_answer(self, &query, decoded ? &request : NULL, UINT64_MAX);
     query.user = state_sender_id(self->state, &request.sender);
-    scan_t *scan = scan_new(&query);
-    if (scan) /* else the gateway's deadline answers it */
-        scan_queue_add(&self->scans.waiting, &scan);
+    scans_add(&self->scans, &query);
     return ANSWER_DEFERRED;
 }
 
@@ -263,7 +263,7 @@ static int small_hand_back(storage_actor_t *self) {
     size_t count = 0;
     batch_count_begin(&self->scratch);
     query_item_t *item;
-    TAILQ_FOREACH(item, &self->queries, link) {
+    TAILQ_FOREACH(item, &self->queries.items, link) {
         uint64_t token;
         slice_t bytes;
         if (!item->message.batch.small || !item_open(item))
@@ -278,15 +278,15 @@ int storage_query_turn(storage_actor_t *self) {
     size_t budget = STORAGE_ANSWER_BYTES;
     uint64_t until_effort = state_effort(self->state) + STORAGE_QUERY_EFFORT_BYTES;
     query_item_t *item, *next;
-    TAILQ_FOREACH_SAFE(item, &self->queries, link, next) {
+    TAILQ_FOREACH_SAFE(item, &self->queries.items, link, next) {
         if (!query_safe(self, item))
             continue;
         int more = item_answer(self, item, &budget, &until_effort);
         if (more < 0)
             return more;
         if (more) { /* those that came later are not to wait for all that it asks for */
-            TAILQ_REMOVE(&self->queries, item, link);
-            TAILQ_INSERT_TAIL(&self->queries, item, link);
+            TAILQ_REMOVE(&self->queries.items, item, link);
+            TAILQ_INSERT_TAIL(&self->queries.items, item, link);
         } else {
             query_drop(self, item);
         }
@@ -300,7 +300,7 @@ int storage_query_turn(storage_actor_t *self) {
 
 void storage_queries_expire(storage_actor_t *self, uint64_t now_ms) {
     query_item_t *item, *next;
-    TAILQ_FOREACH_SAFE(item, &self->queries, link, next) {
+    TAILQ_FOREACH_SAFE(item, &self->queries.items, link, next) {
         bool answerable = storage_has_state(self) && query_safe(self, item);
         if (!answerable && now_ms >= item->received_ms + STORAGE_QUERY_MS)
             query_drop(self, item);

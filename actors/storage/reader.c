@@ -44,8 +44,8 @@ static void reader_release(void *reader) {
     assert(self->phase == READER_FINISHED);
 }
 
-int reader_start(reader_t *self, long_reads_t *reads, state_t *state, scan_t **scan,
-                 uint64_t time_ms) {
+int reader_start(reader_t *self, worker_t *worker, long_reads_t *reads, state_t *state,
+                 scan_t **scan, uint64_t time_ms) {
     assert(self->phase == READER_IDLE && !self->scan);
     int rc = state_pin(state, &self->pinned);
     if (rc)
@@ -54,6 +54,7 @@ int reader_start(reader_t *self, long_reads_t *reads, state_t *state, scan_t **s
     self->phase = READER_RUNNING;
     self->scan = *scan;
     *scan = NULL;
+    self->worker = worker;
     self->time_ms = time_ms;
     atomic_store(&self->stop, false);
     self->job = (worker_job_t){.run = job_run, .done = job_done};

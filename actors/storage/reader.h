@@ -32,8 +32,8 @@ typedef struct reader {
 
 /* Starts `*scan` on the flushed part of `state`, and takes ownership of the scan. `time_ms` is the
  * cluster time. After DRAX_ENOMEM the caller still owns the scan. */
-int reader_start(reader_t *self, long_reads_t *reads, state_t *state, scan_t **scan,
-                 uint64_t time_ms);
+int reader_start(reader_t *self, worker_t *worker, long_reads_t *reads, state_t *state,
+                 scan_t **scan, uint64_t time_ms);
 /* Asks a running read to end soon. */
 void reader_stop(reader_t *self);
 /* Stops a running read, waits for it, and discards the read and its result. */

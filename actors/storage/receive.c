@@ -24,13 +24,13 @@ static bool staging_busy(const staging_t *self) {
 
 void storage_staging_drop(storage_actor_t *self) {
     staging_t *staging = &self->staging;
-    if (!staging->active || staging_busy(staging))
+    if (!staging_active(staging) || staging_busy(staging))
         return;
     if (staging->state)
         state_staging_abort(&staging->state, &staging->kv);
     kv_close(&staging->kv);
     storage_state_remove(&self->options, staging->number);
-    memset(staging, 0, sizeof *staging);
+    *staging = (staging_t){.asked_ms = staging->asked_ms};
 }
 
 static int staging_begin(storage_actor_t *self, uint64_t session) {
@@ -49,7 +49,7 @@ static int staging_begin(storage_actor_t *self, uint64_t session) {
         kv_close(&kv);
         return rc;
     }
-    staging->active = true;
+    staging->phase = STAGING_RECEIVING;
     staging->session = session;
     staging->number = number;
     return 0;
@@ -73,16 +73,16 @@ static void stage_done(worker_job_t *job) {
         (storage_actor_t *) (void *) ((char *) staging - offsetof(storage_actor_t, staging));
     uint64_t chunk = staging->stored++;
     message_clear(&staged->message);
-    if (staged->code && !staging->failed) {
+    if (staged->code && staging->phase != STAGING_FAILED) {
         log_error(self->log, "cannot accept a received snapshot chunk=%llu: %s",
                   (unsigned long long) chunk, error_text(staged->code));
         staged_send(self, staging->session, chunk, false, staged->code);
-        staging->failed = true;
+        staging->phase = STAGING_FAILED;
     }
-    if (staging->failed)
+    if (staging->phase == STAGING_FAILED)
         storage_staging_drop(self);
-    else if (staging->ended && !staging_busy(staging))
-        self->install_due = true; /* done in the turn, when no flush is under way */
+    else if (staging->phase == STAGING_ENDED && !staging_busy(staging))
+        staging->phase = STAGING_COMPLETE;
     else
         staged_send(self, staging->session, chunk, false, 0);
 }
@@ -91,7 +91,7 @@ static void stage_submit(storage_actor_t *self, message_t *message) {
     staging_t *staging = &self->staging;
     staged_chunk_t *staged = &staging->chunks[staging->received++ % SNAPSHOT_WINDOW];
     if (message->snapshot.last) {
-        staging->ended = true;
+        staging->phase = STAGING_ENDED;
         staging->last = message->snapshot;
         staging->last.payload = NULL;
     }
@@ -105,8 +105,8 @@ static void stage_submit(storage_actor_t *self, message_t *message) {
 static bool staging_takes(const staging_t *self, const message_snapshot_t *chunk) {
     if (!staging_busy(self))
         return true;
-    return chunk->session == self->session && chunk->chunk == self->received && !self->ended &&
-           !self->failed && self->received - self->stored < SNAPSHOT_WINDOW;
+    return chunk->session == self->session && chunk->chunk == self->received &&
+           self->phase == STAGING_RECEIVING && self->received - self->stored < SNAPSHOT_WINDOW;
 }
 
 static bool in_journal(const storage_actor_t *self, const message_snapshot_t *snapshot) {
@@ -119,28 +119,28 @@ static bool in_journal(const storage_actor_t *self, const message_snapshot_t *sn
 static bool superseded(const storage_actor_t *self, const message_snapshot_t *snapshot) {
     if (storage_state_wanted(self)) /* then it must only reach to where the log begins */
         return snapshot->index + 1 < journal_first_index(self->journal) ||
-               snapshot->index < self->damage.snapshot_least;
+               snapshot->index < storage_snapshot_least(self);
     return snapshot->index <= state_applied(self->state) || in_journal(self, snapshot);
 }
 
 void storage_snapshot_chunk(storage_actor_t *self, message_t *message) {
     staging_t *staging = &self->staging;
     const message_snapshot_t *chunk = &message->snapshot;
-    if (!self->opened || !staging_takes(staging, chunk) || self->install_due)
+    if (!self->opened || !staging_takes(staging, chunk) || staging_complete(&self->staging))
         return; /* raft asks again */
     if (superseded(self, chunk)) {
         staged_send(self, chunk->session, chunk->chunk, false, DRAX_EEXIST);
         return;
     }
     int rc = 0;
-    if (chunk->chunk == 0 && (!staging->active || staging->session != chunk->session))
+    if (chunk->chunk == 0 && (!staging_active(staging) || staging->session != chunk->session))
         rc = staging_begin(self, chunk->session);
     if (rc) {
         log_error(self->log, "cannot prepare to receive a snapshot: %s", error_text(rc));
         staged_send(self, chunk->session, chunk->chunk, false, rc);
         return;
     }
-    if (!staging->active || staging->session != chunk->session ||
+    if (!staging_active(staging) || staging->session != chunk->session ||
         chunk->chunk > staging->received) {
         staged_send(self, chunk->session, chunk->chunk, false, DRAX_EINVAL);
         return;
@@ -188,24 +188,24 @@ static int install(storage_actor_t *self) {
 uint64_t storage_ask_ms(const storage_actor_t *self) {
     if (!storage_state_wanted(self) || !self->opened)
         return UINT64_MAX;
-    return self->state_asked_ms + STORAGE_ASK_MS;
+    return self->staging.asked_ms + STORAGE_ASK_MS;
 }
 
 /* Raft knows who leads; a pull that is under way goes on. */
 static void state_ask(storage_actor_t *self, uint64_t now_ms) {
     if (now_ms < storage_ask_ms(self))
         return;
-    self->state_asked_ms = now_ms;
+    self->staging.asked_ms = now_ms;
     message_t message = {.kind = MESSAGE_SNAPSHOT_FETCH};
     self->post->local(self->post->self, ACTOR_RAFT, &message);
 }
 
 int storage_receive_turn(storage_actor_t *self, uint64_t now_ms) {
     state_ask(self, now_ms);
-    if (!self->install_due || self->flushing || self->scrub.phase == SCRUB_FILES)
+    if (!staging_complete(&self->staging) || flush_running(&self->flush) ||
+        scrub_checks_files(&self->scrub))
         return 0;
     if (superseded(self, &self->staging.last)) { /* entries came first, of a new leader */
-        self->install_due = false;
         staged_send(self, self->staging.session, self->staging.last.chunk, false, DRAX_EEXIST);
         storage_staging_drop(self);
         return 0;
@@ -220,18 +220,14 @@ int storage_receive_turn(storage_actor_t *self, uint64_t now_ms) {
     }
     uint64_t session = self->staging.session, chunk = self->staging.last.chunk;
     memset(&self->staging, 0, sizeof self->staging);
-    self->install_due = false;
     if (restart)
         return STORAGE_RESTART;
     /* The log begins anew: what raft wrote before this does not fit it any more. */
     self->opened = false;
     storage_writes_clear(self);
-    tail_clear(&self->tail);
-    self->commit = state_applied(self->state);
-    self->dirty_ms = self->flush_retry_ms = 0;
-    self->flush_no_space = false; /* what found no room is replaced by what has found it */
+    storage_apply_reset(self);
+    storage_flush_reset(self);
     staged_send(self, session, chunk, true, 0);
-    if (self->watch.subscribed)
-        storage_subscribe(self, true); /* a gap in what it hears: it asks for what is in between */
+    storage_changes_gap(self);
     return 0;
 }

@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "actors/storage/internal.h"
+#include "broker/base/minmax.h"
 
 /* ---- disk space ---- */
 
@@ -37,7 +38,8 @@ static void space_turn(storage_actor_t *self, uint64_t now_ms) {
         return;
     space->check_ms = now_ms + SPACE_CHECK_MS;
     space->check_synced = journal_synced(self->journal);
-    if (!self->flushing && !self->flush_no_space) /* a snapshot may have replaced a failed flush */
+    if (!flush_running(&self->flush) &&
+        !flush_no_space(&self->flush)) /* a snapshot may have replaced a failed flush */
         space_flushed(space);
     bool was_low = space_low(space);
     bool has_state = storage_has_state(self);
@@ -52,11 +54,12 @@ static void space_turn(storage_actor_t *self, uint64_t now_ms) {
     }
     if (history_bytes < self->options.keep_bytes && journal_rest(self->journal) != 0)
         self->fatal = DRAX_EIO;
-    if (!self->flushing && !self->reserve) /* these jobs may be using the released space */
+    if (!flush_running(&self->flush) &&
+        !self->reserve.segment) /* these jobs may be using the released space */
         space_replenish(space);
     space_metrics_set(self, unflushed_bytes);
     if (space_low(space) != was_low)
-        self->status_applied = UINT64_MAX; /* forces a new status message to the gateway */
+        self->status_changed = true;
     /* A restarted raft actor knows nothing about the reserve, so the message is repeated for as
      * long as the node is low on space. */
     self->written_changed |= was_low || storage_no_space(self);
@@ -65,24 +68,24 @@ static void space_turn(storage_actor_t *self, uint64_t now_ms) {
 /* ---- creating the next segment in advance ---- */
 
 static storage_actor_t *reserve_job_owner(worker_job_t *job) {
-    return (storage_actor_t *) (void *) ((char *) job - offsetof(storage_actor_t, reserve_job));
+    return WORKER_JOB_OWNER(job, storage_actor_t, reserve.job);
 }
 
 static void reserve_run(worker_job_t *job) {
     storage_actor_t *self = reserve_job_owner(job);
-    assert(self->reserve);
-    journal_reserve_run(self->reserve);
+    assert(self->reserve.segment);
+    journal_reserve_run(self->reserve.segment);
 }
 
 static void reserve_done(worker_job_t *job) {
     storage_actor_t *self = reserve_job_owner(job);
     bool before = storage_no_space(self);
-    int rc = journal_reserve_end(self->journal, &self->reserve);
+    int rc = journal_reserve_end(self->journal, &self->reserve.segment);
     if (rc == DRAX_ENOSPC) {
         if (!before)
             log_error(self->log, "no space left for the next segment of the write-ahead log: "
                                  "new writes are refused");
-        self->reserve_retry_ms = self->now_ms + STORAGE_RETRY_MS;
+        self->reserve.retry_ms = self->now_ms + STORAGE_RETRY_MS;
     } else if (rc) {
         log_error(self->log, "cannot create the next segment of the write-ahead log: %s",
                   error_text(rc));
@@ -94,12 +97,17 @@ static void reserve_done(worker_job_t *job) {
 
 void storage_reserve_turn(storage_actor_t *self, uint64_t now_ms) {
     space_turn(self, now_ms);
-    if (self->reserve || now_ms < self->reserve_retry_ms)
+    if (self->reserve.segment || now_ms < self->reserve.retry_ms)
         return;
-    self->reserve = journal_reserve_begin(self->journal);
-    if (!self->reserve)
+    self->reserve.segment = journal_reserve_begin(self->journal);
+    if (!self->reserve.segment)
         return;
     space_release(&self->space);
-    self->reserve_job = (worker_job_t){.run = reserve_run, .done = reserve_done};
-    worker_submit(self->reserver, &self->reserve_job);
+    self->reserve.job = (worker_job_t){.run = reserve_run, .done = reserve_done};
+    worker_submit(self->reserver, &self->reserve.job);
+}
+
+uint64_t storage_reserve_deadline(const storage_actor_t *self, uint64_t now_ms) {
+    return MIN_OF(deadline_ahead(self->reserve.retry_ms, now_ms),
+                  deadline_ahead(self->space.check_ms, now_ms));
 }

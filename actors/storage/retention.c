@@ -68,12 +68,33 @@ uint64_t storage_snapshot_history_bytes(const storage_actor_t *self, bool for_pe
     return trims_by_age ? MAX_OF(room, usual) : usual;
 }
 
+/* ---- entries for the history ---- */
+
+int storage_entry_find(void *hint, uint64_t index, slice_t *payload) {
+    storage_actor_t *self = hint;
+    entries_t *run = &self->retention.run;
+    bool here =
+        run->count && index >= run->items[0].index && index - run->items[0].index < run->count;
+    if (!here) {
+        entries_clear(run);
+        int rc = journal_read(self->journal, index, STORAGE_READ_AHEAD_BYTES, run);
+        if (rc)
+            return rc;
+    }
+    *payload = payload_slice(run->items[index - run->items[0].index].payload);
+    return 0;
+}
+
+void storage_entries_release(storage_actor_t *self) {
+    entries_clear(&self->retention.run);
+}
+
 /* ---- entries for a peer that is behind ---- */
 
 /* Keeps the lowest index that was fetched in this period, and in the one before it. */
 static void fetched_note(storage_actor_t *self, uint64_t index) {
     uint64_t period = self->now_ms / STORAGE_FETCHED_MS;
-    storage_fetched_t *fetched = &self->fetched[period % 2];
+    storage_fetched_t *fetched = &self->retention.fetched[period % 2];
     if (!fetched->index || fetched->period != period || index < fetched->index)
         *fetched = (storage_fetched_t){period, index};
 }
@@ -145,7 +166,7 @@ int storage_history_settle(storage_actor_t *self, const history_source_t *source
 static uint64_t follower_pin(const storage_actor_t *self, uint64_t first, uint64_t flushed) {
     uint64_t pin = UINT64_MAX, period = self->now_ms / STORAGE_FETCHED_MS;
     for (size_t i = 0; i < 2; i++) {
-        const storage_fetched_t *fetched = &self->fetched[i];
+        const storage_fetched_t *fetched = &self->retention.fetched[i];
         if (fetched->index && fetched->period + 1 >= period)
             pin = MIN_OF(pin, fetched->index - 1);
     }
@@ -155,11 +176,11 @@ static uint64_t follower_pin(const storage_actor_t *self, uint64_t first, uint64
 }
 
 void storage_members_keep(storage_actor_t *self, uint64_t dropped) {
-    if (self->members_index >= dropped)
+    if (self->retention.members_index >= dropped)
         return;
-    self->members_index = state_applied(self->state);
+    self->retention.members_index = state_applied(self->state);
     int rc = home_members_save(self->options.fs, self->home, journal_salt(self->journal),
-                               self->members_index, state_config(self->state));
+                               self->retention.members_index, state_config(self->state));
     if (rc) /* it is needed only if the state is lost */
         log_warning(self->log, "cannot write the file members: %s", error_text(rc));
 }
@@ -167,7 +188,7 @@ void storage_members_keep(storage_actor_t *self, uint64_t dropped) {
 /* Keeps a number of revisions or of bytes of the log, whichever is less, and all entries that the
  * history needs. Never drops an entry that is not flushed yet or that a long read needs. */
 int storage_compact(storage_actor_t *self) {
-    if (self->staging.active && storage_state_wanted(self))
+    if (staging_active(&self->staging) && storage_state_wanted(self))
         return 0; /* the journal must continue from the snapshot that replaces a damaged state */
     uint64_t pin = long_reads_log_pin(&self->long_reads);
     uint64_t first = journal_first_index(self->journal);

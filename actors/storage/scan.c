@@ -35,7 +35,7 @@ static int answers_send(storage_actor_t *self, answers_t *answers) {
 
 /* A node that cannot flush has to answer long scans here, whatever they cost. */
 static bool can_flush(const storage_actor_t *self) {
-    return !self->flush_no_space && self->phase == STORAGE_SERVING;
+    return !flush_no_space(&self->flush) && self->phase == STORAGE_SERVING;
 }
 
 static int scan_run(storage_actor_t *self, scan_t **scan, answers_t *answers, uint64_t effort) {
@@ -124,7 +124,7 @@ static int long_start(storage_actor_t *self, answers_t *answers, uint64_t now_ms
         if (action == LONG_HAND_BACK)
             rc = scan_hand_back(self, scan, answers);
         else if (action == LONG_ON_READER)
-            rc = reader_start(&scans->reader, &self->long_reads, self->state, &scan,
+            rc = reader_start(&scans->reader, self->scanner, &self->long_reads, self->state, &scan,
                               storage_time_ms(self, now_ms));
         else if (action == LONG_ON_ACTOR)
             rc = scan_run(self, &scan, answers, UINT64_MAX);
@@ -202,4 +202,10 @@ int storage_scan_turn(storage_actor_t *self, uint64_t now_ms) {
 uint64_t storage_scan_deadline(const storage_actor_t *self, uint64_t now_ms) {
     const scan_t *running = self->scans.reader.scan;
     return running && running->deadline_ms > now_ms ? running->deadline_ms : UINT64_MAX;
+}
+
+void storage_scans_clear(storage_actor_t *self) {
+    scan_queue_clear(&self->scans.waiting);
+    scan_queue_clear(&self->scans.long_scans);
+    reader_reset(&self->scans.reader);
 }

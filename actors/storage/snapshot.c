@@ -18,17 +18,17 @@ static void session_close(void *reader) {
 
 static snapshot_session_t *session_find(storage_actor_t *self, uint64_t id, uint64_t peer) {
     for (size_t i = 0; i < ALL_SESSIONS; i++)
-        if (self->sessions[i].id == id && self->sessions[i].peer == peer)
-            return &self->sessions[i];
+        if (self->sessions.slots[i].id == id && self->sessions.slots[i].peer == peer)
+            return &self->sessions.slots[i];
     return NULL;
 }
 
 /* Where a new session for `peer` goes: the place of its earlier one, a free one (never used, so
  * idle longest), or that of the one idle longest. */
 static snapshot_session_t *session_place(storage_actor_t *self, uint64_t peer) {
-    snapshot_session_t *place = &self->sessions[0];
+    snapshot_session_t *place = &self->sessions.slots[0];
     for (size_t i = 0; i < SNAPSHOT_SESSIONS; i++) {
-        snapshot_session_t *session = &self->sessions[i];
+        snapshot_session_t *session = &self->sessions.slots[i];
         if (session->id && session->peer == peer)
             return session;
         if (session->used_ms < place->used_ms)
@@ -40,9 +40,9 @@ static snapshot_session_t *session_place(storage_actor_t *self, uint64_t peer) {
 /* Likewise for a client. Clients have places of their own, so that they end no session of a peer.
  * A complete session is given up before one that is still being read. */
 static snapshot_session_t *backup_place(storage_actor_t *self) {
-    snapshot_session_t *place = &self->sessions[SNAPSHOT_SESSIONS];
+    snapshot_session_t *place = &self->sessions.slots[SNAPSHOT_SESSIONS];
     for (size_t i = SNAPSHOT_SESSIONS; i < ALL_SESSIONS; i++) {
-        snapshot_session_t *session = &self->sessions[i];
+        snapshot_session_t *session = &self->sessions.slots[i];
         if (!session->id)
             return session;
         if (session->complete != place->complete ? session->complete
@@ -65,7 +65,7 @@ static int session_open(storage_actor_t *self, uint64_t peer, snapshot_session_t
     state_snapshot_history(session->snapshot, &source);
     state_snapshot_history_limit(session->snapshot,
                                  storage_snapshot_history_bytes(self, peer != BACKUP_PEER));
-    session->id = (self->options.seed + ++self->session_count) & LIMIT_INTEGER;
+    session->id = (self->options.seed + ++self->sessions.opened_count) & LIMIT_INTEGER;
     session->id += !session->id;
     session->peer = peer;
     long_read_begin(&self->long_reads, &session->read, session_close, session);
@@ -110,8 +110,8 @@ int storage_snapshot_read(storage_actor_t *self, message_snapshot_t *out,
 
 uint64_t storage_snapshot_revision(const storage_actor_t *self, uint64_t session) {
     for (size_t i = 0; i < ALL_SESSIONS; i++)
-        if (session && self->sessions[i].id == session)
-            return state_snapshot_revision(self->sessions[i].snapshot);
+        if (session && self->sessions.slots[i].id == session)
+            return state_snapshot_revision(self->sessions.slots[i].snapshot);
     return 0;
 }
 
@@ -151,7 +151,9 @@ void storage_snapshot_fetch(storage_actor_t *self, const message_t *message, uin
 void storage_snapshot_turn(storage_actor_t *self, uint64_t now_ms) {
     if (!space_low(&self->space))
         return;
-    for (size_t i = 0; i < ALL_SESSIONS; i++)
-        if (self->sessions[i].complete && now_ms > self->sessions[i].used_ms + COMPLETE_IDLE_MS)
-            long_read_end(&self->sessions[i].read);
+    for (size_t i = 0; i < ALL_SESSIONS; i++) {
+        snapshot_session_t *session = &self->sessions.slots[i];
+        if (session->complete && now_ms > session->used_ms + COMPLETE_IDLE_MS)
+            long_read_end(&session->read);
+    }
 }

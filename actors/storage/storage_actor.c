@@ -60,8 +60,7 @@ static void storage_receive(void *hint, message_t *message, uint64_t now_ms) {
             storage_state_differs(self, &message->digest);
         break;
     case MESSAGE_CLOCK:
-        self->clock_ms = message->clock.time_ms;
-        self->clock_at_ms = now_ms;
+        storage_clock_set(self, message->clock.time_ms);
         self->leader = message->clock.leader;
         storage_doubt_set(self, message->clock.doubt);
         break;
@@ -95,43 +94,30 @@ static void storage_neighbour(void *hint, actor_t neighbour, uint64_t now_ms) {
         storage_writes_clear(self);
     } else if (neighbour == ACTOR_GATEWAY) {
         storage_queries_clear(self);
+        storage_scans_clear(self);
         storage_watch_clear(self);
-        self->status_ms = now_ms;
-        self->status_applied = UINT64_MAX; /* tell it at once */
+        self->status.due_ms = now_ms;
+        self->status_changed = true;
     }
-}
-
-static void settle_turn(storage_actor_t *self, uint64_t now_ms) {
-    if (!self->settle_ms)
-        return;
-    if (self->settle_ms == UINT64_MAX)
-        self->settle_ms = now_ms + STORAGE_SETTLE_MS;
-    uint64_t last =
-        journal_last_index(self->journal); /* a new leader may have cut the journal's end */
-    uint64_t wanted = self->settle_index < last ? self->settle_index : last;
-    uint64_t applied = state_applied(self->state);
-    if (self->phase == STORAGE_STALLED && wanted > self->damage.stall_index)
-        wanted = self->damage.stall_index;
-    if (applied >= wanted || (applied >= self->settle_floor && now_ms >= self->settle_ms))
-        self->settle_ms = 0;
 }
 
 static bool status_news(const storage_actor_t *self) {
     uint64_t applied = storage_applied(self);
     uint64_t first = storage_has_state(self) ? state_history_first(self->state) : 1;
-    return self->status_applied != applied || self->status_first != first;
+    return self->status_changed || self->status.applied != applied || self->status.first != first;
 }
 
 static void status_turn(storage_actor_t *self, uint64_t now_ms) {
-    bool known = storage_settled(self) || storage_state_overdue(self, now_ms);
-    if (now_ms < self->status_ms || !known || !status_news(self))
+    bool known = apply_settled(&self->apply) || storage_state_overdue(self, now_ms);
+    if (now_ms < self->status.due_ms || !known || !status_news(self))
         return;
-    self->status_ms = now_ms + STORAGE_STATUS_MS;
-    self->status_applied = storage_applied(self);
-    self->status_first = storage_has_state(self) ? state_history_first(self->state) : 1;
+    self->status.due_ms = now_ms + STORAGE_STATUS_MS;
+    self->status_changed = false;
+    self->status.applied = storage_applied(self);
+    self->status.first = storage_has_state(self) ? state_history_first(self->state) : 1;
     message_t message = {.kind = MESSAGE_STORE_STATUS};
     storage_batch_stamp(self, &message);
-    message.batch.seq = self->status_first;
+    message.batch.seq = self->status.first;
     self->post->local(self->post->self, ACTOR_GATEWAY, &message);
 }
 
@@ -150,7 +136,8 @@ static void upkeep_turn(storage_actor_t *self, uint64_t now_ms) {
 /* What can be answered does not wait for the disk; others work on it meanwhile. */
 static int answers_turn(storage_actor_t *self, uint64_t now_ms) {
     storage_commit_synced(self);
-    int rc = self->behind ? 0 : storage_apply_turn(self, now_ms); /* a backlog: once a turn */
+    bool backlog = apply_turns_behind(&self->apply) > 0; /* it is worked on once a turn */
+    int rc = backlog ? 0 : storage_apply_turn(self, now_ms);
     if (rc == 0)
         rc = storage_changes_turn(self);
     return rc ? rc : storage_query_turn(self);
@@ -167,15 +154,15 @@ static int state_turn(storage_actor_t *self, uint64_t now_ms) {
     int rc = storage_apply_turn(self, now_ms);
     if (rc == 0)
         rc = storage_changes_turn(self);
-    settle_turn(self, now_ms);
+    storage_settle_turn(self, now_ms);
     if (rc == 0)
         rc = storage_query_turn(self);
     /* The leader does not wait for this node, so its reads must not make it fall behind. */
-    bool long_reads = self->behind % STORAGE_BEHIND_TURNS == 0;
+    bool long_reads = apply_turns_behind(&self->apply) % STORAGE_BEHIND_TURNS == 0;
     if (rc == 0 && long_reads)
         rc = storage_scan_turn(self, now_ms);
     /* Until the log is applied again, the state may lack the user of a watch, or its grants. */
-    if (rc == 0 && long_reads && storage_settled(self))
+    if (rc == 0 && long_reads && apply_settled(&self->apply))
         rc = storage_history_turn(self, now_ms);
     return rc ? rc : storage_view_turn(self, now_ms);
 }
@@ -186,7 +173,9 @@ static int turn(storage_actor_t *self, uint64_t now_ms) {
     if (self->fatal)
         return self->fatal;
     storage_audit_turn(self);
-    int rc = storage_has_state(self) && self->writes ? answers_turn(self, now_ms) : 0;
+    int rc = 0;
+    if (storage_has_state(self) && writes_waiting(&self->writes))
+        rc = answers_turn(self, now_ms);
     if (rc == 0 && storage_has_log(self))
         rc = log_turn(self, now_ms);
     if (rc == 0 && storage_has_state(self))
@@ -199,8 +188,7 @@ static int turn(storage_actor_t *self, uint64_t now_ms) {
         storage_reserve_turn(self, now_ms);
     storage_queries_expire(self, now_ms);
     storage_damage_report(self);
-    if (self->written_changed || (self->written_ms && now_ms >= self->written_ms))
-        storage_written_send(self);
+    storage_written_turn(self, now_ms);
     status_turn(self, now_ms);
     return self->fatal;
 }
@@ -219,33 +207,19 @@ static uint64_t storage_deadline(const void *hint, uint64_t now_ms) {
     const storage_actor_t *self = hint;
     if (self->busy)
         return now_ms;
-    uint64_t at = earlier(storage_ask_ms(self), storage_scan_deadline(self, now_ms));
-    if (self->dirty_ms && !self->flushing && self->phase == STORAGE_SERVING)
-        at = earlier(at, storage_flush_ms(self));
-    if (self->release_ms && !self->flushing)
-        at = earlier(at, self->release_ms);
-    if (self->clear_ms)
-        at = earlier(at, self->clear_ms);
-    if (self->write_blocked)
-        at = earlier(at, self->retry_ms);
-    if (self->written_ms)
-        at = earlier(at, self->written_ms);
-    if (storage_gateway_awaited_ms(self, now_ms))
-        at = earlier(at, storage_gateway_awaited_ms(self, now_ms));
-    if (self->settle_ms && storage_has_state(self))
-        at = earlier(at, self->settle_ms);
-    else if (storage_has_state(self) && status_news(self))
-        at = earlier(at, self->status_ms);
-    if (self->opened && self->leader && self->state && state_has_expiries(self->state))
-        at = earlier(at, now_ms + 50);
-    if (self->expire_ms > now_ms)
-        at = earlier(at, self->expire_ms);
-    if (self->scrub.at_ms > now_ms && storage_has_state(self))
-        at = earlier(at, self->scrub.at_ms);
-    if (self->reserve_retry_ms > now_ms)
-        at = earlier(at, self->reserve_retry_ms);
-    if (self->space.check_ms > now_ms)
-        at = earlier(at, self->space.check_ms);
+    uint64_t at = earlier(storage_ask_ms(self), storage_write_deadline(self));
+    at = earlier(at, storage_reserve_deadline(self, now_ms));
+    if (storage_has_state(self)) {
+        at = earlier(at, storage_apply_deadline(self, now_ms));
+        at = earlier(at, storage_scan_deadline(self, now_ms));
+        if (apply_settled(&self->apply) && status_news(self))
+            at = earlier(at, self->status.due_ms);
+    }
+    if (self->phase == STORAGE_SERVING) {
+        at = earlier(at, storage_expire_deadline(self, now_ms));
+        at = earlier(at, storage_scrub_deadline(self, now_ms));
+        at = earlier(at, storage_flush_deadline(self));
+    }
     return at;
 }
 
@@ -259,9 +233,9 @@ static void storage_stop(void *hint, uint64_t now_ms) {
  * full disk does not hold it up, as the journal has everything. */
 static bool storage_stopped(const void *hint) {
     const storage_actor_t *self = hint;
-    bool clean = !self->dirty_ms && !self->flushing;
-    bool stuck = self->flush_no_space || self->phase == STORAGE_STALLED;
-    return self->stopping && (clean || stuck) && !self->reserve;
+    bool clean = !flush_pending(&self->flush);
+    bool stuck = flush_no_space(&self->flush) || self->phase == STORAGE_STALLED;
+    return self->stopping && (clean || stuck) && !reserve_running(&self->reserve);
 }
 
 static bool storage_ready(const void *hint) {
@@ -277,9 +251,7 @@ static void storage_figures(void *hint, uint64_t now_ms) {
     metric_set(&figures->applied, storage_applied(self));
     metric_set(&figures->revision, whole ? state_revision(self->state) : 0);
     metric_set(&figures->keys, whole ? state_keys(self->state) : 0);
-    metric_set(&figures->repaired_s, self->damage.note.repaired_s);
-    metric_set(&figures->verified_s, self->scrub.passed_s);
-    metric_set(&figures->witness_lag_ms, witness_lag_ms(self->witness));
+    storage_damage_figures(self, figures);
 }
 
 const actor_ops_t storage_actor_ops = {
@@ -354,16 +326,14 @@ int storage_actor_new(storage_actor_t **out, const storage_options_t *options, c
     self->post = options->post;
     self->log = options->log;
     snprintf(self->home, sizeof self->home, "%s", options->home);
-    TAILQ_INIT(&self->queries);
-    self->watch.questions_last = &self->watch.questions;
-    TAILQ_INIT(&self->watch.waits);
-    self->watch.view_count = options->seed & (LIMIT_INTEGER >> 1); /* not those of another life */
-    self->status_first = 1;
+    storage_queries_init(self);
+    storage_watch_init(self);
+    self->status.first = 1;
     rc = worker_new(&self->flusher, options->workers);
     if (rc == 0)
         rc = worker_new(&self->reserver, options->workers);
     if (rc == 0)
-        rc = worker_new(&self->scans.reader.worker, options->workers);
+        rc = worker_new(&self->scanner, options->workers);
     if (rc == 0)
         rc = storage_home_open(self, detail, detail_size);
     bool vacates = rc == 0 && options->join && storage_home_unused(self);
@@ -391,19 +361,19 @@ void storage_actor_destroy(storage_actor_t **self_p) {
     if (!self)
         return;
     long_reads_end_all(&self->long_reads);
-    worker_destroy(&self->scans.reader.worker);
+    worker_destroy(&self->scanner);
     worker_destroy(&self->flusher);
     worker_destroy(&self->reserver);
     storage_staging_drop(self);
     storage_writes_clear(self);
     storage_queries_clear(self);
+    storage_scans_clear(self);
     storage_watch_clear(self);
-    tail_clear(&self->tail);
     state_close(&self->state);
-    commit_note_close(&self->note);
+    storage_apply_close(self);
     storage_loss_close(self);
     journal_close(&self->journal);
-    buffer_free(&self->damage.lost_keys);
+    storage_damage_close(self);
     buffer_free(&self->scratch);
     buffer_free(&self->outcome);
     free(self);
@@ -411,7 +381,6 @@ void storage_actor_destroy(storage_actor_t **self_p) {
 }
 
 worker_t *storage_actor_worker(storage_actor_t *self, unsigned number) {
-    worker_t *const workers[STORAGE_WORKERS] = {self->flusher, self->reserver,
-                                                self->scans.reader.worker};
+    worker_t *const workers[STORAGE_WORKERS] = {self->flusher, self->reserver, self->scanner};
     return workers[number];
 }

@@ -26,6 +26,11 @@
 #define VIEW_STALLED_MS 3000u
 #define VIEW_GENERATIONS 4u
 
+void storage_views_init(storage_actor_t *self) {
+    TAILQ_INIT(&self->views.waits);
+    self->views.last_id = self->options.seed & (LIMIT_INTEGER >> 1); /* not those of another life */
+}
+
 /* ---- waiting for a flush ---- */
 
 int storage_view_wait(storage_actor_t *self, const scan_t *query) {
@@ -33,12 +38,12 @@ int storage_view_wait(storage_actor_t *self, const scan_t *query) {
     if (!wait)
         return DRAX_ENOMEM;
     wait->applied = state_applied(self->state);
-    TAILQ_INSERT_TAIL(&self->watch.waits, wait, link);
+    TAILQ_INSERT_TAIL(&self->views.waits, wait, link);
     return 0;
 }
 
 static void wait_drop(storage_actor_t *self, scan_t *wait) {
-    TAILQ_REMOVE(&self->watch.waits, wait, link);
+    TAILQ_REMOVE(&self->views.waits, wait, link);
     scan_destroy(&wait);
 }
 
@@ -47,7 +52,7 @@ static void wait_drop(storage_actor_t *self, scan_t *wait) {
 static pool_use_t views_use(const storage_actor_t *self, sender_kind_t kind, uint64_t user) {
     pool_use_t use = {.size = PAST_VIEWS};
     for (size_t i = 0; i < STORAGE_VIEWS; i++) {
-        const view_slot_t *slot = &self->watch.views[i];
+        const view_slot_t *slot = &self->views.slots[i];
         use.used += slot->id != 0;
         use.held += slot->id && slot->kind == kind && slot->user == user;
     }
@@ -55,7 +60,7 @@ static pool_use_t views_use(const storage_actor_t *self, sender_kind_t kind, uin
 }
 
 static uint64_t generation_now(const storage_actor_t *self) {
-    return self->watch.flushed_bytes / self->sizes.buffer;
+    return flush_total_bytes(&self->flush) / self->sizes.buffer;
 }
 
 /* Counts the earlier generations that have views: those of all users if `owner` is NULL. */
@@ -63,7 +68,7 @@ static size_t generations_count(const storage_actor_t *self, const view_slot_t *
     uint64_t seen[STORAGE_VIEWS];
     size_t count = 0;
     for (size_t i = 0; i < STORAGE_VIEWS; i++) {
-        const view_slot_t *slot = &self->watch.views[i];
+        const view_slot_t *slot = &self->views.slots[i];
         bool counts = slot->id && slot->generation != generation_now(self) &&
                       (!owner || (slot->kind == owner->kind && slot->user == owner->user));
         for (size_t j = 0; counts && j < count; j++)
@@ -86,7 +91,7 @@ static bool view_allowed(const storage_actor_t *self, const view_slot_t *owner) 
 static void stalled_close(storage_actor_t *self, size_t held, uint64_t now_ms) {
     const view_slot_t *oldest = NULL;
     for (size_t i = 0; i < STORAGE_VIEWS; i++) {
-        const view_slot_t *slot = &self->watch.views[i];
+        const view_slot_t *slot = &self->views.slots[i];
         if (slot->id && now_ms >= slot->used_ms + VIEW_STALLED_MS &&
             (!oldest || slot->used_ms < oldest->used_ms) &&
             views_use(self, slot->kind, slot->user).held >= held)
@@ -106,10 +111,10 @@ static view_slot_t *slot_free(storage_actor_t *self, const sender_t *sender, uin
         if (!view_allowed(self, &owner))
             return NULL;
     }
-    view_slot_t *slot = self->watch.views;
+    view_slot_t *slot = self->views.slots;
     while (slot->id)
         slot++;
-    assert(slot < self->watch.views + STORAGE_VIEWS);
+    assert(slot < self->views.slots + STORAGE_VIEWS);
     *slot = owner;
     return slot;
 }
@@ -148,7 +153,7 @@ static int first_answer(storage_actor_t *self, const request_t *request, view_sl
     buffer_t *pairs = &self->events;
     size_t count = 0;
     bool more = false;
-    slot->id = ++self->watch.view_count;
+    slot->id = ++self->views.last_id;
     long_read_begin(&self->long_reads, &slot->read, slot_close, slot);
     slot_use(slot, self->now_ms);
     buffer_reset(pairs);
@@ -189,7 +194,7 @@ int storage_view_turn(storage_actor_t *self, uint64_t now_ms) {
     size_t count = 0;
     batch_count_begin(&self->scratch);
     scan_t *wait, *next;
-    TAILQ_FOREACH_SAFE(wait, &self->watch.waits, link, next) {
+    TAILQ_FOREACH_SAFE(wait, &self->views.waits, link, next) {
         if (now_ms > wait->deadline_ms) {
             wait_drop(self, wait); /* the gateway has given up */
             continue;
@@ -214,8 +219,8 @@ int storage_view_turn(storage_actor_t *self, uint64_t now_ms) {
 
 static view_slot_t *slot_find(storage_actor_t *self, uint64_t id) {
     for (size_t i = 0; i < STORAGE_VIEWS; i++)
-        if (id && self->watch.views[i].id == id)
-            return &self->watch.views[i];
+        if (id && self->views.slots[i].id == id)
+            return &self->views.slots[i];
     return NULL;
 }
 
@@ -249,7 +254,7 @@ void storage_view_close(storage_actor_t *self, uint64_t id) {
 
 void storage_views_clear(storage_actor_t *self) {
     for (size_t i = 0; i < STORAGE_VIEWS; i++)
-        long_read_end(&self->watch.views[i].read);
-    while (!TAILQ_EMPTY(&self->watch.waits))
-        wait_drop(self, TAILQ_FIRST(&self->watch.waits));
+        long_read_end(&self->views.slots[i].read);
+    while (!TAILQ_EMPTY(&self->views.waits))
+        wait_drop(self, TAILQ_FIRST(&self->views.waits));
 }

@@ -57,6 +57,10 @@ void storage_subscribe(storage_actor_t *self, bool on) {
         self->fatal = DRAX_ENOMEM;
 }
 
+void storage_changes_gap(storage_actor_t *self) {
+    storage_subscribe(self, self->watch.subscribed);
+}
+
 #define CHANGES_SKIPPED 1
 
 /* Adds what is in self->outcome to the changes. */
@@ -105,7 +109,7 @@ int storage_changed(storage_actor_t *self, const entry_t *entry) {
 
 /* Not while the log is replayed after a start, because the gateway would be told of old users. */
 static int users_tell(storage_actor_t *self) {
-    if (!storage_settled(self) || state_users_digest(self->state) == self->watch.users_sent)
+    if (!apply_settled(&self->apply) || state_users_digest(self->state) == self->watch.users_sent)
         return 0;
     buffer_t roster = {0};
     state_users_pack(self->state, &roster);
@@ -141,21 +145,6 @@ void storage_history_receive(storage_actor_t *self, message_t *message) {
     item->payload = payload_ref(message->batch.payload);
     *self->watch.questions_last = item;
     self->watch.questions_last = &item->next;
-}
-
-int storage_entry_find(void *hint, uint64_t index, slice_t *payload) {
-    storage_actor_t *self = hint;
-    entries_t *run = &self->watch.run;
-    bool here =
-        run->count && index >= run->items[0].index && index - run->items[0].index < run->count;
-    if (!here) {
-        entries_clear(run);
-        int rc = journal_read(self->journal, index, STORAGE_READ_AHEAD_BYTES, run);
-        if (rc)
-            return rc;
-    }
-    *payload = payload_slice(run->items[index - run->items[0].index].payload);
-    return 0;
 }
 
 static int changes_find(storage_actor_t *self, const past_question_t *question,
@@ -315,10 +304,15 @@ int storage_history_turn(storage_actor_t *self, uint64_t now_ms) {
         }
         count += rc == 0;
     }
-    entries_clear(&watch->run);
+    storage_entries_release(self);
     if (watch->questions)
         self->busy = true;
     return count ? past_send(self, count) : 0;
+}
+
+void storage_watch_init(storage_actor_t *self) {
+    self->watch.questions_last = &self->watch.questions;
+    storage_views_init(self);
 }
 
 void storage_watch_clear(storage_actor_t *self) {
@@ -330,7 +324,7 @@ void storage_watch_clear(storage_actor_t *self) {
     self->watch.count = 0;
     buffer_free(&self->watch.changes);
     buffer_free(&self->events);
-    entries_clear(&self->watch.run);
+    storage_entries_release(self);
     while (self->watch.questions)
         question_drop(self);
     storage_views_clear(self);

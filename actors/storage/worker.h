@@ -8,6 +8,7 @@
 #define DRAX_ACTORS_WORKER_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 typedef struct worker worker_t;
 
@@ -18,6 +19,10 @@ typedef struct worker_job {
     void (*done)(struct worker_job *self);
     struct worker_job *next; /* the worker's own */
 } worker_job_t;
+
+/* The struct of `type` whose `member` is this job. */
+#define WORKER_JOB_OWNER(job, type, member) \
+    ((type *) (void *) ((char *) (job) - offsetof(type, member)))
 
 typedef enum {
     WORKER_INLINE,  /* worker_submit runs the job and calls `done` */

@@ -6,81 +6,25 @@
 #include "broker/base/array.h"
 #include "broker/base/minmax.h"
 
-/* ---- the tail: written, not yet applied ---- */
-
-void tail_clear(tail_t *self) {
-    for (size_t i = 0; i < self->count; i++)
-        entry_clear(&self->items[(self->head + i) % self->capacity]);
-    free(self->items);
-    memset(self, 0, sizeof *self);
-}
-
-static void tail_truncate(tail_t *self, uint64_t from) {
-    while (self->count) {
-        entry_t *last = &self->items[(self->head + self->count - 1) % self->capacity];
-        if (last->index < from)
-            return;
-        self->bytes -= entry_size(last);
-        entry_clear(last);
-        self->count--;
-    }
-}
-
-static bool tail_grow(tail_t *self) {
-    size_t capacity = self->capacity ? self->capacity * 2 : 64;
-    entry_t *items = malloc(capacity * sizeof *items);
-    if (!items)
-        return false;
-    for (size_t i = 0; i < self->count; i++)
-        items[i] = self->items[(self->head + i) % self->capacity];
-    free(self->items);
-    self->items = items;
-    self->capacity = capacity;
-    self->head = 0;
-    return true;
-}
-
-/* Takes the entry over when it continues the run and there is room; else it will be read back from
- * the journal when its turn comes. */
-static void tail_push(tail_t *self, entry_t *entry, size_t most_bytes) {
-    if (self->count) {
-        const entry_t *last = &self->items[(self->head + self->count - 1) % self->capacity];
-        if (last->index + 1 != entry->index)
-            return;
-    }
-    size_t size = entry_size(entry);
-    if (self->bytes + size > most_bytes && self->count)
-        return;
-    if (self->count == self->capacity && !tail_grow(self))
-        return;
-    self->items[(self->head + self->count++) % self->capacity] = *entry;
-    self->bytes += size;
-    memset(entry, 0, sizeof *entry);
-}
-
 /* ---- the queue ---- */
 
 void storage_writes_clear(storage_actor_t *self) {
-    while (self->writes) {
-        write_item_t *next = self->writes->next;
-        message_clear(&self->writes->message);
-        free(self->writes);
-        self->writes = next;
+    while (self->writes.first) {
+        write_item_t *next = self->writes.first->next;
+        message_clear(&self->writes.first->message);
+        free(self->writes.first);
+        self->writes.first = next;
     }
-}
-
-static void commit_raise(storage_actor_t *self, uint64_t commit) {
-    if (commit > self->commit)
-        self->commit = commit;
+    self->writes.seq_received = self->writes.seq_durable = 0;
 }
 
 /* What it speaks of may still be in the queue, while the journal holds other entries at those
  * indexes. */
 static void commit_receive(storage_actor_t *self, uint64_t commit) {
-    if (!self->writes)
-        commit_raise(self, commit);
-    else if (commit > self->writes_newest->message.write.commit)
-        self->writes_newest->message.write.commit = commit;
+    if (!self->writes.first)
+        storage_commit_raise(self, commit);
+    else if (commit > self->writes.last->message.write.commit)
+        self->writes.last->message.write.commit = commit;
 }
 
 /* A write's commit index may be conditional: it counts this node's copy of an entry that is not
@@ -88,12 +32,12 @@ static void commit_receive(storage_actor_t *self, uint64_t commit) {
  * of the leader's term (dissertation 3.6.2), so the synced log must end in that term. A write that
  * ends in the term of the synced log also replaces none of it. */
 void storage_commit_synced(storage_actor_t *self) {
-    const message_write_t *write = &self->writes->message.write;
+    const message_write_t *write = &self->writes.first->message.write;
     const entries_t *entries = &write->entries;
     uint64_t synced = journal_last_index(self->journal);
     if (!write->has_hard_state && entries->count &&
         entries->items[entries->count - 1].term == journal_term_at(self->journal, synced))
-        commit_raise(self, MIN_OF(write->commit, entries->items[0].index - 1));
+        storage_commit_raise(self, MIN_OF(write->commit, entries->items[0].index - 1));
 }
 
 /* Moves the entries of `next` to the end of `self`, if they continue it. On a network volume, each
@@ -123,28 +67,30 @@ void storage_write_receive(storage_actor_t *self, message_t *message) {
         return;
     }
     /* An append is all or nothing, and a full disk may have room for the earlier write alone. */
-    if (self->writes && !storage_no_space(self) &&
-        write_join(&self->writes_newest->message.write, &message->write)) {
-        self->seq_received++;
+    if (self->writes.first && !storage_no_space(self) &&
+        write_join(&self->writes.last->message.write, &message->write)) {
+        self->writes.seq_received++;
         return;
     }
-    write_item_t *item = message->write.seq == self->seq_received + 1 ? malloc(sizeof *item) : NULL;
+    write_item_t *item =
+        message->write.seq == self->writes.seq_received + 1 ? malloc(sizeof *item) : NULL;
     if (!item) {
         log_error(self->log,
                   "a write from raft was lost, or memory ran out seq=%llu received=%llu",
-                  (unsigned long long) message->write.seq, (unsigned long long) self->seq_received);
+                  (unsigned long long) message->write.seq,
+                  (unsigned long long) self->writes.seq_received);
         self->fatal = DRAX_EPROTO;
         return;
     }
     item->message = *message;
     item->next = NULL;
     memset(message, 0, sizeof *message);
-    if (self->writes)
-        self->writes_newest->next = item;
+    if (self->writes.first)
+        self->writes.last->next = item;
     else
-        self->writes = item;
-    self->writes_newest = item;
-    self->seq_received++;
+        self->writes.first = item;
+    self->writes.last = item;
+    self->writes.seq_received++;
 }
 
 static int write_append(storage_actor_t *self, message_write_t *write) {
@@ -163,37 +109,37 @@ static int write_append(storage_actor_t *self, message_write_t *write) {
     if (from)
         tail_truncate(&self->tail, from);
     for (size_t i = 0; i < entries->count; i++) {
-        self->written_bytes += entry_size(&entries->items[i]);
+        self->writes.written_bytes += entry_size(&entries->items[i]);
         tail_push(&self->tail, &entries->items[i], self->sizes.tail);
     }
-    self->written_changed |= self->written_bytes >= STORAGE_WRITTEN_BYTES;
+    self->written_changed |= self->writes.written_bytes >= STORAGE_WRITTEN_BYTES;
     return 0;
 }
 
 bool storage_no_space(const storage_actor_t *self) {
-    return self->write_blocked || self->flush_no_space || space_low(&self->space) ||
+    return self->writes.blocked || flush_no_space(&self->flush) || space_low(&self->space) ||
            (self->journal && journal_no_space(self->journal));
 }
 
 /* Whether a small write could still be logged and applied. */
 static bool reserve_left(const storage_actor_t *self) {
-    return !self->write_blocked &&
-           !(self->flush_no_space && state_overlay_bytes(self->state) > self->sizes.overlay);
+    return !self->writes.blocked &&
+           !(flush_no_space(&self->flush) && storage_overlay_full(self));
 }
 
-void storage_written_send(storage_actor_t *self) {
+static void written_send(storage_actor_t *self) {
     self->written_changed = false;
-    self->written_ms = self->written_bytes = 0;
+    self->writes.written_ms = self->writes.written_bytes = 0;
     if (!self->opened)
         return;
     message_t message = {.kind = MESSAGE_WRITTEN,
-                         .written = {.seq = self->seq_durable,
+                         .written = {.seq = self->writes.seq_durable,
                                      .first_index = journal_first_index(self->journal),
                                      .applied = storage_applied(self),
                                      .no_space = storage_no_space(self),
                                      .reserve_left = reserve_left(self),
-                                     .ack = self->acked}};
-    self->acked.to = 0;
+                                     .ack = self->writes.acked}};
+    self->writes.acked.to = 0;
     self->post->local(self->post->self, ACTOR_RAFT, &message);
 }
 
@@ -202,15 +148,15 @@ void storage_written_send(storage_actor_t *self) {
 /* One connection is enough: to whoever leads. */
 static void leader_connect(storage_actor_t *self, uint64_t leader) {
     const config_t *config = storage_has_state(self) ? state_config(self->state) : &config_none;
-    if (self->connected == leader && self->connected_index == config->index)
+    if (self->writes.connected == leader && self->writes.connected_index == config->index)
         return;
     const member_t *member = config_member(config, leader);
     config_t members = {.count = member != NULL};
     if (member)
         members.members[0] = *member;
     self->post->peers(self->post->self, self->identity.node, &members, NULL);
-    self->connected = leader;
-    self->connected_index = config->index;
+    self->writes.connected = leader;
+    self->writes.connected_index = config->index;
 }
 
 /* What was waited for is durable: the leader may know. Then raft need not hear of it at once; if
@@ -228,15 +174,15 @@ static void acknowledge(storage_actor_t *self, const message_ack_t *ack, uint64_
         self->written_changed = true;
         return;
     }
-    self->acked = *ack;
-    if (!self->written_ms)
-        self->written_ms = now_ms + STORAGE_WRITTEN_MS;
+    self->writes.acked = *ack;
+    if (!self->writes.written_ms)
+        self->writes.written_ms = now_ms + STORAGE_WRITTEN_MS;
 }
 
 static void write_blocked_set(storage_actor_t *self, bool blocked) {
-    if (self->write_blocked == blocked)
+    if (self->writes.blocked == blocked)
         return;
-    self->write_blocked = blocked;
+    self->writes.blocked = blocked;
     self->written_changed = true;
     if (blocked)
         log_error(self->log, "no space left for the write-ahead log: writes wait for free space");
@@ -250,27 +196,27 @@ static uint64_t clock_read(const storage_actor_t *self) {
 
 static void sync_measure(storage_actor_t *self, uint64_t began_ms) {
     uint64_t ended_ms = clock_read(self);
-    self->sync_ms = ended_ms - began_ms;
-    if (self->sync_ms < STORAGE_SLOW_SYNC_MS || ended_ms < self->sync_warn_ms)
+    self->writes.sync_ms = ended_ms - began_ms;
+    if (self->writes.sync_ms < STORAGE_SLOW_SYNC_MS || ended_ms < self->writes.sync_warn_ms)
         return;
-    self->sync_warn_ms = ended_ms + STORAGE_SLOW_SYNC_PERIOD_MS;
+    self->writes.sync_warn_ms = ended_ms + STORAGE_SLOW_SYNC_PERIOD_MS;
     log_warning(self->log, "slow disk: a sync of the write-ahead log took %llu ms",
-                (unsigned long long) self->sync_ms);
+                (unsigned long long) self->writes.sync_ms);
 }
 
 int storage_write_turn(storage_actor_t *self, uint64_t now_ms) {
-    if (!self->writes)
+    if (!self->writes.first)
         write_blocked_set(self, false); /* what found no room was given up since */
-    if (!self->opened || (self->write_blocked && now_ms < self->retry_ms))
+    if (!self->opened || (self->writes.blocked && now_ms < self->writes.retry_ms))
         return 0;
-    uint64_t appended = self->seq_durable, began_ms = clock_read(self);
+    uint64_t appended = self->writes.seq_durable, began_ms = clock_read(self);
     message_ack_t ack = {0};
-    while (self->writes) {
-        write_item_t *item = self->writes;
+    while (self->writes.first) {
+        write_item_t *item = self->writes.first;
         int rc = write_append(self, &item->message.write);
         if (rc == DRAX_ENOSPC) {
             write_blocked_set(self, true);
-            self->retry_ms = now_ms + STORAGE_RETRY_MS;
+            self->writes.retry_ms = now_ms + STORAGE_RETRY_MS;
             break;
         }
         if (rc) {
@@ -279,15 +225,15 @@ int storage_write_turn(storage_actor_t *self, uint64_t now_ms) {
         }
         write_blocked_set(self, false);
         appended = item->message.write.seq;
-        commit_raise(self, item->message.write.commit);
+        storage_commit_raise(self, item->message.write.commit);
         self->written_changed |= item->message.write.has_hard_state; /* an answer may wait for it */
         if (item->message.write.ack.to || item->message.write.entries.count)
             ack = item->message.write.ack; /* what is replaced here is acknowledged no more */
-        self->writes = item->next;
+        self->writes.first = item->next;
         message_clear(&item->message);
         free(item);
     }
-    if (appended != self->seq_durable) {
+    if (appended != self->writes.seq_durable) {
         uint64_t began_us = stats_now_us(self->options.stats);
         int rc = journal_sync(self->journal);
         if (rc) {
@@ -297,13 +243,23 @@ int storage_write_turn(storage_actor_t *self, uint64_t now_ms) {
         stats_synced(self->options.stats, began_us);
         storage_synced(self);
         sync_measure(self, began_ms);
-        self->seq_durable = appended;
+        self->writes.seq_durable = appended;
         if (ack.to)
             acknowledge(self, &ack, now_ms);
         else
             self->written_changed = true;
     }
     if (self->written_changed)
-        storage_written_send(self);
+        written_send(self);
     return 0;
+}
+
+void storage_written_turn(storage_actor_t *self, uint64_t now_ms) {
+    if (self->written_changed || (self->writes.written_ms && now_ms >= self->writes.written_ms))
+        written_send(self);
+}
+
+uint64_t storage_write_deadline(const storage_actor_t *self) {
+    uint64_t at = self->writes.blocked ? self->writes.retry_ms : UINT64_MAX;
+    return deadline_min(at, self->writes.written_ms);
 }

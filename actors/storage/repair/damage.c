@@ -32,6 +32,10 @@ void storage_damage_open(storage_actor_t *self) {
         storage_state_repaired(self, "the state was replaced");
 }
 
+void storage_damage_close(storage_actor_t *self) {
+    buffer_free(&self->damage.lost_keys);
+}
+
 /* ---- finding damage ---- */
 
 static void damage_log(storage_actor_t *self, int rc) {
@@ -121,6 +125,14 @@ void storage_stall(storage_actor_t *self) {
     (void) storage_damage_note(self, HOME_STEP_FOUND);
 }
 
+uint64_t storage_apply_limit(const storage_actor_t *self) {
+    return self->phase == STORAGE_STALLED ? self->damage.stall_index : UINT64_MAX;
+}
+
+uint64_t storage_snapshot_least(const storage_actor_t *self) {
+    return self->damage.snapshot_least;
+}
+
 /* ---- reporting ---- */
 
 void storage_repaired(storage_actor_t *self, const char *how) {
@@ -137,6 +149,10 @@ void storage_state_repaired(storage_actor_t *self, const char *how) {
     damage->found = DAMAGE_NONE;
     damage->note.step = HOME_STEP_NONE;
     storage_repaired(self, how);
+}
+
+bool storage_log_damaged(const storage_actor_t *self) {
+    return self->damage.log_damaged || self->loss.mark.lost_index;
 }
 
 bool storage_state_wanted(const storage_actor_t *self) {
@@ -167,4 +183,14 @@ void storage_damage_report(storage_actor_t *self) {
     self->damage.reported = kind;
     message_t message = {.kind = MESSAGE_DIGEST, .digest = {.digest = kind}};
     self->post->local(self->post->self, ACTOR_RAFT, &message);
+}
+
+void storage_damage_report_again(storage_actor_t *self) {
+    self->damage.reported = DAMAGE_NONE;
+}
+
+void storage_damage_figures(const storage_actor_t *self, stats_storage_t *figures) {
+    metric_set(&figures->repaired_s, self->damage.note.repaired_s);
+    metric_set(&figures->verified_s, scrub_passed_s(&self->scrub));
+    metric_set(&figures->witness_lag_ms, witness_lag_ms(self->loss.witness));
 }

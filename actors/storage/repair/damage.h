@@ -46,6 +46,7 @@ typedef struct damage {
 
 /* Loads the note at startup, once the current state directory is known. */
 void storage_damage_open(storage_actor_t *self);
+void storage_damage_close(storage_actor_t *self);
 /* Saves the next step for the current state directory. Fails with errors of the file system. */
 int storage_damage_note(storage_actor_t *self, home_step_t step);
 
@@ -62,11 +63,17 @@ int storage_turn_failed(storage_actor_t *self);
 int storage_rebuild_order(storage_actor_t *self);
 /* Stalls at the index in the note. */
 void storage_stall(storage_actor_t *self);
+/* The last index that may be applied. UINT64_MAX unless the node has stalled. */
+uint64_t storage_apply_limit(const storage_actor_t *self);
+/* The lowest index of a snapshot that would repair the state. */
+uint64_t storage_snapshot_least(const storage_actor_t *self);
 
 /* Reports a repair, in the log and in `status`; `how` ends the log line. */
 void storage_repaired(storage_actor_t *self, const char *how);
 /* Reports that the state has been replaced, or has proved to be undamaged. */
 void storage_state_repaired(storage_actor_t *self, const char *how);
+/* Whether the log is damaged, or lacks entries that it once had. */
+bool storage_log_damaged(const storage_actor_t *self);
 /* Whether the state is damaged or lost, so that a snapshot must replace it. */
 bool storage_state_wanted(const storage_actor_t *self);
 /* Whether the state is lost and no snapshot has arrived within STORAGE_SETTLE_MS. The gateway then
@@ -74,5 +81,8 @@ bool storage_state_wanted(const storage_actor_t *self);
 bool storage_state_overdue(const storage_actor_t *self, uint64_t now_ms);
 /* Tells raft what is wrong, if that has changed. */
 void storage_damage_report(storage_actor_t *self);
+/* Call this for each OPEN, because raft then knows of no damage. */
+void storage_damage_report_again(storage_actor_t *self);
+void storage_damage_figures(const storage_actor_t *self, stats_storage_t *figures);
 
 #endif

@@ -40,16 +40,16 @@ int storage_log_recovered(storage_actor_t *self) {
  * change is flushed. Returns DRAX_EAGAIN while more turns are needed. */
 static int damage_drop(storage_actor_t *self, uint64_t upto) {
     damage_t *damage = &self->damage;
-    if (self->flushing || self->flush_retry_ms || state_flushed(self->state) < upto)
+    if (!storage_flushed_since(self, 0) || state_flushed(self->state) < upto)
         return DRAX_EAGAIN;
     if (!damage->forgot_ms) {
         int rc = state_history_forget(self->state, upto + 1);
         state_touch(self->state);
         damage->forgot_ms = self->now_ms;
-        self->dirty_ms = self->dirty_ms ? self->dirty_ms : self->now_ms;
+        storage_dirty(self, self->now_ms);
         return rc ? rc : DRAX_EAGAIN;
     }
-    if (self->frozen_ms <= damage->forgot_ms)
+    if (!storage_flushed_since(self, damage->forgot_ms + 1))
         return DRAX_EAGAIN;
     self->written_changed = true;
     storage_members_keep(self, upto);

@@ -31,9 +31,9 @@ static bool log_ends_before(const storage_actor_t *self, uint64_t term, uint64_t
 }
 
 void storage_synced(storage_actor_t *self) {
-    sync_mark_t *mark = &self->mark;
+    sync_mark_t *mark = &self->loss.mark;
     const journal_t *journal = self->journal;
-    mark->machine = sync_machine(self->options.machine, self->doubt);
+    mark->machine = sync_machine(self->options.machine, self->loss.doubt);
     mark->position = journal_synced(journal);
     mark->last_index = journal_last_index(journal);
     mark->last_term = journal_term_at(journal, mark->last_index);
@@ -41,19 +41,20 @@ void storage_synced(storage_actor_t *self) {
     mark->vote = journal_vote(journal);
     if (!log_ends_before(self, mark->lost_term, mark->lost_index))
         mark->lost_term = mark->lost_index = 0;
-    if (self->synced)
-        sync_note_put(self->synced, mark);
-    if (self->witness && self->doubt < RAFT_DOUBT_COPY) /* the same copy may be restored again */
-        witness_put(self->witness, mark);
+    if (self->loss.synced)
+        sync_note_put(self->loss.synced, mark);
+    if (self->loss.witness &&
+        self->loss.doubt < RAFT_DOUBT_COPY) /* the same copy may be restored again */
+        witness_put(self->loss.witness, mark);
 }
 
 void storage_doubt_set(storage_actor_t *self, raft_doubt_t doubt) {
-    if (self->doubt == doubt || !storage_has_log(self))
+    if (self->loss.doubt == doubt || !storage_has_log(self))
         return;
-    self->doubt = doubt;
+    self->loss.doubt = doubt;
     storage_synced(self);
     /* Otherwise any older note that a power loss may leave is cautious enough. */
-    int rc = self->synced && doubt >= RAFT_DOUBT_COPY ? sync_note_flush(self->synced) : 0;
+    int rc = self->loss.synced && doubt >= RAFT_DOUBT_COPY ? sync_note_flush(self->loss.synced) : 0;
     if (rc)
         self->fatal = rc;
 }
@@ -70,13 +71,13 @@ static int vote_restore(storage_actor_t *self, const sync_mark_t *was) {
 
 /* The vote is restored last, because that makes the log longer and would hide a loss. */
 static int note_take(storage_actor_t *self, const sync_mark_t *was) {
-    sync_mark_t *mark = &self->mark;
+    sync_mark_t *mark = &self->loss.mark;
     *mark = *was;
     if (was->position > journal_synced(self->journal) &&
         ends_before(mark->lost_term, mark->lost_index, was->last_term, was->last_index)) {
         mark->lost_term = was->last_term;
         mark->lost_index = was->last_index;
-        sync_note_put(self->synced, mark);
+        sync_note_put(self->loss.synced, mark);
     }
     return vote_restore(self, was);
 }
@@ -91,7 +92,7 @@ static int synced_open(storage_actor_t *self, bool *made) {
     *made = fs->open(fs->self, path, false, &file) == DRAX_ENOTFOUND;
     if (file)
         fs->close(&file);
-    int rc = sync_note_open(&self->synced, fs, path, journal_salt(self->journal));
+    int rc = sync_note_open(&self->loss.synced, fs, path, journal_salt(self->journal));
     return rc == 0 && *made ? fs->sync_dir(fs->self, self->home) : rc;
 }
 
@@ -106,7 +107,7 @@ static void witness_read(storage_actor_t *self, sync_mark_t *seen) {
                                        .path = path,
                                        .salt = self->identity.cluster,
                                        .threaded = self->options.workers == WORKER_THREAD};
-    int rc = witness_open(&self->witness, &options, seen);
+    int rc = witness_open(&self->loss.witness, &options, seen);
     if (rc == DRAX_ETIMEDOUT)
         log_warning(self->log,
                     "the disk of the witness file %s does not respond: a restore over this node's "
@@ -144,12 +145,13 @@ static bool note_read(storage_actor_t *self, bool used, sync_mark_t *was) {
     int rc = synced_open(self, &made);
     if (rc)
         log_warning(self->log, "cannot record syncs in the file synced: %s", error_text(rc));
-    bool noted = rc == 0 && sync_note_last(self->synced, was);
+    bool noted = rc == 0 && sync_note_last(self->loss.synced, was);
     if (used && (rc || !made || self->damage.log_damaged))
-        self->doubt = doubt_since(self, was->machine, noted && sync_note_is_clean(self->synced));
+        self->loss.doubt =
+            doubt_since(self, was->machine, noted && sync_note_is_clean(self->loss.synced));
     /* It may be an image from before the node joined, and the node may have voted since. */
     if (!used && self->identity.machine)
-        self->doubt = doubt_since(self, self->identity.machine, false);
+        self->loss.doubt = doubt_since(self, self->identity.machine, false);
     return noted;
 }
 
@@ -157,9 +159,9 @@ int storage_loss_find(storage_actor_t *self, bool used) {
     sync_mark_t was = {0}, seen = {0};
     bool noted = note_read(self, used, &was);
     witness_read(self, &seen);
-    if (rolled_back(self, &was, &seen) && self->doubt < RAFT_DOUBT_COPY)
-        self->doubt = RAFT_DOUBT_COPY;
-    if (self->doubt == RAFT_DOUBT_COPY)
+    if (rolled_back(self, &was, &seen) && self->loss.doubt < RAFT_DOUBT_COPY)
+        self->loss.doubt = RAFT_DOUBT_COPY;
+    if (self->loss.doubt == RAFT_DOUBT_COPY)
         log_warning(self->log, "this data directory was copied or restored: it may lack writes "
                                "that its node acknowledged later, and only one of the copies may "
                                "run");
@@ -167,7 +169,7 @@ int storage_loss_find(storage_actor_t *self, bool used) {
     if (rc)
         return rc;
     storage_synced(self);
-    rc = self->synced ? sync_note_flush(self->synced) : 0;
+    rc = self->loss.synced ? sync_note_flush(self->loss.synced) : 0;
     if (rc == 0)
         rc = vote_restore(self, &seen);
     if (rc == 0)
@@ -177,22 +179,29 @@ int storage_loss_find(storage_actor_t *self, bool used) {
 }
 
 void storage_loss_close(storage_actor_t *self) {
-    if (self->synced && self->stopping)
-        (void) sync_note_clean_set(self->synced); /* without it, the next boot is in doubt */
-    sync_note_close(&self->synced);
-    witness_close(&self->witness);
+    if (self->loss.synced && self->stopping)
+        (void) sync_note_clean_set(self->loss.synced); /* without it, the next boot is in doubt */
+    sync_note_close(&self->loss.synced);
+    witness_close(&self->loss.witness);
 }
 
 bool storage_loss_possible(const storage_actor_t *self) {
-    return self->doubt || self->mark.lost_index;
+    return self->loss.doubt || self->loss.mark.lost_index;
 }
 
 void storage_loss_log(storage_actor_t *self) {
     storage_synced(self); /* the state may have had what the log lacked */
-    if (self->mark.lost_index)
+    self->damage.log_damaged |= self->loss.mark.lost_index != 0;
+    if (self->loss.mark.lost_index)
         log_warning(self->log,
                     "the disk lost what it had synced: the log ends at entry %llu, and once ended "
                     "at entry %llu",
                     (unsigned long long) journal_last_index(self->journal),
-                    (unsigned long long) self->mark.lost_index);
+                    (unsigned long long) self->loss.mark.lost_index);
+}
+
+void storage_loss_report(const storage_actor_t *self, message_opened_t *opened) {
+    opened->lost_index = self->loss.mark.lost_index;
+    opened->lost_term = self->loss.mark.lost_term;
+    opened->doubt = self->loss.doubt;
 }

@@ -61,8 +61,7 @@ int storage_state_inspect(storage_actor_t *self) {
 
 void storage_state_set(storage_actor_t *self) {
     state_cluster_set(self->state, self->identity.cluster);
-    self->digests.count = 0;
-    storage_digest_keep(self);
+    storage_digests_reset(self);
     storage_history_set(self);
     state_heads_limit(self->state, self->sizes.heads);
     state_audit_set(self->state, storage_audit_command, self);
@@ -262,10 +261,10 @@ static const char *check_reason(const storage_actor_t *self) {
         return NULL; /* it checks them while it reads them */
     if (self->damage.note.step == HOME_STEP_CHECK)
         return "its files may be damaged or from different times";
-    if (self->doubt >= RAFT_DOUBT_COPY)
+    if (self->loss.doubt >= RAFT_DOUBT_COPY)
         return "the data directory is a copy";
-    bool damaged = self->damage.repaired || self->damage.log_damaged || self->mark.lost_index ||
-                   self->damage.note.step == HOME_STEP_FOUND;
+    bool damaged = self->damage.repaired || self->damage.log_damaged ||
+                   self->loss.mark.lost_index || self->damage.note.step == HOME_STEP_FOUND;
     return damaged ? "files of the data directory were damaged" : NULL;
 }
 
@@ -325,7 +324,7 @@ static int step_take(storage_actor_t *self, sentence_t detail) {
 /* The state failed to open with `rc`. It is rebuilt from its readable records only if the journal
  * lacks entries. */
 static int unopened_rebuild(storage_actor_t *self, int rc, sentence_t detail) {
-    if (journal_first_index(self->journal) == 1 && !self->mark.lost_index)
+    if (journal_first_index(self->journal) == 1 && !self->loss.mark.lost_index)
         return rc;
     int copied = copy_open(self, detail);
     return copied == DRAX_EAGAIN ? rc : copied;

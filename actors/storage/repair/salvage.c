@@ -44,7 +44,7 @@ static int kv_shadow_cut(void *hint, const char *directory) {
 
 static int flush_turn(storage_actor_t *self, uint64_t now_ms) {
     storage_flush_turn(self, now_ms);
-    return self->fatal ? self->fatal : self->flush_no_space ? DRAX_ENOSPC : 0;
+    return self->fatal ? self->fatal : flush_no_space(&self->flush) ? DRAX_ENOSPC : 0;
 }
 
 /* Applies the whole journal. The clock only counts turns, so flushes are triggered by size, and one
@@ -53,19 +53,20 @@ static int journal_apply(storage_actor_t *self) {
     uint64_t now_ms = 1;
     int rc = 0;
     self->opened = true;
-    self->commit = journal_last_index(self->journal);
-    if (self->phase == STORAGE_STALLED && self->damage.stall_index < self->commit) {
-        self->commit = self->damage.stall_index;
+    uint64_t last = journal_last_index(self->journal);
+    storage_commit_raise(self, last);
+    if (storage_apply_limit(self) < last) {
+        last = storage_apply_limit(self);
         log_warning(self->log, "the entries after %llu cannot be applied, and are left out",
-                    (unsigned long long) self->commit);
+                    (unsigned long long) last);
     }
-    while (rc == 0 && state_applied(self->state) < self->commit) {
+    while (rc == 0 && state_applied(self->state) < last) {
         rc = storage_apply_turn(self, now_ms);
         if (rc == 0)
             rc = flush_turn(self, now_ms++);
     }
     self->stopping = true;
-    while (rc == 0 && self->dirty_ms)
+    while (rc == 0 && flush_pending(&self->flush))
         rc = flush_turn(self, now_ms++);
     return rc;
 }

@@ -38,6 +38,10 @@ static void records_begin(storage_actor_t *self) {
     long_read_begin(&self->long_reads, &self->scrub.read, pass_close, &self->scrub);
 }
 
+void storage_scrub_open(storage_actor_t *self) {
+    self->scrub.passed_s = home_verified(self->options.fs, self->home);
+}
+
 static void passed_record(storage_actor_t *self) {
     if (!self->options.wall_s)
         return;
@@ -133,13 +137,13 @@ static bool step_due(storage_actor_t *self, uint64_t now_ms) {
 static bool step_requested(storage_actor_t *self) {
     const scrub_t *scrub = &self->scrub;
     uint64_t flushed = state_flushed(self->state);
-    bool recent =
-        long_read_ready(&self->long_reads, self->state, scrub->flush_index) || self->flush_no_space;
+    bool recent = long_read_ready(&self->long_reads, self->state, scrub->flush_index) ||
+                  flush_no_space(&self->flush);
     return scrub->ended < scrub->requested && flushed && (scrub->phase != SCRUB_IDLE || recent);
 }
 
 static storage_actor_t *files_job_owner(worker_job_t *job) {
-    return (storage_actor_t *) (void *) ((char *) job - offsetof(storage_actor_t, scrub.files_job));
+    return WORKER_JOB_OWNER(job, storage_actor_t, scrub.files_job);
 }
 
 static void files_run(worker_job_t *job) {
@@ -166,7 +170,7 @@ void storage_scrub_turn(storage_actor_t *self, uint64_t now_ms) {
         return;
     if (!step_requested(self) && !step_due(self, now_ms))
         return;
-    if (self->scrub.phase == SCRUB_IDLE && !self->install_due)
+    if (self->scrub.phase == SCRUB_IDLE && !staging_complete(&self->staging))
         pass_begin(self);
     if (self->scrub.phase != SCRUB_RECORDS)
         return;
@@ -176,4 +180,8 @@ void storage_scrub_turn(storage_actor_t *self, uint64_t now_ms) {
     if (rc != DRAX_EAGAIN)
         pass_finish(self, rc, derived_sound);
     self->busy |= step_requested(self);
+}
+
+uint64_t storage_scrub_deadline(const storage_actor_t *self, uint64_t now_ms) {
+    return deadline_ahead(self->scrub.at_ms, now_ms);
 }

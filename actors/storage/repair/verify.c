@@ -20,6 +20,11 @@ void storage_digest_keep(storage_actor_t *self) {
     recent->count += recent->count < VERIFY_DIGESTS;
 }
 
+void storage_digests_reset(storage_actor_t *self) {
+    self->digests.count = 0;
+    storage_digest_keep(self);
+}
+
 static void digest_pack(const storage_actor_t *self, uint64_t index, buffer_t *out) {
     uint64_t applied = state_applied(self->state);
     if (index > applied || applied - index >= self->digests.count) {

@@ -47,7 +47,7 @@ static uint64_t *synced_of(slot_checks_t *at, uint64_t sequence) {
  * know how far its log went. */
 static bool loss_repeated(const slot_checks_t *at, const struct storage_actor *storage,
                           uint64_t upto) {
-    return at->unrepaired && storage->mark.lost_index >= upto;
+    return at->unrepaired && storage->loss.mark.lost_index >= upto;
 }
 
 /* A process starts with what its predecessors made durable. */
@@ -92,7 +92,7 @@ void check_disk_snapshot(checks_t *self, unsigned slot) {
 void check_disk_turn(checks_t *self, unsigned slot) {
     slot_checks_t *at = &self->slots[slot];
     const struct storage_actor *storage = world_storage(self->world, slot);
-    if (storage->seq_durable == at->write_seq && !storage->staging.active && !storage->install_due)
+    if (storage->writes.seq_durable == at->write_seq && !staging_active(&storage->staging))
         at->replaced_from = UINT64_MAX;
     at->unrepaired = storage->journal && journal_damaged_upto(storage->journal);
     uint64_t flushed = storage->state ? state_flushed(storage->state) : UINT64_MAX;

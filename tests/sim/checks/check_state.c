@@ -26,23 +26,23 @@ static void digest_check(checks_t *self, unsigned slot, uint64_t applied, uint64
 static void settle_note(slot_checks_t *at, const struct storage_actor *storage) {
     if (at->settled || !storage_has_log(storage))
         return;
-    at->forgetful = at->forgetful || !storage->note || storage_loss_possible(storage);
+    at->forgetful = at->forgetful || !storage->apply.note || storage_loss_possible(storage);
     bool blank = storage_state_overdue(storage, storage->now_ms); /* it has nothing to show */
     at->lapses += blank && !at->blank;
     at->blank = blank;
-    if (!storage_settled(storage)) {
-        at->settle_ms = storage->settle_ms;
+    if (!apply_settled(&storage->apply)) {
+        at->settle_ms = storage->apply.settle_ms;
         return;
     }
     uint64_t last = journal_last_index(storage->journal);
-    uint64_t wanted = storage->settle_index < last ? storage->settle_index : last;
+    uint64_t wanted = storage->apply.settle_index < last ? storage->apply.settle_index : last;
     bool waited = at->settle_ms && storage->now_ms >= at->settle_ms;
     bool behind = waited && state_applied(storage->state) < wanted;
     at->settled = true;
     at->lapsed = behind && at->forgetful;
     at->lapses += at->lapsed;
     if (!behind)
-        at->forgetful = !storage->note;
+        at->forgetful = !storage->apply.note;
 }
 
 uint64_t checks_memory(const checks_t *self, unsigned slot) {

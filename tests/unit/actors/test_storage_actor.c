@@ -854,7 +854,7 @@ static void waiting_writes_share_one_append(void **state) {
     assert_int_equal(fake_post_waiting(&f->post, MESSAGE_RESULT), 9);
     for (uint64_t i = 0; i <= LIMIT_WRITE_ENTRIES; i++)
         put_to_acknowledge(f, 11 + i, 1, 0);
-    assert_int_equal(f->storage->writes->message.write.entries.count, LIMIT_WRITE_ENTRIES);
+    assert_int_equal(f->storage->writes.first->message.write.entries.count, LIMIT_WRITE_ENTRIES);
 }
 
 static void a_replacement_or_a_vote_is_not_joined(void **state) {
@@ -1538,7 +1538,7 @@ static void the_overlay_and_the_tail_stay_within_their_sizes(void **state) {
     f->memory_bytes = 8u << 20;
     restart(f);
     format(f);
-    f->storage->flush_retry_ms = f->now_ms + STORAGE_RETRY_MS;
+    f->storage->flush.retry_ms = f->now_ms + STORAGE_RETRY_MS;
     for (uint64_t index = 1; index <= count; index++) {
         char command[128];
         snprintf(command, sizeof command, "[0, 1, \"put\", [\"k%u\", \"large\"*20000]]",
@@ -1728,7 +1728,7 @@ static void scans_end_a_turn_and_users_take_turns(void **state) {
 
 static void a_long_read_runs_beside_writes_and_names_what_it_saw(void **state) {
     fixture_t *f = *state;
-    worker_t **reader = &f->storage->scans.reader.worker;
+    worker_t **reader = &f->storage->scanner;
     worker_destroy(reader);
     assert_int_equal(worker_new(reader, WORKER_DEFERRED), 0);
     f->storage->options.slice_bytes = SCAN_KEYS * LIMIT_KEY_COST_BYTES / 2;

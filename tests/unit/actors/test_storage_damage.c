@@ -481,7 +481,7 @@ static void member_check(node_t *node, node_t *leader, const char *damaged) {
            (!strstr(damaged, ".log") && !strstr(damaged, "MANIFEST")));
     /* Entries that it acknowledged and has now lost must still count when it votes. */
     EXPECT(node->last == node->entries->count ||
-           node->storage->mark.lost_index == node->entries->count);
+           node->storage->loss.mark.lost_index == node->entries->count);
     run(node, leader);
     EXPECT(keys_readable(node) == KEYS);
     same_state_expect(node, leader);

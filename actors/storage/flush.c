@@ -1,0 +1,189 @@
+/* flush.c: see flush.h. */
+#include "actors/storage/internal.h"
+
+bool storage_overlay_full(const storage_actor_t *self) {
+    return state_overlay_bytes(self->state) > self->sizes.overlay;
+}
+
+static storage_actor_t *flush_job_owner(worker_job_t *job) {
+    return WORKER_JOB_OWNER(job, storage_actor_t, flush.job);
+}
+
+static void flush_run(worker_job_t *job) {
+    storage_actor_t *self = flush_job_owner(job);
+    uint64_t began_us = stats_now_us(self->options.stats);
+    self->flush.code = state_flush_write(self->state);
+    stats_flushed(self->options.stats, began_us);
+}
+
+static void no_space_set(storage_actor_t *self, bool full) {
+    if (full == self->flush.no_space)
+        return;
+    self->flush.no_space = full;
+    self->written_changed = true;
+    if (full)
+        log_error(self->log, "no space left for the state: new writes are refused");
+    else
+        log_info(self->log, "there is disk space for the state again");
+}
+
+static void flush_done(worker_job_t *job) {
+    storage_actor_t *self = flush_job_owner(job);
+    flush_t *flush = &self->flush;
+    flush->running = false;
+    self->busy |= long_reads_want_flush(&self->long_reads, self->state);
+    int rc = state_thaw(self->state, flush->code);
+    no_space_set(self, rc == DRAX_ENOSPC);
+    if (rc == DRAX_EAGAIN)
+        long_reads_end_all(&self->long_reads); /* LevelDB has to be reopened, and they hold it */
+    if (rc == DRAX_ENOSPC && journal_used_release(self->journal) != 0)
+        self->fatal = DRAX_EIO;
+    if (rc == DRAX_ENOSPC || rc == DRAX_EAGAIN || rc == DRAX_EMFILE) {
+        flush->retry_ms = self->now_ms + STORAGE_RETRY_MS;
+        storage_dirty(self, self->now_ms);
+    } else if (rc) {
+        log_error(self->log, "cannot flush the state to disk: %s", error_text(rc));
+        self->fatal = rc;
+    } else {
+        flush->retry_ms = 0;
+        space_flushed(&self->space);
+        flush->release_ms = self->now_ms + STATE_RELEASE_MS;
+        /* A repeated flush writes the older overlay, so later changes still need one. */
+        if (state_flushed(self->state) < state_applied(self->state))
+            storage_dirty(self, self->now_ms);
+        if (storage_compact(self) != 0)
+            self->fatal = DRAX_EIO;
+    }
+}
+
+/* After a flush that found the disk full, the next try opens LevelDB again, which itself needs
+ * room: the reserve is not given away for a try that cannot succeed. */
+static bool flush_has_room(storage_actor_t *self, uint64_t now_ms) {
+    if (!self->flush.no_space) {
+        space_release(&self->space);
+        return true;
+    }
+    uint64_t reopen_bytes = self->sizes.buffer + self->sizes.buffer / 2;
+    if (space_release_all(&self->space, reopen_bytes + 2 * self->space.frozen_bytes))
+        return true;
+    self->flush.retry_ms = now_ms + STORAGE_RETRY_MS;
+    return false;
+}
+
+/* The first flush after a pause comes early, by a fraction that depends on the node's position
+ * among the members, so that the nodes flush one after the other. */
+static uint64_t flush_part(const storage_actor_t *self, uint64_t whole) {
+    const config_t *config = state_config(self->state);
+    uint64_t place = 1;
+    if (!self->flush.after_pause || !config_member(config, self->identity.node))
+        return whole;
+    for (size_t i = 0; i < config->count; i++)
+        place += config->members[i].id < self->identity.node;
+    return whole * place / config->count;
+}
+
+static size_t flush_bytes(const storage_actor_t *self) {
+    return (size_t) flush_part(self, storage_sizes_flush(&self->sizes, state_keys(self->state)));
+}
+
+uint64_t storage_flush_ms(const storage_actor_t *self) {
+    if (self->flush.retry_ms)
+        return self->flush.retry_ms;
+    return self->flush.dirty_ms + self->options.flush_ms * flush_bytes(self) / self->sizes.flush;
+}
+
+void storage_dirty(storage_actor_t *self, uint64_t now_ms) {
+    if (self->flush.dirty_ms)
+        return;
+    self->flush.dirty_ms = now_ms;
+    self->flush.after_pause = now_ms >= self->flush.frozen_ms + self->options.flush_ms;
+}
+
+static void release_run(worker_job_t *job) {
+    state_release(flush_job_owner(job)->state);
+}
+
+static void release_done(worker_job_t *job) {
+    flush_job_owner(job)->flush.running = false;
+}
+
+/* In place of a flush: nothing has to be flushed yet. */
+static void release_turn(storage_actor_t *self, uint64_t now_ms) {
+    if (!self->flush.release_ms || now_ms < self->flush.release_ms)
+        return;
+    self->flush.release_ms = 0;
+    if (!self->flush.dirty_ms && journal_rest(self->journal) != 0) {
+        log_error(self->log, "cannot remove an unused segment of the write-ahead log");
+        self->fatal = DRAX_EIO;
+        return;
+    }
+    self->flush.running = true;
+    self->flush.job = (worker_job_t){.run = release_run, .done = release_done};
+    worker_submit(self->flusher, &self->flush.job);
+}
+
+/* Applied entries that a start would have to apply again. */
+static bool replay_long(const storage_actor_t *self) {
+    uint64_t bytes = journal_bytes_from(self->journal, state_flushed(self->state) + 1);
+    uint64_t most = space_history_bytes(&self->space, STATE_FLUSH_LOG_BYTES);
+    return bytes >= most &&
+           bytes - journal_bytes_from(self->journal, state_applied(self->state) + 1) >= most;
+}
+
+static bool flush_due(const storage_actor_t *self, uint64_t now_ms) {
+    if (!self->flush.dirty_ms)
+        return false;
+    bool wanted = self->stopping || long_reads_want_flush(&self->long_reads, self->state);
+    return wanted || now_ms >= storage_flush_ms(self) ||
+           state_overlay_bytes(self->state) >= flush_bytes(self) || replay_long(self);
+}
+
+void storage_flush_turn(storage_actor_t *self, uint64_t now_ms) {
+    if (self->flush.running || staging_complete(&self->staging) || now_ms < self->flush.retry_ms)
+        return;
+    if (!flush_due(self, now_ms)) {
+        if (state_release_due(self->state))
+            self->flush.release_ms = now_ms;
+        release_turn(self, now_ms);
+        return;
+    }
+    if (!flush_has_room(self, now_ms))
+        return;
+    self->busy |= storage_overlay_full(self); /* entries may have waited for this flush */
+    int rc = storage_history_settle(self, &(history_source_t){self, storage_entry_find});
+    if (!self->space.frozen_bytes) /* a flush that failed is repeated as it was */
+        self->space.frozen_bytes = state_overlay_bytes(self->state);
+    if (rc == 0)
+        rc = state_freeze(self->state);
+    self->flush.dirty_ms = 0;
+    if (rc == DRAX_EAGAIN) {
+        space_flushed(&self->space);
+        return;
+    }
+    if (rc) {
+        self->fatal = rc;
+        return;
+    }
+    self->flush.total_bytes += self->space.frozen_bytes;
+    self->flush.running = true;
+    self->flush.frozen_ms = now_ms;
+    self->flush.release_ms = 0;
+    self->flush.job = (worker_job_t){.run = flush_run, .done = flush_done};
+    worker_submit(self->flusher, &self->flush.job);
+}
+
+uint64_t storage_flush_deadline(const storage_actor_t *self) {
+    if (self->flush.running)
+        return UINT64_MAX;
+    return deadline_min(self->flush.dirty_ms ? storage_flush_ms(self) : UINT64_MAX,
+                        self->flush.release_ms);
+}
+
+bool storage_flushed_since(const storage_actor_t *self, uint64_t since_ms) {
+    return !self->flush.running && !self->flush.retry_ms && self->flush.frozen_ms >= since_ms;
+}
+
+void storage_flush_reset(storage_actor_t *self) {
+    self->flush.dirty_ms = self->flush.retry_ms = 0;
+    self->flush.no_space = false;
+}

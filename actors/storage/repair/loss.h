@@ -1,0 +1,32 @@
+/* loss.h: what the disk has lost of the data that it had synced. */
+#ifndef DRAX_ACTORS_STORAGE_REPAIR_LOSS_H
+#define DRAX_ACTORS_STORAGE_REPAIR_LOSS_H
+
+#include "actors/storage/repair/witness.h"
+#include "actors/storage/storage_actor.h"
+#include "store/journal/sync_note.h"
+
+typedef struct disk_loss {
+    sync_note_t *synced; /* NULL: it could not be created */
+    witness_t *witness;  /* the same marks, outside the data directory; NULL: there is none */
+    sync_mark_t mark;    /* as noted last */
+    raft_doubt_t doubt;
+} disk_loss_t;
+
+/* Opens the note of what was synced, and compares the journal with it, before anything is written
+ * to it. `used`: the home is not just being made. Errors of the journal. */
+int storage_loss_find(storage_actor_t *self, bool used);
+/* Whether the log may lack what was synced, or have in its place what that had replaced. */
+bool storage_loss_possible(const storage_actor_t *self);
+/* Logs what is lost, once the state has been recovered. */
+void storage_loss_log(storage_actor_t *self);
+/* After each sync of the journal, before anybody hears of it. */
+void storage_synced(storage_actor_t *self);
+/* Closes the notes; after a clean stop, with a mark that says so. */
+void storage_loss_close(storage_actor_t *self);
+/* As raft sees it by now. */
+void storage_doubt_set(storage_actor_t *self, raft_doubt_t doubt);
+/* Fills in what raft must know about it. */
+void storage_loss_report(const storage_actor_t *self, message_opened_t *opened);
+
+#endif

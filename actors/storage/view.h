@@ -1,0 +1,40 @@
+/* view.h: the initial pairs of watches that need several pages. */
+#ifndef DRAX_ACTORS_STORAGE_VIEW_H
+#define DRAX_ACTORS_STORAGE_VIEW_H
+
+#include "actors/storage/long_read.h"
+#include "actors/storage/scan_queue.h"
+#include "actors/storage/storage_actor.h"
+#include "broker/message/past.h"
+#include "broker/message/share.h"
+
+/* How many watches can read their initial pairs in pages at the same time. Further ones wait. */
+#define STORAGE_VIEWS (PAST_VIEWS + SHARE_RESERVE(PAST_VIEWS))
+
+typedef struct view_slot {
+    uint64_t id; /* 0: free */
+    state_view_t *view;
+    long_read_t read;
+    uint64_t used_ms;
+    sender_kind_t kind; /* with `user`: the sender whose share it counts against */
+    uint64_t user;
+    uint64_t generation; /* of the store's write buffer when the view was opened */
+} view_slot_t;
+
+typedef struct storage_views {
+    TAILQ_HEAD(, scan) waits; /* for a flush, and then for a free view */
+    view_slot_t slots[STORAGE_VIEWS];
+    uint64_t last_id;
+} storage_views_t;
+
+void storage_views_init(storage_actor_t *self);
+/* Makes `query`, a watch or the start of a snapshot, wait for a flush. DRAX_ENOMEM. */
+int storage_view_wait(storage_actor_t *self, const scan_t *query);
+int storage_view_turn(storage_actor_t *self, uint64_t now_ms);
+/* The next page of a view. */
+int storage_view_page(storage_actor_t *self, uint64_t id, past_answer_t *out, uint64_t now_ms);
+void storage_view_close(storage_actor_t *self, uint64_t id);
+/* Closes all views, and also drops the requests that wait for one. */
+void storage_views_clear(storage_actor_t *self);
+
+#endif
