@@ -17,6 +17,7 @@
  *   push.c           sends snapshots
  *   metrics.c        metrics
  *   quorum_rtt.c     round-trip times to the leader and to a quorum
+ *   sound.c          whether the cluster can do without one node's state
  *   post.c           sending messages, `problem`, random numbers
  *
  * A file calls only files below it in this list; tests/circles.py checks that.
@@ -34,6 +35,7 @@
 #define RAFT_LOST_MS 3000u
 /* A connection that failed for lack of memory is retried after this time. */
 #define RAFT_CONNECT_MS 500u
+#define RAFT_PING_MS 2000u
 #define RAFT_STOP_MS 1500u
 #define RAFT_PULL_RETRY_MS 1000u
 #define RAFT_PULL_RETRY_MAX_MS 8000u
@@ -174,7 +176,14 @@ typedef struct quorum_rtt {
     uint64_t number; /* of the last ping */
     uint64_t due_ms; /* when to send the next one */
     uint64_t now_ms; /* of the last tick */
+    bool sound;      /* as the last ping reported */
 } quorum_rtt_t;
+
+/* A voter's report that it is sound (sound.c). */
+typedef struct sound_report {
+    uint64_t id, config_index;
+    uint64_t until_ms;
+} sound_report_t;
 
 /* A member that is unreachable (member_log.c). */
 typedef struct absence {
@@ -233,7 +242,8 @@ struct raft_actor {
     digests_t digests;
     metrics_t metrics;
     quorum_rtt_t quorum_rtt;
-    config_t logged; /* the membership as it was last logged */
+    sound_report_t sound[LIMIT_MEMBERS]; /* in the order of the membership */
+    config_t logged;                     /* the membership as it was last logged */
     absence_t absences[LIMIT_MEMBERS];
     admin_request_t admins[RAFT_ADMIN_MAX];
     size_t admin_count;
@@ -255,6 +265,14 @@ uint64_t raft_actor_boot(const raft_actor_t *self);
 void raft_actor_problem(raft_actor_t *self, raft_problem_t problem, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void raft_actor_problem_end(raft_actor_t *self, raft_problem_t problem);
+
+/* sound.c */
+/* Whether this node is sound. There is a core. */
+bool raft_sound(const raft_actor_t *self);
+/* Takes the report in a peer's ping. There is a core. */
+void raft_sound_heard(raft_actor_t *self, uint64_t from, bool sound, uint64_t now_ms);
+/* Whether this node leads, and a quorum without `peer` is up to date and sound. */
+bool raft_sound_without(const raft_actor_t *self, uint64_t peer, uint64_t now_ms);
 
 /* quorum_rtt.c; there is a core. */
 /* Call after each tick of the core. */

@@ -116,6 +116,8 @@ void raft_pull_chunk(raft_actor_t *self, message_t *message, uint64_t now_ms) {
     window_widen(pull, chunk->payload);
     pull->next++;
     assert(pull->next - pull->chunk <= SNAPSHOT_WINDOW);
+    bool leads = message->from == raft_leader(self->core) && message->term == raft_term(self->core);
+    message->snapshot.state_bytes = leads ? message->to_boot : 0;
     raft_actor_local(self, ACTOR_STORAGE, message);
     ask(self, now_ms);
 }

@@ -76,9 +76,11 @@ static const message_t *chunk_kept(const push_t *self, uint64_t chunk) {
 }
 
 /* Sends a copy, because sending consumes a message. Without memory, the chunk counts as lost. */
-static void chunk_send(raft_actor_t *self, uint64_t peer, const message_t *chunk) {
+static void chunk_send(raft_actor_t *self, uint64_t peer, const message_t *chunk, uint64_t now_ms) {
     message_t out = *chunk;
     out.config = NULL;
+    out.to_boot = raft_sound_without(self, peer, now_ms) ? chunk->snapshot.state_bytes : 0;
+    out.snapshot.state_bytes = 0; /* earlier releases would drop a message with this field */
     out.snapshot.payload = payload_ref(chunk->snapshot.payload);
     if (message_config_set(&out, message_config(chunk)) == 0)
         raft_actor_peer(self, peer, &out);
@@ -95,7 +97,7 @@ void raft_push_fetch(raft_actor_t *self, const message_t *message, uint64_t now_
     push->used_ms = now_ms;
     const message_t *kept = chunk_kept(push, wanted->chunk);
     if (kept) {
-        chunk_send(self, push->peer, kept);
+        chunk_send(self, push->peer, kept, now_ms);
     } else if (wanted->chunk < push->next) {
         storage_ask(self, push->peer, push->session, wanted->chunk);
     } else {
@@ -126,7 +128,7 @@ void raft_push_chunk(raft_actor_t *self, message_t *message, uint64_t now_ms) {
     push_t *push = push_find(self, peer, session);
     if (push && chunk_kept(push, chunk->chunk))
         return; /* storage was slow, and so it was asked twice */
-    chunk_send(self, peer, message);
+    chunk_send(self, peer, message, now_ms);
     if (chunk->code) {
         if (push)
             push_end(push);

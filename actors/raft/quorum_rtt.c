@@ -3,12 +3,12 @@
  * Owns: a follower's measurements of the other voters, with PING messages. A leader's core times
  * its heartbeats instead. The gateway paces its proposals by the result, and `doctor` advises on a
  * distant leader. The core never sees a PING, so no decision of Raft depends on one.
+ * A ping also reports whether its sender is sound (sound.c), and leaves early when that ends.
  */
 #include <stdlib.h>
 
 #include "actors/raft/internal.h"
 
-#define PING_INTERVAL_MS 2000u
 #define UNKNOWN_MS UINT64_MAX
 
 static bool is_voter(const member_t *member) {
@@ -87,13 +87,16 @@ static bool may_ping(const raft_actor_t *self) {
 void raft_quorum_rtt_tick(raft_actor_t *self, uint64_t now_ms) {
     quorum_rtt_t *pings = &self->quorum_rtt;
     pings->now_ms = now_ms;
-    if (now_ms < pings->due_ms || !may_ping(self))
+    bool due = now_ms >= pings->due_ms || (pings->sound && !raft_sound(self));
+    if (!due || !may_ping(self))
         return;
-    pings->due_ms = now_ms + PING_INTERVAL_MS;
+    pings->due_ms = now_ms + RAFT_PING_MS;
+    pings->sound = raft_sound(self);
     pings->number++;
     voters_update(pings, raft_config(self->core), self->node);
     for (size_t i = 0; i < pings->count; i++) {
-        message_t ping = {.kind = MESSAGE_PING, .ping = {.number = pings->number}};
+        message_t ping = {
+            .kind = MESSAGE_PING, .to_boot = pings->sound, .ping = {.number = pings->number}};
         rtt_begin(&pings->voters[i].rtt, pings->number, now_ms);
         (void) raft_actor_peer(self, pings->voters[i].id, &ping);
     }
@@ -110,6 +113,7 @@ void raft_ping_receive(raft_actor_t *self, const message_t *message, uint64_t no
     if (!message->ping.back) {
         message_t pong = {.kind = MESSAGE_PING, .ping = {.number = number, .back = true}};
         (void) raft_actor_peer(self, from, &pong);
+        raft_sound_heard(self, from, message->to_boot == 1, now_ms);
     } else if (at < pings->count && number <= pings->number) {
         rtt_end(&pings->voters[at].rtt, number, now_ms);
     }

@@ -22,6 +22,7 @@
 #include "actors/storage/repair/scrub.h"
 #include "actors/storage/reserve.h"
 #include "actors/storage/retention.h"
+#include "actors/storage/room.h"
 #include "actors/storage/scan.h"
 #include "actors/storage/sizes.h"
 #include "actors/storage/snapshot.h"
@@ -116,6 +117,7 @@ struct storage_actor {
     storage_views_t views;
     snapshot_sessions_t sessions;
     staging_t staging;
+    room_t room;
     damage_t damage;
     disk_loss_t loss;
     scrub_t scrub;

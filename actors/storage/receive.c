@@ -15,6 +15,8 @@ static void staged_send(storage_actor_t *self, uint64_t session, uint64_t chunk,
     out.snapshot.chunk = chunk;
     out.snapshot.last = last;
     out.snapshot.code = code;
+    if (code == DRAX_ENOSPC)
+        storage_room_ran_out(self);
     self->post->local(self->post->self, ACTOR_RAFT, &out);
 }
 
@@ -33,8 +35,11 @@ void storage_staging_drop(storage_actor_t *self) {
     *staging = (staging_t){.asked_ms = staging->asked_ms};
 }
 
-static int staging_begin(storage_actor_t *self, uint64_t session) {
+/* DRAX_EAGAIN: room is being made for the snapshot. */
+static int staging_begin(storage_actor_t *self, const message_snapshot_t *first) {
     storage_staging_drop(self);
+    if (self->fatal || !storage_room_make(self, first->state_bytes))
+        return DRAX_EAGAIN;
     staging_t *staging = &self->staging;
     char path[LIMIT_PATH_BYTES];
     uint64_t number = self->current.number + 1;
@@ -50,7 +55,7 @@ static int staging_begin(storage_actor_t *self, uint64_t session) {
         return rc;
     }
     staging->phase = STAGING_RECEIVING;
-    staging->session = session;
+    staging->session = first->session;
     staging->number = number;
     return 0;
 }
@@ -134,9 +139,10 @@ void storage_snapshot_chunk(storage_actor_t *self, message_t *message) {
     }
     int rc = 0;
     if (chunk->chunk == 0 && (!staging_active(staging) || staging->session != chunk->session))
-        rc = staging_begin(self, chunk->session);
+        rc = staging_begin(self, chunk);
     if (rc) {
-        log_error(self->log, "cannot prepare to receive a snapshot: %s", error_text(rc));
+        if (rc != DRAX_EAGAIN)
+            log_error(self->log, "cannot prepare to receive a snapshot: %s", error_text(rc));
         staged_send(self, chunk->session, chunk->chunk, false, rc);
         return;
     }
@@ -175,7 +181,7 @@ static int install(storage_actor_t *self) {
         rc = journal_reset(self->journal, meta->index, meta->snapshot_term);
     if (rc)
         return rc;
-    if (repairs)
+    if (repairs && !home_state_discarded(self->options.fs, self->home, old_number))
         storage_state_repaired(self, "the state was replaced by the leader's");
     self->phase = STORAGE_SERVING;
     storage_state_remove(&self->options, old_number);

@@ -9,8 +9,8 @@
  *   ping             = [number, back]
  *   propose          = [boot, seq, code]                            FORWARD; one frame: the block
  *   read             = [boot, read_id, index, code]                 READ_INDEX, READ_INDEX_RESULT
- *   snapshot         = [peer, session, chunk, last, code, index, snapshot_term, time_ms, config]
- *                                                                   one frame, may be empty
+ *   snapshot         = [peer, session, chunk, last, code, index, snapshot_term, time_ms, config,
+ *                       state_bytes?]      the last only within a node; one frame, may be empty
  *   admin            = [token, op, id, addr, raft_addr, code, leader, config]
  *   TIMEOUT_NOW has no body (nil).
  */
@@ -194,7 +194,7 @@ void codec_read_decode(decoder_t *in, message_t *message) {
 void codec_snapshot_encode(encoder_t *out, const message_t *message) {
     const message_snapshot_t *snapshot = &message->snapshot;
     buffer_t *header = &out->frames->header;
-    pack_array(header, 9);
+    pack_array(header, snapshot->state_bytes ? 10 : 9);
     pack_uint(header, snapshot->peer);
     pack_uint(header, snapshot->session);
     pack_uint(header, snapshot->chunk);
@@ -204,12 +204,14 @@ void codec_snapshot_encode(encoder_t *out, const message_t *message) {
     pack_uint(header, snapshot->snapshot_term);
     pack_uint(header, snapshot->time_ms);
     codec_told_pack(out, message);
+    if (snapshot->state_bytes)
+        pack_uint(header, snapshot->state_bytes);
     encoder_payload_add(out, snapshot->payload);
 }
 
 void codec_snapshot_decode(decoder_t *in, message_t *message) {
     message_snapshot_t *snapshot = &message->snapshot;
-    unpack_arity(&in->in, 9);
+    bool sized = codec_longer(&in->in, 9, 10);
     snapshot->peer = codec_id_read(&in->in);
     snapshot->session = unpack_uint(&in->in, UINT64_MAX);
     snapshot->chunk = codec_index_read(&in->in);
@@ -219,6 +221,9 @@ void codec_snapshot_decode(decoder_t *in, message_t *message) {
     snapshot->snapshot_term = codec_index_read(&in->in);
     snapshot->time_ms = codec_index_read(&in->in);
     codec_told_read(in, message);
+    snapshot->state_bytes = sized ? unpack_uint(&in->in, UINT64_MAX) : 0;
+    if (sized && !snapshot->state_bytes)
+        unpack_fail(&in->in); /* one form for each */
     snapshot->payload = payload_ref(decoder_payload_take(in));
 }
 

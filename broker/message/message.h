@@ -315,7 +315,8 @@ typedef struct {
     message_digest_t digest; /* as asked for */
 } message_heartbeat_result_t;
 
-/* TRIP: a question, or the answer with its number. */
+/* TRIP: a question, or the answer with its number. In a question, `to_boot` is 1 if the sender is
+ * sound (actors/raft/sound.c). */
 typedef struct {
     uint64_t number; /* from 1 */
     bool back;
@@ -351,6 +352,9 @@ typedef struct {
     int code;                      /* not 0: the session ended with this error; begin again */
     uint64_t index, snapshot_term; /* what the snapshot includes */
     uint64_t time_ms;              /* cluster time in it */
+    /* Local hops: the disk space that the snapshot needs. Between peers it travels in `to_boot`, and
+     * is 0 unless the receiver may delete its own state to get that space. */
+    uint64_t state_bytes;
     payload_t *payload;
 } message_snapshot_t;
 

@@ -216,6 +216,24 @@ bool home_confirmed(const fs_t *fs, const char *directory, uint64_t cluster) {
 
 /* ---- the state in force ---- */
 
+#define DISCARDED_NAME "DISCARDED"
+
+int home_state_discard(const fs_t *fs, const char *directory, uint64_t number) {
+    const home_current_t next = {.number = number + 1};
+    char path[LIMIT_PATH_BYTES];
+    home_state_path(path, directory, next.number);
+    int rc = fs->mkdir(fs->self, path);
+    if (rc == 0)
+        rc = fs_replace(fs, path, DISCARDED_NAME, "", 0);
+    return rc ? rc : home_current_save(fs, directory, &next);
+}
+
+bool home_state_discarded(const fs_t *fs, const char *directory, uint64_t number) {
+    char path[LIMIT_PATH_BYTES], name[] = DISCARDED_NAME;
+    home_state_path(path, directory, number);
+    return fs->list(fs->self, path, name_visit, name) == DRAX_EEXIST;
+}
+
 int home_current_save(const fs_t *fs, const char *directory, const home_current_t *current) {
     char text[256], states[LIMIT_PATH_BYTES];
     home_states_path(states, directory);

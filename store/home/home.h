@@ -11,7 +11,7 @@
  *   state/DIFFERS   one that was found to differ from the other nodes', and is not to be used
  *   state/DAMAGE    what is being done about a damaged one, and the time of the last repair
  *   state/VERIFIED  when the state last passed a check of all its records
- *   state/NNNNNNNN/ LevelDB
+ *   state/NNNNNNNN/ LevelDB, or only the empty file DISCARDED (home_state_discard)
  *
  *   identity = "drax-identity 1\n" "cluster C\n" "node N\n" [ "restored\n" ]
  *              [ "machine M\n" ] [ "founded LEVEL\n" ] { member } sum
@@ -96,6 +96,12 @@ bool home_confirmed(const fs_t *fs, const char *directory, uint64_t cluster);
 /* Is the state directory `number` not to be used? */
 int home_differs_save(const fs_t *fs, const char *directory, uint64_t number);
 bool home_differs(const fs_t *fs, const char *directory, uint64_t number);
+
+/* Makes CURRENT name a directory without a state, in place of the state directory `number`. A file in
+ * it records that the state was given up on purpose, and not lost through damage. */
+int home_state_discard(const fs_t *fs, const char *directory, uint64_t number);
+/* Whether the state directory `number` is such a placeholder. */
+bool home_state_discarded(const fs_t *fs, const char *directory, uint64_t number);
 
 /* `out` = DIRECTORY/journal, DIRECTORY/commit, DIRECTORY/synced, DIRECTORY/state,
  * DIRECTORY/state/NNNNNNNN. */

@@ -154,6 +154,7 @@ static void snapshot_random(message_snapshot_t *out, uint64_t *seed) {
     out->code = code_any(seed);
     out->index = index_any(seed);
     out->snapshot_term = index_any(seed);
+    out->state_bytes = flag(seed) ? any(seed) : 0;
     out->time_ms = index_any(seed);
     out->payload = random_payload(seed, 0, 200);
 }

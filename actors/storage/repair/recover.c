@@ -7,6 +7,7 @@
  *   opens            it is used, if the journal continues from it
  *   is damaged       it is truncated to its last complete flush, and then used likewise
  *   is unusable      it is created again if the journal has all entries, and otherwise it is lost
+ *   was deleted      likewise, but it is not reported as damage (room.h)
  *
  * LevelDB opens files from different times as one database, which then holds a state that never
  * existed. So after any sign of that, of a copy or of a repair, the records are checked against the
@@ -46,6 +47,10 @@ int storage_detail_set(char *detail, size_t size, const char *what, int rc) {
     return rc;
 }
 
+static bool discarded(const storage_actor_t *self) {
+    return home_state_discarded(self->options.fs, self->home, self->current.number);
+}
+
 static int check_demand(storage_actor_t *self) {
     bool needless = self->damage.note.step == HOME_STEP_CHECK || self->options.salvage;
     return needless ? 0 : storage_damage_note(self, HOME_STEP_CHECK);
@@ -56,7 +61,7 @@ int storage_state_inspect(storage_actor_t *self) {
     char path[LIMIT_PATH_BYTES];
     home_state_path(path, self->home, self->current.number);
     bool continuous = !options->kv_continuous || options->kv_continuous(options->kv_hint, path);
-    return continuous ? 0 : check_demand(self);
+    return continuous || discarded(self) ? 0 : check_demand(self);
 }
 
 void storage_state_set(storage_actor_t *self) {
@@ -203,6 +208,11 @@ static int state_renew(storage_actor_t *self, sentence_t detail) {
 static int state_await(storage_actor_t *self, const char *reason) {
     state_close(&self->state);
     self->phase = STORAGE_STATE_LOST;
+    if (discarded(self)) {
+        log_warning(self->log,
+                    "the state was deleted to make room: waiting for a snapshot from the leader");
+        return 0;
+    }
     (void) check_demand(self); /* the node still votes on a full disk */
     log_error(
         self->log,
@@ -337,6 +347,8 @@ int storage_state_recover(storage_actor_t *self, char *text, size_t size) {
         (void) snprintf(text, size, "it differed from that of the other nodes");
         return state_replace(self, DRAX_ECORRUPT, detail);
     }
+    if (discarded(self))
+        return state_replace(self, DRAX_ENOTFOUND, detail);
     int rc = storage_state_open(self, false, text, size);
     if (rc == DRAX_ECORRUPT)
         rc = state_cut(self, detail);

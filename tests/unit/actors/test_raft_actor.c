@@ -1769,6 +1769,116 @@ static void a_leader_names_only_the_digest_of_a_majority(void **state) {
     assert_int_equal(agreed.digest, 5);
 }
 
+/* ---- the permission to delete a state ---- */
+
+static void sound_comes(fixture_t *f, uint64_t peer, bool sound) {
+    peer_comes(f, peer, &(message_t){.kind = MESSAGE_PING, .to_boot = sound, .ping = {.number = 1}});
+}
+
+static void match_comes(fixture_t *f, uint64_t peer, uint64_t index) {
+    message_t message = {.kind = MESSAGE_APPEND_RESULT, .term = 2, .append_result = {.index = index}};
+    peer_comes(f, peer, &message);
+}
+
+static void unreadable_comes(fixture_t *f) {
+    digest_told(f, 0, DAMAGE_UNREADABLE);
+}
+
+/* It leads the voters 1 to 5, and has committed index 2 with 3 and 4. */
+static void leads_five(fixture_t *f) {
+    config_t config = {.index = 1, .level = LEVEL_PINGS, .count = 5};
+    for (size_t i = 0; i < config.count; i++)
+        config.members[i] = (member_t){i + 1, MEMBER_VOTER, "own:1", "own:2"};
+    storage_is_there(f);
+    opened_log_comes(f, (message_opened_t){.last_index = 1, .commit = 1}, &config);
+    peer_comes(f, LEADER, &(message_t){.kind = MESSAGE_HEARTBEAT});
+    peer_comes(f, LEADER, &(message_t){.kind = MESSAGE_TIMEOUT_NOW});
+    writes_carried_out(f);
+    for (uint64_t peer = 3; peer <= 4; peer++)
+        peer_comes(f, peer, &(message_t){.kind = MESSAGE_VOTE_RESULT, .term = 2, .vote_result = {true}});
+    writes_carried_out(f);
+    match_comes(f, 3, 2);
+    match_comes(f, 4, 2);
+}
+
+static bool may_delete(fixture_t *f, uint64_t peer) {
+    message_t message = {.kind = MESSAGE_SNAPSHOT_CHUNK,
+                         .snapshot = {.peer = peer, .session = ++f->now_ms, .state_bytes = 700}};
+    comes(f, ACTOR_STORAGE, &message);
+    const message_t *sent = fake_post_find(&f->post, MESSAGE_SNAPSHOT_CHUNK);
+    assert_int_equal(raft_role(f->raft->core), RAFT_LEADER);
+    assert_int_equal(sent->snapshot.state_bytes, 0); /* release 0.4.0 could not read it */
+    return sent->to_boot == 700;
+}
+
+static void a_state_may_go_only_beside_a_sound_quorum(void **state) {
+    fixture_t *f = *state;
+    leads_five(f);
+    for (uint64_t peer = 1; peer <= 4; peer++)
+        sound_comes(f, peer, peer != 4);
+    assert_false(may_delete(f, 1) || may_delete(f, 2)); /* neither counts for the other */
+    sound_comes(f, 4, true);
+    assert_true(may_delete(f, 1) && may_delete(f, 2));
+    assert_false(may_delete(f, 3));
+    sound_comes(f, 4, false);
+    assert_false(may_delete(f, 1));
+    sound_comes(f, 4, true);
+    unreadable_comes(f);
+    assert_false(may_delete(f, 1));
+}
+
+/* For `ms`, only voter 3 and `peer` answer, and only voter 3 reports that it is sound. */
+static void only_two_answer(fixture_t *f, uint64_t peer, uint64_t ms) {
+    for (uint64_t end_ms = f->now_ms + ms; f->now_ms < end_ms; f->now_ms += 100) {
+        match_comes(f, 3, 2);
+        match_comes(f, peer, 1);
+        sound_comes(f, 3, true);
+    }
+}
+
+static void a_silent_voter_or_an_old_report_does_not_count(void **state) {
+    fixture_t *f = *state;
+    leads_five(f);
+    sound_comes(f, 4, true);
+    only_two_answer(f, 1, RAFT_ELECTION_TIMEOUT_MS);
+    assert_false(may_delete(f, 1));
+    match_comes(f, 4, 2);
+    assert_true(may_delete(f, 1));
+    only_two_answer(f, 4, 2 * (uint64_t) RAFT_PING_MS);
+    assert_false(may_delete(f, 1));
+}
+
+static void a_voter_reports_damage_at_once(void **state) {
+    fixture_t *f = *state;
+    config_t config = members_in_log();
+    config.level = LEVEL_PINGS;
+    storage_is_there(f);
+    opened_log_comes(f, (message_opened_t){.last_index = 1, .commit = 1}, &config);
+    peer_comes(f, LEADER, &(message_t){.kind = MESSAGE_HEARTBEAT});
+    turn(f);
+    assert_int_equal(fake_post_find(&f->post, MESSAGE_PING)->to_boot, 1);
+    fake_post_skip(&f->post);
+    unreadable_comes(f);
+    turn(f);
+    assert_int_equal(fake_post_find(&f->post, MESSAGE_PING)->to_boot, 0);
+}
+
+static void the_permission_of_a_former_leader_is_void(void **state) {
+    fixture_t *f = *state;
+    joined(f);
+    offer_comes(f);
+    for (uint64_t chunk = 0; chunk < 2; chunk++) {
+        message_t message = {.kind = MESSAGE_SNAPSHOT_CHUNK,
+                             .to_boot = 700,
+                             .snapshot = {.session = 4, .chunk = chunk}};
+        peer_comes(f, LEADER, &message);
+        const message_t *passed = fake_post_find(&f->post, MESSAGE_SNAPSHOT_CHUNK);
+        assert_int_equal(passed->snapshot.state_bytes, chunk ? 0 : 700);
+        staged_comes(f, 4, chunk, false, 0);
+        peer_comes(f, OTHER, &(message_t){.kind = MESSAGE_HEARTBEAT, .term = 2});
+    }
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 #define J(name) cmocka_unit_test_setup_teardown(name, setup_join, teardown)
@@ -1843,6 +1953,10 @@ int main(void) {
         J(only_failed_repairs_delay_the_next_one),
         J(a_follower_says_that_no_state_has_a_majority),
         J(a_leader_names_only_the_digest_of_a_majority),
+        T(a_state_may_go_only_beside_a_sound_quorum),
+        T(a_silent_voter_or_an_old_report_does_not_count),
+        T(a_voter_reports_damage_at_once),
+        J(the_permission_of_a_former_leader_is_void),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

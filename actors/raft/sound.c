@@ -1,0 +1,50 @@
+/* sound.c: whether the cluster can do without one node's state.
+ *
+ * A follower may delete its state to make room for a snapshot (actors/storage/room.h), but only if a
+ * quorum of the other voters is up to date and sound. A node is sound if it knows of no damage and
+ * no loss, and needs no snapshot itself. Voters report that in their pings. Releases before 0.5.0 do
+ * not, so they never count.
+ *
+ * Several followers can get the permission at once, because none of them counts for another.
+ */
+#include "actors/raft/internal.h"
+
+/* A report counts until the next one is overdue. */
+#define REPORT_MS (RAFT_PING_MS + RAFT_PING_MS / 4)
+
+bool raft_sound(const raft_actor_t *self) {
+    return self->digests.damage == DAMAGE_NONE && self->problem != RAFT_PROBLEM_DISPUTE &&
+           raft_loss(self->core) == RAFT_LOSS_NONE && !self->pull.from;
+}
+
+void raft_sound_heard(raft_actor_t *self, uint64_t from, bool sound, uint64_t now_ms) {
+    const config_t *config = raft_config(self->core);
+    const member_t *member = config_member(config, from);
+    if (member)
+        self->sound[member - config->members] =
+            (sound_report_t){from, config->index, sound ? now_ms + REPORT_MS : 0};
+}
+
+/* `at` is a position in the membership. */
+static bool member_counts(const raft_actor_t *self, size_t at, uint64_t now_ms) {
+    const config_t *config = raft_config(self->core);
+    const sound_report_t *report = &self->sound[at];
+    uint64_t id = config->members[at].id;
+    if (config->members[at].role != MEMBER_VOTER)
+        return false;
+    if (id == self->node)
+        return raft_sound(self);
+    return report->id == id && report->config_index == config->index && now_ms < report->until_ms &&
+           !raft_peer_silent(self->core, id) &&
+           raft_match(self->core, id) >= raft_commit(self->core);
+}
+
+bool raft_sound_without(const raft_actor_t *self, uint64_t peer, uint64_t now_ms) {
+    if (!self->core || raft_role(self->core) != RAFT_LEADER)
+        return false;
+    const config_t *config = raft_config(self->core);
+    size_t count = 0;
+    for (size_t i = 0; i < config->count; i++)
+        count += config->members[i].id != peer && member_counts(self, i, now_ms);
+    return config->index <= raft_commit(self->core) && count > config_voters(config) / 2;
+}
