@@ -47,6 +47,8 @@ static void space_turn(storage_actor_t *self, uint64_t now_ms) {
         has_state ? state_overlay_bytes(self->state) + space->frozen_bytes : 0;
     space_measure(space, has_state ? state_disk_bytes(self->state) : 0, now_ms);
     space_check(space, unflushed_bytes);
+    if (storage_room_wanted(self))
+        space->surplus_bytes = 0;
     uint64_t history_bytes = space_history_bytes(space, self->options.keep_bytes);
     if (has_state) {
         storage_history_fit(self, storage_time_ms(self, now_ms));

@@ -118,6 +118,7 @@ uint64_t storage_snapshot_revision(const storage_actor_t *self, uint64_t session
 static int members_tell(storage_actor_t *self, message_t *chunk) {
     const snapshot_session_t *session =
         session_find(self, chunk->snapshot.session, chunk->snapshot.peer);
+    chunk->snapshot.state_bytes = storage_room_needed(self);
     return message_config_set(chunk, state_snapshot_config(session->snapshot));
 }
 
