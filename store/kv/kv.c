@@ -46,6 +46,10 @@ uint64_t kv_bytes(kv_t *self) {
     return self->backend->bytes ? self->backend->bytes(self) : 0;
 }
 
+uint64_t kv_needed_bytes(kv_t *self) {
+    return self->backend->needed_bytes ? self->backend->needed_bytes(self) : kv_bytes(self);
+}
+
 void kv_detail(kv_t *self, char *out, size_t size) {
     out[0] = '\0';
     if (self->backend->detail)

@@ -120,6 +120,9 @@ void kv_release(kv_t *self);
 int kv_check(kv_t *self);
 /* The bytes that the store takes on disk, large values included. Cheap and thread-safe. */
 uint64_t kv_bytes(kv_t *self);
+/* The same without what is there only for open iterators, and without the output of a running
+ * compaction. Thread-safe. */
+uint64_t kv_needed_bytes(kv_t *self);
 /* Sets whether space is short, so that freeing a little of it is worth much work. Thread-safe. */
 void kv_tighten(kv_t *self, bool tight);
 

@@ -144,6 +144,20 @@ static uint64_t store_bytes(kv_t *kv) {
     return leveldb_env_bytes(self->env) + value_log_bytes(self->log);
 }
 
+/* LevelDB adds up only its current tables, and reads none that lies wholly within the range. */
+static uint64_t store_needed_bytes(kv_t *kv) {
+    kv_leveldb_t *self = (kv_leveldb_t *) kv;
+    const char *first = "", *end = "\xff\xff";
+    uint64_t bytes = leveldb_env_bytes(self->env);
+    pthread_rwlock_rdlock(&self->lock);
+    if (self->db) {
+        leveldb_approximate_sizes(self->db, 1, &first, &(size_t){0}, &end, &(size_t){2}, &bytes);
+        bytes += leveldb_env_log_bytes(self->env);
+    }
+    pthread_rwlock_unlock(&self->lock);
+    return bytes + value_log_needed_bytes(self->log);
+}
+
 static uint64_t store_lost_ns(kv_t *kv) {
     return ((kv_leveldb_t *) kv)->cursors.lost_ns;
 }
@@ -161,6 +175,7 @@ static const kv_backend_t leveldb_backend = {
     .check = kv_leveldb_check,
     .detail = store_detail,
     .bytes = store_bytes,
+    .needed_bytes = store_needed_bytes,
     .tighten = kv_leveldb_tighten,
     .lost_ns = store_lost_ns,
 };

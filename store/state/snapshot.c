@@ -28,7 +28,8 @@
 
 struct state_snapshot {
     state_t *state; /* as it was flushed; what its range tombstones cover does not travel */
-    kv_iterator_t *at;
+    kv_iterator_t *at; /* this and `state` are NULL once the last chunk was made */
+    meta_t meta;
     buffer_t meta_bytes;
     sum_t sum;       /* of what is in the chunks */
     bool unsound;
@@ -214,7 +215,7 @@ static int pairs_add(state_snapshot_t *self, size_t bytes) {
 
 static int chunk_build(state_snapshot_t *self, size_t bytes, bool *last) {
     buffer_t *out = &self->chunk;
-    chunk_begin(out, self->chunk_count, self->state->meta.applied);
+    chunk_begin(out, self->chunk_count, self->meta.applied);
     if (self->chunk_count == 0) {
         static const uint8_t meta_key[] = {PREFIX_META};
         chunk_pair_add(out, (slice_t){meta_key, sizeof meta_key},
@@ -244,6 +245,10 @@ int state_snapshot_read(state_snapshot_t *self, uint64_t chunk, size_t bytes, pa
         self->previous_last = *last;
         self->chunk_count++;
     }
+    if (self->previous_last) { /* the view would keep dead values on the disk */
+        kv_iterator_destroy(&self->at);
+        state_close(&self->state);
+    }
     *out = payload_ref(self->previous);
     *last = self->previous_last;
     return 0;
@@ -261,7 +266,8 @@ int state_snapshot_open(state_t *self, state_snapshot_t **out) {
         rc = state_open_bare(&snapshot->state, &kv);
     if (rc == 0) {
         snapshot->state->meta.tombstones = false; /* they do not travel */
-        meta_encode(&snapshot->state->meta, &snapshot->meta_bytes);
+        snapshot->meta = snapshot->state->meta;
+        meta_encode(&snapshot->meta, &snapshot->meta_bytes);
         snapshot->at = kv_iterator_new(snapshot->state->kv);
         rc = snapshot->at && !snapshot->meta_bytes.failed ? 0 : DRAX_ENOMEM;
     }
@@ -286,6 +292,11 @@ void state_snapshot_history(state_snapshot_t *self, const history_source_t *sour
     self->source = *source;
 }
 
+bool state_snapshot_history_left(const state_snapshot_t *self) {
+    return self->at && kv_iterator_valid(self->at) &&
+           kv_iterator_key(self->at).data[0] <= PREFIX_HISTORY;
+}
+
 void state_snapshot_close(state_snapshot_t **snapshot) {
     state_snapshot_t *old = *snapshot;
     *snapshot = NULL;
@@ -301,7 +312,7 @@ void state_snapshot_close(state_snapshot_t **snapshot) {
 }
 
 bool state_snapshot_sound(const state_snapshot_t *self) {
-    return !self->previous_last || (!self->unsound && sum_agrees(&self->sum, &self->state->meta));
+    return !self->previous_last || (!self->unsound && sum_agrees(&self->sum, &self->meta));
 }
 
 void state_snapshot_check_derived(state_snapshot_t *self) {
@@ -310,7 +321,7 @@ void state_snapshot_check_derived(state_snapshot_t *self) {
 
 bool state_snapshot_derived_sound(const state_snapshot_t *self) {
     return self->derived == self->sum.derived &&
-           history_chain_whole(&self->history, self->state->meta.revision);
+           history_chain_whole(&self->history, self->meta.revision);
 }
 
 uint64_t state_snapshot_keys_read(const state_snapshot_t *self) {
@@ -318,21 +329,21 @@ uint64_t state_snapshot_keys_read(const state_snapshot_t *self) {
 }
 
 uint64_t state_snapshot_index(const state_snapshot_t *self) {
-    return self->state->meta.applied;
+    return self->meta.applied;
 }
 
 uint64_t state_snapshot_term(const state_snapshot_t *self) {
-    return self->state->meta.term;
+    return self->meta.term;
 }
 
 uint64_t state_snapshot_revision(const state_snapshot_t *self) {
-    return self->state->meta.revision;
+    return self->meta.revision;
 }
 
 uint64_t state_snapshot_time_ms(const state_snapshot_t *self) {
-    return self->state->meta.time_ms;
+    return self->meta.time_ms;
 }
 
 const config_t *state_snapshot_config(const state_snapshot_t *self) {
-    return &self->state->meta.config;
+    return &self->meta.config;
 }

@@ -289,6 +289,10 @@ uint64_t state_disk_bytes(const state_t *self) {
     return kv_bytes(self->kv);
 }
 
+uint64_t state_needed_bytes(const state_t *self) {
+    return kv_needed_bytes(self->kv);
+}
+
 void state_tighten(state_t *self, bool tight) {
     self->keep.tight = tight;
     kv_tighten(self->kv, tight);

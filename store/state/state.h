@@ -159,6 +159,7 @@ bool state_release_due(state_t *self);
 size_t state_overlay_bytes(const state_t *self); /* not yet frozen */
 /* The bytes that the state takes on disk, as kv_bytes. */
 uint64_t state_disk_bytes(const state_t *self);
+uint64_t state_needed_bytes(const state_t *self); /* as kv_needed_bytes */
 /* As kv_tighten. Meanwhile the history also keeps no deletion that is larger than it may be. */
 void state_tighten(state_t *self, bool tight);
 /* Bounds the memory of the cache of record headers (heads.h). */
@@ -273,6 +274,8 @@ int state_snapshot_open(state_t *self, state_snapshot_t **out);
 void state_snapshot_history(state_snapshot_t *self, const history_source_t *source);
 /* Before the first chunk: only the newest `bytes` of it do. */
 void state_snapshot_history_limit(state_snapshot_t *self, uint64_t bytes);
+/* Whether later chunks may still read from the source of the history. */
+bool state_snapshot_history_left(const state_snapshot_t *self);
 /* What it includes. */
 uint64_t state_snapshot_index(const state_snapshot_t *self);
 uint64_t state_snapshot_term(const state_snapshot_t *self);

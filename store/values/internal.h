@@ -18,6 +18,7 @@ typedef struct segment {
     uint64_t size;  /* of the file; it is greater while a spare is being overwritten */
     bool fresh;     /* it is new, and nothing is committed yet */
     bool condemned;
+    uint64_t pinned;  /* see value_log_pin */
     uint64_t retired; /* the mark of value_log_retire; 0: it is not retired */
     bool spare;       /* it is retired, and no reader can see it */
     fs_file_t *file;  /* for reading; NULL: it is not open */

@@ -248,6 +248,18 @@ uint64_t value_log_bytes(const value_log_t *self) {
     return self->bytes;
 }
 
+uint64_t value_log_needed_bytes(value_log_t *self) {
+    uint64_t bytes = 0;
+    pthread_mutex_lock(&self->lock);
+    for (size_t i = 0; i < self->count; i++) {
+        const segment_t *segment = &self->segments[i];
+        if (!segment->retired || segment->spare)
+            bytes += segment->size - segment->pinned;
+    }
+    pthread_mutex_unlock(&self->lock);
+    return bytes;
+}
+
 uint32_t value_log_newest(const value_log_t *self) {
     return self->last_number;
 }
@@ -369,10 +381,22 @@ bool value_log_condemned(value_log_t *self, uint32_t number) {
     return condemned;
 }
 
+void value_log_pin(value_log_t *self, uint32_t number, uint64_t dead_bytes) {
+    segment_lock(self, number)->pinned = dead_bytes;
+    pthread_mutex_unlock(&self->lock);
+}
+
+bool value_log_pinned(value_log_t *self, uint32_t number) {
+    bool pinned = segment_lock(self, number)->pinned > 0;
+    pthread_mutex_unlock(&self->lock);
+    return pinned;
+}
+
 void value_log_retire(value_log_t *self, uint32_t number, uint64_t mark) {
     segment_t *segment = segment_lock(self, number);
     assert(segment->condemned && mark);
     segment->retired = mark;
+    segment->pinned = 0;
     pthread_mutex_unlock(&self->lock);
 }
 

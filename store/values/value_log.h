@@ -45,6 +45,9 @@ void value_log_close(value_log_t **self);
 
 /* The size of all files. */
 uint64_t value_log_bytes(const value_log_t *self);
+/* The same without what is there only because of readers: the retired segments that one of them can
+ * still see, and the dead bytes of value_log_pin. */
+uint64_t value_log_needed_bytes(value_log_t *self);
 /* No segment has a higher number so far. */
 uint32_t value_log_newest(const value_log_t *self);
 /* Checks that each segment's file is there, and is not too short. */
@@ -90,6 +93,9 @@ uint64_t value_log_size(value_log_t *self, uint32_t number);
  * references to a condemned segment. */
 void value_log_condemn(value_log_t *self, uint32_t number, bool condemned);
 bool value_log_condemned(value_log_t *self, uint32_t number);
+/* Records that a listed segment has `dead_bytes` that were not freed because of a reader. */
+void value_log_pin(value_log_t *self, uint32_t number, uint64_t dead_bytes);
+bool value_log_pinned(value_log_t *self, uint32_t number);
 /* The store no longer refers to the segment. `mark`, which is not 0, says since when. */
 void value_log_retire(value_log_t *self, uint32_t number, uint64_t mark);
 /* Removes each retired segment, unless `reach` gives its number or a higher one for its mark. Up to

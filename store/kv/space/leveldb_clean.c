@@ -163,13 +163,15 @@ static int mark(pass_t *self) {
 
 /* ---- choose ---- */
 
+/* A segment that was left to a reader stays due, because its dead bytes already count as free. */
 static bool deserves_cleaning(const pass_t *self, const usage_t *usage) {
     const kv_leveldb_t *store = self->store;
     uint64_t overhead = self->count > 1 ? store->sizes.buffer / OVERHEAD_SHARE : 0;
     uint64_t percent = store->tight ? DEAD_PERCENT_TIGHT : DEAD_PERCENT;
     bool newest = usage == &self->usages[self->count - 1];
     uint64_t bytes = usage->segment.bytes + (newest ? 0 : overhead);
-    return usage->live * 100 <= bytes * (100 - percent);
+    return usage->live * 100 <= bytes * (100 - percent) ||
+           value_log_pinned(store->log, usage->segment.number);
 }
 
 static bool too_young(const pass_t *self, const usage_t *usage) {
@@ -208,8 +210,11 @@ static void choose(pass_t *self) {
             continue;
         }
         usage->condemned = deserves && usage->segment.number > self->kept;
-        if (deserves && !usage->condemned)
+        if (deserves && !usage->condemned) {
+            uint64_t dead = usage->segment.bytes - MIN_OF(usage->live, usage->segment.bytes);
+            value_log_pin(self->store->log, usage->segment.number, dead);
             self->store->spared = true;
+        }
     }
 
     qsort(self->usages, self->count, sizeof *self->usages, live_compare);

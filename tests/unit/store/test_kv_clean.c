@@ -250,6 +250,40 @@ static void a_segment_stays_until_its_last_reader_is_done(void **unused) {
     assert_int_equal(log_bytes(), BENCH_SEGMENT_BYTES);
 }
 
+static void what_only_a_reader_keeps_is_not_needed(void **unused) {
+    (void) unused;
+    value_log_t *log = values_store(&bench)->log;
+    values_fill(&bench, 0, 5 * PER_SEGMENT, 1, VALUE_BYTES);
+    kv_iterator_t *reader = kv_iterator_new(bench.kv);
+    values_fill(&bench, 4 * PER_SEGMENT, 5 * PER_SEGMENT, 1, 0);
+    clean(); /* retires one segment */
+    values_fill(&bench, 0, 4 * PER_SEGMENT, 4, 0);
+    kv_tighten(bench.kv, true);
+    clean(); /* leaves the other four to the reader */
+    kv_tighten(bench.kv, false);
+    kv_iterator_destroy(&reader);
+    assert_int_equal(log_bytes(), 5 * BENCH_SEGMENT_BYTES);
+    assert_int_equal(value_log_needed_bytes(log), 3 * BENCH_SEGMENT_BYTES);
+    clean();
+    assert_int_equal(log_bytes(), 3 * BENCH_SEGMENT_BYTES);
+    assert_int_equal(value_log_needed_bytes(log), 3 * BENCH_SEGMENT_BYTES);
+}
+
+static void tables_that_only_a_reader_keeps_are_not_needed(void **unused) {
+    (void) unused;
+    leveldb_t *db = values_store(&bench)->db;
+    values_fill(&bench, 0, 100, 1, STATE_LARGE_BYTES);
+    leveldb_compact_range(db, NULL, 0, NULL, 0);
+    uint64_t bytes = kv_bytes(bench.kv);
+    kv_iterator_t *reader = kv_iterator_new(bench.kv);
+    values_fill(&bench, 0, 100, 1, STATE_LARGE_BYTES);
+    leveldb_compact_range(db, NULL, 0, NULL, 0);
+    uint64_t all = kv_bytes(bench.kv), needed = kv_needed_bytes(bench.kv);
+    kv_iterator_destroy(&reader);
+    assert_in_range(needed, bytes * 9 / 10, bytes * 11 / 10);
+    assert_int_equal(all, needed + bytes);
+}
+
 /* ---- while values are being added ---- */
 
 static void a_new_segment_overwrites_an_emptied_one(void **unused) {
@@ -468,6 +502,8 @@ int main(void) {
         BENCH_TEST(a_value_that_is_appended_during_the_mark_is_live),
         BENCH_TEST(steps_grow_with_what_others_write),
         BENCH_TEST(a_segment_stays_until_its_last_reader_is_done),
+        BENCH_TEST(what_only_a_reader_keeps_is_not_needed),
+        BENCH_TEST(tables_that_only_a_reader_keeps_are_not_needed),
         BENCH_TEST(a_new_segment_overwrites_an_emptied_one),
         BENCH_TEST(no_value_is_moved_out_of_a_young_segment),
         BENCH_TEST(the_tables_alone_need_no_removed_segment),
