@@ -1,14 +1,14 @@
 /* snapshot.c: snapshots, pulled chunk by chunk through the raft actors of two nodes.
  *
- * Sending: a session is a view of the flushed state; it pins the journal behind it until it is
- * complete or has been idle for SNAPSHOT_IDLE_MS. receive.c has the other side.
+ * Sending: a session is a view of the flushed state, and ends when it has been idle for
+ * SNAPSHOT_IDLE_MS. It pins the entries that its history names until it has sent that history.
+ * receive.c has the other side.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "actors/storage/internal.h"
-
-#define COMPLETE_IDLE_MS 1000u
+#include "broker/base/minmax.h"
 
 static void session_close(void *reader) {
     snapshot_session_t *session = reader;
@@ -69,8 +69,7 @@ static int session_open(storage_actor_t *self, uint64_t peer, snapshot_session_t
     session->id += !session->id;
     session->peer = peer;
     long_read_begin(&self->long_reads, &session->read, session_close, session);
-    /* History in a snapshot may name any entry that the journal has now. */
-    session->read.log_pin = journal_first_index(self->journal) - 1;
+    session->read.log_pin = state_history_index(self->state) - 1;
     *out = session;
     return 0;
 }
@@ -98,6 +97,10 @@ int storage_snapshot_read(storage_actor_t *self, message_snapshot_t *out,
     out->time_ms = state_snapshot_time_ms(session->snapshot);
     int rc = state_snapshot_read(session->snapshot, wanted->chunk, self->options.chunk_bytes,
                                  &out->payload, &out->last);
+    if (!state_snapshot_history_left(session->snapshot))
+        session->read.log_pin = UINT64_MAX;
+    if (session->peer != BACKUP_PEER) /* a peer continues with the entries after the snapshot */
+        session->read.log_pin = MIN_OF(session->read.log_pin, out->index);
     session->complete = rc == 0 && out->last;
     if (session->complete)
         session->chunk_count = wanted->chunk + 1;
@@ -146,15 +149,4 @@ void storage_snapshot_fetch(storage_actor_t *self, const message_t *message, uin
                     (unsigned long long) message->snapshot.chunk, error_text(out.snapshot.code));
     }
     self->post->local(self->post->self, ACTOR_RAFT, &out);
-}
-
-/* A session's view keeps deleted data on the disk, so it ends early when space is short. */
-void storage_snapshot_turn(storage_actor_t *self, uint64_t now_ms) {
-    if (!space_low(&self->space))
-        return;
-    for (size_t i = 0; i < ALL_SESSIONS; i++) {
-        snapshot_session_t *session = &self->sessions.slots[i];
-        if (session->complete && now_ms > session->used_ms + COMPLETE_IDLE_MS)
-            long_read_end(&session->read);
-    }
 }

@@ -32,7 +32,6 @@ int storage_snapshot_read(storage_actor_t *self, message_snapshot_t *out,
 /* The revision of the snapshot `session`; 0: there is none. */
 uint64_t storage_snapshot_revision(const storage_actor_t *self, uint64_t session);
 void storage_snapshot_fetch(storage_actor_t *self, const message_t *message, uint64_t now_ms);
-void storage_snapshot_turn(storage_actor_t *self, uint64_t now_ms);
 
 /* Appends to `out` the outcome of a request for a chunk. Not 0: storage cannot go on. */
 int storage_backup_answer(storage_actor_t *self, const request_t *request, uint64_t now_ms,

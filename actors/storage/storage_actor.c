@@ -150,7 +150,6 @@ static int log_turn(storage_actor_t *self, uint64_t now_ms) {
 
 static int state_turn(storage_actor_t *self, uint64_t now_ms) {
     long_reads_expire(&self->long_reads, now_ms);
-    storage_snapshot_turn(self, now_ms);
     int rc = storage_apply_turn(self, now_ms);
     if (rc == 0)
         rc = storage_changes_turn(self);

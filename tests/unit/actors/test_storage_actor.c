@@ -1306,6 +1306,23 @@ static void source_fill(fixture_t *f) {
     fake_post_skip(&f->post);
 }
 
+static void overlapping_snapshots_do_not_keep_the_whole_log(void **state) {
+    fixture_t *f = *state;
+    f->keep_bytes = SEGMENT_BYTES;
+    restart(f);
+    format(f);
+    for (uint64_t i = 1; i <= 20; i++) {
+        entry_t entry = block_entry(i, 1, NODE, i, i - 1, "[0, 1, \"put\", [\"k\", \"v\"*40000]]");
+        write_comes(f, &entry, 1, i);
+        turns_until(f, f->now_ms + FLUSHED_MS);
+        assert_int_equal(chunk_fetched(f, 8, 0, 0)->snapshot.code, 0);
+        if (i == 12) /* this peer will need the entries from 13 on */
+            assert_int_equal(chunk_fetched(f, 9, 0, 0)->snapshot.index, 12);
+        fake_post_skip(&f->post);
+    }
+    assert_in_range(journal_first_index(f->storage->journal), 10, 13);
+}
+
 static void a_snapshot_goes_from_one_to_another(void **state) {
     fixture_t *from = *state, to = {0};
     fixture_init(&to);
@@ -1835,6 +1852,7 @@ int main(void) {
         T(a_home_that_joined_stays_however_short_its_log),
         T(a_home_that_was_written_to_stays),
         T(a_lost_identity_is_not_formatted_over),
+        T(overlapping_snapshots_do_not_keep_the_whole_log),
         T(a_snapshot_goes_from_one_to_another),
         T(a_snapshot_ends_the_want_of_space),
         T(a_snapshot_of_what_the_log_holds_is_refused),
