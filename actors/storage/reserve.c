@@ -49,12 +49,12 @@ static void space_turn(storage_actor_t *self, uint64_t now_ms) {
     space_check(space, unflushed_bytes);
     if (storage_room_wanted(self))
         space->surplus_bytes = 0;
-    uint64_t history_bytes = space_history_bytes(space, self->options.keep_bytes);
+    uint64_t log_bytes = space_log_bytes(space, self->options.keep_bytes);
     if (has_state) {
         storage_history_fit(self, storage_time_ms(self, now_ms));
         state_tighten(self->state, space_tight(space));
     }
-    if (history_bytes < self->options.keep_bytes && journal_rest(self->journal) != 0)
+    if (log_bytes < self->options.keep_bytes && journal_rest(self->journal) != 0)
         self->fatal = DRAX_EIO;
     if (!flush_running(&self->flush) &&
         !self->reserve.segment) /* these jobs may be using the released space */

@@ -32,11 +32,12 @@ void storage_history_set(storage_actor_t *self) {
         state_history_bound(self->state, self->options.memory_bytes / 24);
 }
 
-/* History that is kept by age may grow until it is as large as the space that is still free. This
- * bound stays the same while the history grows into that space. */
+/* History that is kept by age may grow until it is as large as the spare room, so it never makes
+ * space tight. This bound stays the same while the history grows into that room. */
 static history_age_t age_limits(const storage_actor_t *self, uint64_t time_ms) {
     const storage_options_t *options = &self->options;
-    uint64_t room = space_room(&self->space) / 2 + state_history_status(self->state).bytes / 2;
+    uint64_t room =
+        space_spare_room(&self->space) / 2 + state_history_status(self->state).bytes / 2;
     uint64_t most = options->keep_most_bytes;
     return (history_age_t){
         .age_ms = options->keep_ms, .bytes = MIN_OF(room, most), .room = room, .now_ms = time_ms};
@@ -123,7 +124,7 @@ void storage_fetch(storage_actor_t *self, const message_t *message) {
 /* ---- compaction ---- */
 
 static uint64_t keep_bytes(const storage_actor_t *self) {
-    return space_history_bytes(&self->space, self->options.keep_bytes);
+    return space_log_bytes(&self->space, self->options.keep_bytes);
 }
 
 /* How much of the log is kept for followers. A larger history keeps only the entries it needs. */
@@ -171,7 +172,7 @@ static uint64_t follower_pin(const storage_actor_t *self, uint64_t first, uint64
             pin = MIN_OF(pin, fetched->index - 1);
     }
     uint64_t most = STORAGE_FETCHED_KEEP_FACTOR * follower_bytes(self);
-    uint64_t oldest = index_by_bytes(self, first, flushed, space_history_bytes(&self->space, most));
+    uint64_t oldest = index_by_bytes(self, first, flushed, space_log_bytes(&self->space, most));
     return oldest > pin ? oldest - 1 : pin;
 }
 
@@ -195,7 +196,7 @@ int storage_compact(storage_actor_t *self) {
     uint64_t flushed = state_flushed(self->state);
     uint64_t revision = state_revision(self->state);
     /* The oldest entry to keep. */
-    uint64_t bytes = space_history_bytes(&self->space, follower_bytes(self));
+    uint64_t bytes = space_log_bytes(&self->space, follower_bytes(self));
     uint64_t oldest = index_by_bytes(self, first, flushed, bytes);
     uint64_t upto = oldest ? oldest - 1 : 0;
     uint64_t keep = MIN_OF(self->options.keep_revisions, JOURNAL_KEEP_REVISIONS);

@@ -14,7 +14,7 @@
 #define RESTART_MOST_BYTES (256u << 20)
 /* Allocating takes time on some file systems, so the file grows by at most this much at once. */
 #define GROWTH_MOST_BYTES (64u << 20)
-#define TIGHT_SHARE 3u /* space is tight if the state could grow by less than a third */
+#define TIGHT_SHARE 6u /* space is tight if the state could grow by less than a sixth */
 
 static uint64_t beyond(uint64_t bytes, uint64_t threshold) {
     return bytes > threshold ? bytes - threshold : 0;
@@ -195,10 +195,18 @@ uint64_t space_room(const space_t *self) {
     return MIN_OF(self->surplus_bytes, quota ? beyond(quota, self->state_bytes) : UINT64_MAX);
 }
 
+uint64_t space_spare_room(const space_t *self) {
+    return beyond(space_room(self), self->state_bytes / TIGHT_SHARE);
+}
+
 bool space_tight(const space_t *self) {
-    return space_room(self) < self->state_bytes / TIGHT_SHARE;
+    return space_spare_room(self) == 0;
 }
 
 uint64_t space_history_bytes(const space_t *self, uint64_t wanted_bytes) {
+    return MIN_OF(wanted_bytes, SPACE_HISTORY_LEAST_BYTES + space_room(self) / 2);
+}
+
+uint64_t space_log_bytes(const space_t *self, uint64_t wanted_bytes) {
     return MIN_OF(wanted_bytes, SPACE_HISTORY_LEAST_BYTES + self->surplus_bytes / 2);
 }

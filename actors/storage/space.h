@@ -66,10 +66,14 @@ void space_check(space_t *self, uint64_t unflushed_bytes);
 bool space_low(const space_t *self);
 /* The bytes that the state may still grow by, before the node is low on space. */
 uint64_t space_room(const space_t *self);
+/* The bytes that it may grow by before space is tight. */
+uint64_t space_spare_room(const space_t *self);
 /* Whether so little is left that the state should free all the space that it can. */
 bool space_tight(const space_t *self);
 /* How many bytes of history there is room for; at most `wanted_bytes`. */
 uint64_t space_history_bytes(const space_t *self, uint64_t wanted_bytes);
+/* The same for the write-ahead log, which does not count against the quota. */
+uint64_t space_log_bytes(const space_t *self, uint64_t wanted_bytes);
 
 /* Resizes the file to the full reserve, as far as the volume has room. */
 void space_replenish(space_t *self);

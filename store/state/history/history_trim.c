@@ -49,7 +49,8 @@ static bool outlived(const state_t *self, const history_head_t *record) {
 
 void state_history_age(state_t *self, const history_age_t *age) {
     self->keep.age = *age;
-    if (age->age_ms && self->oldest.first && outlived(self, &self->oldest))
+    /* Otherwise the next flush trims, but none may come while writes are refused. */
+    if ((age->age_ms || self->keep.tight) && self->oldest.first && outlived(self, &self->oldest))
         self->trim_due = true;
 }
 

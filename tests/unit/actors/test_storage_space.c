@@ -163,6 +163,23 @@ static void the_quota_counts_the_state_and_unflushed_writes(void **state) {
     assert_false(low(f, 0));
 }
 
+static void the_history_gives_way_to_the_quota_but_the_log_does_not(void **state) {
+    fixture_t *f = *state;
+    f->options.quota_bytes = f->space.state_bytes = 128 * MIB;
+    assert_int_equal(space_history_bytes(&f->space, 16 * MIB), SPACE_HISTORY_LEAST_BYTES);
+    assert_int_equal(space_log_bytes(&f->space, 16 * MIB), 16 * MIB);
+}
+
+/* Ordinary cleaning lets the value log grow to 5/3 of the data. */
+static void a_quota_of_twice_the_data_is_not_tight(void **state) {
+    fixture_t *f = *state;
+    f->options.quota_bytes = 600;
+    f->space.state_bytes = 500;
+    assert_false(space_tight(&f->space));
+    f->space.state_bytes = 520;
+    assert_true(space_tight(&f->space));
+}
+
 static void a_running_compaction_does_not_count(void **state) {
     fixture_t *f = *state;
     f->options.quota_bytes = 1000;
@@ -221,6 +238,8 @@ int main(void) {
         T(unflushed_writes_count_and_history_shrinks),
         T(a_file_that_cannot_grow_is_tried_again),
         T(the_quota_counts_the_state_and_unflushed_writes),
+        T(the_history_gives_way_to_the_quota_but_the_log_does_not),
+        T(a_quota_of_twice_the_data_is_not_tight),
         T(a_running_compaction_does_not_count),
         cmocka_unit_test(without_limits_the_sizes_are_the_constants),
         cmocka_unit_test(the_sizes_fit_in_every_memory_limit),
