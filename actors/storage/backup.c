@@ -20,6 +20,14 @@ static void chunk_pack(buffer_t *out, const message_snapshot_t *chunk, uint64_t 
     map_uint(&map, "revision", revision);
 }
 
+static const char *missing_text(const storage_actor_t *self, uint64_t now_ms) {
+    uint64_t ended_ms = self->space.pinned.ended_ms;
+    if (ended_ms && now_ms <= ended_ms + SNAPSHOT_IDLE_MS)
+        return "the node has ended its snapshots because its disk is nearly full; read faster, or "
+               "free disk space";
+    return "no such snapshot; it was started on another node, or has expired";
+}
+
 int storage_backup_answer(storage_actor_t *self, const request_t *request, uint64_t now_ms,
                           buffer_t *out) {
     message_snapshot_t wanted = {
@@ -34,8 +42,7 @@ int storage_backup_answer(storage_actor_t *self, const request_t *request, uint6
         payload_unref(&found.payload);
         return 0;
     case DRAX_ENOTFOUND:
-        rpc_failure(out, RPC_INVALID_ARGUMENT,
-                    "no such snapshot; it was started on another node, or has expired");
+        rpc_failure(out, RPC_INVALID_ARGUMENT, missing_text(self, now_ms));
         return 0;
     case DRAX_EINVAL:
         rpc_failure(out, RPC_INVALID_ARGUMENT,

@@ -32,6 +32,20 @@ static bool space_check_due(const storage_actor_t *self, uint64_t now_ms) {
            journal_synced(self->journal) - space->check_synced >= SPACE_CHECK_BYTES;
 }
 
+static void state_measure(storage_actor_t *self, uint64_t now_ms) {
+    uint64_t needed = storage_has_state(self) ? state_needed_bytes(self->state) : 0;
+    uint64_t all = storage_has_state(self) ? state_disk_bytes(self->state) : 0;
+    self->space.pinned.state_bytes = all > needed ? all - needed : 0;
+    space_measure(&self->space, needed, now_ms);
+}
+
+static void pinned_release(storage_actor_t *self) {
+    log_warning(self->log, "the disk is nearly full: ending any backups and other long reads");
+    long_reads_end_all(&self->long_reads);
+    if (self->space.pinned.log_bytes && storage_compact(self) != 0)
+        self->fatal = DRAX_EIO;
+}
+
 static void space_turn(storage_actor_t *self, uint64_t now_ms) {
     space_t *space = &self->space;
     if (!space_limit(&self->options) || !space_check_due(self, now_ms))
@@ -45,12 +59,14 @@ static void space_turn(storage_actor_t *self, uint64_t now_ms) {
     bool has_state = storage_has_state(self);
     uint64_t unflushed_bytes =
         has_state ? state_overlay_bytes(self->state) + space->frozen_bytes : 0;
-    space_measure(space, has_state ? state_disk_bytes(self->state) : 0, now_ms);
+    state_measure(self, now_ms);
     space_check(space, unflushed_bytes);
     if (storage_room_wanted(self))
         space->surplus_bytes = 0;
     uint64_t log_bytes = space_log_bytes(space, self->options.keep_bytes);
     if (has_state) {
+        if (space_reads_must_end(space, now_ms))
+            pinned_release(self);
         storage_history_fit(self, storage_time_ms(self, now_ms));
         state_tighten(self->state, space_tight(space));
     }

@@ -207,9 +207,11 @@ int storage_compact(storage_actor_t *self) {
     uint64_t history = state_history_index(self->state) - 1;
     upto = MIN_OF(upto, history);
     upto = MIN_OF(upto, flushed);
-    upto = MIN_OF(upto, pin);
     uint64_t followed = follower_pin(self, first, flushed);
     upto = MIN_OF(upto, followed);
+    uint64_t needed_bytes = journal_bytes_from(self->journal, upto + 1);
+    upto = MIN_OF(upto, pin);
+    self->space.pinned.log_bytes = journal_bytes_from(self->journal, upto + 1) - needed_bytes;
     if (upto < first)
         return 0;
     assert(upto <= flushed && upto <= pin);

@@ -15,6 +15,7 @@
 /* Allocating takes time on some file systems, so the file grows by at most this much at once. */
 #define GROWTH_MOST_BYTES (64u << 20)
 #define TIGHT_SHARE 6u /* space is tight if the state could grow by less than a sixth */
+#define PINNED_FACTOR 4u /* long reads may take this many times the space that they leave */
 
 static uint64_t beyond(uint64_t bytes, uint64_t threshold) {
     return bytes > threshold ? bytes - threshold : 0;
@@ -150,13 +151,17 @@ void space_measure(space_t *self, uint64_t bytes, uint64_t now_ms) {
         self->steady_ms = now_ms;
 }
 
+/* The part of the working space that is in use, and that comes back without any deletion. */
+static uint64_t borrowed_bytes(const space_t *self) {
+    return MIN_OF(self->transient_bytes + self->pinned.state_bytes, working_bytes(self));
+}
+
 static void disk_check(space_t *self, uint64_t unflushed_bytes) {
     uint64_t available = 0;
     if (!self->options->volume_bytes || !available_read(self, &available))
         return;
     uint64_t reserve = restart_bytes(self) + working_bytes(self);
-    uint64_t in_use = MIN_OF(self->transient_bytes, working_bytes(self));
-    self->surplus_bytes = beyond(available, reserve - in_use + unflushed_bytes);
+    self->surplus_bytes = beyond(available, reserve - borrowed_bytes(self) + unflushed_bytes);
     /* Ending the condition takes a little more space, so that it does not flap with every flush. */
     bool low = self->surplus_bytes <= (self->disk_low ? unit_bytes(self) / 4 : 0);
     if (low && !self->disk_low)
@@ -188,6 +193,19 @@ void space_check(space_t *self, uint64_t unflushed_bytes) {
 
 bool space_low(const space_t *self) {
     return self->disk_low || self->over_quota;
+}
+
+/* Reads end only while their share grows, so that a backup of a full disk can still finish. */
+bool space_reads_must_end(space_t *self, uint64_t now_ms) {
+    space_pinned_t *pinned = &self->pinned;
+    uint64_t bytes = pinned->state_bytes + pinned->log_bytes;
+    uint64_t left = beyond(self->surplus_bytes, borrowed_bytes(self));
+    pinned->least_bytes = MIN_OF(pinned->least_bytes, bytes);
+    if (bytes / PINNED_FACTOR <= left || bytes - pinned->least_bytes < unit_bytes(self))
+        return false;
+    pinned->least_bytes = bytes;
+    pinned->ended_ms = now_ms;
+    return true;
 }
 
 uint64_t space_room(const space_t *self) {

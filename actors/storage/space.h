@@ -33,18 +33,27 @@
 /* The history of watches shrinks as the volume fills, down to this size. */
 #define SPACE_HISTORY_LEAST_BYTES (1u << 20)
 
+/* The disk space that is taken only because of long reads, such as backups. */
+typedef struct space_pinned {
+    uint64_t state_bytes; /* with the tables that a running compaction has written */
+    uint64_t log_bytes;
+    uint64_t least_bytes; /* the lowest sum of the two since `ended_ms` */
+    uint64_t ended_ms;    /* when the reads last had to end; 0: never */
+} space_pinned_t;
+
 typedef struct space {
     const storage_options_t *options;
     char path[LIMIT_PATH_BYTES];
     uint64_t reserved_bytes;  /* the size of the file */
-    uint64_t state_bytes;     /* on disk, without `transient_bytes` */
-    uint64_t transient_bytes; /* written by a compaction that has not removed its input yet */
+    uint64_t state_bytes;     /* on disk, without `transient_bytes` and `pinned` */
+    uint64_t transient_bytes; /* copies of values whose originals are not removed yet */
     uint64_t steady_ms;       /* when there last were no transient bytes */
     uint64_t frozen_bytes;    /* of the overlay that is being flushed; the actor sets it */
     uint64_t flushed_bytes;   /* since the state was last measured */
     uint64_t surplus_bytes;   /* beyond the reserve, as last checked; UINT64_MAX: not known */
     uint64_t check_ms;        /* when the next check is due; UINT64_MAX: never */
     uint64_t check_synced;    /* journal_synced at the last check */
+    space_pinned_t pinned;
     bool disk_low, over_quota;
 } space_t;
 
@@ -57,13 +66,16 @@ void space_open(space_t *self, const storage_options_t *options);
 
 /* The flush of `frozen_bytes` has ended, or was not needed. */
 void space_flushed(space_t *self);
-/* Records that the state's files take `bytes` now. The output of a running compaction counts
- * neither against the quota nor as used space, because otherwise writes would sometimes be refused
- * too early. */
+/* Records that the state needs `bytes` now. The output of a running compaction counts neither
+ * against the quota nor as used space, because otherwise writes would sometimes be refused too
+ * early. */
 void space_measure(space_t *self, uint64_t bytes, uint64_t now_ms);
 /* Decides whether the node is low on space. `unflushed_bytes` will be added to the state soon. */
 void space_check(space_t *self, uint64_t unflushed_bytes);
 bool space_low(const space_t *self);
+/* Whether long reads have taken so much of the volume that they must end now, before a write is
+ * refused. Call this after each space_check. */
+bool space_reads_must_end(space_t *self, uint64_t now_ms);
 /* The bytes that the state may still grow by, before the node is low on space. */
 uint64_t space_room(const space_t *self);
 /* The bytes that it may grow by before space is tight. */

@@ -195,6 +195,24 @@ static void a_running_compaction_does_not_count(void **state) {
     assert_false(low(f, 0));
 }
 
+/* Long reads keep `bytes` of a volume that would have `room` beyond the reserve without them. */
+static bool reads_end(fixture_t *f, uint64_t room, uint64_t bytes) {
+    fs_faulty_limit(f->disk, RESERVE_BYTES + room - bytes);
+    f->space.pinned.log_bytes = bytes;
+    space_check(&f->space, 0);
+    return space_reads_must_end(&f->space, 1);
+}
+
+static void long_reads_end_before_the_node_is_low_on_space(void **state) {
+    fixture_t *f = *state;
+    assert_false(reads_end(f, 10 * UNIT_BYTES, 7 * UNIT_BYTES));
+    assert_true(reads_end(f, 10 * UNIT_BYTES, 9 * UNIT_BYTES));
+    assert_false(space_low(&f->space));
+    assert_false(reads_end(f, 10 * UNIT_BYTES, 9 * UNIT_BYTES)); /* new reads have added nothing */
+    assert_false(reads_end(f, UNIT_BYTES / 2, UNIT_BYTES / 2));  /* full, but not because of them */
+    assert_true(reads_end(f, 2 * UNIT_BYTES, 2 * UNIT_BYTES));
+}
+
 /* ---- sizes ---- */
 
 static void without_limits_the_sizes_are_the_constants(void **state) {
@@ -241,6 +259,7 @@ int main(void) {
         T(the_history_gives_way_to_the_quota_but_the_log_does_not),
         T(a_quota_of_twice_the_data_is_not_tight),
         T(a_running_compaction_does_not_count),
+        T(long_reads_end_before_the_node_is_low_on_space),
         cmocka_unit_test(without_limits_the_sizes_are_the_constants),
         cmocka_unit_test(the_sizes_fit_in_every_memory_limit),
         cmocka_unit_test(a_small_volume_gets_small_flushes_and_segments),
