@@ -57,16 +57,19 @@ void storage_history_fit(storage_actor_t *self, uint64_t time_ms) {
     metric_set(&metrics->history_short, status.cut_short);
 }
 
-/* A portable record has each value twice, as that of a put and as a previous value. A peer must
- * store that beside its old state, so it gets only as much as this node would have room for. */
+/* With previous values, a snapshot has each value of the history twice, and its receiver stores
+ * both. A peer's volume is taken to be like this node's. The history gets half of the room that two
+ * states would leave there, or else the default size as far as that fits. */
 uint64_t storage_snapshot_history_bytes(const storage_actor_t *self, bool for_peer) {
     const storage_options_t *options = &self->options;
-    uint64_t usual = options->keep_bytes / (options->keep_previous ? 2 : 1);
-    uint64_t room = space_room(&self->space) / 4;
-    if (!options->keep_ms)
-        return UINT64_MAX;
-    bool trims_by_age = for_peer && state_config(self->state)->level >= CLUSTER_VERSION_3;
-    return trims_by_age ? MAX_OF(room, usual) : usual;
+    uint64_t copies = options->keep_previous ? 2 : 1;
+    uint64_t usual = options->keep_ms ? options->keep_bytes / copies : UINT64_MAX;
+    if (!for_peer)
+        return usual;
+    uint64_t least = space_history_bytes(&self->space, JOURNAL_KEEP_BYTES);
+    uint64_t room = MAX_OF(space_room_beside_copy(&self->space) / 2, least) / copies;
+    bool trims_by_age = state_config(self->state)->level >= CLUSTER_VERSION_3;
+    return trims_by_age ? room : MIN_OF(room, usual);
 }
 
 /* ---- entries for the history ---- */

@@ -213,6 +213,10 @@ uint64_t space_room(const space_t *self) {
     return MIN_OF(self->surplus_bytes, quota ? beyond(quota, self->state_bytes) : UINT64_MAX);
 }
 
+uint64_t space_room_beside_copy(const space_t *self) {
+    return MIN_OF(space_room(self), beyond(self->surplus_bytes, self->state_bytes));
+}
+
 uint64_t space_spare_room(const space_t *self) {
     return beyond(space_room(self), self->state_bytes / TIGHT_SHARE);
 }

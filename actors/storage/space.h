@@ -78,6 +78,8 @@ bool space_low(const space_t *self);
 bool space_reads_must_end(space_t *self, uint64_t now_ms);
 /* The bytes that the state may still grow by, before the node is low on space. */
 uint64_t space_room(const space_t *self);
+/* The same if the volume also had to hold a copy of the state. */
+uint64_t space_room_beside_copy(const space_t *self);
 /* The bytes that it may grow by before space is tight. */
 uint64_t space_spare_room(const space_t *self);
 /* Whether so little is left that the state should free all the space that it can. */

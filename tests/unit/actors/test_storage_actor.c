@@ -1363,6 +1363,18 @@ static void a_snapshot_goes_from_one_to_another(void **state) {
     fixture_clear(&to);
 }
 
+static void a_peer_gets_the_history_that_fits_beside_two_states(void **state) {
+    fixture_t *f = *state;
+    const uint64_t gib = 1u << 30;
+    format(f);
+    f->storage->options.keep_previous = true;
+    f->storage->space.state_bytes = 4 * gib;
+    f->storage->space.surplus_bytes = 8 * gib;
+    assert_int_equal(storage_snapshot_history_bytes(f->storage, true), gib);
+    f->storage->space.surplus_bytes = 4 * gib;
+    assert_int_equal(storage_snapshot_history_bytes(f->storage, true), JOURNAL_KEEP_BYTES / 2);
+}
+
 /* It replaces what found no room. */
 static void a_snapshot_ends_the_want_of_space(void **state) {
     fixture_t *from = *state, to = {0};
@@ -1854,6 +1866,7 @@ int main(void) {
         T(a_lost_identity_is_not_formatted_over),
         T(overlapping_snapshots_do_not_keep_the_whole_log),
         T(a_snapshot_goes_from_one_to_another),
+        T(a_peer_gets_the_history_that_fits_beside_two_states),
         T(a_snapshot_ends_the_want_of_space),
         T(a_snapshot_of_what_the_log_holds_is_refused),
         T(a_damaged_chunk_is_refused),
