@@ -1,0 +1,117 @@
+"""With the volume and the quota that the manual asks for, the history, backups and a follower that
+catches up give way, and no write is refused."""
+
+import os
+import pathlib
+import random
+import re
+import unittest
+
+import disk
+from harness import DraxTestCase, Node, wait_until
+from wire import RpcError
+
+MIB = 1 << 20
+MANUAL = pathlib.Path(__file__).parents[2] / "docs/reference/DRAXD.md"
+VALUE = os.urandom(32 << 10)
+STEP_KEYS = 16
+AS_WITH_ETCD = ["--history-previous=on", "--history-age=10m"]
+
+
+def setUpModule() -> None:
+    disk.enter()
+
+
+def documented_mib(row: str, data_mib: int) -> int:
+    """Evaluates a row of the manual's sizing rule."""
+    rule = re.search(rf"^\| {row} \| (\d) times the data(?:, plus (\d+) MiB)?",
+                     MANUAL.read_text(encoding="utf-8"), re.MULTILINE)
+    assert rule
+    return int(rule[1]) * data_mib + int(rule[2] or 0)
+
+
+def logged(node: Node, text: str) -> bool:
+    return any(text in line for line in node.log)
+
+
+class Backup:
+    """A backup that advances only when the test says so."""
+
+    def __init__(self, node: Node) -> None:
+        self.node = node
+        self.chunk = node.call("snapshot", 0, 0)
+
+    def read(self, ahead: int) -> None:
+        """With `ahead` 0, reads the same chunk again, which only keeps the backup open."""
+        self.chunk = self.node.call("snapshot", self.chunk["snapshot"], self.chunk["chunk"] + ahead)
+
+    def finish(self) -> None:
+        while not self.chunk["last"]:
+            self.read(1)
+
+
+class Sizing(DraxTestCase):
+    def start(self, count: int, data_mib: int, flags: list[str]) -> list[Node]:
+        """Starts nodes of the documented size, and writes the data. The leader comes first."""
+        disks = [disk.Disk(documented_mib("volume", data_mib) * MIB) for _ in range(count)]
+        for volume in disks:
+            self.addCleanup(volume.close)
+        quota = f"--quota={documented_mib('`--quota`', data_mib)}MiB"
+        cluster = self.cluster(count, flags=[quota, *flags], each=lambda i: {"base": disks[i].path})
+        self.disks = disks
+        self.writer = self.client(cluster.leader())
+        self.keys = [f"data/{number:05}" for number in range(data_mib * MIB // len(VALUE))]
+        self.random = random.Random(1)
+        for first in range(0, len(self.keys), STEP_KEYS):
+            self.put(self.keys[first:first + STEP_KEYS])
+        return [cluster.leader(), *cluster.followers()]
+
+    def put(self, keys: list[str]) -> None:
+        try:
+            self.writer.call("txn", [], [["put", [key, VALUE]] for key in keys], [])
+        except RpcError as error:
+            self.fail(f"a write was refused: {error}")
+
+    def update(self, mib: int, backup: Backup | None = None) -> None:
+        for step in range(mib * MIB // len(VALUE) // STEP_KEYS):
+            self.put(self.random.sample(self.keys, STEP_KEYS))
+            if backup and step % 8 == 0:
+                backup.read(0)
+
+    def test_a_full_history_a_slow_backup_and_a_returning_follower(self) -> None:
+        leader, other, away = self.start(3, 128, AS_WITH_ETCD)
+        filled = leader.status()["revision"]
+        self.update(96)
+        self.fails("COMPACTED", leader.call, "get", self.keys[0], revision=filled)
+        away.stop()  # now a write is refused if either of the other two is low on space
+        self.update(48)
+        backup = Backup(other)
+        self.update(112, backup)
+
+        def installed() -> bool:
+            self.update(1, backup)
+            return logged(away, "snapshot installed")
+
+        away.log.clear()
+        away.start(wait=False)
+        wait_until(installed, 120, "the follower's snapshot", interval=0.2)
+        backup.finish()
+        self.update(32)
+        revision = leader.status()["revision"]
+        wait_until(lambda: away.status()["revision"] == revision, 60, "that the follower is level")
+        self.assertEqual(away.call("get", self.keys[-1])["value"], VALUE)
+
+    def test_a_backup_ends_before_it_fills_the_volume(self) -> None:
+        for flags in AS_WITH_ETCD, []:  # the second kind of history also keeps the log
+            with self.subTest(flags=flags):
+                node, = self.start(1, 64, flags)
+                self.update(32)
+                self.disks[0].fill(leave=48 * MIB)
+                with self.assertRaisesRegex(RpcError, "disk is nearly full"):
+                    self.update(512, Backup(node))
+                self.update(32)
+                Backup(node).finish()
+
+
+if __name__ == "__main__":
+    unittest.main()
