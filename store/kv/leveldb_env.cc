@@ -18,6 +18,9 @@
  * A table that is missing is corruption. LevelDB's own environment reports it as NotFound, which a
  * get passes on as if the key did not exist.
  *
+ * The manifest is replaced by a short one whenever it has doubled (leveldb_manifest.h). LevelDB's
+ * text file LOG would grow as well, and is not written, because errors reach the caller anyway.
+ *
  * Every call that LevelDB cannot do without waits for a free descriptor (descriptor.c).
  */
 #include "store/kv/leveldb_env.h"
@@ -43,6 +46,7 @@
 extern "C" {
 #include "broker/base/varint.h"
 #include "store/fs/fs.h"
+#include "store/kv/space/leveldb_manifest.h"
 }
 #include "store/fs/pace.h"
 
@@ -67,6 +71,8 @@ constexpr off_t kFooterBytes = 48;
 /* An index is mapped if it takes more than 1/16 of its table, and at least 64 KiB. */
 constexpr uint64_t kMappedIndexShare = 16;
 constexpr uint64_t kMappedIndexMinBytes = 64 << 10;
+/* A manifest may grow by this much beyond twice its size before it is shortened again. */
+constexpr uint64_t kManifestSlackBytes = 64 << 10;
 
 uint64_t now_us() {
     auto now = std::chrono::steady_clock::now().time_since_epoch();
@@ -305,14 +311,40 @@ class PacedFile final : public leveldb::WritableFile {
     uint64_t unsynced_ = 0, unasked_ = 0, unstarted_ = 0, sync_us_ = 0;
 };
 
-/* Any other file that is being written. The sync of a manifest begins by opening its directory. */
-class PlainFile final : public leveldb::WritableFile {
+bool is_manifest(const std::string &path) {
+    return path.find("/MANIFEST-", path.rfind('/')) != std::string::npos;
+}
+
+/* Replaces a manifest of `size` bytes by a shorter one, and returns the new size. After any failure
+ * the file stays as it is. The directory needs no sync, because the two files mean the same until
+ * the next record, for which LevelDB syncs the directory. */
+uint64_t manifest_shorten(const std::string &path, uint64_t size) {
+    leveldb::Env *env = leveldb::Env::Default();
+    /* LevelDB never uses the number 0, and removes such a file after a failure or a crash. */
+    const std::string temporary = path.substr(0, path.rfind('/')) + "/000000.dbtmp";
+    buffer_t bytes = {};
+    leveldb::WritableFile *file = nullptr;
+    if (manifest_condense(path.c_str(), size, &bytes) == 0 && bytes.size < size &&
+        env->NewWritableFile(temporary, &file).ok()) {
+        const leveldb::Slice data(reinterpret_cast<const char *>(bytes.data), bytes.size);
+        bool durable = file->Append(data).ok() && file->Sync().ok() && file->Close().ok();
+        if (durable && env->RenameFile(temporary, path).ok())
+            size = bytes.size;
+    }
+    delete file;
+    buffer_free(&bytes);
+    return size;
+}
+
+/* The manifest that is being written. LevelDB syncs it only at the end of a record. */
+class Manifest final : public leveldb::WritableFile {
   public:
     /* Takes ownership of `file`. */
-    explicit PlainFile(leveldb::WritableFile *file) : file_(file) {
+    Manifest(leveldb::WritableFile *file, const std::string &path) : file_(file), path_(path) {
     }
 
     leveldb::Status Append(const leveldb::Slice &data) override {
+        size_ += data.size();
         return file_->Append(data);
     }
 
@@ -320,8 +352,10 @@ class PlainFile final : public leveldb::WritableFile {
         return file_->Flush();
     }
 
+    /* The sync of a manifest begins by opening its directory. */
     leveldb::Status Sync() override {
-        return with_descriptor([this] { return file_->Sync(); });
+        leveldb::Status status = with_descriptor([this] { return file_->Sync(); });
+        return status.ok() && size_ > limit_ ? Shorten() : status;
     }
 
     leveldb::Status Close() override {
@@ -329,7 +363,24 @@ class PlainFile final : public leveldb::WritableFile {
     }
 
   private:
-    const std::unique_ptr<leveldb::WritableFile> file_;
+    /* After an error, LevelDB accepts no write and removes no file until it is opened again. */
+    leveldb::Status Shorten() {
+        uint64_t before = size_;
+        size_ = manifest_shorten(path_, size_);
+        limit_ = 2 * size_ + kManifestSlackBytes;
+        if (size_ == before)
+            return leveldb::Status::OK();
+        leveldb::WritableFile *file = nullptr;
+        leveldb::Status status = with_descriptor(
+            [&] { return leveldb::Env::Default()->NewAppendableFile(path_, &file); });
+        if (status.ok())
+            file_.reset(file);
+        return status;
+    }
+
+    std::unique_ptr<leveldb::WritableFile> file_;
+    const std::string path_;
+    uint64_t size_ = 0, limit_ = kManifestSlackBytes;
 };
 
 /* Frees the space of an unlinked file piece by piece. Closing the file frees the last piece. */
@@ -392,14 +443,25 @@ class Environment final : public leveldb::EnvWrapper {
             shared_.newest_log = std::strtoull(path.c_str() + path.rfind('/') + 1, nullptr, 10);
         if (bytes_counter(&shared_, path))
             *result = new PacedFile(*result, path, &shared_);
-        else
-            *result = new PlainFile(*result);
+        else if (is_manifest(path))
+            *result = new Manifest(*result, path);
         return status;
     }
 
     leveldb::Status NewSequentialFile(const std::string &path,
                                       leveldb::SequentialFile **result) override {
+        /* An earlier release may have left a manifest that LevelDB has too little memory for. */
+        auto size = static_cast<uint64_t>(Size(path));
+        if (is_manifest(path) && size > kManifestSlackBytes)
+            (void) manifest_shorten(path, size);
         return with_descriptor([&] { return target()->NewSequentialFile(path, result); });
+    }
+
+    /* LevelDB has just renamed any LOG of an earlier release, and works without a logger. */
+    leveldb::Status NewLogger(const std::string &path, leveldb::Logger **result) override {
+        (void) RemoveFile(path + ".old");
+        *result = nullptr;
+        return leveldb::Status::NotSupported(path);
     }
 
     leveldb::Status GetChildren(const std::string &path, std::vector<std::string> *names) override {

@@ -12,6 +12,7 @@
  *   leveldb_files.c     finding missing files, and files from different times
  *   leveldb_iterator.c  iterators
  *   leveldb_lookup.c    how a writer finds the records that it replaces
+ *   leveldb_manifest.c  how the manifest is kept short
  *   leveldb_open_damaged.c  reading a database that does not open
  *   leveldb_property.c  the text in which LevelDB describes its tables and its memory
  *   leveldb_write.c     batches, and opening the database again after one that failed

@@ -2,11 +2,13 @@
 #include "store/kv/repair/leveldb_format.h"
 
 #include <assert.h>
+#include <endian.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/minmax.h"
 #include "broker/base/varint.h"
 #include "broker/error.h"
 
@@ -25,14 +27,18 @@ void crc_prepare(uint32_t table[256]) {
     }
 }
 
-uint32_t crc_difference(const walk_t *self, const uint8_t *part, size_t size) {
+static uint32_t crc_compute(const walk_t *self, const uint8_t *part, size_t size) {
     uint32_t crc = UINT32_MAX;
     for (size_t i = 6; i < PART_HEAD_BYTES + size; i++)
         crc = self->crc_table[(crc ^ part[i]) & 0xff] ^ crc >> 8;
+    return ~crc;
+}
+
+uint32_t crc_difference(const walk_t *self, const uint8_t *part, size_t size) {
     uint32_t stored = (uint32_t) part[0] | (uint32_t) part[1] << 8 | (uint32_t) part[2] << 16 |
                       (uint32_t) part[3] << 24;
     stored -= CRC_MASK;
-    return ~crc ^ (stored << 15 | stored >> 17);
+    return crc_compute(self, part, size) ^ (stored << 15 | stored >> 17);
 }
 
 static bool crc_matches(const walk_t *self, const uint8_t *part, size_t size) {
@@ -92,30 +98,60 @@ int file_walk(walk_t *self, const fs_t *fs, const char *path, record_fn *visit, 
     return self->damaged ? 0 : rc;
 }
 
+void first_record_write(const walk_t *self, slice_t record, buffer_t *out) {
+    assert(out->size == 0);
+    for (size_t at = 0, size; at < record.size; at += size) {
+        size = MIN_OF(record.size - at, BLOCK_BYTES - PART_HEAD_BYTES);
+        uint8_t *part = buffer_extend(out, PART_HEAD_BYTES + size);
+        if (!part)
+            return;
+        if (at + size < record.size)
+            part[6] = at ? PART_MIDDLE : PART_FIRST;
+        else
+            part[6] = at ? PART_LAST : PART_FULL;
+        memcpy(part + PART_HEAD_BYTES, record.data + at, size);
+        uint32_t crc = crc_compute(self, part, size);
+        memcpy(part, &(uint32_t){htole32((crc >> 15 | crc << 17) + CRC_MASK)}, 4);
+        memcpy(part + 4, &(uint16_t){htole16((uint16_t) size)}, 2);
+    }
+}
+
 /* ---- the manifest ---- */
 
-#define TAG_LOG 2u
+/* The items after each tag: l is a level, t the number of a table, n any other number, and s a size
+ * followed by that many bytes. NULL means that there is no such tag. */
+static const char *const layouts[] = {NULL, "s", "n", "n", "n", "ls", "lt", "ltnss", NULL, "n"};
 
-/* The fields after each tag: n is a number, and s is a size followed by that many bytes. NULL means
- * that there is no such tag. */
-static const char *const fields[] = {NULL, "s", "n", "n", "n", "ns", "nn", "nnnss", NULL, "n"};
+bool manifest_field_take(slice_t *rest, manifest_field_t *out) {
+    uint64_t tag;
+    *out = (manifest_field_t){.bytes = *rest};
+    if (!varint_read(&rest->data, &rest->size, &tag) || tag >= sizeof layouts / sizeof *layouts ||
+        !layouts[tag])
+        return false;
+    out->subject.tag = tag;
+    for (const char *item = layouts[tag]; *item; item++) {
+        if (!varint_read(&rest->data, &rest->size, &out->number) ||
+            (*item == 's' && out->number > rest->size))
+            return false;
+        if (*item == 's')
+            *rest = (slice_t){rest->data + out->number, rest->size - out->number};
+        else if (*item == 'l')
+            out->subject.level = out->number;
+        else if (*item == 't')
+            out->subject.table = out->number;
+    }
+    out->bytes.size -= rest->size;
+    return true;
+}
 
 /* Sets *hint to the log number in a record of the manifest, if the record has one. */
 static int change_visit(void *hint, slice_t rest) {
-    uint64_t *log = hint, found = *log, tag, number = 0;
-    while (rest.size) {
-        if (!varint_read(&rest.data, &rest.size, &tag) || tag >= sizeof fields / sizeof *fields ||
-            !fields[tag])
+    uint64_t *log = hint, found = *log;
+    for (manifest_field_t field; rest.size;) {
+        if (!manifest_field_take(&rest, &field))
             return DRAX_ECORRUPT;
-        for (const char *field = fields[tag]; *field; field++) {
-            if (!varint_read(&rest.data, &rest.size, &number) ||
-                (*field == 's' && number > rest.size))
-                return DRAX_ECORRUPT;
-            if (*field == 's')
-                rest = (slice_t){rest.data + number, rest.size - number};
-        }
-        if (tag == TAG_LOG)
-            found = number;
+        if (field.subject.tag == TAG_LOG)
+            found = field.number;
     }
     *log = found; /* only after the whole record has proved valid */
     return 0;

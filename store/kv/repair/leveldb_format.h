@@ -5,7 +5,8 @@
  *   block    = part* byte{0,6}                    padded with zeros if no header fits
  *   part     = crc:u32 size:u16 type:u8 byte{size}     little endian; crc of all from `type` on
  *   record   = full | first middle* last          types 1, 2 3 4
- *   record of the manifest = (tag:varint field*)*      see `fields`
+ *   record of the manifest = field*
+ *   field    = tag:varint item*                   see `layouts`
  *   record of a log = sequence:u64 count:u32 change{count}     one batch; little endian
  *
  * tests/unit/store/test_kv_formats.c fails if LevelDB changes these formats.
@@ -43,6 +44,24 @@ void crc_prepare(uint32_t table[256]);
 uint32_t crc_difference(const walk_t *self, const uint8_t *part, size_t size);
 /* Reads the file at `path` up to its end or the first damage. `visit` may be NULL. */
 int file_walk(walk_t *self, const fs_t *fs, const char *path, record_fn *visit, void *hint);
+/* Fills the empty buffer `out` with a file that has this one record. Uses only the CRC table. */
+void first_record_write(const walk_t *self, slice_t record, buffer_t *out);
+
+enum { TAG_LOG = 2, TAG_DELETED_TABLE = 6, TAG_TABLE = 7 };
+
+/* What a field of the manifest is about. A field overrides an earlier one with the same subject. */
+typedef struct manifest_subject {
+    uint64_t tag, level, table; /* 0 if the field has no level, or no table */
+} manifest_subject_t;
+
+typedef struct manifest_field {
+    manifest_subject_t subject;
+    uint64_t number; /* its last one */
+    slice_t bytes;   /* all of it, from the tag on */
+} manifest_field_t;
+
+/* Takes a field off the front of a record of the manifest. False: the field is not valid. */
+bool manifest_field_take(slice_t *rest, manifest_field_t *out);
 
 typedef struct manifest {
     char path[PATH_BYTES];

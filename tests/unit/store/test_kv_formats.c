@@ -141,8 +141,8 @@ static void leveldb_removes_what_counts_as_a_backlog(void **unused) {
 
 /* ---- leveldb_format.c, leveldb_files.c, leveldb_env.cc and store/home/shadow.c ---- */
 
-static const char *const file_names[] = {
-    "CURRENT", "MANIFEST-??????", "??????.log", "??????.ldb", "LOCK", "LOG", "LOG.old", "values"};
+static const char *const file_names[] = {"CURRENT", "MANIFEST-??????", "??????.log", "??????.ldb",
+                                         "LOCK",    "values"};
 #define FILE_KINDS (sizeof file_names / sizeof *file_names)
 
 static int name_count(void *counts, const char *name) {
