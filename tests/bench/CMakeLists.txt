@@ -19,3 +19,10 @@ set(environment DRAX_BIN=${CMAKE_BINARY_DIR}/bin
 set_tests_properties(cluster_bench_storage cluster_bench_growth cluster_bench_kube
                      cluster_bench_kube_Rows PROPERTIES TIMEOUT 600 COST 30
                      ENVIRONMENT "${environment}")
+
+add_executable(age_state age_state.c)
+target_link_libraries(age_state PRIVATE drax_store)
+add_custom_target(bench_aged
+    COMMAND ${CMAKE_COMMAND} -E env ${environment} DRAX_AGE_STATE=$<TARGET_FILE:age_state>
+            ${DRAX_PYTHON} -B -m unittest aged
+    DEPENDS age_state draxd WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR} USES_TERMINAL)

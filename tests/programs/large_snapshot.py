@@ -11,13 +11,13 @@ import hashlib
 import os
 import pathlib
 import random
-import re
 import shutil
 import subprocess
 import time
 from collections.abc import Iterator
 from typing import Any
 
+from control_group import memory_limited
 from etcd_harness import ETCDCTL_ENV, EtcdTestCase, etcdctl_argv
 from grpc_client import GrpcClient
 from harness import CLI
@@ -69,21 +69,6 @@ def uncache(*paths: str) -> None:
 
 
 class LargeSnapshot(EtcdTestCase):
-    def limited(self) -> list[str]:
-        """A prefix that runs a command in a new control group. In version 1, that lies inside this
-        process's own group, and in version 2 systemd makes it."""
-        own = re.search(r"^\d+:memory:(.*)$", pathlib.Path("/proc/self/cgroup").read_text("ascii"),
-                        re.M)
-        if not own:
-            return ["systemd-run", "--quiet", "--scope", f"--property=MemoryMax={LIMIT}",
-                    "--property=MemorySwapMax=0"]
-        group = pathlib.Path(f"/sys/fs/cgroup/memory{own[1]}/drax-test-{time.monotonic_ns()}")
-        group.mkdir()
-        self.addCleanup(group.rmdir)
-        (group / "memory.limit_in_bytes").write_text(str(LIMIT), "ascii")
-        (group / "memory.swappiness").write_text("0", "ascii")
-        return ["sh", "-c", 'echo $$ >"$0/cgroup.procs" && exec "$@"', str(group)]
-
     def timed(self, title: str, *argv: Any) -> None:
         begin = time.monotonic()
         with subprocess.Popen(argv, env=ETCDCTL_ENV, stdout=subprocess.PIPE, text=True,
@@ -95,7 +80,7 @@ class LargeSnapshot(EtcdTestCase):
     def etcd_restore(self, title: str, file: str) -> str:
         data = f"{self.directory()}/etcd"
         uncache(file)
-        self.timed(title, *self.limited(), ETCDUTL, "snapshot", "restore", file, "--data-dir", data)
+        self.timed(title, *memory_limited(self, LIMIT), ETCDUTL, "snapshot", "restore", file, "--data-dir", data)
         return data
 
     def test_there_and_back(self) -> None:
@@ -112,14 +97,14 @@ class LargeSnapshot(EtcdTestCase):
         size = f"{os.path.getsize(there) >> 20} MiB"
         shutil.rmtree(self.etcd_restore(f"`etcdutl snapshot restore` of etcd's {size}", there))
 
-        node = self.etcd_node(start=False, prefix=self.limited())
+        node = self.etcd_node(start=False, prefix=memory_limited(self, LIMIT))
         uncache(there)
-        self.timed(f"`drax-cli snapshot restore` of etcd's {size}", *self.limited(), CLI,
+        self.timed(f"`drax-cli snapshot restore` of etcd's {size}", *memory_limited(self, LIMIT), CLI,
                    "snapshot", "restore", there, node.home, node.addr, node.raft_addr, "--skip=0")
         os.remove(there)
         node.start()
         processes = node.actors(), node.etcd_pid()
-        self.timed("`drax-cli snapshot save --for-etcd`", *self.limited(), CLI,
+        self.timed("`drax-cli snapshot save --for-etcd`", *memory_limited(self, LIMIT), CLI,
                    "--endpoints", node.addr, "snapshot", "save", "--for-etcd", back)
         os.remove(back)
         self.timed("`etcdctl snapshot save` from Drax", *etcdctl_argv(node)[:2],
