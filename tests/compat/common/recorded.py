@@ -1,6 +1,7 @@
 """Compares the data of a release from 0.3.0 on with the answers that the release recorded."""
 
 import ast
+import functools
 import json
 import pathlib
 import re
@@ -44,10 +45,16 @@ def events_read(stream: Any, count: int) -> list[Any]:
     return [None, events[:count]]
 
 
+@functools.cache
+def file_password(name: str) -> str:
+    return run("drax-cli", "user", "password", f"{name}.drax")[1].decode().strip()
+
+
+@functools.cache
 def login(node: Node, who: str) -> str:
     """A token. `who` is NAME:PASSWORD, or a name alone for the password of its credentials file."""
     name, _, password = who.partition(":")
-    password = password or run("drax-cli", "user", "password", f"{name}.drax")[1].decode().strip()
+    password = password or file_password(name)
     with post(node, "auth/authenticate", {"name": name, "password": password}) as answer:
         return str(json.load(answer)["token"])
 
@@ -72,6 +79,7 @@ def ask(node: Node, who: str, method: str, params: Json | list[Any]) -> list[Any
 
 
 def answers(node: Node, facts: Facts, *parts: str) -> None:
+    login.cache_clear()  # the passwords must still work, for example after an upgrade
     for who, method, params, then in (call for part in parts for call in facts[part]):
         now = ask(node, who, method, params)
         expect(
