@@ -50,10 +50,12 @@ function(drax_compat_release name release seconds)
 endfunction()
 
 drax_compat_release(v2 0.2.0 60 test_rolling.Mixed test_downgrade) # commit b39963d
-drax_compat_release(v3 0.3.0 40 test_upgrade.Upgrade test_downgrade) # commit 4e1b0e0a
+drax_compat_release(v3 0.3.0 50 # commit 4e1b0e0a
+                    test_upgrade.Upgrade test_downgrade test_convert.Mixed)
 drax_compat_release(v4 0.4.0 20 test_upgrade.SameVersion) # commit 5b1dbc93
 
-drax_compat_test(v3_convert 30 ${released}/0.3.0 test_convert)
+drax_compat_test(v3_convert 20 ${released}/0.3.0
+                 test_convert.History test_convert.Reading test_convert.Damage)
 drax_compat_test(v3_convert_faults 20 ${released}/0.3.0 test_convert_faults)
 set_tests_properties(compat_v3_convert compat_v3_convert_faults PROPERTIES
                      FIXTURES_REQUIRED released_v3)

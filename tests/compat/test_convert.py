@@ -59,6 +59,8 @@ class History(OldStateTestCase):
     def test_without_previous_values(self) -> None:
         self.history_check(self.member(flags=[]), previous=False)
 
+
+class Mixed(OldStateTestCase):
     def test_snapshots_in_both_directions(self) -> None:
         old, new, late = members = [self.member(name) for name in ("old", "new", "late")]
         cluster = Cluster(0)
