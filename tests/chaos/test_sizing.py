@@ -84,12 +84,13 @@ class Sizing(DraxTestCase):
         self.update(96)
         self.fails("COMPACTED", leader.call, "get", self.keys[0], revision=filled)
         away.stop()  # now a write is refused if either of the other two is low on space
-        self.update(48)
+        self.update(72)
         backup = Backup(other)
-        self.update(112, backup)
+        self.update(88, backup)
 
         def installed() -> bool:
-            self.update(1, backup)
+            self.put(self.keys[:1])  # little, so that the backup also fits if this takes long
+            backup.read(0)
             return logged(away, "snapshot installed")
 
         away.log.clear()
