@@ -103,7 +103,7 @@ class Sizing(DraxTestCase):
         self.assertEqual(away.call("get", self.keys[-1])["value"], VALUE)
 
     def test_a_backup_ends_before_it_fills_the_volume(self) -> None:
-        for flags in AS_WITH_ETCD, []:  # the second kind of history also keeps the log
+        for flags in AS_WITH_ETCD, ["--history-previous=off"]:  # the latter also pins the log
             with self.subTest(flags=flags):
                 node, = self.start(1, 64, flags)
                 self.update(32)
