@@ -6,8 +6,8 @@
  *
  *   ROOM_KEEPING -> ROOM_TRIMMING   It gives up its history, and refuses transfers until the space
  *                -> ROOM_TRIMMED    has come back.
- *   ROOM_TRIMMED -> a restart       It deletes its state. The state is then lost (recover.c), so the
- *                                   node keeps its identity, its vote and its log.
+ *   ROOM_TRIMMED -> a restart       It deletes its state. The state is then lost (recover.c), so
+ *                                   the node keeps its identity, its vote and its log.
  *
  * Invariants
  *  1. A step is taken only if the new state alone would fit, and if the leader has just reported a
@@ -36,8 +36,8 @@ uint64_t storage_room_needed(const storage_actor_t *self);
 
 /* Reports that a transfer has failed with DRAX_ENOSPC. */
 void storage_room_ran_out(storage_actor_t *self);
-/* Call this before a transfer begins, when nothing is staged. `needed_bytes` is `state_bytes` of its
- * first chunk. Returns false if the transfer must be refused, because room is being made. */
+/* Call this before a transfer begins, when nothing is staged. `needed_bytes` is `state_bytes` of
+ * its first chunk. Returns false if the transfer must be refused, because room is being made. */
 bool storage_room_make(storage_actor_t *self, uint64_t needed_bytes);
 /* Whether the history and the log must shrink as if the disk were full. */
 bool storage_room_wanted(const storage_actor_t *self);

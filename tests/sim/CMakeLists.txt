@@ -33,6 +33,8 @@ add_library(drax_sim_world STATIC
   world/side_link.c world/world.c)
 target_link_libraries(drax_sim_world PUBLIC drax_sim_judge drax_actors drax_support)
 
+drax_test(test_storage_room disk/test_storage_room.c LIBS drax_sim_world unit_actors)
+
 add_executable(drax_sim drax_sim.c)
 target_link_libraries(drax_sim PRIVATE drax_sim_world)
 
@@ -48,7 +50,8 @@ foreach(schedule ${SIM_SCHEDULES})
 endforeach()
 
 add_test(NAME sim_shrink COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_sim_shrink.py $<TARGET_FILE:drax_sim>)
-set_tests_properties(sim_shrink PROPERTIES TIMEOUT 300)
+add_test(NAME sim_room COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_sim_room.py $<TARGET_FILE:drax_sim>)
+set_tests_properties(sim_shrink sim_room PROPERTIES TIMEOUT 300)
 
 # Seeds with sanitizers, one test for each tier (tests/tiers.cmake).
 add_test(NAME sim_seeds COMMAND nice $<TARGET_FILE:drax_sim> --seeds 2001 200)

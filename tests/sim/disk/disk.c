@@ -81,6 +81,10 @@ static int disk_space(void *hint, const char *path, uint64_t *bytes) {
     disk_t *self = hint;
     const fs_t *below = fs_faulty_fs(self->faulty);
     int rc = below_ok(self);
+    if (self->cramped) {
+        *bytes = self->cramped_bytes;
+        return rc;
+    }
     return rc ? rc : below->space(below->self, path, bytes);
 }
 
@@ -245,13 +249,18 @@ void disk_fill(disk_t *self, uint64_t bytes) {
     fs_faulty_limit(self->faulty, fs_faulty_used(self->faulty) + bytes);
 }
 
+void disk_cramp(disk_t *self, uint64_t bytes) {
+    self->cramped = true;
+    self->cramped_bytes = bytes;
+}
+
 void disk_room(disk_t *self) {
-    self->filled = false;
+    self->filled = self->cramped = false;
     fs_faulty_limit(self->faulty, 0);
 }
 
 bool disk_well(const disk_t *self) {
-    return !self->filled && !disk_slow_by_us(self);
+    return !self->filled && !self->cramped && !disk_slow_by_us(self);
 }
 
 uint64_t disk_slow_by_us(const disk_t *self) {

@@ -63,6 +63,9 @@ void disk_fail(disk_t *self, disk_operation_t operation, uint64_t nth);
 uint64_t disk_failures(const disk_t *self);
 /* No more than `bytes` beyond what is used now can be written. */
 void disk_fill(disk_t *self, uint64_t bytes);
+/* There is room for one store, but a second one cannot be written. The disk reports `bytes` as
+ * free, and its store as so large that a peer's state usually fits in its place. */
+void disk_cramp(disk_t *self, uint64_t bytes);
 void disk_room(disk_t *self);       /* as much as wanted, again */
 bool disk_well(const disk_t *self); /* it has room, and its syncs take as long as they should */
 uint64_t disk_slow_by_us(const disk_t *self); /* how much longer a sync takes now */

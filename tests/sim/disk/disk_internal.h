@@ -27,7 +27,8 @@ struct disk {
     uint64_t stop_in; /* 0: no stop is planned */
     uint64_t fail_in[DISK_OPERATIONS];
     uint64_t failures;
-    bool filled;
+    bool filled, cramped;
+    uint64_t cramped_bytes;
     uint64_t took_us;
     uint64_t more_us, slow_us; /* of each sync, and what is left of it in all */
     disk_store_t stores[DISK_STORES];

@@ -17,6 +17,7 @@
 
 /* A store wants this much room to write at all. */
 #define STORE_ROOM_BYTES 4096u
+#define CRAMPED_FACTOR 8u
 #define STORE_OPEN_US 1500u
 
 typedef struct handle {
@@ -40,7 +41,17 @@ static kv_batch_t *handle_batch_new(kv_t *kv) {
     return kv_batch_new(memory_of(kv));
 }
 
-static bool store_full(disk_t *disk) {
+static const disk_store_t *other_store(const disk_t *self, const disk_store_t *except) {
+    for (const disk_store_t *store = self->stores; store < self->stores + DISK_STORES; store++)
+        if (store->opened && store != except)
+            return store;
+    return NULL;
+}
+
+static bool store_full(disk_t *disk, const disk_store_t *store) {
+    const disk_store_t *other = disk->cramped ? other_store(disk, store) : NULL;
+    if (other && strcmp(other->path, store->path) < 0)
+        return true;
     uint64_t room = UINT64_MAX;
     const fs_t *below = fs_faulty_fs(disk->faulty);
     return disk->filled && below->space(below->self, "", &room) == 0 && room < STORE_ROOM_BYTES;
@@ -66,7 +77,7 @@ static int handle_write(kv_t *kv, kv_batch_t *batch, bool sync) {
         return DRAX_EIO;
     }
     store->broken = false;
-    if (store_full(self->disk))
+    if (store_full(self->disk, store))
         rc = DRAX_ENOSPC;
     else if (disk_fails(self->disk, DISK_STATE))
         rc = DRAX_EIO;
@@ -81,7 +92,7 @@ static kv_iterator_t *handle_iterator_new(kv_t *kv) {
 }
 
 static uint64_t handle_bytes(kv_t *kv) {
-    return kv_bytes(memory_of(kv));
+    return kv_bytes(memory_of(kv)) * (((handle_t *) kv)->disk->cramped ? CRAMPED_FACTOR : 1);
 }
 
 static void store_clear(disk_store_t *self) {

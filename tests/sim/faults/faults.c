@@ -265,7 +265,10 @@ static bool disk_strike(machine_t *machine, const fault_t *fault) {
         disk_fail(machine->disk, DISK_STATE, fault->value);
         return true;
     case FAULT_FULL:
-        disk_fill(machine->disk, fault->value);
+        if (fault->other == 1)
+            disk_cramp(machine->disk, 0);
+        else
+            disk_fill(machine->disk, fault->value);
         return true;
     case FAULT_SLOW:
         disk_slow(machine->disk, 1000u * fault->value, 1000u * (uint64_t) fault->lasts_ms);

@@ -45,7 +45,7 @@ typedef enum {
     FAULT_WRITE_ERROR, /* the `value`th write fails */
     FAULT_SYNC_ERROR,  /* the `value`th sync fails */
     FAULT_STATE_ERROR, /* the `value`th write of the state fails */
-    FAULT_FULL,        /* room for `value` bytes, for `lasts_ms` */
+    FAULT_FULL,        /* room for `value` bytes, for `lasts_ms`; `other` 1: for one state */
     FAULT_SLOW,        /* a sync takes `value` ms more, for `lasts_ms` */
     FAULT_FLIP,        /* power loss; a bit of the journal has changed when it comes back */
     FAULT_CUT,         /* power loss; a segment is shorter when it comes back */

@@ -49,6 +49,12 @@
 #define IMPATIENT_AWAY_MIN_MS 3000u
 #define IMPATIENT_AWAY_MAX_MS 8000u
 #define SCHEDULE_IMPATIENT_STREAM 25u
+/* Nodes return with room for only one state, and nodes crash while they catch up. */
+#define CRAMPED_IN_1000 20u
+#define CRAMPED_DEATHS_MAX 3u
+#define CRAMPED_BACK_MS 5000u
+#define CRAMPED_ENDS_MS 16000u
+#define SCHEDULE_CRAMPED_STREAM 26u
 
 /* Replaces the faults drawn so far with `count` faults in a fully formed cluster. */
 static void story_begin(schedule_t *self, uint32_t ends_ms, size_t count) {
@@ -290,9 +296,39 @@ static void impatient_draw(schedule_t *self) {
                                 .lasts_ms = between(&random, 1000, 1500)};
 }
 
+/* A node deletes its state about five seconds after it has returned. */
+static void cramped_draw(schedule_t *self) {
+    stream_t random = stream_new(self->seed, SCHEDULE_CRAMPED_STREAM);
+    if (self->nodes < 3 || !stream_chance(&random, CRAMPED_IN_1000))
+        return;
+    story_begin(self, CRAMPED_ENDS_MS, 0);
+    self->users = 3;
+    self->pause_us = 40000;
+    self->segment_bytes = 4096;
+    self->keep_bytes = 1024;
+    self->chunk_bytes = 512;
+    for (uint32_t slot = 0; slot < self->nodes / 2; slot++) {
+        self->faults[self->count++] = (fault_t){.at_ms = CRAMPED_BACK_MS - 2000,
+                                                .kind = FAULT_KILL_NODE,
+                                                .target = slot,
+                                                .lasts_ms = 2000};
+        self->faults[self->count++] = (fault_t){.at_ms = 2000,
+                                                .kind = FAULT_FULL,
+                                                .target = slot,
+                                                .other = 1,
+                                                .lasts_ms = CRAMPED_ENDS_MS};
+    }
+    for (uint32_t left = between(&random, 0, CRAMPED_DEATHS_MAX); left; left--) {
+        fault_t death = death_draw(&random, self->nodes, CRAMPED_ENDS_MS);
+        death.at_ms = CRAMPED_BACK_MS + between(&random, 4000, 8000);
+        self->faults[self->count++] = death;
+    }
+}
+
 void stories_draw(schedule_t *self) {
     disks_draw(self);
     slow_leader_draw(self);
+    cramped_draw(self);
     far_draw(self);
     copies_draw(self);
     old_homes_draw(self);

@@ -254,6 +254,7 @@ static uint64_t post_boot(void *hint, actor_t neighbour) {
 
 static void process_log(void *hint, log_level_t level, const char *actor, const char *text) {
     process_t *self = hint;
+    self->world->counts.discards += strstr(text, "deleting the state") != NULL;
     world_trace(self->world, "n%u %s: %s: %s", self->machine->slot, actor, log_level_name(level),
                 text);
 }
@@ -360,7 +361,7 @@ static void process_prepare(process_t *self) {
     self->life++;
     self->boot = machine_boot_id(self->machine);
     self->post = (post_t){self, post_local, post_peer, post_peers, post_boot};
-    self->log = (log_t){world_tracing(self->world) ? LOG_LEVEL_DEBUG : LOG_LEVEL_ERROR,
+    self->log = (log_t){world_tracing(self->world) ? LOG_LEVEL_DEBUG : LOG_LEVEL_WARNING,
                         actor_name(self->actor), process_log, self};
     self->ops = self->actor == ACTOR_STORAGE ? &storage_actor_ops
                 : self->actor == ACTOR_RAFT  ? &raft_actor_ops
