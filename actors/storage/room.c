@@ -12,7 +12,7 @@
 uint64_t storage_room_needed(const storage_actor_t *self) {
     uint64_t history = state_history_status(self->state).bytes;
     uint64_t limit = storage_snapshot_history_bytes(self, true);
-    return state_disk_bytes(self->state) + MIN_OF(history, limit);
+    return state_needed_bytes(self->state) + MIN_OF(history, limit);
 }
 
 static bool outdated(const storage_actor_t *self) {
