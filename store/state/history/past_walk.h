@@ -17,10 +17,13 @@ typedef struct past_walk {
     uint64_t revision;
     uint64_t lost; /* after DRAX_ECOMPACTED: the revision that replaced the missing pair */
 
+    const span_t *span;
     index_key_t low, high; /* the span, among versions */
     merge_t present, replaced;
     record_key_t replaced_key; /* the data key at which `replaced` stands */
+    moment_t replaced_ended;   /* of the version at which it stands */
     record_key_t key;
+    unsigned steps; /* that `replaced` has made over the versions of `key` */
     bool is_version;
     versions_t versions;
 } past_walk_t;

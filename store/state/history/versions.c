@@ -89,10 +89,21 @@ int version_read(state_t *self, slice_t key, moment_t ended, record_t *out) {
                        out);
 }
 
+int version_index(const merge_t *walk, uint64_t *index) {
+    record_t record;
+    if (!walk->size)
+        return DRAX_ECOMPACTED;
+    if (walk->size == LINK_BYTES)
+        record.index = be64_read(walk->value.data);
+    else if (record_parse(walk->value, &record))
+        return DRAX_ECORRUPT;
+    *index = record.index;
+    return 0;
+}
+
 int versions_find(versions_t *self, slice_t key, moment_t from) {
     merge_t *walk = &self->walk;
     index_key_t first;
-    record_t record;
     int rc = walk->kv ? 0 : state_walk(self->state, walk);
     if (rc)
         return rc;
@@ -105,14 +116,7 @@ int versions_find(versions_t *self, slice_t key, moment_t from) {
         return rc ? rc : DRAX_ENOTFOUND;
 
     rc = version_key_parse(walk->key, &self->key, &self->ended);
-    if (rc || !walk->size)
-        return rc ? rc : DRAX_ECOMPACTED;
-    if (walk->size == LINK_BYTES)
-        record.index = be64_read(walk->value.data);
-    else
-        rc = record_parse(walk->value, &record);
-    self->index = rc ? 0 : record.index;
-    return rc;
+    return rc ? rc : version_index(walk, &self->index);
 }
 
 int versions_read(versions_t *self, bool whole, record_t *out) {

@@ -145,6 +145,51 @@ static void an_old_read_pays_nothing_for_other_keys(void **state) {
     assert_in_range(efforts[1], 1, efforts[0]);
 }
 
+/* Keys pass through the range both before and after the revision, as they do in a queue. */
+static void an_old_read_seeks_no_key_that_was_absent(void **state) {
+    world_t *world = *state;
+    const unsigned passed = 500;
+    world_fill(world, "own/before/", passed, "\"v\"");
+    world_apply(world, CALL("delete_tree", "\"own\""));
+    world_fill(world, "own/during/", 3, "\"v\"");
+    uint64_t revision = state_revision(world->state);
+    world_fill(world, "own/later/", passed, "\"v\"");
+    world_apply(world, CALL("delete_tree", "\"own\""));
+    for (unsigned round = 0; round < 2; round++) { /* in the overlay, and flushed */
+        assert_in_range(page_effort(world, revision, "count: 3"), 1, passed * EFFORT_LOOKUP_BYTES);
+        world_flush(world);
+    }
+}
+
+static void a_recent_read_jumps_over_the_keys_that_left_earlier(void **state) {
+    world_t *world = *state;
+    const unsigned passed = 3000;
+    world_fill(world, "own/", passed, "\"v\"");
+    world_apply(world, CALL("delete_tree", "\"own\""));
+    world_apply(world, CALL("put", "\"own/001000\", \"v\""));
+    world_apply(world, CALL("put", "\"own/002000\", \"v\""));
+    uint64_t revision = state_revision(world->state);
+    world_apply(world, CALL("delete", "\"own/001000\""));
+    world_apply(world, CALL("put", "\"own/002000\", \"w\""));
+    settle(world);
+    for (unsigned reverse = 0; reverse < 2; reverse++) {
+        char request[128];
+        uint64_t before = world->state->budget.effort;
+        (void) snprintf(request, sizeof request,
+                        CALL("range", "\"own/\", \"own0\", {\"reverse\": %s, \"revision\": %u}"),
+                        reverse ? "true" : "false", (unsigned) revision);
+        assert_non_null(strstr(world_query(world, request), "count: 2"));
+        assert_in_range(world->state->budget.effort - before, 1, passed * LIMIT_KEY_COST_BYTES / 2);
+    }
+
+    /* The record of a bulk deletion does not name its keys, so no jump may rely on it. */
+    world_fill(world, "own/last/", 1100, "\"v\"");
+    revision = state_revision(world->state);
+    world_apply(world, CALL("delete_tree", "\"own\""));
+    settle(world);
+    assert_non_null(strstr(own_page(world, revision), "count: 1101"));
+}
+
 static void later_pages_do_not_count_the_range_again(void **state) {
     world_t *world = *state;
     world_fill(world, "own/", 20000, "\"v\"");
@@ -389,6 +434,8 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(a_value_is_written_once_and_read_only_when_it_is_wanted),
         TEST(an_old_read_pays_nothing_for_other_keys),
+        TEST(an_old_read_seeks_no_key_that_was_absent),
+        TEST(a_recent_read_jumps_over_the_keys_that_left_earlier),
         TEST(later_pages_do_not_count_the_range_again),
         TEST(watches_share_their_catch_up),
         TEST(trimming_a_large_deletion_takes_small_steps),
