@@ -9,7 +9,6 @@ and the page cache. Each command reads its input from the disk, and not from tha
 
 import hashlib
 import os
-import pathlib
 import random
 import shutil
 import subprocess
@@ -69,6 +68,9 @@ def uncache(*paths: str) -> None:
 
 
 class LargeSnapshot(EtcdTestCase):
+    def limited(self) -> list[str]:
+        return memory_limited(self, LIMIT)
+
     def timed(self, title: str, *argv: Any) -> None:
         begin = time.monotonic()
         with subprocess.Popen(argv, env=ETCDCTL_ENV, stdout=subprocess.PIPE, text=True,
@@ -80,7 +82,7 @@ class LargeSnapshot(EtcdTestCase):
     def etcd_restore(self, title: str, file: str) -> str:
         data = f"{self.directory()}/etcd"
         uncache(file)
-        self.timed(title, *memory_limited(self, LIMIT), ETCDUTL, "snapshot", "restore", file, "--data-dir", data)
+        self.timed(title, *self.limited(), ETCDUTL, "snapshot", "restore", file, "--data-dir", data)
         return data
 
     def test_there_and_back(self) -> None:
@@ -97,14 +99,14 @@ class LargeSnapshot(EtcdTestCase):
         size = f"{os.path.getsize(there) >> 20} MiB"
         shutil.rmtree(self.etcd_restore(f"`etcdutl snapshot restore` of etcd's {size}", there))
 
-        node = self.etcd_node(start=False, prefix=memory_limited(self, LIMIT))
+        node = self.etcd_node(start=False, prefix=self.limited())
         uncache(there)
-        self.timed(f"`drax-cli snapshot restore` of etcd's {size}", *memory_limited(self, LIMIT), CLI,
+        self.timed(f"`drax-cli snapshot restore` of etcd's {size}", *self.limited(), CLI,
                    "snapshot", "restore", there, node.home, node.addr, node.raft_addr, "--skip=0")
         os.remove(there)
         node.start()
         processes = node.actors(), node.etcd_pid()
-        self.timed("`drax-cli snapshot save --for-etcd`", *memory_limited(self, LIMIT), CLI,
+        self.timed("`drax-cli snapshot save --for-etcd`", *self.limited(), CLI,
                    "--endpoints", node.addr, "snapshot", "save", "--for-etcd", back)
         os.remove(back)
         self.timed("`etcdctl snapshot save` from Drax", *etcdctl_argv(node)[:2],

@@ -22,8 +22,8 @@ int version_omit(state_t *self, slice_t key, moment_t ended);
 /* If this pair of a frozen overlay is a link, adds it to the batch and returns true. */
 bool version_link_write(kv_batch_t *batch, slice_t key, slice_t value);
 
-/* Gives the revision that wrote the pair of the version at which `walk` stands. DRAX_ECOMPACTED: the
- * pair was not kept. DRAX_ECORRUPT. */
+/* Gives the revision that wrote the pair of the version at which `walk` stands. DRAX_ECOMPACTED:
+ * the pair was not kept. DRAX_ECORRUPT. */
 int version_index(const merge_t *walk, uint64_t *index);
 
 /* Finds versions. Set `state`, and zero the rest. The state must not change while it is in use. */
