@@ -108,6 +108,7 @@ static int write_append(storage_actor_t *self, message_write_t *write) {
         return rc;
     if (from)
         tail_truncate(&self->tail, from);
+    storage_entries_release(self); /* some of them may just have been replaced */
     for (size_t i = 0; i < entries->count; i++) {
         self->writes.written_bytes += entry_size(&entries->items[i]);
         tail_push(&self->tail, &entries->items[i], self->sizes.tail);

@@ -870,6 +870,21 @@ static void a_replacement_or_a_vote_is_not_joined(void **state) {
     assert_int_equal(journal_term_at(f->storage->journal, 1), 2);
 }
 
+static void the_history_never_reads_a_replaced_entry(void **state) {
+    fixture_t *f = *state;
+    format(f);
+    put_comes(f, 1, 1, "committed", 1);
+    put_comes(f, 2, 2, "of the old leader", 1);
+    turn(f);
+    slice_t block;
+    assert_int_equal(storage_entry_find(f->storage, 1, &block), 0); /* it reads ahead */
+    entry_t entry = put_entry(2, 2, 2, "of the new leader");
+    write_comes(f, &entry, 2, 2);
+    assert_int_equal(storage_write_turn(f->storage, f->now_ms), 0);
+    assert_int_equal(storage_entry_find(f->storage, 2, &block), 0);
+    assert_non_null(memmem(block.data, block.size, "new", 3));
+}
+
 static void a_missing_write_is_not_hidden_by_a_join(void **state) {
     fixture_t *f = *state;
     format(f);
@@ -1878,6 +1893,7 @@ int main(void) {
         T(flushes_of_many_keys_are_larger),
         T(nodes_flush_one_after_the_other),
         T(memory_goes_back_after_a_flush),
+        T(the_history_never_reads_a_replaced_entry),
         T(a_peer_has_one_session),
         T(clearing_pauses_for_requests),
         T(used_segments_go_at_rest),
