@@ -265,7 +265,7 @@ void storage_precount_turn(storage_actor_t *self) {
 }
 
 uint64_t storage_apply_deadline(const storage_actor_t *self, uint64_t now_ms) {
-    uint64_t at = deadline_min(UINT64_MAX, gateway_awaited_ms(self, now_ms));
-    at = deadline_min(at, self->apply.settle_ms);
+    uint64_t at = deadline_ahead(self->apply.settle_ms, now_ms);
+    at = deadline_min(at, gateway_awaited_ms(self, now_ms));
     return deadline_min(at, self->apply.clear_ms);
 }

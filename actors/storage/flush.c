@@ -173,7 +173,7 @@ void storage_flush_turn(storage_actor_t *self, uint64_t now_ms) {
 }
 
 uint64_t storage_flush_deadline(const storage_actor_t *self) {
-    if (self->flush.running)
+    if (self->flush.running || staging_complete(&self->staging))
         return UINT64_MAX;
     return deadline_min(self->flush.dirty_ms ? storage_flush_ms(self) : UINT64_MAX,
                         self->flush.release_ms);

@@ -885,6 +885,19 @@ static void the_history_never_reads_a_replaced_entry(void **state) {
     assert_non_null(memmem(block.data, block.size, "new", 3));
 }
 
+static void a_restarted_node_that_cannot_apply_does_not_spin(void **state) {
+    fixture_t *f = *state;
+    format(f);
+    put_comes(f, 1, 1, "committed", 1);
+    turn(f);
+    restart(f); /* and raft sends no OPEN */
+    turn(f);
+    f->now_ms += STORAGE_SETTLE_MS;
+    turn(f);
+    assert_false(apply_settled(&f->storage->apply));
+    assert_true(storage_actor_ops.deadline(f->storage, f->now_ms) > f->now_ms);
+}
+
 static void a_missing_write_is_not_hidden_by_a_join(void **state) {
     fixture_t *f = *state;
     format(f);
@@ -1894,6 +1907,7 @@ int main(void) {
         T(nodes_flush_one_after_the_other),
         T(memory_goes_back_after_a_flush),
         T(the_history_never_reads_a_replaced_entry),
+        T(a_restarted_node_that_cannot_apply_does_not_spin),
         T(a_peer_has_one_session),
         T(clearing_pauses_for_requests),
         T(used_segments_go_at_rest),
