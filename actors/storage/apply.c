@@ -96,21 +96,6 @@ static int result_send(storage_actor_t *self, const state_applied_t *applied) {
     return 0;
 }
 
-/* To the gateway of this node, whichever of them it has. */
-static int settled_send(storage_actor_t *self, const state_applied_t *applied) {
-    buffer_t batch = {0};
-    batch_begin(&batch, applied->settled_count);
-    buffer_append(&batch, applied->settled->data, applied->settled->size);
-    message_t message = {.kind = MESSAGE_SETTLED};
-    storage_batch_stamp(self, &message);
-    message.batch.payload = buffer_take(&batch);
-    buffer_free(&batch);
-    if (!message.batch.payload)
-        return DRAX_ENOMEM;
-    self->post->local(self->post->self, ACTOR_GATEWAY, &message);
-    return 0;
-}
-
 static void digest_tell(storage_actor_t *self) {
     message_t message = {.kind = MESSAGE_DIGEST,
                          .digest = {state_applied(self->state), state_digest(self->state)}};
@@ -142,7 +127,7 @@ static int entry_apply(storage_actor_t *self, const entry_t *entry, uint64_t now
     if (from_own_gateway(self, &applied))
         rc = result_send(self, &applied);
     if (rc == 0 && applied.settled_count)
-        rc = settled_send(self, &applied);
+        rc = storage_batch_send(self, MESSAGE_SETTLED, applied.settled, applied.settled_count);
     return rc;
 }
 

@@ -31,6 +31,7 @@ static void flush_done(worker_job_t *job) {
     storage_actor_t *self = flush_job_owner(job);
     flush_t *flush = &self->flush;
     flush->running = false;
+    /* Before the thaw, after which no read seems to wait any more. */
     self->busy |= long_reads_want_flush(&self->long_reads, self->state);
     int rc = state_thaw(self->state, flush->code);
     no_space_set(self, rc == DRAX_ENOSPC);

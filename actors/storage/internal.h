@@ -194,7 +194,6 @@ int storage_home_vacate(storage_actor_t *self, const config_t *callers);
 /* Makes the node that a FORMAT names in a home that holds none. */
 int storage_format(storage_actor_t *self, const message_t *message);
 void storage_open_receive(storage_actor_t *self);
-void storage_opened_send(storage_actor_t *self);
 
 /* recover.c */
 /* Says what failed, unless `detail` tells more already; gives `rc` back. */

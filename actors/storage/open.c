@@ -155,7 +155,7 @@ int storage_home_open(storage_actor_t *self, char *detail, size_t detail_size) {
     if (rc)
         return storage_detail_set(detail, detail_size, "cannot open the data directory", rc);
     storage_apply_open(self);
-    storage_loss_log(self);
+    storage_loss_conclude(self);
     return 0;
 }
 
@@ -358,7 +358,7 @@ static size_t configs_gather(storage_actor_t *self, config_t **out) {
 }
 
 /* What cannot be told whole is not told: raft takes it for all there is. */
-void storage_opened_send(storage_actor_t *self) {
+static void storage_opened_send(storage_actor_t *self) {
     message_t out = {.kind = MESSAGE_OPENED};
     message_opened_t *opened = &out.opened;
     opened->formatted = storage_has_log(self);

@@ -19,6 +19,20 @@ void storage_batch_stamp(const storage_actor_t *self, message_t *message) {
     message->batch.digest = state_digest(self->state);
 }
 
+int storage_batch_send(storage_actor_t *self, message_kind_t kind, const buffer_t *elements,
+                       size_t count) {
+    buffer_t batch = {0};
+    batch_begin(&batch, count);
+    buffer_append(&batch, elements->data, elements->size);
+    message_t message = {.kind = kind, .batch = {.payload = buffer_take(&batch)}};
+    buffer_free(&batch);
+    if (!message.batch.payload)
+        return DRAX_ENOMEM;
+    storage_batch_stamp(self, &message);
+    self->post->local(self->post->self, ACTOR_GATEWAY, &message);
+    return 0;
+}
+
 static void query_drop(storage_actor_t *self, query_item_t *item) {
     TAILQ_REMOVE(&self->queries.items, item, link);
     message_clear(&item->message);

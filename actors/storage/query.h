@@ -45,5 +45,8 @@ int storage_answer_send_as(storage_actor_t *self, const message_batch_t *as, siz
  * returns what state_query_slice did. ANSWER_DEFERRED: it needs a view. */
 int storage_query_answer(storage_actor_t *self, const scan_t *query, uint64_t effort);
 void storage_batch_stamp(const storage_actor_t *self, message_t *message);
+/* Sends the gateway a batch of `count` elements. DRAX_ENOMEM. */
+int storage_batch_send(storage_actor_t *self, message_kind_t kind, const buffer_t *elements,
+                       size_t count);
 
 #endif

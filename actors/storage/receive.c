@@ -74,8 +74,7 @@ static void stage_run(worker_job_t *job) {
 static void stage_done(worker_job_t *job) {
     staged_chunk_t *staged = (staged_chunk_t *) job;
     staging_t *staging = staged->staging;
-    storage_actor_t *self =
-        (storage_actor_t *) (void *) ((char *) staging - offsetof(storage_actor_t, staging));
+    storage_actor_t *self = WORKER_JOB_OWNER(staging, storage_actor_t, staging);
     uint64_t chunk = staging->stored++;
     message_clear(&staged->message);
     if (staged->code && staging->phase != STAGING_FAILED) {

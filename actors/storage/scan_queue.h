@@ -13,6 +13,7 @@
 
 #include "broker/pack/payload.h"
 
+/* A query that is not answered at once. Watches and backups also wait in this form (view.c). */
 typedef struct scan {
     uint64_t user;       /* as state_sender_id gives it */
     uint64_t token, seq; /* of the query, and of the QUERY message that it came in */

@@ -14,6 +14,9 @@
  *       v                     |      v                    |
  *     +------ STATE_LOST -----+      +------ STALLED -----+
  *
+ * A state may also be given up to make room for a snapshot (room.h). A stall is not saved, so after
+ * any other restart the node tries its state again.
+ *
  *   the work of a turn                                      runs in
  *   log_turn      raft's writes, received snapshots         SERVING, STALLED, STATE_LOST
  *   state_turn    applying, reads, watches                  SERVING, STALLED
@@ -359,9 +362,9 @@ void storage_actor_destroy(storage_actor_t **self_p) {
     storage_actor_t *self = *self_p;
     if (!self)
         return;
+    worker_destroy(&self->flusher); /* first, because the end of a job can begin a long read */
     long_reads_end_all(&self->long_reads);
     worker_destroy(&self->scanner);
-    worker_destroy(&self->flusher);
     worker_destroy(&self->reserver);
     storage_staging_drop(self);
     storage_writes_clear(self);

@@ -259,20 +259,6 @@ static int question_answer(storage_actor_t *self, uint64_t token, slice_t bytes,
     return self->outcome.failed || self->scratch.failed ? DRAX_ENOMEM : 0;
 }
 
-static int past_send(storage_actor_t *self, size_t count) {
-    buffer_t batch = {0};
-    batch_begin(&batch, count);
-    buffer_append(&batch, self->scratch.data, self->scratch.size);
-    message_t message = {.kind = MESSAGE_PAST};
-    storage_batch_stamp(self, &message);
-    message.batch.payload = buffer_take(&batch);
-    buffer_free(&batch);
-    if (!message.batch.payload)
-        return DRAX_ENOMEM;
-    self->post->local(self->post->self, ACTOR_GATEWAY, &message);
-    return 0;
-}
-
 static void question_drop(storage_actor_t *self) {
     question_item_t *item = self->watch.questions;
     self->watch.questions = item->next;
@@ -307,7 +293,7 @@ int storage_history_turn(storage_actor_t *self, uint64_t now_ms) {
     storage_entries_release(self);
     if (watch->questions)
         self->busy = true;
-    return count ? past_send(self, count) : 0;
+    return count ? storage_batch_send(self, MESSAGE_PAST, &self->scratch, count) : 0;
 }
 
 void storage_watch_init(storage_actor_t *self) {

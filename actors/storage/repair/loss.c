@@ -189,7 +189,7 @@ bool storage_loss_possible(const storage_actor_t *self) {
     return self->loss.doubt || self->loss.mark.lost_index;
 }
 
-void storage_loss_log(storage_actor_t *self) {
+void storage_loss_conclude(storage_actor_t *self) {
     storage_synced(self); /* the state may have had what the log lacked */
     self->damage.log_damaged |= self->loss.mark.lost_index != 0;
     if (self->loss.mark.lost_index)

@@ -18,8 +18,8 @@ typedef struct disk_loss {
 int storage_loss_find(storage_actor_t *self, bool used);
 /* Whether the log may lack what was synced, or have in its place what that had replaced. */
 bool storage_loss_possible(const storage_actor_t *self);
-/* Logs what is lost, once the state has been recovered. */
-void storage_loss_log(storage_actor_t *self);
+/* Logs what is lost and marks the log as damaged, once the state has been recovered. */
+void storage_loss_conclude(storage_actor_t *self);
 /* After each sync of the journal, before anybody hears of it. */
 void storage_synced(storage_actor_t *self);
 /* Closes the notes; after a clean stop, with a mark that says so. */
