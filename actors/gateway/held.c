@@ -66,7 +66,7 @@ static void watch_answer(gateway_actor_t *self, pending_t *pending, uint64_t tok
     } else if (pending->kind == PENDING_STALE &&
                (rpc_outcome_code(outcome) != RPC_OK || pending->from > self->revision + 1)) {
         pendings_turn_into(self->pendings, pending, PENDING_READ);
-        gateway_read(self, token);
+        gateway_read(self, pendings_token_renew(self->pendings, pending));
     } else {
         gateway_watch_answer(self, token, outcome);
     }

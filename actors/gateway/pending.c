@@ -292,6 +292,10 @@ uint64_t pendings_checked(pendings_t *self, pending_t *pending, bool write) {
         age_remove(self, pending);
         payload_unref(&pending->request);
     }
+    return pendings_token_renew(self, pending);
+}
+
+uint64_t pendings_token_renew(const pendings_t *self, pending_t *pending) {
     pending->generation = (pending->generation + 1) & 0x7fffffffu;
     return pendings_token(self, pending);
 }

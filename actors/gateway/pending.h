@@ -124,6 +124,8 @@ int pendings_open(pendings_t *self, envelope_t **envelope, pending_kind_t kind,
                   uint64_t *token);
 /* It goes on as another kind, and is not with storage. Neither kind is that of a write. */
 void pendings_turn_into(pendings_t *self, pending_t *pending, pending_kind_t kind);
+/* Gives it a new token, so that answers to its earlier queries no longer find it. */
+uint64_t pendings_token_renew(const pendings_t *self, pending_t *pending);
 /* Marks a read that was just opened as a write or txn whose key is to be checked first. */
 void pendings_uncheck(pendings_t *self, pending_t *pending);
 /* Does the envelope's connection have such a request? */

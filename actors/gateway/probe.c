@@ -82,7 +82,7 @@ static void timers_advance(probe_t *self, const message_raft_status_t *raft, uin
     self->unled_ms = is_led(raft) ? 0 : self->unled_ms + passed_ms;
     if (raft->missing != self->missing)
         self->behind_ms = 0;
-    else if (leader_commits_without_it(raft)) /* an election only suspends this timer */
+    else if (leader_commits_without_it(raft)) /* a short election only suspends this timer */
         self->behind_ms += passed_ms;
     self->missing = raft->missing;
 }

@@ -482,7 +482,8 @@ typedef struct {
     bool no_space;
     bool cluster_full;     /* no quorum has space: writes that add data are to be refused */
     bool excluded;         /* the cluster has removed or rejected this node */
-    /* An entry that was promptly committed without this node, or 0. It stays until it is stored. */
+    /* An entry that was promptly committed without this node, or 0. It stays until it is stored,
+     * or until the quorum stalls too. */
     uint64_t missing;
     uint64_t gateway_boot; /* a new gateway must take a boot above this */
     uint64_t time_ms;

@@ -356,7 +356,10 @@ static void answered_after_a_read_index(fixture_t *fixture, uint64_t revision,
     no_answer_expected(fixture);
     const message_t *query = posted(fixture, MESSAGE_QUERY);
     assert_int_not_equal(query->batch.read_id, 0);
-    answer_comes(fixture, query_token(query), outcome);
+    uint64_t second_token = query_token(query);
+    answer_comes(fixture, token, outcome); /* a late copy of the stale answer */
+    no_answer_expected(fixture);
+    answer_comes(fixture, second_token, outcome);
     assert_int_equal(fixture->answer_count, 1);
 }
 
