@@ -21,8 +21,7 @@ static void chunk_pack(buffer_t *out, const message_snapshot_t *chunk, uint64_t 
 }
 
 static const char *missing_text(const storage_actor_t *self, uint64_t now_ms) {
-    uint64_t ended_ms = self->space.pinned.ended_ms;
-    if (ended_ms && now_ms <= ended_ms + SNAPSHOT_IDLE_MS)
+    if (space_ended_reads(&self->space, now_ms))
         return "the node has ended its snapshots because its disk is nearly full; read faster, or "
                "free disk space";
     return "no such snapshot; it was started on another node, or has expired";

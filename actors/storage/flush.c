@@ -76,7 +76,8 @@ static bool flush_has_room(storage_actor_t *self, uint64_t now_ms) {
 static uint64_t flush_part(const storage_actor_t *self, uint64_t whole) {
     const config_t *config = state_config(self->state);
     uint64_t place = 1;
-    if (!self->flush.after_pause || !config_member(config, self->identity.node))
+    if (!self->flush.after_pause || config->count < 2 ||
+        !config_member(config, self->identity.node))
         return whole;
     for (size_t i = 0; i < config->count; i++)
         place += config->members[i].id < self->identity.node;

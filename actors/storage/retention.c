@@ -214,7 +214,7 @@ int storage_compact(storage_actor_t *self) {
     upto = MIN_OF(upto, followed);
     uint64_t needed_bytes = journal_bytes_from(self->journal, upto + 1);
     upto = MIN_OF(upto, pin);
-    self->space.pinned.log_bytes = journal_bytes_from(self->journal, upto + 1) - needed_bytes;
+    space_log_pinned(&self->space, journal_bytes_from(self->journal, upto + 1) - needed_bytes);
     if (upto < first)
         return 0;
     assert(upto <= flushed && upto <= pin);

@@ -208,6 +208,14 @@ bool space_reads_must_end(space_t *self, uint64_t now_ms) {
     return true;
 }
 
+bool space_ended_reads(const space_t *self, uint64_t now_ms) {
+    return self->pinned.ended_ms && now_ms <= self->pinned.ended_ms + SNAPSHOT_IDLE_MS;
+}
+
+void space_log_pinned(space_t *self, uint64_t bytes) {
+    self->pinned.log_bytes = bytes;
+}
+
 uint64_t space_room(const space_t *self) {
     uint64_t quota = self->options->quota_bytes;
     return MIN_OF(self->surplus_bytes, quota ? beyond(quota, self->state_bytes) : UINT64_MAX);

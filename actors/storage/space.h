@@ -76,6 +76,10 @@ bool space_low(const space_t *self);
 /* Whether long reads have taken so much of the volume that they must end now, before a write is
  * refused. Call this after each space_check. */
 bool space_reads_must_end(space_t *self, uint64_t now_ms);
+/* Whether that was so recent that their clients may not know it yet. */
+bool space_ended_reads(const space_t *self, uint64_t now_ms);
+/* Records how much of the log is kept only for long reads. */
+void space_log_pinned(space_t *self, uint64_t bytes);
 /* The bytes that the state may still grow by, before the node is low on space. */
 uint64_t space_room(const space_t *self);
 /* The same if the volume also had to hold a copy of the state. */
