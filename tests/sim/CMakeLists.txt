@@ -11,7 +11,7 @@ add_library(drax_sim_judge STATIC
   random.c
   users/requests.c)
 target_link_libraries(drax_sim_judge PUBLIC drax_broker PkgConfig::XXHASH)
-drax_test(test_sim_replay model/test_sim_replay.c LIBS drax_sim_judge drax_store)
+drax_test(test_sim_replay model/test_sim_replay.c LIBS drax_sim_judge drax_support)
 drax_test(test_sim_linear history/test_sim_linear.c LIBS drax_sim_judge)
 drax_test(test_sim_history history/test_sim_history.c LIBS drax_sim_judge)
 drax_test(test_sim_checks checks/test_sim_checks.c checks/checks.c checks/check_cluster.c

@@ -438,7 +438,7 @@ static void test_durable_entry_is_gone(void **state) {
     storage_begin(self, 0);
     writes(self, 0, 1, 1, "v");
     syncs(self, 0);
-    self->world.storages[0].seq_durable = 1;
+    self->world.storages[0].writes.seq_durable = 1;
     checks_turn(self->checks, 0, ACTOR_STORAGE);
     journal_close(&self->world.storages[0].journal);
     checks_ended(self->checks, 0, ACTOR_STORAGE);
