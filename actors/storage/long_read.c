@@ -48,6 +48,21 @@ void long_reads_expire(long_reads_t *self, uint64_t now_ms) {
     }
 }
 
+bool long_reads_shed(long_reads_t *self) {
+    long_read_t *read, *next;
+    if (LIST_EMPTY(&self->open))
+        return false;
+    bool oldest_for_peer = false;
+    LIST_FOREACH(read, &self->open, link) {
+        oldest_for_peer = read->for_peer;
+    }
+    LIST_FOREACH_SAFE(read, &self->open, link, next) {
+        if (oldest_for_peer || !read->for_peer)
+            long_read_end(read);
+    }
+    return true;
+}
+
 void long_reads_end_all(long_reads_t *self) {
     long_reads_expire(self, UINT64_MAX);
 }

@@ -26,13 +26,14 @@ typedef struct long_read {
     /* Both begin as UINT64_MAX, and the reader may set them at any time. */
     uint64_t end_ms;  /* it is ended then, because its client has gone silent */
     uint64_t log_pin; /* the journal keeps the entries after this index */
+    bool for_peer;    /* a follower needs it to catch up */
     LIST_ENTRY(long_read) link;
 } long_read_t;
 
 /* A zeroed struct has no reads. */
 typedef struct long_reads {
-    LIST_HEAD(, long_read) open;
-    uint64_t wanted_index; /* a read waits until this index is flushed */
+    LIST_HEAD(, long_read) open; /* the newest one first */
+    uint64_t wanted_index;       /* a read waits until this index is flushed */
 } long_reads_t;
 
 /* Whether the flushed state includes `index`, which is applied. If not, a flush becomes due. */
@@ -48,6 +49,9 @@ bool long_reads_want_flush(const long_reads_t *self, const state_t *state);
 uint64_t long_reads_log_pin(const long_reads_t *self);
 /* Ends the reads whose `end_ms` has come. */
 void long_reads_expire(long_reads_t *self, uint64_t now_ms);
+/* Ends reads to free disk space. Those for peers continue if another read is older, because the
+ * oldest one keeps the most. Returns false if no read was open. */
+bool long_reads_shed(long_reads_t *self);
 void long_reads_end_all(long_reads_t *self);
 
 #endif

@@ -40,8 +40,9 @@ static void state_measure(storage_actor_t *self, uint64_t now_ms) {
 }
 
 static void pinned_release(storage_actor_t *self) {
+    if (!long_reads_shed(&self->long_reads))
+        return;
     log_warning(self->log, "the disk is nearly full: ending any backups and other long reads");
-    long_reads_end_all(&self->long_reads);
     if (self->space.pinned.log_bytes && storage_compact(self) != 0)
         self->fatal = DRAX_EIO;
 }

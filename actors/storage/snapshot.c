@@ -69,6 +69,7 @@ static int session_open(storage_actor_t *self, uint64_t peer, snapshot_session_t
     session->id += !session->id;
     session->peer = peer;
     long_read_begin(&self->long_reads, &session->read, session_close, session);
+    session->read.for_peer = peer != BACKUP_PEER;
     session->read.log_pin = state_history_index(self->state) - 1;
     *out = session;
     return 0;

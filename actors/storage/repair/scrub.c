@@ -30,6 +30,7 @@ static void pass_close(void *reader) {
     scrub_t *scrub = reader;
     state_snapshot_close(&scrub->snapshot);
     scrub->chunk = 0;
+    scrub->at_ms = 0; /* an interrupted pass is scheduled like the first one */
     scrub->phase = SCRUB_IDLE;
 }
 
@@ -101,6 +102,7 @@ static void pass_finish(storage_actor_t *self, int rc, bool derived_sound) {
         storage_state_repaired(self, "the whole state can be read again");
     assert(self->scrub.ended <= self->scrub.serves && self->scrub.serves <= self->scrub.requested);
     self->scrub.ended = self->scrub.serves;
+    self->scrub.attempts = 0;
     if (rc == 0 && derived_sound)
         self->scrub.passed = self->scrub.serves;
 }
@@ -160,6 +162,7 @@ static void pass_begin(storage_actor_t *self) {
     /* A snapshot that was open already could be older than the requests. */
     assert(scrub->phase == SCRUB_IDLE && !scrub->snapshot);
     scrub->phase = SCRUB_FILES;
+    scrub->attempts++;
     scrub->serves = scrub->requested;
     scrub->files_job = (worker_job_t){.run = files_run, .done = files_done};
     worker_submit(self->flusher, &scrub->files_job);
@@ -176,7 +179,9 @@ void storage_scrub_turn(storage_actor_t *self, uint64_t now_ms) {
         return;
     bool derived_sound = false;
     int rc = step(self, &derived_sound);
-    self->scrub.at_ms = now_ms + (rc == DRAX_EAGAIN ? SCRUB_STEP_MS : pause_of(self));
+    /* A slow pass keeps more old data on the disk, and would probably be interrupted again. */
+    uint64_t step_ms = self->scrub.attempts > 1 ? 1 : SCRUB_STEP_MS;
+    self->scrub.at_ms = now_ms + (rc == DRAX_EAGAIN ? step_ms : pause_of(self));
     if (rc != DRAX_EAGAIN)
         pass_finish(self, rc, derived_sound);
     self->busy |= step_requested(self);

@@ -18,6 +18,7 @@ typedef struct scrub {
     state_snapshot_t *snapshot; /* NULL: no record was read yet */
     long_read_t read;
     uint64_t chunk, at_ms; /* the next one, and when */
+    uint64_t attempts;     /* the passes that have begun since one last finished */
     /* Requests are numbered from 1. These are the last one that was made, that the current pass
      * serves, whose pass has ended, and whose pass found nothing wrong. */
     uint64_t requested, serves, ended, passed;

@@ -1553,6 +1553,36 @@ static void a_wrong_sum_is_found_in_time(void **state) {
     assert_int_equal(f->storage->damage.note.step, HOME_STEP_CHECK);
 }
 
+static void an_older_backup_gives_way_before_a_peer(void **state) {
+    fixture_t *f = *state;
+    source_fill(f);
+    long_reads_t *reads = &f->storage->long_reads;
+    uint64_t backup = chunk_fetched(f, BACKUP_PEER, 0, 0)->snapshot.session;
+    uint64_t peer = chunk_fetched(f, 8, 0, 0)->snapshot.session;
+    assert_true(long_reads_shed(reads));
+    assert_int_equal(chunk_fetched(f, BACKUP_PEER, backup, 0)->snapshot.code, DRAX_ENOTFOUND);
+    assert_int_equal(chunk_fetched(f, 8, peer, 0)->snapshot.code, 0);
+    assert_true(long_reads_shed(reads));
+    assert_int_equal(chunk_fetched(f, 8, peer, 0)->snapshot.code, DRAX_ENOTFOUND);
+    assert_false(long_reads_shed(reads));
+}
+
+static void an_interrupted_scrub_waits_and_then_hurries(void **state) {
+    fixture_t *f = *state;
+    const scrub_t *scrub = &f->storage->scrub;
+    source_fill(f);
+    f->now_ms += SCRUB_FIRST_MS;
+    turn(f);
+    assert_true(long_reads_shed(&f->storage->long_reads));
+    f->now_ms += 1000;
+    turn(f);
+    assert_int_equal(scrub->phase, SCRUB_IDLE);
+    f->now_ms += SCRUB_FIRST_MS;
+    turn(f);
+    assert_int_equal(scrub->phase, SCRUB_RECORDS);
+    assert_int_equal(scrub->at_ms, f->now_ms + 1);
+}
+
 static void chunks_are_as_large_as_told(void **state) {
     fixture_t *f = *state;
     source_fill(f);
@@ -1908,6 +1938,8 @@ int main(void) {
         T(memory_goes_back_after_a_flush),
         T(the_history_never_reads_a_replaced_entry),
         T(a_restarted_node_that_cannot_apply_does_not_spin),
+        T(an_older_backup_gives_way_before_a_peer),
+        T(an_interrupted_scrub_waits_and_then_hurries),
         T(a_peer_has_one_session),
         T(clearing_pauses_for_requests),
         T(used_segments_go_at_rest),
