@@ -127,7 +127,7 @@ static void release_turn(storage_actor_t *self, uint64_t now_ms) {
 /* Applied entries that a start would have to apply again. */
 static bool replay_long(const storage_actor_t *self) {
     uint64_t bytes = journal_bytes_from(self->journal, state_flushed(self->state) + 1);
-    uint64_t most = space_history_bytes(&self->space, STATE_FLUSH_LOG_BYTES);
+    uint64_t most = space_log_bytes(&self->space, STATE_FLUSH_LOG_BYTES);
     return bytes >= most &&
            bytes - journal_bytes_from(self->journal, state_applied(self->state) + 1) >= most;
 }
