@@ -7,6 +7,7 @@
 /* Trimming ends when it has freed nothing for the first time span, or after the second one. */
 #define TRIM_QUIET_MS 2000u
 #define TRIM_MOST_MS 60000u
+#define WORKING_BUFFERS 5u
 
 /* The history counts on top, because its values may be in the log here, but not on the peer. */
 uint64_t storage_room_needed(const storage_actor_t *self) {
@@ -63,6 +64,13 @@ static void state_discard(storage_actor_t *self) {
     self->fatal = rc && rc != DRAX_ENOSPC ? rc : STORAGE_RESTART;
 }
 
+/* A transfer also needs room for LevelDB's log and for its compactions. */
+static bool fits_surely(const storage_actor_t *self, uint64_t needed_bytes, uint64_t free_bytes) {
+    uint64_t working =
+        MIN_OF(needed_bytes, needed_bytes / 4 + WORKING_BUFFERS * self->sizes.buffer);
+    return needed_bytes + working <= free_bytes;
+}
+
 bool storage_room_make(storage_actor_t *self, uint64_t needed_bytes) {
     const fs_t *fs = self->options.fs;
     uint64_t free_bytes = 0;
@@ -71,9 +79,10 @@ bool storage_room_make(storage_actor_t *self, uint64_t needed_bytes) {
         return true;
     if (self->room.step == ROOM_TRIMMING)
         return trim_follow(self, free_bytes);
-    if (needed_bytes <= free_bytes) /* it fits now, or the leader permits nothing */
+    if (fits_surely(self, needed_bytes, free_bytes)) /* also if the leader permits nothing */
         return true;
-    uint64_t lacking = needed_bytes - free_bytes, state_bytes = state_disk_bytes(self->state);
+    uint64_t lacking = needed_bytes - MIN_OF(needed_bytes, free_bytes);
+    uint64_t state_bytes = state_disk_bytes(self->state);
     uint64_t first = journal_first_index(self->journal);
     if (self->room.step == ROOM_KEEPING) {
         if (lacking > state_bytes + journal_bytes_from(self->journal, first))

@@ -7,7 +7,7 @@
  *   opens            it is used, if the journal continues from it
  *   is damaged       it is truncated to its last complete flush, and then used likewise
  *   is unusable      it is created again if the journal has all entries, and otherwise it is lost
- *   was deleted      likewise, but it is not reported as damage (room.h)
+ *   was deleted      likewise, but that does not count as a repair (room.h)
  *
  * LevelDB opens files from different times as one database, which then holds a state that never
  * existed. So after any sign of that, of a copy or of a repair, the records are checked against the

@@ -180,9 +180,19 @@ static void the_state_stays_unless_all_conditions_hold(void **state) {
     state_stays(&node, &leader, most + 1); /* it would fit only without the log */
     assert_int_equal(node.storage->room.step, ROOM_TRIMMED);
     state_stays(&node, &leader, 0);
-    state_stays(&node, &leader, FREE_BYTES);
+    state_stays(&node, &leader, FREE_BYTES / 2); /* something else had filled the disk */
     storage_damage_found(node.storage, DRAX_ECORRUPT);
     state_stays(&node, &leader, FITS_ALONE);
+    node_clear(&node);
+    node_clear(&leader);
+}
+
+static void the_state_goes_if_the_snapshot_fits_only_by_the_estimate(void **state) {
+    (void) state;
+    node_t node = {.keep_bytes = 1}, leader = {.keep_bytes = 1};
+    node_init(&node, 10, 1);
+    node_init(&leader, 20, 1);
+    assert_true(catches_up(&node, &leader, FREE_BYTES));
     node_clear(&node);
     node_clear(&leader);
 }
@@ -230,6 +240,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_state_stays_if_dropping_the_history_is_enough),
         cmocka_unit_test(the_state_stays_unless_all_conditions_hold),
+        cmocka_unit_test(the_state_goes_if_the_snapshot_fits_only_by_the_estimate),
         cmocka_unit_test(the_power_fails_at_every_step),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
