@@ -67,7 +67,7 @@ set(scripts
 
 # These take their numbers from the environment: ./run release runs them again, with larger ones.
 set(more
-  "chaos_test_(etcd_mixed|kills|mixed|partition|power)"
+  "chaos_test_(etcd_mixed|kills|mixed|partition|power|sizing)"
   "cluster_test_(counter|mixed_files|protocol_flood|watch_faults)"
   "compat_.*_rolling"
   sweep_node

@@ -15,6 +15,8 @@ MIB = 1 << 20
 MANUAL = pathlib.Path(__file__).parents[2] / "docs/reference/DRAXD.md"
 VALUE = os.urandom(32 << 10)
 STEP_KEYS = 16
+# With little data, the fixed part of the rule leaves most of the volume free.
+DATA_MIB = 1024 if os.environ.get("DRAX_RELEASE") else 128
 AS_WITH_ETCD = ["--history-previous=on", "--history-age=10m"]
 
 
@@ -79,13 +81,13 @@ class Sizing(DraxTestCase):
                 backup.read(0)
 
     def test_a_full_history_a_slow_backup_and_a_returning_follower(self) -> None:
-        leader, other, away = self.start(3, 128, AS_WITH_ETCD)
+        leader, _, away = self.start(3, DATA_MIB, AS_WITH_ETCD)
         filled = leader.status()["revision"]
-        self.update(96)
+        self.update(DATA_MIB * 3 // 4)
         self.fails("COMPACTED", leader.call, "get", self.keys[0], revision=filled)
         away.stop()  # now a write is refused if either of the other two is low on space
-        self.update(72)
-        backup = Backup(other)
+        self.update(DATA_MIB * 9 // 16)
+        backup = Backup(leader)
         self.update(88, backup)
 
         def installed() -> bool:
@@ -95,7 +97,7 @@ class Sizing(DraxTestCase):
 
         away.log.clear()
         away.start(wait=False)
-        wait_until(installed, 120, "the follower's snapshot", interval=0.2)
+        wait_until(installed, 300, "the follower's snapshot", interval=0.2)
         backup.finish()
         self.update(32)
         revision = leader.status()["revision"]
