@@ -65,7 +65,7 @@ typedef struct storage_options {
     void (*busy)(void *hint);
     void *hint;
     uint64_t (*wall_s)(void); /* seconds since 1970, for people; may be NULL */
-    uint64_t (*clock_ms)(void); /* monotonic, to time the disk within a turn; may be NULL */
+    uint64_t (*clock_ms)(void); /* that of the turns, to time the disk within one; may be NULL */
 } storage_options_t;
 
 /* Opens what the home holds; an empty home is fine. `detail` gets a sentence on failure:

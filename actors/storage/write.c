@@ -198,6 +198,8 @@ static uint64_t clock_read(const storage_actor_t *self) {
 static void sync_measure(storage_actor_t *self, uint64_t began_ms) {
     uint64_t ended_ms = clock_read(self);
     self->writes.sync_ms = ended_ms - began_ms;
+    self->writes.linger_ms =
+        self->writes.sync_ms >= STORAGE_LINGER_MS ? ended_ms + STORAGE_LINGER_MS : 0;
     if (self->writes.sync_ms < STORAGE_SLOW_SYNC_MS || ended_ms < self->writes.sync_warn_ms)
         return;
     self->writes.sync_warn_ms = ended_ms + STORAGE_SLOW_SYNC_PERIOD_MS;
@@ -205,10 +207,19 @@ static void sync_measure(storage_actor_t *self, uint64_t began_ms) {
                 (unsigned long long) self->writes.sync_ms);
 }
 
+/* The commit of what was just synced usually comes a moment later. If the next sync had begun by
+ * then, the results would wait for all of it. */
+static bool lingers(const storage_actor_t *self, uint64_t now_ms) {
+    return now_ms < self->writes.linger_ms &&
+           storage_committed(self) < journal_last_index(self->journal);
+}
+
 int storage_write_turn(storage_actor_t *self, uint64_t now_ms) {
     if (!self->writes.first)
         write_blocked_set(self, false); /* what found no room was given up since */
     if (!self->opened || (self->writes.blocked && now_ms < self->writes.retry_ms))
+        return 0;
+    if (lingers(self, now_ms))
         return 0;
     uint64_t appended = self->writes.seq_durable, began_ms = clock_read(self);
     message_ack_t ack = {0};
@@ -261,6 +272,10 @@ void storage_written_turn(storage_actor_t *self, uint64_t now_ms) {
 }
 
 uint64_t storage_write_deadline(const storage_actor_t *self) {
-    uint64_t at = self->writes.blocked ? self->writes.retry_ms : UINT64_MAX;
+    uint64_t at = UINT64_MAX;
+    if (self->writes.blocked)
+        at = self->writes.retry_ms;
+    else if (self->writes.first)
+        at = self->writes.linger_ms;
     return deadline_min(at, self->writes.written_ms);
 }

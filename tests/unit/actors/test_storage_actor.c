@@ -953,6 +953,27 @@ static void a_conditional_commit_is_dropped_with_its_write(void **state) {
     assert_int_equal(state_applied(f->storage->state), synced);
 }
 
+static void after_a_slow_sync_the_next_one_waits_briefly_for_the_commit(void **state) {
+    fixture_t *f = *state;
+    format(f);
+    append_ms = f->now_ms; /* so that the disk's clock is ahead of the turns so far */
+    put_comes(f, 1, 1, "v", 0);
+    turn(f);
+    for (uint64_t index = 2; index <= 3; index++) {
+        f->now_ms = disk_clock_ms();
+        put_comes(f, index, index, "v", 0);
+        turn(f);
+        assert_int_equal(journal_last_index(f->storage->journal), index - 1);
+        assert_int_equal(storage_write_deadline(f->storage), f->now_ms + STORAGE_LINGER_MS);
+        if (index == 2)
+            storage_commit_raise(f->storage, 1);
+        else
+            f->now_ms += STORAGE_LINGER_MS;
+        turn(f);
+        assert_int_equal(journal_last_index(f->storage->journal), index);
+    }
+}
+
 static void slow_syncs_count(void *hint, log_level_t level, const char *actor, const char *text) {
     (void) level;
     (void) actor;
@@ -1904,6 +1925,7 @@ int main(void) {
         T(entries_of_an_earlier_term_wait_for_the_sync),
         T(a_replaced_entry_is_not_answered_before_the_sync),
         T(a_conditional_commit_is_dropped_with_its_write),
+        T(after_a_slow_sync_the_next_one_waits_briefly_for_the_commit),
         T(slow_syncs_are_logged_at_a_limited_rate),
         T(timestamps_leave_a_slow_disk_idle),
         T(timestamps_leave_slow_followers_idle),
