@@ -198,8 +198,10 @@ static uint64_t clock_read(const storage_actor_t *self) {
 static void sync_measure(storage_actor_t *self, uint64_t began_ms) {
     uint64_t ended_ms = clock_read(self);
     self->writes.sync_ms = ended_ms - began_ms;
-    self->writes.linger_ms =
-        self->writes.sync_ms >= STORAGE_LINGER_MS ? ended_ms + STORAGE_LINGER_MS : 0;
+    if (self->writes.sync_ms < STORAGE_LINGER_MS)
+        self->writes.long_syncs = 0;
+    else if (++self->writes.long_syncs >= STORAGE_LINGER_SYNCS)
+        self->writes.linger_ms = ended_ms + STORAGE_LINGER_MS;
     if (self->writes.sync_ms < STORAGE_SLOW_SYNC_MS || ended_ms < self->writes.sync_warn_ms)
         return;
     self->writes.sync_warn_ms = ended_ms + STORAGE_SLOW_SYNC_PERIOD_MS;

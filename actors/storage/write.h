@@ -7,7 +7,9 @@
 /* A sync that takes this long is logged, but at most one in each period. */
 #define STORAGE_SLOW_SYNC_MS 1000u
 #define STORAGE_SLOW_SYNC_PERIOD_MS 5000u
-/* After a sync that took this long, the next one waits as long for the commit. */
+/* If this many syncs in a row took this long, the next one waits as long for the commit. A few such
+ * syncs also occur on a fast disk, if the CPUs are busy. */
+#define STORAGE_LINGER_SYNCS 32u
 #define STORAGE_LINGER_MS 2u
 /* So much later raft hears of a write that was acknowledged from here; at once after so many bytes,
  * because raft keeps the entries in memory until then. */
@@ -29,6 +31,7 @@ typedef struct writes {
     uint64_t written_ms;                 /* when WRITTEN is sent at the latest; 0: none is due */
     size_t written_bytes;                /* of the entries that raft has not heard of */
     uint64_t sync_ms;                    /* how long the last sync took, with its appends */
+    uint64_t long_syncs;                 /* in a row, of STORAGE_LINGER_MS or more */
     uint64_t linger_ms;                  /* until when the next sync waits for the commit */
     uint64_t sync_warn_ms;               /* no slow sync is logged before this time */
 } writes_t;

@@ -953,10 +953,15 @@ static void a_conditional_commit_is_dropped_with_its_write(void **state) {
     assert_int_equal(state_applied(f->storage->state), synced);
 }
 
-static void after_a_slow_sync_the_next_one_waits_briefly_for_the_commit(void **state) {
+static void after_many_slow_syncs_the_next_one_waits_briefly_for_the_commit(void **state) {
     fixture_t *f = *state;
     format(f);
     append_ms = f->now_ms; /* so that the disk's clock is ahead of the turns so far */
+    for (uint64_t i = 1; i < STORAGE_LINGER_SYNCS; i++) {
+        write_comes(f, NULL, 1, 0);
+        turn(f);
+        assert_int_equal(f->storage->writes.linger_ms, 0);
+    }
     put_comes(f, 1, 1, "v", 0);
     turn(f);
     for (uint64_t index = 2; index <= 3; index++) {
@@ -1925,7 +1930,7 @@ int main(void) {
         T(entries_of_an_earlier_term_wait_for_the_sync),
         T(a_replaced_entry_is_not_answered_before_the_sync),
         T(a_conditional_commit_is_dropped_with_its_write),
-        T(after_a_slow_sync_the_next_one_waits_briefly_for_the_commit),
+        T(after_many_slow_syncs_the_next_one_waits_briefly_for_the_commit),
         T(slow_syncs_are_logged_at_a_limited_rate),
         T(timestamps_leave_a_slow_disk_idle),
         T(timestamps_leave_slow_followers_idle),
