@@ -36,6 +36,13 @@ def logged(node: Node, text: str) -> bool:
     return any(text in line for line in node.log)
 
 
+def shrink(volume: disk.Disk, free_bytes: int) -> None:
+    """Takes the space in one step. Filling gradually would also take what the node releases of its
+    reserve meanwhile."""
+    with pathlib.Path(volume.path, disk.FILLER).open("wb") as filler:
+        os.posix_fallocate(filler.fileno(), 0, volume.free_bytes() - free_bytes)
+
+
 class Backup:
     """A backup that advances only when the test says so."""
 
@@ -109,7 +116,7 @@ class Sizing(DraxTestCase):
             with self.subTest(flags=flags):
                 node, = self.start(1, 64, flags)
                 self.update(32)
-                self.disks[0].fill(leave=48 * MIB)
+                shrink(self.disks[0], 48 * MIB)
                 with self.assertRaisesRegex(RpcError, "disk is nearly full"):
                     self.update(512, Backup(node))
                 self.update(32)
