@@ -81,6 +81,7 @@ bool storage_room_make(storage_actor_t *self, uint64_t needed_bytes) {
         return trim_follow(self, free_bytes);
     if (fits_surely(self, needed_bytes, free_bytes)) /* also if the leader permits nothing */
         return true;
+    /* Without the old state the reserve is smaller, which provides the working space. */
     uint64_t lacking = needed_bytes - MIN_OF(needed_bytes, free_bytes);
     uint64_t state_bytes = state_disk_bytes(self->state);
     uint64_t first = journal_first_index(self->journal);

@@ -203,7 +203,9 @@ bool space_reads_must_end(space_t *self, uint64_t now_ms) {
     pinned->least_bytes = MIN_OF(pinned->least_bytes, bytes);
     if (bytes / PINNED_FACTOR <= left || bytes - pinned->least_bytes < unit_bytes(self))
         return false;
-    pinned->least_bytes = bytes;
+    /* A read that is spared now must end before it has taken what is left. */
+    uint64_t growth = MAX_OF(left / 2, unit_bytes(self) / 8);
+    pinned->least_bytes = bytes - beyond(unit_bytes(self), growth);
     pinned->ended_ms = now_ms;
     return true;
 }

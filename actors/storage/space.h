@@ -37,7 +37,7 @@
 typedef struct space_pinned {
     uint64_t state_bytes; /* with the tables that a running compaction has written */
     uint64_t log_bytes;
-    uint64_t least_bytes; /* the lowest sum of the two since `ended_ms` */
+    uint64_t least_bytes; /* the growth of their sum is measured from this */
     uint64_t ended_ms;    /* when the reads last had to end; 0: never */
 } space_pinned_t;
 

@@ -209,7 +209,9 @@ static void long_reads_end_before_the_node_is_low_on_space(void **state) {
     assert_true(reads_end(f, 10 * UNIT_BYTES, 9 * UNIT_BYTES));
     assert_false(space_low(&f->space));
     assert_false(reads_end(f, 10 * UNIT_BYTES, 9 * UNIT_BYTES)); /* new reads have added nothing */
-    assert_false(reads_end(f, UNIT_BYTES / 2, UNIT_BYTES / 2));  /* full, but not because of them */
+    assert_true(reads_end(f, 10 * UNIT_BYTES, 9 * UNIT_BYTES + 3 * UNIT_BYTES / 4));
+    assert_false(space_low(&f->space));
+    assert_false(reads_end(f, UNIT_BYTES / 2, UNIT_BYTES / 2)); /* full, but not because of them */
     assert_true(reads_end(f, 2 * UNIT_BYTES, 2 * UNIT_BYTES));
 }
 
