@@ -93,6 +93,7 @@ class Sizing(DraxTestCase):
         self.update(DATA_MIB * 3 // 4)
         self.fails("COMPACTED", leader.call, "get", self.keys[0], revision=filled)
         away.stop()  # now a write is refused if either of the other two is low on space
+        self.writer.call("put", "marker", b"written while it was away")
         self.update(DATA_MIB * 9 // 16)
         backup = Backup(leader)
         self.update(88, backup)
@@ -109,7 +110,7 @@ class Sizing(DraxTestCase):
         self.update(32)
         revision = leader.status()["revision"]
         wait_until(lambda: away.status()["revision"] == revision, 60, "that the follower is level")
-        self.assertEqual(away.call("get", self.keys[-1])["value"], VALUE)
+        self.assertEqual(away.call("get", "marker")["value"], b"written while it was away")
 
     def test_a_backup_ends_before_it_fills_the_volume(self) -> None:
         for flags in AS_WITH_ETCD, ["--history-previous=off"]:  # the latter also pins the log

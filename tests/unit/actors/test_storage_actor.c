@@ -966,17 +966,22 @@ static void after_many_slow_syncs_the_next_one_waits_briefly_for_the_commit(void
     turn(f);
     for (uint64_t index = 2; index <= 3; index++) {
         f->now_ms = disk_clock_ms();
-        put_comes(f, index, index, "v", 0);
+        put_to_acknowledge(f, index, 1, 0);
         turn(f);
         assert_int_equal(journal_last_index(f->storage->journal), index - 1);
         assert_int_equal(storage_write_deadline(f->storage), f->now_ms + STORAGE_LINGER_MS);
         if (index == 2)
-            storage_commit_raise(f->storage, 1);
+            commit_comes(f, 1);
         else
             f->now_ms += STORAGE_LINGER_MS;
         turn(f);
         assert_int_equal(journal_last_index(f->storage->journal), index);
     }
+    append_ms = 0;
+    commit_comes(f, 3);
+    put_comes(f, 4, 4, "v", 0);
+    turn(f);
+    assert_int_equal(f->storage->writes.long_syncs, 0);
 }
 
 static void slow_syncs_count(void *hint, log_level_t level, const char *actor, const char *text) {

@@ -174,6 +174,7 @@ static void few_keys_written_often_leave_little_to_replay(void **state) {
     fixture_t f;
     (void) state;
     fixture_init(&f, 0);
+    f.storage->options.quota_bytes = 8u << 20; /* the log does not count against it */
     puts_come(&f, count - 5, times);
     assert_int_equal(state_flushed(f.storage->state), 0);
     puts_come(&f, 10, times);
