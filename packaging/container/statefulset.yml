@@ -89,4 +89,5 @@ spec:
     - metadata: {name: data}
       spec:
         accessModes: [ReadWriteOnce]
+        # For 2.5 GiB of data, by "Hardware requirements" in DRAXD.md.
         resources: {requests: {storage: 8Gi}}
