@@ -70,13 +70,13 @@ class Clients:
         return [(began, call.result()) for began, call in self.results if call.result()]
 
 
-class SickMember(ApiServerTestCase):
-    @classmethod
-    def setUpClass(cls) -> None:
-        super().setUpClass()
-        network.enter()
-        disk.enter()
+def setUpModule() -> None:
+    """Before any test starts ZeroMQ's threads, which would stay in the old network namespace."""
+    network.enter()
+    disk.enter()
 
+
+class SickMember(ApiServerTestCase):
     def drax_start(self) -> Any:
         cluster = EtcdCluster(3)
         self.disks = {}
