@@ -177,6 +177,7 @@ class OneHome(SalvageTestCase):
                 client.call("put", f"early/{number}", "v" * 900)  # stays in LevelDB's tables
             client.call("put", "large", "l" * 200_000)
         node.restart()  # the state is in a table by now
+        shutil.copytree(os.path.join(node.home, "state"), node.home + ".early")
         with node.client() as client:
             for number in range(SOME):
                 client.call("put", f"late/{number}", f"late value {number};")
@@ -237,6 +238,9 @@ class OneHome(SalvageTestCase):
         self.assertLessEqual(flushed, self.keys(self.restored(path)))
 
     def test_damage_within_the_journal(self) -> None:
+        state = self.path("state")
+        shutil.rmtree(state)  # on a slow machine, a timed flush has stored late keys in it
+        shutil.copytree(self.home + ".early", state)
         self.flip("journal/*1.seg", b"late value 100;")
         warning = f"the write-ahead log is damaged: {self.one.home}/journal/"
         path, _ = self.saved(self.one.home, warning)
