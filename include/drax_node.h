@@ -146,6 +146,12 @@ DRAX_API void drax_node_options_progress_set(drax_node_options_t *self,
 DRAX_API int drax_node_restore(const drax_node_options_t *options, const char *file, uint64_t skip,
                                uint64_t *revision, char *detail, size_t detail_size);
 
+/* Like drax_node_restore with DRAX_NODE_SKIP_DEFAULT, but the revision also goes on that much above
+ * a clock value, so that a second restore does not reuse the revisions of the first (CLI.md). This
+ * is what drax-cli does without --skip, and the right choice for a backup. */
+DRAX_API int drax_node_restore_by_clock(const drax_node_options_t *options, const char *file,
+                                        uint64_t *revision, char *detail, size_t detail_size);
+
 /* ---- to a snapshot ---- */
 
 typedef struct drax_node_saved {

@@ -5,8 +5,8 @@
 #include "broker/error.h"
 #include "store/home/restore.h"
 
-int drax_node_restore(const drax_node_options_t *options, const char *file, uint64_t skip,
-                      uint64_t *revision, char *detail, size_t detail_size) {
+static int restore(const drax_node_options_t *options, const char *file, revision_jump_t jump,
+                   uint64_t *revision, char *detail, size_t detail_size) {
     char scratch[DRAX_NODE_DETAIL_BYTES];
     uint64_t begins = 0;
     settings_t *settings = malloc(sizeof *settings);
@@ -20,7 +20,7 @@ int drax_node_restore(const drax_node_options_t *options, const char *file, uint
     const observer_t observer = node_options_observer(options);
     int rc = settings_from_pairs(settings, options->pairs, options->count, detail, detail_size);
     if (rc == 0)
-        rc = home_restore(settings, file, skip, &observer, &begins, detail, detail_size);
+        rc = home_restore(settings, file, jump, &observer, &begins, detail, detail_size);
     free(settings);
     int error = node_error(rc == DRAX_EVERSION || rc == DRAX_ETOOLARGE ? DRAX_ECORRUPT : rc);
     if (error && !detail[0])
@@ -28,4 +28,15 @@ int drax_node_restore(const drax_node_options_t *options, const char *file, uint
     if (error == 0 && revision)
         *revision = begins;
     return error;
+}
+
+int drax_node_restore(const drax_node_options_t *options, const char *file, uint64_t skip,
+                      uint64_t *revision, char *detail, size_t detail_size) {
+    return restore(options, file, (revision_jump_t){.skip = skip}, revision, detail, detail_size);
+}
+
+int drax_node_restore_by_clock(const drax_node_options_t *options, const char *file,
+                               uint64_t *revision, char *detail, size_t detail_size) {
+    const revision_jump_t jump = {.skip = DRAX_NODE_SKIP_DEFAULT, .by_clock = true};
+    return restore(options, file, jump, revision, detail, detail_size);
 }

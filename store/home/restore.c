@@ -35,7 +35,7 @@ typedef struct restore {
     bool begun; /* there is something to be removed again */
     uint64_t index, term, revision;
     uint64_t cluster, node;
-    uint64_t skip;
+    revision_jump_t jump;
     bool keyed;
     char *detail;
     size_t detail_size;
@@ -99,11 +99,14 @@ static int state_make(restore_t *self, const char *path) {
     self->cluster |= CLUSTER_LINEAGE(state_staging_cluster(staging) & LIMIT_INTEGER) << 32;
     self->index = state_staging_index(staging);
     self->term = state_staging_term(staging);
-    self->revision = state_staging_revision(staging) + self->skip;
+    const uint64_t saved = state_staging_revision(staging), skip = self->jump.skip;
+    const uint64_t wall_us = clock_wall_us();
+    self->revision = self->jump.by_clock ? state_revision_by_clock(saved, skip, wall_us, self->node)
+                                         : saved + skip;
     self->keyed = state_staging_keyed(staging) || home_keyed(self->settings->home);
     config_t config = config_single(self);
-    state_staging_refound(staging, &config, self->skip, clock_wall_us());
-    rc = self->skip <= LIMIT_INTEGER && self->revision <= LIMIT_INTEGER
+    state_staging_refound(staging, &config, self->revision, skip, wall_us);
+    rc = skip <= LIMIT_INTEGER && self->revision <= LIMIT_INTEGER
              ? state_staging_finish(&staging, &kv)
              : DRAX_EINVAL;
     if (staging)
@@ -209,13 +212,13 @@ static void home_undo(restore_t *self, found_t found) {
         (void) rmdir(self->settings->home);
 }
 
-int home_restore(const settings_t *settings, const char *file, uint64_t skip,
+int home_restore(const settings_t *settings, const char *file, revision_jump_t jump,
                  const observer_t *observer, uint64_t *revision, char *detail, size_t detail_size) {
     restore_t self = {.settings = settings,
                       .fs = fs_posix(),
                       .file = {.path = file, .detail = detail, .detail_size = detail_size},
                       .lock = -1,
-                      .skip = skip,
+                      .jump = jump,
                       .detail = detail,
                       .detail_size = detail_size};
     self.file.conversion = (conversion_t){.directory = settings->home, .observer = *observer};

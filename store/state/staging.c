@@ -20,6 +20,10 @@
 
 /* More leases than a cluster ever grants, and far enough from 2^53 for thousands of restores. */
 #define LEASE_SKIP_MAX (UINT64_C(1) << 39)
+/* The clock of revisions counts 50,000 a second since 2026. That is more than a cluster sustains,
+ * and stays below 10^14 until 2089, which matters because Lua prints only 14 digits. */
+#define REVISION_EPOCH_US UINT64_C(1767225600000000)
+#define REVISION_TICK_US 20u
 #define LOST_BATCH_BYTES (1u << 20) /* of history records that are removed at a time */
 
 struct state_staging {
@@ -35,7 +39,8 @@ struct state_staging {
     uint64_t history_last; /* the last revision of the record before; 0: none */
     uint64_t history_lost; /* the first revision of the last record that did not come; 0: all did */
     config_t config; /* of the cluster that it is to be the beginning of; count 0: it stays */
-    uint64_t skip;   /* then: how much higher its revision goes on */
+    uint64_t revision; /* then: at which it goes on */
+    uint64_t skip;   /* then: how much higher its other numbers go on */
     uint64_t wall_us; /* then: the present time */
     state_staging_visit_fn *visit; /* NULL: none */
     void *visit_hint;
@@ -192,13 +197,25 @@ int state_staging_add(state_staging_t *self, uint64_t chunk, slice_t bytes, bool
     return self->failed;
 }
 
-/* The last number of a lease or token of a lock. It depends on the time even if the snapshot is
- * ahead of this clock, because two restores of one snapshot must not give out the same numbers. */
+/* A number at least `skip` above `saved` and `clock`. It depends on the time even if the snapshot
+ * is ahead of the clock, because two restores of one snapshot must not give the same numbers. */
+static uint64_t number_raise(uint64_t saved, uint64_t clock, uint64_t skip) {
+    return skip + (clock > saved ? clock : saved + clock % skip);
+}
+
+/* The node's id replaces a wrong clock. It is lower than any correct one after its first day. */
+uint64_t state_revision_by_clock(uint64_t saved, uint64_t skip, uint64_t wall_us, uint64_t node) {
+    uint64_t time_us = lease_numbers_base(wall_us, node); /* before 2005 if the clock is wrong */
+    if (time_us < REVISION_EPOCH_US)
+        return number_raise(saved, node, skip);
+    return number_raise(saved, (time_us - REVISION_EPOCH_US) / REVISION_TICK_US, skip);
+}
+
+/* The last number of a lease or token of a lock. */
 static uint64_t granted_raise(const state_staging_t *self) {
-    uint64_t granted = self->meta.granted;
     uint64_t skip = self->skip < LEASE_SKIP_MAX ? self->skip : LEASE_SKIP_MAX;
     uint64_t base = lease_numbers_base(self->wall_us, self->config.members[0].id);
-    return skip + (base > granted ? base : granted + base % skip);
+    return number_raise(self->meta.granted, base, skip);
 }
 
 /* What was checked becomes another cluster's; what it told of the first one's log is of no use. */
@@ -207,7 +224,7 @@ static void refound(state_staging_t *self) {
     meta->config = self->config;
     if (self->skip) {
         self->history_lost = meta->revision;
-        meta->revision += self->skip;
+        meta->revision = self->revision;
         meta->granted = granted_raise(self);
         meta->queued += self->skip;
         meta->mark_count = 0;
@@ -279,9 +296,10 @@ void state_staging_visit(state_staging_t *self, state_staging_visit_fn *visit, v
     self->visit_hint = hint;
 }
 
-void state_staging_refound(state_staging_t *self, const config_t *config, uint64_t skip,
-                           uint64_t wall_us) {
+void state_staging_refound(state_staging_t *self, const config_t *config, uint64_t revision,
+                           uint64_t skip, uint64_t wall_us) {
     self->config = *config;
+    self->revision = revision;
     self->skip = skip;
     self->wall_us = wall_us;
 }

@@ -311,11 +311,14 @@ typedef int state_staging_visit_fn(void *hint, slice_t key, slice_t value);
 void state_staging_visit(state_staging_t *self, state_staging_visit_fn *visit, void *hint);
 int state_staging_add(state_staging_t *self, uint64_t chunk, slice_t bytes, bool last);
 /* Before it is finished: the snapshot is to be the beginning of another cluster, of `config`'s
- * members. Its revision, and the numbers of leases, locks and waiters, go on `skip` higher; unless
- * that is 0, history begins behind it, and leases and locks also go on above those of a cluster that
- * begins at `wall_us`. Their numbers skip at most 2^39. */
-void state_staging_refound(state_staging_t *self, const config_t *config, uint64_t skip,
-                           uint64_t wall_us);
+ * members. Unless `skip` is 0, it goes on at `revision`, where its history begins, and the numbers
+ * of leases, locks and waiters go on `skip` higher. Leases and locks then also go on above those of
+ * a cluster that begins at `wall_us`. Their numbers skip at most 2^39. */
+void state_staging_refound(state_staging_t *self, const config_t *config, uint64_t revision,
+                           uint64_t skip, uint64_t wall_us);
+/* The revision for a restore at `wall_us` by the node with the random id `node`. It is at least
+ * `skip`, which must not be 0, above the snapshot's revision `saved` and above a clock value. */
+uint64_t state_revision_by_clock(uint64_t saved, uint64_t skip, uint64_t wall_us, uint64_t node);
 /* The number after which the leases of a new cluster begin: the wall clock or, if that is clearly
  * wrong, a lower number that is made of the node's random id. */
 uint64_t lease_numbers_base(uint64_t wall_us, uint64_t node);

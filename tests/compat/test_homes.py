@@ -105,7 +105,7 @@ class Snapshot(HomeTestCase):
     def test_restored(self) -> None:
         node = self.node("restored", start=False)
         words = "snapshot", "restore", str(self.homes / "snapshot.drax"), node.home, node.addr
-        self.assertEqual(cli_run(*words), (0, b"1000001034\n", ""))
+        self.assertEqual(cli_run(*words, "--skip=1000000000"), (0, b"1000001034\n", ""))
         node.start()
         self.assertEqual(sha256([export(node)]), SHA256["export"])
         self.common_check(node)

@@ -100,10 +100,9 @@ def page_blocks(text: str) -> list[Block]:
 
 class Ids:
     """Numbers that chance draws for a cluster and its members: a page shows those of one run, and
-    each stands for that of the present one. A revision after a restore, which is above
-    1,000,000,000, is no such number."""
+    each stands for that of the present one. The revision after a restore is such a number too."""
 
-    SHOWN = re.compile(r"\b(?!10{5})\d{6,}\b")
+    SHOWN = re.compile(r"\b\d{6,}\b")
     LEADS = re.compile(r"\b(leader|follower)\b|\*")
 
     def __init__(self) -> None:

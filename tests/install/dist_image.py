@@ -289,7 +289,7 @@ class Kubernetes(ContainerTestCase):
         for pod in idle:
             self.assertEqual(pod.exec(*documented("draxd set-aside")), "/var/lib/drax/home/old-1\n")
         restore = "drax-cli snapshot restore - /var/lib/drax/home drax-0.drax.default.svc:2380"
-        self.assertEqual(idle[0].exec(*self.manual(restore), stdin=snapshot), "1000000001\n")
+        self.assertGreater(int(idle[0].exec(*self.manual(restore), stdin=snapshot)), 10**9)
         for pod, helper in zip(pods, idle):
             assert helper.process and helper.process.poll() is None, helper.log.read_text()
             helper.stop(signal.SIGKILL)

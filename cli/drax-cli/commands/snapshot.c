@@ -99,11 +99,11 @@ const command_t commands_snapshot[] = {
      "FILE may also come from `etcdctl snapshot save`. Its keys keep their revisions\n"
      "and leases, and its users their roles and passwords.\n"
      "\n"
-     "Prints the new cluster's revision. It is 1,000,000,000 above the snapshot's, so\n"
-     "that no client sees the revision decrease even if the old cluster accepted\n"
-     "writes after the save. Watches that ask for earlier changes end with COMPACTED.\n"
+     "Prints the new cluster's revision. It is 1,000,000,000 above the snapshot's and\n"
+     "above a clock value, so that it is higher than those of the old cluster and of\n"
+     "earlier restores. Watches that ask for earlier changes end with COMPACTED.\n"
      "\n"
-     "  --skip N   add N to the revision instead; 0 keeps the snapshot's history\n",
+     "  --skip N   add N to the snapshot's revision instead; 0 keeps its history\n",
      2,
      4,
      {{"skip", FLAG_NUMBER}},
@@ -364,15 +364,17 @@ static int info_run(cli_t *cli) {
 static int restore_run(cli_t *cli) {
     static const char *const names[] = {NULL, "home", "addr", "raft-addr"};
     char detail[DRAX_NODE_DETAIL_BYTES] = "";
-    uint64_t skip = cli->given[0] ? cli->number[0] : DRAX_NODE_SKIP_DEFAULT, revision = 0;
+    const char *file = cli->arguments[0];
+    uint64_t revision = 0;
     progress_t progress;
     drax_node_options_t *options = options_new(&progress, "restoring");
     int error = options ? 0 : DRAX_ERR_NO_MEMORY;
     for (size_t i = 1; error == 0 && i < cli->argument_count; i++)
         error = drax_node_options_set(options, names[i], cli->arguments[i]);
-    if (error == 0)
-        error =
-            drax_node_restore(options, cli->arguments[0], skip, &revision, detail, sizeof detail);
+    if (error == 0 && cli->given[0])
+        error = drax_node_restore(options, file, cli->number[0], &revision, detail, sizeof detail);
+    else if (error == 0)
+        error = drax_node_restore_by_clock(options, file, &revision, detail, sizeof detail);
     int code = work_end(&options, &progress, error, detail);
     if (code != EXIT_OK)
         return code;

@@ -83,7 +83,7 @@ class Snapshot(DraxTestCase):
         server.stop()
 
         node, begins = self.restored(path)
-        self.assertEqual(begins, revision + SKIP)
+        self.assertTrue(revision + SKIP <= begins < 10**14)
         c = self.client(node)
         self.assertEqual(c.call("ping")["revision"], begins)
         after = store_read(c)
@@ -127,6 +127,22 @@ class Snapshot(DraxTestCase):
         (_, third), (_, fourth) = (lease_after_restore(path, name) for name in "cd")
         self.assertLess(second + 10**9, min(third, fourth))
         self.assertNotEqual(third, fourth)
+
+    def test_a_second_restore_reuses_no_revision(self):
+        server = self.node()
+        server.call("put", "config", "good")
+        older, _ = self.save(server)
+        server.call("put", "config", "bad")
+        newer, revision = self.save(server)
+        seen = revision
+        for name, path in ("a", newer), ("b", older), ("c", older):
+            node, begins = self.restored(path, name=name)
+            self.assertGreater(begins, seen)
+            written = node.call("put", "config", name)["index"]
+            self.fails("KEY_MODIFIED", node.call, "atomic_put", "config", "stale", seen)
+            self.fails("COMPACTED", node.call, "watch_tree", "", wait_ms=0, **{"from": seen + 1})
+            seen = written
+        self.assertEqual(self.restored(newer, "--skip", str(SKIP))[1], revision + SKIP)
 
     def test_a_large_skip_keeps_lease_ids_below_the_limit(self):
         server = self.node()

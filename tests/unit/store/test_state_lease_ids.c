@@ -1,4 +1,4 @@
-/* test_state_lease_ids.c: where the ids of leases and the tokens of locks begin. */
+/* test_state_lease_ids.c: where lease ids, lock tokens and restored revisions begin. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -71,11 +71,28 @@ static void an_upgraded_cluster_continues_its_ids(void **state) {
     assert_int_equal(id_after(*state, NODE, TODAY_US + 1, LOCK), 2);
 }
 
+static void restored_revisions_follow_the_clock(void **unused) {
+    (void) unused;
+    const uint64_t skip = 1000000000, clock = UINT64_C(1138720000000); /* at TODAY_US */
+    assert_int_equal(state_revision_by_clock(5, skip, TODAY_US, NODE), clock + skip);
+    assert_int_equal(state_revision_by_clock(0, skip, TODAY_US + 1000000, NODE),
+                     clock + 50000 + skip);
+    assert_int_equal(state_revision_by_clock(2 * clock, skip, TODAY_US, NODE),
+                     2 * clock + 720000000 + skip);
+    const uint64_t wrong_us[] = {0, UINT64_C(1760000000000000), 3 * TODAY_US};
+    for (size_t i = 0; i < sizeof wrong_us / sizeof *wrong_us; i++) {
+        assert_int_equal(state_revision_by_clock(5, skip, wrong_us[i], NODE), NODE + skip);
+        assert_int_equal(state_revision_by_clock(clock, skip, wrong_us[i], NODE),
+                         clock + NODE + skip);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_new_cluster_begins_at_the_wall_clock),
         cmocka_unit_test_setup_teardown(later_ids_do_not_depend_on_a_clock, world_bounded_setup,
                                         world_bounded_teardown),
+        cmocka_unit_test(restored_revisions_follow_the_clock),
         cmocka_unit_test(with_a_wrong_clock_the_node_id_decides),
         cmocka_unit_test_setup_teardown(an_upgraded_cluster_continues_its_ids, world_bounded_setup,
                                         world_bounded_teardown),
