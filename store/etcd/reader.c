@@ -96,12 +96,7 @@ static int hash_compare(etcd_reader_t *self, spool_t *file, EVP_MD_CTX *hash, wi
                : damaged(self, "its SHA-256 hash does not match");
 }
 
-static int file_open(etcd_reader_t *self, spool_t *file) {
-    if (spool_size(file) % SECTOR_BYTES != ETCD_HASH_BYTES)
-        return conversion_fail(
-            self->conversion, DRAX_ECORRUPT,
-            "the file does not end with a hash, so it is truncated or was copied "
-            "from etcd's data directory; use etcdctl snapshot save");
+static int hash_check(etcd_reader_t *self, spool_t *file) {
     window_t window = {0};
     EVP_MD_CTX *hash = EVP_MD_CTX_new();
     int rc = hash && EVP_DigestInit_ex(hash, EVP_sha256(), NULL)
@@ -109,8 +104,28 @@ static int file_open(etcd_reader_t *self, spool_t *file) {
                  : DRAX_ENOMEM;
     EVP_MD_CTX_free(hash);
     buffer_free(&window.bytes);
-    return rc ? rc
-              : bolt_open(&self->bolt, file, spool_size(file) - ETCD_HASH_BYTES, LIMIT_ENTRY_BYTES);
+    return rc;
+}
+
+static int missing_hash_accept(etcd_reader_t *self) {
+    if (!self->conversion->hash_optional)
+        return conversion_fail(
+            self->conversion, DRAX_ECORRUPT,
+            "the file does not end with a hash, so it is truncated or was copied from etcd's data "
+            "directory; use etcdctl snapshot save, or if etcd no longer runs, use drax-cli "
+            "snapshot restore or snapshot check with --skip-hash-check");
+    conversion_warn(self->conversion,
+                    "the file has no hash, so damaged values would go unnoticed; it may also lack "
+                    "etcd's last writes, which are only in etcd's write-ahead log");
+    return 0;
+}
+
+static int file_open(etcd_reader_t *self, spool_t *file) {
+    const uint64_t hash_bytes = spool_size(file) % SECTOR_BYTES;
+    if (hash_bytes && hash_bytes != ETCD_HASH_BYTES)
+        return conversion_fail(self->conversion, DRAX_ECORRUPT, "the file is truncated");
+    int rc = hash_bytes ? hash_check(self, file) : missing_hash_accept(self);
+    return rc ? rc : bolt_open(&self->bolt, file, spool_size(file) - hash_bytes, LIMIT_ENTRY_BYTES);
 }
 
 /* A bucket that does not exist is empty. */
@@ -377,8 +392,22 @@ static int etcd_state_gather(etcd_reader_t *self) {
     return rc;
 }
 
+/* Every member has the alarms of all members, and the file does not say which one has saved it. */
+static int alarm_visit(etcd_reader_t *self, bucket_t bucket, const bolt_pair_t *pair) {
+    (void) bucket;
+    if (protobuf_number(pair->key, ALARM_TYPE) == ETCD_ALARM_CORRUPT)
+        conversion_warn(self->conversion,
+                        "etcd has raised the alarm CORRUPT for its member %" PRIx64
+                        ", so this file may have wrong data; compare the members with etcdctl "
+                        "endpoint hashkv --cluster, and use the snapshot of a healthy one",
+                        protobuf_number(pair->key, ALARM_MEMBER));
+    return 0;
+}
+
 static int gather(etcd_reader_t *self) {
     int rc = revision_find(self);
+    if (rc == 0)
+        rc = bucket_walk(self, BUCKET_ALARM, alarm_visit);
     if (rc == 0)
         rc = checkpoint_check(self);
     if (rc == 0)

@@ -8,6 +8,7 @@
  *   lease       id:u64 -> Lease
  *   meta        "finishedCompactRev", "scheduledCompactRev" -> revision
  *               "consistent_index", "term" -> u64;  "storageVersion" -> "3.6.0", from 3.6 on
+ *   alarm       AlarmMember -> ""
  *   auth        "authEnabled" -> u8;  "authRevision" -> u64
  *   authUsers   name -> User
  *   authRoles   name -> Role
@@ -36,6 +37,7 @@
 #define ETCD_FINISHED "finishedCompactRev"
 #define ETCD_SCHEDULED "scheduledCompactRev"
 #define ETCD_AUTH_ENABLED "authEnabled"
+#define ETCD_ALARM_CORRUPT 2U
 #define CHECKPOINT_KEY '#'
 #define CHECKPOINT_BYTES 16U
 
@@ -58,6 +60,7 @@ typedef enum {
 /* The fields of the messages. */
 enum { KV_KEY = 1, KV_CREATED, KV_MODIFIED, KV_VERSION, KV_VALUE, KV_LEASE };
 enum { LEASE_ID = 1, LEASE_TTL, LEASE_REMAINING };
+enum { ALARM_MEMBER = 1, ALARM_TYPE };
 
 static inline const char *bucket_name(bucket_t bucket) {
     static const char *const names[BUCKET_COUNT] = {

@@ -17,6 +17,8 @@
 #include "store/etcd/writer.h"
 
 #define MAGIC "DRAXSNAP"
+#define GZIP_MAGIC "\x1f\x8b"
+#define ZIP_MAGIC "PK\3\4"
 #define VERSION 1u
 #define HEADER_BYTES 12
 /* No chunk is larger: it holds about SNAPSHOT_CHUNK_BYTES, or one pair. */
@@ -101,6 +103,10 @@ int saved_open(saved_t *self) {
         self->spool = spool_empty(&self->conversion);
         return spool_append(&self->spool, (slice_t){header, sizeof header});
     }
+    if (memcmp(header, GZIP_MAGIC, sizeof GZIP_MAGIC - 1) == 0)
+        return fail(self, DRAX_ECORRUPT, "this is a gzip file; decompress it first, with gunzip");
+    if (memcmp(header, ZIP_MAGIC, sizeof ZIP_MAGIC - 1) == 0)
+        return fail(self, DRAX_ECORRUPT, "this is a zip archive; extract it first, with unzip");
     if (memcmp(header, MAGIC, sizeof MAGIC - 1) != 0)
         return fail(self, DRAX_ECORRUPT, "not a snapshot of Drax or etcd");
     if (be32_read(header + sizeof MAGIC - 1) != VERSION)

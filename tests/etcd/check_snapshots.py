@@ -6,6 +6,7 @@ import fcntl
 import os
 import pathlib
 import pty
+import signal
 import subprocess
 from typing import Any
 
@@ -60,6 +61,17 @@ class Snapshots(EtcdTestCase):
                          {"revision": "1", "leases": {}, "pairs": {}})
         self.assertEqual(cli("snapshot", "info", self.file)[0],
                          f"revision\t0\nkeys\t0\nleases\t0\ncluster\t{node.status()['cluster']}\n")
+
+    def test_database_of_a_stopped_etcd(self) -> None:
+        etcd, node = RealEtcd(self), self.etcd_node(start=False)
+        etcd.ctl("put", "color", "blue")
+        data = data_of(etcd)
+        etcd.process.signal(signal.SIGTERM)
+        etcd.process.wait(60)
+        err = cli("snapshot", "restore", f"{etcd.data}/member/snap/db", node.home, node.addr,
+                  node.raft_addr, "--skip=0", "--skip-hash-check")[1]
+        self.assertIn("may also lack etcd's last writes", err)
+        self.assertEqual(data_of(node.start()), data)
 
     def test_watch_from_the_last_revision(self) -> None:
         node = self.etcd_node()

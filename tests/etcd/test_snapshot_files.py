@@ -2,14 +2,17 @@
 with a real etcd."""
 
 import contextlib
+import gzip
 import hashlib
+import io
 import json
 import os
 import pathlib
 import random
 import subprocess
+import zipfile
 
-from bolt_files import deletion, lease, put, revision, role, snapshot, user
+from bolt_files import deletion, lease, message, put, revision, role, snapshot, user
 from etcd_harness import EtcdNode, EtcdTestCase, b64, call
 from grpc_client import GrpcClient, Stream, error_of
 from harness import CLI, cli_run, wait_until
@@ -150,6 +153,28 @@ class SnapshotFiles(EtcdTestCase):
         self.refused(snapshot(other={}), "not one of etcd")
         self.refused(snapshot(key={revision(2): b"\x0a\x05a"}), "damaged: a pair is invalid")
         self.refused(snapshot(key={}, meta={b"storageVersion": b"3.10.0"}), "of etcd 3.10.0")
+
+    def test_compressed_files(self) -> None:
+        self.refused(gzip.compress(PLAIN), "gzip file.*gunzip")
+        contents = io.BytesIO()
+        with zipfile.ZipFile(contents, "w") as archive:
+            archive.writestr("etcd.db", PLAIN)
+        self.refused(contents.getvalue(), "zip archive.*unzip")
+
+    def test_only_a_missing_hash_can_be_skipped(self) -> None:
+        self.refused(PLAIN[:-32], "--skip-hash-check")
+        self.assertEqual(cli("snapshot", "check", self.file(PLAIN), "--skip-hash-check"),
+                         ("ok\n", ""))
+        for contents, text in ((PLAIN[:-1] + b"?", "hash does not match"),
+                               (PLAIN[:-33], "truncated"), (PLAIN[:1024], "pages are missing")):
+            code, _, err = cli_run("snapshot", "check", self.file(contents), "--skip-hash-check")
+            self.assertEqual((code, text in err), (74, True), err)
+
+    def test_corrupt_alarm(self) -> None:
+        no_space, corrupt = message((1, 0xa1), (2, 1)), message((1, 0xb2), (2, 2))
+        file = self.file(snapshot(key=put(2, b"a"), alarm={no_space: b"", corrupt: b""}))
+        for words in (["check", file], ["restore", file, self.directory()]):
+            self.assertRegex(cli("snapshot", *words)[1], "^.*CORRUPT for its member b2,.*\n$")
 
     def test_limits(self) -> None:
         self.refused(snapshot(key=put(2, LONG_KEY)), "key 'long/long.*longer than 4096 bytes")
