@@ -105,11 +105,11 @@ int etcd_role_read(conversion_t *conversion, slice_t name, slice_t message, size
         uint64_t type = protobuf_number(permission, PERMISSION_TYPE);
         if (!protobuf_valid(permission))
             return conversion_damaged(conversion, "a role is invalid");
-        if (type > TYPE_READ_WRITE)
+        slice_t first = protobuf_bytes(permission, PERMISSION_KEY);
+        if (type > TYPE_READ_WRITE || !first.size)
             continue; /* it allows nothing in etcd either, and nor does an empty range */
         range_grant_t grant =
-            grant_of_etcd(protobuf_bytes(permission, PERMISSION_KEY),
-                          protobuf_bytes(permission, PERMISSION_END), (unsigned) type);
+            grant_of_etcd(first, protobuf_bytes(permission, PERMISSION_END), (unsigned) type);
         if (grant.start.size > LIMIT_PERMIT_BYTES || grant.end.size > LIMIT_PERMIT_BYTES)
             return refuse(conversion, "role", name, "a permission has a key of over 1024 bytes");
         if (range_grant_valid(&grant) && grants_merge(out, grant) > LIMIT_ROLE_GRANTS)

@@ -1,8 +1,10 @@
 """`drax-cli import --from-etcd` connects to a real etcd, with a client certificate or a password,
 and meets what only etcd can store. test_import.py has everything else about the import."""
 
+import pathlib
 from typing import Any
 
+from bolt_files import role, snapshot
 from etcd_harness import EtcdTestCase, EtcdUser, etcdctl
 from grpc_client import GrpcClient
 from harness import cli_run
@@ -100,6 +102,18 @@ class RealSource(EtcdTestCase):
         drax.call("user_rekey", "app", keys=[app.hex])
         self.assertIn("keepalived",
                       etcdctl(drax, "lease", "keep-alive", "--once", lease, password_of=app))
+
+    def test_a_permission_with_an_empty_key_allows_nothing(self) -> None:
+        """Only etcd before 3.5.8 grants one, so it comes from a file."""
+        file = pathlib.Path(self.directory(), "etcd.db")
+        file.write_bytes(snapshot(key={}, meta={}, members={}, members_removed={},
+                                  authRoles=role(b"old", (2, b"", b"\0"), (0, b"a", b"b"))))
+        etcd, drax = RealEtcd(self, snapshot=str(file)), self.etcd_node("keyed", key=True)
+        code, _, err = cli_run("import", "--from-etcd", etcd.url, "--observe=0",
+                               endpoints=drax.home)
+        self.assertEqual(code, 0, err)
+        self.assertEqual(drax.call("role_get", "old")["grants"],
+                         [{"start": "a", "end": "b", "right": "read"}])
 
     def test_a_long_key_and_a_page_that_is_too_large(self) -> None:
         etcd: Any = RealEtcd(self)

@@ -97,7 +97,8 @@ class SnapshotFiles(EtcdTestCase):
         file = self.file(snapshot(
             key=HISTORY, lease=lease(-7, 600), auth={b"authEnabled": b"\1"},
             authUsers=user(b"app", b"plain text", b"apps") | user(b"root", b"", b"root"),
-            authRoles=role(b"apps", (0, b"app/", b"app0"), (1, b"app/", b"app0"), (2, b"z", b"a"))))
+            authRoles=role(b"apps", (0, b"app/", b"app0"), (1, b"app/", b"app0"), (2, b"z", b"a"),
+                           (2, b"", b"\0"), (0, b"", b"m"))))
         err = cli("snapshot", "restore", file, node.home, node.addr, node.raft_addr)[1]
         self.assertRegex(err, "'app' gets no password.*\n.*starts only with --key")
         self.assertEqual(node.start(wait=False).process.wait(30), 78)

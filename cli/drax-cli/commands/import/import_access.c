@@ -65,13 +65,14 @@ static bool same_range(const grant_t *a, const grant_t *b) {
            (a->end.size == SIZE_MAX ? b->end.size == SIZE_MAX : bytes_equal(a->end, b->end));
 }
 
-/* Returns false for a permission of an unknown type, which allows nothing in etcd. */
+/* Returns false for a permission that allows nothing in etcd: one of an unknown type, or one with
+ * an empty key, which etcd sorts after all other keys. */
 static bool grant_from(const Etcd__Permission *permission, grant_t *out) {
     static const drax_right_t rights[] = {[ETCD__PERMISSION__TYPE__READ] = DRAX_RIGHT_READ,
                                           [ETCD__PERMISSION__TYPE__WRITE] = DRAX_RIGHT_WRITE_ONLY,
                                           [ETCD__PERMISSION__TYPE__READWRITE] = DRAX_RIGHT_WRITE};
     size_t type = (size_t) permission->permtype;
-    if (type >= sizeof rights / sizeof *rights)
+    if (type >= sizeof rights / sizeof *rights || !permission->key.len)
         return false;
     *out = (grant_t){grpc_bytes(permission->key), grpc_bytes(permission->range_end), rights[type]};
     if (!out->end.size)
