@@ -14,7 +14,8 @@
  *   authRoles   name -> Role
  *   drax        "#" -> revision:u64 fingerprint:u64           the checkpoint
  *               "k" revision -> its pair's record without the value, if it has a TTL or a lease
- *               the other pairs of a Drax snapshot as they are (record.h), except the history
+ *               the other pairs of a Drax snapshot (record.h), except the history and the stored
+ *               responses; files of release 0.4.0 have those responses
  *
  *   revision = main:u64 "_" sub:u64   `sub` orders the changes of one revision, and may have gaps
  *

@@ -15,6 +15,7 @@
 #include "store/etcd/sorter.h"
 #include "store/record/meta.h"
 #include "store/state/state.h"
+#include "store/state/sum.h"
 
 #define OWN_ROLE_BYTES (sizeof "user:" + LIMIT_USER_NAME_BYTES + sizeof ":4294967295")
 
@@ -30,6 +31,7 @@ struct etcd_writer {
     sorter_t *sorter;
     uint64_t chunks;
     meta_t meta;
+    sum_t sessions; /* as the snapshot has them, with their stored responses */
     uint64_t fingerprint;
     uint64_t changes;      /* in the bucket `key`; each has the count before it as its `sub` */
     bool revision_marked;  /* one of them has the snapshot's revision */
@@ -204,6 +206,41 @@ static int user_add(etcd_writer_t *self, slice_t key) {
     return message_add(self, BUCKET_USERS, user.name);
 }
 
+/* Stored responses may contain deleted values, which etcd would keep forever. So a session is
+ * written as if it had forgotten all of them, and refuses a retry instead of applying it again. */
+static int session_add(etcd_writer_t *self, slice_t key, slice_t value) {
+    uint8_t bytes[SESSION_BYTES];
+    const slice_t record = {bytes, sizeof bytes};
+    slice_t client;
+    session_part_t part;
+    uint64_t number;
+    session_t session;
+    if (sum_add(&self->sessions, NULL, key, value) ||
+        record_key_session_parse(key, &client, &part, &number))
+        return DRAX_ECORRUPT;
+    if (part != SESSION_PART_HEAD)
+        return 0;
+    if (session_parse(value, &session))
+        return DRAX_ECORRUPT;
+    session = (session_t){.used_ms = session.used_ms, .high = session.high, .floor = session.high};
+    session_write(&session, bytes);
+    self->meta.digest += record_hash_plain(key, record);
+    return entry_add(self, BUCKET_DRAX, key, record);
+}
+
+/* The digest must be that of the sessions as session_add has written them. */
+static int meta_add(etcd_writer_t *self) {
+    static const uint8_t key[] = {PREFIX_META};
+    buffer_t record = {0};
+    self->meta.digest -= self->sessions.digest;
+    meta_encode(&self->meta, &record);
+    int rc = record.failed ? DRAX_ENOMEM : 0;
+    if (rc == 0)
+        rc = entry_add(self, BUCKET_DRAX, (slice_t){key, sizeof key}, slice_of_buffer(&record));
+    buffer_free(&record);
+    return rc;
+}
+
 /* Gets each pair of the snapshot, after the staging has checked it. */
 static int record_visit(void *hint, slice_t key, slice_t value) {
     etcd_writer_t *self = hint;
@@ -214,8 +251,9 @@ static int record_visit(void *hint, slice_t key, slice_t value) {
     case PREFIX_HISTORY:
         return deletions_add(self, key, value);
     case PREFIX_META:
-        rc = meta_decode(&self->meta, value);
-        break;
+        return meta_decode(&self->meta, value);
+    case PREFIX_SESSION:
+        return session_add(self, key, value);
     case PREFIX_LEASE:
         rc = lease_add(self, key, value);
         break;
@@ -381,6 +419,8 @@ int etcd_writer_add(etcd_writer_t *self, slice_t chunk) {
 int etcd_writer_end(etcd_writer_t *self, uint64_t *size) {
     kv_t *nowhere = NULL;
     int rc = state_staging_finish(&self->staging, &nowhere);
+    if (rc == 0)
+        rc = meta_add(self);
     if (rc == 0)
         rc = auth_add(self);
     if (rc == 0)

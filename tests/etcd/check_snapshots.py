@@ -53,6 +53,21 @@ class Snapshots(EtcdTestCase):
             self.assertEqual(data_of(restored)["leases"][str(token)], ("3000", [b64("job")]))
             restored.close()
 
+    def test_stored_responses_stay_behind(self) -> None:
+        node = self.etcd_node()
+        etcdctl(node, "put", "secret", "leaked-password")
+        etcdctl(node, "del", "secret", "--prev-kv")
+        node.call("put", "count", "1", client="c", seq=1)
+        etcdctl(node, "snapshot", "save", self.file)
+        self.assertNotIn(b"leaked-password", pathlib.Path(self.file).read_bytes())
+
+        restored = drax_restore(self, self.file)
+        self.fails("INVALID_ARGUMENT", restored.call, "put", "count", "1", client="c", seq=1)
+        self.assertEqual(data_of(restored), data_of(node))
+        response = restored.call("put", "count", "2", client="c", seq=2)
+        self.assertEqual(restored.call("put", "count", "2", client="c", seq=2), response)
+        cli("snapshot", "save", self.file, endpoints=restored.addr)  # which verifies the digest
+
     def test_empty_store(self) -> None:
         node = self.node()
         cli("snapshot", "save", self.file, endpoints=node.addr)

@@ -2,7 +2,7 @@
  *
  * The harness fills up the last sector, corrects the checksums of the meta pages, and appends the
  * hash. A file that opens must give chunks that can be restored. Those are written as a file again,
- * which must give the same state.
+ * which must give the same state, except for the sessions, which lose their stored responses.
  */
 #include <openssl/evp.h>
 
@@ -12,6 +12,7 @@
 #include "store/etcd/schema.h"
 #include "store/etcd/writer.h"
 #include "store/state/state.h"
+#include "store/state/sum.h"
 #include "tests/fuzz/fuzz.h"
 
 #define SORT_BYTES 300U /* so that a few pairs make several runs */
@@ -52,15 +53,33 @@ static void file_rewrite(etcd_reader_t *reader, spool_t *out) {
     etcd_writer_destroy(&writer);
 }
 
+static int session_sum(void *sum, slice_t key, slice_t value) {
+    return key.data[0] == PREFIX_SESSION ? sum_add(sum, NULL, key, value) : 0;
+}
+
+static uint64_t digest_without_sessions(etcd_reader_t *reader) {
+    state_staging_t *staging;
+    kv_t *nowhere = NULL;
+    sum_t sessions = {0};
+    slice_t chunk = {NULL, 0};
+    assert(state_staging_open(&staging, &nowhere) == 0);
+    state_staging_visit(staging, session_sum, &sessions);
+    for (uint64_t number = 0; !state_chunk_last(chunk); number++)
+        assert(etcd_reader_chunk(reader, number, &chunk) == 0 &&
+               state_staging_add(staging, number, chunk, state_chunk_last(chunk)) == 0);
+    assert(state_staging_finish(&staging, &nowhere) == 0);
+    return etcd_reader_meta(reader)->digest - sessions.digest;
+}
+
 static void round_trip(etcd_reader_t *reader, conversion_t *conversion) {
     spool_t file = spool_empty(conversion);
     etcd_reader_t *again;
     file_rewrite(reader, &file);
-    assert(etcd_reader_open(&again, &file, false, WALL_US + 1) == 0);
+    assert(etcd_reader_open(&again, &file, true, WALL_US + 1) == 0);
     const meta_t *before = etcd_reader_meta(reader);
     const meta_t *after = etcd_reader_meta(again);
-    assert(before->digest == after->digest && before->revision == after->revision &&
-           before->config.keyed == after->config.keyed);
+    assert(digest_without_sessions(reader) == digest_without_sessions(again));
+    assert(before->revision == after->revision && before->config.keyed == after->config.keyed);
     etcd_reader_close(&again);
     spool_free(&file);
 }
