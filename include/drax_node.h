@@ -123,6 +123,10 @@ typedef void drax_node_progress_fn(void *hint, unsigned percent);
 DRAX_API void drax_node_options_progress_set(drax_node_options_t *self,
                                              drax_node_progress_fn *progress, void *hint);
 
+/* Lets the functions that take options and read a snapshot accept a file of etcd that has no hash,
+ * such as member/snap/db, with a warning. A hash that is there must still match. */
+DRAX_API void drax_node_options_hash_optional_set(drax_node_options_t *self, bool optional);
+
 /* ---- from a snapshot ---- */
 
 /* Makes a home from `file`, which `drax-cli snapshot save` wrote: a node that is started there is a
@@ -179,6 +183,11 @@ DRAX_API int drax_node_save(const drax_node_options_t *options, const char *file
 /* Reads all of `file`, and checks that drax_node_restore could restore it. `detail` and the errors
  * are as for that function. */
 DRAX_API int drax_node_snapshot_check(const char *file, char *detail, size_t detail_size);
+
+/* The same, but the log of the options gets the warnings about the file, as in a restore, and their
+ * progress function is called. `options` may be NULL. */
+DRAX_API int drax_node_snapshot_check_with(const drax_node_options_t *options, const char *file,
+                                           char *detail, size_t detail_size);
 
 typedef struct drax_node_snapshot {
     uint64_t revision, keys, leases;

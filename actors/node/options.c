@@ -63,12 +63,19 @@ void drax_node_options_progress_set(drax_node_options_t *self, drax_node_progres
     self->progress_hint = hint;
 }
 
+void drax_node_options_hash_optional_set(drax_node_options_t *self, bool optional) {
+    self->hash_optional = optional;
+}
+
 static void warning_pass(void *hint, const char *text) {
     const drax_node_options_t *self = hint;
     if (self->log)
         self->log(self->log_hint, DRAX_LOG_WARNING, "storage", text);
 }
 
-observer_t node_options_observer(const drax_node_options_t *self) {
-    return (observer_t){warning_pass, (void *) self, self->progress, self->progress_hint};
+conversion_t node_options_conversion(const drax_node_options_t *self, const char *directory) {
+    return (conversion_t){
+        .directory = directory,
+        .hash_optional = self->hash_optional,
+        .observer = {warning_pass, (void *) self, self->progress, self->progress_hint}};
 }

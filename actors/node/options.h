@@ -10,6 +10,7 @@ struct drax_node_options {
     settings_pair_t *pairs; /* their texts are owned */
     size_t count;
     bool unbound;
+    bool hash_optional;
     drax_node_route_fn *route;
     void *route_hint;
     drax_node_log_fn *log; /* NULL: none */
@@ -20,7 +21,8 @@ struct drax_node_options {
     void *progress_hint;
 };
 
-/* Passes warnings to the log of the options, which are borrowed, and progress to their function. */
-observer_t node_options_observer(const drax_node_options_t *self);
+/* A conversion that passes warnings to the log of the options, and progress to their function. It
+ * borrows both arguments. `directory` is for temporary files, and may be NULL. */
+conversion_t node_options_conversion(const drax_node_options_t *self, const char *directory);
 
 #endif

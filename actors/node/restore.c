@@ -17,10 +17,10 @@ static int restore(const drax_node_options_t *options, const char *file, revisio
         detail_size = sizeof scratch;
     }
     detail[0] = '\0';
-    const observer_t observer = node_options_observer(options);
+    const conversion_t conversion = node_options_conversion(options, settings->home);
     int rc = settings_from_pairs(settings, options->pairs, options->count, detail, detail_size);
     if (rc == 0)
-        rc = home_restore(settings, file, jump, &observer, &begins, detail, detail_size);
+        rc = home_restore(settings, file, jump, &conversion, &begins, detail, detail_size);
     free(settings);
     int error = node_error(rc == DRAX_EVERSION || rc == DRAX_ETOOLARGE ? DRAX_ECORRUPT : rc);
     if (error && !detail[0])

@@ -171,8 +171,9 @@ static bool key_pass(void *hint, const saved_key_t *key) {
     return visitor->each(visitor->hint, &pair);
 }
 
-static int file_read(const char *file, drax_node_snapshot_t *out, uint64_t *cluster,
-                     visitor_t visitor, char *detail, size_t detail_size) {
+static int file_read(const drax_node_options_t *options, const char *file,
+                     drax_node_snapshot_t *out, uint64_t *cluster, visitor_t visitor, char *detail,
+                     size_t detail_size) {
     char scratch[DRAX_NODE_DETAIL_BYTES];
     if (detail_size == 0) {
         detail = scratch;
@@ -180,6 +181,8 @@ static int file_read(const char *file, drax_node_snapshot_t *out, uint64_t *clus
     }
     detail[0] = '\0';
     saved_t saved = {.path = file, .detail = detail, .detail_size = detail_size};
+    if (options)
+        saved.conversion = node_options_conversion(options, NULL);
     saved_summary_t summary;
     int rc = saved_read(&saved, &summary, visitor.each ? key_pass : NULL, &visitor);
     *out = (drax_node_snapshot_t){summary.revision, summary.keys, summary.leases, summary.time_s};
@@ -190,17 +193,23 @@ static int file_read(const char *file, drax_node_snapshot_t *out, uint64_t *clus
 int drax_node_snapshot_read(const char *file, drax_node_snapshot_t *out, drax_node_pair_fn *each,
                             void *hint, char *detail, size_t detail_size) {
     uint64_t cluster;
-    return file_read(file, out, &cluster, (visitor_t){each, hint}, detail, detail_size);
+    return file_read(NULL, file, out, &cluster, (visitor_t){each, hint}, detail, detail_size);
 }
 
 int drax_node_snapshot_info(const char *file, drax_node_snapshot_t *out, uint64_t *cluster,
                             char *detail, size_t detail_size) {
-    return file_read(file, out, cluster, (visitor_t){0}, detail, detail_size);
+    return file_read(NULL, file, out, cluster, (visitor_t){0}, detail, detail_size);
 }
 
 int drax_node_snapshot_check(const char *file, char *detail, size_t detail_size) {
+    return drax_node_snapshot_check_with(NULL, file, detail, detail_size);
+}
+
+int drax_node_snapshot_check_with(const drax_node_options_t *options, const char *file,
+                                  char *detail, size_t detail_size) {
     drax_node_snapshot_t snapshot;
-    return drax_node_snapshot_read(file, &snapshot, NULL, NULL, detail, detail_size);
+    uint64_t cluster;
+    return file_read(options, file, &snapshot, &cluster, (visitor_t){0}, detail, detail_size);
 }
 
 int drax_node_snapshot_to_etcd(const drax_node_options_t *options, const char *from, const char *to,
@@ -213,10 +222,9 @@ int drax_node_snapshot_to_etcd(const drax_node_options_t *options, const char *f
     }
     detail[0] = '\0';
     snprintf(path, sizeof path, "%s", to);
-    saved_t saved = {
-        .path = from,
-        .detail = detail,
-        .detail_size = detail_size,
-        .conversion = {.directory = dirname(path), .observer = node_options_observer(options)}};
+    saved_t saved = {.path = from,
+                     .detail = detail,
+                     .detail_size = detail_size,
+                     .conversion = node_options_conversion(options, dirname(path))};
     return error_report(saved_convert(&saved, to), detail, detail_size);
 }

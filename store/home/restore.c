@@ -213,7 +213,8 @@ static void home_undo(restore_t *self, found_t found) {
 }
 
 int home_restore(const settings_t *settings, const char *file, revision_jump_t jump,
-                 const observer_t *observer, uint64_t *revision, char *detail, size_t detail_size) {
+                 const conversion_t *conversion, uint64_t *revision, char *detail,
+                 size_t detail_size) {
     restore_t self = {.settings = settings,
                       .fs = fs_posix(),
                       .file = {.path = file, .detail = detail, .detail_size = detail_size},
@@ -221,7 +222,7 @@ int home_restore(const settings_t *settings, const char *file, revision_jump_t j
                       .jump = jump,
                       .detail = detail,
                       .detail_size = detail_size};
-    self.file.conversion = (conversion_t){.directory = settings->home, .observer = *observer};
+    self.file.conversion = *conversion;
     const found_t found = home_look(settings->home);
     int rc = saved_open(&self.file);
     if (rc == 0)

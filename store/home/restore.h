@@ -19,6 +19,7 @@ typedef struct revision_jump {
  * DRAX_ENOMEM. If root calls it, the files belong to the owner of the directory
  * (home_owner_apply). */
 int home_restore(const settings_t *settings, const char *file, revision_jump_t jump,
-                 const observer_t *observer, uint64_t *revision, char *detail, size_t detail_size);
+                 const conversion_t *conversion, uint64_t *revision, char *detail,
+                 size_t detail_size);
 
 #endif

@@ -48,7 +48,7 @@ class SnapshotFiles(EtcdTestCase):
         lines = cli("export", "--full", "--from-snapshot", file)[0].splitlines()
         self.assertEqual(list(map(json.loads, lines)), [
             {"key": "a", "value": "new"}, {"key": "app/up", "value": "yes", "ttl_ms": 600_000}])
-        self.assertEqual(cli("snapshot", "restore", file, self.directory())[0], "1000000006\n")
+        self.assertEqual(cli("snapshot", "restore", file, self.directory(), "--skip=10")[0], "16\n")
 
     def test_pipe(self) -> None:
         contents = snapshot(key=HISTORY | put(7, b"large", bytes(3 << 20)))

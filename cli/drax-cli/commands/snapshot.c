@@ -24,7 +24,13 @@
 /* A snapshot is kept by the node where it was begun: it is begun again when that one goes. */
 #define SAVE_TRIES 3u
 
+#define SKIP_HASH_HELP                                                                             \
+    "  --skip-hash-check   accept the file member/snap/db of a stopped etcd, which\n"              \
+    "                      has no hash and may lack the last writes\n"
+
 enum { SAVE_HOME, SAVE_FOR_ETCD };
+enum { CHECK_SKIP_HASH };
+enum { RESTORE_SKIP, RESTORE_SKIP_HASH };
 
 static int save_run(cli_t *cli);
 static int convert_run(cli_t *cli);
@@ -58,20 +64,20 @@ const command_t commands_snapshot[] = {
      "Converts a snapshot to etcd's format",
      "`etcdutl snapshot restore` accepts ETCD-FILE, and etcd serves the same keys,\n"
      "revisions, leases, users and roles. Drax can restore it too, with everything but\n"
-     "the history. Warnings name what does not work in etcd, such as native TTLs and\n"
-     "derived passwords. Needs no running node, and room for twice the snapshot beside\n"
-     "ETCD-FILE. - means standard input or output.\n",
+     "the history and the stored responses. Warnings name what does not work in etcd,\n"
+     "such as native TTLs and derived passwords. Needs no running node, and room for\n"
+     "twice the snapshot beside ETCD-FILE. - means standard input or output.\n",
      2,
      2,
      {{0}},
      convert_run},
     {"snapshot check",
-     "FILE",
+     "FILE [--skip-hash-check]",
      "Verifies a snapshot of Drax or etcd and prints ok",
-     "",
+     SKIP_HASH_HELP,
      1,
      1,
-     {{0}},
+     {{"skip-hash-check", FLAG_SWITCH}},
      check_run},
     {"snapshot info",
      "FILE",
@@ -86,7 +92,7 @@ const command_t commands_snapshot[] = {
      {{0}},
      info_run},
     {"snapshot restore",
-     "FILE HOME [ADDR [RAFT-ADDR]] [--skip N]",
+     "FILE HOME [ADDR [RAFT-ADDR]] [--skip N] [--skip-hash-check]",
      "Creates a data directory from a snapshot",
      "HOME is the new data directory, and must not contain a node's data. Afterwards,\n"
      "`draxd --home HOME --addr ADDR` starts a single-node cluster with the saved\n"
@@ -103,10 +109,11 @@ const command_t commands_snapshot[] = {
      "above a clock value, so that it is higher than those of the old cluster and of\n"
      "earlier restores. Watches that ask for earlier changes end with COMPACTED.\n"
      "\n"
-     "  --skip N   add N to the snapshot's revision instead; 0 keeps its history\n",
+     "  --skip N            add N to the snapshot's revision instead; 0 keeps its\n"
+     "                      history\n" SKIP_HASH_HELP,
      2,
      4,
-     {{"skip", FLAG_NUMBER}},
+     {{"skip", FLAG_NUMBER}, {"skip-hash-check", FLAG_SWITCH}},
      restore_run},
     {0}};
 
@@ -325,8 +332,14 @@ static int convert_run(cli_t *cli) {
 
 static int check_run(cli_t *cli) {
     char detail[DRAX_NODE_DETAIL_BYTES];
-    if (drax_node_snapshot_check(cli->arguments[0], detail, sizeof detail) != 0)
-        return cli_fail(EXIT_IO, "%s", detail);
+    progress_t progress;
+    drax_node_options_t *options = options_new(&progress, "checking");
+    if (!options)
+        return cli_fail(EXIT_SYSTEM, "out of memory");
+    drax_node_options_hash_optional_set(options, cli->given[CHECK_SKIP_HASH]);
+    int error = drax_node_snapshot_check_with(options, cli->arguments[0], detail, sizeof detail);
+    if (work_end(&options, &progress, error, detail) != EXIT_OK)
+        return EXIT_IO;
     puts(cli->output == OUTPUT_JSON ? "{\"ok\": true}" : "ok");
     return EXIT_OK;
 }
@@ -369,10 +382,13 @@ static int restore_run(cli_t *cli) {
     progress_t progress;
     drax_node_options_t *options = options_new(&progress, "restoring");
     int error = options ? 0 : DRAX_ERR_NO_MEMORY;
+    if (options)
+        drax_node_options_hash_optional_set(options, cli->given[RESTORE_SKIP_HASH]);
     for (size_t i = 1; error == 0 && i < cli->argument_count; i++)
         error = drax_node_options_set(options, names[i], cli->arguments[i]);
-    if (error == 0 && cli->given[0])
-        error = drax_node_restore(options, file, cli->number[0], &revision, detail, sizeof detail);
+    if (error == 0 && cli->given[RESTORE_SKIP])
+        error = drax_node_restore(options, file, cli->number[RESTORE_SKIP], &revision, detail,
+                                  sizeof detail);
     else if (error == 0)
         error = drax_node_restore_by_clock(options, file, &revision, detail, sizeof detail);
     int code = work_end(&options, &progress, error, detail);
