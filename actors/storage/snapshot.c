@@ -60,8 +60,12 @@ static int session_open(storage_actor_t *self, uint64_t peer, snapshot_session_t
     long_read_end(&session->read);
     history_source_t source = {self, storage_entry_find};
     int rc = state_snapshot_open(self->state, &session->snapshot);
-    if (rc)
+    if (rc == 0 && peer == BACKUP_PEER)
+        rc = state_snapshot_for_backup(session->snapshot);
+    if (rc) {
+        state_snapshot_close(&session->snapshot);
         return rc;
+    }
     state_snapshot_history(session->snapshot, &source);
     state_snapshot_history_limit(session->snapshot,
                                  storage_snapshot_history_bytes(self, peer != BACKUP_PEER));

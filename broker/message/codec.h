@@ -37,7 +37,8 @@ int codec_decode(message_t *out, slice_t header, payload_t *const *payloads, siz
 
 /* A membership as msgpack bytes and back: in entries on the wire, in the journal and in the state.
  *
- *   config = [index, [[id, role, addr, raft_addr] ...], level?, keyed?]    level: not 0; keyed: true
+ *   config = [index, [[id, role, addr, raft_addr] ...], level?, logins?]    level: not 0
+ *   logins = config_etcd_logins; present exactly if `keyed`, and false only from level 4 on
  *
  * The encoder appends to `out`; DRAX_EINVAL: too many members; DRAX_ENOMEM. The decoder checks
  * counts, roles, ids (distinct, sorted, not 0) and addresses (they fit, with a NUL after them and

@@ -23,7 +23,7 @@ int codec_config_encode(buffer_t *out, const config_t *config) {
     if (config->level)
         pack_uint(out, config->level);
     if (config->keyed)
-        pack_bool(out, true);
+        pack_bool(out, config_etcd_logins(config));
     return out->failed ? DRAX_ENOMEM : 0;
 }
 
@@ -62,7 +62,8 @@ void codec_config_read(unpack_t *in, config_t *config) {
     if (arity >= 3)
         config->level = unpack_uint(in, UINT32_MAX);
     config->keyed = arity == 4;
-    if ((arity >= 3 && !config->level) || (config->keyed && !unpack_bool(in)))
+    config->etcd_open = config->keyed && !unpack_bool(in);
+    if ((arity >= 3 && !config->level) || (config->etcd_open && config->level < CLUSTER_VERSION_4))
         unpack_fail(in); /* one form for each */
     if (in->code == 0 && config->level > LEVEL_LAST)
         in->code = DRAX_EVERSION;

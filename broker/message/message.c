@@ -14,6 +14,7 @@ void config_assign(config_t *self, const config_t *from) {
     self->index = from->index;
     self->level = from->level;
     self->keyed = from->keyed;
+    self->etcd_open = from->etcd_open;
     self->count = from->count;
     memcpy(self->members, from->members, from->count * sizeof *from->members);
 }

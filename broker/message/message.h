@@ -36,7 +36,8 @@
 #define LEVEL_USERS 1u        /* commands tell their senders (sender.h); keys may be on */
 #define LEVEL_BOUNDS 2u       /* an entry has a work budget, and users share the pools of the state */
 #define CLUSTER_VERSION_3 3u  /* what release 0.4.0 changes in the effect of entries */
-#define LEVEL_LAST CLUSTER_VERSION_3 /* that this release knows */
+#define CLUSTER_VERSION_4 4u  /* likewise for release 0.5.0 */
+#define LEVEL_LAST CLUSTER_VERSION_4 /* that this release knows */
 
 /* The levels that a node speaks, lowest in the upper half. Release 0.1.0 sends 0. */
 #define LEVELS_SPOKEN ((uint64_t) LEVEL_LAST)
@@ -89,11 +90,17 @@ typedef struct config {
     uint64_t index;
     uint64_t level;
     bool keyed; /* keys are on, for good: no listener is plain */
+    bool etcd_open; /* only with `keyed`, from version 4 on: the etcd port needs no logins */
     size_t count;
     member_t members[LIMIT_MEMBERS];
 } config_t;
 
 extern const config_t config_none;
+
+/* Whether clients of the etcd port must log in, which etcd calls "authentication is enabled". */
+static inline bool config_etcd_logins(const config_t *self) {
+    return self->keyed && !self->etcd_open;
+}
 
 /* As `=`, without the room for members that there are not: it is most of a membership. */
 void config_assign(config_t *self, const config_t *from);

@@ -90,6 +90,8 @@ int home_identity_save(const fs_t *fs, const char *directory, const home_identit
                                     "drax-identity 1\ncluster %" PRIu64 "\nnode %" PRIu64 "\n%s",
                                     identity->cluster, identity->node,
                                     identity->restored ? "restored\n" : "");
+    if (identity->unstarted)
+        size += (size_t) snprintf(text + size, sizeof text - size, "unstarted\n");
     if (identity->machine)
         size += (size_t) snprintf(text + size, sizeof text - size, "machine %" PRIu64 "\n",
                                   identity->machine);
@@ -125,6 +127,7 @@ int home_identity_load(const fs_t *fs, const char *directory, home_identity_t *o
                &out->node) != 2)
         return DRAX_ECORRUPT;
     out->restored = strstr(text, "\nrestored\n") != NULL;
+    out->unstarted = strstr(text, "\nunstarted\n") != NULL;
     const char *machine = strstr(text, "\nmachine ");
     if (machine && sscanf(machine, "\nmachine %" SCNu64 "\n", &out->machine) != 1)
         return DRAX_ECORRUPT;

@@ -13,7 +13,7 @@
  *   state/VERIFIED  when the state last passed a check of all its records
  *   state/NNNNNNNN/ LevelDB, or only the empty file DISCARDED (home_state_discard)
  *
- *   identity = "drax-identity 1\n" "cluster C\n" "node N\n" [ "restored\n" ]
+ *   identity = "drax-identity 1\n" "cluster C\n" "node N\n" [ "restored\n" ] [ "unstarted\n" ]
  *              [ "machine M\n" ] [ "founded LEVEL\n" ] { member } sum
  *   member   = "member ID ROLE ADDR RAFT_ADDR\n"
  *   CURRENT  = "drax-state 1\n" "number N\n" "index I\n" "term T\n" sum
@@ -39,6 +39,7 @@ typedef struct home_identity {
     uint64_t cluster, node;
     config_t hint; /* count 0: this node founded its cluster alone; index 1: `founded` */
     bool restored; /* … from a snapshot; release 0.1.0 neither says nor reads it */
+    bool unstarted; /* it was restored, and no node has run on it yet (actors/storage/restored.c) */
     uint64_t machine; /* home_machine, in a home without a cluster; 0: not known */
 } home_identity_t;
 

@@ -7,12 +7,14 @@
 
 #include <string.h>
 
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "broker/message/codec.h"
 #include "store/record/record.h"
 
 #define STORED_BYTES (4 + 6 * 8)
 #define HEAD_BYTES (4 + 12 * 8)
+#define BACKUP_ETCD_OPEN (UINT64_C(1) << 63)
 
 static void number_add(buffer_t *out, uint64_t number) {
     uint8_t bytes[8];
@@ -70,6 +72,15 @@ void meta_encode(const meta_t *self, buffer_t *out) {
         number_add(out, optional[i]);
     out->failed = out->failed || config.failed;
     buffer_free(&config);
+}
+
+void meta_encode_backup(const meta_t *self, buffer_t *out) {
+    meta_t older = *self;
+    older.config.level = MIN_OF(self->config.level, CLUSTER_VERSION_3);
+    older.config.etcd_open = false;
+    if (self->config.etcd_open)
+        older.cluster |= BACKUP_ETCD_OPEN;
+    meta_encode(&older, out);
 }
 
 void meta_encode_stored(const meta_t *self, buffer_t *out) {
@@ -133,6 +144,11 @@ static int portable_decode(meta_t *out, slice_t bytes) {
 int meta_decode(meta_t *out, slice_t bytes) {
     if (bytes.size < STORED_BYTES || be32_read(bytes.data) != META_FORMAT_STORED) {
         int rc = portable_decode(out, bytes);
+        if (out->config.keyed && (out->cluster & BACKUP_ETCD_OPEN)) {
+            out->cluster &= ~BACKUP_ETCD_OPEN;
+            out->config.level = CLUSTER_VERSION_4;
+            out->config.etcd_open = true;
+        }
         out->portable = true;
         out->history = (meta_history_t){.unindexed = out->revision, .named_last = out->revision};
         return rc;

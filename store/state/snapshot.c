@@ -284,6 +284,12 @@ int state_snapshot_open(state_t *self, state_snapshot_t **out) {
     return 0;
 }
 
+int state_snapshot_for_backup(state_snapshot_t *self) {
+    buffer_reset(&self->meta_bytes);
+    meta_encode_backup(&self->meta, &self->meta_bytes);
+    return self->meta_bytes.failed ? DRAX_ENOMEM : 0;
+}
+
 void state_snapshot_history_limit(state_snapshot_t *self, uint64_t bytes) {
     self->history_total = self->newest_total > bytes ? self->newest_total - bytes : 0;
 }

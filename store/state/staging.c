@@ -316,6 +316,10 @@ bool state_staging_keyed(const state_staging_t *self) {
     return self->meta.config.keyed;
 }
 
+bool state_staging_etcd_logins(const state_staging_t *self) {
+    return config_etcd_logins(&self->meta.config);
+}
+
 uint64_t state_staging_term(const state_staging_t *self) {
     return self->meta.term;
 }

@@ -44,7 +44,7 @@ typedef struct state_applied {
         last_boot; /* the greatest boot of that node's gateways so far, this block's included */
     const buffer_t *results;
     bool changed; /* keys: state_changes tells which */
-    bool access_changed; /* a user was changed, or authentication was enabled */
+    bool access_changed; /* a user was changed, or authentication or logins were enabled */
     /* What requests that waited came to, of whatever gateways: elements of a batch, as many as
      * settled_count, each with the waiter's number as its token; no bytes: not known any more. */
     const buffer_t *settled;
@@ -270,6 +270,8 @@ int state_view_page(state_view_t *self, buffer_t *out, size_t *count, bool *more
  * all before the state. DRAX_ENOTFOUND: nothing was ever flushed. */
 typedef struct state_snapshot state_snapshot_t;
 int state_snapshot_open(state_t *self, state_snapshot_t **out);
+/* Before the first chunk: makes it one that clients of release 0.4.0 accept. DRAX_ENOMEM. */
+int state_snapshot_for_backup(state_snapshot_t *self);
 /* Before the first chunk: history travels too, as far as `source` reaches; else none does. */
 void state_snapshot_history(state_snapshot_t *self, const history_source_t *source);
 /* Before the first chunk: only the newest `bytes` of it do. */
@@ -326,6 +328,7 @@ uint64_t lease_numbers_base(uint64_t wall_us, uint64_t node);
 uint64_t state_staging_index(const state_staging_t *self);
 uint64_t state_staging_cluster(const state_staging_t *self);
 bool state_staging_keyed(const state_staging_t *self);
+bool state_staging_etcd_logins(const state_staging_t *self);
 uint64_t state_staging_term(const state_staging_t *self);
 uint64_t state_staging_revision(const state_staging_t *self);
 /* After the last chunk: checks the digest, syncs, and gives the kv back, complete. On failure the
