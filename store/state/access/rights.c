@@ -109,6 +109,9 @@ static int lease_check(const check_t *self, const request_t *request) {
     rc = use.lease.lock ? lock_check(self, use.id) : 0;
     bool affects_keys =
         request->method == METHOD_LEASE_KEEPALIVE || request->method == METHOD_LEASE_REVOKE;
+    /* A key that another user adds to a lease without an owner would block its renewals. */
+    if (!use.lease.owner && self->state->meta.config.level >= CLUSTER_VERSION_4)
+        affects_keys = method_kind(request->method) == METHOD_KIND_WRITE;
     return rc == 0 && affects_keys ? lease_keys_check(self, &use) : rc;
 }
 
