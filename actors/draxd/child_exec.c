@@ -106,16 +106,17 @@ void child_exec(const child_exec_t *self) {
                                     settings->addr,
                                     "--raft-addr",
                                     settings->raft_addr,
-                                    "--advertise",
-                                    settings->advertise,
-                                    "--raft-advertise",
-                                    settings->raft_advertise,
                                     "--max-request",
                                     max_request,
                                     "--log-level",
                                     log_level_name((log_level_t) settings->log_level),
                                     "--ready-fd",
                                     ready};
+    /* As a flag, a default on loopback would be taken for a tunnel. */
+    if (settings->tunnel || strcmp(settings->advertise, settings->addr) != 0)
+        flag_add(argv, "--advertise", settings->advertise);
+    if (settings->tunnel || strcmp(settings->raft_advertise, settings->raft_addr) != 0)
+        flag_add(argv, "--raft-advertise", settings->raft_advertise);
     flag_add(argv, "--log-format", settings->log_json ? "json" : "text");
     flag_add(argv, "--peer", peers);
     flag_add(argv, "--key", settings->key);

@@ -23,6 +23,7 @@
 #include "broker/config/internal.h"
 #include "broker/error.h"
 #include "broker/keys/local.h"
+#include "broker/location.h"
 #include "broker/log.h"
 
 static loading_t loading_begin(settings_t *settings, char *detail, size_t detail_size);
@@ -294,10 +295,16 @@ static bool host_name_advertise(settings_t *settings) {
     return address_valid(settings->advertise) && !address_wildcard(settings->advertise);
 }
 
+static bool loopback_given(const loading_t *self, setting_t setting, const char *address) {
+    return self->origins[setting] != ORIGIN_DEFAULT && location_loopback(address);
+}
+
 /* A wildcard cannot be advertised. Where only raft-addr is one, its host is that of `advertise`:
  * both name this machine. */
 static int advertise_default(loading_t *self) {
     settings_t *settings = self->settings;
+    settings->tunnel = loopback_given(self, SETTING_ADVERTISE, settings->advertise) ||
+                       loopback_given(self, SETTING_RAFT_ADVERTISE, settings->raft_advertise);
     if (self->origins[SETTING_ADVERTISE] == ORIGIN_DEFAULT) {
         if (!address_wildcard(settings->addr))
             strcpy(settings->advertise, settings->addr);

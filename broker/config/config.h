@@ -62,6 +62,7 @@ typedef struct settings {
     char advertise[LIMIT_ADDR_BYTES];
     char
         raft_advertise[LIMIT_ADDR_BYTES]; /* a wildcard raft-addr: advertise's host, its own port */
+    bool tunnel; /* the operator has set one of those two to a loopback address */
     char peers[SETTINGS_PEERS_MAX][LIMIT_ADDR_BYTES]; /* sorted, each once */
     size_t peer_count;
     char http[LIMIT_ADDR_BYTES];      /* where drax-web listens; "": there is none */

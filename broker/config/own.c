@@ -70,12 +70,13 @@ static void advice_write(const settings_t *self, const char *other, const locati
     (void) location_source(location, address_port(derived ? client : raft), source);
     snprintf(out, SETTINGS_ADVICE_BYTES,
              "%s %s, and cannot reach this node at %s, which %s a loopback address. Set %s to an "
-             "address that other machines can reach%s%s",
+             "address that other machines can reach%s%s%s",
              other,
              location->kind == LOCATION_UNKNOWN ? "may be on another machine (its name is unknown)"
                                                 : "is on another machine",
              self->raft_advertise, location_loopback(self->raft_advertise) ? "is" : "resolves to",
-             flag, source[0] ? ", for example " : "", source);
+             flag, source[0] ? ", for example " : "", source,
+             self->tunnel ? ", unless a tunnel leads to this node" : "");
 }
 
 reach_t settings_reach(const settings_t *self, const char *const *others, size_t count,

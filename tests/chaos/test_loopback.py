@@ -1,6 +1,7 @@
 """A cluster on several machines gets no member at a loopback address."""
 
 import os
+import sys
 
 import kernel
 from harness import START_TIMEOUT_S, DraxTestCase, Node, Process, cli_run, ports_find
@@ -11,6 +12,20 @@ EXIT_UNAVAILABLE, EXIT_CONFIG = 69, 78
 
 def setUpModule() -> None:
     kernel.require("network-namespaces", kernel.network_enter)
+# Forwards a port on loopback to the same port of another host, as `ssh -L` does.
+TUNNEL = """
+import socket, sys, threading
+def forward(source, target):
+    while data := source.recv(65536):
+        target.sendall(data)
+    target.shutdown(socket.SHUT_WR)
+host, port = sys.argv[1], int(sys.argv[2])
+entrance = socket.create_server(("127.0.0.1", port))
+while True:
+    ends = entrance.accept()[0], socket.create_connection((host, port))
+    for direction in ends, ends[::-1]:
+        threading.Thread(target=forward, args=direction).start()
+"""
 
 
 class Loopback(DraxTestCase):
@@ -53,12 +68,21 @@ class Loopback(DraxTestCase):
         advice = "Set --addr to an address that other machines can reach, for example "
         self.refused(second, f"{advice}{self.hosts.host(1)}:2380", peer)
         self.refused(second, advice, peer, "--addr=[::ffff:127.0.0.1]:2380", "--actors=threads")
-        self.refused(second, "Set --advertise ", peer, "--addr=*:2380", "--advertise=[::1]:2380")
         check = self.launch(second, "check-config", peer)
         self.says(check, advice)
         self.assertEqual(check.wait(START_TIMEOUT_S), 0)
         self.assertEqual(self.members(first), [(first.raft_addr, "voter")])
         second.start()
+
+    def test_a_node_joins_through_a_tunnel_that_it_advertises(self) -> None:
+        first = self.on(0).start()
+        flags = "--addr=*:2390", "--advertise=127.0.0.1:2390", f"--peer={first.addr}"
+        second = self.launch(self.on(1), *flags)
+        self.says(second, "Set --advertise ")
+        argv = [*first.prefix, sys.executable, "-c", TUNNEL, self.hosts.host(1), "2391"]
+        self.addCleanup(Process(argv, first.env, first.log).close)
+        self.says(second, "ready addr=")
+        self.assertIn(("127.0.0.1:2391", "voter"), self.members(first))
 
     def test_a_node_with_a_secret_file_chooses_its_address(self) -> None:
         key = os.path.join(self.directory(), "drax.key")

@@ -85,6 +85,8 @@ static const char *join_veto(void *hint, size_t peer, const config_t *members) {
     const char *address = contact_address(&self->contacts[peer]);
     int rc = self->refusal ? self->refusal : reach_join_check(&self->guard, address, members);
     self->refusal = rc == DRAX_EAGAIN ? 0 : rc;
+    if (rc == 0)
+        reach_warn(&self->guard, address);
     return self->refusal ? "" : rc ? self->guard.advice : NULL;
 }
 

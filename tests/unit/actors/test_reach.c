@@ -68,12 +68,10 @@ static void the_setting_to_change_is_named(void **state) {
         node_set(addrs[i], NULL, NULL);
         refused(far_join(), "Set --addr ");
     }
-    node_set("0.0.0.0:1", "advertise", "localhost:1");
-    refused(far_join(), "Set --advertise ");
     node_set("203.0.113.2:1", "raft-addr", "127.0.0.1:2");
     refused(far_join(), "Set --raft-addr ");
-    node_set("203.0.113.2:1", "raft-advertise", "127.0.0.1:2");
-    refused(far_join(), "Set --raft-advertise ");
+    node_set("127.0.0.1:1", "advertise", "203.0.113.2:1");
+    refused(far_join(), "Set --addr ");
 }
 
 static void a_local_peer_may_have_members_elsewhere(void **state) {
@@ -86,6 +84,10 @@ static void a_local_peer_may_have_members_elsewhere(void **state) {
 static void forwarded_addresses_are_accepted(void **state) {
     (void) state;
     node_set("0.0.0.0:1", "advertise", "me.test:1");
+    assert_int_equal(far_join(), 0);
+    node_set("0.0.0.0:1", "advertise", "localhost:1");
+    assert_int_equal(far_join(), 0);
+    node_set("127.0.0.1:1", "raft-advertise", "127.0.0.1:2");
     assert_int_equal(far_join(), 0);
     node_set("127.0.0.1:1", "raft-advertise", "127.0.0.1:7");
     assert_int_equal(far_join(), 0);
