@@ -224,7 +224,8 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
         *envelope = NULL;
         return;
     }
-    int rc = request_decode(payload, &request, &error);
+    buffer_t copy = {0};
+    int rc = request_decode_floats(&payload, &copy, &request, &error);
     request.sender = (*envelope)->sender;
     (*envelope)->method = request.method;
     (*envelope)->irreplaceable = false;
@@ -257,6 +258,7 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
     } else {
         request_serve(self, envelope, &request, payload, now_ms);
     }
+    buffer_free(&copy);
     free(*envelope);
     *envelope = NULL;
 }

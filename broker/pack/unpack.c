@@ -14,6 +14,7 @@
 #include "broker/pack/unpack.h"
 
 #include <assert.h>
+#include <string.h>
 
 #include "broker/error.h"
 
@@ -82,6 +83,15 @@ static void int_set(item_t *out, uint64_t value, unsigned size) {
     out->number = number < 0 ? 0 : (uint64_t) number;
 }
 
+static double real_of(uint64_t bits, unsigned size) {
+    uint32_t low = (uint32_t) bits;
+    float narrow;
+    double wide;
+    memcpy(&narrow, &low, sizeof narrow);
+    memcpy(&wide, &bits, sizeof wide);
+    return size == sizeof narrow ? narrow : wide;
+}
+
 /* An item whose first byte says all about its kind (c0 to df). */
 static int shaped_take(slice_t *at, uint8_t first, item_t *out) {
     const shape_t *shape = &shapes[first - SHAPE_FIRST];
@@ -102,6 +112,9 @@ static int shaped_take(slice_t *at, uint8_t first, item_t *out) {
         return 0;
     case ITEM_INT:
         int_set(out, value, shape->head);
+        return 0;
+    case ITEM_FLOAT:
+        out->real = real_of(value, shape->head);
         return 0;
     case ITEM_STR:
     case ITEM_BIN:

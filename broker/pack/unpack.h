@@ -15,7 +15,7 @@ typedef enum {
     ITEM_BOOL,  /* number: 0 or 1 */
     ITEM_UINT,  /* number; any encoding of an integer that is not negative */
     ITEM_INT,   /* negative: an integer below 0 */
-    ITEM_FLOAT, /* the value is not kept: nothing in Drax is a float */
+    ITEM_FLOAT, /* real */
     ITEM_STR,   /* bytes */
     ITEM_BIN,   /* bytes */
     ITEM_EXT,   /* bytes, without the type */
@@ -26,7 +26,10 @@ typedef enum {
 typedef struct item {
     item_type_t type;
     uint64_t number;
-    int64_t negative;
+    union {
+        int64_t negative;
+        double real;
+    };
     size_t count;
     slice_t bytes;
 } item_t;

@@ -205,6 +205,9 @@ typedef struct rpc_error {
 int request_decode(slice_t payload, request_t *out, rpc_error_t *error);
 /* The same of what a gateway has passed on, with its sender. */
 int command_decode(slice_t command, request_t *out, rpc_error_t *error);
+/* As request_decode, but also accepts whole floats. If there are any, `*payload` becomes the same
+ * request with integers, which is stored in the empty buffer `copy`. The caller frees that. */
+int request_decode_floats(slice_t *payload, buffer_t *copy, request_t *out, rpc_error_t *error);
 
 /* ---- watches (watch.c) ---- */
 

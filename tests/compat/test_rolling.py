@@ -177,6 +177,13 @@ class RollingTestCase(LoadTestCase):
 class Rolling(RollingTestCase):
     clients: list[Client]
 
+    def test_a_request_with_a_float_is_applied_by_both_releases(self) -> None:
+        self.start(RELEASED, BIN)
+        old, new, _ = self.members
+        lease = new.call("lease_grant", 600_000)["lease"]
+        index = new.call("put", "k", "v", lease=float(lease))["index"]
+        self.assertEqual(old.call("get", "k")["index"], index)
+
     def test_there_and_back(self) -> None:
         self.start(RELEASED, RELEASED, RELEASED)
         self.clients = [

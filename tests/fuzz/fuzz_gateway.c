@@ -85,8 +85,11 @@ static void request_step(side_t *self, fuzz_input_t *in, uint8_t op) {
     request_t request;
     rpc_error_t error;
     slice_t payload = {bytes.data, bytes.size};
-    if (request_decode(payload, &request, &error) != DRAX_EAGAIN)
+    slice_t decoded = payload;
+    buffer_t copy = {0};
+    if (request_decode_floats(&decoded, &copy, &request, &error) != DRAX_EAGAIN)
         self->asked[client]++;
+    buffer_free(&copy);
     if (request.method == METHOD_WATCH || request.method == METHOD_WATCH_TREE ||
         request.method == METHOD_LOCK)
         self->patient[client]++;

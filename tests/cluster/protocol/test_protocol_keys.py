@@ -202,7 +202,7 @@ class Atomic(KeysTest):
 
     def test_previous_is_nil_or_an_index_of_one_or_more(self):
         index = self.c.call("put", "at/p", "1")["index"]
-        for previous in (0, -1, MAX_INTEGER, 2**63, 1.0, "1", True, [index], {"index": index}):
+        for previous in (0, -1, MAX_INTEGER, 2**63, 1.5, "1", True, [index], {"index": index}):
             with self.subTest(previous=previous):
                 self.fails("INVALID_ARGUMENT", self.c.call, "atomic_put", "at/p", "2", previous)
                 self.fails("INVALID_ARGUMENT", self.c.call, "atomic_delete", "at/p", previous)

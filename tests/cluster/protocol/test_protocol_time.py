@@ -203,7 +203,7 @@ class ExactlyOnce(ServerTestCase):
         for options in ({"client": "x"}, {"seq": 1}, {"client": "x", "seq": None}, {"client": None, "seq": 1},
                         {"client": "", "seq": 1}, {"client": "x" * 33, "seq": 1}, {"client": 5, "seq": 1},
                         {"client": "x", "seq": 0}, {"client": "x", "seq": -1}, {"client": "x", "seq": 2**53},
-                        {"client": "x", "seq": "1"}, {"client": "x", "seq": 1.0}, {"client": "x", "seq": True}):
+                        {"client": "x", "seq": "1"}, {"client": "x", "seq": 1.5}, {"client": "x", "seq": True}):
             for method, params in (("put", ["both", "v"]), ("delete", ["both"]), ("delete_tree", ["both"]),
                                    ("atomic_put", ["both", "v", None]), ("atomic_delete", ["both", 1])):
                 with self.subTest(options=options, method=method):
