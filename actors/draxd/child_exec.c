@@ -135,6 +135,7 @@ void child_exec(const child_exec_t *self) {
     flag_add(argv, "--etcd-cert", settings->etcd_cert);
     flag_add(argv, "--etcd-key", settings->etcd_key);
     flag_add(argv, "--etcd-ca", settings->etcd_ca);
+    flag_add(argv, "--etcd-client-cert-auth", settings->etcd_client_cert_auth ? "on" : "off");
     flag_add(argv, "--etcd-token-ttl", token_ttl);
     flag_add(argv, "--etcd-progress-interval", progress);
     flag_add(argv, "--etcd-version", settings->etcd[0] ? settings->etcd_version : "");

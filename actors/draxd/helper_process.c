@@ -12,7 +12,6 @@
 #include "broker/error.h"
 #include "broker/keys/keys.h"
 #include "broker/keys/local.h"
-#include "store/home/keyed.h"
 
 static const char help[] =
     "drax-etcd serves the etcd v3 API for a Drax node, over gRPC and JSON.\n"
@@ -92,7 +91,6 @@ bool helper_process_open(helper_process_t *self, int argc, char **argv, int *exi
     process_files_raise();
     (void) prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);              /* as run.c does for the gateway */
     (void) proxy_endpoint(self->gateway, self->settings.home); /* open until the exit */
-    self->keyed = self->settings.key[0] && home_keyed(self->settings.home);
     stats_open(self);
     self->notify = notify_open();
     self->watchdog = watchdog_asked();

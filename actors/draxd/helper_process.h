@@ -23,8 +23,7 @@ typedef struct helper_process {
     int signal_fd;                        /* for helper_process_stop_requested */
     char gateway[ENDPOINT_BYTES];         /* the ZeroMQ endpoint of its proxy socket */
     int listeners[SETTINGS_ETCD_MAX + 1]; /* one for each --etcd, and then -1; non-blocking */
-    bool keyed;            /* authentication was already enabled when this process started */
-    uint64_t node_bytes;   /* the node's memory limit */
+    uint64_t node_bytes;                  /* the node's memory limit */
     uint64_t memory_bytes; /* its own share; it exits if it uses more than that and its loan */
 
     /* private */

@@ -98,8 +98,7 @@ static int wait_ms(const program_t *self, uint64_t now_ms) {
 /* All requests that have arrived go to the gateway together, and all responses for a client are
  * written together. */
 static void turn(program_t *self, bool sockets_ready, uint64_t now_ms) {
-    server_set_logins_required(self->server,
-                               self->process.keyed || services_logins_required(self->services));
+    server_set_logins_required(self->server, services_logins_required(self->services));
     if (sockets_ready)
         sockets_serve(self->sockets, now_ms);
     server_turn(self->server, now_ms);
@@ -121,8 +120,11 @@ static int program_run(program_t *self) {
         [FD_SNAPSHOTS] = {.events = POLLIN},
         [FD_HASHER] = {.events = POLLIN},
     };
-    helper_process_ready(&self->process);
-    while (self->phase != SERVER_STOPPED) {
+    for (bool ready = false; self->phase != SERVER_STOPPED;) {
+        if (!ready && services_ready(self->services)) {
+            ready = true;
+            helper_process_ready(&self->process);
+        }
         fds[FD_SERVICES].fd = services_run(self) ? services_fd(self->services) : -1;
         fds[FD_SNAPSHOTS].fd = services_run(self) ? services_snapshot_fd(self->services) : -1;
         fds[FD_HASHER].fd = services_run(self) ? services_hasher_fd(self->services) : -1;

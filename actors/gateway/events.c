@@ -170,17 +170,17 @@ static void anonymous_watch_end(gateway_actor_t *self, watch_t *watch) {
     buffer_free(&outcome);
 }
 
-/* Ends the watches on the proxy socket that began without a login, also those that ask storage for
- * nothing because they have no credit. */
+/* Ends the watches on the proxy socket that began under another policy, also those that ask storage
+ * for nothing because they have no credit. drax-etcd opens them again, if their clients may. */
 static void anonymous_watches_end(gateway_actor_t *self) {
-    bool before = self->watch.logins_required;
-    self->watch.logins_required = gateway_requires_logins(self);
-    if (before || !self->watch.logins_required)
+    etcd_policy_t before = self->watch.policy;
+    self->watch.policy = gateway_etcd_policy(self);
+    if (before == self->watch.policy)
         return;
     watch_t *next;
     for (watch_t *watch = watches_first(self->watch.table); watch; watch = next) {
         next = watches_next(self->watch.table, watch);
-        if (!gateway_proxy_lacks_login(self, watch->envelope))
+        if (!gateway_proxy_excludes(self, watch->envelope))
             continue;
         watch->next = gateway_watch_next(self, watch);
         anonymous_watch_end(self, watch);

@@ -300,6 +300,8 @@ static void raft_status(gateway_actor_t *self, const message_t *message) {
     self->raft = *status;
     self->raft.time_ms = time_ms;
     config_assign(&self->members, message_config(message));
+    if (self->members.keyed)
+        self->last_policy = gateway_etcd_policy(self);
     self->raft_ms = self->now_ms;
     self->raft_known = true;
     level_learn(self, status);

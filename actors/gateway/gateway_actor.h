@@ -43,6 +43,14 @@ typedef struct gateway_keys {
     const char *warning; /* about a port that is open to all; NULL: none is */
 } gateway_keys_t;
 
+/* What the etcd port demands of its clients, as far as this node knows. */
+typedef enum {
+    ETCD_POLICY_UNKNOWN, /* the node is secured, and has not seen its cluster's membership yet */
+    ETCD_POLICY_NONE,    /* the cluster has no authentication on any port */
+    ETCD_POLICY_GUESTS,  /* Drax's own ports are secured, and etcd's logins are off */
+    ETCD_POLICY_LOGINS
+} etcd_policy_t;
+
 typedef struct gateway_options {
     const post_t *post;
     const log_t *log;
@@ -80,6 +88,7 @@ uint64_t gateway_actor_user(gateway_actor_t *self, const sender_t *sender);
 void gateway_actor_connections(gateway_actor_t *self, const sender_t *largest, pool_use_t use);
 /* Whether this node is its cluster's only member and has never proposed a write. */
 bool gateway_actor_unused(const gateway_actor_t *self);
+etcd_policy_t gateway_etcd_policy(const gateway_actor_t *self);
 
 extern const actor_ops_t gateway_actor_ops;
 

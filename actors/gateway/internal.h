@@ -159,7 +159,7 @@ typedef struct gateway_watches {
     watches_t *table;
     bool subscribed;          /* storage is to tell changes */
     bool live_known;          /* it has told where it is */
-    bool logins_required;     /* the watches without a login have been ended */
+    etcd_policy_t policy;     /* the watches that began under another one have been ended */
     uint64_t live;            /* the revision up to which it told all */
     uint64_t history_first;   /* the first revision that it keeps, as last told */
     uint64_t unsubscribe_ms;  /* when there are no watches */
@@ -228,8 +228,9 @@ struct gateway_actor {
     config_t members;           /* likewise */
     uint64_t raft_ms;
     bool raft_known;
-    bool key_on_done; /* raft has reported that a key_on is committed */
-    bool dated; /* blocks tell when they were taken */
+    bool key_on_done;          /* raft has reported that a key_on is committed */
+    etcd_policy_t last_policy; /* by the last membership with `keyed`, for a restart of raft */
+    bool dated;                /* blocks tell when they were taken */
     bool store_known;
     uint64_t revision, applied, digest; /* as last told by storage */
     bool no_space;
@@ -398,13 +399,11 @@ void gateway_check_answer(gateway_actor_t *self, uint64_t token, slice_t outcome
 void gateway_audit(const gateway_actor_t *self, const request_t *request, slice_t name);
 
 /* proxy.c */
-/* Is authentication enabled, or about to be? */
-bool gateway_requires_logins(const gateway_actor_t *self);
 /* For a message on the proxy socket, notes its origin and its sender in the envelope, and removes
  * the sender from the payload. Returns false if the message was a window, and so is done with. */
 bool gateway_proxy_take(gateway_actor_t *self, envelope_t *envelope, slice_t *payload);
-/* Is it a message on the proxy socket that names no user, although it must? */
-bool gateway_proxy_lacks_login(const gateway_actor_t *self, const envelope_t *envelope);
+/* Is it a message on the proxy socket whose sender the present policy does not admit? */
+bool gateway_proxy_excludes(const gateway_actor_t *self, const envelope_t *envelope);
 /* Why the sender or the options are not acceptable on the envelope's socket; NULL if they are. */
 const rpc_error_t *gateway_proxy_refusal(const gateway_actor_t *self, const envelope_t *envelope,
                                            const request_t *request);

@@ -52,9 +52,11 @@ static bool node_unused(const gateway_actor_t *self) {
 }
 
 static void status_pack(const gateway_actor_t *self, const sender_t *sender, buffer_t *out) {
+    static const char *const logins[] = {
+        [ETCD_POLICY_NONE] = "off", [ETCD_POLICY_GUESTS] = "off", [ETCD_POLICY_LOGINS] = "on"};
     sender_kind_t asker = sender->kind;
     const message_raft_status_t *raft = &self->raft;
-    pack_map(out, 31);
+    pack_map(out, 32);
     pack_named(out, "cluster", raft->cluster);
     pack_named(out, "node", raft->node);
     pack_str(out, "addr"); /* where it is now; the members' are in the log, and may be older */
@@ -98,6 +100,7 @@ static void status_pack(const gateway_actor_t *self, const sender_t *sender, buf
     pack_str(out, "upgrade_due"); /* does something wait for upgrade_finish? */
     pack_bool(out, self->members.level < LEVEL_LAST);
     keys_pack(self->options.keys, asker, out);
+    pack_text(out, "etcd_logins", logins[gateway_etcd_policy(self)]);
     pack_text(out, "home", asker == SENDER_USER ? NULL : self->options.home);
     pack_str(out, "vitals");
     stats_vitals_pack(self->options.stats, out);
@@ -310,6 +313,8 @@ void gateway_admin_result(gateway_actor_t *self, const message_t *message) {
     if (admin->op == ADMIN_TRANSFER) {
         pack_map(&outcome, 1);
         pack_id(&outcome, "leader", admin->leader);
+    } else if (admin->op == ADMIN_ETCD_OPEN) {
+        pack_map(&outcome, 0);
     } else if (admin->op == ADMIN_UPGRADE) {
         pack_map(&outcome, 1);
         pack_named(&outcome, "level", message_config(message)->level);

@@ -4,14 +4,42 @@
  * each message begins. From there on, the request is treated like one that the user has sent: the
  * state checks its grants, and each pair of an origin and a sender has its own account.
  *
- * Invariant: the gateway, and not drax-etcd, decides whether a login is required. A message without
- * a sender never has the rights of an administrator while authentication is enabled.
+ * Invariants
+ *  1. sender_admit decides who gets in, for each request. drax-etcd learns of a new policy later,
+ *     so it only reports what a client has proved, and may refuse it early.
+ *  2. The policy comes from the latest membership, which may be uncommitted or out of date. So the
+ *     state checks again that a sender without a login is allowed (rights.c).
  */
 #include "broker/message/proxy.h"
 #include "actors/gateway/internal.h"
 
-bool gateway_requires_logins(const gateway_actor_t *self) {
-    return self->members.keyed || self->options.keys->on;
+etcd_policy_t gateway_etcd_policy(const gateway_actor_t *self) {
+    if (self->members.keyed)
+        return self->members.etcd_open ? ETCD_POLICY_GUESTS : ETCD_POLICY_LOGINS;
+    return self->options.keys->on ? self->last_policy : ETCD_POLICY_NONE;
+}
+
+/* Returns whether the client gets in. If so, turns its login into the sender that it acts as. */
+static bool sender_admit(etcd_policy_t policy, const call_info_t *caller, sender_t *sender) {
+    if (sender->kind == SENDER_LOCAL || sender->kind == SENDER_NODE) /* drax-etcd itself */
+        return true;
+    switch (policy) {
+    case ETCD_POLICY_NONE: /* logins have never been on, so the handshake has enforced --etcd-ca */
+        *sender = (sender_t){.kind = SENDER_ANYBODY};
+        return true;
+    case ETCD_POLICY_GUESTS:
+        if (!caller->trusted)
+            return false;
+        if (sender->kind == SENDER_ANYBODY)
+            *sender = sender_named(slice_of_text(SENDER_NAME_GUEST));
+        sender->guest = true;
+        return true;
+    case ETCD_POLICY_LOGINS:
+        return sender->kind == SENDER_USER && !sender->guest;
+    case ETCD_POLICY_UNKNOWN:
+        break;
+    }
+    return false;
 }
 
 static void window_set(proxy_window_t *self, const envelope_t *envelope, uint64_t limit_bytes) {
@@ -32,22 +60,24 @@ bool gateway_proxy_take(gateway_actor_t *self, envelope_t *envelope, slice_t *pa
     }
     envelope->id_size = envelope->size - 2;
     envelope->caller = proxy_caller_take(payload);
-    sender_t sender = sender_take(payload);
-    /* Without authentication there are no users, whatever a client's certificate says. */
-    bool ignored = sender.kind == SENDER_USER && !gateway_requires_logins(self);
-    envelope->sender = ignored ? (sender_t){.kind = SENDER_ANYBODY} : sender;
+    envelope->sender = sender_take(payload);
+    /* gateway_proxy_refusal reports a failure, once the request's msgid is known. */
+    (void) sender_admit(gateway_etcd_policy(self), &envelope->caller, &envelope->sender);
     return true;
 }
 
-bool gateway_proxy_lacks_login(const gateway_actor_t *self, const envelope_t *envelope) {
-    return envelope->connection == CONNECTION_PROXY && envelope->sender.kind == SENDER_ANYBODY &&
-           gateway_requires_logins(self);
+bool gateway_proxy_excludes(const gateway_actor_t *self, const envelope_t *envelope) {
+    sender_t sender = envelope->sender;
+    return envelope->connection == CONNECTION_PROXY &&
+           (!sender_admit(gateway_etcd_policy(self), &envelope->caller, &sender) ||
+            sender_compare(&sender, &envelope->sender) != 0);
 }
 
 const rpc_error_t *gateway_proxy_refusal(const gateway_actor_t *self, const envelope_t *envelope,
                                          const request_t *request) {
     static const rpc_error_t no_login = {RPC_PERMISSION_DENIED, SENDER_NO_LOGIN_TEXT,
                                          REASON_NO_LOGIN};
+    static const rpc_error_t starting = {RPC_UNAVAILABLE, "the node is starting", REASON_NONE};
     static const rpc_error_t bad_name = {RPC_PERMISSION_DENIED, "no user can have this name",
                                          REASON_NONE};
     static const rpc_error_t reserved = {
@@ -55,8 +85,8 @@ const rpc_error_t *gateway_proxy_refusal(const gateway_actor_t *self, const enve
         REASON_NONE};
     if (envelope->connection != CONNECTION_PROXY)
         return request->max_bytes || request->pin || request->pinned ? &reserved : NULL;
-    if (gateway_proxy_lacks_login(self, envelope))
-        return &no_login;
+    if (gateway_proxy_excludes(self, envelope))
+        return gateway_etcd_policy(self) == ETCD_POLICY_UNKNOWN ? &starting : &no_login;
     bool bad = envelope->sender.name_size && !rpc_name_valid(sender_identity(&envelope->sender));
-    return bad ? &bad_name : NULL;
+    return bad && !envelope->sender.guest ? &bad_name : NULL;
 }

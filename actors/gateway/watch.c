@@ -127,7 +127,7 @@ void gateway_watch_answer(gateway_actor_t *self, uint64_t token, slice_t outcome
         gateway_answer(self, token, outcome);
         return;
     }
-    if (gateway_proxy_lacks_login(self, pending->envelope)) { /* it came before `key on` */
+    if (gateway_proxy_excludes(self, pending->envelope)) { /* the policy has changed since */
         gateway_watch_orphan(self, outcome);
         gateway_fail(self, token, RPC_UNAVAILABLE, RPC_KEYS_ON_TEXT);
         return;

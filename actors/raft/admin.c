@@ -46,6 +46,8 @@ static int request_begin(raft_actor_t *self, admin_request_t *request) {
         return raft_upgrade(self->core, request->asked_ms, &request->index);
     case ADMIN_KEY_ON:
         return raft_key_on(self->core, request->asked_ms, &request->index, &admin->id);
+    case ADMIN_ETCD_OPEN:
+        return raft_etcd_open(self->core, &request->index);
     case ADMIN_MOVE:
     case ADMIN_END:
         break; /* is not kept */
@@ -66,7 +68,9 @@ static bool request_done(const raft_actor_t *self, const admin_request_t *reques
     if (request->admin.op == ADMIN_UPGRADE)
         return raft_config(self->core)->level >= levels_highest(self->options.levels);
     if (request->admin.op == ADMIN_KEY_ON)
-        return raft_keyed(self->core);
+        return config_etcd_logins(raft_config_committed(self->core));
+    if (request->admin.op == ADMIN_ETCD_OPEN)
+        return !config_etcd_logins(raft_config_committed(self->core));
     if (request->admin.op == ADMIN_REMOVE)
         return !member;
     return member && (request->admin.op == ADMIN_ADD || member->role == MEMBER_VOTER);
@@ -98,7 +102,8 @@ static void request_log(const raft_actor_t *self, const message_admin_t *admin, 
         [ADMIN_ADD] = "add a member",          [ADMIN_REMOVE] = "remove a member",
         [ADMIN_PROMOTE] = "promote a member",  [ADMIN_TRANSFER] = "transfer leadership",
         [ADMIN_MOVE] = "move a member",        [ADMIN_UPGRADE] = "finish the upgrade",
-        [ADMIN_KEY_ON] = "enable authentication"};
+        [ADMIN_KEY_ON] = "enable authentication",
+        [ADMIN_ETCD_OPEN] = "turn the etcd port's logins off"};
     char id[32] = "";
     if (admin->id)
         (void) snprintf(id, sizeof id, " id=%llu", (unsigned long long) admin->id);

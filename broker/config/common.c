@@ -43,6 +43,7 @@ static void time_give(const reader_t *self, setting_t setting, uint64_t ms) {
 static void etcd_give(const reader_t *self, const settings_t *settings) {
     switch_give(self, SETTING_ETCD_CERT, settings->etcd_cert[0]);
     switch_give(self, SETTING_ETCD_CA, settings->etcd_ca[0]);
+    switch_give(self, SETTING_ETCD_CLIENT_CERT_AUTH, settings->etcd_client_cert_auth);
     setting_report(self, SETTING_ETCD_VERSION, settings->etcd_version);
     time_give(self, SETTING_ETCD_TOKEN_TTL, (uint64_t) settings->etcd_token_ttl_s * MS_PER_S);
     time_give(self, SETTING_ETCD_PROGRESS_INTERVAL, settings->etcd_progress_ms);

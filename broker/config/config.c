@@ -355,7 +355,8 @@ static int etcd_addresses_check(loading_t *self) {
     return 0;
 }
 
-bool settings_etcd_exposed(const settings_t *self, char out[LIMIT_ADDR_BYTES]) {
+/* Finds the first address of `etcd` that is not a loopback address. False if there is none. */
+static bool settings_etcd_exposed(const settings_t *self, char out[LIMIT_ADDR_BYTES]) {
     for (const char *rest = self->etcd; address_next(&rest, out);)
         if (!address_loopback(out))
             return true;
@@ -376,6 +377,10 @@ static int etcd_advertise_default(loading_t *self) {
                             "address that etcd clients should connect to",
                             address);
     return 0;
+}
+
+bool settings_etcd_unguarded(const settings_t *self, char out[LIMIT_ADDR_BYTES]) {
+    return !self->etcd_ca[0] && settings_etcd_exposed(self, out);
 }
 
 /* Refuses a setting of the etcd API that would have no effect without another one. */
@@ -400,6 +405,9 @@ static int etcd_needs_check(loading_t *self) {
             return loading_fail(self, loading_code(self, needs[i].setting), "--%s needs --%s, %s",
                                 setting_name(needs[i].setting), setting_name(needs[i].needed),
                                 needs[i].what);
+    if (self->settings->etcd_client_cert_auth && !self->settings->etcd_ca[0])
+        return loading_fail(self, loading_code(self, SETTING_ETCD_CLIENT_CERT_AUTH),
+                            "--etcd-client-cert-auth needs --etcd-ca, the clients' authority");
     return 0;
 }
 

@@ -73,6 +73,7 @@ typedef struct settings {
     /* PEM files for TLS on `etcd`, absolute; "": none. The first two are set together. */
     char etcd_cert[LIMIT_PATH_BYTES], etcd_key[LIMIT_PATH_BYTES];
     char etcd_ca[LIMIT_PATH_BYTES]; /* verifies client certificates; only with `etcd_cert` */
+    bool etcd_client_cert_auth;     /* every client needs a certificate; only with `etcd_ca` */
     uint32_t etcd_token_ttl_s;      /* how long the token of a login is valid */
     uint32_t etcd_progress_ms;      /* how often an idle etcd watch is told the revision */
     char etcd_version[16];          /* 3.MINOR.PATCH, as reported to etcd clients */
@@ -160,8 +161,9 @@ void settings_peers(const settings_t *self, char out[LIMIT_PEERS_BYTES]);
 /* How this node's etcd URL begins: "https://" or "http://". */
 const char *settings_etcd_scheme(const settings_t *self);
 
-/* Finds the first address of `etcd` that is not a loopback address. False if there is none. */
-bool settings_etcd_exposed(const settings_t *self, char out[LIMIT_ADDR_BYTES]);
+/* Whether other machines can connect to the etcd port without a certificate while its logins are
+ * off. If so, `out` is the first such address. */
+bool settings_etcd_unguarded(const settings_t *self, char out[LIMIT_ADDR_BYTES]);
 
 /* Whether an HTTP request with this Host header is addressed to the node by a name that a malicious
  * web page cannot control (DNS rebinding): an IP address, localhost, a name in --http-host, or the

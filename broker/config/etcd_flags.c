@@ -28,7 +28,11 @@ static const struct {
     {"listen-metrics-urls", SETTING_HTTP, "which also serves a web UI that can show keys"},
     {"cert-file", SETTING_ETCD_CERT, NULL},
     {"key-file", SETTING_ETCD_KEY, NULL},
-    {"trusted-ca-file client-cert-auth", SETTING_ETCD_CA, NULL},
+    {"trusted-ca-file", SETTING_ETCD_CA, NULL},
+    {"client-cert-auth", SETTING_COUNT,
+     "use --etcd-client-cert-auth on (DRAX_ETCD_CLIENT_CERT_AUTH=on), with --etcd-ca"},
+    {"client-crl-file", SETTING_COUNT,
+     "Drax reads no revocation lists, and accepts revoked certificates"},
     {"auto-tls", SETTING_ETCD_CERT, "with a certificate from drax-cli cert new"},
     {"peer-*", SETTING_KEY, "with a cluster secret file from drax-cli key new"},
     {"auth-token-ttl", SETTING_ETCD_TOKEN_TTL, NULL},
@@ -54,7 +58,7 @@ static const struct {
     {"snapshot-count max-snapshots max-wals backend-* metrics pre-vote strict-reconfig-check "
      "initial-election-tick-advance enable-grpc-gateway grpc-keepalive-* auth-token",
      SETTING_COUNT, NOT_NEEDED},
-    {"cipher-suites tls-*-version client-crl-file client-cert-* client-key-file cors "
+    {"cipher-suites tls-*-version client-cert-* client-key-file cors "
      "host-whitelist bcrypt-cost max-concurrent-streams enable-pprof unsafe-no-fsync "
      "socket-reuse-* feature-gates experimental-*",
      SETTING_COUNT, "Drax has no such setting"},

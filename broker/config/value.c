@@ -41,6 +41,7 @@ static const char *etcd_advertise_set(settings_t *settings, const char *value);
 static const char *etcd_cert_set(settings_t *settings, const char *value);
 static const char *etcd_key_set(settings_t *settings, const char *value);
 static const char *etcd_ca_set(settings_t *settings, const char *value);
+static const char *etcd_client_cert_auth_set(settings_t *settings, const char *value);
 static const char *etcd_token_ttl_set(settings_t *settings, const char *value);
 static const char *etcd_progress_set(settings_t *settings, const char *value);
 static const char *etcd_version_set(settings_t *settings, const char *value);
@@ -83,6 +84,8 @@ static const struct {
     [SETTING_ETCD_CERT] = {"etcd-cert", "DRAX_ETCD_CERT", etcd_cert_set, FORM_PATH},
     [SETTING_ETCD_KEY] = {"etcd-key", "DRAX_ETCD_KEY", etcd_key_set, FORM_PATH},
     [SETTING_ETCD_CA] = {"etcd-ca", "DRAX_ETCD_CA", etcd_ca_set, FORM_PATH},
+    [SETTING_ETCD_CLIENT_CERT_AUTH] = {"etcd-client-cert-auth", "DRAX_ETCD_CLIENT_CERT_AUTH",
+                                       etcd_client_cert_auth_set, FORM_TEXT},
     [SETTING_ETCD_TOKEN_TTL] = {"etcd-token-ttl", "DRAX_ETCD_TOKEN_TTL", etcd_token_ttl_set,
                                 FORM_TEXT},
     [SETTING_ETCD_PROGRESS_INTERVAL] = {"etcd-progress-interval", "DRAX_ETCD_PROGRESS_INTERVAL",
@@ -366,6 +369,15 @@ static const char *etcd_ca_set(settings_t *settings, const char *value) {
     return file_set(settings->etcd_ca, value);
 }
 
+static const char *switch_set(bool *out, const char *value) {
+    *out = strcasecmp(value, "on") == 0;
+    return *out || strcasecmp(value, "off") == 0 ? NULL : "on or off";
+}
+
+static const char *etcd_client_cert_auth_set(settings_t *settings, const char *value) {
+    return switch_set(&settings->etcd_client_cert_auth, value);
+}
+
 static const char *etcd_token_ttl_set(settings_t *settings, const char *value) {
     const uint64_t least_ms = 1000, most_ms = UINT64_C(30) * 24 * 3600 * 1000;
     uint64_t ms;
@@ -433,8 +445,7 @@ static const char *history_age_set(settings_t *settings, const char *value) {
 }
 
 static const char *history_previous_set(settings_t *settings, const char *value) {
-    settings->history_previous = strcasecmp(value, "on") == 0;
-    return settings->history_previous || strcasecmp(value, "off") == 0 ? NULL : "on or off";
+    return switch_set(&settings->history_previous, value);
 }
 
 static const char *actors_set(settings_t *settings, const char *value) {

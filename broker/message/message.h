@@ -366,13 +366,14 @@ typedef struct {
 } message_snapshot_t;
 
 typedef enum {
-    ADMIN_ADD = 1,  /* id (0: choose one), addr, raft_addr: in as a learner */
-    ADMIN_REMOVE,   /* id */
-    ADMIN_PROMOTE,  /* id */
-    ADMIN_TRANSFER, /* id, or 0: the most up-to-date voter */
-    ADMIN_MOVE,     /* id, addr, raft_addr: of who sends it; its boot as token. Has no result */
-    ADMIN_UPGRADE,  /* the cluster's level to the highest that all members speak */
-    ADMIN_KEY_ON,   /* keys on, once all members have the same key file */
+    ADMIN_ADD = 1,   /* id (0: choose one), addr, raft_addr: in as a learner */
+    ADMIN_REMOVE,    /* id */
+    ADMIN_PROMOTE,   /* id */
+    ADMIN_TRANSFER,  /* id, or 0: the most up-to-date voter */
+    ADMIN_MOVE,      /* id, addr, raft_addr: of who sends it; its boot as token. Has no result */
+    ADMIN_UPGRADE,   /* the cluster's level to the highest that all members speak */
+    ADMIN_KEY_ON,    /* keys and etcd's logins on, once all members have the same key file */
+    ADMIN_ETCD_OPEN, /* etcd's logins off */
     ADMIN_END
 } admin_op_t;
 

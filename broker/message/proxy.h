@@ -36,10 +36,11 @@
 #define PROXY_WINDOW_MESSAGE_BYTES 10u
 #define PROXY_CALLER_MARK "\xc1\xff"
 
-/* The client behind a request, for the log of slow requests. */
+/* The client behind a request. */
 typedef struct call_info {
     uint64_t began_ms; /* of its call, on the monotonic clock; 0: when the request arrives */
     char address[48];  /* padded with zeros; empty if there is none */
+    uint8_t trusted;   /* 1 if it has a valid certificate, or the port has no --etcd-ca */
 } call_info_t;
 
 /* Appends nothing if the caller has no address. */

@@ -5,6 +5,8 @@
  *           | 3 key                   SENDER_USER, by its public key of 32 bytes
  *           | 4 size:u8 name          SENDER_USER, by its name; from cluster version 2 on
  *
+ * From cluster version 4 on, 8 is added to the 3 or 4 of a guest.
+ *
  * Blocks, queries and history requests use this format, and so does drax-etcd on the proxy socket.
  * A client cannot forge a sender, because no MessagePack value begins with 0xc1 and the gateway
  * forwards only requests that it could decode.
@@ -26,6 +28,7 @@ typedef enum {
 /* No real user can have these names. */
 #define SENDER_NAME_LOCAL "@local"
 #define SENDER_NAME_NODE "@node"
+#define SENDER_NAME_GUEST "@etcd"
 
 /* The size of the longest prefix. */
 #define SENDER_BYTES (3u + LIMIT_USER_NAME_BYTES)
@@ -34,6 +37,9 @@ typedef enum {
 
 typedef struct sender {
     sender_kind_t kind;
+    /* Only for a SENDER_USER: a client of the etcd port while its logins are off. The rights of a
+     * guest do not depend on `key` or `name`, which may belong to no user. */
+    bool guest;
     uint8_t name_size; /* 0 unless it is a SENDER_USER that is identified by its name */
     union {
         curve_key_t key;

@@ -108,7 +108,8 @@ static int entry_apply(state_t *self, const entry_t *entry, state_applied_t *out
         return 0;
     case ENTRY_CONFIG:
         if (entry->config) {
-            out->access_changed = entry->config->keyed && !self->meta.config.keyed;
+            out->access_changed = entry->config->keyed != self->meta.config.keyed ||
+                                  entry->config->etcd_open != self->meta.config.etcd_open;
             self->meta.config = *entry->config;
             self->meta.config.index = entry->index;
         }

@@ -443,6 +443,7 @@ def large_users(burst: Burst) -> None:
 def membership(burst: Burst) -> None:
     """Adds and removes a learner that never answers, and transfers the leadership."""
     burst.keys = burst.target.administrator
+    burst.call("etcd_logins_off")
     burst.call("key_on")
     burst.call("upgrade_finish")
     burst.call("compact", 1)  # no further, because other kinds search the whole history

@@ -147,8 +147,6 @@ def outcome(client: UserClient, method: str, fields: dict[str, Any]) -> str:
         stream.close()
         return getattr(response, "cancel_reason", "") or "OK"
     except grpc.RpcError as error:
-        if "cannot be disabled" in error.details():  # all that AuthDisable does
-            return "OK"
         return f"{error.code().name} {error.details()}"
 
 
@@ -179,6 +177,8 @@ class Grants(EtcdTestCase):
             with self.subTest(user=name, method=method, request=fields):
                 self.assertEqual(outcome(client, method, fields),
                                  "OK" if name in allowed else expected)
+            if method == "AuthDisable" and name in allowed:
+                self.owner.call("AuthEnable")
 
     def test_the_table_has_every_method(self) -> None:
         source = PROTO.with_name("methods.h").read_text()

@@ -154,10 +154,9 @@ class Roles(RolesTestCase):
             self.assertEqual(ann.keys(**prefix(b"blue/")), [])
             self.assertEqual(error_of(ann.put, b"blue/k"), DENIED)
 
-    def test_authentication_is_not_switched_here(self) -> None:
-        self.admin.call("AuthEnable")
-        self.assertIn("cannot be disabled", error_of(self.admin.call, "AuthDisable"))
+    def test_logins_need_authentication(self) -> None:
         plain = UserClient(self, self.etcd_node("plain"))
+        plain.call("AuthDisable")
         self.assertIn("drax-cli key on", error_of(plain.call, "AuthEnable"))
         self.assertIn("--key FILE", error_of(plain.call, "RoleAdd", name="blue"))
         self.assertEqual(list(plain.call("UserList").users), [])

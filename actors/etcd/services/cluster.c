@@ -189,13 +189,8 @@ const service_t alarm_service = {.size = sizeof(task_t), .request = alarm_begin}
 /* ---- Defragment ---- */
 
 /* Drax frees disk space by itself, so there is nothing to do. */
-static void defragment_answered(void *hint, const native_answer_t *answer) {
-    if (task_status_take(hint, answer))
-        task_acknowledge(hint, answer);
-}
-
 static void defragment_begin(task_t *task) {
-    task_status_ask(task, defragment_answered);
+    task_status_ask(task, task_status_acknowledge);
 }
 
 const service_t defragment_service = {.size = sizeof(task_t), .request = defragment_begin};

@@ -32,6 +32,8 @@ typedef struct failure {
         "etcdserver: authentication failed, invalid user ID or password")                          \
     ROW(invalid_token, UNAUTHENTICATED, "etcdserver: invalid auth token")                          \
     ROW(logins_disabled, FAILED_PRECONDITION, "etcdserver: authentication is not enabled")         \
+    ROW(no_root_user, FAILED_PRECONDITION, "etcdserver: root user does not exist")                 \
+    ROW(no_root_role, FAILED_PRECONDITION, "etcdserver: root user does not have root role")        \
     ROW(user_exists, FAILED_PRECONDITION, "etcdserver: user name already exists")                  \
     ROW(user_not_found, FAILED_PRECONDITION, "etcdserver: user name not found")                    \
     ROW(role_exists, FAILED_PRECONDITION, "etcdserver: role name already exists")                  \

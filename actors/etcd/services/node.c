@@ -4,7 +4,6 @@
 #include "broker/base/minmax.h"
 
 /* Time without a leader is counted in polls, so that a pause of this process does not count. */
-#define POLL_MS 250u
 #define STARTING_POLL_MS 20u /* because gRPC clients are waiting */
 #define SILENT_MS 1000u
 #define CUT_OFF_MS 3000u
@@ -88,7 +87,10 @@ void node_update(node_t *self, const fields_t *status) {
         self->term = self->revision = 1;
         ready_set(self, false);
     }
-    self->authenticates = self->authenticates || field_is(status, "keys", "on");
+    if (field_bytes(status, "etcd_logins").size) {
+        self->logins_known = true;
+        self->authenticates = field_is(status, "etcd_logins", "on");
+    }
     self->id = field_number(status, "node");
     self->version = field_number(status, "level");
     self->leader = field_number(status, "leader");
@@ -118,7 +120,8 @@ static void status_ask(node_t *self) {
 
 static void poll_due(void *hint) {
     node_t *self = hint;
-    unsigned poll_ms = self->availability == AVAILABILITY_STARTING ? STARTING_POLL_MS : POLL_MS;
+    unsigned poll_ms =
+        self->availability == AVAILABILITY_STARTING ? STARTING_POLL_MS : NODE_POLL_MS;
     timeout_start(&self->poll, self->timeouts, poll_ms, poll_due, self);
     if (self->status.state == REQUEST_IDLE)
         status_ask(self);

@@ -13,6 +13,7 @@
 #include "broker/base/availability.h"
 
 #define NODE_FIRST_KEY "drax-etcd-first-revision"
+#define NODE_POLL_MS 250u
 
 typedef struct node {
     native_t *native;
@@ -27,7 +28,8 @@ typedef struct node {
     availability_t availability;
     bool called;        /* a client has made a call */
     bool ready;         /* the clients' requests are admitted */
-    bool authenticates; /* it is known that authentication is enabled, which is for good */
+    bool logins_known;  /* the gateway has told whether logins are on */
+    bool authenticates; /* they were on when it last did */
     timeout_t poll;
     requester_t requester; /* drax-etcd itself */
     native_request_t status, first;

@@ -129,6 +129,12 @@ void services_reload(services_t *self) {
     }
 }
 
+bool services_ready(const services_t *self) {
+    const context_t *context = &self->context;
+    return context->node.logins_known || !context->settings->key[0] ||
+           !context->settings->etcd_ca[0];
+}
+
 bool services_logins_required(const services_t *self) {
     return self->context.node.authenticates;
 }

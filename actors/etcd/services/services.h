@@ -28,7 +28,9 @@ void services_destroy(services_t **self);
 /* Reads the cluster secret file again, and ends the calls whose tokens are no longer valid. If the
  * file is invalid, logs an error and changes nothing. */
 void services_reload(services_t *self);
-/* Whether authentication is known to be enabled. Once it is, it stays enabled. */
+/* False while a client with only a password is refused because it is not known if logins are on. */
+bool services_ready(const services_t *self);
+/* Whether the etcd port's logins are known to be on. */
 bool services_logins_required(const services_t *self);
 availability_t services_availability(const services_t *self);
 

@@ -31,6 +31,7 @@ task_t *task_new(context_t *context, const service_t *service, call_t *call, con
                                     .origin = call->connection,
                                     .needs = login->open ? NEEDS_CLUSTER : NEEDS_REVISION};
     memcpy(self->requester.caller.address, call->peer, sizeof call->peer);
+    self->requester.caller.trusted = call->certified || !context->settings->etcd_ca[0];
     if (is_timed_as_a_whole(call->method))
         self->requester.caller.began_ms = context->timeouts.now_ms;
     self->denial = login->denial;
@@ -184,4 +185,9 @@ void task_acknowledge(void *hint, const native_answer_t *answer) {
     Etcd__HeaderResponse response = ETCD__HEADER_RESPONSE__INIT;
     response.header = &header;
     task_reply(self, &response.base);
+}
+
+void task_status_acknowledge(void *hint, const native_answer_t *answer) {
+    if (task_status_take(hint, answer))
+        task_acknowledge(hint, answer);
 }

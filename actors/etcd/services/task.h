@@ -105,5 +105,7 @@ void task_fail_native(task_t *self, const native_answer_t *answer);
 void task_abandon(task_t *self); /* its call is over already */
 /* A native_answered_fn that ends the task with the error, or with a response that is a header. */
 void task_acknowledge(void *hint, const native_answer_t *answer);
+/* The same for task_status_ask, after task_status_take. */
+void task_status_acknowledge(void *hint, const native_answer_t *answer);
 
 #endif

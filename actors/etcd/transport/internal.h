@@ -259,6 +259,8 @@ void connection_sweep(connection_t *self);
 /* Takes the client's part of the handshake from the front of `*bytes`. If the handshake fails, the
  * connection is closing or dead. */
 void handshake_receive(connection_t *connection, slice_t *bytes);
+/* Refuses a call whose handshake would fail now, because logins have been turned off since. */
+bool handshake_check(const stream_t *stream, problem_t *problem);
 /* Counts a failed handshake, and logs it unless too many have been logged recently. */
 void handshake_report(connection_t *connection, const char *why);
 

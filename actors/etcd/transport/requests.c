@@ -126,8 +126,8 @@ stream_t *requests_begin(connection_t *connection, const head_t *head) {
     self->http_status = head_check(head, &problem);
     if (!self->http_status)
         counting_begin(self, head->route);
-    if (self->http_status || !room_check(self, fits, &problem) ||
-        !route_follow(self, head, &problem))
+    if (self->http_status || !handshake_check(self, &problem) ||
+        !room_check(self, fits, &problem) || !route_follow(self, head, &problem))
         stream_end(self, &problem);
     return self;
 }

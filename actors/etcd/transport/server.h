@@ -41,8 +41,8 @@ server_t *server_new(const server_options_t *options);
 /* Closes the remaining connections, and cancels their calls. */
 void server_destroy(server_t **self);
 
-/* Tells whether the services demand a login. Until they do, --etcd-ca is all that keeps unknown
- * users out, so a handshake then needs a client certificate. */
+/* Tells whether the services demand a login. Unless they do, --etcd-ca is all that keeps unknown
+ * users out, so each handshake and each call then needs a client certificate. */
 void server_set_logins_required(server_t *self, bool required);
 
 /* Delivers requests and news to the services, and prepares the output of their responses. */

@@ -82,6 +82,8 @@ static int id_compare(const void *left, const void *right) {
 }
 
 share_t *shares_find(shares_t *self, const sender_t *sender) {
+    if (sender->guest)
+        return &self->common[SENDER_ANYBODY];
     const identity_t wanted = {sender_identity(sender).data, sender->name_size, NULL};
     const identity_t *found = NULL;
     if (sender->kind == SENDER_USER && self->identity_count)

@@ -60,6 +60,7 @@ struct listeners {
     uint64_t zap_poll_ms;
     gateway_keys_t keys;
     char warning[LIMIT_PROBLEM_BYTES];
+    bool etcd_unguarded; /* only logins keep other machines from using the etcd port */
 };
 
 /* ---- requests and responses ---- */
@@ -105,11 +106,25 @@ uint64_t listeners_connection_id(void *hint, const envelope_t *envelope) {
 
 /* ---- reporting the security status ---- */
 
+/* Returns the warning for a node whose own ports are secured, or NULL. Logs it when it is new. */
+static const char *etcd_warn(const listeners_t *self) {
+    static const char text[] =
+        "the etcd port needs neither a login nor a certificate: anyone who can reach it can read, "
+        "change and delete everything. Run etcdctl auth enable, or set --etcd-ca (see "
+        "reference/SECURITY.md)";
+    if (!self->etcd_unguarded || !self->gateway ||
+        gateway_etcd_policy(self->gateway) != ETCD_POLICY_GUESTS)
+        return NULL;
+    if (self->keys.warning != text)
+        log_warning(self->options->log, "%s", text);
+    return text;
+}
+
 static void keys_status_update(listeners_t *self) {
     const security_t *security = self->security;
     self->keys.file = security->keys.node.count ? security->settings->key : NULL;
     self->keys.on = security->on;
-    self->keys.warning = !security->on && self->warning[0] ? self->warning : NULL;
+    self->keys.warning = security->on ? etcd_warn(self) : self->warning[0] ? self->warning : NULL;
     self->keys.server_count = security->keys.server.count;
     for (size_t i = 0; i < security->keys.server.count; i++)
         self->keys.servers[i] = security->keys.server.items[i].public_key;
@@ -119,9 +134,9 @@ static void plain_warn(listeners_t *self) {
     const settings_t *settings = self->options->settings;
     const char *open = address_loopback(settings->addr) ? settings->raft_addr : settings->addr;
     bool off = security_off(self->security);
-    /* With --etcd-ca, the etcd port accepts only clients that have a certificate. */
     char exposed[LIMIT_ADDR_BYTES];
-    bool etcd = !settings->etcd_ca[0] && settings_etcd_exposed(settings, exposed);
+    bool etcd = settings_etcd_unguarded(settings, exposed);
+    self->etcd_unguarded = etcd;
     if (etcd)
         open = exposed;
     if (self->security->on || !life_binds_tcp(self->options) || (address_loopback(open) && !off))

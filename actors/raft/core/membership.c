@@ -241,18 +241,35 @@ int raft_key_on(raft_t *self, uint64_t since_ms, uint64_t *index, uint64_t *lack
     if (self->role != RAFT_LEADER)
         return DRAX_ENOTLEADER;
     const config_t *current = log_config(&self->log);
-    if (current->keyed) {
+    if (config_etcd_logins(current)) {
         *index = current->index;
         return 0;
     }
     if (current->level < LEVEL_USERS)
         return DRAX_EVERSION;
-    *lacks = key_lacker(self, current, since_ms);
+    *lacks = current->keyed ? 0 : key_lacker(self, current, since_ms);
     config_t *config;
     int rc = *lacks ? DRAX_EINVAL : change_begin(self, &config);
     if (rc)
         return rc;
     config->keyed = true;
+    config->etcd_open = false;
+    return change_append(self, config, index);
+}
+
+int raft_etcd_open(raft_t *self, uint64_t *index) {
+    if (self->role != RAFT_LEADER)
+        return DRAX_ENOTLEADER;
+    const config_t *current = log_config(&self->log);
+    if (!config_etcd_logins(current)) {
+        *index = current->index;
+        return 0;
+    }
+    config_t *config;
+    int rc = current->level < CLUSTER_VERSION_4 ? DRAX_EVERSION : change_begin(self, &config);
+    if (rc)
+        return rc;
+    config->etcd_open = true;
     return change_append(self, config, index);
 }
 

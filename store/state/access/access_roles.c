@@ -97,7 +97,7 @@ static int holders_change(state_t *self, slice_t role) {
 }
 
 int role_remove_apply(state_t *self, const request_t *request, outcome_t *out) {
-    if (role_is_root(request->role) && self->meta.config.keyed)
+    if (role_is_root(request->role) && self->meta.config.keyed && !request->sender.guest)
         return access_refuse(self, RPC_INVALID_ARGUMENT, REASON_PROTECTED,
                              "the role root cannot be removed while authentication is enabled",
                              out);

@@ -21,15 +21,13 @@ typedef struct principal_node {
     uint64_t hash; /* of the pair */
 } principal_node_t;
 
-#define OPERATOR(text)                                                                             \
-    {                                                                                              \
-        .id = PRINCIPAL_OPERATOR, .name = {(const uint8_t *) (text), sizeof(text) - 1},            \
-        .admin = true                                                                              \
-    }
+#define ADMINISTRATOR(number, text)                                                                \
+    { .id = (number), .name = {(const uint8_t *) (text), sizeof(text) - 1}, .admin = true }
 
 const principal_t principal_anybody = {.admin = true};
-static const principal_t principal_local = OPERATOR(SENDER_NAME_LOCAL);
-static const principal_t principal_peer = OPERATOR(SENDER_NAME_NODE);
+const principal_t principal_guest = ADMINISTRATOR(0, SENDER_NAME_GUEST);
+static const principal_t principal_local = ADMINISTRATOR(PRINCIPAL_OPERATOR, SENDER_NAME_LOCAL);
+static const principal_t principal_peer = ADMINISTRATOR(PRINCIPAL_OPERATOR, SENDER_NAME_NODE);
 
 static int name_order(const principal_node_t *a, const principal_node_t *b) {
     return kv_key_compare(a->principal.name, b->principal.name);
@@ -51,6 +49,8 @@ const principal_t *principals_find(principals_t *self, const sender_t *sender) {
         return &principal_anybody;
     if (sender->kind != SENDER_USER)
         return sender->kind == SENDER_LOCAL ? &principal_local : &principal_peer;
+    if (sender->guest)
+        return &principal_guest;
     if (sender->name_size)
         return principals_named(self, sender_identity(sender));
     key_node_t wanted = {.key = &sender->key};

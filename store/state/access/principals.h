@@ -25,6 +25,8 @@ typedef struct principals {
 /* The sender of all requests while authentication is disabled, and the author of expiries. It has
  * no name and no id, and may do everything. */
 extern const principal_t principal_anybody;
+/* The sender of a guest's requests (sender.h). It has no id, so its leases have no owner. */
+extern const principal_t principal_guest;
 
 /* Adds all users and roles that `kv` has. Fails with the errors of the kv store and of
  * principals_add. */

@@ -258,6 +258,33 @@ static int unknown_user_refuse(const sender_t *sender, refusal_t *out) {
     return STATE_REFUSED;
 }
 
+/* Whether the request changes a user who has a public key, or a role of such a user. */
+static bool changes_native_user(principals_t *all, const request_t *request) {
+    if (!method_changes_user(request->method) || request->method == METHOD_USER_ADD ||
+        request->method == METHOD_ROLE_ADD)
+        return false;
+    for (const principal_t *user = principals_after(all, (slice_t){NULL, 0}); user;
+         user = principals_after(all, user->name)) {
+        bool affected = request->role.size ? principal_has_role(user, request->role)
+                                           : kv_key_compare(user->name, request->key) == 0;
+        if (affected && user->key_count)
+            return true;
+    }
+    return false;
+}
+
+/* A guest may do everything but change who can use Drax's own ports. If its gateway did not know
+ * yet that logins are on, drax-etcd repeats the request, which then has the client's login. */
+static int guest_check(const check_t *self, const request_t *request) {
+    if (!self->state->meta.config.etcd_open) {
+        *self->refusal = (refusal_t){.code = RPC_UNAVAILABLE, .text = SENDER_NO_LOGIN_TEXT};
+        return STATE_REFUSED;
+    }
+    if (changes_native_user(&self->state->principals, request))
+        return refuse(self, "", "that would change a user who has a credentials file");
+    return 0;
+}
+
 int rights_check(state_t *self, const principal_t *who, const request_t *request, refusal_t *out) {
     out->code = RPC_PERMISSION_DENIED;
     out->reason = who ? REASON_NONE : REASON_UNKNOWN_USER;
@@ -267,6 +294,8 @@ int rights_check(state_t *self, const principal_t *who, const request_t *request
         *out = (refusal_t){.code = RPC_UNAVAILABLE, .text = RPC_KEYS_ON_TEXT};
         return STATE_REFUSED;
     }
+    if (who == &principal_guest)
+        return guest_check(&(check_t){self, who, request->method, out, request}, request);
     if (who->admin)
         return 0;
     check_t check = {.state = self, .who = who, .refusal = out, .whole = request};

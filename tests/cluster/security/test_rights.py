@@ -59,6 +59,7 @@ ADMINS: list[Call] = [
     ("member_remove", 77),
     ("leader_transfer", 78),
     ("upgrade_finish",),
+    ("etcd_logins_off",),
     ("key_on",),
     ("snapshot", 0, 0),
     ("verify", 0, 0),

@@ -113,6 +113,35 @@ static void users_are_ignored_without_authentication(void **state) {
     proposed_as(*state, ANYBODY);
 }
 
+static void only_a_trusted_caller_becomes_a_guest(void **state) {
+    fixture_t *fixture = *state;
+    cluster_becomes(fixture, CLUSTER_VERSION_4, true);
+    fixture->gateway->members.etcd_open = true;
+    sends(fixture, ANYBODY, PUT);
+    refused_with(fixture, "PERMISSION_DENIED");
+    sends(fixture, KEY_OF_A, PUT);
+    refused_with(fixture, "PERMISSION_DENIED");
+
+    buffer_t bytes = {0};
+    sender_t sender = KEY_OF_A;
+    proxy_caller_write(&bytes, &(call_info_t){.address = "192.0.2.1", .trusted = true});
+    sender_write(&bytes, &sender);
+    text_msgpack(&bytes, PUT);
+    bytes_send(fixture, CONNECTION_PROXY, slice_of_buffer(&bytes));
+    buffer_free(&bytes);
+    sender.guest = true;
+    proposed_as(fixture, sender);
+}
+
+static void nobody_gets_in_while_the_policy_is_unknown(void **state) {
+    static const gateway_keys_t keys = {.file = "key", .on = true};
+    fixture_t *fixture = *state;
+    fixture->gateway->options.keys = &keys;
+    cluster_becomes(fixture, CLUSTER_VERSION_4, false);
+    sends(fixture, ANYBODY, PUT);
+    refused_with(fixture, "UNAVAILABLE");
+}
+
 static void no_other_socket_takes_a_sender(void **state) {
     fixture_t *fixture = *state;
     sends_on(fixture, 0, (sender_t){.kind = SENDER_LOCAL}, PUT);
@@ -383,7 +412,8 @@ static void a_watch_that_waits_for_storage_keeps_the_subscription(void **state) 
 /* Storage answers the read at once, but the etcd call to which it belongs is `age_ms` old. */
 static void read_of_a_call(fixture_t *fixture, uint64_t age_ms, const char *request) {
     buffer_t bytes = {0};
-    proxy_caller_write(&bytes, &(call_info_t){fixture->now_ms - age_ms, "192.0.2.1"});
+    proxy_caller_write(
+        &bytes, &(call_info_t){.began_ms = fixture->now_ms - age_ms, .address = "192.0.2.1"});
     sender_write(&bytes, &KEY_OF_A);
     text_msgpack(&bytes, request);
     bytes_send(fixture, CONNECTION_PROXY, (slice_t){bytes.data, bytes.size});
@@ -433,6 +463,8 @@ int main(void) {
         TEST(a_write_is_proposed_with_its_sender),
         TEST(a_request_without_a_sender_is_refused),
         TEST(users_are_ignored_without_authentication),
+        TEST(only_a_trusted_caller_becomes_a_guest),
+        TEST(nobody_gets_in_while_the_policy_is_unknown),
         TEST(no_other_socket_takes_a_sender),
         TEST(nothing_new_is_proposed_before_cluster_version_2),
         TEST(each_user_of_a_connection_has_its_own_share),

@@ -9,7 +9,8 @@ static admin_task_t *admin_of(task_t *task) {
 
 static void caller_found(void *hint, const native_answer_t *answer) {
     admin_task_t *self = hint;
-    self->logged_in = field_bytes(&answer->fields, "name").size != 0;
+    self->logged_in = rpc_name_valid(field_bytes(&answer->fields, "name"));
+    self->guest = field_is(&answer->fields, "name", SENDER_NAME_GUEST);
     if (answer->code)
         task_fail_native(&self->task, answer);
     else if (!field_number(&answer->fields, "admin"))
@@ -28,6 +29,7 @@ void admin_begin(task_t *task, void (*proceed)(task_t *task), bool of_role) {
 
 void admin_release(task_t *task) {
     hasher_cancel(task->context->hasher, &admin_of(task)->hashing);
+    timeout_stop(&admin_of(task)->delay);
     buffer_free(&admin_of(task)->names);
 }
 

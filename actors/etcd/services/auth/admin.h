@@ -13,7 +13,9 @@
 typedef struct admin_task {
     task_t task;
     void (*proceed)(task_t *task);
-    bool logged_in;     /* the caller is a user */
+    bool logged_in;     /* the caller is a user, so logins are on */
+    bool guest;         /* logins are off, but Drax's own ports are secured */
+    timeout_t delay;    /* of the response to AuthEnable and AuthDisable */
     bool of_role;       /* the subject of the call is a role, not a user */
     hashing_t *hashing; /* of a new password */
     buffer_t names;     /* of a list so far, each with a NUL */

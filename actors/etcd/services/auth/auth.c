@@ -7,6 +7,8 @@
 #include "actors/etcd/services/auth/admin.h"
 #include "broker/base/clock.h"
 
+#define SWITCH_DELAY_MS (NODE_POLL_MS + 50u)
+
 /* ---- Authenticate ---- */
 
 typedef struct login_attempt {
@@ -109,7 +111,8 @@ static void holder_found(void *hint, const native_answer_t *answer) {
     const char *name = request_of(task)->name;
     if (answer->code && answer->code != RPC_PERMISSION_DENIED)
         task_fail_native(task, answer);
-    else if (!answer->code && name[0] && field_is(&answer->fields, "name", name))
+    else if (!answer->code && rpc_name_valid(slice_of_text(name)) &&
+             field_is(&answer->fields, "name", name))
         token_reply(task);
     else
         chosen_check(task);
@@ -129,21 +132,18 @@ static void password_check(task_t *task) {
 
 static void enabled_found(void *hint, const native_answer_t *answer) {
     task_t *task = hint;
-    if (answer->reason == REASON_NO_LOGIN)
-        task->context->node.authenticates = true;
-    else if (!task_status_take(task, answer))
+    if (!task_status_take(task, answer))
         return;
     task->requester.needs = NEEDS_CLUSTER;
-    if (task->context->node.authenticates)
+    if (!field_is(&answer->fields, "etcd_logins", "off"))
         password_check(task);
     else
         task_fail(task, &failure_logins_disabled);
 }
 
 /* A client that is told that authentication is not enabled goes on without a login. So the gateway
- * is asked without a login, which it refuses a moment before its status shows `key on`. */
+ * is asked first, in case logins have just been turned on. */
 static void authenticate_begin(task_t *task) {
-    task->requester.sender = (sender_t){0};
     if (task->context->node.authenticates)
         password_check(task);
     else if (task->context->settings->key[0])
@@ -184,30 +184,60 @@ const service_t auth_status_service = {.size = sizeof(task_t), .request = auth_s
 
 /* ---- AuthEnable and AuthDisable ---- */
 
-static void status_found(void *hint, const native_answer_t *answer) {
-    static const failure_t off = {
-        GRPC_FAILED_PRECONDITION,
-        "drax: authentication cannot be enabled through the etcd API, because it covers all ports; "
-        "start the nodes with --key FILE, and run drax-cli key on"};
+static void switch_confirm(void *hint) {
     task_t *task = hint;
-    if (!task_status_take(task, answer))
-        return;
-    if (task->context->node.authenticates)
-        task_acknowledge(task, answer);
+    task->requester.sender = (sender_t){.kind = SENDER_LOCAL}; /* the caller may be locked out */
+    task_status_ask(task, task_status_acknowledge);
+}
+
+/* The client's next call may go to any node, which could refuse it until its next poll. */
+static void switched(void *hint, const native_answer_t *answer) {
+    admin_task_t *self = hint;
+    if (answer->code)
+        task_fail_native(&self->task, answer);
     else
-        task_fail(task, &off);
+        timeout_start(&self->delay, &self->task.context->timeouts, SWITCH_DELAY_MS, switch_confirm,
+                      self);
+}
+
+static void switch_ask(task_t *task, method_t method) {
+    encode_method(&task->request.body, method, 0);
+    encode_options(&task->request.body);
+    task_ask(task, NATIVE_REPEATABLE, switched);
+}
+
+static void root_found(void *hint, const native_answer_t *answer) {
+    if (answer->code == RPC_KEY_NOT_FOUND)
+        task_fail(hint, &failure_no_root_user);
+    else if (answer->code)
+        task_fail_native(hint, answer);
+    else if (!field_number(&answer->fields, "admin"))
+        task_fail(hint, &failure_no_root_role);
+    else
+        switch_ask(hint, METHOD_KEY_ON);
 }
 
 static void auth_enable(task_t *task) {
-    task_status_ask(task, status_found);
+    static const failure_t unsecured = {
+        GRPC_FAILED_PRECONDITION,
+        "drax: logins would protect nothing while Drax's own ports are open; "
+        "start the nodes with --key FILE, and run drax-cli key on"};
+    const admin_task_t *self = (admin_task_t *) task;
+    if (self->logged_in) {
+        switch_confirm(task);
+    } else if (!self->guest) {
+        task_fail(task, &unsecured);
+    } else if (admin_encode(task, METHOD_USER_GET, 1, ROLE_ROOT)) {
+        encode_options(&task->request.body);
+        task_ask(task, NATIVE_REPEATABLE, root_found);
+    }
 }
 
 static void auth_disable(task_t *task) {
-    static const failure_t final = {
-        GRPC_FAILED_PRECONDITION,
-        "drax: authentication cannot be disabled once it is enabled; to do without it, copy the "
-        "keys to a new cluster that has no --key, with drax-cli export and import"};
-    task_fail(task, &final);
+    if (((admin_task_t *) task)->logged_in)
+        switch_ask(task, METHOD_ETCD_LOGINS_OFF);
+    else
+        switch_confirm(task);
 }
 
 ADMIN_SERVICE(auth_enable, auth_enable, false);

@@ -143,7 +143,8 @@ static void user_found(void *hint, const native_answer_t *answer) {
 static void caller_found(void *hint, const native_answer_t *answer) {
     task_t *task = hint;
     const char *name = ((const Etcd__NameRequest *) task->message)->name;
-    if (answer->code || (name[0] && field_is(&answer->fields, "name", name))) {
+    if (answer->code ||
+        (rpc_name_valid(slice_of_text(name)) && field_is(&answer->fields, "name", name))) {
         user_found(task, answer);
     } else if (!field_number(&answer->fields, "admin")) {
         task_fail(task, &failure_permission_denied);

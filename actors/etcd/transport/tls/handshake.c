@@ -46,7 +46,15 @@ static void plain_text_refuse(connection_t *connection) {
 static tls_verify_t verify_choose(const server_t *server) {
     if (!server->options.settings->etcd_ca[0])
         return TLS_VERIFY_NONE;
+    if (server->options.settings->etcd_client_cert_auth)
+        return TLS_VERIFY_REQUIRED;
     return server->logins_required ? TLS_VERIFY_OPTIONAL : TLS_VERIFY_REQUIRED;
+}
+
+bool handshake_check(const stream_t *stream, problem_t *problem) {
+    return stream->call.certified || verify_choose(stream->server) != TLS_VERIFY_REQUIRED ||
+           problem_set(problem, GRPC_UNAUTHENTICATED,
+                       "drax: logins are off, so this port needs a client certificate");
 }
 
 /* Probes and scrapers speak both versions of HTTP, and must not wait or be refused with gRPC. */

@@ -203,7 +203,7 @@ static const char *reason_explain(unsigned long error) {
     switch (ERR_GET_REASON(error)) {
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
         return "the client presented no certificate, but --etcd-ca requires one unless "
-               "authentication is enabled";
+               "logins are on and --etcd-client-cert-auth is off";
     case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
     case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
     case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:

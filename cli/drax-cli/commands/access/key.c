@@ -32,7 +32,8 @@ const command_t commands_key[] = {
      "Enables encryption and authentication",
      "Use this for a cluster that has run unencrypted so far. First start all nodes\n"
      "with the same --key, and give all clients their credentials (see user add).\n"
-     "This command cannot be undone.\n",
+     "This cannot be undone. The command also turns on the logins of the etcd port,\n"
+     "which etcdctl auth disable can turn off again.\n",
      0,
      0,
      {{0}},
