@@ -198,6 +198,9 @@ static int storage_make(life_t *self, char *detail, size_t detail_size) {
                  "cannot use the witness directory %s: a restore over this node's data directory "
                  "may go unnoticed",
                  directory);
+    char exposed[LIMIT_ADDR_BYTES];
+    bool etcd_guarded = self->options.settings->etcd[0] &&
+                        !settings_etcd_unguarded(self->options.settings, exposed);
     storage_options_t options = {.home = self->options.home,
                                  .memory_bytes = self->options.memory_bytes,
                                  .volume_bytes = volume_bytes(self->options.home),
@@ -217,6 +220,8 @@ static int storage_make(life_t *self, char *detail, size_t detail_size) {
                                  .join = self->options.settings->peer_count > 0,
                                  .wall_s = wall_s,
                                  .clock_ms = clock_now_ms,
+                                 .keyed = self->security.on,
+                                 .etcd_guarded = etcd_guarded,
                                  .busy = self->options.busy,
                                  .hint = self->options.hint};
     int rc = storage_actor_new(&self->storage, &options, detail, detail_size);

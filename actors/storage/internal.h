@@ -183,6 +183,10 @@ int storage_log_recovered(storage_actor_t *self);
 /* Ends a repair as soon as that is possible. */
 void storage_log_repair_turn(storage_actor_t *self);
 
+/* restored.c */
+/* Completes a restore at the first start, and otherwise does nothing. Fails like a write. */
+int storage_restored_start(storage_actor_t *self);
+
 /* open.c */
 /* Opens all that there is; an empty home stays as it is. `detail`, empty so far, gets a sentence.
  */

@@ -152,6 +152,8 @@ int storage_home_open(storage_actor_t *self, char *detail, size_t detail_size) {
     rc = storage_state_recover(self, detail, detail_size);
     if (rc == 0)
         rc = storage_log_recovered(self);
+    if (rc == 0)
+        rc = storage_restored_start(self);
     if (rc)
         return storage_detail_set(detail, detail_size, "cannot open the data directory", rc);
     storage_apply_open(self);

@@ -41,6 +41,11 @@ static bool is_new(const char *home) {
     return rc == DRAX_ENOTFOUND || (rc == 0 && !identity.cluster);
 }
 
+static bool is_unstarted(const char *home) {
+    home_identity_t identity;
+    return home_identity_load(fs_posix(), home, &identity) == 0 && identity.unstarted;
+}
+
 /* A node that has never joined a cluster may be started again without --key. */
 static int keyless_open(const char *home, char *detail, size_t detail_size) {
     if (!home_keyed(home))
@@ -76,7 +81,7 @@ int home_keys_open(const settings_t *settings, keys_t *out, char *detail, size_t
         return rc;
     detail[0] = '\0';
     rc = keys_load(out, settings->key, detail, detail_size);
-    if (rc || !fresh || home_keyed_save(home) == 0)
+    if (rc || !(fresh || is_unstarted(home)) || home_keyed_save(home) == 0)
         return rc;
     snprintf(detail, detail_size, "cannot use the data directory %s: %s", home, strerror(errno));
     return DRAX_EIO;
