@@ -60,6 +60,7 @@ drax_package(CZMQ 4.2.1 libczmq-dev libczmq)
 drax_package(MSGPACK 3.1 libmsgpack-dev msgpack-c msgpack)
 drax_package(XXHASH 0.8 libxxhash-dev libxxhash) # earlier versions compute other XXH3 checksums
 drax_package(BSD 0.11 libbsd-dev libbsd)
+drax_package(MD 1.0 libmd-dev libmd)
 drax_package(JANSSON 2.14 libjansson-dev jansson)
 drax_package(EDIT 3.1 libedit-dev libedit)
 drax_package(HTTPD 0.9.72 libmicrohttpd-dev libmicrohttpd)

@@ -9,4 +9,4 @@ if(DRAX_XXH_DISPATCH)
 endif()
 target_link_libraries(drax_store PUBLIC drax_broker PkgConfig::XXHASH PkgConfig::BSD ${LEVELDB_LIBRARY})
 # For the hash of etcd's snapshot files. A program that reads and writes none does not load it.
-target_link_libraries(drax_store PRIVATE OpenSSL::Crypto)
+target_link_libraries(drax_store PRIVATE OpenSSL::Crypto PkgConfig::MD)
