@@ -8,6 +8,13 @@
 
 /* ---- disk space ---- */
 
+/* What has been applied to the state, but is not flushed yet. */
+static uint64_t overlays_bytes(const storage_actor_t *self) {
+    if (!storage_has_state(self))
+        return 0;
+    return state_overlay_bytes(self->state) + self->space.frozen_bytes;
+}
+
 static uint64_t capacity_bytes(const storage_actor_t *self, uint64_t used_bytes) {
     uint64_t room = space_room(&self->space);
     if (self->options.quota_bytes)
@@ -47,6 +54,19 @@ static void pinned_release(storage_actor_t *self) {
         self->fatal = DRAX_EIO;
 }
 
+/* The amount of data that the reserve must provide for. A snapshot can have any size. */
+static uint64_t data_bytes(const storage_actor_t *self) {
+    if (staging_active(&self->staging))
+        return UINT64_MAX;
+    return MAX_OF(journal_synced(self->journal), self->space.state_bytes + overlays_bytes(self));
+}
+
+void storage_reserve_open(storage_actor_t *self) {
+    space_measure(&self->space, storage_has_state(self) ? state_disk_bytes(self->state) : 0, 0);
+    (void) space_grow(&self->space, data_bytes(self));
+    space_replenish(&self->space);
+}
+
 static void space_turn(storage_actor_t *self, uint64_t now_ms) {
     space_t *space = &self->space;
     if (!space_limit(&self->options) || !space_check_due(self, now_ms))
@@ -57,15 +77,13 @@ static void space_turn(storage_actor_t *self, uint64_t now_ms) {
         !flush_no_space(&self->flush)) /* a snapshot may have replaced a failed flush */
         space_flushed(space);
     bool was_low = space_low(space);
-    bool has_state = storage_has_state(self);
-    uint64_t unflushed_bytes =
-        has_state ? state_overlay_bytes(self->state) + space->frozen_bytes : 0;
+    uint64_t unflushed_bytes = overlays_bytes(self);
     state_measure(self, now_ms);
     space_check(space, unflushed_bytes);
     if (storage_room_wanted(self))
         space->surplus_bytes = 0;
     uint64_t log_bytes = space_log_bytes(space, self->options.keep_bytes);
-    if (has_state) {
+    if (storage_has_state(self)) {
         if (space_reads_must_end(space, now_ms))
             pinned_release(self);
         storage_history_fit(self, storage_time_ms(self, now_ms));
@@ -115,6 +133,8 @@ static void reserve_done(worker_job_t *job) {
 }
 
 void storage_reserve_turn(storage_actor_t *self, uint64_t now_ms) {
+    if (space_grow(&self->space, data_bytes(self)))
+        space_replenish(&self->space); /* at once, because under load some job is always running */
     space_turn(self, now_ms);
     if (self->reserve.segment || now_ms < self->reserve.retry_ms)
         return;

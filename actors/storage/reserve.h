@@ -15,6 +15,8 @@ static inline bool reserve_running(const reserve_t *self) {
     return self->segment != NULL;
 }
 
+/* Takes the reserve back at a start, before a flush or a stop can postpone that. */
+void storage_reserve_open(storage_actor_t *self);
 void storage_reserve_turn(storage_actor_t *self, uint64_t now_ms);
 uint64_t storage_reserve_deadline(const storage_actor_t *self, uint64_t now_ms);
 

@@ -10,6 +10,10 @@
 /* The reserve is measured in units of one segment, but a unit is at most 1/12 of the volume. So a
  * small volume has a smaller reserve. */
 #define UNITS_IN_VOLUME 12u
+/* For the file of a young node, the unit is halved while it stays at least twice the data. So the
+ * reserve is complete when the journal leaves its first segment, and needs a new spare. */
+#define UNIT_SMALL_BYTES (1u << 20) /* a unit of this size is not halved */
+#define DATA_IN_UNIT 2u
 #define WORKING_MOST_BYTES (1u << 30)
 #define RESTART_MOST_BYTES (256u << 20)
 /* Allocating takes time on some file systems, so the file grows by at most this much at once. */
@@ -27,17 +31,31 @@ static uint64_t unit_bytes(const space_t *self) {
     return MIN_OF(JOURNAL_SEGMENT_BYTES, self->options->volume_bytes / UNITS_IN_VOLUME);
 }
 
+bool space_grow(space_t *self, uint64_t data_bytes) {
+    uint64_t unit = unit_bytes(self);
+    while (unit > UNIT_SMALL_BYTES && unit / 2 / DATA_IN_UNIT >= data_bytes)
+        unit /= 2;
+    if (unit <= self->file_unit_bytes)
+        return false;
+    self->file_unit_bytes = unit;
+    return true;
+}
+
 /* A segment of the journal, and the output of a compaction while its input is still there. One
  * compaction can rewrite a small state completely. */
-static uint64_t working_bytes(const space_t *self) {
-    uint64_t unit = unit_bytes(self);
+static uint64_t working_bytes(const space_t *self, uint64_t unit) {
     uint64_t compaction = MIN_OF(self->state_bytes, 4 * unit + self->state_bytes / 4);
     return unit + MIN_OF(compaction, WORKING_MOST_BYTES);
 }
 
 /* LevelDB's log holds up to a write buffer and a flush. Both are larger in a large database. */
-static uint64_t restart_bytes(const space_t *self) {
-    return 2 * unit_bytes(self) + MIN_OF(self->state_bytes / 8, RESTART_MOST_BYTES);
+static uint64_t restart_bytes(const space_t *self, uint64_t unit) {
+    return 2 * unit + MIN_OF(self->state_bytes / 8, RESTART_MOST_BYTES);
+}
+
+/* Both parts at their full size. */
+static uint64_t whole_bytes(const space_t *self) {
+    return restart_bytes(self, unit_bytes(self)) + working_bytes(self, unit_bytes(self));
 }
 
 /* Returns the size that the file should have, if the file and the free space together have
@@ -45,7 +63,8 @@ static uint64_t restart_bytes(const space_t *self) {
  * as much to the free space, the other half to the file, the working space to the free space, and
  * the working space to the file. */
 static uint64_t target_bytes(const space_t *self, uint64_t available) {
-    uint64_t restart = restart_bytes(self), half = restart / 2, working = working_bytes(self);
+    uint64_t restart = restart_bytes(self, self->file_unit_bytes), half = restart / 2;
+    uint64_t working = working_bytes(self, self->file_unit_bytes);
     return MIN_OF(available, half) + MIN_OF(beyond(available, restart), restart - half) +
            MIN_OF(beyond(available, restart + working), working);
 }
@@ -95,6 +114,7 @@ void space_open(space_t *self, const storage_options_t *options) {
     fs_file_t *file = NULL;
     uint64_t available = 0;
     *self = (space_t){.options = options, .surplus_bytes = UINT64_MAX, .check_ms = UINT64_MAX};
+    (void) space_grow(self, 0);
     (void) snprintf(self->path, sizeof self->path, "%s/" RESERVE_NAME, options->home);
     if (!options->volume_bytes || fs->open(fs->self, self->path, false, &file) != 0)
         return;
@@ -109,21 +129,21 @@ void space_replenish(space_t *self) {
     uint64_t available = 0;
     if (!self->options->volume_bytes || !available_read(self, &available))
         return;
-    uint64_t target = target_bytes(self, available), step = unit_bytes(self) / 4;
-    uint64_t whole = restart_bytes(self) + working_bytes(self);
+    uint64_t target = target_bytes(self, available), step = self->file_unit_bytes / 4;
+    uint64_t whole = whole_bytes(self);
     assert(target <= available && target <= whole);
     if (target > self->reserved_bytes + step)
         file_resize(self, MIN_OF(target, self->reserved_bytes + GROWTH_MOST_BYTES));
     else if (self->reserved_bytes > whole + step) /* the state has shrunk */
         file_shrink(self, whole);
-    else if (self->reserved_bytes <= restart_bytes(self))
+    else if (self->reserved_bytes <= restart_bytes(self, self->file_unit_bytes))
         file_shrink(self, target); /* the working space is released already */
 }
 
 void space_release(space_t *self) {
     uint64_t available = 0;
     if (self->reserved_bytes && available_read(self, &available) &&
-        available - self->reserved_bytes < working_bytes(self))
+        available - self->reserved_bytes < working_bytes(self, self->file_unit_bytes))
         file_shrink(self, target_bytes(self, available));
 }
 
@@ -153,14 +173,15 @@ void space_measure(space_t *self, uint64_t bytes, uint64_t now_ms) {
 
 /* The part of the working space that is in use, and that comes back without any deletion. */
 static uint64_t borrowed_bytes(const space_t *self) {
-    return MIN_OF(self->transient_bytes + self->pinned.state_bytes, working_bytes(self));
+    uint64_t working = working_bytes(self, unit_bytes(self));
+    return MIN_OF(self->transient_bytes + self->pinned.state_bytes, working);
 }
 
 static void disk_check(space_t *self, uint64_t unflushed_bytes) {
     uint64_t available = 0;
     if (!self->options->volume_bytes || !available_read(self, &available))
         return;
-    uint64_t reserve = restart_bytes(self) + working_bytes(self);
+    uint64_t reserve = whole_bytes(self);
     self->surplus_bytes = beyond(available, reserve - borrowed_bytes(self) + unflushed_bytes);
     /* Ending the condition takes a little more space, so that it does not flap with every flush. */
     bool low = self->surplus_bytes <= (self->disk_low ? unit_bytes(self) / 4 : 0);

@@ -11,10 +11,12 @@
  *                  purpose, and is taken back afterwards. If the working space is used up, half of
  *                  it is released too, because the compaction that frees space needs room to start.
  *
- * A node is low on space if the free space and the file together are less than both parts, or if
- * the state has reached its quota. Raft is told, and once a quorum is low the gateways refuse the
- * writes that add data (actors/gateway/limits/space.h). Nothing is released merely because the
- * volume is full, because the program that is filling it would take that space too.
+ * A node with little data needs little of either part, so its file starts at 3 MiB (space_grow).
+ *
+ * A node is low on space if the free space and the file together are less than both parts at
+ * their full size, or if the state has reached its quota. Raft is told, and once a quorum is low
+ * the gateways refuse the writes that add data (actors/gateway/limits/space.h). Nothing is released
+ * merely because the volume is full, because the program that is filling it would take that too.
  *
  * The reserve is a precaution: if its file cannot be made or resized, the node works without it.
  */
@@ -45,6 +47,7 @@ typedef struct space {
     const storage_options_t *options;
     char path[LIMIT_PATH_BYTES];
     uint64_t reserved_bytes;  /* the size of the file */
+    uint64_t file_unit_bytes; /* the unit of the file's parts (space.c); it only grows */
     uint64_t state_bytes;     /* on disk, without `transient_bytes` and `pinned` */
     uint64_t transient_bytes; /* copies of values whose originals are not removed yet */
     uint64_t steady_ms;       /* when there last were no transient bytes */
@@ -93,6 +96,9 @@ uint64_t space_history_bytes(const space_t *self, uint64_t wanted_bytes);
 /* The same for the write-ahead log, which does not count against the quota. */
 uint64_t space_log_bytes(const space_t *self, uint64_t wanted_bytes);
 
+/* Records that the node's log or its state has reached `data_bytes`. Returns true if that makes the
+ * reserve larger, which happens at most four times. */
+bool space_grow(space_t *self, uint64_t data_bytes);
 /* Resizes the file to the full reserve, as far as the volume has room. */
 void space_replenish(space_t *self);
 /* The node is about to write: releases as much of the working space as the volume lacks. */

@@ -349,11 +349,8 @@ int storage_actor_new(storage_actor_t **out, const storage_options_t *options, c
         return storage_actor_new(out, options, detail, detail_size);
     if (rc)
         return rc;
-    /* The reserve is taken back before a flush or a stop can postpone that. */
-    if (storage_has_log(self)) {
-        space_measure(&self->space, storage_has_state(self) ? state_disk_bytes(self->state) : 0, 0);
-        space_replenish(&self->space);
-    }
+    if (storage_has_log(self))
+        storage_reserve_open(self);
     *out = self;
     return 0;
 }

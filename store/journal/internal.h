@@ -32,6 +32,9 @@
 #define JOURNAL_SLACK_BYTES (16u * RECORD_BYTES)
 /* Indexes, terms, times and positions stay below: adding to one never wraps. */
 #define JOURNAL_NUMBER_MAX ((uint64_t) 1 << 62)
+/* The first segment has at most this size, so that an empty node is small. The spare has the full
+ * size at once: under load, a larger segment could not be prepared before a small one is full. */
+#define JOURNAL_FIRST_BYTES (4u << 20)
 /* Smaller segments are not made. */
 #define JOURNAL_SEGMENT_MIN_BYTES 4096u
 /* Bodies up to this size are copied next to their heads, larger ones written from where they are.

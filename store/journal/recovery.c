@@ -40,6 +40,7 @@
 #include "store/journal/recovery.h"
 
 #include "broker/base/array.h"
+#include "broker/base/minmax.h"
 
 static int journal_create(journal_t *self);
 static int sequences_list(recovery_t *self);
@@ -80,7 +81,7 @@ static int journal_create(journal_t *self) {
     int rc = segments_grow(self, 1);
     segment_t *segment = NULL;
     if (rc == 0)
-        rc = segment_make(self, 1, 0, self->segment_bytes, &segment);
+        rc = segment_make(self, 1, 0, MIN_OF(self->segment_bytes, JOURNAL_FIRST_BYTES), &segment);
     if (rc != 0)
         return rc;
     self->segments[self->segment_count++] = segment;

@@ -22,8 +22,8 @@ def setUpModule() -> None:
 
 
 class Reserve(DraxTestCase):
-    def arena_start(self, count: int) -> Arena:
-        arena = Arena(count, disks=DISK_BYTES)
+    def arena_start(self, count: int, disk_bytes: int = DISK_BYTES) -> Arena:
+        arena = Arena(count, disks=disk_bytes)
         self.nodes += arena.nodes
         self.addCleanup(arena.close)
         return arena.start()
@@ -89,6 +89,24 @@ class Reserve(DraxTestCase):
         node = arena.nodes[0]
         self.write(node, batches=10)
         for batch, end in enumerate((node.crash, node.stop, node.crash)):
+            end()
+            arena.disk(node).fill()
+            node.start()
+            self.reserve_check(node, batch)
+        arena.disk(node).drain()
+        put_until_done(node, "again", "v", RESUMED_S)
+
+    def test_a_young_node_with_its_small_reserve(self) -> None:
+        arena = self.arena_start(1, 512 << 20)  # large enough for segments of the full size
+        node = arena.nodes[0]
+        for batch, key in itertools.product(range(5), range(20)):
+            node.call("put", f"data/{batch}/{key}", VALUE)
+        wait_until(lambda: os.path.exists(f"{node.home}/journal/spare"), RESUMED_S, "the spare")
+        self.assertLess(os.path.getsize(f"{node.home}/reserve"), 4 << 20)
+        arena.disk(node).fill()
+        wait_until(lambda: node.status()["no_space"], RESUMED_S, "a full disk")
+        self.reserve_check(node, 4)
+        for batch, end in enumerate((node.crash, node.stop, node.crash, node.crash)):
             end()
             arena.disk(node).fill()
             node.start()

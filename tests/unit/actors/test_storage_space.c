@@ -77,6 +77,28 @@ static void the_reserve_follows_the_state(void **state) {
     assert_int_equal(file_bytes(f), RESERVE_BYTES);
 }
 
+static void a_young_node_has_a_small_file_but_is_low_on_space_as_early(void **state) {
+    fixture_t *f = *state;
+    f->options.volume_bytes = 1024 * MIB;
+    fs_faulty_limit(f->disk, 48 * MIB);
+    space_open(&f->space, &f->options);
+    space_replenish(&f->space);
+    assert_int_equal(file_bytes(f), 3 * MIB);
+    assert_true(low(f, 0));
+
+    fs_faulty_limit(f->disk, f->options.volume_bytes);
+    for (uint64_t data = MIB / 2; data <= 4 * MIB; data *= 2) {
+        assert_false(space_grow(&f->space, data));
+        assert_true(space_grow(&f->space, data + 1));
+        space_replenish(&f->space);
+        assert_int_equal(file_bytes(f), 12 * data);
+    }
+    assert_false(space_grow(&f->space, UINT64_MAX));
+    assert_false(space_grow(&f->space, 0));
+    space_replenish(&f->space);
+    assert_int_equal(file_bytes(f), 48 * MIB);
+}
+
 static void a_full_volume_releases_nothing_until_the_node_writes(void **state) {
     fixture_t *f = *state;
     space_release(&f->space);
@@ -251,6 +273,7 @@ static void a_small_volume_gets_small_flushes_and_segments(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         T(the_reserve_follows_the_state),
+        T(a_young_node_has_a_small_file_but_is_low_on_space_as_early),
         T(a_full_volume_releases_nothing_until_the_node_writes),
         T(half_of_the_restart_space_follows_when_the_working_space_is_used_up),
         T(every_start_on_a_full_volume_finds_room),

@@ -539,7 +539,9 @@ static void test_options(void **state) {
     const journal_options_t preset = {.salt = 3};
     assert_int_equal(fs->mkdir(fs->self, "l"), 0);
     assert_int_equal(journal_open(&self->journal, fs, "l", &preset, NULL, 0), 0);
-    assert_int_equal(fs_faulty_size(self->disk, "l/0000000000000001.seg"), JOURNAL_SEGMENT_BYTES);
+    assert_int_equal(fs_faulty_size(self->disk, "l/0000000000000001.seg"), JOURNAL_FIRST_BYTES);
+    reserve(self, 0);
+    assert_int_equal(fs_faulty_size(self->disk, "l/spare"), JOURNAL_SEGMENT_BYTES);
 }
 
 static void test_many_segments(void **state) {
