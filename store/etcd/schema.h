@@ -39,6 +39,7 @@
 #define ETCD_SCHEDULED "scheduledCompactRev"
 #define ETCD_AUTH_ENABLED "authEnabled"
 #define ETCD_ALARM_CORRUPT 2U
+#define ETCD_ROOT_USER "root"
 #define CHECKPOINT_KEY '#'
 #define CHECKPOINT_BYTES 16U
 

@@ -36,6 +36,7 @@ struct etcd_writer {
     uint64_t changes;      /* in the bucket `key`; each has the count before it as its `sub` */
     bool revision_marked;  /* one of them has the snapshot's revision */
     sorter_t *users;       /* their records wait for the names of all roles */
+    bool has_root;         /* one of the users is ETCD_ROOT_USER */
     uint64_t *role_hashes; /* of those names */
     size_t role_count, role_capacity;
     losses_t losses;
@@ -188,6 +189,41 @@ static int own_role_add(etcd_writer_t *self, const principal_t *user, char name[
     return rc;
 }
 
+static bool logins_on(const etcd_writer_t *self) {
+    return self->meta.config.keyed;
+}
+
+/* Notes or reports what the user cannot do in an etcd that has authentication enabled. */
+static void user_check(etcd_writer_t *self, const principal_t *user) {
+    bool is_root = slice_compare(user->name, slice_of_text(ETCD_ROOT_USER)) == 0;
+    self->has_root |= is_root;
+    self->losses.passwordless += user->key_count && !user->password.size;
+    self->losses.backups += user->backup && !user->admin;
+    self->losses.admin_password |= user->admin && user->password.size;
+    if (is_root && !user->admin)
+        conversion_warn(self->conversion,
+                        "the user 'root' is not an administrator, so etcd will fail its health "
+                        "checks and not expire leases; remove that user or run drax-cli user "
+                        "grant root --admin, and save a new snapshot");
+    if (user->compact && !user->admin)
+        conversion_warn(self->conversion,
+                        "the user '%s' loses the right to compact, which etcd 3.5.28 and later "
+                        "give only to administrators; give it the role root, or let etcd compact "
+                        "with --auto-compaction-retention",
+                        conversion_show(user->name).text);
+}
+
+/* etcd expires leases and answers health checks as this user. It is not in the bucket `drax`, so a
+ * restore of the unchanged file in Drax does not have it. */
+static int root_add(etcd_writer_t *self) {
+    const principal_t root = {.name = slice_of_text(ETCD_ROOT_USER), .admin = true};
+    conversion_warn(self->conversion,
+                    "etcd needs the user 'root', so it is added without a password; a client "
+                    "certificate with that common name is an administrator in etcd");
+    etcd_user_write(&root, nothing, &self->message);
+    return message_add(self, BUCKET_USERS, root.name);
+}
+
 static int user_add(etcd_writer_t *self, slice_t key) {
     char own_role[OWN_ROLE_BYTES] = "";
     principal_t user;
@@ -199,9 +235,8 @@ static int user_add(etcd_writer_t *self, slice_t key) {
         rc = own_role_add(self, &user, own_role);
     if (rc)
         return rc;
-    self->losses.passwordless += user.key_count && !user.password.size;
-    self->losses.backups += user.backup && !user.admin;
-    self->losses.admin_password |= user.admin && user.password.size;
+    if (logins_on(self))
+        user_check(self, &user);
     etcd_user_write(&user, slice_of_text(own_role), &self->message);
     return message_add(self, BUCKET_USERS, user.name);
 }
@@ -270,12 +305,14 @@ static int record_visit(void *hint, slice_t key, slice_t value) {
 }
 
 static int auth_add(etcd_writer_t *self) {
-    const uint8_t enabled = self->meta.config.keyed;
+    const uint8_t enabled = logins_on(self);
     sorted_t user;
     int rc = sorter_rewind(self->users);
     while (rc == 0 && (rc = sorter_next(self->users, &user)) == SORTER_ENTRY)
         rc = user_add(self, user.key);
     sorter_destroy(&self->users);
+    if (rc == 0 && enabled && !self->has_root)
+        rc = root_add(self);
     if (rc == 0) /* etcd would replace a revision of 0, and so invalidate the checkpoint */
         rc = number_add(self, BUCKET_AUTH, "authRevision", 1);
     return rc ? rc
@@ -330,7 +367,7 @@ static void warnings_give(const etcd_writer_t *self) {
                         "only administrators can save snapshots in etcd, so %" PRIu64
                         " users lose the right to take backups",
                         losses->backups);
-    if (self->meta.config.keyed && !losses->admin_password)
+    if (logins_on(self) && !losses->admin_password)
         conversion_warn(conversion,
                         "authentication stays on in etcd, but no administrator has a chosen "
                         "password; to manage etcd, one needs that or a client certificate");

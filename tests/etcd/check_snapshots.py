@@ -12,7 +12,7 @@ from typing import Any
 
 from etcd_harness import EtcdError, EtcdTestCase, b64, call, etcdctl
 from grpc_client import GrpcClient, prefix
-from harness import CLI, cli_run, environment
+from harness import CLI, cli_run, environment, wait_until
 from real_etcd import RealEtcd
 from snapshot_files import accounts_of, cli, data_of, drax_restore, token_of
 
@@ -128,7 +128,8 @@ class Snapshots(EtcdTestCase):
 
         etcd: Any = RealEtcd(self, snapshot=self.file)
         self.assertEqual(accounts_of(etcd, token_of(etcd, "boss", "chosen"))["users"],
-                         {"app": ["user:app:2"], "backup": ["user:backup"], "boss": ["root"]})
+                         {"app": ["user:app:2"], "backup": ["user:backup"], "boss": ["root"],
+                          "root": ["root"]})
         token = token_of(etcd, "app", "chosen")
         for key in ("app", "app/a"):
             call(etcd, "kv/put", token, key=b64(key))
@@ -141,6 +142,28 @@ class Snapshots(EtcdTestCase):
         self.assertEqual(cli("user", "list", endpoints=restored.home),
                          cli("user", "list", endpoints=node.home))
         etcdctl(restored, "put", "app/a", "1", password_of=app)
+
+    def test_etcd_gets_the_user_root(self) -> None:
+        node = self.etcd_node(key=True)
+        node.user_add("boss", admin=True, compact=True)
+        node.user_add("kube", compact=True)
+        cli("user", "passwd", "boss", endpoints=node.home, stdin=b"chosen\n")
+        err = cli("snapshot", "save", "--for-etcd", self.file, endpoints=node.home)[1]
+        self.assertRegex(err, "^.*'kube' loses the right to compact.*\n"
+                              ".*'root'.*certificate with that common name is an administrator")
+        etcd: Any = RealEtcd(self, snapshot=self.file)
+        self.assertRaises(EtcdError, token_of, etcd, "root", "")
+        token = token_of(etcd, "boss", "chosen")
+        lease = call(etcd, "lease/grant", token, TTL=2)["ID"]
+        call(etcd, "kv/put", token, key=b64("leader"), lease=lease)
+        wait_until(lambda: "kvs" not in call(etcd, "kv/range", token, key=b64("leader")), 30,
+                   "the lease to expire", 0.1)
+
+        node.user_add("root")
+        err = cli("snapshot", "save", "--for-etcd", self.file, endpoints=node.home)[1]
+        self.assertIn("'root' is not an administrator", err)
+        etcd = RealEtcd(self, snapshot=self.file)
+        self.assertEqual(accounts_of(etcd, token_of(etcd, "boss", "chosen"))["users"]["root"], [])
 
     def test_progress_on_a_terminal(self) -> None:
         """The input stalls, so that there is time for a line of progress."""
