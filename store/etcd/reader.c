@@ -9,7 +9,7 @@
 
 #include <assert.h>
 #include <inttypes.h>
-#include <openssl/evp.h>
+#include <sha2.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -77,20 +77,24 @@ static bool key_is(const bolt_pair_t *pair, const char *text) {
 
 /* ---- the file ---- */
 
-static int hash_compare(etcd_reader_t *self, spool_t *file, EVP_MD_CTX *hash, window_t *window) {
+static int hash_compare(etcd_reader_t *self, spool_t *file, window_t *window) {
     const uint64_t size = spool_size(file) - ETCD_HASH_BYTES;
     uint8_t computed[ETCD_HASH_BYTES];
     slice_t bytes;
+    SHA2_CTX hash;
+    SHA256Init(&hash);
     for (uint64_t at = 0; at < size; at += bytes.size) {
         size_t step = (size_t) MIN_OF(size - at, HASH_STEP_BYTES);
         int rc = spool_read(file, window, at, step, 0, &bytes);
-        if (rc || !EVP_DigestUpdate(hash, bytes.data, bytes.size))
-            return rc ? rc : DRAX_ENOMEM;
+        if (rc)
+            return rc;
+        SHA256Update(&hash, bytes.data, bytes.size);
         conversion_progress(self->conversion, 0, HASHED_PERCENT, at, size);
     }
     int rc = spool_read(file, window, size, ETCD_HASH_BYTES, 0, &bytes);
-    if (rc || !EVP_DigestFinal_ex(hash, computed, NULL))
-        return rc ? rc : DRAX_ENOMEM;
+    if (rc)
+        return rc;
+    SHA256Final(computed, &hash);
     return memcmp(computed, bytes.data, sizeof computed) == 0
                ? 0
                : damaged(self, "its SHA-256 hash does not match");
@@ -98,11 +102,7 @@ static int hash_compare(etcd_reader_t *self, spool_t *file, EVP_MD_CTX *hash, wi
 
 static int hash_check(etcd_reader_t *self, spool_t *file) {
     window_t window = {0};
-    EVP_MD_CTX *hash = EVP_MD_CTX_new();
-    int rc = hash && EVP_DigestInit_ex(hash, EVP_sha256(), NULL)
-                 ? hash_compare(self, file, hash, &window)
-                 : DRAX_ENOMEM;
-    EVP_MD_CTX_free(hash);
+    int rc = hash_compare(self, file, &window);
     buffer_free(&window.bytes);
     return rc;
 }

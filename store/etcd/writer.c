@@ -4,7 +4,7 @@
 
 #include <assert.h>
 #include <inttypes.h>
-#include <openssl/evp.h>
+#include <sha2.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -49,7 +49,7 @@ struct etcd_writer {
     buffer_t pages;
     size_t pages_given; /* bytes of them */
     uint64_t given;     /* bytes of the file */
-    EVP_MD_CTX *hash;
+    SHA2_CTX hash;
     uint8_t digest[ETCD_HASH_BYTES];
 };
 
@@ -421,9 +421,8 @@ etcd_writer_t *etcd_writer_new(conversion_t *conversion, size_t page_size) {
     self->layout.page_size = page_size;
     self->sorter = sorter_new(conversion);
     self->users = sorter_new(conversion);
-    self->hash = EVP_MD_CTX_new();
-    if (self->sorter && self->users && self->hash &&
-        state_staging_open(&self->staging, &nowhere) == 0)
+    SHA256Init(&self->hash);
+    if (self->sorter && self->users && state_staging_open(&self->staging, &nowhere) == 0)
         state_staging_visit(self->staging, record_visit, self);
     else
         etcd_writer_destroy(&self);
@@ -440,7 +439,6 @@ void etcd_writer_destroy(etcd_writer_t **self) {
     sorter_destroy(&old->sorter);
     sorter_destroy(&old->users);
     bolt_builder_destroy(&old->builder);
-    EVP_MD_CTX_free(old->hash);
     buffer_free(&old->key);
     buffer_free(&old->pages);
     free(old->message.data);
@@ -468,8 +466,8 @@ int etcd_writer_end(etcd_writer_t *self, uint64_t *size) {
         rc = build_begin(self, NULL);
     while (rc == 0 && self->builder)
         rc = build_step(self, false);
-    if (rc || !EVP_DigestInit_ex(self->hash, EVP_sha256(), NULL))
-        return rc ? rc : DRAX_ENOMEM;
+    if (rc)
+        return rc;
     *size = database_size(self) + ETCD_HASH_BYTES;
     warnings_give(self);
     bolt_head_write(&self->layout, &self->pages);
@@ -480,12 +478,13 @@ int etcd_writer_read(etcd_writer_t *self, slice_t *out) {
     assert(!self->staging);
     const uint64_t size = database_size(self);
     *out = nothing;
-    if (self->given >= size) {
-        if (self->given == size)
-            *out = (slice_t){self->digest, sizeof self->digest};
+    if (self->given == size) {
+        SHA256Final(self->digest, &self->hash);
+        *out = (slice_t){self->digest, sizeof self->digest};
         self->given += out->size;
-        return !out->size || EVP_DigestFinal_ex(self->hash, self->digest, NULL) ? 0 : DRAX_ENOMEM;
     }
+    if (self->given > size)
+        return 0;
     if (self->pages_given == self->pages.size) {
         buffer_reset(&self->pages);
         self->pages_given = 0;
@@ -501,5 +500,6 @@ int etcd_writer_read(etcd_writer_t *self, slice_t *out) {
     self->pages_given += out->size;
     self->given += out->size;
     conversion_progress(self->conversion, 0, 100, self->given, size);
-    return EVP_DigestUpdate(self->hash, out->data, out->size) ? 0 : DRAX_ENOMEM;
+    SHA256Update(&self->hash, out->data, out->size);
+    return 0;
 }
