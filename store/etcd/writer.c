@@ -189,10 +189,6 @@ static int own_role_add(etcd_writer_t *self, const principal_t *user, char name[
     return rc;
 }
 
-static bool logins_on(const etcd_writer_t *self) {
-    return self->meta.config.keyed;
-}
-
 /* Notes or reports what the user cannot do in an etcd that has authentication enabled. */
 static void user_check(etcd_writer_t *self, const principal_t *user) {
     bool is_root = slice_compare(user->name, slice_of_text(ETCD_ROOT_USER)) == 0;
@@ -235,7 +231,7 @@ static int user_add(etcd_writer_t *self, slice_t key) {
         rc = own_role_add(self, &user, own_role);
     if (rc)
         return rc;
-    if (logins_on(self))
+    if (config_etcd_logins(&self->meta.config))
         user_check(self, &user);
     etcd_user_write(&user, slice_of_text(own_role), &self->message);
     return message_add(self, BUCKET_USERS, user.name);
@@ -268,7 +264,7 @@ static int meta_add(etcd_writer_t *self) {
     static const uint8_t key[] = {PREFIX_META};
     buffer_t record = {0};
     self->meta.digest -= self->sessions.digest;
-    meta_encode(&self->meta, &record);
+    meta_encode_backup(&self->meta, &record);
     int rc = record.failed ? DRAX_ENOMEM : 0;
     if (rc == 0)
         rc = entry_add(self, BUCKET_DRAX, (slice_t){key, sizeof key}, slice_of_buffer(&record));
@@ -305,7 +301,7 @@ static int record_visit(void *hint, slice_t key, slice_t value) {
 }
 
 static int auth_add(etcd_writer_t *self) {
-    const uint8_t enabled = logins_on(self);
+    const uint8_t enabled = config_etcd_logins(&self->meta.config);
     sorted_t user;
     int rc = sorter_rewind(self->users);
     while (rc == 0 && (rc = sorter_next(self->users, &user)) == SORTER_ENTRY)
@@ -367,7 +363,7 @@ static void warnings_give(const etcd_writer_t *self) {
                         "only administrators can save snapshots in etcd, so %" PRIu64
                         " users lose the right to take backups",
                         losses->backups);
-    if (logins_on(self) && !losses->admin_password)
+    if (config_etcd_logins(&self->meta.config) && !losses->admin_password)
         conversion_warn(conversion,
                         "authentication stays on in etcd, but no administrator has a chosen "
                         "password; to manage etcd, one needs that or a client certificate");

@@ -105,6 +105,7 @@ static int state_make(restore_t *self, const char *path) {
                                          : saved + skip;
     self->keyed = state_staging_keyed(staging) || home_keyed(self->settings->home);
     config_t config = config_single(self);
+    config.etcd_open = self->keyed && !state_staging_etcd_logins(staging);
     state_staging_refound(staging, &config, self->revision, skip, wall_us);
     rc = skip <= LIMIT_INTEGER && self->revision <= LIMIT_INTEGER
              ? state_staging_finish(&staging, &kv)
@@ -177,7 +178,7 @@ static int home_fill(restore_t *self) {
     journal_close(&log);
     const home_current_t current = {.number = 1, .index = self->index, .term = self->term};
     const home_identity_t identity = {
-        .cluster = self->cluster, .node = self->node, .restored = true};
+        .cluster = self->cluster, .node = self->node, .restored = true, .unstarted = true};
     if (rc == 0)
         rc = home_current_save(fs, home, &current);
     if (rc == 0 && self->keyed)

@@ -79,7 +79,8 @@ static void round_trip(etcd_reader_t *reader, conversion_t *conversion) {
     const meta_t *before = etcd_reader_meta(reader);
     const meta_t *after = etcd_reader_meta(again);
     assert(digest_without_sessions(reader) == digest_without_sessions(again));
-    assert(before->revision == after->revision && before->config.keyed == after->config.keyed);
+    assert(before->revision == after->revision && before->config.keyed == after->config.keyed &&
+           before->config.etcd_open == after->config.etcd_open);
     etcd_reader_close(&again);
     spool_free(&file);
 }

@@ -241,8 +241,11 @@ int access_user_import(access_import_t *self, slice_t name, const Import__Names 
 
 static bool drax_authenticates(drax_t *drax) {
     drax_result_t *result = NULL;
-    bool on = drax_status(drax, NULL, &result) == 0 &&
-              bytes_are(field_bytes(drax_field_find(drax_result_map(result), "keys")), "on");
+    if (drax_status(drax, NULL, &result) != 0)
+        return false;
+    const drax_field_t *status = drax_result_map(result);
+    bool on = bytes_are(field_bytes(drax_field_find(status, "keys")), "on") &&
+              !bytes_are(field_bytes(drax_field_find(status, "etcd_logins")), "off");
     drax_result_destroy(&result);
     return on;
 }
