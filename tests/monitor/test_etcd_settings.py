@@ -11,7 +11,7 @@ MANUAL = Path(__file__).resolve().parents[2] / "docs/reference/MIGRATION-DETAILS
 KUBEADM = {
     "advertise-client-urls": "--etcd-advertise (DRAX_ETCD_ADVERTISE)",
     "cert-file": "--etcd-cert ",
-    "client-cert-auth": "--etcd-ca ",
+    "client-cert-auth": "--etcd-client-cert-auth on ",
     "feature-gates": "no such setting",
     "initial-advertise-peer-urls": "--raft-advertise ",
     "initial-cluster": "--peer ",

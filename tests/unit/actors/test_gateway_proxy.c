@@ -127,7 +127,7 @@ static void only_a_trusted_caller_becomes_a_guest(void **state) {
     proxy_caller_write(&bytes, &(call_info_t){.address = "192.0.2.1", .trusted = true});
     sender_write(&bytes, &sender);
     text_msgpack(&bytes, PUT);
-    bytes_send(fixture, CONNECTION_PROXY, slice_of_buffer(&bytes));
+    bytes_send(fixture, CONNECTION_PROXY, (slice_t){bytes.data, bytes.size});
     buffer_free(&bytes);
     sender.guest = true;
     proposed_as(fixture, sender);

@@ -666,6 +666,8 @@ static void test_etcd_refusals(void **state) {
         {"from 1s to 30 days", "--etcd", "a:1", "--etcd-token-ttl", "999ms"},
         {"--etcd-key needs --etcd-cert", "--etcd", "a:1", "--etcd-key", "k"},
         {"--etcd-ca needs --etcd-cert", "--etcd", "a:1", "--etcd-ca", "a"},
+        {"--etcd-client-cert-auth needs --etcd-ca", "--etcd-client-cert-auth", "on"},
+        {"on or off", "--etcd-client-cert-auth", "maybe"},
         {"expected the path of a file", "--etcd", "a:1", "--etcd-cert", ""},
         {"--etcd-advertise needs --etcd", "--etcd-advertise", "a:1"},
         {"that others can connect to", "--etcd", "a:1", "--etcd-advertise", "0.0.0.0:1"},
