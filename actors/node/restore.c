@@ -17,8 +17,8 @@ static int restore(const drax_node_options_t *options, const char *file, revisio
         detail_size = sizeof scratch;
     }
     detail[0] = '\0';
-    const conversion_t conversion = node_options_conversion(options, settings->home);
     int rc = settings_from_pairs(settings, options->pairs, options->count, detail, detail_size);
+    const conversion_t conversion = node_options_conversion(options, settings->home);
     if (rc == 0)
         rc = home_restore(settings, file, jump, &conversion, &begins, detail, detail_size);
     free(settings);
