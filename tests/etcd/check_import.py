@@ -4,7 +4,7 @@ and meets what only etcd can store. test_import.py has everything else about the
 import pathlib
 from typing import Any
 
-from bolt_files import role, snapshot
+from bolt_files import put, role, snapshot
 from etcd_harness import EtcdTestCase, EtcdUser, etcdctl
 from grpc_client import GrpcClient
 from harness import cli_run
@@ -106,7 +106,8 @@ class RealSource(EtcdTestCase):
     def test_a_permission_with_an_empty_key_allows_nothing(self) -> None:
         """Only etcd before 3.5.8 grants one, so it comes from a file."""
         file = pathlib.Path(self.directory(), "etcd.db")
-        file.write_bytes(snapshot(key={}, meta={}, members={}, members_removed={},
+        pair = put(2, b"a", bytes(4096))  # etcd opens no file that is smaller than that
+        file.write_bytes(snapshot(key=pair, meta={}, members={}, members_removed={},
                                   authRoles=role(b"old", (2, b"", b"\0"), (0, b"a", b"b"))))
         etcd, drax = RealEtcd(self, snapshot=str(file)), self.etcd_node("keyed", key=True)
         code, _, err = cli_run("import", "--from-etcd", etcd.url, "--observe=0",
