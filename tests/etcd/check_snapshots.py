@@ -165,6 +165,22 @@ class Snapshots(EtcdTestCase):
         etcd = RealEtcd(self, snapshot=self.file)
         self.assertEqual(accounts_of(etcd, token_of(etcd, "boss", "chosen"))["users"]["root"], [])
 
+    def test_nobody_blocks_a_moved_lease(self) -> None:
+        etcd: Any = RealEtcd(self)
+        lease = call(etcd, "lease/grant", TTL=600)["ID"]
+        call(etcd, "kv/put", key=b64("db/leader"), lease=lease)
+        etcd.login_require("db", "secret", "db/")
+        etcd.ctl("snapshot", "save", self.file)
+        node = drax_restore(self, self.file, key=True)
+        holder = token_of(node, "db", "secret")
+        guest = token_of(node, "guest", node.user_add("guest", write=["guest"]).password)
+        put = {"key": b64("guest/note"), "lease": lease}
+        for path, fields in ("kv/put", put), ("kv/txn", {"success": [{"request_put": put}]}):
+            with self.assertRaisesRegex(EtcdError, "permission denied"):
+                call(node, path, guest, **fields)
+        call(node, "kv/put", holder, key=b64("db/member"), lease=lease)
+        self.assertEqual(call(node, "lease/keepalive", holder, ID=lease)["result"]["TTL"], "600")
+
     def test_progress_on_a_terminal(self) -> None:
         """The input stalls, so that there is time for a line of progress."""
         cli("snapshot", "save", self.file, endpoints=self.node().addr)

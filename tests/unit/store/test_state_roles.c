@@ -212,6 +212,19 @@ static void a_shared_lease_needs_only_the_right_to_write_its_keys(void **state) 
     assert_string_equal(apply(world, "u", "'lease_keepalive', [%llu]", lease + 1), DENIED);
 }
 
+static void adding_to_a_shared_lease_needs_that_right_from_version_4(void **state) {
+    world_t *world = *state;
+    ADMIN("'lease_grant', [9000, {'shared': true}]");
+    unsigned long long lease = world->state->meta.granted;
+    ADMIN("'put', ['a', 'v', {'lease': %llu}]", lease);
+    ADMIN("'role_grant', ['r', 'b', '', {'right': 'write'}]");
+    assert_string_equal(apply(world, "u", "'put', ['b', 'v', {'lease': %llu}]", lease), "OK");
+    world_level(world, CLUSTER_VERSION_4, true);
+    assert_string_equal(apply(world, "u", "'put', ['c', 'v', {'lease': %llu}]", lease), DENIED);
+    ADMIN("'delete', ['a']");
+    assert_string_equal(apply(world, "u", "'put', ['c', 'v', {'lease': %llu}]", lease), "OK");
+}
+
 static void a_waiter_loses_its_turn_with_its_role(void **state) {
     world_t *world = *state;
     ADMIN("'role_grant', ['r', 'l', false, {'right': 'write'}]");
@@ -356,6 +369,7 @@ int main(void) {
         TEST(random_grants_cover_what_a_model_says),
         TEST(writing_alone_reveals_nothing),
         TEST(a_shared_lease_needs_only_the_right_to_write_its_keys),
+        TEST(adding_to_a_shared_lease_needs_that_right_from_version_4),
         TEST(a_waiter_loses_its_turn_with_its_role),
         TEST(the_option_as_ignores_roles),
         TEST(a_new_role_with_an_old_name_has_no_users),
