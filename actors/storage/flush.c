@@ -1,5 +1,6 @@
 /* flush.c: see flush.h. */
 #include "actors/storage/internal.h"
+#include "broker/base/minmax.h"
 
 bool storage_overlay_full(const storage_actor_t *self) {
     return state_overlay_bytes(self->state) > self->sizes.overlay;
@@ -34,6 +35,8 @@ static void flush_done(worker_job_t *job) {
     /* Before the thaw, after which no read seems to wait any more. */
     self->busy |= long_reads_want_flush(&self->long_reads, self->state);
     int rc = state_thaw(self->state, flush->code);
+    if (flush->no_space && rc == 0)
+        space_replenish(&self->space); /* before another program takes the restart space */
     no_space_set(self, rc == DRAX_ENOSPC);
     if (rc == DRAX_EAGAIN)
         long_reads_end_all(&self->long_reads); /* LevelDB has to be reopened, and they hold it */
@@ -64,7 +67,9 @@ static bool flush_has_room(storage_actor_t *self, uint64_t now_ms) {
         space_release(&self->space);
         return true;
     }
-    uint64_t reopen_bytes = self->sizes.buffer + self->sizes.buffer / 2;
+    /* LevelDB turns its log into a table, and that log is a part of the state. */
+    uint64_t log_bytes = MIN_OF(self->sizes.buffer, state_disk_bytes(self->state));
+    uint64_t reopen_bytes = log_bytes + log_bytes / 2;
     if (space_release_all(&self->space, reopen_bytes + 2 * self->space.frozen_bytes))
         return true;
     self->flush.retry_ms = now_ms + STORAGE_RETRY_MS;
