@@ -12,6 +12,7 @@ from etcd_harness import EtcdNode, EtcdTestCase, EtcdUser, b64, call, login
 from grpc_client import error_of, prefix
 from harness import CLI, cli_run
 from user_client import DENIED, INVALID_TOKEN, LOG_IN_AGAIN, WRONG_PASSWORD, UserClient
+from watched import fetch, http_addr, with_http
 
 HASH_OF_SECRET = "$2a$04$snzGSamnmZpKO9dcUJI.6ei1CY5F4Og6sLetLxHcxQDzw9g2r4wim"  # etcd's, of sécret
 
@@ -163,6 +164,18 @@ class Roles(RolesTestCase):
 
 
 class Names(EtcdTestCase):
+    def test_etcd_calls_publish_no_keys_as_the_user_web(self) -> None:
+        server = self.etcd_node(key=True, tls=True, **with_http())
+        admin = UserClient(self, server, cert_of=server.user_add("admin", admin=True))
+        admin.put_all([b"public", b"secret"])
+        server.call("user_add", "web", read=["public"])
+        admin.call("RoleAdd", name="reader")
+        admin.call("RoleGrantPermission", name="reader", perm={"key": b"secret"})
+        admin.call("UserGrantRole", user="web", role="reader")
+        self.assertIn("web UI", error_of(admin.call, "UserGrantRole", user="web", role="root"))
+        self.assertEqual([fetch(http_addr(server), f"/api/value?key={key}").status
+                          for key in ("public", "secret")], [200, 403])
+
     def test_a_name_stays_text(self) -> None:
         server = self.etcd_node(key=True, tls=True)
         folder = self.directory()

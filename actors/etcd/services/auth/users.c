@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "actors/etcd/services/auth/admin.h"
+#include "broker/base/web_user.h"
 
 #define HASH_BASE64_BYTES 80u /* of LIMIT_PASSWORD_HASH_BYTES */
 
@@ -92,9 +93,14 @@ static void role_change(task_t *task, method_t method, const char *user, const c
     admin_write(task);
 }
 
+/* The web UI ignores the roles of WEB_USER, but cannot tell the role root from drax-cli's --admin. */
 static void user_grant_role(task_t *task) {
+    static const failure_t publishes = {GRPC_FAILED_PRECONDITION, "drax: " WEB_USER_DANGER};
     const Etcd__UserGrantRequest *request = task->message;
-    role_change(task, METHOD_USER_GRANT, request->user, request->role);
+    if (strcmp(request->user, WEB_USER) == 0 && strcmp(request->role, ROLE_ROOT) == 0)
+        task_fail(task, &publishes);
+    else
+        role_change(task, METHOD_USER_GRANT, request->user, request->role);
 }
 
 static void user_revoke_role(task_t *task) {
