@@ -32,6 +32,8 @@ static int issuers_supply(int valid, X509_STORE_CTX *check) {
         self->passed++;
         return 1;
     }
+    if (error == X509_V_ERR_INVALID_PURPOSE) /* the session's own callback may excuse this */
+        return X509_STORE_CTX_get_verify_cb(self->peer)(valid, check);
     if (sk_X509_num(built) != 1 || (error != X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT &&
                                     error != X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY))
         return 0;

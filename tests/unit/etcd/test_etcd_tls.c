@@ -242,6 +242,24 @@ static void any_ca_of_the_issuers_name_may_have_signed(void **state) {
     credential_free(&ca);
 }
 
+static void only_the_extended_key_usage_counts(void **state) {
+    port_t *port = *state;
+    credential_t ca = SAME(.authority = true);
+    credential_t cases[] = {
+        CREDENTIAL(.names = "app,", .issuer = &ca, .usage = "clientAuth",
+                   .extension = NID_key_usage, .value = "keyEncipherment"),
+        SAME(.issuer = &ca, .extension = NID_key_usage, .value = "keyEncipherment"),
+        CREDENTIAL(.names = "app,", .issuer = &ca, .usage = "anyExtendedKeyUsage")};
+    namesakes_trust(port, 0, &ca);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const call_t *call = call_through(port, tls_client_new(&cases[i]));
+        assert_true(call && call->certified);
+        client_vanish(port->clients);
+        credential_free(&cases[i]);
+    }
+    credential_free(&ca);
+}
+
 /* A wrong CA is tried first. Its error must not fail the handshake when the input runs dry. */
 static void a_handshake_may_pause_after_the_certificate(void **state) {
     port_t *port = *state;
@@ -276,6 +294,7 @@ static void a_shared_name_excuses_no_fault(void **state) {
         {.own = {EXPIRED}, .reason = "certificate has expired"},
         {.own = {.from_s = DAY_S}, .reason = "not yet valid"},
         {.own = {.usage = "serverAuth"}, .reason = "purpose"},
+        {.own = {EXPIRED, .usage = "anyExtendedKeyUsage"}, .reason = "certificate has expired"},
         {.own = {.extension = NID_netscape_comment, .value = "critical,x"}, .reason = "critical"},
         {.ca = {EXPIRED}, .reason = "certificate has expired"},
         {.ca = {.usage = "serverAuth"}, .reason = "purpose"},
@@ -616,6 +635,7 @@ int main(void) {
         TLS_TEST(any_ca_of_the_issuers_name_may_have_signed),
         TLS_TEST(a_handshake_may_pause_after_the_certificate),
         TLS_TEST(a_shared_name_excuses_no_fault),
+        TLS_TEST(only_the_extended_key_usage_counts),
         TLS_TEST(a_shared_name_is_no_signature),
         TLS_TEST(the_search_for_a_chain_has_a_limit),
         TLS_TEST(plain_text_is_explained_at_a_bounded_rate),

@@ -10,6 +10,7 @@
 #include <assert.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -44,6 +45,20 @@ static int protocol_select(SSL *ssl, const unsigned char **out, unsigned char *o
     int rc = SSL_select_next_proto((unsigned char **) out, out_size, (const unsigned char *) served,
                                    (unsigned) strlen(served), offered, size);
     return rc == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_ALERT_FATAL;
+}
+
+/* Like Go, judges a certificate's purpose by its extended key usage alone. OpenSSL also demands the
+ * key usage digitalSignature, which common recipes leave out. Whether an issuer may sign
+ * certificates is a separate check. */
+static int purpose_excuse(int valid, X509_STORE_CTX *check) {
+    if (valid || X509_STORE_CTX_get_error(check) != X509_V_ERR_INVALID_PURPOSE)
+        return valid;
+    /* All bits are set if the certificate has no such extension. */
+    uint32_t usage = X509_get_extended_key_usage(X509_STORE_CTX_get_current_cert(check));
+    if (!(usage & (XKU_SSL_CLIENT | XKU_ANYEKU)))
+        return 0;
+    X509_STORE_CTX_set_error(check, X509_V_OK);
+    return 1;
 }
 
 SSL_CTX *tls_context_new(void) {
@@ -141,7 +156,7 @@ tls_t *tls_new(SSL_CTX *context, tls_verify_t verify, const char *protocols) {
         return NULL;
     }
     SSL_set_bio(self->ssl, bio, bio);
-    SSL_set_verify(self->ssl, modes[verify], NULL);
+    SSL_set_verify(self->ssl, modes[verify], purpose_excuse);
     SSL_set_accept_state(self->ssl);
     return self;
 }
