@@ -8,7 +8,7 @@ function(drax_compat_test name seconds top)
   add_test(NAME compat_${name} COMMAND ${DRAX_PYTHON} -B -m unittest -v ${ARGN}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   set(environment DRAX_BIN=${CMAKE_BINARY_DIR}/bin DRAX_RELEASED=${top}/build/bin
-      PYTHONPATH=${tests}/cluster:${tests}/docs:${tests}/chaos)
+      PYTHONPATH=${tests}/cluster:${tests}/docs:${tests}/chaos:${tests}/etcd)
   set_tests_properties(compat_${name} PROPERTIES COST ${seconds} TIMEOUT 900
                        ENVIRONMENT "${environment}")
 endfunction()
@@ -52,7 +52,7 @@ endfunction()
 drax_compat_release(v2 0.2.0 60 test_rolling.Mixed test_downgrade) # commit b39963d
 drax_compat_release(v3 0.3.0 50 # commit 4e1b0e0a
                     test_upgrade.Upgrade test_downgrade test_convert.Mixed)
-drax_compat_release(v4 0.4.0 20 test_upgrade.SameVersion) # commit 5b1dbc93
+drax_compat_release(v4 0.4.0 20 test_upgrade.SameFormats test_logins) # commit 5b1dbc93
 
 drax_compat_test(v3_convert 20 ${released}/0.3.0
                  test_convert.History test_convert.Reading test_convert.Damage)

@@ -265,7 +265,7 @@ class Finish(RollingTestCase):
         self.assertNotEqual(self.finish()[0], 0)
         for member in (first, third):
             self.change(member, BIN)
-        self.assertEqual(self.finish(), (0, b"3\n"))
+        self.assertEqual(self.finish(), (0, b"4\n"))
         self.assertNotEqual(self.restored(), 0)
         self.assertEqual(first.stop()[0], 0)
         first.bin = RELEASED
@@ -359,10 +359,10 @@ class Mixed(RollingTestCase):
             for member in self.members:
                 self.change(member, folder)
                 if any(each.bin == RELEASED for each in self.members):
-                    self.assertNotEqual(self.finish()[1], b"3\n")
+                    self.assertNotEqual(self.finish()[1], b"4\n")
                 self.exercise()
         self.assertEqual({member.status()["level"] for member in self.members}, {1})
-        self.assertEqual(self.finish(), (0, b"3\n"))
+        self.assertEqual(self.finish(), (0, b"4\n"))
         self.exercise()
 
 

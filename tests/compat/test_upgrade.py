@@ -53,7 +53,7 @@ class Upgrade(test_rolling.Mixed):
         for member, folder in (first, BIN), (second, BIN), (first, RELEASED), (third, BIN):
             self.change(member, folder)
             self.lead(member)
-            self.assertNotEqual(self.finish()[1], b"3\n")
+            self.assertNotEqual(self.finish()[1], b"4\n")
             for each in self.members:
                 self.ids_continue(each)
             self.trees_delete(member)
@@ -62,7 +62,7 @@ class Upgrade(test_rolling.Mixed):
         self.sizes_need_only_an_upgraded_node(old=first, new=second)
         self.change(first, BIN)
         self.assertEqual(self.levels(), {2})
-        self.assertEqual(self.finish(), (0, b"3\n"))
+        self.assertEqual(self.finish(), (0, b"4\n"))
         for member in self.members:
             self.ids_continue(member)
         self.write(first, "put", "fenced", "", fence=["held/1", 2])
@@ -70,7 +70,7 @@ class Upgrade(test_rolling.Mixed):
         self.write(first, "lease_revoke", 1)
         self.assertFalse(third.call("exists", "leased/1")["exists"])
         self.states_agree()
-        self.assertEqual(self.levels(), {3})
+        self.assertEqual(self.levels(), {4})
 
     def test_under_load(self) -> None:
         self.start(RELEASED, RELEASED, RELEASED)
@@ -78,14 +78,14 @@ class Upgrade(test_rolling.Mixed):
         for member in self.members:
             self.progress_wait(WRITES_BETWEEN)
             self.change(member, BIN)
-        self.assertEqual(self.finish(), (0, b"3\n"))
+        self.assertEqual(self.finish(), (0, b"4\n"))
         self.progress_wait(WRITES_BETWEEN)
         self.load_end()
         self.states_agree()
 
 
-class SameVersion(Upgrade):
-    """Release 0.4.0 has the present cluster version and formats, so there is nothing to finish."""
+class SameFormats(Upgrade):
+    """Release 0.4.0 has the present formats, so it can come back until the upgrade is finished."""
 
     def test_there_and_back_and_finished(self) -> None:
         """Each release leads the other, and 0.4.0 opens the data that this release has written."""
@@ -95,13 +95,18 @@ class SameVersion(Upgrade):
         for member, folder in (first, BIN), (second, BIN), (third, BIN), (first, RELEASED):
             self.change(member, folder)
             self.lead(member)
-            self.assertEqual(self.finish(), (0, b"3\n"))
+            self.assertEqual(self.levels(), {3})
             for each in self.members:
                 self.ids_continue(each)
             self.trees_delete(member)
             self.large_values_read(member)
             self.states_agree()
         self.assertFalse(first.logged("snapshot installed"))
+        self.assertNotEqual(self.finish()[1], b"4\n")
+        self.change(first, BIN)
+        self.assertEqual(self.finish(), (0, b"4\n"))
+        self.ids_continue(first)
+        self.states_agree()
 
 
 if __name__ == "__main__":

@@ -1,0 +1,39 @@
+"""The etcd port's logins after an upgrade from release 0.4.0, and that release's drax-cli."""
+
+import os
+
+import keyed
+from etcd_harness import EtcdError, EtcdTestCase, call, login
+from harness import DRAXD
+from test_rolling import RELEASED, released_run
+
+
+class Logins(EtcdTestCase):
+    def test_they_stay_on_and_can_be_turned_off_after_the_upgrade(self) -> None:
+        node = self.etcd_node(key=True, draxd=os.path.join(RELEASED, "draxd"))
+        token = login(node, node.user_add("admin", admin=True))
+        node.draxd = DRAXD
+        node.restart()
+        with self.assertRaisesRegex(EtcdError, "upgrade finish"):
+            call(node, "auth/disable", token)
+        self.assertEqual(node.call("upgrade_finish")["level"], 4)
+        self.assertEqual(node.status()["etcd_logins"], "on")
+        call(node, "auth/disable", token)
+        self.assertEqual(node.status()["etcd_logins"], "off")
+        released_run("drax-cli", "--endpoints", node.home, "key", "on")
+        self.assertEqual(node.status()["etcd_logins"], "on")
+
+    def test_the_earlier_cli_saves_a_cluster_of_version_4(self) -> None:
+        node = self.etcd_node(key=True)
+        self.assertEqual(node.status()["level"], 4)
+        for logins, method in ("off", "etcd_logins_off"), ("on", "key_on"):
+            node.call(method)
+            if logins == "off":
+                call(node, "kv/put", key="aw==", value="dg==")  # so that the history has a guest
+            file = os.path.join(self.directory(), "saved")
+            released_run("drax-cli", "--endpoints", node.home, "snapshot", "save", file)
+            released_run("drax-cli", "--endpoints", node.home, "backup", self.directory())
+            copy = self.etcd_node(logins, start=False, key=True)
+            keyed.cli("snapshot", "restore", file, copy.home, copy.addr)
+            self.assertEqual(copy.start().call("get", "k")["value"], b"v")
+            self.assertEqual(copy.status()["etcd_logins"], logins)
