@@ -9,11 +9,13 @@ from typing import Any
 import grpc
 
 from etcd_harness import EtcdTestCase
+from harness import cli_run
 from real_etcd import RealEtcd
 from user_client import DENIED, INVALID_TOKEN, UserClient
 
 FIRST_SEED, SEED_COUNT = map(int, os.environ.get("DRAX_TEST_SEEDS", "1,3").split(","))
 STEPS = 700
+STEPS_WITHOUT_LOGINS = 60
 USERS = ["ann", "system:node:w1", "*.db é"]
 ROLES = ["blue", "red/x", "zed"]
 PASSWORDS = ["first", "pässword", "x" * 72]
@@ -58,12 +60,14 @@ class Differential(EtcdTestCase):
         etcd.ctl("user", "grant-role", "root", "root")
         etcd.ctl("auth", "enable")
         self.servers[1].call("role_add", "root")
-        root = self.servers[1].user_add("root", admin=True)
+        self.servers[1].call("user_add", "root", admin=True)
+        self.assertEqual(cli_run("user", "passwd", "root", endpoints=self.servers[1].home,
+                                 stdin=b"root\n")[0], 0)
         # For each user, a client of each server. It keeps its token until the next login.
         self.clients = {name: [UserClient(self, server) for server in self.servers]
                         for name in ["root", "nobody", *USERS]}
-        for client, password in zip(self.clients["root"], ["root", root.password]):
-            token = client.call("Authenticate", name="root", password=password).token
+        for client in self.clients["root"]:
+            token = client.call("Authenticate", name="root", password="root").token
             client.metadata = [("token", token)]
         outcome(self.clients["root"][0], "RoleAdd", {"name": "root"})
         self.passwords: dict[str, str] = {}
@@ -144,7 +148,7 @@ class Differential(EtcdTestCase):
             (2, "RoleList", {}),
             (1, "UserAdd", {"name": self.random.choice(["", "root"])}),
             (1, "UserDelete", {"name": self.random.choice(["", "root"])}),
-            (1, "AuthEnable", {}),
+            (int(bool(self.clients["root"][0].metadata)), "AuthEnable", {}),
             (int(self.checks_ranges), "RoleGrantPermission", {"name": role, "perm": invalid})]
         _, method, fields = self.random.choices(calls, [call[0] for call in calls])[0]
         reads = method.endswith(("Get", "List"))
@@ -166,17 +170,43 @@ class Differential(EtcdTestCase):
         method, fields = self.random.choice(calls)
         self.both(self.random.choice(list(self.passwords) or ["root"]), method, **fields)
 
+    def logins_off_steps(self) -> None:
+        """Turns logins off, makes calls without them, and turns them on by etcd's rules."""
+        self.both("nobody", "AuthDisable")
+        if not self.both(self.random.choice(list(self.passwords) or ["root"]), "AuthDisable")[0]:
+            self.both("root", "AuthDisable")
+        for name in self.clients:  # this fails and drops the tokens, which etcd 3.4 would refuse
+            self.log_in(name, "root")
+        self.both("nobody", "AuthDisable")
+        self.both("nobody", "UserDelete", name="root")
+        self.both("nobody", "AuthEnable")
+        self.both("nobody", "RoleDelete", role="root")
+        steps = [self.permission_step, self.other_step, self.data_step]
+        for step in self.random.choices(steps, k=STEPS_WITHOUT_LOGINS):
+            step()
+        self.both("nobody", "RoleAdd", name="root")
+        self.both("nobody", "UserDelete", name="root")
+        self.both("nobody", "UserAdd", name="root", password="root")
+        self.both("nobody", "AuthEnable")
+        self.both("nobody", "UserGrantRole", user="root", role="root")
+        self.both("nobody", "AuthEnable")
+        self.both("nobody", "Range", **EVERYTHING)
+        for name, password in {"root": "root", **self.passwords}.items():
+            self.log_in(name, password)
+
     def test_seeds(self) -> None:
         steps = [self.password_step, self.permission_step, self.other_step, self.data_step]
         for seed in range(FIRST_SEED, FIRST_SEED + SEED_COUNT):
             self.random.seed(seed)
             self.log.append(f"seed {seed}")
-            for step in self.random.choices(steps, [1, 6, 10, 23], k=STEPS):
+            chosen = self.random.choices(steps, [1, 6, 10, 23], k=STEPS)
+            chosen.insert(STEPS // 2, self.logins_off_steps)
+            for step in chosen:
                 step()
             self.both("root", "Range", **EVERYTHING)
         # Each method has both succeeded and failed.
         if SEED_COUNT >= 3:
             methods = {method for method, _ in self.seen}
-            self.assertEqual(len(methods), 20)
-            self.assertEqual([(method, ok) for method in methods - {"AuthEnable"}
+            self.assertEqual(len(methods), 21)
+            self.assertEqual([(method, ok) for method in methods
                               for ok in (False, True) if not self.seen[method, ok]], [])

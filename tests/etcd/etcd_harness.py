@@ -115,6 +115,7 @@ class EtcdNode(Node):
     """`etcd` is the address of its etcd API. Set it to "" to start the node without --etcd."""
 
     process: Any  # None only before the first start
+    ca = True  # with `tls`, whether the node gets --etcd-ca
 
     def __init__(
         self,
@@ -140,7 +141,7 @@ class EtcdNode(Node):
         own = ["--etcd", self.etcd] if self.etcd else []
         if self.etcd and self.tls:
             own += ["--etcd-cert", self.secrets.server_cert, "--etcd-key", self.secrets.server_key]
-            own += ["--etcd-ca", self.secrets.ca]
+            own += ["--etcd-ca", self.secrets.ca] if self.ca else []
         return super().argv(*command, *own)  # before `flags`, which therefore override them
 
     def key_enable(self) -> None:

@@ -418,7 +418,7 @@ static void ping_and_status_need_nobody(void **state) {
                     "\"digest\": \"0000000000000000\", \"verified_s\": nil, "
                     "\"level\": 0, \"upgrade_due\": true, "
                     "\"keys\": \"none\", \"key_file\": nil, \"server_keys\": [], \"warning\": nil, "
-                    "\"home\": nil, \"vitals\": nil, \"pools\": []}]");
+                    "\"etcd_logins\": \"off\", \"home\": nil, \"vitals\": nil, \"pools\": []}]");
 }
 
 static void ping_is_answered_once_the_node_is_known(void **state) {
@@ -559,7 +559,7 @@ static void status_tells_what_is_known(void **state) {
                     "\"digest\": \"0000000000abcdef\", \"verified_s\": nil, "
                     "\"level\": 0, \"upgrade_due\": true, "
                     "\"keys\": \"none\", \"key_file\": nil, \"server_keys\": [], \"warning\": nil, "
-                    "\"home\": nil, \"vitals\": nil, \"pools\": []}]");
+                    "\"etcd_logins\": \"off\", \"home\": nil, \"vitals\": nil, \"pools\": []}]");
     client_sends(f, 'A', "[0, 10, \"ping\", []]");
     answer_expected(
         f, 'A', "[1, 10, nil, {\"version\": \"" DRAX_VERSION "\", \"node\": 7, \"revision\": 30}]");
