@@ -5,6 +5,7 @@ import http.client
 import json
 import os
 import shutil
+import signal
 import ssl
 import sys
 import urllib.parse
@@ -61,6 +62,11 @@ def fetch(*request: Any, **options: Any) -> Response:
             return Response(response.status, response.read().decode())
     except HTTP_ERRORS as error:
         return Response(0, str(error))
+
+
+def stop(process: Process) -> None:
+    process.signal(signal.SIGTERM)
+    process.wait(PATIENCE_S)
 
 
 def etcd_addrs(nodes: list[Any]) -> list[str]:
