@@ -1,4 +1,39 @@
-# Installs shell completion and alert rules, and manual pages if lowdown is available.
+# Everything that is installed. Manual pages are left out if lowdown is not available.
+include(GNUInstallDirs)
+include(CMakePackageConfigHelpers)
+
+set_target_properties(drax_node PROPERTIES INSTALL_RPATH "$ORIGIN")
+install(TARGETS drax_client drax_client_static drax_node drax_node_static EXPORT drax-targets
+        INCLUDES DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
+install(FILES ../include/drax.h ../include/drax_node.h TYPE INCLUDE)
+
+set(package ${CMAKE_INSTALL_LIBDIR}/cmake/drax)
+write_basic_package_version_file(drax-config-version.cmake COMPATIBILITY SameMajorVersion)
+install(EXPORT drax-targets NAMESPACE drax:: DESTINATION ${package})
+install(FILES drax-config.cmake ${CMAKE_CURRENT_BINARY_DIR}/drax-config-version.cmake
+        DESTINATION ${package})
+
+# In pkg-config files: found from where the file itself lies, so that the tree may be installed
+# anywhere.
+file(RELATIVE_PATH DRAX_PC_PREFIX ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_PREFIX})
+string(REGEX REPLACE "/$" "" DRAX_PC_PREFIX ${DRAX_PC_PREFIX})
+get_target_property(DRAX_CLIENT_LINK_FLAGS drax_client_static DRAX_LINK_FLAGS)
+get_target_property(DRAX_NODE_LINK_FLAGS drax_node_static DRAX_LINK_FLAGS)
+configure_file(../cli/libdrax/drax.pc.in drax.pc @ONLY)
+configure_file(../actors/node/drax_node.pc.in drax_node.pc @ONLY)
+install(FILES ${CMAKE_CURRENT_BINARY_DIR}/drax.pc ${CMAKE_CURRENT_BINARY_DIR}/drax_node.pc
+        DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
+install(CODE "set(DRAX_LIBDIR ${CMAKE_INSTALL_LIBDIR})")
+install(SCRIPT ../cli/libdrax/loader.cmake)
+
+if(DRAX_LIBRARIES_ONLY)
+  return()
+endif()
+
+set_target_properties(drax_cli drax_web PROPERTIES
+  INSTALL_RPATH "$ORIGIN/../${CMAKE_INSTALL_LIBDIR}")
+install(TARGETS draxd drax_etcd drax_cli drax_web)
+
 set(data ${CMAKE_INSTALL_DATADIR})
 install(FILES completion/drax-cli.bash DESTINATION ${data}/bash-completion/completions
         RENAME drax-cli)
@@ -18,7 +53,7 @@ endif()
 
 # drax_manual(TARGET NAME SECTION SUMMARY DOCUMENT...)
 function(drax_manual target name section summary)
-  list(TRANSFORM ARGN PREPEND ${CMAKE_SOURCE_DIR}/docs/ OUTPUT_VARIABLE documents)
+  list(TRANSFORM ARGN PREPEND ${PROJECT_SOURCE_DIR}/docs/ OUTPUT_VARIABLE documents)
   set(page ${CMAKE_CURRENT_BINARY_DIR}/${name}.${section})
   add_custom_command(OUTPUT ${page} DEPENDS ${target} ${documents} man/page.sh man/document.awk
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/man/page.sh $<TARGET_FILE:${target}> ${section} ${summary}

@@ -1,6 +1,7 @@
 # Finds the libraries and tools that Drax is built with, and checks their versions. Everything that
 # is missing or too old is reported in one message. The minimums are chosen to admit RHEL 9, and
-# docs/reference/INSTALL.md lists them.
+# docs/reference/INSTALL.md lists them. The results' names begin with DRAX_, because a host project
+# shares CMake's cache with us, and may look for the same libraries.
 include(CheckSymbolExists)
 
 set(DRAX_MISSING "")
@@ -55,30 +56,32 @@ endmacro()
 
 find_package(PkgConfig QUIET)
 drax_require(pkg-config 0.29 "${PKG_CONFIG_VERSION_STRING}" pkgconf)
-drax_package(ZMQ 4.3.4 libzmq3-dev libzmq)
-drax_package(CZMQ 4.2.1 libczmq-dev libczmq)
-drax_package(MSGPACK 3.1 libmsgpack-dev msgpack-c msgpack)
-drax_package(XXHASH 0.8 libxxhash-dev libxxhash) # earlier versions compute other XXH3 checksums
-drax_package(BSD 0.11 libbsd-dev libbsd)
-drax_package(MD 1.0 libmd-dev libmd)
-drax_package(JANSSON 2.14 libjansson-dev jansson)
-drax_package(EDIT 3.1 libedit-dev libedit)
-drax_package(HTTPD 0.9.72 libmicrohttpd-dev libmicrohttpd)
-drax_package(CURL 7.74 libcurl4-openssl-dev libcurl)
-drax_package(NGHTTP2 1.43 libnghttp2-dev libnghttp2)
-drax_package(PROTOBUF_C 1.3.3 libprotobuf-c-dev libprotobuf-c)
-drax_package(ZLIB 1.2.11 zlib1g-dev zlib)
-drax_package(CRYPT 4.4 libcrypt-dev libxcrypt)
-find_package(OpenSSL QUIET)
-drax_require(OpenSSL 3.0 "${OPENSSL_VERSION}" libssl-dev)
-drax_library(HTTP_PARSER 2.9 libhttp-parser-dev http_parser http_parser.h
-  "^#define HTTP_PARSER_VERSION_M")
+drax_package(DRAX_ZMQ 4.3.4 libzmq3-dev libzmq)
+drax_package(DRAX_CZMQ 4.2.1 libczmq-dev libczmq)
+drax_package(DRAX_MSGPACK 3.1 libmsgpack-dev msgpack-c msgpack)
+drax_package(DRAX_XXHASH 0.8 libxxhash-dev libxxhash) # earlier ones compute other XXH3 checksums
+drax_package(DRAX_BSD 0.11 libbsd-dev libbsd)
+drax_package(DRAX_MD 1.0 libmd-dev libmd)
 # Debian's CMake package for LevelDB needs the one for snappy, so it is not used.
-drax_library(LEVELDB 1.23 libleveldb-dev leveldb leveldb/db.h "const int kM..orVersion =")
+drax_library(DRAX_LEVELDB 1.23 libleveldb-dev leveldb leveldb/db.h "const int kM..orVersion =")
 
-find_program(PROTOC_C protoc-c)
-if(NOT PROTOC_C)
-  drax_require(protoc-c 1.3.3 "" protobuf-c-compiler)
+if(NOT DRAX_LIBRARIES_ONLY)
+  drax_package(DRAX_JANSSON 2.14 libjansson-dev jansson)
+  drax_package(DRAX_EDIT 3.1 libedit-dev libedit)
+  drax_package(DRAX_HTTPD 0.9.72 libmicrohttpd-dev libmicrohttpd)
+  drax_package(DRAX_CURL 7.74 libcurl4-openssl-dev libcurl)
+  drax_package(DRAX_NGHTTP2 1.43 libnghttp2-dev libnghttp2)
+  drax_package(DRAX_PROTOBUF_C 1.3.3 libprotobuf-c-dev libprotobuf-c)
+  drax_package(DRAX_ZLIB 1.2.11 zlib1g-dev zlib)
+  drax_package(DRAX_CRYPT 4.4 libcrypt-dev libxcrypt)
+  find_package(OpenSSL QUIET)
+  drax_require(OpenSSL 3.0 "${OPENSSL_VERSION}" libssl-dev)
+  drax_library(DRAX_HTTP_PARSER 2.9 libhttp-parser-dev http_parser http_parser.h
+    "^#define HTTP_PARSER_VERSION_M")
+  find_program(DRAX_PROTOC_C protoc-c)
+  if(NOT DRAX_PROTOC_C)
+    drax_require(protoc-c 1.3.3 "" protobuf-c-compiler)
+  endif()
 endif()
 
 set(CMAKE_REQUIRED_DEFINITIONS -D_GNU_SOURCE)
@@ -105,13 +108,14 @@ function(drax_proto_library target proto)
   set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
   cmake_path(GET proto PARENT_PATH folder)
   file(MAKE_DIRECTORY ${generated}.new ${generated}/${folder})
-  execute_process(COMMAND ${PROTOC_C} --c_out=${generated}.new ${proto}.proto
-    WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} COMMAND_ERROR_IS_FATAL ANY)
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${proto}.proto)
+  execute_process(COMMAND ${DRAX_PROTOC_C} --c_out=${generated}.new ${proto}.proto
+    WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} COMMAND_ERROR_IS_FATAL ANY)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
+    ${PROJECT_SOURCE_DIR}/${proto}.proto)
   foreach(file ${proto}.pb-c.c ${proto}.pb-c.h)
     file(COPY_FILE ${generated}.new/${file} ${generated}/${file} ONLY_IF_DIFFERENT)
   endforeach()
   add_library(${target} STATIC ${generated}/${proto}.pb-c.c)
   target_include_directories(${target} PUBLIC ${generated})
-  target_link_libraries(${target} PUBLIC drax_options PkgConfig::PROTOBUF_C)
+  target_link_libraries(${target} PUBLIC drax_options PkgConfig::DRAX_PROTOBUF_C)
 endfunction()

@@ -5,21 +5,20 @@ drax_proto_library(drax_etcd_messages actors/etcd/transport/etcd)
 
 file(GLOB_RECURSE DRAX_ETCD_TRANSPORT_SOURCES CONFIGURE_DEPENDS transport/*.c)
 add_library(drax_etcd_transport STATIC ${DRAX_ETCD_TRANSPORT_SOURCES})
-target_include_directories(drax_etcd_transport PRIVATE ${HTTP_PARSER_INCLUDE})
+target_include_directories(drax_etcd_transport PRIVATE ${DRAX_HTTP_PARSER_INCLUDE})
 target_link_libraries(drax_etcd_transport PUBLIC drax_broker drax_etcd_messages OpenSSL::SSL
-  PRIVATE drax_x509 PkgConfig::XXHASH
-  PkgConfig::NGHTTP2 PkgConfig::JANSSON PkgConfig::ZLIB ${HTTP_PARSER_LIBRARY})
+  PRIVATE drax_x509 PkgConfig::DRAX_XXHASH
+  PkgConfig::DRAX_NGHTTP2 PkgConfig::DRAX_JANSSON PkgConfig::DRAX_ZLIB ${DRAX_HTTP_PARSER_LIBRARY})
 
 file(GLOB_RECURSE DRAX_ETCD_SERVICES_SOURCES CONFIGURE_DEPENDS services/*.c)
 add_library(drax_etcd_services STATIC ${DRAX_ETCD_SERVICES_SOURCES} ../storage/worker.c)
 target_link_libraries(drax_etcd_services PUBLIC drax_etcd_transport
-  PRIVATE drax_password drax_store OpenSSL::Crypto PkgConfig::XXHASH)
+  PRIVATE drax_password drax_store OpenSSL::Crypto PkgConfig::DRAX_XXHASH)
 
 add_executable(drax_etcd main.c sockets.c)
 set_target_properties(drax_etcd PROPERTIES
   OUTPUT_NAME drax-etcd
-  RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin
+  RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin
 )
 target_link_libraries(drax_etcd PRIVATE drax_etcd_services drax_process)
 target_link_options(drax_etcd PRIVATE -Wl,--as-needed)
-install(TARGETS drax_etcd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

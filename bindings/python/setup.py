@@ -52,7 +52,8 @@ def compile_libraries(build: str) -> bool:
         return False
     if not all(shutil.which(tool) for tool in ("cmake", "patchelf")):
         return False
-    configure = ["cmake", "-S", str(SOURCE), "-B", build, "-DCMAKE_BUILD_TYPE=Release"]
+    options = ["-DCMAKE_BUILD_TYPE=Release", "-DDRAX_LIBRARIES_ONLY=ON"]
+    configure = ["cmake", "-S", str(SOURCE), "-B", build, *options]
     if subprocess.run(configure, check=False).returncode != 0:
         return False
     jobs = str(len(os.sched_getaffinity(0)))

@@ -8,8 +8,6 @@ set_source_files_properties(files.c PROPERTIES
 )
 set_target_properties(drax_web PROPERTIES
   OUTPUT_NAME drax-web
-  RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin
-  INSTALL_RPATH "$ORIGIN/../${CMAKE_INSTALL_LIBDIR}"
+  RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin
 )
-target_link_libraries(drax_web PRIVATE drax_cli_status drax_broker PkgConfig::HTTPD)
-install(TARGETS drax_web RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+target_link_libraries(drax_web PRIVATE drax_cli_status drax_broker PkgConfig::DRAX_HTTPD)

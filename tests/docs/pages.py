@@ -8,6 +8,7 @@ A block is fenced, and its language says what becomes of it:
     c python  saved under the name in the first line's comment; a command of the page runs it
     text      nothing to run: a drawing, a grammar, a part of a file
     msgpack   messages with their bytes, which tests/unit/broker/test_wire.c checks
+    cmake     lines of a project, which tests/package/test_embedding.py builds
 
 A comment before a block says what is different: `<!-- not run: REASON -->`, or, with other commands
 on lines of their own, `<!-- run as, REASON:`. `<!-- first:` has commands that prepare the block;
@@ -32,7 +33,7 @@ import time
 
 from harness import environment, pid_signal, port_is_free, session_pids
 
-LANGUAGES = ("console", "sh", "c", "python", "text", "msgpack")
+LANGUAGES = ("console", "sh", "c", "python", "text", "msgpack", "cmake")
 RUN = ("console", "sh")
 FILES = ("c", "python")
 

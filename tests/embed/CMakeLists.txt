@@ -14,7 +14,9 @@ if(DRAX_SANITIZE)
 endif()
 add_test(NAME test_install COMMAND ${DRAX_PYTHON} -B -m unittest -v test_install
          WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-set_tests_properties(test_install PROPERTIES TIMEOUT 300 ENVIRONMENT
+add_test(NAME install_cmake COMMAND ${DRAX_PYTHON} -B -m unittest -v test_cmake
+         WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+set_tests_properties(test_install install_cmake PROPERTIES TIMEOUT 300 ENVIRONMENT
   "DRAX_SOURCE=${CMAKE_SOURCE_DIR};DRAX_BUILD=${CMAKE_BINARY_DIR};DRAX_CFLAGS=${DRAX_TEST_CFLAGS};DRAX_VERSION_MAJOR=${PROJECT_VERSION_MAJOR};PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/cluster")
 
 # A client as hosts use it: with threads, signals and fork(); the libraries as plugins.

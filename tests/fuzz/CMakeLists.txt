@@ -70,7 +70,7 @@ drax_fuzz(users LIBS fuzz_forge drax_support)
 drax_fuzz(answer SOURCES ${CMAKE_SOURCE_DIR}/cli/libdrax/result.c ${CMAKE_SOURCE_DIR}/cli/libdrax/fields.c
   ${CMAKE_SOURCE_DIR}/cli/libdrax/error.c LIBS drax_cli_text drax_broker)
 drax_fuzz(import LIBS drax_cli_text)
-drax_fuzz(etcd_request LIBS drax_etcd_transport PkgConfig::ZLIB)
+drax_fuzz(etcd_request LIBS drax_etcd_transport PkgConfig::DRAX_ZLIB)
 drax_fuzz(etcd_port SOURCES ${CMAKE_SOURCE_DIR}/tests/unit/etcd/tls_client.c
   LIBS drax_etcd_transport)
 if(DRAX_FUZZ)

@@ -14,7 +14,7 @@ PROJECT = f"""cmake_minimum_required(VERSION 3.25)
 project(probe LANGUAGES C)
 include("{MODULE}")
 add_library(probe STATIC "{TOP}/packaging/archive/launcher.c")
-target_link_libraries(probe PkgConfig::MSGPACK)
+target_link_libraries(probe PkgConfig::DRAX_MSGPACK)
 """
 
 
@@ -59,7 +59,8 @@ class Dependencies(unittest.TestCase):
 
     def test_the_manual_has_the_same_minimums(self) -> None:
         page = (TOP / "docs/reference/INSTALL.md").read_text()
-        wanted = re.findall(r"^drax_(?:package|library)\(\w+ (\S+) (\S+)", MODULE.read_text(), re.M)
+        call = r"^ *drax_(?:package|library)\(\w+ (\S+) (\S+)"
+        wanted = re.findall(call, MODULE.read_text(), re.M)
         self.assertGreater(len(wanted), 10)
         for minimum, package in wanted:
             self.assertIn(f"| {minimum} | `{package}` |", page)

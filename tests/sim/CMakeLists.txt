@@ -10,7 +10,7 @@ add_library(drax_sim_judge STATIC
   model/sessions.c
   random.c
   users/requests.c)
-target_link_libraries(drax_sim_judge PUBLIC drax_broker PkgConfig::XXHASH)
+target_link_libraries(drax_sim_judge PUBLIC drax_broker PkgConfig::DRAX_XXHASH)
 drax_test(test_sim_replay model/test_sim_replay.c LIBS drax_sim_judge drax_support)
 drax_test(test_sim_linear history/test_sim_linear.c LIBS drax_sim_judge)
 drax_test(test_sim_history history/test_sim_history.c LIBS drax_sim_judge)

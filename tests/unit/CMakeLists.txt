@@ -13,8 +13,8 @@ target_link_libraries(unit_store PUBLIC drax_support drax_support_broker PkgConf
 add_library(unit_actors STATIC actors/fake_post.c actors/gateway_fixture.c)
 target_link_libraries(unit_actors PUBLIC drax_actors drax_support drax_support_broker PkgConfig::CMOCKA)
 add_library(unit_etcd STATIC etcd/port_fixture.c etcd/tls_client.c)
-target_link_libraries(unit_etcd PUBLIC drax_etcd_services PkgConfig::NGHTTP2 PkgConfig::ZLIB
-  PkgConfig::CMOCKA)
+target_link_libraries(unit_etcd PUBLIC drax_etcd_services PkgConfig::DRAX_NGHTTP2
+  PkgConfig::DRAX_ZLIB PkgConfig::CMOCKA)
 
 drax_unit_tests(broker drax_support_broker)
 drax_unit_tests(store unit_store)
@@ -36,8 +36,8 @@ foreach(name test_client_names test_name_watch test_own test_peers test_reach)
   target_link_libraries(${name} PRIVATE name_server)
 endforeach()
 # A copy of libdrax that counts its basic blocks. It takes precedence over the shared library.
-add_library(client_counted OBJECT $<TARGET_PROPERTY:drax_client,SOURCES>)
-target_link_libraries(client_counted PUBLIC drax_options drax_broker PkgConfig::ZMQ PkgConfig::MSGPACK)
+add_library(client_counted OBJECT $<TARGET_PROPERTY:drax_client_objects,SOURCES>)
+target_link_libraries(client_counted PUBLIC drax_options drax_broker)
 target_compile_options(client_counted PRIVATE -O0 -fsanitize-coverage=trace-pc)
 target_link_libraries(test_client_work PRIVATE client_counted)
 target_sources(test_client_timers PRIVATE ${CMAKE_SOURCE_DIR}/cli/libdrax/async/timers.c)
