@@ -14,9 +14,13 @@
 #include "actors/gateway/internal.h"
 
 etcd_policy_t gateway_etcd_policy(const gateway_actor_t *self) {
-    if (self->members.keyed)
-        return self->members.etcd_open ? ETCD_POLICY_GUESTS : ETCD_POLICY_LOGINS;
-    return self->options.keys->on ? self->last_policy : ETCD_POLICY_NONE;
+    if (!self->members.keyed)
+        return self->options.keys->on ? self->last_policy : ETCD_POLICY_NONE;
+    if (config_etcd_logins(&self->members))
+        return ETCD_POLICY_LOGINS;
+    /* A joining node first copies old memberships, from times when logins may have been off. */
+    bool joined = config_member(&self->members, self->raft.node) != NULL;
+    return joined ? ETCD_POLICY_GUESTS : ETCD_POLICY_UNKNOWN;
 }
 
 /* Returns whether the client gets in. If so, turns its login into the sender that it acts as. */
@@ -24,9 +28,9 @@ static bool sender_admit(etcd_policy_t policy, const call_info_t *caller, sender
     if (sender->kind == SENDER_LOCAL || sender->kind == SENDER_NODE) /* drax-etcd itself */
         return true;
     switch (policy) {
-    case ETCD_POLICY_NONE: /* logins have never been on, so the handshake has enforced --etcd-ca */
+    case ETCD_POLICY_NONE:
         *sender = (sender_t){.kind = SENDER_ANYBODY};
-        return true;
+        return caller->trusted || !caller->address[0]; /* without an address, it is no client's */
     case ETCD_POLICY_GUESTS:
         if (!caller->trusted)
             return false;

@@ -117,6 +117,9 @@ static void only_a_trusted_caller_becomes_a_guest(void **state) {
     fixture_t *fixture = *state;
     cluster_becomes(fixture, CLUSTER_VERSION_4, true);
     fixture->gateway->members.etcd_open = true;
+    fixture->gateway->members.members[0].id = GATEWAY_NODE + 1; /* from before this node joined */
+    assert_int_equal(gateway_etcd_policy(fixture->gateway), ETCD_POLICY_UNKNOWN);
+    fixture->gateway->members.members[0].id = GATEWAY_NODE;
     sends(fixture, ANYBODY, PUT);
     refused_with(fixture, "PERMISSION_DENIED");
     sends(fixture, KEY_OF_A, PUT);
