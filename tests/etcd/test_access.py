@@ -66,7 +66,8 @@ class Table(EtcdTestCase):
         return REACH[tuple(by_json)]
 
     def row_find(self, secured: str, logins: str, setting: str) -> list[str]:
-        node = self.etcd_node(start=False, key=secured == "on", tls=True, **with_http())
+        node = self.etcd_node(start=False, key=secured == "on", tls=True,
+                              flags=with_http()["flags"])
         node.ca = setting != "no CA"
         if "client-cert-auth" in setting:
             node.flags += setting.strip("`").split()
@@ -77,15 +78,19 @@ class Table(EtcdTestCase):
         if secured == "on":
             node.call("user_add", "app", keys=[user.hex], write=["app"])
             node.call("user_add", "web", read=["public"])
-            token = call(node, "auth/authenticate", cert_of=user, name="app",
-                         password=user.password)["token"]
+            token = call(node, "auth/authenticate", name="app", password=user.password,
+                         cert_of=user if "client-cert-auth" in setting else None)["token"]
             if logins == "off":
                 node.call("user_grant", "app", admin=True)
                 call(node, "auth/disable", token, user)
                 node.call("user_revoke", "app", admin=True)
+            for each in user, EtcdUser(node.secrets, "unknown"):
+                native = self.client(node, **each.keys)
+                self.fails("PERMISSION_DENIED", native.call, "get", "secret")
         self.assertEqual(node.status()["etcd_logins"], logins)
         ports = {("NULL", "NULL"): "anyone", ("CURVE", "CURVE"): "credentials"}
-        shown = tuple(key for key in KEYS if b64("v") in str(api(http_addr(node), "value", key=key)))
+        shown = tuple(key for key in KEYS
+                      if b64("v") in str(api(http_addr(node), "value", key=key)))
         found = [self.etcd_reach(node), self.etcd_reach(node, token=token),
                  self.etcd_reach(node, cert_of=user),
                  ports[mechanism(node.addr), mechanism(node.raft_addr)], REACH[shown]]
@@ -138,7 +143,8 @@ class Switch(EtcdTestCase):
 
     def test_an_open_connection_without_a_certificate_gains_nothing(self) -> None:
         user = self.server.user_add("app", write=["app"])
-        clients = [UserClient(self, self.server, token) for token in (None, login(self.server, user))]
+        clients = [UserClient(self, self.server, token)
+                   for token in (None, login(self.server, user))]
         self.assertEqual([error_of(each.put, b"secret") for each in clients], [NO_LOGIN, DENIED])
         watch, _ = clients[1].first_response("Watch", create_request={"key": b"app/k"})
         lease = clients[1].grant()
@@ -178,6 +184,8 @@ class Switch(EtcdTestCase):
         self.server.call("role_add", "held")
         self.server.call("role_grant", "held", "a", "b", right="read")
         self.server.user_add("native", roles=["held"])
+        self.server.user_add("root")
+        self.server.call("user_add", "web", read=["public"])
         self.admin.call("AuthDisable")
         self.guest.call("RoleAdd", name="root")
         calls: list[tuple[str, dict[str, Any]]] = [
@@ -185,12 +193,15 @@ class Switch(EtcdTestCase):
             ("UserRevokeRole", {"name": "native", "role": "held"}),
             ("UserChangePassword", {"name": "native", "password": "mine"}),
             ("UserDelete", {"name": "native"}),
+            ("UserDelete", {"name": "web"}),
+            ("UserGrantRole", {"user": "root", "role": "root"}),
             ("RoleGrantPermission", {"name": "held", "perm": {"key": b"secret"}}),
             ("RoleRevokePermission", {"role": "held", "key": b"a", "range_end": b"b"}),
             ("RoleDelete", {"role": "held"}),
             ("RoleDelete", {"role": "root"})]
         for client, (method, fields) in itertools.product((self.guest, self.admin), calls):
             self.assertEqual(error_of(client.call, method, **fields), DENIED, method)
+        self.assertIn("does not have root role", error_of(self.guest.call, "AuthEnable"))
 
     def test_etcdctl_turns_logins_on_as_in_etcd(self) -> None:
         self.admin.call("AuthEnable")  # they are on, so no user root is needed
@@ -212,7 +223,8 @@ class Switch(EtcdTestCase):
         others[1].stop()
         keyed.cli("key", "on", endpoints=others[0].home)
         for node in self.server, others[0], others[1].start():
-            self.assertEqual(error_of(UserClient(self, node, cert_of=self.anyone).put, b"k"), DENIED)
+            client = UserClient(self, node, cert_of=self.anyone)
+            self.assertEqual(error_of(client.put, b"k"), DENIED)
 
 
 class Restore(EtcdTestCase):
@@ -256,8 +268,11 @@ class Restore(EtcdTestCase):
         plain.key_enable()
         self.assertEqual(mechanism(plain.restart().addr), "NULL")
 
-        first = self.restored(file, key=True).start()
-        first.crash()
+        first = self.restored(file, key=True)
+        identity = Path(first.home, "identity")
+        unstarted = identity.read_bytes()
+        first.start().crash()
+        identity.write_bytes(unstarted)  # as if the start had not got as far as recording itself
         second = self.etcd_node(key=True, secrets=first.secrets, peers=[first.start().addr])
         self.assertEqual(UserClient(self, second).keys(key=b"k"), [b"k"])
         keyed.cli("key", "on", endpoints=first.home)

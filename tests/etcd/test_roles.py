@@ -165,7 +165,7 @@ class Roles(RolesTestCase):
 
 class Names(EtcdTestCase):
     def test_etcd_calls_publish_no_keys_as_the_user_web(self) -> None:
-        server = self.etcd_node(key=True, tls=True, **with_http())
+        server = self.etcd_node(key=True, tls=True, flags=with_http()["flags"])
         admin = UserClient(self, server, cert_of=server.user_add("admin", admin=True))
         admin.put_all([b"public", b"secret"])
         server.call("user_add", "web", read=["public"])

@@ -11,6 +11,7 @@
 #include <assert.h>
 #include <stdio.h>
 
+#include "broker/base/web_user.h"
 #include "broker/log.h"
 #include "store/state/internal.h"
 #include "store/state/reads/span.h"
@@ -258,7 +259,13 @@ static int unknown_user_refuse(const sender_t *sender, refusal_t *out) {
     return STATE_REFUSED;
 }
 
-/* Whether the request changes a user who has a public key, or a role of such a user. */
+/* Whether the user matters to Drax's own ports. Only drax-cli gives these rights to WEB_USER. */
+static bool is_native(const principal_t *user) {
+    bool web = kv_key_compare(user->name, slice_of_text(WEB_USER)) == 0;
+    return user->key_count || (web && (user->right_count || user->admin));
+}
+
+/* Whether the request changes such a user, or one of its roles. */
 static bool changes_native_user(principals_t *all, const request_t *request) {
     if (!method_changes_user(request->method) || request->method == METHOD_USER_ADD ||
         request->method == METHOD_ROLE_ADD)
@@ -267,7 +274,7 @@ static bool changes_native_user(principals_t *all, const request_t *request) {
          user = principals_after(all, user->name)) {
         bool affected = request->role.size ? principal_has_role(user, request->role)
                                            : kv_key_compare(user->name, request->key) == 0;
-        if (affected && user->key_count)
+        if (affected && is_native(user))
             return true;
     }
     return false;
@@ -281,7 +288,7 @@ static int guest_check(const check_t *self, const request_t *request) {
         return STATE_REFUSED;
     }
     if (changes_native_user(&self->state->principals, request))
-        return refuse(self, "", "that would change a user who has a credentials file");
+        return refuse(self, "", "that would change a user of Drax's own ports");
     return 0;
 }
 
