@@ -200,10 +200,11 @@ static void switched(void *hint, const native_answer_t *answer) {
                       self);
 }
 
+/* It counts as a write, because a repetition that is denied may mean that it has succeeded. */
 static void switch_ask(task_t *task, method_t method) {
     encode_method(&task->request.body, method, 0);
     encode_options(&task->request.body);
-    task_ask(task, NATIVE_REPEATABLE, switched);
+    task_ask(task, NATIVE_WRITE, switched);
 }
 
 static void root_found(void *hint, const native_answer_t *answer) {
