@@ -17,11 +17,9 @@ static int membership_secure(storage_actor_t *self) {
     config.keyed = true;
     config.etcd_open = logins_off && self->options.etcd_guarded;
     if (logins_off && !config.etcd_open)
-        log_warning(self->log,
-                    "etcd clients must now log in, unlike in the snapshot, because this node has "
-                    "no etcd port that has --etcd-ca or is on loopback. To turn logins off, run "
-                    "drax-cli user add NAME --admin, drax-cli user passwd NAME, and etcdctl --user "
-                    "NAME auth disable");
+        log_warning(
+            self->log,
+            "the snapshot has etcd's logins off, but they are now on, because an etcd port without --etcd-ca would be open to anyone. To turn them off, set --etcd-ca, and then run drax-cli user add NAME --admin, drax-cli user passwd NAME, and etcdctl --user NAME auth disable");
     const entry_t entry = {.index = config.index,
                            .term = state_applied_term(self->state),
                            .time_ms = state_time_ms(self->state),

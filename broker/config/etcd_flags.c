@@ -28,7 +28,7 @@ static const struct {
     {"listen-metrics-urls", SETTING_HTTP, "which also serves a web UI that can show keys"},
     {"cert-file", SETTING_ETCD_CERT, NULL},
     {"key-file", SETTING_ETCD_KEY, NULL},
-    {"trusted-ca-file", SETTING_ETCD_CA, NULL},
+    {"trusted-ca-file", SETTING_ETCD_CA, "with --etcd-client-cert-auth on"},
     {"client-cert-auth", SETTING_COUNT,
      "use --etcd-client-cert-auth on (DRAX_ETCD_CLIENT_CERT_AUTH=on), with --etcd-ca"},
     {"client-crl-file", SETTING_COUNT,
