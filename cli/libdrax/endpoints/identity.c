@@ -230,7 +230,7 @@ void identity_explain(drax_t *self) {
         snprintf(other, sizeof other, "belongs to another cluster (%" PRIu64 ")",
                  found->other_cluster);
     snprintf(self->trouble, sizeof self->trouble,
-             "%.80s: the node %s, and no member of this client's cluster (%" PRIu64 ") responds",
-             self->target.local ? self->target.path : found->address, other,
-             self->identity.cluster);
+             "%.64s: the node %s, and no member of this client's cluster (%" PRIu64 ") responds%s",
+             self->target.local ? self->target.path : found->address, other, self->identity.cluster,
+             found->other_cluster ? "; if the cluster was rebuilt, restart this client" : "");
 }

@@ -203,7 +203,8 @@ static void test_the_error_names_the_other_cluster(void **state) {
     drax_error_detail(f->drax, detail, sizeof detail);
     snprintf(expected, sizeof expected,
              "%s: the node belongs to another cluster (8589934600), and no member of this "
-             "client's cluster (4294967303) responds",
+             "client's cluster (4294967303) responds; if the cluster was rebuilt, restart this "
+             "client",
              f->addresses[0]);
     assert_string_equal(detail, expected);
 }
