@@ -84,6 +84,12 @@ class Import(EtcdTestCase):
         self.assertIn("compacted", error_of(self.new.call, "Range", key=b"k", revision=revision))
         self.assertIn("Drax already has the key", self.imports(code=EXIT_NOT))
 
+    def test_the_keys_of_the_daily_backup_are_not_in_the_way(self) -> None:
+        self.old.put_all([b"-", b".drax/backup-attempt", b"k"])
+        self.new.put(b".drax/backup")
+        self.imports()
+        self.assertEqual(contents(self.new), contents(self.old))
+
     def test_an_interrupted_import_is_repeated(self) -> None:
         self.old.call("LeaseGrant", TTL=600, ID=LEASE)
         self.old.put(b"deleted")

@@ -83,6 +83,15 @@ class Backup(DraxTestCase):
         node = self.node()
         self.assertEqual(cli("backup", self.directory(), endpoints=node.addr), "")
         self.assertEqual(node.status()["revision"], 0)
+        self.assertTrue(node.status()["unused"])
+
+    def test_a_new_cluster_makes_no_backup_until_it_has_had_a_key(self) -> None:
+        node, folder = self.cluster(2).nodes[1], disk(self, "10m")
+        for revision in 0, 1:  # 1 is what an etcd client's first call causes
+            self.assertEqual(cli("backup", folder, "--", "false", endpoints=node.addr), "")
+            self.assertEqual((os.listdir(folder), node.status()["revision"]), ([], revision))
+            node.call("txn", [], [["put", ["k", ""]], ["delete", ["k"]]], [])
+        self.assertIn(".snapshot", cli("backup", folder, endpoints=node.addr))
 
 
 class Copy(DraxTestCase):

@@ -430,18 +430,41 @@ static int folder_open(backup_t *self, const char *folder) {
     return code;
 }
 
+/* Whether the cluster has never had a key. An etcd client raises the revision to 1 just by making a
+ * call, even if it is refused. `revision` is the node's, which may be behind. */
+static int never_written(drax_t *drax, long long revision, bool *out) {
+    drax_result_t *keys;
+    *out = revision == 0;
+    if (revision > 1)
+        return 0;
+    int error = drax_range(drax, "", 0, "", 0, NULL, &keys);
+    if (error == 0)
+        *out = drax_result_revision(keys) <= 1 && drax_result_pair_count(keys) == 0;
+    drax_result_destroy(&keys);
+    return error == DRAX_ERR_PERMISSION_DENIED ? 0 : error; /* the user may only take backups */
+}
+
 /* Sets `cluster`, or prints why there can be no backup now. */
 static int cluster_find(backup_t *self) {
     json_t *status;
     int error = status_read(self->cli->drax, &status);
     if (error != 0)
         return cli_call_fail(self->cli, error);
-    /* Write nothing to an unused node, because only such a node can still join another cluster. */
-    if (json_number_at(status, "revision") || json_array_size(json_at(status, "members")) != 1)
-        self->cluster = json_number_at(status, "cluster");
-    else
-        cli_fail(EXIT_OK, "there is nothing to back up, because no key has been written yet");
+    long long cluster = json_number_at(status, "cluster");
+    long long revision = json_number_at(status, "revision");
     json_decref(status);
+    if (!cluster)
+        return cli_fail(EXIT_OK, "there is nothing to back up, because the node is in no cluster");
+    bool empty;
+    error = never_written(self->cli->drax, revision, &empty);
+    if (error != 0)
+        return cli_call_fail(self->cli, error);
+    /* New machines that wait for a restore must not make the newest backup. And a node can join
+     * another cluster only if nothing has been written to it. */
+    if (empty)
+        return cli_fail(EXIT_OK,
+                        "there is nothing to back up, because no key has been written yet");
+    self->cluster = cluster;
     return EXIT_OK;
 }
 

@@ -79,7 +79,8 @@ typedef struct migration {
     drax_options_t *options;
     uint64_t marker_index; /* 0: there is no marker */
     uint64_t written, refused, expired;
-    pairs_t waiters; /* keys of locks and elections, which are written last; owns their bytes */
+    uint64_t uncounted; /* of the written keys, those that have the names of the daily backup's */
+    pairs_t waiters;    /* keys of locks and elections, which are written last; owns their bytes */
 
     void *leases_by_id; /* a tree of search.h */
     imported_lease_t **leases;

@@ -10,6 +10,7 @@
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/import/import_etcd.h"
 #include "cli/drax-cli/text/format.h"
+#include "cli/status/backups.h"
 
 #define BATCH_KEYS 256u
 #define BATCH_BYTES (256u << 10)
@@ -41,10 +42,18 @@ static bool marker_read(migration_t *self) {
     return self->code == EXIT_OK;
 }
 
+/* The daily backup may write its keys before or during an import of the whole store. */
+static bool is_of_backups(const migration_t *self, const void *key, size_t size) {
+    return !self->settings->prefix[0] && size >= strlen(BACKUP_RECORD) &&
+           memcmp(key, BACKUP_RECORD, strlen(BACKUP_RECORD)) == 0;
+}
+
 static void page_check(migration_t *self, const drax_result_t *page, size_t count) {
     for (size_t i = 0; self->code == EXIT_OK && i < count; i++) {
         size_t size;
         const char *key = drax_result_pair_key(page, i, &size);
+        if (is_of_backups(self, key, size))
+            continue;
         if (drax_result_pair_index(page, i) > self->marker_index)
             migration_fail(self, EXIT_NOT,
                            "Drax already has the key '%.*s', which no unfinished import has "
@@ -126,16 +135,34 @@ bool keys_begin(migration_t *self) {
     return marker_write(self);
 }
 
-static bool count_check(migration_t *self) {
+static bool count_add(migration_t *self, const bound_t *start, const bound_t *end, uint64_t *sum) {
     drax_result_t *result;
     drax_options_count_only_set(self->options, true);
-    int error = drax_range(self->drax, self->start.bytes, self->start.size, self->end.bytes,
-                           self->end.size, self->options, &result);
+    int error = drax_range(self->drax, start->bytes, start->size, end->bytes, end->size,
+                           self->options, &result);
     drax_options_count_only_set(self->options, false);
     if (!migration_check(self, error, "count the keys"))
         return false;
-    uint64_t count = drax_result_count(result) - marker_in_range(self);
+    *sum += drax_result_count(result);
     drax_result_destroy(&result);
+    return true;
+}
+
+/* Counts the keys on both sides of the daily backup's, which may change at any time. */
+static bool store_count_add(migration_t *self, uint64_t *sum) {
+    const bound_t first = {.bytes = BACKUP_RECORD, .size = strlen(BACKUP_RECORD)};
+    bound_t after = first;
+    after.bytes[after.size - 1]++;
+    return count_add(self, &self->start, &first, sum) && count_add(self, &after, &self->end, sum);
+}
+
+static bool count_check(migration_t *self) {
+    uint64_t count = self->uncounted;
+    bool counted = self->settings->prefix[0] ? count_add(self, &self->start, &self->end, &count)
+                                             : store_count_add(self, &count);
+    if (!counted)
+        return false;
+    count -= marker_in_range(self);
     return count == self->written ||
            migration_fail(self, EXIT_NOT,
                           "%" PRIu64 " keys were imported, but Drax has %" PRIu64
@@ -146,6 +173,8 @@ static bool count_check(migration_t *self) {
 bool keys_finish(migration_t *self) {
     if (!count_check(self))
         return false;
+    if (!self->settings->prefix[0]) /* so that the complete data gets a backup today */
+        (void) drax_delete(self->drax, BACKUP_RECORD, strlen(BACKUP_RECORD), NULL, NULL);
     drax_txn_t *txn = txn_begin(self);
     if (txn)
         drax_txn_delete(txn, DRAX_THEN, MARKER);
@@ -194,6 +223,8 @@ static bool pairs_write(migration_t *self, const pair_t *pairs, size_t count) {
         if (!ok || !leases_renew_due(self))
             return false;
         self->written += error == 0 ? length : 0;
+        for (size_t i = at; error == 0 && i < at + length; i++)
+            self->uncounted += is_of_backups(self, pairs[i].key.data, pairs[i].key.size);
         at += length;
         progress_show(&self->progress, self->written, self->written);
     }
