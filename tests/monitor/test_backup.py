@@ -223,10 +223,13 @@ class Copy(DraxTestCase):
         for words in ["14"], ["--"], ["--copy-timeout", "1m"], ["x", "--", "true"]:
             self.assertEqual((self.backup(*words)[0], self.kept()), (64, []), words)
 
-    def unit_run(self, **variables: str) -> int:
-        """Runs the unit's command with its variables, but without its sandbox."""
+    def unit_run(self, backup_env: bytes = b"", **variables: str) -> int:
+        """Runs the unit's commands with its variables, but without its sandbox."""
         text = UNIT.read_text().replace("\\\n", " ")
-        (script,) = re.findall(r"^ExecStart=/bin/sh -ec '(.*)'$", text, re.M)
+        top = self.directory()
+        Path(top, "backup.env").write_bytes(backup_env)
+        script = "\n".join(re.findall(r"^ExecStart\S+/sh -e?c '(.*)'$", text, re.M))
+        script = re.sub("/etc/drax|/run/drax-backup", top, script)
         script = script.replace("$$", "$").replace("/usr/bin/drax-cli", CLI)
         words = " ".join(re.findall("^Environment=(.*)", text, re.M)).split()
         given = dict(word.split("=") for word in words) | variables
@@ -239,6 +242,13 @@ class Copy(DraxTestCase):
         self.assertEqual(self.unit_run(COPY='false "$1" | cat'), 74)
         self.assertEqual(self.unit_run(COPY='cp "$1" "$TO"', TO=str(self.remote)), 0)
         self.assertEqual(self.copies(), self.kept())
+
+    def test_the_unit_fails_if_systemd_has_ignored_the_command(self) -> None:
+        for text in b"export COPY=true", b"copy=true", b"\xef\xbb\xbfCOPY=true", b"C\0O\0P\0Y\0=\0":
+            self.assertEqual((self.unit_run(text), len(self.kept())), (74, 1), text)
+        self.failed_wait(True)
+        self.assertEqual(self.unit_run(b"#COPY=true"), 0)
+        self.assertEqual(self.unit_run(b"COPY=true", COPY="true"), 0)
 
 
 class Watched(KeyedTestCase):

@@ -114,7 +114,9 @@ class MachinesTestCase(unittest.TestCase):
 
 class Production(MachinesTestCase):
     def test_from_fresh_machines_to_a_restore(self) -> None:
-        self.steps_run(self.boot, self.page, self.files, self.restore_on_new_machines)
+        self.steps_run(
+            self.boot, self.page, self.files, self.ignored_copy, self.restore_on_new_machines
+        )
 
     def boot(self) -> None:
         self.machines_boot(root_make("production"), 4)
@@ -134,6 +136,13 @@ class Production(MachinesTestCase):
         )
         for said in self.everywhere("cd /etc/drax; stat -c %n:%U:%a $(ls -A)"):
             self.assertEqual(sorted(said.split()), sorted(wanted.split()))
+
+    def ignored_copy(self) -> None:
+        said = self.machines[1].run(
+            """sed -i 's/^COPY/export &/' /etc/drax/backup.env; drax-cli del .drax/backup
+            systemctl start drax-backup || drax-cli doctor || true"""
+        )
+        self.assertIn("its copy command failed", said)
 
     def restore_on_new_machines(self) -> None:
         """Only the bundle and the copy of the backup are left."""

@@ -237,6 +237,17 @@ class Files(BundleTestCase):
         machine.install(packed)
         self.assertEqual(contents(machine.etc).get("server.key.old-1"), b"renewed by hand")
 
+    def test_a_copy_command_that_systemd_would_ignore_is_not_packed(self) -> None:
+        file = self.bundle / "backup.env"
+        for text, encoding in (("A=1\nexport COPY=true", "utf-8"), ("copy = true", "utf-8"),
+                               ("COPY=true", "utf-8-sig"), ("COPY=true", "utf-16")):
+            file.write_text(text, encoding=encoding)
+            said = cli("bundle", "pack", self.bundle, HOSTS[0], code=EX_CONFIG)
+            self.assertIn("backup.env", said)
+        for text in "", "# export COPY=true\nNO_COPY=1", "A=1\r\n COPY = 'true\ncopy=1'\r\n":
+            file.write_text(text)
+            self.pack()
+
     def test_bad_input_changes_nothing(self) -> None:
         machine, packed = self.machine(), self.pack()
         for text in ("", packed[:-3], "[]", packed.replace('"ca.crt"', '"other"'),

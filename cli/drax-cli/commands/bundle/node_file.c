@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <regex.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -17,6 +18,7 @@
 #define FORMAT_VERSION 1
 #define FILE_MAX_BYTES (1 << 20)
 #define BACKUP_PREFIX "backup."
+#define BACKUP_VARIABLES BACKUP_PREFIX "env"
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
 static const struct {
@@ -46,7 +48,7 @@ readers_t node_file_readers(const char *name) {
     if (!is_for_backups(name))
         return READERS_UNKNOWN;
     /* systemd reads this one. The others are for the command that it names. */
-    return strcmp(name, BACKUP_PREFIX "env") == 0 ? READERS_ROOT : READERS_SERVICE;
+    return strcmp(name, BACKUP_VARIABLES) == 0 ? READERS_ROOT : READERS_SERVICE;
 }
 
 static json_t *descriptor_read(int fd) {
@@ -107,6 +109,32 @@ static int backup_files_add(json_t *files, const char *directory) {
     return code;
 }
 
+static bool line_matches(const char *text, const char *pattern, int flags) {
+    regex_t regex;
+    if (regcomp(&regex, pattern, flags | REG_NEWLINE | REG_NOSUB) != 0)
+        return false;
+    bool matches = regexec(&regex, text, 0, NULL, 0) == 0;
+    regfree(&regex);
+    return matches;
+}
+
+/* systemd skips what it does not understand in this file, so the backups would never be copied.
+ * drax-backup.service makes the same check for a file that is not from a bundle. */
+static int backup_variables_check(const json_t *contents, const char *directory) {
+    const char *text = json_string_value(contents);
+    if (!contents)
+        return EXIT_OK;
+    if (!text || strlen(text) != json_string_length(contents))
+        return cli_fail(EXIT_CONFIG, "%s/" BACKUP_VARIABLES " is not in UTF-8", directory);
+    if (!line_matches(text, "^[^#;=_]*copy[[:blank:]]*=", REG_ICASE) ||
+        line_matches(text, "^[[:blank:]]*COPY[[:blank:]]*=", 0))
+        return EXIT_OK;
+    return cli_fail(EXIT_CONFIG,
+                    "systemd would ignore the copy command in %s/" BACKUP_VARIABLES ". Begin its "
+                    "line with COPY= in capitals, without export or a byte-order mark",
+                    directory);
+}
+
 int node_file_pack(json_t **out, const char *directory, const char *host, const char *address,
                    const char *settings) {
     char certificate[NAME_MAX + 1], key[NAME_MAX + 1];
@@ -124,7 +152,11 @@ int node_file_pack(json_t **out, const char *directory, const char *host, const 
     int code = EXIT_OK;
     for (size_t i = 0; code == EXIT_OK && i < sizeof sources / sizeof *sources; i++)
         code = file_add(files, sources[i][0], directory, sources[i][1]);
-    return code == EXIT_OK ? backup_files_add(files, directory) : code;
+    if (code == EXIT_OK)
+        code = backup_files_add(files, directory);
+    if (code == EXIT_OK)
+        code = backup_variables_check(json_object_get(files, BACKUP_VARIABLES), directory);
+    return code;
 }
 
 /* ---- loading ---- */
