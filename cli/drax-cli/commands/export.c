@@ -1,5 +1,6 @@
 /* export.c: exports the keys of a cluster or a snapshot as JSON lines, which import reads. */
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -10,13 +11,13 @@
 #include "cli/drax-cli/text/json.h"
 #include "drax_node.h"
 
-enum { PROGRESS, FULL, FROM_SNAPSHOT };
+enum { PROGRESS, FULL, FROM_SNAPSHOT, SINGLE };
 
 static int export_run(cli_t *cli);
 
 const command_t commands_export[] = {
     {"export",
-     "[DIR] [FILE] [--progress] [--full] [--from-snapshot SNAPSHOT]",
+     "[DIR] [FILE] [--progress] [--full] [--from-snapshot SNAPSHOT] [--single]",
      "Exports keys to a file as JSON lines",
      "Without DIR, exports every key. Without FILE, or with -, writes to standard\n"
      "output. The lines are sorted by key, in the format that import reads.\n"
@@ -25,11 +26,16 @@ const command_t commands_export[] = {
      "                             skip locks. Without this flag, the keys never\n"
      "                             expire after an import\n"
      "  --from-snapshot SNAPSHOT   read this snapshot file, not the cluster\n"
+     "  --single                   take only the key named DIR from the snapshot. This\n"
+     "                             is the default if there are no keys under DIR\n"
      "  --progress                 show progress on standard error even if it is not\n"
      "                             a terminal\n",
      0,
      2,
-     {{"progress", FLAG_SWITCH}, {"full", FLAG_SWITCH}, {"from-snapshot", FLAG_TEXT}},
+     {{"progress", FLAG_SWITCH},
+      {"full", FLAG_SWITCH},
+      {"from-snapshot", FLAG_TEXT},
+      {"single", FLAG_SWITCH}},
      export_run},
     {0}};
 
@@ -39,7 +45,8 @@ typedef struct exporting {
     FILE *file;
     progress_t progress;
     uint64_t keys, with_ttl, locks;
-    bound_t prefix; /* of the keys that are taken from a snapshot */
+    bound_t prefix;         /* of the keys that are taken from a snapshot */
+    drax_node_pair_t named; /* the snapshot's key that has the name DIR; its value is a copy */
     bool no_memory;
 } exporting_t;
 
@@ -109,9 +116,25 @@ static int cluster_export(exporting_t *self) {
 
 /* ---- from a snapshot ---- */
 
+/* The key comes before the keys under it, so it is not known yet whether it will be exported. */
+static bool named_keep(exporting_t *self, const drax_node_pair_t *pair) {
+    void *value = malloc(pair->value_size + 1);
+    if (value && pair->value_size)
+        memcpy(value, pair->value, pair->value_size);
+    self->named = *pair;
+    self->named.key = self->pages.directory;
+    self->named.value = value;
+    self->no_memory = !value;
+    return !self->no_memory;
+}
+
 static bool saved_export(void *hint, const drax_node_pair_t *pair) {
     exporting_t *self = hint;
-    if (pair->key_size < self->prefix.size ||
+    const char *name = self->pages.directory;
+    if (pair->key_size == strlen(name) && memcmp(pair->key, name, pair->key_size) == 0 &&
+        !named_keep(self, pair))
+        return false;
+    if (self->cli->given[SINGLE] || pair->key_size < self->prefix.size ||
         memcmp(pair->key, self->prefix.bytes, self->prefix.size) != 0)
         return true;
     self->no_memory = !pair_export(self, pair);
@@ -127,11 +150,19 @@ static int snapshot_export(exporting_t *self, const char *snapshot) {
         return nothing_found(self->pages.directory);
     int error = drax_node_snapshot_read(snapshot, &info, saved_export, self, detail, sizeof detail);
     progress_wipe(&self->progress);
+    if (error == 0 && self->named.value && !self->keys && !self->locks)
+        self->no_memory = !pair_export(self, &self->named);
+    free((void *) self->named.value);
     if (error == DRAX_ERR_NO_MEMORY || self->no_memory)
         return cli_fail(EXIT_SYSTEM, "out of memory");
     if (error != 0)
         return cli_fail(EXIT_IO, "%s", detail);
-    return self->keys || self->locks ? EXIT_OK : nothing_found(self->pages.directory);
+    if (self->keys || self->locks)
+        return EXIT_OK;
+    if (self->cli->given[SINGLE])
+        return cli_fail(EXIT_NOT, "KEY_NOT_FOUND: the snapshot has no key '%s'",
+                        self->pages.directory);
+    return nothing_found(self->pages.directory);
 }
 
 /* "-" names a standard stream, even if a file has that name. */
@@ -165,6 +196,8 @@ static int export_run(cli_t *cli) {
     const char *snapshot = cli->given[FROM_SNAPSHOT] ? cli->text[FROM_SNAPSHOT] : NULL;
     outfile_t output;
     self.pages.directory = cli->argument_count > 0 ? cli->arguments[0] : "";
+    if (cli->given[SINGLE] && !snapshot)
+        return cli_fail(EXIT_USAGE, "--single needs --from-snapshot; use get for a cluster's key");
     if (snapshot && same_file(snapshot, name))
         return cli_fail(EXIT_USAGE, "the export would replace the snapshot %s", snapshot);
     int code = output_begin(&output, name, 0);

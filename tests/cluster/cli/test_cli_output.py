@@ -204,6 +204,15 @@ class Snapshots(Folder):
         self.refused(f"export --from-snapshot {file} gone", "nothing under gone", 1)
         self.refused(f"export --from-snapshot {file} / {file}", "would replace the snapshot")
 
+    def test_export_of_one_key(self) -> None:
+        for key in "db", "db/port", "db/port2", "db2":
+            self.c.call("put", key, key.upper())
+        export = f"export --from-snapshot {self.saved()}"
+        self.prints(f"{export} db/port", '{"key": "db/port", "value": "DB/PORT"}\n')
+        self.prints(f"{export} db --single", '{"key": "db", "value": "DB"}\n')
+        self.refused(f"{export} db/ --single", "has no key 'db/'", 1)
+        self.refused("export db --single", "needs --from-snapshot")
+
     def test_export_keeps_the_time_to_live(self) -> None:
         self.c.call("put", "timed", "v", ttl_ms=600000)
         self.c.call("put", "leased", "v", lease=self.c.call("lease_grant", 900000)["lease"])
