@@ -109,6 +109,7 @@ class Cluster(EtcdTestCase):
         self.assertEqual(etcd.keys(key=b"stale", serializable=True), [b"stale"])
         self.assertEqual(list(etcd.call("Status").errors), ["etcdserver: no leader"])
         self.assertEqual(listed(), urls)
+        self.assertRegex(error_of(etcd.call, "Snapshot"), "^FAILED_PRECONDITION .*save --home")
         others[0].start()
         wait_until(lambda: not etcd.start("Put", key=b"k").exception(), 60, "a write")
         self.assertEqual(patient.events(1)[0].kv.key, b"k")

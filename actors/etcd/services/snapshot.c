@@ -85,12 +85,25 @@ static void step_begin(snapshots_t *self, step_t step) {
     worker_submit(self->worker, &self->job);
 }
 
+/* etcdctl has no timeout for this call, and retries it after UNAVAILABLE without a word. */
+static void chunk_refused(task_t *task, const native_answer_t *answer) {
+    static const failure_t no_quorum = {
+        GRPC_FAILED_PRECONDITION,
+        "drax: this node cannot reach a working quorum, so try another member. If the quorum is "
+        "lost for good, stop the node, and run `drax-cli snapshot save --home DATA-DIR FILE`"};
+    bool unserved = answer->code == RPC_UNAVAILABLE || answer->code == RPC_TIMEOUT;
+    if (unserved && node_is_cut_off(&task->context->node))
+        task_fail(task, &no_quorum);
+    else
+        task_fail_native(task, answer);
+}
+
 static void chunk_answered(void *hint, const native_answer_t *answer) {
     download_t *download = hint;
     snapshots_t *self = download->task.context->snapshots;
     assert(download == self->current && !self->working);
     if (answer->code) {
-        task_fail_native(&download->task, answer);
+        chunk_refused(&download->task, answer);
         return;
     }
     slice_t data = field_bytes(&answer->fields, "data");
