@@ -263,6 +263,15 @@ class Files(BundleTestCase):
                    env={"PATH": machine.base}, code=EX_SYSTEM)
         self.assertIn("is drax-server installed", said)
 
+    def test_an_expired_certificate_is_refused(self) -> None:
+        machine, name = self.machine(), f"server-{HOSTS[0]}"
+        subprocess.run(["openssl", "x509", "-new", "-subj", "/CN=old", "-days", "0",
+                        "-key", f"{name}.key", "-out", f"{name}.crt"],
+                       cwd=self.bundle, check=True, timeout=PATIENCE_S)
+        self.refusal_check(machine, self.pack(), EX_CONFIG, "has expired; nothing was changed")
+        cli("cert", "new", self.bundle, "--server", HOSTS[0], "--renew")
+        machine.install(self.pack())
+
     def test_only_helpful_messages_of_draxd_are_shown(self) -> None:
         machine = self.machine()
         with self.subTest("the wrong machine"):

@@ -269,6 +269,16 @@ static int configuration_check(install_t *self) {
                     self->directory, self->config_name);
 }
 
+/* draxd only warns of this, because a node must start for its native clients and its peers. */
+static int expiry_check(const install_t *self) {
+    if (!self->tls || !certificate_expired(path_join(self->staging.text, FILE_CERTIFICATE).text))
+        return EXIT_OK;
+    return cli_fail(EXIT_CONFIG,
+                    "%s: the certificate in the bundle has expired" UNCHANGED ". Use the current "
+                    "copy of the bundle, or run drax-cli cert new DIR --renew on this one",
+                    self->host.name);
+}
+
 static int foreign_refuse(const install_t *self) {
     const char *reason, *advice;
     if (!self->old_secrets[0]) {
@@ -429,6 +439,8 @@ static int input_load(install_t *self, const cli_t *cli) {
 static int files_install(install_t *self, uint64_t timeout_ms) {
     owner_find(self);
     int code = files_stage(self);
+    if (code == EXIT_OK)
+        code = expiry_check(self);
     if (code == EXIT_OK)
         code = configuration_check(self);
     if (code == EXIT_OK)

@@ -79,7 +79,7 @@ bool secrets_return(const char *earlier_path, const char *current_path, const ch
     return returns;
 }
 
-/* ---- certificate authorities ---- */
+/* ---- certificates ---- */
 
 typedef bool match_t(X509 *first, X509 *second);
 
@@ -125,6 +125,15 @@ bool authorities_replaced(const char *old_path, const char *new_path) {
 bool issuer_replaced(const char *old_path, const char *new_path, const char *authorities_path) {
     return none_matches(old_path, new_path, certificate_same) &&
            none_matches(old_path, authorities_path, signed_by);
+}
+
+bool certificate_expired(const char *path) {
+    BIO *file = BIO_new_file(path, "r");
+    X509 *first = file ? PEM_read_bio_X509(file, NULL, NULL, NULL) : NULL;
+    bool expired = first && X509_cmp_current_time(X509_get0_notAfter(first)) < 0;
+    X509_free(first);
+    BIO_free(file);
+    return expired;
 }
 
 /* ---- other programs ---- */

@@ -26,6 +26,9 @@ bool authorities_replaced(const char *old_path, const char *new_path);
  * that none of the authorities in the third file has signed. */
 bool issuer_replaced(const char *old_path, const char *new_path, const char *authorities_path);
 
+/* Whether the first certificate of the file has expired. */
+bool certificate_expired(const char *path);
+
 typedef enum {
     NODE_EMPTY,  /* it has no data directory, or no client has written to its single-node cluster */
     NODE_SILENT, /* it has a data directory, and does not respond on its local socket */
