@@ -39,6 +39,12 @@ class Command(EtcdTestCase):
         checks = ["-x509_strict", "-CAfile", str(self.folder / "ca.crt"), "-purpose", purpose]
         return openssl("verify", *checks, *at, *words, self.folder / name)[0]
 
+    def test_a_new_authority_for_users_alone_is_warned_of(self) -> None:
+        self.assertIn("no node trusts", self.new("--user", "app")[1])
+        self.assertEqual(self.new("--user", "other")[1], "")
+        self.folder /= "with-a-server"
+        self.assertEqual(self.new("--server", "m1", "--user", "app")[1], "")
+
     def test_each_certificate_has_its_names_and_only_its_own_role(self) -> None:
         written, _ = self.new("--server", "m1,*.a.test,10.0.0.1,::1", "--user", "m1")
         stems = "ca", "server-m1", "user-m1"

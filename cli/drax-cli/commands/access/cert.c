@@ -269,7 +269,13 @@ static int issue(const folder_t *self, certificate_role_t role, const char *name
 
 /* A certificate that exists already does not stop the others. */
 static int named_issue(folder_t *self, const cli_t *cli) {
+    bool untrusted = !file_exists(self, "ca.crt") && !cli->given[OPTION_SERVER];
     int code = authority_open(self);
+    if (code == EXIT_OK && untrusted)
+        cli_fail(EXIT_OK,
+                 "warning: created a new certificate authority in %s, which no node trusts yet. "
+                 "For an existing cluster, give the directory that has its ca.crt and ca.key",
+                 self->path);
     for (size_t i = 0; i < cli->text_count && code <= EXIT_NOT; i++) {
         int own = issue(self, role_of(cli, i), cli->texts[i].text);
         code = MAX_OF(own, code);
