@@ -73,6 +73,7 @@ case "${0##*/} $*" in
 "ssh m"[1-9]" drax-cli bundle install -") install_on "$1" ;;
 "systemctl start drax-backup") backup ;;
 "systemctl start drax") start ;;
+"systemctl enable --quiet --now --no-block drax"*) ;; # bundle install has started the node
 "systemctl start --no-block drax") launch ;;
 "systemctl stop drax" | "systemctl disable --quiet --now drax drax-backup.timer") stop TERM ;;
 "systemctl restart drax") stop TERM; start ;;

@@ -230,6 +230,13 @@ class Files(BundleTestCase):
              "drax.key": (0o600, *service), "server.key": (0o600, *service),
              "backup.env": (0o600, *mine), "backup.ssh": (0o600, *service)})
 
+    def test_the_units_that_are_started_are_enabled(self) -> None:
+        machine = self.machine()
+        for service, units in (("drax", ["drax", "drax-backup.timer"]), ("other", ["other"]),
+                               ("none", [])):
+            machine.install(self.pack(), "--service", service)
+            self.assertEqual(re.findall(r"(?m)^enable .* (\S+)$", machine.calls.read_text()), units)
+
     def test_a_file_that_was_changed_on_the_node_is_kept(self) -> None:
         machine, packed = self.machine(), self.pack()
         machine.install(packed)

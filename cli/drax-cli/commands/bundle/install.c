@@ -35,6 +35,7 @@
 
 #define CONFIG_DEFAULT "/etc/drax/" FILE_SETTINGS
 #define SERVICE_DEFAULT "drax"
+#define BACKUP_TIMER "drax-backup.timer" /* of SERVICE_DEFAULT */
 #define SERVICE_USER "drax"
 #define STAGING_NAME ".bundle"
 #define KEPT_INFIX ".old-"
@@ -396,6 +397,13 @@ static int files_place(install_t *self) {
 
 /* ---- telling the node ---- */
 
+/* The units are disabled if the package found the ports in use, or if the node was removed. */
+static void units_enable(const char *service) {
+    node_unit_enable(service);
+    if (strcmp(service, SERVICE_DEFAULT) == 0 || strcmp(service, SERVICE_DEFAULT ".service") == 0)
+        node_unit_enable(BACKUP_TIMER);
+}
+
 /* A running member does not need its setting `peer`, so a change of that needs no restart. */
 static int node_tell(const install_t *self) {
     const node_t *node = &self->node;
@@ -411,6 +419,8 @@ static int node_tell(const install_t *self) {
     int code = EXIT_OK;
     if (self->service)
         code = node_service_run(restarts ? "restart" : "reload-or-restart", self->service);
+    if (code == EXIT_OK && self->service && (restarts || node->state == NODE_SILENT))
+        units_enable(self->service);
     if (code == EXIT_OK)
         printf("%s: %s\n", self->host.name, outcome);
     return code;

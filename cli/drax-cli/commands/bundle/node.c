@@ -230,6 +230,13 @@ int node_service_run(const char *verb, const char *service) {
                     verb, service);
 }
 
+void node_unit_enable(const char *unit) {
+    const char *const argv[] = {"systemctl",  "enable", "--quiet", "--now",
+                                "--no-block", unit,     NULL};
+    if (program_run(argv, STDERR_FILENO, STDERR_FILENO) != PROGRAM_SUCCEEDED)
+        cli_fail(EXIT_OK, "warning: cannot enable %s, so it may not start after a reboot", unit);
+}
+
 /* ---- the node's state ---- */
 
 static bool entry_missing(const char *home, const char *name) {

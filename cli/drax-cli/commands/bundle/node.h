@@ -53,5 +53,7 @@ int node_configuration_check(node_t *self, const char *const *argv);
 int node_ask(node_t *self, uint64_t timeout_ms);
 /* Runs `systemctl VERB` without waiting for the node, which may itself wait for its peers. */
 int node_service_run(const char *verb, const char *service);
+/* Enables a systemd unit, and starts it unless it runs. A failure is only a warning. */
+void node_unit_enable(const char *unit);
 
 #endif
