@@ -178,6 +178,7 @@ class ThreeMachines(MachinesTestCase):
             self.rescue_as_doctor_says,
             self.recipes_of_the_manual,
             self.purge,
+            self.install_beside_another_program,
         )
 
     def boot(self) -> None:
@@ -193,6 +194,15 @@ class ThreeMachines(MachinesTestCase):
             verdict = self.machines[0].run(f"systemd-analyze security {unit} | tail -n 1")
             print(verdict.strip())
             self.assertLessEqual(float(re.findall(r"\d+\.\d", verdict)[0]), 2.0)
+
+    def install_beside_another_program(self) -> None:
+        machine = self.machines[0]
+        machine.run("systemd-run --quiet --socket-property ListenStream=127.0.0.1:2381 true")
+        self.assertIn("port 2381 is in use", machine.run("dpkg -i /packages/*.deb"))
+        machine.run("dpkg -i /newer/*.deb")
+        for unit in "drax.service", "drax-backup.timer":
+            said = machine.run(f"systemctl show --value -p ActiveState,UnitFileState {unit}")
+            self.assertCountEqual(said.split(), ["inactive", "disabled"])
 
     def memory(self) -> None:
         before, after = self.machines[0].run(OUT_OF_MEMORY).split()
