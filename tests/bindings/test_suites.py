@@ -6,6 +6,14 @@ import threading
 from harness import DraxTestCase, wait_until
 from stranger import PATIENCE_S, SOURCE, go, python, run, timed, variables
 
+RESTORED_REVISION = 10**13
+SWAP = """
+import drax, sys
+with drax.connect(sys.argv[1], timeout=60) as db:
+    index = db.put("k", "new", if_index=db.put("k", "old"))
+    print(db.pair("k").index, db.watch("k", since=index).get(60).index)
+"""
+
 
 def go_test(name: str, endpoints: str = "") -> None:
     printed = run(go() / "client.test", "-test.v", "-test.run", name, env=variables(endpoints))
@@ -21,6 +29,12 @@ class Suites(DraxTestCase):
         tests = SOURCE / "bindings/python/tests"
         run(*python(), "-m", "unittest", "discover", "-s", tests, env=variables())
 
+    def test_python_with_revisions_beyond_32_bits(self) -> None:
+        node = self.node()
+        node.call("revision_raise", RESTORED_REVISION)
+        printed = run(*python(), "-c", SWAP, node.addr, env=variables())
+        self.assertEqual(printed.split(), [str(RESTORED_REVISION + 2)] * 2)
+
     def test_go(self) -> None:
         go_test("TestClient")
 
@@ -29,7 +43,9 @@ class Suites(DraxTestCase):
         libkv_timed()
 
     def test_libkv_on_three_nodes(self) -> None:
-        endpoints = ",".join(reversed(self.cluster(3).addrs()))
+        cluster = self.cluster(3)
+        cluster.leader().call("revision_raise", RESTORED_REVISION)
+        endpoints = ",".join(reversed(cluster.addrs()))
         go_test("TestLibkvUntimed", endpoints)
         libkv_timed(endpoints)
 

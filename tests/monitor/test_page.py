@@ -205,11 +205,13 @@ class Page(DraxTestCase):
     def test_changes_appear_without_a_reload(self) -> None:
         client = self.client(self.all.nodes[0])
         self.addCleanup(client.call, "delete_range", "live/", "live0")
-        client.call("put", "live/b", MARKUP)
+        client.call("revision_raise", 10**13)  # as after a restore
+        index = client.call("put", "live/b", MARKUP)["index"]
         self.click("Keys")
         self.click("live/")
         self.click("b")
         self.shows("#history td:last-child", MARKUP)
+        self.shows("#history td:first-child", f"{index:,}")
         stored = '{"id":12345678901234567890,"2":[1.0,{ }],"1":"a,\\"{ }"}'
         client.call("put", "live/b", stored, ttl_ms=7200000)
         token = client.call("lock", "live/a", ttl_ms=600000, value="worker 1")["token"]

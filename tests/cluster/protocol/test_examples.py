@@ -31,6 +31,7 @@ class Examples(DraxTestCase):
         """Started on a directory with one key, it prints that, then each change."""
         node = self.node()
         client = self.client(node)
+        client.call("revision_raise", 10**13)  # as after a restore
         client.call("put", "config/a", "1")
         client.call("put", "configuration", "beside")
         process = self.process_start(*command, node.addr, "config", cwd=cwd)
