@@ -244,7 +244,8 @@ static bool entry_missing(const char *home, const char *name) {
 }
 
 static node_state_t state_of(const json_t *status) {
-    if (json_is_true(json_at(status, "unused")))
+    /* A node that was bootstrapped without secrets would stay unauthenticated with them. */
+    if (json_is_true(json_at(status, "unused")) && !json_text_is(status, "keys", "none"))
         return NODE_EMPTY;
     const json_t *members = json_at(status, "members");
     bool alone = json_array_size(members) == 1 &&
