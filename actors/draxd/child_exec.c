@@ -98,20 +98,14 @@ void child_exec(const child_exec_t *self) {
     snprintf(ready, sizeof ready, "%d", self->ready_fd);
     snprintf(parent, sizeof parent, "%lld", (long long) self->parent);
     /* All settings are passed as flags, because flags override the environment and the file. */
-    const char *argv[ARGV_WORDS] = {"draxd",
-                                    child_name(self->actor),
-                                    "--home",
-                                    settings->home,
-                                    "--addr",
-                                    settings->addr,
-                                    "--raft-addr",
-                                    settings->raft_addr,
-                                    "--max-request",
-                                    max_request,
-                                    "--log-level",
-                                    log_level_name((log_level_t) settings->log_level),
-                                    "--ready-fd",
-                                    ready};
+    const char *argv[ARGV_WORDS] = {
+        "draxd",         child_name(self->actor),
+        "--home",        settings->home,
+        "--addr",        settings->addr,
+        "--raft-addr",   settings->raft_addr,
+        "--max-request", max_request,
+        "--log-level",   log_level_name((log_level_t) settings->log_level),
+        "--ready-fd",    ready};
     /* As a flag, a default on loopback would be taken for a tunnel. */
     if (settings->tunnel || strcmp(settings->advertise, settings->addr) != 0)
         flag_add(argv, "--advertise", settings->advertise);

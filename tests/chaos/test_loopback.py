@@ -8,10 +8,6 @@ from harness import START_TIMEOUT_S, DraxTestCase, Node, Process, cli_run, ports
 from hosts import Hosts
 
 EXIT_UNAVAILABLE, EXIT_CONFIG = 69, 78
-
-
-def setUpModule() -> None:
-    kernel.require("network-namespaces", kernel.network_enter)
 # Forwards a port on loopback to the same port of another host, as `ssh -L` does.
 TUNNEL = """
 import socket, sys, threading
@@ -26,6 +22,10 @@ while True:
     for direction in ends, ends[::-1]:
         threading.Thread(target=forward, args=direction).start()
 """
+
+
+def setUpModule() -> None:
+    kernel.require("network-namespaces", kernel.network_enter)
 
 
 class Loopback(DraxTestCase):
@@ -115,6 +115,8 @@ class Loopback(DraxTestCase):
         second.stop()
         for flags in (), ("--peer", first.addr):  # systemd tries again, as the network may be late
             self.refused(second, "Set --addr ", *flags, code=EXIT_UNAVAILABLE)
+        explicit = "--addr=*:2380", "--advertise=[::1]:2380"
+        self.refused(second, "Set --advertise ", *explicit, code=EXIT_UNAVAILABLE)
         self.assertEqual(self.members(first), before)
         second.start()
 

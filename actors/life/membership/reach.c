@@ -62,7 +62,7 @@ int reach_join_check(reach_guard_t *self, const char *peer, const config_t *memb
 int reach_member_check(reach_guard_t *self, uint64_t id, const config_t *members) {
     const settings_t *settings = self->settings;
     const member_t *own = config_member(members, id);
-    if (!self->loopback_only || settings->tunnel || !own || location_loopback(own->raft_addr))
+    if (!self->loopback_only || !own || location_loopback(own->raft_addr))
         return 0;
     /* If all members have moved to this machine, only --peer has their new addresses. */
     if (settings->peer_count && settings_peers_reach(settings, self->advice) == REACH_POSSIBLE)

@@ -29,8 +29,8 @@ int reach_join_check(reach_guard_t *self, const char *peer, const config_t *memb
 int reach_member_check(reach_guard_t *self, uint64_t id, const config_t *members);
 
 /* Logs one warning if the peer at the numeric address `peer` cannot reach this node. This is for
- * the cases that are not refused: a silent peer, a member that already has such an address, and an
- * address that the operator has chosen, which may be a tunnel's. */
+ * the cases that are not refused: a silent peer, a member that already has such an address, and a
+ * new node whose operator has chosen the address, which may be a tunnel's. */
 void reach_warn(reach_guard_t *self, const char *peer);
 
 #endif
