@@ -226,6 +226,11 @@ static void refusals_log(raft_actor_t *self) {
 
 void raft_ready_carry_out(raft_actor_t *self, uint64_t now_ms) {
     raft_ready_t *ready = raft_ready(self->core);
+    /* A restored node leads with an uncommitted membership, and its gateway refuses many requests
+     * until it knows that the cluster version is committed. */
+    if (!ready->status_changed && raft_role(self->core) == RAFT_LEADER &&
+        self->status_commit < raft_config_committed(self->core)->index)
+        raft_status_send(self);
     messages_and_write_send(self, ready);
     reads_send(self, ready);
     for (size_t i = 0; i < ready->fetch_count; i++) {
