@@ -24,7 +24,8 @@ typedef struct check {
     const principal_t *who;
     method_t method;
     refusal_t *refusal;
-    const request_t *whole; /* the request, or the transaction whose part is being checked */
+    const request_t *whole;    /* the request, or the transaction whose part is being checked */
+    buffer_t *writable_leases; /* the ids of those that have passed lease_keys_check */
 } check_t;
 
 static int refuse(const check_t *self, const char *what, const char *why) {
@@ -82,6 +83,14 @@ static int lock_check(const check_t *self, uint64_t lease) {
     return key_check(self, lock.key, true);
 }
 
+/* A transaction may name one lease thousands of times, and each check walks the lease's keys. */
+static bool lease_passed(const check_t *self, uint64_t id) {
+    for (size_t at = 0; at < self->writable_leases->size; at += sizeof id)
+        if (memcmp(self->writable_leases->data + at, &id, sizeof id) == 0)
+            return true;
+    return false;
+}
+
 /* Renewing a lease keeps its keys alive, and ending it deletes them. So from cluster version 2 on,
  * both need the right to write all of them. The caller has checked the key of a lock. */
 static int lease_keys_check(const check_t *self, const lease_use_t *use) {
@@ -89,7 +98,11 @@ static int lease_keys_check(const check_t *self, const lease_use_t *use) {
     bool writable;
     if (!state_bounded(self->state) || use->lease.keys <= (use->lease.lock ? 1u : 0u))
         return 0;
+    if (lease_passed(self, use->id))
+        return 0;
     int rc = lease_keys_writable(self->state, self->who, use->id, &writable);
+    if (rc == 0 && writable) /* without memory, the check is merely repeated */
+        buffer_append(self->writable_leases, &use->id, sizeof use->id);
     if (rc || writable)
         return rc;
     snprintf(shown, sizeof shown, "with lease %llu", (unsigned long long) use->id);
@@ -302,13 +315,18 @@ int rights_check(state_t *self, const principal_t *who, const request_t *request
         return STATE_REFUSED;
     }
     if (who == &principal_guest)
-        return guest_check(&(check_t){self, who, request->method, out, request}, request);
+        return guest_check(&(check_t){self, who, request->method, out, request, NULL}, request);
     if (who->admin)
         return 0;
-    check_t check = {.state = self, .who = who, .refusal = out, .whole = request};
+    buffer_t leases = {0};
+    check_t check = {
+        .state = self, .who = who, .refusal = out, .whole = request, .writable_leases = &leases};
     int rc = request_check(&check, request);
     bool has_operations = method_right(request->method) == METHOD_RIGHT_OPERATIONS;
-    return rc == 0 && has_operations ? txn_visit(request, part_check, &check) : rc;
+    if (rc == 0 && has_operations)
+        rc = txn_visit(request, part_check, &check);
+    buffer_free(&leases);
+    return rc;
 }
 
 /* Checks the option `as`. An unknown name counts as a user without grants. Roles do not count,
@@ -317,7 +335,7 @@ int rights_check(state_t *self, const principal_t *who, const request_t *request
 static int as_check(state_t *self, const principal_t *who, const request_t *request,
                     refusal_t *out) {
     if (!who->admin)
-        return refuse(&(check_t){self, who, request->method, out, request}, "as another user",
+        return refuse(&(check_t){self, who, request->method, out, request, NULL}, "as another user",
                       "that is for administrators");
     const principal_t *named = principals_named(&self->principals, request->as);
     principal_t other = named ? *named : (principal_t){.name = request->as};

@@ -223,6 +223,18 @@ static void adding_to_a_shared_lease_needs_that_right_from_version_4(void **stat
     assert_string_equal(apply(world, "u", "'put', ['c', 'v', {'lease': %llu}]", lease), DENIED);
     ADMIN("'delete', ['a']");
     assert_string_equal(apply(world, "u", "'put', ['c', 'v', {'lease': %llu}]", lease), "OK");
+
+    /* The lease's keys are walked for a transaction's first put, and not again for its second. */
+    char put[80], txn[200];
+    uint64_t efforts[2];
+    snprintf(put, sizeof put, "['put', ['d', 'v', {'lease': %llu}]]", lease);
+    for (size_t i = 0; i < COUNT(efforts); i++) {
+        uint64_t before = state_effort(world->state);
+        snprintf(txn, sizeof txn, "'txn', [[], [%s], [%s]]", put, i ? put : "");
+        assert_true(admits(world, "u", txn));
+        efforts[i] = state_effort(world->state) - before;
+    }
+    assert_true(efforts[1] < 2 * efforts[0]);
 }
 
 static void a_waiter_loses_its_turn_with_its_role(void **state) {
