@@ -33,6 +33,10 @@ NODE = re.findall(r"```c\n(.*?)```", (SOURCE / "docs/EMBEDDING.md").read_text(),
 HOST_SETTINGS = """add_compile_options(-Wall -Wpedantic -Wdeclaration-after-statement -Werror)
 add_compile_definitions(NDEBUG)
 include_directories(headers)
+add_library(common INTERFACE)
+target_include_directories(common INTERFACE headers)
+link_libraries(common)
+set(CMAKE_C_CPPCHECK false)
 set(CMAKE_INCLUDE_CURRENT_DIR ON)
 set(CMAKE_UNITY_BUILD ON)
 set(BUILD_SHARED_LIBS ON)
@@ -65,6 +69,9 @@ def programs(library: str) -> str:
 
 
 class Host(unittest.TestCase):
+    top: Path
+    build: Path
+
     @classmethod
     def setUpClass(cls) -> None:
         cls.top = Path(tempfile.mkdtemp(prefix="drax-test-"))
@@ -87,16 +94,18 @@ class Host(unittest.TestCase):
 
 
 class Subproject(Host):
+    cache: set[str]
+    changed: set[str]
+
     @classmethod
     def setUpClass(cls) -> None:
         super().setUpClass()
         (cls.top / "headers/broker").mkdir(parents=True)
         (cls.top / "headers/broker/limits.h").write_text("#error this header is the host's\n")
         (cls.top / "the drax").symlink_to(SOURCE)
-        alone = cls.configure(HOST_SETTINGS)
-        cls.cache = cls.configure(
-            HOST_SETTINGS + 'add_subdirectory("the drax")\n' + programs("client")
-        )
+        alone = cls.configure(HOST_SETTINGS, "-DCMAKE_C_FLAGS=-O0")  # compiles sooner
+        drax = 'add_subdirectory("the drax")\nunset(CMAKE_C_CPPCHECK)\n'
+        cls.cache = cls.configure(HOST_SETTINGS + drax + programs("client"))
         cls.changed = cls.cache ^ alone
         run("cmake", "--build", cls.build)
 
@@ -115,7 +124,7 @@ class Subproject(Host):
         self.assertEqual(len(own), 2)
         for command in own:
             command = command.replace(f"{self.top}/the drax/include", "")
-            self.assertNotRegex(command, r"the drax| -(D(?!NDEBUG)|[UOfgw]|std|isystem|Wextra)")
+            self.assertNotRegex(command, r"the drax| -(D(?!NDEBUG)|O2|[Ufgw]|std|isystem|Wextra)")
 
     def test_only_the_libraries_of_a_node_are_looked_for(self) -> None:
         names = " ".join(entry.partition(":")[0] for entry in self.cache)
@@ -127,11 +136,17 @@ class Subproject(Host):
         run("cmake", "--install", self.build, "--prefix", self.top / "usr")
         self.assertFalse((self.top / "usr").exists())
 
+    def test_it_is_optimized_unless_the_host_says_otherwise(self) -> None:
+        self.assertIn(" -O2 -O0 ", run("ninja", "-C", self.build, "-t", "commands", "drax_text"))
+
     def test_assertions_stay_on(self) -> None:
         self.assertIn("__assert_fail", run("nm", "-u", self.build / "client_static"))
 
 
 class Installed(Host):
+    prefix: Path
+    lib: Path
+
     @classmethod
     def setUpClass(cls) -> None:
         super().setUpClass()
@@ -159,6 +174,10 @@ class Installed(Host):
             shared = exported("--dynamic", self.lib / f"{name}.so")
             self.assertGreater(len(shared), 10)
             self.assertEqual(exported(self.lib / f"{name}.a"), shared)
+
+    def test_a_cpp_host_cannot_displace_the_inline_functions_of_the_static_node(self) -> None:
+        groups = run("readelf", "--section-groups", self.lib / "libdrax_node.a")
+        self.assertNotIn("COMDAT", groups)
 
     def test_a_node_does_not_link_openssl(self) -> None:
         self.assertNotIn("libcrypto", run("readelf", "--dynamic", self.lib / "libdrax_node.so"))
