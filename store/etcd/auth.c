@@ -69,10 +69,10 @@ int etcd_user_read(conversion_t *conversion, slice_t name, slice_t message, size
                         .name = name,
                         .password = password_read(conversion, name, message)};
     for (slice_t role; protobuf_next(&message, USER_ROLES, &role);) {
-        if (slice_compare(name, slice_of_text(WEB_USER)) == 0) {
-            conversion_warn(conversion, "the user '%s' gets no roles, because %s", WEB_USER,
+        if (web_role_publishes(name, role)) {
+            conversion_warn(conversion, "the user '%s' loses the role root, because %s", WEB_USER,
                             WEB_USER_DANGER);
-            break;
+            continue;
         }
         if (!rpc_role_valid(role))
             return name_refuse(conversion, "role", role);

@@ -86,14 +86,14 @@ class RealSource(EtcdTestCase):
         code, _, err = cli_run("import", "--from-etcd", etcd.url, "--observe=0",
                                "--etcd-user=root:root", endpoints=drax.home)
         self.assertEqual(code, 0, err)
-        for omitted in ("role 'taken'", "user '@odd'", "user 'other'", "roles of the user 'web'",
+        for omitted in ("role 'taken'", "user '@odd'", "user 'other'", "role root of the user 'web'",
                         "passwords of 3 users"):
             self.assertIn(f"left out the {omitted}", err)
         self.assertNotIn("but Drax has not", err)
         self.assertEqual({user["name"]: (user["admin"], user.get("roles"))
                           for user in drax.call("user_list")["users"]},
                          {"app": (False, ["app"]), "other": (False, None), "root": (True, None),
-                          "web": (False, None)})
+                          "web": (False, ["app"])})
         self.assertEqual(drax.call("role_get", "app")["grants"], [
             {"start": "app/", "end": "app0", "right": "write"},
             {"start": "in", "end": False, "right": "write_only"},

@@ -117,12 +117,12 @@ class SnapshotFiles(EtcdTestCase):
             authUsers=user(b"web", b"", b"long", b"root") | user(b"webs", b"", b"long"),
             authRoles=role(b"long", (0, start.encode(), end.encode()))))
         err = cli("snapshot", "restore", file, node.home, node.addr, node.raft_addr)[1]
-        self.assertIn("the user 'web' gets no roles", err)
+        self.assertIn("the user 'web' loses the role root", err)
         node.key_enable()
         node.start()
         self.assertEqual({each["name"]: (each["admin"], each.get("roles"))
                           for each in node.call("user_list")["users"]},
-                         {"web": (False, None), "webs": (False, ["long"])})
+                         {"web": (False, ["long"]), "webs": (False, ["long"])})
         self.assertEqual(node.call("role_get", "long")["grants"],
                          [{"start": start, "end": end, "right": "read"}])
 

@@ -193,7 +193,8 @@ static int existing_check(access_import_t *self, const char *name, const Import_
     bool same = true;
     for (size_t i = 0; same && i < roles->n_names; i++) {
         slice_t role = grpc_bytes(roles->names[i]);
-        same = user_has_role(user, role) || role_unused(self, role);
+        same = user_has_role(user, role) || role_unused(self, role) ||
+               web_role_publishes(slice_of_text(name), role);
     }
     if (!same)
         omit(self, "the user", name, "Drax has a user of that name with other roles");
@@ -202,31 +203,28 @@ static int existing_check(access_import_t *self, const char *name, const Import_
     return 0;
 }
 
-static int roles_add(const access_import_t *self, drax_options_t *options,
+static int roles_add(access_import_t *self, drax_options_t *options, slice_t user,
                      const Import__Names *roles) {
     char text[TEXT_BYTES];
     int error = 0;
     for (size_t i = 0; error == 0 && i < roles->n_names; i++) {
         slice_t role = grpc_bytes(roles->names[i]);
-        if (!role_unused(self, role) && text_copy(text, role))
+        if (web_role_publishes(user, role))
+            omit(self, "the role root of the user", WEB_USER, WEB_USER_DANGER);
+        else if (!role_unused(self, role) && text_copy(text, role))
             error = drax_options_role_add(options, text);
     }
     return error;
 }
 
 int access_user_import(access_import_t *self, slice_t name, const Import__Names *roles) {
-    static const Import__Names no_roles = IMPORT__NAMES__INIT;
     char text[TEXT_BYTES];
     if (!text_copy(text, name)) {
         omit(self, "the user", text, "its name is too long, or contains a NUL byte");
         return 0;
     }
-    if (bytes_are(name, WEB_USER) && roles->n_names) {
-        omit(self, "the roles of the user", text, WEB_USER_DANGER);
-        roles = &no_roles;
-    }
     drax_options_t *options = drax_options_new();
-    int error = options ? roles_add(self, options, roles) : DRAX_ERR_NO_MEMORY;
+    int error = options ? roles_add(self, options, name, roles) : DRAX_ERR_NO_MEMORY;
     if (error == 0)
         error = drax_user_add(self->drax, text, options, NULL);
     drax_options_destroy(&options);
