@@ -116,7 +116,7 @@ static int missing_hash_accept(etcd_reader_t *self) {
             "snapshot restore or snapshot check with --skip-hash-check");
     conversion_warn(self->conversion,
                     "the file has no hash, so damaged values would go unnoticed; it may also lack "
-                    "etcd's last writes, which are only in etcd's write-ahead log");
+                    "etcd's last writes, so --skip 0 could use their revisions again");
     return 0;
 }
 

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -126,6 +127,10 @@ static int etcd_open(saved_t *self, bool chunks) {
     uint8_t block[PIPE_BLOCK_BYTES];
     uint64_t size = file_size(self);
     int rc = 0;
+    /* etcd locks its database. Without a hash, a change during the read would go unnoticed. */
+    if (self->conversion.hash_optional && flock(fileno(self->file), LOCK_SH | LOCK_NB) != 0 &&
+        errno == EWOULDBLOCK)
+        return fail(self, DRAX_EIO, "etcd is still running; stop it, or use etcdctl snapshot save");
     if (size) {
         spool_free(&self->spool);
         self->spool = spool_of_file(&self->conversion, fileno(self->file), size);

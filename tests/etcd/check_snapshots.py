@@ -80,11 +80,13 @@ class Snapshots(EtcdTestCase):
     def test_database_of_a_stopped_etcd(self) -> None:
         etcd, node = RealEtcd(self), self.etcd_node(start=False)
         etcd.ctl("put", "color", "blue")
-        data = data_of(etcd)
+        data, database = data_of(etcd), f"{etcd.data}/member/snap/db"
+        code, _, err = cli_run("snapshot", "check", database, "--skip-hash-check")
+        self.assertEqual((code, "etcd is still running" in err), (74, True), err)
         etcd.process.signal(signal.SIGTERM)
         etcd.process.wait(60)
-        err = cli("snapshot", "restore", f"{etcd.data}/member/snap/db", node.home, node.addr,
-                  node.raft_addr, "--skip=0", "--skip-hash-check")[1]
+        err = cli("snapshot", "restore", database, node.home, node.addr, node.raft_addr,
+                  "--skip=0", "--skip-hash-check")[1]
         self.assertIn("may also lack etcd's last writes", err)
         self.assertEqual(data_of(node.start()), data)
 
