@@ -3,6 +3,7 @@ KUBERNETES.md. After every step, a client without credentials must get no key on
 
 import http.client
 import json
+import signal
 import ssl
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
@@ -18,6 +19,8 @@ from programs import PATIENCE_S, stop
 OBJECTS = {MAPS: 8000, SECRETS: 1000, EVENTS: 1000}
 WRITERS = 8
 KEY, VALUE = "private", "not-for-strangers"
+# curl notices the refusal in the handshake, or when it first sends or receives.
+REFUSED_BY_TLS = r"^curl: \((16|35|55|56)\)"
 LEASED_GET = "etcdctl get /registry/events/default/o1 -w json"
 AUTH_ENABLE = """
 for name in root kube-etcd-healthcheck-client; do
@@ -103,6 +106,11 @@ class RoundTrip(ApiServerTestCase):
         with ThreadPoolExecutor(COUNT) as pool:
             for leaks in pool.map(lambda machine: machine.leaks(KEY, VALUE), self.machines):
                 self.assertEqual(leaks, set())
+        for machine in self.machines[:len(self.members)]:
+            said = machine.attempt("curl", "-sS", "--stderr", "-", "--cacert",
+                                   machine.variables["ETCDCTL_CACERT"],
+                                   f"https://{machine.host}:2379/version")
+            self.assertRegex(said, REFUSED_BY_TLS)
 
     def step(self, commands: str) -> str:
         printed = self.m1.run(commands)
@@ -167,6 +175,9 @@ class RoundTrip(ApiServerTestCase):
         self.step(renew)
         self.m1.run("drax-cli cert new cluster --renew; for host in m1 m2 m3; do drax-cli bundle "
                     "pack cluster $host | ssh $host drax-cli bundle install - --service none; done")
+        for member in self.members:
+            member.signal(signal.SIGHUP)
+            member.line_wait(lambda line: "TLS certificates reloaded" in line, PATIENCE_S)
         stop(self.server)
         self.apiserver_start("--etcd-compaction-interval=1s", settings=external)
 
@@ -178,7 +189,9 @@ class RoundTrip(ApiServerTestCase):
             self.m1.run("drax-cli user remove root")  # a cluster that began in Drax has none
             self.step(admin_grant)
         stop(self.server)
-        self.assertNotIn("compact", self.step(save))
+        warnings = self.step(save)
+        self.assertNotIn("compact", warnings)
+        self.assertEqual("etcd needs the user 'root'" in warnings, self.logins)
         self.members_stop()
         for machine in self.machines:
             machine.run(restore)
