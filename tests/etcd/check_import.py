@@ -86,8 +86,8 @@ class RealSource(EtcdTestCase):
         code, _, err = cli_run("import", "--from-etcd", etcd.url, "--observe=0",
                                "--etcd-user=root:root", endpoints=drax.home)
         self.assertEqual(code, 0, err)
-        for omitted in ("role 'taken'", "user '@odd'", "user 'other'", "role root of the user 'web'",
-                        "passwords of 3 users"):
+        for omitted in ("role 'taken'", "user '@odd'", "user 'other'",
+                        "role root of the user 'web'", "passwords of 3 users"):
             self.assertIn(f"left out the {omitted}", err)
         self.assertNotIn("but Drax has not", err)
         self.assertEqual({user["name"]: (user["admin"], user.get("roles"))

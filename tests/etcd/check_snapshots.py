@@ -127,6 +127,7 @@ class Snapshots(EtcdTestCase):
         for name in ("app", "boss"):
             cli("user", "passwd", name, endpoints=node.home, stdin=b"chosen\n")
         etcdctl(node, "snapshot", "save", self.file, password_of=backup)
+        node.process.line_wait(lambda line: "etcd needs the user 'root'" in line, 30)
 
         etcd: Any = RealEtcd(self, snapshot=self.file)
         self.assertEqual(accounts_of(etcd, token_of(etcd, "boss", "chosen"))["users"],

@@ -197,7 +197,7 @@ static bool context_open(context_t *context, const settings_t *settings, const c
         log_error(log, NO_CLIENT_TEXT);
         return false;
     }
-    context->snapshots = snapshots_new(settings->home, memory_bytes / SNAPSHOT_MEMORY_DIVISOR);
+    context->snapshots = snapshots_new(settings->home, log, memory_bytes / SNAPSHOT_MEMORY_DIVISOR);
     if (!context->snapshots)
         log_error(log, "cannot start the thread for snapshots: out of memory or descriptors");
     return context->snapshots != NULL;

@@ -51,6 +51,11 @@ struct snapshots {
 
 /* ---- on the worker's thread ---- */
 
+/* etcd's API has no way to pass a warning to the client. */
+static void warning_log(void *log, const char *text) {
+    log_warning(log, "if this snapshot is restored in etcd: %s", text);
+}
+
 static void step_run(worker_job_t *job) {
     snapshots_t *self = (snapshots_t *) job;
     switch (self->step) {
@@ -233,7 +238,7 @@ const service_t snapshot_service = {.size = sizeof(download_t),
                                     .drained = snapshot_drained,
                                     .release = snapshot_release};
 
-snapshots_t *snapshots_new(const char *directory, uint64_t memory_bytes) {
+snapshots_t *snapshots_new(const char *directory, const log_t *log, uint64_t memory_bytes) {
     snapshots_t *self = calloc(1, sizeof *self);
     if (!self || worker_new(&self->worker, WORKER_THREAD)) {
         free(self);
@@ -243,6 +248,7 @@ snapshots_t *snapshots_new(const char *directory, uint64_t memory_bytes) {
     self->conversion = (conversion_t){
         .directory = directory,
         .spares_disk = true,
+        .observer = {.warn = warning_log, .warn_hint = (void *) log},
         .sort_bytes = memory_bytes < CONVERSION_SORT_BYTES ? (size_t) memory_bytes : 0};
     TAILQ_INIT(&self->waiting);
     return self;

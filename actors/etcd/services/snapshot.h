@@ -4,11 +4,14 @@
 
 #include <stdint.h>
 
+#include "broker/log.h"
+
 typedef struct snapshots snapshots_t;
 
-/* Temporary files go to `directory`, which is borrowed. A snapshot takes about `memory_bytes`, or
- * less, and some times the size of its largest pair. NULL: out of memory or threads. */
-snapshots_t *snapshots_new(const char *directory, uint64_t memory_bytes);
+/* Temporary files go to `directory`, and warnings to `log`; both are borrowed. A snapshot takes
+ * about `memory_bytes`, or less, and some times the size of its largest pair. NULL: out of memory
+ * or threads. */
+snapshots_t *snapshots_new(const char *directory, const log_t *log, uint64_t memory_bytes);
 /* Every call must have ended. */
 void snapshots_destroy(snapshots_t **self);
 
