@@ -18,7 +18,7 @@ from workload import LoadTestCase
 
 DISK_BYTES = 176 << 20    # the journal's history, spares, and the state
 ALONE_DISK_BYTES = 320 << 20
-ALONE_FREE_BYTES = 72 << 20
+ALONE_FREE_BYTES = 121 << 20  # of which the growing reserve and log take 49 MiB
 VALUE = b"v" * (256 << 10)
 BULK_KEYS = 8             # written over and over: the journal grows, the state hardly
 ANSWER_S = 5              # docs/internals/testing.md, "Real faults"
