@@ -104,6 +104,16 @@ static log_t warnings_log(const settings_t *settings) {
     return log;
 }
 
+/* Only the supervisor acts on these settings, so they do nothing for an actor that runs alone. */
+static void ignored_warn(const settings_t *settings, const log_t *log) {
+    bool single = settings->command == SETTINGS_STORAGE || settings->command == SETTINGS_RAFT ||
+                  settings->command == SETTINGS_GATEWAY;
+    if ((single || settings->command == SETTINGS_ACTORS) && settings->http[0])
+        log_warning(log, "--http is ignored, because only draxd's own supervisor starts drax-web");
+    if (single && settings->threads)
+        log_warning(log, "--actors threads is ignored by a single actor: run draxd actors instead");
+}
+
 /* The children of a supervisor have its environment, and need not repeat its warnings. */
 static void settings_warn(const settings_t *settings) {
     const log_t log = warnings_log(settings);
@@ -112,6 +122,7 @@ static void settings_warn(const settings_t *settings) {
         return;
     settings_variables_warn(settings, &log);
     settings_home_warn(settings, &log);
+    ignored_warn(settings, &log);
 }
 
 /* Which one of its list a node is cannot be known before names can be looked up and the network is
