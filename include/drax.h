@@ -120,11 +120,11 @@ DRAX_API const char *drax_version(void);
  *   FILE                 a credentials file, which has keys and addresses. A path must begin
  *                        with /, ./, ../ or ~/
  *   FILE,HOST:PORT[,…]   the same credentials, with these addresses instead
- *   DIRECTORY            the data directory of a node that runs with --key; only for root and
+ *   DIRECTORY            the data directory of a node, also an embedded one; only for root and
  *                        the node's own user
  *   NULL                 ~/.config/drax/default.drax; else DRAX_HOME or draxd's default data
- *                        directory, if such a node runs there, or if its node is encrypted and
- *                        down (calls then fail); else 127.0.0.1:2380
+ *                        directory, if a node with --key runs there, or if its node is encrypted
+ *                        and down (calls then fail); else 127.0.0.1:2380
  *
  * The environment variable DRAX_CREDENTIALS may hold the text of a credentials file. It is used
  * with HOST:PORT addresses, and for NULL together with its own addresses.

@@ -61,6 +61,8 @@ DRAX_API void drax_node_options_destroy(drax_node_options_t **self);
  *   key             the cluster secret file (drax_key_new)      none: no authentication
  *   max-request     largest request in bytes                    1572864
  *   quota           size of the state at which writes that add data are refused     none
+ *   memory          what the node may use, 96MiB or more; draxd has no such flag    none: its caches
+ *                   and write buffers follow the limit of the process's control group
  *   history-size    how much history to keep for watches, 1MiB to 8GiB             64MiB
  *   history-age     keep changes this long, even beyond the default history-size   0
  *   history-previous   keep previous values, for reads at a revision: on or off    off
@@ -73,8 +75,9 @@ DRAX_API void drax_node_options_destroy(drax_node_options_t **self);
  * A name or value that is not right is told by drax_node_start. DRAX_ERR_NO_MEMORY. */
 DRAX_API int drax_node_options_set(drax_node_options_t *self, const char *name, const char *value);
 
-/* True: no port is bound, so that only drax_node_store reaches the node: a cluster of one. What
- * addr and raft-addr say is recorded all the same, and counts when the home is opened otherwise. */
+/* True: no port is bound, so that only drax_node_store and clients of the home, such as drax-cli,
+ * reach the node: a cluster of one. What addr and raft-addr say is recorded all the same, and
+ * counts when the home is opened otherwise. */
 DRAX_API void drax_node_options_unbound_set(drax_node_options_t *self, bool unbound);
 
 /* A node has a port for clients and joining nodes (addr), and one for its peers (raft-addr). */
@@ -248,8 +251,9 @@ DRAX_API int drax_node_voters_wait(drax_node_t *self, size_t count, uint64_t tim
 
 /* Writes one sentence about the node's state to `out`, which says why a wait above has timed out:
  * for example that a peer does not answer or has other secrets, that there is no quorum, or that
- * the node is still a learner. After a failure it is the reason for that failure. The text is for
- * people, and may change between releases. Takes up to a second. */
+ * the node is still a learner. After a failure it is the reason for that failure. It also reports
+ * an unfinished upgrade. The text is for people, and may change between releases. Takes up to a
+ * second. */
 DRAX_API void drax_node_explain(drax_node_t *self, char *out, size_t size);
 
 /* Returns the node's metrics in Prometheus' text format, as a NUL-terminated string that the caller

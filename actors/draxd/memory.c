@@ -1,10 +1,8 @@
 #include "actors/draxd/memory.h"
 
-#include <assert.h>
 #include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "actors/draxd/process.h"
@@ -16,16 +14,10 @@
 #define CHECK_MIN_MS 10u
 #define CHECK_MAX_MS 1000u
 #define TRIM_MS 1000u
-#define GROUP_BYTES 512
 /* If a process's limit is below TIGHT_BYTES, malloc maps each allocation of at least MAPPED_BYTES
  * separately. That is slower, but returns the memory to the kernel as soon as it is freed. */
 #define TIGHT_BYTES (512u << 20)
 #define MAPPED_BYTES (256 << 10)
-/* A node needs LEAST_BYTES even for small requests, plus room for LEAST_REQUESTS requests of the
- * maximum size, because raft gets an eighth of the limit and holds at least four such entries under
- * load. */
-#define LEAST_BYTES (48u << 20)
-#define LEAST_REQUESTS 32u
 /* drax-etcd gets about as much as the gateway, because both buffer requests and responses. */
 #define ETCD_SIXTEENTHS 3u
 /* Its connections may take a quarter of the node's memory on top of that. The maximum is enough for
@@ -107,18 +99,6 @@ uint64_t memory_for_actors(uint64_t node_bytes, bool etcd) {
     return node_bytes - (etcd ? memory_etcd_share(node_bytes) : 0);
 }
 
-/* The shares match roughly what the actors need under load. One sixteenth is left for the
- * supervisor and the kernel. */
-uint64_t memory_share(actor_t actor, uint64_t node_bytes) {
-    assert(actor >= ACTOR_STORAGE && actor <= ACTOR_GATEWAY);
-    uint64_t share = node_bytes / 16 *
-                     (actor == ACTOR_STORAGE   ? 10
-                      : actor == ACTOR_GATEWAY ? 3
-                                               : 2);
-    uint64_t most = actor == ACTOR_STORAGE ? LIMIT_STORAGE_BYTES : LIMIT_ACTOR_BYTES;
-    return MIN_OF(share, most);
-}
-
 /* Lend only three quarters, because the metrics of other processes are up to a second old. */
 static uint64_t lendable(uint64_t shares, uint64_t used) {
     return shares > used ? (shares - used) / 4 * 3 : 0;
@@ -148,63 +128,6 @@ uint64_t memory_etcd_loan(uint64_t node_bytes, const stats_t *stats) {
     return MIN_OF(unused, memory_etcd_connections(node_bytes));
 }
 
-uint64_t memory_least(uint64_t max_request_bytes) {
-    return LEAST_BYTES + LEAST_REQUESTS * max_request_bytes;
-}
-
 uint64_t memory_least_with_etcd(uint64_t max_request_bytes) {
     return (memory_least(max_request_bytes) / (16 - ETCD_SIXTEENTHS) + 1) * 16;
-}
-
-/* Reads a number from a file. Returns UINT64_MAX if the file says "max" or does not exist. */
-static uint64_t limit_read(const char *path) {
-    unsigned long long bytes;
-    FILE *file = fopen(path, "re");
-    if (!file)
-        return UINT64_MAX;
-    if (fscanf(file, "%llu", &bytes) != 1)
-        bytes = UINT64_MAX;
-    (void) fclose(file);
-    return bytes;
-}
-
-/* The lowest limit of `group` and its ancestors. In a container the path may be the host's, and
- * then only the last step, which is the container's own root group, exists. Modifies `group`.
- * memory.high counts as a limit, because above it the kernel slows a node until it misses its
- * heartbeats. */
-static uint64_t groups_read(const char *top, char *group) {
-    static const char *const names[] = {"memory.max", "memory.high", "memory.limit_in_bytes"};
-    uint64_t least = UINT64_MAX;
-    for (;;) {
-        for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-            char path[3 * GROUP_BYTES];
-            (void) snprintf(path, sizeof path, "%s%s/%s", top, group, names[i]);
-            uint64_t bytes = limit_read(path);
-            least = MIN_OF(bytes, least);
-        }
-        char *end = strrchr(group, '/');
-        if (!end)
-            return least;
-        *end = '\0';
-    }
-}
-
-uint64_t memory_group_limit(const char *root) {
-    char path[GROUP_BYTES], line[GROUP_BYTES], top[GROUP_BYTES];
-    uint64_t least = UINT64_MAX;
-    (void) snprintf(path, sizeof path, "%s/proc/self/cgroup", root);
-    FILE *groups = fopen(path, "re");
-    while (groups && fgets(line, sizeof line, groups)) { /* NUMBER:CONTROLLERS:PATH */
-        char *group = strchr(line, '/');
-        bool version_2 = strncmp(line, "0::", 3) == 0;
-        if (!group || (!version_2 && !strstr(line, ":memory:")))
-            continue;
-        group[strcspn(group, "\n")] = '\0';
-        (void) snprintf(top, sizeof top, "%s/sys/fs/cgroup%s", root, version_2 ? "" : "/memory");
-        uint64_t bytes = groups_read(top, group);
-        least = MIN_OF(bytes, least);
-    }
-    if (groups)
-        (void) fclose(groups);
-    return least;
 }

@@ -12,6 +12,7 @@
 
 #include <stdint.h>
 
+#include "broker/config/memory_limit.h"
 #include "broker/log.h"
 #include "broker/message/message.h"
 #include "broker/stats/stats.h"
@@ -42,19 +43,12 @@ uint64_t memory_etcd_connections(uint64_t node_bytes);
 uint64_t memory_etcd_loan(uint64_t node_bytes, const stats_t *stats);
 /* What is left of the node's limit for the three actors, to be passed as `node_bytes` below. */
 uint64_t memory_for_actors(uint64_t node_bytes, bool etcd);
-/* An actor's share of its node's memory limit. */
-uint64_t memory_share(actor_t actor, uint64_t node_bytes);
 /* How much an actor may currently use beyond its share: most of what the other two actors leave
  * unused, according to `stats`. An actor sizes its own buffers from its share, but it cannot limit
  * ZeroMQ, which takes up to 80 KB per connection and reads messages before the actor can refuse
  * them. Share and loan together never exceed what the actor would get on a node without a limit. */
 uint64_t memory_loan(actor_t borrower, uint64_t node_bytes, const stats_t *stats);
-/* The smallest memory limit under which a node can handle requests of `max_request_bytes`. */
-uint64_t memory_least(uint64_t max_request_bytes);
-/* Likewise, for a node that also runs drax-etcd. */
+/* As memory_least, for a node that also runs drax-etcd. */
 uint64_t memory_least_with_etcd(uint64_t max_request_bytes);
-/* The lowest memory limit of this process's control groups (version 1 or 2), or UINT64_MAX if there
- * is none. `root` is a prefix for /proc and /sys, and is "" except in tests. */
-uint64_t memory_group_limit(const char *root);
 
 #endif

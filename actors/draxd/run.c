@@ -141,8 +141,7 @@ int run_actor(actor_t actor, settings_t *settings, const log_t *log) {
     if (code)
         return code;
     void *context = self.signal_fd < 0 ? NULL : life_context_new(actor == ACTOR_GATEWAY);
-    bool needs_zap = (settings->key[0] && actor != ACTOR_STORAGE) ||
-                     (settings->etcd[0] && actor == ACTOR_GATEWAY); /* for the proxy socket */
+    bool needs_zap = actor == ACTOR_GATEWAY || (settings->key[0] && actor == ACTOR_RAFT);
     if (!context || (needs_zap && zap_new(&self.zap, context) != 0)) {
         log_error(log, "cannot start: out of file descriptors or memory");
         return EXIT_SOFTWARE;

@@ -115,9 +115,7 @@ static bool threads_open(threads_t *self) {
     for (size_t i = 0; i < THREAD_COUNT; i++)
         if (link_queue_new(&self->queues[stopping_order[i]]) != 0)
             return false;
-    return shared->context &&
-           ((!self->settings->key[0] && !self->settings->etcd[0]) ||
-            zap_new(&shared->zap, shared->context) == 0) &&
+    return shared->context && zap_new(&shared->zap, shared->context) == 0 &&
            loop_new(&self->loop) == 0 &&
            loop_add(self->loop, NULL, self->signal_fd, signal_read, self) == 0 &&
            loop_add_bell(self->loop, self->wake_fd, actors_check, self) == 0 &&

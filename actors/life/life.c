@@ -203,6 +203,7 @@ static int storage_make(life_t *self, char *detail, size_t detail_size) {
                         !settings_etcd_unguarded(self->options.settings, exposed);
     storage_options_t options = {.home = self->options.home,
                                  .memory_bytes = self->options.memory_bytes,
+                                 .memory_advisory = self->options.memory_advisory,
                                  .volume_bytes = volume_bytes(self->options.home),
                                  .quota_bytes = self->options.settings->quota_bytes,
                                  .keep_bytes = self->options.settings->history_bytes,

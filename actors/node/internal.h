@@ -40,6 +40,7 @@ typedef struct part {
 struct drax_node {
     pid_t process; /* that has the threads: not the child of a fork */
     settings_t settings;
+    uint64_t memory_bytes; /* the setting "memory"; 0 if it is not set */
     bool unbound;
     ports_t ports;
     drax_node_log_fn *log; /* NULL: none */
@@ -47,7 +48,7 @@ struct drax_node {
     drax_node_ended_fn *ended; /* NULL: none */
     void *ended_hint;
     void *context;
-    zap_t *zap; /* NULL: the node has no key */
+    zap_t *zap;
     int locks[NODE_LOCKS];
     stats_t stats;
     part_t parts[NODE_PARTS]; /* in the order of their dependence: storage, raft, gateway */

@@ -14,6 +14,7 @@ static void setting_add(void *stats, const char *name, const char *value) {
 
 void node_metrics_open(drax_node_t *self) {
     settings_common(&self->settings, setting_add, &self->stats);
+    self->stats.portless = self->unbound || self->ports.route;
 }
 
 int drax_node_metrics(drax_node_t *self, char **out) {

@@ -279,6 +279,9 @@ static int node_new(drax_node_t **out, const drax_node_options_t *options, char 
     int error = node_error(
         settings_from_pairs(&self->settings, options->pairs, options->count, detail, detail_size));
     if (error == 0)
+        error =
+            node_options_memory(options, &self->settings, &self->memory_bytes, detail, detail_size);
+    if (error == 0)
         error = sync_new(self);
     if (error) {
         free(self);
@@ -328,8 +331,7 @@ static int node_claim(drax_node_t *self, char *detail, size_t detail_size) {
     if (rc)
         return node_error(rc);
     self->context = life_context_new(true);
-    bool made =
-        self->context && (!self->settings.key[0] || zap_new(&self->zap, self->context) == 0);
+    bool made = self->context && zap_new(&self->zap, self->context) == 0;
     for (size_t i = 0; i < NODE_PARTS; i++) {
         self->parts[i].stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
         made = made && self->parts[i].stop_fd >= 0;

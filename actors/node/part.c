@@ -2,6 +2,7 @@
 #include <sys/eventfd.h>
 
 #include "actors/node/internal.h"
+#include "broker/config/memory_limit.h"
 #include "broker/error.h"
 
 static int stop_read(void *hint, uint64_t now_ms) {
@@ -35,6 +36,14 @@ static void part_hindered(void *hint, const char *obstacle) {
     pthread_mutex_unlock(&node->lock);
 }
 
+/* Without the setting, only storage follows the container's limit, of which half is left to the
+ * host. The other actors would refuse requests to stay within a share. */
+static uint64_t part_memory_bytes(const part_t *self) {
+    if (self->node->memory_bytes)
+        return memory_share(self->actor, self->node->memory_bytes);
+    return self->actor == ACTOR_STORAGE ? memory_share(self->actor, memory_group_limit("") / 2) : 0;
+}
+
 static int part_make(part_t *self, char *detail, size_t detail_size) {
     drax_node_t *node = self->node;
     life_options_t options = {.actor = self->actor,
@@ -46,6 +55,8 @@ static int part_make(part_t *self, char *detail, size_t detail_size) {
                               .home = node->settings.home,
                               .inproc = NODE_INPROC,
                               .unbound = node->unbound,
+                              .memory_bytes = part_memory_bytes(self),
+                              .memory_advisory = !node->memory_bytes,
                               .transport = node->ports.route ? &node->ports.transport : NULL,
                               .ready = part_ready,
                               .hindered = part_hindered,

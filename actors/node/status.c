@@ -12,6 +12,8 @@
 /* The interval between two looks at the members. */
 #define STATUS_POLL_MS 20u
 #define STATUS_EXPLAIN_TIMEOUT_MS 1000u
+#define UPGRADE_ADVICE                                                                             \
+    "; an upgrade is unfinished: when all nodes run this release, run drax-cli upgrade finish"
 
 typedef struct {
     size_t voters;
@@ -106,6 +108,7 @@ static void status_explain(const drax_node_t *self, const drax_field_t *status, 
     int problem_size;
     const char *problem = text_of(status, "problem", &problem_size);
     const char *others = membership.others[0] ? membership.others : "none";
+    bool upgrade_due = drax_field_bool(drax_field_find(status, "upgrade_due"));
     if (problem_size)
         snprintf(out, size, "%.*s", problem_size, problem);
     else if (number_of(status, "cluster") && !number_of(status, "leader") && !membership.voter)
@@ -123,8 +126,8 @@ static void status_explain(const drax_node_t *self, const drax_field_t *status, 
     else if (!membership.voter)
         snprintf(out, size, "the node is a learner until it has caught up (voters: %s)", others);
     else
-        snprintf(out, size, "the node is a voter, and the cluster has %zu (other voters: %s)",
-                 membership.voters, others);
+        snprintf(out, size, "the node is a voter, and the cluster has %zu (other voters: %s)%s",
+                 membership.voters, others, upgrade_due ? UPGRADE_ADVICE : "");
 }
 
 /* Returns false if neither a failure nor an attempt to join explains the node's state. */

@@ -28,7 +28,8 @@ void storage_retention_settle(storage_options_t *options) {
 void storage_history_set(storage_actor_t *self) {
     storage_history_fit(self, 0);
     state_history_previous_set(self->state, self->options.keep_previous);
-    if (self->options.memory_bytes) /* a watch needs several copies of a revision */
+    /* A watch needs several copies of a revision. */
+    if (self->options.memory_bytes && !self->options.memory_advisory)
         state_history_bound(self->state, self->options.memory_bytes / 24);
 }
 

@@ -59,6 +59,7 @@ typedef struct storage_options {
     bool keep_previous;   /* the history keeps the pair that each change replaces */
     uint64_t slice_bytes; /* effort of one attempt at a scan; 0: STORAGE_SLICE_BYTES */
     uint64_t memory_bytes; /* that this actor may use; 0: there is no limit */
+    bool memory_advisory;  /* that limit only sizes caches and buffers, and fails no request */
     uint64_t volume_bytes; /* the size of the home's file system; 0: no reserve is kept (space.h) */
     uint64_t quota_bytes;  /* that the state may take on disk; 0: there is no quota */
     /* The home is a copy that is only read (salvage.h): what is damaged is left out. */

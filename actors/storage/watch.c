@@ -21,7 +21,7 @@
 #define SKIP_MS 1000u
 
 static size_t unheard_most_bytes(const storage_actor_t *self) {
-    uint64_t memory_bytes = self->options.memory_bytes;
+    uint64_t memory_bytes = self->options.memory_advisory ? 0 : self->options.memory_bytes;
     return (memory_bytes ? memory_bytes : LIMIT_STORAGE_BYTES) / CHANGES_PARTS;
 }
 

@@ -8,7 +8,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-static int endpoint_write(char out[ENDPOINT_BYTES], const char *home, const char *name) {
+int local_endpoint(char out[ENDPOINT_BYTES], const char *home, const char *name) {
     if (strlen(home) + strlen("/") + strlen(name) < sizeof((struct sockaddr_un){0}).sun_path) {
         snprintf(out, ENDPOINT_BYTES, "ipc://%s/%s", home, name);
         return -1;
@@ -18,12 +18,8 @@ static int endpoint_write(char out[ENDPOINT_BYTES], const char *home, const char
     return fd;
 }
 
-int local_endpoint(char out[ENDPOINT_BYTES], const char *home) {
-    return endpoint_write(out, home, LOCAL_SOCKET);
-}
-
 int proxy_endpoint(char out[ENDPOINT_BYTES], const char *home) {
-    return endpoint_write(out, home, PROXY_SOCKET);
+    return local_endpoint(out, home, PROXY_SOCKET);
 }
 
 static bool home_has(const char *home, const char *name) {

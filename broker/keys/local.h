@@ -1,5 +1,5 @@
-/* local.h: what a client finds in a node's data directory: the Unix sockets of a node that has a
- * cluster secret file, and whether the node is encrypted. */
+/* local.h: what a client finds in a node's data directory: the node's Unix sockets, and whether the
+ * node is encrypted. */
 #ifndef DRAX_BROKER_LOCAL_H
 #define DRAX_BROKER_LOCAL_H
 
@@ -9,6 +9,10 @@
 
 /* Every client of this socket is an administrator. */
 #define LOCAL_SOCKET "run/admin.ipc"
+/* Its name on a node without a cluster secret file. Clients that were given no endpoints take the
+ * first name as a sign that the node has such a file. */
+#define LOCAL_KEYLESS_SOCKET "run/local.ipc"
+_Static_assert(sizeof LOCAL_KEYLESS_SOCKET == sizeof LOCAL_SOCKET, "one name replaces the other");
 /* On this socket, drax-etcd says for each request on whose behalf it asks. */
 #define PROXY_SOCKET "run/proxy.ipc"
 /* This file exists if the node has encryption and authentication enabled. */
@@ -19,7 +23,7 @@
  * descriptor, which the caller must keep open while it uses the endpoint and then close. Returns -1
  * if none is needed, or if the directory cannot be opened, in which case the endpoint does not
  * work. */
-int local_endpoint(char out[ENDPOINT_BYTES], const char *home);
+int local_endpoint(char out[ENDPOINT_BYTES], const char *home, const char *name);
 int proxy_endpoint(char out[ENDPOINT_BYTES], const char *home);
 
 /* Whether a node has ever run in this directory, and whether that node requires encryption. Both

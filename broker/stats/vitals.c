@@ -111,6 +111,7 @@ void stats_vitals_pack(const stats_t *self, buffer_t *out) {
         {"history_short", metric_get(&self->storage.history_short)},
         {"sync_us", sync_median_us(&self->storage)},
         {"memory_percent", memory_percent(self)},
+        {"portless", self->portless},
         {"reads", reads.count},
         {"reads_us", reads.took_us},
         {"writes", writes.count},

@@ -90,7 +90,21 @@ const char *status_credentials(const drax_t *drax, const json_t *status) {
     return local && json_text_is(status, "keys", "on") ? json_text_at(status, "key_file") : "";
 }
 
-static void members_ask(collector_t *self, json_t *members, const char *keys, uint64_t timeout_ms) {
+/* `status` is that of the node contacted first, or NULL. If that node has no port of its own, it is
+ * asked through its data directory again. */
+static bool member_aim(const collector_t *self, connection_t *connection, const json_t *status) {
+    const char *endpoints = drax_endpoints(self->drax);
+    if (endpoints[0] == '/' && json_number_at(status, "vitals.portless")) {
+        if (json_number_at(connection->member, "id") == json_number_at(status, "node"))
+            return connection_aim(connection, "", endpoints);
+        json_object_set_new(connection->member, "shielded", json_true());
+    }
+    return connection_aim(connection, status_credentials(self->drax, status),
+                          json_text_at(connection->member, "addr"));
+}
+
+static void members_ask(collector_t *self, json_t *members, const json_t *status,
+                        uint64_t timeout_ms) {
     size_t count = json_array_size(members);
     count = MIN_OF(count, COLLECTOR_MEMBERS);
     for (size_t i = 0; i < count; i++) {
@@ -98,7 +112,7 @@ static void members_ask(collector_t *self, json_t *members, const char *keys, ui
         connection->member = json_array_get(members, i);
         connection->timeout_ms = timeout_ms;
         connection->threaded =
-            connection_aim(connection, keys, json_text_at(connection->member, "addr")) &&
+            member_aim(self, connection, status) &&
             pthread_create(&connection->thread, NULL, connection_ask, connection) == 0;
         if (!connection->threaded)
             member_fail(connection->member, DRAX_ERR_SYSTEM,
@@ -117,7 +131,7 @@ int collector_report(collector_t *self, uint64_t timeout_ms, json_t **out) {
         return error;
     const json_t *known = json_at(status, "members");
     json_t *members = json_is_array(known) ? json_deep_copy(known) : json_array();
-    members_ask(self, members, status_credentials(self->drax, status), timeout_ms);
+    members_ask(self, members, status, timeout_ms);
     *out = json_pack("{s:o,s:o}", "status", status, "members", members);
     return *out ? 0 : DRAX_ERR_NO_MEMORY;
 }
@@ -143,7 +157,7 @@ bool collector_split(collector_t *self, uint64_t timeout_ms, char *text, size_t 
     const json_t *first = NULL;
     bool split = false;
     if (json_array_size(nodes) > 1)
-        members_ask(self, nodes, status_credentials(self->drax, NULL), timeout_ms);
+        members_ask(self, nodes, NULL, timeout_ms);
     for (size_t i = 0; i < json_array_size(nodes) && !split; i++) {
         const json_t *node = json_array_get(nodes, i);
         long long cluster = json_number_at(node, "status.cluster");

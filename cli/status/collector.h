@@ -5,6 +5,9 @@
  *             "status": STATUS, "asked_ms", "answered_ms"   (Unix time on this machine), or
  *             "error": NAME, "detail": SENTENCE}
  *
+ * A MEMBER also has "shielded": true if it may be behind an embedding program's own transport,
+ * such as TLS, through which the collector cannot connect.
+ *
  * Owns: a connection to each member. Not thread-safe.
  */
 #ifndef DRAX_CLI_COLLECTOR_H

@@ -2,7 +2,7 @@
 
 import signal
 
-from harness import DraxTestCase, cli_run, wait_until
+from harness import CLI, DraxTestCase, cli_run, wait_until
 from stranger import PATIENCE_S, Program, go, run, timed, top, variables
 
 
@@ -17,7 +17,7 @@ class Go(DraxTestCase):
         key = str(top() / "go.key")
         code, _, error = cli_run("key", "new", key)
         self.assertEqual(code, 0, error)
-        cluster_test("TestCluster", DRAX_TEST_KEY=key)
+        cluster_test("TestCluster", DRAX_TEST_KEY=key, DRAX_TEST_CLI=CLI)
         cluster_test("TestNode")
 
     def test_more_connections_than_descriptors(self) -> None:

@@ -42,10 +42,11 @@ set_property(TEST chaos_test_slow_disk APPEND PROPERTY
 
 add_library(drax_memory_limit SHARED memory_limit.c)
 target_link_libraries(drax_memory_limit PRIVATE drax_options ${CMAKE_DL_LIBS})
-set_property(TEST chaos_test_gateway_memory chaos_test_small_memory
+set_property(TEST chaos_test_embedded chaos_test_gateway_memory chaos_test_small_memory
              APPEND PROPERTY ENVIRONMENT
              "DRAX_MEMORY_LIMIT_SHIM=$<TARGET_FILE:drax_memory_limit>"
              "DRAX_SANITIZED=$<BOOL:${DRAX_SANITIZE}>")
+set_property(TEST chaos_test_embedded PROPERTY RESOURCE_LOCK) # it checks no time limits
 
 # It checks no time limits, so it need not wait for the others.
 add_library(drax_names SHARED names.c)

@@ -57,11 +57,16 @@ struct listeners {
     sender_t holder;      /* the sender who has the most connections */
     uint64_t warn_ms;     /* the earliest time to log closed connections again */
     bool local_hidden;
+    uint64_t visibility_ms; /* when `local_hidden` is next checked */
     uint64_t zap_poll_ms;
     gateway_keys_t keys;
     char warning[LIMIT_PROBLEM_BYTES];
     bool etcd_unguarded; /* only logins keep other machines from using the etcd port */
 };
+
+static bool has_secrets(const listeners_t *self) {
+    return self->security->keys.node.count > 0;
+}
 
 /* ---- requests and responses ---- */
 
@@ -224,7 +229,7 @@ static void overload_turn(listeners_t *self, uint64_t now_ms) {
     overload_report(self, counts, now_ms);
     size_t wanted = counts.descriptors + (self->security->on ? 2 * margin + most / 32 : margin / 2);
     bool shared = self->options->inproc || self->options->settings->threads;
-    if (!(self->local.clients || shared) || wanted <= most)
+    if (!(has_secrets(self) || shared) || wanted <= most)
         return;
     uint32_t idle_ms = acceptor_idle_ms(&self->acceptor, now_ms);
     size_t closed = connection_table_close_idle(self->connections, wanted - most, idle_ms);
@@ -251,6 +256,8 @@ static uint64_t listeners_deadline(const void *hint, uint64_t now_ms) {
     const listeners_t *self = hint;
     uint64_t at_ms = advertiser_deadline(&self->advertiser, now_ms);
     at_ms = MIN_OF(self->memory_monitor.wake_ms, at_ms);
+    if (self->options->inproc)
+        at_ms = MIN_OF(self->visibility_ms, at_ms);
     return self->acceptor.paused ? MIN_OF(self->acceptor.next_ms, at_ms) : at_ms;
 }
 
@@ -259,7 +266,7 @@ static uint64_t listeners_deadline(const void *hint, uint64_t now_ms) {
 static int acceptor_register(listeners_t *self, void *socket) {
     acceptor_open(&self->acceptor, socket, self->options->log);
     self->acceptor.for_clients = true;
-    if (memory_limited(self))
+    if (memory_limited(self) && !self->options->inproc) /* it would count a host's descriptors */
         self->acceptor.most = OTHER_DESCRIPTORS + self->options->memory_bytes / CONNECTION_BYTES;
     if (self->acceptor.listener < 0)
         return 0;
@@ -306,14 +313,16 @@ int listeners_port_open(listeners_t *self, char *detail, size_t detail_size) {
 }
 
 /* `listener` is the local socket or the proxy socket. */
-static int local_listen(listeners_t *self, listener_t *listener, char *detail, size_t detail_size) {
+static int local_listen(listeners_t *self, listener_t *listener, const char *name, char *detail,
+                        size_t detail_size) {
     char endpoint[ENDPOINT_BYTES];
     const char *home = self->options->home;
     bool proxy = listener == &self->proxy;
+    snprintf(listener->path, sizeof listener->path, "%s/%s", home, name);
     int rc = clients_new(&listener->clients, self->options->context, NULL, detail, detail_size);
     if (rc)
         return rc;
-    int home_fd = proxy ? proxy_endpoint(endpoint, home) : local_endpoint(endpoint, home);
+    int home_fd = local_endpoint(endpoint, home, name);
     rc = proxy ? clients_bind_proxy(listener->clients, endpoint)
                : clients_bind_local(listener->clients, endpoint);
     if (rc)
@@ -324,6 +333,20 @@ static int local_listen(listeners_t *self, listener_t *listener, char *detail, s
     return rc ? rc : listener_register(self, listener);
 }
 
+/* A node without secrets can do without the socket, as on a file system that has no sockets. */
+static int administrator_listen(listeners_t *self, char *detail, size_t detail_size) {
+    if (has_secrets(self))
+        return local_listen(self, &self->local, LOCAL_SOCKET, detail, detail_size);
+    char reason[LIMIT_LOG_LINE_BYTES] = "";
+    int rc = local_listen(self, &self->local, LOCAL_KEYLESS_SOCKET, reason, sizeof reason);
+    if (rc) {
+        log_warning(self->options->log, "drax-cli cannot connect through the data directory: %s",
+                    reason[0] ? reason : error_text(rc));
+        clients_destroy(&self->local.clients);
+    }
+    return 0;
+}
+
 static void listener_hide(const listener_t *listener, bool hide) {
     char hidden[sizeof listener->path + 8];
     snprintf(hidden, sizeof hidden, "%s.shut", listener->path);
@@ -332,14 +355,21 @@ static void listener_hide(const listener_t *listener, bool hide) {
 }
 
 static void sockets_unlink(const listeners_t *self) {
-    (void) unlink(self->local.path);
-    (void) unlink(self->proxy.path);
+    static const char *const names[] = {LOCAL_SOCKET, LOCAL_KEYLESS_SOCKET, PROXY_SOCKET};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        char path[sizeof self->local.path];
+        snprintf(path, sizeof path, "%s/%s", self->options->home, names[i]);
+        (void) unlink(path);
+    }
 }
 
 /* ZeroMQ aborts if it has no descriptor for a new ipc connection. So the Unix sockets are renamed
- * while descriptors are short, which stops new connections and keeps the existing ones. */
-static void local_visibility_update(listeners_t *self) {
-    bool hide = self->acceptor.paused && !acceptor_descriptors_left(LOCAL_DESCRIPTORS);
+ * while descriptors are short, which stops new connections and keeps the existing ones. A host
+ * program can take the descriptors too, and its node may have no port that would pause. */
+static void local_visibility_update(listeners_t *self, uint64_t now_ms) {
+    self->visibility_ms = now_ms + ACCEPTOR_CHECK_MS;
+    bool at_risk = self->acceptor.paused || self->options->inproc;
+    bool hide = at_risk && !acceptor_descriptors_left(LOCAL_DESCRIPTORS);
     if (self->local_hidden == hide)
         return;
     self->local_hidden = hide;
@@ -348,14 +378,14 @@ static void local_visibility_update(listeners_t *self) {
 }
 
 void listeners_turn(listeners_t *self, uint64_t now_ms) {
-    bool checks = now_ms >= self->acceptor.next_ms;
+    bool checks = self->acceptor.listener >= 0 && now_ms >= self->acceptor.next_ms;
     acceptor_turn(&self->acceptor, now_ms);
-    if (checks && (self->local.clients || self->proxy.clients))
-        local_visibility_update(self);
+    if (checks || now_ms >= self->visibility_ms)
+        local_visibility_update(self, now_ms);
     overload_turn(self, now_ms);
     uploads_turn(self, now_ms);
     advertiser_turn(&self->advertiser, self->gateway, now_ms);
-    if (!self->local.clients)
+    if (!has_secrets(self))
         return;
     keys_status_update(self);
     clients_polled(self->port.clients);
@@ -381,23 +411,22 @@ int listeners_new(listeners_t **out, const life_options_t *options, const securi
     self->security = security;
     self->loop = loop;
     acceptor_open(&self->acceptor, NULL, options->log);
-    snprintf(self->local.path, sizeof self->local.path, "%s/" LOCAL_SOCKET, options->home);
-    snprintf(self->proxy.path, sizeof self->proxy.path, "%s/" PROXY_SOCKET, options->home);
     /* A stale socket would make clients assume that the node has --key. */
     sockets_unlink(self);
     advertiser_open(&self->advertiser, options);
-    memory_monitor_open(&self->memory_monitor, options->memory_bytes);
+    /* The memory of a host program's process says nothing about its node. */
+    memory_monitor_open(&self->memory_monitor, inproc ? 0 : options->memory_bytes);
     int rc = connection_table_new(&self->connections, connection_user, self);
     if (rc == 0)
         rc = loop_each_turn(loop, listeners_idle, listeners_deadline, self);
     if (rc == 0)
         rc = listeners_port_open(self, detail, detail_size);
-    if (rc == 0 && security->keys.node.count)
-        rc = local_listen(self, &self->local, detail, detail_size);
+    if (rc == 0)
+        rc = administrator_listen(self, detail, detail_size);
     if (rc == 0 && options->settings->etcd[0])
-        rc = local_listen(self, &self->proxy, detail, detail_size);
+        rc = local_listen(self, &self->proxy, PROXY_SOCKET, detail, detail_size);
     if (rc == 0 && inproc)
-        rc = clients_bind_inproc(self->local.clients ? self->local.clients : self->port.clients,
+        rc = clients_bind_inproc(has_secrets(self) ? self->local.clients : self->port.clients,
                                  inproc);
     if (rc) {
         listeners_destroy(out);

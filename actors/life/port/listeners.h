@@ -1,8 +1,8 @@
 /* listeners.h: the gateway's listeners.
  *
- * Owns: the client port and, if the node has a cluster secret file, the administrator's local
- * socket, which the host program of an embedded node also uses. They are separate ZeroMQ sockets,
- * so that the port can be recreated when the secrets change. Must not know: what requests mean.
+ * Owns: the client port and the administrator's local socket, which the host program of an embedded
+ * node also uses if the node has a cluster secret file. They are separate ZeroMQ sockets, so that
+ * the port can be recreated when the secrets change. Must not know: what requests mean.
  */
 #ifndef DRAX_ACTORS_LISTENERS_H
 #define DRAX_ACTORS_LISTENERS_H

@@ -40,6 +40,8 @@ static bool reached_by_any(const doctor_t *self, const json_t *member) {
 
 static void silence_judge(doctor_t *self, const json_t *member) {
     long long id = json_number_at(member, "id");
+    if (json_at(member, "shielded") && reached_by_any(self, member))
+        return; /* its peers reach it, and drax-cli is not expected to */
     if (json_text_is(member, "error", "PERMISSION_DENIED")) {
         doctor_find(self, "key", member,
                     "authentication with the node failed. Give it the same cluster secret file as "

@@ -91,26 +91,38 @@ static const char *addresses_listed(const credentials_t *credentials) {
     return credentials->endpoints[0] ? credentials->endpoints : ENDPOINTS_DEFAULT;
 }
 
-/* Returns 0 if the local socket in the data directory `home` is usable, and otherwise an errno. */
-static int socket_check(const char *home) {
+/* Returns 0 if the socket `name` in the data directory `home` is usable, and otherwise an errno. */
+static int socket_check(const char *home, const char *name) {
     char path[LIMIT_PATH_BYTES + sizeof LOCAL_SOCKET];
-    snprintf(path, sizeof path, "%s/" LOCAL_SOCKET, home);
+    snprintf(path, sizeof path, "%s/%s", home, name);
     return eaccess(path, W_OK) == 0 ? 0 : errno;
 }
 
 /* A missing socket is not an error here, because it only means that the node is down. */
 static int home_open(target_t *self, char *detail, size_t detail_size) {
     char endpoint[ENDPOINT_BYTES];
-    if (socket_check(self->path) == EACCES) {
+    if (socket_check(self->path, LOCAL_SOCKET) == EACCES) {
         snprintf(detail, detail_size,
                  "%s: the local socket is only for root and the node's own user", self->path);
         return DRAX_ERR_USAGE;
     }
     self->local = true;
-    self->home_fd = local_endpoint(endpoint, self->path);
+    self->home_fd = local_endpoint(endpoint, self->path, LOCAL_SOCKET);
     addresses_add(&self->given, endpoint, strlen(endpoint));
     self->addresses = strdup(endpoint);
     return self->addresses ? 0 : DRAX_ERR_NO_MEMORY;
+}
+
+/* The socket's name depends on whether the node has --key, which can change at any restart. */
+static void home_follow(target_t *self) {
+    bool keyless = socket_check(self->path, LOCAL_SOCKET) == ENOENT;
+    if (keyless && socket_check(self->path, LOCAL_KEYLESS_SOCKET) == ENOENT)
+        return;
+    size_t size = strlen(self->addresses);
+    memcpy(self->addresses + size - strlen(LOCAL_SOCKET),
+           keyless ? LOCAL_KEYLESS_SOCKET : LOCAL_SOCKET, sizeof LOCAL_SOCKET);
+    self->given.count = 0;
+    addresses_add(&self->given, self->addresses, size);
 }
 
 /* If `addresses` is not NULL, it overrides the addresses in the file. */
@@ -156,7 +168,7 @@ static bool default_find(char out[LIMIT_PATH_BYTES]) {
     for (size_t i = 0; i < sizeof homes / sizeof *homes; i++) {
         if (!homes[i] || !homes[i][0] || !path_make(out, homes[i], strlen(homes[i])))
             continue;
-        if (socket_check(out) == 0 || (!preceded && local_home_encrypted(out)))
+        if (socket_check(out, LOCAL_SOCKET) == 0 || (!preceded && local_home_encrypted(out)))
             return true;
         preceded = preceded || local_home_used(out);
     }
@@ -182,7 +194,7 @@ static const char *addresses_find(const char *endpoints) {
 
 int target_open(target_t *out, const char *endpoints, char *detail, size_t detail_size) {
     char path[LIMIT_PATH_BYTES];
-    *out = (target_t){.home_fd = -1};
+    *out = (target_t){.by_default = !endpoints, .home_fd = -1};
     const char *text = secure_getenv(CREDENTIALS_VARIABLE);
     if (text && text[0] && (!endpoints || is_network(endpoints)))
         return text_open(out, text, endpoints, detail, detail_size);
@@ -210,6 +222,8 @@ void target_reload(target_t *self) {
     credentials_t credentials;
     char clean[LIMIT_PEERS_BYTES];
     const char *advice;
+    if (self->local && !self->by_default)
+        home_follow(self);
     if (!self->path || self->local || credentials_load(&credentials, self->path, NULL, 0) != 0)
         return;
     self->keys = credentials.keys;

@@ -15,6 +15,7 @@ typedef struct target {
     addresses_t given; /* the same, until the credentials file lists others */
     bool follows_file; /* the addresses are those of the credentials file */
     bool local;        /* `addresses` is a local socket */
+    bool by_default;   /* the caller gave no endpoints */
     int home_fd;       /* see local_endpoint; -1 if there is none */
     connect_keys_t keys;
 } target_t;
@@ -24,7 +25,7 @@ typedef struct target {
 int target_open(target_t *out, const char *endpoints, char *detail, size_t detail_size);
 void target_close(target_t *self);
 /* Reads the credentials file again, because its keys and addresses may change while the program
- * runs. Keeps the old ones if the file is not valid. */
+ * runs. Keeps the old ones if the file is not valid. For a data directory, looks for the socket. */
 void target_reload(target_t *self);
 
 #endif

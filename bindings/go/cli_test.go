@@ -1,0 +1,43 @@
+// drax-cli administers nodes whose transport it cannot use.
+
+package drax_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func TestClusterIsAdministeredThroughItsDirectories(t *testing.T) {
+	program := os.Getenv("DRAX_TEST_CLI")
+	if program == "" {
+		t.Skip("DRAX_TEST_CLI does not name drax-cli")
+	}
+	nodes, _ := trioOverTLS(t)
+	cli := func(words ...string) (string, error) {
+		words = append([]string{"--endpoints", nodes[1].Home()}, words...)
+		output, err := exec.CommandContext(patient(t), program, words...).Output()
+		return string(output), err
+	}
+	_, err := cli("snapshot", "save", filepath.Join(t.TempDir(), "backup"))
+	check(t, err)
+	_, err = cli("upgrade", "finish")
+	check(t, err)
+	eventually(t, "a verified node", func() bool {
+		rows, _ := cli("--timeout", "500ms", "verify")
+		return strings.Contains(rows, nodes[1].Addr()+"\tok") &&
+			strings.Count(rows, "its own data directory") == 2
+	})
+	eventually(t, "no finding about connections", func() bool {
+		findings, _ := cli("--timeout", "500ms", "doctor")
+		return !regexp.MustCompile(`(?m)^(port|down):`).MatchString(findings)
+	})
+	nodes[2].Shutdown()
+	eventually(t, "a finding about the stopped node", func() bool {
+		findings, _ := cli("--timeout", "500ms", "doctor")
+		return strings.Contains(findings, "down: "+nodes[2].Addr())
+	})
+}
