@@ -54,16 +54,18 @@ static void pinned_release(storage_actor_t *self) {
         self->fatal = DRAX_EIO;
 }
 
-/* The amount of data that the reserve must provide for. A snapshot can have any size. */
+/* The amount of data that the reserve must provide for. A snapshot can have any size. On a full
+ * disk the log does not count, because a larger file would only take the working space. */
 static uint64_t data_bytes(const storage_actor_t *self) {
     if (staging_active(&self->staging))
         return UINT64_MAX;
-    return MAX_OF(journal_synced(self->journal), self->space.state_bytes + overlays_bytes(self));
+    uint64_t log_bytes = self->space.disk_low ? 0 : journal_synced(self->journal);
+    return MAX_OF(log_bytes, self->space.state_bytes + overlays_bytes(self));
 }
 
 void storage_reserve_open(storage_actor_t *self) {
     space_measure(&self->space, storage_has_state(self) ? state_disk_bytes(self->state) : 0, 0);
-    (void) space_grow(&self->space, data_bytes(self));
+    (void) space_grow(&self->space, self->space.state_bytes);
     space_replenish(&self->space);
 }
 
@@ -133,9 +135,9 @@ static void reserve_done(worker_job_t *job) {
 }
 
 void storage_reserve_turn(storage_actor_t *self, uint64_t now_ms) {
+    space_turn(self, now_ms);
     if (space_grow(&self->space, data_bytes(self)))
         space_replenish(&self->space); /* at once, because under load some job is always running */
-    space_turn(self, now_ms);
     if (self->reserve.segment || now_ms < self->reserve.retry_ms)
         return;
     self->reserve.segment = journal_reserve_begin(self->journal);

@@ -10,8 +10,8 @@
 /* The reserve is measured in units of one segment, but a unit is at most 1/12 of the volume. So a
  * small volume has a smaller reserve. */
 #define UNITS_IN_VOLUME 12u
-/* For the file of a young node, the unit is halved while it stays at least twice the data. So the
- * reserve is complete when the journal leaves its first segment, and needs a new spare. */
+/* The unit of a young node's file is the smallest of 1, 2, 4, 8 and 16 MiB that is at least twice
+ * its data. So the reserve is complete when the journal leaves its first segment. */
 #define UNIT_SMALL_BYTES (1u << 20) /* a unit of this size is not halved */
 #define DATA_IN_UNIT 2u
 #define WORKING_MOST_BYTES (1u << 30)
@@ -121,6 +121,8 @@ void space_open(space_t *self, const storage_options_t *options) {
     (void) fs->size(file, &self->reserved_bytes);
     fs->close(&file);
     /* The state's size is not known yet, but the file was sized for it. */
+    if (self->reserved_bytes >= unit_bytes(self))
+        self->file_unit_bytes = unit_bytes(self);
     if (available_read(self, &available) && available < 2 * self->reserved_bytes)
         file_shrink(self, 0);
 }

@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/minmax.h"
 #include "store/journal/internal.h"
 
 typedef struct writer {
@@ -81,6 +82,13 @@ int batch_write(journal_t *self, pending_t *items, size_t count, bool slack) {
 
 /* ---- place ---- */
 
+/* The only segment cannot be dropped before another one follows it. So if the disk has no room for
+ * the usual size, a small segment lets the log go on and free its own space. */
+static uint64_t next_capacity(const journal_t *journal) {
+    bool stuck = journal->segment_count == 1 && journal_no_space(journal);
+    return stuck ? MIN_OF(journal->segment_bytes, JOURNAL_RESCUE_BYTES) : journal->segment_bytes;
+}
+
 static void batch_place(batch_t *self, bool slack) {
     segment_t *current = journal_current(self->journal);
     uint64_t keep = slack ? RECORD_BYTES : JOURNAL_SLACK_BYTES;
@@ -93,8 +101,7 @@ static void batch_place(batch_t *self, bool slack) {
         uint64_t size = record_size(item->record.length);
         if (item->seals || offset + size + keep > self->capacities[self->segment_count - 1]) {
             uint64_t capacity = HEADER_BYTES + size + JOURNAL_SLACK_BYTES;
-            if (capacity < self->journal->segment_bytes)
-                capacity = self->journal->segment_bytes;
+            capacity = MAX_OF(capacity, next_capacity(self->journal));
             self->capacities[self->segment_count++] = capacity;
             offset = HEADER_BYTES;
         }

@@ -35,6 +35,8 @@
 /* The first segment has at most this size, so that an empty node is small. The spare has the full
  * size at once: under load, a larger segment could not be prepared before a small one is full. */
 #define JOURNAL_FIRST_BYTES (4u << 20)
+/* A segment for a full disk, which fits into the space of the first one (batch.c). */
+#define JOURNAL_RESCUE_BYTES (JOURNAL_FIRST_BYTES / 2)
 /* Smaller segments are not made. */
 #define JOURNAL_SEGMENT_MIN_BYTES 4096u
 /* Bodies up to this size are copied next to their heads, larger ones written from where they are.

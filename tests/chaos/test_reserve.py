@@ -96,7 +96,8 @@ class Reserve(DraxTestCase):
         arena.disk(node).drain()
         put_until_done(node, "again", "v", RESUMED_S)
 
-    def test_a_young_node_with_its_small_reserve(self) -> None:
+    def young_start(self) -> Arena:
+        """One node whose reserve is still small when another program fills the disk."""
         arena = self.arena_start(1, 512 << 20)  # large enough for segments of the full size
         node = arena.nodes[0]
         for batch, key in itertools.product(range(5), range(20)):
@@ -105,6 +106,18 @@ class Reserve(DraxTestCase):
         self.assertLess(os.path.getsize(f"{node.home}/reserve"), 4 << 20)
         arena.disk(node).fill()
         wait_until(lambda: node.status()["no_space"], RESUMED_S, "a full disk")
+        return arena
+
+    def test_the_log_of_a_young_node_goes_on_in_its_own_space(self) -> None:
+        node = self.young_start().nodes[0]
+        deletes = [["delete_range", [f"{key:02000}", f"{key + 1:02000}"]] for key in range(100)]
+        for _ in range(110):  # more than twice the size of its segments
+            node.call("txn", [], deletes, [])
+        self.reserve_check(node, 0)
+
+    def test_restarts_of_a_young_node(self) -> None:
+        arena = self.young_start()
+        node = arena.nodes[0]
         self.reserve_check(node, 4)
         for batch, end in enumerate((node.crash, node.stop, node.crash, node.crash)):
             end()

@@ -95,8 +95,11 @@ static void a_young_node_has_a_small_file_but_is_low_on_space_as_early(void **st
     }
     assert_false(space_grow(&f->space, UINT64_MAX));
     assert_false(space_grow(&f->space, 0));
+
+    volume_fill(f);
+    space_open(&f->space, &f->options); /* a restart does not make it young again */
     space_replenish(&f->space);
-    assert_int_equal(file_bytes(f), 48 * MIB);
+    assert_int_equal(file_bytes(f), 32 * MIB);
 }
 
 static void a_full_volume_releases_nothing_until_the_node_writes(void **state) {
