@@ -61,8 +61,8 @@ DRAX_API void drax_node_options_destroy(drax_node_options_t **self);
  *   key             the cluster secret file (drax_key_new)      none: no authentication
  *   max-request     largest request in bytes                    1572864
  *   quota           size of the state at which writes that add data are refused     none
- *   memory          what the node may use, 96MiB or more; draxd has no such flag    none: its caches
- *                   and write buffers follow the limit of the process's control group
+ *   memory          what the node sizes its buffers for, such as 128MiB; not a flag of draxd.
+ *                   Without it, caches and write buffers follow the control group's limit
  *   history-size    how much history to keep for watches, 1MiB to 8GiB             64MiB
  *   history-age     keep changes this long, even beyond the default history-size   0
  *   history-previous   keep previous values, for reads at a revision: on or off    off
@@ -232,6 +232,7 @@ DRAX_API int drax_node_snapshot_to_etcd(const drax_node_options_t *options, cons
 
 /* Makes the home when it is missing, locks it, opens it, binds the ports and starts the threads.
  * The files say what the node is; an empty home founds a cluster of one or, with "peer", joins.
+ * Give every node of a cluster all addresses in "peer", so that it rejoins after losing its disk.
  * `detail` (may be NULL with size 0) gets a sentence about a failure, else "". The node then serves
  * as soon as it can, see drax_node_ready_wait. After an error *out is NULL and nothing is left
  * running. DRAX_ERR_USAGE (options), DRAX_ERR_IN_USE (a port; or the home, and whoever has it did

@@ -30,9 +30,12 @@ void drax_node_options_destroy(drax_node_options_t **self_p) {
 
 int drax_node_options_set(drax_node_options_t *self, const char *name, const char *value) {
     if (strcasecmp(name, "memory") == 0) {
+        char *copy = strdup(value);
+        if (!copy)
+            return DRAX_ERR_NO_MEMORY;
         free(self->memory);
-        self->memory = strdup(value);
-        return self->memory ? 0 : DRAX_ERR_NO_MEMORY;
+        self->memory = copy;
+        return 0;
     }
     settings_pair_t *pairs = realloc(self->pairs, (self->count + 1) * sizeof *pairs);
     if (!pairs)

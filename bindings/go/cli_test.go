@@ -27,13 +27,13 @@ func TestClusterIsAdministeredThroughItsDirectories(t *testing.T) {
 	_, err = cli("upgrade", "finish")
 	check(t, err)
 	eventually(t, "a verified node", func() bool {
-		rows, _ := cli("--timeout", "500ms", "verify")
-		return strings.Contains(rows, nodes[1].Addr()+"\tok") &&
-			strings.Count(rows, "its own data directory") == 2
+		rows, err := cli("--timeout", "500ms", "verify")
+		return err == nil && strings.Contains(rows, nodes[1].Addr()+"\tok") &&
+			strings.Count(rows, "\tskipped\t") == 2
 	})
-	eventually(t, "no finding about connections", func() bool {
-		findings, _ := cli("--timeout", "500ms", "doctor")
-		return !regexp.MustCompile(`(?m)^(port|down):`).MatchString(findings)
+	eventually(t, "no finding except about this machine's disk", func() bool {
+		findings, err := cli("--timeout", "500ms", "doctor")
+		return err == nil || regexp.MustCompile(`^((disk|space):.*\n)+$`).MatchString(findings)
 	})
 	nodes[2].Shutdown()
 	eventually(t, "a finding about the stopped node", func() bool {

@@ -185,7 +185,7 @@ static void connection_down(drax_t *self, connection_t *connection, uint64_t now
                     : !self->target.local  ? unopened_text(connection)
                     : connection->refused
                         ? "the local socket is only for root and the node's own user"
-                        : "the node is down: no node listens in this data directory",
+                        : "the node is down, or has no socket in this data directory",
                     now_ms);
     if (connection->promising)
         self->current = current;

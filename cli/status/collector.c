@@ -90,15 +90,32 @@ const char *status_credentials(const drax_t *drax, const json_t *status) {
     return local && json_text_is(status, "keys", "on") ? json_text_at(status, "key_file") : "";
 }
 
-/* `status` is that of the node contacted first, or NULL. If that node has no port of its own, it is
- * asked through its data directory again. */
+/* Whether the node contacted first has no port, and was asked through its data directory. */
+static bool portless(const collector_t *self, const json_t *status) {
+    return drax_endpoints(self->drax)[0] == '/' && json_number_at(status, "vitals.portless");
+}
+
+bool status_unreached(const json_t *status, const json_t *member) {
+    const json_t *ids = json_at(status, "vitals.unreached");
+    for (size_t i = 0; i < json_array_size(ids); i++)
+        if (json_integer_value(json_array_get(ids, i)) == json_number_at(member, "id"))
+            return true;
+    return false;
+}
+
+static void shielded_mark(json_t *member, const json_t *status) {
+    bool silent = json_text_is(member, "error", drax_error_name(DRAX_ERR_UNAVAILABLE)) ||
+                  json_text_is(member, "error", drax_error_name(DRAX_ERR_TIMEOUT));
+    bool other = json_number_at(member, "id") != json_number_at(status, "node");
+    if (silent && other && !status_unreached(status, member))
+        json_object_set_new(member, "shielded", json_true());
+}
+
+/* `status` is that of the node contacted first, or NULL. */
 static bool member_aim(const collector_t *self, connection_t *connection, const json_t *status) {
-    const char *endpoints = drax_endpoints(self->drax);
-    if (endpoints[0] == '/' && json_number_at(status, "vitals.portless")) {
-        if (json_number_at(connection->member, "id") == json_number_at(status, "node"))
-            return connection_aim(connection, "", endpoints);
-        json_object_set_new(connection->member, "shielded", json_true());
-    }
+    if (portless(self, status) &&
+        json_number_at(connection->member, "id") == json_number_at(status, "node"))
+        return connection_aim(connection, "", drax_endpoints(self->drax));
     return connection_aim(connection, status_credentials(self->drax, status),
                           json_text_at(connection->member, "addr"));
 }
@@ -132,6 +149,8 @@ int collector_report(collector_t *self, uint64_t timeout_ms, json_t **out) {
     const json_t *known = json_at(status, "members");
     json_t *members = json_is_array(known) ? json_deep_copy(known) : json_array();
     members_ask(self, members, status, timeout_ms);
+    for (size_t i = 0; portless(self, status) && i < json_array_size(members); i++)
+        shielded_mark(json_array_get(members, i), status);
     *out = json_pack("{s:o,s:o}", "status", status, "members", members);
     return *out ? 0 : DRAX_ERR_NO_MEMORY;
 }

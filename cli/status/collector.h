@@ -5,8 +5,8 @@
  *             "status": STATUS, "asked_ms", "answered_ms"   (Unix time on this machine), or
  *             "error": NAME, "detail": SENTENCE}
  *
- * A MEMBER also has "shielded": true if it may be behind an embedding program's own transport,
- * such as TLS, through which the collector cannot connect.
+ * A MEMBER also has "shielded": true if it did not respond, but the first node reaches it through
+ * an embedding program's own transport, such as TLS, which the collector cannot use.
  *
  * Owns: a connection to each member. Not thread-safe.
  */
@@ -40,6 +40,8 @@ bool collector_split(collector_t *self, uint64_t timeout_ms, char *text, size_t 
 
 /* drax_status, as JSON. */
 int status_read(drax_t *drax, json_t **out);
+/* Whether the node with this status reports that it cannot reach `member`. */
+bool status_unreached(const json_t *status, const json_t *member);
 /* The credentials file for querying other nodes, or "" if there is none. For a client of a node's
  * local socket, this is the node's cluster secret file. */
 const char *status_credentials(const drax_t *drax, const json_t *status);

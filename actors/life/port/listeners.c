@@ -28,8 +28,10 @@
  * third. */
 #define OUTGOING_PARTS 6u
 #define UPLOAD_PARTS 3u
-/* The local socket is hidden while fewer descriptors than this are free. */
+/* The local socket is hidden while fewer descriptors than this are free. A host program has no
+ * other guard (draxd/zmq_accept.c), so it keeps this part of the acceptor's margin, usually 16. */
 #define LOCAL_DESCRIPTORS 4u
+#define HOST_MARGIN_PARTS 4u
 /* How long ZeroMQ takes to free the descriptors of connections that were shut down. */
 #define CLOSED_MS 10u
 /* The interval between scans of the connections grows by 1 ms for every 64 connections. */
@@ -115,7 +117,7 @@ uint64_t listeners_connection_id(void *hint, const envelope_t *envelope) {
 static const char *etcd_warn(const listeners_t *self) {
     static const char text[] =
         "the etcd port needs neither a login nor a certificate: anyone who can reach it can read, "
-        "change and delete everything. Run etcdctl auth enable, or set --etcd-ca (see "
+        "change and delete everything. Run drax-cli key on, or set --etcd-ca (see "
         "reference/SECURITY.md)";
     if (!self->etcd_unguarded || !self->gateway ||
         gateway_etcd_policy(self->gateway) != ETCD_POLICY_GUESTS)
@@ -369,7 +371,9 @@ static void sockets_unlink(const listeners_t *self) {
 static void local_visibility_update(listeners_t *self, uint64_t now_ms) {
     self->visibility_ms = now_ms + ACCEPTOR_CHECK_MS;
     bool at_risk = self->acceptor.paused || self->options->inproc;
-    bool hide = at_risk && !acceptor_descriptors_left(LOCAL_DESCRIPTORS);
+    unsigned margin = self->options->inproc ? acceptor_margin(&self->acceptor) : 0;
+    unsigned wanted = MAX_OF(LOCAL_DESCRIPTORS, margin / HOST_MARGIN_PARTS);
+    bool hide = at_risk && !acceptor_descriptors_left(wanted);
     if (self->local_hidden == hide)
         return;
     self->local_hidden = hide;

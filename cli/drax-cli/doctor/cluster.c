@@ -11,6 +11,7 @@
 typedef struct summary {
     size_t voters, answering; /* all voters, and those that respond */
     bool has_leader, upgrade_due;
+    bool shielded;        /* a member runs, but cannot be asked (collector.h) */
     const json_t *newest; /* the responding member that has the newest log */
 } summary_t;
 
@@ -29,7 +30,9 @@ static summary_t summary_make(const json_t *report) {
     for (size_t i = 0; (member = doctor_member(report, i)); i++) {
         bool voter = json_text_is(member, "role", "voter");
         summary.voters += voter;
-        summary.answering += voter && doctor_answers(member);
+        bool shielded = json_at(member, "shielded");
+        summary.shielded = summary.shielded || shielded;
+        summary.answering += voter && (doctor_answers(member) || shielded);
         summary.has_leader = summary.has_leader || json_at(member, "status.leader");
         summary.upgrade_due = summary.upgrade_due && json_number_at(member, "status.upgrade_due");
         if (doctor_answers(member) && log_newer(member, summary.newest))
@@ -133,6 +136,6 @@ void doctor_judge(doctor_t *self) {
                     "all nodes run the new release, but its new features are still off. When you "
                     "are sure that you will not downgrade, run drax-cli upgrade finish");
     distance_judge(self);
-    if (lost && summary.newest)
+    if (lost && summary.newest && !summary.shielded) /* a shielded member's log may be newer */
         rescue_add(self, summary.newest);
 }

@@ -23,11 +23,7 @@
 /* ---- connectivity ---- */
 
 static bool unreached(const json_t *from, const json_t *to) {
-    const json_t *ids = json_at(from, "status.vitals.unreached");
-    for (size_t i = 0; i < json_array_size(ids); i++)
-        if (json_integer_value(json_array_get(ids, i)) == json_number_at(to, "id"))
-            return true;
-    return false;
+    return status_unreached(json_at(from, "status"), to);
 }
 
 static bool reached_by_any(const doctor_t *self, const json_t *member) {
@@ -40,7 +36,7 @@ static bool reached_by_any(const doctor_t *self, const json_t *member) {
 
 static void silence_judge(doctor_t *self, const json_t *member) {
     long long id = json_number_at(member, "id");
-    if (json_at(member, "shielded") && reached_by_any(self, member))
+    if (json_at(member, "shielded"))
         return; /* its peers reach it, and drax-cli is not expected to */
     if (json_text_is(member, "error", "PERMISSION_DENIED")) {
         doctor_find(self, "key", member,

@@ -101,7 +101,8 @@ static int socket_check(const char *home, const char *name) {
 /* A missing socket is not an error here, because it only means that the node is down. */
 static int home_open(target_t *self, char *detail, size_t detail_size) {
     char endpoint[ENDPOINT_BYTES];
-    if (socket_check(self->path, LOCAL_SOCKET) == EACCES) {
+    if (socket_check(self->path, LOCAL_SOCKET) == EACCES ||
+        socket_check(self->path, LOCAL_KEYLESS_SOCKET) == EACCES) {
         snprintf(detail, detail_size,
                  "%s: the local socket is only for root and the node's own user", self->path);
         return DRAX_ERR_USAGE;

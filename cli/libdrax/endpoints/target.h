@@ -15,7 +15,7 @@ typedef struct target {
     addresses_t given; /* the same, until the credentials file lists others */
     bool follows_file; /* the addresses are those of the credentials file */
     bool local;        /* `addresses` is a local socket */
-    bool by_default;   /* the caller gave no endpoints */
+    bool by_default;   /* no endpoints were given, so the socket of a keyless node is not used */
     int home_fd;       /* see local_endpoint; -1 if there is none */
     connect_keys_t keys;
 } target_t;

@@ -30,6 +30,7 @@ typedef enum {
     RESULT_RUNNING,
     RESULT_PASSED, /* and not compared yet */
     RESULT_OK,
+    RESULT_SKIPPED,
     RESULT_DAMAGED,
     RESULT_DIFFERS,
     RESULT_PROBLEM,
@@ -41,6 +42,7 @@ static const struct {
     const char *name;
     int code;
 } results[] = {[RESULT_OK] = {"ok", EXIT_OK},
+               [RESULT_SKIPPED] = {"skipped", EXIT_OK},
                [RESULT_DAMAGED] = {"damaged", EXIT_NOT},
                [RESULT_DIFFERS] = {"differs", EXIT_NOT},
                [RESULT_PROBLEM] = {"problem", EXIT_NOT},
@@ -155,8 +157,8 @@ static void check_poll(check_t *self, long long index) {
 static void check_init(check_t *self, const json_t *member, drax_t *drax) {
     const char *version = json_text_at(member, "status.version");
     *self = (check_t){.member = member, .drax = drax, .progress_ms = clock_now_ms()};
-    if (!json_at(member, "status") && json_at(member, "shielded"))
-        check_end(self, RESULT_UNKNOWN,
+    if (json_at(member, "shielded"))
+        check_end(self, RESULT_SKIPPED,
                   "drax-cli cannot reach it; run verify with its own data directory");
     else if (!json_at(member, "status"))
         check_end(self, RESULT_UNKNOWN, "%s", json_text_at(member, "detail"));
