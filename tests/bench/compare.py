@@ -21,6 +21,7 @@ import subprocess
 import sys
 import time
 
+import embedded_report
 import kube_report
 import readme
 import report
@@ -103,7 +104,7 @@ def measured(rows, measure, setting):
 
 def page(found):
     kube = kube_report.read(kube_report.KEPT)
-    return report.markdown(found, kube_report.sections(kube), kube_report.lines(kube),
+    return report.markdown(found, kube_report.sections(kube) + embedded_report.section(), kube_report.lines(kube),
                            storage_report.section() + tenfold_report.section() + soak_report.section())
 
 
