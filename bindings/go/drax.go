@@ -2,11 +2,15 @@
 // (github.com/cpuguy83/drax). All traffic between nodes goes through the program's own listener and
 // dialer, so the program chooses the transport, for example TLS.
 //
-//	cluster, err := drax.New(listener, dialer, "/var/lib/app", "10.0.0.2:2380", "10.0.0.1:2380")
+//	peers := "10.0.0.1:2380,10.0.0.2:2380,10.0.0.3:2380" // the same on every node
+//	cluster, err := drax.New(listener, dialer, "/var/lib/app", "10.0.0.2:2380", peers)
 //	if err != nil {
 //		return err
 //	}
 //	defer cluster.Shutdown()
+//	if err := cluster.WaitVoters(ctx, 3); err != nil {
+//		return err
+//	}
 //	err = cluster.KVStore().Put("greeting", []byte("hello"), nil)
 package drax
 
@@ -67,10 +71,13 @@ type Cluster struct {
 // nodes pass to their dialers to reach listener, and "" means the listener's own address. If a
 // logger is given, the node writes its log there.
 //
-// If home has no node yet, an empty peer bootstraps a cluster. Otherwise peer is the address of any
-// member, or a comma-separated list, and New returns when the node has joined. If that takes longer
-// than DefaultJoinTimeout, the error says why. A node that is already a member does not wait for
-// the others, and neither does one that is in its own peer list.
+// peer should list the addresses of all nodes, including this one, separated by commas. New then
+// does not wait for the others, so call WaitVoters. If a new node is not in its own list, New
+// returns when it has joined the listed members. If that takes longer than DefaultJoinTimeout, the
+// error says why. A node that is already a member does not wait for the others.
+//
+// An empty peer bootstraps a cluster whenever home has no node. Use that only for a single node,
+// because a member that has lost its disk would acknowledge writes that its cluster never sees.
 //
 // The node closes listener when it is shut down, or if New fails.
 func New(

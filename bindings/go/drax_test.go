@@ -208,6 +208,21 @@ func TestClusterBootstrapsFromAList(t *testing.T) {
 	check(t, first.WaitVoters(patient(t), 2))
 }
 
+func TestClusterTakesBackAFirstNodeThatLostItsDisk(t *testing.T) {
+	var network memoryNetwork
+	empty := func(name string) *drax.Cluster { return start(t, network.config(name, "a,b,c")) }
+	a, b, c := empty("a"), empty("b"), empty("c")
+	for _, each := range []*drax.Cluster{a, b, c} {
+		check(t, each.WaitVoters(patient(t), 3))
+	}
+	a.Shutdown()
+	a = empty("a")
+	check(t, a.KVStore().Put("after", []byte("the loss"), nil))
+	_, err := b.KVStore().Get("after")
+	check(t, err)
+	check(t, a.WaitVoters(patient(t), 3))
+}
+
 func TestClusterSaysWhyItCannotJoin(t *testing.T) {
 	trusted, other := mutualTLS(t), mutualTLS(t)
 	var log logBuffer

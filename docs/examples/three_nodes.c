@@ -3,6 +3,9 @@
 #include <drax_node.h>
 #include <stdio.h>
 
+/* Every node gets the full list, so one that loses its disk cannot start a second cluster. */
+#define PEERS "127.0.0.1:24810,127.0.0.1:24820,127.0.0.1:24830"
+
 static drax_node_t *node_start(const char *top, int number) {
     char home[4096], addr[32], why[DRAX_NODE_DETAIL_BYTES];
     drax_node_options_t *options = drax_node_options_new();
@@ -11,7 +14,7 @@ static drax_node_t *node_start(const char *top, int number) {
     snprintf(addr, sizeof addr, "127.0.0.1:%d", 24800 + 10 * number);
     if (!options || drax_node_options_set(options, "home", home) ||
         drax_node_options_set(options, "addr", addr) ||
-        (number > 1 && drax_node_options_set(options, "peer", "127.0.0.1:24810")))
+        drax_node_options_set(options, "peer", PEERS))
         fprintf(stderr, "out of memory\n");
     else if (drax_node_start(&node, options, why, sizeof why))
         fprintf(stderr, "%s\n", why);

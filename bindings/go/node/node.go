@@ -33,7 +33,8 @@ const lookMilliseconds = 100
 type Config struct {
 	// Settings are the flags of draxd, without their dashes. "home" is required, and drax_node.h
 	// lists "addr", "peer", "key" and the others. Without "addr", "peer" and a Listener, the node
-	// binds no port, and is a single-node cluster that only KVStore can reach.
+	// binds no port, and is a single-node cluster that other machines cannot reach. In a larger
+	// cluster, give every node all addresses in "peer", so that it rejoins after losing its disk.
 	Settings map[string]string
 
 	// Log gets the node's log, if it is not nil. See LogFunc.
