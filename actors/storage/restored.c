@@ -1,8 +1,8 @@
 /* restored.c: the first start of a restored data directory, which decides who gets in.
  *
- * The restore does not know the node's settings. So a node with a cluster secret file puts a secured
- * membership into the empty log, before raft reads that log. This is safe because the node is the
- * cluster's only member, and nobody has seen the log yet.
+ * The restore does not know the node's settings. So a node with a cluster secret file puts a
+ * secured membership into the empty log, before raft reads that log. This is safe because the node
+ * is the cluster's only member, and nobody has seen the log yet.
  *
  * Invariant: the identity says `unstarted` until that entry is durable.
  */
@@ -17,9 +17,11 @@ static int membership_secure(storage_actor_t *self) {
     config.keyed = true;
     config.etcd_open = logins_off && self->options.etcd_guarded;
     if (logins_off && !config.etcd_open)
-        log_warning(
-            self->log,
-            "the snapshot has etcd's logins off, but they are now on, because an etcd port without --etcd-ca would be open to anyone. To turn them off, set --etcd-ca, and then run drax-cli user add NAME --admin, drax-cli user passwd NAME, and etcdctl --user NAME auth disable");
+        log_warning(self->log,
+                    "the snapshot has etcd's logins off, but they are now on, because an etcd port "
+                    "without --etcd-ca would be open to anyone. To turn them off, set --etcd-ca, "
+                    "and then run drax-cli user add NAME --admin, drax-cli user passwd NAME, and "
+                    "etcdctl --user NAME auth disable");
     const entry_t entry = {.index = config.index,
                            .term = state_applied_term(self->state),
                            .time_ms = state_time_ms(self->state),

@@ -93,7 +93,7 @@ static void role_change(task_t *task, method_t method, const char *user, const c
     admin_write(task);
 }
 
-/* The web UI ignores the roles of WEB_USER, but cannot tell the role root from drax-cli's --admin. */
+/* The web UI ignores the roles of WEB_USER, but the role root is the same as --admin. */
 static void user_grant_role(task_t *task) {
     static const failure_t publishes = {GRPC_FAILED_PRECONDITION, "drax: " WEB_USER_DANGER};
     const Etcd__UserGrantRequest *request = task->message;
