@@ -93,11 +93,14 @@ int help_print(const char *first, const char *second) {
 static void program_help_print(void) {
     printf("Usage: drax-cli [FLAG]... COMMAND [ARGUMENT]...\n"
            "The command-line client for Drax, a replicated key/value store.\n"
-           "\n"
-           "Commands (for details and command flags, run drax-cli help COMMAND):\n");
+           "For a command's details and flags, run drax-cli help COMMAND.\n");
     const command_t *command;
-    for (size_t i = 0; (command = cli_command(i)); i++)
+    for (size_t i = 0; (command = cli_command(i)); i++) {
+        const char *heading = command_heading(command);
+        if (heading)
+            printf("\n%s:\n", heading);
         summary_print(command);
+    }
     printf("  help [COMMAND]             Prints this text, or the help for a command\n"
            "\n"
            "Global flags, before or after the command's arguments:\n"

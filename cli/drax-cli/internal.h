@@ -44,6 +44,8 @@ const char *alias_arguments_advice(const cli_t *cli);
 
 /* ---- list.c ---- */
 
+/* The heading of the help text under which `command` is the first, or NULL. */
+const char *command_heading(const command_t *command);
 /* The command that both words name, or else the one that the first word names, or NULL. */
 const command_t *command_find(const char *first, const char *second, bool *two_words);
 

@@ -17,10 +17,15 @@ def help_of(program: str, *words: str) -> str:
     return subprocess.run(command, capture_output=True, text=True, timeout=60, check=True).stdout
 
 
+def groups() -> dict[str, list[str]]:
+    """The commands under each heading of drax-cli --help."""
+    blocks = help_of("drax-cli", "--help").split("\n\nGlobal flags", 1)[0].split("\n\n")[1:]
+    command = re.compile(r"^  ([a-z]+(?: [a-z]+)*)", re.MULTILINE)
+    return {block.splitlines()[0]: command.findall(block) for block in blocks}
+
+
 def commands() -> list[str]:
-    """As drax-cli --help lists them."""
-    listed = help_of("drax-cli", "--help").split("\nCommands", 1)[1].split("\n\n", 1)[0]
-    return re.findall(r"^  ([a-z]+(?: [a-z]+)*)", listed, re.MULTILINE)
+    return [name for names in groups().values() for name in names]
 
 
 def last_columns(text: str) -> set[int]:
@@ -41,6 +46,13 @@ class Help(unittest.TestCase):
         for name in {*listed, *(name.split()[0] for name in listed)}:
             cls.texts[name] = help_of("drax-cli", "help", *name.split())
         assert len(cls.texts) > 30, listed
+
+    def test_every_command_is_under_one_heading(self) -> None:
+        self.assertIn("lease grant", groups()["Locks and leases:"])
+        listed = commands()
+        self.assertCountEqual(listed, set(listed))
+        completed = help_of("drax-cli", "complete", "--", "").split()
+        self.assertEqual({name.split()[0] for name in listed}, set(completed))
 
     def test_it_fits_a_terminal(self) -> None:
         for name, text in self.texts.items():
