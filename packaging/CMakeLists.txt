@@ -51,22 +51,25 @@ if(NOT DRAX_LOWDOWN OR CMAKE_CROSSCOMPILING)
   return()
 endif()
 
-# drax_manual(TARGET NAME SECTION SUMMARY DOCUMENT...)
-function(drax_manual target name section summary)
-  list(TRANSFORM ARGN PREPEND ${PROJECT_SOURCE_DIR}/docs/ OUTPUT_VARIABLE documents)
+# drax_manual(NAME SECTION DOCUMENT ...): takes a row of man/pages.txt.
+function(drax_manual name section document)
+  string(REPLACE - _ target ${name})
+  set(program "")
+  if(NOT section EQUAL 7)
+    set(program $<TARGET_FILE:${target}>)
+  endif()
   set(page ${CMAKE_CURRENT_BINARY_DIR}/${name}.${section})
-  add_custom_command(OUTPUT ${page} DEPENDS ${target} ${documents} man/page.sh man/document.awk
-    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/man/page.sh $<TARGET_FILE:${target}> ${section} ${summary}
-            ${documents} > ${page}
+  add_custom_command(OUTPUT ${page}
+    DEPENDS ${program} ../docs/${document} man/pages.txt man/page.sh man/document.awk
+    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/man/page.sh ${name} ${PROJECT_VERSION} ${program} > ${page}
     VERBATIM)
   add_custom_target(${target}_manual ALL DEPENDS ${page})
   install(FILES ${page} DESTINATION ${CMAKE_INSTALL_MANDIR}/man${section})
 endfunction()
 
-drax_manual(drax_cli drax-cli 1 "use and administer a Drax cluster" reference/CLI.md)
-drax_manual(draxd draxd 8 "a node of a Drax cluster" reference/DRAXD.md PRODUCTION.md
-            OPERATING.md RECOVERY.md reference/INSTALL.md reference/CLUSTER.md
-            reference/UPGRADING.md reference/FAILURES.md reference/SECURITY.md reference/LOGS.md)
-drax_manual(drax_web drax-web 8 "metrics, health checks and web UI of a Drax node"
-            reference/MONITORING.md)
-drax_manual(drax_etcd drax-etcd 8 "the etcd v3 API of a Drax node" reference/ETCD.md)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS man/pages.txt)
+file(STRINGS man/pages.txt rows REGEX "^[^#]")
+foreach(row IN LISTS rows)
+  separate_arguments(row)
+  drax_manual(${row})
+endforeach()

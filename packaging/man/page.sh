@@ -1,17 +1,19 @@
 #!/bin/sh
-# page.sh PROGRAM SECTION SUMMARY DOCUMENT...: prints the manual page of a program that is built.
-# It is made of the program's --help and of pages of docs/, so that there is one text, not two.
+# page.sh NAME VERSION [PROGRAM]: prints the manual page NAME of pages.txt.
+# It is made of a page of docs/ and of the program's --help, so that there is one text, not two.
 set -eu
-program=$1 section=$2 summary=$3
-name=$(basename "$program")
-shift 3
-help=$("$program" --help)
+name=$1 version=$2 program=${3:-}
+here=$(dirname "$0")
+row=$(grep "^$name " "$here/pages.txt")
+read -r _ section document summary <<END
+$row
+END
+[ -z "$program" ] || help=$("$program" --help)
 
 {
-    printf '# NAME\n\n%s - %s\n\n# SYNOPSIS\n\n~~~\n%s\n~~~\n\n' "$name" "$summary" "$help"
-    awk -f "$(dirname "$0")/document.awk" "$@"
-    printf '\n# SEE ALSO\n\n**draxd**(8), **drax-cli**(1), **drax-etcd**(8), **drax-web**(8)\n'
+    printf '# NAME\n\n%s - %s\n\n' "$name" "$summary"
+    [ -z "$program" ] || printf '# SYNOPSIS\n\n~~~\n%s\n~~~\n\n' "$help"
+    awk -v name="$name" -f "$here/document.awk" "$here/pages.txt" "$here/../../docs/$document"
 } | lowdown -s -Tman --out-no-smarty --parse-no-autolink --parse-no-super \
-    -M "title=$name" -M "section=$section" -M "volume=Drax" \
-    -M "source=Drax $("$program" --version | sed 's/.* //')" \
+    -M "title=$name" -M "section=$section" -M "volume=Drax" -M "source=Drax $version" \
     -M "date=$(date -u -d "@${SOURCE_DATE_EPOCH:-$(date +%s)}" +%F)"

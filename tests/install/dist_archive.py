@@ -1,6 +1,7 @@
 """The archive, unpacked in roots that have no C library, no shell and no /etc/passwd."""
 
 import os
+import re
 import signal
 import subprocess
 import urllib.request
@@ -98,6 +99,14 @@ class Archive(ContainerTestCase):
                 self.assertEqual([m for m in maps if ".so" in m and str(top) not in m], [])
             finally:
                 node.terminate()
+
+    def test_it_has_the_pages_that_draxd_refers_to(self) -> None:
+        manual = unpack(self.work / "opt") / "share/man"
+        source = (manual / "man8/draxd.8").read_text()
+        pages = re.findall(r"(drax-[a-z]+)\\f\[?R\]?\((\d)\)", source.replace("\\-", "-"))
+        self.assertIn(("drax-recovery", "7"), pages)
+        for name, section in pages:
+            self.assertIn("DESCRIPTION", (manual / f"man{section}/{name}.{section}").read_text())
 
     def test_it_names_the_origin_of_its_libraries(self) -> None:
         licenses = unpack(self.work / "opt") / "share/doc/drax/licenses"

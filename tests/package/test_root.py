@@ -68,6 +68,16 @@ class Installed(unittest.TestCase):
             self.assertIn(word, page)
             self.assertNotRegex(page, r"<!--|\]\(|\|---")
 
+    def test_the_pages_that_draxd_refers_to_are_installed(self) -> None:
+        text, _, see_also = self.root.run("MANWIDTH=100 man draxd").partition("SEE ALSO")
+        self.assertNotIn("apt purge", text)  # belongs to drax-install(7)
+        pages = re.findall(r"(drax-[a-z]+)\((\d)\)", see_also)
+        self.assertIn(("drax-recovery", "7"), pages)
+        for name, section in pages:
+            page = self.root.run(f"MANWIDTH=100 man {section} {name}")
+            self.assertIn("DESCRIPTION", page)
+            self.assertNotRegex(page, r"<!--|\]\(|\|---")
+
     def test_completion(self) -> None:
         said = self.root.run(
             NODE
