@@ -31,12 +31,13 @@ def measure(keys: int, limit_bytes: int) -> dict[str, float]:
         host = Host([*prefix, build(folder)], f"{folder}/home", keys)
         stack.callback(host.close)
         host.line("stored")
-        return {
+        figures: dict[str, float] = {
             "disk_bytes": host.disk_bytes(),
             "memory_bytes": host.peak_bytes(),
             "threads": host.figure("status", "Threads"),
             "descriptors": len(os.listdir(f"/proc/{host.process.pid}/fd")),
         }
+    return figures
 
 
 def main() -> None:

@@ -108,7 +108,7 @@ class Footprint(Embedded):
 
     def keys_check(self, prefix: Sequence[str], *settings: str) -> None:
         host = self.start(KEYS, *settings, prefix=prefix)
-        # The small run does not fill a write buffer of the default size, so it would leave no table.
+        # With a write buffer of the default size, the small run would leave no table.
         wait_until(lambda: any(host.home.glob("state/*/*.ldb")), PATIENCE_S, "a table")
         host.stop()
         host = self.start(0, *settings, prefix=prefix)
