@@ -4,10 +4,12 @@ import math
 
 import msgpack
 import zmq
-from harness import ServerTestCase
+from harness import Node, ServerTestCase
 
 
 class Floats(ServerTestCase):
+    server: Node
+
     def test_leases_and_locks(self) -> None:
         call = self.c.call
         lease = call("lease_grant", 60000.0)["lease"]
@@ -26,8 +28,8 @@ class Floats(ServerTestCase):
         call("revision_raise", float(2**40))
         index = call("put", "k", "old", client="me", seq=1.0)["index"]
         self.assertEqual(call("put", "k", "old", client="me", seq=1)["index"], index)
-        swap = [["k", "index", "=", float(index)]], [["put", ["k", "new"]]], []
-        self.assertTrue(call("txn", *swap)["succeeded"])
+        unchanged = ["k", "index", "=", float(index)]
+        self.assertTrue(call("txn", [unchanged], [["put", ["k", "new"]]], [])["succeeded"])
         events = call("watch", "k", wait_ms=0.0, **{"from": float(index + 1)})["events"]
         self.assertEqual([event["value"] for event in events], [b"new"])
 
