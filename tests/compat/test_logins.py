@@ -26,10 +26,11 @@ class Logins(EtcdTestCase):
     def test_the_earlier_cli_saves_a_cluster_of_version_4(self) -> None:
         node = self.etcd_node(key=True)
         self.assertEqual(node.status()["level"], 4)
-        for logins, method in ("off", "etcd_logins_off"), ("on", "key_on"):
-            node.call(method)
-            if logins == "off":
-                call(node, "kv/put", key="aw==", value="dg==")  # so that the history has a guest
+        call(node, "auth/disable", login(node, node.user_add("admin", admin=True)))
+        call(node, "kv/put", key="aw==", value="dg==")  # so that the history has a guest
+        for logins in "off", "on":
+            if logins == "on":
+                node.call("key_on")
             file = os.path.join(self.directory(), "saved")
             released_run("drax-cli", "--endpoints", node.home, "snapshot", "save", file)
             released_run("drax-cli", "--endpoints", node.home, "backup", self.directory())
