@@ -34,7 +34,8 @@ static summary_t summary_make(const json_t *report) {
         summary.shielded = summary.shielded || shielded;
         summary.answering += voter && (doctor_answers(member) || shielded);
         summary.has_leader = summary.has_leader || json_at(member, "status.leader");
-        summary.upgrade_due = summary.upgrade_due && json_number_at(member, "status.upgrade_due");
+        if (!shielded && !json_number_at(member, "status.upgrade_due"))
+            summary.upgrade_due = false;
         if (doctor_answers(member) && log_newer(member, summary.newest))
             summary.newest = member;
     }
@@ -133,8 +134,9 @@ void doctor_judge(doctor_t *self) {
     voters_judge(self, summary.voters);
     if (summary.has_leader && summary.upgrade_due)
         doctor_find(self, "level", NULL,
-                    "all nodes run the new release, but its new features are still off. When you "
-                    "are sure that you will not downgrade, run drax-cli upgrade finish");
+                    "%s the new release, but its new features are still off. When you "
+                    "are sure that you will not downgrade, run drax-cli upgrade finish",
+                    summary.shielded ? "this node runs" : "all nodes run");
     distance_judge(self);
     if (lost && summary.newest && !summary.shielded) /* a shielded member's log may be newer */
         rescue_add(self, summary.newest);
