@@ -97,7 +97,7 @@ static void role_change(task_t *task, method_t method, const char *user, const c
 static void user_grant_role(task_t *task) {
     static const failure_t publishes = {GRPC_FAILED_PRECONDITION, "drax: " WEB_USER_DANGER};
     const Etcd__UserGrantRequest *request = task->message;
-    if (strcmp(request->user, WEB_USER) == 0 && strcmp(request->role, ROLE_ROOT) == 0)
+    if (web_role_publishes(slice_of_text(request->user), slice_of_text(request->role)))
         task_fail(task, &publishes);
     else
         role_change(task, METHOD_USER_GRANT, request->user, request->role);
