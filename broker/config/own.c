@@ -77,7 +77,7 @@ static void advice_write(const settings_t *self, const char *other, const locati
              self->raft_advertise, location_loopback(self->raft_advertise) ? "is" : "resolves to",
              flag, source[0] ? ", for example " : "", source,
              self->tunnel ? ", unless this node joins through a tunnel"
-                          : ". To join through a tunnel, set --raft-advertise");
+                          : ". For a new node behind a tunnel, set --raft-advertise");
 }
 
 reach_t settings_reach(const settings_t *self, const char *const *others, size_t count,
