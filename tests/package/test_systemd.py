@@ -29,6 +29,12 @@ mkdir /run/systemd/system/timer.d
 printf '%s\n' '[Timer]' RandomizedDelaySec=0 AccuracySec=1s >/run/systemd/system/timer.d/now.conf
 systemctl stop '*.timer'; systemctl daemon-reload; systemctl start drax-backup.timer
 """
+# Stopping the timer is not enough, because bundle install starts it again.
+NO_TIMER = r"""
+systemctl stop drax-backup.timer
+printf '%s\n' OnCalendar= OnCalendar=2100-01-01 >>/run/systemd/system/timer.d/now.conf
+systemctl daemon-reload
+"""
 PID = "systemctl show --property MainPID --value drax"
 # Writes until it is told to stop; `bench` would count a failure.
 LOAD = f"""
@@ -255,7 +261,7 @@ class ThreeMachines(MachinesTestCase):
                 done"""
             )
             self.assertEqual("".join(restored), f"{day}\n")
-        self.everywhere("systemctl stop drax-backup.timer")
+        self.everywhere(NO_TIMER)
 
     def upgrade_under_load(self) -> None:
         before = self.everywhere(PID)
