@@ -163,10 +163,10 @@ class RoundTrip(ApiServerTestCase):
             self.members.append(machine.drax_start())
             self.members[-1].line_wait(lambda line: "ready addr=" in line, PATIENCE_S)
             self.closed_check()
+            if self.logins and machine is self.m1:
+                self.step(compact_grant)
         self.eventually("three voters",
                         lambda: self.m1.run("drax-cli member list").count("voter") == COUNT)
-        if self.logins:
-            self.step(compact_grant)
 
     def certificates_renew(self) -> None:
         external, renew = page_blocks("### After the move", "KUBERNETES.md")
