@@ -11,11 +11,39 @@ import (
 	"testing"
 )
 
-func TestClusterIsAdministeredThroughItsDirectories(t *testing.T) {
+func cliProgram(t *testing.T) string {
 	program := os.Getenv("DRAX_TEST_CLI")
 	if program == "" {
 		t.Skip("DRAX_TEST_CLI does not name drax-cli")
 	}
+	return program
+}
+
+// The steps of docs/EMBEDDING.md.
+func TestClusterIsRestoredFromABackup(t *testing.T) {
+	program, file := cliProgram(t), filepath.Join(t.TempDir(), "backup")
+	cli := func(words ...string) {
+		check(t, exec.CommandContext(patient(t), program, words...).Run())
+	}
+	var network memoryNetwork
+	old := start(t, network.config("old", ""))
+	check(t, old.KVStore().Put("saved", []byte("value"), nil))
+	cli("--endpoints", old.Home(), "snapshot", "save", file)
+	old.Shutdown()
+
+	restored := network.config("a", "a,b,c")
+	restored.Home = filepath.Join(t.TempDir(), "restored")
+	cli("snapshot", "restore", file, restored.Home)
+	start(t, restored)
+	start(t, network.config("b", "a,b,c"))
+	last := start(t, network.config("c", "a,b,c"))
+	check(t, last.WaitVoters(patient(t), 3))
+	_, err := last.KVStore().Get("saved")
+	check(t, err)
+}
+
+func TestClusterIsAdministeredThroughItsDirectories(t *testing.T) {
+	program := cliProgram(t)
 	nodes, _ := trioOverTLS(t)
 	cli := func(words ...string) (string, error) {
 		words = append([]string{"--endpoints", nodes[1].Home()}, words...)
