@@ -75,6 +75,21 @@ int entries_push(entries_t *self, const entry_t *entry) {
     return rc;
 }
 
+int entries_fill(entries_t *self, const entry_t *items, size_t count, uint64_t max_bytes) {
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < count; i++) {
+        bytes += entry_size(&items[i]);
+        if (i > 0 && bytes > max_bytes)
+            break;
+        int rc = entries_push(self, &items[i]);
+        if (rc) {
+            entries_clear(self);
+            return rc;
+        }
+    }
+    return 0;
+}
+
 void entries_clear(entries_t *self) {
     for (size_t i = 0; i < self->count; i++)
         entry_clear(&self->items[i]);

@@ -343,6 +343,57 @@ static void test_fetched_is_cut(void **state) {
     raft_destroy(&core);
 }
 
+/* Proposes `count` entries that fill an APPEND each. */
+static void large_propose(raft_t *core, unsigned count) {
+    for (unsigned i = 0; i < count; i++)
+        propose(core, LIMIT_APPEND_BYTES - 1024, 0);
+}
+
+/* Answers a fetch of such entries as storage would. */
+static void large_fetched(raft_t *core, raft_fetch_t fetch, uint64_t term) {
+    uint64_t last = fetch.from + fetch.max_bytes / LIMIT_APPEND_BYTES - 1;
+    entries_t entries = entries_make(fetch.from, last, term);
+    for (size_t i = 0; i < entries.count; i++) {
+        entries.items[i].kind = ENTRY_BLOCK;
+        entries.items[i].payload = payload_new(LIMIT_APPEND_BYTES - 1024);
+    }
+    raft_fetched(core, fetch.peer, 0, &entries);
+}
+
+/* Each sync writes 4 MiB, and storage answers one fetch after it. Peer 2 begins 40 MiB behind. */
+static void test_peer_catches_up_under_load(void **state) {
+    (void) state;
+    raft_t *core = core_leader(3);
+    uint64_t received = raft_last_index(core), term = 0;
+    unsigned fetches = 0;
+    core_acknowledge(core, 2, received);
+    for (unsigned sync = 0; sync < 30; sync++) {
+        large_propose(core, 4);
+        raft_ready_t *ready = raft_ready(core);
+        for (size_t i = 0; i < ready->message_count; i++) {
+            const message_t *sent = &ready->messages[i];
+            if (sent->kind != MESSAGE_APPEND || sent->to != 2)
+                continue;
+            assert_int_equal(sent->append.prev_index, received);
+            assert_in_range(sent->append.entries.count, 0, 1);
+            received += sent->append.entries.count;
+            term = sent->term;
+        }
+        raft_fetch_t fetch = ready->fetch_count ? ready->fetches[0] : (raft_fetch_t){0};
+        raft_written(core, ready->write_seq);
+        core_acknowledge(core, 3, raft_last_index(core));
+        if (sync >= 10)
+            core_acknowledge(core, 2, received);
+        if (fetch.peer) {
+            fetches++;
+            large_fetched(core, fetch, term);
+        }
+    }
+    assert_true(fetches > 0);
+    assert_int_equal(received, raft_last_index(core));
+    raft_destroy(&core);
+}
+
 /* ---- peers ---- */
 
 static void test_peer_connections(void **state) {
@@ -714,6 +765,7 @@ int main(void) {
         cmocka_unit_test(test_fetched_does_not_fit),
         cmocka_unit_test(test_fetch_fails),
         cmocka_unit_test(test_fetched_is_cut),
+        cmocka_unit_test(test_peer_catches_up_under_load),
         cmocka_unit_test(test_peer_connections),
         cmocka_unit_test(test_changes_follow_at_once),
         cmocka_unit_test(test_upgrade),

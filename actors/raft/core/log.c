@@ -14,6 +14,7 @@
 
 #include "actors/raft/core/internal.h"
 #include "broker/base/array.h"
+#include "broker/base/minmax.h"
 
 int array_reserve(void **items, size_t *capacity, size_t count, size_t size) {
     return array_ensure((void *) items, capacity, count, size) ? 0 : DRAX_ENOMEM;
@@ -178,19 +179,8 @@ void log_truncate(raft_log_t *self, uint64_t from) {
 int log_slice(const raft_log_t *self, uint64_t from, uint64_t max_bytes, size_t max_count,
               entries_t *out) {
     assert(from >= self->cached && from <= self->last);
-    uint64_t bytes = 0;
-    for (uint64_t index = from; index <= self->last && out->count < max_count; index++) {
-        const entry_t *entry = &self->items[self->head + (size_t) (index - self->cached)];
-        bytes += entry_size(entry);
-        if (out->count && bytes > max_bytes)
-            break;
-        int rc = entries_push(out, entry);
-        if (rc) {
-            entries_clear(out);
-            return rc;
-        }
-    }
-    return 0;
+    const entry_t *first = &self->items[self->head + (size_t) (from - self->cached)];
+    return entries_fill(out, first, MIN_OF(self->last - from + 1, max_count), max_bytes);
 }
 
 static void front_drop(raft_log_t *self) {

@@ -200,11 +200,19 @@ static void probe_send(raft_t *self, progress_t *peer) {
     append_send(self, peer, &entries);
 }
 
+/* Storage answers one fetch between two syncs, and a sync writes up to the whole backlog. So a peer
+ * catches up under load only if a fetch brings more than that. */
+static uint64_t fetch_bytes(const raft_t *self, const progress_t *peer) {
+    uint64_t room = memory_inflight_bytes(self) - peer->inflight_bytes;
+    return MAX_OF(MIN_OF(2 * backlog_bytes(&self->backlog), room), LIMIT_APPEND_BYTES);
+}
+
 static void fetch_ask(raft_t *self, progress_t *peer) {
     if (peer->fetching || self->now_ms < peer->fetch_retry_ms)
         return;
     peer->fetching = true;
-    self->fetches[self->fetch_count++] = (raft_fetch_t){peer->id, peer->next, LIMIT_APPEND_BYTES};
+    self->fetches[self->fetch_count++] =
+        (raft_fetch_t){peer->id, peer->next, fetch_bytes(self, peer)};
 }
 
 static void pipeline_send(raft_t *self, progress_t *peer) {
@@ -258,6 +266,18 @@ static void offer_send(raft_t *self, progress_t *peer) {
     peer->offered_ms = self->now_ms ? self->now_ms : 1;
 }
 
+/* What cannot be sent now is fetched again. */
+static void fetched_send(raft_t *self, progress_t *peer, const entries_t *all) {
+    size_t sent = 0;
+    while (sent < all->count && !progress_full(peer, memory_inflight_bytes(self))) {
+        entries_t part = {0};
+        if (entries_fill(&part, all->items + sent, all->count - sent, LIMIT_APPEND_BYTES))
+            return;
+        sent += part.count;
+        append_send(self, peer, &part);
+    }
+}
+
 /* The entries come from disk and go out as they are; they do not enter the memory. */
 void raft_fetched(raft_t *self, uint64_t peer_id, int code, entries_t *entries) {
     progress_t *peer = self->role == RAFT_LEADER ? peer_find(self, peer_id) : NULL;
@@ -278,7 +298,7 @@ void raft_fetched(raft_t *self, uint64_t peer_id, int code, entries_t *entries) 
             fits = entries->items[i].index == peer->next + i &&
                    entries->items[i].term == log_term(&self->log, peer->next + i);
         if (fits && peer->next >= self->log.first)
-            append_send(self, peer, entries);
+            fetched_send(self, peer, entries);
     }
     entries_clear(entries);
 }
