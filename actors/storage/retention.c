@@ -104,6 +104,22 @@ static void fetched_note(storage_actor_t *self, uint64_t index) {
         *fetched = (storage_fetched_t){period, index};
 }
 
+/* Reads in pieces, so that little is read in vain if the entries are small. */
+static int fetch_read(journal_t *journal, uint64_t from, uint64_t max_bytes, entries_t *out) {
+    uint64_t bytes = 0;
+    int rc;
+    do {
+        size_t before = out->count;
+        rc = journal_read(journal, from + before, MIN_OF(max_bytes, LIMIT_APPEND_BYTES), out);
+        for (size_t i = before; i < out->count; i++)
+            bytes += entry_size(&out->items[i]);
+    } while (rc == 0 && bytes + LIMIT_APPEND_BYTES <= max_bytes &&
+             out->count < LIMIT_APPEND_ENTRIES && from + out->count <= journal_last_index(journal));
+    while (out->count > LIMIT_APPEND_ENTRIES) /* raft takes no more */
+        entry_clear(&out->items[--out->count]);
+    return rc;
+}
+
 void storage_fetch(storage_actor_t *self, const message_t *message) {
     if (!self->opened)
         return;
@@ -111,12 +127,10 @@ void storage_fetch(storage_actor_t *self, const message_t *message) {
                      .fetch = {.peer = message->fetch.peer,
                                .from = message->fetch.from,
                                .max_bytes = message->fetch.max_bytes}};
-    out.fetch.code = journal_read(self->journal, message->fetch.from, message->fetch.max_bytes,
-                                  &out.fetch.entries);
+    out.fetch.code = fetch_read(self->journal, message->fetch.from, message->fetch.max_bytes,
+                                &out.fetch.entries);
     if (out.fetch.code == 0)
         fetched_note(self, message->fetch.from);
-    while (out.fetch.entries.count > LIMIT_APPEND_ENTRIES) /* they must fit into one APPEND */
-        entry_clear(&out.fetch.entries.items[--out.fetch.entries.count]);
     if (out.fetch.code == DRAX_ECORRUPT || out.fetch.code == DRAX_EIO) {
         log_error(self->log, "cannot read the write-ahead log for a follower from=%llu: %s",
                   (unsigned long long) message->fetch.from, error_text(out.fetch.code));

@@ -137,8 +137,8 @@ typedef struct entries {
 } entries_t;
 
 int entries_push(entries_t *self, const entry_t *entry); /* copies, sharing the payload */
-/* Fills the empty `self` with copies of the first of `items` that fit into `max_bytes`, and with at
- * least one. DRAX_ENOMEM: it stays empty. */
+/* Fills the empty `self` with copies of as many leading `items` as fit into `max_bytes`, and with
+ * at least one. DRAX_ENOMEM: it stays empty. */
 int entries_fill(entries_t *self, const entry_t *items, size_t count, uint64_t max_bytes);
 void entries_clear(entries_t *self);                     /* frees all */
 

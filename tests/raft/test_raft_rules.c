@@ -360,7 +360,7 @@ static void large_fetched(raft_t *core, raft_fetch_t fetch, uint64_t term) {
     raft_fetched(core, fetch.peer, 0, &entries);
 }
 
-/* Each sync writes 4 MiB, and storage answers one fetch after it. Peer 2 begins 40 MiB behind. */
+/* Each sync writes 4 MiB, and storage answers one fetch after it. Peer 2 is silent at first. */
 static void test_peer_catches_up_under_load(void **state) {
     (void) state;
     raft_t *core = core_leader(3);

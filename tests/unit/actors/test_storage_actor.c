@@ -782,6 +782,29 @@ static void a_fetch_holds_no_more_than_an_append(void **state) {
     turn(f);
 }
 
+static void a_fetch_can_hold_several_appends(void **state) {
+    fixture_t *f = *state;
+    format(f);
+    for (uint64_t i = 1; i <= 9; i++) {
+        entry_t entry = put_entry(i, 1, i, "v");
+        payload_unref(&entry.payload);
+        entry.payload = payload_new(LIMIT_APPEND_BYTES - 1024); /* it is never applied */
+        write_comes(f, &entry, 1, 0);
+    }
+    turn(f);
+    fake_post_skip(&f->post);
+    const size_t counts[] = {4, 4, 1};
+    for (size_t i = 0; i < 3; i++) {
+        message_t message = {.kind = MESSAGE_FETCH,
+                             .fetch = {.from = 1 + 4 * i, .max_bytes = 4 * LIMIT_APPEND_BYTES}};
+        comes(f, ACTOR_RAFT, &message);
+        const message_t *fetched = fake_post_expect(&f->post, MESSAGE_FETCHED);
+        assert_int_equal(fetched->fetch.code, 0);
+        assert_int_equal(fetched->fetch.entries.count, counts[i]);
+        assert_int_equal(fetched->fetch.entries.items[counts[i] - 1].index, 4 * i + counts[i]);
+    }
+}
+
 /* ---- expiry ---- */
 
 static void a_leader_proposes_what_is_due(void **state) {
@@ -1925,6 +1948,7 @@ int main(void) {
         T(a_read_whose_answer_is_held_does_not_wait),
         T(what_can_be_answered_does_not_wait_for_the_disk),
         T(a_fetch_holds_no_more_than_an_append),
+        T(a_fetch_can_hold_several_appends),
         T(a_leader_proposes_what_is_due),
         T(an_idle_leader_logs_the_time_after_a_hundredth_of_the_ttl),
         T(an_idle_leader_logs_the_time_at_least_once_a_minute),
