@@ -247,11 +247,12 @@ static void messages_arrive_in_order(void **state) {
 
 /* ---- another life ---- */
 
-static bool raft_known_anew(const void *hint) {
+static bool both_have_received(const void *hint) {
     const fixture_t *f = hint;
-    return f->actors[ACTOR_STORAGE].neighbour_calls[ACTOR_RAFT] == 2 && all_know_each_other(f);
+    return f->actors[ACTOR_STORAGE].received && f->actors[ACTOR_RAFT].received;
 }
 
+/* Storage may be told more than once, because raft repeats its HELLO until the answer arrives. */
 static void another_life_is_told_and_gets_nothing_old(void **state) {
     fixture_t *f = *state;
     node_actor_t *storage = start(f, ACTOR_STORAGE, 1), *raft = start(f, ACTOR_RAFT, 2);
@@ -260,15 +261,19 @@ static void another_life_is_told_and_gets_nothing_old(void **state) {
     run_a_while(f);
     for (uint64_t i = 0; i < 10; i++)
         clock_post(storage, ACTOR_RAFT, 1000 + i); /* storage does not know yet: these wait */
+    raft->neighbour_calls[ACTOR_STORAGE] = storage->neighbour_calls[ACTOR_RAFT] = 0;
     raft = start(f, ACTOR_RAFT, 3);
-    run_until(f, raft_known_anew);
-    assert_int_equal(raft->neighbour_calls[ACTOR_STORAGE], 2);
+    run_until(f, all_know_each_other);
+    assert_true(storage->neighbour_calls[ACTOR_RAFT] > 0);
+    assert_int_equal(raft->neighbour_calls[ACTOR_STORAGE], 1);
     clock_post(storage, ACTOR_RAFT, 0); /* the first that counts */
     clock_post(raft, ACTOR_STORAGE, 0);
+    run_until(f, both_have_received);
+    unsigned told = storage->neighbour_calls[ACTOR_RAFT]; /* all HELLOs preceded that message */
     run_a_while(f);
     assert_int_equal(raft->received, 1);
     assert_int_equal(storage->received, 1);
-    assert_int_equal(storage->neighbour_calls[ACTOR_RAFT], 2);
+    assert_int_equal(storage->neighbour_calls[ACTOR_RAFT], told);
 }
 
 /* What someone says who claims to be raft, over a link of its own. */
