@@ -9,21 +9,16 @@ if(DRAX_HAVE_GOLD AND NOT DRAX_FUZZ AND NOT DRAX_SANITIZE STREQUAL "thread")
   string(APPEND CMAKE_EXE_LINKER_FLAGS " -fuse-ld=gold")
 endif()
 
-# drax_test(NAME SOURCE… LIBS target…): one cmocka program, one ctest.
-function(drax_test name)
-  cmake_parse_arguments(ARG "" "" "LIBS" ${ARGN})
-  add_executable(${name} ${ARG_UNPARSED_ARGUMENTS})
-  target_link_libraries(${name} PRIVATE ${ARG_LIBS} PkgConfig::CMOCKA)
-  add_test(NAME ${name} COMMAND ${name})
-  set_tests_properties(${name} PROPERTIES TIMEOUT 600)
-endfunction()
+# For programs that the tests build or start outside this build, and that load its libraries.
+if(DRAX_SANITIZE)
+  set(DRAX_TEST_CFLAGS -fsanitize=address,undefined)
+  execute_process(COMMAND ${CMAKE_C_COMPILER} -print-file-name=libasan.so
+                  OUTPUT_VARIABLE DRAX_TEST_ASAN OUTPUT_STRIP_TRAILING_WHITESPACE)
+endif()
+# A test is skipped only if the user has said that this machine lacks something (cluster/kernel.py).
+set(DRAX_MAY_SKIP SKIP_REGULAR_EXPRESSION "as DRAX_TEST_WITHOUT says")
 
-# drax_tests_find(OUT PATTERN…): the names of the matching files, without folder and extension.
-function(drax_tests_find out)
-  file(GLOB files CONFIGURE_DEPENDS ${ARGN})
-  list(TRANSFORM files REPLACE "^.*/([^/.]+)[^/]*$" "\\1")
-  set(${out} ${files} PARENT_SCOPE)
-endfunction()
+include(functions.cmake)
 
 add_subdirectory(support)
 add_subdirectory(unit)
@@ -45,16 +40,15 @@ add_subdirectory(bench)
 add_subdirectory(docs)
 add_subdirectory(install)
 add_subdirectory(lint)
-add_test(NAME includes COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/includes.py ${CMAKE_SOURCE_DIR})
-add_test(NAME circles COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/circles.py ${CMAKE_BINARY_DIR})
-add_test(NAME parts COMMAND ${DRAX_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/parts.py)
-add_test(NAME method_table COMMAND ${DRAX_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/method_table.py
-  ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
-add_test(NAME reconfigure
-  COMMAND ${DRAX_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/reconfigure.py ${CMAKE_SOURCE_DIR})
-add_test(NAME registered
-  COMMAND ${DRAX_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/registered.py ${CMAKE_BINARY_DIR})
-add_test(NAME counts COMMAND ${DRAX_PYTHON} -B -m unittest -v test_counts
-  WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 
-include(tiers.cmake)
+# These run none of Drax's code, so ./run check does not repeat them with sanitizers.
+drax_python_test(includes includes.py ${CMAKE_SOURCE_DIR})
+drax_python_test(circles circles.py ${CMAKE_BINARY_DIR})
+drax_python_test(parts parts.py)
+drax_python_test(method_table method_table.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
+drax_python_test(registered registered.py ${CMAKE_BINARY_DIR})
+drax_python_test(counts -m unittest -v test_counts)
+drax_tests_set(".*" TIER test)
+
+drax_python_test(reconfigure reconfigure.py ${CMAKE_SOURCE_DIR})
+drax_tests_set(reconfigure TIER check)

@@ -5,12 +5,9 @@ set(released ${CMAKE_CURRENT_BINARY_DIR}/released)
 # drax_compat_test(NAME SECONDS TOP TESTS...): SECONDS is what it takes alone, TOP is where the
 # earlier release is built, and TESTS are modules or classes.
 function(drax_compat_test name seconds top)
-  add_test(NAME compat_${name} COMMAND ${DRAX_PYTHON} -B -m unittest -v ${ARGN}
-           WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-  set(environment DRAX_BIN=${CMAKE_BINARY_DIR}/bin DRAX_RELEASED=${top}/build/bin
-      PYTHONPATH=${tests}/cluster:${tests}/docs:${tests}/chaos:${tests}/etcd)
-  set_tests_properties(compat_${name} PROPERTIES COST ${seconds} TIMEOUT 900
-                       ENVIRONMENT "${environment}")
+  drax_python_test(compat_${name} -m unittest -v ${ARGN} IMPORTS docs chaos etcd
+                   ENVIRONMENT DRAX_RELEASED=${top}/build/bin)
+  drax_tests_set(compat_${name} COST ${seconds} TIMEOUT 900)
 endfunction()
 
 drax_compat_test(test_homes 30 ${released} test_homes)
@@ -22,7 +19,7 @@ set_tests_properties(compat_test_homes PROPERTIES RESOURCE_LOCK released_ports)
 
 add_executable(test_headers test_headers.c)
 target_link_libraries(test_headers PRIVATE drax_options drax_node)
-add_test(NAME compat_test_headers COMMAND test_headers)
+drax_command_test(compat_test_headers test_headers)
 
 # ---- releases from 0.2.0 on, whose programs are built by the first test that needs them ----
 
@@ -33,11 +30,11 @@ add_test(NAME compat_test_headers COMMAND test_headers)
 # actors cli include packaging docs/examples | xz -9e
 function(drax_compat_release name release seconds)
   set(here ${CMAKE_CURRENT_SOURCE_DIR})
-  add_test(NAME compat_${name} COMMAND ${here}/${name}/check-${name}.sh ${CMAKE_BINARY_DIR})
+  drax_command_test(compat_${name} ${here}/${name}/check-${name}.sh ${CMAKE_BINARY_DIR})
   set_tests_properties(compat_${name} PROPERTIES COST 60 TIMEOUT 900 RESOURCE_LOCK released_ports)
 
   set(top ${released}/${release})
-  add_test(NAME compat_${name}_released COMMAND ${CMAKE_COMMAND} -DRELEASE=${release} -DTOP=${top}
+  drax_command_test(compat_${name}_released ${CMAKE_COMMAND} -DRELEASE=${release} -DTOP=${top}
            "-DGENERATOR=${CMAKE_GENERATOR}" -P ${here}/common/build.cmake)
   set_tests_properties(compat_${name}_released PROPERTIES FIXTURES_SETUP released_${name} COST 1000
                        TIMEOUT 3600)
@@ -65,7 +62,7 @@ set_tests_properties(compat_v3_convert compat_v3_convert_faults PROPERTIES
 # The archive: git archive --format=tar --prefix=drax-0.1.0/ f9901d5 CMakeLists.txt README.md broker
 # store actors cli include docs/examples tests/{support,embed,libkv,cluster} | xz -9e
 set(archive ${CMAKE_CURRENT_SOURCE_DIR}/drax-0.1.0.tar.xz)
-add_test(NAME compat_released COMMAND ${CMAKE_COMMAND} -DARCHIVE=${archive} -DTOP=${released}
+drax_command_test(compat_released ${CMAKE_COMMAND} -DARCHIVE=${archive} -DTOP=${released}
          -DDRAXD=$<TARGET_FILE:draxd> "-DGENERATOR=${CMAKE_GENERATOR}"
          -P ${CMAKE_CURRENT_SOURCE_DIR}/released/build.cmake)
 set_tests_properties(compat_released PROPERTIES FIXTURES_SETUP released COST 1000 TIMEOUT 3600)
@@ -77,7 +74,7 @@ set_tests_properties(compat_test_rolling PROPERTIES RUN_SERIAL ON)
 
 # drax_released_test(NAME SECONDS BIN COMMAND...): a test of that release, with the programs in BIN.
 function(drax_released_test name seconds bin)
-  add_test(NAME compat_released_${name} COMMAND ${ARGN})
+  drax_command_test(compat_released_${name} ${ARGN})
   set(old ${released}/drax-0.1.0)
   set(environment DRAX_BIN=${bin} PYTHONPATH=${old}/tests/cluster:${old}/tests/embed
       DRAX_SOURCE=${old} DRAX_BUILD=${CMAKE_BINARY_DIR} DRAX_VERSION_MAJOR=0
@@ -120,4 +117,13 @@ foreach(place embedded remote)
   endif()
   set_tests_properties(compat_released_libkv_relinked_${place} PROPERTIES
                        ENVIRONMENT "${libraries}")
+endforeach()
+
+drax_tests_set(".*" TIER check)
+drax_tests_set("compat_.*_rolling" TIER release LONGER)
+foreach(name "test_finish|v2_released|v[23]_mixed"
+        "released_(cli|node|protocol_flood|protocol_hostile|protocol_time|snapshot)"
+        "released_(counter|watch|watch_faults)" "released_(client_)?cli_(bench|lock|shell|watch)"
+        "released_(cluster|examples|lease|lock|membership|readme|txn|libkv_node2)")
+  drax_tests_set("compat_(${name})" TIER release)
 endforeach()

@@ -28,15 +28,15 @@ function(drax_fuzz name)
     if(name MATCHES "^(apply|cut|raft|etcd_port)$") # these would take as long as all the others
       set(runs 6000)
     endif()
-    add_test(NAME fuzz_${name}
-      COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fuzz.sh ${CMAKE_BINARY_DIR} ${name} -runs=${runs} -seed=1
+    drax_command_test(fuzz_${name}
+      ${CMAKE_CURRENT_SOURCE_DIR}/fuzz.sh ${CMAKE_BINARY_DIR} ${name} -runs=${runs} -seed=1
         -entropic=0) # weighing a large corpus would take a third of so short a run
-    set_tests_properties(fuzz_${name} PROPERTIES TIMEOUT 1800)
+    drax_tests_set(fuzz_${name} TIER check TIMEOUT 1800)
     return()
   endif()
   add_executable(corpus_${name} fuzz_replay.c fuzz_${name}.c ${ARG_SOURCES} ${unpacked})
   target_link_libraries(corpus_${name} PRIVATE ${ARG_LIBS})
-  add_test(NAME corpus_${name} COMMAND corpus_${name} ${corpus})
+  drax_command_test(corpus_${name} corpus_${name} ${corpus})
 endfunction()
 
 if(DRAX_FUZZ)
@@ -74,7 +74,7 @@ drax_fuzz(etcd_request LIBS drax_etcd_transport PkgConfig::DRAX_ZLIB)
 drax_fuzz(etcd_port SOURCES ${CMAKE_SOURCE_DIR}/tests/unit/etcd/tls_client.c
   LIBS drax_etcd_transport)
 if(DRAX_FUZZ)
-  set_tests_properties(fuzz_etcd_port PROPERTIES COST 30) # the longest, so it begins first
+  drax_tests_set(fuzz_etcd_port COST 30) # the longest, so it begins first
 endif()
 
 add_library(fuzz_post STATIC fuzz_post.c)
@@ -86,5 +86,5 @@ drax_fuzz(gateway LIBS fuzz_post)
 add_executable(fuzz_seeds fuzz_seeds.c)
 target_link_libraries(fuzz_seeds PRIVATE drax_support_broker drax_support)
 
-add_test(NAME corpus_archives COMMAND ${DRAX_PYTHON} -B -m unittest -v test_merge
-  WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+drax_python_test(corpus_archives -m unittest -v test_merge)
+drax_tests_set(corpus_archives TIER test)

@@ -2,19 +2,11 @@
 add_library(drax_wrong_clock SHARED wrong_clock.c)
 target_link_libraries(drax_wrong_clock PRIVATE drax_options)
 
-set(environment
-  DRAX_BIN=${CMAKE_BINARY_DIR}/bin
+drax_python_tests(monitor test_*.py ENVIRONMENT
   DRAX_RELEASED=${CMAKE_BINARY_DIR}/tests/compat/released/build/bin
   DRAX_SLOW_DISK_SHIM=$<TARGET_FILE:drax_slow_disk>
-  DRAX_WRONG_CLOCK_SHIM=$<TARGET_FILE:drax_wrong_clock>
-  PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/cluster
-)
-drax_tests_find(modules test_*.py)
-foreach(module ${modules})
-  add_test(NAME monitor_${module} COMMAND ${DRAX_PYTHON} -B -m unittest -v ${module}
-           WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-  set_tests_properties(monitor_${module} PROPERTIES COST 60 TIMEOUT 900 ENVIRONMENT "${environment}"
-                       SKIP_REGULAR_EXPRESSION "as DRAX_TEST_WITHOUT says")
-endforeach()
-set_tests_properties(monitor_test_doctor PROPERTIES FIXTURES_REQUIRED released)
-set_tests_properties(monitor_test_page PROPERTIES RUN_SERIAL ON) # its bounds are times
+  DRAX_WRONG_CLOCK_SHIM=$<TARGET_FILE:drax_wrong_clock>)
+drax_tests_set(".*" COST 60 TIMEOUT 900 ${DRAX_MAY_SKIP})
+drax_tests_set("monitor_test_(backup|members|prometheus)" TIER check)
+drax_tests_set(monitor_test_doctor TIER check FIXTURES_REQUIRED released)
+drax_tests_set(monitor_test_page TIER check RUN_SERIAL ON) # its bounds are times

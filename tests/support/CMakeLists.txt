@@ -1,9 +1,8 @@
 # What several kinds of tests stand on.
-add_library(drax_support STATIC fs_faulty.c fs_faulty_node.c kv_helper.c kv_memory.c)
-target_link_libraries(drax_support PUBLIC drax_store)
+drax_helpers(drax_support fs_*.c kv_*.c LIBS drax_store)
 add_library(drax_support_ports STATIC ports.c)
 target_link_libraries(drax_support_ports PUBLIC drax_options)
-drax_test(test_ports test_ports.c LIBS drax_support_ports)
+drax_c_tests(test_*.c LIBS drax_support_ports)
 add_library(drax_support_broker STATIC gateway_fake.c message_random.c text_msgpack.c)
 target_link_libraries(drax_support_broker PUBLIC drax_broker drax_support_ports)
 # Source of a program that asks no real name server.

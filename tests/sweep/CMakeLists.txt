@@ -12,21 +12,22 @@ set(SHIM LD_PRELOAD=$<TARGET_FILE:drax_faults>
 
 add_executable(sweep_storage sweep_storage.c sweep_node.c)
 target_link_libraries(sweep_storage PRIVATE drax_actors drax_support)
-add_test(NAME sweep_storage COMMAND sweep_storage ${DRAX_SWEEP_RUNS})
-add_test(NAME sweep_storage_all COMMAND sweep_storage 0)
-set_tests_properties(sweep_storage PROPERTIES ENVIRONMENT "${SHIM}" TIMEOUT 600 COST 70)
-set_tests_properties(sweep_storage_all PROPERTIES ENVIRONMENT "${SHIM}" TIMEOUT 86400)
+drax_command_test(sweep_storage sweep_storage ${DRAX_SWEEP_RUNS})
+drax_command_test(sweep_storage_all sweep_storage 0)
+set_tests_properties(sweep_storage sweep_storage_all PROPERTIES ENVIRONMENT "${SHIM}")
+drax_tests_set(sweep_storage TIER check COST 70)
+drax_tests_set(sweep_storage_all TIER release TIMEOUT 86400)
 
 # libdrax: its own allocations, and those that msgpack-c makes for it.
 add_executable(sweep_client sweep_client.c)
 target_link_libraries(sweep_client PRIVATE drax_client drax_support_broker ${CMAKE_DL_LIBS})
 foreach(object libdrax.so.0 libmsgpackc.so.2)
-  add_test(NAME sweep_client_${object} COMMAND sweep_client)
-  set_tests_properties(sweep_client_${object} PROPERTIES ENVIRONMENT "${SHIM};DRAX_FAULT_OBJECT=${object}" TIMEOUT 600)
+  drax_command_test(sweep_client_${object} sweep_client)
+  set_tests_properties(sweep_client_${object} PROPERTIES ENVIRONMENT "${SHIM};DRAX_FAULT_OBJECT=${object}")
 endforeach()
+drax_tests_set("sweep_client_.*" TIER check)
 
 # The real processes: one actor of a node is refused its n-th allocation.
-add_test(NAME sweep_node COMMAND ${DRAX_PYTHON} -B -m unittest -v test_node_faults
-         WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-set_tests_properties(sweep_node PROPERTIES TIMEOUT 600 COST 60
-  ENVIRONMENT "DRAX_BIN=${CMAKE_BINARY_DIR}/bin;DRAX_SHIM=$<TARGET_FILE:drax_faults>;PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/cluster")
+drax_python_test(sweep_node -m unittest -v test_node_faults
+  ENVIRONMENT DRAX_SHIM=$<TARGET_FILE:drax_faults>)
+drax_tests_set(sweep_node TIER check LONGER COST 60)

@@ -1,26 +1,20 @@
 # A program a module, in the folder of the part that it tries: each test_*.c there is one.
-function(drax_unit_tests folder)
-  file(GLOB sources CONFIGURE_DEPENDS ${folder}/test_*.c)
-  foreach(source ${sources})
-    get_filename_component(name ${source} NAME_WE)
-    drax_test(${name} ${source} LIBS ${ARGN})
-  endforeach()
-endfunction()
+# The other C files there are their helpers.
+drax_helpers(unit_store store/*.c LIBS drax_support drax_support_broker PkgConfig::CMOCKA)
+drax_helpers(unit_actors actors/*.c
+  LIBS drax_actors drax_support drax_support_broker PkgConfig::CMOCKA)
+drax_helpers(unit_etcd etcd/*.c
+  LIBS drax_etcd_services PkgConfig::DRAX_NGHTTP2 PkgConfig::DRAX_ZLIB PkgConfig::CMOCKA)
 
-add_library(unit_store STATIC store/journal_bench.c store/journal_model.c store/state_helper.c
-  store/value_bench.c)
-target_link_libraries(unit_store PUBLIC drax_support drax_support_broker PkgConfig::CMOCKA)
-add_library(unit_actors STATIC actors/fake_post.c actors/gateway_fixture.c)
-target_link_libraries(unit_actors PUBLIC drax_actors drax_support drax_support_broker PkgConfig::CMOCKA)
-add_library(unit_etcd STATIC etcd/port_fixture.c etcd/tls_client.c)
-target_link_libraries(unit_etcd PUBLIC drax_etcd_services PkgConfig::DRAX_NGHTTP2
-  PkgConfig::DRAX_ZLIB PkgConfig::CMOCKA)
+drax_c_tests(broker/test_*.c LIBS drax_support_broker)
+drax_c_tests(store/test_*.c LIBS unit_store)
+drax_c_tests(actors/test_*.c LIBS unit_actors)
+drax_c_tests(etcd/test_*.c LIBS unit_etcd)
+drax_c_tests(cli/test_*.c LIBS drax_cli_text drax_client drax_support_broker)
 
-drax_unit_tests(broker drax_support_broker)
-drax_unit_tests(store unit_store)
-drax_unit_tests(actors unit_actors)
-drax_unit_tests(etcd unit_etcd)
-drax_unit_tests(cli drax_cli_text drax_client drax_support_broker)
+drax_tests_set("test_journal_(faults|memory)" TIER check)
+drax_tests_set(test_storage_damage LONGER)
+drax_tests_set("test_client(_async|_names|_watch)?|test_peers|test_worker" THREADS)
 
 foreach(name test_base test_journal_memory test_gateway_watch test_mail_memory)
   target_link_libraries(${name} PRIVATE memory_refused)
@@ -50,7 +44,5 @@ target_compile_definitions(test_cli_program PRIVATE DRAX_CLI="$<TARGET_FILE:drax
 add_dependencies(test_cli_program drax_cli)
 # Tests that wait for timers run among those with real nodes. The others keep a processor busy, and
 # come last, where they delay nobody.
-get_property(waiting DIRECTORY PROPERTY TESTS)
-list(FILTER waiting INCLUDE REGEX "^test_(cli_program|client.*|link|mail.*|own|peers)$")
-set_tests_properties(${waiting} PROPERTIES COST 10)
-set_tests_properties(test_cli_program test_client_failover test_heads PROPERTIES COST 20)
+drax_tests_set("test_(client.*|link|mail.*|own|peers)" COST 10)
+drax_tests_set("test_(cli_program|client_failover|heads)" COST 20)
