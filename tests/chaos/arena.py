@@ -36,7 +36,7 @@ class Arena:
     def options(self, number):
         found = {}
         if self.network:
-            found.update(host=self.network.host(number), prefix=self.network.prefix(number))
+            found.update(self.network.place(number))
         if self.disks:
             found.update(base=self.disks[number].path)
         return found

@@ -155,7 +155,8 @@ class Slow(Fault):
         if self.arena.slow:
             return False
         self.arena.slow = SlowPaths(self.arena.network, delay_s=self.chance.choice((0.001, 0.02)), jitter_s=0.03,
-                                    loss=self.chance.choice((0, 0.02, 0.1)), repeat=0.02, chance=self.chance)
+                                    loss=self.chance.choice((0, 0.02, 0.1)), repeat=0.02, reorder=True,
+                                    seed=self.chance.getrandbits(31))
         return True
 
     def end(self):

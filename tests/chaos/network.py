@@ -54,6 +54,10 @@ class Network:
         """What runs a command on that host."""
         return ["nsenter", f"--net=/proc/{os.getpid()}/fd/{self.namespaces[number]}", "--"]
 
+    def place(self, number):
+        """The options of a Node that is to run on that host."""
+        return {"host": self.host(number), "prefix": self.prefix(number)}
+
     def cut(self, source, target):
         """What source sends to target is lost from now on."""
         self.rule("add", source, target)

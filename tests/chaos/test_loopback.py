@@ -3,9 +3,8 @@
 import os
 import sys
 
-import kernel
+import network
 from harness import START_TIMEOUT_S, DraxTestCase, Node, Process, cli_run, ports_find
-from hosts import Hosts
 
 EXIT_UNAVAILABLE, EXIT_CONFIG = 69, 78
 # Forwards a port on loopback to the same port of another host, as `ssh -L` does.
@@ -25,16 +24,16 @@ while True:
 
 
 def setUpModule() -> None:
-    kernel.require("network-namespaces", kernel.network_enter)
+    network.enter()
 
 
 class Loopback(DraxTestCase):
-    hosts: Hosts
+    hosts: network.Network
 
     @classmethod
     def setUpClass(cls) -> None:
         super().setUpClass()
-        cls.hosts = Hosts(2, 0.0)
+        cls.hosts = network.Network(2)
         cls.addClassCleanup(cls.hosts.close)
 
     def on(self, number: int, *flags: str, peer: Node | None = None) -> Node:

@@ -7,24 +7,24 @@ import threading
 import time
 import unittest
 
-import kernel
+import network
 from harness import Cluster, Node
-from hosts import Hosts
+from slow import SlowPaths
 
 SECONDS = float(os.environ.get("DRAX_LINE_SECONDS", "15"))
-RTT_S, LOSS_PERCENT, JITTER_PERCENT = 0.05, 1.0, 20.0
 VALUE = b"x" * 1000
 
 
 def setUpModule() -> None:
-    kernel.require("network-namespaces", kernel.network_enter)
+    network.enter()
 
 
 class LossyLine(unittest.TestCase):
     def setUp(self) -> None:
-        self.hosts = Hosts(3, RTT_S, loss=LOSS_PERCENT, jitter=JITTER_PERCENT)
-        self.addCleanup(self.hosts.close)
-        self.cluster = Cluster(3, each=self.hosts.place)
+        hosts = network.Network(3)
+        self.addCleanup(hosts.close)
+        self.addCleanup(SlowPaths(hosts, delay_s=0.02, jitter_s=0.01, loss=0.01).close)
+        self.cluster = Cluster(3, each=hosts.place)
         self.addCleanup(self.cluster.close)
         self.cluster.start()
         self.slowest = 0.0

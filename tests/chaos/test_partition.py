@@ -94,12 +94,13 @@ class UnderLoad(PartitionTest):
         """As between continents on a bad day; nobody is cut off, so there is no excuse."""
         self.load_start(self.arena.nodes)
         self.progress_wait(20)
-        slow = SlowPaths(self.network, delay_s=0.01, jitter_s=0.03, loss=0.03, repeat=0.02, chance=self.random)
+        slow = SlowPaths(self.network, delay_s=0.01, jitter_s=0.03, loss=0.03, repeat=0.02, reorder=True,
+                         seed=self.random.getrandbits(31))
         try:
             self.progress_wait(SLOW_WRITES)
-            self.assertGreater(slow.lost, 0)
         finally:
             slow.close()
+        self.assertGreater(slow.lost, 0)
         print(f"slow paths: {slow.taken} packets, {slow.lost} of them lost", flush=True)
         self.load_end()
 

@@ -26,7 +26,7 @@ class SameLine(DraxTestCase):
         hosts = network.Network(3)
         self.addCleanup(hosts.close)
         for number in range(3):
-            machine = Machine(f"node{number}", host=hosts.host(number), prefix=hosts.prefix(number))
+            machine = Machine(f"node{number}", **hosts.place(number))
             self.addCleanup(machine.close)
             machine.addr = f"{hosts.host(number)}:{PORT}"
             self.nodes.append(machine)
