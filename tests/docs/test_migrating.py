@@ -8,7 +8,8 @@ import select
 import signal
 import subprocess
 
-from harness import BIN, DraxTestCase, Process, environment, ports_find, wait_until
+from etcd_member import EtcdMember
+from harness import BIN, DraxTestCase, environment
 from installed import SOURCE
 from wire import key_bytes
 
@@ -37,17 +38,14 @@ class Coming(DraxTestCase):
         super().setUp()
         self.drax = self.node()
         self.folders = {"etcdctl": self.directory(), "drax-cli": self.directory()}
-        clients, peers = (f"http://127.0.0.1:{port}" for port in ports_find(2))
-        flags = [f"--listen-client-urls={clients}", f"--advertise-client-urls={clients}"]
-        flags += [f"--listen-peer-urls={peers}", f"--initial-advertise-peer-urls={peers}"]
-        flags += [f"--initial-cluster=default={peers}", f"--data-dir={self.directory()}"]
-        self.addCleanup(Process(["etcd", *flags]).close)
+        etcd = EtcdMember()
+        self.addCleanup(etcd.close)
+        etcd.start()
         self.variables = {
             "PATH": f"{BIN}:{os.environ['PATH']}",
-            "ETCDCTL_ENDPOINTS": clients,
+            "ETCDCTL_ENDPOINTS": etcd.url,
             "DRAX_ENDPOINTS": self.drax.addr,
         }
-        wait_until(lambda: "is healthy" in self.typed("etcdctl", "endpoint health; :"), 60, "etcd")
 
     def typed(self, program: str, rest: str, lease: str = "", until: str | None = None) -> str:
         """What it prints. With `until`, Ctrl-C comes when that has been printed."""

@@ -5,7 +5,8 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from harness import DRAXD, DraxTestCase, Process, cli_run, environment, ports_find
+from harness import DRAXD, DraxTestCase, cli_run, environment, ports_find
+from real_etcd import RealEtcd, etcdutl
 
 NOBODY = 65534
 EXIT_CONFIG = 78
@@ -24,21 +25,9 @@ class EtcdsDirectory(DraxTestCase):
 
     def etcd_run(self, data: Path, *flags: str) -> None:
         """Leaves etcd's data in `data`, and a snapshot of it in the file etcd.db."""
-        client, peer = (f"http://127.0.0.1:{port}" for port in ports_find(2))
-        urls = [f"--listen-client-urls={client}", f"--advertise-client-urls={client}",
-                f"--listen-peer-urls={peer}", f"--initial-advertise-peer-urls={peer}",
-                f"--initial-cluster=default={peer}"]
-        etcd = Process(["etcd", f"--data-dir={data}", "--unsafe-no-fsync", *urls, *flags],
-                       {"no_proxy": "*"})
-        self.addCleanup(etcd.close)
-        etcd.line_wait(lambda line: "ready to serve client requests" in line, 60)
-        self.etcdctl(f"--endpoints={client}", "snapshot", "save", self.top / "etcd.db")
+        etcd = RealEtcd(self, data=str(data), flags=flags)
+        etcd.ctl("snapshot", "save", f"{self.top}/etcd.db")
         etcd.close()
-
-    def etcdctl(self, *arguments: str | Path) -> None:
-        variables = environment({"ETCDCTL_API": "3", "no_proxy": "*"})
-        subprocess.run(["etcdctl", *arguments], env=variables, capture_output=True, timeout=60,
-                       check=True)
 
     def draxd(self, home: Path, *words: str, user: int | None = None) -> tuple[int, str]:
         addr, raft_addr = (f"127.0.0.1:{port}" for port in ports_find(2))
@@ -68,7 +57,7 @@ class EtcdsDirectory(DraxTestCase):
         data, wal, restored = (self.volume / name for name in ("a/default", "wal", "b/m1.etcd"))
         data.parent.mkdir()
         self.etcd_run(data, f"--wal-dir={wal}")
-        self.etcdctl("snapshot", "restore", self.top / "etcd.db", f"--data-dir={restored}")
+        etcdutl("snapshot", "restore", f"{self.top}/etcd.db", f"--data-dir={restored}")
         for home in (data, data.parent, data / "member", wal, restored, restored.parent,
                      restored / "member/snap", restored / "member/wal"):
             with self.subTest(home):

@@ -1,14 +1,13 @@
-"""A real etcd with one member, to move data from or to. DRAX_TEST_ETCD names another program."""
+"""A real etcd with one member, to move data from or to."""
 
-import os
 import shutil
 import subprocess
 from collections.abc import Sequence
 
 from etcd_harness import ETCDCTL_ENV, Secrets
-from harness import DraxTestCase, Process, ports_find, wait_until
+from etcd_member import ETCD, EtcdMember
+from harness import DraxTestCase
 
-ETCD = os.environ.get("DRAX_TEST_ETCD", "etcd")
 # The tool for snapshot files that belongs to that etcd. Before 3.5 it was part of etcdctl.
 ETCDUTL = shutil.which(f"{ETCD}utl") or "etcdctl"
 
@@ -20,42 +19,35 @@ def etcdutl(*arguments: str) -> str:
     return done.stdout
 
 
-class RealEtcd:
+def tls_flags(secrets: Secrets) -> list[str]:
+    """With these flags, etcd demands a certificate from every client."""
+    return [f"--cert-file={secrets.server_cert}", f"--key-file={secrets.server_key}",
+            f"--trusted-ca-file={secrets.ca}", "--client-cert-auth"]
+
+
+class RealEtcd(EtcdMember):
     """With `tls`, every client needs a certificate. It ends with the test. It starts from the file
     `snapshot`, or with the data directory `data`."""
 
     def __init__(self, test: DraxTestCase, tls: bool = False, snapshot: str | None = None,
                  data: str | None = None, secrets: Secrets | None = None,
                  flags: Sequence[str] = ()) -> None:
-        self.data = data or f"{test.directory()}/etcd"
+        super().__init__(tls=tls)
+        test.addCleanup(self.close)
+        self.home = self.data = data or f"{self.base}/etcd"
         if snapshot:
             etcdutl("snapshot", "restore", snapshot, f"--data-dir={self.data}")
-        client, peer = (f"127.0.0.1:{port}" for port in ports_find(2))
-        self.etcd, self.tls = client, tls  # as in an EtcdNode, for GrpcClient
-        self.url = f"{'https' if tls else 'http'}://{client}"
-        self.peer_url = f"http://{peer}"
         self.secrets = secrets or Secrets()
         test.addCleanup(self.secrets.close)
         self.ctl_flags = [f"--endpoints={self.url}", "--command-timeout=60s"]
-        flags = [f"--listen-client-urls={self.url}", f"--advertise-client-urls={self.url}",
-                 f"--listen-peer-urls=http://{peer}", f"--initial-cluster=default=http://{peer}",
-                 f"--initial-advertise-peer-urls=http://{peer}", f"--data-dir={self.data}",
-                 "--unsafe-no-fsync", "--bcrypt-cost=4", f"--quota-backend-bytes={8 << 30}",
-                 "--heartbeat-interval=20", "--election-timeout=200", *flags]
+        self.flags = ["--unsafe-no-fsync", "--bcrypt-cost=4", f"--quota-backend-bytes={8 << 30}",
+                      "--heartbeat-interval=20", "--election-timeout=200", *flags]
         if tls:
             self.ca = self.secrets.ca
             self.cert, self.key = self.secrets.certificate("client")
             self.ctl_flags += [f"--cacert={self.ca}", f"--cert={self.cert}", f"--key={self.key}"]
-            flags += [f"--cert-file={self.secrets.server_cert}", f"--trusted-ca-file={self.ca}",
-                      f"--key-file={self.secrets.server_key}", "--client-cert-auth"]
-        self.process = Process([ETCD, *flags], {"no_proxy": "*"})
-        test.addCleanup(self.process.close)
-        wait_until(self.serves, 120, "etcd", 0.1)
-
-    def serves(self) -> bool:
-        """It listens long before it serves, and a snapshot may have enabled authentication."""
-        assert self.process.popen.poll() is None, self.process.lines()
-        return any("ready to serve client requests" in line for line in self.process.lines())
+            self.flags += tls_flags(self.secrets)
+        self.start(wait=False).ready_wait(120)
 
     def ctl_run(self, *arguments: str) -> subprocess.CompletedProcess[str]:
         return subprocess.run(["etcdctl", *self.ctl_flags, *arguments], env=ETCDCTL_ENV, text=True,

@@ -15,11 +15,12 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 from etcd_harness import b64
+from etcd_member import ETCD
 from harness import BIN, CLI, DRAXD, Process, environment
 from manual import DOCS
 from network import Network
 from programs import ENVIRONMENT, ProgramTestCase
-from real_etcd import ETCD, ETCDUTL
+from real_etcd import ETCDUTL
 
 COUNT = 3
 PKI = "/etc/kubernetes/pki"

@@ -13,7 +13,7 @@ from typing import Any
 import differences
 from api_client import Client, Leases, Message, WatchStream
 from etcd_harness import EtcdTestCase
-from harness import Process, ports_find, wait_until
+from etcd_member import EtcdMember
 from programs import etcd_addrs, fetch
 from random_requests import BULK_KEYS, FEW_KEYS, MANY_KEYS, TXN_OPERATIONS_MAX, Requests
 
@@ -292,26 +292,18 @@ class Run:
 
 
 class Differential(EtcdTestCase):
-    def etcd_start(self, stack: contextlib.ExitStack) -> str:
-        client, peer = (f"http://127.0.0.1:{port}" for port in ports_find(2))
-        process = Process([
-            os.environ.get("DRAX_TEST_ETCD", "etcd"), "--data-dir", self.directory(),
-            "--listen-client-urls", client, "--advertise-client-urls", client,
-            "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-            "--initial-cluster", f"default={peer}", "--unsafe-no-fsync"], {"no_proxy": "*"})
-        stack.callback(process.close)
-        return client.removeprefix("http://")
-
     def seed_play(self, seed: int, keys: list[bytes], play: Callable[[Run], None],
                   *flags: str) -> None:
         with self.subTest(seed=seed), contextlib.ExitStack() as stack:
-            etcd = self.etcd_start(stack)
+            etcd = EtcdMember(flags=["--unsafe-no-fsync"])
+            stack.callback(etcd.close)
+            etcd.start(wait=False)
             cluster = self.etcd_cluster(NODES, flags=flags)
             stack.callback(cluster.close)
-            wait_until(lambda: fetch(f"http://{etcd}/health").ok, 60, "etcd serves")
+            etcd.ready_wait()
             drax = Store(etcd_addrs(cluster.nodes), stack, cluster)
-            version = fetch(f"http://{etcd}/version").json()["etcdserver"]
-            run = Run(Requests(seed, keys), Store([etcd] * NODES, stack), drax, version)
+            version = fetch(f"{etcd.url}/version").json()["etcdserver"]
+            run = Run(Requests(seed, keys), Store([etcd.addr] * NODES, stack), drax, version)
             try:
                 play(run)
             except AssertionError as error:

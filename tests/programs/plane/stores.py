@@ -7,9 +7,10 @@ from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from etcd_harness import EtcdError, EtcdNode, EtcdTestCase, EtcdUser, Secrets, b64, call, unb64
+from etcd_member import EtcdMember, members_start
 from harness import session_pids, wait_until
 from programs import HTTP_ERRORS, PATIENCE_S
-from real_etcd import ETCD
+from real_etcd import tls_flags
 from wire import NoAnswer, RpcError
 
 MEMBERS = 3
@@ -142,41 +143,23 @@ class Drax(Store):
         node.peers = [other.addr for other in self.nodes if other is not node]
 
 
-class EtcdMember(Member):
-    cluster = ""
-    state = "new"
-
-    @property
-    def peer_url(self) -> str:
-        return f"https://{self.raft_addr}"
-
-    def argv(self, *command: str) -> list[str]:
-        cert, key = self.secrets.certificate(USER)  # its JSON API is a client of its gRPC API
-        return [ETCD, f"--name={self.name}", f"--data-dir={self.home}",
-                f"--listen-client-urls={self.etcd_url}", f"--advertise-client-urls={self.etcd_url}",
-                f"--listen-peer-urls={self.peer_url}", "--peer-auto-tls",
-                f"--initial-advertise-peer-urls={self.peer_url}",
-                f"--initial-cluster={self.cluster}", f"--initial-cluster-state={self.state}",
-                f"--cert-file={self.secrets.server_cert}", f"--key-file={self.secrets.server_key}",
-                f"--trusted-ca-file={self.secrets.ca}", "--client-cert-auth",
-                f"--client-cert-file={cert}", f"--client-key-file={key}",
-                # kubeadm sets these two.
-                "--snapshot-count=10000", "--experimental-watch-progress-notify-interval=5s"]
-
-    def is_ready_line(self, line: str) -> bool:
-        return "ready to serve client requests" in line
+class KubeadmEtcd(EtcdMember, Member):
+    def __init__(self, name: str, secrets: Secrets) -> None:
+        cert, key = secrets.certificate(USER)  # its JSON API is a client of its gRPC API
+        flags = [*tls_flags(secrets), "--peer-auto-tls",
+                 f"--client-cert-file={cert}", f"--client-key-file={key}",
+                 # kubeadm sets these two.
+                 "--snapshot-count=10000", "--experimental-watch-progress-notify-interval=5s"]
+        super().__init__(name, tls=True, peer_tls=True, secrets=secrets, flags=flags)
 
 
 class Etcd(Store):
     def __init__(self, test: EtcdTestCase, secrets: Secrets, idle: Callable[[], None]) -> None:
         self.idle = idle
         self.user = EtcdUser(secrets, USER)
-        self.nodes = [member_add(test, EtcdMember(f"node{number}", tls=True, secrets=secrets,
-                                                  env={"no_proxy": "*", "NO_PROXY": "*"}))
+        self.nodes = [member_add(test, KubeadmEtcd(f"node{number}", secrets))
                       for number in range(MEMBERS)]
-        for node in self.nodes:
-            node.cluster = ",".join(f"{other.name}={other.peer_url}" for other in self.nodes)
-            node.start(wait=False)
+        members_start(self.nodes)
         self.whole_wait(self.nodes)
 
     def member_remove(self, through: Any, member: int) -> None:
@@ -189,7 +172,7 @@ class Etcd(Store):
         for other in self.nodes:  # the new node exits if it asks one that does not know it yet
             if other is not node:
                 self.revision(other)
-        node.state = "existing"
+        node.joins = True
 
 
 STORES: dict[str, type[Drax] | type[Etcd]] = {"drax": Drax, "etcd": Etcd}
