@@ -127,7 +127,7 @@
  * (actors/storage/query.c). */
 #define METHODS_STORAGE_READ(ROW)                                                                  \
   ROW(21, SNAPSHOT, "snapshot", snapshot_answer, 0, BACKUP, NO_TXN, POINT,                         \
-      (PARAM_SNAPSHOT, PARAM_CHUNK), OPTIONS_NONE)                                                 \
+      (PARAM_SNAPSHOT, PARAM_CHUNK), OPTION_MAX_BYTES)                                             \
   ROW(48, VERIFY, "verify", storage_verify_answer, 0, ADMIN, NO_TXN, POINT,                        \
       (PARAM_CHECK, PARAM_LOG_INDEX), OPTION_STALE)                                                \
   ROW(30, HISTORY, "history", storage_history_answer, 0, READ_KEY, NO_TXN, SCAN,                   \
