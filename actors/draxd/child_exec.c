@@ -1,6 +1,5 @@
 #include "actors/draxd/child_exec.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
@@ -16,7 +15,8 @@
 #include "actors/draxd/threads.h"
 #include "actors/draxd/watchdog.h"
 
-#define ARGV_WORDS 72
+/* The program, its command, a flag and a value for each setting and for --ready-fd, and NULL. */
+#define ARGV_WORDS (2 + 2 * (SETTING_COUNT + 1) + 1)
 
 /* Whether the dynamic loader was run as the program, as the archive's launcher does. In that case
  * /proc/self/exe is the loader, and argv[0] is the launcher's absolute path. */
@@ -60,86 +60,30 @@ static _Noreturn void program_exec(const child_exec_t *self, const char **argv) 
     _exit(EXIT_SOFTWARE);
 }
 
-static void flag_add(const char **argv, const char *flag, const char *value) {
+/* Appends to the argv `hint`. Nothing frees the copies, because an exec or an exit follows. */
+static void flag_add(void *hint, const char *name, const char *value) {
+    const char **argv = hint;
+    char *flag, *copy = strdup(value);
+    if (!copy || asprintf(&flag, "--%s", name) < 0)
+        _exit(EXIT_SOFTWARE);
     while (*argv)
         argv++;
-    if (value[0]) {
-        argv[0] = flag;
-        argv[1] = value;
-    }
+    argv[0] = flag;
+    argv[1] = copy;
 }
 
 void child_exec(const child_exec_t *self) {
-    const settings_t *settings = self->settings;
-    char peers[LIMIT_PEERS_BYTES];
-    settings_peers(settings, peers);
-    char max_request[32], quota[32] = "", election_timeout[16] = "", ready[16], parent[32];
-    snprintf(max_request, sizeof max_request, "%llu",
-             (unsigned long long) settings->max_request_bytes);
-    if (settings->quota_bytes)
-        snprintf(quota, sizeof quota, "%llu", (unsigned long long) settings->quota_bytes);
-    if (settings->election_timeout_ms)
-        snprintf(election_timeout, sizeof election_timeout, "%ums", settings->election_timeout_ms);
-    char history[32] = "", history_age[16], power_loss_wait[16] = "", token_ttl[16] = "";
-    char progress[16] = "", txn_ops[16] = "", group_commit[16];
-    snprintf(group_commit, sizeof group_commit, "%ums", settings->group_commit_ms);
-    if (settings->etcd[0]) {
-        snprintf(token_ttl, sizeof token_ttl, "%us", settings->etcd_token_ttl_s);
-        snprintf(progress, sizeof progress, "%ums", settings->etcd_progress_ms);
-        snprintf(txn_ops, sizeof txn_ops, "%u", settings->max_txn_ops);
-    }
-    if (settings->history_size_given) /* as a flag, the default would become an upper bound */
-        snprintf(history, sizeof history, "%llu", (unsigned long long) settings->history_bytes);
-    snprintf(history_age, sizeof history_age, "%ums", settings->history_age_ms);
-    if (settings->power_loss_wait_ms == UINT32_MAX)
-        strcpy(power_loss_wait, "forever");
-    else if (settings->power_loss_wait_ms)
-        snprintf(power_loss_wait, sizeof power_loss_wait, "%ums", settings->power_loss_wait_ms);
+    char ready[16], parent[32];
     snprintf(ready, sizeof ready, "%d", self->ready_fd);
     snprintf(parent, sizeof parent, "%lld", (long long) self->parent);
-    /* All settings are passed as flags, because flags override the environment and the file. */
-    const char *argv[ARGV_WORDS] = {
-        "draxd",         child_name(self->actor),
-        "--home",        settings->home,
-        "--addr",        settings->addr,
-        "--raft-addr",   settings->raft_addr,
-        "--max-request", max_request,
-        "--log-level",   log_level_name((log_level_t) settings->log_level),
-        "--ready-fd",    ready};
-    /* As a flag, a default on loopback would be taken for a tunnel. */
-    if (settings->tunnel || strcmp(settings->advertise, settings->addr) != 0)
-        flag_add(argv, "--advertise", settings->advertise);
-    if (settings->tunnel || strcmp(settings->raft_advertise, settings->raft_addr) != 0)
-        flag_add(argv, "--raft-advertise", settings->raft_advertise);
-    flag_add(argv, "--log-format", settings->log_json ? "json" : "text");
-    flag_add(argv, "--peer", peers);
-    flag_add(argv, "--key", settings->key);
-    flag_add(argv, "--quota", quota);
-    flag_add(argv, "--history-size", history);
-    flag_add(argv, "--history-age", history_age);
-    flag_add(argv, "--history-previous", settings->history_previous ? "on" : "off");
-    flag_add(argv, "--election-timeout", election_timeout);
-    flag_add(argv, "--group-commit", group_commit);
-    flag_add(argv, "--power-loss-wait", power_loss_wait);
-    flag_add(argv, "--witness-dir", settings->witness_dir[0] ? settings->witness_dir : "none");
-    flag_add(argv, "--http", settings->http);
-    flag_add(argv, "--http-host", settings->http_host);
-    flag_add(argv, "--etcd", settings->etcd);
-    flag_add(argv, "--etcd-advertise", settings->etcd_advertise);
-    flag_add(argv, "--etcd-cert", settings->etcd_cert);
-    flag_add(argv, "--etcd-key", settings->etcd_key);
-    flag_add(argv, "--etcd-ca", settings->etcd_ca);
-    flag_add(argv, "--etcd-client-cert-auth", settings->etcd_client_cert_auth ? "on" : "off");
-    flag_add(argv, "--etcd-token-ttl", token_ttl);
-    flag_add(argv, "--etcd-progress-interval", progress);
-    flag_add(argv, "--etcd-version", settings->etcd[0] ? settings->etcd_version : "");
-    flag_add(argv, "--max-txn-ops", txn_ops);
-    assert(!argv[ARGV_WORDS - 1]);
-    static const char *const variables[] = {
-        "NOTIFY_SOCKET",       "WATCHDOG_USEC",         "WATCHDOG_PID",        "DRAX_HOME",
-        "DRAX_ADDR",           "DRAX_RAFT_ADDR",        "DRAX_ADVERTISE",      "DRAX_PEER",
-        "DRAX_RAFT_ADVERTISE", "DRAX_CONFIG",           "DRAX_MAX_REQUEST",    "DRAX_LOG_LEVEL",
-        "DRAX_QUOTA",          "DRAX_ELECTION_TIMEOUT", "DRAX_POWER_LOSS_WAIT"};
+    /* Flags are the child's only source of settings, so it cannot arrive at other values. */
+    const char *argv[ARGV_WORDS] = {"draxd", child_name(self->actor)};
+    settings_flags(self->settings, flag_add, argv);
+    flag_add(argv, "ready-fd", ready);
+    for (setting_t setting = 0; setting < SETTING_COUNT; setting++)
+        unsetenv(setting_environment(setting));
+    static const char *const variables[] = {"DRAX_CONFIG", "NOTIFY_SOCKET", "WATCHDOG_USEC",
+                                            "WATCHDOG_PID"};
     for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++)
         unsetenv(variables[i]);
     if (setenv(PROCESS_PARENT, parent, 1) != 0 ||

@@ -20,8 +20,9 @@
 #define NAMES_RETRIES 30u /* then it goes on without: they may be gone for good */
 #define NAMES_WAIT_MS 120000u /* for all tries together, if no name server responds */
 
-static int text_print(const char *text) {
-    return fputs(text, stdout) < 0 || fflush(stdout) != 0 ? EXIT_SOFTWARE : 0;
+/* The exit code of a command that has printed its result. */
+static int printed_code(void) {
+    return fflush(stdout) != 0 || ferror(stdout) ? EXIT_SOFTWARE : 0;
 }
 
 /* Says why draxd cannot start. A reader of JSON logs must get that as JSON too. */
@@ -69,9 +70,11 @@ static int command_run(settings_t *settings, char *const *argv) {
     log_t log = settings_log(settings, actor_name(ACTOR_SUPERVISOR));
     switch (settings->command) {
     case SETTINGS_HELP:
-        return text_print(settings_help());
+        settings_help(stdout);
+        return printed_code();
     case SETTINGS_VERSION:
-        return text_print(settings_version());
+        fputs(settings_version(), stdout);
+        return printed_code();
     case SETTINGS_STORAGE:
         log.actor = actor_name(ACTOR_STORAGE);
         return run_actor(ACTOR_STORAGE, settings, &log);

@@ -40,7 +40,6 @@ typedef struct part {
 struct drax_node {
     pid_t process; /* that has the threads: not the child of a fork */
     settings_t settings;
-    uint64_t memory_bytes; /* the setting "memory"; 0 if it is not set */
     bool unbound;
     ports_t ports;
     drax_node_log_fn *log; /* NULL: none */

@@ -279,9 +279,6 @@ static int node_new(drax_node_t **out, const drax_node_options_t *options, char 
     int error = node_error(
         settings_from_pairs(&self->settings, options->pairs, options->count, detail, detail_size));
     if (error == 0)
-        error =
-            node_options_memory(options, &self->settings, &self->memory_bytes, detail, detail_size);
-    if (error == 0)
         error = sync_new(self);
     if (error) {
         free(self);

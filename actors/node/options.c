@@ -1,11 +1,7 @@
 #include "actors/node/options.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include "broker/config/memory_limit.h"
-#include "broker/text/text.h"
 
 drax_node_options_t *drax_node_options_new(void) {
     return calloc(1, sizeof(drax_node_options_t));
@@ -24,19 +20,10 @@ void drax_node_options_destroy(drax_node_options_t **self_p) {
     for (size_t i = 0; i < self->count; i++)
         pair_free(&self->pairs[i]);
     free(self->pairs);
-    free(self->memory);
     free(self);
 }
 
 int drax_node_options_set(drax_node_options_t *self, const char *name, const char *value) {
-    if (strcasecmp(name, "memory") == 0) {
-        char *copy = strdup(value);
-        if (!copy)
-            return DRAX_ERR_NO_MEMORY;
-        free(self->memory);
-        self->memory = copy;
-        return 0;
-    }
     settings_pair_t *pairs = realloc(self->pairs, (self->count + 1) * sizeof *pairs);
     if (!pairs)
         return DRAX_ERR_NO_MEMORY;
@@ -78,21 +65,6 @@ void drax_node_options_progress_set(drax_node_options_t *self, drax_node_progres
 
 void drax_node_options_hash_optional_set(drax_node_options_t *self, bool optional) {
     self->hash_optional = optional;
-}
-
-int node_options_memory(const drax_node_options_t *self, const settings_t *settings, uint64_t *out,
-                        char *detail, size_t detail_size) {
-    uint64_t least = memory_least(settings->max_request_bytes);
-    char shown[64];
-    *out = 0;
-    if (!self->memory || (text_size_parse(self->memory, out) && *out >= least))
-        return 0;
-    snprintf(detail, detail_size,
-             "memory: expected a size of at least %lluMiB with max-request %llu, not '%s'",
-             (unsigned long long) ((least + (1u << 20) - 1) >> 20),
-             (unsigned long long) settings->max_request_bytes,
-             log_escape(shown, sizeof shown, self->memory, strlen(self->memory)));
-    return DRAX_ERR_USAGE;
 }
 
 static void warning_pass(void *hint, const char *text) {

@@ -9,7 +9,6 @@
 struct drax_node_options {
     settings_pair_t *pairs; /* their texts are owned */
     size_t count;
-    char *memory; /* the one setting that draxd lacks; owned; NULL if it is not set */
     bool unbound;
     bool hash_optional;
     drax_node_route_fn *route;
@@ -21,11 +20,6 @@ struct drax_node_options {
     drax_node_progress_fn *progress; /* NULL: none */
     void *progress_hint;
 };
-
-/* Checks the setting "memory" against the other `settings`. `*out` is 0 if it is not set.
- * DRAX_ERR_USAGE, with a sentence in `detail`. */
-int node_options_memory(const drax_node_options_t *self, const settings_t *settings, uint64_t *out,
-                        char *detail, size_t detail_size);
 
 /* A conversion that passes warnings to the log of the options, and progress to their function. It
  * borrows both arguments. `directory` is for temporary files, and may be NULL. */

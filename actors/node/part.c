@@ -39,8 +39,8 @@ static void part_hindered(void *hint, const char *obstacle) {
 /* Without the setting, only storage follows the container's limit, of which half is left to the
  * host. The other actors would refuse requests to stay within a share. */
 static uint64_t part_memory_bytes(const part_t *self) {
-    if (self->node->memory_bytes)
-        return memory_share(self->actor, self->node->memory_bytes);
+    if (self->node->settings.memory_bytes)
+        return memory_share(self->actor, self->node->settings.memory_bytes);
     return self->actor == ACTOR_STORAGE ? memory_share(self->actor, memory_group_limit("") / 2) : 0;
 }
 
@@ -56,7 +56,7 @@ static int part_make(part_t *self, char *detail, size_t detail_size) {
                               .inproc = NODE_INPROC,
                               .unbound = node->unbound,
                               .memory_bytes = part_memory_bytes(self),
-                              .memory_advisory = !node->memory_bytes,
+                              .memory_advisory = !node->settings.memory_bytes,
                               .transport = node->ports.route ? &node->ports.transport : NULL,
                               .ready = part_ready,
                               .hindered = part_hindered,

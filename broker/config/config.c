@@ -5,7 +5,7 @@
  * higher one has set.
  *
  * Invariants of settings that were loaded
- *   1. home is absolute; every address is valid.
+ *   1. Every path is absolute; every address is valid.
  *   2. advertise, raft_advertise, etcd_advertise and peers can be connected to: none is a wildcard.
  *   3. addr and raft_addr differ.
  *   4. If etcd and key are both set, etcd has TLS or only loopback addresses.
@@ -35,8 +35,8 @@ static void place_default(loading_t *self);
 static int home_default(loading_t *self);
 static void witness_default(loading_t *self);
 static int path_make_absolute(loading_t *self, setting_t setting, char *given);
-static int home_make_absolute(loading_t *self);
 static int advertise_default(loading_t *self);
+static int needs_check(loading_t *self);
 static int etcd_complete(loading_t *self);
 static int loading_code(const loading_t *self, setting_t setting);
 
@@ -65,45 +65,56 @@ int settings_load_here(settings_t *out, int argc, char *const *argv, char *detai
     return load(out, argc, argv, true, detail, detail_size);
 }
 
+/* Whether the setting was given, other than to turn it off. */
+static bool is_in_use(const loading_t *self, const setting_row_t *row) {
+    return self->origins[row->setting] != ORIGIN_DEFAULT &&
+           (row->type->form != FORM_CHOICE || setting_number(row, self->settings));
+}
+
+/* Stores the pairs that name `setting`. */
+static int pairs_store(loading_t *self, setting_t setting, const settings_pair_t *pairs,
+                       size_t count) {
+    const setting_row_t *row = setting_row(setting);
+    int rc = 0;
+    for (size_t i = 0; !rc && i < count; i++)
+        if (setting_find_embedded(pairs[i].name) == (int) setting)
+            rc = setting_store(self, setting, ORIGIN_FLAG, pairs[i].name, pairs[i].value);
+    if (rc || !row->not_embedded || !is_in_use(self, row))
+        return rc;
+    return loading_fail(self, DRAX_EUSAGE, "%s: an embedded node %s", row->name, row->not_embedded);
+}
+
 int settings_from_pairs(settings_t *out, const settings_pair_t *pairs, size_t count, char *detail,
                         size_t detail_size) {
     loading_t loading = loading_begin(out, detail, detail_size);
-    for (size_t i = 0; i < count; i++) {
-        char shown[64];
-        int setting = setting_find(pairs[i].name);
-        if (setting < 0)
+    char shown[64];
+    for (size_t i = 0; i < count; i++)
+        if (setting_find_embedded(pairs[i].name) < 0)
             return loading_fail(
                 &loading, DRAX_EUSAGE, "no setting is named '%s'",
                 log_escape(shown, sizeof shown, pairs[i].name, strlen(pairs[i].name)));
-        int rc = setting_store(&loading, (setting_t) setting, ORIGIN_FLAG, pairs[i].name,
-                               pairs[i].value);
-        if (rc)
-            return rc;
-    }
+    /* In the table's order, because the range of memory depends on max-request. */
+    for (setting_t setting = 0; setting < SETTING_END; setting++)
+        if (pairs_store(&loading, setting, pairs, count) != 0)
+            return DRAX_EUSAGE;
     /* Whoever embeds a node has a place for it; draxd's default is draxd's. */
     if (loading.origins[SETTING_HOME] == ORIGIN_DEFAULT)
         return loading_fail(&loading, DRAX_EUSAGE, "home is not set");
-    if (out->etcd[0])
-        return loading_fail(&loading, DRAX_EUSAGE,
-                            "etcd: an embedded node cannot serve the etcd API, only draxd can");
-    if (out->log_json)
-        return loading_fail(&loading, DRAX_EUSAGE,
-                            "log-format: an embedded node passes its log to the program");
     return defaults_fill(&loading);
 }
 
 static loading_t loading_begin(settings_t *settings, char *detail, size_t detail_size) {
+    char expected[SETTING_EXPECTED_BYTES];
     if (detail_size > 0)
         detail[0] = '\0';
-    *settings = (settings_t){.command = SETTINGS_RUN,
-                             .addr = "127.0.0.1:2380",
-                             .max_request_bytes = LIMIT_REQUEST_DEFAULT_BYTES,
-                             .etcd_token_ttl_s = SETTINGS_TOKEN_TTL_DEFAULT_S,
-                             .etcd_progress_ms = LIMIT_WATCH_IDLE_MS,
-                             .etcd_version = SETTINGS_ETCD_VERSION_DEFAULT,
-                             .max_txn_ops = SETTINGS_TXN_OPS_DEFAULT,
-                             .log_level = LOG_LEVEL_INFO,
-                             .ready_fd = -1};
+    *settings = (settings_t){.command = SETTINGS_RUN, .ready_fd = -1};
+    for (setting_t setting = 0; setting < SETTING_END; setting++) {
+        const setting_row_t *row = setting_row(setting);
+        if (row->default_text)
+            (void) row->type->parse(row, settings, row->default_text, expected);
+        if (row->default_value)
+            setting_number_set(row, settings, row->default_value);
+    }
     return (loading_t){.settings = settings, .detail = detail, .detail_size = detail_size};
 }
 
@@ -114,7 +125,7 @@ static int environment_read(loading_t *self) {
         const char *value = getenv(name);
         if (!value || self->origins[setting] == ORIGIN_FLAG)
             continue;
-        if ((setting == SETTING_PEER || setting == SETTING_KEY) && value[0] == '\0') {
+        if (setting_row(setting)->empty_variable && value[0] == '\0') {
             /* How a service file says: none, whatever the configuration file says. */
             self->origins[setting] = ORIGIN_ENVIRONMENT;
             continue;
@@ -143,14 +154,16 @@ static int defaults_fill(loading_t *self) {
     peers_sort(settings);
     if (self->origins[SETTING_HOME] == ORIGIN_DEFAULT)
         rc = home_default(self);
-    if (!rc)
-        rc = home_make_absolute(self);
-    if (!rc && settings->key[0])
-        rc = path_make_absolute(self, SETTING_KEY, settings->key);
-    if (!rc && settings->witness_dir[0])
-        rc = path_make_absolute(self, SETTING_WITNESS_DIR, settings->witness_dir);
+    for (setting_t setting = 0; !rc && setting < SETTING_END; setting++) {
+        const setting_row_t *row = setting_row(setting);
+        if (row->type->form == FORM_PATH)
+            rc = path_make_absolute(self, setting, setting_field(row, settings));
+        if (settings->etcd[0] && row->etcd_default && self->origins[setting] == ORIGIN_DEFAULT)
+            setting_number_set(row, settings, row->etcd_default);
+    }
     if (rc)
         return rc;
+    settings->history_size_given = self->origins[SETTING_HISTORY_SIZE] != ORIGIN_DEFAULT;
     self->advertise_auto = strcmp(settings->advertise, "auto") == 0;
     if (self->advertise_auto)
         self->origins[SETTING_ADVERTISE] = ORIGIN_DEFAULT;
@@ -164,7 +177,9 @@ static int defaults_fill(loading_t *self) {
         return loading_fail(self, loading_code(self, SETTING_RAFT_ADDR),
                             "addr and raft-addr are both %s: they must differ", settings->addr);
     rc = advertise_default(self);
-    return rc ? rc : etcd_complete(self);
+    if (!rc)
+        rc = needs_check(self);
+    return rc || !settings->etcd[0] ? rc : etcd_complete(self);
 }
 
 static int peer_order(const void *a, const void *b) {
@@ -266,7 +281,7 @@ static void witness_default(loading_t *self) {
 /* Relative to the working directory, and without looking whether it exists. */
 static int path_make_absolute(loading_t *self, setting_t setting, char *given) {
     char path[2 * LIMIT_PATH_BYTES];
-    if (given[0] == '/')
+    if (given[0] == '\0' || given[0] == '/')
         return 0;
     if (!getcwd(path, LIMIT_PATH_BYTES))
         return loading_fail(self, loading_code(self, setting),
@@ -280,10 +295,6 @@ static int path_make_absolute(loading_t *self, setting_t setting, char *given) {
                             LIMIT_PATH_BYTES - 1);
     memcpy(given, path, size + (size_t) length + 1);
     return 0;
-}
-
-static int home_make_absolute(loading_t *self) {
-    return path_make_absolute(self, SETTING_HOME, self->settings->home);
 }
 
 /* False if this machine's name cannot be part of an address. */
@@ -383,36 +394,20 @@ bool settings_etcd_unguarded(const settings_t *self, char out[LIMIT_ADDR_BYTES])
     return !self->etcd_ca[0] && settings_etcd_exposed(self, out);
 }
 
-/* Refuses a setting of the etcd API that would have no effect without another one. */
-static int etcd_needs_check(loading_t *self) {
-    static const struct {
-        setting_t setting, needed;
-        const char *what;
-    } needs[] = {
-        {SETTING_ETCD_ADVERTISE, SETTING_ETCD, "the address to listen on"},
-        {SETTING_ETCD_TOKEN_TTL, SETTING_ETCD, "the address to listen on"},
-        {SETTING_ETCD_PROGRESS_INTERVAL, SETTING_ETCD, "the address to listen on"},
-        {SETTING_ETCD_VERSION, SETTING_ETCD, "the address to listen on"},
-        {SETTING_MAX_TXN_OPS, SETTING_ETCD, "the address to listen on"},
-        {SETTING_ETCD_CERT, SETTING_ETCD, "the address to listen on"},
-        {SETTING_ETCD_CERT, SETTING_ETCD_KEY, "the certificate's private key"},
-        {SETTING_ETCD_KEY, SETTING_ETCD_CERT, "the server's certificate"},
-        {SETTING_ETCD_CA, SETTING_ETCD_CERT, "the server's certificate"},
-    };
-    for (size_t i = 0; i < sizeof needs / sizeof *needs; i++)
-        if (self->origins[needs[i].setting] != ORIGIN_DEFAULT &&
-            self->origins[needs[i].needed] == ORIGIN_DEFAULT)
-            return loading_fail(self, loading_code(self, needs[i].setting), "--%s needs --%s, %s",
-                                setting_name(needs[i].setting), setting_name(needs[i].needed),
-                                needs[i].what);
-    if (self->settings->etcd_client_cert_auth && !self->settings->etcd_ca[0])
-        return loading_fail(self, loading_code(self, SETTING_ETCD_CLIENT_CERT_AUTH),
-                            "--etcd-client-cert-auth needs --etcd-ca, the clients' authority");
+/* Refuses a setting that would have no effect without another one. */
+static int needs_check(loading_t *self) {
+    for (setting_t setting = 0; setting < SETTING_END; setting++) {
+        const setting_row_t *row = setting_row(setting);
+        for (size_t i = 0; i < SETTING_NEEDS_MAX && row->needs[i]; i++)
+            if (is_in_use(self, row) && !is_in_use(self, row->needs[i]))
+                return loading_fail(self, loading_code(self, setting), "--%s needs --%s, %s",
+                                    row->name, row->needs[i]->name, row->needs[i]->what);
+    }
     return 0;
 }
 
 /* TLS is required as soon as the node has --key, because `key on` can follow at any time. */
-static int etcd_tls_complete(loading_t *self) {
+static int etcd_tls_check(loading_t *self) {
     settings_t *settings = self->settings;
     int code = loading_code(self, SETTING_ETCD);
     char exposed[LIMIT_ADDR_BYTES];
@@ -423,14 +418,7 @@ static int etcd_tls_complete(loading_t *self) {
                             "with --key, --etcd must be a loopback address or use TLS, because "
                             "passwords would cross the network unencrypted. Set --etcd-cert and "
                             "--etcd-key; drax-cli cert new creates these files");
-    if (!settings->etcd_cert[0])
-        return 0;
-    int rc = path_make_absolute(self, SETTING_ETCD_CERT, settings->etcd_cert);
-    if (!rc)
-        rc = path_make_absolute(self, SETTING_ETCD_KEY, settings->etcd_key);
-    if (!rc && settings->etcd_ca[0])
-        rc = path_make_absolute(self, SETTING_ETCD_CA, settings->etcd_ca);
-    return rc;
+    return 0;
 }
 
 const char *settings_etcd_scheme(const settings_t *self) {
@@ -440,24 +428,14 @@ const char *settings_etcd_scheme(const settings_t *self) {
 /* Checks `etcd` against the other settings, and fills in the defaults that depend on it. */
 static int etcd_complete(loading_t *self) {
     settings_t *settings = self->settings;
-    int rc = etcd_needs_check(self);
-    if (rc || !settings->etcd[0])
-        return rc;
-    rc = etcd_tls_complete(self);
+    int rc = etcd_tls_check(self);
     if (!rc)
         rc = etcd_addresses_check(self);
     if (rc)
         return rc;
-    if (self->origins[SETTING_HISTORY_PREVIOUS] != ORIGIN_DEFAULT && !settings->history_previous)
+    if (!settings->history_previous)
         return loading_fail(self, loading_code(self, SETTING_HISTORY_PREVIOUS),
                             "--history-previous cannot be off, because --etcd needs it");
-    settings->history_previous = true;
-    if (!settings->history_size_given)
-        settings->history_bytes = SETTINGS_HISTORY_ETCD_BYTES;
-    if (self->origins[SETTING_HISTORY_AGE] == ORIGIN_DEFAULT)
-        settings->history_age_ms = SETTINGS_HISTORY_ETCD_MS;
-    if (self->origins[SETTING_GROUP_COMMIT] == ORIGIN_DEFAULT)
-        settings->group_commit_ms = SETTINGS_GROUP_COMMIT_ETCD_MS;
     return settings->etcd_advertise[0] ? 0 : etcd_advertise_default(self);
 }
 

@@ -13,29 +13,15 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
+#include "broker/config/table.h"
 #include "broker/limits.h"
 #include "broker/log.h"
 #include "broker/message/message.h"
 
-#define SETTINGS_PEERS_MAX 16
-#define SETTINGS_ETCD_MAX 8 /* addresses */
 #define SETTINGS_ADVICE_BYTES 1024u
-#define SETTINGS_QUOTA_LEAST_BYTES (16u << 20)
-#define SETTINGS_HISTORY_MIN_BYTES (UINT64_C(1) << 20)
-#define SETTINGS_HISTORY_MAX_BYTES (UINT64_C(8) << 30)
-/* The defaults with --etcd. Every five minutes, Kubernetes compacts to the revision of five minutes
- * earlier, so it expects up to ten minutes of history. */
-#define SETTINGS_HISTORY_ETCD_BYTES (UINT64_C(256) << 20)
-#define SETTINGS_HISTORY_ETCD_MS 600000u
-#define SETTINGS_GROUP_COMMIT_ETCD_MS 1u
-#define SETTINGS_TOKEN_TTL_DEFAULT_S 3600u
-#define SETTINGS_TXN_OPS_DEFAULT 128u /* as in etcd */
-/* kubeadm needs 3.5.24. The only feature that kube-apiserver enables by the number is the progress
- * request of a watch, from 3.5.13 on. A client may expect calls of 3.6 that Drax lacks. */
-#define SETTINGS_ETCD_VERSION_DEFAULT "3.5.30"
-#define SETTINGS_ELECTION_TIMEOUT_MIN_MS 500u
-#define SETTINGS_ELECTION_TIMEOUT_MAX_MS 10000u
+#define SETTING_TEXT_BYTES LIMIT_PEERS_BYTES
 
 typedef enum {
     SETTINGS_RUN,     /* draxd, draxd run */
@@ -52,47 +38,16 @@ typedef enum {
     SETTINGS_VERSION /* --version anywhere */
 } settings_command_t;
 
+#define SETTING_ROW_FIELD(id, name, type, field, ...) setting_##type##_t field;
+
 typedef struct settings {
     settings_command_t command;
-    uint64_t lost_index;         /* accept-loss: its word */
-    char home[LIMIT_PATH_BYTES]; /* absolute */
-    char key[LIMIT_PATH_BYTES];  /* the key file, absolute; "": none */
-    char addr[LIMIT_ADDR_BYTES]; /* HOST:PORT, checked; so are the next three; may be a wildcard */
-    char raft_addr[LIMIT_ADDR_BYTES];
-    char advertise[LIMIT_ADDR_BYTES];
-    char
-        raft_advertise[LIMIT_ADDR_BYTES]; /* a wildcard raft-addr: advertise's host, its own port */
-    bool tunnel; /* the operator has set one of those two to a loopback address */
-    char peers[SETTINGS_PEERS_MAX][LIMIT_ADDR_BYTES]; /* sorted, each once */
+    uint64_t lost_index; /* accept-loss: its word */
+    SETTINGS_ALL(SETTING_ROW_FIELD)
     size_t peer_count;
-    char http[LIMIT_ADDR_BYTES];      /* where drax-web listens; "": there is none */
-    char http_host[LIMIT_ADDR_BYTES]; /* names under which its page is shown, with commas */
-    /* Where drax-etcd listens, as a list for address_next; "": there is none. */
-    char etcd[SETTINGS_ETCD_MAX * LIMIT_ADDR_BYTES];
-    char etcd_advertise[LIMIT_ADDR_BYTES]; /* never a wildcard; "" exactly if `etcd` is */
-    /* PEM files for TLS on `etcd`, absolute; "": none. The first two are set together. */
-    char etcd_cert[LIMIT_PATH_BYTES], etcd_key[LIMIT_PATH_BYTES];
-    char etcd_ca[LIMIT_PATH_BYTES]; /* verifies client certificates; only with `etcd_cert` */
-    bool etcd_client_cert_auth;     /* every client needs a certificate; only with `etcd_ca` */
-    uint32_t etcd_token_ttl_s;      /* how long the token of a login is valid */
-    uint32_t etcd_progress_ms;      /* how often an idle etcd watch is told the revision */
-    char etcd_version[16];          /* 3.MINOR.PATCH, as reported to etcd clients */
-    uint32_t max_txn_ops;           /* of an etcd txn; at most LIMIT_TXN_OPERATIONS */
-    uint64_t max_request_bytes;
-    uint64_t quota_bytes; /* that the state may take on disk; 0: there is no quota */
-    uint64_t history_bytes; /* how much history to keep; 0: JOURNAL_KEEP_BYTES */
+    bool tunnel; /* the operator has set `advertise` or `raft_advertise` to a loopback address */
     bool history_size_given; /* `history_bytes` is no default, so it also limits young history */
-    uint32_t history_age_ms; /* younger history is kept beyond a default size; 0: it is not */
-    bool history_previous;  /* history keeps the previous value of each change; set if `etcd` is */
-    /* 0: RAFT_ELECTION_TIMEOUT_MS */
-    uint32_t election_timeout_ms;
-    uint32_t group_commit_ms;           /* 0: there is no group commit */
-    uint32_t power_loss_wait_ms;        /* 0: RAFT_DOUBT_MS; UINT32_MAX: forever */
-    char witness_dir[LIMIT_PATH_BYTES]; /* absolute; "": there is none */
-    bool threads;  /* a supervisor starts the actors in one process */
-    int log_level; /* log_level_t */
-    bool log_json; /* --log-format json */
-    int ready_fd;  /* -1: none */
+    int ready_fd;            /* -1: none */
     /* This node may be one of `peers`, and that would count; also after an error. Whether it is,
      * settings_load_here can tell. */
     bool unplaced;
@@ -133,7 +88,17 @@ bool settings_etcd_flag(const char *word, char *out, size_t size);
  * mistake. Loading accepts such a path only if it exists. */
 void settings_home_warn(const settings_t *self, const log_t *log);
 
+const char *setting_name(setting_t setting);        /* as in the file, and after -- */
+const char *setting_environment(setting_t setting); /* DRAX_… */
+/* Returns the value as its flag takes it, or "" if it has none. Borrows from `self` or `room`. */
+const char *setting_text(const settings_t *self, setting_t setting, char room[SETTING_TEXT_BYTES]);
+
+/* `value` is valid only during the call. */
 typedef void settings_take_fn(void *hint, const char *name, const char *value);
+
+/* Calls `take`, at most once for each setting, with the flags from which another process loads the
+ * same settings, if it has no variable of a setting and no file. */
+void settings_flags(const settings_t *self, settings_take_fn *take, void *hint);
 
 /* Calls `take` for each setting that should be the same on all members. Equal settings have the
  * same text, of letters, digits and dots. An address or a path is only "on" or "off". */
@@ -170,8 +135,8 @@ bool settings_etcd_unguarded(const settings_t *self, char out[LIMIT_ADDR_BYTES])
  * host of an address that the node listens on or advertises. */
 bool http_host_allowed(const char *host_header, const settings_t *settings);
 
-/* Texts for --help and --version, as GNU programs print them; static storage. */
-const char *settings_help(void);
-const char *settings_version(void);
+/* Texts for --help and --version, as GNU programs print them. */
+void settings_help(FILE *out);
+const char *settings_version(void); /* static storage */
 
 #endif

@@ -1,62 +1,92 @@
 /* internal.h: what the files that make up config.h share; nobody else includes it.
  *
  * config.c        the order of the sources, and defaults
- * value.c  the settings by name: how each is checked and stored
+ * table.c  the rows of table.h, and how each type is parsed and printed
+ * value.c  finds a setting by name, and stores a value
+ * help.c   the help text
  * flags.c  the command line
  * file.c   the file
  * path.c   paths with characters that were pasted by mistake
  * environment.c  unknown and mistyped variables
- * common.c       the settings that all members should share
+ * print.c        the settings as flags, and those that all members should share
  * etcd_flags.c   what replaces each of etcd's flags
  * own.c    which of the peers this node is, and whether they can reach it
  */
 #ifndef DRAX_BROKER_CONFIG_PARTS_H
 #define DRAX_BROKER_CONFIG_PARTS_H
 
+#include <string.h>
+
 #include "broker/config/config.h"
 #include "broker/text/text.h"
 
-typedef enum {
-    SETTING_HOME,
-    SETTING_ADDR,
-    SETTING_RAFT_ADDR,
-    SETTING_ADVERTISE,
-    SETTING_RAFT_ADVERTISE,
-    SETTING_PEER,
-    SETTING_MAX_REQUEST,
-    SETTING_LOG_LEVEL,
-    SETTING_KEY,
-    SETTING_HTTP,
-    SETTING_HTTP_HOST,
-    SETTING_ACTORS,
-    SETTING_QUOTA,
-    SETTING_ELECTION_TIMEOUT,
-    SETTING_POWER_LOSS_WAIT,
-    SETTING_WITNESS_DIR,
-    SETTING_ETCD,
-    SETTING_ETCD_ADVERTISE,
-    SETTING_ETCD_CERT,
-    SETTING_ETCD_KEY,
-    SETTING_ETCD_CA,
-    SETTING_ETCD_CLIENT_CERT_AUTH,
-    SETTING_ETCD_TOKEN_TTL,
-    SETTING_ETCD_PROGRESS_INTERVAL,
-    SETTING_ETCD_VERSION,
-    SETTING_MAX_TXN_OPS,
-    SETTING_HISTORY_SIZE,
-    SETTING_HISTORY_AGE,
-    SETTING_HISTORY_PREVIOUS,
-    SETTING_LOG_FORMAT,
-    SETTING_GROUP_COMMIT,
-    SETTING_COUNT
-} setting_t;
+#define SETTING_EXPECTED_BYTES 128u
+#define SETTING_NUMBER_BYTES 32u
+#define SETTING_NEEDS_MAX 2
+
+/* A row of table.h. Its attributes begin at `least`. Numbers are bytes or milliseconds. */
+typedef struct setting_row {
+    setting_t setting;
+    const char *name, *variable, *help;
+    const struct setting_type *type;
+    size_t offset, size; /* of its field */
+
+    uint64_t least, most;   /* the range of a number; 0: no limit on that side */
+    const char *example;    /* of a number, for messages */
+    const char *zero;       /* 0 is accepted too, and means this */
+    const char *word;       /* accepted too: as a number it is UINT32_MAX, and as a path "" */
+    const char *choices[2]; /* the words for false and true, unless they are off and on */
+
+    uint64_t default_value;   /* of a number or a choice */
+    uint64_t etcd_default;    /* replaces that default on a node with --etcd, unless it is 0 */
+    const char *default_text; /* of any other type */
+
+    const struct setting_row *needs[SETTING_NEEDS_MAX]; /* it is refused without these */
+    const char *what;         /* describes it when a setting that needs it is refused */
+    const char *not_embedded; /* why an embedded node refuses it */
+    bool same_on_all;         /* drax-cli doctor reports members that differ in it */
+    bool empty_variable;      /* an empty variable means "none", and overrides the file */
+} setting_row_t;
+
+/* The field is text before FORM_NUMBER, and a number from there on. */
+typedef enum { FORM_TEXT, FORM_PATH, FORM_ADDRESSES, FORM_NUMBER, FORM_CHOICE, FORM_LEVEL } form_t;
+
+typedef struct setting_type {
+    form_t form;
+    const char *placeholder; /* for the value, in the help */
+    /* Stores `text`, or returns false and fills `expected`, which has SETTING_EXPECTED_BYTES. */
+    bool (*parse)(const setting_row_t *row, settings_t *settings, const char *text, char *expected);
+    const char *noun; /* how `expected` begins */
+    bool (*read)(const char *text, uint64_t *number);
+    const struct unit *printed, *shown; /* a number's units for programs, and for people */
+    bool in_seconds;                    /* the field counts seconds */
+} setting_type_t;
+
+const setting_row_t *setting_row(setting_t setting);
+
+static inline void *setting_field(const setting_row_t *row, settings_t *settings) {
+    return (char *) settings + row->offset;
+}
+
+static inline bool setting_is_word(const setting_row_t *row, const char *text) {
+    return row->word && strcmp(text, row->word) == 0;
+}
+
+/* For a field that is a number. Setting it checks nothing. */
+uint64_t setting_number(const setting_row_t *row, const settings_t *settings);
+void setting_number_set(const setting_row_t *row, settings_t *settings, uint64_t number);
+/* Returns such a value as the help shows it, which may be in `out`. */
+const char *setting_number_shown(const setting_row_t *row, uint64_t number,
+                                 char out[SETTING_NUMBER_BYTES]);
+/* Describes the values of a FORM_NUMBER, as in "a size from 1MiB to 8GiB". */
+void setting_range(const setting_row_t *row, char out[SETTING_EXPECTED_BYTES]);
 
 /* Where a value comes from; a higher one wins. */
 typedef enum { ORIGIN_DEFAULT, ORIGIN_FILE, ORIGIN_ENVIRONMENT, ORIGIN_FLAG } origin_t;
 
 typedef struct loading {
     settings_t *settings;
-    origin_t origins[SETTING_COUNT];
+    origin_t origins[SETTING_END];
     bool looks_up;      /* names, to find this node among the peers */
     bool etcd_https;    /* an etcd address was written with https:// */
     bool advertise_auto; /* the host name is advertised if nothing else can be */
@@ -65,9 +95,8 @@ typedef struct loading {
     size_t detail_size;
 } loading_t;
 
-const char *setting_name(setting_t setting);        /* as in the file, and after -- */
-const char *setting_environment(setting_t setting); /* DRAX_… */
-int setting_find(const char *name);                 /* a setting_t, or -1 */
+int setting_find(const char *name);          /* a setting_t of draxd, or -1 */
+int setting_find_embedded(const char *name); /* any setting_t, or -1 */
 /* The name of the setting that the unknown `name` resembles most, or NULL. */
 const char *setting_nearest(const char *name);
 

@@ -462,10 +462,18 @@ static void test_help_and_version(void **state) {
     const char *const flags[] = {"--home",           "--addr",     "--raft-addr", "--advertise",
                                  "--raft-advertise", "--peer",     "--config",    "--max-request",
                                  "--log-level",      "--ready-fd", "--version",   "--help"};
+    static char help[16384];
+    FILE *stream = fmemopen(help, sizeof help, "w");
+    assert_non_null(stream);
+    settings_help(stream);
+    assert_int_equal(fclose(stream), 0);
+    for (const char *line = help; *line; line = strchr(line, '\n') + 1)
+        assert_in_range(strcspn(line, "\n"), 0, 80);
+    assert_non_null(strstr(help, "1MiB to 8GiB.\n      Default: 64MiB, or 256MiB with --etcd"));
     for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++)
-        assert_non_null(strstr(settings_help(), flags[i]));
+        assert_non_null(strstr(help, flags[i]));
     for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++)
-        assert_non_null(strstr(settings_help(), variables[i]));
+        assert_non_null(strstr(help, variables[i]));
     assert_string_equal(settings_version(), "draxd (Drax) " DRAX_VERSION "\n");
 }
 
@@ -551,7 +559,8 @@ static void test_etcd_defaults(void **state) {
     const settings_t *settings = &fixture->settings;
     assert_int_equal(LOAD(fixture, "--home", "/h"), 0);
     assert_string_equal(settings->etcd_advertise, "");
-    assert_false(settings->history_previous || settings->history_bytes);
+    assert_false(settings->history_previous);
+    assert_int_equal(settings->history_bytes, 64 << 20);
     assert_int_equal(LOAD(fixture, "--etcd", "http://m1:2379"), 0);
     assert_string_equal(settings->etcd_advertise, "m1:2379");
     assert_true(settings->history_previous);
@@ -693,11 +702,91 @@ static void test_etcd_refusals(void **state) {
     assert_says(fixture, "an embedded node cannot serve the etcd API");
 }
 
+#define LINE_BYTES 2048
+
+static void line_add(void *hint, const char *name, const char *value) {
+    char *line = hint;
+    size_t used = strlen(line);
+    snprintf(line + used, LINE_BYTES - used, "%s--%s=%s", used ? " " : "", name, value);
+}
+
+static void line_load(fixture_t *fixture, const char *line) {
+    char copy[LINE_BYTES], *rest = strcpy(copy, line);
+    const char *words[SETTING_COUNT + 1] = {0};
+    for (size_t i = 0; rest; i++)
+        words[i] = strsep(&rest, " ");
+    if (load(fixture, words) != 0)
+        fail_msg("%s: %s", line, fixture->detail);
+}
+
+static const char no_defaults[] =
+    "--home=/h --addr=*:1 --raft-addr=b:2 --advertise=127.0.0.1:3 --raft-advertise=d:4 "
+    "--peer=f:1,e:1 --key=/k --etcd=g:1,h:1 --etcd-advertise=i:1 --etcd-cert=/c --etcd-key=/p "
+    "--etcd-ca=/a --etcd-client-cert-auth=on --etcd-token-ttl=30d --etcd-progress-interval=1.5s "
+    "--etcd-version=3.6.1 --max-txn-ops=1000 --http=j:1 --http-host=k,l --actors=threads "
+    "--max-request=2MiB --quota=8GiB --history-size=256MiB --history-age=0 --election-timeout=1s "
+    "--group-commit=0 --power-loss-wait=forever --witness-dir=none --log-level=error "
+    "--log-format=json";
+
+static void test_a_child_gets_the_same_settings(void **state) {
+    fixture_t *fixture = *state;
+    const char *const lines[] = {"--home=/h", "--home=/h --etcd=a:1", no_defaults};
+    for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
+        char flags[LINE_BYTES] = "", one[SETTING_TEXT_BYTES], other[SETTING_TEXT_BYTES];
+        line_load(fixture, lines[i]);
+        const settings_t parent = fixture->settings, *child = &fixture->settings;
+        settings_flags(&parent, line_add, flags);
+        line_load(fixture, flags);
+        for (setting_t setting = 0; setting < SETTING_END; setting++)
+            assert_string_equal(setting_text(&parent, setting, one),
+                                setting_text(child, setting, other));
+        assert_int_equal(parent.tunnel, child->tunnel);
+        assert_int_equal(parent.history_size_given, child->history_size_given);
+    }
+}
+
+/* Members of release 0.4.0 report these texts. */
+static void test_texts_that_members_compare(void **state) {
+    fixture_t *fixture = *state;
+    const char *const cases[][2] = {
+        {"--home=/h", "--etcd=off --max-request=1572864 --quota=0 --history-size=default "
+                      "--history-age=0 --history-previous=off --election-timeout=800ms "
+                      "--group-commit=0 --power-loss-wait=30s"},
+        {no_defaults, "--etcd=on --etcd-cert=on --etcd-ca=on --etcd-client-cert-auth=on "
+                      "--etcd-token-ttl=2592000s --etcd-progress-interval=1500ms "
+                      "--etcd-version=3.6.1 --max-txn-ops=1000 --max-request=2MiB --quota=8192MiB "
+                      "--history-size=256MiB --election-timeout=1s --power-loss-wait=forever"}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        char common[LINE_BYTES] = "", wanted[LINE_BYTES];
+        line_load(fixture, cases[i][0]);
+        settings_common(&fixture->settings, line_add, common);
+        for (char *rest = strcpy(wanted, cases[i][1]), *word; (word = strsep(&rest, " "));) {
+            const char *found = strstr(common, word);
+            if (!found || strcspn(found, " ") != strlen(word))
+                fail_msg("%s is not in %s", word, common);
+        }
+    }
+}
+
+static void test_only_an_embedded_node_has_memory(void **state) {
+    fixture_t *fixture = *state;
+    assert_int_equal(
+        from_pairs(fixture, PAIRS({"home", "/h"}, {"Memory", "50MiB"}, {"max-request", "64k"})), 0);
+    assert_int_equal(fixture->settings.memory_bytes, 50 << 20);
+    assert_int_equal(from_pairs(fixture, PAIRS({"home", "/h"}, {"memory", "50MiB"})), DRAX_EUSAGE);
+    assert_says(fixture, "memory: expected a size of at least 96MiB with max-request 1572864");
+    assert_int_equal(LOAD(fixture, "--memory=1GiB"), DRAX_EUSAGE);
+    assert_int_equal(load_file(fixture, "memory = 1GiB\n"), DRAX_ECONFIG);
+}
+
 int main(void) {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         TEST(test_defaults),
         TEST(test_every_flag),
+        TEST(test_a_child_gets_the_same_settings),
+        TEST(test_texts_that_members_compare),
+        TEST(test_only_an_embedded_node_has_memory),
         TEST(test_data_dir_is_an_alias_for_home),
         TEST(test_every_variable),
         TEST(test_every_name_in_a_file),

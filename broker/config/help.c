@@ -1,0 +1,110 @@
+/* help.c: the texts of draxd --help and --version. The part about settings comes from table.h. */
+#include <ctype.h>
+#include <string.h>
+
+#include "broker/config/internal.h"
+
+#define WIDTH 80
+#define INDENT 6
+#define VARIABLE_COLUMN 33
+
+static const char before_settings[] =
+    "Usage: draxd [run|storage|raft|gateway|actors|accept-loss INDEX] [FLAG]...\n"
+    "       draxd check-config|endpoint|set-aside|confirm-restore [FLAG]...\n"
+    "Runs a node of Drax, a replicated key/value store.\n"
+    "\n"
+    "Commands:\n"
+    "  run       run a complete node: start the three actors below, and restart any\n"
+    "            that fails (default)\n"
+    "  storage   run only the storage actor (write-ahead log and state)\n"
+    "  raft      run only the raft actor (consensus with the peers)\n"
+    "  gateway   run only the gateway actor (client connections)\n"
+    "  actors    run all three actors as threads, without a supervisor\n"
+    "  accept-loss INDEX\n"
+    "            accept that the disk of a stopped node has lost log entries\n"
+    "  confirm-restore\n"
+    "            mark a stopped node's restore as intended, so that it serves even if\n"
+    "            its former cluster still lists it as a member\n"
+    "  check-config\n"
+    "            check the settings and the files that they name, and print the main\n"
+    "            settings, without starting a node or changing anything\n"
+    "  endpoint  print the value of drax-cli --endpoints that reaches this node\n"
+    "  set-aside move a stopped node's data into a new subdirectory, old-N, so that\n"
+    "            the data directory counts as empty\n"
+    "\n"
+    "Flags, each with its environment variable:\n";
+
+static const char after_settings[] =
+    "  --config FILE                  DRAX_CONFIG\n"
+    "      A configuration file in ZPL format, with lines such as home = DIR.\n"
+    "  --data-dir DIR\n"
+    "      An alias for --home on the command line.\n"
+    "  --ready-fd N\n"
+    "      When the node is ready, write a newline to file descriptor N and close it.\n"
+    "  --help\n"
+    "      Print this text and exit.\n"
+    "  --version\n"
+    "      Print the version and exit.\n"
+    "\n"
+    "A flag overrides its environment variable, which overrides the file.\n"
+    "SIGHUP reloads the cluster secret file and the certificates.\n"
+    "\n"
+    "Exit codes:\n"
+    "   0  stopped on request\n"
+    "  64  invalid flag\n"
+    "  69  a port or the data directory is in use\n"
+    "  70  not enough memory, file descriptors or processes\n"
+    "  73  the data directory cannot be created or used\n"
+    "  78  invalid environment variable, configuration file, cluster secret file or\n"
+    "      certificate; etcd's data in the data directory; a loopback address in a\n"
+    "      cluster on several machines; or too small a memory limit\n";
+
+/* Prints `text` indented, and breaks its lines at spaces. */
+static void paragraph_print(FILE *out, const char *text) {
+    while (*text) {
+        size_t size = strlen(text), room = WIDTH - INDENT;
+        const char *space = size > room ? memrchr(text, ' ', room + 1) : NULL;
+        if (space)
+            size = (size_t) (space - text);
+        fprintf(out, "%*s%.*s\n", INDENT, "", (int) size, text);
+        text += space ? size + 1 : size;
+    }
+}
+
+static void default_print(FILE *out, const setting_row_t *row) {
+    char number[SETTING_NUMBER_BYTES];
+    const char *text = row->default_text;
+    if (!text && row->type->form >= FORM_NUMBER)
+        text = setting_number_shown(row, row->default_value, number);
+    if (!text || strstr(row->help, "Default:"))
+        return;
+    fprintf(out, "%*sDefault: %s", INDENT, "", text);
+    if (row->etcd_default)
+        fprintf(out, ", or %s with --etcd", setting_number_shown(row, row->etcd_default, number));
+    fputs(".\n", out);
+}
+
+static void setting_print(FILE *out, const setting_row_t *row) {
+    int used = fprintf(out, "  --%s ", row->name);
+    used += row->choices[0] ? fprintf(out, "%s|%s ", row->choices[0], row->choices[1])
+                            : fprintf(out, "%s ", row->type->placeholder);
+    fprintf(out, "%*s%s\n", used < VARIABLE_COLUMN ? VARIABLE_COLUMN - used : 0, "", row->variable);
+    paragraph_print(out, row->help);
+    if (row->type->form == FORM_NUMBER) {
+        char range[SETTING_EXPECTED_BYTES];
+        setting_range(row, range);
+        fprintf(out, "%*s%c%s.\n", INDENT, "", toupper((unsigned char) range[0]), range + 1);
+    }
+    default_print(out, row);
+}
+
+void settings_help(FILE *out) {
+    fputs(before_settings, out);
+    for (setting_t setting = 0; setting < SETTING_COUNT; setting++)
+        setting_print(out, setting_row(setting));
+    fputs(after_settings, out);
+}
+
+const char *settings_version(void) {
+    return "draxd (Drax) " DRAX_VERSION "\n";
+}
