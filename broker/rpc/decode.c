@@ -11,29 +11,26 @@
  *  3. The pre-scan has accepted the whole payload before anything but the msgid and the method is
  *     looked at.
  */
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "broker/address.h"
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "broker/limits.h"
 #include "broker/message/message.h"
 #include "broker/pack/unpack.h"
 #include "broker/rpc/internal.h"
 
-#define ID_MAX UINT32_MAX
 #define REFUSED_NAME_BYTES 40u
 #define RAISE_MAX (UINT64_C(1) << 52) /* leaves as many revisions for later writes */
-#define LEASE_WANTED "a lease must be an integer from 1 to 2^53-1, or an alias of 8 bytes"
-#define NAME_WANTED " bytes of UTF-8 without control characters, and must not start with @"
 #define CREDIT_NAME "credit"
 
 static int head_decode(slice_t *rest, size_t *arity, request_t *out);
 static int notification_decode(slice_t rest, size_t arity, request_t *out, rpc_error_t *error);
 static int positional_decode(slice_t *rest, param_t param, request_t *out, rpc_error_t *error);
 static int options_decode(slice_t *rest, size_t count, request_t *out, rpc_error_t *error);
-static bool *flag_find(option_t option, request_t *request);
-static int option_decode(option_t option, slice_t *rest, request_t *out, const char **wanted);
 static int options_check(const request_t *out, rpc_error_t *error);
 
 static int refuse(rpc_error_t *error, rpc_code_t code, const char *text) {
@@ -57,13 +54,6 @@ static int name_refuse(rpc_error_t *error, rpc_code_t code, const char *text, sl
                  (const char *) name.data);
     else
         snprintf(error->text, sizeof error->text, "%s", text);
-    return DRAX_EPROTO;
-}
-
-static int flag_refuse(rpc_error_t *error, slice_t name) {
-    error->code = RPC_INVALID_ARGUMENT;
-    snprintf(error->text, sizeof error->text, "%.*s must be true or false", (int) name.size,
-             (const char *) name.data);
     return DRAX_EPROTO;
 }
 
@@ -250,13 +240,6 @@ static int addr_decode(slice_t *rest, slice_t *out) {
     return 0;
 }
 
-static int previous_decode(slice_t *rest, request_t *out) {
-    if (nil_take(rest))
-        return 0;
-    out->has_previous = true;
-    return uint_decode(rest, 1, LIMIT_INTEGER, &out->previous);
-}
-
 /* Nil stays an error, as in earlier releases, because a client could mean "no upper bound". */
 int rpc_end_decode(slice_t *rest, slice_t *end, bool *single) {
     slice_t peek = *rest;
@@ -275,10 +258,10 @@ static int end_decode(slice_t *rest, request_t *out) {
     return rc;
 }
 
-static int msgid_decode(slice_t *rest, uint32_t *out) {
+static int msgid_decode(slice_t *rest, request_t *out) {
     uint64_t number = 0;
     int rc = uint_decode(rest, 0, UINT32_MAX, &number);
-    *out = (uint32_t) number;
+    out->target = (uint32_t) number;
     return rc;
 }
 
@@ -296,142 +279,10 @@ static int watches_decode(slice_t *rest, slice_t *out) {
     return 0;
 }
 
-static int positional_decode(slice_t *rest, param_t param, request_t *out, rpc_error_t *error) {
-    int rc = 0;
-    const char *wanted = "";
-    switch (param) {
-    case PARAM_KEY:
-        wanted = "a key must be a string of 1 to 4096 bytes";
-        rc = rpc_bytes_decode(rest, 1, LIMIT_KEY_BYTES, &out->key);
-        break;
-    case PARAM_DIRECTORY:
-        wanted = "a directory must be a string of up to 4096 bytes";
-        rc = rpc_bytes_decode(rest, 0, LIMIT_KEY_BYTES, &out->key);
-        break;
-    case PARAM_START:
-    case PARAM_END:
-        wanted = "the start and end of a range must be strings of up to 4096 bytes";
-        rc = param == PARAM_END ? end_decode(rest, out)
-                                : rpc_bytes_decode(rest, 0, LIMIT_KEY_BYTES, &out->key);
-        break;
-    case PARAM_VALUE:
-        wanted = "a value must be a string";
-        rc = rpc_bytes_decode(rest, 0, SIZE_MAX, &out->value);
-        break;
-    case PARAM_PREVIOUS:
-        wanted = "previous must be nil or an index from 1 to 2^53-1";
-        rc = previous_decode(rest, out);
-        break;
-    case PARAM_ID:
-    case PARAM_ID_OR_NIL:
-        wanted = "a member's id must be an integer from 1 to 2^32-1";
-        if (param == PARAM_ID || !nil_take(rest))
-            rc = uint_decode(rest, 1, ID_MAX, &out->id);
-        break;
-    case PARAM_ADDR:
-    case PARAM_RAFT_ADDR:
-        wanted = "an address must be a string HOST:PORT that others can connect to";
-        rc = addr_decode(rest, param == PARAM_ADDR ? &out->addr : &out->raft_addr);
-        break;
-    case PARAM_LEASE:
-        wanted = LEASE_WANTED;
-        rc = lease_decode(rest, out);
-        break;
-    case PARAM_TTL_MS:
-        wanted = "ttl_ms must be an integer from 1 to 2^53-1";
-        rc = uint_decode(rest, 1, LIMIT_INTEGER, &out->ttl_ms);
-        break;
-    case PARAM_TOKEN:
-        wanted = "a token must be an integer from 0 to 2^53-1";
-        rc = uint_decode(rest, 0, LIMIT_INTEGER, &out->token);
-        break;
-    case PARAM_MSGID:
-        wanted = "a msgid must be an integer from 0 to 2^32-1";
-        rc = msgid_decode(rest, &out->target);
-        break;
-    case PARAM_COMPARES:
-        return rpc_compares_decode(rest, out, error);
-    case PARAM_THEN:
-        return rpc_operations_decode(rest, "then", &out->then, out, error);
-    case PARAM_ELSE:
-        return rpc_operations_decode(rest, "else", &out->otherwise, out, error);
-    case PARAM_SNAPSHOT:
-    case PARAM_CHUNK:
-        wanted = "a snapshot id and a chunk number must be integers from 0 to 2^53-1";
-        rc = uint_decode(rest, 0, LIMIT_INTEGER,
-                         param == PARAM_CHUNK ? &out->chunk : &out->snapshot);
-        break;
-    case PARAM_CHECK:
-    case PARAM_LOG_INDEX:
-        wanted = "a check id and a log index must be integers from 0 to 2^53-1";
-        rc = uint_decode(rest, 0, LIMIT_INTEGER,
-                         param == PARAM_CHECK ? &out->check : &out->log_index);
-        break;
-    case PARAM_WATCH:
-        wanted = "a watch must be an integer from 1 to 2^53-1";
-        rc = uint_decode(rest, 1, LIMIT_INTEGER, &out->watch);
-        break;
-    case PARAM_WATCHES:
-        wanted = "watches must be an array of up to 16384 integers from 1 to 2^53-1";
-        rc = watches_decode(rest, &out->watches);
-        break;
-    case PARAM_REVISION:
-        wanted = "a revision must be an integer from 1 to 2^53-1";
-        rc = uint_decode(rest, 1, LIMIT_INTEGER, &out->revision);
-        break;
-    case PARAM_NAME:
-        wanted = "a user name has 1 to 64" NAME_WANTED;
-        rc = rpc_user_decode(rest, out);
-        break;
-    case PARAM_ROLE:
-        wanted = "a role name has 1 to 255" NAME_WANTED;
-        rc = rpc_bytes_decode(rest, 0, SIZE_MAX, &out->role) || !rpc_role_valid(out->role);
-        break;
-    case PARAM_NONE:
-        break;
-    }
-    return rc == 0 ? 0 : rpc_invalid(error, wanted);
-}
-
-static int options_decode(slice_t *rest, size_t count, request_t *out, rpc_error_t *error) {
-    const method_spec_t *spec = method_spec(out->method);
-    option_t seen = 0;
-    for (size_t i = 0; i < count; i++) {
-        item_t name;
-        if (unpack_item(rest, &name) != 0 || name.type != ITEM_STR)
-            return rpc_invalid(error, "the name of an option must be a string");
-        option_t option = option_find(name.bytes) & spec->options;
-        if (option == 0)
-            return name_refuse(error, RPC_INVALID_ARGUMENT, "unknown option", name.bytes);
-        if (seen & option)
-            return name_refuse(error, RPC_INVALID_ARGUMENT, "option given twice", name.bytes);
-        seen |= option;
-        if (nil_take(rest))
-            continue;
-        const char *wanted = "";
-        bool *flag = flag_find(option, out);
-        if (flag && bool_decode(rest, flag) != 0)
-            return flag_refuse(error, name.bytes);
-        if (!flag && option_decode(option, rest, out, &wanted) != 0)
-            return rpc_invalid(error, wanted);
-    }
-    out->reads_alone = seen & (OPTION_AS | OPTION_LIVES | OPTION_SIZES | OPTIONS_PROXY);
-    if ((seen & OPTION_COUNT) && out->level < LEVEL_BOUNDS)
-        out->level = LEVEL_BOUNDS;
-    if (seen & OPTIONS_VERSION_2)
-        rpc_version_need(out, LEVEL_BOUNDS);
-    if (seen & OPTION_MAX_BYTES) /* a read may have it at any version */
-        out->level = CLUSTER_VERSION_3;
-    if (seen & OPTIONS_VERSION_3)
-        rpc_version_need(out, CLUSTER_VERSION_3);
-    return options_check(out, error);
-}
-
 static int fence_decode(slice_t *rest, request_t *out) {
     item_t item;
     if (unpack_item(rest, &item) != 0 || item.type != ITEM_ARRAY || item.count != 2)
         return DRAX_EPROTO;
-    out->has_fence = true;
     int rc = rpc_bytes_decode(rest, 1, LIMIT_KEY_BYTES, &out->fence_key);
     return rc == 0 ? uint_decode(rest, 0, LIMIT_INTEGER, &out->fence_token) : rc;
 }
@@ -444,144 +295,104 @@ static int off_decode(slice_t *rest, bool *off) {
     return rc;
 }
 
-/* Returns the field of an option that is simply true or false, and NULL for any other option. */
-static bool *flag_find(option_t option, request_t *request) {
-    switch (option) {
-    case OPTION_LIVES:
-        return &request->lives;
-    case OPTION_STALE:
-        return &request->stale;
-    case OPTION_KEYS_ONLY:
-        return &request->keys_only;
-    case OPTION_COUNT_ONLY:
-        return &request->count_only;
-    case OPTION_REVERSE:
-        return &request->reverse;
-    case OPTION_FORCE:
-        return &request->force;
-    case OPTION_ADMIN:
-        return &request->admin;
-    case OPTION_COMPACT:
-        return &request->compact;
-    case OPTION_BACKUP:
-        return &request->backup;
-    case OPTION_SHARED:
-        return &request->shared;
-    case OPTION_FULL:
-        return &request->full;
-    case OPTION_PIN:
-        return &request->pin;
-    case OPTION_PINNED:
-        return &request->pinned;
-    case OPTION_SIZES:
-        return &request->sizes;
-    case OPTION_WHOLE:
-        return &request->whole;
-    case OPTION_SHALLOW:
-        return &request->shallow;
-    case OPTION_PREVIOUS:
-        return &request->with_previous;
-    case OPTION_KEEP_VALUE:
-        return &request->keep_value;
-    case OPTION_KEEP_LEASE:
-        return &request->keep_lease;
-    case OPTION_WITH_KEYS:
-        return &request->with_keys;
-    default:
-        return NULL;
-    }
+static int alias_decode(slice_t *rest, request_t *out) {
+    return rpc_alias_decode(rest, &out->alias) == 0 && out->alias ? 0 : DRAX_EPROTO;
 }
 
-static int option_decode(option_t option, slice_t *rest, request_t *out, const char **wanted) {
-    switch (option) {
-    case OPTION_AS:
-        *wanted = "the option as must be the name of a user";
-        return rpc_bytes_decode(rest, 0, SIZE_MAX, &out->as) || !rpc_name_valid(out->as);
-    case OPTION_COUNT:
-        *wanted = "count must be true or false";
-        return off_decode(rest, &out->uncounted);
-    case OPTION_PAIRS:
-        *wanted = "pairs must be true or false";
-        return off_decode(rest, &out->no_pairs);
-    case OPTION_CREDIT:
-        *wanted = "credit must be an integer from 0 to 2^53-1";
-        out->has_credit = true;
-        return uint_decode(rest, 0, LIMIT_INTEGER, &out->credit);
-    case OPTION_MAX_BYTES:
-        *wanted = "max_bytes must be a positive integer";
-        return uint_decode(rest, 1, LIMIT_INTEGER, &out->max_bytes);
-    case OPTION_HEARTBEAT_MS:
-        *wanted = "heartbeat_ms must be an integer from 100 to 10000";
-        return uint_decode(rest, LIMIT_WATCH_IDLE_MIN_MS, LIMIT_WATCH_IDLE_MS, &out->heartbeat_ms);
-    case OPTION_REVISION:
-        *wanted = "revision must be an integer from 1 to 2^53-1";
-        return uint_decode(rest, 1, LIMIT_INTEGER, &out->revision);
-    case OPTION_LIMIT:
-        *wanted = "limit must be an integer from 0 to 2^53-1";
-        return uint_decode(rest, 0, LIMIT_INTEGER, &out->limit);
-    case OPTION_AFTER:
-        *wanted = "after must be a string of up to 4096 bytes";
-        out->has_after = true;
-        return rpc_bytes_decode(rest, 0, LIMIT_KEY_BYTES, &out->after);
-    case OPTION_TTL_MS:
-        *wanted = "ttl_ms must be an integer from 1 to 2^53-1";
-        return uint_decode(rest, 1, LIMIT_INTEGER, &out->ttl_ms);
-    case OPTION_LEASE:
-        *wanted = LEASE_WANTED;
-        return lease_decode(rest, out);
-    case OPTION_ALIAS:
-        *wanted = "alias must be a bin of 8 bytes, which are not all 0";
-        return rpc_alias_decode(rest, &out->alias) || !out->alias;
-    case OPTION_CLIENT:
-        *wanted = "client must be a string of 1 to 32 bytes";
-        return rpc_bytes_decode(rest, 1, LIMIT_CLIENT_ID_BYTES, &out->client);
-    case OPTION_SEQ:
-        *wanted = "seq must be an integer from 1 to 2^53-1";
-        return uint_decode(rest, 1, LIMIT_INTEGER, &out->seq);
-    case OPTION_FENCE:
-        *wanted = "fence must be [key, token]";
-        return fence_decode(rest, out);
-    case OPTION_VALUE:
-        *wanted = "a value must be a string";
-        out->has_value = true;
-        return rpc_bytes_decode(rest, 0, SIZE_MAX, &out->value);
-    case OPTION_ID:
-        *wanted = "id must be an integer from 1 to 2^32-1";
-        return uint_decode(rest, 1, ID_MAX, &out->id);
-    case OPTION_FROM:
-        *wanted = "from must be a revision from 1 to 2^53-1";
-        return uint_decode(rest, 1, LIMIT_INTEGER, &out->from);
-    case OPTION_WAIT_MS:
-        *wanted = "wait_ms must be an integer from 0 to 2^53-1";
-        out->has_wait = true;
-        return uint_decode(rest, 0, LIMIT_INTEGER, &out->wait_ms);
-    case OPTION_KEYS:
-        *wanted = "keys must be a list of up to 32 public keys, each 64 hexadecimal digits";
-        return rpc_public_keys_decode(rest, &out->public_keys);
-    case OPTION_ROLES:
-        *wanted = "roles must be a list of up to 64 role names";
-        return rpc_roles_decode(rest, &out->roles);
-    case OPTION_PASSWORD_HASH:
-        *wanted = "password_hash must be a bcrypt hash with a cost from 4 to 16";
-        return rpc_bytes_decode(rest, 0, SIZE_MAX, &out->password_hash) ||
-               !rpc_password_hash_valid(out->password_hash);
-    case OPTION_RIGHT:
-        *wanted = "right must be read, write or write_only";
-        return rpc_right_decode(rest, out);
-    case OPTION_READ:
-    case OPTION_WRITE:
-        *wanted = "read and write must be lists of up to 64 directories of 1 to 512 bytes; / means "
-                  "all keys";
-        return rpc_directories_decode(rest, option == OPTION_READ ? &out->read : &out->write);
-    case OPTION_READ_PREFIX:
-    case OPTION_WRITE_PREFIX:
-        *wanted =
-            "read_prefix and write_prefix must be lists of up to 64 prefixes of 1 to 512 bytes";
-        return rpc_directories_decode(rest, option == OPTION_READ_PREFIX ? &out->read_prefix
-                                                                         : &out->write_prefix);
-    default:
-        return DRAX_EPROTO;
+/* ---- the rows of arguments.h ---- */
+
+#define OFFSET(type, name) _Generic(((request_t *) 0)->name, type : offsetof(request_t, name))
+#define FLAG(name) READ_FLAG, .field = OFFSET(bool, name)
+#define NOT(name) READ_NOT, .field = OFFSET(bool, name)
+#define INTEGER(name, min, max) READ_INTEGER, OFFSET(uint64_t, name), .least = (min), .most = (max)
+#define STRING(name, min, max) READ_STRING, OFFSET(slice_t, name), .least = (min), .most = (max)
+#define VALID(name, function) STRING(name, 0, SIZE_MAX), .valid = (function)
+#define SLICE(name, function) READ_SLICE, OFFSET(slice_t, name), .slice = (function)
+#define CUSTOM(function) READ_CUSTOM, .custom = (function)
+#define GIVEN(name) .given = OFFSET(bool, name)
+#define PARAM_ROW(id, ...) [PARAM_##id] = {__VA_ARGS__},
+#define OPTION_ROW(id, ...) {__VA_ARGS__},
+
+static const argument_t param_rows[] = {PARAMS_ALL(PARAM_ROW)};
+static const argument_t option_rows[] = {OPTIONS_ALL(OPTION_ROW)};
+
+static int argument_decode(const argument_t *row, slice_t *rest, request_t *out) {
+    void *field = (char *) out + row->field;
+    if (row->given)
+        *(bool *) ((char *) out + row->given) = true;
+    switch (row->reader) {
+    case READ_FLAG:
+        return bool_decode(rest, field);
+    case READ_NOT:
+        return off_decode(rest, field);
+    case READ_INTEGER:
+        return uint_decode(rest, row->least, row->most, field);
+    case READ_STRING:
+        if (rpc_bytes_decode(rest, (size_t) row->least, (size_t) row->most, field) != 0)
+            return DRAX_EPROTO;
+        return !row->valid || row->valid(*(slice_t *) field) ? 0 : DRAX_EPROTO;
+    case READ_SLICE:
+        return row->slice(rest, field);
+    case READ_CUSTOM:
+        break;
     }
+    return row->custom(rest, out);
+}
+
+static int argument_refuse(const argument_t *row, rpc_error_t *error) {
+    char least[24], most[24], type[96] = "true or false", text[sizeof error->text];
+    snprintf(least, sizeof least, "%" PRIu64, row->least);
+    snprintf(most, sizeof most, "%" PRIu64, row->most);
+    if (row->most == LIMIT_INTEGER || row->most == UINT32_MAX)
+        strcpy(most, row->most == LIMIT_INTEGER ? "2^53-1" : "2^32-1");
+    if (row->reader == READ_INTEGER)
+        snprintf(type, sizeof type, "an integer from %s to %s", least, most);
+    if (row->reader == READ_STRING)
+        snprintf(type, sizeof type, "a string of %s to %s bytes", row->least ? least : "up", most);
+    snprintf(text, sizeof text, "%s must be %s", row->name, row->must_be ? row->must_be : type);
+    return rpc_invalid(error, row->error ? row->error : text);
+}
+
+static int positional_decode(slice_t *rest, param_t param, request_t *out, rpc_error_t *error) {
+    if (param == PARAM_COMPARES)
+        return rpc_compares_decode(rest, out, error);
+    if (param == PARAM_THEN)
+        return rpc_operations_decode(rest, "then", &out->then, out, error);
+    if (param == PARAM_ELSE)
+        return rpc_operations_decode(rest, "else", &out->otherwise, out, error);
+    const argument_t *row = &param_rows[param];
+    if (row->may_be_nil && nil_take(rest))
+        return 0;
+    return argument_decode(row, rest, out) == 0 ? 0 : argument_refuse(row, error);
+}
+
+static const argument_t *option_find(slice_t name) {
+    for (size_t i = 0; i < OPTION_ROWS; i++)
+        if (rpc_name_is(name, option_rows[i].name))
+            return &option_rows[i];
+    return NULL;
+}
+
+static int options_decode(slice_t *rest, size_t count, request_t *out, rpc_error_t *error) {
+    option_t accepted = method_spec(out->method)->options, seen = 0;
+    for (size_t i = 0; i < count; i++) {
+        item_t name;
+        if (unpack_item(rest, &name) != 0 || name.type != ITEM_STR)
+            return rpc_invalid(error, "the name of an option must be a string");
+        const argument_t *row = option_find(name.bytes);
+        option_t option = row ? UINT64_C(1) << (row - option_rows) : 0;
+        if (!(accepted & option))
+            return name_refuse(error, RPC_INVALID_ARGUMENT, "unknown option", name.bytes);
+        if (seen & option)
+            return name_refuse(error, RPC_INVALID_ARGUMENT, "option given twice", name.bytes);
+        seen |= option;
+        if (!nil_take(rest) && argument_decode(row, rest, out) != 0)
+            return argument_refuse(row, error);
+        rpc_version_need(out, row->version);
+        out->level = MAX_OF(out->level, row->log_version);
+        out->reads_alone |= row->reads_alone;
+    }
+    return options_check(out, error);
 }
 
 /* Rules that concern two options, and options that must be there. */

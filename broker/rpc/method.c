@@ -1,7 +1,4 @@
-/* method.c: the rows of methods.h as data, and the names of the options.
- *
- * A new kind of parameter or option also needs its reader in decode.c.
- */
+/* method.c: the rows of methods.h as data. */
 #include <assert.h>
 #include <string.h>
 
@@ -58,36 +55,6 @@ METHODS_ADMIN(CHECK_NO_TXN)
 METHODS_LOCAL(CHECK_NO_TXN)
 METHODS_CONNECTION(CHECK_NO_TXN)
 METHODS_CONNECTION(CHECK_ANY_USER)
-
-static const struct {
-    const char *name;
-    option_t option;
-} options[] = {
-    {"stale", OPTION_STALE},           {"keys_only", OPTION_KEYS_ONLY},
-    {"count_only", OPTION_COUNT_ONLY}, {"reverse", OPTION_REVERSE},
-    {"limit", OPTION_LIMIT},           {"after", OPTION_AFTER},
-    {"ttl_ms", OPTION_TTL_MS},         {"lease", OPTION_LEASE},
-    {"client", OPTION_CLIENT},         {"seq", OPTION_SEQ},
-    {"fence", OPTION_FENCE},           {"id", OPTION_ID},
-    {"from", OPTION_FROM},             {"wait_ms", OPTION_WAIT_MS},
-    {"value", OPTION_VALUE},           {"admin", OPTION_ADMIN},
-    {"keys", OPTION_KEYS},             {"read", OPTION_READ},
-    {"write", OPTION_WRITE},           {"as", OPTION_AS},
-    {"lives", OPTION_LIVES},           {"count", OPTION_COUNT},
-    {"force", OPTION_FORCE},           {"full", OPTION_FULL},
-    {"whole", OPTION_WHOLE},           {"shallow", OPTION_SHALLOW},
-    {"previous", OPTION_PREVIOUS},     {"keep_value", OPTION_KEEP_VALUE},
-    {"keep_lease", OPTION_KEEP_LEASE}, {"with_keys", OPTION_WITH_KEYS},
-    {"revision", OPTION_REVISION},     {"pairs", OPTION_PAIRS},
-    {"roles", OPTION_ROLES},           {"password_hash", OPTION_PASSWORD_HASH},
-    {"right", OPTION_RIGHT},           {"shared", OPTION_SHARED},
-    {"credit", OPTION_CREDIT},         {"read_prefix", OPTION_READ_PREFIX},
-    {"compact", OPTION_COMPACT},       {"write_prefix", OPTION_WRITE_PREFIX},
-    {"alias", OPTION_ALIAS},           {"backup", OPTION_BACKUP},
-    {"heartbeat_ms", OPTION_HEARTBEAT_MS},
-    {"pin", OPTION_PIN},               {"pinned", OPTION_PINNED},
-    {"sizes", OPTION_SIZES},           {"max_bytes", OPTION_MAX_BYTES},
-};
 /* clang-format on */
 
 method_t method_find(slice_t name) {
@@ -95,13 +62,6 @@ method_t method_find(slice_t name) {
         if (rpc_name_is(name, methods[i].name))
             return (method_t) i;
     return METHOD_UNKNOWN;
-}
-
-option_t option_find(slice_t name) {
-    for (size_t i = 0; i < sizeof options / sizeof *options; i++)
-        if (rpc_name_is(name, options[i].name))
-            return options[i].option;
-    return 0;
 }
 
 const method_spec_t *method_spec(method_t method) {

@@ -17,8 +17,8 @@
  *   cost        SCAN if its work depends on how much data is stored, otherwise POINT. The gateway
  *               paces such writes, and storage schedules such reads (docs/internals/work.md).
  *               Some options change the cost of a request: see request_scans
- *   parameters  the positional parameters: param_t in internal.h
- *   options     the options that it accepts: option_t in internal.h
+ *   parameters  the positional parameters: rows of arguments.h
+ *   options     the options that it accepts: rows of arguments.h, and sets of them in internal.h
  *
  * A file that expands a section evaluates only the columns that it needs. That is why this header
  * can name the handlers of higher layers without depending on them.
