@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #include "actors/draxd/process.h"
-#include "actors/draxd/threads.h"
 #include "actors/draxd/watchdog.h"
 
 /* The program, its command, a flag and a value for each setting and for --ready-fd, and NULL. */
@@ -44,7 +43,7 @@ bool child_program_find(actor_t actor, char out[PATH_MAX]) {
 const char *child_name(actor_t actor) {
     return actor == CHILD_WEB      ? "web"
            : actor == CHILD_ETCD   ? "etcd"
-           : actor == CHILD_ACTORS ? THREADS_NAME
+           : actor == CHILD_ACTORS ? RUN_ALL_NAME
                                    : actor_name(actor);
 }
 

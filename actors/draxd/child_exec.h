@@ -9,6 +9,7 @@
 #include <limits.h>
 #include <sys/types.h>
 
+#include "actors/draxd/run.h"
 #include "broker/config/config.h"
 #include "broker/log.h"
 #include "broker/message/message.h"
@@ -18,7 +19,7 @@
 /* Likewise: drax-etcd. */
 #define CHILD_ETCD ((actor_t) (ACTOR_END + 1))
 /* Likewise: all three in one process. */
-#define CHILD_ACTORS ACTOR_END
+#define CHILD_ACTORS RUN_ALL
 
 const char *child_name(actor_t actor);
 /* Whether the child is a program of its own, drax-NAME, and not draxd. */

@@ -11,7 +11,6 @@
 #include "actors/draxd/process.h"
 #include "actors/draxd/run.h"
 #include "actors/draxd/supervisor.h"
-#include "actors/draxd/threads.h"
 #include "broker/base/clock.h"
 #include "broker/error.h"
 #include "broker/keys/keys.h"
@@ -76,17 +75,13 @@ static int command_run(settings_t *settings, char *const *argv) {
         fputs(settings_version(), stdout);
         return printed_code();
     case SETTINGS_STORAGE:
-        log.actor = actor_name(ACTOR_STORAGE);
-        return run_actor(ACTOR_STORAGE, settings, &log);
+        return run_actor(ACTOR_STORAGE, settings);
     case SETTINGS_RAFT:
-        log.actor = actor_name(ACTOR_RAFT);
-        return run_actor(ACTOR_RAFT, settings, &log);
+        return run_actor(ACTOR_RAFT, settings);
     case SETTINGS_GATEWAY:
-        log.actor = actor_name(ACTOR_GATEWAY);
-        return run_actor(ACTOR_GATEWAY, settings, &log);
+        return run_actor(ACTOR_GATEWAY, settings);
     case SETTINGS_ACTORS:
-        log.actor = THREADS_NAME;
-        return threads_run(settings, &log);
+        return run_actor(RUN_ALL, settings);
     case SETTINGS_ACCEPT_LOSS:
     case SETTINGS_CONFIRM_RESTORE:
     case SETTINGS_SET_ASIDE:

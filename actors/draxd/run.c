@@ -1,7 +1,9 @@
 #include "actors/draxd/run.h"
 
 #include <signal.h>
+#include <sys/eventfd.h>
 #include <sys/prctl.h>
+#include <unistd.h>
 #include <zmq.h>
 
 #include "actors/draxd/memory.h"
@@ -10,144 +12,309 @@
 #include "actors/draxd/watchdog.h"
 #include "actors/life/life.h"
 #include "broker/base/clock.h"
+#include "broker/base/minmax.h"
 #include "broker/error.h"
+#include "broker/thread.h"
 
-typedef struct run {
-    settings_t *settings;
-    life_t *life;
-    stats_actor_t *figures; /* NULL: nothing is counted */
-    const stats_t *stats;   /* of all actors; likewise */
+enum { ORDER_STOP = 1, ORDER_KEYS_RELOAD = 2 };
+
+/* An actor in this process. If it has a thread, that thread shares only the atomic fields with the
+ * main thread, and each wakes the other after changing a field that the other waits for. */
+typedef struct guest {
+    struct host *host;
     actor_t actor;
+    life_t *life;
+    pthread_t thread;
+    int wake_fd;
+    atomic_uint orders;
+    atomic_bool ready, ended;
+    _Atomic uint64_t turn_ms; /* the time of its thread's last turn; 0 before the first */
+} guest_t;
+
+typedef struct host {
+    /* These do not change while threads run. */
+    settings_t *settings;
+    log_t log;
+    stats_t *stats; /* NULL: nothing is counted */
+    void *context;
     zap_t *zap;
-    int signal_fd;
+    link_queue_t *queues[ACTOR_END];
+    int signal_fd, wake_fd;
+    uint64_t node_bytes;   /* the memory limit of the node's three actors */
+    uint64_t heartbeat_ms; /* the maximum time between two turns of a thread; 0 for no limit */
+    bool threaded;
+    size_t count;
+
+    guest_t guests[3]; /* in the order in which they stop */
+    enum { HOST_STARTING, HOST_READY, HOST_STOPPING } phase;
     notify_t notify;
     watchdog_t watchdog;
-    uint64_t node_bytes, memory_bytes; /* the node's memory limit, and this actor's share */
     memory_t memory;
-} run_t;
+} host_t;
 
-static int signal_read(void *hint, uint64_t now_ms) {
-    run_t *self = hint;
-    for (int number; (number = process_signal_next(self->signal_fd)) != 0;) {
-        if (number == SIGHUP) {
-            life_keys_reload(self->life);
-            continue;
-        }
-        notify_state(&self->notify, "STOPPING=1");
+/* On the actor's thread. */
+static int orders_read(void *hint, uint64_t now_ms) {
+    guest_t *self = hint;
+    unsigned orders = atomic_exchange(&self->orders, 0);
+    if (orders & ORDER_KEYS_RELOAD)
+        life_keys_reload(self->life);
+    if (orders & ORDER_STOP)
         life_stop(self->life, now_ms);
-    }
     return 0;
 }
 
-static int beat_turn(void *hint, uint64_t now_ms) {
-    run_t *self = hint;
-    notify_turn(&self->notify);
-    watchdog_turn(&self->watchdog, &self->notify, now_ms);
-    return 0;
+/* ---- the main thread ---- */
+
+static void order_give(guest_t *guest, unsigned order, uint64_t now_ms) {
+    guest->orders |= order;
+    if (guest->host->threaded)
+        (void) eventfd_write(guest->wake_fd, 1);
+    else
+        (void) orders_read(guest, now_ms);
 }
 
-static int memory_look(void *hint, uint64_t now_ms) {
-    run_t *self = hint;
-    if (now_ms < memory_deadline(&self->memory))
-        return 0;
-    if (self->stats)
-        self->memory.borrowed = memory_loan(self->actor, self->node_bytes, self->stats);
-    memory_turn(&self->memory, now_ms);
-    if (self->figures) {
-        metric_set(&self->figures->memory_bytes, self->memory.present);
-        metric_set(&self->figures->resident_bytes, self->memory.resident);
-        metric_set(&self->figures->memory_most_bytes, self->memory.most + self->memory.borrowed);
-    }
-    return 0;
-}
-
-static uint64_t memory_look_deadline(const void *hint, uint64_t now_ms) {
-    const run_t *self = hint;
-    (void) now_ms;
-    return memory_deadline(&self->memory);
-}
-
-/* Within a turn that takes long. */
-static void busy(void *hint) {
-    const run_t *self = hint;
-    if (self->figures)
-        metric_set(&self->figures->turn_ms, clock_now_ms());
-    (void) beat_turn(hint, clock_now_ms());
-    (void) memory_look(hint, clock_now_ms());
-}
-
-static uint64_t beat_deadline(const void *hint, uint64_t now_ms) {
-    const run_t *self = hint;
-    (void) now_ms;
-    return self->watchdog.interval_ms ? self->watchdog.next_ms : UINT64_MAX;
-}
-
-static void ready(void *hint) {
-    run_t *self = hint;
+static void readiness_check(host_t *self) {
+    for (size_t i = 0; i < self->count; i++)
+        if (!self->guests[i].ready)
+            return;
+    if (self->phase != HOST_STARTING)
+        return;
+    self->phase = HOST_READY;
     process_ready_fd(self->settings);
     notify_state(&self->notify, "READY=1");
 }
 
-static int run_life(run_t *self, actor_t actor, void *context, const log_t *log) {
+static int guests_check(void *hint, uint64_t now_ms) {
+    host_t *self = hint;
+    for (size_t i = 0; i < self->count; i++)
+        if (self->guests[i].ended)
+            self->phase = HOST_STOPPING;
+    readiness_check(self);
+    if (self->phase != HOST_STOPPING)
+        return 0;
+    for (size_t i = 0; i < self->count; i++)
+        if (!self->guests[i].ended) {
+            order_give(&self->guests[i], ORDER_STOP, now_ms);
+            return 0;
+        }
+    return LOOP_DONE;
+}
+
+static int signal_read(void *hint, uint64_t now_ms) {
+    host_t *self = hint;
+    for (int number; (number = process_signal_next(self->signal_fd)) != 0;) {
+        if (number == SIGHUP) {
+            for (size_t i = 0; i < self->count; i++)
+                order_give(&self->guests[i], ORDER_KEYS_RELOAD, now_ms);
+        } else if (self->phase != HOST_STOPPING) {
+            self->phase = HOST_STOPPING;
+            notify_state(&self->notify, "STOPPING=1");
+        }
+    }
+    return guests_check(self, now_ms);
+}
+
+/* A thread that is still opening its disk is not checked, and neither is such a process. */
+static bool threads_turning(const host_t *self, uint64_t now_ms) {
+    for (size_t i = 0; i < self->count; i++) {
+        const guest_t *guest = &self->guests[i];
+        if (guest->turn_ms && !guest->ended && now_ms > guest->turn_ms + 2 * self->heartbeat_ms)
+            return false;
+    }
+    return true;
+}
+
+static void memory_check(host_t *self, uint64_t now_ms) {
+    if (self->stats && !self->threaded)
+        self->memory.borrowed = memory_loan(self->guests[0].actor, self->node_bytes, self->stats);
+    memory_turn(&self->memory, now_ms);
+    for (size_t i = 0; self->stats && i < self->count; i++) {
+        stats_actor_t *metrics = &self->stats->actors[self->guests[i].actor];
+        metric_set(&metrics->memory_bytes, self->memory.present);
+        metric_set(&metrics->resident_bytes, i ? 0 : self->memory.resident);
+        metric_set(&metrics->memory_most_bytes, self->memory.most + self->memory.borrowed);
+    }
+}
+
+static int host_turn(void *hint, uint64_t now_ms) {
+    host_t *self = hint;
+    notify_turn(&self->notify);
+    if (threads_turning(self, now_ms))
+        watchdog_turn(&self->watchdog, &self->notify, now_ms);
+    if (now_ms >= memory_deadline(&self->memory))
+        memory_check(self, now_ms);
+    return 0;
+}
+
+static uint64_t host_deadline(const void *hint, uint64_t now_ms) {
+    const host_t *self = hint;
+    /* While a thread hangs, the time for the next heartbeat is in the past. */
+    uint64_t beat_ms = self->threaded ? now_ms + self->heartbeat_ms : self->watchdog.next_ms;
+    uint64_t check_ms = memory_deadline(&self->memory);
+    return self->watchdog.interval_ms ? MIN_OF(beat_ms, check_ms) : check_ms;
+}
+
+static int host_attach(host_t *self, loop_t *loop) {
+    int rc = loop_add(loop, NULL, self->signal_fd, signal_read, self);
+    return rc ? rc : loop_each_turn(loop, host_turn, host_deadline, self);
+}
+
+/* ---- an actor ---- */
+
+static int thread_turn(void *hint, uint64_t now_ms) {
+    guest_t *self = hint;
+    atomic_store_explicit(&self->turn_ms, now_ms, memory_order_relaxed);
+    return 0;
+}
+
+static uint64_t thread_deadline(const void *hint, uint64_t now_ms) {
+    const guest_t *self = hint;
+    return self->host->heartbeat_ms ? now_ms + self->host->heartbeat_ms : UINT64_MAX;
+}
+
+/* Within a turn that takes long. */
+static void guest_busy(void *hint) {
+    guest_t *self = hint;
+    uint64_t now_ms = clock_now_ms();
+    if (self->host->stats)
+        metric_set(&self->host->stats->actors[self->actor].turn_ms, now_ms);
+    (void) (self->host->threaded ? thread_turn(self, now_ms) : host_turn(self->host, now_ms));
+}
+
+static void guest_ready(void *hint) {
+    guest_t *self = hint;
+    self->ready = true;
+    if (self->host->threaded)
+        (void) eventfd_write(self->host->wake_fd, 1);
+    else
+        readiness_check(self->host);
+}
+
+static int guest_attach(guest_t *self, loop_t *loop) {
+    if (!self->host->threaded)
+        return host_attach(self->host, loop);
+    int rc = loop_add_bell(loop, self->wake_fd, orders_read, self);
+    return rc ? rc : loop_each_turn(loop, thread_turn, thread_deadline, self);
+}
+
+static int guest_run(guest_t *self) {
+    const host_t *host = self->host;
+    const log_t log = settings_log(host->settings, actor_name(self->actor));
+    const life_options_t options = {.actor = self->actor,
+                                    .settings = host->settings,
+                                    .log = &log,
+                                    .stats = host->stats,
+                                    .context = host->context,
+                                    .zap = host->zap,
+                                    .home = ".",
+                                    .memory_bytes = memory_share(self->actor, host->node_bytes),
+                                    .queues = host->threaded ? host->queues : NULL,
+                                    .ready = guest_ready,
+                                    .busy = guest_busy,
+                                    .hint = self};
     char detail[512] = "";
-    life_options_t options = {.actor = actor,
-                              .settings = self->settings,
-                              .log = log,
-                              .stats = stats_inherit(),
-                              .context = context,
-                              .zap = self->zap,
-                              .home = ".",
-                              .memory_bytes = self->memory_bytes,
-                              .ready = ready,
-                              .busy = busy,
-                              .hint = self};
-    self->figures = options.stats ? &options.stats->actors[actor] : NULL;
-    self->stats = options.stats;
     int rc = life_new(&self->life, &options, detail, sizeof detail);
     if (rc == 0)
-        rc = loop_add(life_loop(self->life), NULL, self->signal_fd, signal_read, self);
-    if (rc == 0)
-        rc = loop_each_turn(life_loop(self->life), beat_turn, beat_deadline, self);
-    if (rc == 0)
-        rc = loop_each_turn(life_loop(self->life), memory_look, memory_look_deadline, self);
+        rc = guest_attach(self, life_loop(self->life));
     if (rc)
-        log_error(log, "cannot start: %s", detail[0] ? detail : error_text(rc));
-    if (rc == 0)
+        log_error(&log, "cannot start: %s", detail[0] ? detail : error_text(rc));
+    else
         rc = life_run(self->life);
+    if (rc && host->threaded)
+        _exit(process_exit_code(rc));
     life_destroy(&self->life);
     return rc;
 }
 
-int run_actor(actor_t actor, settings_t *settings, const log_t *log) {
-    if (!process_parent_tie())
-        return EXIT_SOFTWARE;
-    run_t self = {.settings = settings,
-                  .actor = actor,
-                  .node_bytes = memory_for_actors(memory_group_limit(""), settings->etcd[0]),
-                  .signal_fd = process_signals(SIGHUP),
-                  .notify = notify_open(),
-                  .watchdog = watchdog_asked()};
-    pid_cache();
-    process_name_set(log->actor);
-    process_files_raise();
-    self.memory_bytes = memory_share(actor, self.node_bytes);
-    self.memory = memory_allow(self.memory_bytes, log);
-    if (actor != ACTOR_STORAGE) /* a large page would be touched with the first byte of a frame */
-        (void) prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
-    int code = process_home(settings, log);
+static void *thread_main(void *hint) {
+    guest_t *self = hint;
+    (void) pthread_setname_np(pthread_self(), actor_name(self->actor));
+    (void) guest_run(self);
+    self->ended = true;
+    (void) eventfd_write(self->host->wake_fd, 1);
+    return NULL;
+}
+
+/* ---- starting and stopping ---- */
+
+static bool threads_start(host_t *self, loop_t *loop) {
+    self->heartbeat_ms = (self->watchdog.interval_ms + 3) / 4;
+    self->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (host_attach(self, loop) != 0 || loop_add_bell(loop, self->wake_fd, guests_check, self) != 0)
+        return false;
+    for (size_t i = 0; i < self->count; i++)
+        if (link_queue_new(&self->queues[self->guests[i].actor]) != 0)
+            return false;
+    for (size_t i = self->count; i-- > 0;) {
+        guest_t *guest = &self->guests[i];
+        guest->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+        if (guest->wake_fd < 0 || !thread_start(&guest->thread, thread_main, guest))
+            return false;
+    }
+    return true;
+}
+
+static int threads_run(host_t *self) {
+    loop_t *loop;
+    if (loop_new(&loop) != 0 || !threads_start(self, loop) || loop_run(loop) != LOOP_DONE) {
+        log_error(&self->log, "cannot go on: out of file descriptors, threads or memory");
+        _exit(EXIT_SOFTWARE); /* other threads may still be running */
+    }
+    /* Every actor has ended, so none uses a queue. */
+    for (size_t i = 0; i < self->count; i++) {
+        (void) pthread_join(self->guests[i].thread, NULL);
+        link_queue_destroy(&self->queues[self->guests[i].actor]);
+    }
+    loop_destroy(&loop);
+    return 0;
+}
+
+/* Takes the memory, the locks and the ZeroMQ context for `wanted`. 0 or an exit code. */
+static int host_open(host_t *self, actor_t wanted) {
+    uint64_t bytes = 0;
+    int code = process_home(self->settings, &self->log);
+    for (actor_t actor = ACTOR_GATEWAY; code == 0 && actor >= ACTOR_STORAGE; actor--) {
+        if (wanted != RUN_ALL && wanted != actor)
+            continue;
+        self->guests[self->count++] = (guest_t){.host = self, .actor = actor};
+        bytes += memory_share(actor, self->node_bytes);
+        code = process_lock_actor(actor, self->settings, &self->log);
+    }
     if (code)
         return code;
-    code = process_lock_actor(actor, settings, log);
-    if (code)
-        return code;
-    void *context = self.signal_fd < 0 ? NULL : life_context_new(actor == ACTOR_GATEWAY);
-    bool needs_zap = actor == ACTOR_GATEWAY || (settings->key[0] && actor == ACTOR_RAFT);
-    if (!context || (needs_zap && zap_new(&self.zap, context) != 0)) {
-        log_error(log, "cannot start: out of file descriptors or memory");
+    self->memory = memory_allow(bytes, &self->log);
+    bool gateway = wanted == ACTOR_GATEWAY || wanted == RUN_ALL;
+    bool needs_zap = gateway || (self->settings->key[0] && wanted == ACTOR_RAFT);
+    self->context = self->signal_fd < 0 ? NULL : life_context_new(gateway);
+    if (!self->context || (needs_zap && zap_new(&self->zap, self->context) != 0)) {
+        log_error(&self->log, "cannot start: out of file descriptors or memory");
         return EXIT_SOFTWARE;
     }
-    int rc = run_life(&self, actor, context, log);
-    zmq_ctx_term(context);
+    return 0;
+}
+
+int run_actor(actor_t actor, settings_t *settings) {
+    if (!process_parent_tie())
+        return EXIT_SOFTWARE;
+    bool threaded = actor == RUN_ALL;
+    host_t self = {.settings = settings,
+                   .log = settings_log(settings, threaded ? RUN_ALL_NAME : actor_name(actor)),
+                   .stats = stats_inherit(),
+                   .signal_fd = process_signals(SIGHUP),
+                   .node_bytes = memory_for_actors(memory_group_limit(""), settings->etcd[0]),
+                   .threaded = threaded,
+                   .notify = notify_open(),
+                   .watchdog = watchdog_asked()};
+    pid_cache();
+    process_name_set(self.log.actor);
+    process_files_raise();
+    if (actor != ACTOR_STORAGE) /* a large page would be touched with the first byte of a frame */
+        (void) prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
+    int code = host_open(&self, actor);
+    if (code)
+        return code;
+    int rc = threaded ? threads_run(&self) : guest_run(&self.guests[0]);
+    zmq_ctx_term(self.context);
     zap_destroy(&self.zap);
     return process_exit_code(rc);
 }

@@ -1,13 +1,24 @@
-/* run.h: one actor as a process: context, mail, actor and loop, until a signal or a failure ends
- * it. */
+/* run.h: the process that hosts one actor, or all three, until a signal or a failure ends it.
+ *
+ * The main thread handles signals, sends watchdog heartbeats, checks memory and reports readiness.
+ * A single actor runs on that thread too. Three actors (--actors threads) have one thread each.
+ *
+ * Invariants
+ *  1. If an actor's thread fails, the whole process exits immediately, as in a crash.
+ *  2. Watchdog heartbeats are sent only while all of the actors take turns.
+ *  3. The actors stop one after the other, in the same order as processes: gateway, raft, storage.
+ */
 #ifndef DRAX_ACTORS_RUN_H
 #define DRAX_ACTORS_RUN_H
 
 #include "broker/config/config.h"
-#include "broker/log.h"
-#include "broker/message/message.h"
+
+/* In place of an actor: all three. */
+#define RUN_ALL ACTOR_END
+/* The name of that process, as a draxd command and in the log. */
+#define RUN_ALL_NAME "actors"
 
 /* Runs the actor in the foreground. Returns the process's exit code. */
-int run_actor(actor_t actor, settings_t *settings, const log_t *log);
+int run_actor(actor_t actor, settings_t *settings);
 
 #endif

@@ -1,4 +1,4 @@
-/* supervisor.h: starts a node's three actors as processes, or as one (threads.h), drax-web and
+/* supervisor.h: starts a node's three actors as processes, or as one (run.h), drax-web and
  * drax-etcd, and keeps them alive.
  *
  * Owns: the children and the lock on the home. Carries no data and uses no ZeroMQ: it forks before
