@@ -89,8 +89,8 @@ bool helper_process_open(helper_process_t *self, int argc, char **argv, int *exi
         return false;
     }
     process_files_raise();
-    (void) prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);              /* as run.c does for the gateway */
-    (void) proxy_endpoint(self->gateway, self->settings.home); /* open until the exit */
+    (void) prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0); /* as run.c does for the gateway */
+    (void) local_endpoint(self->gateway, self->settings.home, PROXY_SOCKET); /* never closed */
     stats_open(self);
     self->notify = notify_open();
     self->watchdog = watchdog_asked();

@@ -18,10 +18,6 @@ int local_endpoint(char out[ENDPOINT_BYTES], const char *home, const char *name)
     return fd;
 }
 
-int proxy_endpoint(char out[ENDPOINT_BYTES], const char *home) {
-    return local_endpoint(out, home, PROXY_SOCKET);
-}
-
 static bool home_has(const char *home, const char *name) {
     char path[PATH_MAX];
     snprintf(path, sizeof path, "%s/%s", home, name);

@@ -18,13 +18,12 @@ _Static_assert(sizeof LOCAL_KEYLESS_SOCKET == sizeof LOCAL_SOCKET, "one name rep
 /* This file exists if the node has encryption and authentication enabled. */
 #define LOCAL_KEYED_FILE "keyed"
 
-/* Each writes its socket's endpoint to `out`. A socket path is limited to 107 bytes, so a longer
+/* Writes the socket's endpoint to `out`. A socket path is limited to 107 bytes, so a longer
  * one is reached through /proc/self/fd and a descriptor of the data directory. Returns that
  * descriptor, which the caller must keep open while it uses the endpoint and then close. Returns -1
  * if none is needed, or if the directory cannot be opened, in which case the endpoint does not
  * work. */
 int local_endpoint(char out[ENDPOINT_BYTES], const char *home, const char *name);
-int proxy_endpoint(char out[ENDPOINT_BYTES], const char *home);
 
 /* Whether a node has ever run in this directory, and whether that node requires encryption. Both
  * work while the node is down, and are false if the caller may not look into the directory. */
