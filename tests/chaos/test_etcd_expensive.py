@@ -49,9 +49,7 @@ class EtcdExpensive(EtcdTestCase):
     def setUp(self) -> None:
         super().setUp()
         self.assertEqual(set(KINDS) - set(etcd_expensive.KINDS), set(), "unknown kinds")
-        cluster = EtcdCluster(3)
-        self.nodes += cluster.nodes
-        self.addCleanup(cluster.close)
+        cluster = self.own(EtcdCluster(3))
         memory_limit(self, cluster.nodes)
         self.meter = Meter(cluster.start().nodes)
         self.grpc = GrpcClient(self, cluster.nodes[0])

@@ -93,15 +93,6 @@ class Generator:
         return ", ".join(run.kind for run in self.runs if run.began <= moment <= run.ended)
 
 
-def disk_bytes(node: Node) -> int:
-    total = 0
-    for folder, _, names in os.walk(node.home):
-        for name in names:
-            with contextlib.suppress(FileNotFoundError):
-                total += os.stat(os.path.join(folder, name)).st_blocks * 512
-    return total
-
-
 def documented_methods() -> set[str]:
     table = PROTOCOL.read_text().partition("| method |")[2].partition("\n\n")[0]
     return set(re.findall(r"(?m)^\| `(\w+)`", table))
@@ -141,7 +132,7 @@ def puts_report(puts: list[Put], generator: Generator) -> None:
 
 def nodes_report(nodes: list[Node], meter: Meter, generator: Generator) -> None:
     for node in nodes:
-        print(f"{meter.peaks_text(node.name)}; disk {disk_bytes(node) // MIB} MiB")
+        print(f"{meter.peaks_text(node.name)}; disk {node.disk_bytes() // MIB} MiB")
     for actor in ACTORS:
         peak = max(peaks[actor] for peaks in meter.peaks.values())
         print(f"{actor}: at most {peak.size // MIB} MiB (during {generator.kinds_at(peak.moment)})")
@@ -230,7 +221,7 @@ class Expensive(KeyedTestCase):
         meter.check(self)
         self.assertEqual(sum(put.error is not None for put in puts), 0, "puts failed")
         for node in self.nodes:
-            self.assertLessEqual(disk_bytes(node), DISK_BYTES)
+            self.assertLessEqual(node.disk_bytes(), DISK_BYTES)
         self.generator_check(generator.runs)
         wait_until(self.digests_agree, 60, "the same applied index on all nodes")
 

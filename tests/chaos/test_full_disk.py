@@ -35,9 +35,7 @@ class FullDiskTest(LoadTestCase):
     LARGE_SHARE = 0.1
 
     def arena_start(self, count, size):
-        self.arena = Arena(count, disks=size)
-        self.nodes += self.arena.nodes
-        self.addCleanup(self.arena.close)
+        self.arena = self.own(Arena(count, disks=size))
         self.arena.nodes[0].flags += ["--history-previous", "on"]
         self.arena.start()
 

@@ -8,6 +8,7 @@ import time
 import unittest
 from collections.abc import Callable
 
+from control_group import memory_reported
 from harness import put_until_done, wait_until
 from keyed import KeyedTestCase, key_give
 from watching import Watcher
@@ -28,11 +29,7 @@ class GatewayMemory(KeyedTestCase):
 
     def setUp(self) -> None:
         super().setUp()
-        env = {
-            "LD_PRELOAD": os.environ["DRAX_MEMORY_LIMIT_SHIM"],
-            "TEST_MEMORY_LIMIT_BYTES": str(LIMIT_BYTES),
-            "ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=4:verify_asan_link_order=0",
-        }
+        env = memory_reported(LIMIT_BYTES, "quarantine_size_mb=4")
         self.first = key_give(self.node(start=False, env=env), self.key_file).start()
         put_until_done(self.first, "app/large", LARGE, TIMEOUT_S)
         self.gateway = self.first.pid_of("gateway")

@@ -49,9 +49,7 @@ class Names(DraxTestCase):
             "ASAN_OPTIONS": "exitcode=99:verify_asan_link_order=0",
         }
         self.first = self.node("first", host=FIRST, env=env)
-        self.member = Listed("member", [self.first.addr, "member.test:2380"], env=env)
-        self.nodes.append(self.member)
-        self.addCleanup(self.member.close)
+        self.member = self.own(Listed("member", [self.first.addr, "member.test:2380"], env=env))
 
     def test_a_restart_while_each_lookup_takes_5_s(self) -> None:
         self.member.start().stop()

@@ -34,9 +34,7 @@ class PartitionTest(LoadTestCase):
 
     def setUp(self):
         super().setUp()
-        self.arena = Arena(self.COUNT, network=True)
-        self.nodes += self.arena.nodes
-        self.addCleanup(self.arena.close)
+        self.arena = self.own(Arena(self.COUNT, network=True))
         self.arena.start()
         self.network = self.arena.network
 

@@ -40,9 +40,7 @@ class Power(LoadTestCase):
 
     def setUp(self):
         super().setUp()
-        self.arena = Arena(3, disks=disk.IMAGE_BYTES)
-        self.nodes += self.arena.nodes
-        self.addCleanup(self.arena.close)
+        self.arena = self.own(Arena(3, disks=disk.IMAGE_BYTES))
         self.arena.nodes[0].flags += CLEANING
         self.arena.nodes[1].flags += ["--history-previous", "on"]
         self.arena.start()

@@ -32,10 +32,6 @@ def documented_mib(row: str, data_mib: int) -> int:
     return int(rule[1]) * data_mib + int(rule[2] or 0)
 
 
-def logged(node: Node, text: str) -> bool:
-    return any(text in line for line in node.log)
-
-
 def shrink(volume: disk.Disk, free_bytes: int) -> None:
     """Takes the space in one step. Filling gradually would also take what the node releases of its
     reserve meanwhile."""
@@ -101,7 +97,7 @@ class Sizing(DraxTestCase):
         def installed() -> bool:
             self.put(self.keys[:1])  # little, so that the backup also fits if this takes long
             backup.read(0)
-            return logged(away, "snapshot installed")
+            return away.log_has("snapshot installed")
 
         away.log.clear()
         away.start(wait=False)

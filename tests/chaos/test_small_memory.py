@@ -8,6 +8,7 @@ import unittest
 from collections.abc import Callable
 
 from arena import in_parallel
+from control_group import memory_reported
 from harness import DraxTestCase, Node, environment, put_until_done, wait_until
 from wire import RpcError
 
@@ -20,15 +21,6 @@ KEY_BYTES = 4096
 LONG_KEYS = 40_000
 CAUGHT_UP_S = 60
 COUNTED_S = 60
-
-
-def limited(limit_bytes: int) -> dict[str, str]:
-    """The environment that tells a node its memory limit."""
-    return {
-        "LD_PRELOAD": os.environ["DRAX_MEMORY_LIMIT_SHIM"],
-        "TEST_MEMORY_LIMIT_BYTES": str(limit_bytes),
-        "ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=16:verify_asan_link_order=0",
-    }
 
 
 def writer(value_bytes: int, keys: int) -> Callable[[Node], None]:
@@ -65,7 +57,7 @@ class SmallMemory(DraxTestCase):
     def test_heavy_writes_and_a_snapshot_end_no_actor(self) -> None:
         def flags(number: int) -> dict[str, list[str]]:
             return {"flags": ["--actors", "threads"] if number == 1 else []}
-        cluster = self.cluster(3, env=limited(LIMIT_BYTES), each=flags)
+        cluster = self.cluster(3, env=memory_reported(LIMIT_BYTES), each=flags)
         *writing, lagging = cluster.nodes
         lagging.stop()
         cluster.leader(among=writing)
@@ -81,7 +73,7 @@ class SmallMemory(DraxTestCase):
             self.assertEqual([line for line in node.log if "MiB of memory" in line], [])
 
     def test_long_keys_may_take_more_space_than_the_limit(self) -> None:
-        node = self.node(env=limited(LIMIT_BYTES))
+        node = self.node(env=memory_reported(LIMIT_BYTES))
         keys = [str(number).rjust(KEY_BYTES, "k") for number in range(LONG_KEYS)]
         with node.client() as client:
             for first in range(0, LONG_KEYS, 250):
@@ -92,7 +84,8 @@ class SmallMemory(DraxTestCase):
     def test_a_limit_that_is_too_small_is_refused_in_one_sentence(self) -> None:
         for limit, flags, needed in ((64, [], 96), (512, ["--max-request", "16MiB"], 560)):
             node = self.node(start=False, flags=flags)
-            ended = subprocess.run(node.argv(), env=environment(limited(limit * MIB)), timeout=30,
+            env = environment(memory_reported(limit * MIB))
+            ended = subprocess.run(node.argv(), env=env, timeout=30,
                                    capture_output=True, text=True, check=False)
             self.assertEqual(ended.returncode, 78)
             self.assertRegex(ended.stderr, rf"\Adraxd: .* {limit} MiB is too small.* {needed} MiB"

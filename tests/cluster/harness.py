@@ -320,6 +320,13 @@ class Node:
     def ready_wait(self, timeout=START_TIMEOUT_S):
         return self.process.line_wait(self.is_ready_line, timeout)
 
+    def log_wait(self, *texts):
+        """Waits for a line since the last start that has all of these texts, and returns it."""
+        return self.process.line_wait(lambda line: all(text in line for text in texts), PATIENCE_S)
+
+    def log_has(self, text):
+        return any(text in line for line in self.log)
+
     @property
     def pid(self):
         return self.process.pid
@@ -370,6 +377,14 @@ class Node:
         if self.alive():
             self.stop()
         return self.start()
+
+    def disk_bytes(self):
+        total = 0
+        for folder, _, names in os.walk(self.home):
+            for name in names:
+                with contextlib.suppress(FileNotFoundError):
+                    total += os.lstat(os.path.join(folder, name)).st_blocks * 512
+        return total
 
     def wipe(self):
         shutil.rmtree(self.home)
@@ -506,31 +521,33 @@ class DraxTestCase(unittest.TestCase):
     def setUp(self):
         self.nodes = []
 
+    def own(self, thing):
+        """Returns the node or the cluster. It ends with the test, and a failure prints its logs."""
+        self.nodes += getattr(thing, "nodes", [thing])
+        self.addCleanup(thing.close)
+        return thing
+
+    @classmethod
+    def class_own(cls, thing):
+        """The same for all tests of the class."""
+        cls.shared += getattr(thing, "nodes", [thing])
+        cls.addClassCleanup(thing.close)
+        return thing
+
     @classmethod
     def class_node(cls, name="node", **options):
-        node = Node(name, **options)
-        cls.shared.append(node)
-        cls.addClassCleanup(node.close)
-        return node.start()
+        return cls.class_own(Node(name, **options)).start()
 
     @classmethod
     def class_cluster(cls, count, **options):
-        cluster = Cluster(count, **options)
-        cls.shared += cluster.nodes
-        cls.addClassCleanup(cluster.close)
-        return cluster.start()
+        return cls.class_own(Cluster(count, **options)).start()
 
     def node(self, name="node", start=True, **options):
-        node = Node(name, **options)
-        self.nodes.append(node)
-        self.addCleanup(node.close)
+        node = self.own(Node(name, **options))
         return node.start() if start else node
 
     def cluster(self, count, **options):
-        cluster = Cluster(count, **options)
-        self.nodes += cluster.nodes
-        self.addCleanup(cluster.close)
-        return cluster.start()
+        return self.own(Cluster(count, **options)).start()
 
     def client(self, node, **options):
         client = node.client(**options)
@@ -571,6 +588,10 @@ class ServerTestCase(DraxTestCase):
     def setUp(self):
         super().setUp()
         self.c = self.client(self.server)
+        self.d = self.id().rpartition(".")[2]  # a directory of the test's own
+
+    def key(self, name):
+        return f"{self.d}/{name}"
 
 
 class EmptyServerTestCase(ServerTestCase):

@@ -33,9 +33,7 @@ class ReleasedSteps(EtcdTestCase):
     def setUp(self) -> None:
         super().setUp()
         self.folder = self.directory()
-        self.drax = EtcdCluster(3, key=True, tls=True)
-        self.nodes += self.drax.nodes
-        self.addCleanup(self.drax.close)
+        self.drax = self.own(EtcdCluster(3, key=True, tls=True))
         self.etcd = RealEtcd(self, tls=True, secrets=self.drax.secrets)
 
     def typed(self, store: Any, script: str, user: str = "kube-apiserver-etcd-client") -> str:

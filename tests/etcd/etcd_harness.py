@@ -212,29 +212,18 @@ class EtcdTestCase(DraxTestCase):
 
     @classmethod
     def class_etcd_node(cls, name: str = "node", **options: Any) -> EtcdNode:
-        node = EtcdNode(name, **options)
-        cls.shared.append(node)
-        cls.addClassCleanup(node.close)
-        return node.start()
+        return cls.class_own(EtcdNode(name, **options)).start()
 
     @classmethod
     def class_etcd_cluster(cls, count: int, **options: Any) -> EtcdCluster:
-        cluster = EtcdCluster(count, **options)
-        cls.shared += cluster.nodes
-        cls.addClassCleanup(cluster.close)
-        return cluster.start()
+        return cls.class_own(EtcdCluster(count, **options)).start()
 
     def etcd_node(self, name: str = "node", start: bool = True, **options: Any) -> EtcdNode:
-        node = EtcdNode(name, **options)
-        self.nodes.append(node)
-        self.addCleanup(node.close)
+        node = self.own(EtcdNode(name, **options))
         return node.start() if start else node
 
     def etcd_cluster(self, count: int, **options: Any) -> EtcdCluster:
-        cluster = EtcdCluster(count, **options)
-        self.nodes += cluster.nodes
-        self.addCleanup(cluster.close)
-        return cluster.start()
+        return self.own(EtcdCluster(count, **options)).start()
 
 
 def b64(data: str | bytes) -> str:

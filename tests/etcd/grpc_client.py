@@ -12,7 +12,7 @@ from unittest import TestCase
 import grpc
 from google.protobuf import descriptor_pb2, message_factory  # type: ignore[import]
 
-from etcd_harness import EtcdNode, EtcdUser
+from etcd_harness import EtcdNode, EtcdTestCase, EtcdUser
 
 PROTO = Path(__file__).resolve().parents[2] / "actors/etcd/transport/etcd.proto"
 TIMEOUT_S = 120
@@ -186,3 +186,18 @@ class GrpcClient:
 
     def grant(self, ttl: int = 600) -> int:
         return self.call("LeaseGrant", TTL=ttl).ID
+
+
+class GrpcTestCase(EtcdTestCase):
+    """One node for the whole class, and a client of it for each test."""
+
+    server: EtcdNode
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        super().setUpClass()
+        cls.server = cls.class_etcd_node()
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.etcd = GrpcClient(self, self.server)

@@ -48,10 +48,6 @@ def expose(node: EtcdNode) -> None:
     node.flags += ["--etcd", node.etcd.replace("127.0.0.1", "[::ffff:127.0.0.1]")]
 
 
-def logged(node: EtcdNode, text: str) -> bool:
-    return any(text in line for line in node.log)
-
-
 class Table(EtcdTestCase):
     def etcd_reach(self, node: EtcdNode, **credentials: Any) -> str:
         """What a client can read, which must be the same with JSON and with gRPC."""
@@ -254,8 +250,8 @@ class Restore(EtcdTestCase):
                     expose(node)
                 self.assertEqual(node.start().status()["etcd_logins"], logins)
                 self.assertEqual({mechanism(node.addr), mechanism(node.raft_addr)}, {"CURVE"})
-                self.assertFalse(logged(node, "unencrypted"))
-                self.assertEqual(logged(node, "auth disable"), logins == "on")
+                self.assertFalse(node.log_has("unencrypted"))
+                self.assertEqual(node.log_has("auth disable"), logins == "on")
                 node.crash()
 
     def test_logins_that_were_on_stay_on(self) -> None:

@@ -4,13 +4,13 @@ test_grants.py checks who may call which method."""
 
 import contextlib
 import json
-import os
 import signal
 import socket
 import subprocess
 from typing import Any
 
 import keyed
+from control_group import memory_reported
 from etcd_harness import (
     ETCDCTL_ENV,
     EtcdError,
@@ -308,10 +308,8 @@ class Shares(EtcdTestCase):
     @classmethod
     def setUpClass(cls) -> None:
         super().setUpClass()
-        cls.server = cls.class_etcd_node(key=True, prefix=["prlimit", "--nofile=1024"], env={
-            "LD_PRELOAD": os.environ["DRAX_MEMORY_LIMIT_SHIM"],
-            "TEST_MEMORY_LIMIT_BYTES": str(512 << 20),
-            "ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=1:verify_asan_link_order=0"})
+        cls.server = cls.class_etcd_node(key=True, prefix=["prlimit", "--nofile=1024"],
+                                         env=memory_reported(512 << 20, "quarantine_size_mb=1"))
         cls.greedy = login(cls.server, cls.server.user_add("greedy", write=["/"]))
         cls.modest = cls.server.user_add("modest", write=["/"])
 

@@ -6,7 +6,6 @@ the memory."""
 import contextlib
 import http.client
 import json
-import os
 import re
 import socket
 import struct
@@ -14,6 +13,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import grpc
+from control_group import memory_reported
 from etcd_harness import EtcdError, EtcdNode, EtcdTestCase, b64, call, memory_peak, unb64
 from harness import wait_until
 from watched import fetch
@@ -53,11 +53,7 @@ class Bounds(EtcdTestCase):
     @classmethod
     def setUpClass(cls) -> None:
         super().setUpClass()
-        env = {
-            "LD_PRELOAD": os.environ["DRAX_MEMORY_LIMIT_SHIM"],
-            "TEST_MEMORY_LIMIT_BYTES": str(NODE_BYTES),
-            "ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=1:verify_asan_link_order=0",
-        }
+        env = memory_reported(NODE_BYTES, "quarantine_size_mb=1")
         cls.served = cls.class_etcd_node(env=env, prefix=["prlimit", f"--nofile={MAX_FILES}"])
         cls.pid = cls.served.etcd_pid()
         call(cls.served, "kv/put", key=b64("large"), value=b64(LARGE))

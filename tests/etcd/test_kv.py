@@ -3,8 +3,8 @@
 import random
 from typing import Any
 
-from etcd_harness import EtcdNode, EtcdTestCase
-from grpc_client import GrpcClient, error_of, prefix
+from etcd_harness import EtcdTestCase
+from grpc_client import GrpcClient, GrpcTestCase, error_of, prefix
 
 COMPACTED = "OUT_OF_RANGE etcdserver: mvcc: required revision has been compacted"
 FUTURE = "OUT_OF_RANGE etcdserver: mvcc: required revision is a future revision"
@@ -27,18 +27,7 @@ def nested(*operations: dict[str, Any], levels: int = 1, **fields: Any) -> dict[
     return txn if levels == 1 else nested(txn, levels=levels - 1)
 
 
-class Kv(EtcdTestCase):
-    server: EtcdNode
-
-    @classmethod
-    def setUpClass(cls) -> None:
-        super().setUpClass()
-        cls.server = cls.class_etcd_node()
-
-    def setUp(self) -> None:
-        super().setUp()
-        self.etcd = GrpcClient(self, self.server)
-
+class Kv(GrpcTestCase):
     def test_sorting_and_filters_apply_to_all_pages(self) -> None:
         keys = [b"page/%03d" % i for i in range(300)]  # 3 MB, so three native pages
         self.etcd.put_all(keys, b"v" * 10000)

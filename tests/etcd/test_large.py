@@ -1,24 +1,20 @@
 """Responses and requests that are larger than the memory of the etcd port, alone and together."""
 
-import os
 import random
 from typing import Any
 
 import grpc
+from control_group import memory_reported
 from etcd_harness import EtcdNode, EtcdTestCase, b64, call, unb64
 from grpc_client import GrpcClient, error_of, prefix
 from harness import wait_until
 
 MIB = 1 << 20
 TIMEOUT_S = 60
-# drax-etcd may use 24 MiB, and has 12 MiB for its clients.
-SMALL_NODE = {
-    "LD_PRELOAD": os.environ["DRAX_MEMORY_LIMIT_SHIM"],
-    "TEST_MEMORY_LIMIT_BYTES": str(128 * MIB),
-    # The sanitizer's allocator must give freed memory back, as malloc_trim does for the real one.
-    "ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=0:allocator_release_to_os_interval_ms=0:"
-                    "verify_asan_link_order=0",
-}
+# drax-etcd may use 24 MiB, and has 12 MiB for its clients. The sanitizer's allocator must give
+# freed memory back, as malloc_trim does for the real one.
+SMALL_NODE = memory_reported(
+    128 * MIB, "quarantine_size_mb=0:allocator_release_to_os_interval_ms=0")
 
 
 def fill(etcd: GrpcClient, directory: bytes, count: int, size: int) -> dict[bytes, bytes]:

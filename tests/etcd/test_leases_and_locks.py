@@ -1,22 +1,10 @@
 """The Lease, Lock and Election services."""
 
-from etcd_harness import EtcdNode, EtcdTestCase
-from grpc_client import GrpcClient, error_of, prefix
+from grpc_client import GrpcTestCase, error_of, prefix
 from harness import wait_until
 
 
-class LeasesAndLocks(EtcdTestCase):
-    server: EtcdNode
-
-    @classmethod
-    def setUpClass(cls) -> None:
-        super().setUpClass()
-        cls.server = cls.class_etcd_node()
-
-    def setUp(self) -> None:
-        super().setUp()
-        self.etcd = GrpcClient(self, self.server)
-
+class LeasesAndLocks(GrpcTestCase):
     def queue_wait(self, name: bytes, length: int) -> None:
         wait_until(lambda: len(self.etcd.keys(**prefix(name + b"/"))) == length, 30,
                    f"a queue of {length}")

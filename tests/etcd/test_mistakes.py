@@ -3,12 +3,8 @@
 import socket
 
 import keyed
-from etcd_harness import EtcdNode, EtcdTestCase
+from etcd_harness import EtcdTestCase
 from harness import PATIENCE_S, cli_run, ports_find
-
-
-def logged(node: EtcdNode, text: str) -> str:
-    return str(node.process.line_wait(lambda line: text in line, PATIENCE_S))
 
 
 class Mistakes(EtcdTestCase):
@@ -23,7 +19,7 @@ class Mistakes(EtcdTestCase):
                     break
             self.assertIn(advice, said)
             self.assertEqual(code, 69)
-        logged(node, "the client speaks Drax's own protocol")
+        node.log_wait("the client speaks Drax's own protocol")
 
     def test_a_closed_port_is_not_called_open(self) -> None:
         closed = f"127.0.0.1:{ports_find(1)[0]}"
@@ -34,11 +30,11 @@ class Mistakes(EtcdTestCase):
         pki = self.directory()
         keyed.cli("cert", "new", pki, "--server", "m2,10.0.0.2,::2")
         files = [f"--etcd-cert={pki}/server-m2.crt", f"--etcd-key={pki}/server-m2.key"]
-        warning = logged(self.etcd_node(flags=files), "connect to 127.0.0.1 will reject")
+        warning = self.etcd_node(flags=files).log_wait("connect to 127.0.0.1 will reject")
         self.assertIn("it is valid only for m2, 10.0.0.2, ::2.", warning)
         for host in "M2", "[::2]":
             node = self.etcd_node(flags=[*files, f"--etcd-advertise={host}:2379"])
-            logged(node, "serving the etcd API")
+            node.log_wait("serving the etcd API")
             self.assertNotIn("will reject", "\n".join(node.log))
 
     def test_a_pem_file_in_place_of_credentials(self) -> None:
@@ -59,7 +55,7 @@ class Mistakes(EtcdTestCase):
 
     def test_a_mistyped_path_of_the_cluster_secret_file(self) -> None:
         path = f"{self.directory()}/darx.key"
-        logged(self.etcd_node(flags=["--key", path]), f"created the cluster secret file {path}")
+        self.etcd_node(flags=["--key", path]).log_wait(f"created the cluster secret file {path}")
 
     def test_a_port_in_use_is_named_by_its_flag(self) -> None:
         for name, text in ("addr", "(--addr): Address already"), ("raft_addr", "is --raft-addr"):
@@ -67,7 +63,7 @@ class Mistakes(EtcdTestCase):
             host, port = getattr(node, name).split(":")
             with socket.create_server((host, int(port))):
                 node.start(wait=False)
-                logged(node, text)
+                node.log_wait(text)
                 self.assertEqual(node.process.wait(PATIENCE_S), 69)
 
     def test_stored_texts_are_reworded_only_in_drax_cli(self) -> None:

@@ -7,6 +7,7 @@ import signal
 import socket
 from typing import Any
 
+from control_group import memory_reported
 from etcd_harness import EtcdNode, EtcdTestCase, b64, call, unb64
 from harness import BIN, DRAXD, Process, cli_run, pid_signal, sanitizer_check, wait_until
 from watched import api, fetch, http_addr, metrics, with_http
@@ -32,15 +33,6 @@ def restart_wait(node: EtcdNode, restarts: int) -> None:
 
 def port_take(node: EtcdNode) -> socket.socket:
     return socket.create_server(("127.0.0.1", int(node.etcd.rpartition(":")[2])))
-
-
-def limited(limit_bytes: int) -> dict[str, str]:
-    """The environment that tells a node its memory limit."""
-    return {
-        "LD_PRELOAD": os.environ["DRAX_MEMORY_LIMIT_SHIM"],
-        "TEST_MEMORY_LIMIT_BYTES": str(limit_bytes),
-        "ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=16:verify_asan_link_order=0",
-    }
 
 
 class Starting(EtcdTestCase):
@@ -77,7 +69,7 @@ class Starting(EtcdTestCase):
         self.refused(node, 78, path)
 
     def test_too_little_memory(self) -> None:
-        node = self.etcd_node(start=False, env=limited(100 * MIB))
+        node = self.etcd_node(start=False, env=memory_reported(100 * MIB))
         self.refused(node, 78, "needs at least 119 MiB with --etcd")
 
     def test_as_a_service_of_its_own(self) -> None:
@@ -134,7 +126,7 @@ class Running(EtcdTestCase):
         self.assertIn("[+]etcd ok", fetch(http_addr(node), "/readyz?verbose").text)
 
     def test_the_manual_lists_its_metrics_and_it_has_a_share_of_the_memory(self) -> None:
-        node = self.etcd_node(env=limited(2048 * MIB), flags=with_http()["flags"])
+        node = self.etcd_node(env=memory_reported(2048 * MIB), flags=with_http()["flags"])
         with open("../../docs/reference/MONITORING.md", encoding="utf-8") as page:
             manual = page.read()
         for line in fetch(http_addr(node), "/metrics").text.splitlines():

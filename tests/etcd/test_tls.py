@@ -8,6 +8,7 @@ import ssl
 import subprocess
 
 import keyed
+from control_group import memory_reported
 from etcd_harness import (
     EtcdError,
     EtcdNode,
@@ -27,15 +28,7 @@ from harness import wait_until
 MIB = 1 << 20
 TIMEOUT_S = 60
 HUGE_HELLO = b"\x16\x03\x01\x00\x04\x01\x02\x00\x00"  # claims to have 128 KiB
-LIMITED = {
-    "LD_PRELOAD": os.environ["DRAX_MEMORY_LIMIT_SHIM"],
-    "TEST_MEMORY_LIMIT_BYTES": str(512 * MIB),
-    "ASAN_OPTIONS": "exitcode=99:quarantine_size_mb=1:verify_asan_link_order=0",
-}
-
-
-def logged(node: EtcdNode, text: str) -> str:
-    return str(node.process.line_wait(lambda line: text in line, TIMEOUT_S))
+LIMITED = memory_reported(512 * MIB, "quarantine_size_mb=1")
 
 
 class Tls(EtcdTestCase):
@@ -50,10 +43,10 @@ class Tls(EtcdTestCase):
         node = self.etcd_node(tls=True)
         with self.assertRaisesRegex(ssl.SSLError, "certificate required"):
             call(node, "kv/put", key=b64("k"))
-        self.assertIn("client=127.0.0.1", logged(node, "presented no certificate"))
+        self.assertIn("client=127.0.0.1", node.log_wait("presented no certificate"))
         response = self.connect(node, b"GET /health HTTP/1.1\r\n\r\n").makefile("rb").read()
         self.assertIn(b"must begin with https://", response)
-        logged(node, "the client sent plain text")
+        node.log_wait("the client sent plain text")
 
         anyone, large = EtcdUser(node.secrets, "anyone"), os.urandom(MIB)
         self.assertEqual(etcdctl(node, "get", "k", cert_of=anyone), "")

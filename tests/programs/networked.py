@@ -16,7 +16,5 @@ class NetworkTestCase(ProgramTestCase):
         network.enter()
 
     def drax_start(self) -> Any:
-        self.arena = EtcdArena(3, network=True)
-        self.nodes += self.arena.nodes
-        self.addCleanup(self.arena.close)
+        self.arena = self.own(EtcdArena(3, network=True))
         return self.arena.start().cluster

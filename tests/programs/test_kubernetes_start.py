@@ -43,9 +43,7 @@ class Server:
 
 class KubernetesStart(ApiServerTestCase):
     def drax_start(self) -> Any:
-        cluster = EtcdCluster(3, key=True, tls=True)
-        self.nodes += cluster.nodes
-        self.addCleanup(cluster.close)
+        cluster = self.own(EtcdCluster(3, key=True, tls=True))
         memory_limit(self, cluster.nodes)
         return cluster.start()
 

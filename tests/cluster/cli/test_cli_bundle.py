@@ -96,10 +96,7 @@ class BundleTestCase(DraxTestCase):
             file.write(line + "\n")
 
     def machine(self, host: str = HOSTS[0], **options: str) -> Machine:
-        machine = Machine(host, self.port, **options)
-        self.nodes.append(machine)
-        self.addCleanup(machine.close)
-        return machine
+        return self.own(Machine(host, self.port, **options))
 
     def refusal_check(self, machine: Machine, packed: str, code: int, text: str,
                       *flags: str) -> None:

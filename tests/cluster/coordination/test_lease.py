@@ -11,13 +11,6 @@ from wire import RpcError, pair_keys
 
 
 class OneNode(ServerTestCase):
-    def setUp(self):
-        super().setUp()
-        self.d = self.id().rsplit(".", 1)[1]
-
-    def key(self, name):
-        return f"{self.d}/{name}"
-
     def short_lease(self, ttl_ms, names):
         """Grants a lease and attaches keys to it in one txn. Returns the times before and after the
         grant, the lease, and the txn's revision.

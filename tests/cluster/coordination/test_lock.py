@@ -24,7 +24,6 @@ def waits(client, msgid, seconds=0.3):
 class OneNode(ServerTestCase):
     def setUp(self):
         super().setUp()
-        self.d = self.id().rsplit(".", 1)[1]
         self.other = self.client(self.server)
         self.key = f"{self.d}/lock"
 

@@ -16,13 +16,6 @@ TRANSFERS = 40
 
 
 class OneNode(ServerTestCase):
-    def setUp(self):
-        super().setUp()
-        self.d = self.id().rsplit(".", 1)[1]
-
-    def key(self, name):
-        return f"{self.d}/{name}"
-
     def test_req_and_dealer(self):
         for kind in (zmq.REQ, zmq.DEALER):
             with self.subTest(kind=kind), self.server.client(kind=kind) as c:

@@ -14,13 +14,6 @@ from wire import Client, NoAnswer, RpcError
 class WatchTest(ServerTestCase):
     """Each test works below a directory of its own, on one node."""
 
-    def setUp(self):
-        super().setUp()
-        self.d = self.id().rpartition(".")[2]
-
-    def key(self, name):
-        return f"{self.d}/{name}"
-
     def put(self, name, value="v", **options):
         return self.c.call("put", self.key(name), value, **options)["index"]
 

@@ -194,9 +194,7 @@ class ExitCodes(NodeTest):
 class Settings(NodeTest):
     def served(self, flags=(), env=None, config=None):
         """Start with these settings; the address that the ready line tells."""
-        node = Node("settings", flags=flags, env=env)
-        self.nodes.append(node)
-        self.addCleanup(node.close)
+        node = self.own(Node("settings", flags=flags, env=env))
         if config is not None:
             path = os.path.join(node.base, "drax.zpl")
             with open(path, "w", encoding="utf-8") as file:

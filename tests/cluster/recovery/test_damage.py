@@ -47,11 +47,6 @@ def value(node: Node, key: str) -> bytes | None:
         return None
 
 
-def log_wait(node: Node, text: str) -> None:
-    assert node.process
-    node.process.line_wait(lambda line: text in line, START_TIMEOUT_S)
-
-
 def findings(node: Node) -> set[str]:
     _, out, _ = cli_run("doctor", "--json", endpoints=node.addr)
     return {json.loads(line)["finding"] for line in out.splitlines()}
@@ -90,7 +85,7 @@ class WithPeers(DamageTestCase):
         for key, expected in ((SMALL_KEY, SMALL), ("large", LARGE)):
             found = wait_until(functools.partial(value, node, key), START_TIMEOUT_S, key)
             self.assertEqual(found, expected)
-        log_wait(node, f"repaired: {how}")
+        node.log_wait(f"repaired: {how}")
         put_until_done(node, "after", how, START_TIMEOUT_S)
         wait_until(lambda: not node.status()["problem"], START_TIMEOUT_S, "no problem")
         self.no_actor_ended(node)
@@ -119,7 +114,7 @@ class WithPeers(DamageTestCase):
         flip(node.restart(), SEGMENTS, text[-100:])
         result = node.call("watch", "watched", {"from": revision, "wait_ms": 50_000}, timeout=60)
         self.assertEqual([event["value"] for event in result["events"]], [text])
-        log_wait(node, "reads of that part fail")
+        node.log_wait("reads of that part fail")
 
     def test_a_node_without_its_state_is_elected_if_only_it_has_the_last_entry(self) -> None:
         first, ahead, behind = self.members
@@ -142,7 +137,7 @@ class WithPeers(DamageTestCase):
         for node in self.members:
             self.assertIsNone(value(node, "large"))
         for node in self.members:
-            log_wait(node, "reads of that part fail")
+            node.log_wait("reads of that part fail")
             put_until_done(node, "after", "v", START_TIMEOUT_S)
             read = functools.partial(value, node, SMALL_KEY)
             self.assertEqual(wait_until(read, START_TIMEOUT_S, "a read"), SMALL)

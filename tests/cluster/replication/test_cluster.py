@@ -397,9 +397,7 @@ class Growing(DraxTestCase):
         self.assertEqual(second.status()["cluster"], first.status()["cluster"])
 
     def test_a_late_joiner_gets_everything_while_writes_go_on(self):
-        cluster = Cluster(2)
-        self.nodes += cluster.nodes
-        self.addCleanup(cluster.close)
+        cluster = self.own(Cluster(2))
         first, late = cluster.nodes
         first.start()
         with first.client() as c:

@@ -16,9 +16,7 @@ class NarrowLine(DraxTestCase):
     def setUp(self) -> None:
         super().setUp()
         self.lines: list[SlowLink] = []
-        self.trio = Cluster(3)
-        self.addCleanup(self.trio.close)
-        self.nodes += self.trio.nodes
+        self.trio = self.own(Cluster(3))
         for node in self.trio.nodes:
             line = SlowLink(node.raft_addr, self.mbit, 0.025)
             self.addCleanup(line.close)

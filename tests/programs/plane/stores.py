@@ -118,16 +118,10 @@ class Store:
         node.start(wait=False)
 
 
-def member_add(test: EtcdTestCase, node: Any) -> Any:
-    test.nodes.append(node)
-    test.addCleanup(node.close)
-    return node
-
-
 class Drax(Store):
     def __init__(self, test: EtcdTestCase, secrets: Secrets, idle: Callable[[], None]) -> None:
         self.idle = idle
-        self.nodes = [member_add(test, Member(f"node{number}", key=True, tls=True, secrets=secrets))
+        self.nodes = [test.own(Member(f"node{number}", key=True, tls=True, secrets=secrets))
                       for number in range(MEMBERS)]
         first = self.nodes[0].start()
         self.user = first.user_add(USER, write=["/registry", "compact_rev_key"], compact=True)
@@ -157,7 +151,7 @@ class Etcd(Store):
     def __init__(self, test: EtcdTestCase, secrets: Secrets, idle: Callable[[], None]) -> None:
         self.idle = idle
         self.user = EtcdUser(secrets, USER)
-        self.nodes = [member_add(test, KubeadmEtcd(f"node{number}", secrets))
+        self.nodes = [test.own(KubeadmEtcd(f"node{number}", secrets))
                       for number in range(MEMBERS)]
         members_start(self.nodes)
         self.whole_wait(self.nodes)

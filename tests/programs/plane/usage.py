@@ -32,15 +32,6 @@ def cpu_seconds(pid: int) -> float:
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
-def disk_bytes(home: str) -> int:
-    total = 0
-    for folder, _, names in os.walk(home):
-        for name in names:
-            with contextlib.suppress(OSError):
-                total += os.lstat(os.path.join(folder, name)).st_blocks * 512
-    return total
-
-
 class CpuMeter:
     """The CPU time of some sessions since the first sample. A process that has ended counts with
     its last sample."""
@@ -84,7 +75,7 @@ class Usage:
             self.cpu["Kubernetes"].sample({0: [each.pid for each in self.programs.values()]})
             self.cpu["test"].sample({0: [os.getpid()]})
             memory = [sum(map(private_bytes, pids)) for pids in sessions.values()]
-            disk = [disk_bytes(node.home) for node in self.nodes]
+            disk = [node.disk_bytes() for node in self.nodes]
             self.samples.append(Sample(time.monotonic(), memory, disk))
 
     def stop(self) -> None:
