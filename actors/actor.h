@@ -53,14 +53,4 @@ typedef struct actor_ops {
     void (*figures)(void *self, uint64_t now_ms);
 } actor_ops_t;
 
-/* What is wrong with a node's state. Storage tells raft in a DIGEST message with index 0. */
-typedef enum {
-    DAMAGE_NONE,
-    DAMAGE_UNREADABLE, /* a part of it cannot be read */
-    DAMAGE_STALLED,    /* no more entries can be applied to it */
-    DAMAGE_STATE_LOST, /* it cannot be opened, or its records do not match its digest */
-    DAMAGE_DATA_LOST,  /* it was rebuilt without what could not be read */
-    DAMAGE_KINDS
-} damage_kind_t;
-
 #endif

@@ -18,7 +18,6 @@ KNOWN = {
                         " replication space step thrifty transfer",
     "actors/node": "node part",
     "actors/storage": "apply backup open query snapshot storage_actor view watch write",
-    "broker/message": "codec codec_config codec_entries codec_local codec_peer",
     "broker/rpc": "decode txn",
     "cli/drax-cli/bench": "load watch work",
     "cli/libdrax": "client drive keeper router wakeup watch watch_read",

@@ -353,7 +353,7 @@ void gateway_blocks_backdate(gateway_actor_t *self, uint64_t time_ms) {
 
 /* ---- what comes back ---- */
 
-void gateway_result(gateway_actor_t *self, const message_batch_t *result, uint64_t now_ms) {
+void gateway_result(gateway_actor_t *self, const message_result_t *result, uint64_t now_ms) {
     block_item_t *block = self->blocks;
     while (block && block->seq != result->seq)
         block = block->next;
@@ -403,23 +403,23 @@ static void block_in_vain(gateway_actor_t *self, uint64_t seq, uint64_t now_ms) 
         gateway_blocks_again(self);
 }
 
-void gateway_skipped(gateway_actor_t *self, const message_batch_t *skipped, uint64_t now_ms) {
-    if (self->block_boot && skipped->boot > self->block_boot)
-        block_boot_renew(self, skipped->boot);
-    if (skipped->boot != self->block_boot)
+void gateway_skipped(gateway_actor_t *self, const message_skipped_t *skipped, uint64_t now_ms) {
+    if (self->block_boot && skipped->last_boot > self->block_boot)
+        block_boot_renew(self, skipped->last_boot);
+    if (skipped->last_boot != self->block_boot)
         return;
-    if (skipped->seq > self->confirmed)
-        self->confirmed = skipped->seq;
+    if (skipped->last_seq > self->confirmed)
+        self->confirmed = skipped->last_seq;
     /* It counted, but its result went with an earlier life of storage. */
-    while (self->blocks && self->blocks->seq && self->blocks->seq <= skipped->seq)
+    while (self->blocks && self->blocks->seq && self->blocks->seq <= skipped->last_seq)
         block_fail(self, self->blocks, RPC_TIMEOUT,
                    "the write was applied but its result was lost");
     gateway_locks_again(self); /* and so may be what it came to for those that wait */
-    if (skipped->read_id > skipped->seq)
-        block_in_vain(self, skipped->read_id, now_ms);
+    if (skipped->seq > skipped->last_seq)
+        block_in_vain(self, skipped->seq, now_ms);
 }
 
-void gateway_refused(gateway_actor_t *self, const message_propose_t *refused, uint64_t now_ms) {
+void gateway_refused(gateway_actor_t *self, const message_refused_t *refused, uint64_t now_ms) {
     block_item_t *block = self->blocks;
     while (block && block->seq != refused->seq)
         block = block->next;

@@ -278,7 +278,7 @@ static void live_jump(gateway_actor_t *self, uint64_t revision) {
         gateway_watch_ask(self, watch);
 }
 
-void gateway_changes(gateway_actor_t *self, const message_batch_t *changes) {
+void gateway_changes(gateway_actor_t *self, const message_changes_t *changes) {
     batch_t batch;
     struct visit visit = {.self = self};
     anonymous_watches_end(self);
@@ -289,8 +289,8 @@ void gateway_changes(gateway_actor_t *self, const message_batch_t *changes) {
     }
     if (!self->watch.subscribed || batch_open(&batch, payload_slice(changes->payload)) != 0)
         return;
-    if (!self->watch.live_known || changes->seq != self->watch.live || !batch.count)
-        live_jump(self, changes->seq);
+    if (!self->watch.live_known || changes->after != self->watch.live || !batch.count)
+        live_jump(self, changes->after);
     while (batch_next(&batch, &visit.revision, &visit.event) == 1) {
         slice_t key;
         visit.watched = false;
@@ -302,10 +302,10 @@ void gateway_changes(gateway_actor_t *self, const message_batch_t *changes) {
     watch_group_t *group;
     while ((group = SLIST_FIRST(&self->watch.touched)) != NULL) {
         SLIST_REMOVE_HEAD(&self->watch.touched, touched);
-        group_tell(self, group, changes->revision + 1);
+        group_tell(self, group, changes->stamp.revision + 1);
         watches_events_given(self->watch.table, group);
     }
-    self->watch.live = changes->revision;
+    self->watch.live = changes->stamp.revision;
 }
 
 /* ---- what was asked for ---- */
@@ -412,7 +412,7 @@ void gateway_events_strangers_end(gateway_actor_t *self) {
     }
 }
 
-void gateway_past(gateway_actor_t *self, const message_batch_t *answers) {
+void gateway_past(gateway_actor_t *self, const message_outcomes_t *answers) {
     batch_t batch;
     uint64_t token;
     slice_t bytes;

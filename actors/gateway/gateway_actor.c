@@ -265,14 +265,14 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
 
 /* ---- messages ---- */
 
-void gateway_learn(gateway_actor_t *self, const message_batch_t *batch) {
-    if (batch->revision > self->revision)
-        self->revision = batch->revision;
-    if (batch->applied >= self->applied) {
-        self->applied = batch->applied;
-        self->digest = batch->digest;
+static void stamp_learn(gateway_actor_t *self, const message_stamp_t *stamp) {
+    if (stamp->revision > self->revision)
+        self->revision = stamp->revision;
+    if (stamp->applied >= self->applied) {
+        self->applied = stamp->applied;
+        self->digest = stamp->digest;
     }
-    self->no_space = batch->no_space;
+    self->no_space = stamp->no_space;
     probe_storage_heard(&self->probe);
 }
 
@@ -315,29 +315,29 @@ static void raft_status(gateway_actor_t *self, const message_t *message) {
     self->asked_id = 0;
 }
 
-static void store_status(gateway_actor_t *self, const message_batch_t *status) {
+static void store_status(gateway_actor_t *self, const message_store_status_t *status) {
     self->store_known = true;
-    gateway_history_first(self, status->seq);
-    if (!payload_size(status->payload))
+    gateway_history_first(self, status->history_first);
+    if (!payload_size(status->roster))
         return;
-    int rc = pendings_users_set(self->pendings, status->payload);
+    int rc = pendings_users_set(self->pendings, status->roster);
     if (rc)
         log_warning(self->log, "cannot update the list of users: %s", error_text(rc));
-    else if (status->applied >= self->applied) /* else a key may be missing because it is newer */
+    else if (status->stamp.applied >= self->applied) /* else a newer key may be missing */
         gateway_events_strangers_end(self);
 }
 
 static void gateway_receive(void *hint, message_t *message, uint64_t now_ms) {
     gateway_actor_t *self = hint;
     now_set(self, now_ms);
-    if (message->actor == ACTOR_STORAGE)
-        gateway_learn(self, &message->batch);
+    if (message_has_stamp(message->kind))
+        stamp_learn(self, &message->stamp);
     switch (message->kind) {
     case MESSAGE_RAFT_STATUS:
         raft_status(self, message);
         break;
     case MESSAGE_PROPOSE_REFUSED:
-        gateway_refused(self, &message->propose, now_ms);
+        gateway_refused(self, &message->refused, now_ms);
         break;
     case MESSAGE_READ_READY:
         gateway_held_ready(self, &message->read);
@@ -349,25 +349,25 @@ static void gateway_receive(void *hint, message_t *message, uint64_t now_ms) {
         gateway_admin_result(self, message);
         break;
     case MESSAGE_ANSWER:
-        gateway_answers(self, &message->batch);
+        gateway_answers(self, &message->answer);
         break;
     case MESSAGE_CHANGES:
-        gateway_changes(self, &message->batch);
+        gateway_changes(self, &message->changes);
         break;
     case MESSAGE_PAST:
-        gateway_past(self, &message->batch);
+        gateway_past(self, &message->outcomes);
         break;
     case MESSAGE_RESULT:
-        gateway_result(self, &message->batch, now_ms);
+        gateway_result(self, &message->result, now_ms);
         break;
     case MESSAGE_SETTLED:
-        gateway_settled(self, &message->batch);
+        gateway_settled(self, &message->outcomes);
         break;
     case MESSAGE_SKIPPED:
-        gateway_skipped(self, &message->batch, now_ms);
+        gateway_skipped(self, &message->skipped, now_ms);
         break;
     case MESSAGE_STORE_STATUS:
-        store_status(self, &message->batch);
+        store_status(self, &message->store_status);
         break;
     default:
         log_warning(self->log, "unexpected message kind=%s", message_kind_name(message->kind));

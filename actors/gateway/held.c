@@ -25,16 +25,16 @@ void gateway_held_begin(gateway_actor_t *self, payload_t *queries, size_t count)
     gateway_held_end(self);
     self->held =
         (held_reads_t){.read_id = self->read_id, .count = count, .queries = payload_ref(queries)};
-    message_t message = {.kind = MESSAGE_QUERY, .batch = {.seq = self->read_id}};
-    message.batch.payload = payload_ref(queries);
+    message_t message = {.kind = MESSAGE_QUERY, .query = {.held_id = self->read_id}};
+    message.query.payload = payload_ref(queries);
     self->post->local(self->post->self, ACTOR_STORAGE, &message);
 }
 
 /* They are answered once `index` is applied, or (0) once storage has the index of their read_id. */
 static void ask_again(gateway_actor_t *self, uint64_t index) {
-    message_t message = {.kind = MESSAGE_QUERY, .batch = {.applied = index}};
-    message.batch.read_id = index ? 0 : self->held.read_id;
-    message.batch.payload = payload_ref(self->held.queries);
+    message_t message = {.kind = MESSAGE_QUERY, .query = {.index = index}};
+    message.query.read_id = index ? 0 : self->held.read_id;
+    message.query.payload = payload_ref(self->held.queries);
     self->post->local(self->post->self, ACTOR_STORAGE, &message);
     gateway_held_end(self);
 }
@@ -130,24 +130,25 @@ void gateway_held_ready(gateway_actor_t *self, const message_read_t *ready) {
 
 /* Storage answers what is large in parts, each at the state of its turn. Parts are not kept, but
  * when the index is there each is compared. */
-static void held_answers(gateway_actor_t *self, const message_batch_t *answers) {
+static void held_answers(gateway_actor_t *self, const message_answer_t *answers) {
     held_reads_t *held = &self->held;
     batch_t batch;
-    if (answers->seq != held->read_id || batch_open(&batch, payload_slice(answers->payload)) != 0)
+    if (answers->held_id != held->read_id ||
+        batch_open(&batch, payload_slice(answers->payload)) != 0)
         return; /* asked again meanwhile */
     if (held->indexed) {
-        compare(self, answers->payload, answers->applied);
+        compare(self, answers->payload, answers->stamp.applied);
     } else if (batch.count == held->count && !held->answers &&
                payload_size(answers->payload) <= GATEWAY_HELD_BYTES) {
         held->answers = payload_ref(answers->payload);
-        held->applied = answers->applied;
+        held->applied = answers->stamp.applied;
     } else {
         held->lost = true;
     }
 }
 
-void gateway_answers(gateway_actor_t *self, const message_batch_t *answers) {
-    if (answers->seq)
+void gateway_answers(gateway_actor_t *self, const message_answer_t *answers) {
+    if (answers->held_id)
         held_answers(self, answers);
     else
         answers_give(self, answers->payload);

@@ -313,9 +313,9 @@ void gateway_blocks_again(gateway_actor_t *self);
 /* A leader does not count an outage, so blocks from that period may be dated after its `time_ms`.
  * They would still be applied when the responses to their writes have been forgotten. */
 void gateway_blocks_backdate(gateway_actor_t *self, uint64_t time_ms);
-void gateway_result(gateway_actor_t *self, const message_batch_t *result, uint64_t now_ms);
-void gateway_skipped(gateway_actor_t *self, const message_batch_t *skipped, uint64_t now_ms);
-void gateway_refused(gateway_actor_t *self, const message_propose_t *refused, uint64_t now_ms);
+void gateway_result(gateway_actor_t *self, const message_result_t *result, uint64_t now_ms);
+void gateway_skipped(gateway_actor_t *self, const message_skipped_t *skipped, uint64_t now_ms);
+void gateway_refused(gateway_actor_t *self, const message_refused_t *refused, uint64_t now_ms);
 uint64_t gateway_blocks_deadline(const gateway_actor_t *self);
 void gateway_blocks_free(gateway_actor_t *self);
 
@@ -346,7 +346,7 @@ void gateway_lock_waits(gateway_actor_t *self, uint64_t token, uint64_t waiter);
 /* Results of a block that was given up: those that wait in it and that nobody can ask for again do
  * not wait any longer. */
 void gateway_lock_orphans(gateway_actor_t *self, batch_t *results);
-void gateway_settled(gateway_actor_t *self, const message_batch_t *settled);
+void gateway_settled(gateway_actor_t *self, const message_outcomes_t *settled);
 /* Its client does not want it any more: answered within LIMIT_REQUEST_TIMEOUT_MS. */
 void gateway_lock_cancel(gateway_actor_t *self, const account_t *account, uint32_t msgid,
                          uint64_t now_ms);
@@ -379,7 +379,7 @@ bool gateway_held_may(const gateway_actor_t *self);
 void gateway_held_begin(gateway_actor_t *self, payload_t *queries, size_t count);
 void gateway_held_ready(gateway_actor_t *self, const message_read_t *ready);
 /* Storage's answers to queries, held ones and others. */
-void gateway_answers(gateway_actor_t *self, const message_batch_t *answers);
+void gateway_answers(gateway_actor_t *self, const message_answer_t *answers);
 /* Raft came anew, and knows of no held reads: their queries wait in storage, as others do. */
 void gateway_held_park(gateway_actor_t *self);
 void gateway_held_end(gateway_actor_t *self);
@@ -480,8 +480,8 @@ void gateway_watch_list_opened(gateway_actor_t *self, const watch_t *watch);
 void gateway_watch_list_closing(gateway_actor_t *self, const watch_t *watch);
 
 /* events.c */
-void gateway_changes(gateway_actor_t *self, const message_batch_t *changes);
-void gateway_past(gateway_actor_t *self, const message_batch_t *answers);
+void gateway_changes(gateway_actor_t *self, const message_changes_t *changes);
+void gateway_past(gateway_actor_t *self, const message_outcomes_t *answers);
 void gateway_history_first(gateway_actor_t *self, uint64_t first);
 /* Ends the watches of public keys and names that no user has any more. */
 void gateway_events_strangers_end(gateway_actor_t *self);

@@ -183,7 +183,7 @@ static void waiter_answer(gateway_actor_t *self, uint64_t waiter, slice_t outcom
     }
 }
 
-void gateway_settled(gateway_actor_t *self, const message_batch_t *settled) {
+void gateway_settled(gateway_actor_t *self, const message_outcomes_t *settled) {
     batch_t batch;
     uint64_t waiter;
     slice_t outcome;

@@ -34,12 +34,12 @@ static void queries_send(gateway_actor_t *self, buffer_t *queries, size_t *count
         batch_begin(&self->scratch, *count);
         buffer_append(&self->scratch, queries->data, queries->size);
         message_t message = {.kind = MESSAGE_QUERY};
-        message.batch.read_id = read_id;
-        message.batch.small = !self->admission.wary;
-        message.batch.payload = buffer_take(&self->scratch);
-        if (message.batch.payload && held)
-            gateway_held_begin(self, message.batch.payload, *count);
-        else if (message.batch.payload)
+        message.query.read_id = read_id;
+        message.query.small = !self->admission.wary;
+        message.query.payload = buffer_take(&self->scratch);
+        if (message.query.payload && held)
+            gateway_held_begin(self, message.query.payload, *count);
+        else if (message.query.payload)
             self->post->local(self->post->self, ACTOR_STORAGE, &message);
         message_clear(&message);
     }
@@ -50,7 +50,7 @@ static void queries_send(gateway_actor_t *self, buffer_t *queries, size_t *count
 static void index_ask(gateway_actor_t *self, bool held, uint64_t now_ms) {
     message_t message = {
         .kind = MESSAGE_READ,
-        .read = {.boot = self->options.boot, .read_id = self->read_id, .held = held}};
+        .read_request = {.boot = self->options.boot, .read_id = self->read_id, .held = held}};
     self->asked_id = self->read_id;
     self->asked_ms = now_ms;
     self->post->local(self->post->self, ACTOR_RAFT, &message);
@@ -135,8 +135,8 @@ static void probe_send(gateway_actor_t *self, uint64_t read_id, uint64_t sent_ms
     rpc_request_begin(&query, 0, METHOD_WHOAMI, 0);
     batch_add_end(&query, start);
     message_t message = {.kind = MESSAGE_QUERY,
-                         .batch = {.read_id = read_id, .payload = buffer_take(&query)}};
-    if (message.batch.payload)
+                         .query = {.read_id = read_id, .payload = buffer_take(&query)}};
+    if (message.query.payload)
         self->post->local(self->post->self, ACTOR_STORAGE, &message);
     buffer_free(&query);
 }

@@ -215,8 +215,8 @@ static bool questions_send(gateway_actor_t *self, size_t count) {
     batch_begin(&self->scratch, count);
     buffer_append(&self->scratch, self->watch.questions.data, self->watch.questions.size);
     message_t message = {.kind = MESSAGE_HISTORY};
-    message.batch.payload = buffer_take(&self->scratch);
-    if (!message.batch.payload)
+    message.history.payload = buffer_take(&self->scratch);
+    if (!message.history.payload)
         return false;
     self->post->local(self->post->self, ACTOR_STORAGE, &message);
     return true;

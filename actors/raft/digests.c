@@ -81,14 +81,13 @@ static void damage_report(raft_actor_t *self) {
         raft_actor_problem(self, RAFT_PROBLEM_DAMAGE, "%s", text);
 }
 
+void raft_damage_set(raft_actor_t *self, damage_kind_t damage) {
+    self->digests.damage = damage;
+    damage_report(self);
+}
+
 void raft_digest_keep(raft_actor_t *self, const message_digest_t *digest) {
     digests_t *digests = &self->digests;
-    if (!digest->index) {
-        digests->damage =
-            digest->digest < DAMAGE_KINDS ? (damage_kind_t) digest->digest : DAMAGE_NONE;
-        damage_report(self);
-        return;
-    }
     digests->kept[digests->next] = *digest;
     digests->next = (digests->next + 1) % DIGESTS_KEPT;
     digests->last = digest->index;

@@ -390,6 +390,8 @@ void raft_claims_turn(raft_actor_t *self, uint64_t now_ms);
 /* digests.c */
 /* Takes a digest of this node's state from storage. */
 void raft_digest_keep(raft_actor_t *self, const message_digest_t *digest);
+/* Takes storage's report of what is wrong with this node's state. */
+void raft_damage_set(raft_actor_t *self, damage_kind_t damage);
 void raft_digests_turn(raft_actor_t *self, uint64_t now_ms);
 /* Call for each message before it is sent and after it arrives. Only heartbeats and their results
  * are affected. */

@@ -149,12 +149,12 @@ static void ready_message_send(raft_actor_t *self, message_t *message) {
     raft_metrics_sent(self, message);
     if (ack_sent(self, message))
         return;
-    message_t refused = {.kind = MESSAGE_PROPOSE_REFUSED};
+    message_t out = {.kind = MESSAGE_PROPOSE_REFUSED};
     if (message->kind == MESSAGE_FORWARD)
-        refused.propose = (message_propose_t){
+        out.refused = (message_refused_t){
             .boot = message->propose.boot, .seq = message->propose.seq, .code = DRAX_EAGAIN};
-    if (!self->post->peer(self->post->self, message) && refused.propose.seq)
-        raft_actor_local(self, ACTOR_GATEWAY, &refused);
+    if (!self->post->peer(self->post->self, message) && out.refused.seq)
+        raft_actor_local(self, ACTOR_GATEWAY, &out);
 }
 
 /* A majority is this node and half of the others: what is for so many goes before the own write, so

@@ -20,19 +20,19 @@ static void propose(raft_actor_t *self, message_t *message) {
     if (rc == 0 || expiry)
         return;
     message_t out = {.kind = MESSAGE_PROPOSE_REFUSED,
-                     .propose = {.boot = propose->boot, .seq = propose->seq, .code = rc}};
+                     .refused = {.boot = propose->boot, .seq = propose->seq, .code = rc}};
     raft_actor_local(self, ACTOR_GATEWAY, &out);
 }
 
-static void read(raft_actor_t *self, const message_read_t *read) {
+static void read(raft_actor_t *self, const message_read_request_t *read) {
     uint64_t *wanted = &self->reads_wanted[read->held ? READS_HELD : READS_PARKED];
     if (read->read_id > *wanted)
         *wanted = read->read_id;
     int rc = self->core ? raft_read(self->core, read->boot, read->read_id) : DRAX_ENOTLEADER;
     if (rc == 0)
         return;
-    message_t out = {.kind = MESSAGE_READ_FAILED, .read = *read};
-    out.read.code = rc;
+    message_t out = {.kind = MESSAGE_READ_FAILED,
+                     .read = {.boot = read->boot, .read_id = read->read_id, .code = rc}};
     raft_actor_local(self, ACTOR_GATEWAY, &out);
 }
 
@@ -95,8 +95,8 @@ void raft_local_receive(raft_actor_t *self, message_t *message, uint64_t now_ms)
         break;
     case MESSAGE_FETCHED:
         if (self->core)
-            raft_fetched(self->core, message->fetch.peer, message->fetch.code,
-                         &message->fetch.entries);
+            raft_fetched(self->core, message->fetched.peer, message->fetched.code,
+                         &message->fetched.entries);
         break;
     case MESSAGE_SNAPSHOT_CHUNK:
         raft_push_chunk(self, message, now_ms);
@@ -111,10 +111,13 @@ void raft_local_receive(raft_actor_t *self, message_t *message, uint64_t now_ms)
         propose(self, message);
         break;
     case MESSAGE_READ:
-        read(self, &message->read);
+        read(self, &message->read_request);
         break;
     case MESSAGE_DIGEST:
         raft_digest_keep(self, &message->digest);
+        break;
+    case MESSAGE_DAMAGE:
+        raft_damage_set(self, message->damage.kind);
         break;
     case MESSAGE_SUBSCRIBE:
         raft_actor_watched(self, message->subscribe.on);

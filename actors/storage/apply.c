@@ -82,14 +82,17 @@ static bool from_own_gateway(const storage_actor_t *self, const state_applied_t 
 
 static int result_send(storage_actor_t *self, const state_applied_t *applied) {
     message_t message = {.kind = applied->skipped ? MESSAGE_SKIPPED : MESSAGE_RESULT};
-    storage_batch_stamp(self, &message);
-    message.batch.boot = applied->skipped ? applied->last_boot : applied->boot;
-    message.batch.seq = applied->skipped ? applied->last_seq : applied->seq;
-    if (applied->skipped && applied->boot == applied->last_boot)
-        message.batch.read_id = applied->seq;
-    if (!applied->skipped) {
-        message.batch.payload = payload_copy(applied->results->data, applied->results->size);
-        if (!message.batch.payload)
+    if (applied->skipped) {
+        message.skipped.stamp = storage_stamp(self);
+        message.skipped.last_boot = applied->last_boot;
+        message.skipped.last_seq = applied->last_seq;
+        message.skipped.seq = applied->boot == applied->last_boot ? applied->seq : 0;
+    } else {
+        message.result.stamp = storage_stamp(self);
+        message.result.boot = applied->boot;
+        message.result.seq = applied->seq;
+        message.result.payload = payload_copy(applied->results->data, applied->results->size);
+        if (!message.result.payload)
             return DRAX_ENOMEM;
     }
     self->post->local(self->post->self, ACTOR_GATEWAY, &message);

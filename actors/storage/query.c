@@ -10,13 +10,14 @@
 
 #define EFFORT_PER_QUERY_BYTE 16u /* of decoding it, which is much for a txn of many operations */
 
-void storage_batch_stamp(const storage_actor_t *self, message_t *message) {
-    message->batch.no_space = storage_no_space(self);
-    if (!storage_has_state(self))
-        return;
-    message->batch.revision = state_revision(self->state);
-    message->batch.applied = state_applied(self->state);
-    message->batch.digest = state_digest(self->state);
+message_stamp_t storage_stamp(const storage_actor_t *self) {
+    message_stamp_t stamp = {.no_space = storage_no_space(self)};
+    if (storage_has_state(self)) {
+        stamp.revision = state_revision(self->state);
+        stamp.applied = state_applied(self->state);
+        stamp.digest = state_digest(self->state);
+    }
+    return stamp;
 }
 
 int storage_batch_send(storage_actor_t *self, message_kind_t kind, const buffer_t *elements,
@@ -24,11 +25,11 @@ int storage_batch_send(storage_actor_t *self, message_kind_t kind, const buffer_
     buffer_t batch = {0};
     batch_begin(&batch, count);
     buffer_append(&batch, elements->data, elements->size);
-    message_t message = {.kind = kind, .batch = {.payload = buffer_take(&batch)}};
+    message_t message = {.kind = kind, .outcomes = {.payload = buffer_take(&batch)}};
     buffer_free(&batch);
-    if (!message.batch.payload)
+    if (!message.outcomes.payload)
         return DRAX_ENOMEM;
-    storage_batch_stamp(self, &message);
+    message.outcomes.stamp = storage_stamp(self);
     self->post->local(self->post->self, ACTOR_GATEWAY, &message);
     return 0;
 }
@@ -70,43 +71,44 @@ void storage_read_ready(storage_actor_t *self, const message_t *message) {
     /* A read keeps the index that it has. On a node that lags, it would never reach the newest. */
     query_item_t *item;
     TAILQ_FOREACH(item, &self->queries.items, link)
-        if (!item->index && item->message.batch.read_id <= self->queries.ready_id)
+        if (!item->index && item->message.query.read_id <= self->queries.ready_id)
             item->index = self->queries.ready_index;
     self->queries.ready_id = message->read.read_id;
     self->queries.ready_index = message->read.index;
 }
 
 static bool query_safe(const storage_actor_t *self, const query_item_t *item) {
-    uint64_t read_id = item->message.batch.read_id;
-    if (item->message.batch.applied)
-        return state_applied(self->state) >= item->message.batch.applied;
+    uint64_t read_id = item->message.query.read_id;
+    if (item->message.query.index)
+        return state_applied(self->state) >= item->message.query.index;
     if (read_id == 0)
-        return item->message.batch.seq || apply_settled(&self->apply);
+        return item->message.query.held_id || apply_settled(&self->apply);
     if (item->index && state_applied(self->state) >= item->index)
         return true;
     return read_id <= self->queries.ready_id &&
            state_applied(self->state) >= self->queries.ready_index;
 }
 
-int storage_answer_send(storage_actor_t *self, uint64_t seq, size_t count) {
-    return storage_answer_send_as(self, &(message_batch_t){.seq = seq}, count);
+int storage_answer_send(storage_actor_t *self, uint64_t held_id, size_t count) {
+    return storage_answer_send_as(self, held_id, (message_digest_t){0}, count);
 }
 
-int storage_answer_send_as(storage_actor_t *self, const message_batch_t *as, size_t count) {
+int storage_answer_send_as(storage_actor_t *self, uint64_t held_id, message_digest_t as,
+                           size_t count) {
     if (!count)
         return 0;
     buffer_t *batch = &self->scratch;
     batch_count_end(batch, count);
-    message_t message = {.kind = MESSAGE_ANSWER, .batch = {.seq = as->seq}};
-    storage_batch_stamp(self, &message);
-    if (as->applied) {
-        message.batch.applied = as->applied;
-        message.batch.digest = as->digest;
+    message_t message = {.kind = MESSAGE_ANSWER, .answer = {.held_id = held_id}};
+    message.answer.stamp = storage_stamp(self);
+    if (as.index) {
+        message.answer.stamp.applied = as.index;
+        message.answer.stamp.digest = as.digest;
     }
-    message.batch.payload = batch->failed || batch->size > STORAGE_COPY_BYTES
-                                ? buffer_take(batch)
-                                : payload_copy(batch->data, batch->size);
-    if (!message.batch.payload)
+    message.answer.payload = batch->failed || batch->size > STORAGE_COPY_BYTES
+                                 ? buffer_take(batch)
+                                 : payload_copy(batch->data, batch->size);
+    if (!message.answer.payload)
         return DRAX_ENOMEM;
     self->post->local(self->post->self, ACTOR_GATEWAY, &message);
     return 0;
@@ -220,9 +222,9 @@ static int query_answer(storage_actor_t *self, const query_item_t *item, uint64_
     request_t request;
     rpc_error_t error;
     bool decoded = command_decode(bytes, &request, &error) == 0;
-    const message_batch_t *batch = &item->message.batch;
+    const message_query_t *batch = &item->message.query;
     scan_t query = {.token = token,
-                    .seq = batch->seq,
+                    .held_id = batch->held_id,
                     .small = batch->small,
                     .payload = batch->payload,
                     .query = bytes,
@@ -236,7 +238,7 @@ static int query_answer(storage_actor_t *self, const query_item_t *item, uint64_
 
 static bool item_open(query_item_t *item) {
     if (!item->begun)
-        item->begun = batch_open(&item->cursor, payload_slice(item->message.batch.payload)) == 0;
+        item->begun = batch_open(&item->cursor, payload_slice(item->message.query.payload)) == 0;
     return item->begun;
 }
 
@@ -245,7 +247,7 @@ static int item_answer(storage_actor_t *self, query_item_t *item, size_t *budget
                        uint64_t *until_effort) {
     if (!item_open(item))
         return 0;
-    uint64_t seq = item->message.batch.seq;
+    uint64_t held_id = item->message.query.held_id;
     size_t count = 0;
     int rc = 0;
     batch_count_begin(&self->scratch);
@@ -257,7 +259,7 @@ static int item_answer(storage_actor_t *self, query_item_t *item, size_t *budget
         int more = batch_next(&item->cursor, &token, &bytes);
         if (more <= 0) {
             *budget -= self->scratch.size - head;
-            return storage_answer_send(self, seq, count);
+            return storage_answer_send(self, held_id, count);
         }
         rc = query_answer(self, item, token, bytes);
         count += rc == 0;
@@ -268,7 +270,7 @@ static int item_answer(storage_actor_t *self, query_item_t *item, size_t *budget
         return rc;
     size_t bytes = self->scratch.size - head;
     *budget -= bytes < *budget ? bytes : *budget;
-    rc = storage_answer_send(self, seq, count);
+    rc = storage_answer_send(self, held_id, count);
     return rc ? rc : 1;
 }
 
@@ -280,7 +282,7 @@ static int small_hand_back(storage_actor_t *self) {
     TAILQ_FOREACH(item, &self->queries.items, link) {
         uint64_t token;
         slice_t bytes;
-        if (!item->message.batch.small || !item_open(item))
+        if (!item->message.query.small || !item_open(item))
             continue;
         for (; batch_next(&item->cursor, &token, &bytes) == 1; count++)
             batch_add(&self->scratch, token, (slice_t){NULL, 0});

@@ -32,20 +32,20 @@ int storage_query_turn(storage_actor_t *self);
 /* Drops the queries that have waited for STORAGE_QUERY_MS, and still cannot be answered. */
 void storage_queries_expire(storage_actor_t *self, uint64_t now_ms);
 void storage_queries_clear(storage_actor_t *self);
-/* The batch that batch_count_begin began in self->scratch, as one ANSWER with the `seq` of its
+/* The batch that batch_count_begin began in self->scratch, as one ANSWER with the `held_id` of its
  * query; nothing when `count` is 0. */
-int storage_answer_send(storage_actor_t *self, uint64_t seq, size_t count);
-/* The same for answers from an earlier state, whose `applied` and `digest` are in `as`, with
- * `seq`. */
-int storage_answer_send_as(storage_actor_t *self, const message_batch_t *as, size_t count);
+int storage_answer_send(storage_actor_t *self, uint64_t held_id, size_t count);
+/* The same for answers from an earlier state, whose index and digest are in `as`. */
+int storage_answer_send_as(storage_actor_t *self, uint64_t held_id, message_digest_t as,
+                           size_t count);
 /* Nothing was added to the batch, because the query is answered later. It differs from
  * STATE_REFUSED, so that neither can be taken for the other. */
 #define ANSWER_DEFERRED 2
 /* Adds the answer to one query to that batch, unless it takes more than about `effort`: then it
  * returns what state_query_slice did. ANSWER_DEFERRED: it needs a view. */
 int storage_query_answer(storage_actor_t *self, const scan_t *query, uint64_t effort);
-void storage_batch_stamp(const storage_actor_t *self, message_t *message);
-/* Sends the gateway a batch of `count` elements. DRAX_ENOMEM. */
+message_stamp_t storage_stamp(const storage_actor_t *self);
+/* Sends the gateway PAST or SETTLED, with a batch of `count` elements. DRAX_ENOMEM. */
 int storage_batch_send(storage_actor_t *self, message_kind_t kind, const buffer_t *elements,
                        size_t count);
 

@@ -124,17 +124,15 @@ void storage_fetch(storage_actor_t *self, const message_t *message) {
     if (!self->opened)
         return;
     message_t out = {.kind = MESSAGE_FETCHED,
-                     .fetch = {.peer = message->fetch.peer,
-                               .from = message->fetch.from,
-                               .max_bytes = message->fetch.max_bytes}};
-    out.fetch.code = fetch_read(self->journal, message->fetch.from, message->fetch.max_bytes,
-                                &out.fetch.entries);
-    if (out.fetch.code == 0)
+                     .fetched = {.peer = message->fetch.peer, .from = message->fetch.from}};
+    out.fetched.code = fetch_read(self->journal, message->fetch.from, message->fetch.max_bytes,
+                                  &out.fetched.entries);
+    if (out.fetched.code == 0)
         fetched_note(self, message->fetch.from);
-    if (out.fetch.code == DRAX_ECORRUPT || out.fetch.code == DRAX_EIO) {
+    if (out.fetched.code == DRAX_ECORRUPT || out.fetched.code == DRAX_EIO) {
         log_error(self->log, "cannot read the write-ahead log for a follower from=%llu: %s",
-                  (unsigned long long) message->fetch.from, error_text(out.fetch.code));
-        self->fatal = out.fetch.code;
+                  (unsigned long long) message->fetch.from, error_text(out.fetched.code));
+        self->fatal = out.fetched.code;
     }
     self->post->local(self->post->self, ACTOR_RAFT, &out);
 }

@@ -19,13 +19,13 @@
 
 /* The answers of one ANSWER message, which are gathered in self->scratch. */
 typedef struct answers {
-    uint64_t seq;
+    uint64_t held_id;
     size_t count;
 } answers_t;
 
 static int answers_send(storage_actor_t *self, answers_t *answers) {
     self->scans.answered_bytes += answers->count ? self->scratch.size : 0;
-    int rc = storage_answer_send(self, answers->seq, answers->count);
+    int rc = storage_answer_send(self, answers->held_id, answers->count);
     answers->count = 0;
     batch_count_begin(&self->scratch);
     return rc;
@@ -39,8 +39,8 @@ static bool can_flush(const storage_actor_t *self) {
 }
 
 static int scan_run(storage_actor_t *self, scan_t **scan, answers_t *answers, uint64_t effort) {
-    int rc = (*scan)->seq == answers->seq ? 0 : answers_send(self, answers);
-    answers->seq = (*scan)->seq;
+    int rc = (*scan)->held_id == answers->held_id ? 0 : answers_send(self, answers);
+    answers->held_id = (*scan)->held_id;
     if (rc == 0)
         rc = storage_query_answer(self, *scan, effort);
     answers->count += rc == 0;
@@ -62,8 +62,8 @@ static bool hands_back(const storage_actor_t *self, const scan_t *scan) {
 }
 
 static int scan_hand_back(storage_actor_t *self, const scan_t *scan, answers_t *answers) {
-    int rc = scan->seq == answers->seq ? 0 : answers_send(self, answers);
-    *answers = (answers_t){scan->seq, answers->count + 1};
+    int rc = scan->held_id == answers->held_id ? 0 : answers_send(self, answers);
+    *answers = (answers_t){scan->held_id, answers->count + 1};
     batch_add(&self->scratch, scan->token, (slice_t){NULL, 0});
     return rc;
 }
@@ -168,13 +168,13 @@ static int long_finish(storage_actor_t *self, uint64_t now_ms) {
         return 0;
     batch_count_begin(&self->scratch);
     int rc = long_answer(self, reader);
-    message_batch_t stamp = {
-        .seq = reader->scan->seq, .applied = reader->applied, .digest = reader->digest};
+    uint64_t held_id = reader->scan->held_id;
+    message_digest_t state = {.index = reader->applied, .digest = reader->digest};
     self->scans.answered_bytes += reader->outcome.size;
     reader_reset(reader);
     if (rc == ANSWER_DEFERRED)
         return 0;
-    return rc ? rc : storage_answer_send_as(self, &stamp, 1);
+    return rc ? rc : storage_answer_send_as(self, held_id, state, 1);
 }
 
 /* ---- the turn ---- */

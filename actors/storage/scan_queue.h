@@ -15,11 +15,12 @@
 
 /* A query that is not answered at once. Watches and backups also wait in this form (view.c). */
 typedef struct scan {
-    uint64_t user;       /* as state_sender_id gives it */
-    uint64_t token, seq; /* of the query, and of the QUERY message that it came in */
-    bool small;          /* as in that message */
-    payload_t *payload;  /* of that message; shared */
-    slice_t query;       /* within `payload` */
+    uint64_t user;      /* as state_sender_id gives it */
+    uint64_t token;     /* of the query */
+    uint64_t held_id;   /* of the QUERY message that it came in */
+    bool small;         /* as in that message */
+    payload_t *payload; /* of that message; shared */
+    slice_t query;      /* within `payload` */
     uint64_t deadline_ms;
     uint64_t applied; /* a long scan must be answered from this log index or a later one */
     TAILQ_ENTRY(scan) link;

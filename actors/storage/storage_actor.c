@@ -119,8 +119,8 @@ static void status_turn(storage_actor_t *self, uint64_t now_ms) {
     self->status.applied = storage_applied(self);
     self->status.first = storage_has_state(self) ? state_history_first(self->state) : 1;
     message_t message = {.kind = MESSAGE_STORE_STATUS};
-    storage_batch_stamp(self, &message);
-    message.batch.seq = self->status.first;
+    message.store_status.stamp = storage_stamp(self);
+    message.store_status.history_first = self->status.first;
     self->post->local(self->post->self, ACTOR_GATEWAY, &message);
 }
 

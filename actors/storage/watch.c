@@ -33,16 +33,16 @@ static int changes_send(storage_actor_t *self) {
     batch_begin(&batch, watch->count);
     buffer_append(&batch, watch->changes.data, watch->changes.size);
     message_t message = {.kind = MESSAGE_CHANGES};
-    storage_batch_stamp(self, &message);
-    message.batch.seq = watch->count ? watch->sent : message.batch.revision;
-    message.batch.payload = buffer_take(&batch);
+    message.changes.stamp = storage_stamp(self);
+    message.changes.after = watch->count ? watch->sent : message.changes.stamp.revision;
+    message.changes.payload = buffer_take(&batch);
     buffer_free(&batch);
     buffer_reset(&watch->changes);
     watch->count = 0;
-    watch->sent = message.batch.revision;
+    watch->sent = message.changes.stamp.revision;
     watch->skipping = false;
-    watch->unheard_bytes += payload_size(message.batch.payload);
-    if (!message.batch.payload)
+    watch->unheard_bytes += payload_size(message.changes.payload);
+    if (!message.changes.payload)
         return DRAX_ENOMEM;
     self->post->local(self->post->self, ACTOR_GATEWAY, &message);
     return 0;
@@ -114,11 +114,11 @@ static int users_tell(storage_actor_t *self) {
     buffer_t roster = {0};
     state_users_pack(self->state, &roster);
     message_t message = {.kind = MESSAGE_STORE_STATUS};
-    storage_batch_stamp(self, &message);
-    message.batch.seq = state_history_first(self->state);
-    message.batch.payload = buffer_take(&roster);
+    message.store_status.stamp = storage_stamp(self);
+    message.store_status.history_first = state_history_first(self->state);
+    message.store_status.roster = buffer_take(&roster);
     buffer_free(&roster);
-    if (!message.batch.payload)
+    if (!message.store_status.roster)
         return DRAX_ENOMEM;
     self->watch.users_sent = state_users_digest(self->state);
     self->post->local(self->post->self, ACTOR_GATEWAY, &message);
@@ -137,12 +137,12 @@ int storage_changes_turn(storage_actor_t *self) {
 
 void storage_history_receive(storage_actor_t *self, message_t *message) {
     question_item_t *item = calloc(1, sizeof *item);
-    if (!item || batch_open(&item->cursor, payload_slice(message->batch.payload)) != 0) {
+    if (!item || batch_open(&item->cursor, payload_slice(message->history.payload)) != 0) {
         free(item);
         self->fatal = DRAX_ENOMEM; /* an answer that never came would leave watches waiting */
         return;
     }
-    item->payload = payload_ref(message->batch.payload);
+    item->payload = payload_ref(message->history.payload);
     *self->watch.questions_last = item;
     self->watch.questions_last = &item->next;
 }

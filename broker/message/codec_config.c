@@ -53,8 +53,8 @@ void codec_config_read(unpack_t *in, config_t *config) {
         member->id = codec_id_read(in);
         uint64_t role = unpack_uint(in, MEMBER_LEARNER);
         member->role = role == MEMBER_VOTER ? MEMBER_VOTER : MEMBER_LEARNER;
-        codec_addr_read(in, member->addr);
-        codec_addr_read(in, member->raft_addr);
+        codec_text_read(in, member->addr, sizeof member->addr);
+        codec_text_read(in, member->raft_addr, sizeof member->raft_addr);
         if (role < MEMBER_VOTER || member->id <= before)
             unpack_fail(in);
         before = member->id;
@@ -69,10 +69,6 @@ void codec_config_read(unpack_t *in, config_t *config) {
         in->code = DRAX_EVERSION;
     if (in->code != 0)
         config_assign(config, &config_none);
-}
-
-void codec_told_pack(encoder_t *out, const message_t *message) {
-    codec_config_pack(out, message_config(message));
 }
 
 void codec_told_read(decoder_t *in, message_t *message) {
@@ -94,10 +90,6 @@ int codec_code_read(unpack_t *in) {
     return (int) unpack_int(in, CODE_MIN, 0);
 }
 
-void codec_addr_read(unpack_t *in, char out[LIMIT_ADDR_BYTES]) {
-    codec_text_read(in, out, LIMIT_ADDR_BYTES);
-}
-
 void codec_text_read(unpack_t *in, char *out, size_t capacity) {
     slice_t text = unpack_str(in);
     memset(out, 0, capacity);
@@ -108,21 +100,4 @@ void codec_text_read(unpack_t *in, char *out, size_t capacity) {
         return;
     }
     memcpy(out, text.data, text.size);
-}
-
-bool codec_longer(unpack_t *in, size_t shorter, size_t longer) {
-    size_t arity = unpack_array(in, longer);
-    if (arity != shorter && arity != longer)
-        unpack_fail(in);
-    return arity == longer;
-}
-
-void codec_digest_pack(buffer_t *out, const message_digest_t *digest) {
-    pack_uint(out, digest->index);
-    pack_uint(out, digest->digest);
-}
-
-void codec_digest_read(unpack_t *in, message_digest_t *digest) {
-    digest->index = codec_index_read(in);
-    digest->digest = unpack_uint(in, UINT64_MAX);
 }

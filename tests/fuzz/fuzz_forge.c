@@ -6,6 +6,7 @@
 #include "broker/error.h"
 #include "broker/message/block.h"
 #include "broker/message/codec.h"
+#include "broker/message/layout.h"
 #include "broker/message/past.h"
 #include "broker/rpc/rpc.h"
 
@@ -324,16 +325,33 @@ static void status_build(fuzz_input_t *in, const fuzz_near_t *near, message_t *m
     told_build(in, near, message);
 }
 
+/* The messages between the gateway and storage take the same choices from the input. */
 static void batch_message_build(fuzz_input_t *in, const fuzz_near_t *near, message_t *out) {
-    out->batch.read_id = fuzz_number(in, near->seq);
-    out->batch.boot = fuzz_number(in, 1);
-    out->batch.seq = fuzz_number(in, near->seq);
-    out->batch.revision = fuzz_number(in, near->index);
-    out->batch.applied = fuzz_number(in, near->index);
-    out->batch.digest = fuzz_byte(in);
-    out->batch.no_space = fuzz_byte(in) & 1;
-    if (out->kind != MESSAGE_STORE_STATUS)
-        out->batch.payload = batch_build(in, out->kind, near);
+    uint64_t id = fuzz_number(in, near->seq);
+    uint64_t boot = fuzz_number(in, 1);
+    uint64_t seq = fuzz_number(in, near->seq);
+    message_stamp_t stamp = {.revision = fuzz_number(in, near->index)};
+    stamp.applied = fuzz_number(in, near->index);
+    stamp.digest = fuzz_byte(in);
+    stamp.no_space = fuzz_byte(in) & 1;
+    payload_t *batch = out->kind == MESSAGE_STORE_STATUS ? NULL : batch_build(in, out->kind, near);
+    if (out->kind == MESSAGE_QUERY)
+        out->query = (message_query_t){id, stamp.applied, seq, false, payload_ref(batch)};
+    else if (out->kind == MESSAGE_HISTORY)
+        out->history = (message_history_t){payload_ref(batch)};
+    else if (out->kind == MESSAGE_ANSWER)
+        out->answer = (message_answer_t){stamp, seq, payload_ref(batch)};
+    else if (out->kind == MESSAGE_RESULT)
+        out->result = (message_result_t){stamp, boot, seq, payload_ref(batch)};
+    else if (out->kind == MESSAGE_SKIPPED)
+        out->skipped = (message_skipped_t){stamp, boot, seq, id};
+    else if (out->kind == MESSAGE_STORE_STATUS)
+        out->store_status = (message_store_status_t){stamp, seq, NULL};
+    else if (out->kind == MESSAGE_CHANGES)
+        out->changes = (message_changes_t){stamp, seq, payload_ref(batch)};
+    else
+        out->outcomes = (message_outcomes_t){stamp, payload_ref(batch)};
+    payload_unref(&batch);
 }
 
 static void write_build(fuzz_input_t *in, const fuzz_near_t *near, message_write_t *out) {
@@ -349,79 +367,65 @@ static void write_build(fuzz_input_t *in, const fuzz_near_t *near, message_write
                   &out->entries);
 }
 
-static void vote_build(fuzz_input_t *in, const fuzz_near_t *near, message_vote_t *out) {
-    out->last_index = fuzz_number(in, near->index);
-    out->last_term = fuzz_number(in, near->term);
-    out->transfer = fuzz_byte(in) & 1;
+/* What a number lies near, judging by its name and its range. */
+static uint64_t field_near(const message_field_t *field, const fuzz_near_t *near) {
+    if (strstr(field->name, "term"))
+        return near->term;
+    if (strstr(field->name, "time_ms"))
+        return near->time_ms;
+    if (strstr(field->name, "boot") || strstr(field->name, "number"))
+        return 1;
+    return field->max == CODEC_INDEX_MAX ? near->index : near->seq;
 }
 
-static void append_build(fuzz_input_t *in, const fuzz_near_t *near, message_append_t *out) {
-    out->prev_index = fuzz_number(in, near->index);
-    out->prev_term = fuzz_number(in, near->term);
-    out->commit = fuzz_number(in, near->index);
-    out->time_ms = fuzz_number(in, near->time_ms);
-    entries_build(in, near, out->prev_index + 1, &out->entries);
+/* Fills any kind of message by its row, up to the optional fields. Texts and lists stay empty. */
+static void fields_build(fuzz_input_t *in, const fuzz_near_t *near, message_t *out) {
+    const message_layout_t *layout = message_layout(out->kind);
+    for (size_t i = 0; layout && i < layout->count && !layout->fields[i].optional; i++) {
+        const message_field_t *field = &layout->fields[i];
+        void *value = message_at(out, field->offset);
+        if (field->encoding == ENCODE_U64)
+            *(uint64_t *) value = fuzz_number(in, field_near(field, near));
+        else if (field->encoding == ENCODE_ENUM)
+            *(unsigned *) value = (unsigned) (fuzz_byte(in) % (field->max + 1));
+        else if (field->encoding == ENCODE_BOOL)
+            *(bool *) value = fuzz_byte(in) & 1;
+        else if (field->encoding == ENCODE_CODE)
+            *(int *) value = -(int) (fuzz_byte(in) % 30);
+        else if (field->encoding == ENCODE_MEMBERSHIP)
+            told_build(in, near, out);
+        else if (field->encoding == ENCODE_PAYLOAD)
+            *(payload_t **) value = batch_build(in, out->kind, near);
+        else if (field->encoding == ENCODE_ENTRIES)
+            entries_build(in, near, message_first_index(out, field), value);
+    }
 }
 
-static void peer_body_build(fuzz_input_t *in, const fuzz_near_t *near, message_t *out) {
+/* A new kind needs no case here. These kinds get likelier values than their rows would give, and
+ * the corpora depend on the order in which they read the input. */
+static void body_build(fuzz_input_t *in, const fuzz_near_t *near, message_t *out) {
     switch (out->kind) {
-    case MESSAGE_PRE_VOTE:
-    case MESSAGE_VOTE:
-        vote_build(in, near, &out->vote);
-        break;
-    case MESSAGE_PRE_VOTE_RESULT:
-    case MESSAGE_VOTE_RESULT:
-        out->vote_result.granted = fuzz_byte(in) & 1;
-        break;
-    case MESSAGE_APPEND:
-        append_build(in, near, &out->append);
-        break;
-    case MESSAGE_APPEND_RESULT:
-        out->append_result.rejected = fuzz_byte(in) & 1;
-        out->append_result.index = fuzz_number(in, near->index);
-        out->append_result.hint_index = fuzz_number(in, near->index);
-        out->append_result.hint_term = fuzz_number(in, near->term);
-        break;
-    case MESSAGE_HEARTBEAT:
-        out->heartbeat.commit = fuzz_number(in, near->index);
-        out->heartbeat.round = fuzz_number(in, near->seq);
-        out->heartbeat.time_ms = fuzz_number(in, near->time_ms);
-        break;
     case MESSAGE_HEARTBEAT_RESULT:
         out->heartbeat_result.round = fuzz_number(in, near->seq);
         out->heartbeat_result.watched = out->heartbeat_result.round & 1;
         break;
-    case MESSAGE_PING:
-        out->ping.number = fuzz_number(in, 1);
-        out->ping.back = fuzz_byte(in) & 1;
-        break;
-    default:
-        break;
-    }
-}
-
-static void body_build(fuzz_input_t *in, const fuzz_near_t *near, message_t *out) {
-    switch (out->kind) {
     case MESSAGE_FORWARD:
     case MESSAGE_PROPOSE:
-    case MESSAGE_PROPOSE_REFUSED:
         out->propose.boot = fuzz_number(in, 1);
         out->propose.seq = fuzz_number(in, near->seq);
-        if (out->kind == MESSAGE_PROPOSE_REFUSED)
-            out->propose.code = -(int) (fuzz_byte(in) % 30);
-        else
-            out->propose.payload = fuzz_block(in, near);
+        out->propose.payload = fuzz_block(in, near);
         break;
     case MESSAGE_READ_INDEX:
     case MESSAGE_READ_INDEX_RESULT:
-    case MESSAGE_READ:
     case MESSAGE_READ_READY:
-    case MESSAGE_READ_FAILED:
         out->read.boot = fuzz_number(in, 1);
         out->read.read_id = fuzz_number(in, near->seq);
         out->read.index = fuzz_number(in, near->index);
-        out->read.held = out->kind == MESSAGE_READ && out->read.index & 1;
-        out->read.code = out->kind == MESSAGE_READ_FAILED ? -(int) (fuzz_byte(in) % 30) : 0;
+        break;
+    case MESSAGE_READ:
+        out->read_request.boot = fuzz_number(in, 1);
+        out->read_request.read_id = fuzz_number(in, near->seq);
+        out->read_request.held = fuzz_number(in, near->index) & 1;
         break;
     case MESSAGE_SNAPSHOT_OFFER:
     case MESSAGE_SNAPSHOT_FETCH:
@@ -442,12 +446,9 @@ static void body_build(fuzz_input_t *in, const fuzz_near_t *near, message_t *out
         write_build(in, near, &out->write);
         break;
     case MESSAGE_FETCH:
-    case MESSAGE_FETCHED:
         out->fetch.peer = fuzz_byte(in) % 4;
         out->fetch.from = fuzz_number(in, near->index);
         out->fetch.max_bytes = fuzz_number(in, 0);
-        if (out->kind == MESSAGE_FETCHED)
-            entries_build(in, near, out->fetch.from, &out->fetch.entries);
         break;
     case MESSAGE_CLOCK:
         out->clock.time_ms = fuzz_number(in, near->time_ms);
@@ -467,12 +468,6 @@ static void body_build(fuzz_input_t *in, const fuzz_near_t *near, message_t *out
         out->written.ack.term = fuzz_number(in, near->term);
         out->written.ack.index = fuzz_number(in, near->index);
         break;
-    case MESSAGE_MEMBERS:
-        told_build(in, near, out);
-        break;
-    case MESSAGE_SUBSCRIBE:
-        out->subscribe.on = fuzz_byte(in) & 1;
-        break;
     case MESSAGE_RAFT_STATUS:
         status_build(in, near, out);
         break;
@@ -487,7 +482,7 @@ static void body_build(fuzz_input_t *in, const fuzz_near_t *near, message_t *out
         batch_message_build(in, near, out);
         break;
     default:
-        peer_body_build(in, near, out);
+        fields_build(in, near, out);
     }
 }
 

@@ -61,7 +61,7 @@ static void sent(void *hint, actor_t to, message_t *message) {
         self->boot = message->propose.boot;
         self->seq = message->propose.seq;
     } else if (message->kind == MESSAGE_READ) {
-        self->read_id = message->read.read_id;
+        self->read_id = message->read_request.read_id;
     } else if (message->kind == MESSAGE_ADMIN) {
         self->token = message->admin.token;
     }
@@ -107,8 +107,10 @@ static void message_step(side_t *self, fuzz_input_t *in, uint8_t op) {
     message_t message;
     if (!fuzz_message(in, kinds[op % KINDS], &near, &message))
         return;
-    if (op & 32 && (message.kind == MESSAGE_RESULT || message.kind == MESSAGE_SKIPPED))
-        message.batch.boot = self->boot;
+    if (op & 32 && message.kind == MESSAGE_RESULT)
+        message.result.boot = self->boot;
+    if (op & 32 && message.kind == MESSAGE_SKIPPED)
+        message.skipped.last_boot = self->boot;
     if (op & 32 && message.kind == MESSAGE_READ_READY)
         message.read.boot = GATEWAY_BOOT;
     if (op & 32 && message.kind == MESSAGE_ADMIN_RESULT)

@@ -89,9 +89,9 @@ static void sent(void *hint, actor_t to, message_t *message) {
         write_take(self, &message->write);
     } else if (message->kind == MESSAGE_FETCH) {
         queue_add(self, &(message_t){.kind = MESSAGE_FETCHED,
-                                     .fetch = {.peer = message->fetch.peer,
-                                               .from = message->fetch.from,
-                                               .code = DRAX_ECOMPACTED}});
+                                     .fetched = {.peer = message->fetch.peer,
+                                                 .from = message->fetch.from,
+                                                 .code = DRAX_ECOMPACTED}});
     } else if (message->kind == MESSAGE_SNAPSHOT_CHUNK) {
         message_t out = {.kind = MESSAGE_SNAPSHOT_STAGED, .snapshot = message->snapshot};
         out.snapshot.payload = NULL;

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/message/layout.h"
+
 #define INDEX_BITS 62u
 
 uint64_t random_next(uint64_t *seed) {
@@ -49,9 +51,9 @@ payload_t *random_payload(uint64_t *seed, size_t min, size_t max) {
     return payload;
 }
 
-static void addr_random(char out[LIMIT_ADDR_BYTES], uint64_t *seed) {
-    size_t size = (size_t) (random_next(seed) % LIMIT_ADDR_BYTES);
-    memset(out, 0, LIMIT_ADDR_BYTES);
+static void text_random(char *out, size_t capacity, uint64_t *seed) {
+    size_t size = (size_t) (random_next(seed) % capacity);
+    memset(out, 0, capacity);
     for (size_t i = 0; i < size; i++)
         out[i] = (char) ('!' + random_next(seed) % 90);
 }
@@ -67,8 +69,8 @@ void config_random(config_t *out, uint64_t *seed) {
         id += 1 + random_number(seed, 27);
         member->id = id;
         member->role = flag(seed) ? MEMBER_VOTER : MEMBER_LEARNER;
-        addr_random(member->addr, seed);
-        addr_random(member->raft_addr, seed);
+        text_random(member->addr, LIMIT_ADDR_BYTES, seed);
+        text_random(member->raft_addr, LIMIT_ADDR_BYTES, seed);
     }
 }
 
@@ -103,273 +105,75 @@ static void entries_random(entries_t *out, uint64_t first, uint64_t *seed) {
     }
 }
 
-static void opened_random(message_opened_t *out, uint64_t *seed) {
-    out->formatted = flag(seed);
-    out->cluster = any(seed);
-    out->node = id_any(seed);
-    out->term = index_any(seed);
-    out->vote = id_any(seed);
-    out->first_index = index_any(seed);
-    out->last_index = index_any(seed);
-    out->commit = index_any(seed);
-    out->time_ms = index_any(seed);
-    out->no_space = flag(seed);
-    out->gateway_boot = any(seed);
-    out->run_count = (size_t) (random_next(seed) % 5);
-    if (out->run_count > 0)
-        out->runs = calloc(out->run_count, sizeof *out->runs);
-    for (size_t i = 0; i < out->run_count; i++)
-        out->runs[i] = (term_run_t){index_any(seed), index_any(seed)};
-    out->config_count = (size_t) (random_next(seed) % 4);
-    if (out->config_count > 0)
-        out->configs = calloc(out->config_count, sizeof *out->configs);
-    for (size_t i = 0; i < out->config_count; i++)
-        config_random(&out->configs[i], seed);
-    out->lost_index = index_any(seed);
-    out->lost_term = index_any(seed);
-    out->confirmed = flag(seed);
-    out->doubt = (raft_doubt_t) (random_next(seed) % RAFT_DOUBT_END);
-    out->restored = flag(seed);
+static term_run_t *runs_random(size_t *count, uint64_t *seed) {
+    *count = (size_t) (random_next(seed) % 5);
+    term_run_t *runs = *count ? calloc(*count, sizeof *runs) : NULL;
+    for (size_t i = 0; i < *count; i++)
+        runs[i] = (term_run_t){index_any(seed), index_any(seed)};
+    return runs;
 }
 
-static void propose_random(message_propose_t *out, bool payload, uint64_t *seed) {
-    out->boot = any(seed);
-    out->seq = any(seed);
-    out->code = code_any(seed);
-    out->payload = random_payload(seed, payload ? 1 : 0, 200);
+static config_t *configs_random(size_t *count, uint64_t *seed) {
+    *count = (size_t) (random_next(seed) % 4);
+    config_t *configs = *count ? calloc(*count, sizeof *configs) : NULL;
+    for (size_t i = 0; i < *count; i++)
+        config_random(&configs[i], seed);
+    return configs;
 }
 
-static void read_random(message_read_t *out, uint64_t *seed) {
-    out->boot = any(seed);
-    out->read_id = any(seed);
-    out->index = index_any(seed);
-    out->code = code_any(seed);
-}
-
-static void snapshot_random(message_snapshot_t *out, uint64_t *seed) {
-    out->peer = id_any(seed);
-    out->session = any(seed);
-    out->chunk = index_any(seed);
-    out->last = flag(seed);
-    out->code = code_any(seed);
-    out->index = index_any(seed);
-    out->snapshot_term = index_any(seed);
-    out->state_bytes = flag(seed) ? any(seed) : 0;
-    out->time_ms = index_any(seed);
-    out->payload = random_payload(seed, 0, 200);
-}
-
-static void admin_random(message_admin_t *out, uint64_t *seed) {
-    out->token = any(seed);
-    out->op = (admin_op_t) (ADMIN_ADD + random_next(seed) % ADMIN_MOVE);
-    out->id = id_any(seed);
-    addr_random(out->addr, seed);
-    addr_random(out->raft_addr, seed);
-    out->code = code_any(seed);
-    out->leader = id_any(seed);
-}
-
-static void raft_status_random(message_t *message, uint64_t *seed) {
-    message_raft_status_t *out = &message->raft_status;
-    out->cluster = any(seed);
-    out->node = id_any(seed);
-    out->role = (raft_role_t) (random_next(seed) % (RAFT_LEARNER + 1));
-    out->leader = id_any(seed);
-    out->term = index_any(seed);
-    out->commit = index_any(seed);
-    out->no_space = flag(seed);
-    out->cluster_full = flag(seed);
-    out->excluded = flag(seed);
-    out->missing = index_any(seed);
-    out->gateway_boot = any(seed);
-    out->time_ms = index_any(seed);
-    out->loss = (raft_loss_t) (random_next(seed) % (RAFT_LOSS_KNOWN + 1));
-    out->refused = any(seed);
-    if (flag(seed))
-        strcpy(out->problem, "two nodes have one id");
-    out->awaits = id_any(seed);
-    out->rtt_ms = id_any(seed);
-    told_random(message, seed);
-    for (size_t i = 0; i < message_config(message)->count; i++)
-        out->waits[i] = (learner_wait_t) (random_next(seed) % (LEARNER_WAITS_LOG + 1));
-}
-
-static void batch_random(message_batch_t *out, bool payload, uint64_t *seed) {
-    out->read_id = any(seed);
-    out->boot = any(seed);
-    out->seq = any(seed);
-    out->revision = index_any(seed);
-    out->applied = index_any(seed);
-    out->digest = any(seed);
-    out->no_space = flag(seed);
-    out->payload = random_payload(seed, payload ? 1 : 0, 200);
-}
-
-static void ack_random(message_ack_t *out, uint64_t *seed) {
-    if (flag(seed))
-        *out = (message_ack_t){1 + id_any(seed) / 2, any(seed), index_any(seed), index_any(seed)};
-}
-
-static void write_random(message_write_t *out, uint64_t *seed) {
-    out->seq = any(seed);
-    out->has_hard_state = flag(seed);
-    out->term = index_any(seed);
-    out->vote = id_any(seed);
-    out->commit = index_any(seed);
-    out->time_ms = index_any(seed);
-    out->leader = flag(seed);
-    ack_random(&out->ack, seed);
-    entries_random(&out->entries, 1 + random_number(seed, 40), seed);
-}
-
-static void fetch_random(message_fetch_t *out, uint64_t *seed) {
-    out->peer = id_any(seed);
-    out->from = 1 + random_number(seed, 40);
-    out->max_bytes = any(seed);
-    out->code = code_any(seed);
-}
-
-static void append_random(message_append_t *out, uint64_t *seed) {
-    out->prev_index = random_number(seed, 40);
-    out->prev_term = index_any(seed);
-    out->commit = index_any(seed);
-    out->time_ms = index_any(seed);
-    entries_random(&out->entries, out->prev_index + 1, seed);
+static void field_random(message_t *out, const message_field_t *field, uint64_t *seed) {
+    void *value = message_at(out, field->offset);
+    uint64_t first = message_first_index(out, field);
+    switch (field->encoding) {
+    case ENCODE_NIL:
+        break;
+    case ENCODE_U64:
+        *(uint64_t *) value = any(seed) % field->max + (field->optional ? 1 : 0);
+        break;
+    case ENCODE_ENUM:
+        *(unsigned *) value =
+            (unsigned) (field->min + random_next(seed) % (field->max - field->min + 1));
+        break;
+    case ENCODE_BOOL:
+        *(bool *) value = flag(seed);
+        break;
+    case ENCODE_CODE:
+        *(int *) value = code_any(seed);
+        break;
+    case ENCODE_TEXT:
+        text_random(value, field->max, seed);
+        break;
+    case ENCODE_MEMBERSHIP:
+        told_random(out, seed);
+        break;
+    case ENCODE_WAITS:
+        for (size_t i = 0; i < message_config(out)->count; i++)
+            ((learner_wait_t *) value)[i] =
+                (learner_wait_t) (random_next(seed) % (LEARNER_WAITS_LOG + 1));
+        break;
+    case ENCODE_PAYLOAD:
+        if (!field->may_be_empty || flag(seed))
+            *(payload_t **) value = random_payload(seed, 1, 200);
+        break;
+    case ENCODE_ENTRIES:
+        entries_random(value, first ? first : 1 + random_number(seed, 40), seed);
+        break;
+    case ENCODE_TERM_RUNS:
+        *(term_run_t **) value = runs_random(message_at(out, field->count_offset), seed);
+        break;
+    case ENCODE_CONFIGS:
+        *(config_t **) value = configs_random(message_at(out, field->count_offset), seed);
+        break;
+    }
 }
 
 static void body_random(message_t *out, uint64_t *seed) {
-    switch (out->kind) {
-    case MESSAGE_PRE_VOTE:
-    case MESSAGE_VOTE:
-        out->vote = (message_vote_t){index_any(seed), index_any(seed), flag(seed)};
-        break;
-    case MESSAGE_PRE_VOTE_RESULT:
-    case MESSAGE_VOTE_RESULT:
-        out->vote_result.granted = flag(seed);
-        break;
-    case MESSAGE_APPEND:
-        append_random(&out->append, seed);
-        break;
-    case MESSAGE_APPEND_RESULT:
-        out->append_result.rejected = flag(seed);
-        out->append_result.index = index_any(seed);
-        out->append_result.hint_index = index_any(seed);
-        out->append_result.hint_term = index_any(seed);
-        break;
-    case MESSAGE_HEARTBEAT:
-        out->heartbeat.commit = index_any(seed);
-        out->heartbeat.round = any(seed);
-        out->heartbeat.time_ms = index_any(seed);
-        if (flag(seed))
-            out->heartbeat.digest_of = 1 + random_next(seed) % 1000;
-        if (out->heartbeat.digest_of)
-            out->heartbeat.agreed = (message_digest_t){index_any(seed), any(seed)};
-        break;
-    case MESSAGE_HEARTBEAT_RESULT:
-        out->heartbeat_result =
-            (message_heartbeat_result_t){any(seed), any(seed) & 1, flag(seed) ? 7 : 0, {0, 0}};
-        if (flag(seed))
-            out->heartbeat_result.digest =
-                (message_digest_t){1 + random_next(seed) % 1000, any(seed)};
-        break;
-    case MESSAGE_PING:
-        out->ping = (message_ping_t){index_any(seed), flag(seed)};
-        break;
-    case MESSAGE_FORWARD:
-    case MESSAGE_PROPOSE:
-    case MESSAGE_PROPOSE_REFUSED:
-        propose_random(&out->propose, out->kind != MESSAGE_PROPOSE_REFUSED, seed);
-        break;
-    case MESSAGE_READ_INDEX:
-    case MESSAGE_READ_INDEX_RESULT:
-    case MESSAGE_READ_READY:
-    case MESSAGE_READ_FAILED:
-        read_random(&out->read, seed);
-        break;
-    case MESSAGE_READ:
-        read_random(&out->read, seed);
-        out->read.index = 0;
-        out->read.code = 0;
-        out->read.held = random_next(seed) & 1;
-        break;
-    case MESSAGE_SNAPSHOT_OFFER:
-    case MESSAGE_SNAPSHOT_FETCH:
-    case MESSAGE_SNAPSHOT_CHUNK:
-    case MESSAGE_SNAPSHOT_STAGED:
-        snapshot_random(&out->snapshot, seed);
-        told_random(out, seed);
-        break;
-    case MESSAGE_ADMIN:
-    case MESSAGE_ADMIN_RESULT:
-        admin_random(&out->admin, seed);
-        told_random(out, seed);
-        break;
-    case MESSAGE_MEMBERS:
-        told_random(out, seed);
-        break;
-    case MESSAGE_HELLO:
-        out->hello.actor = (actor_t) (random_next(seed) % ACTOR_END);
-        out->hello.reply = flag(seed);
-        break;
-    case MESSAGE_FORMAT:
-        out->format.cluster = any(seed);
-        out->format.node = id_any(seed);
-        told_random(out, seed);
-        break;
-    case MESSAGE_OPENED:
-        opened_random(&out->opened, seed);
-        told_random(out, seed);
-        break;
-    case MESSAGE_WRITE:
-        write_random(&out->write, seed);
-        break;
-    case MESSAGE_WRITTEN:
-        out->written.seq = any(seed);
-        out->written.first_index = index_any(seed);
-        out->written.applied = index_any(seed);
-        out->written.no_space = flag(seed);
-        out->written.reserve_left = flag(seed);
-        ack_random(&out->written.ack, seed);
-        break;
-    case MESSAGE_FETCH:
-    case MESSAGE_FETCHED:
-        fetch_random(&out->fetch, seed);
-        if (out->kind == MESSAGE_FETCHED)
-            entries_random(&out->fetch.entries, out->fetch.from, seed);
-        break;
-    case MESSAGE_DIGEST:
-        out->digest = (message_digest_t){index_any(seed), any(seed)};
-        break;
-    case MESSAGE_CLOCK:
-        out->clock.time_ms = index_any(seed);
-        out->clock.leader = flag(seed);
-        out->clock.term = index_any(seed);
-        out->clock.doubt = (raft_doubt_t) (random_next(seed) % RAFT_DOUBT_END);
-        break;
-    case MESSAGE_RAFT_STATUS:
-        raft_status_random(out, seed);
-        break;
-    case MESSAGE_QUERY:
-    case MESSAGE_HISTORY:
-    case MESSAGE_ANSWER:
-    case MESSAGE_RESULT:
-    case MESSAGE_SKIPPED:
-    case MESSAGE_STORE_STATUS:
-    case MESSAGE_CHANGES:
-    case MESSAGE_PAST:
-    case MESSAGE_SETTLED:
-        batch_random(&out->batch, out->kind != MESSAGE_SKIPPED && out->kind != MESSAGE_STORE_STATUS,
-                     seed);
-        if (out->kind == MESSAGE_QUERY) {
-            out->batch.small = out->batch.no_space;
-            out->batch.no_space = false;
-        }
-        break;
-    case MESSAGE_SUBSCRIBE:
-        out->subscribe.on = flag(seed);
-        break;
-    default: /* TIMEOUT_NOW, OPEN */
-        break;
+    const message_layout_t *layout = message_layout(out->kind);
+    for (size_t i = 0; layout && i < layout->count;) {
+        if (layout->fields[i].optional && flag(seed))
+            i += layout->fields[i].optional;
+        else
+            field_random(out, &layout->fields[i++], seed);
     }
 }
 
@@ -422,67 +226,38 @@ static bool entries_equal(const entries_t *a, const entries_t *b) {
     return true;
 }
 
-static bool opened_lists_equal(const message_opened_t *a, const message_opened_t *b) {
-    if (a->run_count != b->run_count || a->config_count != b->config_count)
-        return false;
-    for (size_t i = 0; i < a->run_count; i++)
-        if (a->runs[i].index != b->runs[i].index || a->runs[i].term != b->runs[i].term)
-            return false;
-    for (size_t i = 0; i < a->config_count; i++)
-        if (!config_equal(&a->configs[i], &b->configs[i]))
-            return false;
-    return true;
+static bool lists_equal(const message_t *a, const message_t *b, const message_field_t *field) {
+    void *x = message_at(a, field->offset), *y = message_at(b, field->offset);
+    size_t count = *(size_t *) message_at(a, field->count_offset);
+    bool equal = count == *(size_t *) message_at(b, field->count_offset);
+    for (size_t i = 0; equal && i < count; i++) {
+        if (field->encoding == ENCODE_CONFIGS)
+            equal = config_equal(*(config_t **) x + i, *(config_t **) y + i);
+        else
+            equal = memcmp(*(term_run_t **) x + i, *(term_run_t **) y + i, sizeof(term_run_t)) == 0;
+    }
+    return equal;
 }
 
-/* Compares what `a` and `b` own, and takes it out of the copies, whose bytes are then compared. */
+/* Compares what `a` and `b` own, and gives both copies the same pointers, so that their bytes can
+ * then be compared. */
 static bool owned_equal(message_t *a, message_t *b) {
+    const message_layout_t *layout = message_layout(a->kind);
     bool equal = true;
-    a->config = b->config = NULL;
-    switch (a->kind) {
-    case MESSAGE_APPEND:
-        equal = entries_equal(&a->append.entries, &b->append.entries);
-        a->append.entries = b->append.entries = (entries_t){0};
-        break;
-    case MESSAGE_WRITE:
-        equal = entries_equal(&a->write.entries, &b->write.entries);
-        a->write.entries = b->write.entries = (entries_t){0};
-        break;
-    case MESSAGE_FETCHED:
-        equal = entries_equal(&a->fetch.entries, &b->fetch.entries);
-        a->fetch.entries = b->fetch.entries = (entries_t){0};
-        break;
-    case MESSAGE_PROPOSE:
-    case MESSAGE_FORWARD:
-    case MESSAGE_PROPOSE_REFUSED:
-        equal = payload_equal(a->propose.payload, b->propose.payload);
-        a->propose.payload = b->propose.payload = NULL;
-        break;
-    case MESSAGE_SNAPSHOT_OFFER:
-    case MESSAGE_SNAPSHOT_FETCH:
-    case MESSAGE_SNAPSHOT_CHUNK:
-    case MESSAGE_SNAPSHOT_STAGED:
-        equal = payload_equal(a->snapshot.payload, b->snapshot.payload);
-        a->snapshot.payload = b->snapshot.payload = NULL;
-        break;
-    case MESSAGE_OPENED:
-        equal = opened_lists_equal(&a->opened, &b->opened);
-        a->opened.runs = b->opened.runs = NULL;
-        a->opened.configs = b->opened.configs = NULL;
-        break;
-    case MESSAGE_QUERY:
-    case MESSAGE_HISTORY:
-    case MESSAGE_ANSWER:
-    case MESSAGE_RESULT:
-    case MESSAGE_SKIPPED:
-    case MESSAGE_STORE_STATUS:
-    case MESSAGE_CHANGES:
-    case MESSAGE_PAST:
-    case MESSAGE_SETTLED:
-        equal = payload_equal(a->batch.payload, b->batch.payload);
-        a->batch.payload = b->batch.payload = NULL;
-        break;
-    default:
-        break;
+    a->config = b->config;
+    for (size_t i = 0; equal && layout && i < layout->count; i++) {
+        const message_field_t *field = &layout->fields[i];
+        void *x = message_at(a, field->offset), *y = message_at(b, field->offset);
+        if (field->encoding == ENCODE_ENTRIES) {
+            equal = entries_equal(x, y);
+            memcpy(x, y, sizeof(entries_t));
+        } else if (field->encoding == ENCODE_PAYLOAD) {
+            equal = payload_equal(*(payload_t **) x, *(payload_t **) y);
+            memcpy(x, y, sizeof(void *));
+        } else if (field->encoding == ENCODE_TERM_RUNS || field->encoding == ENCODE_CONFIGS) {
+            equal = lists_equal(a, b, field);
+            memcpy(x, y, sizeof(void *));
+        }
     }
     return equal;
 }

@@ -150,12 +150,12 @@ static void sent(void *hint, actor_t to, message_t *message) {
             self->shared->said.index = self->indexes[message->written.seq];
         break;
     case MESSAGE_STORE_STATUS:
-        self->applied = message->batch.applied;
-        assert(message->batch.digest == self->shared->digests[self->applied]);
+        self->applied = message->stamp.applied;
+        assert(message->stamp.digest == self->shared->digests[self->applied]);
         break;
     case MESSAGE_FETCHED:
         self->fetched = true;
-        entries_check(&message->fetch.entries);
+        entries_check(&message->fetched.entries);
         break;
     case MESSAGE_SNAPSHOT_CHUNK:
         self->staged_code = message->snapshot.code;

@@ -20,8 +20,8 @@ static void storage_ask(gateway_actor_t *self, counting_t *counting) {
     buffer_reset(&self->scratch);
     batch_begin(&self->scratch, 1);
     batch_add(&self->scratch, counting->token, payload_slice(counting->command));
-    message.batch.payload = buffer_take(&self->scratch);
-    if (message.batch.payload)
+    message.query.payload = buffer_take(&self->scratch);
+    if (message.query.payload)
         self->post->local(self->post->self, ACTOR_STORAGE, &message);
 }
 

@@ -181,7 +181,7 @@ void storage_damage_report(storage_actor_t *self) {
     if (!self->opened || kind == self->damage.reported)
         return;
     self->damage.reported = kind;
-    message_t message = {.kind = MESSAGE_DIGEST, .digest = {.digest = kind}};
+    message_t message = {.kind = MESSAGE_DAMAGE, .damage = {.kind = kind}};
     self->post->local(self->post->self, ACTOR_RAFT, &message);
 }
 

@@ -1,7 +1,7 @@
 /* check_reads.c: a read index covers all that was committed, by anybody, when the read came. */
 #include "tests/sim/checks/checks_internal.h"
 
-void check_read_asked(checks_t *self, unsigned slot, const message_read_t *read) {
+void check_read_asked(checks_t *self, unsigned slot, const message_read_request_t *read) {
     slot_checks_t *at = &self->slots[slot];
     if (read->boot != at->asked_boot) {
         at->asked_boot = read->boot;

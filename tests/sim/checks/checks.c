@@ -120,7 +120,7 @@ void checks_sent(checks_t *self, unsigned slot, actor_t actor, actor_t to,
     }
     /* Storage answers before its next sync, in which it may die without ending the turn. */
     if (actor == ACTOR_STORAGE && to == ACTOR_GATEWAY)
-        check_promise_kept(self, slot, message->batch.applied);
+        check_promise_kept(self, slot, message->stamp.applied);
     switch (message->kind) {
     case MESSAGE_OPENED:
         check_opened(self, slot, &message->opened);
@@ -134,7 +134,7 @@ void checks_sent(checks_t *self, unsigned slot, actor_t actor, actor_t to,
             check_disk_snapshot(self, slot);
         break;
     case MESSAGE_READ:
-        check_read_asked(self, slot, &message->read);
+        check_read_asked(self, slot, &message->read_request);
         break;
     case MESSAGE_READ_READY:
         check_read_ready(self, slot, &message->read);

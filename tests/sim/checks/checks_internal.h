@@ -162,7 +162,7 @@ uint64_t check_time_led(checks_t *self);
 void check_time(checks_t *self, const known_entry_t *known);
 
 /* ---- check_reads.c ---- */
-void check_read_asked(checks_t *self, unsigned slot, const message_read_t *read);
+void check_read_asked(checks_t *self, unsigned slot, const message_read_request_t *read);
 void check_read_ready(checks_t *self, unsigned slot, const message_read_t *read);
 
 #endif

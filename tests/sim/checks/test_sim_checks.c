@@ -557,12 +557,12 @@ static void test_memory_ends_with_what_is_forgotten(void **state) {
 static void test_read_index_too_low(void **state) {
     bench_t *self = *state;
     first_entry(self);
-    message_t asked = {.kind = MESSAGE_READ, .read = {.boot = 8, .read_id = 5}};
+    message_t asked = {.kind = MESSAGE_READ, .read_request = {.boot = 8, .read_id = 5}};
     message_t ready = {.kind = MESSAGE_READ_READY, .read = {.boot = 8, .read_id = 5, .index = 1}};
     checks_sent(self->checks, 2, ACTOR_GATEWAY, ACTOR_RAFT, &asked);
     checks_sent(self->checks, 2, ACTOR_RAFT, ACTOR_STORAGE, &ready);
     expect(self, NULL);
-    asked.read.read_id = ready.read.read_id = 6;
+    asked.read_request.read_id = ready.read.read_id = 6;
     ready.read.index = 0;
     checks_sent(self->checks, 2, ACTOR_GATEWAY, ACTOR_RAFT, &asked);
     checks_sent(self->checks, 2, ACTOR_RAFT, ACTOR_STORAGE, &ready);

@@ -112,9 +112,9 @@ void result_comes(fixture_t *f, uint64_t seq, size_t count, const char *const *o
         batch_add(&batch, 0, (slice_t){outcome.data, outcome.size});
     }
     message_t message = {.kind = MESSAGE_RESULT};
-    message.batch.boot = GATEWAY_BOOT;
-    message.batch.seq = seq;
-    message.batch.payload = buffer_take(&batch);
+    message.result.boot = GATEWAY_BOOT;
+    message.result.seq = seq;
+    message.result.payload = buffer_take(&batch);
     buffer_free(&batch);
     buffer_free(&outcome);
     message_comes(f, ACTOR_STORAGE, &message);
@@ -129,15 +129,15 @@ void result_comes_simple(fixture_t *f, uint64_t seq) {
 
 void skipped_comes(fixture_t *f, uint64_t last_seq, uint64_t seq) {
     message_t message = {.kind = MESSAGE_SKIPPED};
-    message.batch.boot = GATEWAY_BOOT;
-    message.batch.seq = last_seq;
-    message.batch.read_id = seq;
+    message.skipped.last_boot = GATEWAY_BOOT;
+    message.skipped.last_seq = last_seq;
+    message.skipped.seq = seq;
     message_comes(f, ACTOR_STORAGE, &message);
 }
 
 void refused_comes(fixture_t *f, uint64_t seq, int code) {
     message_t message = {.kind = MESSAGE_PROPOSE_REFUSED,
-                         .propose = {.boot = GATEWAY_BOOT, .seq = seq, .code = code}};
+                         .refused = {.boot = GATEWAY_BOOT, .seq = seq, .code = code}};
     message_comes(f, ACTOR_RAFT, &message);
 }
 
@@ -151,8 +151,9 @@ void answer_comes_held(fixture_t *f, uint64_t read_id, uint64_t applied, uint64_
     text_msgpack(&bytes, outcome);
     batch_begin(&batch, 1);
     batch_add(&batch, token, (slice_t){bytes.data, bytes.size});
-    message_t message = {.kind = MESSAGE_ANSWER, .batch = {.seq = read_id, .applied = applied}};
-    message.batch.payload = buffer_take(&batch);
+    message_t message = {.kind = MESSAGE_ANSWER,
+                         .answer = {.held_id = read_id, .stamp.applied = applied}};
+    message.answer.payload = buffer_take(&batch);
     buffer_free(&batch);
     buffer_free(&bytes);
     message_comes(f, ACTOR_STORAGE, &message);
@@ -231,7 +232,8 @@ uint64_t one_expected(fixture_t *f, message_kind_t kind, slice_t *bytes) {
     const message_t *message = fake_post_expect(&f->post, kind);
     batch_t batch;
     uint64_t token = 0;
-    assert_int_equal(batch_open(&batch, payload_slice(message->batch.payload)), 0);
+    payload_t *payload = kind == MESSAGE_QUERY ? message->query.payload : message->history.payload;
+    assert_int_equal(batch_open(&batch, payload_slice(payload)), 0);
     assert_int_equal(batch.count, 1);
     assert_int_equal(batch_next(&batch, &token, bytes), 1);
     return token;
@@ -241,7 +243,7 @@ uint64_t query_token(const message_t *query) {
     batch_t batch;
     uint64_t token = 0;
     slice_t bytes;
-    assert_int_equal(batch_open(&batch, payload_slice(query->batch.payload)), 0);
+    assert_int_equal(batch_open(&batch, payload_slice(query->query.payload)), 0);
     assert_int_equal(batch_next(&batch, &token, &bytes), 1);
     return token;
 }

@@ -21,7 +21,7 @@ static void counted(fixture_t *f, bool ready) {
     pack_bool(&outcome, ready);
     batch_begin(&batch, 1);
     batch_add(&batch, query_token(query), (slice_t){outcome.data, outcome.size});
-    answer.batch.payload = buffer_take(&batch);
+    answer.answer.payload = buffer_take(&batch);
     message_comes(f, ACTOR_STORAGE, &answer);
     buffer_free(&outcome);
     buffer_free(&batch);

@@ -29,9 +29,9 @@ static void waits_comes(fixture_t *f, uint64_t seq, uint64_t waiter, bool once) 
     batch_begin(&batch, 1);
     batch_put(&batch, waiter, once ? "true" : "false");
     message_t message = {.kind = MESSAGE_RESULT};
-    message.batch.boot = GATEWAY_BOOT;
-    message.batch.seq = seq;
-    message.batch.payload = buffer_take(&batch);
+    message.result.boot = GATEWAY_BOOT;
+    message.result.seq = seq;
+    message.result.payload = buffer_take(&batch);
     buffer_free(&batch);
     message_comes(f, ACTOR_STORAGE, &message);
 }
@@ -41,7 +41,7 @@ static void settled_comes(fixture_t *f, uint64_t waiter, const char *outcome) {
     batch_begin(&batch, 1);
     batch_put(&batch, waiter, outcome);
     message_t message = {.kind = MESSAGE_SETTLED};
-    message.batch.payload = buffer_take(&batch);
+    message.outcomes.payload = buffer_take(&batch);
     buffer_free(&batch);
     message_comes(f, ACTOR_STORAGE, &message);
 }

@@ -87,7 +87,7 @@ static int setup(void **state) {
     roster_add(&roster, &(roster_user_t){2, false, {names, 1}, 1, &KEY_OF_A.key});
     roster_add(&roster, &(roster_user_t){3, false, {names + 1, 1}, 0, &KEY_OF_A.key});
     message_t message = {.kind = MESSAGE_STORE_STATUS};
-    message.batch.payload = buffer_take(&roster);
+    message.store_status.roster = buffer_take(&roster);
     buffer_free(&roster);
     message_comes(fixture, ACTOR_STORAGE, &message);
     return 0;
@@ -372,7 +372,7 @@ static void only_what_continues_needs_no_read_index(void **state) {
         fixture->gateway->raft.leader = rows[i].leader;
         sends_on(fixture, rows[i].connection, ANYBODY, rows[i].request);
         const message_t *query = posted(fixture, MESSAGE_QUERY);
-        assert_int_equal(query->batch.read_id != 0, rows[i].indexed);
+        assert_int_equal(query->query.read_id != 0, rows[i].indexed);
         answer_comes(fixture, query_token(query), "nil {}");
         assert_int_equal(fixture->answer_count, i + 1);
     }
@@ -387,7 +387,7 @@ static void answered_after_a_read_index(fixture_t *fixture, uint64_t revision,
     answer_comes(fixture, token, outcome); /* as if the query had been repeated */
     no_answer_expected(fixture);
     const message_t *query = posted(fixture, MESSAGE_QUERY);
-    assert_int_not_equal(query->batch.read_id, 0);
+    assert_int_not_equal(query->query.read_id, 0);
     uint64_t second_token = query_token(query);
     answer_comes(fixture, token, outcome); /* a late copy of the stale answer */
     no_answer_expected(fixture);

@@ -17,7 +17,7 @@ static bool ready_with(fixture_t *f, message_raft_status_t status, uint64_t appl
     message_t message = {.kind = MESSAGE_RAFT_STATUS, .raft_status = status};
     assert_int_equal(message_config_set(&message, &members), 0);
     message_comes(f, ACTOR_RAFT, &message);
-    message = (message_t){.kind = MESSAGE_STORE_STATUS, .batch = {.applied = applied}};
+    message = (message_t){.kind = MESSAGE_STORE_STATUS, .store_status = {.stamp.applied = applied}};
     message_comes(f, ACTOR_STORAGE, &message);
     return gateway_actor_ops.ready(f->gateway);
 }

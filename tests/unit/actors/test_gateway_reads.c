@@ -23,15 +23,15 @@
 
 static uint64_t query_expected(fixture_t *f, uint64_t read_id) {
     message_t *query = fake_post_expect(&f->post, MESSAGE_QUERY);
-    assert_int_equal(query->batch.read_id, read_id);
+    assert_int_equal(query->query.read_id, read_id);
     return query_token(query);
 }
 
 static void ask_expected(fixture_t *f, uint64_t read_id, bool held) {
     message_t *read = fake_post_expect(&f->post, MESSAGE_READ);
-    assert_int_equal(read->read.boot, GATEWAY_BOOT);
-    assert_int_equal(read->read.read_id, read_id);
-    assert_int_equal(read->read.held, held);
+    assert_int_equal(read->read_request.boot, GATEWAY_BOOT);
+    assert_int_equal(read->read_request.read_id, read_id);
+    assert_int_equal(read->read_request.held, held);
 }
 
 /* The index is for storage, where the query waits. */
@@ -47,18 +47,18 @@ static void held_ask_expected(fixture_t *f, uint64_t read_id) {
 /* One that storage answers at once, as `read_id`. */
 static uint64_t held_query_expected(fixture_t *f, uint64_t read_id) {
     message_t *query = fake_post_expect(&f->post, MESSAGE_QUERY);
-    assert_int_equal(query->batch.seq, read_id);
-    assert_int_equal(query->batch.read_id, 0);
-    assert_int_equal(query->batch.applied, 0);
+    assert_int_equal(query->query.held_id, read_id);
+    assert_int_equal(query->query.read_id, 0);
+    assert_int_equal(query->query.index, 0);
     return query_token(query);
 }
 
 /* One that storage answers when it has got to `index`. */
 static uint64_t query_expected_at(fixture_t *f, uint64_t index) {
     message_t *query = fake_post_expect(&f->post, MESSAGE_QUERY);
-    assert_int_equal(query->batch.seq, 0);
-    assert_int_equal(query->batch.read_id, 0);
-    assert_int_equal(query->batch.applied, index);
+    assert_int_equal(query->query.held_id, 0);
+    assert_int_equal(query->query.read_id, 0);
+    assert_int_equal(query->query.index, index);
     return query_token(query);
 }
 
@@ -371,9 +371,9 @@ static void a_new_storage_gets_the_queries_again(void **state) {
     propose_expected(f, 1, 0, 1); /* its result may be lost */
     index_ask_expected(f, 2);     /* the new storage knows of no earlier one */
     message_t *query = fake_post_expect(&f->post, MESSAGE_QUERY);
-    assert_int_equal(query->batch.read_id, 2);
+    assert_int_equal(query->query.read_id, 2);
     batch_t batch;
-    assert_int_equal(batch_open(&batch, payload_slice(query->batch.payload)), 0);
+    assert_int_equal(batch_open(&batch, payload_slice(query->query.payload)), 0);
     assert_int_equal(batch.count, 2);
     assert_int_equal(query_token(query), token);
     assert_int_equal(query_expected(f, 0), stale);
@@ -427,7 +427,8 @@ static void ping_is_answered_once_the_node_is_known(void **state) {
     status_comes(f, 5, 1);
     turn(f);
     no_answer_expected(f);
-    message_t message = {.kind = MESSAGE_STORE_STATUS, .batch = {.revision = 30, .applied = 41}};
+    message_t message = {.kind = MESSAGE_STORE_STATUS,
+                         .store_status = {.stamp.revision = 30, .stamp.applied = 41}};
     message_comes(f, ACTOR_STORAGE, &message);
     turn(f);
     answer_expected(
@@ -438,7 +439,7 @@ static void ping_is_answered_once_the_node_is_known(void **state) {
 static size_t queries_expected(fixture_t *f, uint64_t *token) {
     message_t *query = fake_post_expect(&f->post, MESSAGE_QUERY);
     batch_t batch;
-    assert_int_equal(batch_open(&batch, payload_slice(query->batch.payload)), 0);
+    assert_int_equal(batch_open(&batch, payload_slice(query->query.payload)), 0);
     *token = query_token(query);
     return batch.count;
 }
@@ -496,16 +497,16 @@ static void answers_count_as_small_until_they_are_not(void **state) {
     uint64_t token;
     slice_t request;
     message_t *query = crowd_reads(f);
-    assert_true(query->batch.small);
-    assert_int_equal(batch_open(&batch, payload_slice(query->batch.payload)), 0);
+    assert_true(query->query.small);
+    assert_int_equal(batch_open(&batch, payload_slice(query->query.payload)), 0);
     assert_int_equal(batch.count, 200);
     while (batch_next(&batch, &token, &request) == 1)
         answer_comes(f, token, "");
     no_answer_expected(f);
     turn(f);
     query = fake_post_expect(&f->post, MESSAGE_QUERY);
-    assert_false(query->batch.small);
-    assert_int_equal(batch_open(&batch, payload_slice(query->batch.payload)), 0);
+    assert_false(query->query.small);
+    assert_int_equal(batch_open(&batch, payload_slice(query->query.payload)), 0);
     assert_int_equal(batch.count, ADMISSION_ALL_BYTES / ADMISSION_GUESS_BYTES + 1);
     answer_comes(f, query_token(query), "nil {}");
     answer_expected(f, 'A', "[1, 3, nil, {}]");
@@ -540,10 +541,10 @@ static void status_tells_what_is_known(void **state) {
     message.config = config_copy(&members);
     message_comes(f, ACTOR_RAFT, &message);
     message = (message_t){.kind = MESSAGE_STORE_STATUS};
-    message.batch.revision = 30;
-    message.batch.applied = 41;
-    message.batch.digest = 0xabcdef;
-    message.batch.no_space = true;
+    message.stamp.revision = 30;
+    message.stamp.applied = 41;
+    message.stamp.digest = 0xabcdef;
+    message.stamp.no_space = true;
     message_comes(f, ACTOR_STORAGE, &message);
     client_sends(f, 'A', "[0, 9, \"status\", []]");
     answer_expected(f, 'A',
@@ -574,7 +575,7 @@ static void status_takes_no_membership_for_committed(void **state) {
     members.members[0] = (member_t){7, MEMBER_VOTER, "h:1", "h:2"};
     message.config = config_copy(&members);
     message_comes(f, ACTOR_RAFT, &message);
-    message = (message_t){.kind = MESSAGE_STORE_STATUS, .batch = {.applied = 41}};
+    message = (message_t){.kind = MESSAGE_STORE_STATUS, .store_status = {.stamp.applied = 41}};
     message_comes(f, ACTOR_STORAGE, &message);
     client_sends(f, 'A', "[0, 9, \"status\", []]");
     rpc_node_t told;
@@ -601,8 +602,8 @@ static void digest_belongs_to_the_applied_index(void **state) {
     status_comes(f, 7, 1);
     for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
         message_t message = {.kind = steps[i].kind};
-        message.batch.applied = steps[i].applied;
-        message.batch.digest = steps[i].digest;
+        message.stamp.applied = steps[i].applied;
+        message.stamp.digest = steps[i].digest;
         message_comes(f, ACTOR_STORAGE, &message);
         client_sends(f, 'A', "[0, 9, \"status\", []]");
         assert_int_equal(f->answer_count, f->answer_at + 1);
@@ -813,7 +814,7 @@ static void answers_not_taken_are_bounded_and_told_once(void **state) {
     uint64_t token;
     slice_t bytes;
     message_t *query = fake_post_find(&f->post, MESSAGE_QUERY);
-    assert_int_equal(batch_open(&batch, payload_slice(query->batch.payload)), 0);
+    assert_int_equal(batch_open(&batch, payload_slice(query->query.payload)), 0);
     assert_int_equal(batch.count, 40);
     while (batch_next(&batch, &token, &bytes) == 1)
         answer_comes(f, token, "nil b\"x\"*1000000");

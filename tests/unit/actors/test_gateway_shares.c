@@ -36,7 +36,7 @@ static void roster_comes(fixture_t *fixture, const char *letters) {
                                              .keys = keys});
     }
     message_t message = {.kind = MESSAGE_STORE_STATUS};
-    message.batch.payload = buffer_take(&roster);
+    message.store_status.roster = buffer_take(&roster);
     buffer_free(&roster);
     message_comes(fixture, ACTOR_STORAGE, &message);
 }

@@ -50,9 +50,9 @@ static void changes_come(fixture_t *f, uint64_t seq, uint64_t revision, size_t c
         batch_add(&batch, revisions[i], (slice_t){event.data, event.size});
     }
     message_t message = {.kind = MESSAGE_CHANGES};
-    message.batch.seq = seq;
-    message.batch.revision = revision;
-    message.batch.payload = buffer_take(&batch);
+    message.changes.after = seq;
+    message.changes.stamp.revision = revision;
+    message.changes.payload = buffer_take(&batch);
     buffer_free(&batch);
     buffer_free(&event);
     message_comes(f, ACTOR_STORAGE, &message);
@@ -86,7 +86,7 @@ static void past_answer_comes(fixture_t *f, uint64_t token, const past_answer_t 
     batch_begin(&batch, 1);
     batch_add(&batch, token, (slice_t){bytes.data, bytes.size});
     message_t message = {.kind = MESSAGE_PAST};
-    message.batch.payload = buffer_take(&batch);
+    message.outcomes.payload = buffer_take(&batch);
     buffer_free(&batch);
     buffer_free(&bytes);
     message_comes(f, ACTOR_STORAGE, &message);
@@ -526,7 +526,8 @@ static void another_storage_is_asked_again(void **state) {
 }
 
 static void history_first_comes(fixture_t *f, uint64_t first) {
-    message_t message = {.kind = MESSAGE_STORE_STATUS, .batch = {.seq = first, .revision = 30}};
+    message_t message = {.kind = MESSAGE_STORE_STATUS,
+                         .store_status = {.history_first = first, .stamp.revision = 30}};
     message_comes(f, ACTOR_STORAGE, &message);
 }
 
@@ -627,7 +628,7 @@ static void notices_expected(fixture_t *f, const char *expected) {
     slice_t bytes;
     char found[8] = "";
     message_t *message = fake_post_expect(&f->post, MESSAGE_HISTORY);
-    assert_int_equal(batch_open(&batch, payload_slice(message->batch.payload)), 0);
+    assert_int_equal(batch_open(&batch, payload_slice(message->history.payload)), 0);
     assert_int_equal(batch.count, strlen(expected));
     for (size_t i = 0; batch_next(&batch, &token, &bytes) == 1; i++) {
         past_question_t notice;
@@ -690,7 +691,7 @@ static void page_expected(fixture_t *f, uint64_t view, past_kind_t kind) {
     past_question_t question;
     uint64_t token;
     slice_t bytes;
-    assert_int_equal(batch_open(&batch, payload_slice(message->batch.payload)), 0);
+    assert_int_equal(batch_open(&batch, payload_slice(message->history.payload)), 0);
     assert_int_equal(batch.count, 1);
     assert_int_equal(batch_next(&batch, &token, &bytes), 1);
     assert_int_equal(past_question_read(&question, bytes), 0);

@@ -71,7 +71,7 @@ static void a_write_waits_for_a_leader(void **state) {
 /* The clock went back, and storage replays a block of the life before. */
 static void a_boot_is_above_those_that_are_replayed(void **state) {
     fixture_t *f = *state;
-    message_t replayed = {.kind = MESSAGE_RESULT, .batch = {.boot = GATEWAY_BOOT + 5, .seq = 1}};
+    message_t replayed = {.kind = MESSAGE_RESULT, .result = {.boot = GATEWAY_BOOT + 5, .seq = 1}};
     message_comes(f, ACTOR_STORAGE, &replayed);
     status_comes(f, 5, 1);
     client_sends(f, 'A', PUT_1);
@@ -267,12 +267,12 @@ static void results_of_another_boot_are_not_ours(void **state) {
     fixture_t *f = *state;
     three_proposed(f);
     message_t message = {.kind = MESSAGE_RESULT};
-    message.batch.boot = GATEWAY_BOOT - 1;
-    message.batch.seq = 3;
+    message.result.boot = GATEWAY_BOOT - 1;
+    message.result.seq = 3;
     message_comes(f, ACTOR_STORAGE, &message);
     message = (message_t){.kind = MESSAGE_SKIPPED};
-    message.batch.boot = GATEWAY_BOOT - 1;
-    message.batch.seq = 3;
+    message.skipped.last_boot = GATEWAY_BOOT - 1;
+    message.skipped.last_seq = 3;
     message_comes(f, ACTOR_STORAGE, &message);
     no_answer_expected(f);
 }
@@ -453,7 +453,7 @@ static void refusals_of_unknown_blocks_are_ignored(void **state) {
     three_proposed(f);
     refused_comes(f, 9, DRAX_ENOSPC);
     message_t message = {.kind = MESSAGE_PROPOSE_REFUSED,
-                         .propose = {.boot = GATEWAY_BOOT - 1, .seq = 1, .code = DRAX_ENOSPC}};
+                         .refused = {.boot = GATEWAY_BOOT - 1, .seq = 1, .code = DRAX_ENOSPC}};
     message_comes(f, ACTOR_RAFT, &message);
     no_answer_expected(f);
 }
@@ -514,7 +514,7 @@ static void a_greater_boot_of_the_past_is_gone_beyond(void **state) {
     three_proposed(f);
     result_comes_simple(f, 1);
     answer_expected(f, 'A', "[1, 1, nil, {\"revision\": 1}]");
-    message_t message = {.kind = MESSAGE_SKIPPED, .batch = {.boot = GATEWAY_BOOT + 50}};
+    message_t message = {.kind = MESSAGE_SKIPPED, .skipped = {.last_boot = GATEWAY_BOOT + 50}};
     message_comes(f, ACTOR_STORAGE, &message);
     error_expected(f, 'A', 2, "TIMEOUT"); /* they may have counted before it */
     error_expected(f, 'A', 3, "TIMEOUT");

@@ -268,12 +268,12 @@ static void without_a_core_nothing_is_taken(void **state) {
     fixture_t *f = *state;
     propose_comes(f, ACTOR_GATEWAY, 1000, 1);
     message_t *refused = fake_post_expect(&f->post, MESSAGE_PROPOSE_REFUSED);
-    assert_int_equal(refused->propose.code, DRAX_ENOTLEADER);
-    assert_int_equal(refused->propose.boot, 1000);
-    assert_int_equal(refused->propose.seq, 1);
+    assert_int_equal(refused->refused.code, DRAX_ENOTLEADER);
+    assert_int_equal(refused->refused.boot, 1000);
+    assert_int_equal(refused->refused.seq, 1);
     propose_comes(f, ACTOR_STORAGE, 0, 0); /* an expiry: nobody waits for it */
     assert_null(fake_post_next(&f->post));
-    message_t message = {.kind = MESSAGE_READ, .read = {.boot = 1000, .read_id = 3}};
+    message_t message = {.kind = MESSAGE_READ, .read_request = {.boot = 1000, .read_id = 3}};
     comes(f, ACTOR_GATEWAY, &message);
     message_t *failed = fake_post_expect(&f->post, MESSAGE_READ_FAILED);
     assert_int_equal(failed->read.read_id, 3);
@@ -340,12 +340,13 @@ static void read_ready_expected(fixture_t *f, actor_t to, uint64_t read_id) {
 static void a_read_is_safe_on_a_single_node(void **state) {
     fixture_t *f = *state;
     leads(f);
-    message_t message = {.kind = MESSAGE_READ, .read = {.boot = 1000, .read_id = 3}};
+    message_t message = {.kind = MESSAGE_READ, .read_request = {.boot = 1000, .read_id = 3}};
     comes(f, ACTOR_GATEWAY, &message);
     turn(f);
     read_ready_expected(f, ACTOR_STORAGE, 3);
     assert_null(fake_post_find(&f->post, MESSAGE_READ_READY));
-    message = (message_t){.kind = MESSAGE_READ, .read = {.boot = 1000, .read_id = 4, .held = true}};
+    message = (message_t){.kind = MESSAGE_READ,
+                          .read_request = {.boot = 1000, .read_id = 4, .held = true}};
     comes(f, ACTOR_GATEWAY, &message);
     turn(f);
     read_ready_expected(f, ACTOR_GATEWAY, 4);
@@ -356,8 +357,9 @@ static void a_read_is_safe_on_a_single_node(void **state) {
 static void a_read_index_goes_to_all_who_wait(void **state) {
     fixture_t *f = *state;
     leads(f);
-    message_t held = {.kind = MESSAGE_READ, .read = {.boot = 1000, .read_id = 3, .held = true}};
-    message_t parked = {.kind = MESSAGE_READ, .read = {.boot = 1000, .read_id = 4}};
+    message_t held = {.kind = MESSAGE_READ,
+                      .read_request = {.boot = 1000, .read_id = 3, .held = true}};
+    message_t parked = {.kind = MESSAGE_READ, .read_request = {.boot = 1000, .read_id = 4}};
     comes(f, ACTOR_GATEWAY, &held);
     comes(f, ACTOR_GATEWAY, &parked);
     turn(f);
@@ -371,7 +373,7 @@ static void a_full_disk_refuses_proposals(void **state) {
     written_comes(f, 1, true);
     assert_true(fake_post_expect(&f->post, MESSAGE_RAFT_STATUS)->raft_status.no_space);
     propose_comes(f, ACTOR_GATEWAY, 1000, 1);
-    assert_int_equal(fake_post_expect(&f->post, MESSAGE_PROPOSE_REFUSED)->propose.code,
+    assert_int_equal(fake_post_expect(&f->post, MESSAGE_PROPOSE_REFUSED)->refused.code,
                      DRAX_ENOSPC);
     written_comes(f, 1, false);
     assert_false(fake_post_expect(&f->post, MESSAGE_RAFT_STATUS)->raft_status.no_space);
@@ -1652,6 +1654,10 @@ static void digest_told(fixture_t *f, uint64_t index, uint64_t digest) {
     comes(f, ACTOR_STORAGE, &message);
 }
 
+static void damage_told(fixture_t *f, damage_kind_t kind) {
+    comes(f, ACTOR_STORAGE, &(message_t){.kind = MESSAGE_DAMAGE, .damage = {.kind = kind}});
+}
+
 static void digest_asked(fixture_t *f, uint64_t digest_of, uint64_t index, uint64_t digest) {
     message_t heartbeat = {.kind = MESSAGE_HEARTBEAT,
                            .heartbeat = {.digest_of = digest_of, .agreed = {index, digest}}};
@@ -1704,13 +1710,13 @@ static unsigned repairs_count(fixture_t *f, unsigned seconds, bool has_leader) {
 static void only_failed_repairs_delay_the_next_one(void **state) {
     fixture_t *f = *state;
     follows(f, "own:1");
-    digest_told(f, 0, DAMAGE_UNREADABLE);
+    damage_told(f, DAMAGE_UNREADABLE);
     f->now_ms += 2 * RAFT_ELECTION_TIMEOUT_MS;
     assert_int_equal(repairs_count(f, 100, false), 0);
     assert_int_equal(repairs_count(f, 2, true), 2);
     (void) repairs_count(f, 100, true);
     assert_int_equal(repairs_count(f, 90, true), 3);
-    digest_told(f, 0, DAMAGE_STALLED); /* it no longer serves */
+    damage_told(f, DAMAGE_STALLED); /* it no longer serves */
     assert_int_equal(repairs_count(f, 5, true), 5);
 }
 
@@ -1781,7 +1787,7 @@ static void match_comes(fixture_t *f, uint64_t peer, uint64_t index) {
 }
 
 static void unreadable_comes(fixture_t *f) {
-    digest_told(f, 0, DAMAGE_UNREADABLE);
+    damage_told(f, DAMAGE_UNREADABLE);
 }
 
 /* It leads the voters 1 to 5, and has committed index 2 with 3 and 4. */

@@ -222,22 +222,22 @@ static void commit_comes(fixture_t *f, uint64_t commit) {
     comes(f, ACTOR_RAFT, &message);
 }
 
-static void query_of_comes(fixture_t *f, message_batch_t head, uint64_t token) {
-    bool stale = !head.read_id && !head.seq && !head.applied;
+static void query_of_comes(fixture_t *f, message_query_t head, uint64_t token) {
+    bool stale = !head.read_id && !head.held_id && !head.index;
     buffer_t batch = {0}, request = {0};
     text_msgpack(&request, stale ? "[0, 1, \"get\", [\"k\", {\"stale\": true}]]"
                                  : "[0, 1, \"get\", [\"k\"]]");
     batch_begin(&batch, 1);
     batch_add(&batch, token, (slice_t){request.data, request.size});
-    message_t message = {.kind = MESSAGE_QUERY, .batch = head};
-    message.batch.payload = buffer_take(&batch);
+    message_t message = {.kind = MESSAGE_QUERY, .query = head};
+    message.query.payload = buffer_take(&batch);
     buffer_free(&batch);
     buffer_free(&request);
     comes(f, ACTOR_GATEWAY, &message);
 }
 
 static void query_comes(fixture_t *f, uint64_t read_id, uint64_t token) {
-    query_of_comes(f, (message_batch_t){.read_id = read_id}, token);
+    query_of_comes(f, (message_query_t){.read_id = read_id}, token);
 }
 
 static void read_ready_comes(fixture_t *f, uint64_t read_id, uint64_t index) {
@@ -263,8 +263,9 @@ static void written_expected(fixture_t *f, uint64_t seq) {
 static void result_expected(fixture_t *f, message_kind_t kind, uint64_t seq) {
     message_t *result = fake_post_find(&f->post, kind);
     assert_non_null(result);
-    assert_int_equal(result->batch.boot, BOOT);
-    assert_int_equal(result->batch.seq, seq);
+    assert_int_equal(kind == MESSAGE_RESULT ? result->result.boot : result->skipped.last_boot,
+                     BOOT);
+    assert_int_equal(kind == MESSAGE_RESULT ? result->result.seq : result->skipped.last_seq, seq);
 }
 
 static bool bytes_contain(slice_t bytes, const char *text) {
@@ -278,7 +279,7 @@ static void answer_expected(fixture_t *f, uint64_t token, const char *text) {
     batch_t batch;
     uint64_t got;
     slice_t bytes;
-    assert_int_equal(batch_open(&batch, payload_slice(answer->batch.payload)), 0);
+    assert_int_equal(batch_open(&batch, payload_slice(answer->answer.payload)), 0);
     assert_int_equal(batch_next(&batch, &got, &bytes), 1);
     assert_int_equal(got, token);
     assert_true(bytes_contain(bytes, text));
@@ -567,7 +568,7 @@ static void history_questions_come(fixture_t *f, size_t count) {
     for (size_t i = 0; i < count; i++)
         batch_add(&batch, 42 + i, (slice_t){question.data, question.size});
     comes(f, ACTOR_GATEWAY,
-          &(message_t){.kind = MESSAGE_HISTORY, .batch = {.payload = buffer_take(&batch)}});
+          &(message_t){.kind = MESSAGE_HISTORY, .history = {.payload = buffer_take(&batch)}});
     buffer_free(&question);
     buffer_free(&batch);
 }
@@ -600,7 +601,7 @@ static void watched_list_comes(fixture_t *f, const char *key, size_t count, bool
         batch_add(&batch, 0, (slice_t){notice.data, notice.size});
     }
     comes(f, ACTOR_GATEWAY,
-          &(message_t){.kind = MESSAGE_HISTORY, .batch = {.payload = buffer_take(&batch)}});
+          &(message_t){.kind = MESSAGE_HISTORY, .history = {.payload = buffer_take(&batch)}});
     buffer_free(&notice);
     buffer_free(&batch);
     turn(f);
@@ -615,7 +616,7 @@ static bool put_is_sent_whole(fixture_t *f, uint64_t index) {
     put_comes(f, index, index, "value", index);
     turn(f);
     const message_t *changes = fake_post_find(&f->post, MESSAGE_CHANGES);
-    assert_int_equal(batch_open(&batch, payload_slice(changes->batch.payload)), 0);
+    assert_int_equal(batch_open(&batch, payload_slice(changes->changes.payload)), 0);
     assert_int_equal(batch_next(&batch, &revision, &event), 1);
     assert_int_equal(event_key(event, &key), 0);
     assert_true(key.size == 1 && key.data[0] == 'k');
@@ -745,13 +746,13 @@ static void a_read_whose_answer_is_held_does_not_wait(void **state) {
     put_comes(f, 2, 2, "two", 1);
     turn(f);
     fake_post_skip(&f->post);
-    query_of_comes(f, (message_batch_t){.seq = 7}, 70);
-    query_of_comes(f, (message_batch_t){.applied = 2}, 80); /* asked again, with its index */
+    query_of_comes(f, (message_query_t){.held_id = 7}, 70);
+    query_of_comes(f, (message_query_t){.index = 2}, 80); /* asked again, with its index */
     turn(f);
     const message_t *answer = fake_post_find(&f->post, MESSAGE_ANSWER);
     assert_non_null(answer);
-    assert_int_equal(answer->batch.seq, 7);
-    assert_int_equal(answer->batch.applied, 1);
+    assert_int_equal(answer->answer.held_id, 7);
+    assert_int_equal(answer->answer.stamp.applied, 1);
     assert_null(fake_post_find(&f->post, MESSAGE_ANSWER));
     commit_comes(f, 2);
     turn(f);
@@ -771,14 +772,14 @@ static void a_fetch_holds_no_more_than_an_append(void **state) {
                          .fetch = {.peer = 8, .from = 2, .max_bytes = 1u << 20}};
     comes(f, ACTOR_RAFT, &message);
     message_t *fetched = fake_post_expect(&f->post, MESSAGE_FETCHED);
-    assert_int_equal(fetched->fetch.code, 0);
-    assert_int_equal(fetched->fetch.peer, 8);
-    assert_int_equal(fetched->fetch.entries.count, LIMIT_APPEND_ENTRIES);
-    assert_int_equal(fetched->fetch.entries.items[0].index, 2);
+    assert_int_equal(fetched->fetched.code, 0);
+    assert_int_equal(fetched->fetched.peer, 8);
+    assert_int_equal(fetched->fetched.entries.count, LIMIT_APPEND_ENTRIES);
+    assert_int_equal(fetched->fetched.entries.items[0].index, 2);
     message =
         (message_t){.kind = MESSAGE_FETCH, .fetch = {.peer = 8, .from = 5001, .max_bytes = 1}};
     comes(f, ACTOR_RAFT, &message);
-    assert_int_equal(fake_post_expect(&f->post, MESSAGE_FETCHED)->fetch.code, DRAX_ENOTFOUND);
+    assert_int_equal(fake_post_expect(&f->post, MESSAGE_FETCHED)->fetched.code, DRAX_ENOTFOUND);
     turn(f);
 }
 
@@ -799,9 +800,9 @@ static void a_fetch_can_hold_several_appends(void **state) {
                              .fetch = {.from = 1 + 4 * i, .max_bytes = 4 * LIMIT_APPEND_BYTES}};
         comes(f, ACTOR_RAFT, &message);
         const message_t *fetched = fake_post_expect(&f->post, MESSAGE_FETCHED);
-        assert_int_equal(fetched->fetch.code, 0);
-        assert_int_equal(fetched->fetch.entries.count, counts[i]);
-        assert_int_equal(fetched->fetch.entries.items[counts[i] - 1].index, 4 * i + counts[i]);
+        assert_int_equal(fetched->fetched.code, 0);
+        assert_int_equal(fetched->fetched.entries.count, counts[i]);
+        assert_int_equal(fetched->fetched.entries.items[counts[i] - 1].index, 4 * i + counts[i]);
     }
 }
 
@@ -1242,7 +1243,7 @@ static void reads_that_were_taken_for_small_are_handed_back(void **state) {
     write_comes(f, &entry, 1, 1);
     turn(f);
     for (uint64_t token = 1; token <= 10; token++)
-        query_of_comes(f, (message_batch_t){.small = token < 10}, token);
+        query_of_comes(f, (message_query_t){.small = token < 10}, token);
     turn(f);
     turn(f);
     size_t count = 0;
@@ -1250,7 +1251,7 @@ static void reads_that_were_taken_for_small_are_handed_back(void **state) {
         batch_t batch;
         uint64_t token;
         slice_t outcome;
-        assert_int_equal(batch_open(&batch, payload_slice(answer->batch.payload)), 0);
+        assert_int_equal(batch_open(&batch, payload_slice(answer->answer.payload)), 0);
         for (; batch_next(&batch, &token, &outcome) == 1; count++)
             assert_int_equal(outcome.size == 0, token > 2 && token < 10); /* two fill a turn */
     }
@@ -1500,7 +1501,7 @@ static void a_snapshot_of_what_the_log_holds_is_refused(void **state) {
 static unsigned told_of_damage(fixture_t *f) {
     unsigned count = 0;
     for (message_t *message; (message = fake_post_next(&f->post));)
-        count += message->kind == MESSAGE_DIGEST && !message->digest.index;
+        count += message->kind == MESSAGE_DAMAGE;
     return count;
 }
 
@@ -1830,7 +1831,7 @@ static void scan_keys_put(fixture_t *f) {
 }
 
 /* `count` times, with the tokens from `token` on. */
-static void scans_come(fixture_t *f, message_batch_t head, sender_kind_t sender, const char *text,
+static void scans_come(fixture_t *f, message_query_t head, sender_kind_t sender, const char *text,
                        uint64_t token, size_t count) {
     buffer_t batch = {0}, request = {0};
     sender_write(&request, &(sender_t){.kind = sender});
@@ -1838,8 +1839,8 @@ static void scans_come(fixture_t *f, message_batch_t head, sender_kind_t sender,
     batch_begin(&batch, count);
     for (size_t i = 0; i < count; i++)
         batch_add(&batch, token + i, (slice_t){request.data, request.size});
-    message_t message = {.kind = MESSAGE_QUERY, .batch = head};
-    message.batch.payload = buffer_take(&batch);
+    message_t message = {.kind = MESSAGE_QUERY, .query = head};
+    message.query.payload = buffer_take(&batch);
     buffer_free(&batch);
     buffer_free(&request);
     comes(f, ACTOR_GATEWAY, &message);
@@ -1853,13 +1854,13 @@ static void scans_end_a_turn_and_users_take_turns(void **state) {
     uint64_t token;
     slice_t outcome;
     scan_keys_put(f);
-    scans_come(f, (message_batch_t){0}, SENDER_ANYBODY, LIST_ALL, 100, 200);
-    scans_come(f, (message_batch_t){0}, SENDER_LOCAL, LIST_ALL, 7, 1);
+    scans_come(f, (message_query_t){0}, SENDER_ANYBODY, LIST_ALL, 100, 200);
+    scans_come(f, (message_query_t){0}, SENDER_LOCAL, LIST_ALL, 7, 1);
     query_comes(f, 0, 42);
     turn(f);
     answer_expected(f, 42, "KEY_NOT_FOUND");
     message_t *answers = fake_post_find(&f->post, MESSAGE_ANSWER);
-    assert_int_equal(batch_open(&batch, payload_slice(answers->batch.payload)), 0);
+    assert_int_equal(batch_open(&batch, payload_slice(answers->answer.payload)), 0);
     assert_in_range(batch.count, 2, 10);
     assert_int_equal(batch_next(&batch, &token, &outcome), 1);
     assert_int_equal(batch_next(&batch, &token, &outcome), 1);
@@ -1874,7 +1875,8 @@ static void a_long_read_runs_beside_writes_and_names_what_it_saw(void **state) {
     assert_int_equal(worker_new(reader, WORKER_DEFERRED), 0);
     f->storage->options.slice_bytes = SCAN_KEYS * LIMIT_KEY_COST_BYTES / 2;
     scan_keys_put(f);
-    scans_come(f, (message_batch_t){.seq = 3}, SENDER_ANYBODY, "[0, 1, \"list\", [\"\"]]", 7, 1);
+    scans_come(f, (message_query_t){.held_id = 3}, SENDER_ANYBODY, "[0, 1, \"list\", [\"\"]]", 7,
+               1);
     turn(f); /* it is flushed at once */
     turn(f);
     put_comes(f, 2, 2, "later", 2);
@@ -1886,10 +1888,10 @@ static void a_long_read_runs_beside_writes_and_names_what_it_saw(void **state) {
     turn(f);
     message_t *answer = fake_post_find(&f->post, MESSAGE_ANSWER);
     assert_non_null(answer);
-    assert_int_equal(answer->batch.seq, 3);
-    assert_int_equal(answer->batch.applied, 1);
-    assert_true(bytes_contain(payload_slice(answer->batch.payload), "d/0999"));
-    assert_false(bytes_contain(payload_slice(answer->batch.payload), "later"));
+    assert_int_equal(answer->answer.held_id, 3);
+    assert_int_equal(answer->answer.stamp.applied, 1);
+    assert_true(bytes_contain(payload_slice(answer->answer.payload), "d/0999"));
+    assert_false(bytes_contain(payload_slice(answer->answer.payload), "later"));
 }
 
 static void expensive_entries_end_a_turn(void **state) {
@@ -1918,7 +1920,7 @@ static void searches_of_the_history_end_a_turn(void **state) {
     history_questions_come(f, STORAGE_QUESTIONS);
     turn(f);
     const message_t *past = fake_post_find(&f->post, MESSAGE_PAST);
-    assert_int_equal(batch_open(&answers, payload_slice(past->batch.payload)), 0);
+    assert_int_equal(batch_open(&answers, payload_slice(past->outcomes.payload)), 0);
     assert_in_range(answers.count, 1, 2);
     assert_int_equal(storage_actor_ops.deadline(f->storage, f->now_ms), f->now_ms);
 }

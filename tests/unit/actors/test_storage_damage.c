@@ -233,7 +233,7 @@ static rpc_code_t read_key(node_t *node, const char *key, const char *expected) 
     batch_begin(&batch, 1);
     batch_add(&batch, 42, (slice_t){request.data, request.size});
     receive(node, ACTOR_GATEWAY,
-            &(message_t){.kind = MESSAGE_QUERY, .batch = {.payload = buffer_take(&batch)}});
+            &(message_t){.kind = MESSAGE_QUERY, .query = {.payload = buffer_take(&batch)}});
     buffer_free(&batch);
     buffer_free(&request);
     const message_t *answer = turn(node) ? fake_post_find(&node->post, MESSAGE_ANSWER) : NULL;
@@ -242,7 +242,7 @@ static rpc_code_t read_key(node_t *node, const char *key, const char *expected) 
     batch_t cursor;
     uint64_t token;
     slice_t outcome;
-    assert_int_equal(batch_open(&cursor, payload_slice(answer->batch.payload)), 0);
+    assert_int_equal(batch_open(&cursor, payload_slice(answer->answer.payload)), 0);
     assert_int_equal(batch_next(&cursor, &token, &outcome), 1);
     rpc_code_t code = rpc_outcome_code(outcome);
     EXPECT(code != RPC_OK || memmem(outcome.data, outcome.size, expected, strlen(expected)));

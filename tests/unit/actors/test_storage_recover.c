@@ -275,7 +275,7 @@ static void silence_expected(fixture_t *f) {
     message_t message = {.kind = MESSAGE_QUERY,
                          .actor = ACTOR_GATEWAY,
                          .from_boot = f->post.boots[ACTOR_GATEWAY],
-                         .batch = {.payload = buffer_take(&batch)}};
+                         .query = {.payload = buffer_take(&batch)}};
     storage_actor_ops.receive(f->storage, &message, f->now_ms);
     buffer_free(&batch);
     buffer_free(&request);

@@ -139,7 +139,7 @@ static void entries_come(fixture_t *f, uint64_t last, uint64_t commit) {
 /* What STORE_STATUS says that it has applied; UINT64_MAX: it says nothing yet. */
 static uint64_t status_now(fixture_t *f) {
     message_t *status = fake_post_find(&f->post, MESSAGE_STORE_STATUS);
-    return status ? status->batch.applied : UINT64_MAX;
+    return status ? status->store_status.stamp.applied : UINT64_MAX;
 }
 
 static void setup_with_entries(fixture_t *f, uint64_t seed) {
@@ -251,7 +251,7 @@ static void a_result_waits_for_its_gateway(void **state) {
     turn_at(&f, 1499);
     const message_t *result = result_at(&f, 1499);
     assert_non_null(result);
-    assert_int_equal(result->batch.seq, 1);
+    assert_int_equal(result->result.seq, 1);
     fixture_clear(&f);
 }
 

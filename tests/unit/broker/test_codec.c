@@ -57,7 +57,13 @@ static void every_kind_round_trips(void **unused) {
             message_clear(&got);
         }
     }
-    assert_int_equal(kinds, 46);
+    static const message_kind_t rows[] = {
+#define MESSAGE_ROW(number, ...) number,
+#define MESSAGE_SAME MESSAGE_ROW
+#define MESSAGE_BARE MESSAGE_ROW
+#include "broker/message/kinds.h"
+    };
+    assert_int_equal(kinds, sizeof rows / sizeof *rows);
     frames_clear(&frames);
 }
 

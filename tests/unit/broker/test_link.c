@@ -396,20 +396,20 @@ static void test_message_over_the_limit_is_not_sent(void **state) {
                          .actor = ACTOR_STORAGE,
                          .from_boot = 1,
                          .to_boot = 1,
-                         .fetch = {.peer = 2, .from = 1}};
+                         .fetched = {.peer = 2, .from = 1}};
     payload_t *payload = payload_copy("x", 1);
     for (uint64_t i = 1; i < LIMIT_MESSAGE_FRAMES; i++) {
         const entry_t entry = {.index = i, .term = 1, .kind = ENTRY_BLOCK, .payload = payload};
-        assert_int_equal(entries_push(&message.fetch.entries, &entry), 0);
+        assert_int_equal(entries_push(&message.fetched.entries, &entry), 0);
     }
     assert_int_equal(link_send(outlet, &message), 0);
     message_t got;
     receive(inbox, &got);
-    assert_int_equal(got.fetch.entries.count, LIMIT_MESSAGE_FRAMES - 1);
+    assert_int_equal(got.fetched.entries.count, LIMIT_MESSAGE_FRAMES - 1);
     message_clear(&got);
     const entry_t entry = {
         .index = LIMIT_MESSAGE_FRAMES, .term = 1, .kind = ENTRY_BLOCK, .payload = payload};
-    assert_int_equal(entries_push(&message.fetch.entries, &entry), 0);
+    assert_int_equal(entries_push(&message.fetched.entries, &entry), 0);
     assert_int_equal(link_send(outlet, &message), DRAX_EINVAL);
     assert_int_equal(link_receive(inbox, &got), DRAX_EAGAIN);
     message_clear(&message);

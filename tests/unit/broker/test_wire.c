@@ -1,5 +1,6 @@
 /* test_wire.c: the worked examples of PROTOCOL.md (clients) and docs/internals/messages.md
  * (actors): the text and its bytes agree, and the decoders take what the pages say they take.
+ * It also pins the bytes of the messages between nodes.
  *
  *   example = "```msgpack", one or more lines of text, "=>" and bytes in hex over some lines, "```"
  */
@@ -130,12 +131,122 @@ static void kinds_are_listed(void **unused) {
     free(page);
 }
 
+/* ---- the bytes between nodes, which earlier releases send and expect ---- */
+
+#define MEMBERS "[6, [[7, 1, \"a:1\", \"a:2\"]]]"
+#define INDEX_TOO_HIGH "4611686018427387905"
+
+static void peer_header_pack(buffer_t *out, int number, const char *body) {
+    char text[256];
+    snprintf(text, sizeof text, "[1, %d, 0, 21, 22, 23, 24, 25, 26, %s]", number, body);
+    text_msgpack(out, text);
+}
+
+static void peer_bytes_check(int number, const char *body, size_t payloads, message_t message) {
+    static config_t members = {
+        .index = 6, .count = 1, .members = {{7, MEMBER_VOTER, "a:1", "a:2"}}};
+    message.from_boot = 21;
+    message.to_boot = 22;
+    message.cluster = 23;
+    message.from = 24;
+    message.to = 25;
+    message.term = 26;
+    message.config = strstr(body, MEMBERS) ? &members : NULL;
+    buffer_t want = {0};
+    frames_t frames = {0};
+    peer_header_pack(&want, number, body);
+    assert_int_equal(codec_encode(&frames, &message), 0);
+    if (frames.header.size != want.size || memcmp(frames.header.data, want.data, want.size) != 0)
+        fail_msg("kind %d is not encoded as %s", number, body);
+    assert_int_equal(frames.count, payloads);
+    message_t decoded;
+    assert_int_equal(codec_decode(&decoded, content(&want), frames.payloads, payloads), 0);
+    message_clear(&decoded);
+    frames_clear(&frames);
+    buffer_free(&want);
+}
+
+#define PEER(number, id, body, payloads, ...)                                                      \
+    peer_bytes_check(number, body, payloads, (message_t){.kind = MESSAGE_##id, __VA_ARGS__})
+
+static void peer_messages_keep_their_bytes(void **unused) {
+    (void) unused;
+    payload_t *block = payload_copy("b", 1);
+    entry_t entry = {.index = 2, .term = 5, .time_ms = 6, .kind = ENTRY_BLOCK, .payload = block};
+    PEER(1, PRE_VOTE, "[1, 2, false]", 0, .vote = {.last_index = 1, .last_term = 2});
+    PEER(2, PRE_VOTE_RESULT, "[false]", 0);
+    PEER(3, VOTE, "[0, 0, true]", 0, .vote = {.transfer = true});
+    PEER(4, VOTE_RESULT, "[true]", 0, .vote_result = {.granted = true});
+    message_append_t append = {
+        .prev_index = 1, .prev_term = 2, .commit = 3, .time_ms = 4, .entries = {&entry, 1, 1}};
+    PEER(5, APPEND, "[1, 2, 3, 4, [[2, 5, 6, 1]]]", 1, .append = append);
+    PEER(6, APPEND_RESULT, "[true, 1, 2, 3]", 0,
+         .append_result = {.rejected = true, .index = 1, .hint_index = 2, .hint_term = 3});
+    PEER(7, HEARTBEAT, "[1, 2, 3]", 0, .heartbeat = {.commit = 1, .round = 2, .time_ms = 3});
+    PEER(7, HEARTBEAT, "[0, 0, 0, 4, 0, 5]", 0, .heartbeat = {.digest_of = 4, .agreed.digest = 5});
+    PEER(8, HEARTBEAT_RESULT, "[1, true]", 0, .heartbeat_result = {.round = 1, .watched = true});
+    PEER(8, HEARTBEAT_RESULT, "[0, false, 2]", 0, .heartbeat_result = {.rtt_ms = 2});
+    PEER(8, HEARTBEAT_RESULT, "[0, false, 3, 0]", 0, .heartbeat_result = {.digest.index = 3});
+    PEER(8, HEARTBEAT_RESULT, "[0, false, 2, 3, 4]", 0,
+         .heartbeat_result = {.rtt_ms = 2, .digest = {.index = 3, .digest = 4}});
+    PEER(9, TIMEOUT_NOW, "nil", 0);
+    PEER(10, FORWARD, "[1, 2, 0]", 1, .propose = {.boot = 1, .seq = 2, .payload = block});
+    PEER(11, READ_INDEX, "[1, 2, 0, 0]", 0, .read = {.boot = 1, .read_id = 2});
+    PEER(12, READ_INDEX_RESULT, "[0, 0, 3, -4]", 0, .read = {.index = 3, .code = -4});
+    PEER(13, SNAPSHOT_OFFER, "[0, 0, 0, false, 0, 5, 6, 7, [0, []]]", 1,
+         .snapshot = {.index = 5, .snapshot_term = 6, .time_ms = 7});
+    PEER(14, SNAPSHOT_FETCH, "[1, 2, 3, false, 0, 0, 0, 0, [0, []]]", 1,
+         .snapshot = {.peer = 1, .session = 2, .chunk = 3});
+    PEER(15, SNAPSHOT_CHUNK, "[0, 0, 0, true, -4, 0, 0, 0, " MEMBERS "]", 1,
+         .snapshot = {.last = true, .code = -4, .payload = block});
+    PEER(16, ADMIN, "[3, 1, 4, \"b:1\", \"b:2\", 0, 0, [0, []]]", 0,
+         .admin = {.token = 3, .op = ADMIN_ADD, .id = 4, .addr = "b:1", .raft_addr = "b:2"});
+    PEER(16, ADMIN, "[0, 2, 0, \"\", \"\", 0, 1, [0, []]]", 0,
+         .admin = {.op = ADMIN_REMOVE, .force = 1});
+    PEER(17, ADMIN_RESULT, "[0, 3, 0, \"\", \"\", -4, 5, " MEMBERS "]", 0,
+         .admin = {.op = ADMIN_PROMOTE, .code = -4, .leader = 5});
+    PEER(18, MEMBERS, MEMBERS, 0);
+    PEER(19, PING, "[1, true]", 0, .ping = {.number = 1, .back = true});
+    payload_unref(&block);
+}
+
+static void malformed_bodies_are_refused(void **unused) {
+    (void) unused;
+    static const struct {
+        int kind;
+        const char *body;
+    } cases[] = {
+        {MESSAGE_VOTE, "[1, 2]"},
+        {MESSAGE_VOTE, "[1, 2, true, 0]"},
+        {MESSAGE_VOTE, "[" INDEX_TOO_HIGH ", 2, true]"},
+        {MESSAGE_HEARTBEAT, "[1, 2, 3, 4]"},
+        {MESSAGE_HEARTBEAT, "[1, 2, 3, 0, 5, 6]"},
+        {MESSAGE_HEARTBEAT_RESULT, "[1, true, 0]"},
+        {MESSAGE_HEARTBEAT_RESULT, "[1, true, 0, 4]"},
+        {MESSAGE_TIMEOUT_NOW, "[]"},
+        {MESSAGE_READ_INDEX, "[1, 2, 3, 4]"},
+        {MESSAGE_ADMIN, "[1, 0, 0, \"\", \"\", 0, 0, [0, []]]"},
+        {MESSAGE_ADMIN, "[1, 99, 0, \"\", \"\", 0, 0, [0, []]]"},
+        {MESSAGE_ADMIN, "[1, 1, 4294967296, \"\", \"\", 0, 0, [0, []]]"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        buffer_t header = {0};
+        message_t message;
+        peer_header_pack(&header, cases[i].kind, cases[i].body);
+        if (codec_decode(&message, content(&header), NULL, 0) != DRAX_EPROTO)
+            fail_msg("kind %d accepts %s", cases[i].kind, cases[i].body);
+        buffer_free(&header);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(examples_of_clients_are_true),
         cmocka_unit_test(examples_of_actors_are_true),
         cmocka_unit_test(methods_and_codes_are_listed),
         cmocka_unit_test(kinds_are_listed),
+        cmocka_unit_test(peer_messages_keep_their_bytes),
+        cmocka_unit_test(malformed_bodies_are_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
