@@ -210,6 +210,12 @@ static item_t item_take(unpack_t *self, item_type_t type) {
 }
 
 uint64_t unpack_uint(unpack_t *self, uint64_t max) {
+    /* Most numbers in messages are below 128, and such a number is its own encoding. */
+    slice_t *rest = &self->rest;
+    if (self->code == 0 && rest->size && rest->data[0] < 0x80 && rest->data[0] <= max) {
+        rest->size--;
+        return *rest->data++;
+    }
     uint64_t number = item_take(self, ITEM_UINT).number;
     if (number <= max)
         return number;
