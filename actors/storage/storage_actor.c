@@ -32,6 +32,7 @@
 
 #include "actors/storage/convert.h"
 #include "actors/storage/internal.h"
+#include "broker/base/minmax.h"
 
 /* ---- messages and turns ---- */
 
@@ -201,26 +202,22 @@ static int storage_turn(void *hint, uint64_t now_ms) {
     return rc == DRAX_ECORRUPT && storage_has_log(self) ? storage_turn_failed(self) : rc;
 }
 
-static uint64_t earlier(uint64_t a, uint64_t b) {
-    return a < b ? a : b;
-}
-
 static uint64_t storage_deadline(const void *hint, uint64_t now_ms) {
     const storage_actor_t *self = hint;
     if (self->busy)
         return now_ms;
-    uint64_t at = earlier(storage_ask_ms(self), storage_write_deadline(self));
-    at = earlier(at, storage_reserve_deadline(self, now_ms));
+    uint64_t at = MIN_OF(storage_ask_ms(self), storage_write_deadline(self));
+    at = MIN_OF(at, storage_reserve_deadline(self, now_ms));
     if (storage_has_state(self)) {
-        at = earlier(at, storage_apply_deadline(self, now_ms));
-        at = earlier(at, storage_scan_deadline(self, now_ms));
+        at = MIN_OF(at, storage_apply_deadline(self, now_ms));
+        at = MIN_OF(at, storage_scan_deadline(self, now_ms));
         if (apply_settled(&self->apply) && status_news(self))
-            at = earlier(at, self->status.due_ms);
+            at = MIN_OF(at, self->status.due_ms);
     }
     if (self->phase == STORAGE_SERVING) {
-        at = earlier(at, storage_expire_deadline(self, now_ms));
-        at = earlier(at, storage_scrub_deadline(self, now_ms));
-        at = earlier(at, storage_flush_deadline(self));
+        at = MIN_OF(at, storage_expire_deadline(self, now_ms));
+        at = MIN_OF(at, storage_scrub_deadline(self, now_ms));
+        at = MIN_OF(at, storage_flush_deadline(self));
     }
     return at;
 }
