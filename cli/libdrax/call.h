@@ -12,9 +12,9 @@
 #include <stdint.h>
 
 #include "broker/pack/pack.h"
+#include "cli/libdrax/async/timers.h"
 #include "cli/libdrax/connection.h"
 #include "cli/libdrax/limits.h"
-#include "cli/libdrax/async/timers.h"
 #include "drax.h"
 
 /* How a call may be sent again when it is not known what became of it. */
@@ -70,7 +70,7 @@ typedef struct call_spec {
 
 struct call {
     call_t *previous, *next; /* in one of the client's lists */
-    timer_entry_t timer;     /* while it is pending: see router_call_schedule */
+    timer_entry_t timer;     /* while it is pending: see schedule_call */
     call_kind_t kind;
     call_state_t state;
     uint32_t msgid;

@@ -3,6 +3,7 @@
  *   client.c    life, endpoints, what is set for all calls
  *   drive.c     calls and their callers: who drives the network, who waits, who is called back
  *   router.c    which endpoint, when, and what comes back
+ *   selection.c, schedule.c, trouble.c   its choice of endpoints, of times and of error texts
  *   watch*.c    streams of changes
  *   lock.c      locks;  keeper.c   leases, kept alive;  holder.c   who holds a lock
  *   target.c    what `endpoints` stand for;  keys.c   files of keys
@@ -255,10 +256,6 @@ int request_spec(const drax_request_t *self, const drax_options_t *options, call
  * `look`: this driver has not waited before, so the network is to be looked at first: nothing is
  * sent to a connection that is known to be lost. */
 void router_turn(drax_t *self, uint64_t until_ms, bool look);
-
-/* Sets the call's timer. It must be called whenever one of a pending call's times may have become
- * earlier. A timer that is too early does no harm. */
-void router_call_schedule(drax_t *self, call_t *call);
 
 /* Ends a pending call whose deadline has passed, with what is known to be wrong. */
 void router_call_expire(drax_t *self, call_t *call, uint64_t now_ms);

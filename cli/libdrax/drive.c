@@ -16,6 +16,7 @@
 #include <time.h>
 
 #include "broker/base/clock.h"
+#include "cli/libdrax/async/schedule.h"
 #include "cli/libdrax/client.h"
 #include "cli/libdrax/features/keeper.h"
 #include "cli/libdrax/options.h"
@@ -397,7 +398,7 @@ static void pending_append(drax_t *self, call_t *call) {
         self->unsent = call;
     if (!self->oldest_write && call->seq != 0)
         self->oldest_write = call;
-    router_call_schedule(self, call);
+    schedule_call(self, call);
 }
 
 static void pending_unlink(drax_t *self, call_t *call) {

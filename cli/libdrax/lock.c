@@ -14,6 +14,7 @@
 #include <sys/random.h>
 
 #include "broker/base/clock.h"
+#include "cli/libdrax/async/schedule.h"
 #include "cli/libdrax/features/keeper.h"
 #include "cli/libdrax/options.h"
 
@@ -295,7 +296,7 @@ static void request_withdraw(drax_t *client, call_t *call) {
     call->parting = true;
     call->cancel_ms = call->first_sent_ms;
     call->deadline_ms = client_deadline(client->timeout_ms);
-    router_call_schedule(client, call);
+    schedule_call(client, call);
 }
 
 static void take_abandon(drax_keeper_t *keeper, int error) {

@@ -6,6 +6,7 @@
  * failover.h.
  * Learned endpoints take part only while the given ones fail: discovery.h. Nodes of other clusters
  * take no part: identity.h.
+ * This file acts. selection.h chooses the endpoints, schedule.h the times, and trouble.h the texts.
  *
  * Invariants
  *  1. A call is SENT on a connection that is READY; when that goes, the call is WAITING or DONE.
@@ -13,18 +14,19 @@
  *  3. Every wait ends by the earliest deadline, retry, attempt or connection timer.
  */
 #include <stdio.h>
-#include <string.h>
 
 #include "broker/base/clock.h"
 #include "broker/error.h"
-#include "broker/text/text.h"
+#include "cli/libdrax/async/schedule.h"
 #include "cli/libdrax/client.h"
-#include "cli/libdrax/runtime/context.h"
 #include "cli/libdrax/endpoints/discovery.h"
+#include "cli/libdrax/endpoints/failover.h"
 #include "cli/libdrax/endpoints/identity.h"
+#include "cli/libdrax/endpoints/selection.h"
+#include "cli/libdrax/endpoints/trouble.h"
 #include "cli/libdrax/features/keeper.h"
 #include "cli/libdrax/result.h"
-#include "cli/libdrax/endpoints/failover.h"
+#include "cli/libdrax/runtime/context.h"
 #include "cli/libdrax/watch.h"
 
 static void network_read(drax_t *self, uint64_t now_ms);
@@ -38,11 +40,9 @@ static void connections_keep(drax_t *self, uint64_t now_ms);
 static void connections_compare(drax_t *self, uint64_t now_ms);
 static void connections_follow(drax_t *self, uint64_t now_ms);
 static void connections_retire(drax_t *self, uint64_t now_ms);
-static uint64_t hedge_end(const drax_t *self, const connection_t *connection);
 static void calls_end(drax_t *self);
 static void calls_send(drax_t *self, uint64_t now_ms);
 static void cancel_send(call_t *call, uint64_t now_ms);
-static uint64_t timer_next(const drax_t *self, uint64_t now_ms);
 static bool network_readable(drax_t *self);
 
 /* A signal handler can wake the driver alone, which tells the others. */
@@ -76,7 +76,7 @@ void router_turn(drax_t *self, uint64_t until_ms, bool look) {
     watches_send(self);
     if (self->outcomes != outcomes || network_readable(self))
         return;
-    uint64_t next_ms = timer_next(self, now_ms);
+    uint64_t next_ms = schedule_next_ms(self, now_ms);
     if (next_ms > until_ms)
         next_ms = until_ms;
     if (next_ms <= now_ms)
@@ -87,7 +87,7 @@ void router_turn(drax_t *self, uint64_t until_ms, bool look) {
 }
 
 uint64_t router_next_ms(drax_t *self) {
-    return network_readable(self) ? 0 : timer_next(self, self->turned_ms);
+    return network_readable(self) ? 0 : schedule_next_ms(self, self->turned_ms);
 }
 
 static bool network_readable(drax_t *self) {
@@ -97,41 +97,7 @@ static bool network_readable(drax_t *self) {
     return readable;
 }
 
-/* ---- the current connection ---- */
-
-static bool may_be_current(const connection_t *connection) {
-    return connection->origin == ORIGIN_GIVEN ||
-           (connection->origin == ORIGIN_LEARNED && connection->state == CONNECTION_READY);
-}
-
-/* Moves on to the next endpoint, if this connection is the current one. */
-static void current_leave(drax_t *self, const connection_t *connection) {
-    if (connection != &self->connections[self->current])
-        return;
-    for (size_t i = 0; i < self->connection_count; i++) {
-        self->current = (self->current + 1) % self->connection_count;
-        if (may_be_current(&self->connections[self->current]))
-            return;
-    }
-}
-
-/* Whether the client needs a connection. */
-static bool busy(const drax_t *self, uint64_t now_ms) {
-    return self->pending.first || discovery_due(self, now_ms);
-}
-
 /* ---- keys that do not fit ---- */
-
-static const char *refusal_text(handshake_verdict_t verdict) {
-    if (verdict == HANDSHAKE_KEYS_NEEDED)
-        return "the node requires authentication, and no key was given: use a credentials file "
-               "(drax-cli user add) in place of the address";
-    if (verdict == HANDSHAKE_KEYS_OFF)
-        return "the node does not have authentication enabled, so the client cannot verify that it "
-               "belongs to the cluster of these credentials";
-    return "wrong server key: the credentials are for another cluster or predate a rotation of the "
-           "cluster secrets, or this is a raft port";
-}
 
 static void calls_deny(drax_t *self, const char *detail) {
     while (self->pending.first) {
@@ -141,37 +107,10 @@ static void calls_deny(drax_t *self, const char *detail) {
     }
 }
 
-/* That tells more than an endpoint that is down. When all say so, nobody waits for its deadline. */
-static void refusals_tell(drax_t *self) {
-    size_t count = 0;
-    bool hope = false;
-    for (size_t i = 0; i < self->connection_count; i++) {
-        const connection_t *connection = &self->connections[i];
-        bool given = connection->origin == ORIGIN_GIVEN;
-        hope = hope || (given && !connection->handshake.verdict) ||
-               (connection->origin == ORIGIN_LEARNED && connection->failures == 0);
-        if (given && connection->handshake.verdict && count++ == 0)
-            snprintf(self->trouble, sizeof self->trouble, "%.100s: %s", connection->address,
-                     refusal_text(connection->handshake.verdict));
-    }
-    if (count > 0 && !hope)
-        calls_deny(self, self->trouble);
-}
-
 /* True: the credentials file has another key by now. */
 static bool key_outdated(drax_t *self, const connection_t *connection) {
     discovery_reload(self);
     return curve_compare(&connection->own_key, &self->target.keys.own.public_key) != 0;
-}
-
-#define NO_NODE_TEXT                                                                               \
-    "cannot connect, although the port is open: no node responds there. The node may be stopping " \
-    "or hung, or this is its --etcd or --http port, not its --addr"
-
-/* Behind a route, the program itself accepts the connection, so an open port says nothing. */
-static const char *unopened_text(const connection_t *connection) {
-    bool accepted = connection->liveness.fd >= 0 && !connection->route->find;
-    return accepted && !connection->promising ? NO_NODE_TEXT : "cannot connect";
 }
 
 static void connection_down(drax_t *self, connection_t *connection, uint64_t now_ms) {
@@ -179,18 +118,11 @@ static void connection_down(drax_t *self, connection_t *connection, uint64_t now
     size_t current = self->current;
     if (!ready && !connection->promising)
         identity_found(connection, FOUND_NOTHING, now_ms);
-    connection_lost(self, connection,
-                    ready                  ? "connection lost"
-                    : connection->nameless ? "no such host name"
-                    : !self->target.local  ? unopened_text(connection)
-                    : connection->refused
-                        ? "the local socket is only for root and the node's own user"
-                        : "the node is down, or has no socket in this data directory",
-                    now_ms);
+    connection_lost(self, connection, trouble_down(self, connection), now_ms);
     if (connection->promising)
         self->current = current;
-    else
-        refusals_tell(self);
+    else if (trouble_refusals_note(self))
+        calls_deny(self, self->trouble); /* nobody needs to wait for a deadline */
 }
 
 /* ---- which cluster a node is in ---- */
@@ -222,17 +154,6 @@ static void old_cluster_end(drax_t *self, const drax_field_t *status) {
     }
 }
 
-static bool others_may_serve(const drax_t *self, const connection_t *connection, uint64_t now_ms) {
-    for (size_t i = 0; i < self->connection_count; i++) {
-        const connection_t *other = &self->connections[i];
-        bool slow = other->state == CONNECTION_OPENING && now_ms >= hedge_end(self, other);
-        if (other != connection && other->origin != ORIGIN_NONE && !slow &&
-            (other->state == CONNECTION_READY || !identity_tried(self, other, now_ms)))
-            return true;
-    }
-    return false;
-}
-
 /* A node that denies `status` would deny every call. But it may be another cluster's, so the calls
  * are not sent to it, and fail only if no other node can serve them. */
 static const char *status_refused(drax_t *self, connection_t *connection, const answer_t *answer,
@@ -242,7 +163,7 @@ static const char *status_refused(drax_t *self, connection_t *connection, const 
         return "the node refused to report its status";
     if (key_outdated(self, connection))
         return "the credentials have changed";
-    if (!others_may_serve(self, connection, now_ms))
+    if (!selection_others_may_serve(self, connection, now_ms))
         calls_deny(self, answer->detail);
     return "permission denied";
 }
@@ -330,13 +251,13 @@ static void connection_refused(drax_t *self, connection_t *connection, uint64_t 
         discovery_ask(self, connection, now_ms); /* a removed node still knows the new members */
     }
     connection->failed = true;
-    current_leave(self, connection);
+    selection_leave(self, connection);
 }
 
 /* For a call that is WAITING again. It keeps its place among the others. */
 static void call_requeue(drax_t *self, call_t *call) {
     self->unsent = self->pending.first;
-    router_call_schedule(self, call);
+    schedule_call(self, call);
 }
 
 /* NULL, or why the connection is of no use any more. */
@@ -406,7 +327,7 @@ static void connection_lost(drax_t *self, connection_t *connection, const char *
     if (trouble)
         identity_explain(self);
     failover_lost(self, connection);
-    current_leave(self, connection);
+    selection_leave(self, connection);
     watches_lost(self, connection);
     for (call_t *call = self->pending.first, *next; call; call = next) {
         next = call->next;
@@ -420,102 +341,19 @@ static void connection_lost(drax_t *self, connection_t *connection, const char *
     }
 }
 
-static void earlier(uint64_t *next_ms, uint64_t at_ms, uint64_t now_ms) {
-    if (at_ms > now_ms && at_ms < *next_ms)
-        *next_ms = at_ms;
-}
-
-/* As earlier, but a time that has passed counts as the next moment. */
-static void earlier_or_next(uint64_t *next_ms, uint64_t at_ms, uint64_t now_ms) {
-    earlier(next_ms, at_ms > now_ms ? at_ms : now_ms + 1, now_ms);
-}
-
-static void later(uint64_t *time_ms, uint64_t other_ms) {
-    *time_ms = other_ms > *time_ms ? other_ms : *time_ms;
-}
-
-/* When the answer to a call that was sent counts as missing. */
-static uint64_t attempt_end(const call_t *call) {
-    uint64_t since_ms = call->sent_ms;
-    later(&since_ms, call->on->liveness.progress_ms);
-    return since_ms + call->attempt_ms;
-}
-
-static bool cancel_planned(const call_t *call) {
-    return call->state == CALL_SENT && call->cancel_ms != 0 && !call->cancel_sent;
-}
-
-static uint64_t call_next_ms(const drax_t *self, const call_t *call) {
-    uint64_t at_ms = call->deadline_ms;
-    if (call->state == CALL_SENT)
-        earlier(&at_ms, attempt_end(call), 0);
-    else
-        earlier(&at_ms, call->due_ms, self->turned_ms);
-    if (cancel_planned(call))
-        earlier(&at_ms, call->cancel_ms, 0);
-    return at_ms;
-}
-
-void router_call_schedule(drax_t *self, call_t *call) {
-    timers_set(&self->call_timers, &call->timer, call, call_next_ms(self, call));
-    if (call->state == CALL_SENT)
-        failover_call_note(self, call);
-}
-
-/* A raft port takes connections and drops what clients send. A gateway answers, at the latest after
- * LIMIT_REQUEST_TIMEOUT_MS. */
-static const char *silence_text(const call_t *call, uint64_t now_ms) {
-    if (call->on->heard || call->on->liveness.progress_ms || strstr(call->on->address, "://"))
-        return "no answer";
-    if (call->needs_majority && now_ms - call->sent_ms <= LIMIT_REQUEST_TIMEOUT_MS)
-        return "no answer: the node is slow or has no quorum, or this is its raft port";
-    return "no answer: this is probably a node's raft port; clients use its --addr, whose port is "
-           "one lower by default";
-}
-
-static const char *opening_text(const connection_t *connection) {
-    return connection->liveness.fd < 0 ? "cannot connect in time" : NO_NODE_TEXT;
-}
-
-static const connection_t *given_first(const drax_t *self) {
-    const connection_t *connection = self->connections;
-    while (connection->origin != ORIGIN_GIVEN &&
-           connection + 1 < self->connections + self->connection_count)
-        connection++;
-    return connection;
-}
-
 void router_call_expire(drax_t *self, call_t *call, uint64_t now_ms) {
-    const connection_t *current = &self->connections[self->current];
-    char silence[CLIENT_DETAIL_BYTES] = "";
-    if (call->state == CALL_SENT && !call->on->heard && !self->target.local)
-        snprintf(silence, sizeof silence, "%.100s: %s", call->on->address,
-                 silence_text(call, now_ms));
-    else if (current->state == CONNECTION_OPENING && !self->trouble[0] && !call->detail[0])
-        snprintf(silence, sizeof silence, "%.100s: %s", current->address, opening_text(current));
-    else if (call->given_only && call->first_sent_ms == 0 && discovery_in_use(self))
-        snprintf(silence, sizeof silence, "%.100s: cannot connect", given_first(self)->address);
-    call_expire(call, silence[0] ? silence : self->trouble);
+    trouble_call_expire(self, call, now_ms);
     client_call_settle(self, call);
-}
-
-/* A long message has moved on this connection. */
-static void deadlines_extend(drax_t *self, const connection_t *connection) {
-    for (call_t *call = self->pending.first; call; call = call->next)
-        if (call->on == connection && call->unhurried_ms)
-            later(&call->deadline_ms, connection->liveness.progress_ms + call->unhurried_ms);
 }
 
 static void call_timer_run(drax_t *self, call_t *call, uint64_t now_ms) {
     if (now_ms >= call->deadline_ms) {
         router_call_expire(self, call, now_ms);
-    } else if (call->state == CALL_SENT && now_ms >= attempt_end(call)) {
-        connection_lost(self, call->on, silence_text(call, now_ms), now_ms);
+    } else if (call->state == CALL_SENT && now_ms >= schedule_attempt_end(call)) {
+        connection_lost(self, call->on, trouble_silence(call, now_ms), now_ms);
     } else {
         cancel_send(call, now_ms);
-        uint64_t at_ms = call_next_ms(self, call);
-        later(&at_ms, now_ms + 1); /* if lock_cancel could not be sent */
-        timers_set(&self->call_timers, &call->timer, call, at_ms);
+        schedule_call_again(self, call, now_ms);
     }
 }
 
@@ -527,7 +365,7 @@ static void timers_run(drax_t *self, uint64_t now_ms) {
         if (connection->state == CONNECTION_READY && !liveness_check(&connection->liveness, now_ms))
             connection_lost(self, connection, "the node stopped responding", now_ms);
         else if (connection->liveness.progress_ms != moved_ms)
-            deadlines_extend(self, connection);
+            schedule_deadlines_extend(self, connection);
     }
     for (call_t *call; (call = timers_due(&self->call_timers, now_ms)) != NULL;)
         call_timer_run(self, call, now_ms);
@@ -539,35 +377,9 @@ static void timers_run(drax_t *self, uint64_t now_ms) {
         if (connection->state == CONNECTION_OPENING &&
             now_ms >= connection->opened_ms + CLIENT_CONNECT_MS) {
             identity_found(connection, FOUND_NOTHING, now_ms);
-            connection_lost(self, connection, opening_text(connection), now_ms);
+            connection_lost(self, connection, trouble_opening(connection), now_ms);
         }
     }
-}
-
-/* How long a connection may be OPENING before the next one is tried beside it: every endpoint has
- * its turn within half of the oldest call's time. */
-static uint64_t hedge_end(const drax_t *self, const connection_t *connection) {
-    uint64_t deadline_ms = self->pending.first ? self->pending.first->deadline_ms : UINT64_MAX;
-    later(&deadline_ms, connection->opened_ms);
-    uint64_t share_ms = (deadline_ms - connection->opened_ms) / (2 * self->connection_count) + 1;
-    return connection->opened_ms + (share_ms < CLIENT_HEDGE_MS ? share_ms : CLIENT_HEDGE_MS);
-}
-
-/* Steps on from `current` to the first connection in `state`; false when there is none. For IDLE
- * ones, only those whose pause is over count; for OPENING ones, only those that are not slow yet.
- */
-static bool current_find(drax_t *self, connection_state_t state, uint64_t now_ms) {
-    for (size_t i = 0; i < self->connection_count; i++) {
-        size_t at = (self->current + i) % self->connection_count;
-        const connection_t *connection = &self->connections[at];
-        if (connection->state != state || !may_be_current(connection) ||
-            (state == CONNECTION_IDLE && now_ms < connection->retry_ms) ||
-            (state == CONNECTION_OPENING && now_ms >= hedge_end(self, connection)))
-            continue;
-        self->current = at;
-        return true;
-    }
-    return false;
 }
 
 /* False: the context was shut down. */
@@ -603,11 +415,6 @@ static bool connection_irreplaceable(const drax_t *self, const connection_t *con
     return any;
 }
 
-static bool may_open(const connection_t *connection, uint64_t now_ms) {
-    return connection->origin != ORIGIN_NONE && connection->state == CONNECTION_IDLE &&
-           now_ms >= connection->retry_ms;
-}
-
 static void connections_compare(drax_t *self, uint64_t now_ms) {
     const connection_t *better = failover_turn(self, now_ms);
     for (size_t i = 0; i < self->connection_count; i++) {
@@ -615,7 +422,7 @@ static void connections_compare(drax_t *self, uint64_t now_ms) {
         if (better && connection == self->failover.suspect &&
             !connection_irreplaceable(self, connection))
             connection_lost(self, connection, "the node is not serving requests", now_ms);
-        if (may_open(connection, now_ms) && failover_searches(self, now_ms))
+        if (selection_may_open(connection, now_ms) && failover_searches(self, now_ms))
             (void) connection_begin(self, connection, now_ms);
     }
     if (better)
@@ -624,51 +431,24 @@ static void connections_compare(drax_t *self, uint64_t now_ms) {
 
 /* Sees to it that `current` is READY, or will be, as long as there is something to do. */
 static void connections_keep(drax_t *self, uint64_t now_ms) {
-    if (!busy(self, now_ms))
+    if (!selection_busy(self, now_ms))
         return;
     for (size_t tries = 0; tries <= self->connection_count; tries++) { /* one may only reload */
-        if (!may_be_current(&self->connections[self->current]))
-            current_leave(self, &self->connections[self->current]);
-        connection_t *current = &self->connections[self->current];
-        if (current->state == CONNECTION_READY ||
-            (current->state == CONNECTION_OPENING && now_ms < hedge_end(self, current)))
-            return;
-        bool idle = current->state == CONNECTION_IDLE && now_ms >= current->retry_ms;
-        if (!idle && (current_find(self, CONNECTION_READY, now_ms) ||
-                      current_find(self, CONNECTION_OPENING, now_ms) ||
-                      !current_find(self, CONNECTION_IDLE, now_ms)))
-            return;
-        if (!connection_begin(self, &self->connections[self->current], now_ms))
+        connection_t *closed = selection_advance(self, now_ms);
+        if (!closed || !connection_begin(self, closed, now_ms))
             return;
     }
-}
-
-static bool serves(const connection_t *connection) {
-    return connection->state == CONNECTION_READY && !connection->failed;
-}
-
-/* Whether the client needs a connection, and every given endpoint has failed or is slow to open. */
-static bool stranded(const drax_t *self, uint64_t now_ms) {
-    if (serves(&self->connections[self->current]) || !busy(self, now_ms))
-        return false;
-    for (size_t i = 0; i < self->connection_count; i++) {
-        const connection_t *connection = &self->connections[i];
-        bool slow =
-            connection->state == CONNECTION_OPENING && now_ms >= hedge_end(self, connection);
-        if (connection->origin == ORIGIN_GIVEN && !connection->failed && !slow)
-            return false;
-    }
-    return true;
 }
 
 /* Opens the learned endpoints when the given ones fail, and the given ones again from time to time
  * while a learned one is in use. */
 static void connections_follow(drax_t *self, uint64_t now_ms) {
-    bool learned = stranded(self, now_ms);
+    bool learned = selection_stranded(self, now_ms);
     bool given = discovery_in_use(self) && discovery_due(self, now_ms);
     for (size_t i = 0; (learned || given) && i < self->connection_count; i++) {
         connection_t *connection = &self->connections[i];
-        if (may_open(connection, now_ms) && (connection->origin == ORIGIN_GIVEN ? given : learned))
+        if (selection_may_open(connection, now_ms) &&
+            (connection->origin == ORIGIN_GIVEN ? given : learned))
             (void) connection_begin(self, connection, now_ms);
     }
 }
@@ -683,8 +463,7 @@ static bool carries_calls(const drax_t *self, const connection_t *connection) {
 /* Closes the connections to addresses that are no longer listed, and the learned ones while a given
  * endpoint serves. Their watches move. */
 static void connections_retire(drax_t *self, uint64_t now_ms) {
-    const connection_t *current = &self->connections[self->current];
-    bool home = current->origin == ORIGIN_GIVEN && serves(current) && !self->failover.suspect;
+    bool home = selection_given_serves(self);
     for (size_t i = 0; i < self->connection_count; i++) {
         connection_t *connection = &self->connections[i];
         bool needed = connection->origin == ORIGIN_GIVEN ||
@@ -703,20 +482,6 @@ static void calls_end(drax_t *self) {
     }
 }
 
-/* Where a call is to be sent, or NULL if it must wait for a given endpoint. */
-static connection_t *call_destination(drax_t *self, const call_t *call) {
-    if (call->pinned && call->pinned->state == CONNECTION_READY)
-        return call->pinned;
-    if (!call->given_only || self->connections[self->current].origin == ORIGIN_GIVEN)
-        return &self->connections[self->current];
-    connection_t *to = NULL;
-    for (size_t i = 0; i < self->connection_count && !(to && serves(to)); i++)
-        if (self->connections[i].origin == ORIGIN_GIVEN &&
-            self->connections[i].state == CONNECTION_READY)
-            to = &self->connections[i];
-    return to;
-}
-
 /* Sends every call that is due, in the order of submission, until the connection takes no more: it
  * tells when it does. */
 static void calls_send(drax_t *self, uint64_t now_ms) {
@@ -725,7 +490,7 @@ static void calls_send(drax_t *self, uint64_t now_ms) {
     for (call_t *call = self->unsent; call; call = call->next) {
         if (call->state != CALL_WAITING || now_ms < call->due_ms)
             continue;
-        connection_t *to = call_destination(self, call);
+        connection_t *to = selection_destination(self, call);
         if (!to)
             continue;
         if (connection_send(to, (slice_t){call->request.data, call->request.size}) != 0)
@@ -737,7 +502,7 @@ static void calls_send(drax_t *self, uint64_t now_ms) {
         if (call->first_sent_ms == 0)
             call->first_sent_ms = now_ms;
         cancel_send(call, now_ms);
-        router_call_schedule(self, call);
+        schedule_call(self, call);
     }
     while (self->unsent && self->unsent->state != CALL_WAITING)
         self->unsent = self->unsent->next;
@@ -745,7 +510,7 @@ static void calls_send(drax_t *self, uint64_t now_ms) {
 
 /* Sends lock_cancel if the request is to wait no longer. */
 static void cancel_send(call_t *call, uint64_t now_ms) {
-    if (!cancel_planned(call) || now_ms < call->cancel_ms)
+    if (!schedule_cancel_planned(call) || now_ms < call->cancel_ms)
         return;
     buffer_t cancel = {0};
     call_head_pack(&cancel, CALL_MSGID_NONE, "lock_cancel", 1);
@@ -753,27 +518,4 @@ static void cancel_send(call_t *call, uint64_t now_ms) {
     call->cancel_sent =
         !cancel.failed && connection_send(call->on, (slice_t){cancel.data, cancel.size}) == 0;
     buffer_free(&cancel);
-}
-
-/* The next time after `now_ms`, a turn's, at which a timer changes something. */
-static uint64_t timer_next(const drax_t *self, uint64_t now_ms) {
-    uint64_t next_ms = UINT64_MAX;
-    earlier_or_next(&next_ms, timers_next_ms(&self->keepers.timers), now_ms);
-    earlier_or_next(&next_ms, timers_next_ms(&self->call_timers), now_ms);
-    earlier(&next_ms, discovery_next_ms(self), now_ms);
-    earlier(&next_ms, failover_next_ms(self, now_ms), now_ms);
-    if (self->watches.first)
-        earlier(&next_ms, self->watches.check_ms, now_ms);
-    for (size_t i = 0; i < self->connection_count; i++) {
-        const connection_t *connection = &self->connections[i];
-        if (connection->state == CONNECTION_IDLE && busy(self, now_ms))
-            earlier(&next_ms, connection->retry_ms, now_ms);
-        if (connection->state == CONNECTION_READY && (self->pending.first || self->watches.first))
-            earlier(&next_ms, connection->liveness.check_ms, now_ms);
-        if (connection->state != CONNECTION_OPENING)
-            continue;
-        earlier(&next_ms, hedge_end(self, connection), now_ms);
-        earlier(&next_ms, connection->opened_ms + CLIENT_CONNECT_MS, now_ms);
-    }
-    return next_ms;
 }
