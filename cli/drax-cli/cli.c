@@ -149,15 +149,25 @@ const char *cli_argument(const cli_t *cli, size_t at, size_t *size) {
     return cli->arguments[at];
 }
 
-int cli_json_print(const drax_result_t *result) {
-    if (json_line_print(stdout, json_from_field(drax_result_map(result))))
-        return EXIT_OK;
-    return cli_fail(EXIT_SYSTEM, "out of memory");
+int cli_json_print(FILE *out, json_t *object) {
+    return json_line_print(out, object) ? EXIT_OK : cli_fail(EXIT_SYSTEM, "out of memory");
 }
 
-drax_options_t *cli_options(void) {
-    drax_options_t *options = drax_options_new();
-    if (!options)
-        cli_fail(EXIT_SYSTEM, "out of memory");
-    return options;
+int cli_field_print(const drax_field_t *field) {
+    return cli_json_print(stdout, json_from_field(field));
+}
+
+drax_result_t **cli_result(cli_t *cli) {
+    drax_result_destroy(&cli->result);
+    return &cli->result;
+}
+
+int cli_report(cli_t *cli, int error, cli_plain_fn *plain) {
+    if (error != 0)
+        return cli_call_fail(cli, error);
+    if (cli->output == OUTPUT_JSON)
+        return cli_field_print(drax_result_map(cli->result));
+    if (plain)
+        plain(cli->result);
+    return EXIT_OK;
 }

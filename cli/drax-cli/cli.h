@@ -66,6 +66,8 @@ struct cli {
     FILE *script; /* the rest of standard input, where a shell reads that; else NULL */
     const command_t *command;
     /* Of the command: */
+    drax_options_t *options; /* for its calls; empty at first */
+    drax_result_t *result;   /* see cli_result */
     const char **arguments;
     size_t argument_count;
     bool dashes;          /* the command line has "--" */
@@ -160,13 +162,20 @@ int cli_salvage(const cli_t *cli, const char *file, const char *home);
 /* Argument `at` of the command, and its size. */
 const char *cli_argument(const cli_t *cli, size_t at, size_t *size);
 
-/* Prints the whole result map as one line of JSON. */
-int cli_json_print(const drax_result_t *result);
+/* The `out` of a call whose result goes to cli->result, where it stays until this function is
+ * called again or the command ends. */
+drax_result_t **cli_result(cli_t *cli);
+/* Prints the failure of such a call, or its result: as JSON if that was asked for, and otherwise
+ * with `plain`, or not at all if that is NULL. Returns the exit code. */
+typedef void cli_plain_fn(const drax_result_t *result);
+int cli_report(cli_t *cli, int error, cli_plain_fn *plain);
+
+/* Each prints one line of JSON, and returns the exit code. The first takes `object` over. */
+struct json_t;
+int cli_json_print(FILE *out, struct json_t *object);
+int cli_field_print(const drax_field_t *field);
 
 /* Prints a number; in JSON, under this name. */
 int cli_number_print(const cli_t *cli, const char *name, long long number);
-
-/* Empty options, to be ended by the caller; NULL after saying why. */
-drax_options_t *cli_options(void);
 
 #endif

@@ -55,6 +55,14 @@ static int nameless_run(const cli_t *cli, char **words) {
     return command_unknown(words[0], second);
 }
 
+static int command_run(cli_t *cli) {
+    cli->options = drax_options_new();
+    int code = cli->options ? cli->command->run(cli) : cli_fail(EXIT_SYSTEM, "out of memory");
+    drax_options_destroy(&cli->options);
+    drax_result_destroy(&cli->result);
+    return code;
+}
+
 int cli_run(cli_t *cli, char **words) {
     const char *endpoints = cli->endpoints;
     parse_t parse = globals_parse(cli, &words);
@@ -74,7 +82,7 @@ int cli_run(cli_t *cli, char **words) {
     bool timeout = cli->timeout_given || cli->inside;
     if (code == EXIT_OK && timeout && drax_timeout_set(cli->drax, cli->timeout_ms) != 0)
         code = cli_fail(EXIT_USAGE, "--timeout must not be 0");
-    return code == EXIT_OK ? cli->command->run(cli) : code;
+    return code == EXIT_OK ? command_run(cli) : code;
 }
 
 static int client_open(cli_t *cli) {

@@ -195,10 +195,9 @@ static int json_report(const bench_plan_t *plan, const bench_result_t *result) {
     for (size_t i = 0; i < BENCH_PARTS && part_name(plan->work, i); i++)
         good = good && json_object_set_new(object, part_name(plan->work, i),
                                            latency_json(&result->parts[i])) == 0;
-    if (good && json_line_print(stdout, object))
-        return EXIT_OK;
-    if (!good)
-        json_decref(object);
+    if (good)
+        return cli_json_print(stdout, object);
+    json_decref(object);
     return cli_fail(EXIT_SYSTEM, "out of memory");
 }
 

@@ -45,7 +45,6 @@ typedef struct change {
     bool counts;
     long long step, number;
     uint64_t ttl_ms;
-    drax_options_t *options;
 } change_t;
 
 /* Allows trailing white space, such as the newline that `echo` adds. */
@@ -73,11 +72,11 @@ static int change_write(change_t *self, const drax_result_t *old) {
         size = (size_t) snprintf(digits, sizeof digits, "%lld", self->number);
         value = digits;
         self->ttl_ms = drax_result_lease(old) ? 0 : drax_result_ttl_ms(old);
-        drax_options_lease_set(self->options, drax_result_lease(old));
+        drax_options_lease_set(self->cli->options, drax_result_lease(old));
     }
-    drax_options_ttl_set(self->options, self->ttl_ms);
+    drax_options_ttl_set(self->cli->options, self->ttl_ms);
     int error = drax_atomic_put(self->cli->drax, key, key_size, value, size, drax_result_index(old),
-                                self->options, NULL);
+                                self->cli->options, NULL);
     if (error == DRAX_ERR_KEY_MODIFIED || error == DRAX_ERR_KEY_EXISTS ||
         error == DRAX_ERR_KEY_NOT_FOUND || error == DRAX_ERR_LEASE_NOT_FOUND)
         return AGAIN;
@@ -86,26 +85,21 @@ static int change_write(change_t *self, const drax_result_t *old) {
 
 static int change_try(change_t *self) {
     const char *key = self->cli->arguments[0];
-    drax_result_t *old;
-    int error = drax_get(self->cli->drax, key, strlen(key), NULL, &old);
+    int error = drax_get(self->cli->drax, key, strlen(key), NULL, cli_result(self->cli));
     if (error != 0 && !(self->counts && error == DRAX_ERR_KEY_NOT_FOUND))
         return cli_key_fail(self->cli, error, key);
-    int code = change_write(self, old);
-    drax_result_destroy(&old);
-    return code;
+    return change_write(self, self->cli->result);
 }
 
 static int change_make(change_t *self) {
     const cli_t *cli = self->cli;
     uint64_t until_ms = clock_now_ms() + (cli->timeout_given ? cli->timeout_ms : CONTEND_MS);
-    self->options = cli_options();
-    int code = self->options ? change_try(self) : EXIT_SYSTEM;
+    int code = change_try(self);
     for (uint32_t pause_max_ms = 2; code == AGAIN && clock_now_ms() < until_ms;) {
         (void) poll(NULL, 0, (int) arc4random_uniform(pause_max_ms));
         pause_max_ms = pause_max_ms < PAUSE_MAX_MS ? 2 * pause_max_ms : pause_max_ms;
         code = change_try(self);
     }
-    drax_options_destroy(&self->options);
     return code != AGAIN ? code
                          : cli_fail(EXIT_NOT, "KEY_MODIFIED: nothing was written, because other "
                                               "clients changed the key during every attempt");
@@ -138,12 +132,10 @@ static int expire_run(cli_t *cli) {
 
 static int ttl_run(cli_t *cli) {
     const char *key = cli->arguments[0];
-    drax_result_t *result;
-    int error = drax_get(cli->drax, key, strlen(key), NULL, &result);
+    int error = drax_get(cli->drax, key, strlen(key), NULL, cli_result(cli));
     if (error != 0)
         return cli_key_fail(cli, error, key);
-    long long ms = (long long) drax_result_ttl_ms(result);
+    long long ms = (long long) drax_result_ttl_ms(cli->result);
     long long left = cli->output == OUTPUT_JSON ? ms : (ms + 999) / 1000;
-    drax_result_destroy(&result);
     return cli_number_print(cli, "ttl_ms", left ? left : -1);
 }

@@ -8,8 +8,10 @@
 
 #include "broker/text/text.h"
 #include "cli/drax-cli/cli.h"
+#include "cli/drax-cli/commands/io/rows.h"
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"
+#include "cli/drax-cli/text/request_options.h"
 
 #define ADDRESS_BYTES 300
 
@@ -141,73 +143,42 @@ static void member_print(const drax_field_t *member) {
     fputc('\n', stdout);
 }
 
-static void cell_add(table_t *table, const drax_field_t *field) {
-    size_t size;
-    const void *bytes = drax_field_bytes(field, &size);
-    if (drax_field_kind(field) == DRAX_FIELD_BYTES)
-        table_bytes(table, bytes, size);
-    else if (drax_field_kind(field) == DRAX_FIELD_INTEGER)
-        table_number(table, drax_field_uint(field));
-    else
-        table_text(table, "-");
-}
-
-static int table_finish(table_t *table) {
-    bool ok = table_print(table, stdout);
-    table_end(table);
-    return ok ? EXIT_OK : cli_fail(EXIT_SYSTEM, "out of memory");
-}
-
-static int member_table(const drax_field_t *members) {
-    static const char *const head[] = {"ID", "ROLE", "ADDR", "RAFT ADDR"};
+static int member_table(const cli_t *cli, const drax_field_t *members) {
+    static const char *const head[] = {"ID", "ROLE", "ADDR", "RAFT ADDR", NULL};
     static const char *const names[] = {"id", "role", "addr", "raft_addr"};
-    table_t table;
-    table_begin(&table, 4);
-    for (size_t i = 0; i < 4; i++)
-        table_text(&table, head[i]);
+    rows_t rows;
+    rows_begin(&rows, cli, head);
     for (size_t i = 0; i < drax_field_count(members); i++)
-        for (size_t at = 0; at < 4; at++)
-            cell_add(&table, drax_field_find(drax_field_at(members, i), names[at]));
-    return table_finish(&table);
+        for (size_t at = 0; head[at]; at++)
+            rows_field(&rows, drax_field_find(drax_field_at(members, i), names[at]), "-");
+    return rows_end(&rows, EXIT_OK);
+}
+
+static void members_print(const drax_result_t *result) {
+    for (size_t i = 0; i < drax_field_count(members_of(result)); i++)
+        member_print(drax_field_at(members_of(result), i));
 }
 
 static int member_list_run(cli_t *cli) {
-    drax_result_t *result;
-    int error = drax_member_list(cli->drax, NULL, &result);
-    if (error != 0)
-        return cli_call_fail(cli, error);
-    const drax_field_t *members = members_of(result);
-    int code = EXIT_OK;
-    if (cli->output == OUTPUT_JSON)
-        code = cli_json_print(result);
-    else if (cli->output == OUTPUT_TABLE)
-        code = member_table(members);
-    else
-        for (size_t i = 0; i < drax_field_count(members); i++)
-            member_print(drax_field_at(members, i));
-    drax_result_destroy(&result);
-    return code;
+    int error = drax_member_list(cli->drax, NULL, cli_result(cli));
+    if (error == 0 && cli->output == OUTPUT_TABLE)
+        return member_table(cli, members_of(cli->result));
+    return cli_report(cli, error, members_print);
 }
 
-/* Ends a command that prints one field of its result, or nothing when `name` is NULL. */
-static int field_finish(cli_t *cli, int error, drax_result_t **result, const char *name) {
-    if (error != 0)
-        return cli_call_fail(cli, error);
-    int code = EXIT_OK;
-    if (cli->output == OUTPUT_JSON) {
-        code = cli_json_print(*result);
-    } else if (name) {
-        field_print(drax_field_find(drax_result_map(*result), name));
-        fputc('\n', stdout);
-    }
-    drax_result_destroy(result);
-    return code;
+/* Ends a command that prints one field of its result. */
+static int field_finish(cli_t *cli, int error, const char *name) {
+    if (error != 0 || cli->output == OUTPUT_JSON)
+        return cli_report(cli, error, NULL);
+    field_print(drax_field_find(drax_result_map(cli->result), name));
+    fputc('\n', stdout);
+    return EXIT_OK;
 }
 
 static int member_add_run(cli_t *cli) {
-    drax_result_t *result;
-    int error = drax_member_add(cli->drax, cli->arguments[0], cli->arguments[1], NULL, &result);
-    return field_finish(cli, error, &result, "id");
+    int error =
+        drax_member_add(cli->drax, cli->arguments[0], cli->arguments[1], NULL, cli_result(cli));
+    return field_finish(cli, error, "id");
 }
 
 static bool text_is(const drax_field_t *field, const char *text) {
@@ -217,20 +188,18 @@ static bool text_is(const drax_field_t *field, const char *text) {
 }
 
 static int address_find(cli_t *cli, const char *address, uint64_t *id) {
-    drax_result_t *result;
     size_t found = 0;
-    int error = drax_member_list(cli->drax, NULL, &result);
+    int error = drax_member_list(cli->drax, NULL, cli_result(cli));
     if (error != 0)
         return cli_call_fail(cli, error);
-    for (size_t i = 0; i < drax_field_count(members_of(result)); i++) {
-        const drax_field_t *member = drax_field_at(members_of(result), i);
+    for (size_t i = 0; i < drax_field_count(members_of(cli->result)); i++) {
+        const drax_field_t *member = drax_field_at(members_of(cli->result), i);
         if (!text_is(drax_field_find(member, "addr"), address) &&
             !text_is(drax_field_find(member, "raft_addr"), address))
             continue;
         *id = drax_field_uint(drax_field_find(member, "id"));
         found++;
     }
-    drax_result_destroy(&result);
     if (found > 1)
         return cli_fail(EXIT_USAGE, "%zu members have the address %s; give an id from member list",
                         found, address);
@@ -255,49 +224,43 @@ static int member_remove_forced(drax_t *drax, uint64_t id, drax_result_t **out) 
     if (!request)
         return DRAX_ERR_NO_MEMORY;
     drax_request_uint_add(request, id);
-    drax_request_map_add(request, 1);
-    drax_request_text_add(request, "force");
-    drax_request_bool_add(request, true);
+    request_options_add(request, (request_option_t[]){{"force", .on = true}, {0}});
     int error = drax_request_call(drax, request, NULL, out);
     drax_request_destroy(&request);
     return error;
 }
 
 static int member_remove_run(cli_t *cli) {
-    drax_result_t *result;
     uint64_t id = 0;
     int code = member_named(cli, &id);
     if (code != EXIT_OK)
         return code;
-    int error = cli->given[0] ? member_remove_forced(cli->drax, id, &result)
-                              : drax_member_remove(cli->drax, id, NULL, &result);
-    return field_finish(cli, error, &result, NULL);
+    int error = cli->given[0] ? member_remove_forced(cli->drax, id, cli_result(cli))
+                              : drax_member_remove(cli->drax, id, NULL, cli_result(cli));
+    return cli_report(cli, error, NULL);
 }
 
 static int member_promote_run(cli_t *cli) {
-    drax_result_t *result;
     uint64_t id = 0;
     int code = member_named(cli, &id);
     if (code != EXIT_OK)
         return code;
-    int error = drax_member_promote(cli->drax, id, NULL, &result);
-    return field_finish(cli, error, &result, NULL);
+    int error = drax_member_promote(cli->drax, id, NULL, cli_result(cli));
+    return cli_report(cli, error, NULL);
 }
 
 static int leader_transfer_run(cli_t *cli) {
-    drax_result_t *result;
     uint64_t id = 0;
     int code = cli->argument_count > 0 ? member_named(cli, &id) : EXIT_OK;
     if (code != EXIT_OK)
         return code;
-    int error = drax_leader_transfer(cli->drax, id, NULL, &result);
-    return field_finish(cli, error, &result, "leader");
+    int error = drax_leader_transfer(cli->drax, id, NULL, cli_result(cli));
+    return field_finish(cli, error, "leader");
 }
 
 static int upgrade_finish_run(cli_t *cli) {
-    drax_result_t *result;
-    int error = drax_upgrade_finish(cli->drax, NULL, &result);
-    return field_finish(cli, error, &result, "level");
+    int error = drax_upgrade_finish(cli->drax, NULL, cli_result(cli));
+    return field_finish(cli, error, "level");
 }
 
 static const drax_field_t *member_find(const drax_field_t *members, uint64_t id) {
@@ -310,27 +273,20 @@ static const drax_field_t *member_find(const drax_field_t *members, uint64_t id)
 }
 
 static int leader_run(cli_t *cli) {
-    drax_result_t *result;
-    int error = drax_status(cli->drax, NULL, &result);
+    int error = drax_status(cli->drax, NULL, cli_result(cli));
     if (error != 0)
         return cli_call_fail(cli, error);
-    uint64_t leader = drax_field_uint(drax_field_find(drax_result_map(result), "leader"));
-    const drax_field_t *member = member_find(members_of(result), leader);
-    int code = EXIT_OK;
-    if (leader == 0) {
-        code = cli_fail(EXIT_UNAVAILABLE, "no leader");
-    } else if (cli->output == OUTPUT_JSON) {
-        json_t *object =
-            member ? json_from_field((member)) : json_pack("{s:I}", "id", (json_int_t) leader);
-        if (!json_line_print(stdout, object))
-            code = cli_fail(EXIT_SYSTEM, "out of memory");
-    } else {
-        printf("%" PRIu64 "\t", leader);
-        field_print(drax_field_find(member, "addr"));
-        fputc('\n', stdout);
-    }
-    drax_result_destroy(&result);
-    return code;
+    uint64_t leader = drax_field_uint(drax_field_find(drax_result_map(cli->result), "leader"));
+    const drax_field_t *member = member_find(members_of(cli->result), leader);
+    if (leader == 0)
+        return cli_fail(EXIT_UNAVAILABLE, "no leader");
+    if (cli->output == OUTPUT_JSON)
+        return member ? cli_field_print(member)
+                      : cli_json_print(stdout, json_pack("{s:I}", "id", (json_int_t) leader));
+    printf("%" PRIu64 "\t", leader);
+    field_print(drax_field_find(member, "addr"));
+    fputc('\n', stdout);
+    return EXIT_OK;
 }
 
 static void status_print(const drax_result_t *status) {
@@ -377,20 +333,12 @@ static int overview_print(cli_t *cli, const drax_result_t *status) {
 }
 
 static int status_run(cli_t *cli) {
-    drax_result_t *status;
     bool overview = !cli->output_given && isatty(STDOUT_FILENO);
     if ((cli->given[0] && !overview) || cli->output == OUTPUT_TABLE)
         return cli_status_all(cli);
-    int error = drax_status(cli->drax, NULL, &status);
-    if (error != 0)
-        return cli_call_fail(cli, error);
-    int code = EXIT_OK;
-    if (cli->output == OUTPUT_JSON)
-        code = cli_json_print(status);
-    else if (overview && drax_field_count(members_of(status))) /* a joining node knows none */
-        code = overview_print(cli, status);
-    else
-        status_print(status);
-    drax_result_destroy(&status);
-    return code;
+    int error = drax_status(cli->drax, NULL, cli_result(cli));
+    /* A node that is joining knows no members. */
+    if (error == 0 && overview && drax_field_count(members_of(cli->result)))
+        return overview_print(cli, cli->result);
+    return cli_report(cli, error, status_print);
 }

@@ -75,11 +75,6 @@ static int rows_print(const cli_t *cli, const sizes_t *sizes) {
     return rows_end(&rows, EXIT_OK);
 }
 
-static int object_print(const sizes_t *sizes) {
-    json_t *object = sizes_json(sizes, json_from_bytes);
-    return json_line_print(stdout, object) ? EXIT_OK : cli_fail(EXIT_SYSTEM, "out of memory");
-}
-
 /* ---- counting ---- */
 
 static int call_fail(cli_t *cli, int error) {
@@ -124,7 +119,9 @@ static int du_run(cli_t *cli) {
     if (code == EXIT_OK && !sizes.count && !all_keys)
         code = cli_fail(EXIT_NOT, "KEY_NOT_FOUND: there is no key under %s", directory);
     if (code == EXIT_OK)
-        code = cli->output == OUTPUT_JSON ? object_print(&sizes) : rows_print(cli, &sizes);
+        code = cli->output == OUTPUT_JSON
+                   ? cli_json_print(stdout, sizes_json(&sizes, json_from_bytes))
+                   : rows_print(cli, &sizes);
     sizes_end(&sizes);
     return code;
 }

@@ -72,8 +72,7 @@ static void change_print(rows_t *rows, const drax_field_t *change) {
     rows_text(rows, text);
     rows_field(rows, drax_field_find(change, "by"), "-");
     rows_field(rows, drax_field_find(change, "type"), "-");
-    snprintf(text, sizeof text, "%" PRIu64, number_of(change, "index"));
-    rows_text(rows, text);
+    rows_number(rows, number_of(change, "index"));
     rows_field(rows, drax_field_find(change, "key"), "");
     rows_field(rows, drax_field_find(change, "value"), "");
 }
@@ -96,35 +95,28 @@ static int page_print(history_t *self, const drax_field_t *page) {
     return EXIT_OK;
 }
 
-static int page_ask(history_t *self, drax_options_t *options) {
+static int page_ask(history_t *self) {
     cli_t *cli = self->cli;
-    drax_result_t *result;
     size_t size;
     const char *key = cli_argument(cli, 0, &size);
-    drax_options_from_set(options, self->next);
-    int error = (cli->given[TREE] ? drax_history_tree : drax_history)(cli->drax, key, size, options,
-                                                                      &result);
-    int code = error ? cli_call_fail(cli, error) : page_print(self, drax_result_map(result));
-    drax_result_destroy(&result);
-    return code;
+    drax_options_from_set(cli->options, self->next);
+    int error = (cli->given[TREE] ? drax_history_tree : drax_history)(
+        cli->drax, key, size, cli->options, cli_result(cli));
+    return error ? cli_call_fail(cli, error) : page_print(self, drax_result_map(cli->result));
 }
 
 static int history_run(cli_t *cli) {
     static const char *const head[] = {"TIME", "USER", "TYPE", "INDEX", "KEY", "VALUE", NULL};
     history_t self = {.cli = cli, .next = cli->number[FROM]};
-    drax_options_t *options = cli_options();
-    if (!options)
-        return EXIT_SYSTEM;
     rows_begin(&self.rows, cli, head);
     int code;
     do
-        code = page_ask(&self, options);
+        code = page_ask(&self);
     while (code == EXIT_OK && self.next && self.next <= self.last);
     if (code == EXIT_OK && !self.count)
         code = cli_fail(EXIT_NOT,
                         "no changes were found; the retained history starts at revision %" PRIu64,
                         self.first);
-    drax_options_destroy(&options);
     return rows_end(&self.rows, code);
 }
 
@@ -135,13 +127,7 @@ static int revision_call(cli_t *cli, revision_call_fn *call) {
     uint64_t revision;
     if (!format_number_parse(cli->arguments[0], &revision) || revision == 0)
         return cli_fail(EXIT_USAGE, "'%s' is not a revision", cli->arguments[0]);
-    drax_result_t *result;
-    int error = call(cli->drax, revision, NULL, &result);
-    if (error != 0)
-        return cli_call_fail(cli, error);
-    int code = cli->output == OUTPUT_JSON ? cli_json_print(result) : EXIT_OK;
-    drax_result_destroy(&result);
-    return code;
+    return cli_report(cli, call(cli->drax, revision, NULL, cli_result(cli)), NULL);
 }
 
 static int compact_run(cli_t *cli) {

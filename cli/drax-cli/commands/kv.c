@@ -139,18 +139,9 @@ static void pair_print(const drax_field_t *pair) {
     putchar('\n');
 }
 
-static int index_print(cli_t *cli, int error, drax_result_t **result) {
-    if (error != 0)
-        return cli_call_fail(cli, error);
-    int code = EXIT_OK;
-    if (cli->output == OUTPUT_JSON) {
-        code = cli_json_print(*result);
-    } else {
-        printf("%" PRIu64 "\n", drax_result_index(*result));
-        pair_print(drax_field_find(drax_result_map(*result), "previous"));
-    }
-    drax_result_destroy(result);
-    return code;
+static void index_print(const drax_result_t *result) {
+    printf("%" PRIu64 "\n", drax_result_index(result));
+    pair_print(drax_field_find(drax_result_map(result), "previous"));
 }
 
 static int put_run(cli_t *cli) {
@@ -160,20 +151,14 @@ static int put_run(cli_t *cli) {
     const char *value = value_argument(cli, 1, &value_size, &input);
     if (!value)
         return EXIT_IO;
-    int code = EXIT_SYSTEM;
-    drax_options_t *options = cli_options();
-    if (options) {
-        drax_result_t *result;
-        drax_options_ttl_set(options, cli->number[PUT_TTL]);
-        drax_options_lease_set(options, cli->number[PUT_LEASE]);
-        drax_options_keep_lease_set(options, cli->given[PUT_KEEP_LEASE]);
-        drax_options_previous_set(options, cli->given[PUT_PREVIOUS]);
-        int error = drax_put(cli->drax, key, key_size, value, value_size, options, &result);
-        code = index_print(cli, error, &result);
-    }
-    drax_options_destroy(&options);
+    drax_options_ttl_set(cli->options, cli->number[PUT_TTL]);
+    drax_options_lease_set(cli->options, cli->number[PUT_LEASE]);
+    drax_options_keep_lease_set(cli->options, cli->given[PUT_KEEP_LEASE]);
+    drax_options_previous_set(cli->options, cli->given[PUT_PREVIOUS]);
+    int error =
+        drax_put(cli->drax, key, key_size, value, value_size, cli->options, cli_result(cli));
     free(input);
-    return code;
+    return cli_report(cli, error, index_print);
 }
 
 static int cas_run(cli_t *cli) {
@@ -188,21 +173,10 @@ static int cas_run(cli_t *cli) {
     const char *value = value_argument(cli, 1, &value_size, &input);
     if (!value)
         return EXIT_IO;
-    drax_result_t *result;
-    int error =
-        drax_atomic_put(cli->drax, key, key_size, value, value_size, cli->number[0], NULL, &result);
-    int code = index_print(cli, error, &result);
+    int error = drax_atomic_put(cli->drax, key, key_size, value, value_size, cli->number[0], NULL,
+                                cli_result(cli));
     free(input);
-    return code;
-}
-
-/* For commands that print nothing, except in JSON. */
-static int silent_print(cli_t *cli, int error, drax_result_t **result) {
-    if (error != 0)
-        return cli_call_fail(cli, error);
-    int code = cli->output == OUTPUT_JSON ? cli_json_print(*result) : EXIT_OK;
-    drax_result_destroy(result);
-    return code;
+    return cli_report(cli, error, index_print);
 }
 
 static int cad_run(cli_t *cli) {
@@ -210,68 +184,49 @@ static int cad_run(cli_t *cli) {
     const char *key = cli_argument(cli, 0, &size);
     if (!cli->given[0] || cli->number[0] == 0)
         return cli_fail(EXIT_USAGE, "cad needs --index N, where N is at least 1");
-    drax_result_t *result;
-    int error = drax_atomic_delete(cli->drax, key, size, cli->number[0], NULL, &result);
-    return silent_print(cli, error, &result);
+    int error = drax_atomic_delete(cli->drax, key, size, cli->number[0], NULL, cli_result(cli));
+    return cli_report(cli, error, NULL);
 }
 
 /* delete_range as a command of del. DRAX_ERR_KEY_NOT_FOUND: the range had no keys. */
-static int range_call(cli_t *cli, const char *start, const void *end, size_t end_size,
-                      drax_result_t **result) {
-    drax_options_t *options = drax_options_new();
-    *result = NULL;
-    if (!options)
-        return DRAX_ERR_NO_MEMORY;
-    drax_options_previous_set(options, cli->given[DEL_PREVIOUS]);
-    int error = drax_delete_range(cli->drax, start, strlen(start), end, end_size, options, result);
-    drax_options_destroy(&options);
-    if (error != 0 || drax_result_deleted(*result) > 0)
-        return error;
-    drax_result_destroy(result);
-    return DRAX_ERR_KEY_NOT_FOUND;
+static int range_call(cli_t *cli, const char *start, const void *end, size_t end_size) {
+    drax_options_previous_set(cli->options, cli->given[DEL_PREVIOUS]);
+    int error = drax_delete_range(cli->drax, DRAX_TEXT(start), end, end_size, cli->options,
+                                  cli_result(cli));
+    return error != 0 || drax_result_deleted(cli->result) > 0 ? error : DRAX_ERR_KEY_NOT_FOUND;
 }
 
-static int deleted_print(cli_t *cli, int error, drax_result_t **result) {
-    if (error == DRAX_ERR_KEY_NOT_FOUND)
-        return cli_fail(EXIT_NOT, "KEY_NOT_FOUND: there are no such keys");
-    if (error != 0 || cli->output == OUTPUT_JSON)
-        return silent_print(cli, error, result);
-    const drax_field_t *pairs = drax_field_find(drax_result_map(*result), "previous");
+static void deleted_print(const drax_result_t *result) {
+    const drax_field_t *pairs = drax_field_find(drax_result_map(result), "previous");
     if (!pairs)
-        printf("%" PRIu64 "\n", drax_result_deleted(*result));
+        printf("%" PRIu64 "\n", drax_result_deleted(result));
     for (size_t i = 0; i < drax_field_count(pairs); i++)
         pair_print(drax_field_at(pairs, i));
-    drax_result_destroy(result);
-    return EXIT_OK;
 }
 
 static int range_delete(cli_t *cli, const char *start) {
     const char *end = cli->text[DEL_BEFORE];
-    drax_result_t *result;
-    int error = range_call(cli, start, end, strlen(end), &result);
-    return deleted_print(cli, error, &result);
+    int error = range_call(cli, start, end, strlen(end));
+    if (error == DRAX_ERR_KEY_NOT_FOUND)
+        return cli_fail(EXIT_NOT, "KEY_NOT_FOUND: there are no such keys");
+    return cli_report(cli, error, deleted_print);
 }
 
 static int key_take(cli_t *cli, const char *key) {
-    drax_result_t *result;
-    int error = range_call(cli, key, DRAX_ONE_KEY, &result);
+    int error = range_call(cli, key, DRAX_ONE_KEY);
     if (error == DRAX_ERR_KEY_NOT_FOUND)
         return cli_fail(EXIT_NOT, "KEY_NOT_FOUND: there is no key %s", key);
-    return deleted_print(cli, error, &result);
+    return cli_report(cli, error, deleted_print);
 }
 
 static int key_delete(cli_t *cli, const char *key) {
-    drax_result_t *result;
-    int error = drax_delete(cli->drax, key, strlen(key), NULL, &result);
-    return error ? cli_key_fail(cli, error, key) : silent_print(cli, 0, &result);
+    int error = drax_delete(cli->drax, key, strlen(key), NULL, cli_result(cli));
+    return error ? cli_key_fail(cli, error, key) : cli_report(cli, 0, NULL);
 }
 
 static int tree_delete(cli_t *cli, const char *directory) {
-    drax_result_t *result;
-    int error = drax_delete_tree(cli->drax, directory, strlen(directory), NULL, &result);
-    if (error == 0 && cli->output != OUTPUT_JSON)
-        printf("%" PRIu64 "\n", drax_result_deleted(result));
-    return silent_print(cli, error, &result);
+    int error = drax_delete_tree(cli->drax, directory, strlen(directory), NULL, cli_result(cli));
+    return cli_report(cli, error, deleted_print);
 }
 
 /* DRAX_ERR_KEY_MODIFIED: one of them has gone meanwhile, and the others are still there. */
@@ -317,15 +272,14 @@ static int prefix_delete(cli_t *cli, const char *prefix) {
     if (!previous && prefix[1] && prefix[strlen(prefix) - 1] == '/')
         return tree_delete(cli, prefix);
     bound_t start, end;
-    drax_result_t *result = NULL;
     int error = pages_prefix_range(prefix, &start, &end)
-                    ? range_call(cli, prefix, end.bytes, end.size, &result)
+                    ? range_call(cli, prefix, end.bytes, end.size)
                     : DRAX_ERR_KEY_NOT_FOUND;
     if (!previous && (error == DRAX_ERR_UNKNOWN_METHOD || error == DRAX_ERR_INVALID_ARGUMENT))
         return prefix_delete_in_pages(cli, prefix);
     if (error == DRAX_ERR_KEY_NOT_FOUND)
         return cli_fail(EXIT_NOT, "KEY_NOT_FOUND: no key begins with %s", prefix);
-    return deleted_print(cli, error, &result);
+    return cli_report(cli, error, deleted_print);
 }
 
 /* An empty word is most often a variable that was not set. */

@@ -11,6 +11,7 @@
 #include "cli/drax-cli/interrupt.h"
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"
+#include "cli/drax-cli/text/request_options.h"
 
 static int grant_run(cli_t *cli);
 static int keepalive_run(cli_t *cli);
@@ -73,21 +74,16 @@ const command_t commands_lease[] = {
     {"lease revoke", "LEASE", "Revokes a lease and deletes its keys", "", 1, 1, {{0}}, revoke_run},
     {0}};
 
-typedef enum { PRINT_NOTHING, PRINT_LEASE, PRINT_TTL, PRINT_INDEX } print_t;
+static void lease_print(const drax_result_t *result) {
+    printf("%" PRIu64 "\n", drax_result_lease(result));
+}
 
-static int result_print(cli_t *cli, int error, drax_result_t **result, print_t print) {
-    int code = EXIT_OK;
-    if (error != 0)
-        return cli_call_fail(cli, error);
-    if (cli->output == OUTPUT_JSON)
-        code = cli_json_print(*result);
-    else if (print == PRINT_INDEX)
-        printf("%" PRIu64 "\n", drax_result_index(*result));
-    else if (print != PRINT_NOTHING)
-        printf("%" PRIu64 "\n",
-               print == PRINT_LEASE ? drax_result_lease(*result) : drax_result_ttl_ms(*result));
-    drax_result_destroy(result);
-    return code;
+static void ttl_print(const drax_result_t *result) {
+    printf("%" PRIu64 "\n", drax_result_ttl_ms(result));
+}
+
+static void index_print(const drax_result_t *result) {
+    printf("%" PRIu64 "\n", drax_result_index(result));
 }
 
 static bool alias_parse(const char *text, int64_t *out) {
@@ -107,14 +103,9 @@ static int grant_run(cli_t *cli) {
     if (cli->given[0] && !alias_parse(cli->text[0], &alias))
         return cli_fail(EXIT_USAGE, "'%s' is not an alias such as 0x694d77aa9e38260f",
                         cli->text[0]);
-    drax_options_t *options = cli_options();
-    if (!options)
-        return EXIT_SYSTEM;
-    drax_options_alias_set(options, alias);
-    drax_result_t *result;
-    int error = drax_lease_grant(cli->drax, ttl_ms, options, &result);
-    drax_options_destroy(&options);
-    return result_print(cli, error, &result, PRINT_LEASE);
+    drax_options_alias_set(cli->options, alias);
+    int error = drax_lease_grant(cli->drax, ttl_ms, cli->options, cli_result(cli));
+    return cli_report(cli, error, lease_print);
 }
 
 typedef int lease_call_fn(drax_t *drax, uint64_t lease, const drax_options_t *options,
@@ -123,27 +114,24 @@ typedef int lease_call_fn(drax_t *drax, uint64_t lease, const drax_options_t *op
 /* Finds the number of the lease that the first argument names. Returns an exit code. */
 static int lease_parse(cli_t *cli, uint64_t *out) {
     int64_t alias;
-    drax_result_t *result;
     if (format_number_parse(cli->arguments[0], out) && *out > 0)
         return EXIT_OK;
     if (!alias_parse(cli->arguments[0], &alias))
         return cli_fail(EXIT_USAGE, "'%s' is not a lease id", cli->arguments[0]);
-    int error = drax_lease_find(cli->drax, alias, NULL, &result);
+    int error = drax_lease_find(cli->drax, alias, NULL, cli_result(cli));
     if (error != 0)
         return cli_call_fail(cli, error);
-    *out = drax_result_lease(result);
-    drax_result_destroy(&result);
+    *out = drax_result_lease(cli->result);
     return EXIT_OK;
 }
 
-static int lease_call(cli_t *cli, lease_call_fn *call, print_t print) {
+static int lease_call(cli_t *cli, lease_call_fn *call, cli_plain_fn *print) {
     uint64_t lease = 0;
     int code = lease_parse(cli, &lease);
     if (code != EXIT_OK)
         return code;
-    drax_result_t *result;
-    int error = call(cli->drax, lease, NULL, &result);
-    return result_print(cli, error, &result, print);
+    int error = call(cli->drax, lease, NULL, cli_result(cli));
+    return cli_report(cli, error, print);
 }
 
 typedef struct keeping {
@@ -174,21 +162,19 @@ static int keep(cli_t *cli, drax_keeper_t *keeper, int signal_fd) {
 
 static int keep_forever(cli_t *cli, uint64_t lease, int signal_fd) {
     drax_keeper_t *keeper;
-    drax_result_t *result = NULL;
     int error = drax_keeper_new(cli->drax, lease, &keeper);
     if (error == 0)
-        error = drax_keeper_start(keeper, NULL, &result);
+        error = drax_keeper_start(keeper, NULL, cli_result(cli));
     int code = error == 0 ? keep(cli, keeper, signal_fd) : EXIT_OK;
     if (code == EXIT_OK)
-        code = result_print(cli, error, &result, PRINT_TTL);
-    drax_result_destroy(&result);
+        code = cli_report(cli, error, ttl_print);
     drax_keeper_destroy(&keeper);
     return code;
 }
 
 static int keepalive_run(cli_t *cli) {
     if (!cli->given[0] || cli->given[1])
-        return lease_call(cli, drax_lease_keepalive, PRINT_TTL);
+        return lease_call(cli, drax_lease_keepalive, ttl_print);
     uint64_t lease = 0;
     int code = lease_parse(cli, &lease);
     if (code != EXIT_OK)
@@ -205,9 +191,7 @@ static int leases_ask(drax_t *drax, uint64_t from, drax_result_t **out) {
     drax_request_t *request = drax_request_new("lease_list", DRAX_READ);
     if (!request)
         return DRAX_ERR_NO_MEMORY;
-    drax_request_map_add(request, 1);
-    drax_request_text_add(request, "from");
-    drax_request_uint_add(request, from);
+    request_options_add(request, (request_option_t[]){{"from", .number = from}, {0}});
     int error = drax_request_call(drax, request, NULL, out);
     drax_request_destroy(&request);
     return error;
@@ -216,21 +200,21 @@ static int leases_ask(drax_t *drax, uint64_t from, drax_result_t **out) {
 /* Prints one page, and sets `*from` to the start of the next page, or to 0 after the last. */
 static int leases_print(cli_t *cli, rows_t *rows, uint64_t *from) {
     static const char *const names[] = {"lease", "ttl_ms", "granted_ms", "keys"};
-    drax_result_t *page;
-    int error = leases_ask(cli->drax, *from, &page), code = EXIT_OK;
+    int error = leases_ask(cli->drax, *from, cli_result(cli)), code = EXIT_OK;
     if (error != 0)
         return cli_call_fail(cli, error);
-    const drax_field_t *leases = drax_field_find(drax_result_map(page), "leases"), *lease = NULL;
+    const drax_field_t *leases = drax_field_find(drax_result_map(cli->result), "leases"),
+                       *lease = NULL;
     for (size_t i = 0; code == EXIT_OK && i < drax_field_count(leases); i++) {
         lease = drax_field_at(leases, i);
-        if (cli->output == OUTPUT_JSON && !json_line_print(stdout, json_from_field(lease)))
-            code = cli_fail(EXIT_SYSTEM, "out of memory");
+        if (cli->output == OUTPUT_JSON)
+            code = cli_field_print(lease);
         for (size_t at = 0; cli->output != OUTPUT_JSON && at < sizeof names / sizeof *names; at++)
             rows_field(rows, drax_field_find(lease, names[at]), "");
     }
-    *from =
-        lease && drax_result_more(page) ? drax_field_uint(drax_field_find(lease, "lease")) + 1 : 0;
-    drax_result_destroy(&page);
+    *from = lease && drax_result_more(cli->result)
+                ? drax_field_uint(drax_field_find(lease, "lease")) + 1
+                : 0;
     return code;
 }
 
@@ -244,47 +228,36 @@ static int list_run(cli_t *cli) {
     return rows_end(&rows, code);
 }
 
-/* Prints one page of the lease's keys, and sets the option `after` for the next page. */
-static int keys_print(cli_t *cli, uint64_t lease, drax_options_t *options, bool *more) {
-    drax_result_t *page;
-    int error = drax_lease_get(cli->drax, lease, options, &page);
-    if (error != 0)
-        return cli_call_fail(cli, error);
-    int code = cli->output == OUTPUT_JSON ? cli_json_print(page) : EXIT_OK;
+/* Prints one page of a lease's keys. */
+static void keys_print(const drax_result_t *page) {
     const drax_field_t *keys = drax_field_find(drax_result_map(page), "attached");
-    const void *key = NULL;
-    size_t size = 0;
-    for (size_t i = 0; i < drax_field_count(keys); i++) {
-        key = drax_field_bytes(drax_field_at(keys, i), &size);
-        if (cli->output == OUTPUT_JSON)
-            continue;
+    for (size_t i = 0, size; i < drax_field_count(keys); i++) {
+        const void *key = drax_field_bytes(drax_field_at(keys, i), &size);
         format_escaped(stdout, key, size);
         putchar('\n');
     }
-    *more = key && drax_result_more(page);
-    if (drax_options_after_set(options, key, size) != 0)
-        code = cli_fail(EXIT_SYSTEM, "out of memory");
-    drax_result_destroy(&page);
-    return code;
 }
 
 static int keys_run(cli_t *cli) {
     uint64_t lease = 0;
     int code = lease_parse(cli, &lease);
-    if (code != EXIT_OK)
-        return code;
-    drax_options_t *options = cli_options();
-    if (!options)
-        return EXIT_SYSTEM;
-    drax_options_with_keys_set(options, true);
-    for (bool more = true; code == EXIT_OK && more;)
-        code = keys_print(cli, lease, options, &more);
-    drax_options_destroy(&options);
+    drax_options_with_keys_set(cli->options, true);
+    while (code == EXIT_OK) {
+        int error = drax_lease_get(cli->drax, lease, cli->options, cli_result(cli));
+        code = cli_report(cli, error, keys_print);
+        const drax_field_t *keys = drax_field_find(drax_result_map(cli->result), "attached");
+        size_t count = drax_field_count(keys), size;
+        if (!count || !drax_result_more(cli->result))
+            break;
+        const void *last = drax_field_bytes(drax_field_at(keys, count - 1), &size);
+        if (drax_options_after_set(cli->options, last, size) != 0)
+            code = cli_fail(EXIT_SYSTEM, "out of memory");
+    }
     return code;
 }
 
 static int get_run(cli_t *cli) {
-    return cli->given[0] ? keys_run(cli) : lease_call(cli, drax_lease_get, PRINT_TTL);
+    return cli->given[0] ? keys_run(cli) : lease_call(cli, drax_lease_get, ttl_print);
 }
 
 static int attach_run(cli_t *cli) {
@@ -293,17 +266,12 @@ static int attach_run(cli_t *cli) {
     int code = lease_parse(cli, &lease);
     if (code != EXIT_OK)
         return code;
-    drax_options_t *options = cli_options();
-    if (!options)
-        return EXIT_SYSTEM;
-    drax_options_lease_set(options, lease);
-    drax_options_keep_value_set(options, true);
-    drax_result_t *result;
-    int error = drax_put(cli->drax, key, strlen(key), NULL, 0, options, &result);
-    drax_options_destroy(&options);
-    return result_print(cli, error, &result, PRINT_INDEX);
+    drax_options_lease_set(cli->options, lease);
+    drax_options_keep_value_set(cli->options, true);
+    int error = drax_put(cli->drax, key, strlen(key), NULL, 0, cli->options, cli_result(cli));
+    return cli_report(cli, error, index_print);
 }
 
 static int revoke_run(cli_t *cli) {
-    return lease_call(cli, drax_lease_revoke, PRINT_NOTHING);
+    return lease_call(cli, drax_lease_revoke, NULL);
 }

@@ -240,32 +240,30 @@ static void value_print(const drax_result_t *result, bool raw) {
         fputc('\n', stdout);
 }
 
-static int key_get(printer_t *self, const char *key, const drax_options_t *options) {
+static int key_get(printer_t *self, const char *key) {
     cli_t *cli = self->cli;
-    drax_result_t *result;
-    int error = drax_get(cli->drax, key, strlen(key), options, &result), code = EXIT_OK;
+    int error = drax_get(cli->drax, key, strlen(key), cli->options, cli_result(cli));
     if (error != 0)
         return cli_key_fail(cli, error, key);
     self->count++;
     if (cli->output == OUTPUT_JSON)
-        code = cli_json_print(result);
-    else if (cli->argument_count == 1 && !self->key && !self->index_first && !self->full &&
-             !self->rows.aligned)
-        value_print(result, cli->given[GET_RAW]);
+        return cli_field_print(drax_result_map(cli->result));
+    if (cli->argument_count == 1 && !self->key && !self->index_first && !self->full &&
+        !self->rows.aligned)
+        value_print(cli->result, cli->given[GET_RAW]);
     else
-        pair_print(self, drax_result_map(result));
-    drax_result_destroy(&result);
-    return code;
+        pair_print(self, drax_result_map(cli->result));
+    return EXIT_OK;
 }
 
-static int keys_get(cli_t *cli, const drax_options_t *options) {
+static int keys_get(cli_t *cli) {
     bool full = cli->given[FULL];
     bool named =
         (cli->argument_count > 1 || cli->output == OUTPUT_TABLE || full) && !cli->given[VALUES];
     printer_t printer = printer_begin(cli, cli->given[GET_INDEX], named, true, full);
     int code = EXIT_OK;
     for (size_t i = 0; i < cli->argument_count && code <= EXIT_NOT; i++) {
-        int own = key_get(&printer, cli->arguments[i], options);
+        int own = key_get(&printer, cli->arguments[i]);
         code = MAX_OF(own, code);
     }
     int printed = rows_end(&printer.rows, printer.count ? EXIT_OK : code);
@@ -274,11 +272,11 @@ static int keys_get(cli_t *cli, const drax_options_t *options) {
 
 /* Whether two arguments were probably meant as a range, as in etcdctl: they are in ascending order,
  * and neither key exists. */
-static bool range_meant(const cli_t *cli, const drax_options_t *options) {
+static bool range_meant(const cli_t *cli) {
     bool meant = cli->argument_count == 2 && strcmp(cli->arguments[0], cli->arguments[1]) < 0;
     for (size_t i = 0, size; meant && i < 2; i++) {
         const char *key = cli_argument(cli, i, &size);
-        meant = drax_get(cli->drax, key, size, options, NULL) == DRAX_ERR_KEY_NOT_FOUND;
+        meant = drax_get(cli->drax, key, size, cli->options, NULL) == DRAX_ERR_KEY_NOT_FOUND;
     }
     return meant;
 }
@@ -293,38 +291,28 @@ static int get_run(cli_t *cli) {
                         "to list keys, use get --prefix PREFIX, or ls --start A --before B");
     if (lists)
         return flagged_print(cli, &(pages_t){.prefix = cli->arguments[0]}, cli->given[GET_INDEX]);
-    drax_options_t *options = cli_options();
-    if (!options)
-        return EXIT_SYSTEM;
-    drax_options_stale_set(options, cli->given[STALE]);
-    drax_options_full_set(options, cli->given[FULL]);
-    drax_options_revision_set(options, cli->number[REVISION]);
-    int code = range_meant(cli, options)
-                   ? cli_fail(EXIT_USAGE,
-                              "neither key exists; to list a range, use ls --start %s --before %s",
-                              cli->arguments[0], cli->arguments[1])
-                   : keys_get(cli, options);
-    drax_options_destroy(&options);
-    return code;
+    drax_options_stale_set(cli->options, cli->given[STALE]);
+    drax_options_full_set(cli->options, cli->given[FULL]);
+    drax_options_revision_set(cli->options, cli->number[REVISION]);
+    if (range_meant(cli))
+        return cli_fail(EXIT_USAGE,
+                        "neither key exists; to list a range, use ls --start %s --before %s",
+                        cli->arguments[0], cli->arguments[1]);
+    return keys_get(cli);
 }
 
-static int exists_print(cli_t *cli, const char *key) {
-    drax_result_t *result;
-    int error = drax_exists(cli->drax, key, strlen(key), NULL, &result);
-    if (error != 0)
-        return cli_call_fail(cli, error);
-    bool exists = drax_result_exists(result);
-    int code = EXIT_OK;
-    if (cli->output == OUTPUT_JSON)
-        code = cli_json_print(result);
-    else
-        puts(exists ? "true" : "false");
-    drax_result_destroy(&result);
-    return code == EXIT_OK && !exists ? EXIT_NOT : code;
+static void exists_print(const drax_result_t *result) {
+    puts(drax_result_exists(result) ? "true" : "false");
+}
+
+static int key_exists(cli_t *cli, const char *key) {
+    int error = drax_exists(cli->drax, key, strlen(key), NULL, cli_result(cli));
+    int code = cli_report(cli, error, exists_print);
+    return code == EXIT_OK && !drax_result_exists(cli->result) ? EXIT_NOT : code;
 }
 
 static int exists_run(cli_t *cli) {
-    return cli_each(cli, exists_print);
+    return cli_each(cli, key_exists);
 }
 
 /* ---- counting ---- */

@@ -118,12 +118,9 @@ const command_t commands_snapshot[] = {
     {0}};
 
 static int revision_print(const cli_t *cli, FILE *out, uint64_t revision) {
-    if (cli->output == OUTPUT_JSON) {
-        if (!json_line_print(out, json_pack("{s:I}", "revision", (json_int_t) revision)))
-            return cli_fail(EXIT_SYSTEM, "out of memory");
-    } else {
-        fprintf(out, "%" PRIu64 "\n", revision);
-    }
+    if (cli->output == OUTPUT_JSON)
+        return cli_json_print(out, json_pack("{s:I}", "revision", (json_int_t) revision));
+    fprintf(out, "%" PRIu64 "\n", revision);
     return EXIT_OK;
 }
 
@@ -361,7 +358,7 @@ static int info_run(cli_t *cli) {
                       (json_int_t) info.keys, "leases", (json_int_t) info.leases, "date",
                       date[0] ? date : NULL, "cluster",
                       cluster ? json_integer((json_int_t) cluster) : NULL);
-        return json_line_print(stdout, line) ? EXIT_OK : cli_fail(EXIT_SYSTEM, "out of memory");
+        return cli_json_print(stdout, line);
     }
     printf("revision\t%" PRIu64 "\nkeys\t%" PRIu64 "\nleases\t%" PRIu64 "\n", info.revision,
            info.keys, info.leases);

@@ -232,9 +232,7 @@ static int import_tell(import_t *self, const import_input_t *input) {
 }
 
 static int keys_write(cli_t *cli, import_input_t *input) {
-    import_t self = {.drax = cli->drax, .options = cli_options(), .input = &input->records};
-    if (!self.options)
-        return EXIT_SYSTEM;
+    import_t self = {.drax = cli->drax, .options = cli->options, .input = &input->records};
     if (!cli->timeout_given)
         (void) drax_timeout_set(cli->drax, IMPORT_TIMEOUT_MS);
     progress_begin(&self.progress, "imported", input->list.count ? 0 : input->input.bytes,
@@ -244,7 +242,6 @@ static int keys_write(cli_t *cli, import_input_t *input) {
         code = import_tell(&self, input);
     if (drax_pending(cli->drax) > 0) /* the client is broken, and its calls refer to the records */
         exit(code);
-    drax_options_destroy(&self.options);
     return code;
 }
 

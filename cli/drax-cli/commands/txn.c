@@ -153,15 +153,13 @@ static int txn_run(cli_t *cli) {
     if (!txn)
         return code;
     drax_request_t *request = drax_request_new("txn", DRAX_WRITE);
-    drax_result_t *result = NULL;
     code = request ? request_fill(request, txn) : cli_fail(EXIT_SYSTEM, "out of memory");
     if (code == EXIT_OK) {
-        int error = drax_request_call(cli->drax, request, NULL, &result);
-        code = error != 0 ? txn_fail(cli, error) : cli_json_print(result);
-        if (code == EXIT_OK && !drax_result_succeeded(result))
+        int error = drax_request_call(cli->drax, request, NULL, cli_result(cli));
+        code = error != 0 ? txn_fail(cli, error) : cli_field_print(drax_result_map(cli->result));
+        if (code == EXIT_OK && !drax_result_succeeded(cli->result))
             code = EXIT_NOT;
     }
-    drax_result_destroy(&result);
     drax_request_destroy(&request);
     json_decref(txn);
     return code;

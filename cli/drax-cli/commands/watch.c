@@ -228,8 +228,13 @@ static void catch_up(follow_t *self, drax_watch_t *watch) {
 
 /* ---- starting ---- */
 
-static int range_watch(const cli_t *cli, const drax_options_t *options, drax_watch_t **out) {
+static int range_watch(const cli_t *cli, drax_watch_t **out) {
     const char *key = cli->arguments[0], *before = cli->text[BEFORE];
+    drax_options_t *options = cli->options;
+    drax_options_from_set(options, cli->number[FROM]);
+    drax_options_pairs_set(options, !cli->given[CHANGES]);
+    drax_options_full_set(options, cli->given[FULL]);
+    drax_options_previous_set(options, cli->given[PREVIOUS]);
     if (before)
         return drax_watch_range(cli->drax, DRAX_TEXT(key), DRAX_TEXT(before), options, out);
     if (!cli->given[TREE] && !cli->given[PREFIX])
@@ -240,25 +245,12 @@ static int range_watch(const cli_t *cli, const drax_options_t *options, drax_wat
     return drax_watch_range(cli->drax, start.bytes, start.size, end.bytes, end.size, options, out);
 }
 
-static int options_watch(const cli_t *cli, drax_watch_t **out) {
-    drax_options_t *options = drax_options_new();
-    if (!options)
-        return DRAX_ERR_NO_MEMORY;
-    drax_options_from_set(options, cli->number[FROM]);
-    drax_options_pairs_set(options, !cli->given[CHANGES]);
-    drax_options_full_set(options, cli->given[FULL]);
-    drax_options_previous_set(options, cli->given[PREVIOUS]);
-    int error = range_watch(cli, options, out);
-    drax_options_destroy(&options);
-    return error;
-}
-
 /* Uses watch_range only if a flag needs it, because it needs cluster version 2. */
 static int watch_begin(const cli_t *cli, drax_watch_t **out) {
     size_t size;
     const char *key = cli_argument(cli, 0, &size);
     if (cli->given[BEFORE] || cli->given[CHANGES] || cli->given[FULL] || cli->given[PREVIOUS])
-        return options_watch(cli, out);
+        return range_watch(cli, out);
     while (cli->given[PREFIX] && size && key[size - 1] != '/')
         size--;
     return cli->given[TREE] || cli->given[PREFIX]

@@ -88,9 +88,7 @@ static void row_add(rows_t *rows, const drax_field_t *role, const drax_field_t *
 static int role_print(const cli_t *cli, rows_t *rows, const drax_field_t *role) {
     const drax_field_t *grants = drax_field_find(role, "grants");
     if (cli->output == OUTPUT_JSON)
-        return json_line_print(stdout, json_from_field(role))
-                   ? EXIT_OK
-                   : cli_fail(EXIT_SYSTEM, "out of memory");
+        return cli_field_print(role);
     if (!drax_field_count(grants))
         row_add(rows, role, NULL);
     for (size_t i = 0; i < drax_field_count(grants); i++)
@@ -99,14 +97,12 @@ static int role_print(const cli_t *cli, rows_t *rows, const drax_field_t *role) 
 }
 
 static int get_run(cli_t *cli) {
-    drax_result_t *result;
     rows_t rows;
-    int error = drax_role_get(cli->drax, cli->arguments[0], NULL, &result);
+    int error = drax_role_get(cli->drax, cli->arguments[0], NULL, cli_result(cli));
     if (error != 0)
         return cli_call_fail(cli, error);
     rows_begin(&rows, cli, head);
-    int code = role_print(cli, &rows, drax_result_map(result));
-    drax_result_destroy(&result);
+    int code = role_print(cli, &rows, drax_result_map(cli->result));
     return rows_end(&rows, code);
 }
 
@@ -116,22 +112,14 @@ static int list_run(cli_t *cli) {
 
 /* ---- changes ---- */
 
-static int change_end(cli_t *cli, int error, drax_result_t **result) {
-    if (error != 0)
-        return cli_call_fail(cli, error);
-    int code = cli->output == OUTPUT_JSON ? cli_json_print(*result) : EXIT_OK;
-    drax_result_destroy(result);
-    return code;
-}
-
 static int add_run(cli_t *cli) {
-    drax_result_t *result;
-    return change_end(cli, drax_role_add(cli->drax, cli->arguments[0], NULL, &result), &result);
+    return cli_report(cli, drax_role_add(cli->drax, cli->arguments[0], NULL, cli_result(cli)),
+                      NULL);
 }
 
 static int remove_run(cli_t *cli) {
-    drax_result_t *result;
-    return change_end(cli, drax_role_remove(cli->drax, cli->arguments[0], NULL, &result), &result);
+    return cli_report(cli, drax_role_remove(cli->drax, cli->arguments[0], NULL, cli_result(cli)),
+                      NULL);
 }
 
 typedef struct range {
@@ -164,7 +152,6 @@ static int grant_run(cli_t *cli) {
     static const char *const rights[] = {[DRAX_RIGHT_READ] = "read",
                                          [DRAX_RIGHT_WRITE] = "write",
                                          [DRAX_RIGHT_WRITE_ONLY] = "write-only"};
-    drax_result_t *result;
     range_t range;
     size_t right = 0;
     while (right < sizeof rights / sizeof *rights && strcmp(rights[right], cli->arguments[1]) != 0)
@@ -174,18 +161,18 @@ static int grant_run(cli_t *cli) {
     int code = range_read(cli, 2, &range);
     if (code != EXIT_OK)
         return code;
-    int error = drax_role_grant(cli->drax, cli->arguments[0], (drax_right_t) right, range.start,
-                                strlen(range.start), range.end, range.end_size, NULL, &result);
-    return change_end(cli, error, &result);
+    int error =
+        drax_role_grant(cli->drax, cli->arguments[0], (drax_right_t) right, range.start,
+                        strlen(range.start), range.end, range.end_size, NULL, cli_result(cli));
+    return cli_report(cli, error, NULL);
 }
 
 static int revoke_run(cli_t *cli) {
-    drax_result_t *result;
     range_t range;
     int code = range_read(cli, 1, &range);
     if (code != EXIT_OK)
         return code;
     int error = drax_role_revoke(cli->drax, cli->arguments[0], range.start, strlen(range.start),
-                                 range.end, range.end_size, NULL, &result);
-    return change_end(cli, error, &result);
+                                 range.end, range.end_size, NULL, cli_result(cli));
+    return cli_report(cli, error, NULL);
 }

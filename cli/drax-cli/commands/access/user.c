@@ -173,9 +173,7 @@ static int user_print(const cli_t *cli, rows_t *rows, const drax_field_t *user, 
     bool compact = drax_field_bool(drax_field_find(user, "compact"));
     bool backup = drax_field_bool(drax_field_find(user, "backup"));
     if (cli->output == OUTPUT_JSON)
-        return json_line_print(stdout, json_from_field(user))
-                   ? EXIT_OK
-                   : cli_fail(EXIT_SYSTEM, "out of memory");
+        return cli_field_print(user);
     if (admin || (!compact && !backup && !drax_field_count(grants) && !drax_field_count(roles)))
         row_add(rows, user, admin ? "admin" : "none", NULL);
     if (compact)
@@ -193,26 +191,23 @@ static int user_print(const cli_t *cli, rows_t *rows, const drax_field_t *user, 
     return EXIT_OK;
 }
 
-static int result_print(cli_t *cli, int error, drax_result_t **result, bool with_keys) {
+static int result_print(cli_t *cli, int error, bool with_keys) {
     rows_t rows;
     if (error != 0)
         return cli_call_fail(cli, error);
     rows_begin(&rows, cli, head);
-    int code = user_print(cli, &rows, drax_result_map(*result), with_keys);
-    drax_result_destroy(result);
+    int code = user_print(cli, &rows, drax_result_map(cli->result), with_keys);
     return rows_end(&rows, code);
 }
 
 static int whoami_run(cli_t *cli) {
-    drax_result_t *result;
-    int error = drax_whoami(cli->drax, NULL, &result);
-    return result_print(cli, error, &result, false);
+    int error = drax_whoami(cli->drax, NULL, cli_result(cli));
+    return result_print(cli, error, false);
 }
 
 static int get_run(cli_t *cli) {
-    drax_result_t *result;
-    int error = drax_user_get(cli->drax, cli->arguments[0], NULL, &result);
-    return result_print(cli, error, &result, true);
+    int error = drax_user_get(cli->drax, cli->arguments[0], NULL, cli_result(cli));
+    return result_print(cli, error, true);
 }
 
 static int listed_print(const cli_t *cli, rows_t *rows, const drax_field_t *user) {
@@ -261,9 +256,7 @@ static int option_add(drax_options_t *options, const char *flag, const char *tex
 
 /* Makes `call` with the options from the command line, plus `public_key` unless that is NULL. */
 static int change(cli_t *cli, user_call_fn *call, const char *public_key) {
-    drax_options_t *options = cli_options();
-    if (!options)
-        return EXIT_SYSTEM;
+    drax_options_t *options = cli->options;
     drax_options_admin_set(options, flag_value(cli, "admin") != NULL);
     drax_options_compact_set(options, flag_value(cli, "compact") != NULL);
     drax_options_backup_set(options, flag_value(cli, "backup") != NULL);
@@ -273,13 +266,10 @@ static int change(cli_t *cli, user_call_fn *call, const char *public_key) {
             option_add(options, cli->command->flags[cli->texts[i].flag].name, cli->texts[i].text);
     for (size_t i = 1; code == EXIT_OK && i < cli->argument_count; i++)
         code = option_add(options, "read", cli->arguments[i]);
-    drax_result_t *result = NULL;
-    int error = code == EXIT_OK ? call(cli->drax, cli->arguments[0], options, &result) : 0;
-    drax_options_destroy(&options);
-    if (result && cli->output == OUTPUT_JSON && !output_taken(cli))
-        code = cli_json_print(result);
-    drax_result_destroy(&result);
-    return error ? cli_call_fail(cli, error) : code;
+    if (code != EXIT_OK)
+        return code;
+    int error = call(cli->drax, cli->arguments[0], options, cli_result(cli));
+    return error == 0 && output_taken(cli) ? EXIT_OK : cli_report(cli, error, NULL);
 }
 
 static int rights_change(cli_t *cli, user_call_fn *call) {
@@ -325,18 +315,12 @@ static int password_run(cli_t *cli) {
 static int passwd_run(cli_t *cli) {
     char hash[BCRYPT_HASH_BYTES] = "";
     int code = flag_value(cli, "remove") ? EXIT_OK : password_hash_read(cli, hash);
-    drax_options_t *options = code == EXIT_OK ? cli_options() : NULL;
-    if (!options)
-        return code == EXIT_OK ? EXIT_SYSTEM : code;
-    drax_result_t *result = NULL;
-    int error = hash[0] ? drax_options_password_hash_set(options, hash) : 0;
+    if (code != EXIT_OK)
+        return code;
+    int error = hash[0] ? drax_options_password_hash_set(cli->options, hash) : 0;
     if (error == 0)
-        error = drax_user_password(cli->drax, cli->arguments[0], options, &result);
-    drax_options_destroy(&options);
-    if (result && cli->output == OUTPUT_JSON)
-        code = cli_json_print(result);
-    drax_result_destroy(&result);
-    return error ? cli_call_fail(cli, error) : code;
+        error = drax_user_password(cli->drax, cli->arguments[0], cli->options, cli_result(cli));
+    return cli_report(cli, error, NULL);
 }
 
 /* ---- commands that create credentials ---- */

@@ -61,10 +61,6 @@ static int members_print(cli_t *cli, const char *const *head, member_fn *print) 
     return MAX_OF(printed, code);
 }
 
-static int line_print(json_t *object) {
-    return json_line_print(stdout, object) ? EXIT_OK : cli_fail(EXIT_SYSTEM, "out of memory");
-}
-
 static void cell_add(rows_t *rows, const json_t *member, const char *path, const char *otherwise) {
     const json_t *field = json_at(member, path);
     if (json_is_integer(field))
@@ -78,11 +74,11 @@ static int member_row(const cli_t *cli, rows_t *rows, const json_t *report, json
                                         "status.applied", "status.version"};
     json_t *status = json_object_get(member, "status");
     if (cli->output == OUTPUT_JSON)
-        return line_print(status
-                              ? json_incref(status)
-                              : json_pack("{s:I,s:s,s:s,s:s}", "node", json_number_at(member, "id"),
-                                          "addr", json_text_at(member, "addr"), "role",
-                                          "unreachable", "error", json_text_at(member, "detail")));
+        return cli_json_print(
+            stdout, status ? json_incref(status)
+                           : json_pack("{s:I,s:s,s:s,s:s}", "node", json_number_at(member, "id"),
+                                       "addr", json_text_at(member, "addr"), "role", "unreachable",
+                                       "error", json_text_at(member, "detail")));
     cell_add(rows, member, "id", "-");
     cell_add(rows, member, "addr", "-");
     cell_add(rows, member, "status.role", "unreachable");
@@ -109,7 +105,7 @@ static int health_row(const cli_t *cli, rows_t *rows, const json_t *report, json
     int code = EXIT_OK;
     (void) report;
     if (cli->output == OUTPUT_JSON) {
-        code = line_print(json_pack("{s:s,s:s}", "addr", addr, "health", health));
+        code = cli_json_print(stdout, json_pack("{s:s,s:s}", "addr", addr, "health", health));
     } else {
         rows_text(rows, addr);
         rows_text(rows, health);
@@ -127,12 +123,9 @@ static int health_run(cli_t *cli) {
         return cli_fail(EXIT_NOT, "%s", text);
     if (cli->given[0])
         return members_print(cli, head, health_row);
-    drax_options_t *options = cli_options();
-    if (!options)
-        return EXIT_SYSTEM;
-    drax_options_discovery_set(options, false); /* another member must not answer in its place */
-    int error = drax_member_list(cli->drax, options, NULL);
-    drax_options_destroy(&options);
+    /* Another member must not answer in its place. */
+    drax_options_discovery_set(cli->options, false);
+    int error = drax_member_list(cli->drax, cli->options, NULL);
     if (error != 0)
         return cli_call_fail(cli, error);
     puts(cli->output == OUTPUT_JSON ? "{\"health\": \"healthy\"}" : "healthy");

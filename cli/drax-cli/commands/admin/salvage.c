@@ -23,7 +23,7 @@ static int saved_print(const cli_t *cli, const drax_node_saved_t *saved, FILE *o
     }
     json_t *line = json_pack("{s:I, s:I, s:I}", "revision", (json_int_t) saved->revision, "term",
                              (json_int_t) saved->term, "index", (json_int_t) saved->index);
-    return json_line_print(out, line) ? EXIT_OK : cli_fail(EXIT_SYSTEM, "out of memory");
+    return cli_json_print(out, line);
 }
 
 static int salvage_exit(int error) {

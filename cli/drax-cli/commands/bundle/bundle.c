@@ -394,10 +394,8 @@ static int node_file_save(const bundle_t *self, const host_t *host, const char *
     int code = node_file_pack(&packed, self->directory, host->name, address, self->settings);
     if (code == EXIT_OK)
         code = output_begin(&output, name, OUTFILE_NEW);
-    if (code == EXIT_OK) {
-        bool printed = json_line_print(output.file, json_incref(packed));
-        code = output_end(&output, printed ? EXIT_OK : cli_fail(EXIT_SYSTEM, "out of memory"));
-    }
+    if (code == EXIT_OK)
+        code = output_end(&output, cli_json_print(output.file, json_incref(packed)));
     json_decref(packed);
     return code;
 }
