@@ -42,22 +42,9 @@ const char *web_user(const web_t *web) {
     return web->settings.key[0] ? WEB_USER : NULL;
 }
 
-static int node_read(const web_t *web, const char *method, slice_t key,
-                     const request_option_t *options, drax_result_t **out) {
-    drax_request_t *request = drax_request_new(method, DRAX_READ);
-    *out = NULL;
-    if (!request)
-        return DRAX_ERR_NO_MEMORY;
-    drax_request_key_add(request, key.data, key.size);
-    request_options_add(request, options);
-    int error = drax_request_call(web->drax, request, NULL, out);
-    drax_request_destroy(&request);
-    return error;
-}
-
 static int value_ask(const web_t *web, slice_t key, drax_result_t **out) {
     const request_option_t options[] = {{"stale", .on = true}, {"as", .text = web_user(web)}, {0}};
-    return node_read(web, "get", key, options, out);
+    return request_read(web->drax, "get", key, options, out);
 }
 
 static int page_ask(const walk_t *self, drax_result_t **out) {
@@ -68,7 +55,7 @@ static int page_ask(const walk_t *self, drax_result_t **out) {
         {"limit", .number = self->find_size ? SEARCH_PAGE_KEYS : LEVEL_PAGE_KEYS},
         {"after", .key = {self->after, self->after_size}},
         {0}};
-    return node_read(self->web, "list", self->directory, options, out);
+    return request_read(self->web->drax, "list", self->directory, options, out);
 }
 
 int key_read_check(const web_t *web, slice_t key) {
@@ -95,7 +82,7 @@ static int lock_ask(const web_t *web, slice_t key, bool *locked) {
                                         {"after", .key = {before, before_size}},
                                         {0}};
     drax_result_t *page;
-    int error = node_read(web, "list", slice_of_text(""), options, &page);
+    int error = request_read(web->drax, "list", slice_of_text(""), options, &page);
     const drax_field_t *pair = drax_field_at(drax_field_find(drax_result_map(page), "pairs"), 0);
     slice_t found = {0};
     found.data = drax_field_bytes(drax_field_find(pair, "key"), &found.size);

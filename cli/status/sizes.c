@@ -90,14 +90,7 @@ static int page_ask(const sizes_t *self, drax_result_t **out) {
                                         {"limit", .number = PAGE_KEYS},
                                         {"after", .key = {self->after, self->after_size}},
                                         {0}};
-    drax_request_t *request = drax_request_new("list", DRAX_READ);
-    *out = NULL;
-    if (!request)
-        return DRAX_ERR_NO_MEMORY;
-    drax_request_key_add(request, self->directory.data, self->directory.size);
-    request_options_add(request, options);
-    int error = drax_request_call(self->drax, request, NULL, out);
-    drax_request_destroy(&request);
+    int error = request_read(self->drax, "list", self->directory, options, out);
     return error == DRAX_ERR_KEY_NOT_FOUND ? 0 : error;
 }
 

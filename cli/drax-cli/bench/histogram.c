@@ -25,15 +25,6 @@ void histogram_add(histogram_t *self, uint64_t value) {
         self->max = value;
 }
 
-void histogram_merge(histogram_t *self, const histogram_t *other) {
-    for (size_t i = 0; i < HISTOGRAM_BUCKETS; i++)
-        self->buckets[i] += other->buckets[i];
-    self->count += other->count;
-    self->sum += other->sum;
-    if (other->max > self->max)
-        self->max = other->max;
-}
-
 uint64_t histogram_bucket_end(size_t at) {
     if (at == HISTOGRAM_BUCKETS - 1)
         return UINT64_MAX;

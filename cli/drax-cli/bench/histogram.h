@@ -24,9 +24,6 @@ typedef struct histogram {
 
 void histogram_add(histogram_t *self, uint64_t value);
 
-/* Adds all of `other`. */
-void histogram_merge(histogram_t *self, const histogram_t *other);
-
 /* The value that `share` (0 to 1) of all values do not exceed: the largest of its bucket, and never
  * more than the largest that came. 0 when there is none. */
 uint64_t histogram_quantile(const histogram_t *self, double share);

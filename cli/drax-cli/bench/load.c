@@ -18,6 +18,7 @@
 #include <zmq.h>
 
 #include "broker/base/clock.h"
+#include "broker/base/minmax.h"
 #include "cli/drax-cli/bench/bench.h"
 #include "cli/drax-cli/interrupt.h"
 
@@ -227,10 +228,6 @@ static int lanes_wait(bench_t *self, struct pollfd *items, uint64_t until_ns) {
     return ready < 0 && errno != EINTR ? DRAX_ERR_SYSTEM : 0;
 }
 
-static uint64_t smaller(uint64_t a, uint64_t b) {
-    return a < b ? a : b;
-}
-
 /* A first state that all watches know; until then nothing is to begin. */
 static int watches_sync(bench_t *self, const cli_t *cli, struct pollfd *items) {
     uint64_t until_ns = clock_now_ns() + cli->timeout_ms * NS_PER_MS;
@@ -259,12 +256,12 @@ static bool drained(const bench_t *self, const cli_t *cli, uint64_t now_ns) {
 static uint64_t wake_ns(const bench_t *self, const cli_t *cli, bool over, bool full) {
     uint64_t until_ns = bench_live_next_ns(&self->live);
     if (over && self->idle_count == self->slot_count)
-        return smaller(until_ns, clock_now_ns() + cli->timeout_ms * NS_PER_MS);
+        return MIN_OF(until_ns, clock_now_ns() + cli->timeout_ms * NS_PER_MS);
     if (over)
         return until_ns;
     if (self->plan.rate != 0 && self->idle_count > 0 && !full)
-        until_ns = smaller(until_ns, start_of(self, self->begun));
-    return smaller(until_ns, self->end_ns);
+        until_ns = MIN_OF(until_ns, start_of(self, self->begun));
+    return MIN_OF(until_ns, self->end_ns);
 }
 
 /* The loop, from the first operation to the last. 0 or DRAX_ERR_… */
@@ -298,10 +295,10 @@ static uint64_t behind_count(const bench_t *self) {
     uint64_t rate = self->plan.rate;
     uint64_t elapsed_ns = clock_now_ns() - self->begin_ns;
     if (self->plan.duration_ms != 0)
-        elapsed_ns = smaller(elapsed_ns, self->plan.duration_ms * NS_PER_MS);
+        elapsed_ns = MIN_OF(elapsed_ns, self->plan.duration_ms * NS_PER_MS);
     uint64_t asked = elapsed_ns / NS_PER_S * rate + elapsed_ns % NS_PER_S * rate / NS_PER_S;
     if (self->plan.count != 0)
-        asked = smaller(asked, self->plan.count);
+        asked = MIN_OF(asked, self->plan.count);
     return asked > self->begun ? asked - self->begun : 0;
 }
 

@@ -31,3 +31,16 @@ void request_options_add(drax_request_t *request, const request_option_t *option
         if (is_set(option))
             option_add(request, option);
 }
+
+int request_read(drax_t *drax, const char *method, slice_t key, const request_option_t *options,
+                 drax_result_t **out) {
+    drax_request_t *request = drax_request_new(method, DRAX_READ);
+    *out = NULL;
+    if (!request)
+        return DRAX_ERR_NO_MEMORY;
+    drax_request_key_add(request, key.data, key.size);
+    request_options_add(request, options);
+    int error = drax_request_call(drax, request, NULL, out);
+    drax_request_destroy(&request);
+    return error;
+}

@@ -17,4 +17,8 @@ typedef struct request_option {
 /* `options` ends with an entry whose name is NULL. If all are left out, no map is added. */
 void request_options_add(drax_request_t *request, const request_option_t *options);
 
+/* Calls a read method whose only argument is a key or a directory. Fails as drax_request_call. */
+int request_read(drax_t *drax, const char *method, slice_t key, const request_option_t *options,
+                 drax_result_t **out);
+
 #endif

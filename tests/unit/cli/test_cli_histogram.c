@@ -72,28 +72,27 @@ static int compare(const void *a, const void *b) {
 
 static void test_random_values_against_sorted(void **state) {
     (void) state;
-    histogram_t *halves = calloc(2, sizeof *halves);
+    histogram_t *histogram = calloc(1, sizeof *histogram);
     uint64_t *values = calloc(RANDOM_VALUES, sizeof *values);
-    assert_true(halves && values);
+    assert_true(histogram && values);
     uint64_t random = 88172645463325252u;
     for (size_t i = 0; i < RANDOM_VALUES; i++) {
         random ^= random << 13;
         random ^= random >> 7;
         random ^= random << 17;
         values[i] = (random >> 20) >> (random % 40); /* of all magnitudes */
-        histogram_add(&halves[i % 2], values[i]);
+        histogram_add(histogram, values[i]);
     }
-    histogram_merge(&halves[0], &halves[1]);
     qsort(values, RANDOM_VALUES, sizeof *values, compare);
-    assert_int_equal(halves[0].count, RANDOM_VALUES);
-    assert_int_equal(halves[0].max, values[RANDOM_VALUES - 1]);
+    assert_int_equal(histogram->count, RANDOM_VALUES);
+    assert_int_equal(histogram->max, values[RANDOM_VALUES - 1]);
     for (unsigned per_mille = 1; per_mille <= 1000; per_mille++) {
         uint64_t exact = values[RANDOM_VALUES / 1000 * per_mille - 1];
-        uint64_t found = histogram_quantile(&halves[0], per_mille / 1000.0);
+        uint64_t found = histogram_quantile(histogram, per_mille / 1000.0);
         assert_true(found >= exact && found - exact <= exact / 64);
     }
     free(values);
-    free(halves);
+    free(histogram);
 }
 
 int main(void) {

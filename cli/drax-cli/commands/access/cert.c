@@ -372,13 +372,13 @@ static int flags_check(const cli_t *cli) {
     return EXIT_OK;
 }
 
-static int folder_open(folder_t *self, bool create) {
-    if (create && mkdir(self->path, 0700) != 0 && errno != EEXIST)
-        return cli_fail(EXIT_IO, "cannot create %s: %s", self->path, strerror(errno));
-    self->fd = open(self->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (self->fd < 0)
-        return cli_fail(EXIT_IO, "cannot open %s: %s", self->path, strerror(errno));
-    (void) flock(self->fd, LOCK_EX); /* some network file systems cannot lock a directory */
+int cert_directory_open(const char *path, bool create, int *fd) {
+    if (create && mkdir(path, 0700) != 0 && errno != EEXIST)
+        return cli_fail(EXIT_IO, "cannot create %s: %s", path, strerror(errno));
+    *fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (*fd < 0)
+        return cli_fail(EXIT_IO, "cannot open %s: %s", path, strerror(errno));
+    (void) flock(*fd, LOCK_EX); /* some network file systems cannot lock a directory */
     return EXIT_OK;
 }
 
@@ -391,7 +391,7 @@ static int new_run(cli_t *cli) {
         .days = cli->given[OPTION_DAYS] ? (int) cli->number[OPTION_DAYS] : DAYS_DEFAULT,
         .renew = cli->given[OPTION_RENEW],
     };
-    code = folder_open(&self, cli->text_count > 0);
+    code = cert_directory_open(self.path, cli->text_count > 0, &self.fd);
     if (code != EXIT_OK)
         return code;
     code = cli->text_count ? named_issue(&self, cli) : all_renew(&self);

@@ -6,6 +6,9 @@
 
 #include "cli/drax-cli/commands/access/certificate.h"
 
+/* Opens and locks the directory, which `create` makes if it is missing. Returns an exit code. */
+int cert_directory_open(const char *path, bool create, int *fd);
+
 /* The name of the certificate ("crt") or private key ("key") for these `names`. */
 void cert_file_name(char out[NAME_MAX + 1], certificate_role_t role, const char *names,
                     const char *suffix);

@@ -14,8 +14,6 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/drax-cli/commands/access/cert.h"
@@ -127,19 +125,16 @@ static bool is_missing(const char *path) {
 static int bundle_open(bundle_t *self, const char *directory, bool create) {
     self->directory = directory;
     self->settings_path = path_join(directory, FILE_SETTINGS);
-    if (create && mkdir(directory, 0700) != 0 && errno != EEXIST)
-        return cli_fail(EXIT_IO, "cannot create %s: %s", directory, strerror(errno));
-    self->fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (self->fd < 0)
-        return cli_fail(EXIT_IO, "cannot open %s: %s", directory, strerror(errno));
-    (void) flock(self->fd, LOCK_EX); /* some network file systems cannot lock a directory */
+    int code = cert_directory_open(directory, create, &self->fd);
+    if (code != EXIT_OK)
+        return code;
     if (is_missing(self->settings_path.text))
         return create ? EXIT_OK
                       : cli_fail(EXIT_IO,
                                  "%s is not a bundle, because it has no " FILE_SETTINGS
                                  "; see drax-cli help bundle new",
                                  directory);
-    int code = settings_text_load(self->settings_path.text, &self->settings);
+    code = settings_text_load(self->settings_path.text, &self->settings);
     return code == EXIT_OK ? hosts_read(&self->hosts, self->settings, self->settings_path.text)
                            : code;
 }

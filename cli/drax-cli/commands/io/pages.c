@@ -69,16 +69,14 @@ static int cursor_init(pages_t *self) {
     return 0;
 }
 
-static void directory_add(const pages_t *self, drax_request_t *request) {
+static slice_t directory_of(const pages_t *self) {
     const char *first = self->prefix ? self->prefix : self->start ? self->start : "";
     const char *last = self->prefix ? self->prefix : self->end ? self->end : "";
     size_t size = 0;
     for (size_t i = 0; first[i] && first[i] == last[i]; i++)
         size = first[i] == '/' ? i + 1 : size;
-    if (self->directory)
-        drax_request_key_add(request, self->directory, strlen(self->directory));
-    else
-        drax_request_key_add(request, first, size);
+    return self->directory ? slice_of_text(self->directory)
+                           : (slice_t){(const uint8_t *) first, size};
 }
 
 static int list_ask(pages_t *self, uint64_t limit) {
@@ -91,14 +89,7 @@ static int list_ask(pages_t *self, uint64_t limit) {
                                         {"limit", .number = limit},
                                         {"after", .key = {after, self->after_size}},
                                         {0}};
-    drax_request_t *request = drax_request_new("list", DRAX_READ);
-    if (!request)
-        return DRAX_ERR_NO_MEMORY;
-    directory_add(self, request);
-    request_options_add(request, options);
-    int error = drax_request_call(self->drax, request, NULL, &self->page);
-    drax_request_destroy(&request);
-    return error;
+    return request_read(self->drax, "list", directory_of(self), options, &self->page);
 }
 
 /* The range of the keys that have not been listed yet. False if no key can be in it. */
