@@ -123,12 +123,18 @@ static int pair_find(merge_t *self) {
     return rc;
 }
 
-int merge_seek(merge_t *self, slice_t key) {
-    self->reverse = false;
-    self->kind = key.size ? key.data[0] : 0;
+static int all_seek(merge_t *self, slice_t key) {
+    if (!self->kv)
+        return DRAX_ENOMEM;
     layers_seek(self, key);
     kv_seek(self, key);
     return pair_find(self);
+}
+
+int merge_seek(merge_t *self, slice_t key) {
+    self->reverse = false;
+    self->kind = key.size ? key.data[0] : 0;
+    return all_seek(self, key);
 }
 
 int merge_seek_before(merge_t *self, slice_t key) {
@@ -136,9 +142,7 @@ int merge_seek_before(merge_t *self, slice_t key) {
     self->kind = key.size ? key.data[0] : 0;
     if (key.size == 1 && self->kind) /* `key` is the end of all that begin with the byte before */
         self->kind--;
-    layers_seek(self, key);
-    kv_seek(self, key);
-    return pair_find(self);
+    return all_seek(self, key);
 }
 
 int merge_next(merge_t *self) {
@@ -163,7 +167,8 @@ int merge_find(merge_t *self, slice_t key) {
 static void bounds_set(merge_t *self, slice_t low, kv_limit_t high) {
     self->low = low;
     self->high = high;
-    kv_iterator_limit(self->kv, &high);
+    if (self->kv)
+        kv_iterator_limit(self->kv, &high);
 }
 
 void merge_bound(merge_t *self, slice_t low, slice_t high) {
@@ -175,7 +180,8 @@ void merge_bound_prefix(merge_t *self, slice_t prefix) {
 }
 
 void merge_heads_only(merge_t *self) {
-    kv_iterator_spare_large(self->kv);
+    if (self->kv)
+        kv_iterator_spare_large(self->kv);
 }
 
 int merge_whole(merge_t *self) {
@@ -188,8 +194,8 @@ int merge_whole(merge_t *self) {
     return rc;
 }
 
-int merge_open(merge_t *self, overlay_t *overlay, overlay_t *frozen, kv_t *kv,
-               kv_iterator_t **spare) {
+void merge_open(merge_t *self, overlay_t *overlay, overlay_t *frozen, kv_t *kv,
+                kv_iterator_t **spare) {
     *self = (merge_t){.layers = {overlay, frozen}, .spare = spare};
     if (spare && *spare) {
         self->kv = *spare;
@@ -198,7 +204,6 @@ int merge_open(merge_t *self, overlay_t *overlay, overlay_t *frozen, kv_t *kv,
     } else {
         self->kv = kv_iterator_new(kv);
     }
-    return self->kv ? 0 : DRAX_ENOMEM;
 }
 
 void merge_close(merge_t *self) {

@@ -29,12 +29,12 @@ typedef struct merge {
     size_t size;        /* of the whole value, even if `value` is only its head */
 } merge_t;
 
-/* DRAX_ENOMEM. The walk stands nowhere at first. Unless `spare` is NULL, the walk takes its kv
- * iterator from `*spare` if there is one, and leaves it there when it is closed. A seek near the
- * previous one then reads no table block again. The caller destroys `*spare` before `frozen`
- * changes. */
-int merge_open(merge_t *self, overlay_t *overlay, overlay_t *frozen, kv_t *kv,
-               kv_iterator_t **spare);
+/* The walk stands nowhere at first. If memory runs out here, every seek fails with DRAX_ENOMEM.
+ * Unless `spare` is NULL, the walk takes its kv iterator from `*spare` if there is one, and leaves
+ * it there when it is closed. A seek near the previous one then reads no table block again. The
+ * caller destroys `*spare` before `frozen` changes. */
+void merge_open(merge_t *self, overlay_t *overlay, overlay_t *frozen, kv_t *kv,
+                kv_iterator_t **spare);
 void merge_close(merge_t *self);
 /* From now on a walk upwards ends before the first key >= `high`, and one downwards before the
  * first key < `low`, without going over the deleted keys beyond. Size 0: no bound. Both are

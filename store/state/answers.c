@@ -112,10 +112,8 @@ static int lowest_seek(state_t *self, slice_t client, uint64_t page, uint64_t *s
     record_key_session(&prefix, client);
     record_key_answers(&key, client, page + 1);
     *seq = 0;
-    int rc = state_walk_prefix(self, &walk, record_key(&prefix));
-    if (rc)
-        return rc;
-    rc = merge_seek(&walk, record_key(&key));
+    state_walk_prefix(self, &walk, record_key(&prefix));
+    int rc = merge_seek(&walk, record_key(&key));
     slice_t owner;
     session_part_t part;
     if (rc == 0 && walk.valid && record_key_session_parse(walk.key, &owner, &part, &page) == 0 &&

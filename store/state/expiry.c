@@ -73,10 +73,8 @@ static int due_read(const merge_t *walk, due_kind_t kind, uint64_t *due_ms, expi
 static int due_find(state_t *self, due_kind_t kind) {
     merge_t walk;
     expire_item_t item;
-    int rc = state_walk(self, &walk);
-    if (rc)
-        return rc;
-    rc = due_seek(self, &walk, kind);
+    state_walk(self, &walk);
+    int rc = due_seek(self, &walk, kind);
     if (rc == 0)
         rc = due_read(&walk, kind, &self->dues[kind].first_ms, &item);
     merge_close(&walk);
@@ -115,10 +113,9 @@ static int due_gather(state_t *self, due_kind_t kind, uint64_t time_ms, size_t m
     merge_t walk;
     *count = 0;
     buffer_reset(&self->pairs);
-    int rc = state_walk(self, &walk);
-    if (rc)
-        return rc;
-    for (rc = due_seek(self, &walk, kind); rc == 0 && *count < max; rc = merge_next(&walk)) {
+    state_walk(self, &walk);
+    int rc = due_seek(self, &walk, kind);
+    for (; rc == 0 && *count < max; rc = merge_next(&walk)) {
         uint64_t due_ms;
         expire_item_t item;
         rc = due_read(&walk, kind, &due_ms, &item);

@@ -25,9 +25,9 @@ _Static_assert(HISTORY_HEAD_MOST_BYTES <= KV_HEAD_BYTES, "a walk shows the head 
 
 /* ---- walking over the records ---- */
 
-int history_walk(state_t *self, merge_t *out) {
+void history_walk(state_t *self, merge_t *out) {
     static const uint8_t prefix[] = {PREFIX_HISTORY};
-    return state_walk_prefix(self, out, (slice_t){prefix, sizeof prefix});
+    state_walk_prefix(self, out, (slice_t){prefix, sizeof prefix});
 }
 
 /* `rc` is the result of the walk's last move. */
@@ -209,9 +209,11 @@ static int named_find(state_t *self, uint64_t from) {
     meta_history_t *history = &self->meta.history;
     history_reader_t record;
     merge_t walk = {0};
-    int rc = from > history->named_last ? DRAX_ENOTFOUND : history_walk(self, &walk);
-    if (rc == 0)
+    int rc = DRAX_ENOTFOUND;
+    if (from <= history->named_last) {
+        history_walk(self, &walk);
         rc = history_seek(&walk, from, &record);
+    }
     while (rc == 0 && !record.head.index && record.head.last < history->named_last)
         rc = history_step(&walk, &record);
     merge_close(&walk);
@@ -242,9 +244,8 @@ uint64_t state_history_index(const state_t *self) {
 static int named_copy(state_t *self, const history_source_t *source, history_writer_t *copy) {
     history_reader_t record;
     merge_t walk;
-    int rc = history_walk(self, &walk);
-    if (rc == 0)
-        rc = history_seek(&walk, self->meta.history.named_first, &record);
+    history_walk(self, &walk);
+    int rc = history_seek(&walk, self->meta.history.named_first, &record);
     if (rc == 0)
         rc = history_whole(&walk, &record);
     if (rc == 0)
@@ -299,9 +300,8 @@ static int ends_load(state_t *self, merge_t *walk) {
 
 int history_load(state_t *self) {
     merge_t walk;
-    int rc = history_walk(self, &walk);
-    if (rc == 0)
-        rc = ends_load(self, &walk);
+    history_walk(self, &walk);
+    int rc = ends_load(self, &walk);
     merge_close(&walk);
     self->trim_due = self->meta.history.bulk != 0; /* the keys of a trimmed one may be left */
     return rc ? rc : named_find(self, self->meta.history.named_first);

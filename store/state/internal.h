@@ -195,12 +195,12 @@ void state_digest_swap(state_t *self, slice_t key, slice_t was, slice_t is);
 /* Writes a record of such a kind, new in the digest. */
 int state_record_put(state_t *self, const record_key_t *key, const buffer_t *record);
 /* Opens a walk over the whole state. It may show only the head of a value (merge_heads_only). */
-int state_walk(state_t *self, merge_t *out);
+void state_walk(state_t *self, merge_t *out);
 _Static_assert(RECORD_HEADER_BYTES <= KV_HEAD_BYTES && LEASE_BYTES <= KV_HEAD_BYTES,
                "a walk shows these whole");
 /* The same with merge_bound, and with merge_bound_prefix. */
-int state_walk_range(state_t *self, merge_t *out, slice_t start, slice_t end);
-int state_walk_prefix(state_t *self, merge_t *out, slice_t prefix);
+void state_walk_range(state_t *self, merge_t *out, slice_t start, slice_t end);
+void state_walk_prefix(state_t *self, merge_t *out, slice_t prefix);
 
 /* The origin of `node`, or NULL; borrowed until the next one is added. */
 origin_t *state_origin(const state_t *self, uint64_t node);
@@ -406,7 +406,7 @@ int history_named_update(state_t *self);
 /* Opens a walk over the records. The functions that move it give the head of a record, or
  * DRAX_ENOTFOUND: to the first one that begins at `revision` or later, to the last one that begins
  * at `revision` or earlier, and to the next one. */
-int history_walk(state_t *self, merge_t *out);
+void history_walk(state_t *self, merge_t *out);
 int history_seek(merge_t *walk, uint64_t revision, history_reader_t *out);
 int history_seek_holder(merge_t *walk, uint64_t revision, history_reader_t *out);
 int history_step(merge_t *walk, history_reader_t *out);

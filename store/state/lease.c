@@ -148,11 +148,9 @@ static int keys_gather(state_t *self, uint64_t id, record_key_t *from, size_t *c
     *count = 0;
     buffer_reset(&self->pairs);
     record_key_lease_key(&prefix, id, (slice_t){NULL, 0});
-    int rc = state_walk_prefix(self, &walk, record_key(&prefix));
-    if (rc)
-        return rc;
-    for (rc = merge_seek(&walk, record_key(from)); rc == 0 && walk.valid && *count < END_BATCH;
-         rc = merge_next(&walk)) {
+    state_walk_prefix(self, &walk, record_key(&prefix));
+    int rc = merge_seek(&walk, record_key(from));
+    for (; rc == 0 && walk.valid && *count < END_BATCH; rc = merge_next(&walk)) {
         uint64_t owner;
         slice_t key;
         if (record_key_lease_key_parse(walk.key, &owner, &key) || owner != id)

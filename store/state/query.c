@@ -127,10 +127,9 @@ static int list_answer(state_t *self, const request_t *request, uint64_t time_ms
     merge_t walk;
     bool any;
     int rc = budget_cost(&self->budget, COST_SCAN_BYTES);
-    if (rc == 0)
-        rc = state_walk_prefix(self, &walk, record_key(&prefix));
     if (rc)
         return rc;
+    state_walk_prefix(self, &walk, record_key(&prefix));
     rc = list_fill(self, &walk, record_key(&prefix), request, &page, &any);
     merge_close(&walk);
     if (rc == 0 && !any && directory.size) {
@@ -190,9 +189,8 @@ static int range_count(state_t *self, merge_t *walk, count_query_t *range, uint6
 static int range_read(state_t *self, const request_t *request, count_query_t *range, page_t *page,
                       uint64_t *count) {
     merge_t walk;
-    int rc = state_walk_range(self, &walk, range->start, range->end);
-    if (rc)
-        return rc;
+    int rc = 0;
+    state_walk_range(self, &walk, range->start, range->end);
     if (!request->count_only) {
         rc = request->reverse ? range_tombstones_seek_before(&self->tombstones, &walk, range->end)
                               : range_tombstones_seek(&self->tombstones, &walk, range->start);

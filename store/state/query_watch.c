@@ -25,10 +25,8 @@ static int span_fill(state_t *self, const filter_t *filter, page_t *page) {
     span_of_filter(&span, filter);
     if (span_is_empty(&span))
         return 0;
-    int rc = state_walk_range(self, &walk, record_key(&span.start), record_key(&span.end));
-    if (rc)
-        return rc;
-    rc = range_tombstones_seek(&self->tombstones, &walk, record_key(&span.start));
+    state_walk_range(self, &walk, record_key(&span.start), record_key(&span.end));
+    int rc = range_tombstones_seek(&self->tombstones, &walk, record_key(&span.start));
     if (rc == 0)
         rc = page_fill(page, self, &walk);
     merge_close(&walk);

@@ -362,12 +362,10 @@ static int idle_gather(state_t *self, size_t most) {
     merge_t walk;
     be64_write(from + 1, self->sweep_ms > idle_ms ? self->sweep_ms - idle_ms : 0);
     buffer_reset(&self->pairs);
-    int rc = state_walk_prefix(self, &walk, (slice_t){prefix, sizeof prefix});
-    if (rc)
-        return rc;
+    state_walk_prefix(self, &walk, (slice_t){prefix, sizeof prefix});
     self->sweep_ms = UINT64_MAX;
-    for (rc = merge_seek(&walk, (slice_t){from, sizeof from}); rc == 0 && walk.valid;
-         rc = merge_next(&walk)) {
+    int rc = merge_seek(&walk, (slice_t){from, sizeof from});
+    for (; rc == 0 && walk.valid; rc = merge_next(&walk)) {
         slice_t client;
         uint64_t used_ms;
         rc = record_key_used_parse(walk.key, &used_ms, &client);

@@ -118,10 +118,8 @@ int waiter_first(state_t *self, slice_t key, uint64_t *number) {
     *number = 0;
     if (!self->meta.waiters)
         return 0;
-    int rc = state_walk_prefix(self, &walk, (slice_t){from.bytes, from.size - sizeof *number});
-    if (rc)
-        return rc;
-    rc = merge_seek(&walk, record_key(&from));
+    state_walk_prefix(self, &walk, (slice_t){from.bytes, from.size - sizeof *number});
+    int rc = merge_seek(&walk, record_key(&from));
     slice_t name;
     uint64_t found;
     if (rc == 0 && walk.valid && record_key_next_parse(walk.key, &name, &found) == 0 &&
@@ -196,11 +194,9 @@ static int waiters_gather(state_t *self, waiter_test_fn *test, uint64_t node) {
     static const uint8_t first[] = {PREFIX_WAITER};
     merge_t walk;
     buffer_reset(&self->pairs);
-    int rc = state_walk_prefix(self, &walk, (slice_t){first, sizeof first});
-    if (rc)
-        return rc;
-    for (rc = merge_seek(&walk, (slice_t){first, sizeof first}); rc == 0 && walk.valid;
-         rc = merge_next(&walk)) {
+    state_walk_prefix(self, &walk, (slice_t){first, sizeof first});
+    int rc = merge_seek(&walk, (slice_t){first, sizeof first});
+    for (; rc == 0 && walk.valid; rc = merge_next(&walk)) {
         uint64_t number;
         waiter_t waiter;
         uint8_t bytes[8];

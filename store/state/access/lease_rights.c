@@ -62,10 +62,8 @@ int lease_keys_writable(state_t *self, const principal_t *who, uint64_t lease, b
     if (principal_may(who, &(reach_t){.kind = REACH_RANGE}, true)) /* it may write every key */
         return 0;
     record_key_lease_key(&prefix, lease, (slice_t){NULL, 0});
-    int rc = state_walk_prefix(self, &walk, record_key(&prefix));
-    if (rc)
-        return rc;
-    rc = merge_seek(&walk, record_key(&prefix));
+    state_walk_prefix(self, &walk, record_key(&prefix));
+    int rc = merge_seek(&walk, record_key(&prefix));
     while (rc == 0 && walk.valid && *out)
         rc = key_pass(self, who, &walk, out);
     merge_close(&walk);

@@ -14,10 +14,8 @@
  * enough to look at the first record. */
 static int bare_look(state_t *self, uint8_t prefix, bool *found) {
     merge_t walk;
-    int rc = state_walk_prefix(self, &walk, (slice_t){&prefix, 1});
-    if (rc)
-        return rc;
-    rc = merge_seek(&walk, (slice_t){&prefix, 1});
+    state_walk_prefix(self, &walk, (slice_t){&prefix, 1});
+    int rc = merge_seek(&walk, (slice_t){&prefix, 1});
     *found |=
         rc == 0 && walk.valid && walk.key.size > 1 && walk.key.data[1] <= LIMIT_CLIENT_ID_BYTES;
     merge_close(&walk);

@@ -158,10 +158,10 @@ static int sums_make(state_t *state, overlay_t **sums, uint8_t prefix,
     if (*sums)
         return 0;
     *sums = overlay_new();
-    int rc = *sums ? state_walk(state, &walk) : DRAX_ENOMEM;
-    if (rc)
-        return rc;
-    rc = merge_seek(&walk, (slice_t){&prefix, 1});
+    if (!*sums)
+        return DRAX_ENOMEM;
+    state_walk(state, &walk);
+    int rc = merge_seek(&walk, (slice_t){&prefix, 1});
     while (rc == 0 && walk.valid && walk.key.data[0] == prefix) {
         (void) budget_effort(&state->budget, LIMIT_KEY_COST_BYTES + walk.value.size);
         rc = count(state, &walk);

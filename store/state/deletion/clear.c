@@ -42,14 +42,11 @@ static int pairs_gather(state_t *self, range_tombstone_t *tombstone, size_t most
     *more = false;
     buffer_reset(&self->pairs);
     const span_t *span = &tombstone->span;
-    int rc = state_walk_range(self, &walk, record_key(&span->start), record_key(&span->end));
-    if (rc)
-        return rc;
-    rc = tombstone->lease ? state_walk(self, &data) : 0;
-    if (rc == 0) {
-        rc = covered_gather(self, tombstone, most, &walk, &data, more);
-        merge_close(&data);
-    }
+    state_walk_range(self, &walk, record_key(&span->start), record_key(&span->end));
+    if (tombstone->lease)
+        state_walk(self, &data);
+    int rc = covered_gather(self, tombstone, most, &walk, &data, more);
+    merge_close(&data);
     merge_close(&walk);
     return rc == 0 && self->pairs.failed ? DRAX_ENOMEM : rc;
 }

@@ -82,14 +82,11 @@ static int range_read(state_t *state, precount_t *self, range_t *range, const sl
 static int range_walk(state_t *state, precount_t *self, range_t *range, const slice_t *end) {
     merge_t walk, users = {0}; /* `users` is opened only for a lease */
     const span_t *span = &self->span;
-    int rc = state_walk_range(state, &walk, record_key(&span->start), record_key(&span->end));
-    if (rc)
-        return rc;
-    rc = self->lease ? state_walk(state, &users) : 0;
-    if (rc == 0) {
-        rc = range_read(state, self, range, end, &walk, &users);
-        merge_close(&users);
-    }
+    state_walk_range(state, &walk, record_key(&span->start), record_key(&span->end));
+    if (self->lease)
+        state_walk(state, &users);
+    int rc = range_read(state, self, range, end, &walk, &users);
+    merge_close(&users);
     merge_close(&walk);
     return rc;
 }

@@ -75,11 +75,9 @@ static int tree_check(state_t *self, const tree_t *tree) {
 static int tree_gather(state_t *self, tree_t *tree, bool *large) {
     slice_t start = record_key(&tree->span.start);
     merge_t walk;
-    int rc = state_walk_range(self, &walk, start, record_key(&tree->span.end));
-    if (rc)
-        return rc;
+    state_walk_range(self, &walk, start, record_key(&tree->span.end));
     buffer_reset(&self->pairs);
-    rc = range_tombstones_seek(&self->tombstones, &walk, start);
+    int rc = range_tombstones_seek(&self->tombstones, &walk, start);
     while (rc == 0 && walk.valid && span_has(&tree->span, walk.key) && !*large) {
         record_t record;
         rc = record_parse(walk.value, &record);

@@ -126,11 +126,10 @@ int bulk_holes_check(state_t *self, uint64_t revision, const span_t *span, uint6
     *lost = 0;
     if (self->meta.history.bulk <= revision)
         return 0;
-    int rc = state_walk_prefix(self, &walk, (slice_t){prefix, sizeof prefix});
-    if (rc)
-        return rc;
+    state_walk_prefix(self, &walk, (slice_t){prefix, sizeof prefix});
     deletion_key(&first, PREFIX_HOLE, revision + 1, 0, no_key);
-    for (rc = merge_seek(&walk, index_key(&first)); rc == 0 && walk.valid; rc = merge_next(&walk)) {
+    int rc = merge_seek(&walk, index_key(&first));
+    for (; rc == 0 && walk.valid; rc = merge_next(&walk)) {
         hole_t hole;
         slice_t key;
         rc = merge_whole(&walk);
@@ -199,10 +198,10 @@ static int covered_open(deleted_t *self) {
 
     slice_t start = record_key(&remaining->start);
     self->pair = tombstone->lease ? &self->data : &self->covered;
-    int rc = state_walk_range(self->state, &self->covered, start, record_key(&remaining->end));
-    if (rc == 0 && tombstone->lease)
-        rc = state_walk(self->state, &self->data);
-    return rc ? rc : covered_find(self, merge_seek(&self->covered, start));
+    state_walk_range(self->state, &self->covered, start, record_key(&remaining->end));
+    if (tombstone->lease)
+        state_walk(self->state, &self->data);
+    return covered_find(self, merge_seek(&self->covered, start));
 }
 
 static int noted_open(deleted_t *self, uint64_t id) {
@@ -212,8 +211,8 @@ static int noted_open(deleted_t *self, uint64_t id) {
     deletion_key(&self->end, PREFIX_DELETED, self->revision, id + (end.data[0] != PREFIX_USER),
                  data_key_of(end));
     slice_t first = index_key(&self->first);
-    int rc = state_walk_range(self->state, &self->noted, first, index_key(&self->end));
-    return rc ? rc : merge_seek(&self->noted, first);
+    state_walk_range(self->state, &self->noted, first, index_key(&self->end));
+    return merge_seek(&self->noted, first);
 }
 
 static int covered_visit(deleted_t *self, bool previous, bulk_key_fn *visit, void *hint) {

@@ -186,7 +186,8 @@ int state_history(state_t *self, const history_query_t *query, const history_sou
                                 .from = query->from,
                                 .visit = event_take,
                                 .hint = &reading};
-    int rc = history_walk(self, &reading.walk);
+    history_walk(self, &reading.walk);
+    int rc = 0;
     while (rc == 0 && page->next <= self->meta.revision) {
         const stretch_t *stretch;
         rc = stretch_get(&reading, &stretch);

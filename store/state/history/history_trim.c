@@ -119,9 +119,8 @@ static int records_gather(trim_t *self) {
     state_t *state = self->state;
     history_reader_t record;
     merge_t walk;
-    int rc = history_walk(state, &walk);
-    if (rc == 0)
-        rc = history_seek(&walk, state->oldest.first, &record);
+    history_walk(state, &walk);
+    int rc = history_seek(&walk, state->oldest.first, &record);
     while (rc == 0 && self->left && oldest_goes(self)) {
         rc = oldest_gather(self, &walk, &record);
         if (rc == 0)
@@ -137,9 +136,8 @@ static int deletions_gather(trim_t *self, uint8_t prefix) {
     index_key_t end, version;
     merge_t walk;
     deletion_key(&end, prefix, history_oldest(self->state), 0, (slice_t){NULL, 0});
-    int rc = state_walk_range(self->state, &walk, (slice_t){&prefix, 1}, index_key(&end));
-    if (rc == 0)
-        rc = merge_seek(&walk, (slice_t){&prefix, 1});
+    state_walk_range(self->state, &walk, (slice_t){&prefix, 1}, index_key(&end));
+    int rc = merge_seek(&walk, (slice_t){&prefix, 1});
     while (rc == 0 && walk.valid && self->left) {
         if (prefix == PREFIX_DELETED && deleted_version_key(&version, walk.key, walk.value) == 0)
             key_gather(self, index_key(&version));
@@ -182,9 +180,8 @@ int state_history_forget(state_t *self, uint64_t first) {
     merge_t walk;
     if (history_names(self) >= first)
         return 0;
-    int rc = history_walk(self, &walk);
-    if (rc == 0)
-        rc = history_seek(&walk, self->meta.history.named_first, &record);
+    history_walk(self, &walk);
+    int rc = history_seek(&walk, self->meta.history.named_first, &record);
     for (; rc == 0 && record.head.index < first; rc = history_step(&walk, &record)) {
         unreadable = record.head.index ? record.head.last : unreadable;
         (void) budget_effort(&self->budget, LIMIT_KEY_COST_BYTES + walk.value.size);

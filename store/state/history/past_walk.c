@@ -102,9 +102,8 @@ static bool target_find(const past_walk_t *self, uint64_t bytes, record_key_t *t
     merge_t records;
     uint64_t next = self->revision + 1;
     *target = self->replaced.reverse ? self->span->start : self->span->end;
-    int rc = history_walk(state, &records);
-    if (rc == 0)
-        rc = history_seek_holder(&records, next, &record);
+    history_walk(state, &records);
+    int rc = history_seek_holder(&records, next, &record);
     while (rc == 0 && record.head.first <= next && records.size <= bytes &&
            history_whole(&records, &record) == 0 && target_narrow(self, &record, target)) {
         bytes -= records.size;
@@ -223,7 +222,7 @@ static int cursor_next(key_cursor_t *cursor) {
     return past_walk_next((past_walk_t *) cursor);
 }
 
-int past_walk_open(past_walk_t *self, state_t *state, uint64_t revision, const span_t *span) {
+void past_walk_open(past_walk_t *self, state_t *state, uint64_t revision, const span_t *span) {
     slice_t start = record_key(&span->start), end = record_key(&span->end);
     *self = (past_walk_t){.cursor = {.seek = cursor_seek, .next = cursor_next},
                           .state = state,
@@ -232,10 +231,8 @@ int past_walk_open(past_walk_t *self, state_t *state, uint64_t revision, const s
                           .versions.state = state};
     version_bound(&self->low, start);
     version_bound(&self->high, end);
-    int rc = state_walk_range(state, &self->present, start, end);
-    return rc ? rc
-              : state_walk_range(state, &self->replaced, index_key(&self->low),
-                                 index_key(&self->high));
+    state_walk_range(state, &self->present, start, end);
+    state_walk_range(state, &self->replaced, index_key(&self->low), index_key(&self->high));
 }
 
 void past_walk_close(past_walk_t *self) {

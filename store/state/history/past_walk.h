@@ -28,8 +28,8 @@ typedef struct past_walk {
     versions_t versions;
 } past_walk_t;
 
-/* `span` is borrowed. The caller closes the walk, also after an error. */
-int past_walk_open(past_walk_t *self, state_t *state, uint64_t revision, const span_t *span);
+/* `span` is borrowed. The caller closes the walk. */
+void past_walk_open(past_walk_t *self, state_t *state, uint64_t revision, const span_t *span);
 void past_walk_close(past_walk_t *self);
 
 /* These move as the functions of merge.h do. DRAX_ECOMPACTED: a pair that it needs was not kept.

@@ -177,9 +177,8 @@ int past_page_fill(state_t *state, const request_t *request, page_t *page, uint6
     if (rc)
         return loss_refuse(rc, lost, refusal);
     past_walk_t walk;
-    rc = past_walk_open(&walk, state, request->revision, &span);
-    if (rc == 0)
-        rc = range_read(&walk, request, &span, page, count);
+    past_walk_open(&walk, state, request->revision, &span);
+    rc = range_read(&walk, request, &span, page, count);
     past_walk_close(&walk);
     return loss_refuse(rc, walk.lost, refusal);
 }

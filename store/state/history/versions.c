@@ -104,14 +104,13 @@ int version_index(const merge_t *walk, uint64_t *index) {
 int versions_find(versions_t *self, slice_t key, moment_t from) {
     merge_t *walk = &self->walk;
     index_key_t first;
-    int rc = walk->kv ? 0 : state_walk(self->state, walk);
-    if (rc)
-        return rc;
+    if (!walk->kv)
+        state_walk(self->state, walk);
     version_key(&first, key, from);
     version_key(&self->bound, key, (moment_t){UINT64_MAX, 0});
     merge_bound(walk, (slice_t){NULL, 0}, index_key(&self->bound));
     (void) budget_effort(&self->state->budget, EFFORT_LOOKUP_BYTES);
-    rc = merge_seek(walk, index_key(&first));
+    int rc = merge_seek(walk, index_key(&first));
     if (rc || !walk->valid)
         return rc ? rc : DRAX_ENOTFOUND;
 

@@ -78,25 +78,18 @@ int state_record_put(state_t *self, const record_key_t *key, const buffer_t *rec
     return state_pair_set(self, record_key(key), bytes);
 }
 
-int state_walk(state_t *self, merge_t *out) {
+void state_walk(state_t *self, merge_t *out) {
     (void) budget_effort(&self->budget, EFFORT_WALK_BYTES);
-    int rc = merge_open(out, self->overlay, self->frozen, self->kv,
-                        self->applying ? &self->spare : NULL);
-    if (rc == 0)
-        merge_heads_only(out);
-    return rc;
+    merge_open(out, self->overlay, self->frozen, self->kv, self->applying ? &self->spare : NULL);
+    merge_heads_only(out);
 }
 
-int state_walk_range(state_t *self, merge_t *out, slice_t start, slice_t end) {
-    int rc = state_walk(self, out);
-    if (rc == 0)
-        merge_bound(out, start, end);
-    return rc;
+void state_walk_range(state_t *self, merge_t *out, slice_t start, slice_t end) {
+    state_walk(self, out);
+    merge_bound(out, start, end);
 }
 
-int state_walk_prefix(state_t *self, merge_t *out, slice_t prefix) {
-    int rc = state_walk(self, out);
-    if (rc == 0)
-        merge_bound_prefix(out, prefix);
-    return rc;
+void state_walk_prefix(state_t *self, merge_t *out, slice_t prefix) {
+    state_walk(self, out);
+    merge_bound_prefix(out, prefix);
 }

@@ -44,10 +44,8 @@ static int attached_fill(state_t *self, const request_t *request, uint64_t lease
     record_key_lease_key(&prefix, lease, (slice_t){NULL, 0});
     record_key_lease_key(&from, lease, request->after);
     record_key_after(&from, record_key(&from));
-    int rc = state_walk_prefix(self, &walk, record_key(&prefix));
-    if (rc)
-        return rc;
-    rc = merge_seek(&walk, record_key(&from));
+    state_walk_prefix(self, &walk, record_key(&prefix));
+    int rc = merge_seek(&walk, record_key(&from));
     while (rc == 0 && walk.valid && !page->full && !*denied) {
         rc = attached_add(self, who, &walk, page, denied);
         if (rc == 0)
@@ -107,10 +105,8 @@ int leases_answer(state_t *self, const request_t *request, uint64_t time_ms, buf
     size_t count = 0;
     record_key_lease(&first, request->from);
     buffer_reset(&self->pairs);
-    int rc = state_walk_prefix(self, &walk, (slice_t){first.bytes, 1});
-    if (rc)
-        return rc;
-    rc = merge_seek(&walk, record_key(&first));
+    state_walk_prefix(self, &walk, (slice_t){first.bytes, 1});
+    int rc = merge_seek(&walk, record_key(&first));
     for (; rc == 0 && at_lease(&walk) && count < LEASES_PER_PAGE; count++) {
         rc = lease_add(&self->pairs, &walk, time_ms);
         if (rc == 0)

@@ -93,9 +93,7 @@ static int range_compare(state_t *self, const compare_t *compare, bool *holds) {
     int rc = page_keys_take(self, COST_SCAN_KEYS);
     if (rc || span_is_empty(&span))
         return rc;
-    rc = state_walk_range(self, &walk, record_key(&span.start), record_key(&span.end));
-    if (rc)
-        return rc;
+    state_walk_range(self, &walk, record_key(&span.start), record_key(&span.end));
     rc = range_tombstones_seek(&self->tombstones, &walk, record_key(&span.start));
     while (rc == 0 && walk.valid) {
         rc = pair_compare(self, &walk, compare, holds);

@@ -147,7 +147,7 @@ static void pair_assert(const merge_t *walk, size_t i, int number) {
 static void walks_assert(const world_t *world, size_t from) {
     char key[16];
     merge_t walk;
-    assert_int_equal(merge_open(&walk, world->overlay, world->frozen, world->kv, NULL), 0);
+    merge_open(&walk, world->overlay, world->frozen, world->kv, NULL);
     assert_int_equal(merge_seek(&walk, key_of(from, key)), 0);
     for (size_t i = from; i < KEYS; i++) {
         if (!world->model[i])
@@ -203,6 +203,23 @@ static void merge_matches_model(void **unused) {
     }
 }
 
+static void a_walk_without_memory_fails_every_seek(void **unused) {
+    (void) unused;
+    kv_t *kv;
+    merge_t walk;
+    assert_int_equal(kv_memory_open(&kv), 0);
+    merge_open(&walk, NULL, NULL, kv, NULL);
+    kv_iterator_destroy(&walk.kv); /* as if it could not be allocated */
+    merge_heads_only(&walk);
+    merge_bound_prefix(&walk, slice("k"));
+    assert_int_equal(merge_seek(&walk, slice("k")), DRAX_ENOMEM);
+    assert_int_equal(merge_seek_before(&walk, slice("l")), DRAX_ENOMEM);
+    assert_int_equal(merge_find(&walk, slice("k")), DRAX_ENOMEM);
+    assert_false(walk.valid);
+    merge_close(&walk);
+    kv_close(&kv);
+}
+
 static void merge_tells_errors(void **unused) {
     (void) unused;
     long calls = -1;
@@ -220,7 +237,7 @@ static void merge_tells_errors(void **unused) {
     for (calls = 0; calls < 5;) {
         long allowed = calls, steps = 0;
         merge_t walk;
-        assert_int_equal(merge_open(&walk, overlay, NULL, kv, NULL), 0);
+        merge_open(&walk, overlay, NULL, kv, NULL);
         int rc = merge_seek(&walk, slice("k"));
         for (; rc == 0 && walk.valid; rc = merge_next(&walk))
             steps++;
@@ -459,6 +476,7 @@ int main(void) {
         cmocka_unit_test(walks_between_puts_stay_cheap),
         cmocka_unit_test(merge_matches_model),
         cmocka_unit_test(merge_tells_errors),
+        cmocka_unit_test(a_walk_without_memory_fails_every_seek),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

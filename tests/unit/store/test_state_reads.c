@@ -86,7 +86,7 @@ static void a_count_continues_in_slices_while_keys_are_written(void **state) {
 static uint64_t keys_visited(state_t *state, slice_t start, slice_t end) {
     merge_t walk;
     uint64_t count = 0;
-    assert_int_equal(state_walk_range(state, &walk, start, end), 0);
+    state_walk_range(state, &walk, start, end);
     assert_int_equal(range_tombstones_seek(&state->tombstones, &walk, start), 0);
     for (; walk.valid; count++)
         assert_int_equal(range_tombstones_next(&state->tombstones, &walk), 0);

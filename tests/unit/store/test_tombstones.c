@@ -77,7 +77,7 @@ static void the_head_of_a_busy_queue_takes_few_steps(void **unused) {
     for (size_t done = 1; done <= jobs; done++) {
         char text[KEY_BYTES];
         overlay_mark(overlay, done - 1, false);
-        assert_int_equal(merge_open(&walk, overlay, NULL, kv, NULL), 0);
+        merge_open(&walk, overlay, NULL, kv, NULL);
         assert_int_equal(merge_seek(&walk, slice("k")), 0);
         key_assert(walk.key, done);
         assert_int_equal(merge_seek_before(&walk, key_of(done, text)), 0);
@@ -101,7 +101,7 @@ static void a_walk_ends_at_its_bound(void **unused) {
     overlay_t *overlay = overlay_new();
     for (size_t i = 1; i < 299; i++)
         overlay_mark(overlay, i, i == 109);
-    assert_int_equal(merge_open(&walk, overlay, NULL, kv, NULL), 0);
+    merge_open(&walk, overlay, NULL, kv, NULL);
     merge_bound_prefix(&walk, slice("k000010"));
     moves_left = 30;
     assert_int_equal(merge_seek(&walk, slice("k000010")), 0);
@@ -153,7 +153,7 @@ static void jumps_match_a_model(void **unused) {
             overlay_mark(overlay, i, put);
             live[i] = put;
         }
-        assert_int_equal(merge_open(&walk, overlay, NULL, kv, NULL), 0);
+        merge_open(&walk, overlay, NULL, kv, NULL);
         walk_assert(&walk, live, first, step % 2);
         walk_assert(&walk, live, random_next(&seed) % MODEL_KEYS, random_next(&seed) % 2);
         merge_close(&walk);
@@ -310,7 +310,7 @@ static void a_bounded_walk_within_a_run_reads_nothing(void **unused) {
     kv = store_open(&dir, 1);
     uint64_t before = 0;
     for (size_t i = 0; i < 100; i++) {
-        assert_int_equal(merge_open(&walk, NULL, NULL, kv, NULL), 0);
+        merge_open(&walk, NULL, NULL, kv, NULL);
         merge_bound_prefix(&walk, slice("k0001"));
         assert_int_equal(merge_seek(&walk, slice("k0001")), 0);
         assert_false(walk.valid);
