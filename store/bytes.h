@@ -32,6 +32,29 @@ static inline uint32_t be32_read(const uint8_t *bytes) {
            bytes[3];
 }
 
+/* Numbers of `size` bytes, lowest first. */
+static inline uint64_t le_read(const uint8_t *bytes, size_t size) {
+    uint64_t value = 0;
+    while (size--)
+        value = value << 8 | bytes[size];
+    return value;
+}
+
+static inline void le_write(uint8_t *out, size_t size, uint64_t value) {
+    for (size_t i = 0; i < size; i++)
+        out[i] = (uint8_t) (value >> (8 * i));
+}
+
+/* Takes `size` bytes from the front of `rest`. DRAX_ECORRUPT. */
+static inline int slice_take(slice_t *rest, uint64_t size, slice_t *out) {
+    if (size > rest->size)
+        return DRAX_ECORRUPT;
+    *out = (slice_t){rest->data, size};
+    if (size) /* there may be no bytes at all */
+        *rest = (slice_t){rest->data + size, rest->size - size};
+    return 0;
+}
+
 /* Takes a number from the front of `rest`. DRAX_ECORRUPT. */
 static inline int varint_take(slice_t *rest, uint64_t *out) {
     slice_t after = *rest;

@@ -18,6 +18,7 @@
 #ifndef DRAX_STORE_ETCD_BOLT_H
 #define DRAX_STORE_ETCD_BOLT_H
 
+#include "store/bytes.h"
 #include "store/etcd/spool.h"
 
 #define BOLT_MAGIC 0xED0CDAEDU
@@ -44,18 +45,6 @@ enum {
     BOLT_CHECKSUM_AT = 72,
     BOLT_META_BYTES = 80
 };
-
-static inline uint64_t le_read(const uint8_t *bytes, size_t size) {
-    uint64_t value = 0;
-    while (size--)
-        value = value << 8 | bytes[size];
-    return value;
-}
-
-static inline void le_write(uint8_t *out, size_t size, uint64_t value) {
-    for (size_t i = 0; i < size; i++)
-        out[i] = (uint8_t) (value >> (8 * i));
-}
 
 uint64_t bolt_meta_checksum(const uint8_t meta[BOLT_META_BYTES]);
 

@@ -6,6 +6,7 @@
 
 #include "broker/base/clock.h"
 #include "broker/base/minmax.h"
+#include "store/bytes.h"
 #include "store/kv/leveldb_internal.h"
 
 #define LONG_RUN_FACTOR 50u          /* a long run takes this many times `slow_ns` to cross */
@@ -129,10 +130,6 @@ slice_t cursor_value(const cursor_t *self) {
 
 /* ---- the gap at hand ---- */
 
-static slice_t bytes_of(const buffer_t *buffer) {
-    return (slice_t){buffer->data, buffer->size};
-}
-
 static bool bounds_kept(const cursor_t *self) {
     return !self->low.failed && !self->high.failed;
 }
@@ -176,7 +173,8 @@ static size_t gap_offer(cursor_t *self, uint64_t cost_ns) {
     cursors_t *shared = self->shared;
     if (has_failed(self) || !bounds_kept(self))
         return 0;
-    const gap_t gap = {bytes_of(&self->low), bytes_of(&self->high), self->version, cost_ns};
+    const gap_t gap = {slice_of_buffer(&self->low), slice_of_buffer(&self->high), self->version,
+                       cost_ns};
     if (!self->own)
         self->own = calloc(1, sizeof *self->own);
     size_t own_lowered = self->own ? gaps_add(self->own, &gap) : 0, shared_lowered = 0;
@@ -241,7 +239,7 @@ static bool stands_at(const cursor_t *self, slice_t key) {
 static void high_seek(cursor_t *self) {
     self->ended = true;
     if (self->high.size)
-        plain_seek(self, bytes_of(&self->high));
+        plain_seek(self, slice_of_buffer(&self->high));
 }
 
 /* One pair back, also from beyond the last. If the move that began at `began_ns` is slow by then,
@@ -301,19 +299,20 @@ static void move_note(cursor_t *self, uint64_t began_ns) {
 
 /* Over the gap at hand, which grows if more tombstones follow it. */
 static void gap_jump(cursor_t *self) {
-    self->ended = kv_limit_passed(&self->limit, bytes_of(&self->high));
+    self->ended = kv_limit_passed(&self->limit, slice_of_buffer(&self->high));
     if (self->ended)
         return;
     uint64_t began_ns = move_begin(self);
     high_seek(self);
-    if (!self->ended && !stands_at(self, bytes_of(&self->high)))
+    if (!self->ended && !stands_at(self, slice_of_buffer(&self->high)))
         move_note(self, began_ns);
 }
 
 /* Whether the last step has already ended where a seek to `key` would. That is so for each of a
  * series of walks over adjacent prefixes, for example over the keys of leases that expire. */
 static bool step_reached(const cursor_t *self, slice_t key) {
-    return self->stepped && cursor_valid(self) && kv_key_compare(bytes_of(&self->low), key) <= 0 &&
+    return self->stepped && cursor_valid(self) &&
+           kv_key_compare(slice_of_buffer(&self->low), key) <= 0 &&
            kv_key_compare(key, cursor_key(self)) <= 0;
 }
 
@@ -356,7 +355,7 @@ void cursor_next(cursor_t *self) {
  * that pair exactly. False: the pair is not known or has been deleted since, and the cursor may
  * stand elsewhere. */
 static bool gap_jump_back(cursor_t *self) {
-    slice_t below = bytes_of(&self->low);
+    slice_t below = slice_of_buffer(&self->low);
     self->ended = below.size == 0;
     if (self->ended)
         return true;

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "broker/error.h"
+#include "store/bytes.h"
 #include "store/kv/backend.h"
 
 typedef struct reader reader_t;
@@ -35,10 +36,6 @@ static const kv_backend_t snapshot_backend;
 
 /* ---- the shared iterator ---- */
 
-static slice_t bytes_of(const buffer_t *buffer) {
-    return (slice_t){buffer->data, buffer->size};
-}
-
 static void bytes_set(buffer_t *buffer, slice_t bytes) {
     buffer_reset(buffer);
     buffer_append(buffer, bytes.data, bytes.size);
@@ -57,7 +54,7 @@ static bool shared_resume(reader_t *self) {
     assert(self->valid);
     if (self->store->mover != self) {
         kv_iterator_limit(at, &(kv_limit_t){0}); /* the pair may lie past the reader's limit */
-        kv_iterator_seek(at, bytes_of(&self->key));
+        kv_iterator_seek(at, slice_of_buffer(&self->key));
         self->valid = kv_iterator_valid(at);
         self->error = self->valid ? 0 : kv_iterator_error(at);
     }
@@ -159,11 +156,11 @@ static bool reader_valid(const kv_iterator_t *kv) {
 }
 
 static slice_t reader_key(const kv_iterator_t *kv) {
-    return bytes_of(&((const reader_t *) kv)->key);
+    return slice_of_buffer(&((const reader_t *) kv)->key);
 }
 
 static slice_t reader_value(const kv_iterator_t *kv) {
-    return bytes_of(&((const reader_t *) kv)->value);
+    return slice_of_buffer(&((const reader_t *) kv)->value);
 }
 
 static size_t reader_size(const kv_iterator_t *kv) {

@@ -258,15 +258,6 @@ void history_payload(history_reader_t *self, slice_t payload) {
     self->payload = payload;
 }
 
-static int take(slice_t *rest, size_t size, slice_t *out) {
-    if (size > rest->size)
-        return DRAX_ECORRUPT;
-    *out = (slice_t){rest->data, size};
-    if (size) /* there may be no bytes at all */
-        *rest = (slice_t){rest->data + size, rest->size - size};
-    return 0;
-}
-
 /* The payload of the reader shrinks from the front, so a gap counts from where the last one ended.
  */
 static int bytes_take(history_reader_t *self, bool here, slice_t *out) {
@@ -281,15 +272,15 @@ static int bytes_take(history_reader_t *self, bool here, slice_t *out) {
         return 0;
     }
     slice_t *from = here ? &self->rest : &self->payload;
-    int rc = take(from, gap, &skipped);
-    return rc ? rc : take(from, size, out);
+    int rc = slice_take(from, gap, &skipped);
+    return rc ? rc : slice_take(from, size, out);
 }
 
 static int skips_take(history_reader_t *self) {
     while (self->rest.size && self->rest.data[0] == HISTORY_SKIP) {
         slice_t head;
         uint64_t last;
-        if (take(&self->rest, 1, &head) || varint_take(&self->rest, &last) ||
+        if (slice_take(&self->rest, 1, &head) || varint_take(&self->rest, &last) ||
             last < self->revision || last > self->head.last)
             return DRAX_ECORRUPT;
         self->revision = last;
@@ -301,7 +292,7 @@ static int stamp_take(history_reader_t *self) {
     slice_t head;
     if (self->rest.data[0] != HISTORY_STAMP)
         return 0;
-    if (take(&self->rest, 1, &head) || varint_take(&self->rest, &self->wall_s) ||
+    if (slice_take(&self->rest, 1, &head) || varint_take(&self->rest, &self->wall_s) ||
         bytes_take(self, true, &self->by))
         return DRAX_ECORRUPT;
     return self->by.size > LIMIT_USER_NAME_BYTES ? DRAX_ECORRUPT : 0;
@@ -334,7 +325,7 @@ static int bulk_take(history_reader_t *self, unsigned head, history_change_t *ou
 
 static int how_take(history_reader_t *self, history_change_t *out) {
     slice_t how;
-    if (!self->dated || take(&self->rest, 1, &how))
+    if (!self->dated || slice_take(&self->rest, 1, &how))
         return DRAX_ECORRUPT;
     out->value_indexed = how.data[0] & HOW_VALUE;
     out->versioned = how.data[0] & HOW_VERSION;
@@ -343,7 +334,7 @@ static int how_take(history_reader_t *self, history_change_t *out) {
 
 static int change_take(history_reader_t *self, history_change_t *out) {
     slice_t first;
-    if (take(&self->rest, 1, &first))
+    if (slice_take(&self->rest, 1, &first))
         return DRAX_ECORRUPT;
     unsigned head = first.data[0];
     self->revision += (head & HISTORY_NEXT) != 0;

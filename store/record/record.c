@@ -33,6 +33,11 @@ static void key_add_number(record_key_t *out, uint64_t number) {
     out->size += 8;
 }
 
+static void key_numbered(record_key_t *out, char prefix, uint64_t number) {
+    key_begin(out, prefix);
+    key_add_number(out, number);
+}
+
 static void key_add_client(record_key_t *out, slice_t client) {
     assert(client.size <= RECORD_CLIENT_BYTES);
     out->bytes[out->size++] = (uint8_t) client.size;
@@ -61,8 +66,7 @@ void record_key_user(record_key_t *out, slice_t key) {
 }
 
 void record_key_origin(record_key_t *out, uint64_t node) {
-    key_begin(out, PREFIX_ORIGIN);
-    key_add_number(out, node);
+    key_numbered(out, PREFIX_ORIGIN, node);
 }
 
 void record_key_session(record_key_t *out, slice_t client) {
@@ -81,45 +85,61 @@ void record_key_outcome(record_key_t *out, slice_t client, uint64_t seq) {
 }
 
 void record_key_lease(record_key_t *out, uint64_t lease) {
-    key_begin(out, PREFIX_LEASE);
-    key_add_number(out, lease);
+    key_numbered(out, PREFIX_LEASE, lease);
 }
 
 void record_key_alias(record_key_t *out, uint64_t alias) {
-    key_begin(out, PREFIX_ALIAS);
-    key_add_number(out, alias);
+    key_numbered(out, PREFIX_ALIAS, alias);
 }
 
 void record_key_lease_key(record_key_t *out, uint64_t lease, slice_t key) {
-    key_begin(out, PREFIX_LEASE_KEY);
-    key_add_number(out, lease);
+    key_numbered(out, PREFIX_LEASE_KEY, lease);
     key_add(out, key);
 }
 
 void record_key_lease_due(record_key_t *out, uint64_t due_ms, uint64_t lease) {
-    key_begin(out, PREFIX_LEASE_DUE);
-    key_add_number(out, due_ms);
+    key_numbered(out, PREFIX_LEASE_DUE, due_ms);
     key_add_number(out, lease);
 }
 
 void record_key_due(record_key_t *out, uint64_t due_ms, slice_t key) {
-    key_begin(out, PREFIX_DUE);
-    key_add_number(out, due_ms);
+    key_numbered(out, PREFIX_DUE, due_ms);
     key_add(out, key);
 }
 
 void record_key_used(record_key_t *out, uint64_t used_ms, slice_t client) {
-    key_begin(out, PREFIX_USED);
-    key_add_number(out, used_ms);
+    key_numbered(out, PREFIX_USED, used_ms);
     key_add_client(out, client);
 }
 
 void record_key_range_tombstone(record_key_t *out, uint64_t revision, uint64_t lease, uint64_t number) {
-    key_begin(out, PREFIX_RANGE_TOMBSTONE);
-    key_add_number(out, revision);
+    key_numbered(out, PREFIX_RANGE_TOMBSTONE, revision);
     key_add_number(out, lease);
     if (number)
         key_add_number(out, number);
+}
+
+void record_key_lock(record_key_t *out, uint64_t lease) {
+    key_numbered(out, PREFIX_LOCK, lease);
+}
+
+void record_key_waiter(record_key_t *out, uint64_t waiter) {
+    key_numbered(out, PREFIX_WAITER, waiter);
+}
+
+void record_key_next(record_key_t *out, slice_t key, uint64_t waiter) {
+    assert(key.size <= LIMIT_KEY_BYTES);
+    out->bytes[0] = PREFIX_NEXT;
+    out->bytes[1] = (uint8_t) (key.size >> 8);
+    out->bytes[2] = (uint8_t) key.size;
+    memcpy(out->bytes + 3, key.data, key.size);
+    be64_write(out->bytes + 3 + key.size, waiter);
+    out->size = 3 + key.size + 8;
+}
+
+void record_key_waiting(record_key_t *out, slice_t client, uint64_t seq) {
+    record_key_answers(out, client, seq);
+    out->bytes[0] = PREFIX_WAITING;
 }
 
 int record_key_user_parse(slice_t key, slice_t *user_key) {
@@ -191,11 +211,34 @@ int record_key_lease_due_parse(slice_t key, uint64_t *due_ms, uint64_t *lease) {
     return 0;
 }
 
-int record_key_lease_parse(slice_t key, uint64_t *lease) {
-    if (key.size != 9 || key.data[0] != PREFIX_LEASE)
+static int key_number_parse(slice_t key, char prefix, uint64_t *number) {
+    if (key.size != 9 || key.data[0] != prefix)
         return DRAX_ECORRUPT;
-    *lease = be64_read(key.data + 1);
-    return *lease ? 0 : DRAX_ECORRUPT;
+    *number = be64_read(key.data + 1);
+    return *number ? 0 : DRAX_ECORRUPT;
+}
+
+int record_key_lease_parse(slice_t key, uint64_t *lease) {
+    return key_number_parse(key, PREFIX_LEASE, lease);
+}
+
+int record_key_lock_parse(slice_t key, uint64_t *lease) {
+    return key_number_parse(key, PREFIX_LOCK, lease);
+}
+
+int record_key_waiter_parse(slice_t key, uint64_t *waiter) {
+    return key_number_parse(key, PREFIX_WAITER, waiter);
+}
+
+int record_key_next_parse(slice_t key, slice_t *user_key, uint64_t *waiter) {
+    if (key.size < 11 || key.data[0] != PREFIX_NEXT)
+        return DRAX_ECORRUPT;
+    size_t size = (size_t) key.data[1] << 8 | key.data[2];
+    if (key.size != 11 + size)
+        return DRAX_ECORRUPT;
+    *user_key = (slice_t){key.data + 3, size};
+    *waiter = be64_read(key.data + 3 + size);
+    return 0;
 }
 
 int record_key_used_parse(slice_t key, uint64_t *used_ms, slice_t *client) {

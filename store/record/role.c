@@ -45,11 +45,7 @@ void range_grant_write(const range_grant_t *self, buffer_t *out) {
 
 static bool bound_take(slice_t *rest, slice_t *out) {
     uint64_t size;
-    if (varint_take(rest, &size) || size > rest->size)
-        return false;
-    *out = (slice_t){rest->data, size};
-    *rest = (slice_t){rest->data + size, rest->size - size};
-    return true;
+    return varint_take(rest, &size) == 0 && slice_take(rest, size, out) == 0;
 }
 
 bool range_grant_next(slice_t *grants, range_grant_t *out) {

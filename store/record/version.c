@@ -95,12 +95,11 @@ void hole_write(const hole_t *self, buffer_t *out) {
 }
 
 int hole_parse(slice_t value, hole_t *out) {
-    if (value.size < HOLE_HEADER_BYTES ||
-        be32_read(value.data + 1) > value.size - HOLE_HEADER_BYTES)
+    slice_t header;
+    if (slice_take(&value, HOLE_HEADER_BYTES, &header) ||
+        slice_take(&value, be32_read(header.data + 1), &out->start))
         return DRAX_ECORRUPT;
-    out->has_keys = value.data[0];
-    out->start = (slice_t){value.data + HOLE_HEADER_BYTES, be32_read(value.data + 1)};
-    out->end = (slice_t){out->start.data + out->start.size,
-                         value.size - HOLE_HEADER_BYTES - out->start.size};
+    out->has_keys = header.data[0];
+    out->end = value;
     return 0;
 }

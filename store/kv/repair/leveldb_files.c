@@ -15,6 +15,7 @@
 #include <sys/stat.h>
 
 #include "broker/error.h"
+#include "store/bytes.h"
 #include "store/kv/leveldb_internal.h"
 #include "store/kv/leveldb_property.h"
 #include "store/kv/repair/leveldb_format.h"
@@ -69,19 +70,12 @@ int kv_leveldb_files_check(const fs_t *fs, const char *directory, uint64_t newes
 
 /* ---- files from different times ---- */
 
-static uint64_t little_endian(const uint8_t *bytes, size_t size) {
-    uint64_t value = 0;
-    while (size--)
-        value = value << 8 | bytes[size];
-    return value;
-}
-
 /* `hint` is the sequence number that the batch must have, or 0 for any. */
 static int batch_visit(void *hint, slice_t batch) {
     uint64_t *next = hint;
-    if (batch.size < BATCH_HEAD_BYTES || (*next && little_endian(batch.data, 8) != *next))
+    if (batch.size < BATCH_HEAD_BYTES || (*next && le_read(batch.data, 8) != *next))
         return DRAX_ECORRUPT;
-    *next = little_endian(batch.data, 8) + little_endian(batch.data + 8, 4);
+    *next = le_read(batch.data, 8) + le_read(batch.data + 8, 4);
     return 0;
 }
 

@@ -11,6 +11,7 @@
 #include "broker/base/minmax.h"
 #include "broker/base/varint.h"
 #include "broker/error.h"
+#include "store/bytes.h"
 
 #define CRC_MASK 0xa282ead8U
 
@@ -35,9 +36,7 @@ static uint32_t crc_compute(const walk_t *self, const uint8_t *part, size_t size
 }
 
 uint32_t crc_difference(const walk_t *self, const uint8_t *part, size_t size) {
-    uint32_t stored = (uint32_t) part[0] | (uint32_t) part[1] << 8 | (uint32_t) part[2] << 16 |
-                      (uint32_t) part[3] << 24;
-    stored -= CRC_MASK;
+    uint32_t stored = (uint32_t) le_read(part, 4) - CRC_MASK;
     return crc_compute(self, part, size) ^ (stored << 15 | stored >> 17);
 }
 

@@ -74,7 +74,8 @@ static bool right_next(right_list_t *list, right_t *out) {
     if (!rpc_string_next(&list->paths, &out->path))
         return false;
     assert(out->path.size); /* the decoder refuses empty directories and prefixes */
-    out->path.size -= !out->prefix && out->path.data[out->path.size - 1] == '/';
+    if (!out->prefix && out->path.data[out->path.size - 1] == '/')
+        out->path.size--; /* "a/" and "a" name the same directory */
     return true;
 }
 

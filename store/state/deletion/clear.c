@@ -23,8 +23,7 @@ static int covered_gather(state_t *self, range_tombstone_t *tombstone, size_t mo
         const merge_t *at = tombstone->lease ? data : walk;
         if (most-- == 0 || self->pairs.size > CLEAR_BYTES) {
             *more = true;
-            memcpy(tombstone->next.bytes, walk->key.data, walk->key.size);
-            tombstone->next.size = walk->key.size;
+            record_key_copy(&tombstone->next, walk->key);
             return 0;
         }
         if (tombstone->lease)

@@ -71,8 +71,7 @@ void precount_touch(precount_t *self, slice_t pair_key, uint64_t was, uint64_t i
     if (!self->lease) {
         range_touch(self, pair_key);
     } else if (was == self->lease || is == self->lease) {
-        record_key_lease_key(&lease_key, self->lease,
-                             (slice_t){pair_key.data + 1, pair_key.size - 1});
+        record_key_lease_key(&lease_key, self->lease, data_key_of(pair_key));
         range_touch(self, record_key(&lease_key));
     }
 }

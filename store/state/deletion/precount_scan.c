@@ -65,8 +65,7 @@ static int range_read(state_t *state, precount_t *self, range_t *range, const sl
     while (rc == 0 && walk->valid && span_has(&self->span, walk->key) &&
            (!end || kv_key_compare(walk->key, *end) < 0)) {
         if (!end && (pairs == most || bytes > RANGE_BYTES)) {
-            memcpy(self->next.bytes, walk->key.data, walk->key.size);
-            self->next.size = walk->key.size;
+            record_key_copy(&self->next, walk->key);
             return 0;
         }
         pairs++;

@@ -84,11 +84,10 @@ static int span_parse(slice_t value, span_t *out) {
         span_of_prefix(out, value);
         return 0;
     }
-    if (value.size < SPAN_HEADER_BYTES || value.data[0] != 0 ||
-        be32_read(value.data + 1) > value.size - SPAN_HEADER_BYTES)
+    slice_t header, start, end = value;
+    if (slice_take(&end, SPAN_HEADER_BYTES, &header) || header.data[0] != 0 ||
+        slice_take(&end, be32_read(header.data + 1), &start))
         return DRAX_ECORRUPT;
-    slice_t start = {value.data + SPAN_HEADER_BYTES, be32_read(value.data + 1)};
-    slice_t end = {start.data + start.size, value.size - SPAN_HEADER_BYTES - start.size};
     if (!bound_valid(start) || !bound_valid(end))
         return DRAX_ECORRUPT;
     record_key_copy(&out->start, start);
