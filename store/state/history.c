@@ -283,7 +283,9 @@ static int ends_load(state_t *self, merge_t *walk) {
     meta_history_t *history = &self->meta.history;
     history_reader_t record;
     self->history.now.total = history->trimmed;
-    int rc = history_seek_holder(walk, LIMIT_INTEGER, &record);
+    uint8_t end[HISTORY_KEY_BYTES];
+    history_key(end, LIMIT_INTEGER + 1);
+    int rc = head_read(walk, merge_seek_before(walk, (slice_t){end, sizeof end}), &record);
     if (rc)
         return rc == DRAX_ENOTFOUND ? 0 : rc;
     if (record.head.last < self->meta.revision)
