@@ -26,6 +26,10 @@ typedef int property_table_fn(void *hint, const property_table_t *table);
 /* Visits the current tables. Returns the last result of `visit`, or DRAX_ENOMEM. */
 int property_tables(leveldb_t *db, property_table_fn *visit, void *hint);
 
+/* LevelDB compacts a level that reaches these sizes. Its headers do not export them. */
+#define LEVEL_0_TABLES 4u
+#define LEVEL_1_MIB 10u
+
 typedef struct property_level {
     unsigned tables, mib;
 } property_level_t;

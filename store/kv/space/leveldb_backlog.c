@@ -33,9 +33,6 @@
 #include "store/kv/leveldb_internal.h"
 #include "store/kv/leveldb_property.h"
 
-/* LevelDB compacts a level that reaches these sizes. Its headers do not export them. */
-#define LEVEL_0_TABLES 4u
-#define LEVEL_1_MIB 10u
 /* A batch is delayed by this much, times the square of the excess tables in level 0. */
 #define DELAY_MS_PER_MIB 4u
 /* A round keeps the database from being reopened, so it must not wait for long. */

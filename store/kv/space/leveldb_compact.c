@@ -13,8 +13,9 @@
  *     write cannot be known in advance, so it is stopped when the free space falls to what opening
  *     the database needs. LevelDB refuses all writes after that, so the next round or batch reopens
  *     it, which also removes the unfinished tables.
- *  3. Writes may have to wait for a piece, so it includes no more than 10 MiB of recent writes,
- *     unless space is short or heavy writing has deferred all pieces for DEFERRED_MOST_MS.
+ *  3. Writes may have to wait for a piece, so it includes no more than 10 MiB of recent writes and
+ *     the batches that arrive just as it begins, unless space is short or heavy writing has
+ *     deferred all pieces for DEFERRED_MOST_MS.
  */
 #include <assert.h>
 
@@ -23,6 +24,7 @@
 #include "store/fs/pace.h"
 #include "store/kv/leveldb_env.h"
 #include "store/kv/leveldb_internal.h"
+#include "store/kv/leveldb_property.h"
 #include "store/kv/space/waste_scan.h"
 
 #define PIECE_BYTES (32u << 20)        /* of tables, compacted by one call */
@@ -32,7 +34,6 @@
 #define ROOM_SPARE_BYTES (4u << 20)
 #define ROOMY_BYTES (256u << 20)    /* for the writes that go on during a flush */
 #define MANIFEST_BYTES (256u << 10) /* for the other files that opening writes */
-#define DRAIN_FLUSHES 4u            /* LevelDB merges level 0 when that has so many tables */
 #define DEFERRED_MOST_MS 120000u
 
 static uint64_t share_of_store(const kv_leveldb_t *self, unsigned parts) {
@@ -78,8 +79,8 @@ static bool log_fits(const kv_leveldb_t *self) {
     return kv_leveldb_room(self) >= log_room(self);
 }
 
-static bool nearly_full(const kv_leveldb_t *self) {
-    return kv_leveldb_spare_room(self) < log_room(self) + ROOMY_BYTES;
+static bool nearly_full(const kv_leveldb_t *self, uint64_t room) {
+    return room < 2 * log_room(self) + ROOMY_BYTES;
 }
 
 bool kv_leveldb_may_grow(void *store) {
@@ -160,8 +161,11 @@ static int range_compact(kv_leveldb_t *self, slice_t first, slice_t last, manual
  * earlier. */
 static int buffer_flush(kv_leveldb_t *self) {
     const slice_t none = {NULL, 0};
-    manual_t manual = nearly_full(self) ? MANUAL_TIGHT_FLUSH : MANUAL_FLUSH;
-    return log_fits(self) ? range_compact(self, none, none, manual) : DRAX_ENOSPC;
+    uint64_t room = kv_leveldb_room(self);
+    if (room < log_room(self))
+        return DRAX_ENOSPC;
+    manual_t manual = nearly_full(self, room) ? MANUAL_TIGHT_FLUSH : MANUAL_FLUSH;
+    return range_compact(self, none, none, manual);
 }
 
 int kv_leveldb_flush(kv_leveldb_t *self) {
@@ -192,14 +196,14 @@ static int key_touch(const kv_leveldb_t *self, leveldb_writebatch_t *batch, slic
 
 /* Rewrites the first key of each cell, because LevelDB compacts a table of the deepest level only
  * if a key moves down into it. Each table that reaches into a cell spans the cell's first key.
- * With `to_end`, it also touches the key at which the last cell of the scan ends. */
+ * It also touches `extra`, unless that is NULL. */
 static int cells_touch(kv_leveldb_t *self, const waste_scan_t *scan, size_t first, size_t end,
-                       bool to_end) {
+                       const slice_t *extra) {
     if (!log_fits(self))
         return DRAX_ENOSPC;
     leveldb_writebatch_t *batch = leveldb_writebatch_create();
     kv_leveldb_write_lock(self, false);
-    int rc = to_end ? key_touch(self, batch, waste_scan_end(scan, scan->count - 1)) : 0;
+    int rc = extra ? key_touch(self, batch, *extra) : 0;
     for (size_t cell = first; rc == 0 && cell < end; cell++)
         rc = key_touch(self, batch, waste_scan_first(scan, cell));
     if (rc == 0)
@@ -224,7 +228,8 @@ static slice_t key_below(buffer_t *out, slice_t key) {
 
 /* Adds a table to level 0 that overlaps all others, so that LevelDB merges them together. */
 static int top_extend(kv_leveldb_t *self, const waste_scan_t *scan) {
-    int rc = cells_touch(self, scan, 0, 1, true);
+    const slice_t last = waste_scan_end(scan, scan->count - 1);
+    int rc = cells_touch(self, scan, 0, 1, &last);
     return rc ? rc : buffer_flush(self);
 }
 
@@ -234,7 +239,7 @@ static int top_extend(kv_leveldb_t *self, const waste_scan_t *scan) {
 static int top_drain(kv_leveldb_t *self, const waste_scan_t *scan) {
     int rc = kv_leveldb_backlog_wait(self);
     for (unsigned i = 0; rc == 0 && !self->stopped && kv_leveldb_top_large(self); i++) {
-        rc = i < DRAIN_FLUSHES ? top_extend(self, scan) : DRAX_EAGAIN;
+        rc = i < LEVEL_0_TABLES ? top_extend(self, scan) : DRAX_EAGAIN;
         if (rc == 0)
             rc = kv_leveldb_backlog_wait(self);
     }
@@ -245,7 +250,7 @@ static int top_drain(kv_leveldb_t *self, const waste_scan_t *scan) {
 static int piece_prepare(kv_leveldb_t *self, const waste_scan_t *scan) {
     uint64_t now_ms = clock_now_ms();
     bool overdue = self->deferred_ms && now_ms - self->deferred_ms >= DEFERRED_MOST_MS;
-    if (overdue || self->tight || nearly_full(self))
+    if (overdue || self->tight || nearly_full(self, kv_leveldb_room(self)))
         return kv_leveldb_backlog_wait(self);
     int rc = top_drain(self, scan);
     if (rc != DRAX_EAGAIN)
@@ -260,7 +265,7 @@ static int piece_compact(kv_leveldb_t *self, const waste_scan_t *scan, size_t fi
     buffer_t last = {0};
     int rc = piece_prepare(self, scan);
     if (rc == 0)
-        rc = cells_touch(self, scan, first, end, false);
+        rc = cells_touch(self, scan, first, end, NULL);
     if (rc)
         return rc;
     rc = range_compact(self, waste_scan_first(scan, first),
