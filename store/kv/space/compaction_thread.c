@@ -83,7 +83,8 @@ static void round_run(kv_leveldb_t *store) {
     /* Waste that a compaction cannot free must not cause endless rounds. */
     bool freed_much = leveldb_env_bytes(store->env) < bytes - bytes / FREED_SHARE;
     bool again = unfinished && (freed_much || self->retries); /* invariant 2 */
-    self->retries -= again && !freed_much;
+    if (again && !freed_much && rc != DRAX_EAGAIN) /* a deferred round has not had its try */
+        self->retries--;
     uint64_t rest_ms = REST_LEAST_MS + (freed_much ? 0 : (ended_ms - began_ms) * REST_FACTOR);
     self->rest_ms = ended_ms + MIN_OF(rest_ms, ROUND_LATE_MS);
     if (again || rc == DRAX_ENOSPC || rc == DRAX_EAGAIN)

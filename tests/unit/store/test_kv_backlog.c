@@ -181,18 +181,18 @@ static void leveldb_merges_recent_writes_before_a_range_is_compacted(void **unus
 }
 
 /* A further file that counts as a log makes it seem that writes always refill the buffer. */
-static void endless_writes_feign(void) {
+static void endless_writes_feign(off_t bytes) {
     char path[sizeof bench.dir.path + 16];
     (void) snprintf(path, sizeof path, "%s/feigned.log", bench.dir.path);
     FILE *file = fopen(path, "we");
     assert_non_null(file);
-    assert_int_equal(ftruncate(fileno(file), (off_t) KEYS * VALUE_BYTES), 0);
+    assert_int_equal(ftruncate(fileno(file), bytes), 0);
     assert_int_equal(fclose(file), 0);
 }
 
 static void endless_writes_defer_a_round_for_two_minutes(void **unused) {
     (void) unused;
-    endless_writes_feign();
+    endless_writes_feign((off_t) KEYS * VALUE_BYTES);
     waste_make();
     assert_int_equal(kv_leveldb_compact(bench.kv), DRAX_EAGAIN);
     assert_int_not_equal(store()->deferred_ms, 0);
@@ -209,9 +209,28 @@ static void endless_writes_defer_a_round_for_two_minutes(void **unused) {
     assert_in_range(kv_bytes(bench.kv) - (uint64_t) KEYS * VALUE_BYTES, 0, 256 * KIB);
 }
 
+static bool round_ended(compaction_thread_t *thread, unsigned *retries) {
+    pthread_mutex_lock(&thread->lock);
+    bool ended = thread->rest_ms != 0;
+    *retries = thread->retries;
+    pthread_mutex_unlock(&thread->lock);
+    return ended;
+}
+
+static void a_deferred_round_uses_up_no_retry(void **unused) {
+    (void) unused;
+    unsigned retries;
+    endless_writes_feign((off_t) 10 * KEYS * VALUE_BYTES); /* beside this, the round frees little */
+    waste_make();
+    assert_int_equal(compaction_thread_start(store()), 0);
+    AWAIT(round_ended(&store()->thread, &retries))
+    assert_int_not_equal(store()->deferred_ms, 0);
+    assert_int_equal(retries, 1);
+}
+
 static void endless_writes_defer_no_round_if_space_is_short(void **unused) {
     (void) unused;
-    endless_writes_feign();
+    endless_writes_feign((off_t) KEYS * VALUE_BYTES);
     waste_make();
     kv_tighten(bench.kv, true);
     assert_int_equal(kv_leveldb_compact(bench.kv), 0);
@@ -220,7 +239,7 @@ static void endless_writes_defer_no_round_if_space_is_short(void **unused) {
 
 static void endless_writes_defer_no_round_on_a_nearly_full_disk(void **unused) {
     (void) unused;
-    endless_writes_feign();
+    endless_writes_feign((off_t) KEYS * VALUE_BYTES);
     waste_make();
     bench.room = 100 * KIB * KIB;
     assert_int_equal(kv_leveldb_compact(bench.kv), 0);
@@ -315,6 +334,7 @@ int main(void) {
         BENCH_TEST(a_round_waits_for_the_backlog),
         BENCH_TEST(leveldb_merges_recent_writes_before_a_range_is_compacted),
         BENCH_TEST(endless_writes_defer_a_round_for_two_minutes),
+        BENCH_TEST(a_deferred_round_uses_up_no_retry),
         BENCH_TEST(endless_writes_defer_no_round_if_space_is_short),
         BENCH_TEST(endless_writes_defer_no_round_on_a_nearly_full_disk),
         BENCH_TEST(a_flush_holds_back_no_write),
