@@ -71,8 +71,8 @@ typedef struct kv_leveldb {
     pthread_rwlock_t lock;      /* held for writing only while the database is opened again */
     leveldb_t *db;              /* NULL when that failed; guarded by `lock` */
     int open_error;             /* why it failed; guarded by `lock` */
-    pthread_mutex_t write_lock; /* one writer at a time; guards `write_failed` */
-    bool write_failed;          /* so the database must be opened again */
+    pthread_mutex_t write_lock; /* one writer at a time; held to change `write_failed` */
+    atomic_bool write_failed;   /* so the database must be opened again */
     bool loading;               /* during a bulk load; guarded by `write_lock` */
     uint64_t released;          /* when memory was last given back; guarded by `write_lock` */
     views_t views;
@@ -143,7 +143,8 @@ int kv_leveldb_value_read(const kv_leveldb_t *self, slice_t record, size_t bytes
  * view. */
 bool kv_leveldb_top_large(const kv_leveldb_t *self);
 /* Waits until a range may be compacted, or until LevelDB has stopped for lack of room. The caller
- * holds a view, but no lock. DRAX_EAGAIN if that takes too long, or if the store closes. */
+ * holds a view, but no lock. DRAX_EAGAIN if that takes too long, if the store closes, or if a write
+ * has failed, because the view keeps the database from being reopened. */
 int kv_leveldb_backlog_wait(const kv_leveldb_t *self);
 /* Takes `write_lock` as soon as LevelDB can take a write or, if `exclusive`, as soon as no manual
  * compaction runs. */

@@ -56,7 +56,7 @@ bool kv_leveldb_top_large(const kv_leveldb_t *self) {
 int kv_leveldb_backlog_wait(const kv_leveldb_t *self) {
     uint64_t until_ms = clock_now_ms() + ROUND_WAIT_MS;
     while (!self->stopped && (self->waiting_writers || backlog_exists(self->db))) {
-        if (self->thread.stopping || clock_now_ms() >= until_ms)
+        if (self->thread.stopping || self->write_failed || clock_now_ms() >= until_ms)
             return DRAX_EAGAIN;
         (void) usleep(POLL_US);
     }

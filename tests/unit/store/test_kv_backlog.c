@@ -151,6 +151,16 @@ static void a_round_waits_for_the_backlog(void **unused) {
     assert_int_equal(level_0_tables(), 0);
 }
 
+/* After an error in one of its compactions, LevelDB fails all writes and keeps its backlog. */
+static void a_failed_write_ends_the_wait_for_the_backlog(void **unused) {
+    (void) unused;
+    backlog_make(4);
+    store()->write_failed = true;
+    uint64_t timeout_ms = clock_now_ms() + 10000; /* ROUND_WAIT_MS */
+    assert_int_equal(kv_leveldb_backlog_wait(store()), DRAX_EAGAIN);
+    assert_true(clock_now_ms() < timeout_ms);
+}
+
 /* ---- recent writes before a round ---- */
 
 /* Notes the size of level 0 whenever the compaction of a range asks for the free space. */
@@ -331,6 +341,7 @@ int main(void) {
 #define BENCH_TEST(name) cmocka_unit_test_setup_teardown(name, bench_setup, bench_teardown)
     const struct CMUnitTest tests[] = {
         BENCH_TEST(a_backlog_delays_a_large_batch),
+        BENCH_TEST(a_failed_write_ends_the_wait_for_the_backlog),
         BENCH_TEST(a_round_waits_for_the_backlog),
         BENCH_TEST(leveldb_merges_recent_writes_before_a_range_is_compacted),
         BENCH_TEST(endless_writes_defer_a_round_for_two_minutes),
