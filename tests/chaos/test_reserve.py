@@ -5,6 +5,7 @@ import itertools
 import os
 import subprocess
 import unittest
+from collections.abc import Callable
 
 import disk
 from arena import Arena
@@ -56,6 +57,17 @@ class Reserve(DraxTestCase):
         wait_until(lambda: not any(node.status()["no_space"] for node in arena.nodes), RESUMED_S,
                    "space on all nodes")
 
+    def restarts_check(self, arena: Arena, *ends: Callable[[], object]) -> None:
+        """Ends the only node in each of these ways, and starts it on a disk that is full again."""
+        node = arena.nodes[0]
+        for batch, end in enumerate(ends):
+            end()
+            arena.disk(node).fill()
+            node.start()
+            self.reserve_check(node, batch)
+        arena.disk(node).drain()
+        put_until_done(node, "again", "v", RESUMED_S)
+
     def test_three_nodes_that_filled_their_disks(self) -> None:
         arena = self.arena_start(3)
         assert arena.cluster
@@ -88,13 +100,7 @@ class Reserve(DraxTestCase):
         arena = self.arena_start(1)
         node = arena.nodes[0]
         self.write(node, batches=10)
-        for batch, end in enumerate((node.crash, node.stop, node.crash)):
-            end()
-            arena.disk(node).fill()
-            node.start()
-            self.reserve_check(node, batch)
-        arena.disk(node).drain()
-        put_until_done(node, "again", "v", RESUMED_S)
+        self.restarts_check(arena, node.crash, node.stop, node.crash)
 
     def young_start(self) -> Arena:
         """One node whose reserve is still small when another program fills the disk."""
@@ -119,13 +125,7 @@ class Reserve(DraxTestCase):
         arena = self.young_start()
         node = arena.nodes[0]
         self.reserve_check(node, 4)
-        for batch, end in enumerate((node.crash, node.stop, node.crash, node.crash)):
-            end()
-            arena.disk(node).fill()
-            node.start()
-            self.reserve_check(node, batch)
-        arena.disk(node).drain()
-        put_until_done(node, "again", "v", RESUMED_S)
+        self.restarts_check(arena, node.crash, node.stop, node.crash, node.crash)
 
 
 if __name__ == "__main__":
