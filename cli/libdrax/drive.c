@@ -16,6 +16,7 @@
 #include <time.h>
 
 #include "broker/base/clock.h"
+#include "broker/thread.h"
 #include "cli/libdrax/async/schedule.h"
 #include "cli/libdrax/client.h"
 #include "cli/libdrax/features/keeper.h"
@@ -298,19 +299,12 @@ void *client_thread_call_back(void *client) {
 
 static void waiter_wait(drax_t *self, const void *what, uint64_t until_ms) {
     waiter_t waiter = {.what = what, .next = self->waiters};
-    pthread_condattr_t monotonic;
-    const struct timespec until = {.tv_sec = (time_t) (until_ms / 1000),
-                                   .tv_nsec = (long) (until_ms % 1000) * 1000000};
-    /* None of these fails for such attributes. */
-    (void) pthread_condattr_init(&monotonic);
-    (void) pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    (void) pthread_cond_init(&waiter.changed, &monotonic);
-    (void) pthread_condattr_destroy(&monotonic);
+    condition_init(&waiter.changed);
     if (self->waiters)
         self->waiters->previous = &waiter;
     self->waiters = &waiter;
     wakeup_send(&self->wakeup); /* the driver has a call to send, or a deadline to know of */
-    (void) pthread_cond_timedwait(&waiter.changed, &self->lock, &until);
+    (void) condition_wait(&waiter.changed, &self->lock, until_ms);
     if (waiter.previous)
         waiter.previous->next = waiter.next;
     else

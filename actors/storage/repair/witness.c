@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "broker/base/clock.h"
 #include "broker/error.h"
@@ -87,18 +86,6 @@ static int latest_write(witness_t *self) {
 
 /* ---- the thread ---- */
 
-static struct timespec deadline_in(unsigned ms) {
-    struct timespec at;
-    (void) clock_gettime(CLOCK_MONOTONIC, &at);
-    long ns = at.tv_nsec + (long) (ms % 1000) * 1000000;
-    return (struct timespec){at.tv_sec + ms / 1000 + ns / 1000000000, ns % 1000000000};
-}
-
-/* Returns false once `deadline` has passed. */
-static bool change_wait(witness_t *self, const struct timespec *deadline) {
-    return pthread_cond_timedwait(&self->changed, &self->lock, deadline) == 0;
-}
-
 static bool behind(const witness_t *self) {
     return self->waiting_ms || self->writing_ms;
 }
@@ -113,8 +100,9 @@ static void *thread_main(void *hint) {
             pthread_cond_wait(&self->changed, &self->lock);
             continue;
         }
-        const struct timespec resume = deadline_in(latest_write(self) ? RETRY_MS : PAUSE_MS);
-        while (self->order == ORDER_RUN && change_wait(self, &resume))
+        uint64_t pause_ms = latest_write(self) ? RETRY_MS : PAUSE_MS;
+        uint64_t resume_ms = clock_now_ms() + pause_ms;
+        while (self->order == ORDER_RUN && condition_wait(&self->changed, &self->lock, resume_ms))
             continue;
     }
     if (behind(self) && self->order == ORDER_END) /* its successor may have written a later mark */
@@ -137,11 +125,7 @@ static witness_t *witness_new(const witness_options_t *options) {
     self->fs = *options->fs;
     self->salt = options->salt;
     (void) snprintf(self->path, sizeof self->path, "%s", options->path);
-    pthread_condattr_t monotonic;
-    pthread_condattr_init(&monotonic);
-    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    pthread_cond_init(&self->changed, &monotonic);
-    pthread_condattr_destroy(&monotonic);
+    condition_init(&self->changed);
     pthread_mutex_init(&self->lock, NULL);
     self->threaded = options->threaded;
     return self;
@@ -159,9 +143,9 @@ int witness_open(witness_t **out, const witness_options_t *options, sync_mark_t 
         witness_free(self);
         return DRAX_ENOMEM;
     }
-    const struct timespec deadline = deadline_in(WITNESS_WAIT_MS);
+    const uint64_t deadline_ms = clock_now_ms() + WITNESS_WAIT_MS;
     pthread_mutex_lock(&self->lock);
-    while (self->phase == PHASE_OPENING && change_wait(self, &deadline))
+    while (self->phase == PHASE_OPENING && condition_wait(&self->changed, &self->lock, deadline_ms))
         continue;
     int rc = self->phase == PHASE_OPENING ? DRAX_ETIMEDOUT : self->open_code;
     *seen = self->seen;
@@ -196,12 +180,12 @@ uint64_t witness_lag_ms(witness_t *self) {
 
 /* Returns false if the thread is stuck, and has taken over the witness. */
 static bool thread_end(witness_t *self) {
-    const struct timespec deadline = deadline_in(WITNESS_WAIT_MS);
+    const uint64_t deadline_ms = clock_now_ms() + WITNESS_WAIT_MS;
     const pthread_t thread = self->thread;
     pthread_mutex_lock(&self->lock);
     self->order = ORDER_END;
     pthread_cond_broadcast(&self->changed);
-    while (self->phase != PHASE_ENDED && change_wait(self, &deadline))
+    while (self->phase != PHASE_ENDED && condition_wait(&self->changed, &self->lock, deadline_ms))
         continue;
     bool ended = self->phase == PHASE_ENDED;
     if (!ended)

@@ -176,14 +176,6 @@ static void flush_run(kv_leveldb_t *store) {
 
 /* ---- the thread ---- */
 
-static void signal_wait(compaction_thread_t *self, pthread_cond_t *signal, uint64_t until_ms) {
-    struct timespec until = {(time_t) (until_ms / 1000), (long) (until_ms % 1000) * 1000000};
-    if (until_ms == NEVER)
-        pthread_cond_wait(signal, &self->lock);
-    else
-        pthread_cond_timedwait(signal, &self->lock, &until);
-}
-
 static void *thread_main(void *hint) {
     kv_leveldb_t *store = hint;
     compaction_thread_t *self = &store->thread;
@@ -205,7 +197,7 @@ static void *thread_main(void *hint) {
         else if (self->logged >= LOGGED_BUFFERS * (uint64_t) store->sizes.buffer)
             flush_run(store); /* last, because heavy writing makes it due all the time */
         else
-            signal_wait(self, &self->wake, MIN_OF(round_ms, MIN_OF(pass_ms, files_ms)));
+            condition_wait(&self->wake, &self->lock, MIN_OF(round_ms, MIN_OF(pass_ms, files_ms)));
     }
     pthread_mutex_unlock(&self->lock);
     return NULL;
@@ -213,12 +205,8 @@ static void *thread_main(void *hint) {
 
 int compaction_thread_start(kv_leveldb_t *store) {
     compaction_thread_t *self = &store->thread;
-    pthread_condattr_t monotonic;
-    pthread_condattr_init(&monotonic);
-    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    pthread_cond_init(&self->wake, &monotonic);
-    pthread_cond_init(&self->pass_begun, &monotonic);
-    pthread_condattr_destroy(&monotonic);
+    condition_init(&self->wake);
+    condition_init(&self->pass_begun);
     pthread_mutex_init(&self->lock, NULL);
     self->wanted_ms = clock_now_ms();
     self->retries = 1;
@@ -257,7 +245,7 @@ void compaction_thread_await(kv_leveldb_t *store) {
     pthread_mutex_lock(&self->lock);
     uint64_t until_ms = clock_now_ms() + self->await_ms;
     while (pass_urgent(store) && !self->compacting && clock_now_ms() < until_ms)
-        signal_wait(self, &self->pass_begun, until_ms);
+        condition_wait(&self->pass_begun, &self->lock, until_ms);
     pthread_mutex_unlock(&self->lock);
 }
 
