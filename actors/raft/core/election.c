@@ -34,19 +34,15 @@ void election_timer_reset(raft_t *self) {
     self->deadline_ms = self->now_ms + raft_random(self, timeout, timeout + spread);
 }
 
-void election_hasten(raft_t *self) {
-    self->deadline_ms = self->now_ms + raft_random(self, RAFT_SOON_MIN_MS, RAFT_SOON_MAX_MS + 1);
-}
-
 void raft_election_hasten(raft_t *self) {
     assert(self->role != RAFT_LEADER);
-    election_hasten(self);
+    self->deadline_ms = self->now_ms + raft_random(self, RAFT_SOON_MIN_MS, RAFT_SOON_MAX_MS + 1);
 }
 
 void election_terms_skip(raft_t *self) {
     uint64_t term = raft_term_skip(self->term, raft_random(self, 0, UINT64_MAX));
     become_follower(self, term < RAFT_NUMBER_MAX ? term : self->term, 0);
-    election_hasten(self);
+    raft_election_hasten(self);
 }
 
 void election_tick(raft_t *self) {
@@ -380,7 +376,7 @@ void handle_vote(raft_t *self, const message_t *message) {
     if (!granted)
         election_refusal_note(self, message, refusal);
     if (!self->vote && !self->leader && message->vote.transfer && !led_previous_term(self))
-        election_hasten(self); /* the leader is gone, and its heir lacks something */
+        raft_election_hasten(self); /* the leader is gone, and its heir lacks something */
     message_t answer = vote_answer(self, MESSAGE_VOTE_RESULT, message, granted);
     message_hold(self, &answer);
 }
@@ -433,7 +429,7 @@ void raft_peer_down(raft_t *self, uint64_t peer) {
     if (election_in_lease(self) && self->now_ms - self->contact_ms >= RAFT_ELECTION_TIMEOUT_MS)
         return;
     become_follower(self, self->term, 0);
-    election_hasten(self);
+    raft_election_hasten(self);
 }
 
 void raft_peer_up(raft_t *self, uint64_t peer) {

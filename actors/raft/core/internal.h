@@ -352,8 +352,6 @@ int array_reserve(void **items, size_t *capacity, size_t count, size_t size);
 
 /* election.c */
 void election_timer_reset(raft_t *self);
-/* A follower stands in a moment: its leader's connection broke, or it stood in an old term. */
-void election_hasten(raft_t *self);
 /* Goes on in a much later term, and stands soon. */
 void election_terms_skip(raft_t *self);
 void election_tick(raft_t *self);

@@ -134,7 +134,7 @@ static bool term_accept(raft_t *self, const message_t *message) {
     bool outdated = self->pre_vote && message->kind == MESSAGE_PRE_VOTE_RESULT;
     become_follower(self, message->term, message_from_leader(message) ? message->from : 0);
     if (outdated)
-        election_hasten(self);
+        raft_election_hasten(self);
     return true;
 }
 
