@@ -9,9 +9,6 @@
 
 /* For the files that even an empty store has, and for opening the old one. */
 #define SPARE_BYTES (4U << 20)
-/* LevelDB writes its log to a table before it deletes the log, and likewise merges tables. That
- * takes up to twice the size of a small store, and up to this many write buffers in a large one. */
-#define WORKING_BUFFERS 5U
 /* Progress is logged after each tenth of the state, but at least after this many bytes. */
 #define PROGRESS_MOST_BYTES (256U << 20)
 
@@ -30,7 +27,8 @@ static bool outdated(const storage_options_t *options, uint64_t number, uint64_t
 
 /* ---- disk space ---- */
 
-/* The copy may be a quarter larger, because its history has an index. */
+/* The copy may be a quarter larger, because its history has an index. A small store needs at most
+ * twice its size as working space. */
 static uint64_t needed_bytes(const storage_options_t *options, uint64_t old_bytes) {
     uint64_t buffer = storage_sizes(options->memory_bytes, space_limit(options)).buffer;
     uint64_t working = MIN_OF(2 * old_bytes, WORKING_BUFFERS * buffer);

@@ -83,7 +83,7 @@ static void space_turn(storage_actor_t *self, uint64_t now_ms) {
     state_measure(self, now_ms);
     space_check(space, unflushed_bytes);
     if (storage_room_wanted(self))
-        space->surplus_bytes = 0;
+        space_surplus_withhold(space);
     uint64_t log_bytes = space_log_bytes(space, self->options.keep_bytes);
     if (storage_has_state(self)) {
         if (space_reads_must_end(space, now_ms))

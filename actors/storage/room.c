@@ -7,7 +7,6 @@
 /* Trimming ends when it has freed nothing for the first time span, or after the second one. */
 #define TRIM_QUIET_MS 2000u
 #define TRIM_MOST_MS 60000u
-#define WORKING_BUFFERS 5u
 
 /* The history counts on top, because its values may be in the log here, but not on the peer. */
 uint64_t storage_room_needed(const storage_actor_t *self) {

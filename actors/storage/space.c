@@ -214,6 +214,10 @@ void space_check(space_t *self, uint64_t unflushed_bytes) {
     quota_check(self, unflushed_bytes);
 }
 
+void space_surplus_withhold(space_t *self) {
+    self->surplus_bytes = 0;
+}
+
 bool space_low(const space_t *self) {
     return self->disk_low || self->over_quota;
 }

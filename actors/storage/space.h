@@ -75,6 +75,9 @@ void space_flushed(space_t *self);
 void space_measure(space_t *self, uint64_t bytes, uint64_t now_ms);
 /* Decides whether the node is low on space. `unflushed_bytes` will be added to the state soon. */
 void space_check(space_t *self, uint64_t unflushed_bytes);
+/* Until the next check, counts no space as left beyond the reserve, so that the history and the log
+ * shrink to make room for a snapshot. The node does not become low on space by that. */
+void space_surplus_withhold(space_t *self);
 bool space_low(const space_t *self);
 /* Whether long reads have taken so much of the volume that they must end now, before a write is
  * refused. Call this after each space_check. */
