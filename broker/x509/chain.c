@@ -6,8 +6,8 @@
 #include "broker/x509/chain.h"
 
 #include <openssl/err.h>
+#include <openssl/pem.h>
 #include <openssl/x509.h>
-#include <stdbool.h>
 
 typedef STACK_OF(X509) certificates_t;
 
@@ -124,4 +124,9 @@ int chain_verify(X509_STORE_CTX *context, void *unused) {
     bool valid = X509_verify_cert(context) > 0 || other_chain_find(context);
     (void) ERR_pop_to_mark();
     return valid;
+}
+
+bool chain_file_ended(void) {
+    unsigned long error = ERR_peek_last_error();
+    return ERR_GET_LIB(error) == ERR_LIB_PEM && ERR_GET_REASON(error) == PEM_R_NO_START_LINE;
 }

@@ -11,6 +11,7 @@
 #define DRAX_BROKER_X509_CHAIN_H
 
 #include <openssl/types.h>
+#include <stdbool.h>
 
 /* The most issuers that are tried for one peer, which bounds the time that a peer can cost. */
 #define CHAIN_MAX_TRIES 64u
@@ -18,5 +19,8 @@
 /* A callback for SSL_CTX_set_cert_verify_callback. Returns 1 if the certificate of `context` is
  * valid. Otherwise returns 0, and leaves the reason in `context`. `unused` is ignored. */
 int chain_verify(X509_STORE_CTX *context, void *unused);
+
+/* After PEM_read_X509 has failed: whether that was because the file has no further certificate. */
+bool chain_file_ended(void);
 
 #endif

@@ -113,6 +113,15 @@ class Command(EtcdTestCase):
             self.assertIn("a certificate in it is damaged", self.new("--renew", code=78)[1])
             self.assertEqual(self.contents(), before)
 
+    def test_a_renewal_keeps_a_file_whose_first_certificate_is_damaged(self) -> None:
+        self.new("--server", "m1")
+        file = self.folder / "server-m1.crt"
+        lines = file.read_text().splitlines(keepends=True)
+        file.write_text("".join(lines[:2] + lines[3:]) + (self.folder / "ca.crt").read_text())
+        before = self.contents()
+        self.assertIn("is damaged", self.new("--server", "m1", "--renew", code=78)[1])
+        self.assertEqual(self.contents(), before)
+
     def test_a_certificate_from_a_new_authority_loses_the_old_chain(self) -> None:
         self.new("--server", "m1")
         other = self.folder.rename(self.folder.with_name("other"))

@@ -23,6 +23,7 @@
 
 #include "actors/etcd/transport/tls/tls.h"
 #include "broker/base/minmax.h"
+#include "broker/x509/chain.h"
 
 /* Clients wait while a file is parsed, and each handshake sends the chain and the CAs' names. */
 #define FILE_MAX_BYTES (256 << 10)
@@ -143,8 +144,7 @@ static bool chain_parse(attempt_t *self, FILE *file, chain_t *chain) {
             return attempt_fail(self, strerror(ENOMEM));
         }
     }
-    unsigned long error = ERR_peek_last_error();
-    if (ERR_GET_LIB(error) != ERR_LIB_PEM || ERR_GET_REASON(error) != PEM_R_NO_START_LINE)
+    if (!chain_file_ended())
         return attempt_fail(self, "a certificate in it is damaged or incomplete");
     return sk_X509_num(chain) > 0 || attempt_fail(self, "it has no certificate in PEM format");
 }

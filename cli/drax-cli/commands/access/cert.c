@@ -27,6 +27,7 @@
 #include <unistd.h>
 
 #include "broker/base/minmax.h"
+#include "broker/x509/chain.h"
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/io/output.h"
 #include "cli/drax-cli/text/format.h"
@@ -105,20 +106,26 @@ static int file_read(const folder_t *self, const char *name, X509 **certificate,
                             key ? "private key" : "certificate");
 }
 
-/* Copies the remaining certificates of `in`, which is the file `name`. */
+/* As others_copy, for the open file. */
 static int rest_copy(const folder_t *self, const char *name, FILE *in, FILE *out) {
-    for (X509 *next; (next = PEM_read_X509(in, NULL, NULL, NULL));) {
-        bool written = PEM_write_X509(out, next);
+    bool first = true;
+    for (X509 *next; (next = PEM_read_X509(in, NULL, NULL, NULL)); first = false) {
+        bool foreign = first && X509_verify(next, self->authority.key) != 1;
+        bool failed = !first && !PEM_write_X509(out, next);
         X509_free(next);
-        if (!written)
+        if (foreign)
+            return EXIT_OK;
+        if (failed)
             return openssl_fail(self, name);
     }
-    unsigned long error = ERR_peek_last_error();
-    if (ERR_GET_LIB(error) != ERR_LIB_PEM || ERR_GET_REASON(error) != PEM_R_NO_START_LINE)
-        return cli_fail(EXIT_CONFIG,
-                        "%s/%s was not renewed, because a certificate in it is damaged", self->path,
-                        name);
-    return EXIT_OK;
+    if (ferror(in))
+        return file_fail(self, "read", name);
+    if (chain_file_ended())
+        return EXIT_OK;
+    return cli_fail(EXIT_CONFIG,
+                    "%s/%s was not renewed, because a certificate in it is damaged; correct the "
+                    "file, or move it away",
+                    self->path, name);
 }
 
 /* Copies all but the first certificate of the file `name`, if our authority signed the first. */
@@ -131,12 +138,7 @@ static int others_copy(const folder_t *self, const char *name, FILE *out) {
             (void) close(fd);
         return code;
     }
-    X509 *first = PEM_read_X509(in, NULL, NULL, NULL);
-    bool ours = first && X509_verify(first, self->authority.key) == 1;
-    X509_free(first);
-    int code = ours ? rest_copy(self, name, in, out) : EXIT_OK;
-    if (code == EXIT_OK && ferror(in))
-        code = file_fail(self, "read", name);
+    int code = rest_copy(self, name, in, out);
     (void) fclose(in);
     return code;
 }
