@@ -37,9 +37,10 @@ static uint64_t sync_median_us(const stats_storage_t *storage) {
     return took_us[STATS_RECENT_SYNCS / 2];
 }
 
+/* It is 0 only if the memory is not measured, as in an embedded node. */
 static uint64_t process_memory_percent(const stats_actor_t *process) {
     uint64_t most = metric_get(&process->memory_most_bytes);
-    return most ? 100 * metric_get(&process->memory_bytes) / most : 0;
+    return most ? MAX_OF(100 * metric_get(&process->memory_bytes) / most, 1U) : 0;
 }
 
 /* The memory usage of the process that is nearest to its limit. */

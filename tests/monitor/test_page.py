@@ -129,6 +129,15 @@ class Page(DraxTestCase):
         self.shows("#headline", "1 of 3 members is unavailable")
         self.looks_check("killed")
 
+    def test_memory_that_is_not_measured_has_no_figure(self) -> None:
+        memory = "#members dl > :nth-child(6) dd"
+        wait_until(lambda: [text[-1] for text in self.texts(memory)] == ["%"] * 3, 30, "figures")
+        # From now on, the members report what embedded nodes do.
+        self.browser.execute_script("""const real = fetch;
+            window.fetch = async (...request) => new Response((await (await real(...request))
+                .text()).replace(/"memory_percent": ?[0-9]+/g, '"memory_percent": 0'))""")
+        self.shows(memory, "–", "–", "–")
+
     def test_the_end_of_its_own_node_is_shown(self) -> None:
         self.all.nodes[0].crash()
         self.shows("#headline", "This node is not responding")

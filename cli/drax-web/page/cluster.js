@@ -126,7 +126,7 @@ function metrics({ applied, version, vitals }, commit) {
     Release: version,
     Sync: vitals?.sync_us ? duration(vitals.sync_us / 1000) : "–",
     "Disk free": vitals ? size(vitals.disk_free_bytes) : "–",
-    Memory: vitals ? `${vitals.memory_percent}%` : "–",
+    Memory: vitals?.memory_percent ? `${vitals.memory_percent}%` : "–",
     ...(vitals?.etcd && {
       "etcd clients": vitals.etcd.running ? count(vitals.etcd.connections) : "down",
     }),
