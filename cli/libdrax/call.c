@@ -51,20 +51,19 @@ int call_new(call_t **out, const call_spec_t *spec, uint32_t msgid, const client
     uint64_t spare_ms = UINT64_MAX / 2 - CLIENT_ATTEMPT_MS; /* so that times can be added to it */
     self->attempt_ms =
         CLIENT_ATTEMPT_MS + (spec->patience_ms < spare_ms ? spec->patience_ms : spare_ms);
-    size_t options = options_count(spec->options) + (spec->kind == CALL_WRITE ? 2 : 0);
-    call_head_pack(&self->request, msgid, spec->method, spec->param_count + (options > 0));
+    bool options = spec->kind == CALL_WRITE || options_any(spec->options);
+    call_head_pack(&self->request, msgid, spec->method, spec->param_count + options);
     if (spec->packed.data)
         buffer_append(&self->request, spec->packed.data, spec->packed.size);
     for (size_t i = 0; !spec->packed.data && i < spec->param_count; i++)
         call_param_pack(&self->request, &spec->params[i]);
-    if (options > 0)
-        pack_map(&self->request, options);
-    options_pack(&self->request, spec->options);
-    if (spec->kind == CALL_WRITE) {
-        pack_str(&self->request, "client");
-        pack_bin(&self->request, client->bytes, sizeof client->bytes);
-        pack_str(&self->request, "seq");
-        pack_uint(&self->request, seq);
+    if (options) {
+        map_t map = map_begin(&self->request);
+        options_pack(&map, spec->options);
+        if (spec->kind == CALL_WRITE) {
+            pack_bin(map_entry(&map, "client"), client->bytes, sizeof client->bytes);
+            map_uint(&map, "seq", seq);
+        }
     }
     int error = self->request.failed                           ? DRAX_ERR_NO_MEMORY
                 : self->request.size > LIMIT_REQUEST_MAX_BYTES ? DRAX_ERR_TOO_LARGE

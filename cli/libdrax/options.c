@@ -195,119 +195,90 @@ int drax_options_public_key_add(drax_options_t *self, const char *public_key) {
     return strings_add(&self->public_keys, curve_hex(&key).text, CURVE_HEX_DIGITS);
 }
 
-size_t options_count(const drax_options_t *self) {
-    if (!self)
-        return 0;
-    const bool set[] = {
-        self->ttl_ms != 0, self->limit != 0, self->from != 0,        self->lease != 0,
-        self->has_wait,    self->has_value,  self->fence_token != 0, self->stale,
-        self->keys_only,   self->count_only, self->reverse,          self->after != NULL,
-        self->admin,       self->read.count, self->write.count,      self->public_keys.count,
-        self->uncounted,   self->full,       self->previous,         self->revision != 0,
-        self->shallow,     self->whole,      self->keep_value,       self->keep_lease,
-        self->with_keys,   self->no_pairs,   self->compact,          self->read_prefix.count,
-        self->write_prefix.count, self->alias != 0, self->backup, self->shared,
-        self->roles.count, self->password_hash != NULL, self->right != NULL};
-    size_t count = 0;
-    for (size_t i = 0; i < sizeof set / sizeof *set; i++)
-        count += set[i];
-    return count;
+static void number_pack(map_t *map, const char *name, uint64_t number) {
+    if (number != 0)
+        map_uint(map, name, number);
 }
 
-static void number_pack(buffer_t *out, const char *name, uint64_t number) {
-    if (number == 0)
-        return;
-    pack_str(out, name);
-    pack_uint(out, number);
-}
-
-static void flag_pack(buffer_t *out, const char *name, bool flag) {
-    if (!flag)
-        return;
-    pack_str(out, name);
-    pack_bool(out, true);
+static void flag_pack(map_t *map, const char *name, bool flag) {
+    if (flag)
+        map_bool(map, name, true);
 }
 
 /* For an option that is true by default. */
-static void off_pack(buffer_t *out, const char *name, bool off) {
-    if (!off)
-        return;
-    pack_str(out, name);
-    pack_bool(out, false);
+static void off_pack(map_t *map, const char *name, bool off) {
+    if (off)
+        map_bool(map, name, false);
 }
 
-static void text_pack(buffer_t *out, const char *name, const char *text) {
-    if (!text)
-        return;
-    pack_str(out, name);
-    pack_key(out, text, strlen(text));
+static void text_pack(map_t *map, const char *name, const char *text) {
+    if (text)
+        pack_key(map_entry(map, name), text, strlen(text));
 }
 
-static void strings_pack(buffer_t *out, const char *name, const strings_t *strings) {
+static void strings_pack(map_t *map, const char *name, const strings_t *strings) {
     if (strings->count == 0)
         return;
-    pack_str(out, name);
-    pack_array(out, strings->count);
-    buffer_append(out, strings->packed.data, strings->packed.size);
-    out->failed = out->failed || strings->packed.failed;
+    pack_array(map_entry(map, name), strings->count);
+    buffer_append(map->out, strings->packed.data, strings->packed.size);
+    map->out->failed = map->out->failed || strings->packed.failed;
 }
 
-void options_pack(buffer_t *out, const drax_options_t *self) {
+void options_pack(map_t *map, const drax_options_t *self) {
     if (!self)
         return;
-    number_pack(out, "ttl_ms", self->ttl_ms);
-    number_pack(out, "limit", self->limit);
-    number_pack(out, "from", self->from);
-    number_pack(out, "lease", self->lease);
-    number_pack(out, "revision", self->revision);
+    number_pack(map, "ttl_ms", self->ttl_ms);
+    number_pack(map, "limit", self->limit);
+    number_pack(map, "from", self->from);
+    number_pack(map, "lease", self->lease);
+    number_pack(map, "revision", self->revision);
     if (self->alias) {
         uint64_t bytes = htobe64((uint64_t) self->alias);
-        pack_str(out, "alias");
-        pack_bin(out, &bytes, sizeof bytes);
+        pack_bin(map_entry(map, "alias"), &bytes, sizeof bytes);
     }
-    if (self->has_wait) {
-        pack_str(out, "wait_ms");
-        pack_uint(out, self->wait_ms);
-    }
-    if (self->has_value) {
-        pack_str(out, "value");
-        pack_bin(out, self->value.data, self->value.size);
-    }
+    if (self->has_wait)
+        map_uint(map, "wait_ms", self->wait_ms);
+    if (self->has_value)
+        pack_bin(map_entry(map, "value"), self->value.data, self->value.size);
     if (self->fence_token != 0) {
-        pack_str(out, "fence");
-        pack_array(out, 2);
-        pack_key(out, self->fence_key, self->fence_key_size);
-        pack_uint(out, self->fence_token);
+        pack_array(map_entry(map, "fence"), 2);
+        pack_key(map->out, self->fence_key, self->fence_key_size);
+        pack_uint(map->out, self->fence_token);
     }
-    flag_pack(out, "stale", self->stale);
-    flag_pack(out, "keys_only", self->keys_only);
-    flag_pack(out, "count_only", self->count_only);
-    off_pack(out, "count", self->uncounted);
-    off_pack(out, "pairs", self->no_pairs);
-    flag_pack(out, "reverse", self->reverse);
-    flag_pack(out, "full", self->full);
-    flag_pack(out, "previous", self->previous);
-    flag_pack(out, "shallow", self->shallow);
-    flag_pack(out, "whole", self->whole);
-    flag_pack(out, "keep_value", self->keep_value);
-    flag_pack(out, "keep_lease", self->keep_lease);
-    flag_pack(out, "with_keys", self->with_keys);
-    flag_pack(out, "admin", self->admin);
-    flag_pack(out, "compact", self->compact);
-    flag_pack(out, "backup", self->backup);
-    flag_pack(out, "shared", self->shared);
-    text_pack(out, "password_hash", self->password_hash);
-    text_pack(out, "right", self->right);
-    strings_pack(out, "roles", &self->roles);
-    strings_pack(out, "keys", &self->public_keys);
-    strings_pack(out, "read", &self->read);
-    strings_pack(out, "write", &self->write);
-    strings_pack(out, "read_prefix", &self->read_prefix);
-    strings_pack(out, "write_prefix", &self->write_prefix);
-    if (self->after) {
-        pack_str(out, "after");
-        pack_key(out, self->after, self->after_size);
-    }
+    flag_pack(map, "stale", self->stale);
+    flag_pack(map, "keys_only", self->keys_only);
+    flag_pack(map, "count_only", self->count_only);
+    off_pack(map, "count", self->uncounted);
+    off_pack(map, "pairs", self->no_pairs);
+    flag_pack(map, "reverse", self->reverse);
+    flag_pack(map, "full", self->full);
+    flag_pack(map, "previous", self->previous);
+    flag_pack(map, "shallow", self->shallow);
+    flag_pack(map, "whole", self->whole);
+    flag_pack(map, "keep_value", self->keep_value);
+    flag_pack(map, "keep_lease", self->keep_lease);
+    flag_pack(map, "with_keys", self->with_keys);
+    flag_pack(map, "admin", self->admin);
+    flag_pack(map, "compact", self->compact);
+    flag_pack(map, "backup", self->backup);
+    flag_pack(map, "shared", self->shared);
+    text_pack(map, "password_hash", self->password_hash);
+    text_pack(map, "right", self->right);
+    strings_pack(map, "roles", &self->roles);
+    strings_pack(map, "keys", &self->public_keys);
+    strings_pack(map, "read", &self->read);
+    strings_pack(map, "write", &self->write);
+    strings_pack(map, "read_prefix", &self->read_prefix);
+    strings_pack(map, "write_prefix", &self->write_prefix);
+    if (self->after)
+        pack_key(map_entry(map, "after"), self->after, self->after_size);
+}
+
+bool options_any(const drax_options_t *self) {
+    buffer_t nowhere = {.failed = true}; /* it takes no bytes, so the map only counts */
+    map_t map = map_begin(&nowhere);
+    options_pack(&map, self);
+    return map.count > 0;
 }
 
 uint64_t options_timeout_ms(const drax_options_t *self, uint64_t otherwise_ms) {

@@ -3,6 +3,7 @@
 #ifndef DRAX_CLI_OPTIONS_H
 #define DRAX_CLI_OPTIONS_H
 
+#include "broker/pack/map.h"
 #include "broker/pack/pack.h"
 #include "drax.h"
 
@@ -39,8 +40,9 @@ struct drax_options {
     const char *right;   /* role_grant; static; NULL: none */
 };
 
-size_t options_count(const drax_options_t *self);             /* names that options_pack writes */
-void options_pack(buffer_t *out, const drax_options_t *self); /* names and values, without a head */
+/* Adds the options that are set, and tells whether there are any. `self` may be NULL. */
+void options_pack(map_t *map, const drax_options_t *self);
+bool options_any(const drax_options_t *self);
 uint64_t options_timeout_ms(const drax_options_t *self, uint64_t otherwise_ms);
 
 #endif

@@ -139,16 +139,17 @@ static void operation_add(drax_txn_t *self, drax_branch_t branch, const operatio
     if (self->error != 0)
         return;
     list_t *list = &self->branches[branch];
-    size_t option_count = options_count(options);
+    bool any = options_any(options);
     list->count++;
     pack_array(&list->items, 2);
     pack_str(&list->items, operation->method);
-    pack_array(&list->items, operation->count + (option_count > 0));
+    pack_array(&list->items, operation->count + any);
     for (size_t i = 0; i < operation->count; i++)
         call_param_pack(&list->items, &operation->params[i]);
-    if (option_count > 0)
-        pack_map(&list->items, option_count);
-    options_pack(&list->items, options);
+    if (any) {
+        map_t map = map_begin(&list->items);
+        options_pack(&map, options);
+    }
 }
 
 static void one_add(drax_txn_t *self, drax_branch_t branch, const char *method, const void *key,
