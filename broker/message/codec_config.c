@@ -30,7 +30,7 @@ int codec_config_encode(buffer_t *out, const config_t *config) {
 int codec_config_decode(config_t *out, slice_t bytes) {
     unpack_t in = unpack_begin(bytes);
     codec_config_read(&in, out);
-    return unpack_end(&in);
+    return in.code == DRAX_EVERSION ? DRAX_EVERSION : unpack_end(&in);
 }
 
 void codec_config_pack(encoder_t *out, const config_t *config) {

@@ -100,6 +100,9 @@ static int header_take(recovery_t *self, size_t i, segment_t *segment) {
     return 0;
 }
 
+/* The one objection that is not damage. A repair would cut off the intact log from there on. */
+static const char later_release[] = "the log has the cluster version of a newer release";
+
 /* Why an entry cannot be the log's next one; NULL when it can. */
 static const char *entry_objection(const journal_t *journal, const record_t *record,
                                    const uint8_t *body) {
@@ -110,10 +113,12 @@ static const char *entry_objection(const journal_t *journal, const record_t *rec
         return "the entry is of an earlier term than the one before";
     if (record->entry_kind > ENTRY_CONFIG)
         return "an entry of unknown kind";
-    if (record->entry_kind == ENTRY_CONFIG &&
-        codec_config_decode(&config, (slice_t){body, record->length}) != 0)
-        return "a membership that cannot be read";
-    return NULL;
+    if (record->entry_kind != ENTRY_CONFIG)
+        return NULL;
+    int rc = codec_config_decode(&config, (slice_t){body, record->length});
+    if (rc == DRAX_EVERSION)
+        return later_release;
+    return rc ? "a membership that cannot be read" : NULL;
 }
 
 /* Why a record that continues the chain cannot be right; NULL when it can. */
@@ -177,8 +182,10 @@ static int records_walk(recovery_t *self, segment_t *segment) {
         }
         const char *objection =
             record_objection(journal, segment, offset, &record, bytes + RECORD_BYTES);
-        if (objection)
-            return recovery_corrupt(self, segment->sequence, offset, objection);
+        if (objection) {
+            int rc = recovery_corrupt(self, segment->sequence, offset, objection);
+            return objection == later_release ? DRAX_EVERSION : rc;
+        }
         int rc = journal_log_reserve(journal, segment, 1);
         if (rc != 0)
             return rc;

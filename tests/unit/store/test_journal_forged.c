@@ -305,6 +305,22 @@ static void test_headers_refused(void **state) {
     refused(&self, SEGMENT_1, "too short");
 }
 
+static void test_newer_cluster_version(void **state) {
+    (void) state;
+    bench_t self;
+    const uint8_t config[] = {0x93, 6, 0x90, LEVEL_LAST + 1}; /* [index, members, version] */
+    const record_t record = {.kind = RECORD_ENTRY,
+                             .index = 6,
+                             .term = 1,
+                             .entry_kind = ENTRY_CONFIG,
+                             .length = sizeof config};
+    closed(&self, 5);
+    (void) record_forge(&self, record, config);
+    assert_int_equal(bench_open(&self), DRAX_EVERSION);
+    assert_non_null(strstr(self.detail, "newer release"));
+    bench_end(&self);
+}
+
 /* Another header size is another version of the format. */
 static void test_other_header_size(void **state) {
     (void) state;
@@ -355,6 +371,7 @@ int main(void) {
         cmocka_unit_test(test_full_to_the_last_byte),
         cmocka_unit_test(test_found_when_read),
         cmocka_unit_test(test_headers_refused),
+        cmocka_unit_test(test_newer_cluster_version),
         cmocka_unit_test(test_other_header_size),
         cmocka_unit_test(test_no_header),
     };
