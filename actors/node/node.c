@@ -23,6 +23,7 @@
 #include "actors/node/internal.h"
 #include "broker/address.h"
 #include "broker/base/clock.h"
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "broker/limits.h"
 #include "broker/thread.h"
@@ -71,11 +72,9 @@ int drax_node_start(drax_node_t **out, const drax_node_options_t *options, char 
     return error;
 }
 
-static struct timespec deadline_after(uint64_t timeout_ms) {
+static uint64_t deadline_after(uint64_t timeout_ms) {
     const uint64_t century_ms = 100ull * 365 * 86400 * 1000;
-    uint64_t at_ms = clock_now_ms() + (timeout_ms < century_ms ? timeout_ms : century_ms);
-    return (struct timespec){.tv_sec = (time_t) (at_ms / 1000),
-                             .tv_nsec = (long) (at_ms % 1000) * 1000000};
+    return clock_now_ms() + MIN_OF(timeout_ms, century_ms);
 }
 
 static bool node_ready(const drax_node_t *self) {
@@ -95,15 +94,15 @@ bool node_over(const drax_node_t *self) {
 /* Waits until `reached`, until the node is over or being stopped, or until the time is up. */
 static int node_wait(drax_node_t *self, bool (*reached)(const drax_node_t *), uint64_t timeout_ms,
                      char *detail, size_t detail_size) {
-    struct timespec deadline = deadline_after(timeout_ms);
-    int rc = 0;
+    uint64_t deadline_ms = deadline_after(timeout_ms);
+    bool in_time = true;
     snprintf(detail, detail_size, "%s", "");
     if (self->process != getpid())
         return DRAX_ERR_CLOSED;
     pthread_mutex_lock(&self->lock);
     self->references++;
-    while (!reached(self) && !node_over(self) && !self->stopping && rc == 0)
-        rc = pthread_cond_timedwait(&self->changed, &self->lock, &deadline);
+    while (!reached(self) && !node_over(self) && !self->stopping && in_time)
+        in_time = condition_wait(&self->changed, &self->lock, deadline_ms);
     int error = self->stopping    ? DRAX_ERR_CLOSED
                 : node_over(self) ? self->error
                 : !reached(self)  ? DRAX_ERR_TIMEOUT
@@ -128,14 +127,14 @@ void drax_node_stop(drax_node_t **self_p) {
     *self_p = NULL;
     if (!self || self->process != getpid())
         return;
-    struct timespec deadline = deadline_after(NODE_STOP_MS);
+    uint64_t deadline_ms = deadline_after(NODE_STOP_MS);
     pthread_mutex_lock(&self->lock);
     self->stopping = true;
     node_stop_next(self);
     pthread_cond_broadcast(&self->changed);
-    int rc = 0;
-    while (!node_over(self) && rc == 0)
-        rc = pthread_cond_timedwait(&self->changed, &self->lock, &deadline);
+    bool in_time = true;
+    while (!node_over(self) && in_time)
+        in_time = condition_wait(&self->changed, &self->lock, deadline_ms);
     if (!node_over(self)) {
         self->forced = true;
         for (size_t i = 0; i < NODE_PARTS; i++)
@@ -253,21 +252,6 @@ _Static_assert((int) LOG_LEVEL_ERROR == (int) DRAX_LOG_ERROR &&
                    (int) LOG_LEVEL_DEBUG == (int) DRAX_LOG_DEBUG,
                "levels are passed on by number");
 
-static int sync_new(drax_node_t *self) {
-    pthread_condattr_t attributes;
-    if (pthread_condattr_init(&attributes) != 0)
-        return DRAX_ERR_SYSTEM;
-    bool made = pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC) == 0 &&
-                pthread_cond_init(&self->changed, &attributes) == 0;
-    (void) pthread_condattr_destroy(&attributes);
-    if (!made)
-        return DRAX_ERR_SYSTEM;
-    if (pthread_mutex_init(&self->lock, NULL) == 0)
-        return 0;
-    (void) pthread_cond_destroy(&self->changed);
-    return DRAX_ERR_SYSTEM;
-}
-
 /* A node with one reference, whose parts count as ended until their threads start. */
 static int node_new(drax_node_t **out, const drax_node_options_t *options, char *detail,
                     size_t detail_size) {
@@ -278,12 +262,12 @@ static int node_new(drax_node_t **out, const drax_node_options_t *options, char 
         return DRAX_ERR_NO_MEMORY;
     int error = node_error(
         settings_from_pairs(&self->settings, options->pairs, options->count, detail, detail_size));
-    if (error == 0)
-        error = sync_new(self);
     if (error) {
         free(self);
         return error;
     }
+    condition_init(&self->changed);
+    pthread_mutex_init(&self->lock, NULL);
     self->references = 1;
     self->process = getpid();
     self->unbound = options->unbound;
