@@ -1,6 +1,7 @@
 #include "tests/support/kv_helper.h"
 
 #include <assert.h>
+#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -19,6 +20,67 @@ void temp_dir_remove(temp_dir_t *self) {
     int rc = fs_posix()->remove_tree(fs_posix()->self, self->path);
     assert(rc == 0);
     (void) rc;
+}
+
+const char *temp_dir_path(const temp_dir_t *self, const char *name) {
+    static _Thread_local char path[2 * sizeof self->path];
+    snprintf(path, sizeof path, "%s/%s", self->path, name);
+    return path;
+}
+
+static const char *match_find(const temp_dir_t *self, const char *pattern, bool last) {
+    static _Thread_local char path[2 * sizeof self->path];
+    glob_t found;
+    int rc = glob(temp_dir_path(self, pattern), 0, NULL, &found);
+    assert(rc == 0);
+    snprintf(path, sizeof path, "%s", found.gl_pathv[last ? found.gl_pathc - 1 : 0]);
+    globfree(&found);
+    return path;
+}
+
+const char *temp_dir_first(const temp_dir_t *self, const char *pattern) {
+    return match_find(self, pattern, false);
+}
+
+const char *temp_dir_last(const temp_dir_t *self, const char *pattern) {
+    return match_find(self, pattern, true);
+}
+
+void file_overwrite(const char *path, long offset, const char *bytes) {
+    FILE *file = fopen(path, "r+e");
+    bool written = file && fseek(file, offset, offset < 0 ? SEEK_END : SEEK_SET) == 0 &&
+                   fputs(bytes, file) >= 0 && fclose(file) == 0;
+    assert(written);
+}
+
+kv_t *kv_in_memory(void) {
+    kv_t *kv;
+    int rc = kv_memory_open(&kv);
+    assert(rc == 0);
+    return kv;
+}
+
+kv_t *kv_on_disk(const char *directory, bool create) {
+    kv_t *kv;
+    int rc = kv_leveldb_open(&kv, directory, create);
+    assert(rc == 0);
+    return kv;
+}
+
+int kv_commit(kv_t *kv, kv_batch_t **batch, bool sync) {
+    int rc = kv_write(kv, *batch, sync);
+    kv_batch_destroy(batch);
+    return rc;
+}
+
+unsigned kv_pairs_count(kv_t *kv) {
+    unsigned count = 0;
+    kv_iterator_t *at = kv_iterator_new(kv);
+    for (kv_iterator_seek(at, (slice_t){NULL, 0}); kv_iterator_valid(at); kv_iterator_next(at))
+        count++;
+    assert(kv_iterator_error(at) == 0);
+    kv_iterator_destroy(&at);
+    return count;
 }
 
 typedef struct faulty {

@@ -17,6 +17,21 @@ typedef struct temp_dir {
 
 void temp_dir_make(temp_dir_t *out);
 void temp_dir_remove(temp_dir_t *self);
+/* The path of `name` in the directory. It is valid until the thread's next call. */
+const char *temp_dir_path(const temp_dir_t *self, const char *name);
+/* The same for the first or the last name that matches `pattern`. There must be one. */
+const char *temp_dir_first(const temp_dir_t *self, const char *pattern);
+const char *temp_dir_last(const temp_dir_t *self, const char *pattern);
+/* Overwrites bytes of a file. A negative offset counts from its end. */
+void file_overwrite(const char *path, long offset, const char *bytes);
+
+/* As kv_memory_open and kv_leveldb_open, which must succeed. */
+kv_t *kv_in_memory(void);
+kv_t *kv_on_disk(const char *directory, bool create);
+/* Writes the batch and destroys it. Returns the result of kv_write. */
+int kv_commit(kv_t *kv, kv_batch_t **batch, bool sync);
+/* The number of pairs, all of which must be readable. */
+unsigned kv_pairs_count(kv_t *kv);
 
 /* An empty store in memory (kv_memory.c). */
 int kv_memory_open(kv_t **out);

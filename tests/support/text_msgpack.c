@@ -134,3 +134,29 @@ void text_msgpack(buffer_t *out, const char *text) {
         text = value_pack(out, text);
     assert(!out->failed);
 }
+
+payload_t *text_block(uint64_t node, uint64_t boot, uint64_t seq, uint64_t prev,
+                      const char *command, size_t count) {
+    buffer_t block = {0}, bytes = {0};
+    text_msgpack(&bytes, command);
+    block_begin(&block, node, boot, seq, prev, count);
+    for (size_t i = 0; i < count; i++)
+        block_add(&block, (slice_t){bytes.data, bytes.size});
+    payload_t *payload = payload_copy(block.data, block.size);
+    assert(payload);
+    buffer_free(&block);
+    buffer_free(&bytes);
+    return payload;
+}
+
+payload_t *text_batch(uint64_t token, const char *text) {
+    buffer_t batch = {0}, bytes = {0};
+    text_msgpack(&bytes, text);
+    batch_begin(&batch, 1);
+    batch_add(&batch, token, (slice_t){bytes.data, bytes.size});
+    payload_t *payload = payload_copy(batch.data, batch.size);
+    assert(payload);
+    buffer_free(&batch);
+    buffer_free(&bytes);
+    return payload;
+}

@@ -1,34 +1,12 @@
 /* test_storage_room.c: a storage actor receives a snapshot on a simulated disk that has room for
  * only one state (actors/storage/room.h). */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
-#include <stdio.h>
-
-#include "actors/storage/internal.h"
-#include "broker/message/block.h"
 #include "tests/sim/disk/disk.h"
-#include "tests/support/text_msgpack.h"
-#include "tests/unit/actors/fake_post.h"
+#include "tests/unit/actors/storage_fixture.h"
 
-#define NODE 5u
 #define VOTE 6u
-#define VALUE_BYTES 3000
 #define FREE_BYTES (64u << 20)
 #define FITS_ALONE (FREE_BYTES + 1)
 #define ATTEMPTS 20u /* one a second */
-
-typedef struct node {
-    disk_t *disk;
-    fake_post_t post;
-    storage_actor_t *storage;
-    uint64_t keep_bytes, volume_bytes;
-    uint64_t now_ms, seq, last;
-} node_t;
 
 static void synced(void *hint, const char *path) {
     (void) hint;
@@ -39,95 +17,66 @@ static uint64_t wall_s(void) {
     return 1;
 }
 
-static void deliver(node_t *self, message_t *message) {
-    message->actor = ACTOR_RAFT;
-    storage_actor_ops.receive(self->storage, message, self->now_ms);
+static disk_t *disk_of(const fixture_t *self) {
+    return self->options.kv_hint;
 }
 
-static int restart(node_t *self) {
-    static const log_t log = {LOG_LEVEL_ERROR, "storage", log_nothing, NULL};
-    const storage_options_t options = {.home = ".",
-                                       .fs = disk_fs(self->disk),
-                                       .post = &self->post.post,
-                                       .log = &log,
-                                       .kv_open = disk_kv_open,
-                                       .kv_cut = disk_kv_cut,
-                                       .kv_hint = self->disk,
-                                       .segment_bytes = 8192,
-                                       .chunk_bytes = 4096,
-                                       .keep_bytes = self->keep_bytes,
-                                       .volume_bytes = self->volume_bytes,
-                                       .wall_s = wall_s};
-    char detail[512];
+static int reopen(fixture_t *self) {
     storage_actor_destroy(&self->storage);
-    int rc = storage_actor_new(&self->storage, &options, detail, sizeof detail);
+    int rc = start(self);
     if (rc == 0)
-        deliver(self, &(message_t){.kind = MESSAGE_OPEN});
+        comes(self, ACTOR_RAFT, &(message_t){.kind = MESSAGE_OPEN});
     return rc;
 }
 
-static int turn(node_t *self, uint64_t after_ms) {
+static int turn_after(fixture_t *self, uint64_t after_ms) {
     self->now_ms += after_ms;
     int rc = storage_actor_ops.turn(self->storage, self->now_ms);
-    return rc == STORAGE_RESTART ? restart(self) : rc;
+    return rc == STORAGE_RESTART ? reopen(self) : rc;
 }
 
-static void put(node_t *self) {
-    buffer_t block = {0}, command = {0};
-    char text[VALUE_BYTES + 64];
-    uint64_t index = ++self->last;
-    (void) snprintf(text, sizeof text, "[0, 1, \"put\", [\"k%u\", \"%0*u\"]]", (unsigned) index % 3,
-                    VALUE_BYTES, (unsigned) index);
-    text_msgpack(&command, text);
-    block_begin(&block, NODE, 1000, index, index - 1, 1);
-    block_add(&block, (slice_t){command.data, command.size});
-    entry_t entry = {.index = index, .term = 1, .time_ms = index, .kind = ENTRY_BLOCK};
-    entry.payload = buffer_take(&block);
-    message_t message = {
-        .kind = MESSAGE_WRITE,
-        .write = {
-            .seq = ++self->seq, .has_hard_state = true, .term = 1, .vote = VOTE, .commit = index}};
-    assert_int_equal(entries_push(&message.write.entries, &entry), 0);
-    deliver(self, &message);
-    assert_int_equal(turn(self, 0), 0);
-    entry_clear(&entry);
-    buffer_free(&block);
-    buffer_free(&command);
+/* Of the node's options, only `keep_bytes` and `volume_bytes` stay. */
+static void node_init(fixture_t *self, unsigned puts, uint64_t seed) {
+    disk_t *disk = disk_new(&(disk_options_t){.seed = seed, .synced = synced});
+    fixture_init(self, (storage_options_t){.home = ".",
+                                           .fs = disk_fs(disk),
+                                           .kv_open = disk_kv_open,
+                                           .kv_cut = disk_kv_cut,
+                                           .kv_hint = disk,
+                                           .segment_bytes = 8192,
+                                           .chunk_bytes = 4096,
+                                           .keep_bytes = self->options.keep_bytes,
+                                           .volume_bytes = self->options.volume_bytes,
+                                           .wall_s = wall_s});
+    self->vote = VOTE;
+    assert_int_equal(reopen(self), 0);
+    format_comes(self, CLUSTER);
+    open_now(self);
+    for (unsigned index = 1; index <= puts; index++) {
+        next_put_comes(self, index % 3, 1);
+        turn(self);
+    }
+    assert_int_equal(turn_after(self, STATE_FLUSH_MS), 0);
+    disk_cramp(disk_of(self), FREE_BYTES);
 }
 
-static void node_init(node_t *self, unsigned puts, uint64_t seed) {
-    self->now_ms = 100000;
-    self->disk = disk_new(&(disk_options_t){.seed = seed, .synced = synced});
-    fake_post_init(&self->post, ACTOR_STORAGE);
-    assert_int_equal(restart(self), 0);
-    deliver(self, &(message_t){.kind = MESSAGE_FORMAT, .format = {.cluster = 77, .node = NODE}});
-    deliver(self, &(message_t){.kind = MESSAGE_OPEN});
-    while (self->last < puts)
-        put(self);
-    assert_int_equal(turn(self, STATE_FLUSH_MS), 0);
-    disk_cramp(self->disk, FREE_BYTES);
-}
-
-static void node_clear(node_t *self) {
-    storage_actor_destroy(&self->storage);
-    fake_post_clear(&self->post);
-    disk_destroy(&self->disk);
+static void node_clear(fixture_t *self) {
+    disk_t *disk = disk_of(self);
+    fixture_clear(self);
+    disk_destroy(&disk);
 }
 
 /* One transfer, a second later, in which the leader reports `needed_bytes`. Returns 0 if the
  * snapshot was installed. */
-static int attempt(node_t *self, node_t *leader, uint64_t needed_bytes) {
-    message_snapshot_t staged = {.code = turn(self, 1000)};
+static int attempt(fixture_t *self, fixture_t *leader, uint64_t needed_bytes) {
+    message_snapshot_t staged = {.code = turn_after(self, 1000)};
     for (uint64_t chunk = 0; !staged.code && !staged.last; chunk++) {
-        deliver(leader, &(message_t){
-                            .kind = MESSAGE_SNAPSHOT_FETCH,
-                            .snapshot = {.peer = NODE, .session = staged.session, .chunk = chunk}});
-        message_t *sent = fake_post_find(&leader->post, MESSAGE_SNAPSHOT_CHUNK);
+        message_t *sent = chunk_fetched(leader, NODE, staged.session, chunk);
         assert_true(sent->snapshot.state_bytes >= state_disk_bytes(leader->storage->state));
         sent->snapshot.state_bytes = needed_bytes;
         fake_post_skip(&self->post);
-        deliver(self, sent);
-        int rc = turn(self, 0);
+        comes(self, ACTOR_RAFT, sent);
+        int rc = turn_after(self, 0);
         if (rc)
             return rc;
         staged = fake_post_find(&self->post, MESSAGE_SNAPSHOT_STAGED)->snapshot;
@@ -135,14 +84,14 @@ static int attempt(node_t *self, node_t *leader, uint64_t needed_bytes) {
     return staged.code;
 }
 
-static bool catches_up(node_t *self, node_t *leader, uint64_t needed_bytes) {
-    for (unsigned i = 0; i < ATTEMPTS && !disk_stopped(self->disk); i++)
+static bool catches_up(fixture_t *self, fixture_t *leader, uint64_t needed_bytes) {
+    for (unsigned i = 0; i < ATTEMPTS && !disk_stopped(disk_of(self)); i++)
         if (attempt(self, leader, needed_bytes) == 0)
             return true;
     return false;
 }
 
-static void state_stays(node_t *self, node_t *leader, uint64_t needed_bytes) {
+static void state_stays(fixture_t *self, fixture_t *leader, uint64_t needed_bytes) {
     assert_false(catches_up(self, leader, needed_bytes));
     assert_int_equal(self->storage->phase, STORAGE_SERVING);
     assert_int_equal(self->storage->current.number, 1);
@@ -152,7 +101,7 @@ static void state_stays(node_t *self, node_t *leader, uint64_t needed_bytes) {
 
 static void the_state_stays_if_dropping_the_history_is_enough(void **state) {
     (void) state;
-    node_t node = {.volume_bytes = 1u << 20}, leader = {.keep_bytes = 1};
+    fixture_t node = {.options.volume_bytes = 1u << 20}, leader = {.options.keep_bytes = 1};
     node_init(&node, 500, 1);
     node_init(&leader, 510, 1);
     assert_int_equal(attempt(&node, &leader, FITS_ALONE), DRAX_ENOSPC);
@@ -160,7 +109,7 @@ static void the_state_stays_if_dropping_the_history_is_enough(void **state) {
     for (unsigned i = 0; i < ATTEMPTS && journal_first_index(node.storage->journal) < 100; i++)
         assert_int_equal(attempt(&node, &leader, FITS_ALONE), DRAX_EAGAIN);
     assert_true(state_history_first(node.storage->state) >= 100);
-    disk_room(node.disk);
+    disk_room(disk_of(&node));
     assert_true(catches_up(&node, &leader, FITS_ALONE));
     assert_int_equal(node.storage->current.number, 2);
     assert_false(storage_room_wanted(node.storage));
@@ -170,7 +119,7 @@ static void the_state_stays_if_dropping_the_history_is_enough(void **state) {
 
 static void the_state_stays_unless_all_conditions_hold(void **state) {
     (void) state;
-    node_t node = {.keep_bytes = 1}, leader = {.keep_bytes = 1};
+    fixture_t node = {.options.keep_bytes = 1}, leader = {.options.keep_bytes = 1};
     node_init(&node, 10, 1);
     node_init(&leader, 20, 1);
     uint64_t most = FREE_BYTES + state_disk_bytes(node.storage->state);
@@ -189,7 +138,7 @@ static void the_state_stays_unless_all_conditions_hold(void **state) {
 
 static void the_state_goes_if_the_snapshot_fits_only_by_the_estimate(void **state) {
     (void) state;
-    node_t node = {.keep_bytes = 1}, leader = {.keep_bytes = 1};
+    fixture_t node = {.options.keep_bytes = 1}, leader = {.options.keep_bytes = 1};
     node_init(&node, 10, 1);
     node_init(&leader, 20, 1);
     assert_true(catches_up(&node, &leader, FREE_BYTES));
@@ -198,17 +147,18 @@ static void the_state_goes_if_the_snapshot_fits_only_by_the_estimate(void **stat
 }
 
 /* Cuts the power within the `nth` disk call. Returns false if the node had caught up before. */
-static bool power_cut_survive(node_t *leader, uint64_t nth, fs_crash_t how, unsigned *lost_count) {
-    node_t node = {.keep_bytes = 1};
+static bool power_cut_survive(fixture_t *leader, uint64_t nth, fs_crash_t how,
+                              unsigned *lost_count) {
+    fixture_t node = {.options.keep_bytes = 1};
     node_init(&node, 10, nth);
-    disk_stop(node.disk, nth);
-    bool done = catches_up(&node, leader, FITS_ALONE), cut = disk_stopped(node.disk);
+    disk_stop(disk_of(&node), nth);
+    bool done = catches_up(&node, leader, FITS_ALONE), cut = disk_stopped(disk_of(&node));
     assert_true(done || cut);
-    disk_detach(node.disk);
+    disk_detach(disk_of(&node));
     storage_actor_destroy(&node.storage);
-    disk_attach(node.disk);
-    disk_crash(node.disk, how);
-    assert_int_equal(restart(&node), 0);
+    disk_attach(disk_of(&node));
+    disk_crash(disk_of(&node), how);
+    assert_int_equal(reopen(&node), 0);
     assert_int_equal(node.storage->identity.node, NODE);
     assert_int_equal(journal_vote(node.storage->journal), VOTE);
     bool lost = node.storage->phase == STORAGE_STATE_LOST;
@@ -225,7 +175,7 @@ static bool power_cut_survive(node_t *leader, uint64_t nth, fs_crash_t how, unsi
 
 static void the_power_fails_at_every_step(void **state) {
     (void) state;
-    node_t leader = {.keep_bytes = 1};
+    fixture_t leader = {.options.keep_bytes = 1};
     node_init(&leader, 20, 1);
     for (fs_crash_t how = FS_CRASH_LOSE; how <= FS_CRASH_RANDOM; how++) {
         unsigned lost_count = 0;

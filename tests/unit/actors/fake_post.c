@@ -3,6 +3,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -90,6 +91,14 @@ void fake_post_clear(fake_post_t *self) {
     self->count = self->capacity = self->at = 0;
 }
 
+void fake_post_deliver(const fake_post_t *self, const actor_ops_t *ops, void *actor, actor_t from,
+                       message_t *message, uint64_t now_ms) {
+    message->actor = from;
+    message->from_boot = self->boots[from];
+    ops->receive(actor, message, now_ms);
+    assert_int_equal(message->kind, MESSAGE_NONE);
+}
+
 message_t *fake_post_next(fake_post_t *self) {
     return self->at < self->count ? self->sent[self->at++] : NULL;
 }
@@ -124,4 +133,17 @@ void log_nothing(void *hint, log_level_t level, const char *actor, const char *t
     (void) level;
     (void) actor;
     (void) text;
+}
+
+void log_keep(void *logged, log_level_t level, const char *actor, const char *text) {
+    logged_t *self = logged;
+    (void) actor;
+    snprintf(self->last, sizeof self->last, "%s", text);
+    if (level == LOG_LEVEL_WARNING) {
+        self->warnings++;
+        memcpy(self->warning, self->last, sizeof self->last);
+    } else if (level == LOG_LEVEL_ERROR) {
+        self->errors++;
+        memcpy(self->error, self->last, sizeof self->last);
+    }
 }

@@ -25,6 +25,10 @@ typedef struct fake_post {
 void fake_post_init(fake_post_t *self, actor_t actor);
 void fake_post_clear(fake_post_t *self);
 
+/* Gives `actor` a message from the present life of its neighbour. It must take the message over. */
+void fake_post_deliver(const fake_post_t *self, const actor_ops_t *ops, void *actor, actor_t from,
+                       message_t *message, uint64_t now_ms);
+
 /* Takes the next message that was sent; NULL: none. Borrowed until fake_post_clear. */
 message_t *fake_post_next(fake_post_t *self);
 /* Takes messages up to the next of `kind`; NULL: none of it. */
@@ -38,5 +42,14 @@ void fake_post_skip(fake_post_t *self);
 
 /* The sink of a log_t whose lines nobody reads. */
 void log_nothing(void *hint, log_level_t level, const char *actor, const char *text);
+
+/* What the sink log_keep remembers in its hint. */
+typedef struct logged {
+    unsigned warnings, errors;
+    char last[LIMIT_LOG_LINE_BYTES];
+    char warning[LIMIT_LOG_LINE_BYTES], error[LIMIT_LOG_LINE_BYTES]; /* the last of each */
+} logged_t;
+
+void log_keep(void *logged, log_level_t level, const char *actor, const char *text);
 
 #endif

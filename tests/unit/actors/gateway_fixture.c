@@ -87,10 +87,7 @@ void client_sends(fixture_t *f, char client, const char *request) {
 }
 
 void message_comes(fixture_t *f, actor_t from, message_t *message) {
-    message->actor = from;
-    message->from_boot = f->post.boots[from];
-    gateway_actor_ops.receive(f->gateway, message, f->now_ms);
-    assert_int_equal(message->kind, MESSAGE_NONE);
+    fake_post_deliver(&f->post, &gateway_actor_ops, f->gateway, from, message, f->now_ms);
 }
 
 void status_comes(fixture_t *f, uint64_t leader, uint64_t term) {
@@ -147,15 +144,9 @@ void answer_comes(fixture_t *f, uint64_t token, const char *outcome) {
 
 void answer_comes_held(fixture_t *f, uint64_t read_id, uint64_t applied, uint64_t token,
                        const char *outcome) {
-    buffer_t batch = {0}, bytes = {0};
-    text_msgpack(&bytes, outcome);
-    batch_begin(&batch, 1);
-    batch_add(&batch, token, (slice_t){bytes.data, bytes.size});
     message_t message = {.kind = MESSAGE_ANSWER,
                          .answer = {.held_id = read_id, .stamp.applied = applied}};
-    message.answer.payload = buffer_take(&batch);
-    buffer_free(&batch);
-    buffer_free(&bytes);
+    message.answer.payload = text_batch(token, outcome);
     message_comes(f, ACTOR_STORAGE, &message);
 }
 

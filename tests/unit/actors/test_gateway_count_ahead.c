@@ -15,16 +15,8 @@
 
 /* Storage is asked about a deletion, and says whether it is ready. */
 static void counted(fixture_t *f, bool ready) {
-    buffer_t outcome = {0}, batch = {0};
-    message_t answer = {.kind = MESSAGE_ANSWER};
     message_t *query = fake_post_expect(&f->post, MESSAGE_QUERY);
-    pack_bool(&outcome, ready);
-    batch_begin(&batch, 1);
-    batch_add(&batch, query_token(query), (slice_t){outcome.data, outcome.size});
-    answer.answer.payload = buffer_take(&batch);
-    message_comes(f, ACTOR_STORAGE, &answer);
-    buffer_free(&outcome);
-    buffer_free(&batch);
+    answer_comes(f, query_token(query), ready ? "true" : "false");
 }
 
 static void a_small_deletion_is_proposed_at_once(void **state) {

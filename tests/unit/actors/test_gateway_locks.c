@@ -16,33 +16,18 @@
 #define LOCK(msgid, options) "[0, " #msgid ", \"lock\", [\"l\", {\"ttl_ms\": 900" options "}]]"
 #define GRANTED "nil {\"token\": 4, \"lease\": 4, \"revision\": 9}"
 
-static void batch_put(buffer_t *batch, uint64_t token, const char *text) {
-    buffer_t bytes = {0};
-    text_msgpack(&bytes, text);
-    batch_add(batch, token, (slice_t){bytes.data, bytes.size});
-    buffer_free(&bytes);
-}
-
 /* The result of a block with one lock request, which waits as `waiter`. */
 static void waits_comes(fixture_t *f, uint64_t seq, uint64_t waiter, bool once) {
-    buffer_t batch = {0};
-    batch_begin(&batch, 1);
-    batch_put(&batch, waiter, once ? "true" : "false");
     message_t message = {.kind = MESSAGE_RESULT};
     message.result.boot = GATEWAY_BOOT;
     message.result.seq = seq;
-    message.result.payload = buffer_take(&batch);
-    buffer_free(&batch);
+    message.result.payload = text_batch(waiter, once ? "true" : "false");
     message_comes(f, ACTOR_STORAGE, &message);
 }
 
 static void settled_comes(fixture_t *f, uint64_t waiter, const char *outcome) {
-    buffer_t batch = {0};
-    batch_begin(&batch, 1);
-    batch_put(&batch, waiter, outcome);
     message_t message = {.kind = MESSAGE_SETTLED};
-    message.outcomes.payload = buffer_take(&batch);
-    buffer_free(&batch);
+    message.outcomes.payload = text_batch(waiter, outcome);
     message_comes(f, ACTOR_STORAGE, &message);
 }
 

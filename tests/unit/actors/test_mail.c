@@ -20,6 +20,7 @@
 #include "broker/link/endpoint.h"
 #include "broker/link/link.h"
 #include "tests/support/ports.h"
+#include "tests/unit/actors/fake_post.h"
 
 #define PATIENCE_MS 20000
 
@@ -44,7 +45,7 @@ typedef struct {
     loop_t *loop;
     node_actor_t actors[ACTOR_END];
     log_t log;
-    unsigned errors;
+    logged_t logged;
     condition_fn *condition;
     uint64_t give_up_ms;
 } fixture_t;
@@ -77,20 +78,13 @@ static void on_peer_event(void *self, uint64_t peer, bool up, uint64_t now_ms) {
 static const actor_ops_t fake_ops = {
     .neighbour = on_neighbour, .receive = on_receive, .peer_event = on_peer_event};
 
-static void log_count(void *hint, log_level_t level, const char *actor, const char *text) {
-    fixture_t *f = hint;
-    (void) actor;
-    (void) text;
-    f->errors += level == LOG_LEVEL_ERROR;
-}
-
 static int setup(void **state) {
     fixture_t *f = calloc(1, sizeof *f);
     if (!f)
         return -1;
     f->context = zmq_ctx_new();
     strcpy(f->directory, "/tmp/drax-mail-XXXXXX");
-    f->log = (log_t){LOG_LEVEL_DEBUG, "mail", log_count, f};
+    f->log = (log_t){LOG_LEVEL_DEBUG, "mail", log_keep, &f->logged};
     *state = f;
     /* ipc endpoints are relative to the home. */
     if (!getcwd(f->before, sizeof f->before) || !mkdtemp(f->directory) || chdir(f->directory))
@@ -375,7 +369,7 @@ static void a_slow_neighbour_gets_all_in_order(void **state) {
     while (sent < MANY)
         clock_post(raft, ACTOR_STORAGE, sent++);
     run_until(f, storage_has_many);
-    assert_int_equal(f->errors, 0);
+    assert_int_equal(f->logged.errors, 0);
     assert_int_equal(storage->neighbour_calls[ACTOR_RAFT], 1);
 }
 
@@ -395,7 +389,7 @@ static void a_neighbour_too_slow_begins_again(void **state) {
     while (post->boot(post->self, ACTOR_STORAGE) && sent < 200000)
         clock_post(raft, ACTOR_STORAGE, sent++);
     assert_true(sent > 65536 && sent < 100000);
-    assert_int_equal(f->errors, 1);
+    assert_int_equal(f->logged.errors, 1);
     assert_int_equal(storage->received, 0);
     run_until(f, both_begin_again);
     /* What was on the way came, from the first on; what waited did not. */

@@ -1,93 +1,39 @@
 /* test_quorum_rtt.c: the round-trip times that the raft actor reports. The tests play the peers. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
-#include "actors/raft/raft_actor.h"
 #include "broker/stats/stats.h"
-#include "tests/unit/actors/fake_post.h"
+#include "tests/unit/actors/raft_fixture.h"
 
-#define CLUSTER 77u
-#define OWN 5u
 #define LEADER 6u
 #define OTHER 7u
 #define NO_MEMBER 8u
 
-typedef struct {
-    fake_post_t post;
-    log_t log;
-    stats_t stats;
-    raft_actor_t *raft;
-    uint64_t now_ms;
-} fixture_t;
+static stats_t stats;
 
 static int setup(void **state) {
-    fixture_t *f = calloc(1, sizeof *f);
-    if (!f)
-        return -1;
-    *state = f;
-    f->now_ms = 50000;
-    f->log = (log_t){LOG_LEVEL_INFO, "raft", log_nothing, NULL};
-    fake_post_init(&f->post, ACTOR_RAFT);
-    raft_actor_options_t options = {.post = &f->post.post,
-                                    .log = &f->log,
-                                    .stats = &f->stats,
-                                    .boot = 1,
-                                    .seed = 9,
-                                    .addr = "a:1",
-                                    .raft_addr = "a:2"};
-    return raft_actor_new(&f->raft, &options);
-}
-
-static int teardown(void **state) {
-    fixture_t *f = *state;
-    raft_actor_destroy(&f->raft);
-    fake_post_clear(&f->post);
-    free(f);
+    stats = (stats_t){0};
+    *state = raft_fixture_new(
+        (raft_actor_options_t){.stats = &stats, .addr = "a:1", .raft_addr = "a:2"});
     return 0;
 }
 
 static void deliver(fixture_t *f, message_t message) {
     raft_actor_ops.receive(f->raft, &message, f->now_ms);
-    assert_int_equal(raft_actor_ops.turn(f->raft, f->now_ms), 0);
+    turn(f);
 }
 
 static void peer_sends(fixture_t *f, uint64_t from, message_t message) {
     message.cluster = CLUSTER;
     message.from = message.from_boot = from;
-    message.to = OWN;
+    message.to = NODE;
     message.term = message.term ? message.term : 1;
     deliver(f, message);
 }
 
 /* Starts the node as one of three voters, at that cluster version. */
 static void start(fixture_t *f, uint64_t version) {
-    message_t message = {.kind = MESSAGE_OPENED, .actor = ACTOR_STORAGE};
-    message.opened = (message_opened_t){.formatted = true,
-                                        .cluster = CLUSTER,
-                                        .node = OWN,
-                                        .term = 1,
-                                        .first_index = 1,
-                                        .last_index = 1,
-                                        .commit = 1,
-                                        .run_count = 2,
-                                        .runs = calloc(2, sizeof(term_run_t)),
-                                        .config_count = 1,
-                                        .configs = calloc(1, sizeof(config_t))};
-    assert_true(message.opened.runs && message.opened.configs);
-    message.opened.runs[1] = (term_run_t){1, 1};
-    *message.opened.configs = (config_t){.index = 1,
-                                         .level = version,
-                                         .count = 3,
-                                         .members = {{OWN, MEMBER_VOTER, "a:1", "a:2"},
-                                                     {LEADER, MEMBER_VOTER, "b:1", "b:2"},
-                                                     {OTHER, MEMBER_VOTER, "c:1", "c:2"}}};
-    raft_actor_ops.neighbour(f->raft, ACTOR_STORAGE, f->now_ms);
-    deliver(f, message);
+    three_voters_open(f, version);
+    turn(f);
     fake_post_skip(&f->post);
 }
 
@@ -109,7 +55,7 @@ static void times_check(fixture_t *f, uint64_t leader_ms, uint64_t quorum_ms) {
     raft_actor_ops.figures(f->raft, f->now_ms);
     const message_t *status = fake_post_expect(&f->post, MESSAGE_RAFT_STATUS);
     assert_int_equal(status->raft_status.rtt_ms, leader_ms);
-    assert_int_equal(metric_get(&f->stats.raft.quorum_rtt_ms), quorum_ms);
+    assert_int_equal(metric_get(&stats.raft.quorum_rtt_ms), quorum_ms);
 }
 
 static void a_follower_times_the_other_voters(void **state) {
@@ -166,7 +112,7 @@ static void only_members_get_an_answer(void **state) {
     const message_t ping = {.kind = MESSAGE_PING, .term = 9, .ping = {.number = 3}};
     start(f, LEVEL_PINGS);
     peer_sends(f, NO_MEMBER, ping);
-    peer_sends(f, OWN, ping); /* from a copy of this node's data directory */
+    peer_sends(f, NODE, ping); /* from a copy of this node's data directory */
     assert_null(fake_post_find(&f->post, MESSAGE_PING));
     peer_sends(f, OTHER, ping);
     const message_t *pong = fake_post_find(&f->post, MESSAGE_PING);
@@ -184,10 +130,12 @@ static void release_0_1_0_gets_no_ping(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_follower_times_the_other_voters, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_leader_times_its_heartbeats, setup, teardown),
-        cmocka_unit_test_setup_teardown(only_members_get_an_answer, setup, teardown),
-        cmocka_unit_test_setup_teardown(release_0_1_0_gets_no_ping, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_follower_times_the_other_voters, setup,
+                                        raft_fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_leader_times_its_heartbeats, setup,
+                                        raft_fixture_teardown),
+        cmocka_unit_test_setup_teardown(only_members_get_an_answer, setup, raft_fixture_teardown),
+        cmocka_unit_test_setup_teardown(release_0_1_0_gets_no_ping, setup, raft_fixture_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

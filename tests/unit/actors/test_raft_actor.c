@@ -12,36 +12,15 @@
 #include "actors/raft/core/internal.h"
 #include "actors/raft/internal.h"
 #include "broker/error.h"
-#include "tests/unit/actors/fake_post.h"
+#include "tests/unit/actors/raft_fixture.h"
 
-#define CLUSTER 77u
-#define NODE 5u
 #define LEADER 3u
 #define OTHER 4u
 
-typedef struct {
-    fake_post_t post;
-    raft_actor_t *raft;
-    log_t log;
-    uint64_t now_ms;
-} fixture_t;
-
 static int setup_with(void **state, bool join) {
-    fixture_t *f = calloc(1, sizeof *f);
-    if (!f)
-        return -1;
-    f->log = (log_t){LOG_LEVEL_DEBUG, "raft", log_nothing, NULL};
-    f->now_ms = 50000;
-    fake_post_init(&f->post, ACTOR_RAFT);
-    raft_actor_options_t options = {.post = &f->post.post,
-                                    .log = &f->log,
-                                    .boot = 1,
-                                    .seed = 9,
-                                    .join = join,
-                                    .addr = "own:1",
-                                    .raft_addr = "own:2"};
-    *state = f;
-    return raft_actor_new(&f->raft, &options);
+    *state = raft_fixture_new(
+        (raft_actor_options_t){.join = join, .addr = "own:1", .raft_addr = "own:2"});
+    return 0;
 }
 
 static int setup(void **state) {
@@ -52,22 +31,7 @@ static int setup_join(void **state) {
     return setup_with(state, true);
 }
 
-static int teardown(void **state) {
-    fixture_t *f = *state;
-    raft_actor_destroy(&f->raft);
-    fake_post_clear(&f->post);
-    free(f);
-    return 0;
-}
-
 /* ---- what comes in ---- */
-
-static void comes(fixture_t *f, actor_t from, message_t *message) {
-    message->actor = from;
-    message->from_boot = f->post.boots[from];
-    raft_actor_ops.receive(f->raft, message, f->now_ms);
-    assert_int_equal(message->kind, MESSAGE_NONE);
-}
 
 static void peer_comes(fixture_t *f, uint64_t from, message_t *message) {
     message->cluster = CLUSTER;
@@ -76,46 +40,6 @@ static void peer_comes(fixture_t *f, uint64_t from, message_t *message) {
     message->from_boot = 900 + from;
     message->term = message->term ? message->term : 1;
     comes(f, ACTOR_NONE, message);
-}
-
-static void turn(fixture_t *f) {
-    assert_int_equal(raft_actor_ops.turn(f->raft, f->now_ms), 0);
-}
-
-static void storage_is_there(fixture_t *f) {
-    raft_actor_ops.neighbour(f->raft, ACTOR_STORAGE, f->now_ms);
-}
-
-/* OPENED of a node that was told of `hint` when it joined. */
-static void opened_hint_comes(fixture_t *f, const message_opened_t *like, const config_t *hint) {
-    message_t message = {.kind = MESSAGE_OPENED, .opened = *like};
-    assert_int_equal(message_config_set(&message, hint), 0);
-    message_opened_t *opened = &message.opened;
-    if (opened->formatted && !opened->runs) {
-        opened->runs = calloc(1, sizeof *opened->runs);
-        opened->run_count = 1;
-    }
-    comes(f, ACTOR_STORAGE, &message);
-}
-
-static void opened_comes(fixture_t *f, const message_opened_t *like) {
-    opened_hint_comes(f, like, &config_none);
-}
-
-/* As `like`, and its log is of term 1, beginning with `config`. */
-static void opened_log_comes(fixture_t *f, message_opened_t like, const config_t *config) {
-    like.formatted = true;
-    like.cluster = CLUSTER;
-    like.node = NODE;
-    like.term = 1;
-    like.first_index = 1;
-    like.run_count = 2;
-    like.runs = calloc(2, sizeof *like.runs);
-    like.runs[1] = (term_run_t){1, 1};
-    like.config_count = 1;
-    like.configs = calloc(1, sizeof *like.configs);
-    like.configs[0] = *config;
-    opened_comes(f, &like);
 }
 
 static void opened_empty_comes(fixture_t *f) {
@@ -1886,8 +1810,8 @@ static void the_permission_of_a_former_leader_is_void(void **state) {
 }
 
 int main(void) {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-#define J(name) cmocka_unit_test_setup_teardown(name, setup_join, teardown)
+#define T(name) cmocka_unit_test_setup_teardown(name, setup, raft_fixture_teardown)
+#define J(name) cmocka_unit_test_setup_teardown(name, setup_join, raft_fixture_teardown)
     const struct CMUnitTest tests[] = {
         T(an_empty_home_founds_a_cluster),
         T(a_founder_takes_no_id_that_others_know),

@@ -1,45 +1,18 @@
 /* test_storage_actor.c: the actor that owns the disk, on a real one in a temporary home, with raft
  * and gateway played: what it acknowledges is durable, what it applies is committed, and a full
  * disk or a lost file is told apart from the end. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
-#include "actors/storage/internal.h"
-#include "actors/storage/storage_actor.h"
 #include "broker/error.h"
-#include "broker/message/block.h"
 #include "broker/rpc/rpc.h"
 #include "store/state/internal.h"
-#include "tests/support/kv_helper.h"
-#include "tests/support/text_msgpack.h"
-#include "tests/unit/actors/fake_post.h"
+#include "tests/unit/actors/storage_fixture.h"
 
 #define SCRUB_FIRST_MS 3600000u /* scrub.c */
-#define FLUSHED_MS (STATE_FLUSH_MS + 100u) /* by then what was applied is flushed */
-#define CLUSTER 77u
-#define NODE 5u
-#define BOOT 1000u
 #define SEGMENT_BYTES 65536u
-
-typedef struct {
-    temp_dir_t home;
-    fake_post_t post;
-    storage_actor_t *storage;
-    log_t log;
-    uint64_t now_ms;
-    uint64_t seq; /* of the last WRITE of this OPEN */
-    uint64_t keep_bytes, chunk_bytes, memory_bytes;
-    bool join; /* --peer was given */
-    worker_mode_t workers;
-} fixture_t;
 
 /* Files cannot be made while set: what a journal meets first on a full disk. */
 static bool disk_full;
@@ -72,92 +45,42 @@ static int kv_open(void *hint, kv_t **out, const char *directory, bool create) {
     return rc;
 }
 
-static int start(fixture_t *f) {
-    char detail[512];
-    storage_options_t options = {.home = f->home.path,
-                                 .fs = &fs,
-                                 .post = &f->post.post,
-                                 .log = &f->log,
-                                 .kv_open = kv_open,
-                                 .clock_ms = disk_clock_ms,
-                                 .seed = 3,
-                                 .machine = 1,
-                                 .join = f->join,
-                                 .workers = f->workers,
-                                 .segment_bytes = SEGMENT_BYTES,
-                                 .keep_bytes = f->keep_bytes,
-                                 .memory_bytes = f->memory_bytes,
-                                 .chunk_bytes = f->chunk_bytes};
-    return storage_actor_new(&f->storage, &options, detail, sizeof detail);
-}
-
-static void fixture_init(fixture_t *f) {
+static void node_start(fixture_t *f, worker_mode_t workers) {
     fs = *fs_posix();
     fs.open = open_unless_full;
     fs.append = append_counted;
     append_ms = 0;
     disk_full = false;
     kv_calls_left = -1;
-    temp_dir_make(&f->home);
-    fake_post_init(&f->post, ACTOR_STORAGE);
-    f->log = (log_t){LOG_LEVEL_ERROR, "storage", log_nothing, NULL};
-    f->now_ms = 100000;
+    fixture_init(f, (storage_options_t){.fs = &fs,
+                                        .kv_open = kv_open,
+                                        .clock_ms = disk_clock_ms,
+                                        .machine = 1,
+                                        .workers = workers,
+                                        .segment_bytes = SEGMENT_BYTES});
     assert_int_equal(start(f), 0);
 }
 
-static void fixture_clear(fixture_t *f) {
-    disk_full = false;
-    kv_calls_left = -1;
-    storage_actor_destroy(&f->storage);
-    fake_post_clear(&f->post);
-    assert_int_equal(fs.remove_tree(fs.self, f->home.path), 0); /* it has folders */
-}
-
 static int setup(void **state) {
-    fixture_t *f = calloc(1, sizeof *f);
-    if (!f)
-        return -1;
-    *state = f;
-    fixture_init(f);
+    static fixture_t fixture;
+    *state = &fixture;
+    node_start(&fixture, WORKER_INLINE);
     return 0;
 }
 
 static int teardown(void **state) {
+    disk_full = false;
+    kv_calls_left = -1;
     fixture_clear(*state);
-    free(*state);
     return 0;
 }
 
 /* ---- what comes in ---- */
 
-static void comes(fixture_t *f, actor_t from, message_t *message) {
-    message->actor = from;
-    message->from_boot = f->post.boots[from];
-    storage_actor_ops.receive(f->storage, message, f->now_ms);
-    assert_int_equal(message->kind, MESSAGE_NONE);
-}
-
-static void turn(fixture_t *f) {
-    assert_int_equal(storage_actor_ops.turn(f->storage, f->now_ms), 0);
-}
-
 static void turns_until(fixture_t *f, uint64_t now_ms) {
     for (; f->now_ms < now_ms; f->now_ms += 50)
         turn(f);
     turn(f);
-}
-
-static message_t *opened_now(fixture_t *f) {
-    message_t message = {.kind = MESSAGE_OPEN};
-    f->seq = 0;
-    comes(f, ACTOR_RAFT, &message);
-    message_t *opened = fake_post_find(&f->post, MESSAGE_OPENED);
-    assert_non_null(opened);
-    return opened;
-}
-
-static message_opened_t *open_now(fixture_t *f) {
-    return &opened_now(f)->opened;
 }
 
 static message_opened_t *format(fixture_t *f) {
@@ -169,46 +92,10 @@ static message_opened_t *format(fixture_t *f) {
     return open_now(f);
 }
 
-static void restart(fixture_t *f) {
-    storage_actor_destroy(&f->storage);
-    fake_post_skip(&f->post);
-    assert_int_equal(start(f), 0);
-}
-
-/* A block of one command. */
-static entry_t block_entry(uint64_t index, uint64_t term, uint64_t node, uint64_t seq,
-                           uint64_t prev, const char *command) {
-    buffer_t bytes = {0}, text = {0};
-    text_msgpack(&text, command);
-    block_begin(&bytes, node, node ? BOOT : 0, seq, prev, 1);
-    block_add(&bytes, (slice_t){text.data, text.size});
-    entry_t entry = {.index = index, .term = term, .time_ms = 1000 + index, .kind = ENTRY_BLOCK};
-    entry.payload = buffer_take(&bytes);
-    buffer_free(&bytes);
-    buffer_free(&text);
-    assert_non_null(entry.payload);
-    return entry;
-}
-
 static entry_t put_entry(uint64_t index, uint64_t term, uint64_t seq, const char *value) {
     char command[128];
     snprintf(command, sizeof command, "[0, 1, \"put\", [\"k\", \"%s\"]]", value);
     return block_entry(index, term, NODE, seq, seq - 1, command);
-}
-
-/* A WRITE of one entry (taken over), or of none. */
-static void write_comes(fixture_t *f, entry_t *entry, uint64_t term, uint64_t commit) {
-    message_t message = {.kind = MESSAGE_WRITE};
-    message.write.seq = ++f->seq;
-    message.write.has_hard_state = true;
-    message.write.term = term;
-    message.write.vote = NODE;
-    message.write.commit = commit;
-    if (entry) {
-        assert_int_equal(entries_push(&message.write.entries, entry), 0);
-        entry_clear(entry);
-    }
-    comes(f, ACTOR_RAFT, &message);
 }
 
 static void put_comes(fixture_t *f, uint64_t index, uint64_t seq, const char *value,
@@ -217,22 +104,12 @@ static void put_comes(fixture_t *f, uint64_t index, uint64_t seq, const char *va
     write_comes(f, &entry, 1, commit);
 }
 
-static void commit_comes(fixture_t *f, uint64_t commit) {
-    message_t message = {.kind = MESSAGE_WRITE, .write = {.commit = commit}};
-    comes(f, ACTOR_RAFT, &message);
-}
-
 static void query_of_comes(fixture_t *f, message_query_t head, uint64_t token) {
     bool stale = !head.read_id && !head.held_id && !head.index;
-    buffer_t batch = {0}, request = {0};
-    text_msgpack(&request, stale ? "[0, 1, \"get\", [\"k\", {\"stale\": true}]]"
-                                 : "[0, 1, \"get\", [\"k\"]]");
-    batch_begin(&batch, 1);
-    batch_add(&batch, token, (slice_t){request.data, request.size});
+    const char *request =
+        stale ? "[0, 1, \"get\", [\"k\", {\"stale\": true}]]" : "[0, 1, \"get\", [\"k\"]]";
     message_t message = {.kind = MESSAGE_QUERY, .query = head};
-    message.query.payload = buffer_take(&batch);
-    buffer_free(&batch);
-    buffer_free(&request);
+    message.query.payload = text_batch(token, request);
     comes(f, ACTOR_GATEWAY, &message);
 }
 
@@ -1083,7 +960,7 @@ static void writes_wait_for_space(void **state) {
 }
 
 static uint64_t first_index_after(fixture_t *f, uint64_t keep_bytes) {
-    f->keep_bytes = keep_bytes;
+    f->options.keep_bytes = keep_bytes;
     restart(f);
     uint64_t last = open_now(f)->last_index;
     put_comes(f, last + 1, last + 1, "last", last + 1);
@@ -1113,7 +990,7 @@ static void the_journal_keeps_what_a_follower_is_fetching(void **state) {
         write_comes(f, &entry, 1, i);
         turn(f);
     }
-    f->keep_bytes = 300000;
+    f->options.keep_bytes = 300000;
     restart(f);
     (void) open_now(f);
     for (uint64_t index = 7; index <= 8; index++) {
@@ -1205,12 +1082,6 @@ static void what_comes_while_a_flush_waits_is_flushed_too(void **state) {
 
 /* ---- lost files ---- */
 
-static void remove_below(fixture_t *f, const char *name) {
-    char path[512];
-    snprintf(path, sizeof path, "%s/%s", f->home.path, name);
-    assert_int_equal(fs.remove_tree(fs.self, path), 0);
-}
-
 static void a_lost_journal_is_damage(void **state) {
     fixture_t *f = *state;
     format(f);
@@ -1299,7 +1170,7 @@ static void a_home_that_joined_stays_however_short_its_log(void **state) {
     const config_t hint = {
         .count = 2,
         .members = {{1, MEMBER_VOTER, "h:1", "h:2"}, {NODE, MEMBER_LEARNER, "i:1", "i:2"}}};
-    f->join = true;
+    f->options.join = true;
     first_entry_comes(f, 1, &hint);
     restart(f);
     assert_true(open_now(f)->formatted);
@@ -1310,7 +1181,7 @@ static void a_home_that_nobody_used_is_given_up_to_join(void **state) {
     founds_alone(f);
     restart(f);
     assert_true(open_now(f)->formatted);
-    f->join = true;
+    f->options.join = true;
     restart(f);
     message_opened_t *opened = open_now(f);
     assert_true(!opened->formatted && opened->node == 0);
@@ -1320,7 +1191,7 @@ static void a_home_that_nobody_used_is_given_up_to_join(void **state) {
 
 static void a_home_that_was_written_to_stays(void **state) {
     fixture_t *f = *state;
-    f->join = true;
+    f->options.join = true;
     founds_alone(f);
     put_comes(f, 2, 1, "one", 2);
     turn(f);
@@ -1348,15 +1219,6 @@ static void a_lost_identity_is_not_formatted_over(void **state) {
 }
 
 /* ---- snapshots ---- */
-
-static message_t *chunk_fetched(fixture_t *from, uint64_t peer, uint64_t session, uint64_t chunk) {
-    message_t message = {.kind = MESSAGE_SNAPSHOT_FETCH,
-                         .snapshot = {.peer = peer, .session = session, .chunk = chunk}};
-    comes(from, ACTOR_RAFT, &message);
-    message_t *got = fake_post_find(&from->post, MESSAGE_SNAPSHOT_CHUNK);
-    assert_non_null(got);
-    return got;
-}
 
 static void chunk_given(fixture_t *to, const message_t *chunk) {
     message_t copy = *chunk;
@@ -1391,7 +1253,7 @@ static void source_fill(fixture_t *f) {
 
 static void overlapping_snapshots_do_not_keep_the_whole_log(void **state) {
     fixture_t *f = *state;
-    f->keep_bytes = SEGMENT_BYTES;
+    f->options.keep_bytes = SEGMENT_BYTES;
     restart(f);
     format(f);
     for (uint64_t i = 1; i <= 20; i++) {
@@ -1408,7 +1270,7 @@ static void overlapping_snapshots_do_not_keep_the_whole_log(void **state) {
 
 static void a_snapshot_goes_from_one_to_another(void **state) {
     fixture_t *from = *state, to = {0};
-    fixture_init(&to);
+    node_start(&to, WORKER_INLINE);
     source_fill(from);
     format(&to);
     put_comes(&to, 1, 1, "mine", 0); /* a tail that the snapshot replaces */
@@ -1461,7 +1323,7 @@ static void a_peer_gets_the_history_that_fits_beside_two_states(void **state) {
 /* It replaces what found no room. */
 static void a_snapshot_ends_the_want_of_space(void **state) {
     fixture_t *from = *state, to = {0};
-    fixture_init(&to);
+    node_start(&to, WORKER_INLINE);
     source_fill(from);
     flush_failed(&to);
     kv_calls_left = -1;
@@ -1479,7 +1341,7 @@ static void a_snapshot_ends_the_want_of_space(void **state) {
 
 static void a_snapshot_of_what_the_log_holds_is_refused(void **state) {
     fixture_t *from = *state, to = {0};
-    fixture_init(&to);
+    node_start(&to, WORKER_INLINE);
     source_fill(from);
     format(&to);
     uint64_t session = chunk_fetched(from, 8, 0, 0)->snapshot.session;
@@ -1507,7 +1369,7 @@ static unsigned told_of_damage(fixture_t *f) {
 
 static void a_damaged_chunk_is_refused(void **state) {
     fixture_t *from = *state, to = {0};
-    fixture_init(&to);
+    node_start(&to, WORKER_INLINE);
     source_fill(from);
     format(&to);
     message_t *got = chunk_fetched(from, 8, 0, 0);
@@ -1564,8 +1426,8 @@ static uint64_t chunks_queue(fixture_t *from, fixture_t *to, uint64_t damaged) {
 }
 
 static void chunks_queue_up_for_the_flusher(void **state) {
-    fixture_t *from = *state, to = {.workers = WORKER_DEFERRED};
-    fixture_init(&to);
+    fixture_t *from = *state, to;
+    node_start(&to, WORKER_DEFERRED);
     source_fill(from);
     format(&to);
     uint64_t count = chunks_queue(from, &to, UINT64_MAX);
@@ -1577,8 +1439,8 @@ static void chunks_queue_up_for_the_flusher(void **state) {
 }
 
 static void chunks_queued_behind_a_damaged_one_are_dropped(void **state) {
-    fixture_t *from = *state, to = {.workers = WORKER_DEFERRED};
-    fixture_init(&to);
+    fixture_t *from = *state, to;
+    node_start(&to, WORKER_DEFERRED);
     source_fill(from);
     format(&to);
     (void) chunks_queue(from, &to, 1);
@@ -1641,7 +1503,7 @@ static void an_interrupted_scrub_waits_and_then_hurries(void **state) {
 static void chunks_are_as_large_as_told(void **state) {
     fixture_t *f = *state;
     source_fill(f);
-    f->chunk_bytes = 50000;
+    f->options.chunk_bytes = 50000;
     restart(f);
     open_now(f);
     message_t *got = chunk_fetched(f, 8, 0, 0);
@@ -1657,7 +1519,7 @@ static void a_peer_has_one_session(void **state) {
                      DRAX_EAGAIN); /* nothing flushed yet */
     storage_actor_destroy(&f->storage);
     fixture_clear(f);
-    fixture_init(f);
+    node_start(f, WORKER_INLINE);
     source_fill(f);
     uint64_t of_9 = chunk_fetched(f, 9, 0, 0)->snapshot.session;
     uint64_t first = chunk_fetched(f, 8, 0, 0)->snapshot.session;
@@ -1677,7 +1539,7 @@ static void a_peer_has_one_session(void **state) {
 static void the_overlay_and_the_tail_stay_within_their_sizes(void **state) {
     fixture_t *f = *state;
     const uint64_t count = 40, entry_bytes = 101000;
-    f->memory_bytes = 8u << 20;
+    f->options.memory_bytes = 8u << 20;
     restart(f);
     format(f);
     f->storage->flush.retry_ms = f->now_ms + STORAGE_RETRY_MS;
@@ -1690,8 +1552,8 @@ static void the_overlay_and_the_tail_stay_within_their_sizes(void **state) {
     }
     for (int i = 0; i < 8; i++) {
         turn(f);
-        assert_true(f->storage->tail.bytes <= f->memory_bytes / 16);
-        assert_true(state_applied(f->storage->state) * entry_bytes <= f->memory_bytes / 6);
+        assert_true(f->storage->tail.bytes <= f->options.memory_bytes / 16);
+        assert_true(state_applied(f->storage->state) * entry_bytes <= f->options.memory_bytes / 6);
     }
     for (int i = 0; i < 20; i++) {
         fake_post_skip(&f->post);
@@ -1785,15 +1647,13 @@ static void clearing_pauses_for_requests(void **state) {
 }
 
 static bool used_segment_there(fixture_t *f) {
-    char path[sizeof f->home.path + 32];
-    snprintf(path, sizeof path, "%s/journal/used.1", f->home.path);
-    return access(path, F_OK) == 0;
+    return access(temp_dir_path(&f->home, "journal/used.1"), F_OK) == 0;
 }
 
 static void used_segments_go_at_rest(void **state) {
     fixture_t *f = *state;
     static char command[SEGMENT_BYTES / 2];
-    f->keep_bytes = 1;
+    f->options.keep_bytes = 1;
     restart(f);
     format(f);
     for (uint64_t index = 1; index <= 8; index++) {

@@ -3,13 +3,6 @@
  * One sweep restarts at every step of a large deletion. The other flips bits in every file of a
  * data directory: of a member with a healthy leader, of a node that is alone, and of one that is
  * salvaged. The test plays raft's part, and the leader is a second storage actor. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <fcntl.h>
 #include <glob.h>
 #include <stdio.h>
@@ -17,14 +10,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "actors/storage/internal.h"
 #include "actors/storage/repair/salvage.h"
 #include "store/record/record.h"
-#include "tests/support/kv_helper.h"
-#include "tests/support/text_msgpack.h"
-#include "tests/unit/actors/fake_post.h"
+#include "tests/unit/actors/storage_fixture.h"
 
-#define NODE 5U
 #define KEYS 300U
 #define LARGE_BYTES 70000
 #define SCRUB_MS 20000U
@@ -32,17 +21,7 @@
 #define RESTARTS_MOST 3U
 #define PATH_BYTES 512U
 
-typedef struct node {
-    temp_dir_t home;
-    fake_post_t post;
-    storage_actor_t *storage;
-    const entries_t *entries; /* the cluster's log, all of it committed */
-    uint64_t now_ms, seq;
-    uint64_t last; /* of its own log */
-    unsigned restarts;
-} node_t;
-
-static const log_t quiet = {LOG_LEVEL_ERROR, "storage", log_nothing, NULL};
+static entries_t cluster_log; /* all of it is committed */
 static fs_t unsynced; /* no test here cuts the power, and syncs would take most of the time */
 static char damage_text[PATH_BYTES + 64]; /* the current case, for failure messages */
 
@@ -54,118 +33,89 @@ static char damage_text[PATH_BYTES + 64]; /* the current case, for failure messa
 
 /* ---- the cluster's log ---- */
 
-static void log_push(entries_t *log, entry_t entry) {
-    entry.index = entry.time_ms = log->count + 1;
+static void log_push(entry_t entry) {
+    entry.index = entry.time_ms = cluster_log.count + 1;
     entry.term = 1;
-    assert_int_equal(entries_push(log, &entry), 0);
+    assert_int_equal(entries_push(&cluster_log, &entry), 0);
     entry_clear(&entry);
 }
 
 /* At cluster version 2, lease ids begin at 1. */
-static void log_members(entries_t *log, size_t count) {
+static void log_members(size_t count) {
     config_t *config = calloc(1, sizeof *config);
-    *config = (config_t){.index = log->count + 1, .level = LEVEL_BOUNDS, .count = count};
+    *config = (config_t){.index = cluster_log.count + 1, .level = LEVEL_BOUNDS, .count = count};
     for (size_t i = 0; i < count; i++)
         config->members[i] = (member_t){NODE + i, MEMBER_VOTER, "host:1", "host:2"};
-    log_push(log, (entry_t){.kind = ENTRY_CONFIG, .config = config});
+    log_push((entry_t){.kind = ENTRY_CONFIG, .config = config});
 }
 
-__attribute__((format(printf, 2, 3))) static void log_command(entries_t *log, const char *format,
-                                                              ...) {
+__attribute__((format(printf, 1, 2))) static void log_command(const char *format, ...) {
     static char text[LARGE_BYTES + 256];
-    buffer_t block = {0};
-    buffer_t command = {0};
     va_list arguments;
     va_start(arguments, format);
     (void) vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    text_msgpack(&command, text);
-    block_begin(&block, NODE, 1000, log->count, log->count - 1, 1);
-    block_add(&block, (slice_t){command.data, command.size});
-    log_push(log, (entry_t){.kind = ENTRY_BLOCK, .payload = buffer_take(&block)});
-    buffer_free(&block);
-    buffer_free(&command);
+    payload_t *block = text_block(NODE, BOOT, cluster_log.count, cluster_log.count - 1, text, 1);
+    log_push((entry_t){.kind = ENTRY_BLOCK, .payload = block});
 }
 
-/* Keys d/000 and on: every third is on lease 1, and every third has a time to live. */
-static void log_keys(entries_t *log, size_t members) {
+/* Begins a new log with the keys d/000 and on. Every third is on lease 1, and every third has a
+ * time to live. */
+static void log_keys(size_t members) {
     static const char *const options[] = {"{}", "{\"lease\": 1}", "{\"ttl_ms\": 86400000}"};
-    log_members(log, members);
-    log_command(log, "[0, 1, \"lease_grant\", [86400000]]");
+    entries_clear(&cluster_log);
+    log_members(members);
+    log_command("[0, 1, \"lease_grant\", [86400000]]");
     for (unsigned i = 0; i < KEYS; i++)
-        log_command(log, "[0, 1, \"put\", [\"d/%03u\", \"value %03u.%040u\", %s]]", i, i, 0U,
+        log_command("[0, 1, \"put\", [\"d/%03u\", \"value %03u.%040u\", %s]]", i, i, 0U,
                     options[i % 3]);
 }
 
 /* Records of all other kinds. */
-static void log_others(entries_t *log) {
-    log_command(log, "[0, 1, \"put\", [\"large\", \"%0*u\"]]", LARGE_BYTES, 0U);
+static void log_others(void) {
+    log_command("[0, 1, \"put\", [\"large\", \"%0*u\"]]", LARGE_BYTES, 0U);
     for (unsigned seq = 1; seq <= 3; seq++)
         log_command(
-            log,
             "[0, 1, \"lock\", [\"a\", {\"ttl_ms\": 86400000, \"client\": \"c\", \"seq\": %u}]]",
             seq);
 }
 
 /* ---- a node ---- */
 
-static void receive(node_t *node, actor_t from, message_t *message) {
-    message->actor = from;
-    message->from_boot = node->post.boots[from];
-    storage_actor_ops.receive(node->storage, message, node->now_ms);
-}
-
-static void node_open(node_t *node) {
+static void node_open(fixture_t *node) {
     fake_post_skip(&node->post);
-    receive(node, ACTOR_RAFT, &(message_t){.kind = MESSAGE_OPEN});
-    node->last = fake_post_find(&node->post, MESSAGE_OPENED)->opened.last_index;
-    node->seq = 0;
+    node->last = open_now(node)->last_index;
 }
 
-static void node_start(node_t *node) {
-    char detail[PATH_BYTES];
-    const storage_options_t options = {.home = node->home.path,
-                                       .fs = &unsynced,
-                                       .post = &node->post.post,
-                                       .log = &quiet,
-                                       .seed = 3,
-                                       .machine = 1,
-                                       .segment_bytes = 8192,
-                                       .keep_bytes = 16384,
-                                       .bulk_delete_keys = 16,
-                                       .scrub_ms = SCRUB_MS};
-    if (storage_actor_new(&node->storage, &options, detail, sizeof detail))
-        fail_msg("%s: %s", damage_text, detail);
+static void node_start(fixture_t *node) {
+    if (start(node))
+        fail_msg("%s: %s", damage_text, node->detail);
     node_open(node);
 }
 
-static void node_restart(node_t *node) {
+static void node_restart(fixture_t *node) {
     storage_actor_destroy(&node->storage);
     node_start(node);
 }
 
-static void node_init(node_t *node, const entries_t *entries) {
-    *node = (node_t){.entries = entries, .now_ms = 100000};
-    temp_dir_make(&node->home);
-    fake_post_init(&node->post, ACTOR_STORAGE);
+static void node_init(fixture_t *node) {
+    fixture_init(node, (storage_options_t){.fs = &unsynced,
+                                           .machine = 1,
+                                           .segment_bytes = 8192,
+                                           .keep_bytes = 16384,
+                                           .bulk_delete_keys = 16,
+                                           .scrub_ms = SCRUB_MS});
 }
 
-static void node_make(node_t *node, const entries_t *entries) {
-    node_init(node, entries);
+static void node_make(fixture_t *node) {
+    node_init(node);
     node_start(node);
-    receive(node, ACTOR_RAFT,
-            &(message_t){.kind = MESSAGE_FORMAT, .format = {.cluster = 77, .node = NODE}});
+    format_comes(node, CLUSTER);
     node_open(node);
-}
-
-static void node_clear(node_t *node) {
-    storage_actor_destroy(&node->storage);
-    fake_post_clear(&node->post);
-    temp_dir_remove(&node->home);
 }
 
 /* Takes a turn. Returns false if storage restarted. Storage must never exit. */
-static bool turn(node_t *node) {
+static bool turn_or_restart(fixture_t *node) {
     int rc = storage_actor_ops.turn(node->storage, node->now_ms);
     if (rc == 0)
         return true;
@@ -176,44 +126,38 @@ static bool turn(node_t *node) {
 }
 
 /* The node gets the entries that it lacks, and takes a turn. */
-static void replicate(node_t *node) {
-    uint64_t commit = node->entries->count;
+static void replicate(fixture_t *node) {
+    uint64_t commit = cluster_log.count;
     message_t message = {
         .kind = MESSAGE_WRITE,
         .write = {.seq = ++node->seq, .has_hard_state = true, .term = 1, .commit = commit}};
-    for (; node->last < commit; node->last++) {
-        entry_t entry;
-        assert_int_equal(entry_copy(&entry, &node->entries->items[node->last]), 0);
-        assert_int_equal(entries_push(&message.write.entries, &entry), 0);
-        entry_clear(&entry);
-    }
-    receive(node, ACTOR_RAFT, &message);
-    receive(node, ACTOR_RAFT, &(message_t){.kind = MESSAGE_CLOCK});
-    (void) turn(node);
+    for (; node->last < commit; node->last++)
+        assert_int_equal(entries_push(&message.write.entries, &cluster_log.items[node->last]), 0);
+    comes(node, ACTOR_RAFT, &message);
+    comes(node, ACTOR_RAFT, &(message_t){.kind = MESSAGE_CLOCK});
+    (void) turn_or_restart(node);
 }
 
-static void flush(node_t *node) {
+static void flush(fixture_t *node) {
     node->now_ms += 2 * (uint64_t) STATE_FLUSH_MS;
-    (void) turn(node);
+    (void) turn_or_restart(node);
 }
 
-static void snapshot_pull(node_t *node, node_t *leader) {
+static void snapshot_pull(fixture_t *node, fixture_t *leader) {
     message_snapshot_t wanted = {.peer = NODE};
     for (bool last = false; !last; wanted.chunk++) {
-        receive(leader, ACTOR_RAFT,
-                &(message_t){.kind = MESSAGE_SNAPSHOT_FETCH, .snapshot = wanted});
-        message_t *chunk = fake_post_find(&leader->post, MESSAGE_SNAPSHOT_CHUNK);
+        message_t *chunk = chunk_fetched(leader, wanted.peer, wanted.session, wanted.chunk);
         EXPECT(chunk->snapshot.code == 0);
         wanted.session = chunk->snapshot.session;
         last = chunk->snapshot.last;
-        receive(node, ACTOR_RAFT, chunk);
+        comes(node, ACTOR_RAFT, chunk);
     }
-    if (turn(node))
+    if (turn_or_restart(node))
         node_open(node);
 }
 
 /* Long enough for a repair and a scrub after it. `leader` may be NULL. */
-static void run(node_t *node, node_t *leader) {
+static void run(fixture_t *node, fixture_t *leader) {
     for (unsigned round = 0; round < 12; round++) {
         replicate(node);
         if (leader && fake_post_find(&node->post, MESSAGE_SNAPSHOT_FETCH))
@@ -224,19 +168,13 @@ static void run(node_t *node, node_t *leader) {
 
 /* Does a stale read and returns its outcome code. If there is a value, it must contain
  * `expected`. */
-static rpc_code_t read_key(node_t *node, const char *key, const char *expected) {
+static rpc_code_t read_key(fixture_t *node, const char *key, const char *expected) {
     char text[128];
-    buffer_t batch = {0};
-    buffer_t request = {0};
     (void) snprintf(text, sizeof text, "[0, 1, \"get\", [\"%s\", {\"stale\": true}]]", key);
-    text_msgpack(&request, text);
-    batch_begin(&batch, 1);
-    batch_add(&batch, 42, (slice_t){request.data, request.size});
-    receive(node, ACTOR_GATEWAY,
-            &(message_t){.kind = MESSAGE_QUERY, .query = {.payload = buffer_take(&batch)}});
-    buffer_free(&batch);
-    buffer_free(&request);
-    const message_t *answer = turn(node) ? fake_post_find(&node->post, MESSAGE_ANSWER) : NULL;
+    payload_t *get = text_batch(42, text);
+    comes(node, ACTOR_GATEWAY, &(message_t){.kind = MESSAGE_QUERY, .query = {.payload = get}});
+    const message_t *answer =
+        turn_or_restart(node) ? fake_post_find(&node->post, MESSAGE_ANSWER) : NULL;
     if (!answer)
         return RPC_UNAVAILABLE;
     batch_t cursor;
@@ -250,7 +188,7 @@ static rpc_code_t read_key(node_t *node, const char *key, const char *expected) 
 }
 
 /* Returns how many keys can be read, and checks that the others are not reported as absent. */
-static unsigned keys_readable(node_t *node) {
+static unsigned keys_readable(fixture_t *node) {
     unsigned count = 0;
     for (unsigned i = 0; i < KEYS; i++) {
         char key[16];
@@ -264,9 +202,9 @@ static unsigned keys_readable(node_t *node) {
     return count;
 }
 
-static void same_state_expect(const node_t *node, const node_t *other) {
+static void same_state_expect(const fixture_t *node, const fixture_t *other) {
     EXPECT(!storage_state_wanted(node->storage) && !node->storage->damage.log_damaged);
-    EXPECT(state_applied(node->storage->state) == node->entries->count);
+    EXPECT(state_applied(node->storage->state) == cluster_log.count);
     EXPECT(state_digest(node->storage->state) == state_digest(other->storage->state));
 }
 
@@ -274,37 +212,35 @@ static void same_state_expect(const node_t *node, const node_t *other) {
 
 /* Restarts after `steps` turns of clearing. Returns false if the clearing had finished by then. */
 static bool deletion_restart(const char *deletion, unsigned steps, bool flushed) {
-    entries_t log = {0};
-    node_t node;
-    node_t reference;
-    node_make(&node, &log);
-    log_keys(&log, 1);
+    fixture_t node;
+    fixture_t reference;
+    node_make(&node);
+    log_keys(1);
     replicate(&node);
     flush(&node);
-    log_command(&log, "%s", deletion);
+    log_command("%s", deletion);
     replicate(&node);
     for (unsigned i = 0; i < steps; i++) {
         node.now_ms += 1;
-        (void) turn(&node);
+        (void) turn_or_restart(&node);
     }
     bool clearing = state_clears(node.storage->state);
     if (flushed) { /* without the step of clearing that a turn would take first */
         storage_flush_turn(node.storage, node.now_ms + 2 * (uint64_t) STATE_FLUSH_MS);
-        assert_int_equal(state_flushed(node.storage->state), log.count);
+        assert_int_equal(state_flushed(node.storage->state), cluster_log.count);
     }
     node_restart(&node);
     for (unsigned i = KEYS - 3; i < KEYS; i++)
-        log_command(&log, "[0, 1, \"put\", [\"d/%03u\", \"again\"]]", i);
-    log_command(&log, "[0, 1, \"put\", [\"other\", \"v\", {\"lease\": 1}]]");
-    log_command(&log, "[0, 1, \"lease_revoke\", [1]]");
+        log_command("[0, 1, \"put\", [\"d/%03u\", \"again\"]]", i);
+    log_command("[0, 1, \"put\", [\"other\", \"v\", {\"lease\": 1}]]");
+    log_command("[0, 1, \"lease_revoke\", [1]]");
     run(&node, NULL);
-    node_make(&reference, &log);
+    node_make(&reference);
     run(&reference, NULL);
     same_state_expect(&node, &reference);
     EXPECT(node.restarts == 0); /* a rebuild would hide a stale derived record */
-    node_clear(&node);
-    node_clear(&reference);
-    entries_clear(&log);
+    fixture_clear(&node);
+    fixture_clear(&reference);
     return clearing;
 }
 
@@ -336,13 +272,13 @@ static int chunk_stage(void *hint, uint64_t number, slice_t bytes) {
 
 /* Salvages the node's directory, and returns how many keys that has saved. The result must be a
  * state in which all leases and locks can end, and then only the keys without a lease are left. */
-static uint64_t salvage(const node_t *node) {
+static uint64_t salvage(const fixture_t *node) {
     char detail[PATH_BYTES] = "";
     state_staging_t *staging = NULL;
     salvaged_t saved;
     kv_t *kv;
     state_t *restored;
-    if (storage_salvage(node->home.path, &quiet, chunk_stage, &staging, &saved, detail,
+    if (storage_salvage(node->home.path, &node->log, chunk_stage, &staging, &saved, detail,
                         sizeof detail))
         fail_msg("%s: %s", damage_text, detail);
     EXPECT(state_staging_finish(&staging, &kv) == 0);
@@ -350,19 +286,12 @@ static uint64_t salvage(const node_t *node) {
     uint64_t keys = state_keys(restored);
     for (unsigned lease = 1; lease <= 4; lease++) {
         char text[64];
-        buffer_t block = {0};
-        buffer_t command = {0};
         state_applied_t applied;
         (void) snprintf(text, sizeof text, "[0, 1, \"lease_revoke\", [%u]]", lease);
-        text_msgpack(&command, text);
-        block_begin(&block, NODE + 1, 1, lease, lease - 1, 1);
-        block_add(&block, (slice_t){command.data, command.size});
         entry_t entry = {.index = state_applied(restored) + 1, .term = 1, .kind = ENTRY_BLOCK};
-        entry.payload = buffer_take(&block);
+        entry.payload = text_block(NODE + 1, 1, lease, lease - 1, text, 1);
         EXPECT(state_apply(restored, &entry, &applied) == 0);
         entry_clear(&entry);
-        buffer_free(&block);
-        buffer_free(&command);
     }
     EXPECT(state_keys(restored) <= 2 * KEYS / 3 + 1);
     state_close(&restored);
@@ -372,14 +301,14 @@ static uint64_t salvage(const node_t *node) {
 /* ---- data directories to damage ---- */
 
 /* A stopped node whose log is compacted, with a table, and with a flush in LevelDB's own log. */
-static void original_make(node_t *node, entries_t *log, size_t members) {
-    node_make(node, log);
-    log_keys(log, members);
-    log_others(log);
+static void original_make(fixture_t *node, size_t members) {
+    node_make(node);
+    log_keys(members);
+    log_others();
     run(node, NULL);
     node_restart(node);
     for (unsigned i = 0; i < 12; i++) {
-        log_command(log, "[0, 1, \"delete\", [\"%01000u\"]]", i);
+        log_command("[0, 1, \"delete\", [\"%01000u\"]]", i);
         replicate(node);
         if (i % 4 == 0)
             flush(node);
@@ -388,12 +317,11 @@ static void original_make(node_t *node, entries_t *log, size_t members) {
     storage_actor_destroy(&node->storage);
 }
 
-static glob_t paths_find(const node_t *node) {
+static glob_t paths_find(const fixture_t *node) {
     static const char *const patterns[] = {"*", "*/*", "*/*/*", "*/*/*/*"};
     glob_t found;
     for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++) {
-        char pattern[PATH_BYTES];
-        (void) snprintf(pattern, sizeof pattern, "%s/%s", node->home.path, patterns[i]);
+        const char *pattern = temp_dir_path(&node->home, patterns[i]);
         assert_int_equal(glob(pattern, GLOB_MARK | (i ? GLOB_APPEND : 0), NULL, &found), 0);
     }
     return found;
@@ -415,9 +343,9 @@ static size_t file_read(const char *path, uint8_t **bytes, size_t *size) {
 }
 
 /* Makes `node` a stopped copy of `original`, with one bit flipped in the file `damaged`. */
-static void copy_make(node_t *node, const node_t *original, const char *damaged, size_t bit) {
+static void copy_make(fixture_t *node, const fixture_t *original, const char *damaged, size_t bit) {
     glob_t paths = paths_find(original);
-    node_init(node, original->entries);
+    node_init(node);
     for (size_t i = 0; i < paths.gl_pathc; i++) {
         char path[2 * PATH_BYTES];
         uint8_t *bytes;
@@ -439,16 +367,15 @@ static void copy_make(node_t *node, const node_t *original, const char *damaged,
     globfree(&paths);
 }
 
-typedef void check_fn(node_t *node, node_t *healthy, const char *damaged);
+typedef void check_fn(fixture_t *node, fixture_t *healthy, const char *damaged);
 
 /* Flips bits that are spread over every file of a data directory, and checks one copy per bit. */
 static void flips_sweep(size_t members, check_fn *check) {
     const char *wanted = getenv("DRAX_TEST_FLIPS");
     size_t flips = wanted ? strtoul(wanted, NULL, 10) : FLIPS;
-    entries_t log = {0};
-    node_t original;
-    node_t healthy;
-    original_make(&original, &log, members);
+    fixture_t original;
+    fixture_t healthy;
+    original_make(&original, members);
     copy_make(&healthy, &original, "", 0);
     node_start(&healthy);
     run(&healthy, NULL);
@@ -459,29 +386,28 @@ static void flips_sweep(size_t members, check_fn *check) {
         size_t bits = 8 * file_read(paths.gl_pathv[i], &bytes, &size);
         free(bytes);
         for (size_t flip = 0; bits && flip < flips; flip++) {
-            node_t node;
+            fixture_t node;
             size_t bit = (flip * (bits - 1) / (flips - 1) + 83 * (flip % (flips - 1))) % bits;
             (void) snprintf(damage_text, sizeof damage_text, "%s, bit %zu", paths.gl_pathv[i], bit);
             copy_make(&node, &original, paths.gl_pathv[i], bit);
             check(&node, &healthy, paths.gl_pathv[i]);
-            node_clear(&node);
+            fixture_clear(&node);
         }
     }
     globfree(&paths);
-    node_clear(&healthy);
-    node_clear(&original);
-    entries_clear(&log);
+    fixture_clear(&healthy);
+    fixture_clear(&original);
 }
 
 /* ---- flipped bits ---- */
 
-static void member_check(node_t *node, node_t *leader, const char *damaged) {
+static void member_check(fixture_t *node, fixture_t *leader, const char *damaged) {
     node_start(node);
     EXPECT(node->storage->phase != STORAGE_STATE_LOST ||
            (!strstr(damaged, ".log") && !strstr(damaged, "MANIFEST")));
     /* Entries that it acknowledged and has now lost must still count when it votes. */
-    EXPECT(node->last == node->entries->count ||
-           node->storage->loss.mark.lost_index == node->entries->count);
+    EXPECT(node->last == cluster_log.count ||
+           node->storage->loss.mark.lost_index == cluster_log.count);
     run(node, leader);
     EXPECT(keys_readable(node) == KEYS);
     same_state_expect(node, leader);
@@ -496,7 +422,7 @@ static void a_member_heals_from_a_flipped_bit_in_any_file(void **state) {
     flips_sweep(3, member_check);
 }
 
-static void alone_check(node_t *node, node_t *healthy, const char *damaged) {
+static void alone_check(fixture_t *node, fixture_t *healthy, const char *damaged) {
     node_start(node);
     run(node, NULL);
     unsigned readable = keys_readable(node);
@@ -515,7 +441,7 @@ static void a_node_that_is_alone_never_answers_wrongly(void **state) {
     flips_sweep(1, alone_check);
 }
 
-static void salvage_check(node_t *node, node_t *healthy, const char *damaged) {
+static void salvage_check(fixture_t *node, fixture_t *healthy, const char *damaged) {
     uint64_t all = state_keys(healthy->storage->state);
     uint64_t saved = salvage(node);
     EXPECT(saved <= all);
@@ -530,7 +456,7 @@ static void salvage_saves_a_consistent_state_whatever_is_damaged(void **state) {
 /* ---- derived records ---- */
 
 /* Adds the pair `key` to the state of a stopped node, or deletes the first pair of its kind. */
-static void record_spoil(const node_t *node, slice_t key, bool add) {
+static void record_spoil(const fixture_t *node, slice_t key, bool add) {
     char path[LIMIT_PATH_BYTES];
     kv_t *kv;
     home_state_path(path, node->home.path, 1);
@@ -550,17 +476,16 @@ static void record_spoil(const node_t *node, slice_t key, bool add) {
 }
 
 static void the_scrub_rebuilds_a_wrong_derived_record(void **state) {
-    entries_t log = {0};
-    node_t original;
-    node_t healthy;
+    fixture_t original;
+    fixture_t healthy;
     (void) state;
-    original_make(&original, &log, 3);
+    original_make(&original, 3);
     copy_make(&healthy, &original, "", 0);
     node_start(&healthy);
     run(&healthy, NULL);
     assert_int_equal(healthy.restarts, 0);
     for (const char *kind = "ddnnppttuuxx"; *kind; kind++) {
-        node_t node;
+        fixture_t node;
         uint8_t key[18] = {(uint8_t) *kind, 0x7f};
         (void) snprintf(damage_text, sizeof damage_text, "kind %s", kind);
         copy_make(&node, &original, "", 0);
@@ -569,24 +494,22 @@ static void the_scrub_rebuilds_a_wrong_derived_record(void **state) {
         run(&node, NULL);
         same_state_expect(&node, &healthy);
         EXPECT(node.restarts == 1);
-        node_clear(&node);
+        fixture_clear(&node);
     }
-    node_clear(&healthy);
-    node_clear(&original);
-    entries_clear(&log);
+    fixture_clear(&healthy);
+    fixture_clear(&original);
 }
 
 /* Release 0.2.0 could leave a key in the list of a lease that it is not on any more. */
 static void a_stale_derived_record_does_not_stop_an_entry(void **state) {
-    entries_t log = {0};
-    node_t original;
-    node_t nodes[3];
+    fixture_t original;
+    fixture_t nodes[3];
     record_key_t stale;
     (void) state;
     (void) snprintf(damage_text, sizeof damage_text, "a stale key of a lease");
-    original_make(&original, &log, 3);
+    original_make(&original, 3);
     record_key_lease_key(&stale, 1, (slice_t){(const uint8_t *) "d/000", 5});
-    log_command(&log, "[0, 1, \"lease_revoke\", [1]]");
+    log_command("[0, 1, \"lease_revoke\", [1]]");
     for (size_t i = 0; i < 3; i++) {
         copy_make(&nodes[i], &original, "", 0);
         if (i)
@@ -601,21 +524,19 @@ static void a_stale_derived_record_does_not_stop_an_entry(void **state) {
     storage_actor_destroy(&nodes[2].storage);
     assert_int_equal(salvage(&nodes[2]), state_keys(nodes[0].storage->state));
     for (size_t i = 0; i < 3; i++)
-        node_clear(&nodes[i]);
-    node_clear(&original);
-    entries_clear(&log);
+        fixture_clear(&nodes[i]);
+    fixture_clear(&original);
 }
 
 /* ---- records that do not match the digest ---- */
 
 static void a_state_that_lacks_a_record_is_not_served_once_that_is_known(void **state) {
-    entries_t log = {0};
-    node_t original;
-    node_t leader;
-    node_t node;
+    fixture_t original;
+    fixture_t leader;
+    fixture_t node;
     (void) state;
     (void) snprintf(damage_text, sizeof damage_text, "a lost record");
-    original_make(&original, &log, 3);
+    original_make(&original, 3);
     copy_make(&leader, &original, "", 0);
     copy_make(&node, &original, "", 0);
     record_spoil(&node, (slice_t){(const uint8_t *) "k", 1}, false);
@@ -632,22 +553,20 @@ static void a_state_that_lacks_a_record_is_not_served_once_that_is_known(void **
     node_start(&node);
     run(&node, &leader);
     assert_int_equal(keys_readable(&node), KEYS);
-    node_clear(&node);
-    node_clear(&leader);
-    node_clear(&original);
-    entries_clear(&log);
+    fixture_clear(&node);
+    fixture_clear(&leader);
+    fixture_clear(&original);
 }
 
 /* The digest does not cover the history, and a watch would skip the changes in a hole. */
 static void a_history_with_a_hole_is_dropped(void **state) {
-    entries_t log = {0};
-    node_t node;
+    fixture_t node;
     char path[LIMIT_PATH_BYTES];
     uint8_t key[HISTORY_KEY_BYTES];
     kv_t *kv;
     (void) state;
     (void) snprintf(damage_text, sizeof damage_text, "a hole in the history");
-    original_make(&node, &log, 3);
+    original_make(&node, 3);
     node_start(&node);
     uint64_t hole = state_history_first(node.storage->state) + 1;
     storage_actor_destroy(&node.storage);
@@ -665,67 +584,59 @@ static void a_history_with_a_hole_is_dropped(void **state) {
     assert_true(state_history_first(node.storage->state) > hole);
     run(&node, NULL);
     assert_int_equal(keys_readable(&node), KEYS);
-    node_clear(&node);
-    entries_clear(&log);
+    fixture_clear(&node);
 }
 
 /* ---- an entry that needs damaged data ---- */
 
 /* Makes `node` a running copy of `original`, in whose table the value of d/150 is damaged. */
-static void value_damage(node_t *node, const node_t *original) {
-    char pattern[PATH_BYTES];
-    glob_t tables;
+static void value_damage(fixture_t *node, const fixture_t *original) {
+    const char *table = temp_dir_first(&original->home, "state/*/*.ldb");
     uint8_t *bytes;
     size_t size;
-    (void) snprintf(pattern, sizeof pattern, "%s/state/*/*.ldb", original->home.path);
-    assert_int_equal(glob(pattern, 0, NULL, &tables), 0);
-    (void) file_read(tables.gl_pathv[0], &bytes, &size);
+    (void) file_read(table, &bytes, &size);
     const uint8_t *at = bytes + size - 10;
     for (; memcmp(at, "value 150.", 10) != 0; at--)
         assert_true(at > bytes); /* the last one: history comes first */
-    copy_make(node, original, tables.gl_pathv[0], 8 * (size_t) (at - bytes));
+    copy_make(node, original, table, 8 * (size_t) (at - bytes));
     free(bytes);
-    globfree(&tables);
     node_start(node);
     (void) snprintf(damage_text, sizeof damage_text, "a damaged value");
 }
 
 static void a_member_keeps_its_damaged_state_until_it_has_another(void **state) {
-    entries_t log = {0};
-    node_t original;
-    node_t leader;
-    node_t node;
+    fixture_t original;
+    fixture_t leader;
+    fixture_t node;
     (void) state;
-    original_make(&original, &log, 3);
+    original_make(&original, 3);
     copy_make(&leader, &original, "", 0);
     value_damage(&node, &original);
-    log_command(&log, "[0, 1, \"put\", [\"d/150\", \"value 150.\"]]");
+    log_command("[0, 1, \"put\", [\"d/150\", \"value 150.\"]]");
     run(&node, NULL);
     assert_int_equal(node.storage->damage.reported, DAMAGE_STALLED);
     assert_int_equal(node.storage->current.number, 1);
-    assert_int_equal(state_applied(node.storage->state), log.count - 1);
+    assert_int_equal(state_applied(node.storage->state), cluster_log.count - 1);
     assert_in_range(keys_readable(&node), KEYS / 2, KEYS - 1);
     node_start(&leader);
     run(&leader, NULL);
     run(&node, &leader);
     same_state_expect(&node, &leader);
-    node_clear(&node);
-    node_clear(&leader);
-    node_clear(&original);
-    entries_clear(&log);
+    fixture_clear(&node);
+    fixture_clear(&leader);
+    fixture_clear(&original);
 }
 
 static void a_node_that_is_alone_goes_on_without_what_it_cannot_read(void **state) {
-    entries_t log = {0};
-    node_t original;
-    node_t node;
+    fixture_t original;
+    fixture_t node;
     (void) state;
-    original_make(&original, &log, 1);
+    original_make(&original, 1);
     value_damage(&node, &original);
     run(&node, NULL);
     unsigned readable = keys_readable(&node);
     assert_int_equal(node.storage->damage.reported, DAMAGE_UNREADABLE);
-    log_command(&log, "[0, 1, \"put\", [\"d/150\", \"value 150.\"]]");
+    log_command("[0, 1, \"put\", [\"d/150\", \"value 150.\"]]");
     for (int life = 0; life < 2; life++) {
         run(&node, NULL);
         assert_int_equal(node.storage->damage.reported, DAMAGE_DATA_LOST);
@@ -735,90 +646,69 @@ static void a_node_that_is_alone_goes_on_without_what_it_cannot_read(void **stat
         node_restart(&node);
     }
     assert_int_equal(node.restarts, 1);
-    node_clear(&node);
-    node_clear(&original);
-    entries_clear(&log);
+    fixture_clear(&node);
+    fixture_clear(&original);
 }
 
 /* ---- other kinds of damage ---- */
 
-/* Writes `size` bytes of nonsense at `offset` of the first file that matches `name`. */
-static void file_spoil(const node_t *node, const char *name, off_t offset, size_t size) {
-    char pattern[PATH_BYTES];
-    char nonsense[64];
-    glob_t found;
-    (void) snprintf(pattern, sizeof pattern, "%s/%s", node->home.path, name);
-    assert_int_equal(glob(pattern, 0, NULL, &found), 0);
-    memset(nonsense, '?', sizeof nonsense);
-    int fd = open(found.gl_pathv[0], O_WRONLY | O_CLOEXEC);
-    assert_int_equal(pwrite(fd, nonsense, size, offset), size);
-    close(fd);
-    globfree(&found);
-}
-
 static void files_that_only_refer_to_others_are_recreated(void **state) {
     static const char *const names[] = {"state/*/MANIFEST-*", "state/*/CURRENT", "state/CURRENT",
                                         "synced", "commit"};
-    entries_t log = {0};
-    node_t original;
+    fixture_t original;
     (void) state;
-    original_make(&original, &log, 1);
+    original_make(&original, 1);
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        node_t node;
+        fixture_t node;
         (void) snprintf(damage_text, sizeof damage_text, "%s", names[i]);
         copy_make(&node, &original, "", 0);
-        file_spoil(&node, names[i], 0, 16);
+        file_overwrite(temp_dir_first(&node.home, names[i]), 0, "????????????????");
         node_start(&node);
         run(&node, NULL);
         EXPECT(keys_readable(&node) == KEYS && node.storage->damage.reported == DAMAGE_NONE);
-        node_clear(&node);
+        fixture_clear(&node);
     }
-    node_clear(&original);
-    entries_clear(&log);
+    fixture_clear(&original);
 }
 
 static void a_log_that_is_damaged_while_the_node_runs_is_repaired(void **state) {
-    entries_t log = {0};
-    node_t node;
+    fixture_t node;
     (void) state;
     (void) snprintf(damage_text, sizeof damage_text, "an old entry");
-    original_make(&node, &log, 3);
+    original_make(&node, 3);
     node_start(&node);
     run(&node, NULL);
     uint64_t first = journal_first_index(node.storage->journal);
-    file_spoil(&node, "journal/*.seg", 200, 8);
-    receive(&node, ACTOR_RAFT,
-            &(message_t){.kind = MESSAGE_FETCH,
-                         .fetch = {.peer = NODE + 1, .from = first, .max_bytes = 100000}});
-    assert_false(turn(&node));
+    file_overwrite(temp_dir_first(&node.home, "journal/*.seg"), 200, "????????");
+    comes(&node, ACTOR_RAFT,
+          &(message_t){.kind = MESSAGE_FETCH,
+                       .fetch = {.peer = NODE + 1, .from = first, .max_bytes = 100000}});
+    assert_false(turn_or_restart(&node));
     assert_true(journal_first_index(node.storage->journal) > first);
-    assert_int_equal(node.last, log.count);
-    node_clear(&node);
-    entries_clear(&log);
+    assert_int_equal(node.last, cluster_log.count);
+    fixture_clear(&node);
 }
 
 /* A bug could make an entry fail on any state. */
 static void a_failure_that_survives_a_rebuild_does_not_loop(void **state) {
-    entries_t log = {0};
-    node_t node;
+    fixture_t node;
     (void) state;
     (void) snprintf(damage_text, sizeof damage_text, "a lasting failure");
-    original_make(&node, &log, 3);
+    original_make(&node, 3);
     node_start(&node);
     for (int life = 0; life < 2; life++) {
         replicate(&node);
         node.storage->fatal = DRAX_ECORRUPT;
-        assert_false(turn(&node));
+        assert_false(turn_or_restart(&node));
     }
-    log_command(&log, "[0, 1, \"put\", [\"later\", \"v\"]]");
+    log_command("[0, 1, \"put\", [\"later\", \"v\"]]");
     run(&node, NULL);
     assert_int_equal(node.restarts, 2);
     assert_int_equal(node.storage->damage.reported, DAMAGE_STALLED);
-    assert_int_equal(state_applied(node.storage->state), log.count - 1);
-    assert_int_equal(node.last, log.count); /* it still counts for the quorum */
+    assert_int_equal(state_applied(node.storage->state), cluster_log.count - 1);
+    assert_int_equal(node.last, cluster_log.count); /* it still counts for the quorum */
     assert_int_equal(keys_readable(&node), KEYS);
-    node_clear(&node);
-    entries_clear(&log);
+    fixture_clear(&node);
 }
 
 static int file_sync_skip(fs_file_t *file) {

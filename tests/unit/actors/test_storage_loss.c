@@ -1,132 +1,68 @@
 /* test_storage_loss.c: the disk damages what a storage actor synced last. The next start detects
  * the loss and keeps the vote. It reports the loss to raft until the log has its old length again,
  * or an operator accepts the loss. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
-#include "actors/storage/internal.h"
 #include "broker/error.h"
 #include "store/home/accept.h"
-#include "tests/support/fs_faulty.h"
-#include "tests/support/kv_helper.h"
-#include "tests/unit/actors/fake_post.h"
+#include "tests/unit/actors/storage_fixture.h"
 
-#define NODE 5u
-#define HOME "home"
-#define BOOT(number) ((uint64_t) (number) << 32 | 9) /* of the same home */
+#define MACHINE(number) ((uint64_t) (number) << 32 | 9) /* of the same home */
 #define SEGMENT HOME "/journal/0000000000000001.seg"
 
-typedef struct fixture {
-    fs_faulty_t *disk;
-    fake_post_t post;
-    storage_actor_t *storage;
-    log_t log;
-    uint64_t machine;
-    bool compacts; /* it has small segments, and keeps as few of them as possible */
-    char detail[256];
-} fixture_t;
-
-static void start(fixture_t *f) {
-    char detail[512];
-    storage_options_t options = {.home = HOME,
-                                 .fs = fs_faulty_fs(f->disk),
-                                 .post = &f->post.post,
-                                 .log = &f->log,
-                                 .kv_open = kv_memory_anew,
-                                 .seed = 3,
-                                 .witness = "outside/witness",
-                                 .segment_bytes = f->compacts ? 4096 : 0,
-                                 .keep_bytes = f->compacts ? 1 : 0,
-                                 .machine = f->machine};
-    assert_int_equal(storage_actor_new(&f->storage, &options, detail, sizeof detail), 0);
-}
-
-static void comes(fixture_t *f, message_t *message) {
-    message->actor = ACTOR_RAFT;
-    message->from_boot = f->post.boots[ACTOR_RAFT];
-    storage_actor_ops.receive(f->storage, message, 1000);
-    assert_int_equal(storage_actor_ops.turn(f->storage, 1000), 0);
-}
-
 static const message_opened_t *opened(fixture_t *f) {
-    message_t message = {.kind = MESSAGE_OPEN};
     fake_post_skip(&f->post);
-    comes(f, &message);
-    message_t *answer = fake_post_find(&f->post, MESSAGE_OPENED);
-    assert_non_null(answer);
-    return &answer->opened;
+    const message_opened_t *answer = open_now(f);
+    turn(f);
+    return answer;
 }
 
 /* One write, with one sync: a vote, and an entry without content. */
-static void entry_comes(fixture_t *f, uint64_t seq, uint64_t term, uint64_t index) {
-    message_t message = {.kind = MESSAGE_WRITE,
-                         .write = {.seq = seq, .has_hard_state = true, .term = term, .vote = NODE}};
+static void entry_comes(fixture_t *f, uint64_t term, uint64_t index) {
     entry_t entry = {.index = index, .term = term, .time_ms = 1, .kind = ENTRY_NOOP};
-    assert_int_equal(entries_push(&message.write.entries, &entry), 0);
-    comes(f, &message);
+    write_comes(f, &entry, term, 0);
+    turn(f);
 }
 
 static void setup_empty(fixture_t *f) {
-    *f = (fixture_t){.disk = fs_faulty_new(1),
-                     .machine = BOOT(1),
-                     .log = {LOG_LEVEL_ERROR, "storage", log_nothing, NULL}};
-    fake_post_init(&f->post, ACTOR_STORAGE);
+    fixture_init_faulty(f, 1,
+                        (storage_options_t){.machine = MACHINE(1), .witness = "outside/witness"});
+    f->now_ms = 1000;
     const fs_t *fs = fs_faulty_fs(f->disk);
-    assert_int_equal(fs->mkdir(fs->self, HOME), 0);
     assert_int_equal(fs->mkdir(fs->self, "outside"), 0);
     assert_int_equal(fs->sync_dir(fs->self, ""), 0);
-    start(f);
+    assert_int_equal(start(f), 0);
 }
 
 static void format(fixture_t *f, uint64_t cluster) {
-    message_t message = {.kind = MESSAGE_FORMAT, .format = {.cluster = cluster, .node = NODE}};
-    comes(f, &message);
+    format_comes(f, cluster);
+    turn(f);
 }
 
 static void setup_with_an_entry(fixture_t *f) {
     setup_empty(f);
     format(f, 7);
     assert_int_equal(opened(f)->lost_index, 0);
-    entry_comes(f, 1, 1, 1);
+    entry_comes(f, 1, 1);
 }
 
 /* Entries 1 and 2, of terms 1 and 2; then the batch with the second is damaged. */
 static void setup_with_damage(fixture_t *f) {
     setup_with_an_entry(f);
     uint64_t damaged = journal_synced(f->storage->journal);
-    entry_comes(f, 2, 2, 2);
-    storage_actor_destroy(&f->storage);
-    fs_faulty_crash(f->disk, FS_CRASH_KEEP);
+    entry_comes(f, 2, 2);
+    crash(f, FS_CRASH_KEEP);
     fs_faulty_flip(f->disk, SEGMENT, damaged + 8, 1);
-    start(f);
-}
-
-static void restart(fixture_t *f) {
-    storage_actor_destroy(&f->storage);
-    fs_faulty_crash(f->disk, FS_CRASH_KEEP);
-    start(f);
+    assert_int_equal(start(f), 0);
 }
 
 static void power_cycle(fixture_t *f) {
-    storage_actor_destroy(&f->storage);
-    fs_faulty_crash(f->disk, FS_CRASH_LOSE);
-    f->machine += UINT64_C(1) << 32;
-    start(f);
+    crash(f, FS_CRASH_LOSE);
+    f->options.machine += UINT64_C(1) << 32;
+    assert_int_equal(start(f), 0);
 }
 
 static int loss_accept(fixture_t *f, const char *home, uint64_t index) {
-    const home_acceptance_t acceptance = {.index = index, .machine = f->machine};
+    const home_acceptance_t acceptance = {.index = index, .machine = f->options.machine};
     return home_loss_accept(fs_faulty_fs(f->disk), home, &acceptance, f->detail, sizeof f->detail);
-}
-
-static void fixture_clear(fixture_t *f) {
-    storage_actor_destroy(&f->storage);
-    fs_faulty_destroy(&f->disk);
-    fake_post_clear(&f->post);
 }
 
 static void what_was_lost_is_known(void **state) {
@@ -150,7 +86,7 @@ static void until_the_log_is_as_long_again(void **state) {
     fixture_t f;
     setup_with_damage(&f);
     (void) opened(&f);
-    entry_comes(&f, 1, 2, 2);
+    entry_comes(&f, 2, 2);
     assert_int_equal(opened(&f)->lost_index, 0);
     restart(&f);
     assert_int_equal(opened(&f)->lost_index, 0);
@@ -167,7 +103,7 @@ static void or_somebody_accepts_it(void **state) {
     assert_int_equal(loss_accept(&f, HOME, 2), 0);
     assert_int_equal(loss_accept(&f, HOME, 2), DRAX_ENOTFOUND);
     assert_int_equal(loss_accept(&f, "elsewhere", 2), DRAX_ENOTFOUND);
-    start(&f);
+    assert_int_equal(start(&f), 0);
     assert_int_equal(opened(&f)->lost_index, 0);
     assert_int_equal(opened(&f)->last_index, 1);
     fixture_clear(&f);
@@ -178,13 +114,14 @@ static void another_boot_says_nothing(void **state) {
     fixture_t f;
     setup_with_damage(&f);
     assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_NONE);
-    f.machine = BOOT(2);
+    f.options.machine = MACHINE(2);
     for (unsigned starts = 0; starts < 3; starts++) {
         restart(&f);
         assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_POWER);
     }
     message_t message = {.kind = MESSAGE_CLOCK}; /* raft knows more */
-    comes(&f, &message);
+    comes(&f, ACTOR_RAFT, &message);
+    turn(&f);
     restart(&f);
     assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_NONE);
     fixture_clear(&f);
@@ -194,7 +131,7 @@ static void a_copy_stays_one_until_the_loss_is_accepted(void **state) {
     (void) state;
     fixture_t f;
     setup_with_an_entry(&f);
-    f.machine++; /* a copy of the directory */
+    f.options.machine++; /* a copy of the directory */
     restart(&f);
     for (unsigned starts = 0; starts < 3; starts++) {
         assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_COPY);
@@ -204,7 +141,7 @@ static void a_copy_stays_one_until_the_loss_is_accepted(void **state) {
     assert_int_equal(loss_accept(&f, HOME, 2), DRAX_EINVAL);
     assert_string_equal(f.detail, "home: the log ends at entry 1, not 2");
     assert_int_equal(loss_accept(&f, HOME, 1), 0);
-    start(&f);
+    assert_int_equal(start(&f), 0);
     assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_NONE);
     assert_true(opened(&f)->term > RAFT_TERM_SKIP);
     fixture_clear(&f);
@@ -216,7 +153,7 @@ static void a_copy_of_a_home_in_doubt_is_a_copy(void **state) {
     setup_with_an_entry(&f);
     power_cycle(&f);
     assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_POWER);
-    f.machine++;
+    f.options.machine++;
     restart(&f);
     assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_COPY);
     fixture_clear(&f);
@@ -242,7 +179,7 @@ static void a_clean_stop_does_not_vouch_for_a_copy(void **state) {
     fixture_t f;
     setup_with_an_entry(&f);
     storage_actor_ops.stop(f.storage, 1000);
-    f.machine++;
+    f.options.machine++;
     restart(&f);
     assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_COPY);
     fixture_clear(&f);
@@ -254,14 +191,14 @@ static void witness_of_the_future(fixture_t *f) {
     char bytes[256];
     size_t size;
     setup_with_an_entry(&later);
-    entry_comes(&later, 2, 2, 2);
+    entry_comes(&later, 2, 2);
     assert_int_equal(
         fs_load(fs_faulty_fs(later.disk), "outside/witness-5", bytes, sizeof bytes, &size), 0);
     fixture_clear(&later);
     storage_actor_ops.stop(f->storage, 1000);
     storage_actor_destroy(&f->storage);
     assert_int_equal(fs_replace(fs_faulty_fs(f->disk), "outside", "witness-5", bytes, size), 0);
-    start(f);
+    assert_int_equal(start(f), 0);
 }
 
 static void the_witness_shows_a_restore_in_place(void **state) {
@@ -275,7 +212,7 @@ static void the_witness_shows_a_restore_in_place(void **state) {
     assert_int_equal(now->vote, NODE);
     storage_actor_destroy(&f.storage);
     assert_int_equal(loss_accept(&f, HOME, 1), 0);
-    start(&f);
+    assert_int_equal(start(&f), 0);
     assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_NONE);
     fixture_clear(&f);
 }
@@ -286,16 +223,16 @@ static void an_image_from_before_the_bootstrap(void **state) {
         uint64_t machine, cluster;
         bool witness;
         raft_doubt_t doubt;
-    } cases[] = {{BOOT(1), 7, false, RAFT_DOUBT_NONE},
-                 {BOOT(2), 7, false, RAFT_DOUBT_POWER},
-                 {BOOT(1) + 1, 7, false, RAFT_DOUBT_COPY},
-                 {BOOT(1), 7, true, RAFT_DOUBT_COPY},
-                 {BOOT(1), 8, true, RAFT_DOUBT_NONE}};
+    } cases[] = {{MACHINE(1), 7, false, RAFT_DOUBT_NONE},
+                 {MACHINE(2), 7, false, RAFT_DOUBT_POWER},
+                 {MACHINE(1) + 1, 7, false, RAFT_DOUBT_COPY},
+                 {MACHINE(1), 7, true, RAFT_DOUBT_COPY},
+                 {MACHINE(1), 8, true, RAFT_DOUBT_NONE}};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         fixture_t f;
         setup_empty(&f);
         format(&f, 0); /* it has an id, and waits for the others */
-        f.machine = cases[i].machine;
+        f.options.machine = cases[i].machine;
         (cases[i].witness ? witness_of_the_future : restart)(&f);
         format(&f, cases[i].cluster);
         assert_int_equal(opened(&f)->doubt, cases[i].doubt);
@@ -311,7 +248,7 @@ static void a_home_that_never_had_a_note_is_trusted(void **state) {
     const fs_t *fs = fs_faulty_fs(f.disk);
     assert_int_equal(fs->remove(fs->self, HOME "/synced"), 0);
     assert_int_equal(fs->remove(fs->self, "outside/witness-5"), 0);
-    start(&f);
+    assert_int_equal(start(&f), 0);
     assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_NONE);
     assert_int_equal(opened(&f)->lost_index, 0);
     fixture_clear(&f);
@@ -366,16 +303,16 @@ static void the_membership_survives_a_power_loss_and_a_lost_state(void **state) 
         fixture_t f;
         setup_empty(&f);
         storage_actor_destroy(&f.storage);
-        f.compacts = true;
-        start(&f);
-        comes(&f, &(message_t){.kind = MESSAGE_FORMAT, .format = {.cluster = 77, .node = NODE}});
+        f.options.segment_bytes = 4096;
+        f.options.keep_bytes = 1;
+        assert_int_equal(start(&f), 0);
+        format(&f, CLUSTER);
         (void) opened(&f);
         fs_faulty_stop(f.disk, nth);
         log_grow(&f);
         stopped = fs_faulty_stopped(f.disk);
-        storage_actor_destroy(&f.storage);
-        fs_faulty_crash(f.disk, FS_CRASH_LOSE);
-        start(&f);
+        crash(&f, FS_CRASH_LOSE);
+        assert_int_equal(start(&f), 0);
         const message_opened_t *log = opened(&f);
         compacted += log->first_index > 1;
         if (log->last_index)

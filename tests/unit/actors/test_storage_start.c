@@ -1,89 +1,23 @@
 /* test_storage_start.c: what a storage actor finds when it starts again after a kill or a power
  * loss, on a disk that forgets what was not synced. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
-#include "actors/storage/internal.h"
 #include "broker/error.h"
-#include "tests/support/fs_faulty.h"
-#include "tests/support/kv_helper.h"
-#include "tests/unit/actors/fake_post.h"
+#include "tests/unit/actors/storage_fixture.h"
 
-#define CLUSTER 77u
-#define NODE 5u
-#define HOME "home"
-
-typedef struct fixture {
-    fs_faulty_t *disk;
-    fake_post_t post;
-    storage_actor_t *storage;
-    log_t log;
-    uint64_t now_ms; /* of messages */
-} fixture_t;
-
-static int start(fixture_t *f) {
-    char detail[512];
-    storage_options_t options = {.home = HOME,
-                                 .fs = fs_faulty_fs(f->disk),
-                                 .post = &f->post.post,
-                                 .log = &f->log,
-                                 .kv_open = kv_memory_anew,
-                                 .seed = 3,
-                                 .machine = 1,
-                                 .segment_bytes = 4096};
-    int rc = storage_actor_new(&f->storage, &options, detail, sizeof detail);
-    if (rc == 0)
-        storage_actor_ops.neighbour(f->storage, ACTOR_GATEWAY, 0); /* which wants its status */
-    return rc;
-}
-
-static void fixture_init(fixture_t *f, uint64_t seed) {
-    *f = (fixture_t){.disk = fs_faulty_new(seed),
-                     .log = {LOG_LEVEL_ERROR, "storage", log_nothing, NULL}};
-    fake_post_init(&f->post, ACTOR_STORAGE);
-    const fs_t *fs = fs_faulty_fs(f->disk);
-    assert_int_equal(fs->mkdir(fs->self, HOME), 0);
-    assert_int_equal(fs->sync_dir(fs->self, ""), 0);
+static void node_start(fixture_t *f) {
     assert_int_equal(start(f), 0);
+    storage_actor_ops.neighbour(f->storage, ACTOR_GATEWAY, 0); /* which wants its status */
 }
 
-static void fixture_clear(fixture_t *f) {
-    storage_actor_destroy(&f->storage);
-    fs_faulty_destroy(&f->disk);
-    fake_post_clear(&f->post);
-}
-
-static void comes(fixture_t *f, message_t *message) {
-    message->actor = ACTOR_RAFT;
-    message->from_boot = f->post.boots[ACTOR_RAFT];
-    storage_actor_ops.receive(f->storage, message, f->now_ms);
-}
-
-static void crash(fixture_t *f, fs_crash_t how) {
-    storage_actor_destroy(&f->storage);
-    fs_faulty_crash(f->disk, how);
-    fake_post_skip(&f->post);
+static void node_init(fixture_t *f, uint64_t seed) {
+    fixture_init_faulty(f, seed, (storage_options_t){.machine = 1, .segment_bytes = 4096});
+    f->now_ms = 0;
+    node_start(f);
 }
 
 /* ---- a new home ---- */
-
-static void format(fixture_t *f) {
-    message_t message = {.kind = MESSAGE_FORMAT, .format = {.cluster = CLUSTER, .node = NODE}};
-    comes(f, &message);
-}
-
-static bool formatted(fixture_t *f) {
-    message_t message = {.kind = MESSAGE_OPEN};
-    comes(f, &message);
-    message_t *opened = fake_post_find(&f->post, MESSAGE_OPENED);
-    return opened && opened->opened.formatted;
-}
 
 /* The power is lost within every call of FORMAT, with every way in which names may be left of it:
  * the node starts, as what it was or as a new one. */
@@ -93,17 +27,17 @@ static void a_format_that_is_cut_short_is_begun_again(void **state) {
     for (uint64_t nth = 1; nth < 80; nth++) {
         for (uint64_t seed = 1; seed <= 40; seed++) {
             fixture_t f;
-            fixture_init(&f, 100 * nth + seed);
+            node_init(&f, 100 * nth + seed);
             fs_faulty_stop(f.disk, nth);
-            format(&f);
+            format_comes(&f, CLUSTER);
             crash(&f, FS_CRASH_RANDOM);
-            assert_int_equal(start(&f), 0);
-            bool was = formatted(&f);
+            node_start(&f);
+            bool was = open_now(&f)->formatted;
             kept = kept || was;
             lost = lost || !was;
             if (!was)
-                format(&f);
-            assert_true(formatted(&f));
+                format_comes(&f, CLUSTER);
+            assert_true(open_now(&f)->formatted);
             fixture_clear(&f);
         }
     }
@@ -111,14 +45,6 @@ static void a_format_that_is_cut_short_is_begun_again(void **state) {
 }
 
 /* ---- what was shown before ---- */
-
-static const message_opened_t *open_now(fixture_t *f) {
-    message_t message = {.kind = MESSAGE_OPEN};
-    comes(f, &message);
-    message_t *opened = fake_post_find(&f->post, MESSAGE_OPENED);
-    assert_non_null(opened);
-    return &opened->opened;
-}
 
 static void turn_at(fixture_t *f, uint64_t now_ms) {
     assert_int_equal(storage_actor_ops.turn(f->storage, now_ms), 0);
@@ -132,7 +58,7 @@ static void entries_come(fixture_t *f, uint64_t last, uint64_t commit) {
         entry_t entry = {.index = index, .term = 1, .time_ms = 1, .kind = ENTRY_NOOP};
         assert_int_equal(entries_push(&message.write.entries, &entry), 0);
     }
-    comes(f, &message);
+    comes(f, ACTOR_RAFT, &message);
     turn_at(f, 1000);
 }
 
@@ -143,8 +69,8 @@ static uint64_t status_now(fixture_t *f) {
 }
 
 static void setup_with_entries(fixture_t *f, uint64_t seed) {
-    fixture_init(f, seed);
-    format(f);
+    node_init(f, seed);
+    format_comes(f, CLUSTER);
     assert_true(open_now(f)->formatted);
     entries_come(f, 5, 3);
     assert_int_equal(status_now(f), 3);
@@ -156,7 +82,7 @@ static void a_killed_one_knows_what_it_had_shown(void **state) {
     fixture_t f;
     setup_with_entries(&f, 1);
     crash(&f, FS_CRASH_KEEP);
-    assert_int_equal(start(&f), 0);
+    node_start(&f);
     turn_at(&f, 1000);
     turn_at(&f, 9000); /* raft has not come yet, and nothing could be applied */
     assert_int_equal(status_now(&f), UINT64_MAX);
@@ -174,7 +100,7 @@ static void what_is_not_noted_is_waited_for(void **state) {
     fixture_t f;
     setup_with_entries(&f, 1);
     crash(&f, FS_CRASH_KEEP);
-    assert_int_equal(start(&f), 0);
+    node_start(&f);
     (void) open_now(&f);
     turn_at(&f, 1000);
     turn_at(&f, 3999);
@@ -192,7 +118,7 @@ static void a_power_loss_takes_back_notes_alone(void **state) {
         fixture_t f;
         setup_with_entries(&f, seed);
         crash(&f, FS_CRASH_RANDOM);
-        assert_int_equal(start(&f), 0);
+        node_start(&f);
         const message_opened_t *opened = open_now(&f);
         assert_int_equal(opened->last_index, 5);
         assert_true(opened->commit <= 3);
@@ -223,14 +149,14 @@ static void block_comes(fixture_t *f) {
     assert_non_null(entry.payload);
     assert_int_equal(entries_push(&message.write.entries, &entry), 0);
     payload_unref(&entry.payload);
-    comes(f, &message);
+    comes(f, ACTOR_RAFT, &message);
 }
 
 static void restart_without_gateway(fixture_t *f) {
     setup_with_entries(f, 1);
     crash(f, FS_CRASH_KEEP);
     f->post.boots[ACTOR_GATEWAY] = 0;
-    assert_int_equal(start(f), 0);
+    node_start(f);
     f->now_ms = 1000;
     (void) open_now(f);
     block_comes(f);
@@ -274,7 +200,7 @@ static void without_a_note_it_serves_all_the_same(void **state) {
     const fs_t *fs = fs_faulty_fs(f.disk);
     assert_int_equal(fs->remove(fs->self, HOME "/commit"), 0);
     fs_faulty_limit(f.disk, 1);
-    assert_int_equal(start(&f), 0);
+    node_start(&f);
     assert_int_equal(open_now(&f)->commit, 0);
     turn_at(&f, 1000);
     turn_at(&f, 4000);
