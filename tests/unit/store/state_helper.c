@@ -9,7 +9,6 @@
 #include "broker/message/block.h"
 #include "broker/pack/unpack.h"
 #include "tests/support/text_msgpack.h"
-#include "tests/support/kv_helper.h"
 
 #define SHOWN_BYTES 40u
 
@@ -122,6 +121,17 @@ static void settled_text(buffer_t *out, const state_applied_t *applied) {
     buffer_free(&text);
 }
 
+void call_pack(buffer_t *out, const char *text) {
+    char whole[2048];
+    if (text[0] == '\'') {
+        assert_in_range(snprintf(whole, sizeof whole, "[0, 1, %s]", text), 0, sizeof whole - 1);
+        for (char *quote = whole; (quote = strchr(quote, '\'')) != NULL;)
+            *quote = '"';
+        text = whole;
+    }
+    text_msgpack(out, text);
+}
+
 const char *world_settled(const world_t *self) {
     return (const char *) self->settled.data;
 }
@@ -139,20 +149,39 @@ void world_close(world_t *self) {
     buffer_free(&self->text);
     buffer_free(&self->settled);
     buffer_free(&self->commands);
+    entries_clear(&self->own_log);
 }
 
-int world_bounded_setup(void **state) {
-    static world_t world;
-    kv_t *kv;
-    if (kv_memory_open(&kv) != 0)
-        return -1;
-    world_open(&world, kv);
-    world_level(&world, LEVEL_BOUNDS, false);
-    *state = &world;
+void world_past_open(world_t *self) {
+    world_open(self, kv_in_memory());
+    self->log = &self->own_log;
+    state_history_previous_set(self->state, true);
+}
+
+static world_t of_the_case;
+
+int world_setup(void **state) {
+    *state = &of_the_case;
+    world_open(*state, kv_in_memory());
+    of_the_case.time_ms = 1000;
     return 0;
 }
 
-int world_bounded_teardown(void **state) {
+int world_bounded_setup(void **state) {
+    *state = &of_the_case;
+    world_open(*state, kv_in_memory());
+    world_level(*state, LEVEL_BOUNDS, false);
+    return 0;
+}
+
+int world_past_setup(void **state) {
+    *state = &of_the_case;
+    world_past_open(*state);
+    world_level(*state, LEVEL_BOUNDS, false);
+    return 0;
+}
+
+int world_teardown(void **state) {
     world_close(*state);
     return 0;
 }
@@ -166,12 +195,13 @@ void world_flush(world_t *self) {
     assert(rc == 0);
 }
 
-int world_block(world_t *self, const buffer_t *block, state_applied_t *out) {
+/* Takes the payload over. */
+static int payload_apply(world_t *self, payload_t *block, state_applied_t *out) {
     entry_t entry = {.index = state_applied(self->state) + 1,
                      .term = 1,
                      .time_ms = self->time_ms,
                      .kind = ENTRY_BLOCK,
-                     .payload = payload_copy(block->data, block->size)};
+                     .payload = block};
     int rc = state_apply(self->state, &entry, out);
     if (self->log && rc == 0)
         rc = entries_push(self->log, &entry);
@@ -179,12 +209,21 @@ int world_block(world_t *self, const buffer_t *block, state_applied_t *out) {
     return rc;
 }
 
+int world_block(world_t *self, const buffer_t *block, state_applied_t *out) {
+    return payload_apply(self, payload_copy(block->data, block->size), out);
+}
+
+int world_block_of(world_t *self, uint64_t node, uint64_t boot, uint64_t seq, uint64_t prev,
+                   const char *command, state_applied_t *out) {
+    return payload_apply(self, text_block(node, boot, seq, prev, command, 1), out);
+}
+
 const char *world_apply(world_t *self, const char *command) {
     buffer_t block = {0};
     state_applied_t applied;
     buffer_reset(&self->bytes);
     sender_write(&self->bytes, &self->sender);
-    text_msgpack(&self->bytes, command);
+    call_pack(&self->bytes, command);
     if (self->taken_ms)
         block_begin_dated(&block, WORLD_NODE, 1, self->seq + 1, self->seq, self->taken_ms, 0, 1);
     else
@@ -219,13 +258,15 @@ void world_level(world_t *self, unsigned level, bool keyed) {
     state_applied_t applied;
     entry.config = &config;
     int rc = state_apply(self->state, &entry, &applied);
+    if (self->log && rc == 0)
+        rc = entries_push(self->log, &entry);
     assert(rc == 0);
 }
 
 void world_add(world_t *self, const char *command, size_t count) {
     buffer_reset(&self->bytes);
     sender_write(&self->bytes, &self->sender);
-    text_msgpack(&self->bytes, command);
+    call_pack(&self->bytes, command);
     for (size_t i = 0; i < count; i++)
         block_add(&self->commands, (slice_t){self->bytes.data, self->bytes.size});
     self->command_count += count;
@@ -285,7 +326,7 @@ const char *world_query(world_t *self, const char *request_text) {
     buffer_t out = {0};
     buffer_reset(&self->bytes);
     sender_write(&self->bytes, &self->sender);
-    text_msgpack(&self->bytes, request_text);
+    call_pack(&self->bytes, request_text);
     int rc = command_decode((slice_t){self->bytes.data, self->bytes.size}, &request, &error);
     assert(rc == 0);
     rc = state_query(self->state, &request, self->time_ms, &out);
@@ -293,6 +334,52 @@ const char *world_query(world_t *self, const char *request_text) {
     outcome_text(&self->text, (slice_t){out.data, out.size});
     buffer_free(&out);
     return (const char *) self->text.data;
+}
+
+bool world_admits(world_t *self, const char *name, const char *request) {
+    buffer_t bytes = {0};
+    request_t decoded;
+    rpc_error_t error;
+    refusal_t refusal;
+    call_pack(&bytes, request);
+    if (request_decode((slice_t){bytes.data, bytes.size}, &decoded, &error) != 0)
+        fail_msg("%s: %s", request, error.text);
+    decoded.sender = sender_named(slice_of_text(name));
+    int rc = state_admit(self->state, &decoded, &refusal);
+    buffer_free(&bytes);
+    assert_true(rc == 0 || rc == STATE_REFUSED);
+    return rc == 0;
+}
+
+kv_t *snapshot_transfer(state_t *from, transfer_t how) {
+    state_snapshot_t *snapshot;
+    state_staging_t *staging;
+    kv_t *kv = kv_in_memory();
+    assert_int_equal(state_staging_open(&staging, &kv), 0);
+    assert_int_equal(state_snapshot_open(from, &snapshot), 0);
+    if (how.history)
+        state_snapshot_history(snapshot, how.history);
+    if (how.scrub)
+        state_snapshot_check_derived(snapshot);
+    bool last = false;
+    for (uint64_t chunk = 0; !last; chunk++) {
+        payload_t *payload;
+        assert_int_equal(state_snapshot_read(snapshot, chunk, how.chunk_bytes, &payload, &last), 0);
+        assert_int_equal(state_staging_add(staging, chunk, payload_slice(payload), last), 0);
+        payload_unref(&payload);
+    }
+    if (how.scrub)
+        assert_true(state_snapshot_sound(snapshot) && state_snapshot_derived_sound(snapshot));
+    state_snapshot_close(&snapshot);
+    assert_int_equal(state_staging_finish(&staging, &kv), 0);
+    return kv;
+}
+
+void world_install(world_t *from, world_t *to, transfer_t how) {
+    world_flush(from);
+    world_open(to, snapshot_transfer(from->state, how));
+    to->seq = from->seq;
+    to->time_ms = from->time_ms;
 }
 
 int world_entry(void *hint, uint64_t index, slice_t *payload) {

@@ -1,11 +1,4 @@
 /* test_state.c: the rules of the methods (PROTOCOL.md), one by one, as a user reads them. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdio.h>
 #include <string.h>
 
@@ -13,25 +6,6 @@
 #include "broker/message/block.h"
 #include "tests/support/text_msgpack.h"
 #include "tests/unit/store/state_helper.h"
-#include "tests/support/kv_helper.h"
-
-static int world_setup(void **state) {
-    static world_t world;
-    kv_t *kv;
-    assert_int_equal(kv_memory_open(&kv), 0);
-    world_open(&world, kv);
-    world.time_ms = 1000;
-    *state = &world;
-    return 0;
-}
-
-static int world_teardown(void **state) {
-    world_close(*state);
-    return 0;
-}
-
-#define APPLY(command, want) assert_string_equal(world_apply(world, command), want)
-#define QUERY(request, want) assert_string_equal(world_query(world, request), want)
 
 /* ---- single keys ---- */
 
@@ -331,18 +305,13 @@ static void clock_block_only_stamps(void **state) {
 
 static state_applied_t origin_block(world_t *world, uint64_t node, uint64_t boot, uint64_t seq,
                                     uint64_t prev) {
-    buffer_t block = {0};
+    const char *put = CALL("put", "\"k\", \"v\"");
     state_applied_t applied;
-    buffer_reset(&world->bytes);
-    text_msgpack(&world->bytes, "[0, 1, \"put\", [\"k\", \"v\"]]");
-    block_begin(&block, node, boot, seq, prev, 1);
-    block_add(&block, (slice_t){world->bytes.data, world->bytes.size});
-    assert_int_equal(world_block(world, &block, &applied), 0);
+    assert_int_equal(world_block_of(world, node, boot, seq, prev, put, &applied), 0);
     assert_int_equal(applied.node, node);
     assert_int_equal(applied.boot, boot);
     assert_int_equal(applied.seq, seq);
     assert_int_equal(applied.skipped, applied.results == NULL);
-    buffer_free(&block);
     return applied;
 }
 

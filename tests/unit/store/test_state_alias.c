@@ -1,140 +1,73 @@
 /* test_state_alias.c: what an import from etcd needs: aliases of leases, and revision_raise. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "broker/error.h"
 #include "broker/message/block.h"
 #include "store/state/internal.h"
-#include "tests/support/kv_helper.h"
-#include "tests/support/text_msgpack.h"
 #include "tests/unit/store/state_helper.h"
 
 /* The alias 'lease-id', and the aliases that are small numbers. */
 #define NAMED "b'lease-id'"
 #define SMALL(hex) "b'\\x00\\x00\\x00\\x00\\x00\\x00\\x00\\x" hex "'"
 
-/* A world that keeps previous pairs, and its log. */
-typedef struct fixture {
-    world_t world;
-    entries_t log;
-} fixture_t;
-
-static int setup(void **state) {
-    static fixture_t self;
-    kv_t *kv;
-    assert_int_equal(kv_memory_open(&kv), 0);
-    world_open(&self.world, kv);
-    self.log = (entries_t){0};
-    self.world.log = &self.log;
-    state_history_previous_set(self.world.state, true);
-    world_level(&self.world, LEVEL_BOUNDS, false);
-    entry_t entry = {.index = 1, .term = 1, .kind = ENTRY_NOOP};
-    assert_int_equal(entries_push(&self.log, &entry), 0);
-    *state = &self;
-    return 0;
-}
-
-static int teardown(void **state) {
-    fixture_t *self = *state;
-    world_close(&self->world);
-    entries_clear(&self->log);
-    return 0;
-}
-
-/* Makes a request of `call`, which is a method and its parameters with ' for ". */
-static const char *request_of(const char *call) {
-    static char text[512];
-    snprintf(text, sizeof text, "[0, 1, %s]", call);
-    for (char *at = text; (at = strchr(at, '\'')) != NULL;)
-        *at = '"';
-    return text;
-}
-
-#define APPLY(world, call) world_apply(world, request_of(call))
-#define APPLIED(world, call, wanted) assert_string_equal(APPLY(world, call), wanted)
-#define READ(world, call, wanted) assert_string_equal(world_query(world, request_of(call)), wanted)
-
 /* Also checks the derived records, as the scrub does. */
 static void snapshot_install(world_t *from, world_t *to) {
-    state_snapshot_t *snapshot;
-    state_staging_t *staging;
-    kv_t *kv;
-    world_flush(from);
-    assert_int_equal(kv_memory_open(&kv), 0);
-    assert_int_equal(state_staging_open(&staging, &kv), 0);
-    assert_int_equal(state_snapshot_open(from->state, &snapshot), 0);
-    state_snapshot_history(snapshot, &(history_source_t){from, world_entry});
-    state_snapshot_check_derived(snapshot);
-    bool last = false;
-    for (uint64_t chunk = 0; !last; chunk++) {
-        payload_t *payload;
-        assert_int_equal(state_snapshot_read(snapshot, chunk, 4096, &payload, &last), 0);
-        assert_int_equal(state_staging_add(staging, chunk, payload_slice(payload), last), 0);
-        payload_unref(&payload);
-    }
-    assert_true(state_snapshot_derived_sound(snapshot));
-    state_snapshot_close(&snapshot);
-    assert_int_equal(state_staging_finish(&staging, &kv), 0);
-    world_open(to, kv);
-    to->seq = from->seq;
-    to->time_ms = from->time_ms;
+    const history_source_t log = {from, world_entry};
+    world_install(from, to, (transfer_t){.chunk_bytes = 4096, .history = &log, .scrub = true});
 }
 
 /* ---- aliases ---- */
 
 static void an_alias_names_a_lease_until_it_ends(void **state) {
     world_t *world = *state, other;
-    APPLIED(world, "'lease_grant', [1000, {'alias': " NAMED "}]", "{lease: 1, ttl_ms: 1000}");
-    APPLIED(world, "'put', ['k', 'v', {'lease': " NAMED "}]", "{index: 1, revision: 1}");
+    APPLY("'lease_grant', [1000, {'alias': " NAMED "}]", "{lease: 1, ttl_ms: 1000}");
+    APPLY("'put', ['k', 'v', {'lease': " NAMED "}]", "{index: 1, revision: 1}");
     snapshot_install(world, &other);
-    APPLIED(&other, "'lease_grant', [1000, {'alias': " NAMED "}]", "KEY_EXISTS");
-    READ(&other, "'lease_get', [" NAMED "]",
-         "{lease: 1, alias: 'lease-id', ttl_ms: 1000, granted_ms: 1000, keys: 1, revision: 1}");
-    READ(&other, "'get', ['k']",
-         "{key: \"k\", value: 'v', index: 1, revision: 1, ttl_ms: 1000, lease: 1}");
+    assert_string_equal(world_apply(&other, "'lease_grant', [1000, {'alias': " NAMED "}]"),
+                        "KEY_EXISTS");
+    assert_string_equal(
+        world_query(&other, "'lease_get', [" NAMED "]"),
+        "{lease: 1, alias: 'lease-id', ttl_ms: 1000, granted_ms: 1000, keys: 1, revision: 1}");
+    assert_string_equal(world_query(&other, "'get', ['k']"),
+                        "{key: \"k\", value: 'v', index: 1, revision: 1, ttl_ms: 1000, lease: 1}");
     world_close(&other);
 
     assert_int_equal(world_expire(world, world->time_ms + 1000), 1);
-    APPLIED(world, "'lease_keepalive', [" NAMED "]", "LEASE_NOT_FOUND");
-    APPLIED(world, "'lease_grant', [5, {'alias': " NAMED "}]", "{lease: 2, ttl_ms: 5}");
-    APPLIED(world, "'lease_revoke', [2]", "{revision: 2}");
+    APPLY("'lease_keepalive', [" NAMED "]", "LEASE_NOT_FOUND");
+    APPLY("'lease_grant', [5, {'alias': " NAMED "}]", "{lease: 2, ttl_ms: 5}");
+    APPLY("'lease_revoke', [2]", "{revision: 2}");
     snapshot_install(world, &other);
-    READ(&other, "'get', ['k', {'revision': 1, 'full': true}]",
-         "{key: \"k\", value: 'v', index: 1, created: 1, version: 1, revision: 2, lease: 1, "
-         "alias: 'lease-id'}");
+    assert_string_equal(
+        world_query(&other, "'get', ['k', {'revision': 1, 'full': true}]"),
+        "{key: \"k\", value: 'v', index: 1, created: 1, version: 1, revision: 2, lease: 1, "
+        "alias: 'lease-id'}");
     world_close(&other);
 }
 
 static void numbers_and_aliases_never_collide(void **state) {
     world_t *world = *state;
-    APPLIED(world, "'lease_grant', [9]", "{lease: 1, ttl_ms: 9}");
-    APPLIED(world, "'lease_grant', [9, {'alias': " SMALL("01") "}]", "KEY_EXISTS");
-    APPLIED(world, "'lease_grant', [9, {'alias': " SMALL("05") "}]", "{lease: 2, ttl_ms: 9}");
+    APPLY("'lease_grant', [9]", "{lease: 1, ttl_ms: 9}");
+    APPLY("'lease_grant', [9, {'alias': " SMALL("01") "}]", "KEY_EXISTS");
+    APPLY("'lease_grant', [9, {'alias': " SMALL("05") "}]", "{lease: 2, ttl_ms: 9}");
     /* etcd clients know the lease with the number 2 as 5, so 2 is free for them. */
-    APPLIED(world, "'lease_keepalive', [" SMALL("02") "]", "LEASE_NOT_FOUND");
-    APPLIED(world, "'lease_grant', [9, {'alias': " SMALL("02") "}]", "{lease: 3, ttl_ms: 9}");
-    APPLIED(world, "'lease_keepalive', [" SMALL("02") "]", "{lease: 3, ttl_ms: 9}");
-    APPLIED(world, "'lease_keepalive', [" SMALL("01") "]", "{lease: 1, ttl_ms: 9}");
-    APPLIED(world, "'lease_grant', [9, {'alias': " SMALL("06") "}]", "{lease: 4, ttl_ms: 9}");
-    APPLIED(world, "'lock', ['a', {'ttl_ms': 9}]", "{token: 10, lease: 10, revision: 1}");
-    APPLIED(world, "'lock', ['b', {'ttl_ms': 9}]", "{token: 11, lease: 11, revision: 2}");
+    APPLY("'lease_keepalive', [" SMALL("02") "]", "LEASE_NOT_FOUND");
+    APPLY("'lease_grant', [9, {'alias': " SMALL("02") "}]", "{lease: 3, ttl_ms: 9}");
+    APPLY("'lease_keepalive', [" SMALL("02") "]", "{lease: 3, ttl_ms: 9}");
+    APPLY("'lease_keepalive', [" SMALL("01") "]", "{lease: 1, ttl_ms: 9}");
+    APPLY("'lease_grant', [9, {'alias': " SMALL("06") "}]", "{lease: 4, ttl_ms: 9}");
+    APPLY("'lock', ['a', {'ttl_ms': 9}]", "{token: 10, lease: 10, revision: 1}");
+    APPLY("'lock', ['b', {'ttl_ms': 9}]", "{token: 11, lease: 11, revision: 2}");
 }
 
 static void a_retry_must_name_the_same_alias(void **state) {
     world_t *world = *state;
     for (int i = 0; i < 2; i++)
-        APPLIED(world, "'lease_grant', [9, {'alias': " NAMED ", 'client': 'c', 'seq': 1}]",
-                "{lease: 1, ttl_ms: 9}");
-    APPLIED(world, "'lease_grant', [9, {'client': 'c', 'seq': 1}]", "INVALID_ARGUMENT");
-    APPLIED(world, "'lease_keepalive', [1, {'client': 'c', 'seq': 2}]", "{lease: 1, ttl_ms: 9}");
-    APPLIED(world, "'lease_keepalive', [" SMALL("01") ", {'client': 'c', 'seq': 2}]",
-            "INVALID_ARGUMENT");
+        APPLY("'lease_grant', [9, {'alias': " NAMED ", 'client': 'c', 'seq': 1}]",
+              "{lease: 1, ttl_ms: 9}");
+    APPLY("'lease_grant', [9, {'client': 'c', 'seq': 1}]", "INVALID_ARGUMENT");
+    APPLY("'lease_keepalive', [1, {'client': 'c', 'seq': 2}]", "{lease: 1, ttl_ms: 9}");
+    APPLY("'lease_keepalive', [" SMALL("01") ", {'client': 'c', 'seq': 2}]", "INVALID_ARGUMENT");
 }
 
 static void a_large_lease_is_counted_ahead_by_its_alias(void **state) {
@@ -145,9 +78,9 @@ static void a_large_lease_is_counted_ahead_by_its_alias(void **state) {
     deletion_t deletion;
     state_applied_t applied;
     state_bulk_delete_set(world->state, 2);
-    APPLY(world, "'lease_grant', [9, {'alias': " NAMED "}]");
+    world_apply(world, "'lease_grant', [9, {'alias': " NAMED "}]");
     world_fill(world, "k", 100, "\"v\", {\"lease\": 1}");
-    text_msgpack(&revoke, request_of("'lease_revoke', [" NAMED "]"));
+    call_pack(&revoke, "'lease_revoke', [" NAMED "]");
     assert_int_equal(request_decode((slice_t){revoke.data, revoke.size}, &request, &error), 0);
     assert_true(request_deletion(&request, &deletion));
     count_ahead_write(&command, &deletion);
@@ -157,7 +90,7 @@ static void a_large_lease_is_counted_ahead_by_its_alias(void **state) {
     assert_int_equal(world_block(world, &block, &applied), 0);
     assert_non_null(world->state->precount);
     assert_int_equal(world->state->precount->lease, 1);
-    APPLY(world, "'lease_revoke', [" NAMED "]");
+    world_apply(world, "'lease_revoke', [" NAMED "]");
     assert_int_equal(state_keys(world->state), 0);
     buffer_free(&revoke);
     buffer_free(&command);
@@ -192,25 +125,24 @@ static void raised_check(world_t *world) {
     world_flush(world);
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
         assert_int_equal(changes_count(world, cases[i].from), cases[i].count);
-    READ(world, "'get', ['k', {'revision': 1000}]",
-         "{key: \"k\", value: '1', index: 1, revision: 9000}");
-    READ(world, "'get', ['k', {'revision': 2500}]",
-         "{key: \"k\", value: '2', index: 1001, revision: 9000}");
+    QUERY("'get', ['k', {'revision': 1000}]", "{key: \"k\", value: '1', index: 1, revision: 9000}");
+    QUERY("'get', ['k', {'revision': 2500}]",
+          "{key: \"k\", value: '2', index: 1001, revision: 9000}");
 }
 
 static void the_history_passes_over_skipped_revisions(void **state) {
     world_t *world = *state, other;
     state_history_keep(world->state, 1u << 20, 10);
-    APPLY(world, "'put', ['k', '1']");
+    world_apply(world, "'put', ['k', '1']");
     /* One record that begins with a skip, and has two more between its changes. */
-    world_add(world, request_of("'revision_raise', [1000]"), 1);
-    world_add(world, request_of("'put', ['k', '2']"), 1);
-    world_add(world, request_of("'revision_raise', [2000]"), 1);
-    world_add(world, request_of("'revision_raise', [3000]"), 1);
-    world_add(world, request_of("'put', ['k', '3']"), 1);
+    world_add(world, "'revision_raise', [1000]", 1);
+    world_add(world, "'put', ['k', '2']", 1);
+    world_add(world, "'revision_raise', [2000]", 1);
+    world_add(world, "'revision_raise', [3000]", 1);
+    world_add(world, "'put', ['k', '3']", 1);
     assert_string_equal(world_commit(world), "OK*5");
-    APPLIED(world, "'revision_raise', [9000]", "{revision: 9000}");
-    APPLIED(world, "'revision_raise', [5]", "{revision: 9000}");
+    APPLY("'revision_raise', [9000]", "{revision: 9000}");
+    APPLY("'revision_raise', [5]", "{revision: 9000}");
     raised_check(world);
     snapshot_install(world, &other);
     state_history_keep(other.state, 1u << 20, 10);
@@ -218,13 +150,13 @@ static void the_history_passes_over_skipped_revisions(void **state) {
     world_close(&other);
 
     for (int i = 0; i < 10; i++)
-        APPLY(world, "'put', ['k', '4']");
+        world_apply(world, "'put', ['k', '4']");
     world_flush(world);
     assert_int_equal(changes_count(world, 9000), -1);
     assert_int_equal(changes_count(world, 9001), 10);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, world_past_setup, world_teardown)
 
 int main(void) {
     const struct CMUnitTest tests[] = {

@@ -1,20 +1,11 @@
 /* test_state_budget.c: the work of an entry is bounded, in the same way on all nodes. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "store/state/internal.h"
-#include "tests/support/kv_helper.h"
 #include "tests/support/message_random.h"
 #include "tests/unit/store/state_helper.h"
 
-#define CALL(method, params) "[0, 1, \"" method "\", [" params "]]"
 #define WRITE "[\"put\", [\"w\", \"1\"]]"
 #define TXN(operations) CALL("txn", "[], [" WRITE ", " operations "], []")
 #define ONCE(operations, seq)                                                                      \
@@ -197,10 +188,8 @@ static void block_random(world_t *world, uint64_t seed) {
  * flushes. */
 static void the_cost_does_not_depend_on_the_node(void **state) {
     world_t *world = *state, other;
-    kv_t *kv;
     unsigned refusals = 0;
-    assert_int_equal(kv_memory_open(&kv), 0);
-    world_open(&other, kv);
+    world_open(&other, kv_in_memory());
     world_level(&other, LEVEL_BOUNDS, false);
     state_bulk_delete_set(other.state, 3);
     world_apply(world, PUT_LARGE);
@@ -227,8 +216,7 @@ static void the_cost_does_not_depend_on_the_node(void **state) {
 }
 
 int main(void) {
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, world_bounded_setup, world_bounded_teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, world_bounded_setup, world_teardown)
     const struct CMUnitTest tests[] = {
         TEST(requests_beyond_the_budget_are_refused_and_change_nothing),
         TEST(a_request_always_fits_on_its_own),

@@ -1,16 +1,8 @@
 /* test_state_expiry.c: many keys that are due together are each looked at once. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <limits.h>
 #include <stdio.h>
 
 #include "broker/error.h"
-#include "tests/support/kv_helper.h"
 #include "tests/unit/store/state_helper.h"
 
 #define KEYS 10000u
@@ -28,12 +20,10 @@ static void key_put(const char *directory, unsigned number) {
     world_apply(&world, command);
 }
 
-static int world_setup(void **unused) {
+static int setup(void **unused) {
     (void) unused;
-    kv_t *kv;
     calls_left = LONG_MAX;
-    assert_int_equal(kv_memory_open(&kv), 0);
-    faulty = kv_faulty_new(kv, &calls_left, DRAX_EIO);
+    faulty = kv_faulty_new(kv_in_memory(), &calls_left, DRAX_EIO);
     world_open(&world, faulty);
     world.time_ms = DUE_MS - 5;
     world_level(&world, LEVEL_BOUNDS, false);
@@ -43,7 +33,7 @@ static int world_setup(void **unused) {
     return 0;
 }
 
-static int world_teardown(void **unused) {
+static int teardown(void **unused) {
     (void) unused;
     world_close(&world);
     return 0;
@@ -100,7 +90,7 @@ static void keys_before_the_mark_are_not_missed(void **unused) {
 }
 
 int main(void) {
-#define WORLD_TEST(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
+#define WORLD_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         WORLD_TEST(the_search_resumes_where_it_ended),
         WORLD_TEST(leases_that_end_together_share_an_iterator),

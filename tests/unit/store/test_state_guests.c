@@ -1,11 +1,4 @@
 /* test_state_guests.c: requests of etcd clients while the etcd port's logins are off. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "tests/unit/store/state_helper.h"
 
 #define PUT(seq) "[0, 1, \"put\", [\"k\", \"v\", {\"client\": \"c\", \"seq\": " #seq "}]]"
@@ -61,7 +54,7 @@ static void a_retry_across_a_change_is_applied_once(void **state) {
     applied_up_to(world, PUT(3), 3);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, world_bounded_teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, world_teardown)
 
 int main(void) {
     const struct CMUnitTest tests[] = {

@@ -1,17 +1,9 @@
 /* test_state_heads.c: what a put looks for in the store below, and what it need not any more. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdio.h>
 #include <string.h>
 #include <xxhash.h>
 
 #include "broker/error.h"
-#include "tests/support/kv_helper.h"
 #include "tests/unit/store/state_helper.h"
 
 #define KEYS 4000

@@ -3,23 +3,15 @@
  * A value is stored once, a reader pays only for its own range, and nobody loses history because of
  * other keys.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "broker/error.h"
 #include "store/record/version.h"
 #include "store/state/internal.h"
-#include "tests/support/kv_helper.h"
 #include "tests/unit/store/state_helper.h"
 
 #define AGE_MS 600000U
-#define CALL(method, parameters) "[0, 1, \"" method "\", [" parameters "]]"
 
 static size_t bytes_read, bytes_written; /* of the value log */
 

@@ -4,21 +4,13 @@
  * the model is the list of its live events. Every old read and every resumed watch that the history
  * promises must then give what that list says, whatever was flushed, cleared, trimmed or cleaned.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "broker/error.h"
 #include "store/state/internal.h"
-#include "tests/support/kv_helper.h"
 #include "tests/support/message_random.h"
-#include "tests/support/text_msgpack.h"
 #include "tests/unit/store/state_helper.h"
 
 #define KEYS 12U
@@ -311,26 +303,10 @@ static void history_check(trial_t *self, world_t *world, unsigned times) {
 
 /* The scrub finds nothing wrong, and a follower gets the whole history. */
 static void snapshot_check(trial_t *self) {
-    state_snapshot_t *snapshot;
-    state_staging_t *staging;
+    const history_source_t log = {&self->world, world_entry};
+    const transfer_t how = {.chunk_bytes = 2048, .history = &log, .scrub = true};
     world_t follower;
-    kv_t *kv;
-    bool last = false;
-    assert_int_equal(kv_memory_open(&kv), 0);
-    assert_int_equal(state_staging_open(&staging, &kv), 0);
-    assert_int_equal(state_snapshot_open(self->world.state, &snapshot), 0);
-    state_snapshot_history(snapshot, &(history_source_t){&self->world, world_entry});
-    state_snapshot_check_derived(snapshot);
-    for (uint64_t chunk = 0; !last; chunk++) {
-        payload_t *payload;
-        assert_int_equal(state_snapshot_read(snapshot, chunk, 2048, &payload, &last), 0);
-        assert_int_equal(state_staging_add(staging, chunk, payload_slice(payload), last), 0);
-        payload_unref(&payload);
-    }
-    assert_true(state_snapshot_sound(snapshot) && state_snapshot_derived_sound(snapshot));
-    state_snapshot_close(&snapshot);
-    assert_int_equal(state_staging_finish(&staging, &kv), 0);
-    world_open(&follower, kv);
+    world_open(&follower, snapshot_transfer(self->world.state, how));
     history_check(self, &follower, 10);
     world_close(&follower);
 }
@@ -353,16 +329,11 @@ static void leftovers_check(trial_t *self) {
 }
 
 static void trial_run(trial_t *self) {
-    entry_t level = {.index = 1, .term = 1, .kind = ENTRY_NOOP}, plain_level = level;
-    kv_t *kv;
     temp_dir_make(&self->directory);
     world_reopen(self, true);
-    assert_int_equal(kv_memory_open(&kv), 0);
-    world_open(&self->plain, kv);
+    world_open(&self->plain, kv_in_memory());
     self->plain.log = &self->plain_log;
     world_level(&self->plain, LEVEL_BOUNDS, false);
-    assert_int_equal(entries_push(&self->log, &level), 0);
-    assert_int_equal(entries_push(&self->plain_log, &plain_level), 0);
 
     for (unsigned i = 0; i < STEPS; i++) {
         step(self);

@@ -1,39 +1,13 @@
 /* test_state_lease.c: leases: numbers, renewal, keys that come and go, and the end of one. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "broker/error.h"
 #include "broker/message/block.h"
-#include "tests/support/kv_helper.h"
 #include "tests/support/message_random.h"
-#include "tests/support/text_msgpack.h"
 #include "tests/unit/store/state_helper.h"
 
-static int world_setup(void **state) {
-    static world_t world;
-    kv_t *kv;
-    assert_int_equal(kv_memory_open(&kv), 0);
-    world_open(&world, kv);
-    world.time_ms = 1000;
-    *state = &world;
-    return 0;
-}
-
-static int world_teardown(void **state) {
-    world_close(*state);
-    return 0;
-}
-
-#define APPLY(command, want) assert_string_equal(world_apply(world, command), want)
-#define QUERY(request, want) assert_string_equal(world_query(world, request), want)
 #define GRANT(ttl_ms) "[0, 1, \"lease_grant\", [" #ttl_ms "]]"
 #define KEEPALIVE(lease) "[0, 1, \"lease_keepalive\", [" #lease "]]"
 #define REVOKE(lease) "[0, 1, \"lease_revoke\", [" #lease "]]"

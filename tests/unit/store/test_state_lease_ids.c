@@ -1,14 +1,6 @@
 /* test_state_lease_ids.c: where lease ids, lock tokens and restored revisions begin. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/message/block.h"
 #include "store/state/internal.h"
-#include "tests/support/text_msgpack.h"
 #include "tests/unit/store/state_helper.h"
 
 #define TODAY_US UINT64_C(1790000000000000)
@@ -18,16 +10,9 @@
 
 /* Applies the first block of a gateway, and returns the last id that was given out. */
 static uint64_t id_after(world_t *world, uint64_t node, uint64_t boot, const char *request) {
-    buffer_t command = {0};
-    buffer_t block = {0};
     state_applied_t applied;
-    text_msgpack(&command, request);
-    block_begin(&block, node, boot, 1, 0, 1);
-    block_add(&block, (slice_t){command.data, command.size});
-    assert_int_equal(world_block(world, &block, &applied), 0);
+    assert_int_equal(world_block_of(world, node, boot, 1, 0, request, &applied), 0);
     assert_false(applied.skipped);
-    buffer_free(&command);
-    buffer_free(&block);
     return world->state->meta.granted;
 }
 
@@ -36,7 +21,7 @@ static uint64_t first_id(uint64_t node, uint64_t boot, const char *request) {
     assert_int_equal(world_bounded_setup(&world), 0);
     world_level(world, CLUSTER_VERSION_3, false);
     uint64_t id = id_after(world, node, boot, request);
-    assert_int_equal(world_bounded_teardown(&world), 0);
+    assert_int_equal(world_teardown(&world), 0);
     return id;
 }
 
@@ -91,11 +76,11 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_new_cluster_begins_at_the_wall_clock),
         cmocka_unit_test_setup_teardown(later_ids_do_not_depend_on_a_clock, world_bounded_setup,
-                                        world_bounded_teardown),
+                                        world_teardown),
         cmocka_unit_test(restored_revisions_follow_the_clock),
         cmocka_unit_test(with_a_wrong_clock_the_node_id_decides),
         cmocka_unit_test_setup_teardown(an_upgraded_cluster_continues_its_ids, world_bounded_setup,
-                                        world_bounded_teardown),
+                                        world_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,40 +1,14 @@
 /* test_state_lock.c: locks, fences and those that wait: the rules one by one, then random ones
  * against a model, over crashes and snapshots. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "broker/error.h"
 #include "broker/message/block.h"
-#include "tests/support/kv_helper.h"
 #include "tests/support/message_random.h"
-#include "tests/support/text_msgpack.h"
 #include "tests/unit/store/state_helper.h"
 
-static int world_setup(void **state) {
-    static world_t world;
-    kv_t *kv;
-    assert_int_equal(kv_memory_open(&kv), 0);
-    world_open(&world, kv);
-    world.time_ms = 1000;
-    *state = &world;
-    return 0;
-}
-
-static int world_teardown(void **state) {
-    world_close(*state);
-    return 0;
-}
-
-#define APPLY(command, want) assert_string_equal(world_apply(world, command), want)
-#define QUERY(request, want) assert_string_equal(world_query(world, request), want)
 #define SETTLED(want) assert_string_equal(world_settled(world), want)
 #define LOCK(key, options) "[0, 1, \"lock\", [\"" key "\", {\"ttl_ms\": 500" options "}]]"
 #define UNLOCK(key, token) "[0, 1, \"unlock\", [\"" key "\", " #token "]]"
@@ -367,15 +341,9 @@ static void what_waits_is_not_forgotten(void **state) {
 /* ---- gateways that die ---- */
 
 static void block_of(world_t *world, uint64_t node, uint64_t boot, const char *text) {
-    buffer_t command = {0}, block = {0};
     state_applied_t applied;
-    text_msgpack(&command, text);
-    block_begin(&block, node, boot, 1, 0, 1);
-    block_add(&block, (slice_t){command.data, command.size});
-    assert_int_equal(world_block(world, &block, &applied), 0);
+    assert_int_equal(world_block_of(world, node, boot, 1, 0, text, &applied), 0);
     assert_false(applied.skipped);
-    buffer_free(&command);
-    buffer_free(&block);
 }
 
 static void waiters_of_a_dead_gateway_go(void **state) {
@@ -645,27 +613,8 @@ typedef struct follower {
     entries_t log;
 } follower_t;
 
-static void log_command(follower_t *self, const world_t *leader, const char *command) {
-    buffer_t bytes = {0}, block = {0};
-    if (command) {
-        text_msgpack(&bytes, command);
-        block_begin(&block, WORLD_NODE, 1, leader->seq, leader->seq - 1, 1);
-        block_add(&block, (slice_t){bytes.data, bytes.size});
-    }
-    entry_t entry = {.index = self->log.count + 1,
-                     .term = 1,
-                     .time_ms = leader->time_ms,
-                     .kind = ENTRY_BLOCK,
-                     .payload = payload_copy(block.data, block.size)};
-    assert_int_equal(entries_push(&self->log, &entry), 0);
-    entry_clear(&entry);
-    buffer_free(&bytes);
-    buffer_free(&block);
-}
-
 static void follower_open(follower_t *self) {
-    kv_t *kv;
-    assert_int_equal(kv_leveldb_open(&kv, self->dir.path, true), 0);
+    kv_t *kv = kv_on_disk(self->dir.path, true);
     assert_int_equal(state_open(&self->world.state, &kv), 0);
 }
 
@@ -684,38 +633,8 @@ static void follower_step(follower_t *self, uint64_t *seed, const state_t *leade
     }
 }
 
-static void snapshot_send(state_t *from, state_t **to) {
-    state_snapshot_t *snapshot;
-    state_staging_t *staging;
-    kv_t *kv;
-    bool last = false;
-    assert_int_equal(kv_memory_open(&kv), 0);
-    assert_int_equal(state_staging_open(&staging, &kv), 0);
-    assert_int_equal(state_snapshot_open(from, &snapshot), 0);
-    for (uint64_t i = 0; !last; i++) {
-        payload_t *chunk;
-        assert_int_equal(state_snapshot_read(snapshot, i, 500, &chunk, &last), 0);
-        assert_int_equal(state_staging_add(staging, i, payload_slice(chunk), last), 0);
-        payload_unref(&chunk);
-    }
-    state_snapshot_close(&snapshot);
-    assert_int_equal(state_staging_finish(&staging, &kv), 0);
-    assert_int_equal(state_open(to, &kv), 0);
-}
-
-static void expire_step(world_t *world, model_t *model, follower_t *follower) {
-    buffer_t block = {0};
-    size_t count;
-    assert_int_equal(state_expire_block(world->state, model->time_ms, 0, &block, &count), 0);
+static void expire_step(world_t *world, model_t *model) {
     model_expire(model);
-    entry_t entry = {.index = follower->log.count + 1,
-                     .term = 1,
-                     .time_ms = model->time_ms,
-                     .kind = ENTRY_BLOCK,
-                     .payload = payload_copy(block.data, block.size)};
-    assert_int_equal(entries_push(&follower->log, &entry), 0);
-    entry_clear(&entry);
-    buffer_free(&block);
     world_expire(world, model->time_ms);
     assert_string_equal(world_settled(world), model->settled);
 }
@@ -726,12 +645,11 @@ static void random_ones_match_the_model(void **unused) {
         model_t model = {.seed = seed, .time_ms = 1000};
         world_t world;
         follower_t follower = {.world = {0}};
-        kv_t *kv;
         char want[512];
-        assert_int_equal(kv_memory_open(&kv), 0);
-        world_open(&world, kv);
+        world_open(&world, kv_in_memory());
         temp_dir_make(&follower.dir);
         follower_open(&follower);
+        world.log = &follower.log;
         for (int i = 0; i < STEPS; i++) {
             char command[160];
             model.time_ms += random_next(&model.seed) % 40;
@@ -742,9 +660,8 @@ static void random_ones_match_the_model(void **unused) {
                 strcmp(world_settled(&world), model.settled) != 0)
                 fail_msg("%s: %s, not %s; settled %s, not %s", command, answer, model.answer,
                          world_settled(&world), model.settled);
-            log_command(&follower, &world, command);
             if (random_next(&model.seed) % 6 == 0)
-                expire_step(&world, &model, &follower);
+                expire_step(&world, &model);
             model_text(&model, want, sizeof want);
             assert_string_equal(world_query(&world, "[0, 1, \"range\", [\"\", \"\"]]"), want);
             if (random_next(&model.seed) % 40 == 0)
@@ -754,13 +671,12 @@ static void random_ones_match_the_model(void **unused) {
         }
         /* What the receiver of a snapshot derived serves as well: all locks end, one by one. */
         world_flush(&world);
-        state_t *receiver;
-        snapshot_send(world.state, &receiver);
+        kv_t *received = snapshot_transfer(world.state, (transfer_t){.chunk_bytes = 500});
         state_close(&world.state);
-        world.state = receiver;
+        assert_int_equal(state_open(&world.state, &received), 0);
         while (state_has_expiries(world.state)) {
             model.time_ms += TTL_MS;
-            expire_step(&world, &model, &follower);
+            expire_step(&world, &model);
         }
         follower_step(&follower, &model.seed, world.state);
         world_close(&world);

@@ -1,12 +1,5 @@
 /* test_state_pairs.c: full pairs, delete_range, the options of put, compares on created and lease,
  * the keys of a lease, and shallow lists. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdio.h>
 #include <string.h>
 
@@ -21,9 +14,7 @@
 /* The text of a request. In `params`, single quotes stand for double quotes. */
 static const char *request(const char *method, const char *params) {
     static char text[512];
-    snprintf(text, sizeof text, "[0, 1, '%s', [%s]]", method, params);
-    for (char *quote = text; (quote = strchr(quote, '\'')) != NULL;)
-        *quote = '"';
+    snprintf(text, sizeof text, "'%s', [%s]", method, params);
     return text;
 }
 
@@ -324,8 +315,7 @@ static void grants_are_checked(void **state) {
 }
 
 int main(void) {
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, world_bounded_setup, world_bounded_teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, world_bounded_setup, world_teardown)
     const struct CMUnitTest tests[] = {
         TEST(full_pairs_have_created_version_and_lease),
         TEST(a_range_of_one_key_may_be_empty),

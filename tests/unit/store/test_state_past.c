@@ -1,73 +1,13 @@
 /* test_state_past.c: previous pairs in the history, reads at an older revision, and compact. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "broker/error.h"
 #include "store/state/internal.h"
-#include "tests/support/kv_helper.h"
-#include "tests/support/text_msgpack.h"
 #include "tests/unit/store/state_helper.h"
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
-
-/* A world that keeps previous pairs, and its log. */
-typedef struct fixture {
-    world_t world;
-    entries_t log;
-} fixture_t;
-
-static void level_apply(fixture_t *self) {
-    world_level(&self->world, LEVEL_BOUNDS, false);
-    entry_t entry = {.index = state_applied(self->world.state), .term = 1, .kind = ENTRY_NOOP};
-    assert_int_equal(entries_push(&self->log, &entry), 0);
-}
-
-static void fixture_open(fixture_t *self) {
-    kv_t *kv;
-    assert_int_equal(kv_memory_open(&kv), 0);
-    world_open(&self->world, kv);
-    self->log = (entries_t){0};
-    self->world.log = &self->log;
-    state_history_previous_set(self->world.state, true);
-}
-
-static void fixture_close(fixture_t *self) {
-    world_close(&self->world);
-    entries_clear(&self->log);
-}
-
-static int setup(void **state) {
-    static fixture_t fixture;
-    fixture_open(&fixture);
-    level_apply(&fixture);
-    *state = &fixture;
-    return 0;
-}
-
-static int teardown(void **state) {
-    fixture_close(*state);
-    return 0;
-}
-
-/* Makes a request of `call`, which is a method and its parameters with ' for ". */
-static const char *request_of(const char *call) {
-    static char text[512];
-    snprintf(text, sizeof text, "[0, 1, %s]", call);
-    for (char *at = text; (at = strchr(at, '\'')) != NULL;)
-        *at = '"';
-    return text;
-}
-
-#define APPLY(world, call) world_apply(world, request_of(call))
-#define APPLIED(world, call, wanted) assert_string_equal(APPLY(world, call), wanted)
-#define READ(world, call, wanted) assert_string_equal(world_query(world, request_of(call)), wanted)
 
 /* One page of the events of `prefix` as text, with its `next`; or COMPACTED with that. */
 static const char *events_of(world_t *world, const char *prefix, event_form_t form, uint64_t from) {
@@ -113,13 +53,13 @@ static void values_put(world_t *world, const char *prefix, unsigned count, size_
 static void events_have_full_and_previous_pairs(void **state) {
     world_t *world = *state;
     for (uint64_t bulk_keys = 1; bulk_keys <= 2; bulk_keys++) {
-        teardown(state);
-        setup(state);
+        world_teardown(state);
+        world_past_setup(state);
         state_bulk_delete_set(world->state, bulk_keys);
-        APPLY(world, "'lease_grant', [100]");
-        APPLY(world, "'put', ['k', '1']");
+        world_apply(world, "'lease_grant', [100]");
+        world_apply(world, "'put', ['k', '1']");
         world_flush(world);
-        APPLY(world, "'put', ['k', '2', {'lease': 1}]");
+        world_apply(world, "'put', ['k', '2', {'lease': 1}]");
         assert_int_equal(world_expire(world, 5000), 1);
         assert_string_equal(
             events_of(world, "", EVENT_PREVIOUS, 1),
@@ -136,56 +76,55 @@ static void events_have_full_and_previous_pairs(void **state) {
 static void a_page_ends_before_a_revision_that_lacks_a_previous_pair(void **state) {
     world_t *world = *state;
     state_history_previous_set(world->state, false);
-    APPLY(world, "'put', ['a/k', '1']");
-    APPLY(world, "'txn', [[], [['put', ['a/new', '1']], ['put', ['a/k', '2']]], []]");
+    world_apply(world, "'put', ['a/k', '1']");
+    world_apply(world, "'txn', [[], [['put', ['a/new', '1']], ['put', ['a/k', '2']]], []]");
     state_history_previous_set(world->state, true);
-    APPLY(world, "'put', ['b', '1']");
+    world_apply(world, "'put', ['b', '1']");
     assert_string_equal(events_of(world, "a/", EVENT_PREVIOUS, 1),
                         "[{type: \"put\", key: \"a/k\", value: '1', index: 1, created: 1, "
                         "version: 1, previous: nil}] 2");
     assert_string_equal(events_of(world, "a/", EVENT_PREVIOUS, 2), "COMPACTED 3");
     assert_string_equal(events_of(world, "c/", EVENT_PREVIOUS, 1), "[] 4");
     assert_non_null(strstr(events_of(world, "a/", EVENT_FULL, 2), "version: 2}] 4"));
-    READ(world, "'get', ['a/k', {'revision': 1}]", "COMPACTED {compacted: 2}");
-    READ(world, "'range', ['a', 'b', {'revision': 1}]", "COMPACTED {compacted: 2}");
-    READ(world, "'get', ['b', {'revision': 2}]", "KEY_NOT_FOUND");
+    QUERY("'get', ['a/k', {'revision': 1}]", "COMPACTED {compacted: 2}");
+    QUERY("'range', ['a', 'b', {'revision': 1}]", "COMPACTED {compacted: 2}");
+    QUERY("'get', ['b', {'revision': 2}]", "KEY_NOT_FOUND");
 }
 
 /* Release 0.2.0 must still be able to read the history. */
 static void nothing_more_is_kept_before_cluster_version_2(void **state) {
-    fixture_t *fixture = *state;
-    world_t *world = &fixture->world;
-    fixture_close(fixture);
-    fixture_open(fixture);
+    world_t *world = *state;
+    world_close(world);
+    world_past_open(world);
     state_bulk_delete_set(world->state, 1);
-    APPLY(world, "'put', ['a/k', '1']");
-    APPLY(world, "'delete_tree', ['a']");
+    world_apply(world, "'put', ['a/k', '1']");
+    world_apply(world, "'delete_tree', ['a']");
     assert_int_equal(state_clear(world->state, 10), 0);
-    level_apply(fixture);
+    world_level(world, LEVEL_BOUNDS, false);
     assert_string_equal(events_of(world, "", EVENT_FULL, 1), "COMPACTED 2");
     assert_string_equal(events_of(world, "", EVENT_PREVIOUS, 2), "COMPACTED 3");
-    READ(world, "'get', ['a/k', {'revision': 1}]", "COMPACTED {compacted: 2}");
+    QUERY("'get', ['a/k', {'revision': 1}]", "COMPACTED {compacted: 2}");
 }
 
 static void an_entry_keeps_a_bounded_amount_of_previous_values(void **state) {
     world_t *world = *state;
     for (uint64_t bulk_keys = 1; bulk_keys <= 100; bulk_keys += 99) {
-        teardown(state);
-        setup(state);
+        world_teardown(state);
+        world_past_setup(state);
         state_bulk_delete_set(world->state, bulk_keys);
         state_history_keep(world->state, 25000, 1);
         values_put(world, "a/", 8, 10000);
-        APPLY(world, "'put', ['b', '1']");
+        world_apply(world, "'put', ['b', '1']");
         world_flush(world); /* the puts are trimmed, so the history does not need their values */
         state_history_keep(world->state, 25000, 100);
-        APPLIED(world, "'delete_tree', ['a']", "{deleted: 8, revision: 10}");
+        APPLY("'delete_tree', ['a']", "{deleted: 8, revision: 10}");
         assert_int_equal(state_clear(world->state, 10), 0);
         assert_in_range(state_history_status(world->state).bytes, 1, 25000);
         assert_string_equal(events_of(world, "a/", EVENT_PREVIOUS, 10), "COMPACTED 11");
         assert_non_null(strstr(events_of(world, "a/", EVENT_PLAIN, 10), "a/07"));
-        READ(world, "'range', ['a/', 'a0', {'revision': 9}]", "COMPACTED {compacted: 10}");
-        READ(world, "'range', ['b', '', {'revision': 8, 'count_only': true}]",
-             "{pairs: [], count: 0, more: false, revision: 10}");
+        QUERY("'range', ['a/', 'a0', {'revision': 9}]", "COMPACTED {compacted: 10}");
+        QUERY("'range', ['b', '', {'revision': 8, 'count_only': true}]",
+              "{pairs: [], count: 0, more: false, revision: 10}");
     }
 }
 
@@ -248,7 +187,7 @@ static char *read_text(world_t *world, size_t read, uint64_t revision) {
         snprintf(call, sizeof call, "%s, 'revision': %u}]", reads[read], (unsigned) revision);
     else
         snprintf(call, sizeof call, "%s}]", reads[read]);
-    char *text = strdup(world_query(world, request_of(call)));
+    char *text = strdup(world_query(world, call));
     assert_non_null(text);
     char *end = strstr(text, "revision: ");
     assert_non_null(end);
@@ -279,30 +218,13 @@ static void step_random(world_t *world, uint64_t *seed) {
     else if (what < 4)
         world_expire(world, world->time_ms + 20);
     else
-        APPLY(world, write_random(world, seed));
+        world_apply(world, write_random(world, seed));
 }
 
 /* Opens `to` as a follower does after it has received a snapshot. */
 static void snapshot_install(world_t *from, world_t *to) {
-    state_snapshot_t *snapshot;
-    state_staging_t *staging;
-    kv_t *kv;
-    world_flush(from);
-    assert_int_equal(kv_memory_open(&kv), 0);
-    assert_int_equal(state_staging_open(&staging, &kv), 0);
-    assert_int_equal(state_snapshot_open(from->state, &snapshot), 0);
-    state_snapshot_history(snapshot, &(history_source_t){from, world_entry});
-    bool last = false;
-    for (uint64_t chunk = 0; !last; chunk++) {
-        payload_t *payload;
-        assert_int_equal(state_snapshot_read(snapshot, chunk, 4096, &payload, &last), 0);
-        assert_int_equal(state_staging_add(staging, chunk, payload_slice(payload), last), 0);
-        payload_unref(&payload);
-    }
-    state_snapshot_close(&snapshot);
-    assert_int_equal(state_staging_finish(&staging, &kv), 0);
-    world_open(to, kv);
-    to->seq = from->seq;
+    const history_source_t log = {from, world_entry};
+    world_install(from, to, (transfer_t){.chunk_bytes = 4096, .history = &log});
 }
 
 static void seed_check(world_t *world, uint64_t seed) {
@@ -330,23 +252,23 @@ static void seed_check(world_t *world, uint64_t seed) {
 
 static void a_read_at_a_revision_gives_what_a_read_gave_then(void **state) {
     for (uint64_t seed = 1; seed <= 6; seed++) {
-        teardown(state);
-        setup(state);
+        world_teardown(state);
+        world_past_setup(state);
         seed_check(*state, seed);
     }
 }
 
 static void a_get_at_a_revision_names_a_lease_that_has_ended(void **state) {
     world_t *world = *state;
-    APPLY(world, "'lease_grant', [100]");
-    APPLY(world, "'put', ['k', '1', {'lease': 1}]");
-    READ(world, "'get', ['k', {'revision': 1}]",
-         "{key: \"k\", value: '1', index: 1, revision: 1, lease: 1}");
-    APPLY(world, "'lease_revoke', [1]");
-    READ(world, "'get', ['k', {'revision': 1, 'full': true}]",
-         "{key: \"k\", value: '1', index: 1, created: 1, version: 1, revision: 2, lease: 1}");
-    READ(world, "'get', ['k', {'revision': 2}]", "KEY_NOT_FOUND");
-    READ(world, "'get', ['k', {'revision': 3}]", "INVALID_ARGUMENT {revision: 2}");
+    world_apply(world, "'lease_grant', [100]");
+    world_apply(world, "'put', ['k', '1', {'lease': 1}]");
+    QUERY("'get', ['k', {'revision': 1}]",
+          "{key: \"k\", value: '1', index: 1, revision: 1, lease: 1}");
+    world_apply(world, "'lease_revoke', [1]");
+    QUERY("'get', ['k', {'revision': 1, 'full': true}]",
+          "{key: \"k\", value: '1', index: 1, created: 1, version: 1, revision: 2, lease: 1}");
+    QUERY("'get', ['k', {'revision': 2}]", "KEY_NOT_FOUND");
+    QUERY("'get', ['k', {'revision': 3}]", "INVALID_ARGUMENT {revision: 2}");
 }
 
 static void large_values_come_in_the_same_pages_as_then(void **state) {
@@ -355,7 +277,7 @@ static void large_values_come_in_the_same_pages_as_then(void **state) {
     char *then = read_text(world, 0, 0);
     assert_non_null(strstr(then, "count: 12, more: true"));
     values_put(world, "a/", 2, 1);
-    APPLY(world, "'delete_range', ['a/03', '']");
+    world_apply(world, "'delete_range', ['a/03', '']");
     char *now = read_text(world, 0, 12);
     assert_string_equal(now, then);
     free(now);
@@ -367,9 +289,9 @@ static void a_range_with_many_later_keys_interrupts_a_read(void **state) {
     buffer_t bytes = {0}, out = {0};
     request_t request;
     rpc_error_t error;
-    APPLY(world, "'put', ['b', '1']");
+    world_apply(world, "'put', ['b', '1']");
     world_fill(world, "a/", 2000, "\"1\"");
-    text_msgpack(&bytes, request_of("'range', ['a/', 'a0', {'revision': 1}]"));
+    call_pack(&bytes, "'range', ['a/', 'a0', {'revision': 1}]");
     assert_int_equal(request_decode((slice_t){bytes.data, bytes.size}, &request, &error), 0);
     assert_true(request_scans(&request));
     uint64_t before = state_effort(world->state);
@@ -382,56 +304,56 @@ static void a_range_with_many_later_keys_interrupts_a_read(void **state) {
 
 static void only_a_transaction_without_writes_reads_the_past(void **state) {
     world_t *world = *state;
-    APPLY(world, "'put', ['k', '1']");
-    APPLY(world, "'put', ['k', '2']");
-    READ(world, "'txn', [[], [['get', ['k', {'revision': 1}]]], []]",
-         "{succeeded: true, results: [{key: \"k\", value: '1', index: 1, revision: 2}], "
-         "revision: 2}");
-    APPLIED(world, "'txn', [[], [['put', ['k', '3']], ['get', ['k', {'revision': 1}]]], []]",
-            "INVALID_ARGUMENT {requested: 1}");
+    world_apply(world, "'put', ['k', '1']");
+    world_apply(world, "'put', ['k', '2']");
+    QUERY("'txn', [[], [['get', ['k', {'revision': 1}]]], []]",
+          "{succeeded: true, results: [{key: \"k\", value: '1', index: 1, revision: 2}], "
+          "revision: 2}");
+    APPLY("'txn', [[], [['put', ['k', '3']], ['get', ['k', {'revision': 1}]]], []]",
+          "INVALID_ARGUMENT {requested: 1}");
     assert_int_equal(state_revision(world->state), 2);
 }
 
 static void the_digest_does_not_depend_on_what_is_kept(void **state) {
     world_t *world = *state;
-    fixture_t other;
+    world_t other;
     uint64_t seed = 7, same = 7;
-    fixture_open(&other);
-    level_apply(&other);
-    state_history_previous_set(other.world.state, false);
-    state_history_keep(other.world.state, 100, 5);
+    world_past_open(&other);
+    world_level(&other, LEVEL_BOUNDS, false);
+    state_history_previous_set(other.state, false);
+    state_history_keep(other.state, 100, 5);
     for (int i = 0; i < 500; i++) {
         step_random(world, &seed);
-        step_random(&other.world, &same);
-        assert_int_equal(state_digest(world->state), state_digest(other.world.state));
+        step_random(&other, &same);
+        assert_int_equal(state_digest(world->state), state_digest(other.state));
     }
-    char *outcome = strdup(APPLY(world, "'compact', [2]"));
-    APPLIED(&other.world, "'compact', [2]", outcome);
+    char *outcome = strdup(world_apply(world, "'compact', [2]"));
+    assert_string_equal(world_apply(&other, "'compact', [2]"), outcome);
     free(outcome);
-    fixture_close(&other);
+    world_close(&other);
 }
 
 /* ---- compact ---- */
 
 static void floor_check(world_t *world) {
     assert_int_equal(state_history_first(world->state), 3);
-    READ(world, "'get', ['k00', {'revision': 2}]", "COMPACTED {compacted: 3}");
-    READ(world, "'range', ['', '', {'revision': 3, 'count_only': true}]",
-         "{pairs: [], count: 3, more: false, revision: 5}");
-    READ(world, "'watch', ['k00', {'from': 2}]", "COMPACTED {compacted: 3}");
+    QUERY("'get', ['k00', {'revision': 2}]", "COMPACTED {compacted: 3}");
+    QUERY("'range', ['', '', {'revision': 3, 'count_only': true}]",
+          "{pairs: [], count: 3, more: false, revision: 5}");
+    QUERY("'watch', ['k00', {'from': 2}]", "COMPACTED {compacted: 3}");
     assert_string_equal(events_of(world, "k02", EVENT_PLAIN, 2), "COMPACTED 3");
     assert_string_equal(events_of(world, "k02", EVENT_PLAIN, 3),
                         "[{type: \"put\", key: \"k02\", value: 'v', index: 3}] 6");
-    APPLIED(world, "'compact', [3]", "COMPACTED {compacted: 3}");
+    APPLY("'compact', [3]", "COMPACTED {compacted: 3}");
 }
 
 static void compact_sets_a_floor_that_a_snapshot_carries(void **state) {
     world_t *world = *state, other;
     values_put(world, "k", 5, 1);
-    APPLIED(world, "'compact', [6]", "INVALID_ARGUMENT {revision: 5}");
-    APPLIED(world, "'compact', [3, {'client': 'c', 'seq': 1}]", "{revision: 5}");
-    APPLIED(world, "'compact', [3, {'client': 'c', 'seq': 1}]", "{revision: 5}");
-    APPLIED(world, "'compact', [4, {'client': 'c', 'seq': 1}]", "INVALID_ARGUMENT");
+    APPLY("'compact', [6]", "INVALID_ARGUMENT {revision: 5}");
+    APPLY("'compact', [3, {'client': 'c', 'seq': 1}]", "{revision: 5}");
+    APPLY("'compact', [3, {'client': 'c', 'seq': 1}]", "{revision: 5}");
+    APPLY("'compact', [4, {'client': 'c', 'seq': 1}]", "INVALID_ARGUMENT");
     floor_check(world);
     snapshot_install(world, &other);
     assert_int_equal(world->state->oldest.first, 3); /* the flush has dropped the older records */
@@ -440,7 +362,7 @@ static void compact_sets_a_floor_that_a_snapshot_carries(void **state) {
     world_close(&other);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, world_past_setup, world_teardown)
 
 int main(void) {
     const struct CMUnitTest tests[] = {

@@ -1,12 +1,5 @@
 /* test_state_range_tombstones.c: keys that are deleted in bulk do not exist, whether or not their
  * records have been removed yet. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,7 +8,6 @@
 #include "broker/message/block.h"
 #include "store/state/internal.h"
 #include "store/state/snapshot.h"
-#include "tests/support/kv_helper.h"
 #include "tests/support/message_random.h"
 #include "tests/unit/store/state_helper.h"
 
@@ -34,21 +26,17 @@ typedef struct pair {
 } pair_t;
 
 static void bulk_state_open(pair_t *self, bool create) {
-    kv_t *kv;
     uint64_t seq = self->bulk.seq;
-    assert_int_equal(kv_leveldb_open(&kv, self->dir.path, create), 0);
-    world_open(&self->bulk, kv);
+    world_open(&self->bulk, kv_on_disk(self->dir.path, create));
     state_bulk_delete_set(self->bulk.state, 1 + random_next(&self->seed) % 4);
     self->bulk.seq = seq;
 }
 
 static void pair_open(pair_t *self, uint64_t seed) {
-    kv_t *kv;
     *self = (pair_t){.seed = seed};
     temp_dir_make(&self->dir);
     bulk_state_open(self, true);
-    assert_int_equal(kv_memory_open(&kv), 0);
-    world_open(&self->twin, kv);
+    world_open(&self->twin, kv_in_memory());
     state_bulk_delete_set(self->twin.state, UINT64_MAX);
 }
 
@@ -267,24 +255,8 @@ static void pair_step(pair_t *self) {
 
 /* Checks that a snapshot has the same contents as the state. */
 static void snapshot_same(pair_t *self) {
-    state_snapshot_t *snapshot;
-    state_staging_t *staging;
-    payload_t *chunk;
-    kv_t *kv;
-    bool last = false;
     world_t copy;
-    world_flush(&self->bulk);
-    assert_int_equal(kv_memory_open(&kv), 0);
-    assert_int_equal(state_staging_open(&staging, &kv), 0);
-    assert_int_equal(state_snapshot_open(self->bulk.state, &snapshot), 0);
-    for (uint64_t i = 0; !last; i++) {
-        assert_int_equal(state_snapshot_read(snapshot, i, 1000, &chunk, &last), 0);
-        assert_int_equal(state_staging_add(staging, i, payload_slice(chunk), last), 0);
-        payload_unref(&chunk);
-    }
-    state_snapshot_close(&snapshot);
-    assert_int_equal(state_staging_finish(&staging, &kv), 0);
-    world_open(&copy, kv);
+    world_install(&self->bulk, &copy, (transfer_t){.chunk_bytes = 1000});
     copy.time_ms = self->twin.time_ms;
     assert_true(state_digest(copy.state) == state_digest(self->twin.state));
     assert_string_equal(world_query(&copy, all), world_query(&self->twin, all));
@@ -364,10 +336,8 @@ static void a_lease_that_changes_is_counted_again(void **state) {
 /* A transaction releases a lock whose lease has many keys, and then fails. */
 static void a_deletion_is_rolled_back(void **state) {
     world_t world;
-    kv_t *kv;
     (void) state;
-    assert_int_equal(kv_memory_open(&kv), 0);
-    world_open(&world, kv);
+    world_open(&world, kv_in_memory());
     state_bulk_delete_set(world.state, 2);
     assert_string_equal(world_apply(&world, "[0, 1, \"lock\", [\"l\", {\"ttl_ms\": 60000}]]"),
                         "{token: 1, lease: 1, revision: 1}");
@@ -407,10 +377,8 @@ static void a_deletion_takes_no_memory_for_its_keys(void **state) {
     (void) state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         world_t world;
-        kv_t *kv;
         unsigned signs = 0;
-        assert_int_equal(kv_memory_open(&kv), 0);
-        world_open(&world, kv);
+        world_open(&world, kv_in_memory());
         world_apply(&world, "[0, 1, \"lease_grant\", [60000]]");
         many_put(&world, 20000, cases[i][0]);
         state_busy_set(world.state, signs_count, &signs);
@@ -431,9 +399,7 @@ static void a_large_lease_is_counted_before_it_ends(void **state) {
     (void) state;
     for (unsigned late = 0; late < 2; late++) {
         world_t world;
-        kv_t *kv;
-        assert_int_equal(kv_memory_open(&kv), 0);
-        world_open(&world, kv);
+        world_open(&world, kv_in_memory());
         state_bulk_delete_set(world.state, 10);
         world_apply(&world, "[0, 1, \"lease_grant\", [1000]]");
         many_put(&world, 100, ", {\"lease\": 1}");
@@ -454,19 +420,17 @@ static void a_large_lease_is_counted_before_it_ends(void **state) {
 /* Each chunk is one turn of the storage actor, so it must not walk over all deleted records. */
 static void a_snapshot_passes_deleted_records_in_steps(void **state) {
     world_t world;
-    kv_t *kv, *staged;
     state_snapshot_t *snapshot;
     state_staging_t *staging;
     payload_t *chunk;
     bool last = false;
     size_t empty = 0;
     (void) state;
-    assert_int_equal(kv_memory_open(&kv), 0);
-    world_open(&world, kv);
+    world_open(&world, kv_in_memory());
     many_put(&world, 20000, "");
     world_apply(&world, "[0, 1, \"delete_tree\", [\"d\"]]");
     world_flush(&world);
-    assert_int_equal(kv_memory_open(&staged), 0);
+    kv_t *staged = kv_in_memory();
     assert_int_equal(state_staging_open(&staging, &staged), 0);
     assert_int_equal(state_snapshot_open(world.state, &snapshot), 0);
     for (uint64_t i = 0; !last; i++) {

@@ -1,22 +1,12 @@
 /* test_state_reads.c: what reads cost: counts, large values, and transactions without writes. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdio.h>
 
 #include "broker/error.h"
 #include "store/state/internal.h"
-#include "tests/support/kv_helper.h"
 #include "tests/support/message_random.h"
 #include "tests/support/text_msgpack.h"
 #include "tests/unit/store/state_helper.h"
 
-#define CALL(method, params) "[0, 1, \"" method "\", [" params "]]"
-#define QUERY(request, want) assert_string_equal(world_query(world, request), want)
 #define COUNT_ALL CALL("range", "\"\", \"\", {\"count_only\": true}")
 
 static uint64_t effort_of(world_t *world, const char *request) {
@@ -231,8 +221,7 @@ static void crossing_tombstones_counts_as_effort(void **state) {
         int size = snprintf(key, sizeof key, "%cd/%06u", PREFIX_USER, i);
         kv_batch_delete(batch, (slice_t){(const uint8_t *) key, (size_t) size});
     }
-    assert_int_equal(kv_write(kv, batch, false), 0);
-    kv_batch_destroy(&batch);
+    assert_int_equal(kv_commit(kv, &batch, false), 0);
     uint64_t effort = effort_of(&world, CALL("range", "\"d/\", \"d0\", {\"limit\": 1}"));
     world_close(&world);
     temp_dir_remove(&dir);
@@ -260,8 +249,7 @@ static void a_transaction_without_writes_checks_its_seq_and_fence(void **state) 
 }
 
 int main(void) {
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, world_bounded_setup, world_bounded_teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, world_bounded_setup, world_teardown)
     const struct CMUnitTest tests[] = {
         TEST(a_range_without_a_count_visits_its_page_alone),
         TEST(the_next_page_does_not_count_everything_again),

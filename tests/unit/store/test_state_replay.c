@@ -1,13 +1,6 @@
 /* test_state_replay.c: the same random log on states that flush, crash and reopen at different
  * times gives the same state, which is that of a plain array; and no failure of the store below
  * goes unseen. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,7 +9,6 @@
 #include "broker/error.h"
 #include "broker/message/block.h"
 #include "store/record/record.h"
-#include "tests/support/kv_helper.h"
 #include "tests/support/message_random.h"
 #include "tests/support/text_msgpack.h"
 #include "tests/unit/store/state_helper.h"
@@ -346,8 +338,7 @@ static void flush_begin(node_t *self) {
 }
 
 static void node_open(node_t *self) {
-    kv_t *kv;
-    assert_int_equal(kv_leveldb_open(&kv, self->dir.path, true), 0);
+    kv_t *kv = kv_on_disk(self->dir.path, true);
     assert_int_equal(state_open(&self->state, &kv), 0);
     assert_int_equal(state_applied(self->state), state_flushed(self->state));
 }
@@ -379,21 +370,7 @@ static void node_step(node_t *self, replay_t *log, size_t end) {
 
 /* Sends the state to itself as a snapshot: staging computes digest and counts from the records. */
 static void digest_check(state_t *state) {
-    state_snapshot_t *snapshot;
-    state_staging_t *staging;
-    kv_t *kv;
-    bool last = false;
-    assert_int_equal(kv_memory_open(&kv), 0);
-    assert_int_equal(state_staging_open(&staging, &kv), 0);
-    assert_int_equal(state_snapshot_open(state, &snapshot), 0);
-    for (uint64_t i = 0; !last; i++) {
-        payload_t *chunk;
-        assert_int_equal(state_snapshot_read(snapshot, i, 1000, &chunk, &last), 0);
-        assert_int_equal(state_staging_add(staging, i, payload_slice(chunk), last), 0);
-        payload_unref(&chunk);
-    }
-    state_snapshot_close(&snapshot);
-    assert_int_equal(state_staging_finish(&staging, &kv), 0);
+    kv_t *kv = snapshot_transfer(state, (transfer_t){.chunk_bytes = 1000});
     kv_close(&kv);
 }
 
@@ -406,9 +383,7 @@ static void same_log_same_state(void **unused) {
         model_init(&log->model);
         world_t world;
         node_t node = {0};
-        kv_t *kv;
-        assert_int_equal(kv_memory_open(&kv), 0);
-        world_open(&world, kv);
+        world_open(&world, kv_in_memory());
         temp_dir_make(&node.dir);
         node_open(&node);
         for (size_t i = 0; i < ENTRIES; i++) {
@@ -459,14 +434,7 @@ static const char *const script[] = {
 #define SCRIPT_SIZE (sizeof script / sizeof *script)
 
 static int script_step(world_t *world, size_t i, state_applied_t *applied) {
-    buffer_t command = {0}, block = {0};
-    text_msgpack(&command, script[i % SCRIPT_SIZE]);
-    block_begin(&block, 0, 0, 0, 0, 1);
-    block_add(&block, (slice_t){command.data, command.size});
-    int rc = world_block(world, &block, applied);
-    buffer_free(&command);
-    buffer_free(&block);
-    return rc;
+    return world_block_of(world, 0, 0, 0, 0, script[i % SCRIPT_SIZE], applied);
 }
 
 /* Lets the n-th access fail, for every n: the apply that made it fails, and nothing goes on after.
@@ -476,11 +444,9 @@ static void failed_reads_stop_the_state(void **unused) {
     bool failed = true;
     for (long allowed = 0; failed; allowed++) {
         long calls = -1;
-        kv_t *kv;
         world_t world;
         state_applied_t applied;
-        assert_int_equal(kv_memory_open(&kv), 0);
-        world_open(&world, kv_faulty_new(kv, &calls, DRAX_ECORRUPT));
+        world_open(&world, kv_faulty_new(kv_in_memory(), &calls, DRAX_ECORRUPT));
         for (size_t i = 0; i < 3; i++)
             assert_int_equal(script_step(&world, i, &applied), 0);
         world_flush(&world);
@@ -520,11 +486,9 @@ static void failed_queries_say_so(void **unused) {
     };
     (void) unused;
     long calls = -1;
-    kv_t *kv;
     world_t world;
     state_applied_t applied;
-    assert_int_equal(kv_memory_open(&kv), 0);
-    world_open(&world, kv_faulty_new(kv, &calls, DRAX_EIO));
+    world_open(&world, kv_faulty_new(kv_in_memory(), &calls, DRAX_EIO));
     for (size_t i = 0; i < 3; i++)
         assert_int_equal(script_step(&world, i, &applied), 0);
     world_flush(&world);
@@ -551,11 +515,9 @@ static void failed_queries_say_so(void **unused) {
 static void failed_flushes_are_tried_again(void **unused) {
     (void) unused;
     long calls = -1;
-    kv_t *kv;
     world_t world;
     state_applied_t applied;
-    assert_int_equal(kv_memory_open(&kv), 0);
-    world_open(&world, kv_faulty_new(kv, &calls, DRAX_ENOSPC));
+    world_open(&world, kv_faulty_new(kv_in_memory(), &calls, DRAX_ENOSPC));
     assert_int_equal(state_freeze(world.state), DRAX_EAGAIN); /* nothing new */
     assert_int_equal(script_step(&world, 0, &applied), 0);
     assert_true(state_overlay_bytes(world.state) > 0);
@@ -582,11 +544,9 @@ static void failed_flushes_are_tried_again(void **unused) {
 static void meta_survives(void **unused) {
     (void) unused;
     temp_dir_t dir;
-    kv_t *kv;
     world_t world;
     temp_dir_make(&dir);
-    assert_int_equal(kv_leveldb_open(&kv, dir.path, true), 0);
-    world_open(&world, kv);
+    world_open(&world, kv_on_disk(dir.path, true));
     world.time_ms = 123;
     for (int i = 0; i < 2500; i++)
         world_apply(&world, "[0, 1, \"put\", [\"k\", \"v\", {\"ttl_ms\": 77}]]");
@@ -594,8 +554,7 @@ static void meta_survives(void **unused) {
     uint64_t index = state_index_of_revision(world.state, 2400);
     uint64_t digest = state_digest(world.state);
     world_close(&world);
-    assert_int_equal(kv_leveldb_open(&kv, dir.path, false), 0);
-    world_open(&world, kv);
+    world_open(&world, kv_on_disk(dir.path, false));
     assert_true(index > 0 && state_index_of_revision(world.state, 2400) == index);
     assert_true(state_digest(world.state) == digest);
     assert_int_equal(state_revision(world.state), 2500);

@@ -1,36 +1,15 @@
 /* test_state_rights.c: grants of a prefix, the rights to compact and to take backups, the rights
  * that leases and locks need, senders that are names, and the requests of the etcd API. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdio.h>
 #include <string.h>
 
 #include "store/state/internal.h"
-#include "tests/support/text_msgpack.h"
 #include "tests/unit/store/state_helper.h"
 
 #define ZEROS "00000000000000000000000000000000000000000000000000000000000000"
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 #define DENIED "PERMISSION_DENIED"
 #define REFUSED "INVALID_ARGUMENT"
-
-static slice_t text(const char *bytes) {
-    return (slice_t){(const uint8_t *) bytes, strlen(bytes)};
-}
-
-/* The text of a request. In `call`, single quotes stand for double quotes. */
-static const char *request(const char *call) {
-    static char whole[512];
-    snprintf(whole, sizeof whole, "[0, 1, %s]", call);
-    for (char *quote = whole; (quote = strchr(quote, '\'')) != NULL;)
-        *quote = '"';
-    return whole;
-}
 
 /* The error code, or "OK". */
 static const char *code(const char *outcome) {
@@ -39,28 +18,12 @@ static const char *code(const char *outcome) {
 
 /* Makes a write as the user with this name, or as the local administrator for NULL. */
 static const char *apply(world_t *world, const char *name, const char *call) {
-    world->sender = name ? sender_named(text(name)) : (sender_t){.kind = SENDER_LOCAL};
-    return world_apply(world, request(call));
+    world->sender = name ? sender_named(slice_of_text(name)) : (sender_t){.kind = SENDER_LOCAL};
+    return world_apply(world, call);
 }
 
 static const char *admin(world_t *world, const char *call) {
     return code(apply(world, NULL, call));
-}
-
-/* Whether the state would serve the request of the user with this name. */
-static bool admits(world_t *world, const char *name, const char *call) {
-    buffer_t bytes = {0};
-    request_t decoded;
-    rpc_error_t error;
-    refusal_t refusal;
-    text_msgpack(&bytes, request(call));
-    if (request_decode((slice_t){bytes.data, bytes.size}, &decoded, &error) != 0)
-        fail_msg("%s: %s", call, error.text);
-    decoded.sender = sender_named(text(name));
-    int rc = state_admit(world->state, &decoded, &refusal);
-    buffer_free(&bytes);
-    assert_true(rc == 0 || rc == STATE_REFUSED);
-    return rc == 0;
 }
 
 static int setup(void **state) {
@@ -85,8 +48,9 @@ static void a_prefix_covers_exactly_its_keys(void **state) {
                  {"\xff", "\xff", "\xff\xff", true}};
     (void) state;
     for (size_t i = 0; i < COUNT(cases); i++) {
-        const right_t right = {.path = text(cases[i].prefix), .prefix = true};
-        const reach_t range = {REACH_RANGE, text(cases[i].start), text(cases[i].end)};
+        const right_t right = {.path = slice_of_text(cases[i].prefix), .prefix = true};
+        const reach_t range = {REACH_RANGE, slice_of_text(cases[i].start),
+                               slice_of_text(cases[i].end)};
         assert_int_equal(reach_within(&range, &right), cases[i].covered);
     }
 }
@@ -114,14 +78,16 @@ static void each_feature_needs_its_right(void **state) {
     admin(world, "'user_add', ['writer', {'write': ['own'], 'write_prefix': ['tra']}]");
     for (size_t i = 0; i < COUNT(reads) + COUNT(writes); i++) {
         const char *call = i < COUNT(reads) ? reads[i] : writes[i - COUNT(reads)];
-        assert_false(admits(world, "none", call));
-        assert_int_equal(admits(world, "reader", call), i < COUNT(reads));
-        assert_true(admits(world, "writer", call));
-        assert_false(admits(world, "unknown", call));
+        assert_false(world_admits(world, "none", call));
+        assert_int_equal(world_admits(world, "reader", call), i < COUNT(reads));
+        assert_true(world_admits(world, "writer", call));
+        assert_false(world_admits(world, "unknown", call));
     }
-    assert_false(admits(world, "writer", "'txn', [[['tra', 'u', 'version', '>', 0]], [], []]"));
-    assert_false(admits(world, "writer", "'txn', [[['tra', '', 'version', '>', 0]], [], []]"));
-    assert_false(admits(world, "writer", "'watch_range', ['tra', '']"));
+    assert_false(
+        world_admits(world, "writer", "'txn', [[['tra', 'u', 'version', '>', 0]], [], []]"));
+    assert_false(
+        world_admits(world, "writer", "'txn', [[['tra', '', 'version', '>', 0]], [], []]"));
+    assert_false(world_admits(world, "writer", "'watch_range', ['tra', '']"));
 }
 
 static void a_lease_belongs_to_its_user(void **state) {
@@ -133,10 +99,10 @@ static void a_lease_belongs_to_its_user(void **state) {
     admin(world, "'user_add', ['owner', {'write': ['/'], 'keys': ['01" ZEROS "']}]");
     admin(world, "'user_add', ['other', {'write': ['/']}]");
     world->sender = (sender_t){.kind = SENDER_USER, .key = {{1}}};
-    world_apply(world, request("'lease_grant', [5000]"));
+    world_apply(world, "'lease_grant', [5000]");
     for (size_t i = 0; i < COUNT(calls); i++) {
-        assert_true(admits(world, "owner", calls[i]));
-        assert_false(admits(world, "other", calls[i]));
+        assert_true(world_admits(world, "owner", calls[i]));
+        assert_false(world_admits(world, "other", calls[i]));
     }
 }
 
@@ -166,17 +132,17 @@ static void the_right_to_take_backups_gives_nothing_else(void **state) {
                                           "'lease_list', []"};
     world_t *world = *state;
     admin(world, "'user_add', ['writer', {'write': ['/'], 'compact': true}]");
-    assert_false(admits(world, "writer", "'snapshot', [0, 0]"));
+    assert_false(world_admits(world, "writer", "'snapshot', [0, 0]"));
     assert_non_null(
         strstr(apply(world, NULL, "'user_add', ['u', {'backup': true}]"), "backup: true"));
-    assert_true(admits(world, "u", "'snapshot', [0, 0]"));
-    assert_true(admits(world, "u", "'put', ['.drax/backup', '']"));
-    assert_true(admits(world, "u", "'lock', ['.drax/backup-lock', {'ttl_ms': 1000}]"));
+    assert_true(world_admits(world, "u", "'snapshot', [0, 0]"));
+    assert_true(world_admits(world, "u", "'put', ['.drax/backup', '']"));
+    assert_true(world_admits(world, "u", "'lock', ['.drax/backup-lock', {'ttl_ms': 1000}]"));
     for (size_t i = 0; i < COUNT(refused); i++)
-        assert_false(admits(world, "u", refused[i]));
+        assert_false(world_admits(world, "u", refused[i]));
     assert_null(strstr(apply(world, NULL, "'user_revoke', ['u', {'backup': true}]"), "backup"));
-    assert_false(admits(world, "u", "'snapshot', [0, 0]"));
-    assert_false(admits(world, "u", "'put', ['.drax/backup', '']"));
+    assert_false(world_admits(world, "u", "'snapshot', [0, 0]"));
+    assert_false(world_admits(world, "u", "'put', ['.drax/backup', '']"));
 }
 
 /* ---- leases and locks do not reach beyond grants ---- */
@@ -192,7 +158,7 @@ static void a_lease_needs_the_right_to_write_its_keys(void **state) {
     admin(world, "'user_revoke', ['u', {'write': ['b']}]");
     assert_string_equal(apply(world, "u", RENEW), DENIED);
     assert_string_equal(apply(world, "u", "'lease_revoke', [1]"), DENIED);
-    assert_true(admits(world, "u", "'lease_get', [1]"));
+    assert_true(world_admits(world, "u", "'lease_get', [1]"));
     assert_string_equal(admin(world, RENEW), "OK");
     admin(world, "'user_grant', ['u', {'write_prefix': ['b/k']}]");
     assert_string_equal(code(apply(world, "u", RENEW)), "OK");
@@ -210,8 +176,8 @@ static void a_lease_from_before_authentication_needs_it_too(void **state) {
     admin(world, "'lease_grant', [5000]");
     admin(world, "'put', ['k', '', {'lease': 1}]");
     world_level(world, LEVEL_BOUNDS, true);
-    assert_true(admits(world, "writer", "'lease_revoke', [1]"));
-    assert_false(admits(world, "reader", "'lease_revoke', [1]"));
+    assert_true(world_admits(world, "writer", "'lease_revoke', [1]"));
+    assert_false(world_admits(world, "reader", "'lease_revoke', [1]"));
 }
 
 static void attach(world_t *world, const char *key, const char *options) {
@@ -233,9 +199,9 @@ static void a_key_between_two_grants_is_not_skipped(void **state) {
         attach(world, inside[i], "'lease': 1");
     world_flush(world);
     for (size_t i = 0; i < COUNT(outside); i++) {
-        assert_true(admits(world, "u", RENEW));
+        assert_true(world_admits(world, "u", RENEW));
         attach(world, outside[i], "'lease': 1");
-        assert_false(admits(world, "u", RENEW));
+        assert_false(world_admits(world, "u", RENEW));
         attach(world, outside[i], "");
     }
 }
@@ -249,15 +215,15 @@ static void keys_that_were_deleted_in_bulk_do_not_count(void **state) {
     attach(world, "z", "'lease': 1");
     world_fill(world, "gone/", 20, "\"\", {\"lease\": 1}");
     world_flush(world);
-    assert_false(admits(world, "u", RENEW));
+    assert_false(world_admits(world, "u", RENEW));
     admin(world, "'delete_tree', ['gone']");
     assert_true(world->state->tombstones.count > 0);
-    assert_true(admits(world, "u", RENEW));
+    assert_true(world_admits(world, "u", RENEW));
 }
 
 static uint64_t renewal_effort(world_t *world) {
     uint64_t before = state_effort(world->state);
-    assert_true(admits(world, "u", RENEW));
+    assert_true(world_admits(world, "u", RENEW));
     return state_effort(world->state) - before;
 }
 
@@ -297,11 +263,11 @@ static void only_its_holder_releases_a_lock_or_writes_its_key(void **state) {
     lock_prepare(world);
     for (size_t i = 0; i < COUNT(releases) + COUNT(writes); i++) {
         const char *call = i < COUNT(writes) ? writes[i] : releases[i - COUNT(writes)];
-        assert_true(admits(world, "holder", call));
+        assert_true(world_admits(world, "holder", call));
         assert_string_equal(apply(world, "other", call), DENIED);
     }
-    assert_true(admits(world, "other", "'put', ['l/data', '', {'fence': ['l/k', 1]}]"));
-    assert_true(admits(world, "other", "'delete_tree', ['l/data', {'fence': ['l/k', 1]}]"));
+    assert_true(world_admits(world, "other", "'put', ['l/data', '', {'fence': ['l/k', 1]}]"));
+    assert_true(world_admits(world, "other", "'delete_tree', ['l/data', {'fence': ['l/k', 1]}]"));
     assert_string_equal(apply(world, "other", "'unlock', ['l/k', 2]"), "LOCK_LOST");
     assert_string_equal(admin(world, releases[0]), "OK");
 }
@@ -313,7 +279,7 @@ static void releasing_a_lock_needs_the_right_to_write_its_leases_keys(void **sta
     for (size_t i = 0; i < COUNT(releases); i++)
         assert_string_equal(apply(world, "holder", releases[i]), DENIED);
     assert_string_equal(apply(world, "holder", RENEW), DENIED);
-    assert_true(admits(world, "holder", "'put', ['l/k', '', {'fence': ['l/k', 1]}]"));
+    assert_true(world_admits(world, "holder", "'put', ['l/k', '', {'fence': ['l/k', 1]}]"));
 }
 
 static void a_transaction_cannot_use_the_fence_of_the_next_holder(void **state) {
@@ -332,12 +298,12 @@ static void cluster_version_1_keeps_its_rules_for_leases_and_locks(void **state)
     admin(world, "'user_add', ['holder', {'write': ['l', 'own'], 'keys': ['01" ZEROS "']}]");
     admin(world, "'user_add', ['other', {'write': ['l'], 'keys': ['02" ZEROS "']}]");
     world->sender = (sender_t){.kind = SENDER_USER, .key = {{1}}};
-    world_apply(world, request("'lock', ['l/k', {'ttl_ms': 5000}]"));
-    world_apply(world, request("'put', ['own', '', {'lease': 1}]"));
+    world_apply(world, "'lock', ['l/k', {'ttl_ms': 5000}]");
+    world_apply(world, "'put', ['own', '', {'lease': 1}]");
     admin(world, "'user_revoke', ['holder', {'write': ['own']}]");
-    assert_true(admits(world, "holder", RENEW));
+    assert_true(world_admits(world, "holder", RENEW));
     for (size_t i = 0; i < COUNT(releases); i++)
-        assert_true(admits(world, "other", releases[i]));
+        assert_true(world_admits(world, "other", releases[i]));
 }
 
 /* ---- changing grants ---- */
@@ -349,20 +315,20 @@ static void a_revoked_right_is_gone_whichever_grant_gave_it(void **state) {
     assert_string_equal(admin(world, "'user_revoke', ['u', {'read_prefix': ['app/x']}]"), REFUSED);
     assert_string_equal(admin(world, "'user_revoke', ['u', {'read_prefix': ['b']}]"), REFUSED);
     assert_string_equal(admin(world, "'user_revoke', ['u', {'write_prefix': ['ap']}]"), "OK");
-    assert_false(admits(world, "u", "'put', ['app/x', '']"));
-    assert_true(admits(world, "u", "'get', ['apple']"));
+    assert_false(world_admits(world, "u", "'put', ['app/x', '']"));
+    assert_true(world_admits(world, "u", "'get', ['apple']"));
     assert_string_equal(
         admin(world, "'user_revoke', ['u', {'read': ['app'], 'read_prefix': ['app']}]"), "OK");
-    assert_false(admits(world, "u", "'get', ['app/x']"));
+    assert_false(world_admits(world, "u", "'get', ['app/x']"));
 }
 
 static void a_trailing_slash_is_part_of_a_prefix(void **state) {
     world_t *world = *state;
     admin(world, "'user_add', ['u', {'read_prefix': ['app/', '/']}]");
-    assert_true(admits(world, "u", "'list', ['app']"));
-    assert_true(admits(world, "u", "'get', ['/registry']"));
-    assert_false(admits(world, "u", "'get', ['app']"));
-    assert_false(admits(world, "u", "'list', ['/']"));
+    assert_true(world_admits(world, "u", "'list', ['app']"));
+    assert_true(world_admits(world, "u", "'get', ['/registry']"));
+    assert_false(world_admits(world, "u", "'get', ['app']"));
+    assert_false(world_admits(world, "u", "'list', ['/']"));
 }
 
 static void a_retry_must_name_the_same_rights(void **state) {
@@ -399,7 +365,7 @@ static void a_malformed_name_is_no_sender(void **state) {
         assert_int_equal(wrong[i].size, size);
     }
     slice_t bytes = {whole, sizeof whole};
-    const sender_t taken = sender_take(&bytes), expected = sender_named(text("ab"));
+    const sender_t taken = sender_take(&bytes), expected = sender_named(slice_of_text("ab"));
     assert_int_equal(sender_compare(&taken, &expected), 0);
     assert_int_equal(bytes.size, 1);
 }
@@ -411,7 +377,8 @@ static void a_user_of_release_0_2_keeps_its_bytes(void **state) {
     principal_t user;
     buffer_t written = {0};
     (void) state;
-    assert_int_equal(principal_parse(text("au"), (slice_t){stored, sizeof stored}, &user), 0);
+    assert_int_equal(principal_parse(slice_of_text("au"), (slice_t){stored, sizeof stored}, &user),
+                     0);
     assert_true(user.admin && !user.compact && user.right_count == 2);
     assert_true(user.rights[0].write && !user.rights[0].prefix && !user.rights[1].write);
     principal_write(&user, &written);
@@ -421,7 +388,7 @@ static void a_user_of_release_0_2_keeps_its_bytes(void **state) {
 }
 
 int main(void) {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, world_bounded_teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, world_teardown)
     const struct CMUnitTest tests[] = {
         TEST(a_prefix_covers_exactly_its_keys),
         TEST(each_feature_needs_its_right),

@@ -1,17 +1,9 @@
 /* test_state_roles.c: roles, chosen passwords, and the names of cluster version 3. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdio.h>
 #include <string.h>
 
 #include "store/state/internal.h"
 #include "tests/support/message_random.h"
-#include "tests/support/text_msgpack.h"
 #include "tests/unit/store/state_helper.h"
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
@@ -22,19 +14,6 @@
 #define HASH "$2a$04$abcdefghijklmnopqrstuvABCDEFGHIJKLMNOPQRSTUVWXYZ01234"
 #define PRINTF __attribute__((format(printf, 3, 4)))
 
-static slice_t text(const char *bytes) {
-    return (slice_t){(const uint8_t *) bytes, strlen(bytes)};
-}
-
-/* The text of a request. In `call`, single quotes stand for double quotes. */
-static const char *request(const char *call) {
-    static char whole[2048];
-    snprintf(whole, sizeof whole, "[0, 1, %s]", call);
-    for (char *quote = whole; (quote = strchr(quote, '\'')) != NULL;)
-        *quote = '"';
-    return whole;
-}
-
 /* Makes a write as this user, or as the local administrator for NULL. Returns "OK" or the code. */
 PRINTF static const char *apply(world_t *world, const char *name, const char *format, ...) {
     char call[2000];
@@ -42,8 +21,8 @@ PRINTF static const char *apply(world_t *world, const char *name, const char *fo
     va_start(arguments, format);
     vsnprintf(call, sizeof call, format, arguments);
     va_end(arguments);
-    world->sender = name ? sender_named(text(name)) : (sender_t){.kind = SENDER_LOCAL};
-    const char *outcome = world_apply(world, request(call));
+    world->sender = name ? sender_named(slice_of_text(name)) : (sender_t){.kind = SENDER_LOCAL};
+    const char *outcome = world_apply(world, call);
     return outcome[0] == '{' ? "OK" : outcome;
 }
 
@@ -55,29 +34,14 @@ static int version_of(const char *call) {
     buffer_t bytes = {0};
     request_t decoded;
     rpc_error_t error;
-    text_msgpack(&bytes, request(call));
+    call_pack(&bytes, call);
     int rc = request_decode((slice_t){bytes.data, bytes.size}, &decoded, &error);
     buffer_free(&bytes);
     return rc ? -1 : (int) decoded.level;
 }
 
-static bool admits(world_t *world, const char *name, const char *call) {
-    buffer_t bytes = {0};
-    request_t decoded;
-    rpc_error_t error;
-    refusal_t refusal;
-    text_msgpack(&bytes, request(call));
-    if (request_decode((slice_t){bytes.data, bytes.size}, &decoded, &error) != 0)
-        fail_msg("%s: %s", call, error.text);
-    decoded.sender = sender_named(text(name));
-    int rc = state_admit(world->state, &decoded, &refusal);
-    buffer_free(&bytes);
-    assert_true(rc == 0 || rc == STATE_REFUSED);
-    return rc == 0;
-}
-
 static const principal_t *user_of(world_t *world, const char *name) {
-    return principals_named(&world->state->principals, text(name));
+    return principals_named(&world->state->principals, slice_of_text(name));
 }
 
 /* The user u has the role r, which has no grants. */
@@ -140,11 +104,12 @@ static void coverage_check(roles_t *roles, const principal_t *user, const bool *
         bool all = true;
         for (size_t end = first + 1; end <= SEGMENTS; end++) {
             all &= covered[end - 1];
-            const reach_t range = {REACH_RANGE, first ? bounds[first] : text(""), bounds[end]};
+            const reach_t range = {REACH_RANGE, first ? bounds[first] : slice_of_text(""),
+                                   bounds[end]};
             assert_int_equal(roles_allow(roles, user, &range, write), all);
         }
     }
-    const reach_t directory = {.kind = REACH_PREFIX, .key = text("a/")};
+    const reach_t directory = {.kind = REACH_PREFIX, .key = slice_of_text("a/")};
     assert_int_equal(roles_allow(roles, user, &directory, write), covered[3]);
 }
 
@@ -157,8 +122,8 @@ static void random_grants_cover_what_a_model_says(void **state) {
         principal_t user = {0};
         roles_t roles = {0};
         for (size_t i = 0; i < COUNT(names); i++) {
-            random_role_add(&roles, text(names[i]), &seed, covered);
-            assert_true(principal_role_add(&user, text(names[i])));
+            random_role_add(&roles, slice_of_text(names[i]), &seed, covered);
+            assert_true(principal_role_add(&user, slice_of_text(names[i])));
         }
         coverage_check(&roles, &user, covered[false], false);
         coverage_check(&roles, &user, covered[true], true);
@@ -186,13 +151,13 @@ static void writing_alone_reveals_nothing(void **state) {
     world_t *world = *state;
     ADMIN("'role_grant', ['r', 'a', 'b', {'right': 'write_only'}]");
     for (size_t i = 0; i < COUNT(allowed); i++)
-        assert_true(admits(world, "u", allowed[i]));
+        assert_true(world_admits(world, "u", allowed[i]));
     for (size_t i = 0; i < COUNT(revealing); i++)
-        if (admits(world, "u", revealing[i]))
+        if (world_admits(world, "u", revealing[i]))
             fail_msg("%s", revealing[i]);
     ADMIN("'user_grant', ['u', {'read_prefix': ['a']}]");
     for (size_t i = 0; i < COUNT(revealing); i++)
-        assert_true(admits(world, "u", revealing[i]));
+        assert_true(world_admits(world, "u", revealing[i]));
 }
 
 static void a_shared_lease_needs_only_the_right_to_write_its_keys(void **state) {
@@ -231,7 +196,7 @@ static void adding_to_a_shared_lease_needs_that_right_from_version_4(void **stat
     for (size_t i = 0; i < COUNT(efforts); i++) {
         uint64_t before = state_effort(world->state);
         snprintf(txn, sizeof txn, "'txn', [[], [%s], [%s]]", put, i ? put : "");
-        assert_true(admits(world, "u", txn));
+        assert_true(world_admits(world, "u", txn));
         efforts[i] = state_effort(world->state) - before;
     }
     assert_true(efforts[1] < 2 * efforts[0]);
@@ -252,9 +217,9 @@ static void the_option_as_ignores_roles(void **state) {
     world_t *world = *state;
     ADMIN("'user_add', ['boss', {'admin': true}]");
     ADMIN("'role_grant', ['r', '', '', {'right': 'read'}]");
-    assert_false(admits(world, "boss", get));
+    assert_false(world_admits(world, "boss", get));
     ADMIN("'user_grant', ['u', {'read': ['k']}]");
-    assert_true(admits(world, "boss", get));
+    assert_true(world_admits(world, "boss", get));
 }
 
 /* ---- changes ---- */
@@ -265,7 +230,8 @@ static void a_new_role_with_an_old_name_has_no_users(void **state) {
     ADMIN("'role_remove', ['r']");
     ADMIN("'role_add', ['r']");
     ADMIN("'role_grant', ['r', '', '', {'right': 'read'}]");
-    assert_false(admits(world, "u", "'get', ['k']") || admits(world, "u", "'role_get', ['r']"));
+    assert_false(world_admits(world, "u", "'get', ['k']") ||
+                 world_admits(world, "u", "'role_get', ['r']"));
     assert_true(user_of(world, "v")->admin && !user_of(world, "v")->role_count);
     FAILS(REFUSED " {reason: 10}", "'role_remove', ['root']");
     ADMIN("'user_revoke', ['v', {'roles': ['root']}]");
@@ -284,7 +250,7 @@ static void a_refused_change_changes_nothing(void **state) {
     FAILS(REFUSED, "'role_grant', ['r', 'b', 'a', {'right': 'read'}]");
     FAILS(REFUSED, "'role_grant', ['r', '%01025d', '', {'right': 'read'}]", 0);
     assert_int_equal(world->state->principals.digest, digest);
-    assert_string_equal(world_query(world, request("'role_get', ['r']")),
+    assert_string_equal(world_query(world, "'role_get', ['r']"),
                         "{name: \"r\", grants: [{start: \"a\", end: \"c\", right: \"read\"}]}");
 }
 
@@ -319,9 +285,8 @@ static void setting_a_password_ends_the_logins_of_the_old_one(void **state) {
     assert_ptr_equal(principals_find(all, &old), user_of(world, "u"));
     FAILS(REFUSED, "'user_grant', ['u', {'keys': ['%s']}]", curve_hex(&old.key).text);
     FAILS(REFUSED, "'user_add', ['v', {'keys': ['%s']}]", curve_hex(&old.key).text);
-    assert_null(strstr(world_query(world, request("'user_get', ['u']")), "$2a"));
-    assert_non_null(
-        strstr(world_query(world, request("'user_get', ['u', {'full': true}]")), "$2a"));
+    assert_null(strstr(world_query(world, "'user_get', ['u']"), "$2a"));
+    assert_non_null(strstr(world_query(world, "'user_get', ['u', {'full': true}]"), "$2a"));
     ADMIN("%s", set);
     assert_null(principals_find(all, &old));
     ADMIN("'user_password', ['u']");
@@ -342,7 +307,7 @@ static void what_is_new_needs_cluster_version_3(void **state) {
     assert_int_equal(version_of("'role_grant', ['r', 'a', 'b']"), -1);
     assert_int_equal(version_of("'role_add', ['@r']"), -1);
     assert_false(rpc_password_hash_valid(
-        text("$2a$17$abcdefghijklmnopqrstuvABCDEFGHIJKLMNOPQRSTUVWXYZ01234")));
+        slice_of_text("$2a$17$abcdefghijklmnopqrstuvABCDEFGHIJKLMNOPQRSTUVWXYZ01234")));
 }
 
 static void a_name_is_text(void **state) {
@@ -350,33 +315,36 @@ static void a_name_is_text(void **state) {
                                         "a\xc2\x9b", "a\xff",  "\xc2"};
     (void) state;
     for (size_t i = 0; i < COUNT(wrong); i++)
-        assert_false(rpc_name_valid(text(wrong[i])));
-    const slice_t name = text("../J\xc3\xb6 by=x\\");
+        assert_false(rpc_name_valid(slice_of_text(wrong[i])));
+    const slice_t name = slice_of_text("../J\xc3\xb6 by=x\\");
     assert_true(rpc_name_valid(name));
     assert_string_equal(rpc_name_shown(name).text, "../J\\xc3\\xb6\\x20by=x\\x5c");
 }
 
 static void a_cut_record_is_noticed(void **state) {
-    principal_t user = {.name = text("u"), .password = text(HASH)}, parsed;
+    principal_t user = {.name = slice_of_text("u"), .password = slice_of_text(HASH)}, parsed;
     buffer_t bytes = {0};
     (void) state;
-    assert_true(principal_role_add(&user, text("y")) && principal_role_add(&user, text("x")));
+    assert_true(principal_role_add(&user, slice_of_text("y")) &&
+                principal_role_add(&user, slice_of_text("x")));
     principal_write(&user, &bytes);
     for (size_t size = 0; size <= bytes.size; size++)
-        assert_int_equal(principal_parse(text("au"), (slice_t){bytes.data, size}, &parsed),
+        assert_int_equal(principal_parse(slice_of_text("au"), (slice_t){bytes.data, size}, &parsed),
                          size < bytes.size ? DRAX_ECORRUPT : 0);
     assert_true(parsed.role_count == 2 && parsed.roles[0].data[0] == 'x');
     buffer_reset(&bytes);
-    range_grant_write(&(range_grant_t){.start = text("a"), .end = text("b"), .read = true}, &bytes);
+    range_grant_write(
+        &(range_grant_t){.start = slice_of_text("a"), .end = slice_of_text("b"), .read = true},
+        &bytes);
     role_t role;
     for (size_t size = 1; size <= bytes.size; size++)
-        assert_int_equal(role_parse(text("rr"), (slice_t){bytes.data, size}, &role),
+        assert_int_equal(role_parse(slice_of_text("rr"), (slice_t){bytes.data, size}, &role),
                          size < bytes.size ? DRAX_ECORRUPT : 0);
     buffer_free(&bytes);
 }
 
 int main(void) {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, world_bounded_teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, world_teardown)
     const struct CMUnitTest tests[] = {
         TEST(random_grants_cover_what_a_model_says),
         TEST(writing_alone_reveals_nothing),

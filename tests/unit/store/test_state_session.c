@@ -1,36 +1,11 @@
 /* test_state_session.c: exactly once: repeated requests, other arguments, and what is forgotten
  * when. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdio.h>
 #include <string.h>
 
 #include "tests/unit/store/state_helper.h"
-#include "tests/support/kv_helper.h"
 
 #define HOUR_MS 3600000u
-
-static int world_setup(void **state) {
-    static world_t world;
-    kv_t *kv;
-    assert_int_equal(kv_memory_open(&kv), 0);
-    world_open(&world, kv);
-    world.time_ms = 1000;
-    *state = &world;
-    return 0;
-}
-
-static int world_teardown(void **state) {
-    world_close(*state);
-    return 0;
-}
-
-#define APPLY(command, want) assert_string_equal(world_apply(world, command), want)
 
 static const char *put_with(world_t *world, const char *client, unsigned long long seq) {
     static char command[128];
@@ -155,10 +130,8 @@ static void idle_clients_are_forgotten(void **state) {
         world_apply(world, "nil");
     assert_int_equal(state_keys(world->state), 0);
     uint64_t forgotten = state_digest(world->state);
-    kv_t *kv;
     world_t other;
-    assert_int_equal(kv_memory_open(&kv), 0);
-    world_open(&other, kv);
+    world_open(&other, kv_in_memory());
     assert_true(state_digest(other.state) == empty);
     for (uint64_t i = 0; i < world->seq; i++)
         world_apply(&other, "nil"); /* brings its origin to the same block */

@@ -1,12 +1,5 @@
 /* test_state_snapshot.c: a snapshot makes the same state again, while the sender goes on; and
  * nothing but a whole, undamaged one does. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +7,6 @@
 #include "broker/error.h"
 #include "store/state/internal.h"
 #include "store/state/snapshot.h"
-#include "tests/support/kv_helper.h"
 #include "tests/unit/store/state_helper.h"
 
 #define CHUNKS_MAX 64
@@ -206,17 +198,15 @@ static void chunks_fit_into_messages(void **unused) {
         "[0, 1, \"txn\", [[], [[\"get\", [\"b\"*4096]]], [], {\"client\": \"c\"*32, \"seq\": 1}]]",
     };
     world_t sender, receiver;
-    kv_t *kv, *staged;
     state_snapshot_t *snapshot;
     state_staging_t *staging;
     payload_t *chunk;
     bool last = false;
-    assert_int_equal(kv_memory_open(&kv), 0);
-    world_open(&sender, kv);
+    world_open(&sender, kv_in_memory());
     for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
         world_apply(&sender, commands[i]);
     world_flush(&sender);
-    assert_int_equal(kv_memory_open(&staged), 0);
+    kv_t *staged = kv_in_memory();
     assert_int_equal(state_staging_open(&staging, &staged), 0);
     assert_int_equal(state_snapshot_open(sender.state, &snapshot), 0);
     for (uint64_t i = 0; !last; i++) {
@@ -236,16 +226,13 @@ static void chunks_fit_into_messages(void **unused) {
 static void chunks_come_in_order(void **unused) {
     (void) unused;
     world_t world;
-    kv_t *kv;
     state_snapshot_t *snapshot;
     payload_t *first, *again, *second;
     bool last;
-    assert_int_equal(kv_memory_open(&kv), 0);
-    world_open(&world, kv);
+    world_open(&world, kv_in_memory());
     assert_int_equal(state_snapshot_open(world.state, &snapshot), DRAX_ENOTFOUND);
     world_close(&world);
-    assert_int_equal(kv_memory_open(&kv), 0);
-    sender_open(&world, kv, 100);
+    sender_open(&world, kv_in_memory(), 100);
     assert_int_equal(state_snapshot_open(world.state, &snapshot), 0);
     assert_int_equal(state_snapshot_read(snapshot, 1, 1000, &first, &last), DRAX_EINVAL);
     assert_int_equal(state_snapshot_read(snapshot, 0, 1000, &first, &last), 0);
@@ -287,8 +274,7 @@ static void snapshot_of_an_empty_state(void **unused) {
 /* ---- what must not pass ---- */
 
 static int stage_in_memory(payload_t *const *chunks, size_t count) {
-    kv_t *kv;
-    assert_int_equal(kv_memory_open(&kv), 0);
+    kv_t *kv = kv_in_memory();
     int rc = stage(chunks, count, &kv);
     kv_close(&kv);
     return rc;
@@ -305,10 +291,8 @@ static payload_t *forged(const payload_t *chunk, size_t offset, uint8_t flip) {
 static void damage_is_refused(void **unused) {
     (void) unused;
     world_t world;
-    kv_t *kv;
     payload_t *chunks[CHUNKS_MAX];
-    assert_int_equal(kv_memory_open(&kv), 0);
-    sender_open(&world, kv, 60);
+    sender_open(&world, kv_in_memory(), 60);
     size_t count = chunks_take(&world, chunks);
     assert_true(count > 2);
     assert_int_equal(stage_in_memory(chunks, count), 0);
@@ -353,10 +337,8 @@ static void a_wrong_sum_is_told(void **unused) {
         state_snapshot_t *snapshot;
         payload_t *chunk;
         world_t sender;
-        kv_t *kv;
         bool last = false;
-        assert_int_equal(kv_memory_open(&kv), 0);
-        sender_open(&sender, kv, 100);
+        sender_open(&sender, kv_in_memory(), 100);
         sender.state->meta.digest += (uint64_t) wrong;
         world_apply(&sender, "[0, 1, \"put\", [\"key\", \"v\"]]");
         world_flush(&sender);
@@ -375,11 +357,9 @@ static void a_wrong_sum_is_told(void **unused) {
 static void snapshots_do_not_mix(void **unused) {
     (void) unused;
     world_t world;
-    kv_t *kv;
     payload_t *chunks[2][CHUNKS_MAX];
     size_t counts[2];
-    assert_int_equal(kv_memory_open(&kv), 0);
-    sender_open(&world, kv, 60);
+    sender_open(&world, kv_in_memory(), 60);
     for (int i = 0; i < 2; i++)
         counts[i] = chunks_take(&world, chunks[i]);
     payload_t *first = chunks[0][0];

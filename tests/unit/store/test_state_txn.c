@@ -1,12 +1,5 @@
 /* test_state_txn.c: transactions: what compares mean, that operations see each other and share a
  * revision, and that a refused one leaves nothing behind. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,25 +9,7 @@
 #include "tests/support/message_random.h"
 #include "tests/support/text_msgpack.h"
 #include "tests/unit/store/state_helper.h"
-#include "tests/support/kv_helper.h"
 
-static int world_setup(void **state) {
-    static world_t world;
-    kv_t *kv;
-    assert_int_equal(kv_memory_open(&kv), 0);
-    world_open(&world, kv);
-    world.time_ms = 1000;
-    *state = &world;
-    return 0;
-}
-
-static int world_teardown(void **state) {
-    world_close(*state);
-    return 0;
-}
-
-#define APPLY(command, want) assert_string_equal(world_apply(world, command), want)
-#define QUERY(request, want) assert_string_equal(world_query(world, request), want)
 #define TXN(params) "[0, 1, \"txn\", [" params "]]"
 
 /* ---- compares ---- */
@@ -381,11 +356,8 @@ static void refused_ones_leave_nothing(void **state) {
     for (uint64_t round = 1; round <= 10; round++) {
         uint64_t seed = round;
         world_t world, twin;
-        kv_t *kv;
-        assert_int_equal(kv_memory_open(&kv), 0);
-        world_open(&world, kv);
-        assert_int_equal(kv_memory_open(&kv), 0);
-        world_open(&twin, kv);
+        world_open(&world, kv_in_memory());
+        world_open(&twin, kv_in_memory());
         for (int i = 0; i < 300; i++) {
             char command[1024];
             uint64_t due_ms, twin_due_ms;

@@ -1,11 +1,4 @@
 /* test_state_txn_nested.c: nested transactions and compares over a range, and their limits. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdio.h>
 #include <string.h>
 
@@ -14,8 +7,6 @@
 #include "tests/support/text_msgpack.h"
 #include "tests/unit/store/state_helper.h"
 
-#define APPLY(command, want) assert_string_equal(world_apply(world, command), want)
-#define CALL(method, params) "[0, 1, \"" method "\", [" params "]]"
 #define LISTS(compares, then, otherwise) "[" compares "], [" then "], [" otherwise "]"
 #define TXN(compares, then, otherwise) CALL("txn", LISTS(compares, then, otherwise))
 #define NESTED(compares, then, otherwise) "[\"txn\", [" LISTS(compares, then, otherwise) "]]"
@@ -250,8 +241,7 @@ static void a_visit_reaches_every_key_once(void **unused) {
 }
 
 int main(void) {
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, world_bounded_setup, world_bounded_teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, world_bounded_setup, world_teardown)
     const struct CMUnitTest tests[] = {
         TEST(a_compare_must_hold_for_every_key_of_its_range),
         TEST(keys_that_were_deleted_in_bulk_are_not_compared),

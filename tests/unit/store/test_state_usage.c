@@ -1,17 +1,9 @@
 /* test_state_usage.c: users share the pools of lock waiters and of stored answers. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdio.h>
 
 #include "store/state/internal.h"
 #include "tests/unit/store/state_helper.h"
 
-#define CALL(method, params) "[0, 1, \"" method "\", [" params "]]"
 #define LOCK CALL("lock", "\"l\", {\"ttl_ms\": 1000}")
 #define ZEROS "00000000000000000000000000000000000000000000000000000000000000"
 
@@ -129,8 +121,7 @@ static void stored_answers_are_bounded_and_never_dropped_early(void **state) {
 }
 
 int main(void) {
-#define TEST(name)                                                                                 \
-    cmocka_unit_test_setup_teardown(name, world_bounded_setup, world_bounded_teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, world_bounded_setup, world_teardown)
     const struct CMUnitTest tests[] = {
         TEST(one_user_cannot_take_all_waiter_slots),
         TEST(a_grant_that_is_rolled_back_frees_no_waiter_slot),
