@@ -470,8 +470,7 @@ static void record_spoil(const fixture_t *node, slice_t key, bool add) {
     else
         kv_batch_delete(batch, kv_iterator_key(at));
     kv_iterator_destroy(&at);
-    assert_int_equal(kv_write(kv, batch, true), 0);
-    kv_batch_destroy(&batch);
+    assert_int_equal(kv_commit(kv, &batch, true), 0);
     kv_close(&kv);
 }
 
@@ -575,8 +574,7 @@ static void a_history_with_a_hole_is_dropped(void **state) {
     assert_int_equal(kv_leveldb_open(&kv, path, false), 0);
     kv_batch_t *batch = kv_batch_new(kv);
     kv_batch_delete(batch, (slice_t){key, sizeof key});
-    assert_int_equal(kv_write(kv, batch, true), 0);
-    kv_batch_destroy(&batch);
+    assert_int_equal(kv_commit(kv, &batch, true), 0);
     kv_close(&kv);
     const home_damage_t doubted = {.number = 1, .step = HOME_STEP_CHECK};
     assert_int_equal(home_damage_save(&unsynced, node.home.path, &doubted), 0);

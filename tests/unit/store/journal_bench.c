@@ -12,13 +12,14 @@
 #include "broker/error.h"
 
 int bench_open(bench_t *self) {
-    const journal_options_t options = {.segment_bytes = SEGMENT, .salt = SALT};
+    const journal_options_t options = {.segment_bytes = self->segment_bytes, .salt = SALT};
     return journal_open(&self->journal, fs_faulty_fs(self->disk), "j", &options, self->detail,
                         sizeof self->detail);
 }
 
 void bench_begin(bench_t *self, uint64_t seed) {
     memset(self, 0, sizeof *self);
+    self->segment_bytes = SEGMENT;
     self->random = seed;
     self->disk = fs_faulty_new(seed);
     const fs_t *fs = fs_faulty_fs(self->disk);

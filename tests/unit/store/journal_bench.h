@@ -15,6 +15,7 @@ typedef struct bench {
     fs_faulty_t *disk;
     journal_t *journal;
     model_t model;
+    uint64_t segment_bytes; /* of the next bench_open; SEGMENT at first */
     uint64_t random;
     char detail[512];
 } bench_t;

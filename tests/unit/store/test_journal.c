@@ -15,67 +15,39 @@
 #include "store/journal/internal.h"
 #include "store/journal/journal.h"
 #include "tests/support/fs_faulty.h"
-#include "tests/unit/store/journal_model.h"
+#include "tests/unit/store/journal_bench.h"
 
-#define SEGMENT 4096u
 #define ALIKE_BYTES 936u /* four records and a header are a block */
 
-typedef struct bench {
-    fs_faulty_t *disk;
-    journal_t *journal;
-    model_t model;
-    uint64_t segment_bytes;
-    char detail[512];
-} bench_t;
-
-static void bench_open(bench_t *self) {
-    const journal_options_t options = {.segment_bytes = self->segment_bytes, .salt = 99};
-    int rc = journal_open(&self->journal, fs_faulty_fs(self->disk), "j", &options, self->detail,
-                          sizeof self->detail);
+static void opened(bench_t *self) {
+    int rc = bench_open(self);
     if (rc != 0)
         fail_msg("open: %s: %s", error_text(rc), self->detail);
 }
 
 static void bench_reopen(bench_t *self) {
     journal_close(&self->journal);
-    bench_open(self);
+    opened(self);
     assert_string_equal(self->detail, "");
     assert_true(model_match(&self->model, self->model.count - 1, self->journal) >= 0);
 }
 
 static int setup(void **state) {
-    bench_t *self = calloc(1, sizeof *self);
-    assert_non_null(self);
-    self->segment_bytes = SEGMENT;
-    self->disk = fs_faulty_new(1);
-    const fs_t *fs = fs_faulty_fs(self->disk);
-    assert_int_equal(fs->mkdir(fs->self, "j"), 0);
-    model_init(&self->model);
-    bench_open(self);
-    *state = self;
+    static bench_t bench;
+    bench_begin(&bench, 1);
+    opened(&bench);
+    *state = &bench;
     return 0;
 }
 
 static int teardown(void **state) {
-    bench_t *self = *state;
-    journal_close(&self->journal);
-    fs_faulty_destroy(&self->disk);
-    model_free(&self->model);
-    free(self);
+    bench_end(*state);
     return 0;
 }
 
 /* Appends entries first .. last of `term`, as one batch. */
 static void append(bench_t *self, uint64_t first, uint64_t last, uint64_t term) {
-    entries_t entries = {0};
-    for (uint64_t index = first; index <= last; index++) {
-        entry_t entry = model_entry(index, term);
-        assert_int_equal(entries_push(&entries, &entry), 0);
-        entry_clear(&entry);
-        model_append(&self->model, index, term);
-    }
-    assert_int_equal(journal_append(self->journal, false, 0, 0, entries.items, entries.count), 0);
-    entries_clear(&entries);
+    assert_int_equal(bench_append(self, false, first, last + 1 - first, term), 0);
 }
 
 static void check(bench_t *self) {
@@ -205,7 +177,7 @@ static void test_largest_entry(void **state) {
     assert_int_equal(journal_append(self->journal, true, 1, 1, &entry, 1), 0);
     assert_int_equal(journal_sync(self->journal), 0);
     journal_close(&self->journal);
-    bench_open(self);
+    opened(self);
     entries_t entries = {0};
     assert_int_equal(journal_read(self->journal, 1, 0, &entries), 0);
     assert_int_equal(entries.count, 1);
@@ -447,7 +419,7 @@ static void test_used(void **state) {
     fs_faulty_limit(self->disk, 0);
     reserve(self, 0);
     journal_close(&self->journal);
-    bench_open(self);
+    opened(self);
     assert_string_equal(self->detail, "");
     assert_int_equal(journal_last_index(self->journal), last);
 }
@@ -455,7 +427,7 @@ static void test_used(void **state) {
 static void segments_larger(bench_t *self, unsigned times) {
     journal_close(&self->journal);
     self->segment_bytes = times * SEGMENT;
-    bench_open(self);
+    opened(self);
 }
 
 /* Where a block is full, a whole record of the segment that the file was before stands right behind
@@ -485,13 +457,13 @@ static void test_old_records_are_not_taken_for_new(void **state) {
                      ALIKE_BYTES); /* its length */
     assert_int_equal(fs_faulty_byte(self->disk, path, end + 4), RECORD_ENTRY);
     journal_close(&self->journal);
-    bench_open(self);
+    opened(self);
     assert_string_equal(self->detail, ""); /* nothing was torn */
     assert_int_equal(journal_last_index(self->journal), last);
     assert_int_equal(fs_faulty_byte(self->disk, path, end), 0);
     append_alike(self, last + 1, 1);
     journal_close(&self->journal);
-    bench_open(self);
+    opened(self);
     assert_int_equal(journal_last_index(self->journal), last + 1);
 }
 
@@ -554,7 +526,7 @@ static void test_many_segments(void **state) {
         assert_int_equal(journal_append(self->journal, false, 0, 0, &entry, 1), 0);
     entry_clear(&entry);
     journal_close(&self->journal);
-    bench_open(self);
+    opened(self);
     assert_int_equal(journal_last_index(self->journal), 70);
     assert_true(segment_files(self) > 64);
 }

@@ -16,7 +16,7 @@
 #include "broker/thread.h"
 #include "store/kv/leveldb_internal.h"
 #include "store/kv/leveldb_property.h"
-#include "tests/support/kv_helper.h"
+#include "tests/unit/store/leveldb_bench.h"
 
 #define KIB ((size_t) 1 << 10)
 #define KEY_BYTES 16
@@ -25,18 +25,13 @@
 #define BATCHES_MOST 200u
 
 static struct {
-    temp_dir_t dir, blocker_dir;
-    kv_t *kv;
+    temp_dir_t blocker_dir;
     kv_t *blocker; /* a second store, which can block the compaction thread that all stores share */
     atomic_bool blocking, blocked, round_over, written;
     atomic_uint level_0_mib;
     _Atomic uint64_t room; /* free bytes on the disk */
     int round_code;
 } bench;
-
-static kv_leveldb_t *store(void) {
-    return (kv_leveldb_t *) bench.kv;
-}
 
 static int room_tell(void *self, const char *path, uint64_t *bytes) {
     (void) self;
@@ -47,11 +42,7 @@ static int room_tell(void *self, const char *path, uint64_t *bytes) {
 
 /* A store that is open is closed first. */
 static void store_open(size_t buffer_bytes) {
-    kv_leveldb_sizes_t sizes = {.buffer = buffer_bytes, .no_upkeep = true};
-    kv_close(&bench.kv);
-    fs_t fs = *fs_posix();
-    fs.space = room_tell;
-    assert_int_equal(kv_leveldb_open_sized(&bench.kv, bench.dir.path, true, &fs, &sizes), 0);
+    tested_open((kv_leveldb_sizes_t){.buffer = buffer_bytes, .no_upkeep = true}, room_tell);
 }
 
 /* Writes every `step`-th key in one batch, or deletes it if `size` is 0. */
@@ -66,13 +57,11 @@ static void keys_write(kv_t *kv, unsigned step, size_t size) {
         else
             kv_batch_delete(batch, key);
     }
-    assert_int_equal(kv_write(kv, batch, false), 0);
-    kv_batch_destroy(&batch);
+    assert_int_equal(kv_commit(kv, &batch, false), 0);
 }
 
 static int bench_setup(void **unused) {
     (void) unused;
-    temp_dir_make(&bench.dir);
     temp_dir_make(&bench.blocker_dir);
     bench.room = UINT64_MAX;
     store_open(0);
@@ -80,11 +69,9 @@ static int bench_setup(void **unused) {
 }
 
 static int bench_teardown(void **unused) {
-    (void) unused;
     bench.blocking = bench.blocked = false;
-    kv_close(&bench.kv);
+    tested_teardown(unused);
     kv_close(&bench.blocker);
-    temp_dir_remove(&bench.dir);
     temp_dir_remove(&bench.blocker_dir);
     return 0;
 }
@@ -124,7 +111,7 @@ static unsigned long level_0_tables(void) {
 /* With a small write buffer, opening the store turns each batch of the log into a table. */
 static void backlog_make(unsigned tables) {
     for (unsigned i = 0; i < tables; i++)
-        keys_write(bench.kv, 10, VALUE_BYTES);
+        keys_write(tested.kv, 10, VALUE_BYTES);
     compaction_block();
     store_open(1024 * KIB);
     assert_int_equal(level_0_tables(), tables);
@@ -134,7 +121,7 @@ static void a_backlog_delays_a_large_batch(void **unused) {
     (void) unused;
     backlog_make(10);
     uint64_t began_ms = clock_now_ms();
-    keys_write(bench.kv, 10, VALUE_BYTES);
+    keys_write(tested.kv, 10, VALUE_BYTES);
     assert_in_range(clock_now_ms() - began_ms, 144, UINT64_MAX); /* over 1 MiB, times 6 * 6 * 4 */
 }
 
@@ -175,8 +162,8 @@ static int level_0_note(void *self, const char *path, uint64_t *bytes) {
 
 /* Leaves 12 MB in level 0, of which half is waste. */
 static void waste_make(void) {
-    keys_write(bench.kv, 1, VALUE_BYTES);
-    keys_write(bench.kv, 2, 0);
+    keys_write(tested.kv, 1, VALUE_BYTES);
+    keys_write(tested.kv, 2, 0);
     store_open(0);
     assert_in_range(property_level(store()->db, 0).mib, 11, 12);
 }
@@ -185,15 +172,15 @@ static void leveldb_merges_recent_writes_before_a_range_is_compacted(void **unus
     (void) unused;
     waste_make();
     store()->fs.space = level_0_note;
-    assert_int_equal(kv_leveldb_compact(bench.kv), 0);
-    assert_in_range(kv_bytes(bench.kv), 0, KEYS * VALUE_BYTES * 6 / 10);
+    assert_int_equal(kv_leveldb_compact(tested.kv), 0);
+    assert_in_range(kv_bytes(tested.kv), 0, KEYS * VALUE_BYTES * 6 / 10);
     assert_int_equal(bench.level_0_mib, 0);
 }
 
 /* A further file that counts as a log makes it seem that writes always refill the buffer. */
 static void endless_writes_feign(off_t bytes) {
-    char path[sizeof bench.dir.path + 16];
-    (void) snprintf(path, sizeof path, "%s/feigned.log", bench.dir.path);
+    char path[sizeof tested.dir.path + 16];
+    (void) snprintf(path, sizeof path, "%s/feigned.log", tested.dir.path);
     FILE *file = fopen(path, "we");
     assert_non_null(file);
     assert_int_equal(ftruncate(fileno(file), bytes), 0);
@@ -204,19 +191,19 @@ static void endless_writes_defer_a_round_for_two_minutes(void **unused) {
     (void) unused;
     endless_writes_feign((off_t) KEYS * VALUE_BYTES);
     waste_make();
-    assert_int_equal(kv_leveldb_compact(bench.kv), DRAX_EAGAIN);
+    assert_int_equal(kv_leveldb_compact(tested.kv), DRAX_EAGAIN);
     assert_int_not_equal(store()->deferred_ms, 0);
 
     waste_make();
     store()->deferred_ms = clock_now_ms() - 60000;
-    assert_int_equal(kv_leveldb_compact(bench.kv), DRAX_EAGAIN);
+    assert_int_equal(kv_leveldb_compact(tested.kv), DRAX_EAGAIN);
 
-    keys_write(bench.kv, 1, 0);
+    keys_write(tested.kv, 1, 0);
     assert_int_equal(kv_leveldb_flush(store()), 0);
     store()->deferred_ms -= 60000;
-    assert_int_equal(kv_leveldb_compact(bench.kv), 0);
+    assert_int_equal(kv_leveldb_compact(tested.kv), 0);
     assert_int_equal(store()->deferred_ms, 0);
-    assert_in_range(kv_bytes(bench.kv) - (uint64_t) KEYS * VALUE_BYTES, 0, 256 * KIB);
+    assert_in_range(kv_bytes(tested.kv) - (uint64_t) KEYS * VALUE_BYTES, 0, 256 * KIB);
 }
 
 static bool round_ended(compaction_thread_t *thread, unsigned *retries) {
@@ -242,8 +229,8 @@ static void endless_writes_defer_no_round_if_space_is_short(void **unused) {
     (void) unused;
     endless_writes_feign((off_t) KEYS * VALUE_BYTES);
     waste_make();
-    kv_tighten(bench.kv, true);
-    assert_int_equal(kv_leveldb_compact(bench.kv), 0);
+    kv_tighten(tested.kv, true);
+    assert_int_equal(kv_leveldb_compact(tested.kv), 0);
     assert_int_equal(level_0_tables(), 0);
 }
 
@@ -252,7 +239,7 @@ static void endless_writes_defer_no_round_on_a_nearly_full_disk(void **unused) {
     endless_writes_feign((off_t) KEYS * VALUE_BYTES);
     waste_make();
     bench.room = 100 * KIB * KIB;
-    assert_int_equal(kv_leveldb_compact(bench.kv), 0);
+    assert_int_equal(kv_leveldb_compact(tested.kv), 0);
     assert_int_equal(level_0_tables(), 0);
 }
 
@@ -264,7 +251,7 @@ static void *flush_main(void *unused) {
 }
 
 static void *writer_main(void *unused) {
-    keys_write(bench.kv, KEYS, VALUE_BYTES);
+    keys_write(tested.kv, KEYS, VALUE_BYTES);
     bench.written = true;
     return unused;
 }
@@ -282,7 +269,7 @@ static bool write_passes_a_flush(uint64_t room) {
     bench.room = room;
     bench.written = false;
     store_open(256 * KIB);
-    keys_write(bench.kv, 10, VALUE_BYTES);
+    keys_write(tested.kv, 10, VALUE_BYTES);
     compaction_block();
     assert_true(thread_start(&flush, flush_main, NULL));
     AWAIT(flush_runs())
@@ -310,7 +297,7 @@ static void a_flush_on_a_nearly_full_disk_holds_back_writes(void **unused) {
 
 static void *round_main(void *unused) {
     (void) unused;
-    bench.round_code = kv_leveldb_compact(bench.kv);
+    bench.round_code = kv_leveldb_compact(tested.kv);
     bench.round_over = true;
     return NULL;
 }
@@ -320,14 +307,14 @@ static void a_round_ends_although_writes_continue(void **unused) {
     (void) unused;
     pthread_t round;
     unsigned batches = 0;
-    keys_write(bench.kv, 1, VALUE_BYTES);
+    keys_write(tested.kv, 1, VALUE_BYTES);
     store_open(256 * KIB);
-    keys_write(bench.kv, 2, 0);
+    keys_write(tested.kv, 2, 0);
     assert_true(thread_start(&round, round_main, NULL));
     while (!bench.round_over && batches < BATCHES_MOST) {
         bool compacting = store()->growth == GROWTH_WHILE_ROOM;
         if (compacting)
-            keys_write(bench.kv, 40, VALUE_BYTES);
+            keys_write(tested.kv, 40, VALUE_BYTES);
         else
             (void) usleep(100);
         batches += compacting;

@@ -71,8 +71,7 @@ static int put(fixture_t *self) {
     memset(value, (int) self->count % 251, sizeof value);
     kv_batch_t *batch = kv_batch_new(self->kv);
     kv_batch_put_near(batch, key_of(self->count, text), (slice_t){value, sizeof value});
-    int rc = kv_write(self->kv, batch, true);
-    kv_batch_destroy(&batch);
+    int rc = kv_commit(self->kv, &batch, true);
     self->count += rc == 0;
     return rc;
 }
@@ -95,8 +94,7 @@ static void much_put(fixture_t *self) {
     kv_batch_t *batch = kv_batch_new(self->kv);
     for (unsigned i = 0; i < 400; i++)
         kv_batch_put_near(batch, key_of(self->count++, text), (slice_t){value, sizeof value});
-    assert_int_equal(kv_write(self->kv, batch, false), 0);
-    kv_batch_destroy(&batch);
+    assert_int_equal(kv_commit(self->kv, &batch, false), 0);
 }
 
 static uint64_t log_bytes(const fixture_t *self) {

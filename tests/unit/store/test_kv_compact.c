@@ -17,7 +17,7 @@
 #include "broker/error.h"
 #include "store/kv/leveldb_internal.h"
 #include "store/kv/space/waste_scan.h"
-#include "tests/support/kv_helper.h"
+#include "tests/unit/store/leveldb_bench.h"
 
 #define MIB ((uint64_t) 1 << 20)
 #define KEY_BYTES 16
@@ -27,8 +27,6 @@
 #define PATIENCE_MS 60000
 
 typedef struct bench {
-    temp_dir_t dir;
-    kv_t *kv;
     _Atomic uint64_t capacity; /* of the disk */
     _Atomic uint64_t least_room;
 } bench_t;
@@ -48,9 +46,7 @@ static uint64_t directory_bytes(const char *path) {
 }
 
 static uint64_t disk_bytes(void) {
-    char values[sizeof bench.dir.path + 8];
-    (void) snprintf(values, sizeof values, "%s/values", bench.dir.path);
-    return directory_bytes(bench.dir.path) + directory_bytes(values);
+    return directory_bytes(tested.dir.path) + directory_bytes(temp_dir_path(&tested.dir, "values"));
 }
 
 static int disk_space(void *self, const char *path, uint64_t *bytes) {
@@ -65,25 +61,13 @@ static int disk_space(void *self, const char *path, uint64_t *bytes) {
 
 /* A store that is open is closed first. */
 static void store_open(bool with_thread) {
-    fs_t fs = *fs_posix();
-    fs.space = disk_space;
-    kv_leveldb_sizes_t sizes = {.large = VALUE_BYTES, .no_upkeep = !with_thread};
-    kv_close(&bench.kv);
-    assert_int_equal(kv_leveldb_open_sized(&bench.kv, bench.dir.path, true, &fs, &sizes), 0);
+    tested_open((kv_leveldb_sizes_t){.large = VALUE_BYTES, .no_upkeep = !with_thread}, disk_space);
 }
 
 static int bench_setup(void **unused) {
     (void) unused;
-    temp_dir_make(&bench.dir);
     bench.capacity = bench.least_room = UINT64_MAX;
     store_open(false);
-    return 0;
-}
-
-static int bench_teardown(void **unused) {
-    (void) unused;
-    kv_close(&bench.kv);
-    temp_dir_remove(&bench.dir);
     return 0;
 }
 
@@ -98,25 +82,14 @@ static slice_t key_of(unsigned number, char text[KEY_BYTES]) {
 static void keys_write(unsigned first, unsigned end, size_t size, unsigned spared) {
     static const uint8_t value[LARGE_BYTES];
     char text[KEY_BYTES];
-    kv_batch_t *batch = kv_batch_new(bench.kv);
+    kv_batch_t *batch = kv_batch_new(tested.kv);
     for (unsigned i = first; i < end; i++) {
         if (size)
             kv_batch_put(batch, key_of(i, text), (slice_t){value, size});
         else if (!spared || i % spared)
             kv_batch_delete(batch, key_of(i, text));
     }
-    assert_int_equal(kv_write(bench.kv, batch, false), 0);
-    kv_batch_destroy(&batch);
-}
-
-static unsigned keys_count(kv_t *kv) {
-    unsigned count = 0;
-    kv_iterator_t *at = kv_iterator_new(kv);
-    for (kv_iterator_seek(at, (slice_t){NULL, 0}); kv_iterator_valid(at); kv_iterator_next(at))
-        count++;
-    assert_int_equal(kv_iterator_error(at), 0);
-    kv_iterator_destroy(&at);
-    return count;
+    assert_int_equal(kv_commit(tested.kv, &batch, false), 0);
 }
 
 static void shrinking_await(uint64_t bytes) {
@@ -131,10 +104,10 @@ static void a_deleted_range_is_given_back(void **unused) {
     (void) unused;
     keys_write(0, KEYS, VALUE_BYTES, 0);
     keys_write(1, KEYS, 0, 0);
-    assert_int_equal(kv_leveldb_compact(bench.kv), 0);
+    assert_int_equal(kv_leveldb_compact(tested.kv), 0);
     assert_in_range(disk_bytes(), 0, MIB / 4);
-    assert_in_range(kv_bytes(bench.kv), VALUE_BYTES, disk_bytes());
-    assert_int_equal(keys_count(bench.kv), 1);
+    assert_in_range(kv_bytes(tested.kv), VALUE_BYTES, disk_bytes());
+    assert_int_equal(kv_pairs_count(tested.kv), 1);
 }
 
 static void scattered_deletions_are_given_back(void **unused) {
@@ -142,9 +115,9 @@ static void scattered_deletions_are_given_back(void **unused) {
     keys_write(0, KEYS, VALUE_BYTES, 0);
     store_open(false);
     keys_write(0, KEYS, 0, 10);
-    assert_int_equal(kv_leveldb_compact(bench.kv), 0);
+    assert_int_equal(kv_leveldb_compact(tested.kv), 0);
     assert_in_range(disk_bytes(), 0, 2 * MIB);
-    assert_int_equal(keys_count(bench.kv), KEYS / 10);
+    assert_int_equal(kv_pairs_count(tested.kv), KEYS / 10);
 }
 
 static void live_tables_are_left_alone(void **unused) {
@@ -153,7 +126,7 @@ static void live_tables_are_left_alone(void **unused) {
     store_open(false);
     keys_write(0, KEYS / 10, 0, 0);
     uint64_t before = disk_bytes();
-    assert_int_equal(kv_leveldb_compact(bench.kv), 0);
+    assert_int_equal(kv_leveldb_compact(tested.kv), 0);
     assert_int_equal(disk_bytes(), before);
 }
 
@@ -164,14 +137,14 @@ static void a_compaction_does_not_fill_the_disk(void **unused) {
     keys_write(0, KEYS, 0, 2);
     uint64_t before = disk_bytes();
     bench.capacity = before + 6 * MIB; /* the half that stays does not fit beside the spare room */
-    assert_int_equal(kv_leveldb_compact(bench.kv), DRAX_ENOSPC);
+    assert_int_equal(kv_leveldb_compact(tested.kv), DRAX_ENOSPC);
     assert_in_range(bench.least_room, 3 * MIB, 5 * MIB);
     assert_in_range(disk_bytes(), 0, before + MIB);
-    assert_int_equal(keys_count(bench.kv), KEYS / 2);
+    assert_int_equal(kv_pairs_count(tested.kv), KEYS / 2);
     keys_write(0, KEYS, 0, 10);
-    assert_int_equal(kv_leveldb_compact(bench.kv), 0);
+    assert_int_equal(kv_leveldb_compact(tested.kv), 0);
     assert_in_range(disk_bytes(), 0, 2 * MIB);
-    assert_int_equal(keys_count(bench.kv), KEYS / 10);
+    assert_int_equal(kv_pairs_count(tested.kv), KEYS / 10);
 }
 
 /* Each opening turns the log into a table of level 0, and LevelDB merges them at the fourth. */
@@ -186,7 +159,7 @@ static void leveldbs_own_compaction_does_not_fill_the_disk(void **unused) {
     for (int waited_ms = 0; bench.least_room > 5 * MIB && waited_ms < PATIENCE_MS; waited_ms += 10)
         (void) usleep(10000);
     assert_in_range(bench.least_room, 3 * MIB, 5 * MIB);
-    assert_int_equal(keys_count(bench.kv), KEYS);
+    assert_int_equal(kv_pairs_count(tested.kv), KEYS);
 }
 
 /* The limit on the size of files makes writes fail, as the full disk would. */
@@ -195,21 +168,21 @@ static void reads_go_on_while_there_is_no_room_to_reopen(void **unused) {
     struct rlimit usual;
     keys_write(0, KEYS / 10, VALUE_BYTES, 0);
     keys_write(KEYS, KEYS + 1, LARGE_BYTES, 0);
-    kv_batch_t *batch = kv_batch_new(bench.kv);
+    kv_batch_t *batch = kv_batch_new(tested.kv);
     kv_batch_delete(batch, (slice_t){(const uint8_t *) "k", 1});
     bench.capacity = disk_bytes();
     (void) signal(SIGXFSZ, SIG_IGN);
     assert_int_equal(getrlimit(RLIMIT_FSIZE, &usual), 0);
     assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){4096, usual.rlim_max}), 0);
-    int written = kv_write(bench.kv, batch, false), cleaned = kv_leveldb_clean(bench.kv);
+    int written = kv_write(tested.kv, batch, false), cleaned = kv_leveldb_clean(tested.kv);
     assert_int_equal(setrlimit(RLIMIT_FSIZE, &usual), 0);
     kv_batch_destroy(&batch);
     assert_true(written != 0 && cleaned != 0);
-    assert_int_equal(keys_count(bench.kv), KEYS / 10 + 1);
+    assert_int_equal(kv_pairs_count(tested.kv), KEYS / 10 + 1);
 
     bench.capacity = disk_bytes() + 2 * MIB;
     keys_write(0, 1, 0, 0);
-    assert_int_equal(keys_count(bench.kv), KEYS / 10);
+    assert_int_equal(kv_pairs_count(tested.kv), KEYS / 10);
 }
 
 /* As after a restart right after the deletion, or an upgrade. */
@@ -228,9 +201,9 @@ static void space_comes_back_when_the_last_reader_is_done(void **unused) {
     store_open(true);
     keys_write(0, KEYS / 3, VALUE_BYTES, 0);
     keys_write(KEYS, KEYS + 10, LARGE_BYTES, 0);
-    assert_int_equal(kv_snapshot_open(&then, bench.kv), 0);
+    assert_int_equal(kv_snapshot_open(&then, tested.kv), 0);
     keys_write(0, KEYS + 10, 0, 0);
-    assert_int_equal(keys_count(then), KEYS / 3 + 10);
+    assert_int_equal(kv_pairs_count(then), KEYS / 3 + 10);
     kv_close(&then);
     shrinking_await(MIB / 4);
 }
@@ -241,14 +214,14 @@ static void a_round_is_unfinished_while_obsolete_tables_remain(void **unused) {
     bool unfinished;
     keys_write(0, KEYS, VALUE_BYTES, 0);
     store_open(false);
-    kv_iterator_t *reader = kv_iterator_new(bench.kv);
+    kv_iterator_t *reader = kv_iterator_new(tested.kv);
     keys_write(0, KEYS, 0, 0);
-    assert_int_equal(kv_leveldb_compact(bench.kv), 0);
-    assert_int_equal(kv_leveldb_round((kv_leveldb_t *) bench.kv, true, &unfinished), 0);
+    assert_int_equal(kv_leveldb_compact(tested.kv), 0);
+    assert_int_equal(kv_leveldb_round(store(), true, &unfinished), 0);
     kv_iterator_destroy(&reader);
     assert_in_range(disk_bytes(), (uint64_t) KEYS * VALUE_BYTES, UINT64_MAX);
     assert_true(unfinished);
-    assert_int_equal(kv_leveldb_round((kv_leveldb_t *) bench.kv, true, &unfinished), 0);
+    assert_int_equal(kv_leveldb_round(store(), true, &unfinished), 0);
     assert_false(unfinished);
     assert_in_range(disk_bytes(), 0, MIB / 4);
 }
@@ -259,16 +232,15 @@ static void the_live_bytes_of_similar_keys_are_estimated_well(void **unused) {
     static const int widths[] = {8, 40, 60, 300, 3000};
     char text[3001];
     for (size_t i = 0; i < sizeof widths / sizeof *widths; i++) {
-        kv_batch_t *batch = kv_batch_new(bench.kv);
+        kv_batch_t *batch = kv_batch_new(tested.kv);
         for (unsigned number = 0; number < 5000; number++) {
             int size = snprintf(text, sizeof text, "%0*u", widths[i], number);
             kv_batch_put(batch, (slice_t){(const uint8_t *) text, (size_t) size}, (slice_t){0});
         }
-        assert_int_equal(kv_write(bench.kv, batch, false), 0);
-        kv_batch_destroy(&batch);
-        assert_int_equal(kv_leveldb_flush((kv_leveldb_t *) bench.kv), 0);
+        assert_int_equal(kv_commit(tested.kv, &batch, false), 0);
+        assert_int_equal(kv_leveldb_flush(store()), 0);
 
-        leveldb_t *db = ((kv_leveldb_t *) bench.kv)->db;
+        leveldb_t *db = store()->db;
         waste_scan_t scan = {0};
         uint64_t bytes = 0, live = 0;
         assert_int_equal(waste_scan_list(&scan, db), 0);
@@ -280,8 +252,8 @@ static void the_live_bytes_of_similar_keys_are_estimated_well(void **unused) {
         waste_scan_free(&scan);
         /* Too little would cause needless compactions, and too much would hide waste. */
         assert_in_range(live, bytes * 9 / 10, widths[i] <= 60 ? bytes * 11 / 10 : UINT64_MAX);
-        kv_close(&bench.kv);
-        temp_dir_remove(&bench.dir);
+        kv_close(&tested.kv);
+        temp_dir_remove(&tested.dir);
         assert_int_equal(bench_setup(NULL), 0);
     }
 }
@@ -291,18 +263,17 @@ static void pairs_written_after_a_waste_scan_are_not_waste(void **unused) {
     waste_scan_t scan = {0};
     keys_write(0, KEYS / 3, VALUE_BYTES, 0);
     store_open(false);
-    kv_leveldb_t *store = (kv_leveldb_t *) bench.kv;
-    assert_int_equal(waste_scan_list(&scan, store->db), 0);
-    assert_int_equal(waste_scan_measure(&scan, store->db), 0);
+    assert_int_equal(waste_scan_list(&scan, store()->db), 0);
+    assert_int_equal(waste_scan_measure(&scan, store()->db), 0);
     keys_write(KEYS / 3, KEYS, VALUE_BYTES, 0);
-    assert_int_equal(kv_leveldb_flush(store), 0);
+    assert_int_equal(kv_leveldb_flush(store()), 0);
     assert_int_equal(scan.count, 1);
-    assert_int_equal(waste_scan_waste(&scan, store->db, 0), 0);
+    assert_int_equal(waste_scan_waste(&scan, store()->db, 0), 0);
     waste_scan_free(&scan);
 }
 
 int main(void) {
-#define BENCH_TEST(name) cmocka_unit_test_setup_teardown(name, bench_setup, bench_teardown)
+#define BENCH_TEST(name) cmocka_unit_test_setup_teardown(name, bench_setup, tested_teardown)
     const struct CMUnitTest tests[] = {
         BENCH_TEST(a_deleted_range_is_given_back),
         BENCH_TEST(scattered_deletions_are_given_back),

@@ -26,8 +26,7 @@ static void batch_write(const store_t *self) {
     kv_batch_t *batch = kv_batch_new(self->kv);
     for (uint8_t key = 0; key < 3; key++)
         kv_batch_put(batch, (slice_t){&key, 1}, (slice_t){value, sizeof value});
-    assert_int_equal(kv_write(self->kv, batch, false), 0);
-    kv_batch_destroy(&batch);
+    assert_int_equal(kv_commit(self->kv, &batch, false), 0);
 }
 
 /* LevelDB starts a new log and a new manifest whenever it is opened. */

@@ -40,8 +40,7 @@ static void batch_write(kv_t *kv, uint64_t number, size_t size) {
     memcpy(value, &number, sizeof number);
     for (uint8_t key = 0; key < KEYS; key++)
         kv_batch_put_near(batch, (slice_t){&key, 1}, (slice_t){(const uint8_t *) value, size});
-    assert_int_equal(kv_write(kv, batch, true), 0);
-    kv_batch_destroy(&batch);
+    assert_int_equal(kv_commit(kv, &batch, true), 0);
     free(value);
 }
 

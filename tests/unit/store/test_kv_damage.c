@@ -7,21 +7,17 @@
 #include <cmocka.h>
 
 #include <fcntl.h>
-#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "broker/error.h"
-#include "tests/support/kv_helper.h"
+#include "tests/unit/store/leveldb_bench.h"
 
 #define KEYS 1000u
 #define KEY_BYTES 16
 #define VALUE_BYTES 100u
-#define PATH_BYTES 512
 #define FOOTER_BYTES 48
-
-static temp_dir_t dir;
 
 static slice_t key_of(unsigned number, char text[KEY_BYTES]) {
     int size = snprintf(text, KEY_BYTES, "%04u", number);
@@ -34,42 +30,22 @@ static void version_write(uint8_t version) {
     char text[KEY_BYTES];
     kv_t *kv;
     memset(value, version, sizeof value);
-    assert_int_equal(kv_leveldb_open(&kv, dir.path, true), 0);
+    assert_int_equal(kv_leveldb_open(&kv, tested.dir.path, true), 0);
     kv_batch_t *batch = kv_batch_new(kv);
     for (unsigned i = 0; version && i < KEYS; i++)
         kv_batch_put(batch, key_of(i, text), (slice_t){value, sizeof value});
-    assert_int_equal(kv_write(kv, batch, false), 0);
-    kv_batch_destroy(&batch);
+    assert_int_equal(kv_commit(kv, &batch, false), 0);
     kv_close(&kv);
 }
 
 /* Two tables, with an old and a new version of each key. */
 static int tables_setup(void **unused) {
     (void) unused;
-    temp_dir_make(&dir);
+    temp_dir_make(&tested.dir);
     version_write(1);
     version_write(2);
     version_write(0);
     return 0;
-}
-
-static int tables_teardown(void **unused) {
-    (void) unused;
-    temp_dir_remove(&dir);
-    return 0;
-}
-
-/* Overwrites bytes of the newest file that matches; a negative offset counts from its end. */
-static void file_spoil(const char *pattern, off_t offset, const char *bytes) {
-    char path[PATH_BYTES];
-    glob_t found;
-    (void) snprintf(path, sizeof path, "%s/%s", dir.path, pattern);
-    assert_int_equal(glob(path, 0, NULL, &found), 0);
-    int fd = open(found.gl_pathv[found.gl_pathc - 1], O_WRONLY | O_CLOEXEC);
-    assert_true(lseek(fd, offset, offset < 0 ? SEEK_END : SEEK_SET) >= 0);
-    assert_int_equal(write(fd, bytes, strlen(bytes)), strlen(bytes));
-    close(fd);
-    globfree(&found);
 }
 
 typedef struct losses {
@@ -99,9 +75,9 @@ static losses_t all_read(kv_t *kv) {
 static void damaged_blocks_are_skipped_and_show_no_old_version(void **unused) {
     (void) unused;
     kv_t *kv;
-    file_spoil("*.ldb", 20000, "x");
-    file_spoil("*.ldb", 80000, "x");
-    assert_int_equal(kv_leveldb_open(&kv, dir.path, false), 0);
+    file_overwrite(temp_dir_last(&tested.dir, "*.ldb"), 20000, "x");
+    file_overwrite(temp_dir_last(&tested.dir, "*.ldb"), 80000, "x");
+    assert_int_equal(kv_leveldb_open(&kv, tested.dir.path, false), 0);
     losses_t losses = all_read(kv);
     assert_int_equal(losses.gaps, 2);
     assert_in_range(losses.keys, 2, 100);
@@ -111,11 +87,12 @@ static void damaged_blocks_are_skipped_and_show_no_old_version(void **unused) {
 
 static void a_footer_with_an_impossible_size_is_damage(void **unused) {
     (void) unused;
-    char text[KEY_BYTES], detail[PATH_BYTES];
+    char text[KEY_BYTES], detail[512];
     buffer_t value = {0};
     kv_t *kv;
-    file_spoil("*.ldb", -FOOTER_BYTES, "\x01\x01\x01\xff\xff\xff\xff\xff\xff\xff\x7f");
-    assert_int_equal(kv_leveldb_open(&kv, dir.path, false), 0);
+    file_overwrite(temp_dir_last(&tested.dir, "*.ldb"), -FOOTER_BYTES,
+                   "\x01\x01\x01\xff\xff\xff\xff\xff\xff\xff\x7f");
+    assert_int_equal(kv_leveldb_open(&kv, tested.dir.path, false), 0);
     assert_int_equal(kv_get(kv, key_of(0, text), &value), DRAX_ECORRUPT);
     kv_detail(kv, detail, sizeof detail);
     assert_non_null(strstr(detail, ".ldb"));
@@ -126,11 +103,12 @@ static void tables_are_read_without_their_manifest(void **unused) {
     (void) unused;
     temp_dir_t scratch;
     kv_t *kv;
-    file_spoil("CURRENT", 10, "9");
+    file_overwrite(temp_dir_last(&tested.dir, "CURRENT"), 10, "9");
     for (int i = 0; i < 2; i++) { /* the first time changes nothing */
-        assert_int_equal(kv_leveldb_open(&kv, dir.path, false), DRAX_ECORRUPT);
+        assert_int_equal(kv_leveldb_open(&kv, tested.dir.path, false), DRAX_ECORRUPT);
         temp_dir_make(&scratch);
-        assert_int_equal(kv_leveldb_open_damaged(&kv, dir.path, scratch.path, fs_posix()), 0);
+        assert_int_equal(kv_leveldb_open_damaged(&kv, tested.dir.path, scratch.path, fs_posix()),
+                         0);
         assert_int_equal(all_read(kv).shown, KEYS);
         kv_close(&kv);
         temp_dir_remove(&scratch);
@@ -138,7 +116,7 @@ static void tables_are_read_without_their_manifest(void **unused) {
 }
 
 int main(void) {
-#define TABLES_TEST(name) cmocka_unit_test_setup_teardown(name, tables_setup, tables_teardown)
+#define TABLES_TEST(name) cmocka_unit_test_setup_teardown(name, tables_setup, tested_teardown)
     const struct CMUnitTest tests[] = {
         TABLES_TEST(damaged_blocks_are_skipped_and_show_no_old_version),
         TABLES_TEST(a_footer_with_an_impossible_size_is_damage),

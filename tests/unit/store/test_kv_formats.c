@@ -25,48 +25,30 @@
 #include "store/kv/leveldb_internal.h"
 #include "store/kv/leveldb_property.h"
 #include "store/kv/repair/leveldb_format.h"
-#include "tests/support/kv_helper.h"
+#include "tests/unit/store/leveldb_bench.h"
 
 #define MIB ((size_t) 1 << 20)
 #define KEY "k\n'\xfe\\ 1:2[" /* has bytes that LevelDB escapes, and those of its own syntax */
 #define PATIENCE_MS 60000
 
-static temp_dir_t dir;
-static kv_t *kv;
-
-static kv_leveldb_t *store(void) {
-    return (kv_leveldb_t *) kv;
-}
-
 /* Opening the store turns LevelDB's log into a table of level 0. */
 static void store_reopen(void) {
-    const kv_leveldb_sizes_t sizes = {.no_upkeep = true};
-    kv_close(&kv);
-    assert_int_equal(kv_leveldb_open_sized(&kv, dir.path, true, fs_posix(), &sizes), 0);
+    tested_open((kv_leveldb_sizes_t){.no_upkeep = true}, NULL);
 }
 
 static int bench_setup(void **unused) {
     (void) unused;
-    temp_dir_make(&dir);
     store_reopen();
-    return 0;
-}
-
-static int bench_teardown(void **unused) {
-    (void) unused;
-    kv_close(&kv);
-    temp_dir_remove(&dir);
     return 0;
 }
 
 /* One batch of two changes. */
 static void pair_write(const char *key, size_t size) {
     static uint8_t value[9 * MIB];
-    kv_batch_t *batch = kv_batch_new(kv);
+    kv_batch_t *batch = kv_batch_new(tested.kv);
     kv_batch_put_near(batch, (slice_t){(const uint8_t *) key, strlen(key)}, (slice_t){value, size});
     kv_batch_delete(batch, (slice_t){(const uint8_t *) "z", 1});
-    assert_int_equal(kv_write(kv, batch, false), 0);
-    kv_batch_destroy(&batch);
+    assert_int_equal(kv_commit(tested.kv, &batch, false), 0);
 }
 
 static void table_write(const char *key, size_t size) {
@@ -79,7 +61,7 @@ static void table_write(const char *key, size_t size) {
 static int table_verify(void *count, const property_table_t *table) {
     char path[PATH_BYTES];
     struct stat found;
-    (void) snprintf(path, sizeof path, "%s/%06" PRIu64 ".ldb", dir.path, table->number);
+    (void) snprintf(path, sizeof path, "%s/%06" PRIu64 ".ldb", tested.dir.path, table->number);
     assert_int_equal(stat(path, &found), 0);
     assert_int_equal(table->bytes, found.st_size);
     assert_int_equal(table->first_key.size, strlen(KEY));
@@ -160,7 +142,7 @@ static void a_database_has_one_file_of_each_known_kind(void **unused) {
     (void) unused;
     unsigned counts[FILE_KINDS] = {0};
     table_write("a", 1);
-    assert_int_equal(fs_posix()->list(fs_posix()->self, dir.path, name_count, counts), 0);
+    assert_int_equal(fs_posix()->list(fs_posix()->self, tested.dir.path, name_count, counts), 0);
     for (size_t i = 0; i < FILE_KINDS; i++)
         assert_int_equal(counts[i], 1);
 }
@@ -173,7 +155,7 @@ static void the_manifest_is_read_to_its_end_and_names_the_log(void **unused) {
     table_write("a", 1);
     pair_write("a", 2);
     leveldb_compact_range(store()->db, NULL, 0, NULL, 0);
-    assert_int_equal(database_files_read(&files, fs_posix(), dir.path), 0);
+    assert_int_equal(database_files_read(&files, fs_posix(), tested.dir.path), 0);
     assert_false(files->manifest.damaged);
     assert_int_equal(stat(files->manifest.path, &found), 0);
     assert_int_equal(files->manifest.end, found.st_size);
@@ -198,14 +180,14 @@ static void a_log_has_one_record_for_each_batch(void **unused) {
     char path[PATH_BYTES];
     struct stat found;
     unsigned batches = 0;
-    log_path(path, dir.path, leveldb_env_newest_log(store()->env));
+    log_path(path, tested.dir.path, leveldb_env_newest_log(store()->env));
     pair_write("a", BLOCK_BYTES - 32);
     assert_int_equal(stat(path, &found), 0);
     assert_in_range(found.st_size, BLOCK_BYTES - PART_HEAD_BYTES + 1, BLOCK_BYTES - 1);
     pair_write("b", (size_t) 2 * BLOCK_BYTES);
     pair_write("c", 1);
 
-    assert_int_equal(database_files_read(&files, fs_posix(), dir.path), 0);
+    assert_int_equal(database_files_read(&files, fs_posix(), tested.dir.path), 0);
     assert_int_equal(file_walk(&files->walk, fs_posix(), path, batch_verify, &batches), 0);
     assert_false(files->walk.damaged);
     assert_int_equal(stat(path, &found), 0);
@@ -230,27 +212,27 @@ static char *open_message(const char *path) {
 static void a_missing_and_a_damaged_database_have_their_codes(void **unused) {
     (void) unused;
     char path[PATH_BYTES];
-    kv_close(&kv);
-    (void) snprintf(path, sizeof path, "%s/values", dir.path);
+    kv_close(&tested.kv);
+    (void) snprintf(path, sizeof path, "%s/values", tested.dir.path);
     assert_int_equal(kv_leveldb_error(open_message(path)), DRAX_ENOTFOUND);
-    (void) snprintf(path, sizeof path, "%s/missing/parent", dir.path);
+    (void) snprintf(path, sizeof path, "%s/missing/parent", tested.dir.path);
     assert_int_equal(kv_leveldb_error(open_message(path)), DRAX_ECORRUPT); /* "NotFound" */
-    assert_int_equal(fs_replace(fs_posix(), dir.path, "CURRENT", "x", 1), 0);
-    assert_int_equal(kv_leveldb_error(open_message(dir.path)), DRAX_ECORRUPT);
+    assert_int_equal(fs_replace(fs_posix(), tested.dir.path, "CURRENT", "x", 1), 0);
+    assert_int_equal(kv_leveldb_error(open_message(tested.dir.path)), DRAX_ECORRUPT);
 }
 
 static void a_database_in_use_has_its_code(void **unused) {
     (void) unused;
     char path[PATH_BYTES];
     struct flock lock = {.l_type = F_WRLCK};
-    assert_int_equal(kv_leveldb_error(open_message(dir.path)), DRAX_EINUSE);
-    kv_close(&kv);
+    assert_int_equal(kv_leveldb_error(open_message(tested.dir.path)), DRAX_EINUSE);
+    kv_close(&tested.kv);
 
     /* To LevelDB, such a lock looks like that of another process. */
-    (void) snprintf(path, sizeof path, "%s/LOCK", dir.path);
+    (void) snprintf(path, sizeof path, "%s/LOCK", tested.dir.path);
     int fd = open(path, O_RDWR | O_CLOEXEC);
     assert_int_equal(fcntl(fd, F_OFD_SETLK, &lock), 0);
-    assert_int_equal(kv_leveldb_error(open_message(dir.path)), DRAX_EINUSE);
+    assert_int_equal(kv_leveldb_error(open_message(tested.dir.path)), DRAX_EINUSE);
     assert_int_equal(close(fd), 0);
 }
 
@@ -258,10 +240,10 @@ static void a_database_in_use_has_its_code(void **unused) {
 static void a_lack_of_descriptors_has_its_code(void **unused) {
     (void) unused;
     struct rlimit was;
-    kv_close(&kv);
+    kv_close(&tested.kv);
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &was), 0);
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, was.rlim_max}), 0);
-    char *text = open_message(dir.path);
+    char *text = open_message(tested.dir.path);
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &was), 0);
     assert_non_null(text);
     assert_string_equal(strrchr(text, ':') + 2, strerror(EMFILE));
@@ -269,7 +251,7 @@ static void a_lack_of_descriptors_has_its_code(void **unused) {
 }
 
 int main(void) {
-#define BENCH_TEST(name) cmocka_unit_test_setup_teardown(name, bench_setup, bench_teardown)
+#define BENCH_TEST(name) cmocka_unit_test_setup_teardown(name, bench_setup, tested_teardown)
     const struct CMUnitTest tests[] = {
         BENCH_TEST(the_list_of_tables_has_their_files_and_first_keys),
         BENCH_TEST(a_level_has_its_tables_and_their_mib),

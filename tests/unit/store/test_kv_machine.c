@@ -50,9 +50,7 @@ static int value_put(kv_t *kv, int number) {
     static uint8_t value[VALUE_BYTES];
     kv_batch_t *batch = kv_batch_new(kv);
     kv_batch_put(batch, key_make(key, number), (slice_t){value, sizeof value});
-    int rc = kv_write(kv, batch, false);
-    kv_batch_destroy(&batch);
-    return rc;
+    return kv_commit(kv, &batch, false);
 }
 
 static int value_get(kv_t *kv, int number) {
@@ -186,8 +184,7 @@ static void the_index_of_long_keys_is_mapped(void **state) {
     kv_batch_t *batch = kv_batch_new(kv);
     for (int i = 0; i < LONG_KEYS; i++)
         kv_batch_put(batch, whole, key_make(number, i));
-    assert_int_equal(kv_write(kv, batch, false), 0);
-    kv_batch_destroy(&batch);
+    assert_int_equal(kv_commit(kv, &batch, false), 0);
     assert_int_equal(kv_leveldb_compact(kv), 0);
     buffer_t value = {0};
     for (int i = 0; i < LONG_KEYS; i++) {

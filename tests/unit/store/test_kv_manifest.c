@@ -14,7 +14,7 @@
 #include "store/kv/leveldb_internal.h"
 #include "store/kv/repair/leveldb_format.h"
 #include "store/kv/space/leveldb_manifest.h"
-#include "tests/support/kv_helper.h"
+#include "tests/unit/store/leveldb_bench.h"
 
 /* The manifest has the first and the last key of each table, so long keys make it grow quickly. */
 #define KEY_BYTES 4000U
@@ -22,40 +22,22 @@
 #define FLUSHES 80U
 #define SHORT_BYTES (480U << 10)
 
-static temp_dir_t dir;
-static kv_t *kv;
 static unsigned flushes;
 static char manifest[PATH_BYTES];
 
 static void store_reopen(void) {
-    const kv_leveldb_sizes_t sizes = {.no_upkeep = true};
     database_files_t *files;
-    kv_close(&kv);
-    assert_int_equal(kv_leveldb_open_sized(&kv, dir.path, true, fs_posix(), &sizes), 0);
-    assert_int_equal(database_files_read(&files, fs_posix(), dir.path), 0);
+    tested_open((kv_leveldb_sizes_t){.no_upkeep = true}, NULL);
+    assert_int_equal(database_files_read(&files, fs_posix(), tested.dir.path), 0);
     memcpy(manifest, files->manifest.path, sizeof manifest);
     database_files_free(&files);
 }
 
 static int setup(void **unused) {
     (void) unused;
-    temp_dir_make(&dir);
     flushes = 0;
     store_reopen();
     return 0;
-}
-
-static int teardown(void **unused) {
-    (void) unused;
-    kv_close(&kv);
-    temp_dir_remove(&dir);
-    return 0;
-}
-
-static const char *path_of(const char *name) {
-    static char path[PATH_BYTES];
-    (void) snprintf(path, sizeof path, "%s/%s", dir.path, name);
-    return path;
 }
 
 static uint64_t manifest_bytes(void) {
@@ -72,29 +54,28 @@ static slice_t key_of(unsigned flush) {
 
 static void tables_write(unsigned count) {
     for (; count; count--, flushes++) {
-        kv_batch_t *batch = kv_batch_new(kv);
+        kv_batch_t *batch = kv_batch_new(tested.kv);
         kv_batch_put(batch, key_of(flushes), (slice_t){(const uint8_t *) &flushes, sizeof flushes});
-        assert_int_equal(kv_write(kv, batch, false), 0);
-        kv_batch_destroy(&batch);
-        assert_int_equal(kv_leveldb_flush((kv_leveldb_t *) kv), 0);
+        assert_int_equal(kv_commit(tested.kv, &batch, false), 0);
+        assert_int_equal(kv_leveldb_flush(store()), 0);
     }
 }
 
 /* The store has the values of the last flushes before `end`. */
-static void values_check(kv_t *store, unsigned end) {
+static void values_check(kv_t *view, unsigned end) {
     buffer_t value = {0};
     for (unsigned flush = end - KEYS; flush < end; flush++) {
-        assert_int_equal(kv_get(store, key_of(flush), &value), 0);
+        assert_int_equal(kv_get(view, key_of(flush), &value), 0);
         assert_memory_equal(value.data, &flush, sizeof flush);
     }
     buffer_free(&value);
 }
 
 static void restart_check(void) {
-    kv_close(&kv);
-    assert_true(kv_leveldb_continuous(fs_posix(), dir.path));
+    kv_close(&tested.kv);
+    assert_true(kv_leveldb_continuous(fs_posix(), tested.dir.path));
     store_reopen();
-    values_check(kv, flushes);
+    values_check(tested.kv, flushes);
 }
 
 static void the_manifest_stays_short_while_a_reader_is_open(void **unused) {
@@ -102,12 +83,12 @@ static void the_manifest_stays_short_while_a_reader_is_open(void **unused) {
     kv_t *snapshot;
     uint64_t longest = 0;
     tables_write(KEYS);
-    assert_int_equal(kv_snapshot_open(&snapshot, kv), 0);
+    assert_int_equal(kv_snapshot_open(&snapshot, tested.kv), 0);
     while (flushes < FLUSHES) {
         tables_write(1);
         uint64_t bytes = manifest_bytes();
         longest = bytes > longest ? bytes : longest;
-        assert_int_equal(kv_check(kv), 0);
+        assert_int_equal(kv_check(tested.kv), 0);
     }
     values_check(snapshot, KEYS);
     kv_close(&snapshot);
@@ -117,10 +98,10 @@ static void the_manifest_stays_short_while_a_reader_is_open(void **unused) {
 
 /* A directory that has the temporary file's name stands for a full disk. */
 static void long_manifest_make(void) {
-    assert_int_equal(mkdir(path_of("000000.dbtmp"), 0700), 0);
+    assert_int_equal(mkdir(temp_dir_path(&tested.dir, "000000.dbtmp"), 0700), 0);
     tables_write(FLUSHES);
     assert_true(manifest_bytes() > SHORT_BYTES);
-    assert_int_equal(rmdir(path_of("000000.dbtmp")), 0);
+    assert_int_equal(rmdir(temp_dir_path(&tested.dir, "000000.dbtmp")), 0);
 }
 
 static void a_failed_replacement_fails_no_write_and_is_tried_again(void **unused) {
@@ -135,16 +116,16 @@ static void a_failed_replacement_fails_no_write_and_is_tried_again(void **unused
 
 static int table_remove(void *unused, const char *name) {
     (void) unused;
-    return strstr(name, ".ldb") ? unlink(path_of(name)) : 0;
+    return strstr(name, ".ldb") ? unlink(temp_dir_path(&tested.dir, name)) : 0;
 }
 
 /* Without its tables, LevelDB gives up after it has read the manifest, and does not remove it. */
 static void a_long_manifest_is_shortened_before_it_is_loaded(void **unused) {
     (void) unused;
     long_manifest_make();
-    kv_close(&kv);
-    assert_int_equal(fs_posix()->list(fs_posix()->self, dir.path, table_remove, NULL), 0);
-    assert_int_equal(kv_leveldb_open(&kv, dir.path, false), DRAX_ECORRUPT);
+    kv_close(&tested.kv);
+    assert_int_equal(fs_posix()->list(fs_posix()->self, tested.dir.path, table_remove, NULL), 0);
+    assert_int_equal(kv_leveldb_open(&tested.kv, tested.dir.path, false), DRAX_ECORRUPT);
     assert_in_range(manifest_bytes(), 1, SHORT_BYTES);
 }
 
@@ -157,28 +138,29 @@ static void damage_is_not_hidden(void **unused) {
     assert_int_equal(fputc('x', file), 'x');
     assert_int_equal(fclose(file), 0);
     tables_write(FLUSHES / 2);
-    assert_int_equal(kv_check(kv), DRAX_ECORRUPT);
+    assert_int_equal(kv_check(tested.kv), DRAX_ECORRUPT);
 }
 
 static void leftovers_of_a_crash_and_of_earlier_releases_are_removed(void **unused) {
     (void) unused;
     static const char *const names[] = {"000000.dbtmp", "LOG", "LOG.old"};
     tables_write(KEYS);
-    kv_close(&kv);
+    kv_close(&tested.kv);
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        assert_int_equal(fs_replace(fs_posix(), dir.path, names[i], "x", 1), 0);
+        assert_int_equal(fs_replace(fs_posix(), tested.dir.path, names[i], "x", 1), 0);
     restart_check();
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        assert_int_equal(access(path_of(names[i]), F_OK), -1);
+        assert_int_equal(access(temp_dir_path(&tested.dir, names[i]), F_OK), -1);
 }
 
 /* Stores the bytes as a manifest, and replaces them by their condensed form. */
 static void bytes_condense(buffer_t *bytes) {
     size_t size = bytes->size;
-    assert_int_equal(fs_replace(fs_posix(), dir.path, "sample", bytes->data, size), 0);
+    assert_int_equal(fs_replace(fs_posix(), tested.dir.path, "sample", bytes->data, size), 0);
     buffer_reset(bytes);
-    assert_int_equal(manifest_condense(path_of("sample"), size + 1, bytes), DRAX_ECORRUPT);
-    assert_int_equal(manifest_condense(path_of("sample"), size, bytes), 0);
+    assert_int_equal(manifest_condense(temp_dir_path(&tested.dir, "sample"), size + 1, bytes),
+                     DRAX_ECORRUPT);
+    assert_int_equal(manifest_condense(temp_dir_path(&tested.dir, "sample"), size, bytes), 0);
     assert_int_equal(bytes->size % BLOCK_BYTES, size % BLOCK_BYTES);
 }
 
@@ -199,7 +181,7 @@ static void the_offset_is_kept_near_the_edge_of_a_block(void **unused) {
     }
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, tested_teardown)
 
 int main(void) {
     const struct CMUnitTest tests[] = {

@@ -16,7 +16,7 @@
 #include "broker/thread.h"
 #include "store/kv/leveldb_env.h"
 #include "store/kv/leveldb_internal.h"
-#include "tests/support/kv_helper.h"
+#include "tests/unit/store/leveldb_bench.h"
 
 #define KEY_BYTES 16
 #define VALUE_BYTES 4000u
@@ -28,8 +28,6 @@
 typedef enum { FAULT_LOG_SYNC, FAULT_FULL_DISK, FAULT_ABORT } fault_t;
 
 static struct {
-    temp_dir_t dir;
-    kv_t *kv;
     fault_t fault;
     atomic_bool paused, resumed; /* the manual compaction */
     atomic_bool full, written;
@@ -37,10 +35,6 @@ static struct {
 } bench;
 
 static _Thread_local bool own_thread, syncs_fail;
-
-static kv_leveldb_t *store(void) {
-    return (kv_leveldb_t *) bench.kv;
-}
 
 /* Replaces the C library's function, also for LevelDB. */
 __attribute__((visibility("default"))) int fdatasync(int fildes) {
@@ -65,17 +59,13 @@ static int disk_space(void *self, const char *path, uint64_t *bytes) {
 }
 
 static void store_open(void) {
-    fs_t fs = *fs_posix();
-    fs.space = disk_space;
-    const kv_leveldb_sizes_t sizes = {.buffer = BUFFER_BYTES, .no_upkeep = true};
-    kv_close(&bench.kv);
-    assert_int_equal(kv_leveldb_open_sized(&bench.kv, bench.dir.path, true, &fs, &sizes), 0);
+    tested_open((kv_leveldb_sizes_t){.buffer = BUFFER_BYTES, .no_upkeep = true}, disk_space);
 }
 
 /* Writes every `step`-th key below `end` in one batch, or deletes it if `size` is 0. */
 static int keys_write(char prefix, unsigned end, unsigned step, size_t size) {
     static const uint8_t value[VALUE_BYTES];
-    kv_batch_t *batch = kv_batch_new(bench.kv);
+    kv_batch_t *batch = kv_batch_new(tested.kv);
     for (unsigned i = 0; i < end; i += step) {
         char text[KEY_BYTES];
         slice_t key = {(const uint8_t *) text,
@@ -85,14 +75,12 @@ static int keys_write(char prefix, unsigned end, unsigned step, size_t size) {
         else
             kv_batch_delete(batch, key);
     }
-    int rc = kv_write(bench.kv, batch, true);
-    kv_batch_destroy(&batch);
-    return rc;
+    return kv_commit(tested.kv, &batch, true);
 }
 
 static unsigned values_count(void) {
     unsigned count = 0;
-    kv_iterator_t *at = kv_iterator_new(bench.kv);
+    kv_iterator_t *at = kv_iterator_new(tested.kv);
     for (kv_iterator_seek(at, (slice_t){NULL, 0}); kv_iterator_valid(at); kv_iterator_next(at))
         count += kv_iterator_size(at) == VALUE_BYTES;
     assert_int_equal(kv_iterator_error(at), 0);
@@ -102,7 +90,7 @@ static unsigned values_count(void) {
 
 static void *round_main(void *unused) {
     own_thread = true;
-    bench.round_code = kv_leveldb_compact(bench.kv);
+    bench.round_code = kv_leveldb_compact(tested.kv);
     return unused;
 }
 
@@ -123,7 +111,6 @@ static void fault_play(fault_t fault) {
     pthread_t writer;
     bench.fault = fault;
     bench.paused = bench.resumed = bench.written = false;
-    temp_dir_make(&bench.dir);
     store_open();
     assert_int_equal(keys_write('k', KEYS, 1, VALUE_BYTES), 0);
     store_open();
@@ -143,16 +130,9 @@ static void fault_play(fault_t fault) {
     assert_int_equal(waited, fault != FAULT_LOG_SYNC); /* only for a full write buffer */
 }
 
-static int bench_teardown(void **unused) {
-    (void) unused;
-    kv_close(&bench.kv);
-    temp_dir_remove(&bench.dir);
-    return 0;
-}
-
 static void usable_check(void) {
     assert_int_equal(keys_write('t', 1, 1, 1), 0);
-    assert_int_equal(kv_leveldb_compact(bench.kv), 0);
+    assert_int_equal(kv_leveldb_compact(tested.kv), 0);
     assert_int_equal(values_count(), KEYS / 2);
 }
 
@@ -160,7 +140,6 @@ static void usable_check(void) {
 static void leveldb_does_not_hear_of_a_failed_sync(void **unused) {
     char *error = NULL;
     (void) unused;
-    temp_dir_make(&bench.dir);
     store_open();
     syncs_fail = true;
     int rc = keys_write('t', 1, 1, 1);
@@ -195,10 +174,10 @@ static void closing_the_store_aborts_the_compaction(void **unused) {
 int main(void) {
     own_thread = true;
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(leveldb_does_not_hear_of_a_failed_sync, bench_teardown),
-        cmocka_unit_test_teardown(a_failed_sync_of_the_log_fails_only_its_batch, bench_teardown),
-        cmocka_unit_test_teardown(a_full_disk_stops_the_compaction, bench_teardown),
-        cmocka_unit_test_teardown(closing_the_store_aborts_the_compaction, bench_teardown),
+        cmocka_unit_test_teardown(leveldb_does_not_hear_of_a_failed_sync, tested_teardown),
+        cmocka_unit_test_teardown(a_failed_sync_of_the_log_fails_only_its_batch, tested_teardown),
+        cmocka_unit_test_teardown(a_full_disk_stops_the_compaction, tested_teardown),
+        cmocka_unit_test_teardown(closing_the_store_aborts_the_compaction, tested_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,7 +6,6 @@
 
 #include <cmocka.h>
 
-#include <glob.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <sys/resource.h>
@@ -14,26 +13,19 @@
 
 #include "broker/error.h"
 #include "store/kv/leveldb_internal.h"
-#include "tests/support/kv_helper.h"
+#include "tests/unit/store/leveldb_bench.h"
 
 #define KEYS 1000u
 #define KEY_BYTES 16
 #define VALUE_BYTES 1000u
 #define LARGE_BYTES 2000u
-#define PATH_BYTES 512
 #define NO_KEY ((slice_t){NULL, 0})
 
 static struct {
-    temp_dir_t dir;
-    kv_t *kv;
     struct rlimit limit;    /* the original one */
     atomic_uint sleeps;     /* while descriptors were exhausted */
     atomic_uint sleeps_end; /* descriptors return after this many sleeps; 0: never */
 } bench;
-
-static kv_leveldb_t *store(void) {
-    return (kv_leveldb_t *) bench.kv;
-}
 
 static void descriptors_limit(rlim_t count) {
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){count, bench.limit.rlim_max}), 0);
@@ -57,9 +49,9 @@ static void descriptors_exhaust(unsigned sleeps) {
 static int store_open(bool create) {
     const kv_leveldb_sizes_t sizes = {
         .large = LARGE_BYTES - 1, .slow_ns = 1, .no_upkeep = true, .cache = 1};
-    kv_close(&bench.kv);
+    kv_close(&tested.kv);
     descriptors_limit(31);
-    int rc = kv_leveldb_open_sized(&bench.kv, bench.dir.path, create, fs_posix(), &sizes);
+    int rc = kv_leveldb_open_sized(&tested.kv, tested.dir.path, create, fs_posix(), &sizes);
     descriptors_limit(bench.limit.rlim_cur);
     return rc;
 }
@@ -72,26 +64,24 @@ static slice_t key_of(unsigned number, char text[KEY_BYTES]) {
 static int keys_write(unsigned first, unsigned end, size_t size) {
     static const uint8_t value[LARGE_BYTES];
     char text[KEY_BYTES];
-    kv_batch_t *batch = kv_batch_new(bench.kv);
+    kv_batch_t *batch = kv_batch_new(tested.kv);
     for (unsigned i = first; i < end; i++) {
         if (size)
             kv_batch_put(batch, key_of(i, text), (slice_t){value, size});
         else
             kv_batch_delete(batch, key_of(i, text));
     }
-    int rc = kv_write(bench.kv, batch, true);
-    kv_batch_destroy(&batch);
-    return rc;
+    return kv_commit(tested.kv, &batch, true);
 }
 
 /* Checks that a get, a peek and a scan from the key all end with `code`. */
 static void reads_check(unsigned number, int code) {
     char text[KEY_BYTES];
     buffer_t value = {0};
-    assert_int_equal(kv_get(bench.kv, key_of(number, text), &value), code);
-    assert_int_equal(kv_peek(bench.kv, key_of(number, text), SIZE_MAX, &value, NULL), code);
+    assert_int_equal(kv_get(tested.kv, key_of(number, text), &value), code);
+    assert_int_equal(kv_peek(tested.kv, key_of(number, text), SIZE_MAX, &value, NULL), code);
     buffer_free(&value);
-    kv_iterator_t *at = kv_iterator_new(bench.kv);
+    kv_iterator_t *at = kv_iterator_new(tested.kv);
     assert_non_null(at);
     kv_iterator_seek(at, key_of(number, text));
     assert_int_equal(kv_iterator_valid(at), code == 0);
@@ -101,19 +91,14 @@ static void reads_check(unsigned number, int code) {
 
 /* Removes the newest file that matches. */
 static void file_remove(const char *pattern) {
-    char path[PATH_BYTES];
-    glob_t found;
-    (void) snprintf(path, sizeof path, "%s/%s", bench.dir.path, pattern);
-    assert_int_equal(glob(path, 0, NULL, &found), 0);
-    assert_int_equal(remove(found.gl_pathv[found.gl_pathc - 1]), 0);
-    globfree(&found);
+    assert_int_equal(remove(temp_dir_last(&tested.dir, pattern)), 0);
 }
 
 /* All keys are in one table. */
 static int bench_setup(void **unused) {
     (void) unused;
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &bench.limit), 0);
-    temp_dir_make(&bench.dir);
+    temp_dir_make(&tested.dir);
     assert_int_equal(store_open(true), 0);
     assert_int_equal(keys_write(0, KEYS, VALUE_BYTES), 0);
     assert_int_equal(store_open(false), 0);
@@ -121,21 +106,18 @@ static int bench_setup(void **unused) {
 }
 
 static int bench_teardown(void **unused) {
-    (void) unused;
     descriptors_limit(bench.limit.rlim_cur);
-    kv_close(&bench.kv);
-    temp_dir_remove(&bench.dir);
-    return 0;
+    return tested_teardown(unused);
 }
 
 /* ---- missing files ---- */
 
 static void a_missing_table_is_not_an_absent_key(void **unused) {
     (void) unused;
-    char detail[PATH_BYTES];
+    char detail[512];
     file_remove("*.ldb");
     reads_check(KEYS / 2, DRAX_ECORRUPT);
-    kv_detail(bench.kv, detail, sizeof detail);
+    kv_detail(tested.kv, detail, sizeof detail);
     assert_non_null(strstr(detail, ".ldb"));
     assert_int_equal(store_open(false), DRAX_ECORRUPT);
 }
@@ -151,7 +133,7 @@ static void a_rebuild_gets_no_value_that_a_missing_table_replaced(void **unused)
     assert_int_equal(keys_write(0, KEYS, 1), 0);
     assert_int_equal(store_open(false), 0);
     file_remove("*.ldb");
-    kv_iterator_t *at = kv_iterator_new(bench.kv);
+    kv_iterator_t *at = kv_iterator_new(tested.kv);
     kv_iterator_skip_damage(at, loss_count, &losses);
     kv_iterator_seek(at, NO_KEY);
     bool valid = kv_iterator_valid(at);
@@ -163,7 +145,7 @@ static void a_rebuild_gets_no_value_that_a_missing_table_replaced(void **unused)
 static void a_compaction_reports_a_missing_table(void **unused) {
     (void) unused;
     file_remove("*.ldb");
-    assert_int_equal(kv_leveldb_compact(bench.kv), DRAX_ECORRUPT);
+    assert_int_equal(kv_leveldb_compact(tested.kv), DRAX_ECORRUPT);
 }
 
 /* After two slow seeks that end at the same key, the cursor steps back, into the missing table. */
@@ -171,7 +153,7 @@ static void an_iterator_keeps_its_view_next_to_a_missing_table(void **unused) {
     (void) unused;
     char text[KEY_BYTES];
     assert_int_equal(keys_write(KEYS + 1, KEYS + 2, 1), 0);
-    kv_iterator_t *at = kv_iterator_new(bench.kv);
+    kv_iterator_t *at = kv_iterator_new(tested.kv);
     assert_int_equal(keys_write(KEYS + 1, KEYS + 2, 2), 0);
     kv_iterator_seek(at, (slice_t){(const uint8_t *) "1000x", 5});
     file_remove("*.ldb");
@@ -186,7 +168,7 @@ static const char *const needed_files[] = {"CURRENT", "MANIFEST-*", "*.log", "*.
 
 static void a_store_does_not_open_without_one_of_its_files(void **unused) {
     for (size_t i = 0; i < sizeof needed_files / sizeof *needed_files; i++) {
-        kv_close(&bench.kv);
+        kv_close(&tested.kv);
         file_remove(needed_files[i]);
         assert_int_equal(store_open(false), DRAX_ECORRUPT);
         assert_int_equal(store_open(true), DRAX_ECORRUPT);
@@ -210,7 +192,7 @@ static void a_store_does_not_reopen_without_one_of_its_files(void **unused) {
         bench_teardown(unused);
         bench_setup(unused);
     }
-    assert_int_equal(fs_posix()->remove_tree(NULL, bench.dir.path), 0);
+    assert_int_equal(fs_posix()->remove_tree(NULL, tested.dir.path), 0);
     reopening_check();
 }
 
@@ -228,13 +210,13 @@ static void a_store_does_not_reopen_without_its_newest_log(void **unused) {
 static void missing_files_of_large_values_are_damage(void **unused) {
     (void) unused;
     assert_int_equal(keys_write(0, 1, LARGE_BYTES), 0);
-    assert_int_equal(kv_check(bench.kv), 0);
+    assert_int_equal(kv_check(tested.kv), 0);
     file_remove("values/*.vlog");
-    assert_int_equal(kv_check(bench.kv), DRAX_ECORRUPT);
+    assert_int_equal(kv_check(tested.kv), DRAX_ECORRUPT);
     reads_check(0, DRAX_ECORRUPT);
     assert_int_equal(store_open(false), 0);
     reads_check(0, DRAX_ECORRUPT);
-    assert_int_equal(fs_posix()->remove_tree(NULL, bench.dir.path), 0);
+    assert_int_equal(fs_posix()->remove_tree(NULL, tested.dir.path), 0);
     assert_int_equal(keys_write(1, 2, LARGE_BYTES), DRAX_ECORRUPT);
 }
 
@@ -261,7 +243,7 @@ static void a_lasting_lack_of_descriptors_is_not_damage(void **unused) {
     descriptors_exhaust(0);
     reads_check(0, DRAX_EMFILE);
     reads_check(KEYS / 2, DRAX_EMFILE);
-    kv_iterator_t *at = kv_iterator_new(bench.kv);
+    kv_iterator_t *at = kv_iterator_new(tested.kv);
     kv_iterator_skip_damage(at, loss_count, &losses);
     kv_iterator_seek(at, NO_KEY);
     int rc = kv_iterator_error(at);

@@ -11,32 +11,18 @@
 
 #include "broker/error.h"
 #include "store/kv/leveldb_internal.h"
-#include "tests/support/kv_helper.h"
+#include "tests/unit/store/leveldb_bench.h"
 
 #define LONG_KEY_BYTES 4096u /* a tombstone fills a block, so a table can end right after it */
 #define KEYS 3000u           /* of that length: with their tombstones they fill several tables */
 #define LARGE_BYTES 5000u    /* larger values have files of their own */
 
-typedef struct bench {
-    temp_dir_t dir;
-    kv_t *kv;
-    size_t key_bytes;
-} bench_t;
-
-static bench_t bench;
+static size_t key_bytes;
 
 static int bench_setup(void **unused) {
     (void) unused;
-    kv_leveldb_sizes_t sizes = {.large = LARGE_BYTES, .no_upkeep = true};
-    temp_dir_make(&bench.dir);
-    bench.key_bytes = 8;
-    return kv_leveldb_open_sized(&bench.kv, bench.dir.path, true, fs_posix(), &sizes);
-}
-
-static int bench_teardown(void **unused) {
-    (void) unused;
-    kv_close(&bench.kv);
-    temp_dir_remove(&bench.dir);
+    key_bytes = 8;
+    tested_open((kv_leveldb_sizes_t){.large = LARGE_BYTES, .no_upkeep = true}, NULL);
     return 0;
 }
 
@@ -44,13 +30,13 @@ static int bench_teardown(void **unused) {
 static slice_t key_of(unsigned number) {
     static char text[LONG_KEY_BYTES];
     (void) snprintf(text, sizeof text, "%07u", number);
-    return (slice_t){(const uint8_t *) text, bench.key_bytes};
+    return (slice_t){(const uint8_t *) text, key_bytes};
 }
 
 /* Puts values of `size` bytes under the keys from `first` to before `end`; size 0 deletes them. */
 static void keys_write(unsigned first, unsigned end, size_t size) {
     static uint8_t value[2 * LARGE_BYTES];
-    kv_batch_t *batch = kv_batch_new(bench.kv);
+    kv_batch_t *batch = kv_batch_new(tested.kv);
     for (unsigned i = first; i < end; i++) {
         memset(value, (int) i, size);
         if (size)
@@ -58,8 +44,7 @@ static void keys_write(unsigned first, unsigned end, size_t size) {
         else
             kv_batch_delete(batch, key_of(i));
     }
-    assert_int_equal(kv_write(bench.kv, batch, false), 0);
-    kv_batch_destroy(&batch);
+    assert_int_equal(kv_commit(tested.kv, &batch, false), 0);
 }
 
 static void pair_assert(const kv_iterator_t *at, unsigned number, size_t size) {
@@ -76,7 +61,7 @@ static void iterators_of_one_snapshot_move_independently(void **unused) {
     buffer_t value = {0};
     slice_t whole;
     keys_write(0, 10, size);
-    assert_int_equal(kv_snapshot_open(&then, bench.kv), 0);
+    assert_int_equal(kv_snapshot_open(&then, tested.kv), 0);
     keys_write(0, 5, 0);
     keys_write(5, 20, 1);
     kv_iterator_t *up = kv_iterator_new(then), *down = kv_iterator_new(then);
@@ -106,7 +91,7 @@ static void iterators_of_one_snapshot_move_independently(void **unused) {
 /* An empty key stands for all keys. */
 static void key_compact(slice_t key) {
     const char *chars = (const char *) key.data;
-    leveldb_compact_range(((kv_leveldb_t *) bench.kv)->db, chars, key.size, chars, key.size);
+    leveldb_compact_range(store()->db, chars, key.size, chars, key.size);
 }
 
 /* Deletes all keys, and compacts them while a reader is open. */
@@ -121,7 +106,7 @@ static void keys_assert_deleted(void) {
         keys_write(i, i + 1, 0);
         key_compact(key_of(i));
     }
-    kv_iterator_t *at = kv_iterator_new(bench.kv);
+    kv_iterator_t *at = kv_iterator_new(tested.kv);
     kv_iterator_seek_last(at);
     bool any = kv_iterator_valid(at);
     kv_iterator_destroy(&at);
@@ -129,7 +114,7 @@ static void keys_assert_deleted(void) {
 }
 
 static void long_keys_write(void) {
-    bench.key_bytes = LONG_KEY_BYTES;
+    key_bytes = LONG_KEY_BYTES;
     keys_write(0, KEYS, 13); /* with this size, a table ends between a tombstone and its value */
     key_compact((slice_t){NULL, 0});
 }
@@ -139,7 +124,7 @@ static void deleted_keys_do_not_return_after_a_snapshot(void **unused) {
     (void) unused;
     kv_t *then;
     long_keys_write();
-    assert_int_equal(kv_snapshot_open(&then, bench.kv), 0);
+    assert_int_equal(kv_snapshot_open(&then, tested.kv), 0);
     keys_delete_and_compact();
     kv_close(&then);
     keys_assert_deleted();
@@ -148,14 +133,14 @@ static void deleted_keys_do_not_return_after_a_snapshot(void **unused) {
 static void deleted_keys_do_not_return_after_an_iterator(void **unused) {
     (void) unused;
     long_keys_write();
-    kv_iterator_t *at = kv_iterator_new(bench.kv);
+    kv_iterator_t *at = kv_iterator_new(tested.kv);
     keys_delete_and_compact();
     kv_iterator_destroy(&at);
     keys_assert_deleted();
 }
 
 int main(void) {
-#define BENCH_TEST(name) cmocka_unit_test_setup_teardown(name, bench_setup, bench_teardown)
+#define BENCH_TEST(name) cmocka_unit_test_setup_teardown(name, bench_setup, tested_teardown)
     const struct CMUnitTest tests[] = {
         BENCH_TEST(iterators_of_one_snapshot_move_independently),
         BENCH_TEST(deleted_keys_do_not_return_after_a_snapshot),

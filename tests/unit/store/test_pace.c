@@ -81,8 +81,7 @@ static void file_worth_write(kv_t *kv, put_fn *put) {
     kv_batch_t *batch = kv_batch_new(kv);
     for (uint32_t key = 0; key < FILE_BYTES / VALUE_BYTES; key++)
         put(batch, (slice_t){(const uint8_t *) &key, sizeof key}, (slice_t){value, sizeof value});
-    assert_int_equal(kv_write(kv, batch, true), 0);
-    kv_batch_destroy(&batch);
+    assert_int_equal(kv_commit(kv, &batch, true), 0);
 }
 
 /* Of LevelDB's log or, with kv_batch_put, of the value log. */
@@ -171,16 +170,6 @@ static void logs_empty(const char *directory) {
     globfree(&found);
 }
 
-static size_t pairs_count(kv_t *kv) {
-    size_t count = 0;
-    kv_iterator_t *at = kv_iterator_new(kv);
-    for (kv_iterator_seek(at, (slice_t){NULL, 0}); kv_iterator_valid(at); kv_iterator_next(at))
-        count++;
-    assert_int_equal(kv_iterator_error(at), 0);
-    kv_iterator_destroy(&at);
-    return count;
-}
-
 /* Its logs are not synced, so at its end nothing may depend on them. */
 static void a_bulk_load_is_synced_once_at_its_end(void **unused) {
     temp_dir_t dir;
@@ -197,7 +186,7 @@ static void a_bulk_load_is_synced_once_at_its_end(void **unused) {
     kv_close(&kv);
     logs_empty(dir.path);
     assert_int_equal(kv_leveldb_open(&kv, dir.path, false), 0);
-    assert_int_equal(pairs_count(kv), FILE_BYTES / VALUE_BYTES);
+    assert_int_equal(kv_pairs_count(kv), FILE_BYTES / VALUE_BYTES);
     kv_close(&kv);
     temp_dir_remove(&dir);
 }

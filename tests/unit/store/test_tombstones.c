@@ -1,12 +1,5 @@
 /* test_tombstones.c: a run of deleted keys is crossed only once, in the overlay and in LevelDB, and
  * jumping over it never hides a key. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <limits.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -16,7 +9,6 @@
 #include "broker/error.h"
 #include "store/kv/leveldb_internal.h"
 #include "store/overlay/merge.h"
-#include "tests/support/kv_helper.h"
 #include "tests/support/message_random.h"
 #include "tests/unit/store/state_helper.h"
 
@@ -48,8 +40,7 @@ static void keys_write(kv_t *kv, size_t first, size_t end, bool live) {
         else
             kv_batch_delete(batch, key_of(i, text));
     }
-    assert_int_equal(kv_write(kv, batch, false), 0);
-    kv_batch_destroy(&batch);
+    assert_int_equal(kv_commit(kv, &batch, false), 0);
 }
 
 /* ---- the overlay ---- */
@@ -370,8 +361,7 @@ static void a_walk_over_long_values_reads_them_once(void **unused) {
         value[i] = (uint8_t) random_next(&seed);
     for (size_t i = 0; i < 100; i++)
         kv_batch_put(batch, key_of(i, text), (slice_t){value, sizeof value});
-    assert_int_equal(kv_write(kv, batch, false), 0);
-    kv_batch_destroy(&batch);
+    assert_int_equal(kv_commit(kv, &batch, false), 0);
     kv_close(&kv);
     kv = store_open(&dir, 1);
     uint64_t before = bytes_read();
@@ -437,8 +427,7 @@ static void gaps_found_during_a_write_hide_nothing(void **unused) {
         kv_batch_delete(batch, key_of(number, text));
         number = random_next(&seed) % 100;
         kv_batch_put(batch, key_of(number, text), slice("value"));
-        assert_int_equal(kv_write(mover.kv, batch, true), 0);
-        kv_batch_destroy(&batch);
+        assert_int_equal(kv_commit(mover.kv, &batch, true), 0);
     }
     mover.stopping = true;
     for (size_t i = 0; i < 2; i++)

@@ -80,9 +80,7 @@ __attribute__((visibility("default"))) int fdatasync(int fildes) {
 static int put(kv_t *kv, const char *key, const char *value) {
     kv_batch_t *batch = kv_batch_new(kv);
     kv_batch_put(batch, slice(key), slice(value));
-    int rc = kv_write(kv, batch, true);
-    kv_batch_destroy(&batch);
-    return rc;
+    return kv_commit(kv, &batch, true);
 }
 
 /* LevelDB finds the failed write in its log when the next write reopens the database. */
