@@ -70,6 +70,28 @@ drax_t *node_store(drax_node_t *node) {
     return store;
 }
 
+int node_single_setup(void **state) {
+    node_single_t *f = calloc(1, sizeof *f);
+    assert_non_null(f);
+    node_folder_setup((void **) &f->folder);
+    f->options = node_options(f->folder, "a", NULL, NULL);
+    f->node = node_up(f->folder, f->options);
+    f->store = node_store(f->node);
+    *state = f;
+    return 0;
+}
+
+int node_single_teardown(void **state) {
+    node_single_t *f = *state;
+    drax_destroy(&f->store);
+    drax_destroy(&f->other);
+    drax_node_stop(&f->node);
+    drax_node_options_destroy(&f->options);
+    node_folder_teardown((void **) &f->folder);
+    free(f);
+    return 0;
+}
+
 /* Members with the role of a voter, as any node tells. */
 static size_t voters_count(drax_t *drax) {
     drax_result_t *result;

@@ -30,6 +30,18 @@ drax_node_options_t *node_options(const node_folder_t *folder, const char *name,
 drax_node_t *node_up(node_folder_t *folder, const drax_node_options_t *options);
 drax_t *node_store(drax_node_t *node);
 
+/* One node in a folder of its own, with a client. */
+typedef struct {
+    node_folder_t *folder;
+    drax_node_options_t *options;
+    drax_node_t *node;
+    drax_t *store, *other; /* two clients */
+} node_single_t;
+
+/* cmocka setup and teardown: *state is a node_single_t. `other` is left to the test. */
+int node_single_setup(void **state);
+int node_single_teardown(void **state);
+
 /* Waits until so many members are voters, as the node of this client tells. */
 void voters_wait(drax_t *drax, size_t count);
 

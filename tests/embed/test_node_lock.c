@@ -26,33 +26,12 @@ __attribute__((visibility("default"))) int clock_gettime(clockid_t clock, struct
     return rc;
 }
 
-typedef struct {
-    node_folder_t *folder;
-    drax_node_options_t *options;
-    drax_node_t *node;
-    drax_t *store, *other; /* two clients */
-} fixture_t;
+typedef node_single_t fixture_t;
 
 static int setup(void **state) {
-    fixture_t *f = calloc(1, sizeof *f);
-    assert_non_null(f);
-    node_folder_setup((void **) &f->folder);
-    f->options = node_options(f->folder, "a", NULL, NULL);
-    f->node = node_up(f->folder, f->options);
-    f->store = node_store(f->node);
-    f->other = node_store(f->node);
-    *state = f;
-    return 0;
-}
-
-static int teardown(void **state) {
+    node_single_setup(state);
     fixture_t *f = *state;
-    drax_destroy(&f->store);
-    drax_destroy(&f->other);
-    drax_node_stop(&f->node);
-    drax_node_options_destroy(&f->options);
-    node_folder_teardown((void **) &f->folder);
-    free(f);
+    f->other = node_store(f->node);
     return 0;
 }
 
@@ -428,7 +407,7 @@ static void test_a_machine_that_slept(void **state) {
 }
 
 int main(void) {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+#define T(name) cmocka_unit_test_setup_teardown(name, setup, node_single_teardown)
     const struct CMUnitTest tests[] = {
         T(test_one_holder),
         T(test_renewed_while_driven),

@@ -14,33 +14,7 @@
 
 #define CHECK_MS 1000u /* a client with watches looks after them this often */
 
-typedef struct {
-    node_folder_t *folder;
-    drax_node_options_t *options;
-    drax_node_t *node;
-    drax_t *store;
-} fixture_t;
-
-static int setup(void **state) {
-    fixture_t *f = calloc(1, sizeof *f);
-    assert_non_null(f);
-    node_folder_setup((void **) &f->folder);
-    f->options = node_options(f->folder, "a", NULL, NULL);
-    f->node = node_up(f->folder, f->options);
-    f->store = node_store(f->node);
-    *state = f;
-    return 0;
-}
-
-static int teardown(void **state) {
-    fixture_t *f = *state;
-    drax_destroy(&f->store);
-    drax_node_stop(&f->node);
-    drax_node_options_destroy(&f->options);
-    node_folder_teardown((void **) &f->folder);
-    free(f);
-    return 0;
-}
+typedef node_single_t fixture_t;
 
 static drax_watch_t *tree_open(drax_t *drax, const char *directory, uint64_t from) {
     drax_watch_t *watch;
@@ -365,7 +339,7 @@ static void test_over_the_loss_of_nodes(void **state) {
 }
 
 int main(void) {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+#define T(name) cmocka_unit_test_setup_teardown(name, node_single_setup, node_single_teardown)
     const struct CMUnitTest tests[] = {
         T(test_a_key),
         T(test_a_tree_and_where_to_go_on),

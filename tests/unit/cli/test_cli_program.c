@@ -75,11 +75,6 @@ static bool key_is(const request_t *request, const char *text) {
            memcmp(request->key.data, text, request->key.size) == 0;
 }
 
-static void field_number(buffer_t *out, const char *name, uint64_t number) {
-    pack_str(out, name);
-    pack_uint(out, number);
-}
-
 static void field_bytes(buffer_t *out, const char *name, const void *data, size_t size) {
     pack_str(out, name);
     pack_key(out, data, size);
@@ -87,7 +82,7 @@ static void field_bytes(buffer_t *out, const char *name, const void *data, size_
 
 static void member_pack(buffer_t *out, uint64_t id, const char *addr, const char *role) {
     pack_map(out, 4);
-    field_number(out, "id", id);
+    answer_number(out, "id", id);
     field_bytes(out, "addr", addr, strlen(addr));
     field_bytes(out, "raft_addr", "r:1", 3);
     field_bytes(out, "role", role, strlen(role));
@@ -95,13 +90,13 @@ static void member_pack(buffer_t *out, uint64_t id, const char *addr, const char
 
 static void status_pack(gateway_t *self, const request_t *request, buffer_t *out) {
     answer_begin(out, request->msgid, 9);
-    field_number(out, "node", 1);
+    answer_number(out, "node", 1);
     field_bytes(out, "role", "leader", 6);
-    field_number(out, "leader", 1);
-    field_number(out, "term", 2);
-    field_number(out, "revision", 30);
-    field_number(out, "commit", 40);
-    field_number(out, "applied", 41);
+    answer_number(out, "leader", 1);
+    answer_number(out, "term", 2);
+    answer_number(out, "revision", 30);
+    answer_number(out, "commit", 40);
+    answer_number(out, "applied", 41);
     field_bytes(out, "version", "0.1.0", 5);
     pack_str(out, "members");
     pack_array(out, 2);
@@ -124,11 +119,11 @@ static void page_pack(const request_t *request, buffer_t *out) {
         field_bytes(out, "key", key, 3);
         if (!request->keys_only)
             field_bytes(out, "value", i == 3 ? "\t\xff" : "v", i == 3 ? 2 : 1);
-        field_number(out, "index", 10 + i);
+        answer_number(out, "index", 10 + i);
     }
     pack_str(out, "more");
     pack_bool(out, first + count < 5);
-    field_number(out, "revision", 50);
+    answer_number(out, "revision", 50);
 }
 
 static void read_pack(const request_t *request, buffer_t *out) {
@@ -144,15 +139,15 @@ static void read_pack(const request_t *request, buffer_t *out) {
         field_bytes(out, "value", "a\tb\n\xff", 5);
     else
         field_bytes(out, "value", request->key.data, request->key.size);
-    field_number(out, "index", 12);
+    answer_number(out, "index", 12);
 }
 
 /* Writes answer with an index that shows what was asked: the size of the value, the ttl, the
  * previous index. */
 static void write_pack(const request_t *request, buffer_t *out) {
     answer_begin(out, request->msgid, 2);
-    field_number(out, "index", request->value.size + request->ttl_ms + request->previous);
-    field_number(out, "deleted", 3);
+    answer_number(out, "index", request->value.size + request->ttl_ms + request->previous);
+    answer_number(out, "deleted", 3);
 }
 
 static gateway_action_t serve(gateway_t *self, const request_t *request, buffer_t *out) {
@@ -183,8 +178,8 @@ static gateway_action_t serve(gateway_t *self, const request_t *request, buffer_
     case METHOD_MEMBER_ADD:
     case METHOD_LEADER_TRANSFER:
         answer_begin(out, request->msgid, 2);
-        field_number(out, "id", 7);
-        field_number(out, "leader", request->id ? request->id : 9);
+        answer_number(out, "id", 7);
+        answer_number(out, "leader", request->id ? request->id : 9);
         break;
     case METHOD_MEMBER_LIST:
         answer_begin(out, request->msgid, 1);

@@ -1,23 +1,12 @@
 /* test_client.c: libdrax through drax.h alone: requests, results, errors, and answers that are
  * none. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
 #include <zmq.h>
 
 #include "drax.h"
-#include "tests/support/gateway_fake.h"
-
-static drax_t *client(const char *endpoints, uint64_t timeout_ms) {
-    drax_t *drax;
-    assert_int_equal(drax_new(&drax, endpoints), 0);
-    assert_int_equal(drax_timeout_set(drax, timeout_ms), 0);
-    return drax;
-}
+#include "tests/unit/cli/client_helper.h"
 
 static void bytes_equal(const void *data, size_t size, const char *text) {
     assert_int_equal(size, strlen(text));
@@ -313,8 +302,7 @@ static gateway_action_t every_kind(gateway_t *self, const request_t *request, bu
     pack_str(out, "two");
     pack_str(out, "map");
     pack_map(out, 1);
-    pack_str(out, "x");
-    pack_uint(out, 6);
+    answer_number(out, "x", 6);
     pack_str(out, "float");
     buffer_append(out, "\xca\x3f\x80\x00\x00", 5);
     return GATEWAY_ANSWER;

@@ -1,35 +1,17 @@
 /* test_client_async.c: libdrax in a host's event loop, requests of any method, and threads that
  * share a client. */
 #include <poll.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdatomic.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-#include <cmocka.h>
-
 #include "cli/libdrax/client.h"
-#include "tests/support/gateway_fake.h"
 #include "tests/support/ports.h"
+#include "tests/unit/cli/client_helper.h"
 
 #define PATIENCE_MS 20000
-
-static uint64_t now_ms(void) {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t) now.tv_sec * 1000 + (uint64_t) now.tv_nsec / 1000000;
-}
-
-static drax_t *client(const char *endpoints, uint64_t timeout_ms) {
-    drax_t *drax;
-    assert_int_equal(drax_new(&drax, endpoints), 0);
-    assert_int_equal(drax_timeout_set(drax, timeout_ms), 0);
-    return drax;
-}
 
 /* What callbacks told; they run in whichever thread polls. */
 typedef struct {
@@ -94,10 +76,10 @@ static void test_descriptor(void **state) {
         assert_int_equal(tally.ok, 500 * round);
     }
     /* With nothing to do it falls silent; heartbeats are seen to below. */
-    uint64_t end_ms = now_ms() + PATIENCE_MS;
+    uint64_t end_ms = clock_now_ms() + PATIENCE_MS;
     while (readable(fd, 100)) {
         assert_int_equal(drax_process(drax), 0);
-        assert_true(now_ms() < end_ms);
+        assert_true(clock_now_ms() < end_ms);
     }
     /* A blocking call in between leaves nothing behind. */
     assert_int_equal(drax_get(drax, "k", 1, NULL, NULL), 0);
@@ -114,11 +96,11 @@ static void test_descriptor_tells_the_time(void **state) {
     drax_t *drax = client(gateway->address, 250);
     int fd = drax_fd(drax);
     tally_t tally = {0};
-    uint64_t start_ms = now_ms();
+    uint64_t start_ms = clock_now_ms();
     get_submit(drax, NULL, &tally);
     unsigned rounds = loop_until_done(drax, fd);
     assert_int_equal(tally.error, DRAX_ERR_TIMEOUT);
-    assert_true(now_ms() - start_ms >= 250);
+    assert_true(clock_now_ms() - start_ms >= 250);
     assert_true(rounds < 50); /* it waits for the deadline, it does not spin */
     drax_destroy(&drax);
     gateway_stop(&gateway);
@@ -170,10 +152,10 @@ static void test_descriptor_while_a_thread_waits(void **state) {
     drax_t *drax = client(gateway->address, PATIENCE_MS);
     int fd = drax_fd(drax);
     pthread_t thread;
-    uint64_t start_ms = now_ms();
+    uint64_t start_ms = clock_now_ms();
     assert_int_equal(pthread_create(&thread, NULL, put_run, drax), 0);
     while (gateway_count(gateway) == 0)
-        assert_true(now_ms() < start_ms + PATIENCE_MS);
+        assert_true(clock_now_ms() < start_ms + PATIENCE_MS);
     tally_t tally = {0};
     for (unsigned i = 1; i <= 200; i++) {
         get_submit(drax, NULL, &tally);
@@ -207,9 +189,9 @@ static void nested_done(void *arg, int error, const char *detail, const drax_res
     if (nested->tally.ok > 1)
         return;
     nested_submit(nested);
-    uint64_t end_ms = now_ms() + PATIENCE_MS;
+    uint64_t end_ms = clock_now_ms() + PATIENCE_MS;
     while (!(nested->received = answer_waits(nested->drax)))
-        assert_true(now_ms() < end_ms);
+        assert_true(clock_now_ms() < end_ms);
 }
 
 static void nested_submit(nested_t *nested) {
@@ -224,10 +206,10 @@ static void test_descriptor_and_an_answer_during_a_callback(void **state) {
     nested_t nested = {.drax = client(gateway->address, 1500)};
     int fd = drax_fd(nested.drax);
     pthread_t thread;
-    uint64_t end_ms = now_ms() + PATIENCE_MS;
+    uint64_t end_ms = clock_now_ms() + PATIENCE_MS;
     assert_int_equal(pthread_create(&thread, NULL, put_run, nested.drax), 0);
     while (gateway_count(gateway) == 0)
-        assert_true(now_ms() < end_ms);
+        assert_true(clock_now_ms() < end_ms);
     nested_submit(&nested); /* the thread that waits for its put receives the answers */
     while (nested.tally.ok == 0) {
         assert_true(readable(fd, PATIENCE_MS));
@@ -260,9 +242,9 @@ static void test_what_a_callback_submits_leaves_at_once(void **state) {
         assert_true(readable(fd, PATIENCE_MS));
         assert_true(drax_process(nested.drax) >= 0);
     }
-    uint64_t end_ms = now_ms() + PATIENCE_MS;
+    uint64_t end_ms = clock_now_ms() + PATIENCE_MS;
     while (gateway_count(gateway) < 2)
-        assert_true(now_ms() < end_ms);
+        assert_true(clock_now_ms() < end_ms);
     loop_until_done(nested.drax, fd);
     assert_int_equal(nested.tally.ok, 2);
     drax_destroy(&nested.drax);
@@ -277,11 +259,11 @@ static void test_a_slow_call_holds_up_nobody(void **state) {
     gateway_t *gateway = gateway_start(puts_are_mute, port);
     drax_t *drax = client(gateway->address, PATIENCE_MS);
     pthread_t threads[3];
-    uint64_t start_ms = now_ms();
+    uint64_t start_ms = clock_now_ms();
     for (size_t i = 0; i < 3; i++)
         assert_int_equal(pthread_create(&threads[i], NULL, put_run, drax), 0);
     while (gateway_count(gateway) < 3) /* one of them drives, two wait */
-        assert_true(now_ms() < start_ms + PATIENCE_MS);
+        assert_true(clock_now_ms() < start_ms + PATIENCE_MS);
     for (size_t i = 0; i < 200; i++)
         assert_int_equal(drax_get(drax, "k", 1, NULL, NULL), 0);
     drax_options_t *options = drax_options_new();
@@ -313,7 +295,7 @@ static void test_the_driver_hands_over(void **state) {
     gateway_t *gateway = gateway_start(slow, 0);
     drax_t *drax = client(gateway->address, PATIENCE_MS);
     pthread_t threads[5];
-    uint64_t start_ms = now_ms();
+    uint64_t start_ms = clock_now_ms();
     for (size_t i = 0; i < 5; i++)
         assert_int_equal(pthread_create(&threads[i], NULL, get_run, drax), 0);
     for (size_t i = 0; i < 5; i++) {
@@ -321,7 +303,7 @@ static void test_the_driver_hands_over(void **state) {
         assert_int_equal(pthread_join(threads[i], &got), 0);
         assert_ptr_equal(got, drax);
     }
-    assert_true(now_ms() - start_ms < PATIENCE_MS / 2);
+    assert_true(clock_now_ms() - start_ms < PATIENCE_MS / 2);
     drax_destroy(&drax);
     gateway_stop(&gateway);
 }

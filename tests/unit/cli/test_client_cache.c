@@ -1,23 +1,12 @@
 /* test_client_cache.c: libdrax's cache follows its directory without being read. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 #include "broker/base/clock.h"
 #include "cli/libdrax/limits.h"
 #include "drax.h"
-#include "tests/support/gateway_fake.h"
+#include "tests/unit/cli/client_helper.h"
 
 #define PATIENCE_MS 20000
-#define WATCH_ID 7
-
-static void field_pack(buffer_t *out, const char *name, uint64_t number) {
-    pack_str(out, name);
-    pack_uint(out, number);
-}
 
 static void pairs_pack(buffer_t *out, const char *key, bool more) {
     pack_str(out, "pairs");
@@ -29,23 +18,11 @@ static void pairs_pack(buffer_t *out, const char *key, bool more) {
     pack_bool(out, more);
 }
 
-/* Begins a notification of the watch. The caller adds `fields` fields. */
-static buffer_t *notification(gateway_t *self, size_t fields) {
-    buffer_t *out = &self->follow[self->follow_count++];
-    pack_array(out, 3);
-    pack_uint(out, 2);
-    pack_str(out, "event");
-    pack_array(out, 1);
-    pack_map(out, fields + 1);
-    field_pack(out, "watch", WATCH_ID);
-    return out;
-}
-
 /* Sends one revision, which changes `count` keys. Their names are the numbers from `first` on. */
 static void events_follow(gateway_t *self, const char *type, uint64_t index, unsigned first,
                           unsigned count) {
     buffer_t *out = notification(self, 2);
-    field_pack(out, "next", index + 1);
+    answer_number(out, "next", index + 1);
     pack_str(out, "events");
     pack_array(out, count);
     for (unsigned i = 0; i < count; i++) {
@@ -56,7 +33,7 @@ static void events_follow(gateway_t *self, const char *type, uint64_t index, uns
         pack_str(out, type);
         pack_str(out, "key");
         pack_str(out, key);
-        field_pack(out, "index", index);
+        answer_number(out, "index", index);
     }
 }
 
@@ -127,8 +104,8 @@ static gateway_action_t cache_script(gateway_t *self, const request_t *request, 
     }
     if (request->method == METHOD_WATCH_TREE) {
         answer_begin(out, request->msgid, 4);
-        field_pack(out, "watch", WATCH_ID);
-        field_pack(out, "next", 300 * watches);
+        answer_number(out, "watch", WATCH_ID);
+        answer_number(out, "next", 300 * watches);
         pairs_pack(out, watches == 1 ? "a" : "b", watches > 1);
         return GATEWAY_ANSWER;
     }
@@ -141,7 +118,7 @@ static gateway_action_t cache_script(gateway_t *self, const request_t *request, 
     } else if (step == 2) {
         events_follow(self, "delete", 401, 10, 2 + CLIENT_CACHE_DELETIONS);
     } else if (step == 3) {
-        field_pack(notification(self, 1), "compacted", 500);
+        answer_number(notification(self, 1), "compacted", 500);
     } else {
         pairs_pack(notification(self, 2), "c", false);
     }

@@ -2,36 +2,18 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <poll.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "cli/libdrax/limits.h"
 #include "drax.h"
-#include "tests/support/gateway_fake.h"
 #include "tests/support/ports.h"
+#include "tests/unit/cli/client_helper.h"
 
 #define DEAD "127.0.0.1:1" /* nobody listens there */
-
-static uint64_t now_ms(void) {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t) now.tv_sec * 1000 + (uint64_t) now.tv_nsec / 1000000;
-}
-
-static drax_t *client(const char *endpoints, uint64_t timeout_ms) {
-    drax_t *drax;
-    assert_int_equal(drax_new(&drax, endpoints), 0);
-    assert_int_equal(drax_timeout_set(drax, timeout_ms), 0);
-    return drax;
-}
 
 static drax_t *client2(const gateway_t *first, const gateway_t *second, uint64_t timeout_ms) {
     char endpoints[160];
@@ -84,9 +66,9 @@ static void test_slow_endpoint(void **state) {
     int fd = listener_open(address, sizeof address);
     snprintf(endpoints, sizeof endpoints, "%s,%s", address, gateway->address);
     drax_t *drax = client(endpoints, CLIENT_CONNECT_MS - 1); /* before the first is given up */
-    uint64_t start_ms = now_ms();
+    uint64_t start_ms = clock_now_ms();
     assert_int_equal(drax_get(drax, "k", 1, NULL, NULL), 0);
-    assert_true(now_ms() - start_ms >= CLIENT_HEDGE_MS);
+    assert_true(clock_now_ms() - start_ms >= CLIENT_HEDGE_MS);
     drax_destroy(&drax);
     /* Alone, it is given up after CLIENT_CONNECT_MS. */
     drax = client(address, 4500);
@@ -234,9 +216,9 @@ static void test_call_timeout(void **state) {
     drax_t *drax = client(gateway->address, 60000);
     drax_options_t *options = drax_options_new();
     drax_options_timeout_set(options, 500);
-    uint64_t start_ms = now_ms();
+    uint64_t start_ms = clock_now_ms();
     assert_int_equal(drax_get(drax, "k", 1, options, NULL), DRAX_ERR_TIMEOUT);
-    assert_true(now_ms() - start_ms >= 500);
+    assert_true(clock_now_ms() - start_ms >= 500);
     assert_int_equal(gateway_count(gateway), 1); /* with the client's 60 s, it would try again */
     drax_options_destroy(&options);
     drax_destroy(&drax);

@@ -1,24 +1,13 @@
 /* test_client_watch.c: libdrax's watches and servers that fail, answer oddly, or no longer know. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdatomic.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 
-#include <cmocka.h>
-
 #include "drax.h"
-#include "tests/support/gateway_fake.h"
+#include "tests/unit/cli/client_helper.h"
 
 #define PATIENCE_MS 20000
-
-static uint64_t now_ms(void) {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t) now.tv_sec * 1000 + (uint64_t) now.tv_nsec / 1000000;
-}
 
 /* ---- what the server sends ---- */
 
@@ -28,35 +17,20 @@ static void pair_pack(buffer_t *out, const char *key, uint64_t index) {
     pack_str(out, key);
     pack_str(out, "value");
     pack_bin(out, "v", 1);
-    pack_str(out, "index");
-    pack_uint(out, index);
+    answer_number(out, "index", index);
 }
 
 /* The answer to watch: number 7, `key` there when not NULL. */
 static void watch_answer(buffer_t *out, uint32_t msgid, const char *key, bool more, uint64_t next) {
     answer_begin(out, msgid, 4);
-    pack_str(out, "watch");
-    pack_uint(out, 7);
-    pack_str(out, "next");
-    pack_uint(out, next);
+    answer_number(out, "watch", 7);
+    answer_number(out, "next", next);
     pack_str(out, "pairs");
     pack_array(out, key != NULL);
     if (key)
         pair_pack(out, key, next - 1);
     pack_str(out, "more");
     pack_bool(out, more);
-}
-
-static buffer_t *notification(gateway_t *self, size_t fields) {
-    buffer_t *out = &self->follow[self->follow_count++];
-    pack_array(out, 3);
-    pack_uint(out, 2);
-    pack_str(out, "event");
-    pack_array(out, 1);
-    pack_map(out, fields + 1);
-    pack_str(out, "watch");
-    pack_uint(out, 7);
-    return out;
 }
 
 /* One put of revision `index`; 0: no event, only `next`. */
@@ -72,11 +46,9 @@ static void event_follow(gateway_t *self, uint64_t index, uint64_t next) {
         pack_str(out, "k");
         pack_str(out, "value");
         pack_bin(out, "v", 1);
-        pack_str(out, "index");
-        pack_uint(out, index);
+        answer_number(out, "index", index);
     }
-    pack_str(out, "next");
-    pack_uint(out, next);
+    answer_number(out, "next", next);
 }
 
 static void pairs_follow(gateway_t *self, const char *key, bool more) {
@@ -90,8 +62,7 @@ static void pairs_follow(gateway_t *self, const char *key, bool more) {
 
 static void compacted_follow(gateway_t *self, uint64_t compacted) {
     buffer_t *out = notification(self, 2);
-    pack_str(out, "compacted");
-    pack_uint(out, compacted);
+    answer_number(out, "compacted", compacted);
     pack_str(out, "events");
     pack_array(out, 0);
 }
@@ -155,10 +126,10 @@ static void test_credit(void **state) {
     for (uint64_t index = 42; index < 110; index++)
         expect(f.watch, DRAX_EVENT_PUT, "k", index);
     drax_event_t event;
-    uint64_t end_ms = now_ms() + PATIENCE_MS;
+    uint64_t end_ms = clock_now_ms() + PATIENCE_MS;
     while (gateway_credit(f.gateway) < 96) {
         assert_int_equal(drax_watch_next(f.watch, 1, &event), DRAX_ERR_TIMEOUT);
-        assert_true(now_ms() < end_ms);
+        assert_true(clock_now_ms() < end_ms);
     }
     assert_int_equal(gateway_credit(f.gateway), 96);
     assert_int_equal(drax_watch_from(f.watch), 200); /* told by the one without events */
@@ -172,9 +143,9 @@ static void test_close(void **state) {
     expect(f.watch, DRAX_EVENT_SYNCED, NULL, 0);
     drax_watch_close(&f.watch);
     assert_int_equal(drax_get(f.drax, "k", 1, NULL, NULL), 0);
-    uint64_t end_ms = now_ms() + PATIENCE_MS;
+    uint64_t end_ms = clock_now_ms() + PATIENCE_MS;
     while (gateway_count(f.gateway) < 3)
-        assert_true(now_ms() < end_ms);
+        assert_true(clock_now_ms() < end_ms);
     bool cancelled = false;
     for (size_t i = 1; i < 3; i++) {
         gateway_entry_t entry = gateway_entry(f.gateway, i);
@@ -191,13 +162,13 @@ static void test_close_at_once(void **state) {
     drax_event_t event;
     assert_int_equal(drax_watch_next(f.watch, 0, &event), DRAX_ERR_TIMEOUT);
     drax_watch_close(&f.watch);
-    uint64_t end_ms = now_ms() + PATIENCE_MS;
+    uint64_t end_ms = clock_now_ms() + PATIENCE_MS;
     bool cancelled = false;
     while (!cancelled) {
         assert_int_equal(drax_get(f.drax, "k", 1, NULL, NULL), 0);
         for (size_t i = 0; i < gateway_count(f.gateway) && !cancelled; i++)
             cancelled = gateway_entry(f.gateway, i).method == METHOD_WATCH_CANCEL;
-        assert_true(now_ms() < end_ms);
+        assert_true(clock_now_ms() < end_ms);
     }
     end(&f);
 }
@@ -212,8 +183,7 @@ static gateway_action_t compacted_at_once(gateway_t *self, const request_t *requ
     pack_str(out, "COMPACTED");
     pack_str(out, "too long ago");
     pack_map(out, 1);
-    pack_str(out, "compacted");
-    pack_uint(out, 55);
+    answer_number(out, "compacted", 55);
     pack_nil(out);
     return GATEWAY_ANSWER;
 }
@@ -246,8 +216,7 @@ static void test_compacted(void **state) {
 static gateway_action_t without_number(gateway_t *self, const request_t *request, buffer_t *out) {
     (void) self;
     answer_begin(out, request->msgid, 1);
-    pack_str(out, "next");
-    pack_uint(out, 3);
+    answer_number(out, "next", 3);
     return GATEWAY_ANSWER;
 }
 
@@ -353,8 +322,7 @@ static gateway_action_t tells_progress(gateway_t *self, const request_t *request
                    ? three_then_dies(self, request, out)
                    : goes_on(self, request, out);
     answer_begin(out, request->msgid, 1);
-    pack_str(out, "progress");
-    pack_uint(out, 77);
+    answer_number(out, "progress", 77);
     return GATEWAY_ANSWER;
 }
 
