@@ -4,16 +4,11 @@
 #ifndef DRAX_TESTS_HOST_HELPER_H
 #define DRAX_TESTS_HOST_HELPER_H
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdatomic.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <sys/types.h>
 
-#include <cmocka.h>
-
 #include "tests/embed/node_helper.h"
+#include "tests/support/test.h"
 
 #define HOST_THREADS 16
 #define HOST_TTL_MS 600000 /* a lock that no test outlives */

@@ -1,18 +1,15 @@
 #include "tests/embed/node_helper.h"
 
 #include <dirent.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "store/fs/fs.h"
 #include "tests/support/ports.h"
+#include "tests/support/test.h"
 
 int node_folder_setup(void **state) {
     node_folder_t *self = calloc(1, sizeof *self);

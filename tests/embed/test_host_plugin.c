@@ -1,13 +1,8 @@
 /* test_host_plugin.c: the libraries, loaded and unloaded by a host that is not linked with them. */
 #include <dlfcn.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 
 #include "drax.h"
+#include "tests/support/test.h"
 
 /* Stands for another copy of libdrax that the host has: the loader finds this one first. */
 int drax_new_in(drax_t **out, void *context, const char *endpoints, void (*released)(void *hint),

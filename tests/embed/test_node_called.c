@@ -1,16 +1,11 @@
 /* test_node_called.c: an embedded node that lost its data directory bootstraps a cluster, and joins
  * the old one when that contacts it. This happens in the host's process, without a supervisor. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "store/fs/fs.h"
 #include "tests/embed/node_helper.h"
+#include "tests/support/test.h"
 
 static bool has(drax_t *store, const char *key) {
     return drax_get(store, key, strlen(key), NULL, NULL) == 0;

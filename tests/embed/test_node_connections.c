@@ -3,13 +3,6 @@
  *
  * The test's own sockets have numbers above the limit, so they take nothing from the node.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -21,6 +14,7 @@
 
 #include "tests/embed/node_helper.h"
 #include "tests/support/ports.h"
+#include "tests/support/test.h"
 
 #define LIMIT 256
 #define OWN_FIRST 2048 /* so far above the limit that the node does not count them */

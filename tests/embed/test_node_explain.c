@@ -1,17 +1,12 @@
 /* test_node_explain.c: an embedded node that does not serve says why, whatever its log level is. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "tests/embed/node_helper.h"
 #include "tests/support/ports.h"
+#include "tests/support/test.h"
 
 #define POLL_MS 20
 

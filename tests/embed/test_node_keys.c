@@ -1,13 +1,10 @@
 /* test_node_keys.c: embedded nodes with a key: the host is an administrator, others are users. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#include <cmocka.h>
-
 #include "tests/embed/node_helper.h"
+#include "tests/support/test.h"
 
 #define PATH_BYTES 128
 

@@ -2,8 +2,6 @@
  * time, in order, renewed while its client is driven, lost when it is not, over the loss of a
  * leader. */
 #include <pthread.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,9 +10,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "tests/embed/node_helper.h"
+#include "tests/support/test.h"
 
 static atomic_long slept_s; /* by this machine, which only one clock tells */
 

@@ -1,16 +1,11 @@
 /* test_node_metrics.c: drax_node_metrics returns each embedded node's own metrics. */
 #include <locale.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "tests/embed/node_helper.h"
+#include "tests/support/test.h"
 
 #define POLL_MS 20
 

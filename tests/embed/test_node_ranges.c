@@ -1,12 +1,9 @@
 /* test_node_ranges.c: the functions of libdrax that need cluster version 2, on an embedded node. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "tests/embed/node_helper.h"
+#include "tests/support/test.h"
 
 typedef struct {
     node_folder_t *folder;

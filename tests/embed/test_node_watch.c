@@ -2,15 +2,12 @@
  * and in order, also for who reads late and for who loses the node. */
 #include <poll.h>
 #include <pthread.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "tests/embed/node_helper.h"
+#include "tests/support/test.h"
 
 #define CHECK_MS 1000u /* a client with watches looks after them this often */
 

@@ -1,12 +1,6 @@
 /* test_raft_clone.c: how the leader distinguishes two nodes that have the same id. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "tests/raft/core_helper.h"
+#include "tests/support/test.h"
 
 #define BOOT 1u /* of node 2, as core_message has it */
 #define COPY 9u

@@ -1,13 +1,7 @@
 /* test_raft_elections.c: elections on slow disks, the election timeout, and refused votes. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "tests/raft/core_helper.h"
 #include "tests/raft/timed.h"
+#include "tests/support/test.h"
 
 #define SEEDS 10U
 #define TIMEOUT_MS ((uint64_t) RAFT_ELECTION_TIMEOUT_MS)

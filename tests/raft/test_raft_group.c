@@ -1,14 +1,8 @@
 /* test_raft_group.c: when group commit lets entries wait, for several kinds of clients. The
  * scenario group_commit.txt shows the messages. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "actors/raft/core/group.h"
 #include "tests/raft/core_helper.h"
+#include "tests/support/test.h"
 
 #define WAIT_MS 6U
 #define SIZE 3U

@@ -1,14 +1,8 @@
 /* test_raft_leadership.c: a leader steps down only if the others would do better without it. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "actors/raft/core/internal.h"
 #include "tests/raft/core_helper.h"
 #include "tests/raft/timed.h"
+#include "tests/support/test.h"
 
 #define TIMEOUT_MS ((uint64_t) RAFT_ELECTION_TIMEOUT_MS)
 

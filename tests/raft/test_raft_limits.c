@@ -1,14 +1,8 @@
 /* test_raft_limits.c: the core under a memory limit, and on a disk that has only its reserve. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "actors/raft/core/internal.h"
 #include "broker/error.h"
 #include "tests/raft/core_helper.h"
+#include "tests/support/test.h"
 
 #define MEMORY_BYTES (16u << 20)
 #define BLOCK_BYTES (256u << 10)

@@ -1,13 +1,7 @@
 /* test_raft_time.c: time without a leader counts for little, and elections do not stop the time. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "tests/raft/core_helper.h"
 #include "tests/raft/timed.h"
+#include "tests/support/test.h"
 
 #define NODES 3U
 #define OUTAGE_MS 60000U

@@ -1,13 +1,9 @@
 /* timed.c: see the header. */
 #include "tests/raft/timed.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
+#include "tests/support/test.h"
 
 static void violation_report(void *context, const char *line) {
     const timed_t *self = context;

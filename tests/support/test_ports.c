@@ -1,15 +1,11 @@
 /* A reserved port is closed to other tests, and open to the test's own server. */
 #include <netinet/in.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdbool.h>
-#include <stddef.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "tests/support/ports.h"
+#include "tests/support/test.h"
 
 static bool can_listen(unsigned port, int reuse) {
     const struct sockaddr_in address = {.sin_family = AF_INET,

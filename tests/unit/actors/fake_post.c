@@ -1,15 +1,12 @@
 /* fake_post.c: see fake_post.h. */
 #include "tests/unit/actors/fake_post.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "broker/message/codec.h"
+#include "tests/support/test.h"
 
 static message_t *travel(message_t *message) {
     frames_t frames = {0};

@@ -1,16 +1,13 @@
 /* gateway_fixture.c: see gateway_fixture.h. */
 #include "tests/unit/actors/gateway_fixture.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "broker/error.h"
 #include "broker/message/block.h"
+#include "tests/support/test.h"
 #include "tests/support/text_msgpack.h"
 
 static int respond(void *hint, const envelope_t *envelope, slice_t response, payload_t *holder) {

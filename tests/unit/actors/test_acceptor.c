@@ -3,17 +3,12 @@
 #include <netinet/in.h>
 #include <poll.h>
 #include <pthread.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "actors/life/port/acceptor.h"
+#include "tests/support/test.h"
 
 #define DESCRIPTORS 64
 

@@ -4,17 +4,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "actors/draxd/process.h"
+#include "tests/support/test.h"
 
 /* NOLINTBEGIN(bugprone-reserved-identifier): this name is the linker's. */
 int __wrap_execv(const char *path, char *const argv[]);

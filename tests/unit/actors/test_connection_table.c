@@ -2,16 +2,11 @@
  * once. */
 #include <netinet/in.h>
 #include <poll.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "actors/life/port/connection_table.h"
+#include "tests/support/test.h"
 
 #define HEAVY 6U /* connections of the first user; two more belong to another user */
 #define CONNECTIONS (HEAVY + 2)

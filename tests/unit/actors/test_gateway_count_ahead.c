@@ -1,12 +1,6 @@
 /* test_gateway_count_ahead.c: which requests wait for a large deletion, and for how long. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "actors/gateway/internal.h"
+#include "tests/support/test.h"
 #include "tests/unit/actors/gateway_fixture.h"
 
 #define TREE "[0, 1, \"delete_tree\", [\"d\"]]"

@@ -1,15 +1,10 @@
 /* test_gateway_locks.c: requests that wait for a lock, in the gateway: every one is answered once,
  * whatever is lost, and what it asks of the log is what it must. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "actors/gateway/internal.h"
+#include "tests/support/test.h"
 #include "tests/support/text_msgpack.h"
 #include "tests/unit/actors/gateway_fixture.h"
 

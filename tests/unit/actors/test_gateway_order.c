@@ -1,12 +1,6 @@
 /* test_gateway_order.c: when a write enters a block, and where a txn without writes goes. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "actors/gateway/internal.h"
+#include "tests/support/test.h"
 #include "tests/unit/actors/gateway_fixture.h"
 
 #define PUT "[0, 2, \"put\", [\"k\", \"v\"]]"

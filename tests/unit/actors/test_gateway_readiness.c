@@ -1,12 +1,6 @@
 /* test_gateway_readiness.c: what a node waits for before it reports that it is ready. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "actors/gateway/internal.h"
+#include "tests/support/test.h"
 #include "tests/unit/actors/gateway_fixture.h"
 
 #define LEADER 5u

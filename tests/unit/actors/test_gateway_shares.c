@@ -1,15 +1,10 @@
 /* test_gateway_shares.c: how users share a gateway's pools, and what happens to the writes of keys
  * that no user has. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "actors/gateway/internal.h"
 #include "broker/message/roster.h"
+#include "tests/support/test.h"
 #include "tests/support/text_msgpack.h"
 #include "tests/unit/actors/gateway_fixture.h"
 

@@ -1,12 +1,6 @@
 /* test_gateway_space.c: which writes a gateway lets into the log while the cluster is full. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "actors/gateway/limits/space.h"
+#include "tests/support/test.h"
 #include "tests/support/text_msgpack.h"
 #include "tests/unit/actors/gateway_fixture.h"
 

@@ -1,14 +1,9 @@
 /* test_intervals.c: the interval tree finds the same ranges as a linear search, and stays flat. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "actors/gateway/intervals.h"
 #include "broker/message/past.h"
+#include "tests/support/test.h"
 
 #define RANGES 300u
 

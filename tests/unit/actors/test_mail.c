@@ -1,10 +1,6 @@
 /* test_mail.c: actors of one node find each other in any order, obey only the present lives of each
  * other, and get everything in order; peers' messages stay peers' messages. Real sockets: ipc below
  * a temporary directory, tcp on loopback. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,14 +8,13 @@
 #include <unistd.h>
 #include <zmq.h>
 
-#include <cmocka.h>
-
 #include "actors/life/mail.h"
 #include "broker/base/clock.h"
 #include "broker/error.h"
 #include "broker/link/endpoint.h"
 #include "broker/link/link.h"
 #include "tests/support/ports.h"
+#include "tests/support/test.h"
 #include "tests/unit/actors/fake_post.h"
 
 #define PATIENCE_MS 20000

@@ -1,9 +1,6 @@
 /* test_memory.c: an actor's share of its node's memory limit, and its exit when it exceeds it. */
 #include "actors/draxd/memory.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,11 +9,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "actors/draxd/process.h"
 #include "broker/limits.h"
 #include "tests/support/kv_helper.h"
+#include "tests/support/test.h"
 
 #define MIB (1ull << 20)
 #define BLOCK_BYTES (32u << 10)

@@ -3,14 +3,10 @@
 #include <errno.h>
 #include <ifaddrs.h>
 #include <poll.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
 
 #include "actors/draxd/name_watch.h"
 #include "tests/support/name_server.h"
+#include "tests/support/test.h"
 
 /* The fake machine has these two addresses, and the process listens on the first. */
 #define OLD "192.0.2.1"

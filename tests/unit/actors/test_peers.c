@@ -1,15 +1,9 @@
 /* test_peers.c: peers with host names, over real sockets on loopback. An unresponsive name server
  * does not delay other peers, and a peer that moves is found again. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <zmq.h>
-
-#include <cmocka.h>
 
 #include "actors/life/peers.h"
 #include "broker/base/clock.h"
@@ -17,6 +11,7 @@
 #include "broker/link/link.h"
 #include "tests/support/name_server.h"
 #include "tests/support/ports.h"
+#include "tests/support/test.h"
 
 #define TIMEOUT_MS 10000
 

@@ -1,12 +1,6 @@
 /* test_probe.c: when a node opens, steps aside and returns. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "actors/gateway/probe.h"
+#include "tests/support/test.h"
 
 #define NODE 7U
 #define LEADER 5U

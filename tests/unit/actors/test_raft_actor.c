@@ -1,13 +1,7 @@
 /* test_raft_actor.c: the actor around the core: founding, joining, new lives of storage, proposals,
  * reads, membership, snapshots on their way. Storage, gateway and peers are played by the tests. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "actors/raft/core/internal.h"
 #include "actors/raft/internal.h"

@@ -2,19 +2,15 @@
  * routes here; tests/chaos/test_loopback.py has real networks. */
 #include <errno.h>
 #include <netinet/in.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #include "actors/life/membership/reach.h"
 #include "broker/error.h"
 #include "tests/support/name_server.h"
 #include "tests/support/ports.h"
+#include "tests/support/test.h"
 
 #define FAR "203.0.113.1:2380"
 #define OWN_ID 1

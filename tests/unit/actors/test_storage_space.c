@@ -1,18 +1,13 @@
 /* test_storage_space.c: the disk reserve on a small volume in memory, the quota, and the sizes that
  * follow from the limits. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "actors/storage/sizes.h"
 #include "actors/storage/space.h"
 #include "broker/error.h"
 #include "store/state/heads.h"
 #include "tests/support/fs_faulty.h"
+#include "tests/support/test.h"
 #include "tests/unit/actors/fake_post.h"
 
 #define MIB ((uint64_t) 1 << 20)

@@ -3,14 +3,11 @@
 #include "broker/base/clock.h"
 #include "broker/base/utf8.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <time.h>
 
-#include <cmocka.h>
-
 #include "tests/support/memory_refused.h"
+#include "tests/support/test.h"
 
 static bool refusing;
 static size_t allocations;

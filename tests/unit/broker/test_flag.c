@@ -3,12 +3,9 @@
 #include "broker/text/flag.h"
 
 #include <getopt.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <string.h>
 
-#include <cmocka.h>
+#include "tests/support/test.h"
 
 /* The flags of `put`, and newer flags that share a prefix with them. */
 static const struct option options[] = {{"timestamp", no_argument, NULL, 'n'},

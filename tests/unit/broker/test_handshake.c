@@ -1,14 +1,8 @@
 /* test_handshake.c: a connection that was once encrypted never falls back to plain text. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <zmq.h>
 
 #include "broker/keys/handshake.h"
+#include "tests/support/test.h"
 
 static int mechanism_of(const handshake_t *handshake, const connect_keys_t *keys) {
     int mechanism = -1;

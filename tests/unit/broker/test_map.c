@@ -1,10 +1,6 @@
 /* A counted map has the same bytes as one whose count was known in advance. */
 #include "broker/pack/map.h"
-
-#include <setjmp.h>
-#include <stdarg.h>
-
-#include <cmocka.h>
+#include "tests/support/test.h"
 
 static void nested_maps_of_every_size_equal_pack_map(void **state) {
     (void) state;

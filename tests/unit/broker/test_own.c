@@ -1,15 +1,11 @@
 /* test_own.c: a node finds itself among its peers by their host names, and starts even if the name
  * server does not respond. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <time.h>
-
-#include <cmocka.h>
 
 #include "broker/config/config.h"
 #include "broker/location.h"
 #include "tests/support/name_server.h"
+#include "tests/support/test.h"
 
 static settings_t load(char *peers) {
     settings_t settings;

@@ -1,20 +1,16 @@
 /* test_pasted.c: characters that come with pasted text are ignored or refused by name, and never
  * silently change a setting. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "broker/config/config.h"
 #include "broker/error.h"
 #include "broker/keys/keys.h"
 #include "broker/text/text.h"
+#include "tests/support/test.h"
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 #define FILE_NAME "drax.conf"

@@ -1,15 +1,10 @@
 /* test_queue.c: messages keep their order, each sender has its own limit, and a sleeping reader is
  * woken once. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <sys/eventfd.h>
-
-#include <cmocka.h>
 
 #include "broker/error.h"
 #include "broker/link/queue.h"
+#include "tests/support/test.h"
 
 static int push(link_queue_t *queue, actor_t from, uint64_t number) {
     return link_queue_push(queue,

@@ -1,13 +1,7 @@
 /* test_rpc_client.c: the requests that a node makes, and how it reads the responses. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/error.h"
 #include "broker/rpc/members.h"
+#include "tests/support/test.h"
 #include "tests/support/text_msgpack.h"
 
 static buffer_t message;

@@ -1,13 +1,8 @@
 /* test_zap.c: secured listeners, with and without a ZAP handler. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "broker/link/zap.h"
+#include "tests/support/test.h"
 
 #define ENDS (ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_DISCONNECTED)
 

@@ -1,16 +1,12 @@
 /* test_cli_program.c: drax-cli as a program: what it prints, where, and its exit code. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "tests/support/gateway_fake.h"
+#include "tests/support/test.h"
 
 #define OUTPUT_BYTES 8192
 

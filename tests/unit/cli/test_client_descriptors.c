@@ -1,16 +1,12 @@
 /* test_client_descriptors.c: libdrax in a program that is short of file descriptors. libzmq aborts
  * in some such cases, which would end this test. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "drax.h"
 #include "tests/support/ports.h"
+#include "tests/support/test.h"
 
 #define DESCRIPTORS 128
 #define ENOUGH 16 /* for a new client */

@@ -1,17 +1,13 @@
 /* test_client_discovery.c: which addresses libdrax learns from the cluster, and when it uses
  * them. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-#include <cmocka.h>
-
 #include "drax.h"
 #include "tests/support/gateway_fake.h"
 #include "tests/support/ports.h"
+#include "tests/support/test.h"
 
 #define CLUSTER 7u
 #define WAIT_S 30

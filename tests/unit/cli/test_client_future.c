@@ -1,16 +1,12 @@
 /* test_client_future.c: futures and notifiers, on a client whose endpoint does not answer. The
  * tests of the Python binding use them with real nodes. */
 #include <poll.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "cli/libdrax/limits.h"
 #include "drax.h"
+#include "tests/support/test.h"
 
 #define LONG_MS 3600000u
 #define PATIENCE_MS 60000

@@ -1,21 +1,17 @@
 /* test_client_identity.c: when libdrax stays with its cluster, and when it moves to another one.
  * Time passes by advancing the clock, not by waiting. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdatomic.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "drax.h"
 #include "drax_node.h"
 #include "tests/support/gateway_fake.h"
 #include "tests/support/ports.h"
+#include "tests/support/test.h"
 
 #define NODES 3u
 #define LINEAGE(number) ((uint64_t) (number) << 32)

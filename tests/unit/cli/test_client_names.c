@@ -1,17 +1,13 @@
 /* test_client_names.c: libdrax with host names. An unresponsive name server does not delay other
  * endpoints, and a node that moves is found again. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "cli/libdrax/limits.h"
 #include "drax.h"
 #include "tests/support/gateway_fake.h"
 #include "tests/support/name_server.h"
+#include "tests/support/test.h"
 
 #define HERE "127.0.0.1"
 #define NOBODY "127.0.0.9" /* nothing listens there */

@@ -1,16 +1,12 @@
 /* test_client_outcomes.c: libdrax never claims to know more than a late or a refused answer proves.
  */
 #include <poll.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdatomic.h>
-#include <stddef.h>
-
-#include <cmocka.h>
 
 #include "broker/base/clock.h"
 #include "drax.h"
 #include "tests/support/gateway_fake.h"
+#include "tests/support/test.h"
 
 #define PATIENCE_MS 60000
 #define TTL_MS 1000

@@ -1,12 +1,8 @@
 /* test_client_timers.c: random operations on libdrax's set of timers, against a simple model. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "cli/libdrax/async/timers.h"
+#include "tests/support/test.h"
 
 #define TIMERS 100u
 #define STEPS 50000u

@@ -3,17 +3,13 @@
  * This program has its own copy of libdrax, compiled with -fsanitize-coverage=trace-pc, which calls
  * a function in every basic block. So it counts work instead of measuring time.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "drax.h"
 #include "tests/support/gateway_fake.h"
+#include "tests/support/test.h"
 
 #define MANY 1000u
 #define ROUNDS 30u

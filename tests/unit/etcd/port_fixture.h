@@ -4,17 +4,12 @@
 #ifndef DRAX_TESTS_PORT_FIXTURE_H
 #define DRAX_TESTS_PORT_FIXTURE_H
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <nghttp2/nghttp2.h>
 
 #include "actors/etcd/transport/bounds.h"
 #include "actors/etcd/transport/server.h"
 #include "broker/pack/pack.h"
+#include "tests/support/test.h"
 #include "tests/unit/etcd/tls_client.h"
 
 #define PORT_MEMORY_BYTES ((size_t) 4 << 20)

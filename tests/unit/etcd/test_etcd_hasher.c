@@ -1,15 +1,9 @@
 /* test_etcd_hasher.c: the queue of passwords that other threads hash or check. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <poll.h>
 #include <stdio.h>
 
 #include "actors/etcd/services/auth/hasher.h"
+#include "tests/support/test.h"
 
 #define FLOOD (2 * (size_t) HASHER_QUEUE_MAX)
 #define WAIT_MS 60000

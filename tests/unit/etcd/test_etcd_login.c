@@ -1,13 +1,9 @@
 /* test_etcd_login.c: the limits on failed logins and on their lines in the log. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "actors/etcd/services/auth/login.h"
+#include "tests/support/test.h"
 
 typedef struct fixture {
     settings_t settings;

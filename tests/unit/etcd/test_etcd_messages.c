@@ -1,17 +1,12 @@
 /* test_etcd_messages.c: etcd's messages in protobuf and in JSON, and what is refused in each. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "actors/etcd/transport/bounds.h"
 #include "actors/etcd/transport/encoding/jsonpb.h"
 #include "actors/etcd/transport/encoding/proto.h"
 #include "broker/base/base64.h"
 #include "broker/pack/pack.h"
+#include "tests/support/test.h"
 
 #define BYTES(text) ((slice_t){(const uint8_t *) (text), sizeof(text) - 1})
 #define RANGE (&etcd__range_request__descriptor)

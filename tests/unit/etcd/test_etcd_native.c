@@ -1,16 +1,13 @@
 /* test_etcd_native.c: the retries of drax-etcd's native client, against a scripted gateway. The
  * sockets are real, but time passes only when a test says so. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
 #include <zmq.h>
 
 #include "actors/etcd/services/native.h"
 #include "broker/limits.h"
 #include "broker/message/proxy.h"
+#include "tests/support/test.h"
 
 #define PAUSE_MS 100u /* longer than the client's pauses */
 #define MEMORY_BYTES (64u << 10)

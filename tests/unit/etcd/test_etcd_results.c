@@ -1,12 +1,6 @@
 /* test_etcd_results.c: the result of a write becomes a response without a copy of its pairs. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "actors/etcd/services/kv/kv.h"
+#include "tests/support/test.h"
 
 static void previous_pairs_stay_in_their_message(void **state) {
     (void) state;

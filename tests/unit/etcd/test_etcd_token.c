@@ -1,11 +1,4 @@
 /* test_etcd_token.c: passwords, and tokens across a rotation of the cluster secrets. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +6,7 @@
 
 #include "actors/etcd/services/auth/token_uses.h"
 #include "broker/error.h"
+#include "tests/support/test.h"
 
 #define EXPIRES_S 1000u
 #define TTL_MS UINT64_C(1000000) /* so TOKEN is from time 0 */

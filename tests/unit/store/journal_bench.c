@@ -1,15 +1,10 @@
 /* journal_bench.c: see the header. */
 #include "tests/unit/store/journal_bench.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <string.h>
 
 #include "broker/error.h"
+#include "tests/support/test.h"
 
 int bench_open(bench_t *self) {
     const journal_options_t options = {.segment_bytes = self->segment_bytes, .salt = SALT};

@@ -1,11 +1,4 @@
 /* test_etcd_sorting.c: the sorter against a table, and bbolt's trees written and read again. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/statvfs.h>
@@ -14,6 +7,7 @@
 #include "store/bytes.h"
 #include "store/etcd/bolt.h"
 #include "store/etcd/sorter.h"
+#include "tests/support/test.h"
 
 #define KEYS 3000U
 #define VALUE_MOST_BYTES 20000U

@@ -1,10 +1,4 @@
 /* test_home_shadow.c: copying and linking a data directory's files, also with read errors. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +10,7 @@
 #include "store/fs/fs.h"
 #include "store/home/home.h"
 #include "store/home/shadow.h"
+#include "tests/support/test.h"
 
 #define FILE_BYTES (3u << 20)
 #define PAGE 4096u

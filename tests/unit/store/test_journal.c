@@ -1,11 +1,5 @@
 /* test_journal.c: the journal on a healthy disk: what was appended is there, after a restart too.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +9,7 @@
 #include "store/journal/internal.h"
 #include "store/journal/journal.h"
 #include "tests/support/fs_faulty.h"
+#include "tests/support/test.h"
 #include "tests/unit/store/journal_bench.h"
 
 #define ALIKE_BYTES 936u /* four records and a header are a block */

@@ -1,17 +1,12 @@
 /* test_journal_salvage.c: a journal with one damaged byte anywhere yields all its intact entries.
  * These are the entries before the damage or, if the state already has the damaged entry, all
  * entries after it. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "broker/error.h"
 #include "store/journal/record.h"
+#include "tests/support/test.h"
 #include "tests/unit/store/journal_bench.h"
 
 #define LAST 60u

@@ -1,11 +1,4 @@
 /* test_kv_backlog.c: neither writes nor rounds of compaction let LevelDB's backlog grow. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +9,7 @@
 #include "broker/thread.h"
 #include "store/kv/leveldb_internal.h"
 #include "store/kv/leveldb_property.h"
+#include "tests/support/test.h"
 #include "tests/unit/store/leveldb_bench.h"
 
 #define KIB ((size_t) 1 << 10)

@@ -3,13 +3,6 @@
  *
  * What it gathers is in its log, so the largest log there was tells how large its buffer is.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <dirent.h>
 #include <pthread.h>
 #include <signal.h>
@@ -23,6 +16,7 @@
 #include "broker/error.h"
 #include "broker/limits.h"
 #include "tests/support/kv_helper.h"
+#include "tests/support/test.h"
 
 #define VALUE_BYTES 50000u
 #define BUFFER_BYTES (64u << 10) /* LevelDB takes no less */

@@ -1,12 +1,5 @@
 /* test_kv_clean.c: cleaning frees the dead values of the value log and loses no live one, whatever
  * is written meanwhile, whichever call fails, and whenever the power is cut. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/stat.h>
@@ -14,6 +7,7 @@
 
 #include "broker/error.h"
 #include "store/kv/leveldb_env.h"
+#include "tests/support/test.h"
 #include "tests/unit/store/value_bench.h"
 
 #define VALUE_BYTES ((size_t) 4096)

@@ -1,11 +1,4 @@
 /* test_kv_compact.c: deleted pairs give their space back, also on a disk that is nearly full. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <dirent.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -17,6 +10,7 @@
 #include "broker/error.h"
 #include "store/kv/leveldb_internal.h"
 #include "store/kv/space/waste_scan.h"
+#include "tests/support/test.h"
 #include "tests/unit/store/leveldb_bench.h"
 
 #define MIB ((uint64_t) 1 << 20)

@@ -1,14 +1,8 @@
 /* test_kv_compaction_thread.c: the thread frees space when that pays, and otherwise rests. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <unistd.h>
 
 #include "broker/thread.h"
+#include "tests/support/test.h"
 #include "tests/unit/store/value_bench.h"
 
 #define KEYS 512U

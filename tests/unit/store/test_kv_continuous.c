@@ -1,18 +1,12 @@
 /* test_kv_continuous.c: LevelDB's files are continuous after any stop or kill, and not if logs from
  * different times are mixed. The test fails if LevelDB changes the format of its logs. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "tests/support/kv_helper.h"
+#include "tests/support/test.h"
 
 #define PATH_BYTES 1024U
 

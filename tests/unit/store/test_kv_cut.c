@@ -1,12 +1,5 @@
 /* test_kv_cut.c: LevelDB's files after a power loss during a write. The store either opens as it
  * was after a complete batch, or is refused. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <dirent.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -19,6 +12,7 @@
 #include "broker/error.h"
 #include "tests/support/fs_faulty.h"
 #include "tests/support/kv_helper.h"
+#include "tests/support/test.h"
 
 #define PAGE 4096u
 #define KEYS 12

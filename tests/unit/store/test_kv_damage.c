@@ -1,17 +1,11 @@
 /* test_kv_damage.c: what can still be read of a damaged LevelDB database. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "broker/error.h"
+#include "tests/support/test.h"
 #include "tests/unit/store/leveldb_bench.h"
 
 #define KEYS 1000u

@@ -3,13 +3,6 @@
  * If a test here fails with a new release of LevelDB, the file that its section names must follow.
  * test_kv_machine.c covers the footer of a table, and the message for a full disk.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
@@ -25,6 +18,7 @@
 #include "store/kv/leveldb_internal.h"
 #include "store/kv/leveldb_property.h"
 #include "store/kv/repair/leveldb_format.h"
+#include "tests/support/test.h"
 #include "tests/unit/store/leveldb_bench.h"
 
 #define MIB ((size_t) 1 << 20)

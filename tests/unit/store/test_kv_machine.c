@@ -3,18 +3,15 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "broker/error.h"
 #include "tests/support/kv_helper.h"
+#include "tests/support/test.h"
 
 #define KEYS 2000
 #define VALUE_BYTES 500

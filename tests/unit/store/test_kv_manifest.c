@@ -1,11 +1,4 @@
 /* test_kv_manifest.c: LevelDB's manifest stays short, and still describes the same database. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -14,6 +7,7 @@
 #include "store/kv/leveldb_internal.h"
 #include "store/kv/repair/leveldb_format.h"
 #include "store/kv/space/leveldb_manifest.h"
+#include "tests/support/test.h"
 #include "tests/unit/store/leveldb_bench.h"
 
 /* The manifest has the first and the last key of each table, so long keys make it grow quickly. */

@@ -1,11 +1,4 @@
 /* test_kv_manual.c: faults during a manual compaction do not crash LevelDB. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -16,6 +9,7 @@
 #include "broker/thread.h"
 #include "store/kv/leveldb_env.h"
 #include "store/kv/leveldb_internal.h"
+#include "tests/support/test.h"
 #include "tests/unit/store/leveldb_bench.h"
 
 #define KEY_BYTES 16

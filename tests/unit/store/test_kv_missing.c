@@ -1,11 +1,4 @@
 /* test_kv_missing.c: a file that is gone is damage, and a lack of file descriptors is not. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdatomic.h>
 #include <stdio.h>
 #include <sys/resource.h>
@@ -13,6 +6,7 @@
 
 #include "broker/error.h"
 #include "store/kv/leveldb_internal.h"
+#include "tests/support/test.h"
 #include "tests/unit/store/leveldb_bench.h"
 
 #define KEYS 1000u

@@ -1,16 +1,10 @@
 /* test_kv_snapshot.c: all readers of a snapshot see the same data, and a snapshot never brings
  * deleted keys back. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdio.h>
 
 #include "broker/error.h"
 #include "store/kv/leveldb_internal.h"
+#include "tests/support/test.h"
 #include "tests/unit/store/leveldb_bench.h"
 
 #define LONG_KEY_BYTES 4096u /* a tombstone fills a block, so a table can end right after it */

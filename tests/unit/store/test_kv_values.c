@@ -1,17 +1,11 @@
 /* test_kv_values.c: which values go to the value log, what reading them costs, and damage. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <stdio.h>
 #include <sys/resource.h>
 
 #include "broker/error.h"
 #include "store/bytes.h"
 #include "store/hash.h"
+#include "tests/support/test.h"
 #include "tests/unit/store/value_bench.h"
 
 #define VALUE_BYTES ((size_t) 10000)

@@ -1,12 +1,5 @@
 /* test_pace.c: background files are written and removed in pieces. This file intercepts all syncs
  * of the process, including LevelDB's, and makes them take as long as the test wants. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <glob.h>
 #include <limits.h>
 #include <pthread.h>
@@ -19,6 +12,7 @@
 #include "store/fs/pace.h"
 #include "store/journal/journal.h"
 #include "tests/support/kv_helper.h"
+#include "tests/support/test.h"
 
 #define EXPORT __attribute__((visibility("default")))
 #define FILE_BYTES (8u << 20)

@@ -1,12 +1,5 @@
 /* test_role_search.c: the work of the search through a user's roles, in comparisons of keys. What
  * the search finds is tested in test_state_roles.c. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "store/kv/kv.h"
 
 static size_t comparisons;
@@ -14,6 +7,7 @@ static size_t comparisons;
 /* A copy of the module that counts. It takes precedence over the one in the library. */
 #define kv_key_compare(...) (comparisons++, kv_key_compare(__VA_ARGS__))
 #include "store/state/access/roles.c" /* NOLINT(bugprone-suspicious-include) */
+#include "tests/support/test.h"
 
 #define GRANTS ((size_t) LIMIT_USER_ROLES * LIMIT_ROLE_GRANTS)
 /* To find a role by its name, or a grant in a role, and to look at that grant. */

@@ -1,16 +1,11 @@
 /* test_sync_note.c: the last sync note is read back, and only for its own journal. If it is
  * incomplete or damaged, the previous note is read. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "broker/error.h"
 #include "store/journal/sync_note.h"
 #include "tests/support/fs_faulty.h"
+#include "tests/support/test.h"
 
 #define SALT 7u
 

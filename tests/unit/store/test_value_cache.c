@@ -1,11 +1,4 @@
 /* test_value_cache.c: the cache never returns an overwritten value, and stays within its size. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
@@ -13,6 +6,7 @@
 #include "broker/error.h"
 #include "store/kv/value_cache.h"
 #include "tests/support/kv_helper.h"
+#include "tests/support/test.h"
 
 #define CACHE_BYTES (1u << 20)
 

@@ -1,12 +1,6 @@
 /* test_varint.c: the one varint reader, and the stricter rule for stored records. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "store/bytes.h"
+#include "tests/support/test.h"
 
 #define NINE_FULL 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff
 

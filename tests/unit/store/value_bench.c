@@ -1,14 +1,10 @@
 /* value_bench.c: see value_bench.h. */
 #include "tests/unit/store/value_bench.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include <stdio.h>
 #include <stdlib.h>
+
+#include "tests/support/test.h"
 
 static void batches_renew(value_bench_t *self) {
     kv_batch_destroy(&self->batch);
