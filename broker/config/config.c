@@ -202,14 +202,6 @@ log_t settings_log(const settings_t *self, const char *actor) {
                    .sink = self->log_json ? log_json_sink : NULL};
 }
 
-void settings_peers(const settings_t *self, char out[LIMIT_PEERS_BYTES]) {
-    size_t used = 0;
-    out[0] = '\0';
-    for (size_t i = 0; i < self->peer_count; i++)
-        used += (size_t) snprintf(out + used, LIMIT_PEERS_BYTES - used, "%s%s", i ? "," : "",
-                                  self->peers[i]);
-}
-
 /* Whether a node that is not in its list may listen on the address that leads to its peers. Nobody
  * has named that address, so this is safe only if the node will require authentication. */
 static bool may_choose_addr(const loading_t *self) {

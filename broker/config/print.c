@@ -3,12 +3,13 @@
 
 #include "broker/config/internal.h"
 
-/* Whether the setting belongs to the etcd API, which this node does not serve. */
+/* Whether the setting belongs to a feature that is off, such as the etcd API without --etcd. */
 static bool is_unused(const settings_t *self, const setting_row_t *row) {
-    while ((row = row->needs[0]))
-        if (row->setting == SETTING_ETCD)
-            return !self->etcd[0];
-    return false;
+    char room[SETTING_TEXT_BYTES];
+    const setting_row_t *feature = row;
+    while (feature->needs[0])
+        feature = feature->needs[0];
+    return feature != row && !setting_text(self, feature->setting, room)[0];
 }
 
 /* Whether the value is a default that would mean something else if it were given. */

@@ -11,7 +11,8 @@
  *   type        how a value is parsed and printed: one of the list at the end of this file
  *   field       in settings_t. It is "" or 0 if the setting has no value
  *   help        for --help, which adds the range, and the default unless this text names one
- *   attributes  the range, the default and so on: see setting_row_t in internal.h
+ *   attributes  the range, the default and so on: see setting_row_t in internal.h. The default must
+ *               be a valid value, because the children get it as a flag
  */
 #ifndef DRAX_BROKER_CONFIG_TABLE_H
 #define DRAX_BROKER_CONFIG_TABLE_H

@@ -15,7 +15,6 @@
 
 #include <stdatomic.h>
 
-#include "broker/config/table.h"
 #include "broker/limits.h"
 #include "broker/message/message.h"
 #include "broker/rpc/rpc.h"
@@ -133,7 +132,7 @@ typedef struct stats_etcd {
     metric_t method_count; /* set once, after the labels of that many methods */
 } stats_etcd_t;
 
-#define STATS_SETTINGS SETTING_COUNT
+#define STATS_SETTINGS 64U /* far more than there are; stats_setting_add asserts it */
 
 typedef struct stats_setting {
     char name[32], value[32];
