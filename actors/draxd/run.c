@@ -16,6 +16,10 @@
 #include "broker/error.h"
 #include "broker/thread.h"
 
+#define GUESTS_MAX 3
+
+static const actor_t stopping_order[GUESTS_MAX] = {ACTOR_GATEWAY, ACTOR_RAFT, ACTOR_STORAGE};
+
 enum { ORDER_STOP = 1, ORDER_KEYS_RELOAD = 2 };
 
 /* An actor in this process. If it has a thread, that thread shares only the atomic fields with the
@@ -45,7 +49,7 @@ typedef struct host {
     bool threaded;
     size_t count;
 
-    guest_t guests[3]; /* in the order in which they stop */
+    guest_t guests[GUESTS_MAX]; /* in the order in which they stop */
     enum { HOST_STARTING, HOST_READY, HOST_STOPPING } phase;
     notify_t notify;
     watchdog_t watchdog;
@@ -273,7 +277,8 @@ static int threads_run(host_t *self) {
 static int host_open(host_t *self, actor_t wanted) {
     uint64_t bytes = 0;
     int code = process_home(self->settings, &self->log);
-    for (actor_t actor = ACTOR_GATEWAY; code == 0 && actor >= ACTOR_STORAGE; actor--) {
+    for (size_t i = 0; code == 0 && i < GUESTS_MAX; i++) {
+        actor_t actor = stopping_order[i];
         if (wanted != RUN_ALL && wanted != actor)
             continue;
         self->guests[self->count++] = (guest_t){.host = self, .actor = actor};

@@ -2,6 +2,7 @@
  * it (READ_READY) and the state has got there; or its gateway does that, compares the index with
  * where the state was at its answer, and if need be asks again with the index. A stale one is
  * answered at once. */
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,6 +23,7 @@ message_stamp_t storage_stamp(const storage_actor_t *self) {
 
 int storage_batch_send(storage_actor_t *self, message_kind_t kind, const buffer_t *elements,
                        size_t count) {
+    assert(kind == MESSAGE_PAST || kind == MESSAGE_SETTLED);
     buffer_t batch = {0};
     batch_begin(&batch, count);
     buffer_append(&batch, elements->data, elements->size);

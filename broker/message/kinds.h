@@ -10,7 +10,9 @@
  *   MESSAGE_BARE(number, ID, field)         it has no struct, and is encoded as that one field
  *
  * fields.h lists the types of fields. Numbers below MESSAGE_PEER_LAST travel between nodes, so
- * their rows can change only with a new cluster version (docs/internals/messages.md).
+ * their rows can change only with a new cluster version (docs/internals/messages.md): a new field
+ * is `.optional`, and its sender leaves it 0 below that version. The other numbers, up to
+ * MESSAGE_KIND_END, are for messages within a node.
  *
  * There is no include guard, because a file expands the table by defining these three macros and
  * including it.
