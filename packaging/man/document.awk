@@ -39,9 +39,9 @@ FNR == 1 { print "# DESCRIPTION"; next }
 ++row == 1 { split($0, heads, / *\| */) }
 row > 2 {
     last = split($0, cells, / *\| */) - 1
-    text = cells[last]
-    for (i = 3; i < last; i++)
+    text = ""
+    for (i = 3; i <= last; i++)
         if (cells[i] != "")
-            text = text " (" heads[i] ": " cells[i] ")"
+            text = text (text == "" ? "" : "  \n  ") (last > 3 ? heads[i] ": " : "") cells[i]
     printf "%s\n: %s\n\n", cells[2], text
 }
