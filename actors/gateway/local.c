@@ -7,10 +7,11 @@
 
 #include "actors/gateway/internal.h"
 #include "broker/location.h"
+#include "broker/pack/map.h"
 #include "broker/rpc/members.h"
 
-static void pack_id(buffer_t *out, const char *name, uint64_t id) {
-    pack_str(out, name);
+static void pack_id(map_t *map, const char *name, uint64_t id) {
+    buffer_t *out = map_entry(map, name);
     if (id)
         pack_uint(out, id);
     else
@@ -27,22 +28,22 @@ static uint64_t commit_told(const gateway_actor_t *self) {
     return open ? self->members.index - 1 : self->applied;
 }
 
-static void pack_text(buffer_t *out, const char *name, const char *text) {
-    pack_str(out, name);
+static void pack_text(map_t *map, const char *name, const char *text) {
+    buffer_t *out = map_entry(map, name);
     if (text)
         pack_key(out, text, strlen(text));
     else
         pack_nil(out);
 }
 
-static void keys_pack(const gateway_keys_t *keys, sender_kind_t asker, buffer_t *out) {
-    pack_text(out, "keys", keys->on ? "on" : keys->file ? "off" : "none");
-    pack_text(out, "key_file", asker == SENDER_LOCAL ? keys->file : NULL);
-    pack_str(out, "server_keys");
+static void keys_pack(const gateway_keys_t *keys, sender_kind_t asker, map_t *map) {
+    pack_text(map, "keys", keys->on ? "on" : keys->file ? "off" : "none");
+    pack_text(map, "key_file", asker == SENDER_LOCAL ? keys->file : NULL);
+    buffer_t *out = map_entry(map, "server_keys");
     pack_array(out, keys->server_count);
     for (size_t i = 0; i < keys->server_count; i++)
         pack_str(out, curve_hex(&keys->servers[i]).text);
-    pack_text(out, "warning", keys->warning);
+    pack_text(map, "warning", keys->warning);
 }
 
 /* A restored node has had no write of its own, and a node that joins may know only the founder. */
@@ -56,55 +57,46 @@ static void status_pack(const gateway_actor_t *self, const sender_t *sender, buf
         [ETCD_POLICY_NONE] = "off", [ETCD_POLICY_GUESTS] = "off", [ETCD_POLICY_LOGINS] = "on"};
     sender_kind_t asker = sender->kind;
     const message_raft_status_t *raft = &self->raft;
-    pack_map(out, 32);
-    pack_named(out, "cluster", raft->cluster);
-    pack_named(out, "node", raft->node);
-    pack_str(out, "addr"); /* where it is now; the members' are in the log, and may be older */
-    pack_str(out, self->options.addr);
-    pack_str(out, "raft_addr");
-    pack_str(out, self->options.raft_addr);
-    pack_str(out, "role");
-    pack_str(out, raft_role_name(raft->role));
-    pack_id(out, "leader", raft->leader);
-    pack_named(out, "term", raft->term);
-    pack_named(out, "revision", self->revision);
-    pack_named(out, "commit", commit_told(self));
-    pack_named(out, "applied", self->applied);
-    pack_str(out, "members");
-    rpc_members(out, &self->members, raft->waits);
-    pack_named(out, "members_index", self->members.index); /* the log entry that they come from */
-    pack_str(out, "peers");
-    pack_str(out, self->options.peers ? self->options.peers : "");
-    pack_id(out, "awaits", raft->awaits);
-    pack_str(out, "unused");
-    pack_bool(out, node_unused(self));
-    pack_str(out, "version");
-    pack_str(out, DRAX_VERSION);
-    pack_str(out, "no_space");
-    pack_bool(out, self->no_space || raft->no_space);
-    pack_str(out, "loss"); /* on this node's disk, of what it had acknowledged */
-    pack_str(out, raft_loss_name(raft->loss));
-    pack_text(out, "availability", availability_name(self->probe.availability));
-    pack_str(out, "problem");
+    map_t map = map_begin(out);
+    map_uint(&map, "cluster", raft->cluster);
+    map_uint(&map, "node", raft->node);
+    /* where it is now; the members' are in the log, and may be older */
+    map_str(&map, "addr", self->options.addr);
+    map_str(&map, "raft_addr", self->options.raft_addr);
+    map_str(&map, "role", raft_role_name(raft->role));
+    pack_id(&map, "leader", raft->leader);
+    map_uint(&map, "term", raft->term);
+    map_uint(&map, "revision", self->revision);
+    map_uint(&map, "commit", commit_told(self));
+    map_uint(&map, "applied", self->applied);
+    rpc_members(map_entry(&map, "members"), &self->members, raft->waits);
+    map_uint(&map, "members_index", self->members.index); /* the log entry that they come from */
+    map_str(&map, "peers", self->options.peers ? self->options.peers : "");
+    pack_id(&map, "awaits", raft->awaits);
+    map_bool(&map, "unused", node_unused(self));
+    map_str(&map, "version", DRAX_VERSION);
+    map_bool(&map, "no_space", self->no_space || raft->no_space);
+    /* on this node's disk, of what it had acknowledged */
+    map_str(&map, "loss", raft_loss_name(raft->loss));
+    pack_text(&map, "availability", availability_name(self->probe.availability));
+    (void) map_entry(&map, "problem");
     if (raft->problem[0])
         pack_str(out, raft->problem);
     else
         pack_nil(out);
-    pack_str(out, "digest"); /* of the state at `applied`; all 64 bits, so as text */
-    char digest[17];
+    char digest[17]; /* of the state at `applied`; all 64 bits, so as text */
     snprintf(digest, sizeof digest, "%016llx", (unsigned long long) self->digest);
-    pack_str(out, digest);
+    map_str(&map, "digest", digest);
     const stats_t *stats = self->options.stats;
-    pack_id(out, "verified_s", stats ? metric_get(&stats->storage.verified_s) : 0);
-    pack_named(out, "level", self->members.level);
-    pack_str(out, "upgrade_due"); /* does something wait for upgrade_finish? */
-    pack_bool(out, self->members.level < LEVEL_LAST);
-    keys_pack(self->options.keys, asker, out);
-    pack_text(out, "etcd_logins", logins[gateway_etcd_policy(self)]);
-    pack_text(out, "home", asker == SENDER_USER ? NULL : self->options.home);
-    pack_str(out, "vitals");
-    stats_vitals_pack(self->options.stats, out);
-    pack_str(out, "pools"); /* it names users, so it is for administrators */
+    pack_id(&map, "verified_s", stats ? metric_get(&stats->storage.verified_s) : 0);
+    map_uint(&map, "level", self->members.level);
+    /* does something wait for upgrade_finish? */
+    map_bool(&map, "upgrade_due", self->members.level < LEVEL_LAST);
+    keys_pack(self->options.keys, asker, &map);
+    pack_text(&map, "etcd_logins", logins[gateway_etcd_policy(self)]);
+    pack_text(&map, "home", asker == SENDER_USER ? NULL : self->options.home);
+    stats_vitals_pack(self->options.stats, map_entry(&map, "vitals"));
+    (void) map_entry(&map, "pools"); /* it names users, so it is for administrators */
     if (shares_find(self->shares, sender)->admin)
         gateway_pools_pack(self, out);
     else
@@ -310,22 +302,17 @@ void gateway_admin_result(gateway_actor_t *self, const message_t *message) {
     }
     buffer_t outcome = {0};
     rpc_success(&outcome);
+    map_t map = map_begin(&outcome);
     if (admin->op == ADMIN_TRANSFER) {
-        pack_map(&outcome, 1);
-        pack_id(&outcome, "leader", admin->leader);
-    } else if (admin->op == ADMIN_ETCD_OPEN) {
-        pack_map(&outcome, 0);
+        pack_id(&map, "leader", admin->leader);
     } else if (admin->op == ADMIN_UPGRADE) {
-        pack_map(&outcome, 1);
-        pack_named(&outcome, "level", message_config(message)->level);
-    } else {
-        pack_map(&outcome, admin->op == ADMIN_ADD ? 3 : 1);
+        map_uint(&map, "level", message_config(message)->level);
+    } else if (admin->op != ADMIN_ETCD_OPEN) {
         if (admin->op == ADMIN_ADD) {
-            pack_named(&outcome, "id", admin->id);
-            pack_named(&outcome, "cluster", self->raft.cluster);
+            map_uint(&map, "id", admin->id);
+            map_uint(&map, "cluster", self->raft.cluster);
         }
-        pack_str(&outcome, "members");
-        rpc_members(&outcome, message_config(message), NULL);
+        rpc_members(map_entry(&map, "members"), message_config(message), NULL);
     }
     if (outcome.failed)
         gateway_fail(self, admin->token, RPC_TIMEOUT, "out of memory");
