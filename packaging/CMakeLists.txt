@@ -34,6 +34,15 @@ set_target_properties(drax_cli drax_web PROPERTIES
   INSTALL_RPATH "$ORIGIN/../${CMAKE_INSTALL_LIBDIR}")
 install(TARGETS draxd drax_etcd drax_cli drax_web)
 
+# The link `etcd` has a directory of its own, so that it never shadows a real etcd.
+set(as_etcd ${CMAKE_INSTALL_LIBEXECDIR}/drax/as-etcd)
+file(RELATIVE_PATH to_draxd ${CMAKE_INSTALL_FULL_LIBEXECDIR}/drax/as-etcd
+     ${CMAKE_INSTALL_FULL_BINDIR}/draxd)
+file(MAKE_DIRECTORY ${PROJECT_BINARY_DIR}/as-etcd)
+file(CREATE_LINK ../bin/draxd ${PROJECT_BINARY_DIR}/as-etcd/etcd SYMBOLIC)
+file(CREATE_LINK ${to_draxd} ${CMAKE_CURRENT_BINARY_DIR}/etcd SYMBOLIC)
+install(FILES ${CMAKE_CURRENT_BINARY_DIR}/etcd DESTINATION ${as_etcd})
+
 set(data ${CMAKE_INSTALL_DATADIR})
 install(FILES completion/drax-cli.bash DESTINATION ${data}/bash-completion/completions
         RENAME drax-cli)

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "actors/draxd/accept_loss.h"
+#include "actors/draxd/as_etcd.h"
 #include "actors/draxd/check.h"
 #include "actors/draxd/memory.h"
 #include "actors/draxd/process.h"
@@ -72,6 +73,8 @@ static int command_run(settings_t *settings, char *const *argv) {
         settings_help(stdout);
         return printed_code();
     case SETTINGS_VERSION:
+        if (settings->as_etcd)
+            printf("etcd Version: %s\n", settings->etcd_version);
         fputs(settings_version(), stdout);
         return printed_code();
     case SETTINGS_STORAGE:
@@ -142,7 +145,9 @@ static bool names_wait(const settings_t *settings) {
 int main(int argc, char **argv) {
     settings_t settings;
     char detail[512] = "";
-    int rc = settings_load(&settings, argc, argv, detail, sizeof detail);
+    char *const *etcd_words = as_etcd_words(argv);
+    int rc = etcd_words ? as_etcd_load(&settings, etcd_words, detail, sizeof detail)
+                        : settings_load(&settings, argc, argv, detail, sizeof detail);
     settings_warn(&settings);
     unsigned tries = settings.command == SETTINGS_CHECK ? 1 : NAMES_RETRIES;
     uint64_t end_ms = clock_now_ms() + NAMES_WAIT_MS;
@@ -153,9 +158,9 @@ int main(int argc, char **argv) {
     }
     if (rc) {
         refusal_print(&settings, detail[0] ? detail : error_text(rc));
-        if (rc == DRAX_EUSAGE)
+        if (rc == DRAX_EUSAGE && !etcd_words)
             etcd_flags_print(&settings, argv, detail);
-        if (rc == DRAX_EUSAGE && !settings.log_json)
+        if (rc == DRAX_EUSAGE && !etcd_words && !settings.log_json)
             fputs("Try 'draxd --help'.\n", stderr);
         return rc == DRAX_EUSAGE ? EXIT_USAGE : EXIT_CONFIG;
     }

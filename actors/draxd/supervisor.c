@@ -115,7 +115,10 @@ static void announce(supervisor_t *self, uint64_t now_ms) {
     /* Whoever started the node waits for this line, whatever the log level. */
     log_t always = *self->log;
     always.level = always.level < LOG_LEVEL_INFO ? LOG_LEVEL_INFO : always.level;
-    log_info(&always, "ready addr=%s", self->settings->addr);
+    if (self->settings->as_etcd) /* scripts wait for these words of etcd */
+        log_info(&always, "ready addr=%s: ready to serve client requests", self->settings->etcd);
+    else
+        log_info(&always, "ready addr=%s", self->settings->addr);
     process_ready_fd(self->settings);
     notify_state(&self->notify, "READY=1");
 }
@@ -391,6 +394,7 @@ int supervisor_run(settings_t *settings, const log_t *log) {
     self.stats = stats_share();
     if (self.stats) {
         metric_set(&self.stats->etcd.enabled, settings->etcd[0] != '\0');
+        self.stats->portless = settings_portless(settings);
         settings_common(settings, stats_setting_add, self.stats);
     } else {
         log_warning(log, "cannot create the shared memory for metrics: %s", strerror(errno));

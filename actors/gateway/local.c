@@ -72,6 +72,8 @@ static void status_pack(const gateway_actor_t *self, const sender_t *sender, buf
     rpc_members(map_entry(&map, "members"), &self->members, raft->waits);
     map_uint(&map, "members_index", self->members.index); /* the log entry that they come from */
     map_str(&map, "peers", self->options.peers ? self->options.peers : "");
+    if (self->options.as_etcd)
+        map_bool(&map, "as_etcd", true);
     pack_id(&map, "awaits", raft->awaits);
     map_bool(&map, "unused", node_unused(self));
     map_str(&map, "version", DRAX_VERSION);

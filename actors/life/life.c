@@ -222,7 +222,7 @@ static int storage_make(life_t *self, char *detail, size_t detail_size) {
                                  .wall_s = wall_s,
                                  .clock_ms = clock_now_ms,
                                  .keyed = self->security.on,
-                                 .etcd_guarded = etcd_guarded,
+                                 .etcd_guarded = etcd_guarded || self->options.settings->as_etcd,
                                  .busy = self->options.busy,
                                  .hint = self->options.hint};
     int rc = storage_actor_new(&self->storage, &options, detail, detail_size);
@@ -263,6 +263,7 @@ static int raft_make(life_t *self) {
                                     .group_commit_ms = settings->group_commit_ms,
                                     .doubt_ms = settings->power_loss_wait_ms,
                                     .join = settings->peer_count > 0,
+                                    .etcd_open = settings->as_etcd,
                                     .addr = settings->advertise,
                                     .raft_addr = settings->raft_advertise};
     int rc = raft_actor_new(&self->raft, &options);
@@ -301,6 +302,7 @@ static int gateway_make(life_t *self, char *detail, size_t detail_size) {
                                  .addr = self->options.settings->advertise,
                                  .raft_addr = self->options.settings->raft_advertise,
                                  .peers = self->peers,
+                                 .as_etcd = self->options.settings->as_etcd,
                                  .home = self->options.settings->home,
                                  .keys = listeners_keys(self->front),
                                  .wall_s = wall_s,
@@ -386,6 +388,7 @@ int life_new(life_t **out, const life_options_t *options, char *detail, size_t d
     if (!self)
         return DRAX_ENOMEM;
     self->options = *options;
+    self->options.unbound = options->unbound || settings_portless(options->settings);
     self->ops = ops_of(options->actor);
     acceptor_open(&self->acceptor, NULL, options->log);
     self->boot = boot_id();

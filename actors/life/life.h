@@ -28,7 +28,7 @@ typedef struct life_options {
     zap_t *zap;            /* of that context; without a key, only the gateway needs it */
     const char *home;      /* "." for a process that made it its working directory, else its path */
     const char *inproc;    /* the name of an embedded node, for inproc; NULL: neighbours over ipc */
-    bool unbound;          /* embedded: no port for clients or peers */
+    bool unbound;          /* no port for clients or peers */
     uint64_t memory_bytes; /* as in gateway_options_t */
     bool memory_advisory;  /* as in storage_options_t */
     /* Carries the node's connections instead of TCP; may be NULL. */

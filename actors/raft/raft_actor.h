@@ -33,6 +33,7 @@ typedef struct raft_actor_options {
     uint64_t memory_bytes; /* that this actor may use; 0: there is no limit */
     uint32_t doubt_ms;     /* 0: RAFT_DOUBT_MS */
     bool join;             /* --peer was given */
+    bool etcd_open;        /* a new cluster has etcd's logins off */
     const char *addr;      /* advertised to clients; borrowed */
     const char *raft_addr; /* advertised to peers; borrowed */
     /* 0: RAFT_ELECTION_TIMEOUT_MS */

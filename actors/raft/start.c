@@ -178,10 +178,12 @@ static size_t block_writes(const payload_t *payload) {
     return block_open(&block, payload_slice(payload)) == 0 && block.node ? block.count : 0;
 }
 
-/* Those who found a cluster together have talked to each other: all have keys on, or none. */
+/* Those who found a cluster together have talked to each other: all have keys on, or none, and
+ * all have the same `etcd_open` (formation.h). */
 static int core_bootstrap(raft_actor_t *self) {
     config_t first = self->hint.count ? self->hint : raft_config_alone(self);
     first.keyed = self->keys_on;
+    first.etcd_open = first.keyed && self->options.etcd_open && first.level >= CLUSTER_VERSION_4;
     int rc = raft_bootstrap(self->core, &first);
     /* A new cluster has no leader to wait for. The node that bootstrapped it does wait, because the
      * others cannot answer it yet, and as a candidate it would refuse some of them its pre-vote. */

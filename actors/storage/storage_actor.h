@@ -43,7 +43,7 @@ typedef struct storage_options {
     worker_mode_t workers;
     bool join;         /* --peer was given: a home that nobody used is made anew */
     bool keyed;        /* the node's own ports are secured */
-    bool etcd_guarded; /* it has an etcd port, which has --etcd-ca or is on loopback */
+    bool etcd_guarded; /* its etcd port has --etcd-ca, is on loopback, or stands in for etcd's */
     uint64_t seed;     /* names snapshot sessions */
     uint64_t machine; /* which boot of it this is, and in the lower half which home; 0: not known */
     /* How the path of the witness file begins (home_witness); borrowed. NULL: there is none. */

@@ -8,7 +8,7 @@
  *   1. Every path is absolute; every address is valid.
  *   2. advertise, raft_advertise, etcd_advertise and peers can be connected to: none is a wildcard.
  *   3. addr and raft_addr differ.
- *   4. If etcd and key are both set, etcd has TLS or only loopback addresses.
+ *   4. If etcd and key are both set, etcd has TLS or only loopback addresses, or as_etcd is set.
  */
 #include "broker/config/config.h"
 
@@ -26,7 +26,6 @@
 #include "broker/location.h"
 #include "broker/log.h"
 
-static loading_t loading_begin(settings_t *settings, char *detail, size_t detail_size);
 static int environment_read(loading_t *self);
 static int config_read(loading_t *self);
 static int defaults_fill(loading_t *self);
@@ -47,13 +46,15 @@ static int load(settings_t *out, int argc, char *const *argv, bool looks_up, cha
     int rc = flags_read(&loading, argc, argv);
     if (rc || out->command == SETTINGS_HELP || out->command == SETTINGS_VERSION)
         return rc;
-    rc = environment_read(&loading);
+    return loading_finish(&loading);
+}
+
+int loading_finish(loading_t *self) {
+    int rc = environment_read(self);
     if (!rc)
-        rc = config_read(&loading);
-    witness_default(&loading);
-    if (!rc)
-        rc = defaults_fill(&loading);
-    return rc;
+        rc = config_read(self);
+    witness_default(self);
+    return rc ? rc : defaults_fill(self);
 }
 
 int settings_load(settings_t *out, int argc, char *const *argv, char *detail, size_t detail_size) {
@@ -103,7 +104,7 @@ int settings_from_pairs(settings_t *out, const settings_pair_t *pairs, size_t co
     return defaults_fill(&loading);
 }
 
-static loading_t loading_begin(settings_t *settings, char *detail, size_t detail_size) {
+loading_t loading_begin(settings_t *settings, char *detail, size_t detail_size) {
     char expected[SETTING_EXPECTED_BYTES];
     if (detail_size > 0)
         detail[0] = '\0';
@@ -345,7 +346,7 @@ static int etcd_addresses_check(loading_t *self) {
     int code = loading_code(self, SETTING_ETCD);
     char address[LIMIT_ADDR_BYTES], other[LIMIT_ADDR_BYTES];
     for (const char *rest = settings->etcd; address_next(&rest, address);) {
-        if (etcd_rival(settings, address))
+        if (!settings_portless(settings) && etcd_rival(settings, address))
             return loading_fail(self, code, "%s and etcd are both %s: they must differ",
                                 etcd_rival(settings, address), address);
         for (const char *later = rest; address_next(&later, other);)
@@ -358,8 +359,7 @@ static int etcd_addresses_check(loading_t *self) {
     return 0;
 }
 
-/* Finds the first address of `etcd` that is not a loopback address. False if there is none. */
-static bool settings_etcd_exposed(const settings_t *self, char out[LIMIT_ADDR_BYTES]) {
+bool settings_etcd_exposed(const settings_t *self, char out[LIMIT_ADDR_BYTES]) {
     for (const char *rest = self->etcd; address_next(&rest, out);)
         if (!address_loopback(out))
             return true;
@@ -405,7 +405,8 @@ static int etcd_tls_check(loading_t *self) {
     char exposed[LIMIT_ADDR_BYTES];
     if (!settings->etcd_cert[0] && self->etcd_https)
         return loading_fail(self, code, "an https:// address needs --etcd-cert and --etcd-key");
-    if (!settings->etcd_cert[0] && settings->key[0] && settings_etcd_exposed(settings, exposed))
+    if (!settings->etcd_cert[0] && settings->key[0] && !settings->as_etcd &&
+        settings_etcd_exposed(settings, exposed))
         return loading_fail(self, code,
                             "with --key, --etcd must be a loopback address or use TLS, because "
                             "passwords would cross the network unencrypted. Set --etcd-cert and "

@@ -61,6 +61,22 @@ int settings_load(settings_t *out, int argc, char *const *argv, char *detail, si
 int settings_load_here(settings_t *out, int argc, char *const *argv, char *detail,
                        size_t detail_size);
 
+/* What etcd's flags say beyond the settings. */
+typedef struct etcd_start {
+    bool tls;                            /* a URL has https:// */
+    bool existing;                       /* --initial-cluster-state existing */
+    char ignored[SETTINGS_ADVICE_BYTES]; /* flags and variables, each after a space */
+} etcd_start_t;
+
+/* As settings_load, for etcd's flags in `words`, which end with NULL, and its variables. */
+int settings_load_etcd(settings_t *out, etcd_start_t *start, char *const *words, char *detail,
+                       size_t detail_size);
+
+/* Whether the node listens neither on `addr` nor on `raft_addr`. */
+static inline bool settings_portless(const settings_t *self) {
+    return self->as_etcd && !self->peer_count;
+}
+
 /* One setting by its name in the file and its value there, borrowed. */
 typedef struct settings_pair {
     const char *name, *value;
@@ -125,6 +141,9 @@ void settings_peers(const settings_t *self, char out[LIMIT_PEERS_BYTES]);
 
 /* How this node's etcd URL begins: "https://" or "http://". */
 const char *settings_etcd_scheme(const settings_t *self);
+
+/* Finds the first address of `etcd` that is not a loopback address. False if there is none. */
+bool settings_etcd_exposed(const settings_t *self, char out[LIMIT_ADDR_BYTES]);
 
 /* Whether other machines can connect to the etcd port without a certificate while its logins are
  * off. If so, `out` is the first such address. */

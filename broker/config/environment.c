@@ -100,10 +100,12 @@ int environment_names_check(loading_t *self) {
     return 0;
 }
 
-static void etcd_variable_warn(const char *name, const log_t *log) {
+static void etcd_variable_warn(const settings_t *self, const char *name, const log_t *log) {
     char advice[ETCD_ADVICE_BYTES];
-    log_warning(log, "ignoring etcd's environment variable %s: %s", name,
-                etcd_advice(name, advice) ? advice : "see draxd --help");
+    bool known = etcd_advice(name, advice);
+    if (!known || !self->as_etcd)
+        log_warning(log, "ignoring etcd's environment variable %s: %s", name,
+                    known ? advice : "see draxd --help");
 }
 
 void settings_variables_warn(const settings_t *self, const log_t *log) {
@@ -114,7 +116,7 @@ void settings_variables_warn(const settings_t *self, const log_t *log) {
         char name[NAME_BYTES];
         log_escape(name, sizeof name, *entry, strcspn(*entry, "="));
         if (strncmp(name, ETCD_PREFIX, strlen(ETCD_PREFIX)) == 0 && !is_of_service(name))
-            etcd_variable_warn(name, log);
+            etcd_variable_warn(self, name, log);
         if (strncmp(name, PREFIX, strlen(PREFIX)) != 0 || is_known(name))
             continue;
         const char *meant = meant_find(name);

@@ -1,79 +1,151 @@
-/* etcd_flags.c: what to do about each of etcd's flags, for an operator who replaces etcd by draxd.
+/* etcd_flags.c: what `draxd etcd` does with each of etcd's flags, and what draxd advises instead.
  *
- * These flags are never followed. Each of them would need others to be followed too, and a node
- * that has half of etcd's configuration could start without TLS or outside its cluster.
+ * A flag is ignored only if that lets nobody in whom etcd would keep out. The names are exact,
+ * because an unknown switch would take the next flag for its value, and because Kubernetes sets
+ * variables such as ETCD_DISCOVERY_PORT.
  */
+#include "broker/config/etcd_flags.h"
+
+#include <assert.h>
 #include <ctype.h>
-#include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
-#include "broker/config/internal.h"
+#include "broker/error.h"
 
 #define NAME_BYTES 96
+#define EXPERIMENTAL "experimental-"
 #define NOT_NEEDED "Drax does not need it"
+#define NONE SETTING_COUNT
 
-/* The first row with a matching pattern counts. */
-static const struct {
-    const char *patterns; /* separated by spaces */
-    setting_t setting;    /* that replaces the flag; SETTING_COUNT: there is none */
-    const char *remark;   /* NULL only if there is a setting */
-} table[] = {
-    {"data-dir", SETTING_HOME, "with a new directory"},
-    {"listen-client-urls listen-client-http-urls", SETTING_ETCD, NULL},
-    {"advertise-client-urls", SETTING_ETCD_ADVERTISE, NULL},
-    {"listen-peer-urls", SETTING_RAFT_ADDR, NULL},
-    {"initial-advertise-peer-urls", SETTING_RAFT_ADVERTISE, NULL},
-    {"initial-cluster discovery discovery-*", SETTING_PEER, "with the --addr of every node"},
-    {"listen-metrics-urls", SETTING_HTTP, "which also serves a web UI that can show keys"},
-    {"cert-file", SETTING_ETCD_CERT, NULL},
-    {"key-file", SETTING_ETCD_KEY, NULL},
-    {"trusted-ca-file", SETTING_ETCD_CA, "with --etcd-client-cert-auth on"},
-    {"client-cert-auth", SETTING_COUNT,
-     "use --etcd-client-cert-auth on (DRAX_ETCD_CLIENT_CERT_AUTH=on), with --etcd-ca"},
-    {"client-crl-file", SETTING_COUNT,
-     "Drax reads no revocation lists, and accepts revoked certificates"},
-    {"auto-tls", SETTING_ETCD_CERT, "with a certificate from drax-cli cert new"},
-    {"peer-*", SETTING_KEY, "with a cluster secret file from drax-cli key new"},
-    {"auth-token-ttl", SETTING_ETCD_TOKEN_TTL, NULL},
-    {"quota-backend-bytes", SETTING_QUOTA, NULL},
-    {"max-request-bytes", SETTING_MAX_REQUEST, NULL},
-    {"max-txn-ops", SETTING_MAX_TXN_OPS, NULL},
-    {"auto-compaction-retention auto-compaction-mode", SETTING_HISTORY_AGE, NULL},
-    {"*watch-progress-notify-interval", SETTING_ETCD_PROGRESS_INTERVAL, NULL},
-    {"election-timeout heartbeat-interval", SETTING_ELECTION_TIMEOUT, "with a unit, as in 1000ms"},
-    {"log-level debug", SETTING_LOG_LEVEL, NULL},
-    {"log-format logger", SETTING_LOG_FORMAT, NULL},
-    {"config-file", SETTING_COUNT, "use --config (DRAX_CONFIG), with a file of Drax's settings"},
-    {"name", SETTING_COUNT, NOT_NEEDED ", because a member is known by its address"},
-    {"initial-cluster-state initial-cluster-token", SETTING_COUNT,
+typedef struct etcd_row {
+    enum { TRANSLATED, IGNORED, REFUSED } treatment;
+    setting_t setting;  /* that draxd advises */
+    const char *names;  /* separated by spaces; a switch, which needs no value, ends with ? */
+    const char *usual;  /* TRANSLATED: the default. REFUSED: the values that are ignored instead */
+    const char *remark; /* NULL only if there is a setting; REFUSED: the reason */
+} etcd_row_t;
+
+static const etcd_row_t table[] = {
+    {TRANSLATED, NONE, "name", "default", NOT_NEEDED ", because a member is known by its address"},
+    {TRANSLATED, SETTING_HOME, "data-dir", "", "with a new directory"},
+    {TRANSLATED, SETTING_ETCD, "listen-client-urls", "http://localhost:2379", NULL},
+    {TRANSLATED, SETTING_ETCD_ADVERTISE, "advertise-client-urls", "", NULL},
+    {TRANSLATED, SETTING_RAFT_ADDR, "listen-peer-urls", "http://localhost:2380", NULL},
+    {TRANSLATED, SETTING_PEER, "initial-cluster", "", "with the --addr of every node"},
+    {TRANSLATED, NONE, "initial-cluster-state", "new",
      NOT_NEEDED ", because a new node asks its --peer nodes whether the cluster exists"},
-    {"force-new-cluster", SETTING_COUNT, "run drax-cli doctor to recover from a loss of quorum"},
-    {"wal-dir", SETTING_COUNT, "Drax keeps its write-ahead log in --home"},
-    {"log-outputs enable-log-rotation log-rotation-config-json", SETTING_COUNT,
+    {TRANSLATED, SETTING_HTTP, "listen-metrics-urls", "",
+     "which also serves a web UI that can show keys"},
+    {TRANSLATED, SETTING_ETCD_CERT, "cert-file", "", NULL},
+    {TRANSLATED, SETTING_ETCD_KEY, "key-file", "", NULL},
+    {TRANSLATED, SETTING_ETCD_CA, "trusted-ca-file", "", "with --etcd-client-cert-auth on"},
+    {TRANSLATED, NONE, "client-cert-auth?", "false",
+     "use --etcd-client-cert-auth on (DRAX_ETCD_CLIENT_CERT_AUTH=on), with --etcd-ca"},
+    {TRANSLATED, SETTING_ETCD_TOKEN_TTL, "auth-token-ttl", "", NULL},
+    {TRANSLATED, SETTING_QUOTA, "quota-backend-bytes", "", NULL},
+    {TRANSLATED, SETTING_MAX_REQUEST, "max-request-bytes", "", NULL},
+    {TRANSLATED, SETTING_MAX_TXN_OPS, "max-txn-ops", "", NULL},
+    {TRANSLATED, SETTING_HISTORY_AGE, "auto-compaction-retention", "", NULL},
+    {TRANSLATED, SETTING_HISTORY_AGE, "auto-compaction-mode", "periodic", NULL},
+    {TRANSLATED, SETTING_ETCD_PROGRESS_INTERVAL,
+     "watch-progress-notify-interval " EXPERIMENTAL "watch-progress-notify-interval", "", NULL},
+    {TRANSLATED, SETTING_ELECTION_TIMEOUT, "election-timeout", "", "with a unit, as in 1000ms"},
+    {TRANSLATED, SETTING_LOG_LEVEL, "log-level", "", NULL},
+    {TRANSLATED, SETTING_LOG_FORMAT, "log-format", "", NULL},
+
+    {REFUSED, NONE, "client-crl-file peer-crl-file", "",
+     "Drax reads no revocation lists, and accepts revoked certificates"},
+    {REFUSED, NONE, "client-cert-allowed-hostname peer-cert-allowed-cn peer-cert-allowed-hostname",
+     "", "Drax cannot restrict the names in certificates"},
+    {REFUSED, NONE, "host-whitelist", "*", "Drax serves the etcd API under every host name"},
+    {REFUSED, NONE, "enable-grpc-gateway?", "true", "Drax always serves JSON beside gRPC"},
+    {REFUSED, SETTING_ETCD, "listen-client-http-urls", "", "all client URLs serve gRPC and HTTP"},
+    {REFUSED, NONE, "cipher-suites", "", "Drax has a fixed list of ciphers"},
+    {REFUSED, NONE, "tls-min-version", "TLS1.2", "Drax always accepts TLS 1.2 and 1.3"},
+    {REFUSED, NONE, "tls-max-version", "TLS1.3", "Drax always accepts TLS 1.2 and 1.3"},
+    {REFUSED, SETTING_ETCD_CERT, "auto-tls?", "false", "drax-cli cert new creates a certificate"},
+    {REFUSED, NONE, "auth-token", "simple", "Drax has no JWT, and each use extends its own tokens"},
+    {REFUSED, NONE, "bcrypt-cost", "4 5 6 7 8 9 10", "Drax hashes passwords with a cost of 10"},
+    {REFUSED, NONE, "root-password root-password-file", "", /* variables of Bitnami's image */
+     "Drax adds no user by itself, so run etcdctl user add root and etcdctl auth enable"},
+    {REFUSED, NONE, "config-file", "",
+     "Drax cannot read etcd's file; --config (DRAX_CONFIG) takes a file of Drax's settings"},
+    {REFUSED, NONE, "force-new-cluster?", "false",
+     "run drax-cli doctor to recover from a loss of quorum"},
+    {REFUSED, SETTING_PEER,
+     "discovery discovery-srv discovery-srv-name discovery-proxy discovery-endpoints "
+     "discovery-token discovery-dial-timeout discovery-request-timeout discovery-keepalive-time "
+     "discovery-keepalive-timeout discovery-insecure-transport? discovery-cert discovery-key "
+     "discovery-insecure-skip-tls-verify? discovery-cacert discovery-user discovery-password",
+     "", "Drax needs a fixed list of members"},
+    {REFUSED, NONE, "enable-v2? " EXPERIMENTAL "enable-v2v3 proxy", "false off",
+     "Drax has no v2 API and no proxy"},
+
+    /* These may also begin with EXPERIMENTAL. */
+    {IGNORED, SETTING_RAFT_ADVERTISE, "initial-advertise-peer-urls", "", NULL},
+    {IGNORED, SETTING_KEY,
+     "peer-cert-file peer-key-file peer-client-cert-file peer-client-key-file peer-auto-tls? "
+     "peer-trusted-ca-file peer-client-cert-auth? peer-skip-client-san-verification?",
+     "", "with a cluster secret file from drax-cli key new"},
+    {IGNORED, SETTING_ELECTION_TIMEOUT, "heartbeat-interval", "", "with a unit, as in 1000ms"},
+    {IGNORED, SETTING_LOG_LEVEL, "debug? log-package-levels", "", NULL},
+    {IGNORED, SETTING_LOG_FORMAT, "logger", "", NULL},
+    {IGNORED, NONE, "wal-dir", "", "Drax keeps its write-ahead log in --home"},
+    {IGNORED, NONE, "cors", "", "Drax refuses all requests from browsers"},
+    {IGNORED, NONE, "log-output log-outputs enable-log-rotation? log-rotation-config-json", "",
      "Drax always logs to standard error"},
-    {"enable-v2 v2-deprecation proxy proxy-*", SETTING_COUNT, "Drax has no v2 API and no proxy"},
-    {"*-corrupt-check corrupt-check-time *-corrupt-check-time *compact-hash-check-*", SETTING_COUNT,
-     NOT_NEEDED ", because its members always compare their data"},
-    {"snapshot-count max-snapshots max-wals backend-* metrics pre-vote strict-reconfig-check "
-     "initial-election-tick-advance enable-grpc-gateway grpc-keepalive-* auth-token",
-     SETTING_COUNT, NOT_NEEDED},
-    {"cipher-suites tls-*-version client-cert-* client-key-file cors "
-     "host-whitelist bcrypt-cost max-concurrent-streams enable-pprof unsafe-no-fsync "
-     "socket-reuse-* feature-gates experimental-*",
-     SETTING_COUNT, "Drax has no such setting"},
+    {IGNORED, NONE,
+     "initial-corrupt-check? corrupt-check-time compact-hash-check-enabled? "
+     "compact-hash-check-time",
+     "", NOT_NEEDED ", because its members always compare their data"},
+    {IGNORED, NONE,
+     "initial-cluster-token snapshot-count snapshot-catchup-entries max-snapshots max-wals metrics "
+     "backend-batch-interval backend-batch-limit backend-bbolt-freelist-type pre-vote? "
+     "strict-reconfig-check? initial-election-tick-advance? grpc-keepalive-min-time "
+     "grpc-keepalive-interval grpc-keepalive-timeout raft-read-timeout raft-write-timeout "
+     "enable-lease-checkpoint? enable-lease-checkpoint-persist? compaction-batch-limit "
+     "compaction-sleep-interval downgrade-check-time txn-mode-write-with-shared-buffer? "
+     "bootstrap-defrag-threshold-megabytes stop-grpc-service-on-defrag? v2-deprecation "
+     "discovery-fallback proxy-failure-wait proxy-refresh-interval proxy-dial-timeout "
+     "proxy-write-timeout proxy-read-timeout self-signed-cert-validity",
+     "", NOT_NEEDED},
+    {IGNORED, NONE,
+     "client-cert-file client-key-file max-concurrent-streams max-learners enable-pprof? "
+     "unsafe-no-fsync? socket-reuse-port? socket-reuse-address? feature-gates memory-mlock? "
+     "warning-apply-duration warning-unary-request-duration enable-distributed-tracing? "
+     "distributed-tracing-address distributed-tracing-service-name distributed-tracing-instance-id "
+     "distributed-tracing-sampling-rate next-cluster-version-compatible?",
+     "", "Drax has no such setting"},
 };
 
-static bool patterns_match(const char *patterns, const char *name) {
-    while (*patterns) {
-        char pattern[NAME_BYTES];
-        size_t size = strcspn(patterns, " ");
-        snprintf(pattern, sizeof pattern, "%.*s", (int) size, patterns);
-        if (fnmatch(pattern, name, 0) == 0)
-            return true;
-        patterns += size + (patterns[size] == ' ');
+#define ROWS (sizeof table / sizeof *table)
+static_assert(ROWS <= ETCD_FLAG_ROWS_MAX, "each row needs room for a value");
+
+/* The end of `word` in `list`, or NULL. */
+static const char *word_find(const char *list, const char *word) {
+    for (size_t size; *(list += strspn(list, "? ")); list += size) {
+        size = strcspn(list, "? ");
+        if (size == strlen(word) && strncmp(list, word, size) == 0)
+            return list + size;
     }
-    return false;
+    return NULL;
+}
+
+typedef struct etcd_flag {
+    const etcd_row_t *row; /* NULL: etcd has no such flag */
+    bool is_switch;
+} etcd_flag_t;
+
+static etcd_flag_t flag_find(const char *name) {
+    size_t prefix = strncmp(name, EXPERIMENTAL, strlen(EXPERIMENTAL)) ? 0 : strlen(EXPERIMENTAL);
+    for (const etcd_row_t *row = table; row < table + ROWS; row++) {
+        const char *end = word_find(row->names, row->treatment == IGNORED ? name + prefix : name);
+        if (end)
+            return (etcd_flag_t){row, *end == '?'};
+    }
+    return (etcd_flag_t){0};
 }
 
 /* Turns --data-dir=DIR, -data-dir and ETCD_DATA_DIR into data-dir. */
@@ -85,22 +157,95 @@ static void name_read(char out[NAME_BYTES], const char *word) {
         *at = (char) (*at == '_' ? '-' : tolower((unsigned char) *at));
 }
 
+/* ---- reading, for draxd etcd ---- */
+
+/* Messages have only the name in `word`, because a value may be a secret. */
+static int value_take(etcd_flags_t *self, etcd_flag_t flag, const char *word, const char *value) {
+    const etcd_row_t *row = flag.row;
+    bool variable = word[0] != '-';
+    int code = variable ? DRAX_ECONFIG : DRAX_EUSAGE, size = (int) strcspn(word, "=");
+    if (flag.is_switch)
+        value = word_find("1 t T true True TRUE", value)      ? "true"
+                : word_find("0 f F false False FALSE", value) ? "false"
+                                                              : NULL;
+    if (!value)
+        return loading_fail(self->loading, code, "%.*s: expected %s", size, word,
+                            flag.is_switch ? "true or false" : "a value");
+    if (row->treatment == REFUSED && value[0] && !word_find(row->usual, value))
+        return loading_fail(self->loading, code, "%.*s is not supported: %s", size, word,
+                            row->remark);
+    if (variable && self->values[row - table])
+        return loading_fail(self->loading, code, "%.*s conflicts with its flag: set only one", size,
+                            word);
+    char *ignored = self->start->ignored;
+    size_t used = strlen(ignored);
+    if (row->treatment == TRANSLATED)
+        self->values[row - table] = value;
+    else
+        snprintf(ignored + used, sizeof self->start->ignored - used, " %.*s", size, word);
+    return 0;
+}
+
+static int variables_read(etcd_flags_t *self) {
+    int rc = 0;
+    for (char *const *entry = environ; !rc && entry && *entry; entry++) {
+        char name[NAME_BYTES];
+        const char *equals = *entry + strspn(*entry, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_");
+        if (strncmp(*entry, ETCD_PREFIX, strlen(ETCD_PREFIX)) != 0 || *equals != '=' || !equals[1])
+            continue;
+        name_read(name, *entry);
+        etcd_flag_t flag = flag_find(name);
+        rc = flag.row ? value_take(self, flag, *entry, equals + 1) : 0;
+    }
+    return rc;
+}
+
+int etcd_flags_read(etcd_flags_t *self, char *const *words) {
+    for (; *words && (strcmp(*words, "--") != 0 || words[1]); words++) {
+        char name[NAME_BYTES] = "";
+        const char *word = *words, *equals = strchr(word, '=');
+        if (word[0] == '-')
+            name_read(name, word);
+        if (word_find("h help version", name)) {
+            self->loading->settings->command = name[0] == 'h' ? SETTINGS_HELP : SETTINGS_VERSION;
+            return 0;
+        }
+        etcd_flag_t flag = flag_find(name);
+        if (!flag.row)
+            return loading_fail(self->loading, DRAX_EUSAGE, "'%s' is not a flag of etcd 3.4 to 3.6",
+                                log_escape(name, sizeof name, word, strcspn(word, "=")));
+        int rc = value_take(self, flag, word,
+                            equals           ? equals + 1
+                            : flag.is_switch ? "true"
+                                             : *++words);
+        if (rc)
+            return rc;
+    }
+    return variables_read(self);
+}
+
+const char *etcd_flag(const etcd_flags_t *self, const char *name) {
+    const etcd_row_t *row = flag_find(name + strlen("--")).row;
+    assert(row && row->treatment == TRANSLATED);
+    const char *value = self->values[row - table];
+    return value && value[0] ? value : row->usual;
+}
+
+/* ---- advice, for draxd ---- */
+
 bool etcd_advice(const char *word, char out[ETCD_ADVICE_BYTES]) {
     char name[NAME_BYTES];
     name_read(name, word);
-    for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
-        setting_t setting = table[i].setting;
-        const char *remark = table[i].remark;
-        if (!patterns_match(table[i].patterns, name))
-            continue;
-        if (setting == SETTING_COUNT)
-            snprintf(out, ETCD_ADVICE_BYTES, "%s", remark);
-        else
-            snprintf(out, ETCD_ADVICE_BYTES, "use --%s (%s)%s%s", setting_name(setting),
-                     setting_environment(setting), remark ? ", " : "", remark ? remark : "");
-        return true;
-    }
-    return false;
+    const etcd_row_t *row = flag_find(name).row;
+    if (!row)
+        return false;
+    const char *separator = !row->remark ? "" : row->treatment == REFUSED ? "; " : ", ";
+    if (row->setting == NONE)
+        snprintf(out, ETCD_ADVICE_BYTES, "%s", row->remark);
+    else
+        snprintf(out, ETCD_ADVICE_BYTES, "use --%s (%s)%s%s", setting_name(row->setting),
+                 setting_environment(row->setting), separator, row->remark ? row->remark : "");
+    return true;
 }
 
 bool settings_etcd_flag(const char *word, char *out, size_t size) {

@@ -9,7 +9,8 @@
  * path.c   paths with characters that were pasted by mistake
  * environment.c  unknown and mistyped variables
  * print.c        the settings as flags, and those that all members should share
- * etcd_flags.c   what replaces each of etcd's flags
+ * etcd_flags.c   the table of etcd's flags
+ * etcd_translation.c  from their values to settings
  * own.c    which of the peers this node is, and whether they can reach it
  */
 #ifndef DRAX_BROKER_CONFIG_PARTS_H
@@ -122,6 +123,10 @@ int environment_names_check(loading_t *self);
 
 /* If `word` is a flag of etcd, the name of one, or its variable, writes what to do instead. */
 bool etcd_advice(const char *word, char out[ETCD_ADVICE_BYTES]);
+
+loading_t loading_begin(settings_t *settings, char *detail, size_t detail_size);
+/* After the flags: reads the environment and the file, and fills in the defaults. */
+int loading_finish(loading_t *self);
 
 /* Fills the detail line and returns `code`. */
 int loading_fail(loading_t *self, int code, const char *format, ...)

@@ -138,6 +138,8 @@ static void result_take(unpack_t *in, rpc_node_t *out) {
             out->members.level = unpack_uint(in, UINT32_MAX);
         else if (slice_is(name, "peers"))
             peers_take(in, out);
+        else if (slice_is(name, "as_etcd"))
+            out->as_etcd = unpack_bool(in);
         else
             (void) value_take(in);
     }

@@ -24,6 +24,7 @@ typedef struct rpc_node {
     config_t members; /* `index` 0: it does not tell; above `commit`: they may not last */
     bool lists; /* it tells `peers`: it is of a release that founds clusters by them */
     char peers[LIMIT_PEERS_BYTES];
+    bool as_etcd;
 } rpc_node_t;
 
 /* Reads the response to the status or member_add request `msgid`, from a node that may send

@@ -149,7 +149,7 @@ typedef struct stats {
     /* Those that all members should share. The supervisor sets them before it has a child. */
     stats_setting_t settings[STATS_SETTINGS];
     size_t setting_count;
-    bool portless; /* an embedded node that binds no TCP port */
+    bool portless; /* the node binds no client port and no Raft port */
 } stats_t;
 
 /* Creates the metrics for this process and its children; they are never freed. NULL, with errno. */

@@ -44,7 +44,7 @@ static int serve(web_t *self, const sigset_t *ends) {
         return EX_SOFTWARE;
     }
     log_info(&log, "serving http://%s/", self->settings.http);
-    if (!self->settings.key[0] && !address_loopback(self->settings.http))
+    if (!self->settings.key[0] && !self->settings.as_etcd && !address_loopback(self->settings.http))
         log_warning(&log, "the node has no --key, so anyone who can reach %s can read all keys",
                     self->settings.http);
     if (write(self->settings.ready_fd, "\n", 1) == 1)

@@ -20,7 +20,7 @@
 static const struct route {
     const char *path; /* NULL matches any other path */
     void (*serve)(exchange_t *exchange);
-    bool any_host;
+    bool monitoring; /* it shows no keys */
 } routes[] = {
     {"/metrics", metrics_serve, true},      {"/livez", livez_serve, true},
     {"/readyz", readyz_serve, true},        {"/health", health_serve, true},
@@ -56,7 +56,10 @@ static void dispatch(exchange_t *exchange, const char *method) {
     if (!reads(method)) {
         exchange->status = MHD_HTTP_METHOD_NOT_ALLOWED;
         fputs("The HTTP interface is read-only. Use drax-cli to make changes.\n", exchange->body);
-    } else if (!route->any_host && !host_allowed(exchange)) {
+    } else if (!route->monitoring && exchange->web->settings.as_etcd) {
+        exchange->status = MHD_HTTP_NOT_FOUND;
+        fputs("This port serves only /metrics, /health, /livez and /readyz.\n", exchange->body);
+    } else if (!route->monitoring && !host_allowed(exchange)) {
         exchange->status = MHD_HTTP_MISDIRECTED_REQUEST;
         fputs("The web UI is not served under this host name. Use the node's IP address, or name "
               "the host in the node's --http-host.\n",

@@ -97,14 +97,16 @@ int home_etcd_data_check(const char *home, char *detail, size_t detail_size) {
         found = entries_examine(home, path, sizeof path);
     if (found == FOUND_NOTHING)
         return 0;
-    snprintf(detail, detail_size,
-             "%s %s Drax cannot read etcd's files, and would serve an empty store. Choose another "
-             "data directory than %s, and restore a snapshot of etcd there, or copy the keys with "
-             "drax-cli import --from-etcd (see MIGRATING.md)",
-             path,
-             found == FOUND_DATA ? "contains etcd's data."
-                                 : "cannot be read. If it is a Drax node's, correct its owner and "
-                                   "mode. But its name suggests that it is etcd's.",
-             home);
+    snprintf(
+        detail, detail_size,
+        "%s %s Drax cannot read etcd's files, and would serve an empty store. Choose another "
+        "data directory than %s, and move the data there: run etcdctl snapshot save FILE while "
+        "etcd runs, and then drax-cli snapshot restore FILE NEW_DIRECTORY HOST:2380. Or copy "
+        "the keys with drax-cli import --from-etcd (see MIGRATING.md)",
+        path,
+        found == FOUND_DATA ? "contains etcd's data."
+                            : "cannot be read. If it is a Drax node's, correct its owner and "
+                              "mode. But its name suggests that it is etcd's.",
+        home);
     return DRAX_ECONFIG;
 }

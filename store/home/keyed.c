@@ -35,7 +35,7 @@ int home_keyed_save(const char *home) {
     return synced && fs->sync_dir(fs->self, home) == 0 ? 0 : DRAX_EIO;
 }
 
-static bool is_new(const char *home) {
+bool home_is_new(const char *home) {
     home_identity_t identity;
     int rc = home_identity_load(fs_posix(), home, &identity);
     return rc == DRAX_ENOTFOUND || (rc == 0 && !identity.cluster);
@@ -46,11 +46,20 @@ static bool is_unstarted(const char *home) {
     return home_identity_load(fs_posix(), home, &identity) == 0 && identity.unstarted;
 }
 
+bool home_takes_key(const char *home) {
+    return home_is_new(home) || is_unstarted(home);
+}
+
+/* Whether no other node has the cluster secrets, so that a missing file may be created. */
+static bool is_alone(const settings_t *settings) {
+    return !settings->peer_count && (settings->as_etcd || home_is_new(settings->home));
+}
+
 /* A node that has never joined a cluster may be started again without --key. */
 static int keyless_open(const char *home, char *detail, size_t detail_size) {
     if (!home_keyed(home))
         return 0;
-    if (is_new(home)) {
+    if (home_is_new(home)) {
         (void) unlink(mark_path(home).text);
         return 0;
     }
@@ -75,25 +84,24 @@ int home_keys_open(const settings_t *settings, keys_t *out, char *detail, size_t
     const char *home = settings->home;
     if (!settings->key[0])
         return keyless_open(home, detail, detail_size);
-    bool fresh = is_new(home);
-    int rc = file_make(settings, fresh && !settings->peer_count, detail, detail_size);
+    int rc = file_make(settings, is_alone(settings), detail, detail_size);
     if (rc)
         return rc;
     detail[0] = '\0';
     rc = keys_load(out, settings->key, detail, detail_size);
-    if (rc || !(fresh || is_unstarted(home)) || home_keyed_save(home) == 0)
+    if (rc || !home_takes_key(home) || home_keyed_save(home) == 0)
         return rc;
     snprintf(detail, detail_size, "cannot use the data directory %s: %s", home, strerror(errno));
     return DRAX_EIO;
 }
 
 int home_keys_check(const settings_t *settings, bool *creates, char *detail, size_t detail_size) {
-    bool fresh = is_new(settings->home);
+    bool fresh = home_is_new(settings->home);
     *creates = false;
     if (!settings->key[0])
         return fresh ? 0 : keyless_open(settings->home, detail, detail_size);
     int rc = file_make(settings, false, detail, detail_size);
-    *creates = rc && fresh && !settings->peer_count;
+    *creates = rc && is_alone(settings);
     if (rc)
         return *creates ? 0 : rc;
     keys_t keys;

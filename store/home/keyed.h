@@ -20,6 +20,8 @@ int home_keys_open(const settings_t *settings, keys_t *out, char *detail, size_t
  * home_keys_open would create it. */
 int home_keys_check(const settings_t *settings, bool *creates, char *detail, size_t detail_size);
 
+bool home_is_new(const char *home);    /* it belongs to no cluster yet */
+bool home_takes_key(const char *home); /* a start with --key enables authentication */
 bool home_keyed(const char *home);
 int home_keyed_save(const char *home); /* DRAX_EIO */
 

@@ -57,7 +57,8 @@ class EtcdSettings(DraxTestCase):
 
     def test_variables_get_one_warning_each_and_the_node_starts(self) -> None:
         names = {"ETCD_" + name.upper().replace("-", "_"): text for name, text in KUBEADM.items()}
-        names |= {"ETCD_DATA_DIR": "--home (DRAX_HOME)", "ETCD_ROOT_PASSWORD": "draxd --help"}
+        names |= {"ETCD_DATA_DIR": "--home (DRAX_HOME)", "ETCD_COLOUR": "draxd --help",
+                  "ETCD_ROOT_PASSWORD": "etcdctl user add root"}
         variables = dict.fromkeys([*names, *NOT_ETCDS], "hidden")
         log = "\n".join(self.node(env={**variables, "DRAX_LOG_LEVEL": "error"}).log)
         warnings = re.findall(r"ignoring etcd's environment variable (\w+): (.*)", log)

@@ -86,7 +86,8 @@ static bool cluster_take(formation_t *self, uint64_t id, const rpc_node_t *node)
         return true;
     }
     config_t members = node->members;
-    bool initial = index == INITIAL_INDEX && config_voters(&members) == members.count;
+    bool initial = index == INITIAL_INDEX && config_voters(&members) == members.count &&
+                   node->as_etcd == self->settings->as_etcd;
     members.index = initial ? INITIAL_INDEX : 0;
     raft_actor_joined(self->raft, node->cluster, &members);
     return true;
@@ -188,6 +189,10 @@ static bool list_differs(formation_t *self, size_t peer) {
     if (strcmp(node->peers, self->list) != 0) {
         log_once(self, "waiting: %s has a different --peer list, %s; this node has %s",
                  name_of(self, peer), node->peers[0] ? node->peers : "none", self->list);
+        return true;
+    }
+    if (node->as_etcd != self->settings->as_etcd) {
+        log_once(self, "waiting: of %s and this node, only one runs as etcd", name_of(self, peer));
         return true;
     }
     for (size_t i = 0; i < peer; i++) {

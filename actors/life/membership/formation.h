@@ -7,7 +7,7 @@
  * no peer is, the first node of the list bootstraps a cluster, but only when
  *
  *  1. every node of the list reports that it is new and has the same list, which includes the first
- *     node, and
+ *     node, and the same `as_etcd`, because each node writes the first log entry itself, and
  *  2. every other node has reported that it waits for the first node's id (raft_actor_await).
  *
  * So no node can be in a cluster that an earlier node at the same address bootstrapped before it

@@ -62,6 +62,11 @@ int reach_join_check(reach_guard_t *self, const char *peer, const config_t *memb
 int reach_member_check(reach_guard_t *self, uint64_t id, const config_t *members) {
     const settings_t *settings = self->settings;
     const member_t *own = config_member(members, id);
+    if (settings_portless(settings) && members->count > 1) {
+        snprintf(self->advice, sizeof self->advice,
+                 "this cluster has several members, so --initial-cluster must list them");
+        return DRAX_ECONFIG;
+    }
     if (!self->loopback_only || !own || location_loopback(own->raft_addr))
         return 0;
     /* If all members have moved to this machine, only --peer has their new addresses. */

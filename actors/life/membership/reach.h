@@ -25,7 +25,7 @@ int reach_join_check(reach_guard_t *self, const char *peer, const config_t *memb
 
 /* For the member `id` at its start, before it announces its address. Returns 0 if it can go on.
  * DRAX_EINVAL: it would move to a loopback address. That may only be the fallback of a machine
- * whose network is not up yet, so a later start may succeed. */
+ * whose network is not up yet, so a later start may succeed. DRAX_ECONFIG: it has no ports. */
 int reach_member_check(reach_guard_t *self, uint64_t id, const config_t *members);
 
 /* Logs one warning if the peer at the numeric address `peer` cannot reach this node. This is for

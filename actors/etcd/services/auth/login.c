@@ -114,7 +114,9 @@ static login_t token_check(logins_t *self, const call_t *call, access_t access, 
     return (login_t){.sender = token_sender(&token), .lapsed = lapsed};
 }
 
-static login_t certificate_check(const call_t *call, const char **failure) {
+static login_t certificate_check(const logins_t *self, const call_t *call, const char **failure) {
+    if (self->settings->as_etcd && !self->settings->etcd_client_cert_auth)
+        return (login_t){.denial = &failure_no_login};
     slice_t name = slice_of_text(call->common_name);
     if (rpc_name_valid(name))
         return (login_t){.sender = sender_named(name)};
@@ -131,7 +133,7 @@ login_t logins_check(logins_t *self, const call_t *call, access_t access, bool r
         return (login_t){0};
     const char *failure = NULL;
     login_t login = call->token[0] ? token_check(self, call, access, wall_ms, &failure)
-                                   : certificate_check(call, &failure);
+                                   : certificate_check(self, call, &failure);
     login.required = required;
     if (!required)
         login.denial = NULL; /* the call has no sender, and the gateway decides */
@@ -154,7 +156,7 @@ uint64_t logins_claimed_owner(const logins_t *self, const call_t *call, bool req
     token_t token;
     login_t login = {0};
     if (required && !call->token[0])
-        login = certificate_check(call, &failure);
+        login = certificate_check(self, call, &failure);
     else if (required && token_read(self, call, &token))
         login.sender = token_sender(&token);
     login.required = required;

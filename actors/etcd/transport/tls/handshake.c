@@ -46,7 +46,7 @@ static void plain_text_refuse(connection_t *connection) {
 static tls_verify_t verify_choose(const server_t *server) {
     if (!server->options.settings->etcd_ca[0])
         return TLS_VERIFY_NONE;
-    if (server->options.settings->etcd_client_cert_auth)
+    if (server->options.settings->etcd_client_cert_auth || server->options.settings->as_etcd)
         return TLS_VERIFY_REQUIRED;
     return server->logins_required ? TLS_VERIFY_OPTIONAL : TLS_VERIFY_REQUIRED;
 }

@@ -1,0 +1,85 @@
+/* as_etcd.c: see as_etcd.h. */
+#include "actors/draxd/as_etcd.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "broker/address.h"
+#include "broker/error.h"
+#include "store/home/etcd_data.h"
+#include "store/home/keyed.h"
+
+/* The container image sets DRAX_KEY to this, and it is not on etcd's volume. */
+#define IMAGE_KEY "/var/lib/drax/drax.key"
+#define KEY_ADVICE                                                                                 \
+    "Create a cluster secret file with drax-cli key new FILE, and give all members "               \
+    "DRAX_KEY=FILE. A cluster that has run without it also needs drax-cli key on"
+
+char *const *as_etcd_words(char *const *argv) {
+    for (size_t i = 0; i < 2 && argv[i]; i++)
+        if ((i == 0 || argv[i][0] != '-') && strcmp(basename(argv[i]), "etcd") == 0)
+            return argv + i + 1;
+    return NULL;
+}
+
+/* Each of these two returns why the member must not start, or NULL. */
+static const char *single_prepare(settings_t *settings, const etcd_start_t *start) {
+    if (start->existing && home_is_new(settings->home))
+        return "--initial-cluster-state is existing, but the data directory has no cluster, and "
+               "--initial-cluster names no other member";
+    if (!settings->key[0] && snprintf(settings->key, sizeof settings->key, "%s/drax.key",
+                                      settings->home) >= (int) sizeof settings->key)
+        return "--data-dir is too long";
+    return NULL;
+}
+
+static const char *several_check(const settings_t *settings, const etcd_start_t *start,
+                                 const log_t *log) {
+    char address[LIMIT_ADDR_BYTES];
+    if (address_overlaps(settings->http, settings->raft_addr))
+        return "--listen-metrics-urls has the Raft port, which follows the peer port: choose "
+               "another one with DRAX_RAFT_ADDR=HOST:PORT";
+    if (settings->key[0] && (home_keyed(settings->home) || home_takes_key(settings->home)))
+        return NULL;
+    if (start->tls)
+        return "several members that use TLS need DRAX_KEY, because Drax has no peer certificates, "
+               "and its peer ports would serve all keys to anyone. " KEY_ADVICE;
+    if (!settings_etcd_exposed(settings, address) &&
+        !(address_loopback(settings->addr) && address_loopback(settings->raft_addr)))
+        return "the client URLs are on loopback, but the peer ports would serve all keys to other "
+               "machines. " KEY_ADVICE;
+    log_warning(log, "the peer ports %s and %s serve all keys to anyone who reaches them. %s",
+                settings->addr, settings->raft_addr, KEY_ADVICE);
+    return NULL;
+}
+
+static void setting_append(void *line, const char *name, const char *value) {
+    size_t used = strlen(line);
+    snprintf((char *) line + used, LIMIT_LOG_LINE_BYTES - used, " --%s=%s", name, value);
+}
+
+int as_etcd_load(settings_t *out, char *const *words, char *detail, size_t detail_size) {
+    etcd_start_t start;
+    int rc = settings_load_etcd(out, &start, words, detail, detail_size);
+    if (rc || out->command != SETTINGS_RUN)
+        return rc;
+    if (home_etcd_data_check(out->home, detail, detail_size) != 0)
+        return DRAX_ECONFIG;
+    if (strcmp(out->key, IMAGE_KEY) == 0 && access(IMAGE_KEY, F_OK) != 0)
+        out->key[0] = '\0';
+    log_t log = settings_log(out, actor_name(ACTOR_SUPERVISOR));
+    log.level = LOG_LEVEL_INFO; /* whoever expects etcd must learn that this is Drax */
+    const char *refusal =
+        settings_portless(out) ? single_prepare(out, &start) : several_check(out, &start, &log);
+    if (refusal) {
+        snprintf(detail, detail_size, "%s", refusal);
+        return DRAX_ECONFIG;
+    }
+    char line[LIMIT_LOG_LINE_BYTES] = "";
+    settings_flags(out, setting_append, line);
+    log_info(&log, "Drax " DRAX_VERSION " runs in the place of etcd; ignored:%s; settings:%s%s",
+             start.ignored[0] ? start.ignored : " nothing", line,
+             settings_portless(out) ? "; a single member leaves addr and raft-addr closed" : "");
+    return 0;
+}
