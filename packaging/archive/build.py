@@ -52,6 +52,7 @@ def programs_add(top: Path, staged: Path, launcher: Path) -> list[Path]:
     libraries[LOADED_ON_DEMAND] = on_demand
     for folder in ("bin", "lib/drax", "libexec/drax/loader"):
         (top / folder).mkdir(parents=True)
+    shutil.copytree(staged / "libexec/drax/as-etcd", top / "libexec/drax/as-etcd", symlinks=True)
     for name, path in libraries.items():
         shutil.copy(path, top / "lib/drax" / name)
     launcher = Path(shutil.copy(launcher, staged))  # a hard link needs the same file system

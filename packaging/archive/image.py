@@ -21,7 +21,7 @@ CONFIG: dict[str, object] = {
     "Entrypoint": ["/opt/drax/bin/draxd"],
     "WorkingDir": "/var/lib/drax",
     "Env": [
-        "PATH=/opt/drax/bin",
+        "PATH=/opt/drax/bin:/usr/local/bin",
         "LANG=C.UTF-8",
         # Below the volume, because Kubernetes changes the mode of a volume's top directory.
         "DRAX_HOME=/var/lib/drax/home",
@@ -40,6 +40,8 @@ WRITABLE = {
     "etc/drax": pack.Access(UID, 0, 0o770),
     "var/lib/drax": pack.Access(UID, 0, 0o770),
     "var/backups/drax": pack.Access(UID, 0, 0o770),
+    "var/lib/etcd": pack.Access(UID, 0, 0o770),  # the usual data directories of etcd
+    "etcd-data": pack.Access(UID, 0, 0o770),
     "tmp": pack.Access(0, 0, 0o1777),
 }
 FILES = {
@@ -53,8 +55,9 @@ OPTIONAL = ("lib/terminfo/x/xterm", "usr/lib/locale/C.utf8/LC_CTYPE")
 
 def layer_make(top: Path, root: Path, mtime: int) -> bytes:
     shutil.copytree(top, root / "opt/drax", symlinks=True)
-    for name in (*WRITABLE, "dev", "proc", "sys"):
+    for name in (*WRITABLE, "dev", "proc", "sys", "usr/local/bin"):
         (root / name).mkdir(parents=True)
+    (root / "usr/local/bin/etcd").symlink_to("../../../opt/drax/bin/draxd")
     for name, text in FILES.items():
         (root / name).write_text(text)
     for name in OPTIONAL:

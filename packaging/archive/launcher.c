@@ -13,6 +13,7 @@
  *  1. The environment is not changed, so a command that drax-cli runs uses the system's libraries.
  *  2. argv[0] is this file's resolved path. draxd starts its actors through that path, so they stay
  *     in the same release when a symbolic link to TOP is changed.
+ *  3. That path hides a link's name, so a link named etcd runs `draxd etcd`.
  */
 #include <errno.h>
 #include <limits.h>
@@ -50,12 +51,15 @@ int main(int argc, char **argv) {
                                  "--argv0",
                                  own,
                                  path_make(own, "libexec/drax", name)};
-    char **words = (char **) calloc(LOADER_WORDS + (size_t) argc + 1, sizeof *words);
+    char **words = (char **) calloc(LOADER_WORDS + (size_t) argc + 2, sizeof *words);
     if (!words)
         fail("cannot start");
     memcpy((void *) words, (const void *) first, sizeof first);
+    char **next = words + LOADER_WORDS;
+    if (strcmp(program_invocation_short_name, "etcd") == 0)
+        *next++ = program_invocation_short_name;
     for (int i = 1; i < argc; i++)
-        words[LOADER_WORDS + i - 1] = argv[i];
+        *next++ = argv[i];
     (void) execv(loader, words);
     fail(loader);
 }

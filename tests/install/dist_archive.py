@@ -85,6 +85,11 @@ class Archive(ContainerTestCase):
         other.exec("drax-cli", "import", "--from-etcd", "m1:2379")  # loads libcurl
         self.assertEqual(other.exec("drax-cli", "get", "color"), "red\n")
 
+    def test_the_link_named_etcd(self) -> None:
+        top = unpack(self.work / "opt")
+        self.assertRegex(run(top / "libexec/drax/as-etcd/etcd", "--version"), "^etcd Version: ")
+        self.assertFalse((top / "bin/etcd").exists())
+
     def test_a_command_gets_the_libraries_of_the_system(self) -> None:
         """This test runs outside a root, where the system has a C library of its own."""
         top = unpack(self.work / "opt")

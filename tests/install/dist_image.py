@@ -59,6 +59,18 @@ class Image(ContainerTestCase):
         client.exec("drax-cli", "--endpoints", "node:2380", "put", "color", "red")
         self.assertEqual(node.exec("drax-cli", "get", "color"), "red\n")
 
+    def test_in_the_place_of_etcd(self) -> None:
+        """Kubernetes replaces the entry point by the command, and Compose appends it."""
+        flags = ["--data-dir=/etcd-data", "--listen-client-urls=http://0.0.0.0:2379"]
+        node = self.from_image("node")
+        node.start("etcd", *flags)
+        node.ready_wait()
+        run("etcdctl", f"--endpoints={node.address}:2379", *PATIENCE, "put", "color", "red")
+        self.assertEqual(os.listdir(node.root / "var/lib/drax"), [])
+        node.recreate(*self.image["Entrypoint"], "/usr/local/bin/etcd", *flags)
+        node.ready_wait()
+        self.assertEqual(node.exec("drax-cli", "--endpoints=/etcd-data", "get", "color"), "red\n")
+
 
 class Compose(ContainerTestCase):
     def setUp(self) -> None:

@@ -31,6 +31,7 @@ class Minimal(unittest.TestCase):
         root = Root("minimal")
         root.run(f"cd /packages; {install} -y", network=True)
         self.assertEqual(root.run(f"{NODE}{put}; drax-etcd --version; drax-web --version")[0], "1")
+        self.assertIn("etcd Version: ", root.run("/usr/libexec/drax/as-etcd/etcd --version"))
 
 
 class Installed(unittest.TestCase):
