@@ -1,0 +1,76 @@
+"""Runs etcd's end-to-end tests of the v3 API, from Debian's golang-etcd-server-dev, with draxd as
+the program `etcd`. They use fixed ports, so the process enters a network namespace.
+
+All of them run, except those that ETCD.md names beside a difference. One line of their helpers is
+changed, because it waits for log lines of etcd's internals. DRAX_TEST_E2E chooses tests by a
+regular expression.
+"""
+
+import os
+import re
+import shutil
+import subprocess
+from fnmatch import filter as matching
+from pathlib import Path
+
+import go_suites
+import kernel
+from etcd_harness import Secrets
+from harness import DRAXD, DraxTestCase, Process
+from manual import DOCS
+
+GOPATH = Path("/usr/share/gocode")
+PACKAGE = "go.etcd.io/etcd/tests/e2e"
+SOURCES = GOPATH / "src" / PACKAGE
+READY_LINES = '"enabled capabilities for version", "published"'
+
+
+def left_out() -> list[str]:
+    """The patterns of test names in the manual."""
+    return re.findall(r"`(Test[\w*]+)`", (DOCS / "reference/ETCD.md").read_text(encoding="utf-8"))
+
+
+class EndToEnd(DraxTestCase):
+    def setUp(self) -> None:
+        super().setUp()
+        kernel.require("network-namespaces", kernel.network_enter)
+        self.program = Path(os.environ.get("DRAX_TEST_BUILT") or self.directory(), "e2e.test")
+        helper = SOURCES / "etcd_process.go"
+        text = helper.read_text(encoding="utf-8")
+        self.assertEqual(text.count(READY_LINES), 1)
+        overlay = {helper: text.replace(READY_LINES, '"ready to serve client requests"')}
+        go_suites.tests_build(self.program, PACKAGE, overlay, GOPATH)
+        self.top = Path(self.directory())  # laid out like etcd's repository
+        for folder in "bin", "tests/e2e":
+            (self.top / folder).mkdir(parents=True)
+        (self.top / "bin/etcd").symlink_to(DRAXD)
+        (self.top / "bin/etcdctl").symlink_to("/usr/bin/etcdctl")
+        shutil.copytree(SOURCES / "../../integration/fixtures", self.top / "integration/fixtures")
+        self.secrets = Secrets()  # for several members with TLS
+        self.addCleanup(self.secrets.close)
+
+    def failure(self, name: str) -> str:
+        """The test's process namespace ends the servers that a failure leaves behind."""
+        folder = self.directory()
+        process = Process(
+            ["unshare", "--pid", "--kill-child", "sh", "-c", '"$@" >&2', "sh", str(self.program),
+             "-test.v", f"-test.run=^{name}$", "-test.timeout=120s"],
+            {"TMPDIR": folder, "XDG_STATE_HOME": folder, "no_proxy": "*",
+             "DRAX_KEY": self.secrets.key_file}, cwd=self.top / "tests/e2e")
+        self.addCleanup(process.close)
+        process.wait(150)
+        process.close()
+        shutil.rmtree(folder)
+        return go_suites.failure(name, [f"{line}\n" for line in process.lines()])
+
+    def test_suite(self) -> None:
+        listed = subprocess.check_output([self.program, "-test.list=^Test(Ctl)?V3"], text=True)
+        names = set(listed.split())
+        for pattern in left_out():
+            found = matching(listed.split(), pattern)
+            self.assertTrue(found, f"no test is named {pattern}")
+            names -= set(found)
+        print(f"\n{len(names)} of {len(listed.split())} tests apply")
+        for name in filter(re.compile(os.environ.get("DRAX_TEST_E2E", "")).search, sorted(names)):
+            with self.subTest(name):
+                self.assertFalse(self.failure(name))
