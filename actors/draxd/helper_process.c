@@ -1,17 +1,22 @@
 /* helper_process.c: see helper_process.h. */
 #include "actors/draxd/helper_process.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <unistd.h>
 
 #include "actors/draxd/process.h"
 #include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "broker/keys/keys.h"
 #include "broker/keys/local.h"
+
+/* With more connections, counting the open files would delay the clients. */
+#define COUNTED_CONNECTIONS_MAX 200u
 
 static const char help[] =
     "drax-etcd serves the etcd v3 API for a Drax node, over gRPC and JSON.\n"
@@ -110,17 +115,31 @@ void helper_process_ready(helper_process_t *self) {
     notify_state(&self->notify, "READY=1");
 }
 
+static void files_count(stats_etcd_t *stats) {
+    uint64_t connections = metric_get(&stats->connections), count = 0;
+    metric_set(&stats->max_files, (uint64_t) sysconf(_SC_OPEN_MAX));
+    DIR *files = connections <= COUNTED_CONNECTIONS_MAX ? opendir("/proc/self/fd") : NULL;
+    if (!files)
+        return;
+    for (const struct dirent *entry; (entry = readdir(files));)
+        count += entry->d_name[0] != '.';
+    (void) closedir(files);
+    metric_set(&stats->other_files, MAX_OF(count, connections) - connections);
+}
+
 void helper_process_turn(helper_process_t *self, uint64_t now_ms) {
     stats_actor_t *metrics = &self->stats->process;
     self->turn_ms = now_ms;
     notify_turn(&self->notify);
     watchdog_turn(&self->watchdog, &self->notify, now_ms);
-    if (now_ms >= memory_deadline(&self->memory))
+    if (now_ms >= memory_deadline(&self->memory)) {
         self->memory.borrowed = memory_etcd_loan(self->node_bytes, self->node_stats);
+        files_count(self->stats);
+    }
     memory_turn(&self->memory, now_ms);
     metric_set(&metrics->turn_ms, now_ms);
     metric_set(&metrics->memory_bytes, self->memory.present);
-    metric_set(&metrics->resident_bytes, self->memory.resident);
+    memory_publish(&self->memory, metrics);
     metric_set(&metrics->memory_most_bytes, self->memory.most + self->memory.borrowed);
 }
 

@@ -3,6 +3,7 @@
 #include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "actors/draxd/process.h"
@@ -28,17 +29,19 @@
 /* ---- current usage ---- */
 
 /* Resident bytes that are not backed by a file, or 0 if the kernel does not report them. Also
- * updates `resident`. */
+ * updates `resident`, `mapped` and `cpu_us`. */
 static uint64_t resident_bytes(memory_t *self) {
-    unsigned long long resident = 0, shared = 0;
+    unsigned long long mapped = 0, resident = 0, shared = 0;
     FILE *statm = fopen("/proc/self/statm", "re");
     if (!statm)
         return 0;
-    if (fscanf(statm, "%*u %llu %llu", &resident, &shared) != 2)
+    if (fscanf(statm, "%llu %llu %llu", &mapped, &resident, &shared) != 3)
         resident = shared = 0;
     (void) fclose(statm);
     uint64_t page_bytes = (uint64_t) sysconf(_SC_PAGESIZE);
     self->resident = resident * page_bytes;
+    self->mapped = mapped * page_bytes;
+    self->cpu_us = (uint64_t) clock(); /* which counts microseconds in POSIX */
     return resident > shared ? (resident - shared) * page_bytes : 0;
 }
 
@@ -80,6 +83,13 @@ void memory_turn(memory_t *self, uint64_t now_ms) {
 
 uint64_t memory_deadline(const memory_t *self) {
     return self->most == UINT64_MAX ? UINT64_MAX : self->next_ms;
+}
+
+void memory_publish(memory_t *self, stats_actor_t *metrics) {
+    metric_set(&metrics->resident_bytes, self->resident);
+    metric_set(&metrics->virtual_bytes, self->mapped);
+    metric_add(&metrics->cpu_us, self->cpu_us - self->published_cpu_us);
+    self->published_cpu_us = self->cpu_us;
 }
 
 /* ---- limits ---- */

@@ -20,9 +20,11 @@
 typedef struct memory {
     const log_t *log;
     uint64_t most; /* the process's own limit in bytes; UINT64_MAX if usage cannot be measured */
-    uint64_t borrowed; /* extra bytes that it may use for now; set by the caller */
-    uint64_t present;  /* usage at the last check */
-    uint64_t resident; /* the same, with the pages of mapped files */
+    uint64_t borrowed;                 /* extra bytes that it may use for now; set by the caller */
+    uint64_t present;                  /* usage at the last check */
+    uint64_t resident;                 /* the same, with the pages of mapped files */
+    uint64_t mapped;                   /* its virtual memory */
+    uint64_t cpu_us, published_cpu_us; /* its CPU time at that check, and at memory_publish */
     uint64_t next_ms;
     uint64_t trim_ms; /* the earliest time to return free memory, unless the limit is exceeded */
 } memory_t;
@@ -32,6 +34,8 @@ memory_t memory_allow(uint64_t bytes, const log_t *log);
 /* Call this in every turn, and at memory_deadline. Exits the process if it is over its limit. */
 void memory_turn(memory_t *self, uint64_t now_ms);
 uint64_t memory_deadline(const memory_t *self);
+/* Copies what the last check has found about the whole process into the metrics. */
+void memory_publish(memory_t *self, stats_actor_t *metrics);
 
 /* ---- computing the limits ---- */
 

@@ -135,7 +135,8 @@ static void memory_check(host_t *self, uint64_t now_ms) {
     for (size_t i = 0; self->stats && i < self->count; i++) {
         stats_actor_t *metrics = &self->stats->actors[self->guests[i].actor];
         metric_set(&metrics->memory_bytes, self->memory.present);
-        metric_set(&metrics->resident_bytes, i ? 0 : self->memory.resident);
+        if (i == 0)
+            memory_publish(&self->memory, metrics);
         metric_set(&metrics->memory_most_bytes, self->memory.most + self->memory.borrowed);
     }
 }

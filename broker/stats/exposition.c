@@ -12,7 +12,8 @@ void metric_family(exposition_t *self, metric_kind_t kind, const char *name, con
     self->name = name;
     self->kind = kind;
     fprintf(self->out, "# HELP %s%s %s\n", name, suffix, help);
-    fprintf(self->out, "# TYPE %s%s %s\n", name, suffix, kinds[kind]);
+    if (kind != METRIC_UNTYPED)
+        fprintf(self->out, "# TYPE %s%s %s\n", name, suffix, kinds[kind]);
 }
 
 static void line_begin(const exposition_t *self, const char *suffix, const char *labels) {
@@ -41,6 +42,13 @@ static void seconds_format(char out[SECONDS_BYTES], uint64_t us) {
     out[size - (out[size - 1] == '.')] = '\0';
 }
 
+void metric_seconds(const exposition_t *self, const char *suffix, const char *labels, uint64_t us) {
+    char seconds[SECONDS_BYTES];
+    seconds_format(seconds, us);
+    line_begin(self, suffix, labels);
+    fprintf(self->out, " %s\n", seconds);
+}
+
 void metric_histogram(const exposition_t *self, const char *labels, const timing_t *timing) {
     assert(self->name && self->kind == METRIC_HISTOGRAM);
     uint64_t count = 0;
@@ -52,10 +60,7 @@ void metric_histogram(const exposition_t *self, const char *labels, const timing
         fprintf(self->out, "%s_bucket{%s%sle=\"%s\"} %" PRIu64 "\n", self->name, labels,
                 labels[0] ? "," : "", bound, count);
     }
-    char sum[SECONDS_BYTES];
-    seconds_format(sum, metric_get(&timing->sum_us));
-    line_begin(self, "_sum", labels);
-    fprintf(self->out, " %s\n", sum);
+    metric_seconds(self, "_sum", labels, metric_get(&timing->sum_us));
     line_begin(self, "_count", labels);
     fprintf(self->out, " %" PRIu64 "\n", count);
 }

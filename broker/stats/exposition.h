@@ -16,7 +16,7 @@
 #define EXPOSITION_TEXT_TYPE "text/plain; version=0.0.4; charset=utf-8"
 #define METRIC_LABELS_BYTES 192
 
-typedef enum { METRIC_GAUGE, METRIC_COUNTER, METRIC_HISTOGRAM } metric_kind_t;
+typedef enum { METRIC_GAUGE, METRIC_COUNTER, METRIC_HISTOGRAM, METRIC_UNTYPED } metric_kind_t;
 
 /* Set the first two fields. The caller checks `out` for errors, and ends OpenMetrics with # EOF. */
 typedef struct exposition {
@@ -30,6 +30,7 @@ typedef struct exposition {
 void metric_family(exposition_t *self, metric_kind_t kind, const char *name, const char *help);
 /* These add a series to the family. `labels` is what stands between the braces, or "". */
 void metric_sample(const exposition_t *self, const char *labels, uint64_t value);
+void metric_seconds(const exposition_t *self, const char *suffix, const char *labels, uint64_t us);
 void metric_histogram(const exposition_t *self, const char *labels, const timing_t *timing);
 /* A family with one series that has no labels. */
 void metric_single(exposition_t *self, metric_kind_t kind, const char *name, uint64_t value,

@@ -53,6 +53,9 @@ static void disk_write(exposition_t *self, const stats_storage_t *storage) {
 static void size_write(exposition_t *self, const stats_storage_t *storage) {
     uint64_t capacity = metric_get(&storage->capacity_bytes);
     uint64_t size = metric_get(&storage->quota_used_bytes);
+    /* It is a gauge, but promtool refuses a gauge with such a name. */
+    metric_single(self, METRIC_UNTYPED, "etcd_debugging_mvcc_keys_total",
+                  metric_get(&storage->keys), "Number of keys in the store.");
     if (!capacity)
         return;
     metric_single(self, METRIC_GAUGE, "etcd_mvcc_db_total_size_in_bytes", size,
@@ -93,12 +96,30 @@ static void etcd_network_write(exposition_t *self, const stats_raft_t *raft) {
     peer_field_write(self, raft, "From", offsetof(stats_peer_t, received_bytes));
 }
 
-static void memory_write(exposition_t *self, const stats_t *stats) {
-    uint64_t bytes = metric_get(&stats->etcd.process.resident_bytes);
-    for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_GATEWAY; actor++)
-        bytes += metric_get(&stats->actors[actor].resident_bytes);
-    metric_single(self, METRIC_GAUGE, "process_resident_memory_bytes", bytes,
+static void process_write(exposition_t *self, const stats_t *stats) {
+    const stats_etcd_t *etcd = &stats->etcd;
+    const stats_actor_t *const processes[] = {&etcd->process, &stats->actors[ACTOR_STORAGE],
+                                              &stats->actors[ACTOR_RAFT],
+                                              &stats->actors[ACTOR_GATEWAY]};
+    uint64_t resident_bytes = 0, virtual_bytes = 0, cpu_us = 0;
+    for (size_t i = 0; i < sizeof processes / sizeof processes[0]; i++) {
+        resident_bytes += metric_get(&processes[i]->resident_bytes);
+        virtual_bytes += metric_get(&processes[i]->virtual_bytes);
+        cpu_us += metric_get(&processes[i]->cpu_us);
+    }
+    metric_single(self, METRIC_GAUGE, "process_resident_memory_bytes", resident_bytes,
                   "The resident memory of the node's actors and of drax-etcd together.");
+    metric_single(self, METRIC_GAUGE, "process_virtual_memory_bytes", virtual_bytes,
+                  "The virtual memory of the same processes.");
+    metric_family(self, METRIC_COUNTER, "process_cpu_seconds", "CPU time of the same processes.");
+    metric_seconds(self, "_total", "", cpu_us);
+    metric_single(self, METRIC_GAUGE, "process_start_time_seconds", stats->start_s,
+                  "When the node was started, in seconds since 1970.");
+    metric_single(self, METRIC_GAUGE, "process_open_fds",
+                  metric_get(&etcd->connections) + metric_get(&etcd->other_files),
+                  "Number of file descriptors that drax-etcd has open.");
+    metric_single(self, METRIC_GAUGE, "process_max_fds", metric_get(&etcd->max_files),
+                  "Number of file descriptors that drax-etcd may open.");
 }
 
 /* ---- calls ---- */
@@ -155,6 +176,6 @@ void exposition_write_etcd(exposition_t *self, const stats_t *stats) {
     disk_write(self, &stats->storage);
     size_write(self, &stats->storage);
     etcd_network_write(self, &stats->raft);
-    memory_write(self, stats);
+    process_write(self, stats);
     exposition_write_calls(self, &stats->etcd);
 }

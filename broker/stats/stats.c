@@ -24,8 +24,10 @@ stats_t *stats_share(void) {
     if (setenv(STATS_VARIABLE, number, 1) != 0 || fd < 0 || ftruncate(fd, sizeof(stats_t)) != 0)
         return NULL;
     stats_t *self = stats_map(fd);
-    if (self)
-        snprintf(self->version, sizeof self->version, "%s", DRAX_VERSION);
+    if (!self)
+        return NULL;
+    snprintf(self->version, sizeof self->version, "%s", DRAX_VERSION);
+    self->start_s = clock_wall_ms() / 1000;
     return self;
 }
 

@@ -56,6 +56,8 @@ typedef struct stats_actor {
     metric_t turn_ms; /* the time of its last turn, by CLOCK_MONOTONIC; 0: none yet */
     metric_t memory_bytes, memory_most_bytes;
     metric_t resident_bytes; /* with mapped files; of threads, only one actor has it */
+    metric_t virtual_bytes;  /* likewise */
+    metric_t cpu_us;         /* likewise; it includes the time before a restart */
     metric_t restarts;       /* by the supervisor */
     metric_t running;        /* it is ready; the supervisor resets this when the actor ends */
 } stats_actor_t;
@@ -117,9 +119,10 @@ typedef struct stats_etcd {
     stats_actor_t process;
     metric_t connections, streams, watches;
     metric_t buffered_bytes;
-    metric_t waiting;   /* calls that wait for memory */
-    metric_t refused;   /* connections and calls that were refused at a limit */
-    metric_t evictions; /* stalled clients that were dropped to free memory */
+    metric_t other_files, max_files; /* descriptors that are no connections, and the limit of all */
+    metric_t waiting;                /* calls that wait for memory */
+    metric_t refused;                /* connections and calls that were refused at a limit */
+    metric_t evictions;              /* stalled clients that were dropped to free memory */
     metric_t handshakes_failed, logins_failed;
     /* When the first certificate expires, in seconds since 1970, or 0 if there is none: in
      * --etcd-cert, in --etcd-ca, and among the clients that are connected. */
@@ -149,7 +152,8 @@ typedef struct stats {
     /* Those that all members should share. The supervisor sets them before it has a child. */
     stats_setting_t settings[STATS_SETTINGS];
     size_t setting_count;
-    bool portless; /* the node binds no client port and no Raft port */
+    uint64_t start_s; /* of the supervisor, in seconds since 1970 */
+    bool portless;    /* the node binds no client port and no Raft port */
 } stats_t;
 
 /* Creates the metrics for this process and its children; they are never freed. NULL, with errno. */

@@ -2,9 +2,11 @@
 
 import json
 import os
+import resource
 import shutil
 import ssl
 import subprocess
+import time
 from pathlib import Path
 
 from etcd_harness import EtcdNode, EtcdTestCase, call, etcdctl, http_connection
@@ -178,6 +180,23 @@ class SingleNode(EtcdTestCase):
             self.assertAlmostEqual(ratio, 1, delta=0 if quota else 0.5)
             wait_until(lambda: 0.9 < total(node, "process_resident") / resident_bytes(node) < 1.1,
                        30, "the resident memory")
+
+    def test_the_process_and_the_number_of_keys(self) -> None:
+        before = int(time.time())
+        node = self.etcd_node()
+        self.assertTrue(before <= total(node, "process_start_time_seconds") <= time.time())
+        for number in range(20):
+            GrpcClient(self, node).put(b"%d" % number)
+        wait_until(lambda: total(node, "etcd_debugging_mvcc_keys_total") == 20, 30, "the keys")
+        files = f"/proc/{node.etcd_pid()}/fd"
+        wait_until(lambda: abs(total(node, "process_open_fds") - len(os.listdir(files))) < 4, 30,
+                   "the open files")
+        self.assertEqual(total(node, "process_max_fds"),
+                         resource.prlimit(node.etcd_pid(), resource.RLIMIT_NOFILE)[0])
+        self.assertGreater(total(node, "process_virtual"), total(node, "process_resident"))
+        cpu = total(node, "process_cpu_seconds_total")
+        self.assertTrue(0 < cpu < (time.time() - before) * (os.cpu_count() or 1))
+        wait_until(lambda: total(node, "process_cpu_seconds_total") > cpu, 30, "more CPU time")
 
     def test_metrics_need_a_certificate_if_the_port_does_but_no_login(self) -> None:
         node = self.etcd_node(tls=True)
