@@ -117,10 +117,11 @@ class Command(EtcdTestCase):
         self.new("--server", "m1")
         file = self.folder / "server-m1.crt"
         lines = file.read_text().splitlines(keepends=True)
-        file.write_text("".join(lines[:2] + lines[3:]) + (self.folder / "ca.crt").read_text())
-        before = self.contents()
-        self.assertIn("is damaged", self.new("--server", "m1", "--renew", code=78)[1])
-        self.assertEqual(self.contents(), before)
+        for damaged in lines[:2] + lines[3:], lines[1:]:
+            file.write_text("".join(damaged) + (self.folder / "ca.crt").read_text())
+            before = self.contents()
+            self.assertIn("is damaged", self.new("--server", "m1", "--renew", code=78)[1])
+            self.assertEqual(self.contents(), before)
 
     def test_a_certificate_from_a_new_authority_loses_the_old_chain(self) -> None:
         self.new("--server", "m1")

@@ -32,6 +32,7 @@
 #include "cli/drax-cli/commands/io/output.h"
 #include "cli/drax-cli/text/format.h"
 
+#define PEM_END "-----END CERTIFICATE-----"
 #define DAYS_DEFAULT 365
 #define DAYS_CA 3650
 #define DAYS_MAX 36500
@@ -106,21 +107,31 @@ static int file_read(const folder_t *self, const char *name, X509 **certificate,
                             key ? "private key" : "certificate");
 }
 
+/* OpenSSL silently skips a certificate whose first line is damaged, so this counts last lines. */
+static size_t ends_count(FILE *in) {
+    size_t count = 0;
+    for (char line[128]; fgets(line, sizeof line, in);)
+        count += strncmp(line, PEM_END, strlen(PEM_END)) == 0;
+    return count;
+}
+
 /* As others_copy, for the open file. */
 static int rest_copy(const folder_t *self, const char *name, FILE *in, FILE *out) {
-    bool first = true;
-    for (X509 *next; (next = PEM_read_X509(in, NULL, NULL, NULL)); first = false) {
-        bool foreign = first && X509_verify(next, self->authority.key) != 1;
-        bool failed = !first && !PEM_write_X509(out, next);
+    size_t expected = ends_count(in), count = 0;
+    bool ours = false;
+    if (fseek(in, 0, SEEK_SET) != 0)
+        return file_fail(self, "read", name);
+    for (X509 *next; (next = PEM_read_X509(in, NULL, NULL, NULL)); count++) {
+        if (count == 0)
+            ours = X509_verify(next, self->authority.key) == 1;
+        bool failed = count > 0 && ours && !PEM_write_X509(out, next);
         X509_free(next);
-        if (foreign)
-            return EXIT_OK;
         if (failed)
             return openssl_fail(self, name);
     }
     if (ferror(in))
         return file_fail(self, "read", name);
-    if (chain_file_ended())
+    if (chain_file_ended() && count >= expected)
         return EXIT_OK;
     return cli_fail(EXIT_CONFIG,
                     "%s/%s was not renewed, because a certificate in it is damaged; correct the "
