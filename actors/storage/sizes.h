@@ -15,11 +15,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* All in bytes. */
 /* LevelDB writes its log to a table before it deletes the log, and likewise merges tables. While a
  * store is being filled, that takes the disk space of up to this many write buffers. */
 #define WORKING_BUFFERS 5U
 
+/* All in bytes. */
 typedef struct storage_sizes {
     size_t flush;       /* the overlay is flushed at this size if there are few keys, */
     size_t flush_most;  /* and at this size at the latest if there are many */

@@ -66,7 +66,7 @@ struct cli {
     FILE *script; /* the rest of standard input, where a shell reads that; else NULL */
     const command_t *command;
     /* Of the command: */
-    drax_options_t *options; /* for its calls; empty at first */
+    drax_options_t *options; /* for its calls; empty at first, and never reset */
     drax_result_t *result;   /* see cli_result */
     const char **arguments;
     size_t argument_count;
@@ -150,7 +150,7 @@ char *cli_endpoints(const char *file, const char *addresses);
 /* elect --observe of the election at argument 0 (drax-cli/commands/observe.c). */
 int cli_observe(cli_t *cli);
 
-/* status of all members (drax-cli/commands/admin/members.c). */
+/* status of all members (drax-cli/commands/admin/members.c). It leaves cli->result alone. */
 int cli_status_all(cli_t *cli);
 
 /* snapshot save, without printing; it leaves `spared_percent` of the disk free, or fails. */

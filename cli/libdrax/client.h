@@ -2,7 +2,7 @@
  *
  *   client.c    life, endpoints, what is set for all calls
  *   drive.c     calls and their callers: who drives the network, who waits, who is called back
- *   router.c    which endpoint, when, and what comes back
+ *   router.c    connections, sending, and what comes back
  *   selection.c, schedule.c, trouble.c   its choice of endpoints, of times and of error texts
  *   watch*.c    streams of changes
  *   lock.c      locks;  keeper.c   leases, kept alive;  holder.c   who holds a lock

@@ -1,4 +1,4 @@
-/* router.c: which endpoint a call goes to, when it is sent again, and what comes back.
+/* router.c: opens and closes connections, sends calls, and takes what comes back.
  *
  * All calls go to `current`. A connection that fails, or whose node answers UNAVAILABLE or TIMEOUT,
  * moves `current` on to the next endpoint; answers to what was sent before are still taken from the

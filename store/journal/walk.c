@@ -101,7 +101,8 @@ static int header_take(recovery_t *self, size_t i, segment_t *segment) {
 }
 
 /* The one objection that is not damage. A repair would cut off the intact log from there on. */
-static const char later_release[] = "the log has the cluster version of a newer release";
+static const char later_release[] =
+    "the log has the cluster version of a newer release; install that release again";
 
 /* Why an entry cannot be the log's next one; NULL when it can. */
 static const char *entry_objection(const journal_t *journal, const record_t *record,

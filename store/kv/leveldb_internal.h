@@ -139,6 +139,9 @@ int kv_leveldb_value_read(const kv_leveldb_t *self, slice_t record, size_t bytes
 
 /* ---- leveldb_backlog.c ---- */
 
+/* A round keeps the database from being reopened, so it must not wait for long. */
+#define ROUND_WAIT_MS 10000u
+
 /* Whether the write buffer and level 0 together hold more than level 1 may. The caller holds a
  * view. */
 bool kv_leveldb_top_large(const kv_leveldb_t *self);

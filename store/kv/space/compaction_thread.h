@@ -14,7 +14,8 @@
  *     LevelDB keeps whatever a view can see.
  *  2. An unfinished round is followed by another round, which removes the tables that readers
  *     were still using, and the waste that LevelDB had moved to another level meanwhile. If the
- *     round freed little, another one follows only while `retries` lasts.
+ *     round freed little, another one follows only while `retries` lasts. A round that was deferred
+ *     uses none of them.
  *  3. While a pass is urgent and has not begun, batches that add to the value log wait for it, each
  *     for at most `await_ms`. So writers can outrun the cleaning only during a round, for which
  *     they do not wait because it may take minutes.

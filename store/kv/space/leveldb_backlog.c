@@ -35,8 +35,6 @@
 
 /* A batch is delayed by this much, times the square of the excess tables in level 0. */
 #define DELAY_MS_PER_MIB 4u
-/* A round keeps the database from being reopened, so it must not wait for long. */
-#define ROUND_WAIT_MS 10000u
 #define POLL_US 10000u
 /* Roughly what a deletion takes in the write buffer. */
 #define TOMBSTONE_BYTES 64u

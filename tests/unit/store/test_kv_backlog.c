@@ -137,7 +137,7 @@ static void a_failed_write_ends_the_wait_for_the_backlog(void **unused) {
     (void) unused;
     backlog_make(4);
     store()->write_failed = true;
-    uint64_t timeout_ms = clock_now_ms() + 10000; /* ROUND_WAIT_MS */
+    uint64_t timeout_ms = clock_now_ms() + ROUND_WAIT_MS;
     assert_int_equal(kv_leveldb_backlog_wait(store()), DRAX_EAGAIN);
     assert_true(clock_now_ms() < timeout_ms);
 }
