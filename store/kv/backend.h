@@ -33,7 +33,6 @@ typedef struct kv_backend {
     void (*find)(kv_iterator_t *self, slice_t key);
     void (*seek)(kv_iterator_t *self, slice_t key);
     void (*seek_before)(kv_iterator_t *self, slice_t key);
-    void (*seek_last)(kv_iterator_t *self);
     void (*next)(kv_iterator_t *self);
     void (*prev)(kv_iterator_t *self);
     bool (*valid)(const kv_iterator_t *self);

@@ -153,10 +153,6 @@ void kv_iterator_seek_before(kv_iterator_t *self, slice_t key) {
     self->backend->seek_before(self, key);
 }
 
-void kv_iterator_seek_last(kv_iterator_t *self) {
-    self->backend->seek_last(self);
-}
-
 void kv_iterator_next(kv_iterator_t *self) {
     self->backend->next(self);
 }

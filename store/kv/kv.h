@@ -173,7 +173,6 @@ void kv_iterator_skip_damage(kv_iterator_t *self, kv_damage_fn *report, void *hi
 
 void kv_iterator_seek(kv_iterator_t *self, slice_t key);        /* first key >= `key` */
 void kv_iterator_seek_before(kv_iterator_t *self, slice_t key); /* last key < `key` */
-void kv_iterator_seek_last(kv_iterator_t *self);
 void kv_iterator_next(kv_iterator_t *self);
 void kv_iterator_prev(kv_iterator_t *self);
 bool kv_iterator_valid(const kv_iterator_t *self);

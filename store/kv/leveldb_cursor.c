@@ -246,10 +246,12 @@ static void high_seek(cursor_t *self) {
  * the interval between the two pairs is a gap. */
 static void step_back(cursor_t *self, uint64_t began_ns) {
     bool noted = high_set(self);
-    if (cursor_valid(self))
+    if (cursor_valid(self)) {
         leveldb_iter_prev(self->at);
-    else
-        cursor_seek_last(self);
+    } else {
+        self->ended = self->stepped = false;
+        leveldb_iter_seek_to_last(self->at);
+    }
     uint64_t cost_ns = move_cost(self, began_ns);
     if (!noted || !cost_ns)
         return;
@@ -376,11 +378,6 @@ void cursor_seek_before(cursor_t *self, slice_t key) {
     else
         plain_seek(self, key);
     step_back(self, began_ns);
-}
-
-void cursor_seek_last(cursor_t *self) {
-    self->ended = self->stepped = false;
-    leveldb_iter_seek_to_last(self->at);
 }
 
 void cursor_prev(cursor_t *self) {

@@ -80,7 +80,6 @@ void cursor_seek(cursor_t *self, slice_t key);
 /* Like cursor_seek, but the cursor may become invalid if there is no such key. */
 void cursor_find(cursor_t *self, slice_t key);
 void cursor_seek_before(cursor_t *self, slice_t key);
-void cursor_seek_last(cursor_t *self);
 void cursor_next(cursor_t *self);
 void cursor_prev(cursor_t *self);
 bool cursor_valid(const cursor_t *self);

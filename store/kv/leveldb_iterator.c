@@ -234,12 +234,6 @@ static void iterator_seek_before(kv_iterator_t *kv, slice_t key) {
     iterator_settle(self);
 }
 
-static void iterator_seek_last(kv_iterator_t *kv) {
-    iterator_t *self = (iterator_t *) kv;
-    cursor_seek_last(&self->cursor);
-    iterator_settle(self);
-}
-
 static void iterator_next(kv_iterator_t *kv) {
     iterator_t *self = (iterator_t *) kv;
     cursor_next(&self->cursor);
@@ -289,7 +283,6 @@ static const kv_backend_t iterator_backend = {
     .find = iterator_find,
     .seek = iterator_seek,
     .seek_before = iterator_seek_before,
-    .seek_last = iterator_seek_last,
     .next = iterator_next,
     .prev = iterator_prev,
     .valid = iterator_valid,
@@ -317,7 +310,6 @@ static const kv_backend_t closed_backend = {
     .iterator_destroy = closed_destroy,
     .seek = closed_seek,
     .seek_before = closed_seek,
-    .seek_last = closed_move,
     .next = closed_move,
     .prev = closed_move,
     .valid = iterator_valid,

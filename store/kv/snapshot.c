@@ -123,12 +123,6 @@ static void reader_seek_before(kv_iterator_t *kv, slice_t key) {
     pair_copy(self, self->spares_large ? 0 : SIZE_MAX);
 }
 
-static void reader_seek_last(kv_iterator_t *kv) {
-    reader_t *self = (reader_t *) kv;
-    kv_iterator_seek_last(shared_take(self));
-    pair_copy(self, self->spares_large ? 0 : SIZE_MAX);
-}
-
 static void reader_step(reader_t *self, void (*step)(kv_iterator_t *at)) {
     if (!shared_resume(self))
         return;
@@ -206,7 +200,6 @@ static const kv_backend_t snapshot_backend = {
     .find = reader_find,
     .seek = reader_seek,
     .seek_before = reader_seek_before,
-    .seek_last = reader_seek_last,
     .next = reader_next,
     .prev = reader_prev,
     .valid = reader_valid,

@@ -280,7 +280,7 @@ int state_staging_open(state_staging_t **out, kv_t **kv) {
     kv_iterator_t *at = kv_iterator_new(self->kv);
     int rc = DRAX_ENOMEM;
     if (at) {
-        kv_iterator_seek_last(at);
+        kv_iterator_seek(at, slice_of_text(""));
         rc = kv_iterator_valid(at) ? DRAX_EINVAL : kv_iterator_error(at);
     }
     kv_iterator_destroy(&at);

@@ -145,7 +145,7 @@ static int empty_check(state_t *self) {
     kv_iterator_t *at = kv_iterator_new(self->kv);
     if (!at)
         return DRAX_ENOMEM;
-    kv_iterator_seek_last(at);
+    kv_iterator_seek(at, slice_of_text(""));
     int rc = kv_iterator_valid(at) ? DRAX_ECORRUPT : kv_iterator_error(at);
     kv_iterator_destroy(&at);
     return rc;

@@ -169,10 +169,6 @@ static void faulty_seek_before(kv_iterator_t *kv, slice_t key) {
     kv_iterator_seek_before(iterator_move(kv), key);
 }
 
-static void faulty_seek_last(kv_iterator_t *kv) {
-    kv_iterator_seek_last(iterator_move(kv));
-}
-
 static void faulty_next(kv_iterator_t *kv) {
     kv_iterator_next(iterator_move(kv));
 }
@@ -233,7 +229,6 @@ static const kv_backend_t faulty_backend = {
     .iterator_destroy = faulty_iterator_destroy,
     .seek = faulty_seek,
     .seek_before = faulty_seek_before,
-    .seek_last = faulty_seek_last,
     .next = faulty_next,
     .prev = faulty_prev,
     .valid = faulty_valid,

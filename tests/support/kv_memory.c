@@ -288,14 +288,6 @@ static void store_seek(kv_iterator_t *kv, slice_t key) {
     pthread_mutex_unlock(&self->store->lock);
 }
 
-static void store_seek_last(kv_iterator_t *kv) {
-    iterator_t *self = (iterator_t *) kv;
-    pthread_mutex_lock(&self->store->lock);
-    version_t *last = RB_MAX(version_tree, &self->store->tree);
-    self->at = visible_backward(self->store, last, self->seq);
-    pthread_mutex_unlock(&self->store->lock);
-}
-
 static void store_seek_before(kv_iterator_t *kv, slice_t key) {
     iterator_t *self = (iterator_t *) kv;
     struct version_tree *tree = &self->store->tree;
@@ -368,7 +360,6 @@ static const kv_backend_t memory_backend = {
     .iterator_destroy = store_iterator_destroy,
     .seek = store_seek,
     .seek_before = store_seek_before,
-    .seek_last = store_seek_last,
     .next = store_next,
     .prev = store_prev,
     .valid = store_valid,

@@ -138,7 +138,7 @@ static void view_move(pair_t *pair, size_t view) {
         else if (what == 1)
             kv_iterator_seek_before(both[i], key);
         else if (what == 2)
-            kv_iterator_seek_last(both[i]);
+            kv_iterator_seek_before(both[i], slice_of_text("\xff\xff\xff\xff"));
         else if (what < 7)
             kv_iterator_next(both[i]);
         else
@@ -342,7 +342,7 @@ static void leveldb_damage_is_not_stepped_over(void **unused) {
     kv_iterator_seek(at, slice("a"));
     int before = keys_until_damage(at, 0, 1);
     at = kv_iterator_new(kv);
-    kv_iterator_seek_last(at);
+    kv_iterator_seek_before(at, slice_of_text("\xff\xff\xff\xff"));
     int behind = keys_until_damage(at, KEYS - 1, -1);
     assert_true(before > 0 && behind > 0);
     assert_in_range(before + behind, KEYS - damaged - 1, KEYS - damaged + 1);

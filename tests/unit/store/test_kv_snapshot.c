@@ -61,7 +61,7 @@ static void iterators_of_one_snapshot_move_independently(void **unused) {
     kv_iterator_t *up = kv_iterator_new(then), *down = kv_iterator_new(then);
     kv_iterator_spare_large(down);
     kv_iterator_seek(up, key_of(0));
-    kv_iterator_seek_last(down);
+    kv_iterator_seek_before(down, slice_of_text("\xff\xff\xff\xff"));
     for (unsigned i = 0; i < 10; i++) {
         assert_int_equal(kv_get(then, key_of(10 + i), &value), DRAX_ENOTFOUND);
         pair_assert(up, i, size);
@@ -101,7 +101,7 @@ static void keys_assert_deleted(void) {
         key_compact(key_of(i));
     }
     kv_iterator_t *at = kv_iterator_new(tested.kv);
-    kv_iterator_seek_last(at);
+    kv_iterator_seek_before(at, slice_of_text("\xff\xff\xff\xff"));
     bool any = kv_iterator_valid(at);
     kv_iterator_destroy(&at);
     assert_false(any);
