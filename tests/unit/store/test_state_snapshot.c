@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "broker/error.h"
+#include "store/record/meta.h"
 #include "store/state/internal.h"
 #include "store/state/snapshot.h"
 #include "tests/unit/store/state_helper.h"
@@ -445,8 +446,20 @@ static void failures_are_told(void **unused) {
     world_close(&world);
 }
 
+static void a_newer_cluster_version_is_not_damage(void **unused) {
+    (void) unused;
+    const member_t member = {.id = 1, .role = MEMBER_VOTER, .addr = "a:1", .raft_addr = "a:2"};
+    meta_t meta = {.config = {.index = 1, .level = LEVEL_LAST + 1, .count = 1}};
+    meta.config.members[0] = member;
+    buffer_t bytes = {0};
+    meta_encode_stored(&meta, &bytes);
+    assert_int_equal(meta_decode(&meta, slice_of_buffer(&bytes)), DRAX_EVERSION);
+    buffer_free(&bytes);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_newer_cluster_version_is_not_damage),
         cmocka_unit_test(snapshot_makes_the_same_state),
         cmocka_unit_test(chunks_come_in_order),
         cmocka_unit_test(answers_travel),
