@@ -4,7 +4,6 @@
 
 #include <assert.h>
 #include <inttypes.h>
-#include <sha2.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -48,9 +47,7 @@ struct etcd_writer {
     bucket_t bucket;         /* that is open */
     buffer_t pages;
     size_t pages_given; /* bytes of them */
-    uint64_t given;     /* bytes of the file */
-    SHA2_CTX hash;
-    uint8_t digest[ETCD_HASH_BYTES];
+    uint64_t given;     /* bytes of the database */
 };
 
 static const slice_t nothing = {NULL, 0};
@@ -417,7 +414,6 @@ etcd_writer_t *etcd_writer_new(conversion_t *conversion, size_t page_size) {
     self->layout.page_size = page_size;
     self->sorter = sorter_new(conversion);
     self->users = sorter_new(conversion);
-    SHA256Init(&self->hash);
     if (self->sorter && self->users && state_staging_open(&self->staging, &nowhere) == 0)
         state_staging_visit(self->staging, record_visit, self);
     else
@@ -464,7 +460,7 @@ int etcd_writer_end(etcd_writer_t *self, uint64_t *size) {
         rc = build_step(self, false);
     if (rc)
         return rc;
-    *size = database_size(self) + ETCD_HASH_BYTES;
+    *size = database_size(self);
     warnings_give(self);
     bolt_head_write(&self->layout, &self->pages);
     return build_begin(self, &self->pages);
@@ -474,12 +470,7 @@ int etcd_writer_read(etcd_writer_t *self, slice_t *out) {
     assert(!self->staging);
     const uint64_t size = database_size(self);
     *out = nothing;
-    if (self->given == size) {
-        SHA256Final(self->digest, &self->hash);
-        *out = (slice_t){self->digest, sizeof self->digest};
-        self->given += out->size;
-    }
-    if (self->given > size)
+    if (self->given == size)
         return 0;
     if (self->pages_given == self->pages.size) {
         buffer_reset(&self->pages);
@@ -496,6 +487,5 @@ int etcd_writer_read(etcd_writer_t *self, slice_t *out) {
     self->pages_given += out->size;
     self->given += out->size;
     conversion_progress(self->conversion, 0, 100, self->given, size);
-    SHA256Update(&self->hash, out->data, out->size);
     return 0;
 }

@@ -5,6 +5,9 @@
  * The file's first page describes all of it, so nothing can be read before the last chunk. Until
  * then the data is in a temporary file. The result is compacted at its revision.
  *
+ * The writer gives the database, and the caller appends its SHA-256 hash. OpenSSL is several times
+ * faster at that than libmd, but the libraries must not depend on it.
+ *
  * Functions fail with DRAX_ECORRUPT or DRAX_EVERSION for invalid chunks, or as those of spool.h do.
  * After a failure, only etcd_writer_destroy may be called.
  */
@@ -24,10 +27,10 @@ void etcd_writer_destroy(etcd_writer_t **self);
 
 /* Checks and takes the next chunk. */
 int etcd_writer_add(etcd_writer_t *self, slice_t chunk);
-/* After the last chunk: gives the size of the file, and warns of what will not work in etcd. */
+/* After the last chunk: gives the size of the database, and warns of what will not work in etcd. */
 int etcd_writer_end(etcd_writer_t *self, uint64_t *size);
-/* Gives the next piece of the file, of at most ETCD_PIECE_BYTES, which is valid until the next
- * call. The hash is a piece of its own. After it, the piece is empty. */
+/* Gives the next piece of the database, of at most ETCD_PIECE_BYTES, which is valid until the next
+ * call. After the last one, the piece is empty. */
 int etcd_writer_read(etcd_writer_t *self, slice_t *out);
 
 #endif

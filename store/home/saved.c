@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <sha2.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
@@ -245,9 +246,25 @@ static int chunk_convert(void *writer, uint64_t number, slice_t chunk) {
     return etcd_writer_add(writer, chunk);
 }
 
+static int hashed_write(saved_t *self, etcd_writer_t *writer, FILE *file) {
+    uint8_t digest[ETCD_HASH_BYTES];
+    SHA2_CTX hash;
+    slice_t piece;
+    int rc;
+    SHA256Init(&hash);
+    while ((rc = etcd_writer_read(writer, &piece)) == 0 && piece.size) {
+        SHA256Update(&hash, piece.data, piece.size);
+        if (fwrite(piece.data, 1, piece.size, file) != piece.size)
+            return system_fail(self);
+    }
+    if (rc)
+        return rc;
+    SHA256Final(digest, &hash);
+    return fwrite(digest, 1, sizeof digest, file) == sizeof digest ? 0 : system_fail(self);
+}
+
 static int pieces_write(saved_t *self, etcd_writer_t *writer, const char *to) {
     uint64_t size;
-    slice_t piece;
     int rc = etcd_writer_end(writer, &size);
     if (rc)
         return content_fail(self, rc);
@@ -255,8 +272,7 @@ static int pieces_write(saved_t *self, etcd_writer_t *writer, const char *to) {
     FILE *file = fopen(to, "we");
     if (!file)
         return system_fail(self);
-    while (rc == 0 && (rc = etcd_writer_read(writer, &piece)) == 0 && piece.size)
-        rc = fwrite(piece.data, 1, piece.size, file) == piece.size ? 0 : system_fail(self);
+    rc = hashed_write(self, writer, file);
     if (fclose(file) != 0 && rc == 0)
         return system_fail(self);
     return rc ? content_fail(self, rc) : 0;

@@ -24,17 +24,21 @@ static void meta_correct(buffer_t *file, uint64_t offset) {
                  bolt_meta_checksum(file->data + offset));
 }
 
+static void hash_append(buffer_t *file) {
+    uint8_t hash[ETCD_HASH_BYTES];
+    int hashed = EVP_Digest(file->data, file->size, hash, NULL, EVP_sha256(), NULL);
+    buffer_append(file, hash, sizeof hash);
+    assert(hashed && !file->failed);
+}
+
 static void file_make(buffer_t *file, slice_t input) {
     static const uint8_t zeros[BOLT_PAGE_LEAST_BYTES];
-    uint8_t hash[ETCD_HASH_BYTES];
     buffer_append(file, input.data, input.size);
     buffer_append(file, zeros, (sizeof zeros - input.size % sizeof zeros) % sizeof zeros);
     meta_correct(file, 0);
     if (file->size)
         meta_correct(file, le_read(file->data + BOLT_PAGE_SIZE_AT, 4));
-    int hashed = EVP_Digest(file->data, file->size, hash, NULL, EVP_sha256(), NULL);
-    buffer_append(file, hash, sizeof hash);
-    assert(hashed && !file->failed);
+    hash_append(file);
 }
 
 /* The writer checks the chunks as a restore does. */
@@ -47,9 +51,12 @@ static void file_rewrite(etcd_reader_t *reader, spool_t *out) {
         assert(etcd_reader_chunk(reader, number, &bytes) == 0 &&
                etcd_writer_add(writer, bytes) == 0);
     assert(etcd_writer_end(writer, &size) == 0);
-    while (bytes.size)
-        assert(etcd_writer_read(writer, &bytes) == 0 && spool_append(out, bytes) == 0);
+    while (bytes.size) {
+        assert(etcd_writer_read(writer, &bytes) == 0);
+        buffer_append(&out->tail, bytes.data, bytes.size);
+    }
     assert(spool_size(out) == size);
+    hash_append(&out->tail);
     etcd_writer_destroy(&writer);
 }
 

@@ -12,6 +12,7 @@
 #include "actors/etcd/services/snapshot.h"
 
 #include <assert.h>
+#include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -45,7 +46,9 @@ struct snapshots {
     etcd_writer_t *writer; /* NULL: no snapshot has begun */
     buffer_t chunk;
     slice_t piece;
-    uint64_t bytes_left;
+    uint64_t bytes_left; /* as in etcd, without the hash */
+    EVP_MD_CTX *hash;
+    uint8_t digest[ETCD_HASH_BYTES];
     int rc;
 };
 
@@ -54,6 +57,29 @@ struct snapshots {
 /* etcd's API has no way to pass a warning to the client. */
 static void warning_log(void *log, const char *text) {
     log_warning(log, "if this snapshot is restored in etcd: %s", text);
+}
+
+static int hash_fail(snapshots_t *self) {
+    return conversion_fail(&self->conversion, DRAX_EIO, "OpenSSL cannot compute SHA-256");
+}
+
+static int pieces_begin(snapshots_t *self) {
+    self->hash = EVP_MD_CTX_new();
+    if (!self->hash || !EVP_DigestInit(self->hash, EVP_sha256()))
+        return hash_fail(self);
+    return etcd_writer_end(self->writer, &self->bytes_left);
+}
+
+/* With the last piece, `digest` is complete too. */
+static int piece_read(snapshots_t *self) {
+    int rc = etcd_writer_read(self->writer, &self->piece);
+    if (rc)
+        return rc;
+    self->bytes_left -= self->piece.size;
+    if (!EVP_DigestUpdate(self->hash, self->piece.data, self->piece.size) ||
+        (!self->bytes_left && !EVP_DigestFinal(self->hash, self->digest, NULL)))
+        return hash_fail(self);
+    return 0;
 }
 
 static void step_run(worker_job_t *job) {
@@ -68,14 +94,16 @@ static void step_run(worker_job_t *job) {
                 : DRAX_ENOMEM;
         break;
     case STEP_END:
-        self->rc = etcd_writer_end(self->writer, &self->bytes_left);
+        self->rc = pieces_begin(self);
         break;
     case STEP_READ:
-        self->rc = etcd_writer_read(self->writer, &self->piece);
+        self->rc = piece_read(self);
         break;
     case STEP_CLOSE:
         etcd_writer_destroy(&self->writer);
         buffer_free(&self->chunk);
+        EVP_MD_CTX_free(self->hash);
+        self->hash = NULL;
         self->conversion.problem[0] = '\0';
         break;
     }
@@ -162,19 +190,19 @@ static void piece_want(snapshots_t *self) {
         step_begin(self, STEP_READ);
 }
 
-/* As in etcd, the hash does not count among the remaining bytes. */
 static void piece_send(snapshots_t *self) {
     task_t *task = &self->current->task;
     Etcd__SnapshotResponse response = ETCD__SNAPSHOT_RESPONSE__INIT;
     assert(!self->working);
-    self->bytes_left -= self->piece.size;
-    response.remaining_bytes = self->bytes_left ? self->bytes_left - ETCD_HASH_BYTES : 0;
+    response.remaining_bytes = self->bytes_left;
     response.blob = (ProtobufCBinaryData){self->piece.size, (uint8_t *) self->piece.data};
     call_send(task->call, &response.base);
-    if (self->bytes_left)
+    if (self->bytes_left) {
         piece_want(self);
-    else
-        task_finish(task);
+        return;
+    }
+    response.blob = (ProtobufCBinaryData){sizeof self->digest, self->digest};
+    task_reply(task, &response.base);
 }
 
 static void conversion_refuse(const snapshots_t *self) {
