@@ -28,17 +28,10 @@ static void response_make(gateway_actor_t *self, const envelope_t *envelope, uin
     reason_remove(self, envelope, outcome);
 }
 
-static bool has_window(const gateway_actor_t *self, const envelope_t *envelope) {
-    const proxy_window_t *window = &self->proxy;
-    uint16_t id_size; /* of the routing id alone, without the origin */
-    memcpy(&id_size, envelope->bytes, sizeof id_size);
-    return envelope->connection == CONNECTION_PROXY &&
-           routing_id_compare(window->id, window->id_size, envelope->bytes + 2, id_size) == 0;
-}
-
 int gateway_transmit(gateway_actor_t *self, const envelope_t *envelope, slice_t message,
                      payload_t *holder) {
-    bool counted = proxy_counted(message.size) && has_window(self, envelope);
+    bool counted = proxy_counted(message.size) &&
+                   envelope_is_of_proxy(envelope, self->proxy.id, self->proxy.id_size);
     if (counted && self->proxy.sent_bytes >= self->proxy.limit_bytes)
         return DRAX_EAGAIN;
     int rc = self->options.respond(self->options.hint, envelope, message, holder);

@@ -29,6 +29,8 @@ typedef struct envelope {
 } envelope_t;
 
 envelope_t *envelope_copy(const envelope_t *envelope); /* NULL: out of memory */
+/* Whether it is from the proxy socket's connection with this routing id, whatever its origin. */
+bool envelope_is_of_proxy(const envelope_t *envelope, const uint8_t *id, size_t id_size);
 
 /* For hash tables that are indexed by routing id. */
 size_t routing_id_hash(const uint8_t *id, size_t size);

@@ -79,6 +79,12 @@ static void heartbeat_plan(gateway_actor_t *self, watch_t *watch) {
     watches_due_set(self->watch.table, watch, self->now_ms + delay_ms);
 }
 
+static void watch_advance(gateway_actor_t *self, watch_t *watch, uint64_t next) {
+    watch->credit--;
+    watch->next = next;
+    heartbeat_plan(self, watch);
+}
+
 /* Tells `watch` of events, after which it goes on at `next`. A poll ends with that. False: it
  * cannot be told now, and nothing has changed. */
 static bool events_tell(gateway_actor_t *self, watch_t *watch, slice_t events, size_t count,
@@ -92,9 +98,7 @@ static bool events_tell(gateway_actor_t *self, watch_t *watch, slice_t events, s
     named_add(&self->watch.note, "next", next);
     if (!note_send(self, watch))
         return false;
-    watch->credit--;
-    watch->next = next;
-    heartbeat_plan(self, watch);
+    watch_advance(self, watch, next);
     return true;
 }
 
@@ -214,20 +218,78 @@ static bool copy_allowed(gateway_actor_t *self, size_t size) {
     return true;
 }
 
+/* Gives a live watch the events of its group, or lets it fall behind. */
+static void live_tell(gateway_actor_t *self, watch_t *watch, uint64_t next) {
+    const watch_group_t *group = watch->group;
+    slice_t events = {group->events.data, group->events.size};
+    if (!copy_allowed(self, events.size) ||
+        !events_tell(self, watch, events, group->event_count, next))
+        watch_fall_behind(self, watch, group->event_first);
+}
+
+/* Watches of one group that share a notification to drax-etcd (message/proxy.h). */
+typedef struct audience {
+    watch_t *watches[PROXY_SHARED_WATCHES];
+    size_t count;
+} audience_t;
+
+/* Not if something is queued for its origin, because the notification would overtake that. */
+static bool may_share(const gateway_actor_t *self, const watch_t *watch) {
+    return !watch->poll && watch->credit && !watch->account->unsent && !watch->account->gone &&
+           envelope_is_of_proxy(watch->envelope, self->proxy.id, self->proxy.id_size);
+}
+
+/* Returns false if it cannot be sent at once. It is never queued, because later messages for its
+ * other origins would overtake it. */
+static bool shared_send(gateway_actor_t *self, const audience_t *audience, uint64_t next) {
+    const watch_t *first = audience->watches[0];
+    const watch_group_t *group = first->group;
+    buffer_t *note = &self->watch.note;
+    if (!copy_allowed(self, group->events.size))
+        return false;
+    event_begin(note, first, 3);
+    pack_str(note, "also");
+    pack_array(note, audience->count - 1);
+    for (size_t i = 1; i < audience->count; i++)
+        pack_uint(note, audience->watches[i]->id);
+    events_add(note, (slice_t){group->events.data, group->events.size}, group->event_count);
+    named_add(note, "next", next);
+    first->envelope->user = first->account->share->id;
+    return !note->failed &&
+           gateway_transmit(self, first->envelope, (slice_t){note->data, note->size}, NULL) == 0;
+}
+
+static void audience_tell(gateway_actor_t *self, audience_t *audience, uint64_t next) {
+    bool sent = audience->count > 1 && shared_send(self, audience, next);
+    for (size_t i = 0; i < audience->count; i++) {
+        if (sent)
+            watch_advance(self, audience->watches[i], next);
+        else
+            live_tell(self, audience->watches[i], next);
+    }
+    audience->count = 0;
+}
+
 /* Gives a group's events to its live watches, which then go on at `next`. */
 static void group_tell(gateway_actor_t *self, watch_group_t *group, uint64_t next) {
-    slice_t events = {group->events.data, group->events.size};
+    audience_t audience = {0};
     watch_t *later;
     for (watch_t *watch = TAILQ_FIRST(&group->watches); watch && group->event_count;
          watch = later) {
         later = TAILQ_NEXT(watch, in_group);
         if (watch->state != WATCH_LIVE || watch->next > group->event_last)
             continue;
-        bool whole = watch->next <= group->event_first && !group->events.failed;
-        if (!whole || !copy_allowed(self, events.size) ||
-            !events_tell(self, watch, events, group->event_count, next))
+        if (watch->next > group->event_first || group->events.failed)
             watch_fall_behind(self, watch, group->event_first);
+        else if (may_share(self, watch))
+            audience.watches[audience.count++] = watch;
+        else
+            live_tell(self, watch, next);
+        if (audience.count == PROXY_SHARED_WATCHES ||
+            (audience.count + 1) * group->events.size > PROXY_SHARED_BYTES)
+            audience_tell(self, &audience, next);
     }
+    audience_tell(self, &audience, next);
     buffer_reset(&group->events);
     group->event_count = 0;
 }

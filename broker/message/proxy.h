@@ -14,6 +14,9 @@
  * up proxy_counted of the responses on a connection. The gateway sends a counted response only
  * while that sum is below the latest limit, and otherwise queues it like one for a slow client.
  *
+ * On a connection that has a window, a notification with events may have the field `also`: the ids
+ * of further watches, of any origin, that get the same notification.
+ *
  * Only here, `range` has three more options, and `txn` has the first of them:
  *
  *   max_bytes  lowers the size of a page, or the most that a txn may return. A txn that writes may
@@ -33,6 +36,9 @@
 
 #define PROXY_SMALL_BYTES 4096u
 #define PROXY_QUEUE_MESSAGES 1024 /* that ZeroMQ queues on each side */
+/* These limit the work that a notification with `also` causes in drax-etcd. */
+#define PROXY_SHARED_WATCHES 64u
+#define PROXY_SHARED_BYTES (256u << 10) /* of its events, counted once for each watch */
 #define PROXY_WINDOW_MESSAGE_BYTES 10u
 #define PROXY_CALLER_MARK "\xc1\xff"
 

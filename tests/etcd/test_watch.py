@@ -40,6 +40,20 @@ class Watch(EtcdTestCase):
         self.etcd.put(b"ids")
         self.assertEqual(sorted(self.stream.next().watch_id for _ in range(6)), [0, 0, 1, 1, 3, 3])
 
+    def test_watches_of_one_key_keep_their_own_ids_and_filters(self) -> None:
+        streams = self.stream, GrpcClient(self, self.server).stream()
+        filters = [[], [], ["NOPUT"], ["NODELETE"]] * 10  # more than share a notification
+        for each in filters:
+            for stream in streams:
+                stream.create(key=b"shared", filters=each)
+        puts = [self.etcd.put(b"shared") for _ in range(20)]  # more than a watch's credit
+        deletes = [self.etcd.call("DeleteRange", key=b"shared").header.revision]
+        for stream in streams:
+            seen: list[list[int]] = [[] for _ in filters]
+            for response in stream.until_progress():
+                seen[response.watch_id] += [event.kv.mod_revision for event in response.events]
+            self.assertEqual(seen, [puts + deletes, puts + deletes, deletes, puts] * 10)
+
     def test_the_past_with_previous_pairs_and_a_filter(self) -> None:
         lease = self.etcd.grant()
         start = self.etcd.put(b"past", b"1", lease=lease)

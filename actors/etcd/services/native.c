@@ -428,11 +428,22 @@ static void response_take(native_t *self, const rpc_response_t *response, size_t
     answer_take(slot.request, &answer, bytes);
 }
 
-static void message_take(native_t *self, slice_t bytes) {
+/* Returns the number of watches that it is for. */
+static size_t notification_take(native_t *self, const fields_t *fields) {
+    elements_t also = field_elements(fields, "also");
+    size_t count = 1 + also.count;
+    self->options.notified(self->options.hint, field_number(fields, "watch"), fields);
+    while (also.count)
+        self->options.notified(self->options.hint, elements_next_number(&also), fields);
+    return count;
+}
+
+/* Returns how many times the message counts against the limits of a turn. */
+static size_t message_take(native_t *self, slice_t bytes) {
     rpc_response_t response;
     if (rpc_response_read(&response, bytes)) {
         response_take(self, &response, bytes.size);
-        return;
+        return 1;
     }
     elements_t message = elements_open(bytes);
     uint64_t kind = elements_next_number(&message);
@@ -440,17 +451,20 @@ static void message_take(native_t *self, slice_t bytes) {
     elements_t parameters = elements_open(elements_next(&message));
     fields_t fields;
     if (kind == RPC_NOTIFICATION && elements_next_map(&parameters, &fields))
-        self->options.notified(self->options.hint, &fields);
+        return notification_take(self, &fields);
+    return 1;
 }
 
 void native_receive(native_t *self) {
     zmq_msg_t message;
     size_t count = 0, bytes = 0;
     channel_poll(&self->channel);
-    while (count++ < TURN_MESSAGES && bytes < TURN_BYTES &&
+    while (count < TURN_MESSAGES && bytes < TURN_BYTES &&
            channel_receive(&self->channel, &message)) {
-        bytes += zmq_msg_size(&message);
-        message_take(self, (slice_t){zmq_msg_data(&message), zmq_msg_size(&message)});
+        size_t size = zmq_msg_size(&message);
+        size_t times = message_take(self, (slice_t){zmq_msg_data(&message), size});
+        count += times;
+        bytes += times * size;
         (void) zmq_msg_close(&message);
     }
     if (!channel_check(&self->channel))

@@ -100,7 +100,7 @@ typedef struct native_options {
     uint64_t memory_bytes;      /* for the messages in ZeroMQ's queues */
     timeouts_t *timeouts;
     void *hint;
-    void (*notified)(void *hint, const fields_t *fields);
+    void (*notified)(void *hint, uint64_t watch, const fields_t *fields);
     /* The result of a cancelled request, which may have begun a watch. */
     void (*orphaned)(void *hint, const requester_t *requester, const fields_t *result);
     /* The connection has ended, and so have its watches. */

@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include <cmocka.h>
@@ -412,6 +413,85 @@ static void a_watch_that_waits_for_storage_keeps_the_subscription(void **state) 
     assert_true(fixture->gateway->watch.subscribed);
 }
 
+/* ---- notifications that watches share ---- */
+
+/* The key "k" gets a value of `size` bytes at the next revision. */
+static void change_comes(fixture_t *fixture, unsigned size) {
+    char text[100];
+    buffer_t batch = {0}, event = {0};
+    uint64_t live = fixture->gateway->watch.live;
+    (void) snprintf(text, sizeof text,
+                    "{\"type\": \"put\", \"key\": \"k\", \"value\": \"v\"*%u, \"index\": %u}", size,
+                    (unsigned) live + 1);
+    text_msgpack(&event, text);
+    batch_begin(&batch, 1);
+    batch_add(&batch, live + 1, (slice_t){event.data, event.size});
+    message_t message = {.kind = MESSAGE_CHANGES, .changes.after = live};
+    message.changes.stamp.revision = live + 1;
+    message.changes.payload = buffer_take(&batch);
+    buffer_free(&batch);
+    buffer_free(&event);
+    message_comes(fixture, ACTOR_STORAGE, &message);
+}
+
+/* Live watches of "k", each with credit for two notifications. */
+static void watches_begin(fixture_t *fixture, const char *user, size_t count) {
+    for (size_t i = 0; i < count; i++) {
+        sends(fixture, named(user), "[0, 1, \"watch\", [\"k\", {\"credit\": 2}]]");
+        fixture->gateway->watch.live_known = true;
+        answer_comes(fixture, query_token(posted(fixture, MESSAGE_QUERY)),
+                     "nil {\"next\": 1, \"view\": 0}");
+        buffer_free(&fixture->answers[--fixture->answer_count].bytes);
+    }
+}
+
+/* Takes the next notification, and returns the number of watches that it is for. */
+static size_t audience_next(fixture_t *fixture) {
+    assert_true(fixture->answer_at < fixture->answer_count);
+    const buffer_t *bytes = &fixture->answers[fixture->answer_at++].bytes;
+    const uint8_t *name = memmem(bytes->data, bytes->size, "also", strlen("also"));
+    if (!name)
+        return 1;
+    const uint8_t *ids = name + strlen("also");
+    unpack_t in = unpack_begin((slice_t){ids, bytes->size - (size_t) (ids - bytes->data)});
+    return 1 + unpack_array(&in, SIZE_MAX);
+}
+
+static void watches_share_notifications_within_the_limits_and_their_credit(void **state) {
+    window_sends(*state, UINT64_MAX);
+    watches_begin(*state, "a", 2);
+    watches_begin(*state, "b", PROXY_SHARED_WATCHES);
+    change_comes(*state, 1);
+    assert_int_equal(audience_next(*state), PROXY_SHARED_WATCHES);
+    assert_int_equal(audience_next(*state), 2);
+    change_comes(*state, PROXY_SHARED_BYTES / 3); /* with its key, an event is more than a third */
+    for (size_t told = 0; told < PROXY_SHARED_WATCHES + 2; told += 2)
+        assert_int_equal(audience_next(*state), 2);
+    change_comes(*state, 1);
+    no_answer_expected(*state);
+}
+
+static void a_shared_notification_overtakes_nothing(void **state) {
+    window_sends(*state, 0);
+    watches_begin(*state, "a", 2);
+    watches_begin(*state, "b", 1);
+    stale_read(*state, named("b"), "nil \"v\"*5000");
+    change_comes(*state, 1);
+    assert_int_equal(audience_next(*state), 2);
+    no_answer_expected(*state);
+}
+
+static void notifications_that_must_wait_are_not_shared(void **state) {
+    window_sends(*state, 0);
+    watches_begin(*state, "a", 1);
+    watches_begin(*state, "b", 1);
+    change_comes(*state, 5000);
+    no_answer_expected(*state);
+    window_sends(*state, UINT64_MAX);
+    assert_int_equal(audience_next(*state), 1);
+    assert_int_equal(audience_next(*state), 1);
+}
+
 /* Storage answers the read at once, but the etcd call to which it belongs is `age_ms` old. */
 static void read_of_a_call(fixture_t *fixture, uint64_t age_ms, const char *request) {
     buffer_t bytes = {0};
@@ -484,6 +564,9 @@ int main(void) {
         TEST(a_watch_is_refused_only_after_a_read_index),
         TEST(a_watch_ahead_of_the_node_takes_a_read_index),
         TEST(a_watch_that_waits_for_storage_keeps_the_subscription),
+        TEST(watches_share_notifications_within_the_limits_and_their_credit),
+        TEST(a_shared_notification_overtakes_nothing),
+        TEST(notifications_that_must_wait_are_not_shared),
         TEST(slow_requests_are_logged_at_a_limited_rate),
         TEST(watches_locks_and_the_proxy_itself_are_not_slow),
         TEST(verify_and_changes_of_the_cluster_are_not_slow),

@@ -134,9 +134,9 @@ static void watch_notified(upstream_watch_t *self, const fields_t *fields) {
     self->handler->changed(self->hint, changes);
 }
 
-void upstream_watches_notified(void *hint, const fields_t *fields) {
+void upstream_watches_notified(void *hint, uint64_t id, const fields_t *fields) {
     upstream_watches_t *self = hint;
-    upstream_watch_t wanted = {.id = field_number(fields, "watch")};
+    upstream_watch_t wanted = {.id = id};
     upstream_watch_t *watch = RB_FIND(upstream_watch_tree, &self->open, &wanted);
     if (watch)
         watch_notified(watch, fields);

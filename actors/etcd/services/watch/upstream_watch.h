@@ -60,7 +60,7 @@ void upstream_watch_close(upstream_watch_t *self);
 void upstream_watch_rewind(upstream_watch_t *self, elements_t changes);
 
 /* The callbacks of native_options_t. `hint` is the upstream_watches_t. */
-void upstream_watches_notified(void *hint, const fields_t *fields);
+void upstream_watches_notified(void *hint, uint64_t id, const fields_t *fields);
 void upstream_watches_orphaned(void *hint, const requester_t *requester, const fields_t *result);
 void upstream_watches_disconnected(void *hint);
 /* All watches must be closed. */
