@@ -34,7 +34,7 @@ int storage_backup_answer(storage_actor_t *self, const request_t *request, uint6
     message_snapshot_t found = {.chunk = request->chunk};
     int rc = DRAX_EINVAL;
     if (request->snapshot || request->chunk == 0)
-        rc = storage_snapshot_read(self, &found, &wanted, now_ms);
+        rc = storage_snapshot_read(self, &found, &wanted, request->max_bytes, now_ms);
     switch (rc) {
     case 0:
         chunk_pack(out, &found, storage_snapshot_revision(self, found.session));

@@ -80,12 +80,15 @@ static int session_open(storage_actor_t *self, uint64_t peer, snapshot_session_t
 }
 
 int storage_snapshot_read(storage_actor_t *self, message_snapshot_t *out,
-                          const message_snapshot_t *wanted, uint64_t now_ms) {
+                          const message_snapshot_t *wanted, uint64_t history_bytes,
+                          uint64_t now_ms) {
     snapshot_session_t *session = NULL;
     if (wanted->session == 0) {
         int rc = session_open(self, wanted->peer, &session);
         if (rc)
             return rc;
+        if (history_bytes)
+            state_snapshot_history_limit(session->snapshot, history_bytes);
         log_info(self->log, "sending a snapshot to=%s peer=%llu index=%llu",
                  wanted->peer ? "peer" : "client", (unsigned long long) wanted->peer,
                  (unsigned long long) state_snapshot_index(session->snapshot));
@@ -142,7 +145,7 @@ void storage_snapshot_fetch(storage_actor_t *self, const message_t *message, uin
     message_t out = {.kind = MESSAGE_SNAPSHOT_CHUNK};
     out.snapshot.peer = message->snapshot.peer;
     out.snapshot.chunk = message->snapshot.chunk;
-    out.snapshot.code = storage_snapshot_read(self, &out.snapshot, &message->snapshot, now_ms);
+    out.snapshot.code = storage_snapshot_read(self, &out.snapshot, &message->snapshot, 0, now_ms);
     if (out.snapshot.code == 0)
         out.snapshot.code = members_tell(self, &out);
     if (out.snapshot.code == DRAX_EIO || out.snapshot.code == DRAX_ECORRUPT)

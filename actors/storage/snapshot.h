@@ -26,9 +26,11 @@ typedef struct snapshot_sessions {
 
 /* Reads a chunk of the snapshot that `wanted` names, or of a new one (session 0), whose receiver is
  * `wanted->peer`: one at a time, except for BACKUP_PEER. DRAX_ENOTFOUND: there is no such snapshot
- * any more. DRAX_EINVAL: that chunk is not next. Others: it cannot be read. */
+ * any more. DRAX_EINVAL: that chunk is not next. Others: it cannot be read. A new snapshot has
+ * `history_bytes` of the history, or the usual amount if that is 0. */
 int storage_snapshot_read(storage_actor_t *self, message_snapshot_t *out,
-                          const message_snapshot_t *wanted, uint64_t now_ms);
+                          const message_snapshot_t *wanted, uint64_t history_bytes,
+                          uint64_t now_ms);
 /* The revision of the snapshot `session`; 0: there is none. */
 uint64_t storage_snapshot_revision(const storage_actor_t *self, uint64_t session);
 void storage_snapshot_fetch(storage_actor_t *self, const message_t *message, uint64_t now_ms);

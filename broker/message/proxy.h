@@ -17,10 +17,10 @@
  * On a connection that has a window, a notification with events may have the field `also`: the ids
  * of further watches, of any origin, that get the same notification.
  *
- * Only here, `range` has three more options, and `txn` has the first of them:
+ * Only here, `range` has three more options, and `txn` and `snapshot` have the first of them:
  *
  *   max_bytes  lowers the size of a page, or the most that a txn may return. A txn that writes may
- *              have it from cluster version 3 on.
+ *              have it from cluster version 3 on. For a snapshot, it limits the history.
  *   pin        if more pages follow, the history keeps the revision for at least 30 s
  *   pinned     likewise in any case, and `compact` does not hide the revision. The result has
  *              `room`, the bytes that the history can keep.

@@ -146,7 +146,7 @@ static bool history_too_old(const state_snapshot_t *self) {
     history_reader_t reader;
     return self->history_total && kv_iterator_key(self->at).data[0] == PREFIX_HISTORY &&
            history_open(&reader, 0, kv_iterator_value(self->at)) == 0 &&
-           reader.head.total < self->history_total;
+           reader.head.total < self->history_total && reader.head.last < self->meta.revision;
 }
 
 /* A pair that does not travel: it counts for the check of derived records. */

@@ -274,7 +274,7 @@ int state_snapshot_open(state_t *self, state_snapshot_t **out);
 int state_snapshot_for_backup(state_snapshot_t *self);
 /* Before the first chunk: history travels too, as far as `source` reaches; else none does. */
 void state_snapshot_history(state_snapshot_t *self, const history_source_t *source);
-/* Before the first chunk: only the newest `bytes` of it do. */
+/* Before the first chunk: only the newest `bytes` of it do, and the last record in any case. */
 void state_snapshot_history_limit(state_snapshot_t *self, uint64_t bytes);
 /* Whether later chunks may still read from the source of the history. */
 bool state_snapshot_history_left(const state_snapshot_t *self);

@@ -22,6 +22,7 @@
 #include "store/etcd/writer.h"
 
 #define STALL_MS 10000U
+#define HISTORY_BYTES 1 /* the file needs only the last record, which a snapshot always has */
 
 typedef enum { STEP_ADD, STEP_END, STEP_READ, STEP_CLOSE } step_t;
 
@@ -155,6 +156,7 @@ static void chunk_ask(download_t *download) {
     pack_uint(&task->request.body.bytes, download->snapshot);
     pack_uint(&task->request.body.bytes, download->chunk);
     encode_options(&task->request.body);
+    encode_number(&task->request.body, "max_bytes", HISTORY_BYTES);
     task_send(task, &task->request, NATIVE_REPEATABLE, chunk_answered, download);
 }
 

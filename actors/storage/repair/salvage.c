@@ -83,7 +83,7 @@ static int chunks_export(storage_actor_t *self, sink_t *sink) {
     message_snapshot_t wanted = {0}, found = {0};
     int rc = 0;
     for (; rc == 0 && !found.last; wanted.chunk++) {
-        rc = storage_snapshot_read(self, &found, &wanted, 0);
+        rc = storage_snapshot_read(self, &found, &wanted, 0, 0);
         wanted.session = found.session;
         if (rc)
             break;

@@ -427,6 +427,32 @@ static void a_chunk_reads_few_large_log_entries(void **state) {
     entries_clear(&log);
 }
 
+/* The limit counts from the newest write, which is not in the snapshot if it is not flushed. */
+static void a_limited_history_has_its_last_record(void **state) {
+    (void) state;
+    world_t world;
+    entries_t log = {0};
+    state_snapshot_t *snapshot;
+    payload_t *chunk;
+    bool last;
+    world_begin(&world, &log);
+    world_apply(&world, "[0, 1, \"put\", [\"deleted\", \"older\"]]");
+    world_apply(&world, "[0, 1, \"delete\", [\"deleted\"]]");
+    world_flush(&world);
+    world_apply(&world, "[0, 1, \"put\", [\"late\", \"v\"]]");
+    assert_int_equal(state_snapshot_open(world.state, &snapshot), 0);
+    state_snapshot_history(snapshot, &(history_source_t){&world, world_entry});
+    state_snapshot_history_limit(snapshot, 1);
+    assert_int_equal(state_snapshot_read(snapshot, 0, 10000, &chunk, &last), 0);
+    const slice_t bytes = payload_slice(chunk);
+    assert_non_null(memmem(bytes.data, bytes.size, "deleted", strlen("deleted")));
+    assert_null(memmem(bytes.data, bytes.size, "older", strlen("older")));
+    payload_unref(&chunk);
+    state_snapshot_close(&snapshot);
+    world_close(&world);
+    entries_clear(&log);
+}
+
 static void a_snapshot_carries_the_history(void **state) {
     (void) state;
     world_t world, other;
@@ -826,6 +852,7 @@ int main(void) {
         cmocka_unit_test(a_held_flush_settles_nothing),
         cmocka_unit_test(history_ends_where_the_log_begins),
         cmocka_unit_test(copied_records_count_as_before),
+        cmocka_unit_test(a_limited_history_has_its_last_record),
         cmocka_unit_test(a_snapshot_carries_the_history),
         cmocka_unit_test(a_chunk_reads_few_large_log_entries),
         cmocka_unit_test(a_snapshot_without_a_log_has_no_history),
