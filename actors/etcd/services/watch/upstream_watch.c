@@ -87,7 +87,7 @@ static void watch_answered(void *hint, const native_answer_t *answer) {
 static void watch_ask(upstream_watch_t *self) {
     encoder_t *body = &self->request.body;
     self->state = UPSTREAM_WATCH_OPENING;
-    self->credit = 1;
+    self->credit = self->next ? 1 : UPSTREAM_WATCH_CREDIT;
     encode_method(body, METHOD_WATCH_RANGE, 2);
     encode_span(body, self->span);
     encode_options(body);

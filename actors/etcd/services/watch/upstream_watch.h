@@ -52,7 +52,8 @@ typedef struct upstream_watch {
     RB_ENTRY(upstream_watch) link;
 } upstream_watch_t;
 
-/* Opens a closed watch with credit for one notification, or renews the credit of an open one. */
+/* Opens a closed watch, or renews the credit of an open one. A watch with a `next` opens with
+ * credit for only one notification, because much history may be waiting for it. */
 void upstream_watch_resume(upstream_watch_t *self);
 /* Keeps `next`, so that the watch can be resumed. Does nothing if the watch is closed. */
 void upstream_watch_close(upstream_watch_t *self);
