@@ -56,8 +56,8 @@
     FIELD_INDEX(prefix index, __VA_ARGS__)                                                         \
     FIELD_U64(prefix digest)
 
-/* An acknowledgement that this node's log matches that of the leader of `term`, up to `index`. It is
- * optional, so it must be the last field of the array. */
+/* An acknowledgement that this node's log matches that of the leader of `term`, up to `index`.
+ * It is optional, so it must be the last field of the array. */
 #define FIELD_ACK(name) MESSAGE_FIELD(message_ack_t name;, FIELDS_OF_ACK(name.))
 #define FIELDS_OF_ACK(prefix)                                                                      \
     FIELD_ID(prefix to, .optional = 4) /* the leader; 0: there is no acknowledgement */            \
