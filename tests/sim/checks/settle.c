@@ -70,6 +70,9 @@ static const char *node_missing(const world_t *self, unsigned slot, unsigned lea
         return "the news that there is room";
     if (state_applied(storage->state) != raft_last_index(other->core))
         return "applied entries";
+    /* A node that has stepped aside learns from its next probe that it has caught up. */
+    if (probe_refuses(&world_gateway(self, slot)->probe))
+        return "a successful probe";
     return "";
 }
 
