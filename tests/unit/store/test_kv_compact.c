@@ -246,8 +246,7 @@ static void the_live_bytes_of_similar_keys_are_estimated_well(void **unused) {
         waste_scan_free(&scan);
         /* Too little would cause needless compactions, and too much would hide waste. */
         assert_in_range(live, bytes * 9 / 10, widths[i] <= 60 ? bytes * 11 / 10 : UINT64_MAX);
-        kv_close(&tested.kv);
-        temp_dir_remove(&tested.dir);
+        tested_teardown(NULL);
         assert_int_equal(bench_setup(NULL), 0);
     }
 }
