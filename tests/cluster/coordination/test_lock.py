@@ -25,7 +25,7 @@ class OneNode(ServerTestCase):
     def setUp(self):
         super().setUp()
         self.other = self.client(self.server)
-        self.key = f"{self.d}/lock"
+        self.key = f"{self.d}/lock"  # hides key(), which these tests do not need
 
     def lock(self, through=None, key=None, ttl_ms=60000, **options):
         return (through or self.c).call("lock", key or self.key, ttl_ms=ttl_ms, **options)

@@ -1,4 +1,5 @@
-/* raft_fixture.h: a raft actor with a fake post. The test plays its neighbours and its peers. */
+/* raft_fixture.h: a raft actor with a fake post. The test plays its neighbours and its peers.
+ * The fixtures of the three actors use the same names, so a test can include only one. */
 #ifndef DRAX_TESTS_RAFT_FIXTURE_H
 #define DRAX_TESTS_RAFT_FIXTURE_H
 

@@ -1,6 +1,7 @@
 /* storage_fixture.h: a storage actor with a fake post. The test plays raft and the gateway.
  *
  * Commands and requests are written as text (text_msgpack.h). Nothing here takes a turn unasked.
+ * The fixtures of the three actors use the same names, so a test can include only one.
  */
 #ifndef DRAX_TESTS_STORAGE_FIXTURE_H
 #define DRAX_TESTS_STORAGE_FIXTURE_H

@@ -1,16 +1,11 @@
 /* test_gateway_proxy.c: the senders, shares, order and window of the proxy socket. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "actors/gateway/internal.h"
 #include "broker/message/proxy.h"
 #include "broker/message/roster.h"
+#include "tests/support/test.h"
 #include "tests/support/text_msgpack.h"
 #include "tests/unit/actors/gateway_fixture.h"
 

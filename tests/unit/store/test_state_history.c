@@ -1,19 +1,12 @@
 /* test_state_history.c: the state remembers every change, once and in order, for as long as it
  * promises: after crashes and replays too. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "broker/error.h"
 #include "broker/message/block.h"
 #include "store/state/internal.h"
-#include "tests/support/kv_helper.h"
 #include "tests/support/message_random.h"
 #include "tests/support/text_msgpack.h"
 #include "tests/unit/store/state_helper.h"
@@ -83,18 +76,15 @@ static void story_apply(world_t *world) {
 #define A_7 "{type: \"delete\", key: \"a/x\", index: 7}, {type: \"delete\", key: \"a/z\", index: 7}"
 #define STORY A_1 ", " A_2 ", " A_3 ", " B_4 ", " A_5 ", " A_6 ", " A_7
 
-static void world_begin(world_t *world, entries_t *log) {
-    kv_t *kv;
-    assert_int_equal(kv_memory_open(&kv), 0);
+static void world_begin(world_t *world, kv_t *kv) {
     world_open(world, kv);
-    world->log = log;
+    world->log = &world->own_log;
 }
 
 static void every_change_is_told(void **state) {
     world_t world;
-    entries_t log = {0};
     (void) state;
-    world_begin(&world, &log);
+    world_begin(&world, kv_in_memory());
     assert_int_equal(state_history_first(world.state), 1);
     assert_int_equal(state_history_index(world.state), UINT64_MAX);
     story_apply(&world);
@@ -111,7 +101,6 @@ static void every_change_is_told(void **state) {
     history_expected(&world, "", true, 8, "[]");
     history_expected(&world, "", true, 1000, "[]");
     world_close(&world);
-    entries_clear(&log);
 }
 
 /* Many keys that end with their lease are told of in one go, and as what they are. */
@@ -119,8 +108,7 @@ static void what_ends_with_a_lease_is_told(void **state) {
     (void) state;
     for (unsigned expires = 0; expires < 2; expires++) {
         world_t world;
-        entries_t log = {0};
-        world_begin(&world, &log);
+        world_begin(&world, kv_in_memory());
         state_bulk_delete_set(world.state, 2);
         world_apply(&world, "[0, 1, \"lease_grant\", [1000]]");
         world_apply(&world, "[0, 1, \"put\", [\"a\", \"1\", {\"lease\": 1}]]");
@@ -138,15 +126,13 @@ static void what_ends_with_a_lease_is_told(void **state) {
                                    "{type: \"delete\", key: \"bb\", index: 4}, "
                                    "{type: \"delete\", key: \"c\", index: 4}]");
         world_close(&world);
-        entries_clear(&log);
     }
 }
 
 static void what_a_transaction_takes_back_is_not_told(void **state) {
     world_t world;
-    entries_t log = {0};
     (void) state;
-    world_begin(&world, &log);
+    world_begin(&world, kv_in_memory());
     world_apply(&world,
                 "[0, 1, \"txn\", [[], [[\"put\", [\"k\", \"1\"]], [\"delete\", [\"no\"]]], []]]");
     assert_int_equal(state_history_index(world.state), UINT64_MAX); /* no record at all */
@@ -157,15 +143,13 @@ static void what_a_transaction_takes_back_is_not_told(void **state) {
                      "[{type: \"put\", key: \"k\", value: '2', index: 1}, "
                      "{type: \"put\", key: \"l\", value: '3', index: 1}]");
     world_close(&world);
-    entries_clear(&log);
 }
 
 static void pages_end_between_revisions(void **state) {
     world_t world;
-    entries_t log = {0};
     buffer_t text = {0};
     (void) state;
-    world_begin(&world, &log);
+    world_begin(&world, kv_in_memory());
     story_apply(&world);
     history_query_t query = {filter_of("", true), 1, 1, ALL, false};
     assert_int_equal(history_text(&world, query, &text), 7);
@@ -176,17 +160,15 @@ static void pages_end_between_revisions(void **state) {
     assert_string_equal((const char *) text.data, "[" B_4 "]");
     buffer_free(&text);
     world_close(&world);
-    entries_clear(&log);
 }
 
 /* A block of many commands is one record; pages may end within it. */
 static void a_block_of_many_is_told_from_its_middle(void **state) {
     world_t world;
-    entries_t log = {0};
     state_applied_t applied;
     buffer_t block = {0}, command = {0}, text = {0};
     (void) state;
-    world_begin(&world, &log);
+    world_begin(&world, kv_in_memory());
     block_begin(&block, WORLD_NODE, 1, 1, 0, 5);
     for (int i = 1; i <= 5; i++) {
         char line[64];
@@ -206,7 +188,6 @@ static void a_block_of_many_is_told_from_its_middle(void **state) {
     buffer_free(&command);
     buffer_free(&text);
     world_close(&world);
-    entries_clear(&log);
 }
 
 static int deletion_note(void *names, const history_change_t *change) {
@@ -218,30 +199,24 @@ static int deletion_note(void *names, const history_change_t *change) {
 
 static void the_last_entrys_changes_are_at_hand(void **state) {
     world_t world;
-    entries_t log = {0};
     buffer_t names = {0};
     (void) state;
-    world_begin(&world, &log);
+    world_begin(&world, kv_in_memory());
     story_apply(&world);
-    assert_int_equal(state_changes(world.state, &log.items[log.count - 1], NULL, deletion_note, &names),
+    assert_int_equal(state_changes(world.state, &world.log->items[world.log->count - 1], NULL,
+                                   deletion_note, &names),
                      0);
     assert_int_equal(names.size, 6);
     assert_memory_equal(names.data, "a/xa/z", 6);
     buffer_free(&names);
     world_close(&world);
-    entries_clear(&log);
 }
 
 static void open_again(world_t *world, const char *directory) {
-    kv_t *kv;
-    entries_t *log = world->log;
-    uint64_t seq = world->seq, time_ms = world->time_ms;
-    world_close(world);
-    assert_int_equal(kv_leveldb_open(&kv, directory, false), 0);
-    world_open(world, kv);
-    world->seq = seq;
-    world->time_ms = time_ms;
-    world->log = log;
+    const entries_t *log = world->log;
+    state_close(&world->state);
+    kv_t *kv = kv_on_disk(directory, false);
+    assert_int_equal(state_open(&world->state, &kv), 0);
     while (state_applied(world->state) < log->count) {
         state_applied_t applied;
         const entry_t *entry = &log->items[state_applied(world->state)];
@@ -285,13 +260,9 @@ static void records_can_do_without_the_log(void **state) {
     (void) state;
     temp_dir_t directory;
     world_t world;
-    entries_t log = {0};
     buffer_t text = {0};
-    kv_t *kv;
     temp_dir_make(&directory);
-    assert_int_equal(kv_leveldb_open(&kv, directory.path, true), 0);
-    world_open(&world, kv);
-    world.log = &log;
+    world_begin(&world, kv_on_disk(directory.path, true));
     story_apply(&world); /* nine entries; the third and the sixth changed nothing */
     history_source_t source = {&world, world_entry};
     assert_int_equal(state_history_settle(world.state, 5, 1, &source), 0);
@@ -316,7 +287,6 @@ static void records_can_do_without_the_log(void **state) {
     assert_int_equal(state_history_index(world.state), 10);
     buffer_free(&text);
     world_close(&world);
-    entries_clear(&log);
     temp_dir_remove(&directory);
 }
 
@@ -325,8 +295,7 @@ static void records_can_do_without_the_log(void **state) {
 static void a_held_flush_settles_nothing(void **state) {
     (void) state;
     world_t world;
-    entries_t log = {0};
-    world_begin(&world, &log);
+    world_begin(&world, kv_in_memory());
     history_source_t source = {&world, world_entry};
     story_apply(&world);
     world_flush(&world);
@@ -344,15 +313,13 @@ static void a_held_flush_settles_nothing(void **state) {
     world_flush(&world);
     assert_int_equal(state_history_index(world.state), 11);
     world_close(&world);
-    entries_clear(&log);
 }
 
 /* What a record counts goes with it: nothing is forgotten too early. */
 static void copied_records_count_as_before(void **state) {
     (void) state;
     world_t world;
-    entries_t log = {0};
-    world_begin(&world, &log);
+    world_begin(&world, kv_in_memory());
     history_source_t source = {&world, world_entry};
     story_apply(&world); /* its changes have 4, 4, 4, 2, 3, 4 and 6 bytes */
     state_history_keep(world.state, 22, JOURNAL_KEEP_REVISIONS);
@@ -366,34 +333,14 @@ static void copied_records_count_as_before(void **state) {
     world_flush(&world);
     assert_int_equal(state_history_first(world.state), 3);
     world_close(&world);
-    entries_clear(&log);
 }
 
 /* The state of a snapshot of `world`, whose log is gone up to `gone`. */
 static void snapshot_take(world_t *world, uint64_t gone, world_t *out) {
     short_log_t log = {.world = world, .gone = gone};
     history_source_t source = {&log, short_log_entry};
-    state_snapshot_t *snapshot;
-    state_staging_t *staging;
-    kv_t *kv;
-    bool last = false;
-    world_flush(world);
-    assert_int_equal(state_snapshot_open(world->state, &snapshot), 0);
-    if (gone != ALL)
-        state_snapshot_history(snapshot, &source);
-    assert_int_equal(kv_memory_open(&kv), 0);
-    assert_int_equal(state_staging_open(&staging, &kv), 0);
-    for (uint64_t chunk = 0; !last; chunk++) {
-        payload_t *payload;
-        assert_int_equal(state_snapshot_read(snapshot, chunk, 200, &payload, &last), 0);
-        assert_int_equal(state_staging_add(staging, chunk, payload_slice(payload), last), 0);
-        payload_unref(&payload);
-    }
-    state_snapshot_close(&snapshot);
-    assert_int_equal(state_staging_finish(&staging, &kv), 0);
-    world_open(out, kv);
-    out->seq = world->seq;
-    out->time_ms = world->time_ms;
+    world_install(world, out,
+                  (transfer_t){.chunk_bytes = 200, .history = gone == ALL ? NULL : &source});
     out->log = world->log;
 }
 
@@ -407,12 +354,11 @@ static int counted_entry(void *hint, uint64_t index, slice_t *payload) {
 static void a_chunk_reads_few_large_log_entries(void **state) {
     (void) state;
     world_t world;
-    entries_t log = {0};
     short_log_t counted = {.world = &world};
     state_snapshot_t *snapshot;
     payload_t *chunk;
     bool last;
-    world_begin(&world, &log);
+    world_begin(&world, kv_in_memory());
     for (int i = 0; i < 20; i++)
         world_apply(&world, "[0, 1, \"txn\", [[], [[\"put\", [\"a\", \"1\"]]], "
                             "[[\"put\", [\"a\", \"v\"*100000]]]]]");
@@ -424,18 +370,16 @@ static void a_chunk_reads_few_large_log_entries(void **state) {
     payload_unref(&chunk);
     state_snapshot_close(&snapshot);
     world_close(&world);
-    entries_clear(&log);
 }
 
 /* The limit counts from the newest write, which is not in the snapshot if it is not flushed. */
 static void a_limited_history_has_its_last_record(void **state) {
     (void) state;
     world_t world;
-    entries_t log = {0};
     state_snapshot_t *snapshot;
     payload_t *chunk;
     bool last;
-    world_begin(&world, &log);
+    world_begin(&world, kv_in_memory());
     world_apply(&world, "[0, 1, \"put\", [\"deleted\", \"older\"]]");
     world_apply(&world, "[0, 1, \"delete\", [\"deleted\"]]");
     world_flush(&world);
@@ -450,15 +394,13 @@ static void a_limited_history_has_its_last_record(void **state) {
     payload_unref(&chunk);
     state_snapshot_close(&snapshot);
     world_close(&world);
-    entries_clear(&log);
 }
 
 static void a_snapshot_carries_the_history(void **state) {
     (void) state;
     world_t world, other;
-    entries_t log = {0};
     buffer_t text = {0};
-    world_begin(&world, &log);
+    world_begin(&world, kv_in_memory());
     story_apply(&world);
     snapshot_take(&world, 0, &other);
     assert_int_equal(state_history_first(other.state), 1);
@@ -471,7 +413,6 @@ static void a_snapshot_carries_the_history(void **state) {
                         "[" STORY ", {type: \"put\", key: \"b\", value: '6', index: 8}]");
     world_close(&world);
     world_close(&other);
-    entries_clear(&log);
     buffer_free(&text);
 }
 
@@ -479,8 +420,7 @@ static void a_snapshot_carries_the_history(void **state) {
 static void a_snapshot_without_a_log_has_no_history(void **state) {
     (void) state;
     world_t world, other;
-    entries_t log = {0};
-    world_begin(&world, &log);
+    world_begin(&world, kv_in_memory());
     story_apply(&world);
     snapshot_take(&world, ALL, &other);
     assert_int_equal(state_history_first(other.state), 8);
@@ -489,7 +429,6 @@ static void a_snapshot_without_a_log_has_no_history(void **state) {
     history_expected(&other, "b", false, 8, "[{type: \"put\", key: \"b\", value: '6', index: 8}]");
     world_close(&world);
     world_close(&other);
-    entries_clear(&log);
 }
 
 /* ---- crashes ---- */
@@ -519,15 +458,11 @@ static void a_replay_tells_the_same(void **state) {
     (void) state;
     temp_dir_t directory;
     world_t steady, crashing;
-    entries_t steady_log = {0}, crashing_log = {0};
     buffer_t one = {0}, other = {0};
     uint64_t seed = 5;
-    kv_t *kv;
     temp_dir_make(&directory);
-    assert_int_equal(kv_leveldb_open(&kv, directory.path, true), 0);
-    world_open(&crashing, kv);
-    crashing.log = &crashing_log;
-    world_begin(&steady, &steady_log);
+    world_begin(&crashing, kv_on_disk(directory.path, true));
+    world_begin(&steady, kv_in_memory());
     for (int i = 0; i < 600; i++) {
         char command[128];
         command_random(command, &seed);
@@ -551,8 +486,6 @@ static void a_replay_tells_the_same(void **state) {
     assert_int_equal(state_history_index(crashing.state), state_history_index(steady.state));
     world_close(&steady);
     world_close(&crashing);
-    entries_clear(&steady_log);
-    entries_clear(&crashing_log);
     buffer_free(&one);
     buffer_free(&other);
     temp_dir_remove(&directory);
@@ -597,13 +530,9 @@ static void history_ends_where_the_log_begins(void **state) {
     (void) state;
     temp_dir_t directory;
     world_t world;
-    entries_t log = {0};
     buffer_t text = {0};
-    kv_t *kv;
     temp_dir_make(&directory);
-    assert_int_equal(kv_leveldb_open(&kv, directory.path, true), 0);
-    world_open(&world, kv);
-    world.log = &log;
+    world_begin(&world, kv_on_disk(directory.path, true));
     story_apply(&world);
     world_flush(&world);
     assert_int_equal(state_history_forget(world.state, 1), 0);
@@ -626,15 +555,13 @@ static void history_ends_where_the_log_begins(void **state) {
     assert_int_equal(state_history_index(world.state), 10);
     buffer_free(&text);
     world_close(&world);
-    entries_clear(&log);
     temp_dir_remove(&directory);
 }
 
 static void history_reaches_back_100000_revisions(void **state) {
     world_t world;
-    entries_t log = {0};
     (void) state;
-    world_begin(&world, &log);
+    world_begin(&world, kv_in_memory());
     for (unsigned i = 0; i < JOURNAL_KEEP_REVISIONS / 100 + 1; i++)
         puts_apply(&world, 100, 1);
     assert_int_equal(state_history_first(world.state), 1);
@@ -653,14 +580,12 @@ static void history_reaches_back_100000_revisions(void **state) {
     history_text(&world, query, &text);
     buffer_free(&text);
     world_close(&world);
-    entries_clear(&log);
 }
 
 static void history_reaches_back_64_mib(void **state) {
     world_t world;
-    entries_t log = {0};
     (void) state;
-    world_begin(&world, &log);
+    world_begin(&world, kv_in_memory());
     const unsigned count = JOURNAL_KEEP_BYTES >> 20;
     for (unsigned i = 0; i < count; i++)
         puts_apply(&world, 1, (1u << 20) - 1); /* with its key a MiB */
@@ -674,15 +599,13 @@ static void history_reaches_back_64_mib(void **state) {
     assert_int_equal(state_history_first(world.state), 2);
     compacted_expected(&world, 1);
     world_close(&world);
-    entries_clear(&log);
 }
 
 /* So many small records cannot all go with one flush. */
 static void forgetting_takes_turns(void **state) {
     world_t world;
-    entries_t log = {0};
     (void) state;
-    world_begin(&world, &log);
+    world_begin(&world, kv_in_memory());
     for (unsigned i = 0; i < 3000; i++)
         puts_apply(&world, 1, 1);
     world_flush(&world);
@@ -700,19 +623,14 @@ static void forgetting_takes_turns(void **state) {
     }
     assert_int_equal(before, 3001);
     world_close(&world);
-    entries_clear(&log);
 }
 
 static void what_is_kept_is_known_after_a_start(void **state) {
     (void) state;
     temp_dir_t directory;
     world_t world;
-    entries_t log = {0};
-    kv_t *kv;
     temp_dir_make(&directory);
-    assert_int_equal(kv_leveldb_open(&kv, directory.path, true), 0);
-    world_open(&world, kv);
-    world.log = &log;
+    world_begin(&world, kv_on_disk(directory.path, true));
     for (unsigned i = 0; i < 102; i++)
         puts_apply(&world, 1000, 1);
     world_flush(&world);
@@ -724,7 +642,6 @@ static void what_is_kept_is_known_after_a_start(void **state) {
     world_flush(&world);
     assert_int_equal(state_history_first(world.state), 3001);
     world_close(&world);
-    entries_clear(&log);
     temp_dir_remove(&directory);
 }
 
@@ -778,9 +695,8 @@ static size_t events_count(world_t *world, uint64_t from) {
 
 static void large_changes_of_a_block_stand_apart(void **state) {
     world_t world;
-    entries_t log = {0};
     (void) state;
-    world_begin(&world, &log);
+    world_begin(&world, kv_in_memory());
     long_keys_put(&world, 'a', 1200); /* 4.8 MB */
     long_keys_put(&world, 'b', 1100);
     uint64_t revision =
@@ -788,14 +704,12 @@ static void large_changes_of_a_block_stand_apart(void **state) {
     assert_int_equal(events_count(&world, revision), 2300);
     assert_int_equal(events_count(&world, revision + 1), 1100);
     world_close(&world);
-    entries_clear(&log);
 }
 
 static void a_deletion_that_is_too_large_ends_only_the_readers_of_its_range(void **state) {
     world_t world;
-    entries_t log = {0};
     (void) state;
-    world_begin(&world, &log);
+    world_begin(&world, kv_in_memory());
     long_keys_put(&world, 'a', 17000); /* 68 MB */
     assert_int_equal(state_history_first(world.state), 1);
     world_apply(&world, "[0, 1, \"txn\", [[], [[\"delete_tree\", [\"a\"]], "
@@ -815,7 +729,6 @@ static void a_deletion_that_is_too_large_ends_only_the_readers_of_its_range(void
     history_expected(&world, "b", false, revision,
                      "[{type: \"put\", key: \"b\", value: 'v', index: 17002}]");
     world_close(&world);
-    entries_clear(&log);
 }
 
 /* Damage is an error, and no search without end. */
