@@ -7,19 +7,8 @@ set -euo pipefail
 out=$(realpath -m "$1")
 [ ! -x "$out/usr/bin/etcd" ] || exit 0
 
-# shellcheck disable=SC2016 # apt expands this
-mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sort -u | sed -n 1p)
-[ -n "$mirror" ] || { echo "etcd.sh: apt knows no Debian mirror; run apt-get update" >&2; exit 1; }
-
-work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
-[ "$(id -u)" -ne 0 ] || chown _apt "$work" # the user that apt downloads as
-cd "$work"
-mkdir -p lists/partial "$out"
-keyring=/usr/share/keyrings/debian-archive-keyring.gpg
-echo "deb [signed-by=$keyring] $mirror sid main" >sources.list
-apt=(apt-get -qq -o "Dir::Etc::SourceList=$work/sources.list" -o Dir::Etc::SourceParts=-
-    -o "Dir::State::Lists=$work/lists" -o "Dir::Cache=$work" -o Dir::State::Status=/dev/null)
-"${apt[@]}" update
+mkdir -p "$out"
+# shellcheck source=tests/programs/apt_unstable.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../programs/apt_unstable.sh"
 "${apt[@]}" download etcd-server
 dpkg-deb --extract etcd-server_*.deb "$out"

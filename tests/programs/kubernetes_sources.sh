@@ -11,21 +11,8 @@ mkdir -p "$out/root"
     micromamba create -y -q -p "$out/go" --override-channels -c conda-forge 'go-nocgo>=1.26'
 [ ! -s "$out/version" ] || exit 0
 
-# shellcheck disable=SC2016 # apt expands this
-mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sort -u | sed -n 1p)
-[ -n "$mirror" ] || { echo "run: apt knows no Debian mirror; run apt-get update" >&2; exit 1; }
-
-work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
-[ "$(id -u)" -ne 0 ] || chown _apt "$work" # the user that apt downloads as
-cd "$work"
-mkdir -p lists/partial archives/partial
-keyring=/usr/share/keyrings/debian-archive-keyring.gpg
-echo "deb [signed-by=$keyring] $mirror sid main" >sources.list
-apt=(apt-get -qq -o "Dir::Etc::SourceList=$work/sources.list" -o Dir::Etc::SourceParts=-
-    -o "Dir::State::Lists=$work/lists" -o "Dir::Cache=$work" -o Dir::State::Status=/dev/null
-    -o Debug::NoLocking=1)
-"${apt[@]}" update
+# shellcheck source=tests/programs/apt_unstable.sh
+. "$(dirname "${BASH_SOURCE[0]}")/apt_unstable.sh"
 "${apt[@]}" install --download-only --no-install-recommends golang-k8s-apiserver-dev
 for package in archives/golang-*-dev_*.deb; do
     dpkg-deb --extract "$package" "$out/root"
