@@ -1,7 +1,8 @@
 # The benchmarks themselves are no tests; that they work is one.
-drax_python_tests(bench test_*.py APART test_compare.TestRows test_kube.Rows IMPORTS chaos)
+drax_python_tests(bench test_*.py APART test_bench.Rows IMPORTS chaos etcd
+                  ENVIRONMENT DRAX_SANITIZED=$<BOOL:${DRAX_SANITIZE}>)
 drax_tests_set(".*" TIER check COST 30)
-drax_tests_set(".*Rows" TIER release)
+drax_tests_set(".*Rows" TIER release TIMEOUT 1800)
 
 set(environment DRAX_BIN=${CMAKE_BINARY_DIR}/bin
     PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/cluster:${CMAKE_SOURCE_DIR}/tests/chaos)

@@ -1,8 +1,5 @@
 """What an operation costs on one node, counted instead of timed: instructions, system calls, syncs.
 
-    guard.py            counts, and compares with guard.json
-    guard.py --write    and keeps the figures there
-
 Counts are nearly the same on an idle and on a busy machine, so a change that costs shows in review. They
 are no pass mark: what runs by the clock (flushes, ticks) and how many operations share a batch differ a little
 from run to run. The three actors run each by itself: instructions under callgrind, system calls under
@@ -10,25 +7,20 @@ strace, which is attached for the measured operations alone. With callgrind the 
 flush, is among what is counted.
 """
 
-import argparse
-import json
 import pathlib
 import re
 import shutil
 import signal
 import subprocess
-import sys
 import tempfile
 
 from harness import ACTORS, DRAXD, Process, ports_find
 from load import bench
 
-KEPT = pathlib.Path(__file__).with_name("guard.json")
 OPERATIONS = 3000
 KEYS = 1000
 WORKLOADS = [(workload, window) for workload in ("put", "get") for window in (1, 64)]
 SYNCS = ("fsync", "fdatasync", "sync_file_range", "msync")
-WORSE = 1.05  # what is marked
 READY_TIMEOUT_S = 60
 
 
@@ -137,29 +129,7 @@ def measure(workload, window):
     return figures
 
 
-def compare(title, figures, kept):
-    print(f"\n{title}, an operation of {OPERATIONS}")
-    for name, figure in figures.items():
-        before = kept.get(name)
-        ratio = figure / before if before else None
-        mark = " <--" if ratio and ratio > WORSE else ""
-        print(f"  {name:24} {figure:>12}" + (f"   was {before:>12}   {ratio:5.2f}x{mark}" if ratio else ""))
-
-
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--write", action="store_true", help="keep the figures in guard.json")
-    arguments = parser.parse_args()
-    kept = json.loads(KEPT.read_text(encoding="utf-8")) if KEPT.exists() else {}
-    found = {}
-    for workload, window in WORKLOADS:
-        title = f"{workload}, window {window}"
-        found[title] = measure(workload, window)
-        compare(title, found[title], kept.get(title, {}))
-        sys.stdout.flush()
-    if arguments.write:
-        KEPT.write_text(json.dumps(found, indent=2) + "\n", encoding="utf-8")
-
-
-if __name__ == "__main__":
-    main()
+def counts(_trial):
+    """The figures of all workloads."""
+    return {f"{workload}, window {window}: {name}": figure
+            for workload, window in WORKLOADS for name, figure in measure(workload, window).items()}

@@ -1,5 +1,5 @@
 /* kubeload.c: cheap load for any server of etcd's v3 API, in the shape of kube-apiserver's.
- * kubeload.py compiles and runs it.
+ * tools.py compiles and runs it.
  *
  *   kubeload -e HOST:PORT[,...] [-w kube|put|get] [-c CLIENTS] [-r PER_SECOND] [-n COUNT]
  *            [-t SECONDS] [-k KEYS] [-s VALUE_BYTES] [-p PREFIX]

@@ -1,142 +1,249 @@
-"""What is measured, and what it must come to: the rows of docs/PERFORMANCE.md with their goals.
+"""All benchmarks, with their goals, and the suites that select from them.
 
-A row is measured at once and can be asked for alone; each of its lines is one figure of it, with its goals. Figures are
-those of the three stores, or of Drax with what the row is about ("drax") and without ("base").
+A figure that has an aim but no must only has to stay as good as it was: see `./run bench against`.
 """
 
-from dataclasses import dataclass, field
+from typing import Any
+
+import guard
+from harness import ACTORS
+from row import Line, Plan, Row
+from workloads import apiserver, conditions, footprint, kubernetes, native, soak, storage
+
+KEYS = 100_000
+TIMED: Plan = {"seconds": 5}
+USUAL: Plan = {"keys": KEYS, **TIMED}
+WORKS = {"put": "put", "get": "linearizable get", "sget": "stale get", "mix": "90% gets, 10% puts"}
 
 
-@dataclass(frozen=True)
-class Line:
-    """One figure, and what Drax's is to be: at least (`less`: at most) so many times a peer's or base's; under "", so much."""
-
-    title: str
-    figure: str
-    unit: str
-    must: dict
-    aim: dict = field(default_factory=dict)
-    less: bool = False
-
-    def kept(self, goals, figures):
-        """Whether Drax's figure keeps all goals; None without goals, or when a store that it takes was not measured."""
-        if not goals or any(name and name not in figures for name in goals):
-            return None
-        own = figures["drax"][self.figure]
-        bounds = [factor * (figures[against][self.figure] if against else 1) for against, factor in goals.items()]
-        return all(own <= bound if self.less else own >= bound for bound in bounds)
+def loads(works: str, *clients: int, **more: Any) -> Plan:
+    """A plan of native.requests."""
+    return {"works": works.split(), "clients": list(clients), **USUAL, **more}
 
 
-@dataclass(frozen=True)
-class Row:
-    """`limit_s`: it is given up after that, whatever goes wrong."""
-
-    name: str
-    lines: tuple
-    limit_s: int
-    plan: dict = field(default_factory=dict)
-    kind: str = "load"
-    long: bool = False
-
-    @property
-    def alone(self):
-        """It starts stores of its own."""
-        return self.kind not in ("load", "watch", "failover", "freeze")
-
-    @property
-    def apart(self):
-        """It has a table of its own."""
-        return self.kind in ("line", "secure", "steady", "tree")
-
-    def titles(self, plan):
-        """Each line with its title."""
-        return [(line, line.title.format(**plan)) for line in self.lines]
+def request_row(work: str, clients: int, must: float = 0, aim: float = 0) -> Row:
+    title = f"native {WORKS[work]}, {{clients[0]:,}} client{'s' * (clients > 1)}"
+    first = ("rate", title) if clients > 1 else ("p50_us", f"{title}: p50")
+    return Row(f"{work}{clients}", native.requests, loads(work, clients),
+               [Line(*first, must, aim), Line("cpu_us", f"{title}: CPU time per request")])
 
 
-def rate(title, must=None, aim=None):
-    return (Line(title, "rate", "/s", must or {}, aim or {}),)
+def large_row(name: str, work: str, keys: int, *goals: Any) -> Row:
+    return Row(name, native.requests, loads(work, 1, keys=keys, size=1_000_000),
+               [Line("rate", f"native {work} of 1 MB, 1 client, {{keys}} values", *goals)])
 
 
-def p50(title, must, aim):
-    return (Line(title, "p50_us", "us", {"etcd": must}, {"etcd": aim}, less=True),)
-
-
-def load(work, clients, connections):
-    return {"work": work, "clients": clients, "connections": connections}
-
-
-def watch(connections):
-    return {"rate": 500, "watchers": 100, "connections": connections}
-
-
-def line(rtt_ms, mbit):
-    """Never behind etcd, whatever lies between the hosts, as far as two runs can tell."""
+def line_row(name: str, rtt_ms: int, mbit: int) -> Row:
     works = {"put": "put", "far_put": "put at a follower", "get": "linearizable get",
              "far_get": "linearizable get at a follower", "large": "put of 16 kB"}
-    return Row(f"line{rtt_ms}" if mbit == GIGABIT else f"line{mbit}m",
-               tuple(Line(f"{{rtt_ms}} ms, {{mbit:,}} Mbit/s: {title}", f"{name}_rate", "/s", {"etcd": 0.97})
-                     for name, title in works.items()),
-               1800, {"rtt_ms": rtt_ms, "mbit": mbit}, "line", True)
+    return Row(name, native.line, {"rtt_ms": rtt_ms, "mbit": mbit, "count": 1000, **TIMED}, [
+        Line(f"{work}_rate", f"{rtt_ms} ms, {mbit:,} Mbit/s: native {title}", 0.97)
+        for work, title in works.items()])
 
 
-GIGABIT = 1000
-SECURE_WORKS = [(work, clients, connections) for work in ("put", "get") for clients, connections in ((64, 16), (256, 32))]
-ROWS = [
-    Row("put1", p50("put, 1 client, p50", 0.6, 0.4), 600, load("put", 1, 1)),
-    Row("put64", rate("put, 64 clients", {"etcd": 4}, {"etcd": 6}), 600, load("put", 64, 16)),
-    Row("put256", rate("put, 256 clients", {"etcd": 4.5}, {"etcd": 8}), 600, load("put", 256, 32)),
-    Row("put1000", rate("put, 1,000 clients", {"etcd": 5.5}, {"etcd": 8}), 600, load("put", 1000, 64)),
-    Row("get1", p50("linearizable get, 1 client, p50", 0.7, 0.4), 600, load("get", 1, 1)),
-    Row("get64", rate("linearizable get, 64 clients", {"etcd": 5}, {"etcd": 8}), 600, load("get", 64, 16)),
-    Row("get256", rate("linearizable get, 256 clients", {"etcd": 7}, {"etcd": 10}), 600, load("get", 256, 32)),
-    Row("sget256", rate("stale get, 256 clients", {"zookeeper": 4}, {"zookeeper": 6}), 600, load("sget", 256, 32)),
-    Row("mix256", rate("90% gets, 10% puts, 256 clients"), 600, load("mix", 256, 32)),
-    Row("watch", (Line("watch, 500 puts/s, 100 watchers: p50 latency", "p50_us", "us", {"etcd": 0.4}, {"etcd": 0.25}, True),
-                  Line("watch, 500 puts/s, 100 watchers: server CPU per put", "cpu_us", "us", {"etcd": 0.4}, {"etcd": 0.3}, True)),
-        600, watch(10), "watch"),
-    Row("watch1", (Line("watch, 100 watchers on one connection: p50 latency", "p50_us", "us", {}, less=True),
-                   Line("watch, 100 watchers on one connection: server CPU per put", "cpu_us", "us", {}, less=True)),
-        600, watch(1), "watch"),
-    Row("fanout", (Line("one put a second to {watchers:,} watchers: slowest delivery", "max_us", "us",
-                        {"etcd": 0.5}, {"etcd": 0.2}, True),),
-        600, {"rate": 1, "watchers": 10000, "connections": 10}, "watch"),
-    Row("failover", (Line("kill -9 of the leader to the next write", "took_s", "s", {"": 0.1}, {}, True),),
-        600, {}, "failover"),
-    Row("freeze", (Line("SIGSTOP of the leader to the next write", "took_s", "s", {"etcd": 0.8}, {"": 0.3}, True),),
-        600, {}, "freeze"),
-    Row("api", (Line("etcd API: put, 1 client, p50", "put1_p50_us", "us", {"etcd": 1}, {"etcd": 0.7}, True),
-                Line("etcd API: put, 256 clients", "put256_rate", "/s", {"etcd": 1.5}, {"etcd": 3}),
-                Line("etcd API: server CPU per put, 256 clients", "put256_cpu_us", "us", {"etcd": 0.5}, {"etcd": 0.25}, True),
-                Line("etcd API: linearizable get, 256 clients", "get256_rate", "/s", {"etcd": 1.5}, {"etcd": 3})),
-        900, {"works": [("put", 1, 1), ("put", 256, 32), ("get", 256, 32)]}, "api"),
-    Row("put1m", rate("put of 1 MB, 1 client"), 800, load("put", 1, 1), "large"),
-    Row("get1m", rate("get of 1 MB, 1 client", {"etcd": 4}, {"etcd": 6}), 800, load("get", 1, 1), "large"),
-    Row("get1m_many", rate("get of 1 MB, 1 client, {keys} values"), 800,
-        load("get", 1, 1) | {"keys": 200}, "large"),
-    Row("watches", rate("put, 256 clients, with 10,000 idle watches", {"base": 0.9}), 800,
-        {"what": "watches", "count": 10000}, "idle"),
-    Row("clients", rate("put, 256 clients, with 10,000 idle clients", {"base": 0.9}), 800,
-        {"what": "clients", "count": 10000}, "idle"),
-    Row("five", rate("put, 256 clients, five nodes instead of three", {"base": 0.7}, {"base": 0.8}), 800, {"count": 5}, "servers"),
-    Row("tree", (Line("slowest put of one client during a `delete_tree` of {keys:,} keys", "longest_us", "us",
-                      {"": 20000}, {"": 5000}, True),), 800, {"keys": 100000}, "tree"),
-    Row("steady", (Line("{rate:,} puts/s for {seconds:,} s: p99.9 latency divided by p50", "tail", "times", {"": 10}, {"": 5}, True),),
-        2400, {"rate": 5000, "seconds": 1800}, "steady", True),
-    Row("secure", tuple(Line(f"encrypted {work}, {clients} clients", f"{work}{clients}_rate", "/s", {"base": 0.7, "etcd": 3})
-                        for work, clients, _ in SECURE_WORKS), 1800, {"works": SECURE_WORKS}, "secure", True),
-    *(line(rtt_ms, GIGABIT) for rtt_ms in (1, 10, 50, 150)), *(line(10, mbit) for mbit in (100, 10)),
-    Row("catch_up", (Line("a new server catches up with {keys:,} values of {size:,} bytes, under load", "took_s", "s",
-                          {"etcd": 1}, {"etcd": 0.5}, True),),
-        3600, {"keys": 250000, "size": 4000, "rate": 1000}, "catch_up", True),
-    Row("kubernetes", (Line("kube-apiserver creates and updates {objects:,} objects: time", "took_s", "s",
-                            {"etcd": 0.95}, {"etcd": 0.7}, True),
-                       Line("kube-apiserver: CPU time of the three servers", "cpu_s", "s", {"etcd": 0.8}, {"etcd": 0.4}, True),
-                       Line("kube-apiserver: peak memory per server", "peak_mb", "MB", {"etcd": 0.5}, {"etcd": 0.25}, True)),
-        5400, {"objects": 20000, "size": 4000}, "kubernetes", True),
-    Row("million", (Line("time from restart to first read, {keys:,} keys", "took_s", "s", {"": 0.3}, {"": 0.1}, True),
-                    Line("disk space per server after {keys:,} puts", "disk_mb", "MB", {"": 375}, {"": 300}, True),
-                    Line("memory per server with {keys:,} keys", "memory_mb", "MB", {"": 120}, {"": 80}, True)),
-        1800, {"keys": 1000000}, "million", True),
-    Row("keys", rate("put, 256 clients, {keys:,} keys instead of 100,000", {"base": 0.9}, {"base": 1}),
-        3600, {"keys": 10000000}, "keys", True),
+KUBERNETES = [
+    Row("pods", kubernetes.pods, {"count": 150_000, "churn_s": 90}, [
+        Line("load_s", "create and replace {count:,} Pods: time", 0.8, 0.4),
+        Line("load_cpu_s", "create and replace {count:,} Pods: CPU time", 0.7, 0.3),
+        Line("written_gb", "create and replace {count:,} Pods: written to disk", 1.3, 0.6),
+        Line("all_written_gb", "{count:,} Pods, with churn and compaction: written to disk"),
+        Line("list10000_s", "list {count:,} Pods in pages of 10,000", 0.6, 0.2),
+        Line("list500_s", "list {count:,} Pods in pages of 500", 0.6, 0.2),
+        Line("lease_p99_us", "p99 of Lease updates, beside two lists", 0.2, 0.03),
+        Line("peak_mb", "{count:,} Pods: peak memory, without the page cache", 0.1, 0.02),
+        Line("with_cache_mb", "{count:,} Pods: memory at the end, with the page cache"),
+        Line("disk_mb", "{count:,} Pods: disk space after the compaction"),
+        Line("restart_s", "restart of a follower, until its first write", 0.15, 0.02),
+    ], limit_s=1800),
+    Row("apiserver", apiserver.objects, {"count": 10_000, "size": 4000}, [
+        Line("took_s", "kube-apiserver creates and updates {count:,} objects: time", 0.95, 0.7),
+        Line("cpu_s", "kube-apiserver creates and updates {count:,} objects: CPU time", 0.8, 0.4),
+        Line("peak_mb", "under kube-apiserver: peak memory, without the page cache", 0.5, 0.25),
+        Line("with_cache_mb", "under kube-apiserver: memory at the end, with the page cache"),
+    ], limit_s=1800),
+    Row("requests", kubernetes.requests, {"count": 20_000, **TIMED}, [
+        Line("kube_cpu_us", "550 Kubernetes writes a second: CPU time per write", aim=0.4),
+        Line("kube_p50_us", "550 Kubernetes writes a second: p50", aim=0.5),
+        Line("put64_rate", "etcd API: put, 64 clients", aim=4),
+        Line("put64_written_kb", "etcd API: put of 256 bytes, 64 clients: written to disk"),
+        Line("get64_rate", "etcd API: linearizable get, 64 clients", aim=3),
+        Line("put1_p50_us", "etcd API: a single put, p50", aim=0.7),
+        Line("get1_p50_us", "etcd API: a single linearizable get, p50", aim=0.7)]),
+    Row("one_cpu", kubernetes.one_cpu, {"count": 20_000, "seconds": 2}, [
+        Line("put1_p50_us", "etcd API, all on one CPU: a single put, p50", aim=0.7),
+        Line("get1_p50_us", "etcd API, all on one CPU: a single linearizable get, p50", aim=0.7)]),
+    Row("idle", footprint.idle, {"phase_s": 10, "lease_s": 36}, [
+        Line("start_s", "first start of a server, until its first write"),
+        Line("restart_s", "restart of a server, until its first write"),
+        Line("memory_mb", "idle: memory, without the page cache"),
+        Line("disk_mb", "idle: disk space"),
+        Line("idle_cpu_percent", "idle: share of one CPU"),
+        Line("idle_wake_ups", "idle: wake-ups"),
+        Line("lease_mb_per_hour", "idle with a lease of an hour: written to disk"),
+        Line("puts_cpu_percent", "10 puts a second: share of one CPU"),
+        Line("puts_mb_per_hour", "10 puts a second: written to disk")]),
 ]
+
+CONDITIONS = [
+    Row("sync10", conditions.sync10, {"count": 2000, **TIMED}, [
+        Line("write_p50_us", "syncs of 10 ms, 300 writes a second: write, p50", 0.7, 0.4),
+        Line("get_p50_us", "syncs of 10 ms, 300 writes a second: linearizable get, p50"),
+        Line("sget_p50_us", "syncs of 10 ms, 300 writes a second: serializable get, p50"),
+        Line("renewal_p50_us", "syncs of 10 ms, 300 writes a second: lease renewal, p50"),
+        Line("renew_rate", "syncs of 10 ms: renewals of {count:,} leases on one stream"),
+        Line("flood_p50_us", "syncs of 10 ms, 200 writers of 8 kB: p50", 1, 0.5)]),
+    Row("volume", conditions.volume, TIMED, [
+        Line("write_p50_us", "volumes with 500 IOPS, 500 writes a second: p50", 0.3, 0.15)]),
+    Row("stall", conditions.stall, TIMED, [
+        Line("p50_us", "one follower's disk hangs, 500 writes of 8 kB a second: p50", 1, 0.5)]),
+    Row("distant", conditions.distant, {"rtt_ms": 30, **TIMED}, [
+        Line("p50_us", "30 ms apart, on volumes of 5 ms, 400 puts a second: p50", 0.7, 0.5)]),
+    Row("regions", conditions.regions, {"rtt_ms": 30, "count": 2000, "seconds": 3}, [
+        Line("write_p50_us", "30 ms apart, 300 writes a second: write, p50"),
+        Line("renewal_p50_us", "30 ms apart, 300 writes a second: lease renewal, p50"),
+        Line("save_s", "30 ms apart: `etcdctl snapshot save` of {count:,} Pods and leases", 4, 1)]),
+    Row("watchers", conditions.watchers, {"count": 10_000}, [
+        Line("create_cpu_us", "create {count:,} watches: CPU time for each", 1.5, 0.7),
+        Line("small_cpu_us", "an event of 100 bytes for {count:,} watchers: CPU time", 1, 0.3),
+        Line("large_cpu_us", "an event of 8 kB for {count:,} watchers: CPU time", 1, 0.3)]),
+    Row("small_values", conditions.small_values, {"count": 500_000}, [
+        Line("written_kb", "{count:,} values of 256 bytes, 100 a txn: written to disk for each")]),
+    Row("replay", conditions.replay, {"count": 100_000}, [
+        Line("replay_cpu_us", "watch {count:,} keys from the first revision: CPU time", 2, 1),
+        Line("save_cpu_s", "`etcdctl snapshot save` of {count:,} keys: CPU time", 2.5, 1)]),
+    Row("snapshot", conditions.snapshot, {"count": 10_000}, [
+        Line("save_cpu_s", "`etcdctl snapshot save` of {count:,} Pods: CPU time", 2.5, 1)]),
+]
+
+NATIVE = [
+    request_row("put", 1, 0.6, 0.4),
+    request_row("put", 64, aim=6),
+    request_row("put", 256, aim=8),
+    request_row("put", 1000, 5.5, 8),
+    request_row("get", 1, 0.7, 0.4),
+    request_row("get", 64, aim=8),
+    request_row("get", 256, aim=10),
+    request_row("sget", 256),
+    request_row("mix", 256),
+    large_row("put1m", "put", 20),
+    large_row("get1m", "get", 20, 4, 6),
+    large_row("get1m_many", "get", 200),
+    Row("watch", native.watch, {"rate": 500, "count": 100, "connections": 10, **USUAL}, [
+        Line("p50_us", "500 puts a second to {count} native watchers: p50", 0.4, 0.25),
+        Line("cpu_us", "500 puts a second to {count} native watchers: CPU time", 0.4, 0.3)]),
+    Row("watch1", native.watch, {"rate": 500, "count": 100, "connections": 1, **USUAL}, [
+        Line("p50_us", "{count} native watchers on one connection: p50"),
+        Line("cpu_us", "{count} native watchers on one connection: CPU time per put")]),
+    Row("fanout", native.watch, {"rate": 1, "count": 10_000, "connections": 10, **USUAL}, [
+        Line("max_us", "a put to {count:,} native watchers: slowest delivery", 0.5, 0.2)]),
+    Row("failover", native.failover, {"signal_name": "SIGKILL", "keys": KEYS}, [
+        Line("took_s", "kill -9 of the leader to the next native write", 0.1, absolute=True)]),
+    Row("freeze", native.failover, {"signal_name": "SIGSTOP", "keys": KEYS}, [
+        Line("took_s", "SIGSTOP of the leader to the next native write", 0.8, 0.25)]),
+    Row("api", native.requests, loads("put get", 1, 256, native=False), [
+        Line("put1_p50_us", "etcd's Go client: put, 1 client, p50", 1, 0.7),
+        Line("put256_rate", "etcd's Go client: put, 256 clients", 1.5, 3),
+        Line("put256_cpu_us", "etcd's Go client: put, 256 clients: CPU time", 0.5, 0.25),
+        Line("get256_rate", "etcd's Go client: linearizable get, 256 clients", 1.5, 3)]),
+    Row("threads", native.requests, loads("put get", 1, threads=True, seconds=2), [
+        Line("put1_p50_us", "`--actors threads`: native put, 1 client, p50"),
+        Line("get1_p50_us", "`--actors threads`: native linearizable get, 1 client, p50"),
+    ], etcd=False, base={"threads": False}),
+    *(Row(what, native.beside_idle, {"what": what, "count": 10_000, **USUAL}, [
+        Line("rate", "native put, 256 clients, with {count:,} idle {what}", 0.9),
+    ], etcd=False, base={"count": 0}) for what in ("watches", "clients")),
+    Row("five", native.requests, loads("put", 256, servers=5), [
+        Line("rate", "native put, 256 clients, five nodes instead of three", 0.7, 0.8),
+    ], etcd=False, base={"servers": 3}),
+    Row("tree", native.tree, {"count": 100_000, "rest_s": 4}, [
+        Line("longest_us", "slowest put while {count:,} keys are deleted", 20_000, 5000, True),
+    ], etcd=False),
+]
+
+LONG = [
+    Row("steady", native.steady, {"keys": KEYS, "rate": 5000, "run_s": 1800}, [
+        Line("tail", "{rate:,} puts a second for {run_s:g} s: p99.9 divided by p50", 10, 5, True),
+    ], etcd=False, rounds=1),
+    Row("secure", native.requests, loads("put get", 64, 256, secure=True), [
+        Line(f"{work}{clients}_rate", f"encrypted native {work}, {clients} clients", 0.7)
+        for work in ("put", "get") for clients in (64, 256)], base={"secure": False}),
+    *(line_row(f"line{rtt_ms}", rtt_ms, 1000) for rtt_ms in (1, 10, 50, 150)),
+    *(line_row(f"line{mbit}m", 10, mbit) for mbit in (100, 10)),
+    Row("catch_up", native.catch_up, {"count": 250_000, "size": 4000, "rate": 1000}, [
+        Line("took_s", "a new server catches up with {count:,} values of 4 kB, under load", 1, 0.5),
+    ], limit_s=3600),
+    Row("million", native.million, {"count": 1_000_000, "rest_s": 6}, [
+        Line("took_s", "{count:,} keys: from a restart to the first read", 0.3, 0.1, True),
+        Line("disk_mb", "{count:,} keys: disk space", 375, 300, True),
+        Line("memory_mb", "{count:,} keys: memory, without the page cache", 120, 80, True)]),
+    Row("keys", native.requests, loads("put", 256, keys=100 * KEYS), [
+        Line("rate", "native put, 256 clients, with as many as {keys:,} keys", 0.9, 1),
+    ], etcd=False, base={"keys": KEYS}, rounds=1, limit_s=3600),
+]
+
+STORAGE = [
+    Row("queue", storage.queue, {"count": 200_000}, [
+        Line("at_once_us", "etcd API: head of a queue right after {count:,} jobs", 1, 0.5),
+        Line("at_rest_us", "etcd API: head of that queue once the servers are idle", 1, 0.5)]),
+    Row("pages", storage.pages, {"count": 200_000}, [
+        Line("took_s", "etcd API: {count:,} keys in pages of 500", 1, 0.3)]),
+    Row("heavy", storage.heavy, {"count": 100_000, **TIMED}, [
+        Line("p99_us", "p99 of puts beside heavy reads", 50_000, 10_000, True)], etcd=False),
+    Row("leases", storage.leases, {"count": 20_000}, [
+        Line("late_s", "{count:,} leases expire: delay of the last", 0.5, 0.1, True)], etcd=False),
+    Row("ttl", storage.ttl, {"count": 200_000}, [
+        Line("late_s", "{count:,} keys expire: delay of the last", 2, 0.5, True)], etcd=False),
+    Row("space", storage.space, {"count": 75_000, "rest_s": 60}, [
+        Line("state_mb", "the state {rest_s:g} s after deleting {count:,} x 4 kB", 30, 5, True),
+    ], etcd=False, rounds=1),
+]
+
+EMBEDDED_DATA = {"one": "one key", "few": "{few:,} keys", "many": "{count:,} keys",
+                 "limited": "{count:,} keys, with a limit of 128 MiB"}
+SOAK_FIGURES = {"mixed_p50_us": "puts and gets, p50", "mixed_p99_us": "puts and gets, p99",
+                "watch_p99_us": "watch events, p99", "lock_p99_us": "lock and unlock, p99",
+                "expiring_p99_us": "keys that expire, p99", "queue_p99_us": "queue, p99",
+                "memory_mb": "memory", "disk_mb": "disk space", "files": "open files"}
+GUARD_COUNTS = [kind + part for kind in ("instructions", "system calls")
+                for part in (*(f", {actor}" for actor in ACTORS), "")]
+GUARD_COUNTS += ["syncs", "wake-ups", "threads: system calls", "threads: wake-ups"]
+GUARD_FIGURES = [f"{work}, window {window}: {name}"
+                 for work, window in guard.WORKLOADS for name in GUARD_COUNTS]
+SINGLE = [
+    Row("embedded", footprint.embedded, {"few": 10_000, "count": 1_000_000}, [
+        *(Line(f"{name}_{figure}_mib", f"{title} with {data}")
+          for figure, title in (("memory", "memory"), ("disk", "disk space"))
+          for name, data in EMBEDDED_DATA.items()),
+        Line("many_threads", "threads with {count:,} keys"),
+        Line("many_files", "open files with {count:,} keys")], etcd=False),
+    Row("soak", soak.soak, {"keys": KEYS, "rate": 2000, "run_s": 7200}, [
+        Line(f"{when}_{figure}", f"{title}, in the {when} sixth of {{run_s:g}} s")
+        for figure, title in SOAK_FIGURES.items() for when in ("first", "last")
+    ], etcd=False, rounds=1),
+    Row("guard", guard.counts, {}, [Line(name, name, 1.05) for name in GUARD_FIGURES],
+        etcd=False, rounds=1, limit_s=3600),
+]
+
+ROWS = {row.name: row for row in KUBERNETES + CONDITIONS + NATIVE + LONG + STORAGE + SINGLE}
+ALIASES = {"kubernetes": "apiserver"}
+OWN_BUILD_ONLY = ("embedded", "guard")
+
+# What the suite `tenfold` changes in a row's plan. A node accepts at most 65,536 watches.
+MORE_KEYS: Plan = {"keys": 10 * KEYS}
+TENFOLD: dict[str, Plan] = {
+    **dict.fromkeys(["put1", "put64", "get1", "get64", "failover", "freeze", "api"], MORE_KEYS),
+    **dict.fromkeys(["put256", "get256"], MORE_KEYS | {"clients": [2560]}),
+    "fanout": MORE_KEYS | {"count": 65_000},
+    "catch_up": {"count": 2_500_000},
+    "apiserver": {"count": 100_000},
+}
+
+SUITES = {
+    "native": NATIVE,
+    "against": NATIVE,
+    "kubernetes": KUBERNETES,
+    "conditions": CONDITIONS,
+    "storage": STORAGE,
+    "tenfold": [ROWS[name] for name in TENFOLD],
+    **{row.name: [row] for row in SINGLE},
+}

@@ -1,202 +1,264 @@
-"""Servers of one store on loopback, for compare.py: started from an empty folder, measured, ended; and Drax as such a store.
+"""Drax and etcd behind one interface, so that a measurement is written once for both.
 
-Owns their processes and folders. What each store does (NotMeasured, where there is no program for it):
-
-    load(work, …)   puts one work on it: {rate, p50_us, p99_us, errors, cpu_us, client_us}
-    watch(…)        writes at a rate, and watches that hear of them: {p50_us, max_us, cpu_us, client_us}
-    fill(keys)      each key once
-    failover()      kill -9 of the leader to the next write, in seconds
-    freeze()        the same after SIGSTOP, which leaves the leader's connections open
-    restart()       kill -9 of another, and a new start to the first read, in seconds
-    reads_prepare() whatever lets it read as fast as it can
-    memory_mb(), peak_memory_mb(), disk_mb(), cpu_s()
-
-The times of failover and restart are those of the whole command that writes or reads, its own start included.
+A Trial is one round of one row on one store. It owns all that the round starts, and only one exists
+at a time. Both stores have default settings, except that etcd's quota is raised to 8 GiB.
 """
 
+import contextlib
+import json
 import os
-import pathlib
-import shutil
-import signal
-import tempfile
+import ssl
+import subprocess
 import time
+import unittest.mock
+import urllib.request
+from typing import Any, TypeVar
 
+import keyed
 import load
-from harness import CLI, DRAXD, Cluster, environment, pid_rss, pid_signal, proc_stats
-from hosts import Loopback
+import tools
+from etcd_harness import Secrets
+from etcd_member import EtcdMember
+from harness import Cluster, Node, environment, ports_find, wait_until
+from tools import Figures
+from usage import Usage
 
-FILL_TIMEOUT_S = 1800
-LEADER_TIMEOUT_S = 60
-QUIET_WINDOW_S = 0.5
-QUIET_SHARE = 0.1  # of a processor, for all servers together
-QUIET_TIMEOUT_S = 60
-
-
-class NotMeasured(Exception):
-    """This store has no program for that."""
-
-
-def quiet_wait(stores):
-    """Until the servers have done what earlier work left to them; no error when they go on for ever."""
-    os.sync()
-    deadline = time.monotonic() + QUIET_TIMEOUT_S
-    while time.monotonic() < deadline:
-        before = sum(store.cpu_s() for store in stores)
-        time.sleep(QUIET_WINDOW_S)
-        if sum(store.cpu_s() for store in stores) - before < QUIET_SHARE * QUIET_WINDOW_S:
-            return
+TIMEOUT_S = 120  # for a server to start or to stop
+FILL_TIMEOUT_S = 3600
+Place = dict[str, Any]  # the options of a Node that say where it runs
+T = TypeVar("T")
 
 
-def cli_run(endpoints, *argv):
-    load.program([CLI, "--endpoints", endpoints, "--timeout", "30s", *argv], env=environment())
+class Trial(contextlib.ExitStack):
+    """`program` is etcd's, or the folder of draxd and drax-cli. `flags` are for the servers."""
 
+    def __init__(self, is_etcd: bool, program: str, flags: tuple[str, ...] = ()) -> None:
+        super().__init__()
+        self.is_etcd, self.program, self.flags = is_etcd, program, flags
 
-def node_signal(node, number):
-    for pid in [node.pid, *node.actors().values()]:
-        pid_signal(pid, number)
+    def own(self, thing: T) -> T:
+        self.callback(getattr(thing, "close"))
+        return thing
+
+    def start(self, places: int | list[Place] = 3, native: bool = False,
+              secure: bool = False) -> "Store":
+        """With `native`, Drax has no etcd API, and gets its load from drax-cli."""
+        kind = Etcd if self.is_etcd else NativeDrax if native else Drax
+        store = kind(self, self.own(Secrets()) if secure else None)
+        for place in [{}] * places if isinstance(places, int) else places:
+            store.nodes.append(self.own(store.node_make(place)))
+        store.start()
+        return store
 
 
 class Store:
-    """What all three have: figures of their processes and of their folder. Each server is on one of `hosts`, and clients
-    ask one from its own: the leader, or the server so many places `behind` it."""
+    """Clients ask the leader, or the server at position `asked` of ranked()."""
 
-    servers = 3
-    behind = 0
+    def __init__(self, trial: Trial, secrets: Secrets | None) -> None:
+        self.trial, self.secrets = trial, secrets
+        self.nodes: list[Any] = []
+        self.usage = Usage(self.nodes)
+        self.asked = 0
 
-    def __init__(self, hosts=None):
-        self.hosts = hosts or Loopback()
-        self.folder = pathlib.Path(tempfile.mkdtemp(prefix=f"drax-bench-{self.name}-"))
+    def node_make(self, place: Place) -> Any:
+        raise NotImplementedError
 
-    def cpu_s(self):
-        """Processor seconds that the servers have used, without the kernel's own threads."""
-        # The clock of clock_getcpuclockid(3). The ticks in /proc are too coarse for an idle server.
-        return sum(time.clock_gettime(~pid << 3 | 2) for pid in self.pids())
+    def start(self) -> None:
+        raise NotImplementedError
 
-    def memory_mb(self):
-        """Resident, the mean of the servers; what processes of a server share is counted for each."""
-        return sum(map(pid_rss, self.pids())) / 1e6 / self.servers
+    def leader(self) -> Any:
+        raise NotImplementedError
 
-    def peak_memory_mb(self):
-        """As memory_mb, but adds up the peak of each process since it started."""
-        statuses = (pathlib.Path(f"/proc/{pid}/status").read_text(encoding="ascii") for pid in self.pids())
-        return sum(int(text.partition("VmHWM:")[2].split()[0]) for text in statuses) * 1024 / 1e6 / self.servers
+    def newcomer(self) -> Any:
+        """A server that joins when it is started."""
+        return self.trial.own(self.node_make({}))
 
-    def disk_mb(self):
-        """What their folders take on the disk, the mean of the servers."""
-        files = [os.path.join(top, name) for top, _, names in os.walk(self.folder) for name in names]
-        return sum(os.stat(file).st_blocks * 512 for file in files if os.path.exists(file)) / 1e6 / self.servers
+    def reads_prepare(self) -> None:
+        """Does whatever lets the store read as fast as it can."""
 
-    def reads_prepare(self):
-        pass
+    def ranked(self) -> list[Any]:
+        """The servers, with the leader first."""
+        leader = self.leader()
+        return sorted(self.nodes, key=lambda node: node is not leader)
 
-    def asked(self):
-        """The number of the server that clients ask."""
-        return (self.leader() + self.behind) % self.servers
+    def target(self) -> Any:
+        return self.ranked()[self.asked]
 
-    def load(self, work, clients=1, connections=1, keys=1, seconds=1, size=256):
-        cpu_s = self.cpu_s()
-        found = self.load_run(work, clients, connections, keys, seconds, size)
-        cpu_s = self.cpu_s() - cpu_s
-        operations = max(found.pop("operations"), 1)
-        client_us = found.pop("client_cpu_s") * 1e6 / operations
-        return {**found, "cpu_us": cpu_s * 1e6 / operations, "client_us": client_us}
+    def endpoints(self) -> list[str]:
+        return [node.etcd for node in self.nodes]
 
-    def watch(self, **plan):
-        cpu_s = self.cpu_s()
-        found = self.watch_run(**plan)
-        puts = plan["rate"] * plan["seconds"]
-        return {"p50_us": found["p50_us"], "max_us": found["max_us"], "cpu_us": (self.cpu_s() - cpu_s) * 1e6 / puts,
-                "client_us": found["client_cpu_s"] * 1e6 / puts}
+    def url(self, node: Any) -> str:
+        return f"{'https' if self.secrets else 'http'}://{node.etcd}"
+
+    def post(self, node: Any, path: str, **fields: object) -> Any:
+        """Repeats a request to the JSON gateway until it succeeds."""
+        url, body = f"{self.url(node)}/v3/{path}", json.dumps(fields).encode()
+        context = ssl.create_default_context(cafile=self.secrets.ca) if self.secrets else None
+
+        def attempt() -> Any:
+            assert node.alive(), "\n".join(node.log[-10:])
+            with contextlib.suppress(OSError):
+                with urllib.request.urlopen(url, body, 5, context=context) as response:
+                    return json.load(response)
+
+        return wait_until(attempt, TIMEOUT_S, url, 0.01)
+
+    def put_wait(self, node: Any) -> int:
+        """Returns the revision."""
+        return int(self.post(node, "kv/put", key="eA==", value="eA==")["header"]["revision"])
+
+    def restart_s(self, node: Any) -> float:
+        """Stops a server with SIGTERM. Returns the time from its next start to its first write."""
+        node.stop(TIMEOUT_S)
+        node.start(wait=False)
+        self.put_wait(node)
+        return time.monotonic() - node.process.started
+
+    def etcdload(self, work: str, nodes: list[Any], settle: bool = False,
+                 **flags: float) -> Figures:
+        """Runs a work of etcdload/. Each phase also gets `cpu_us`, the servers' CPU time for one
+        operation. With `settle`, that includes the background work that follows."""
+        flags.setdefault("connections", len(nodes))
+        words = [f"-{flag}={value}" for flag, value in flags.items()]
+        argv = [tools.program("etcdload"), *words, work, *map(self.url, nodes)]
+        found: Figures = {}
+        process = self.trial.enter_context(
+            subprocess.Popen(argv, bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+        self.trial.callback(process.kill)
+        assert process.stdin and process.stdout
+        while prefix := process.stdout.readline():
+            cpu_s = self.usage.cpu_s()
+            process.stdin.write(b"\n")
+            if not (line := process.stdout.readline()):
+                break
+            if settle:
+                self.usage.quiet_wait()
+            phase = json.loads(line)
+            phase["cpu_us"] = (self.usage.cpu_s() - cpu_s) * 1e6 / phase["count"]
+            tools.merge(found, phase, json.loads(prefix))
+            process.stdin.write(b"\n")
+        assert process.wait() == 0, f"etcdload {work} failed"
+        return found
+
+    def fill(self, keys: int, size: int = 256, batch: int = 1) -> None:
+        """Writes each key once. Transactions of `batch` puts save time through the etcd API."""
+        clients = 8 if batch * size > 10_000 else 256
+        self.etcdload("fill", [self.leader()], count=keys, size=size, batch=batch, clients=clients)
+
+    def load(self, work: str, **flags: float) -> Figures:
+        """`work` is put, get, sget, mix or watch, and the flags are etcdload's."""
+        return self.etcdload(work, [self.target()], False, **flags)
+
+    def first(self, method: str, nodes: list[Any]) -> None:
+        """Starts a client, and waits until one of these servers has served its put or get."""
+        self.etcdload(f"first_{method}", nodes, connections=0)
+
+
+class Etcd(Store):
+    """With TLS, it has no users and asks for no client certificate: less work than Drax does."""
+
+    def node_make(self, place: Place) -> Any:
+        flags = ["--logger=zap", "--log-level=error", f"--quota-backend-bytes={8 << 30}"]
+        if self.secrets:
+            flags += ["--peer-auto-tls", f"--cert-file={self.secrets.server_cert}",
+                      f"--key-file={self.secrets.server_key}"]
+            trust = unittest.mock.patch.dict(os.environ, SSL_CERT_FILE=self.secrets.ca)
+            self.trial.enter_context(trust)
+        tls = bool(self.secrets)
+        return EtcdMember(f"n{len(self.nodes)}", self.trial.program, tls, tls,
+                          flags=[*flags, *self.trial.flags], **place)
+
+    def start(self) -> None:
+        for node in self.nodes:
+            node.cluster = self.nodes
+            node.start(wait=False)
+        for node in self.nodes:
+            self.put_wait(node)
+
+    def leader(self) -> Any:
+        def leads(node: Any) -> bool:
+            status = self.post(node, "maintenance/status")
+            return status.get("leader") == status["header"]["member_id"]
+
+        return wait_until(lambda: next(filter(leads, self.nodes), None), TIMEOUT_S, "a leader")
+
+    def newcomer(self) -> Any:
+        node = super().newcomer()
+        node.cluster, node.joins = [*self.nodes, node], True
+        self.post(self.leader(), "cluster/member/add", peerURLs=[node.peer_url])
+        return node
+
+    def reads_prepare(self) -> None:
+        """After writes, etcd copies its last buffer with every read, until it is restarted."""
+        for node in reversed(self.ranked()):
+            node.crash()
+        self.start()
 
 
 class Drax(Store):
-    name = "drax"
-    draxd, cli = DRAXD, CLI
-    flags = ()
+    serves_etcd = True
 
-    def __init__(self, servers=3, hosts=None):
-        super().__init__(hosts)
-        self.servers = servers
-        self.cluster = Cluster(servers, base=str(self.folder), each=self.hosts.place, draxd=self.draxd, flags=self.flags)
-        try:
-            self.start()
-        except BaseException:
-            self.close()
-            raise
+    def node_make(self, place: Place) -> Any:
+        node: Any = Node(f"n{len(self.nodes)}", [first.addr for first in self.nodes[:1]],
+                         self.trial.flags, draxd=f"{self.trial.program}/draxd", **place)
+        if self.serves_etcd:
+            node.etcd = f"{place.get('host', '127.0.0.1')}:{ports_find(1)[0]}"
+            node.flags += ["--etcd", node.etcd]
+        return keyed.key_give(node, self.secrets.key_file) if self.secrets else node
 
-    def start(self):
+    def start(self) -> None:
+        self.cluster = Cluster(0)
+        self.cluster.nodes = self.nodes
         self.cluster.start()
+        for node in self.nodes if self.serves_etcd else ():
+            self.put_wait(node)
 
-    def close(self):
-        self.cluster.close()
-        shutil.rmtree(self.folder, ignore_errors=True)
+    def leader(self) -> Any:
+        return self.cluster.leader()
 
-    def pids(self):
-        supervisors = [node.pid for node in self.cluster.nodes]
-        return supervisors + [pid for pid, fields in proc_stats()
-                              if int(fields[1]) in supervisors and fields[0] != "Z"]
+    def addresses(self, nodes: list[Any]) -> str:
+        """The endpoints of drax-cli. With a cluster secret, it logs in as a user with one grant."""
+        found = [node.addr for node in nodes]
+        if self.secrets:
+            add = "user", "add", "bench", "--write", "bench", "--endpoints", self.nodes[0].home
+            file = f"{self.secrets.folder}/bench.drax"
+            found.insert(0, self.secrets.file("bench.drax", *add, "--file", file))
+        return ",".join(found)
 
-    def leader(self):
-        return self.cluster.nodes.index(self.cluster.leader())
+    def cli(self, nodes: list[Any], *words: str) -> None:
+        flags = ["--endpoints", self.addresses(nodes), "--timeout", "30s"]
+        load.program([f"{self.trial.program}/drax-cli", *flags, *words], env=environment())
 
-    def target(self):
-        return self.cluster.nodes[self.asked()].addr
+    def bench(self, node: Any, workload: str, seconds: float = 0, **flags: float) -> Figures:
+        """Runs drax-cli bench, and returns the same figures as etcdload."""
+        cpu_s, duration = self.usage.cpu_s(), {"duration": f"{seconds:.3f}s"} if seconds else {}
+        found = load.bench(self.addresses([node]), workload, FILL_TIMEOUT_S + seconds,
+                           cli=f"{self.trial.program}/drax-cli", **duration, **flags)
+        cpu_us = (self.usage.cpu_s() - cpu_s) * 1e6 / max(found["operations"], 1)
+        times = found["deliveries" if workload == "watch" else "latency_ns"]
+        latencies = {f"{name}_us": times[name] / 1000 for name in ("p50", "p99", "p999", "max")}
+        return {"rate": found["throughput"], "cpu_us": cpu_us, **latencies}
 
-    def bench(self, workload, timeout=load.RUN_TIMEOUT_S, **flags):
-        return load.bench(self.target(), workload, timeout, self.hosts.prefix(self.asked()), self.cli, **flags)
 
-    def fill(self, keys, size=256):
-        self.bench("put", FILL_TIMEOUT_S, count=1, keys=keys, value_size=size, prefill=True)
+class NativeDrax(Drax):
+    serves_etcd = False
 
-    def load_run(self, work, clients, connections, keys, seconds, size):
-        flags = {"clients": clients, "connections": connections, "keys": keys, "duration": f"{seconds}s",
-                 "value_size": size}
+    def fill(self, keys: int, size: int = 256, batch: int = 1) -> None:
+        self.bench(self.leader(), "put", count=1, keys=keys, value_size=size, prefill=True)
+
+    def load(self, work: str, **flags: float) -> Figures:
+        names = {"count": "watchers" if work == "watch" else "keys", "size": "value_size"}
+        flags = {names.get(name, name): value for name, value in flags.items()}
         if work == "sget":
             flags["stale"] = True
-        found = self.bench({"sget": "get", "mix": "mixed"}.get(work, work), **flags)
-        return {"rate": found["throughput"], "operations": found["operations"], "errors": sum(found["errors"].values()),
-                "p50_us": found["latency_ns"]["p50"] / 1000, "p99_us": found["latency_ns"]["p99"] / 1000,
-                "client_cpu_s": found["client_cpu_s"]}
+        return self.bench(self.target(), {"sget": "get", "mix": "mixed"}.get(work, work), **flags)
 
-    def watch_run(self, rate, watchers, connections, seconds):
-        found = self.bench("watch", rate=rate, watchers=watchers, connections=connections, clients=64,
-                           duration=f"{seconds}s")
-        return {"p50_us": found["deliveries"]["p50"] / 1000, "max_us": found["deliveries"]["max"] / 1000,
-                "client_cpu_s": found["client_cpu_s"]}
-
-    def write_after(self, number, leader):
-        """Sends a signal to all processes of the leader. Returns the seconds until another node has taken a write."""
-        others = ",".join(node.addr for node in self.cluster.nodes if node is not leader)
-        node_signal(leader, number)
-        begin = time.monotonic()
-        cli_run(others, "put", "failover", "x")
-        return time.monotonic() - begin
-
-    def freeze(self):
-        leader = self.cluster.leader()
-        try:
-            return self.write_after(signal.SIGSTOP, leader)
-        finally:
-            node_signal(leader, signal.SIGCONT)
-
-    def failover(self):
-        leader = self.cluster.leader()
-        took_s = self.write_after(signal.SIGKILL, leader)
-        leader.process.wait(10)
-        leader.ended_wait(10)
-        leader.start()
-        self.cluster.leader()
-        return took_s
-
-    def restart(self):
-        node = self.cluster.followers()[0]
-        node.crash()
-        begin = time.monotonic()
-        node.start()
-        cli_run(node.addr, "get", "bench/0000000001")
-        return time.monotonic() - begin
+    def first(self, method: str, nodes: list[Any]) -> None:
+        self.cli(nodes, *(["put", "first", "x"] if method == "put" else ["get", f"bench/{0:010}"]))
 
 
-class DraxThreads(Drax):
-    name = "threads"
-    flags = ("--actors", "threads")
+def drax_start(trial: Trial, native: bool = True) -> Drax:
+    """For a row that does not run on etcd."""
+    store = trial.start(native=native)
+    assert isinstance(store, Drax)
+    return store

@@ -207,7 +207,7 @@ class TestWords(unittest.TestCase):
         """Each row of the README's table begins one of the page that a benchmark renews."""
         table = page_text("README.md").split("| work |", 1)[1].split("\n\n", 1)[0]
         rows = table.splitlines()[2:]
-        self.assertGreaterEqual(len(rows), 5)  # tests/bench/test_compare.py checks which ones
+        self.assertGreaterEqual(len(rows), 5)  # tests/bench/test_bench.py checks which ones
         for row in rows:
             self.assertIn("\n" + row, page_text("docs/PERFORMANCE.md"))
 

@@ -1,0 +1,66 @@
+"""Which rows are published, and what a reader must know about their method.
+
+All of them are measured again for a release, so a new row has to be worth its time.
+"""
+
+from typing import NamedTuple
+
+
+class Section(NamedTuple):
+    heading: str
+    rows: list[str]
+    text: str  # may name parts of the plan of the first row
+
+
+SECTIONS = [
+    Section("A large Kubernetes cluster", ["pods"], """
+        A load generator in C writes Pods of 8 kB in the way that kube-apiserver does. Then 5,000
+        node Leases and some other objects keep changing for {churn_s:g} s, while a client in Python
+        compacts the history and lists the Pods. Both stores get the same requests."""),
+    Section("Under kube-apiserver", ["apiserver"], """
+        32 clients of kube-apiserver 1.34 create ConfigMaps of 4 kB, and then replace each one."""),
+    Section("Requests through the etcd API", ["requests", "one_cpu"], """
+        Both stores get their requests from a load generator in C, which needs less CPU time than
+        etcd's Go client. The Kubernetes writes are transactions with values of 4 kB that go to all
+        three servers and have a watcher. The rows do not show that
+        [group commit](reference/DRAXD.md#group-commit) can delay a watch on a follower by
+        10 ms."""),
+    Section("Slow disks, distance and a sick member",
+            ["sync10", "volume", "stall", "distant", "regions"], """
+        Both stores get their requests from etcd's Go client. The hardware is simulated. A volume is
+        ext4 on a block device that delays every transfer, as in a cloud. A distance is the
+        round-trip time between the servers, and clients have no delay. Loads at a fixed rate go to
+        all servers, except that only the leader has clients while a follower's disk hangs."""),
+    Section("Watches, snapshots and bulk writes",
+            ["watchers", "replay", "snapshot", "small_values"], """
+        Both stores get their requests from etcd's Go client. The watchers all watch one key, and
+        share 30 connections to the three servers."""),
+    Section("The native protocol",
+            ["put1", "put64", "put256", "get1", "get64", "get256", "failover", "freeze"], """
+        **These rows compare different clients:** Drax's native client in C, and etcd's Go client,
+        which needs several times as much CPU time. A program that uses the etcd API does not get
+        these figures. The store has {keys:,} keys. The time to the next write includes the start of
+        a command-line client, and up to 100 ms between the attempts of etcd's client."""),
+    Section("One process", ["threads"], """
+        With `draxd --actors threads`, a node's three actors are threads of one process. The column
+        `base` is the default, in which they are separate processes."""),
+    Section("An idle server", ["idle"], """
+        Each store runs as a single server that offers the etcd API."""),
+    Section("An embedded node", ["embedded"], """
+        A C program embeds one node without ports, starts it in an empty directory, and stores
+        values of 256 bytes with 256 puts in flight. Memory is the peak resident size of the whole
+        process, including its libraries, and the other figures are read after the last response.
+        The limit is that of a control group."""),
+]
+PUBLISHED = [name for section in SECTIONS for name in section.rows]
+
+# The README has these figures, and the one in which Drax is furthest behind.
+HEADLINES = [
+    ("pods", "load_s"),
+    ("pods", "with_cache_mb"),
+    ("apiserver", "cpu_s"),
+    ("requests", "put64_rate"),
+    ("sync10", "write_p50_us"),
+    ("put256", "rate"),
+    ("failover", "took_s"),
+]

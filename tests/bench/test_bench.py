@@ -1,0 +1,180 @@
+"""The benchmarks: their verdicts, what they save and publish, and a small trial of the rows."""
+
+import contextlib
+import io
+import shutil
+import tempfile
+import unittest
+from pathlib import Path
+from typing import Any
+from unittest.mock import Mock, patch
+
+import bench
+import report
+import results
+from embedded_host import SANITIZED
+from harness import BIN
+from row import Line
+from rows import ROWS, TENFOLD
+from sections import PUBLISHED
+from workloads import soak
+
+
+class Verdicts(unittest.TestCase):
+    def test_goals(self) -> None:
+        for line, figures in ((Line("rate", "", 3, 4), (299, 300, 400)),
+                              (Line("p50_us", "", 0.5, 0.25), (51, 50, 25)),
+                              (Line("took_s", "", 2, 1, absolute=True), (float("inf"), 2, 1))):
+            self.assertEqual([line.verdict(own, 100) for own in figures], ["**no**", "must", "aim"])
+        self.assertEqual(Line("rate", "", 3).verdict(300, None), "-")
+
+    def test_against_another_build(self) -> None:
+        for figure, own, spread, worse in (("rate", 98, 0, False), ("rate", 96, 1, True),
+                                           ("rate", 96, 3, False), ("p50_us", 96, 0, False),
+                                           ("p50_us", 104, 0, True)):
+            stores: Any = {"drax": [own] * 3, "base": [100 - spread, 100, 100 + spread]}
+            self.assertIs(report.Entry("", Line(figure, ""), "", stores).regressed(), worse)
+
+    def test_a_range_has_the_unit_of_its_median(self) -> None:
+        entry = report.Entry("", Line("rate", ""), "", {"drax": [9500, 12000, 13000]})
+        self.assertEqual(entry.cell("drax"), "12.0k/s (9.50 to 13.0)")
+
+    def test_tenfold_grows_each_plan(self) -> None:
+        for name, plan in TENFOLD.items():
+            for part, value in plan.items():
+                self.assertGreater(value, ROWS[name].plan[part], name)
+
+    def test_soak_counts_a_failed_workload_and_keeps_the_others(self) -> None:
+        works: Any = {"bad": Mock(side_effect=OSError), "good": lambda _: {"p50_us": 7}}
+        self.assertEqual(soak.window_run(works, 1), {"failed": 1, "good_p50_us": 7})
+
+    def test_the_manual_shows_the_recorded_figures(self) -> None:
+        recorded = results.read(results.RECORDED)
+        self.assertEqual(report.PAGE.read_text(encoding="utf-8"), report.page(recorded))
+        self.assertEqual(report.README.read_text(encoding="utf-8"), report.readme(recorded))
+        for name, record in report.chosen(recorded, PUBLISHED).items():
+            self.assertNotRegex(record["etcd"], r"^3\.[0-4]\.", name)
+            if "note" not in record:  # which tells the reader how the method differed
+                self.assertGreaterEqual(record["rounds"], 3, name)
+                self.assertGreaterEqual(record["plan"].get("seconds", 0),
+                                        ROWS[name].plan.get("seconds", 0), name)
+
+
+class Copy(unittest.TestCase):
+    """Works on a copy of the manual without recorded figures, and with the installed etcd."""
+
+    def setUp(self) -> None:
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.saved = folder / "saved.json"
+        self.enterContext(patch("results.RECORDED", folder / "recorded.json"))
+        self.enterContext(patch("report.PAGE", Path(shutil.copy(report.PAGE, folder))))
+        self.enterContext(patch("report.README", Path(shutil.copy(report.README, folder))))
+        self.enterContext(contextlib.redirect_stdout(io.StringIO()))
+
+    def main(self, words: str, *more: str) -> int:
+        return bench.main(["--etcd=etcd", f"--results={self.saved}", *words.split(), *more])
+
+    def rows_try(self, words: str) -> None:
+        with patch("usage.QUIET_TIMEOUT_S", 0), patch("workloads.native.FAILURES", 1):
+            self.assertEqual(self.main(f"--rounds 1 --scale 0.005 --seconds 40 {words}"), 0)
+        for key, record in results.read(self.saved).items():
+            for line in ROWS[key.split()[0]].lines:
+                least = min(figures[line.figure][0] for figures in record["figures"].values())
+                # An idle server may do nothing, and some file systems do not count bytes written.
+                if (line.must or line.aim) and line.unit != "GB":
+                    self.assertGreater(least, 0, line.title)
+
+
+class Publishing(Copy):
+    def setUp(self) -> None:
+        super().setUp()
+        self.commit = self.enterContext(patch("results.commit", return_value="abc"))
+        self.enterContext(patch("tools.program"))
+        self.enterContext(patch("hardware.network_enter"))
+
+    def measure(self, words: str, *trials: Any, failed: int = 0) -> int:
+        """Each of `trials` is an exception, or the value of all figures of a trial."""
+        names = [line.figure for row in ROWS.values() for line in row.lines]
+        made_up = [dict.fromkeys(names, each) | {"failed": failed} if isinstance(each, int)
+                   else each for each in trials]
+        with patch("bench.trial_run", side_effect=made_up):
+            return self.main(words)
+
+    def page(self) -> str:
+        return " ".join(report.PAGE.read_text(encoding="utf-8").split())
+
+    def test_an_interrupted_run_resumes_but_only_on_the_same_commit(self) -> None:
+        with self.assertRaises(KeyboardInterrupt):
+            self.measure("--rows pods", 1, 4, 3, 4, 9, KeyboardInterrupt)
+        self.assertEqual(self.measure("--rows pods --resume", 2, 4), 0)
+        self.commit.return_value = "def"
+        self.assertEqual(self.measure("--rows pods --resume --rounds 4", 9, 9), 1)
+        self.assertEqual(self.main("kubernetes --saved --write"), 0)
+        self.assertIn("Pods: time | 2.00 s (1.00 to 3.00) | 4.00 s | 0.50x |", self.page())
+        self.assertIn("in 3 rounds with Drax commit abc against etcd 3.", self.page())
+
+    def test_a_row_that_fails_is_left_out_and_does_not_end_the_run(self) -> None:
+        self.measure("--rows pods --rounds 1", 1, 4)
+        self.assertEqual(self.measure("--rows pods,idle --rounds 1 --write", OSError, 1, 4), 1)
+        self.assertEqual(list(results.read(results.RECORDED)), ["idle"])
+        self.assertNotIn("## A large", self.page())
+
+    def test_a_quick_trial_is_not_published(self) -> None:
+        self.measure("--rows pods --rounds 1 --scale 0.1", 1, 4)
+        self.assertEqual(self.main("--rows pods --saved --write"), 1)
+        self.assertRaises(SystemExit, self.main, "--rows pods --saved --write --scale 0.1")
+        self.assertFalse(results.RECORDED.exists())
+
+    def test_another_setup_replaces_no_figure(self) -> None:
+        self.measure("--rows put1 --rounds 1 --write", 1, 4)
+        page = self.page()
+        for flag in ("--beside nothing", "--keys 9", "--seconds 1", "--scale 2"):
+            self.measure(f"--rows put1 --rounds 1 --write {flag}", 9, 9)
+            self.assertEqual(self.page(), page, flag)
+
+    def test_failures_and_losses_are_shown_and_goals_are_not(self) -> None:
+        self.assertEqual(self.measure("--rows pods --rounds 1 --write", 1, 0, failed=7), 1)
+        self.assertIn("In `pods`, 7 requests to drax failed.", self.page())
+        self.assertRegex(self.page(), r"is slower .* to disk \| 1.00 GB \| 0.00 GB \|")
+        self.assertNotIn("| must |", self.page())
+
+    def test_the_readme_has_eight_rows_with_the_worst_loss(self) -> None:
+        self.measure("published --rounds 1 --write", *[1] * 2 * len(PUBLISHED))
+        self.measure("--rows volume,stall --rounds 1 --write", 3, 1, 2, 1)
+        table = report.README.read_text(encoding="utf-8").split("| work |")[1].split("\n\n")[0]
+        self.assertEqual(len(table.splitlines()[2:]), 8)
+        self.assertIn("500 IOPS", table.splitlines()[-1])
+
+    def test_the_released_commands_work(self) -> None:
+        for words in ("--install --peers x --beside threads,zookeeper --rows all --million 9",
+                      "--rows kubernetes,keys,steady --grown 9 --steady 9 --keys 9 --seconds 1",
+                      "kubernetes --write", "guard --write", "storage --scale 10 --write",
+                      "tenfold --write", "soak --minutes 1 --write", "embedded --write"):
+            self.assertEqual(self.measure(words + " --rounds 1", *[1] * 100), 0, words)
+        for own, code in ((100, 0), (90, 1)):
+            with patch("bench.trial_run", side_effect=[{"rate": own}, {"rate": 100}]):
+                self.assertEqual(self.main("--rows put64 --rounds 1 against", BIN), code)
+
+
+class Trials(Copy):
+    def test_costs_that_grow(self) -> None:
+        self.rows_try("storage")
+        self.rows_try("tenfold --rows get64")
+        with patch.dict(ROWS["soak"].plan, rate=100):
+            self.rows_try("soak --minutes 2")
+
+
+class Rows(Copy):
+    """Needs a process of its own, because it enters a network namespace."""
+
+    def test_the_other_functions(self) -> None:
+        """`apiserver` needs ./run interop, and ./run release runs `guard` itself."""
+        if SANITIZED:  # the sanitizer's own memory would exceed the limit
+            self.enterContext(patch("workloads.footprint.memory_limited", return_value=[]))
+        self.rows_try("conditions")
+        self.rows_try("--steady 100 --rows pods,requests,one_cpu,idle,embedded,get1m,api,secure,"
+                      "watch,failover,freeze,watches,five,tree,steady,line10,catch_up,million")
+
+
+if __name__ == "__main__":
+    unittest.main()
