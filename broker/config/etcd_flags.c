@@ -101,7 +101,7 @@ static const etcd_row_t table[] = {
      "compact-hash-check-time",
      "", NOT_NEEDED ", because its members always compare their data"},
     {IGNORED, NONE,
-     "initial-cluster-token snapshot-count snapshot-catchup-entries max-snapshots max-wals metrics "
+     "snapshot-count snapshot-catchup-entries max-snapshots max-wals metrics "
      "backend-batch-interval backend-batch-limit backend-bbolt-freelist-type pre-vote? "
      "strict-reconfig-check? initial-election-tick-advance? grpc-keepalive-min-time "
      "grpc-keepalive-interval grpc-keepalive-timeout raft-read-timeout raft-write-timeout "
@@ -116,7 +116,7 @@ static const etcd_row_t table[] = {
      "unsafe-no-fsync? socket-reuse-port? socket-reuse-address? feature-gates memory-mlock? "
      "warning-apply-duration warning-unary-request-duration enable-distributed-tracing? "
      "distributed-tracing-address distributed-tracing-service-name distributed-tracing-instance-id "
-     "distributed-tracing-sampling-rate next-cluster-version-compatible?",
+     "distributed-tracing-sampling-rate next-cluster-version-compatible? initial-cluster-token",
      "", "Drax has no such setting"},
 };
 

@@ -215,6 +215,10 @@ class Members(EtcdTestCase):
         self.assertRegex("\n".join(first.log), "warning .* the peer ports .* serve all keys")
         for path in "/", "/api/value?key=k", "/api/keys", "/api/cluster":
             self.assertEqual(fetch(metrics, path).status, 404)
+        (stranger,) = self.several(1)
+        stranger.name, stranger.cluster = "stranger", [first, stranger]
+        stranger.start(wait=False).process.line_wait(lambda line: "another --initial" in line, 60)
+        self.assertEqual(ctl(first, "member list").count("\n"), 2)
         first.stop()
         first.env["DRAX_KEY"] = self.secrets.key_file  # which alone does not secure old members
         first.flags = [*tls_flags(self.secrets), f"--listen-client-urls=https://{first.addr}"]

@@ -312,6 +312,24 @@ static void decide(formation_t *self) {
 
 /* ---- requests ---- */
 
+/* Whether this node stands in for an etcd that was to found another cluster than the one of `peer`.
+ * As etcd does, it then stays out, so that a reused port does not merge two clusters. */
+static bool founds_another(formation_t *self, size_t peer) {
+    const settings_t *settings = self->settings;
+    const rpc_node_t *node = &self->peers[peer].node;
+    bool founder = false, expected = strcmp(node->peers, self->list) == 0;
+    for (size_t i = 0; i < settings->peer_count; i++)
+        founder = founder || strcmp(settings->peers[i], settings->advertise) == 0;
+    for (size_t i = 0; i < node->members.count; i++)
+        expected = expected || is_here(self, &node->members.members[i]);
+    if (!settings->as_etcd || !founder || expected)
+        return false;
+    log_once(self,
+             "not joining: a peer is in a cluster with another --initial-cluster; to join it, "
+             "use --initial-cluster-state existing");
+    return true;
+}
+
 /* Whether to send member_add to `peer`. Only one is pending at a time, because each would start a
  * membership change. */
 static bool adds_next(formation_t *self, size_t peer) {
@@ -323,7 +341,7 @@ static bool adds_next(formation_t *self, size_t peer) {
             return false;
     while (self->peers[self->add_peer].state != PEER_MEMBER)
         self->add_peer = self->add_peer + 1 < self->settings->peer_count ? self->add_peer + 1 : 0;
-    return self->add_peer == peer;
+    return self->add_peer == peer && !founds_another(self, peer);
 }
 
 bool formation_ask(formation_t *self, size_t peer, buffer_t *request) {
