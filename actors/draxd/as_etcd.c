@@ -42,6 +42,9 @@ static const char *several_check(const settings_t *settings, const etcd_start_t 
                "another one with DRAX_RAFT_ADDR=HOST:PORT";
     if (settings->key[0] && (home_keyed(settings->home) || home_takes_key(settings->home)))
         return NULL;
+    if (home_keyed(settings->home) && !home_is_new(settings->home))
+        return "this cluster has authentication enabled, so all members need its secret file in "
+               "DRAX_KEY. A single member keeps that file as drax.key in its data directory";
     if (start->tls)
         return "several members that use TLS need DRAX_KEY, because Drax has no peer certificates, "
                "and its peer ports would serve all keys to anyone. " KEY_ADVICE;
@@ -66,10 +69,12 @@ int as_etcd_load(settings_t *out, char *const *words, char *detail, size_t detai
         return rc;
     if (home_etcd_data_check(out->home, detail, detail_size) != 0)
         return DRAX_ECONFIG;
-    if (strcmp(out->key, IMAGE_KEY) == 0 && access(IMAGE_KEY, F_OK) != 0)
-        out->key[0] = '\0';
     log_t log = settings_log(out, actor_name(ACTOR_SUPERVISOR));
     log.level = LOG_LEVEL_INFO; /* whoever expects etcd must learn that this is Drax */
+    if (strcmp(out->key, IMAGE_KEY) == 0 && access(IMAGE_KEY, F_OK) != 0) {
+        log_info(&log, "ignoring the image's DRAX_KEY, because " IMAGE_KEY " does not exist");
+        out->key[0] = '\0';
+    }
     const char *refusal =
         settings_portless(out) ? single_prepare(out, &start) : several_check(out, &start, &log);
     if (refusal) {

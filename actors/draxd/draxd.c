@@ -156,6 +156,10 @@ int main(int argc, char **argv) {
             return 0;
         rc = settings_load_here(&settings, argc, argv, detail, sizeof detail);
     }
+    if (!rc && settings.as_etcd && !etcd_words && !getenv(PROCESS_PARENT)) {
+        snprintf(detail, sizeof detail, "--as-etcd is internal: run draxd etcd instead");
+        rc = DRAX_EUSAGE;
+    }
     if (rc) {
         refusal_print(&settings, detail[0] ? detail : error_text(rc));
         if (rc == DRAX_EUSAGE && !etcd_words)

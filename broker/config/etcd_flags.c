@@ -66,7 +66,8 @@ static const etcd_row_t table[] = {
     {REFUSED, NONE, "tls-min-version", "TLS1.2", "Drax always accepts TLS 1.2 and 1.3"},
     {REFUSED, NONE, "tls-max-version", "TLS1.3", "Drax always accepts TLS 1.2 and 1.3"},
     {REFUSED, SETTING_ETCD_CERT, "auto-tls?", "false", "drax-cli cert new creates a certificate"},
-    {REFUSED, NONE, "auth-token", "simple", "Drax has no JWT, and each use extends its own tokens"},
+    {REFUSED, NONE, "auth-token", "simple",
+     "Drax always issues simple tokens, which each use extends"},
     {REFUSED, NONE, "bcrypt-cost", "4 5 6 7 8 9 10", "Drax hashes passwords with a cost of 10"},
     {REFUSED, NONE, "root-password root-password-file", "", /* variables of Bitnami's image */
      "Drax adds no user by itself, so run etcdctl user add root and etcdctl auth enable"},
@@ -171,7 +172,9 @@ static int value_take(etcd_flags_t *self, etcd_flag_t flag, const char *word, co
     if (!value)
         return loading_fail(self->loading, code, "%.*s: expected %s", size, word,
                             flag.is_switch ? "true or false" : "a value");
-    if (row->treatment == REFUSED && value[0] && !word_find(row->usual, value))
+    /* An empty value asks for nothing, except that an empty --auth-token turns passwords off. */
+    bool asks = value[0] || word_find(row->names, "auth-token");
+    if (row->treatment == REFUSED && asks && !word_find(row->usual, value))
         return loading_fail(self->loading, code, "%.*s is not supported: %s", size, word,
                             row->remark);
     if (variable && self->values[row - table])

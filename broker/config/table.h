@@ -101,8 +101,7 @@
       .least = 1, .most = LIMIT_TXN_OPERATIONS, .default_value = 128,                              \
       .needs = {OTHER(ETCD)}, .same_on_all = true)                                                 \
   ROW(AS_ETCD, "as-etcd", choice, as_etcd,                                                         \
-      "Follow etcd's rules for who gets in, and open no port for Drax's own protocol unless "      \
-      "there are peers. Do not set it yourself: draxd etcd does, after further checks.",           \
+      "Internal. draxd etcd passes it to its processes, and it is refused otherwise.",             \
       .needs = {OTHER(ETCD)})                                                                      \
   ROW(HTTP, "http", listener, http,                                                                \
       "The address for metrics, health checks and the web UI. Default: off.")                      \

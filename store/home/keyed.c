@@ -50,9 +50,10 @@ bool home_takes_key(const char *home) {
     return home_is_new(home) || is_unstarted(home);
 }
 
-/* Whether no other node has the cluster secrets, so that a missing file may be created. */
+/* Whether the node begins a cluster on its own, so that a missing file may be created. */
 static bool is_alone(const settings_t *settings) {
-    return !settings->peer_count && (settings->as_etcd || home_is_new(settings->home));
+    return !settings->peer_count &&
+           (settings->as_etcd ? home_takes_key(settings->home) : home_is_new(settings->home));
 }
 
 /* A node that has never joined a cluster may be started again without --key. */

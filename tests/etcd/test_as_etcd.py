@@ -72,7 +72,7 @@ class Flags(EtcdTestCase):
         unsupported = """--client-crl-file=f --peer-crl-file=f --client-cert-allowed-hostname=h
             --peer-cert-allowed-cn=n --host-whitelist=h --cipher-suites=c --tls-min-version=TLS1.3
             --auto-tls --auth-token=jwt --bcrypt-cost=12 --enable-grpc-gateway=0 --config-file=f
-            --force-new-cluster --discovery=u --discovery-srv=d --proxy=readonly"""
+            --force-new-cluster --discovery=u --discovery-srv=d --proxy=readonly --auth-token="""
         for flags, reason in {
             **dict.fromkeys(unsupported.split(), "is not supported: "),
             "--experimental-new --client-cert-auth": "'--experimental-new' is not a flag",
@@ -118,6 +118,11 @@ class Flags(EtcdTestCase):
             self.assertNotIn("is not a flag", said)
             self.assertEqual("expected a value" in said, not re.match("'?(true|false)", default),
                              flag)
+
+    def test_the_internal_setting_does_not_bypass_the_checks(self) -> None:
+        argv = [DRAXD, "check-config", "--etcd=localhost:5", "--as-etcd=on"]
+        done = subprocess.run(argv, env=environment(), capture_output=True, check=False)
+        self.assertEqual((done.returncode, b"is internal" in done.stderr), (64, True))
 
     def test_version_and_help(self) -> None:
         for argv in [LINK], [DRAXD, "etcd"], [DRAXD, "/usr/local/bin/etcd"]:
@@ -166,6 +171,9 @@ class Members(EtcdTestCase):
         self.assertIn("private", ctl(member, "get k"))
         self.assertEqual(keyed.cli("get", "k", endpoints=member.home), "private\n")
         self.assertEqual(keyed.cli("health", endpoints=member.home), "healthy\n")
+        member.stop()
+        member.env["DRAX_KEY"] = f"{member.base}/mistyped"
+        self.assertIn("no such cluster secret file", self.refusal(member))
 
     def test_the_default_data_directory(self) -> None:
         folder, url = self.directory(), f"http://127.0.0.1:{ports_find(1)[0]}"
