@@ -335,9 +335,10 @@ static int advertise_default(loading_t *self) {
 
 /* The setting that has the same address as one of `etcd`, or NULL. */
 static const char *etcd_rival(const settings_t *settings, const char *address) {
-    return strcmp(address, settings->addr) == 0        ? "addr"
+    return strcmp(address, settings->http) == 0        ? "http"
+           : settings_portless(settings)               ? NULL
+           : strcmp(address, settings->addr) == 0      ? "addr"
            : strcmp(address, settings->raft_addr) == 0 ? "raft-addr"
-           : strcmp(address, settings->http) == 0      ? "http"
                                                        : NULL;
 }
 
@@ -346,7 +347,7 @@ static int etcd_addresses_check(loading_t *self) {
     int code = loading_code(self, SETTING_ETCD);
     char address[LIMIT_ADDR_BYTES], other[LIMIT_ADDR_BYTES];
     for (const char *rest = settings->etcd; address_next(&rest, address);) {
-        if (!settings_portless(settings) && etcd_rival(settings, address))
+        if (etcd_rival(settings, address))
             return loading_fail(self, code, "%s and etcd are both %s: they must differ",
                                 etcd_rival(settings, address), address);
         for (const char *later = rest; address_next(&later, other);)

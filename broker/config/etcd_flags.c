@@ -160,6 +160,12 @@ static void name_read(char out[NAME_BYTES], const char *word) {
 
 /* ---- reading, for draxd etcd ---- */
 
+void etcd_flag_ignore(etcd_flags_t *self, const char *word) {
+    size_t used = strlen(self->start->ignored);
+    snprintf(self->start->ignored + used, sizeof self->start->ignored - used, " %.*s",
+             (int) strcspn(word, "="), word);
+}
+
 /* Messages have only the name in `word`, because a value may be a secret. */
 static int value_take(etcd_flags_t *self, etcd_flag_t flag, const char *word, const char *value) {
     const etcd_row_t *row = flag.row;
@@ -180,12 +186,10 @@ static int value_take(etcd_flags_t *self, etcd_flag_t flag, const char *word, co
     if (variable && self->values[row - table])
         return loading_fail(self->loading, code, "%.*s conflicts with its flag: set only one", size,
                             word);
-    char *ignored = self->start->ignored;
-    size_t used = strlen(ignored);
     if (row->treatment == TRANSLATED)
         self->values[row - table] = value;
     else
-        snprintf(ignored + used, sizeof self->start->ignored - used, " %.*s", size, word);
+        etcd_flag_ignore(self, word);
     return 0;
 }
 

@@ -20,4 +20,7 @@ int etcd_flags_read(etcd_flags_t *self, char *const *words);
 /* The value of the translated flag --NAME, or its default, or "". A switch is "true" or "false". */
 const char *etcd_flag(const etcd_flags_t *self, const char *name);
 
+/* Adds a flag or a variable, without its value, to those that the log calls ignored. */
+void etcd_flag_ignore(etcd_flags_t *self, const char *word);
+
 #endif

@@ -34,6 +34,11 @@ static void copy(translation_t *self, const char *flag, setting_t setting) {
     store(self, flag, setting, etcd_flag(&self->flags, flag));
 }
 
+static void ignore(translation_t *self, const char *flag) {
+    if (!flag_is(self, flag, "") && !flag_is(self, flag, "false"))
+        etcd_flag_ignore(&self->flags, flag);
+}
+
 /* A DRAX_ variable overrides it. */
 static void default_store(translation_t *self, setting_t setting, const char *value) {
     (void) setting_store(&self->loading, setting, ORIGIN_FILE, "etcd's default", value);
@@ -79,8 +84,13 @@ static void clients_translate(translation_t *self) {
     if (urls_of(self, "--listen-metrics-urls").tls)
         refuse(self, "--listen-metrics-urls", "http://, because only the client URLs can have TLS");
     copy(self, "--listen-metrics-urls", SETTING_HTTP);
-    if (!clients.tls)
-        return; /* etcd ignores the certificates too */
+    if (!clients.tls) { /* etcd ignores these too */
+        ignore(self, "--cert-file");
+        ignore(self, "--key-file");
+        ignore(self, "--trusted-ca-file");
+        ignore(self, "--client-cert-auth");
+        return;
+    }
     if (flag_is(self, "--cert-file", "") || flag_is(self, "--key-file", ""))
         refuse(self, "--listen-client-urls", "--cert-file and --key-file with https://");
     copy(self, "--cert-file", SETTING_ETCD_CERT);
@@ -168,7 +178,9 @@ static void limits_translate(translation_t *self) {
     number_translate(self, "--max-txn-ops", SETTING_MAX_TXN_OPS, 1);
     if (flag_is(self, "--auto-compaction-mode", "periodic"))
         number_translate(self, "--auto-compaction-retention", SETTING_HISTORY_AGE, HOUR_MS);
-    else if (!flag_is(self, "--auto-compaction-mode", "revision"))
+    else if (flag_is(self, "--auto-compaction-mode", "revision"))
+        ignore(self, "--auto-compaction-retention");
+    else
         refuse(self, "--auto-compaction-mode", "periodic or revision");
 }
 

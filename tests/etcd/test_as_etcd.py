@@ -56,10 +56,10 @@ class Flags(EtcdTestCase):
             "--auto-compaction-retention=2": "--history-age=7200s",
             "--auto-compaction-retention=1m0s": "--history-age=60s",
             "--auto-compaction-mode=revision --auto-compaction-retention=9":
-                "--history-age=600s",
+                "--history-age=600s --auto-compaction-retention",
             "--advertise-client-urls=http://0.0.0.0:5": "--etcd-advertise=127.0.0.1:5",
             "--pre-vote --log-level warn --auto-tls=F": "--pre-vote --auto-tls --log-level=warning",
-            "--cert-file=unused --client-cert-auth": "--etcd-client-cert-auth=off",
+            "--cert-file=unused --client-cert-auth": "--cert-file --etcd-client-cert-auth=off",
             PAIR: "--peer=127.0.0.1:1,127.0.0.1:3 --raft-addr=localhost:2381",
             f"{PAIR} --initial-cluster-state=existing": "--peer=127.0.0.1:3",
         }.items():
@@ -78,6 +78,7 @@ class Flags(EtcdTestCase):
             "--experimental-new --client-cert-auth": "'--experimental-new' is not a flag",
             "--client-cert-auth true": "'true' is not a flag",
             "--client-cert-auth=yes": "expected true or false",
+            "--listen-metrics-urls=http://localhost:2379": "they must differ",
             "--name": "expected a value",
             "--max-txn-ops=many": "expected a number",
             "--listen-client-urls=unix://localhost:5": "expected http://HOST:PORT",
