@@ -236,6 +236,7 @@ typedef struct audience {
 /* Not if something is queued for its origin, because the notification would overtake that. */
 static bool may_share(const gateway_actor_t *self, const watch_t *watch) {
     return !watch->poll && watch->credit && !watch->account->unsent && !watch->account->gone &&
+           watch->envelope->caller.address[0] && /* drax-etcd 0.4.0 would ignore `also` */
            envelope_is_of_proxy(watch->envelope, self->proxy.id, self->proxy.id_size);
 }
 

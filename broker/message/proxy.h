@@ -15,7 +15,8 @@
  * while that sum is below the latest limit, and otherwise queues it like one for a slow client.
  *
  * On a connection that has a window, a notification with events may have the field `also`: the ids
- * of further watches, of any origin, that get the same notification.
+ * of further watches, of any origin, that get the same notification. That is only for watches whose
+ * request had a caller, because drax-etcd 0.4.0 knows neither, and may meet a newer gateway.
  *
  * Only here, `range` has three more options, and `txn` and `snapshot` have the first of them:
  *

@@ -430,14 +430,23 @@ static void change_comes(fixture_t *fixture, unsigned size) {
 }
 
 /* Live watches of "k", each with credit for two notifications. */
-static void watches_begin(fixture_t *fixture, const char *user, size_t count) {
+static void watches_begin_as(fixture_t *fixture, call_info_t caller, sender_t user, size_t count) {
+    buffer_t request = {0};
+    proxy_caller_write(&request, &caller);
+    sender_write(&request, &user);
+    text_msgpack(&request, "[0, 1, \"watch\", [\"k\", {\"credit\": 2}]]");
     for (size_t i = 0; i < count; i++) {
-        sends(fixture, named(user), "[0, 1, \"watch\", [\"k\", {\"credit\": 2}]]");
+        bytes_send(fixture, CONNECTION_PROXY, (slice_t){request.data, request.size});
         fixture->gateway->watch.live_known = true;
         answer_comes(fixture, query_token(posted(fixture, MESSAGE_QUERY)),
                      "nil {\"next\": 1, \"view\": 0}");
         buffer_free(&fixture->answers[--fixture->answer_count].bytes);
     }
+    buffer_free(&request);
+}
+
+static void watches_begin(fixture_t *fixture, const char *user, size_t count) {
+    watches_begin_as(fixture, (call_info_t){.address = "192.0.2.1"}, named(user), count);
 }
 
 /* Takes the next notification, and returns the number of watches that it is for. */
@@ -464,6 +473,14 @@ static void watches_share_notifications_within_the_limits_and_their_credit(void 
         assert_int_equal(audience_next(*state), 2);
     change_comes(*state, 1);
     no_answer_expected(*state);
+}
+
+static void an_older_proxy_gets_a_notification_for_each_watch(void **state) {
+    window_sends(*state, UINT64_MAX);
+    watches_begin_as(*state, (call_info_t){0}, named("a"), 2);
+    change_comes(*state, 1);
+    assert_int_equal(audience_next(*state), 1);
+    assert_int_equal(audience_next(*state), 1);
 }
 
 static void a_shared_notification_overtakes_nothing(void **state) {
@@ -560,6 +577,7 @@ int main(void) {
         TEST(a_watch_ahead_of_the_node_takes_a_read_index),
         TEST(a_watch_that_waits_for_storage_keeps_the_subscription),
         TEST(watches_share_notifications_within_the_limits_and_their_credit),
+        TEST(an_older_proxy_gets_a_notification_for_each_watch),
         TEST(a_shared_notification_overtakes_nothing),
         TEST(notifications_that_must_wait_are_not_shared),
         TEST(slow_requests_are_logged_at_a_limited_rate),
