@@ -141,7 +141,8 @@ static int history_settle(state_snapshot_t *self, slice_t *value, size_t *left) 
     return rc == DRAX_ECOMPACTED ? 0 : rc;
 }
 
-/* Whether the iterator stands at a history record that is left out because of its age. */
+/* Whether the iterator stands at a history record that is left out because of its age. The last
+ * one never is, because etcd's snapshot files need its deletions. */
 static bool history_too_old(const state_snapshot_t *self) {
     history_reader_t reader;
     return self->history_total && kv_iterator_key(self->at).data[0] == PREFIX_HISTORY &&

@@ -245,6 +245,18 @@ class OpenStreams(EtcdTestCase):
         self.admin.put(b"public/k")
         self.assertEqual(self.watch.events(1)[0].kv.key, b"public/k")
 
+    def test_one_of_two_watchers_of_a_key_is_revoked(self) -> None:
+        users = [self.server.user_add(name, read=["common"]) for name in ("stays", "goes")]
+        stays, goes = (UserClient(self, self.server, cert_of=user).stream() for user in users)
+        for stream in stays, goes:
+            stream.create(key=b"common/k")
+        before = self.server.call("put", "common/k", "v")["revision"]
+        self.assertEqual(goes.events(1)[0].kv.mod_revision, before)
+        self.server.call("user_revoke", "goes", read=["common"])
+        after = self.server.call("put", "common/k", "v")["revision"]
+        self.assertEqual([event.kv.mod_revision for event in stays.events(2)], [before, after])
+        self.assertEqual(goes.next().cancel_reason, cancel_reason(DENIED))
+
     def test_a_lease_needs_the_right_to_write_its_keys(self) -> None:
         user = self.server.user_add("leaser", write=["leaser"])
         client = UserClient(self, self.server, cert_of=user)

@@ -63,6 +63,14 @@ class OnBehalf(ProxyTestCase):
         super().setUpClass()
         cls.etcd = cls.class_etcd_node(key=True)
 
+    def test_a_snapshot_with_a_limited_history(self) -> None:
+        for value in "overwritten", "previous", "present":
+            self.etcd.call("put", "saved", value)
+        self.etcd.call("put", "last", "value")
+        proxy = self.proxy(self.etcd, ITSELF)
+        self.assertIn(b"overwritten", proxy.call("snapshot", 0, 0)["data"])
+        self.assertNotIn(b"overwritten", proxy.call("snapshot", 0, 0, max_bytes=1)["data"])
+
     def test_each_request_has_the_rights_and_the_name_of_its_sender(self) -> None:
         one = self.etcd.user_add("one", write=["shared"])
         self.etcd.call("user_add", "two", write=["shared"])  # it has no public key

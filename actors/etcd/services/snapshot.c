@@ -22,7 +22,8 @@
 #include "store/etcd/writer.h"
 
 #define STALL_MS 10000U
-#define HISTORY_BYTES 1 /* the file needs only the last record, which a snapshot always has */
+/* The lowest limit. The file needs only the last record, which a snapshot always has. */
+#define HISTORY_BYTES 1
 
 typedef enum { STEP_ADD, STEP_END, STEP_READ, STEP_CLOSE } step_t;
 
