@@ -7,7 +7,7 @@
  * 2. the only flag of release 0.1.0 with that prefix, or else the only one of release 0.2.0
  * 3. the only flag with that prefix
  *
- * So a new flag's name must not be an abbreviation of an old flag. compat_test_surface checks this.
+ * So a new flag's name must not be an abbreviation of an old flag. tests/compat checks this.
  */
 #ifndef DRAX_TEXT_FLAG_H
 #define DRAX_TEXT_FLAG_H

@@ -18,7 +18,7 @@ LIMIT_BYTES = 128 * MIB
 # At full size the kernel enforces the limit, which needs root. Otherwise a shim only reports it.
 FULL_SIZE = "DRAX_RELEASE" in os.environ and not SANITIZED
 KEYS = 1_000_000 if FULL_SIZE else 30_000
-RELEASED_HOMES = pathlib.Path(__file__).resolve().parents[1] / "compat/v4/home-v4.tar.gz"
+RELEASED_HOMES = pathlib.Path(__file__).resolve().parents[1] / "compat/releases/0.4.0/data.tar.gz"
 
 
 def reported_limit(limit_bytes: int) -> list[str]:

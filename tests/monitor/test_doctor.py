@@ -172,7 +172,7 @@ class Doctor(KeyedTestCase):
         old = cluster.nodes[0]
         old.draxd = os.path.join(os.environ["DRAX_RELEASED"], "draxd")
         cluster.start()
-        self.assertIn("0.1.0", self.finds(("release", old)))
+        self.assertIn(old.call("ping")["version"], self.finds(("release", old)))
         old.draxd = cluster.nodes[1].draxd
         old.restart()
         self.assertIn("upgrade finish", self.finds(("level", None)))

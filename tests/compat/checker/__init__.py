@@ -1,0 +1,1 @@
+"""Checks a build against one folder of ../releases. ../README.md describes such a folder."""

@@ -1,0 +1,190 @@
+"""The release that DRAX_COMPAT_RELEASE names, and nodes of the present build on its data.
+
+Each test works in a fresh copy of the data, which is its working directory."""
+
+import ast
+import functools
+import json
+import os
+import socket
+import subprocess
+import urllib.error
+import urllib.request
+from pathlib import Path
+from typing import Any
+from unittest import mock
+
+import keyed
+from harness import DRAXD, PATIENCE_S, DraxTestCase, Node, cli_run, environment, ports_find
+from harness import wait_until
+from wire import RpcError
+
+Facts = dict[str, Any]
+FOLDER = Path(__file__).resolve().parents[1] / "releases" / os.environ["DRAX_COMPAT_RELEASE"]
+EXPECTED: Facts = ast.literal_eval((FOLDER / "expected.txt").read_text(encoding="utf-8"))
+HOST = "127.0.0.1"
+RAFT_OFFSET, HTTP_OFFSET, ETCD_OFFSET = 1, 2, 5  # from a node's first port
+TURN_TIMEOUT_S = 600
+
+
+def version(folder: Path) -> list[int]:
+    return [int(part) for part in folder.name.split(".")]
+
+
+@functools.cache
+def items(folder: Path = FOLDER) -> list[tuple[str, str, str]]:
+    """The kind, the name and the detail of each line of interface.txt."""
+    found = []
+    for line in (folder / "interface.txt").read_text(encoding="utf-8").splitlines():
+        if line and not line.startswith("#"):
+            kind, _, rest = line.partition(" ")
+            name, _, detail = rest.partition(" | ")
+            found.append((kind, name, detail))
+    return found
+
+
+def names_so_far(kind: str) -> list[str]:
+    """The names of this kind, in the lists of all releases up to this one."""
+    folders = sorted(FOLDER.parent.iterdir(), key=version)
+    listed = [item for folder in folders[: folders.index(FOLDER) + 1] for item in items(folder)]
+    return list(dict.fromkeys(name for its_kind, name, _ in listed if its_kind == kind))
+
+
+@functools.cache
+def recorded() -> dict[str, Facts]:
+    path = Path("expected.txt")
+    return ast.literal_eval(path.read_text(encoding="utf-8")) if path.exists() else {}
+
+
+def facts_of(cluster: str) -> Facts:
+    """What the release recorded in its archive, and what its folder adds."""
+    return {**EXPECTED["all"], **recorded().get(cluster, {}), **EXPECTED["clusters"][cluster]}
+
+
+def draxd_run(*words: str, **variables: str) -> tuple[int, str]:
+    """The exit code and the output of a draxd that does not start a node."""
+    done = subprocess.run([DRAXD, *words], env=environment(variables), capture_output=True,
+                          text=True, timeout=PATIENCE_S, check=False)
+    return done.returncode, done.stdout or done.stderr
+
+
+def listens(port: int) -> bool:
+    with socket.socket() as probe:
+        return probe.connect_ex((HOST, port)) == 0
+
+
+class OldNode(Node):
+    """A node on one of the data directories. `who` is a user, whose credentials are in WHO.drax."""
+
+    def __init__(self, name: str, etcd: bool) -> None:
+        super().__init__(name)
+        self.home = os.path.abspath(name)
+        self.port = EXPECTED["ports"].get(name) or ports_find(1, ETCD_OFFSET + 1)[0]
+        self.addr, self.raft_addr = self.address(0), self.address(RAFT_OFFSET)
+        self.flags += ["--http", self.address(HTTP_OFFSET)]
+        if etcd:
+            self.flags += ["--etcd", self.address(ETCD_OFFSET)]
+        self.keyed = os.path.exists("drax.key")
+        if self.keyed:
+            self.flags += ["--key", "drax.key"]
+        self.keys = self.keys_of("admin")
+        ports = range(self.port, self.port + ETCD_OFFSET + 1)
+        wait_until(lambda: not any(map(listens, ports)), TURN_TIMEOUT_S, f"free ports {ports}")
+
+    def address(self, offset: int) -> str:
+        return f"{HOST}:{self.port + offset}"
+
+    def keys_of(self, who: str) -> dict[str, bytes]:
+        if not self.keyed:
+            return {}
+        names = "server-key", "public-key", "secret-key"
+        return keyed.curve(*(keyed.pair_read(f"{who}.drax", name)[0] for name in names))
+
+    def refusal(self, method: str, *params: Any) -> str:
+        """The error with which the node answers, or "" if the call succeeds."""
+        try:
+            self.call(method, *params)
+        except RpcError as error:
+            return str(error)
+        return ""
+
+    def cli(self, *words: str) -> tuple[int, bytes, str]:
+        endpoints = f"./admin.drax,{self.addr}" if self.keyed else self.addr
+        return cli_run("--endpoints", endpoints, "--timeout", "30s", *words)
+
+    def http(self, offset: int, path: str, body: bytes | None = None, **headers: str) -> Any:
+        """The open response, whatever its status."""
+        request = urllib.request.Request(f"http://{self.address(offset)}{path}", body, headers)
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        try:
+            return opener.open(request, timeout=PATIENCE_S)
+        except urllib.error.HTTPError as error:
+            return error
+
+
+class EtcdClient:
+    """Calls the etcd API in JSON, and logs each user in once."""
+
+    def __init__(self, node: OldNode) -> None:
+        self.node = node
+        self.tokens: dict[str, str] = {}
+
+    def post(self, path: str, body: dict[str, Any], **headers: str) -> Any:
+        return self.node.http(ETCD_OFFSET, f"/v3/{path}", json.dumps(body).encode(), **headers)
+
+    def call(self, who: str, path: str, body: dict[str, Any]) -> Any:
+        """The open response to the call, or to a login that failed. `who` is NAME:PASSWORD, or a
+        name alone for the password of its credentials file."""
+        if who not in self.tokens:
+            name, _, password = who.partition(":")
+            password = password or keyed.cli("user", "password", f"{name}.drax").strip()
+            response = self.post("auth/authenticate", {"name": name, "password": password})
+            if response.status != 200:
+                return response
+            with response:
+                self.tokens[who] = json.load(response)["token"]
+        return self.post(path, body, Authorization=self.tokens[who])
+
+
+def start(nodes: list[OldNode]) -> None:
+    for node in nodes:
+        node.start(wait=False)
+    for node in nodes:
+        node.ready_wait()
+        wait_until(lambda: not node.refusal("exists", "x"), PATIENCE_S, f"service of {node.name}")
+
+
+def turn_take(lock: socket.socket) -> bool:
+    """Members know each other by address, so the data has fixed ports, and checks take turns."""
+    try:
+        lock.bind("\0drax-compat")
+    except OSError:
+        return False
+    return True
+
+
+class ReleaseTestCase(DraxTestCase):
+    def setUp(self) -> None:
+        super().setUp()
+        lock = self.enterContext(socket.socket(socket.AF_UNIX))
+        wait_until(lambda: turn_take(lock), TURN_TIMEOUT_S, "the end of another check")
+        top = self.directory()
+        self.addCleanup(os.chdir, os.getcwd())
+        os.chdir(top)
+        homes = dict.fromkeys(("HOME", "XDG_CONFIG_HOME", "XDG_STATE_HOME"), top)
+        self.enterContext(mock.patch.dict(os.environ, homes))
+        (archive,) = FOLDER.glob("data.tar.*")
+        options = "--no-same-owner", "--strip-components=1"
+        subprocess.run(["tar", "xSpf", archive, *options], check=True)
+
+    def old_node(self, name: str, facts: Facts) -> OldNode:
+        """A node that is not started yet."""
+        node = OldNode(name, facts["etcd"])
+        self.nodes.append(node)
+        self.addCleanup(node.close)
+        return node
+
+    def old_cluster(self, facts: Facts) -> list[OldNode]:
+        nodes = [self.old_node(name, facts) for name in facts["homes"]]
+        start(nodes)
+        return nodes

@@ -1,6 +1,0 @@
-#!/bin/sh
-# check-v3.sh BUILD_DIR: does this build open what Drax 0.3.0 stored, and offer all that it offered?
-# ../common/check.sh says what it needs.
-[ $# = 1 ] || { echo "FAILS: usage: check-v3.sh BUILD_DIR"; exit 1; }
-here=$(dirname "$(readlink -f "$0")")
-exec "$here/../common/check.sh" "$here/check_v3.py" "$1"
