@@ -15,7 +15,7 @@ from pathlib import Path
 SOURCE = Path(os.environ["DRAX_SOURCE"])
 BUILD = Path(os.environ["DRAX_BUILD"])
 SANITIZERS = os.environ["DRAX_CFLAGS"]
-HEAD = "cmake_minimum_required(VERSION 3.25)\nproject(host C)\n"
+HEAD = "cmake_minimum_required(VERSION 3.22)\nproject(host C)\n"
 
 # Drax has an internal function of this name.
 CLASH = "#include <stdlib.h>\nvoid buffer_append(void) { abort(); }\n"

@@ -68,8 +68,7 @@ class Install(unittest.TestCase):
         named = re.search("apt-get install (.*)", done.stderr)[1].split()
         self.assertIn("libzmq3-dev", named)
         self.assertIn("libedit-dev", named)
-        packages = re.search(r"^PACKAGES=\((.*?)\)", (SOURCE / "run").read_text(encoding="utf-8"), re.MULTILINE | re.DOTALL)
-        self.assertLessEqual(set(named), set(packages[1].split()))
+        self.assertLessEqual(set(named), set(run(SOURCE / "run", "needs", "build").split()))
 
     def installed(self, prefix, searched, **environment):
         """What the pkg-config file says to linkers, and how ldconfig was called, by an installation on a system

@@ -3,6 +3,7 @@
 import json
 import os
 import pty
+import re
 import shutil
 import subprocess
 import tempfile
@@ -10,18 +11,22 @@ import unittest
 from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[2]
-RECORDED = ("cmake", "cc", "c++", "pkg-config", "ninja", "apt-get", "sudo")
+RECORDED = ("cmake", "cc", "c++", "pkg-config", "ninja", "apt-get")
 DEBIAN_13 = 'ID=debian\nVERSION_ID="13"\n'
+UBUNTU = 'ID=ubuntu\nVERSION_ID="24.04"\n'
 
 
 class Run(unittest.TestCase):
     def setUp(self) -> None:
         self.tools = Path(tempfile.mkdtemp(prefix="drax-test-"))
         self.addCleanup(shutil.rmtree, self.tools)
-        for name in ("bash", "cat", "dirname", "nproc"):
+        for name in ("bash", "cat", "dirname", "nproc", "awk", "sort", "chmod", "rm"):
             (self.tools / name).symlink_to(str(shutil.which(name)))
         for name in RECORDED:
-            self.tool(name, f'echo "{name} $*" >>{self.tools}/calls; [ "$1" != tee ] || cat')
+            self.tool(name, f'echo "{name} $*" >>{self.tools}/calls')
+        self.tool("sudo", f'echo sudo >>{self.tools}/calls; exec "$@"')
+        self.tool("apt-cache", 'printf " %s | 1.0 | mirror Packages\\n" "${@:2}"')
+        (self.tools / "usr/sbin").mkdir(parents=True)
         release = f'"${{@/\\/etc\\/os-release/{self.tools}/os-release}}"'
         self.tool("grep", f"exec {shutil.which('grep')} {release}")
         self.tool("id", "echo 1000")
@@ -41,7 +46,7 @@ class Run(unittest.TestCase):
         os.write(keyboard, (typed or "").encode())
         done = subprocess.run(
             [TOP / "run", "build"],
-            env={"PATH": str(self.tools)},
+            env={"PATH": str(self.tools), "DPKG_ROOT": str(self.tools)},
             stdin=subprocess.DEVNULL if typed is None else terminal,
             capture_output=True,
             text=True,
@@ -52,27 +57,48 @@ class Run(unittest.TestCase):
         return done.stderr, (self.tools / "calls").read_text()
 
     def test_a_build_installs_only_what_it_needs(self) -> None:
-        for system in (DEBIAN_13, DEBIAN_13.replace("13", "12")):
+        for system in (DEBIAN_13, DEBIAN_13.replace("13", "12"), UBUNTU):
             self.assertIn("--no-install-recommends libzmq3-dev\n", self.build(system)[1])
 
     def test_it_asks_before_sudo_on_a_terminal(self) -> None:
         messages, calls = self.build(DEBIAN_13, "y\n")
         self.assertIn("Install them with sudo", messages)
-        self.assertRegex(calls, "sudo .* apt-get install")
+        self.assertRegex(calls, "(?s)sudo.*apt-get install")
         for answer in ("n\n", "\n"):
             messages, calls = self.build(DEBIAN_13, answer)
             self.assertIn("apt-get install --no-install-recommends libzmq3-dev", messages)
             self.assertNotIn("sudo", calls)
 
+    def test_a_package_that_the_system_lacks_does_not_stop_the_others(self) -> None:
+        self.tool("dpkg-query", "[[ $3 =~ ^lib(zmq3|md)-dev$ ]] || echo installed")
+        self.tool("apt-cache", "echo 'libzmq3-dev | 1.0 | mirror Packages'")
+        messages, calls = self.build(UBUNTU)
+        self.assertIn("without libmd-dev", messages)
+        self.assertIn("--no-install-recommends libzmq3-dev\n", calls)
+        self.assertFalse((self.tools / "usr/sbin/policy-rc.d").exists())
+
+    def test_an_old_cmake_is_named(self) -> None:
+        self.tool("cmake", "echo cmake version 3.16.3")
+        self.assertIn("CMake 3.22 or later (found 3.16.3)", self.build(UBUNTU, code=1)[0])
+        self.tool("cmake", "echo cmake version 3.22.1")
+        self.build(UBUNTU)
+
+    def test_the_table_has_a_row_for_each_command_and_reference(self) -> None:
+        table = (TOP / "packaging/packages.txt").read_text()
+        commands = subprocess.check_output([TOP / "run", "help", "all"], text=True)
+        wanted = re.findall(r"(?m)^\./run (\S+)", commands) + re.findall(r"@([a-z]\S*)", table)
+        self.assertEqual(set(wanted) - set(re.findall(r"(?m)^(\S+):", table)), {"needs"})
+
     def test_other_systems_build_with_what_they_have(self) -> None:
-        for system in ('ID=ubuntu\nVERSION_ID="24.04"\n', 'ID="rhel"\nVERSION_ID="9.4"\n', ""):
+        (self.tools / "apt-get").unlink()
+        for system in ('ID="rhel"\nVERSION_ID="9.4"\n', ""):
             _, calls = self.build(system)
-            self.assertNotIn("apt-get", calls)
-            self.assertIn("--compile-no-warning-as-error", calls)
+            self.assertNotIn("sudo", calls)
+            self.assertIn("-DCMAKE_COMPILE_WARNING_AS_ERROR=OFF", calls)
             self.assertIn("cmake --build", calls)
 
     def test_other_systems_are_told_all_missing_tools(self) -> None:
-        for name in ("cmake", "c++"):
+        for name in ("apt-get", "cmake", "c++"):
             (self.tools / name).unlink()
         self.assertIn("  cmake\n  c++\n", self.build("ID=fedora\n", code=1)[0])
 

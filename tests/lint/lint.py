@@ -3,14 +3,12 @@
 
     lint.py BUILD      BUILD is a configured tree: its compile_commands.json says how C is compiled
     lint.py BUILD deep the same, but clang's static analyzer follows ten times as many paths
-    lint.py --packages the Debian packages that this needs, by the kinds of files there are
 
 A check's findings are printed as its tool gives them. Ends with 1 when there are any."""
 
 import json
 import os
 import re
-import shutil
 import subprocess
 import sys
 import time
@@ -27,21 +25,6 @@ LINE_MAX = 100
 QUICK_ANALYSIS = [
     f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=20000")
 ]
-PACKAGES = {
-    "c": ["clang-format", "clang-tidy"],
-    "python": ["flake8", "mypy"],
-    "shell": ["shellcheck"],
-    "go": [
-        "golang-go",
-        "golang-etcd-server-dev",
-        "golang-github-docker-libkv-dev",
-        "golang-github-samuel-go-zookeeper-dev",
-        "golang-github-stretchr-testify-dev",
-    ],
-    # A Node from elsewhere brings its own npm, and does not go with Debian's.
-    "javascript": [] if shutil.which("npm") else ["nodejs", "npm"],
-}
-
 
 Command = list[str | Path]
 
@@ -157,9 +140,6 @@ def main() -> int:
     if len(sys.argv) < 2 or sys.argv[2:] not in ([], ["deep"]):
         sys.exit(__doc__)
     kinds = chosen()
-    if sys.argv[1] == "--packages":
-        print(*(package for kind in kinds for package in PACKAGES.get(kind, [])), sep="\n")
-        return 0
     options = Options(Path(sys.argv[1]).resolve(), deep=sys.argv[2:] == ["deep"])
     failed = 0
     names = [name for inside in kinds.values() for name in inside]

@@ -1,25 +1,17 @@
 #!/usr/bin/env bash
-# run.sh BUILD [TEST...]: tests the programs in BUILD/bin with third-party programs (./run interop).
-# run.sh --packages: prints the Debian packages that must be installed first.
+# ./run interop [TEST...]: tests the optimized build with third-party programs.
 #
-# Programs that Debian 12 lacks are installed into BUILD/programs. Without a TEST, such as
+# Programs that Debian 12 lacks are installed into build/programs. Without a TEST, such as
 # test_vault, all tests in this folder run.
 set -euo pipefail
 here=$(dirname "$(realpath "${BASH_SOURCE[0]}")")
 
-PACKAGES=(etcd-server python3-etcd3 python3-tooz python3-testtools python3-fixtures
-    patroni python3-etcd postgresql golang-go golang-etcd-server-dev openssl
-    python3-grpcio python3-protobuf protobuf-compiler)
 CONDA_PACKAGES=(kubernetes-server=1.34 vault=2.0 traefik=3.7 coredns=1.8)
 NPM_PACKAGE=etcd3@1.1.2
 
-if [ "$1" = --packages ]; then
-    printf '%s\n' "${PACKAGES[@]}"
-    exit
-fi
-build=$(realpath "$1")
+"$here/../../run" build
+build=$(realpath "$here/../../build")
 programs=$build/programs
-shift
 
 programs_install() {
     local wanted="${CONDA_PACKAGES[*]} $NPM_PACKAGE"
