@@ -29,12 +29,17 @@ foreach(release ${releases})
   drax_compat_test(${release} rolling test_rolling.Rolling)
   drax_tests_set(compat_${release}_rolling TIER release LONGER COST 300 RUN_SERIAL ON)
 
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS releases/${release}/mixed.txt)
   file(STRINGS releases/${release}/mixed.txt tests)
   drax_compat_test(${release} mixed ${tests})
   if(release VERSION_LESS 0.4.0)
     drax_tests_set(compat_${release}_mixed TIER release)
   endif()
 endforeach()
+
+# In a process of its own, because it enters a network namespace.
+drax_compat_test(0.1.0 doctor test_doctor.Doctor.test_an_older_release_and_then_the_level)
+drax_tests_set(compat_0.1.0_doctor TIER release ${DRAX_MAY_SKIP})
 
 drax_compat_test(0.3.0 convert test_convert.History test_convert.Reading test_convert.Damage)
 drax_compat_test(0.3.0 convert_faults test_convert_faults)
