@@ -15,7 +15,8 @@ for package; do
     if grep -qxF "$package" <<<"$offered"; then
         packages+=("$package")
     else
-        echo "run: going on without $package, which this system does not offer"
+        echo "run: going on without $package, which this system does not offer." \
+            "Set DRAX_INSTALL=no to stop trying."
     fi
 done
 

@@ -139,6 +139,7 @@ core_run() { # COUNT
 }
 
 tier_release() {
+    command -v micromamba >/dev/null || say "run: the step interop will fail without micromamba"
     ./run build address
     export DRAX_RELEASE=1 DRAX_CHAOS_KILLS=${RELEASE[kills]} DRAX_CHAOS_PAUSES=${RELEASE[pauses]} \
         DRAX_CHAOS_PARTITIONS=${RELEASE[partitions]} DRAX_POWER_CYCLES=${RELEASE[power]} \

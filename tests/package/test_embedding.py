@@ -6,7 +6,7 @@ import unittest
 from root import INSTALL, PACKAGES, TOP, Root, manual, run
 
 FETCH, FIND = re.findall(r"```cmake\n(.*?)```", (TOP / "docs/EMBEDDING.md").read_text(), re.S)
-PROJECT = """cmake_minimum_required(VERSION 3.25)
+PROJECT = """cmake_minimum_required(VERSION 3.22)
 project(app C)
 add_executable(app three_nodes.c)
 """
