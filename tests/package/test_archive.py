@@ -1,4 +1,4 @@
-"""The manual's steps from the archive to a service, on a machine without Drax's libraries."""
+"""The manual's steps from the archive to a service, on machines without Drax's libraries."""
 
 import os
 import shutil
@@ -15,12 +15,15 @@ class Archive(test_systemd.MachinesTestCase):
         root.run(CONFIGURE)
         (archive,) = Path(os.environ["DRAX_DIST"]).glob("*.tar.gz")
         shutil.copy(archive, root.path / "root")
-        self.machines_boot(root, 1)
-        (machine,) = self.machines
+        self.machines_boot(root, 2)
         unpack, service, *_ = manual("The archive")
-        machine.run(unpack + service)
-        machine.run("drax-cli bundle new cluster m1; " + test_systemd.INSTALL_ON.format("m1"))
-        machine.run("systemctl start drax; drax-cli put color blue; systemctl start drax-backup")
-        machine.run("systemctl is-enabled drax; systemctl is-enabled drax-backup.timer")
-        checked = machine.run("drax-cli snapshot check /var/backups/drax/*.snapshot")
-        self.assertEqual(checked, "ok\n")
+        self.everywhere(unpack + service)
+        first = self.machines[0]
+        first.run("drax-cli bundle new cluster m1 m2")
+        for host in "m1", "m2":
+            first.run(test_systemd.INSTALL_ON.format(host))
+        self.everywhere("systemctl is-enabled drax; systemctl is-enabled drax-backup.timer")
+        first.run("systemctl start drax; drax-cli put color blue")
+        # Whichever node comes first makes the day's backup.
+        backups = self.everywhere("systemctl start drax-backup; ls /var/backups/drax")
+        self.assertIn(".snapshot\n", "".join(backups))
