@@ -14,15 +14,15 @@ add_library(drax_cli_text STATIC ${DRAX_CLI_TEXT_SOURCES} drax-cli/bench/histogr
 target_link_libraries(drax_cli_text PUBLIC drax_options drax_client drax_text
   PkgConfig::DRAX_JANSSON)
 
-# The status of all members, for drax-cli and drax-web.
-file(GLOB DRAX_STATUS_SOURCES CONFIGURE_DEPENDS status/*.c)
+# The status of all members and doctor's findings, for drax-cli and drax-web.
+file(GLOB DRAX_STATUS_SOURCES CONFIGURE_DEPENDS status/*.c drax-cli/doctor/*.c)
 add_library(drax_cli_status STATIC ${DRAX_STATUS_SOURCES})
 target_link_libraries(drax_cli_status PUBLIC drax_cli_text Threads::Threads)
 
 # drax-cli: stands on include/, and on ZeroMQ for the context that the connections of bench share; on
 # libdrax_node to restore a home; on the messages of etcd.proto to import from etcd.
 file(GLOB DRAX_CLI_SOURCES CONFIGURE_DEPENDS drax-cli/*.c drax-cli/commands/*.c drax-cli/commands/*/*.c
-  drax-cli/bench/*.c drax-cli/doctor/*.c)
+  drax-cli/bench/*.c)
 list(REMOVE_ITEM DRAX_CLI_SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/drax-cli/bench/histogram.c)
 drax_proto_library(drax_import_names cli/drax-cli/commands/import/names)
 add_executable(drax_cli ${DRAX_CLI_SOURCES})

@@ -103,7 +103,7 @@ MAY_SEE = {
     "cli/drax-cli/commands": "include actors/etcd/transport broker/text broker/x509 broker/password cli/drax-cli cli/drax-cli/text cli/drax-cli/bench cli/drax-cli/doctor cli/status",
     "cli/drax-cli/doctor": "include cli/drax-cli/text cli/status",
     "cli/status": "include cli/drax-cli/text",
-    "cli/drax-web": "include broker broker/keys broker/config broker/stats cli/status cli/drax-cli/text",
+    "cli/drax-web": "include broker broker/keys broker/config broker/stats cli/status cli/drax-cli/doctor cli/drax-cli/text",
 }
 
 CORE = "actors/raft/core"

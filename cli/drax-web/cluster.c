@@ -1,5 +1,6 @@
-/* cluster.c: serves /api/cluster, the report of collector.h. The report is cached, so the members
- * are queried at most five times a second, however many browsers are open. */
+/* cluster.c: serves /api/cluster, the report of collector.h with the fields "backup" and "checkup".
+ * It is cached, so the members are queried at most five times a second, however many browsers are
+ * open. */
 #include <time.h>
 
 #include "cli/drax-web/web.h"
@@ -7,29 +8,38 @@
 #define MEMBER_TIMEOUT_MS 700u
 #define REPORT_KEPT_US 200000u
 
-/* Removes what the node reveals only to administrators, because the web UI has no
- * authentication. */
+/* Removes what the node reveals only to administrators, and the texts that can name a path or a
+ * command, because the web UI has no authentication. */
 static void status_trim(json_t *holder) {
-    static const char *const hidden[] = {"home", "key_file", "server_keys", "members"};
+    static const char *const hidden[] = {"home",  "key_file", "server_keys", "members",
+                                         "pools", "problem",  "warning"};
     for (size_t i = 0; i < sizeof hidden / sizeof *hidden; i++)
         (void) json_object_del(json_object_get(holder, "status"), hidden[i]);
     (void) json_object_del(holder, "detail");
 }
 
 /* The host and the file of the backup are left out, for the same reason. */
-static void backups_add(web_t *self) {
+static json_t *backups_json(const backups_t *backups, long long now_s) {
+    json_int_t time_s = backup_note_valid(&backups->record) ? backups->record.time_s : 0;
+    return json_pack("{s:b,s:b,s:I}", "failed", backups_failed(backups, now_s), "overdue",
+                     backups_overdue(backups, now_s), "time_s", time_s);
+}
+
+static void report_extend(web_t *self) {
     const backups_t backups = backups_recent(self);
-    const time_t now = time(NULL);
-    (void) json_object_set_new(self->report, "backup",
-                               json_pack("{s:b,s:b}", "failed", backups_failed(&backups, now),
-                                         "overdue", backups_overdue(&backups, now)));
+    const time_t now_s = time(NULL);
+    uint64_t now_ms = stats_now_us(self->stats) / 1000;
+    json_t *checkup = checkup_update(&self->checkup, self->report, &backups, now_ms, now_s);
+    if (checkup)
+        (void) json_object_set(self->report, "checkup", checkup);
+    (void) json_object_set_new(self->report, "backup", backups_json(&backups, now_s));
 }
 
 static void report_renew(web_t *self) {
     json_decref(self->report);
     self->report_error = collector_report(self->collector, MEMBER_TIMEOUT_MS, &self->report);
     if (!self->report_error)
-        backups_add(self);
+        report_extend(self);
     self->report_us = stats_now_us(self->stats);
     const json_t *members = json_object_get(self->report, "members");
     status_trim(self->report);

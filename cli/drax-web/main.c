@@ -76,6 +76,7 @@ int main(int argc, char **argv) {
     (void) pthread_sigmask(SIG_BLOCK, &ends, NULL);
     int code = serve(&self, &ends);
     json_decref(self.report);
+    checkup_reset(&self.checkup);
     collector_destroy(&self.collector);
     drax_destroy(&self.drax);
     return code;

@@ -5,6 +5,7 @@
  *   metrics.c   /metrics                from the metrics in shared memory (stats.h)
  *   health.c    /livez, /health, ...    likewise
  *   cluster.c   /api/cluster            as a client of all members
+ *   checkup.c   doctor's findings       from the reports of cluster.c
  *   keys.c      /api/keys, /api/value   as a client of this node
  *   history.c   /api/history            likewise
  *   sizes.c     /api/sizes              likewise
@@ -26,6 +27,7 @@
 #include "broker/base/web_user.h"
 #include "broker/config/config.h"
 #include "broker/stats/stats.h"
+#include "cli/drax-web/checkup.h"
 #include "cli/status/backups.h"
 #include "cli/status/collector.h"
 
@@ -34,11 +36,12 @@ typedef struct web {
     settings_t settings;
     const stats_t *stats;
     drax_t *drax;
-    pthread_mutex_t lock; /* protects the next four fields */
+    pthread_mutex_t lock; /* protects the next five fields */
     collector_t *collector;
     json_t *report;
     int report_error;
     uint64_t report_us;
+    checkup_t checkup;
     pthread_mutex_t backups_lock; /* protects the next two fields */
     backups_t backups;
     uint64_t backups_us; /* when they may be read again */

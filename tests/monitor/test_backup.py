@@ -9,6 +9,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 import kernel
 from harness import CLI, DraxTestCase, Node, cli_run, environment, wait_until
@@ -119,7 +120,7 @@ class Copy(DraxTestCase):
 
     def failed_wait(self, failed: bool) -> None:
         wait_until(lambda: metrics(self.first)["backup_failed"] == failed, 30, "the metric")
-        report = {"failed": failed, "overdue": False}
+        report = {"failed": failed, "overdue": False, "time_s": mock.ANY}
         wait_until(lambda: api(http_addr(self.first), "cluster").get("backup") == report, 30)
 
     def test_each_file_is_copied_once(self) -> None:
@@ -152,12 +153,14 @@ class Copy(DraxTestCase):
         self.addCleanup(browser.quit)
         browser.get(f"http://{http_addr(self.first)}/")
 
-        def notes() -> str:
-            return browser.execute_script("return document.getElementById('notes').textContent")
+        def text(name: str) -> str:
+            return browser.find_element("id", name).text
 
-        wait_until(lambda: "Backups: the last backup failed" in notes(), 60, "the note")
+        wait_until(lambda: "its copy command failed" in text("findings"), 60, "the finding")
+        self.assertNotIn("/", text("findings"))
+        self.assertIn("Last backup\nfailed", text("facts"))
         self.backup(*self.copy)
-        wait_until(lambda: "Backups" not in notes(), 60, "the end of the note")
+        wait_until(lambda: re.search(r"Last backup\n.* ago", text("facts")), 60, "the backup")
 
     def test_a_command_that_hangs_is_ended_with_its_children(self) -> None:
         """backup returns only when the child has closed standard error."""

@@ -219,6 +219,11 @@ class WithKeys(KeyedTestCase):
         self.assertEqual(api(addr, "cluster")["members"][0]["status"]["role"], "leader")
         self.assertNotIn(self.folder, fetch(addr, "/api/cluster").text)
 
+    def test_the_report_has_no_field_that_names_users_or_commands(self) -> None:
+        report = api(http_addr(self.first), "cluster")
+        for status in report["status"], report["members"][0]["status"]:
+            self.assertEqual(status.keys() & {"pools", "problem", "warning"}, set())
+
     def test_history_needs_the_same_grant(self) -> None:
         addr = http_addr(self.first)
         cli("user", "grant", "web", "--read", "open", endpoints=self.first.home)

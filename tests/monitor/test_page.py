@@ -11,7 +11,7 @@ from selenium import webdriver
 from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.keys import Keys
 
-from harness import CLI, Cluster, DraxTestCase, Process, wait_until
+from harness import CLI, Cluster, DraxTestCase, Process, ports_find, wait_until
 from keyed import cli
 from watched import http_addr, with_http
 
@@ -137,6 +137,23 @@ class Page(DraxTestCase):
             window.fetch = async (...request) => new Response((await (await real(...request))
                 .text()).replace(/"memory_percent": ?[0-9]+/g, '"memory_percent": 0'))""")
         self.shows(memory, "–", "–", "–")
+
+    def test_a_certificate_that_expires_is_a_problem(self) -> None:
+        pki = self.directory()
+        cli("cert", "new", pki, "--server", "m1", "--days", "9")
+        etcd = ["--etcd", f"127.0.0.1:{ports_find(1)[0]}"]
+        etcd += ["--etcd-cert", f"{pki}/server-m1.crt", "--etcd-key", f"{pki}/server-m1.key"]
+        node = self.node(flags=[*with_http()["flags"], *etcd, "--etcd-ca", f"{pki}/ca.crt"])
+        wait_until(lambda: node.status()["vitals"]["etcd"]["cert_expiry_s"], 30, "drax-etcd")
+        self.browser.get(f"http://{http_addr(node)}/")
+        self.shows("#verdict.warn h1", "The node is up")
+        found = "\n".join(self.texts("#findings li"))
+        self.assertRegex(found, rf"(?m)^{node.addr}: the certificate .* expires on [^.]* UTC\.$")
+        facts = dict(zip(self.texts("#facts dt"), self.texts("#facts dd")))
+        self.assertEqual(facts["Server cert expires"], "in 9 days")
+        self.assertEqual(facts["Last backup"], "none known")
+        self.assertRegex(facts["Size"], r"^[\d.]+ [kM]?B$")
+        self.looks_check("findings")
 
     def test_the_end_of_its_own_node_is_shown(self) -> None:
         self.all.nodes[0].crash()

@@ -34,6 +34,8 @@ add_library(client_counted OBJECT $<TARGET_PROPERTY:drax_client_objects,SOURCES>
 target_link_libraries(client_counted PUBLIC drax_options drax_broker)
 target_compile_options(client_counted PRIVATE -O0 -fsanitize-coverage=trace-pc)
 target_link_libraries(test_client_work PRIVATE client_counted)
+target_sources(test_checkup PRIVATE ${CMAKE_SOURCE_DIR}/cli/drax-web/checkup.c)
+target_link_libraries(test_checkup PRIVATE drax_cli_status)
 target_sources(test_client_timers PRIVATE ${CMAKE_SOURCE_DIR}/cli/libdrax/async/timers.c)
 target_link_options(test_acceptor PRIVATE -Wl,--wrap=accept) # another thread is quicker
 target_link_options(test_loop PRIVATE -Wl,--wrap=epoll_wait) # counts how long it sleeps

@@ -138,6 +138,7 @@ void doctor_judge(doctor_t *self) {
                     "are sure that you will not downgrade, run drax-cli upgrade finish",
                     summary.shielded ? "this node runs" : "all nodes run");
     distance_judge(self);
-    if (lost && summary.newest && !summary.shielded) /* a shielded member's log may be newer */
+    /* A shielded member's log may be newer. */
+    if (lost && summary.newest && !summary.shielded && !self->anonymous)
         rescue_add(self, summary.newest);
 }

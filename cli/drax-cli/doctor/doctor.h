@@ -3,6 +3,10 @@
  *   finding = {"finding": KIND, "node": ADDR?, "text": SENTENCES, "commands": [LINE...]?}
  *
  * Each text says what is wrong, and then what to do. docs/reference/MONITORING.md lists the kinds.
+ *
+ * Anonymous findings are for the web UI, which has no login. They have only the first sentence of
+ * the text, which then must name no user, key, path or command. That includes the first sentence of
+ * the `problem` and the `warning` in a node's status.
  */
 #ifndef DRAX_CLI_DOCTOR_H
 #define DRAX_CLI_DOCTOR_H
@@ -17,6 +21,7 @@
 typedef struct doctor {
     const json_t *before, *report; /* two reports from collector.h */
     long long now_s;
+    bool anonymous;
     json_t *findings; /* an array */
     bool has_leader;  /* set by doctor_judge */
     bool incomplete;  /* memory ran out */
@@ -39,7 +44,7 @@ void doctor_backups_judge(doctor_t *self, const backups_t *backups);
 json_t *doctor_find(doctor_t *self, const char *kind, const json_t *member, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 /* Appends advice that needs a quorum to the text of `finding`, which may be NULL. Appends nothing
- * if the cluster has no leader, because the advice could not be followed. */
+ * to an anonymous finding, or if the cluster has no leader, because the advice would fail. */
 void doctor_advise_change(doctor_t *self, json_t *finding, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* The member at index `at` of a report, or NULL after the last one. */

@@ -42,6 +42,9 @@ static void pool_find(doctor_t *self, const json_t *member, const json_t *pool) 
             "clients that have sent no request, or whose public key belongs to no user, hold %lld "
             "of its %lld %s. Find them by their addresses (ss -tn), and stop them",
             held, size, name);
+    else if (self->anonymous)
+        doctor_find(self, "pool", member, "one user holds %lld of its %lld %s and is refused more",
+                    held, size, name);
     else if (user[0] == '@')
         doctor_find(self, "pool", member,
                     "the administrator %s holds %lld of its %lld %s and is refused more. Look for "

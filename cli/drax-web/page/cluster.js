@@ -1,24 +1,26 @@
 // @ts-check
-// The cluster view: a summary of the cluster's health, and a card for each member.
+// The cluster view: the cluster's health, doctor's findings, and a card for each member.
 
 import { ask, byId, facts, html, patch } from "./dom.js";
 import { pictureDraw, roleOf } from "./picture.js";
 import { plotsAdd } from "./plots.js";
-import { count, duration, size } from "./text.js";
+import { count, duration, relative, size } from "./text.js";
 
 /**
- * As in docs/reference/PROTOCOL.md and cli/status/collector.h.
- * @typedef {{running: boolean, connections: number}} Etcd
+ * As in docs/reference/PROTOCOL.md, cli/status/collector.h and cli/drax-web/checkup.h.
+ * @typedef {Record<string, number> & {running: boolean}} Etcd
  * @typedef {Record<string, number> & {unreached: number[], etcd?: Etcd}} Vitals
  * @typedef {{addr: string, role: string, leader: number?, term: number, revision: number,
  *   commit: number, applied: number, version: string, node: number, no_space: boolean,
- *   problem?: string, warning?: string, vitals?: Vitals}} Status
+ *   vitals?: Vitals}} Status
  * @typedef {{id: number, role: string, addr: string, status?: Status, error?: string}} Member
- * @typedef {{failed: boolean, overdue: boolean}} Backup
+ * @typedef {{failed: boolean, overdue: boolean, time_s: number}} Backup
+ * @typedef {{time_s: number, findings: {node?: string, text: string}[]}} Checkup
  */
 
 const PAUSE_MS = 400;
 const PATIENCE_MS = 2500;
+const CERTIFICATES = { cert_expiry_s: "Server", ca_expiry_s: "CA", client_expiry_s: "Client" };
 
 /** The members to draw if the node that serves this page stops responding. @type {Member[]} */
 let without = [];
@@ -30,9 +32,13 @@ export async function clusterFollow() {
   }
 }
 
-/** @param {{failure?: string, status: Status, members: Member[], backup?: Backup}} report */
-function show({ failure, status, members, backup }) {
+/**
+ * @param {{failure?: string, status: Status, members: Member[], backup?: Backup,
+ *   checkup?: Checkup}} report
+ */
+function show({ failure, status, members, backup, checkup }) {
   byId("live").classList.toggle("old", Boolean(failure));
+  byId("checkup").hidden = !checkup?.findings.length;
   if (failure) {
     verdictShow("bad", "This node is not responding",
       "This is its last known status. Try the web UI of another node.");
@@ -43,13 +49,17 @@ function show({ failure, status, members, backup }) {
   const leader = members.filter((member) => roleOf(member) === "leader")
     .sort((a, b) => (b.status?.term ?? 0) - (a.status?.term ?? 0)).at(0);
   const best = leader?.status ?? status;
-  verdictShow(...verdict(members, leader));
+  const nowMs = status.vitals?.time_ms ?? Date.now(); // the browser's clock may be wrong
+  verdictShow(...verdict(members, leader, checkup));
   patch(byId("here"), `connected to ${status.addr}`);
-  patch(byId("notes"), ...members.flatMap(notes), ...backupNotes(backup));
+  if (checkup) checkupShow(checkup, nowMs);
   patch(byId("facts"), ...facts({
     Keys: best.vitals ? count(best.vitals.keys) : "–",
     Revision: count(best.revision),
     Term: count(best.term),
+    Size: best.vitals?.quota_used_bytes === undefined ? "–" : size(best.vitals.quota_used_bytes),
+    "Last backup": backup ? lastBackup(backup, nowMs) : "–",
+    ...firstExpiry(members, nowMs),
   }));
   patch(byId("members"), ...members.map((member) => card(member, best.commit)));
   pictureDraw(members, leader);
@@ -57,8 +67,11 @@ function show({ failure, status, members, backup }) {
   without = members.map((each) => each.id === status.node ? { ...each, status: undefined } : each);
 }
 
-/** @param {Member[]} members @param {Member} [leader] @returns {[string, string, string]} */
-function verdict(members, leader) {
+/**
+ * @param {Member[]} members @param {Member} [leader] @param {Checkup} [checkup]
+ * @returns {[string, string, string]}
+ */
+function verdict(members, leader, checkup) {
   const voters = members.filter((member) => member.role === "voter");
   const needed = Math.floor(voters.length / 2) + 1;
   const doctor = "Run drax-cli doctor for advice.";
@@ -74,7 +87,8 @@ function verdict(members, leader) {
     const verb = out.length === 1 ? "is" : "are";
     return ["warn", `${out.length} of ${members.length} members ${verb} unavailable`, next];
   }
-  return ["good", members.length > 1 ? `All ${members.length} members are up` : "The node is up",
+  const tone = !checkup ? "unchecked" : checkup.findings.length ? "warn" : "good";
+  return [tone, members.length > 1 ? `All ${members.length} members are up` : "The node is up",
     spare ? `The cluster can lose ${spare} of its voters and stay available.`
       : "A cluster needs at least three voters to tolerate a failure."];
 }
@@ -84,27 +98,35 @@ function verdictShow(tone, headline, meaning) {
   byId("verdict").className = tone;
   patch(byId("headline"), headline);
   patch(byId("meaning"), meaning);
-  document.title = tone === "good" ? "Drax" : `${headline} · Drax`;
+  document.title = ["warn", "bad"].includes(tone) ? `⚠ ${headline} · Drax` : "Drax";
 }
 
-/** @param {Member} member */
-function notes({ addr, status }) {
-  const etcd = status?.vitals?.etcd?.running === false && "its etcd API is down";
-  return [status?.problem, status?.no_space && "its disk is full", etcd, status?.warning]
-    .filter(Boolean)
-    .map((text) => note(addr, String(text)));
+/** @param {Checkup} checkup @param {number} nowMs */
+function checkupShow({ time_s, findings }, nowMs) {
+  patch(byId("problems"), findings.length === 1 ? "1 problem" : `${findings.length} problems`);
+  patch(byId("findings"), ...findings.map(({ node, text }) =>
+    html("li", {}, html("strong", {}, node ?? "Cluster"), `: ${text}.`)));
+  patch(byId("checked"), relative(Math.min(0, time_s * 1000 - nowMs)));
 }
 
-/** @param {Backup} [backup] */
-function backupNotes(backup) {
-  const problem = backup?.failed ? "the last backup failed"
-    : backup?.overdue && "no backup is known from the last 36 hours";
-  return problem ? [note("Backups", `${problem}. Run drax-cli doctor for advice.`)] : [];
+/** @param {Backup} backup @param {number} nowMs */
+function lastBackup({ failed, overdue, time_s }, nowMs) {
+  if (failed) return "failed";
+  if (time_s) return relative(Math.min(0, time_s * 1000 - nowMs));
+  return overdue ? "invalid record" : "none known";
 }
 
-/** @param {string} subject @param {string} text */
-function note(subject, text) {
-  return html("li", { class: "card" }, html("strong", {}, subject), `: ${text}`);
+/**
+ * The certificate of the etcd API that expires first, if there is any.
+ * @param {Member[]} members @param {number} nowMs
+ */
+function firstExpiry(members, nowMs) {
+  const first = members.flatMap(({ status }) => Object.entries(CERTIFICATES)
+    .map(([field, name]) => ({ name, atMs: (status?.vitals?.etcd?.[field] ?? 0) * 1000 })))
+    .filter(({ atMs }) => atMs).sort((a, b) => a.atMs - b.atMs).at(0);
+  if (!first) return {};
+  const verb = first.atMs > nowMs ? "expires" : "expired";
+  return { [`${first.name} cert ${verb}`]: relative(first.atMs - nowMs) };
 }
 
 /** @param {Member} member @param {number} commit */

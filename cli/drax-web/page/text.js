@@ -90,3 +90,12 @@ export function size(bytes) {
 export function duration(ms) {
   return scaled(ms, [[864e5, "d"], [36e5, "h"], [6e4, "min"], [1e3, "s"], [1, "ms"]]);
 }
+
+/** For example "in 29 days" or "3 hours ago". @param {number} ms from now */
+export function relative(ms) {
+  /** @type {[number, Intl.RelativeTimeFormatUnit][]} */
+  const units = [[864e5, "day"], [36e5, "hour"], [6e4, "minute"]];
+  const [worth, unit] = units.find(([each]) => Math.abs(ms) >= 2 * each) ?? [1e3, "second"];
+  const format = new Intl.RelativeTimeFormat("en", { numeric: "auto" });
+  return format.format(Math.round(ms / worth), unit);
+}
