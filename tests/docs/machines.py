@@ -18,7 +18,7 @@ import re
 import shlex
 
 from installed import SOURCE
-from pages import Shell
+from pages import Shell, page_blocks, transcript_steps
 
 SIMULATED = ("apt", "systemctl", "journalctl", "runuser", "scp", "ssh", "lose-machine")
 DIRECTORIES = ("etc/drax", "var/lib/drax", "var/backups/drax", "mnt/backups", "root", "run")
@@ -41,6 +41,13 @@ def addresses(hosts: str) -> str:
     return hosts.replace("$host", "127.0.0.1${host#m}:2380")
 
 
+def bundle_script_command() -> str:
+    """The command that saves the script with which the pages install a bundle."""
+    page = (SOURCE / "docs/PRODUCTION.md").read_text(encoding="utf-8")
+    block = page_blocks(page.split("\n## Install the bundle again\n")[1])[0]
+    return transcript_steps(block.text)[0].command
+
+
 class Machines:
     """The machines of one page. Each is installed when a command first names it."""
 
@@ -49,14 +56,16 @@ class Machines:
         self.top = shell.directory
 
     def install(self, name: str) -> None:
-        """As the package does, except that only the simulated `apt` starts the node."""
+        """As the package does, except that only the simulated `apt` starts the node. Root
+        also gets the script that a reader has saved from the production page."""
         root = self.top / name
         for directory in DIRECTORIES:
             (root / directory).mkdir(parents=True)
         settings = (SOURCE / "packaging/drax.conf").read_text(encoding="utf-8")
         (root / "etc/drax/drax.conf").write_text(self.moved(name, settings), encoding="utf-8")
-        code, printed = self.shell.run(self.script(name, "drax-cli key new /etc/drax/drax.key"))
-        assert code == 0, printed
+        for command in "drax-cli key new /etc/drax/drax.key", bundle_script_command():
+            code, printed = self.shell.run(self.script(name, command))
+            assert code == 0, printed
 
     def moved(self, name: str, text: str) -> str:
         """A page's text with the paths of machine `name`, and addresses in place of host names."""
