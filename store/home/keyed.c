@@ -50,10 +50,11 @@ bool home_takes_key(const char *home) {
     return home_is_new(home) || is_unstarted(home);
 }
 
-/* Whether the node begins a cluster on its own, so that a missing file may be created. */
+/* Whether nothing depends on an earlier secret, so that a missing file may be created. */
 static bool is_alone(const settings_t *settings) {
+    const char *home = settings->home;
     return !settings->peer_count &&
-           (settings->as_etcd ? home_takes_key(settings->home) : home_is_new(settings->home));
+           (settings->as_etcd ? home_takes_key(home) || !home_keyed(home) : home_is_new(home));
 }
 
 /* A node that has never joined a cluster may be started again without --key. */

@@ -232,6 +232,9 @@ class Members(EtcdTestCase):
         first.env["DRAX_KEY"] = self.secrets.key_file  # which alone does not secure old members
         first.flags = [*tls_flags(self.secrets), f"--listen-client-urls=https://{first.addr}"]
         self.assertIn("drax-cli key on", self.refusal(first))
+        second.stop()
+        second.cluster = [second]
+        self.assertIn("--initial-cluster must list them", self.refusal(second))
 
     def test_existing_never_founds_a_cluster(self) -> None:
         members = self.several(2)
