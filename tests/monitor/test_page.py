@@ -155,6 +155,14 @@ class Page(DraxTestCase):
         self.assertRegex(facts["Size"], r"^[\d.]+ [kM]?B$")
         self.looks_check("findings")
 
+    def test_a_finding_goes_when_its_member_is_back(self) -> None:
+        node = self.all.nodes[1]
+        node.crash()
+        wait_until(lambda: node.addr in "".join(self.texts("#findings li")), 90, "the finding")
+        node.start()
+        self.shows("#headline", "All 3 members are up")
+        self.assertNotIn("does not respond", "".join(self.texts("#findings li")))
+
     def test_the_end_of_its_own_node_is_shown(self) -> None:
         self.all.nodes[0].crash()
         self.shows("#headline", "This node is not responding")

@@ -15,7 +15,8 @@ import { count, duration, relative, size } from "./text.js";
  *   vitals?: Vitals}} Status
  * @typedef {{id: number, role: string, addr: string, status?: Status, error?: string}} Member
  * @typedef {{failed: boolean, overdue: boolean, time_s: number}} Backup
- * @typedef {{time_s: number, findings: {node?: string, text: string}[]}} Checkup
+ * @typedef {{finding: string, node?: string, text: string}} Finding
+ * @typedef {{time_s: number, findings: Finding[]}} Checkup
  */
 
 const PAUSE_MS = 400;
@@ -37,6 +38,7 @@ export async function clusterFollow() {
  *   checkup?: Checkup}} report
  */
 function show({ failure, status, members, backup, checkup }) {
+  if (checkup) checkup.findings = checkup.findings.filter((each) => !isOver(each, members));
   byId("live").classList.toggle("old", Boolean(failure));
   byId("checkup").hidden = !checkup?.findings.length;
   if (failure) {
@@ -65,6 +67,15 @@ function show({ failure, status, members, backup, checkup }) {
   pictureDraw(members, leader);
   plotsAdd(members);
   without = members.map((each) => each.id === status.node ? { ...each, status: undefined } : each);
+}
+
+/**
+ * Whether the members' status, which is up to 30 s newer, shows that a finding no longer holds.
+ * @param {Finding} found @param {Member[]} members
+ */
+function isOver({ finding, node }, members) {
+  if (finding === "down") return members.some(({ addr, status }) => addr === node && status);
+  return ["majority", "leader"].includes(finding) && members.some(({ status }) => status?.leader);
 }
 
 /**
