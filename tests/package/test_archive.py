@@ -27,3 +27,5 @@ class Archive(test_systemd.MachinesTestCase):
         # Whichever node comes first makes the day's backup.
         backups = self.everywhere("systemctl start drax-backup; ls /var/backups/drax")
         self.assertIn(".snapshot\n", "".join(backups))
+        maker = self.machines[0 if ".snapshot\n" in backups[0] else 1]
+        self.assertEqual(maker.run("drax-cli snapshot check /var/backups/drax/*.snapshot"), "ok\n")

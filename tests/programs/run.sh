@@ -37,7 +37,7 @@ export PATH=$programs/conda/bin:$PATH NODE_PATH=$programs/node_modules
 export PYTHONPATH=$here/../cluster:$here/../etcd:$here/../chaos DRAX_BIN=$build/bin
 export DRAX_TEST_BUILT=$programs/etcd-suite DRAX_TEST_TIMED=1
 export DRAX_TEST_KUBERNETES=$programs/kubernetes
-# ./run check compares with Debian 12's etcd 3.4. This is 3.5.16, of the series that Drax reports.
+# ./run check compares with Debian 12's etcd 3.4. This one is of 3.5, the series that Drax reports.
 export DRAX_TEST_ETCD=$build/etcd/usr/bin/etcd DRAX_TEST_SEEDS=${DRAX_TEST_SEEDS:-1,10}
 cd "$here"
 [ $# -gt 0 ] || set -- test_*.py

@@ -1,14 +1,9 @@
 /* The findings in the web UI: when they are computed, and what they leave out. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "cli/drax-cli/doctor/doctor.h"
 #include "cli/drax-web/checkup.h"
+#include "tests/support/test.h"
 
 #define NOW_S 1000000
 
