@@ -9,6 +9,7 @@
 /* Values begin anywhere in so many bytes, so that few in a block of storage are alike and none can
  * be compressed. */
 #define POOL_STARTS 65536u
+#define POOL_STEP 40503u /* odd, so that a start comes again only after all the others */
 
 static int put_begin(slot_t *slot);
 static int get_begin(slot_t *slot);
@@ -84,7 +85,7 @@ static void on_done(void *arg, int error, const char *detail, const drax_result_
 
 static int put_begin(slot_t *slot) {
     bench_t *self = slot->bench;
-    uint8_t *value = self->pool + random_next(self) % POOL_STARTS;
+    uint8_t *value = self->pool + self->begun * POOL_STEP % POOL_STARTS;
     memcpy(value, &slot->start_ns, sizeof slot->start_ns);
     return drax_put_submit(client_of(slot), bench_key(self, slot->key), self->plan.key_size, value,
                            self->plan.value_size, NULL, on_done, slot);
