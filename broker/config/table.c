@@ -289,11 +289,11 @@ const setting_row_t *setting_row(setting_t setting) {
 }
 
 void settings_peers(const settings_t *self, char out[LIMIT_PEERS_BYTES]) {
+    const size_t size = (size_t) LIMIT_PEERS_BYTES;
     size_t used = 0;
     out[0] = '\0';
     for (size_t i = 0; i < self->peer_count; i++)
-        used += (size_t) snprintf(out + used, LIMIT_PEERS_BYTES - used, "%s%s", i ? "," : "",
-                                  self->peers[i]);
+        used += (size_t) snprintf(out + used, size - used, "%s%s", i ? "," : "", self->peers[i]);
 }
 
 const char *setting_text(const settings_t *self, setting_t setting, char room[SETTING_TEXT_BYTES]) {

@@ -81,8 +81,9 @@ port_t *port_new(void) {
     assert(self);
     self->now_ms = 1000;
     self->settings.max_request_bytes = PORT_REQUEST_BYTES;
-    strcpy(self->settings.etcd_version, SETTINGS_ETCD_VERSION_DEFAULT);
-    strcpy(self->settings.http_host, "db.example");
+    snprintf(self->settings.etcd_version, sizeof self->settings.etcd_version,
+             SETTINGS_ETCD_VERSION_DEFAULT);
+    snprintf(self->settings.http_host, sizeof self->settings.http_host, "db.example");
     self->log = (log_t){.level = LOG_LEVEL_INFO, .actor = "etcd", .sink = log_keep, .hint = self};
     return self;
 }

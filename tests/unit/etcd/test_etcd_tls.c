@@ -538,9 +538,9 @@ static void a_bad_file_changes_nothing(void **state) {
     failed_reload_check(port, "larger than 256 KiB");
     certificates_reload(port->certificates, now_s());
     assert_int_equal(metric_get(&port->stats.reload_failed), 0);
-    strcpy(port->settings.etcd_key, "/");
+    snprintf(port->settings.etcd_key, sizeof port->settings.etcd_key, "/");
     failed_reload_check(port, "not a regular file");
-    strcpy(port->settings.etcd_key, "/proc/self/missing");
+    snprintf(port->settings.etcd_key, sizeof port->settings.etcd_key, "/proc/self/missing");
     failed_reload_check(port, "No such file");
     assert_null(certificates_new(&port->settings, &port->log, &port->stats, now_s()));
     assert_string_equal(port->logged,
