@@ -13,11 +13,13 @@ import shutil
 import signal
 import subprocess
 import tempfile
+import time
 
 from harness import ACTORS, DRAXD, Process, ports_find
 from load import bench
 
-OPERATIONS = 3000
+OPERATIONS = {1: 3000, 64: 60000}  # by window, so that each run has about a thousand batches or more
+FLUSHED_S = 4  # after which the writes of the warm-up have been flushed
 KEYS = 1000
 WORKLOADS = [(workload, window) for workload in ("put", "get") for window in (1, 64)]
 SYNCS = ("fsync", "fdatasync", "sync_file_range", "msync")
@@ -65,15 +67,16 @@ def instructions(workload, window):
 
     with Actors(callgrind) as node:
         node.warm(workload)
+        time.sleep(FLUSHED_S)
         for process in node.processes.values():
             subprocess.run(["callgrind_control", "-z", str(process.pid)], check=True, capture_output=True)
-        bench(node.addr, workload, count=OPERATIONS, clients=window, keys=KEYS)
+        bench(node.addr, workload, count=OPERATIONS[window], clients=window, keys=KEYS)
         node.stop()
         totals = {}
         for actor in ACTORS:
             text = (node.folder / f"{actor}.out").read_text(encoding="utf-8", errors="replace")
             totals[actor] = sum(map(int, re.findall(r"^totals: (\d+)$", text, re.M)))
-        return {actor: round(total / OPERATIONS) for actor, total in totals.items()}
+        return {actor: round(total / OPERATIONS[window]) for actor, total in totals.items()}
 
 
 def wakeups(workload, window, actors=ACTORS):
@@ -86,8 +89,8 @@ def wakeups(workload, window, actors=ACTORS):
 
         node.warm(workload)
         before = slept()
-        bench(node.addr, workload, count=OPERATIONS, clients=window, keys=KEYS)
-        return round((slept() - before) / OPERATIONS, 2)
+        bench(node.addr, workload, count=OPERATIONS[window], clients=window, keys=KEYS)
+        return round((slept() - before) / OPERATIONS[window], 2)
 
 
 def system_calls(workload, window, actors=ACTORS):
@@ -99,14 +102,14 @@ def system_calls(workload, window, actors=ACTORS):
             tracers[actor] = Process(["strace", "-f", "-c", "-U", "calls,name", "-o", f"{node.folder}/{actor}.calls",
                                       "-p", str(process.pid)])
             tracers[actor].line_wait(lambda line: "attached" in line, READY_TIMEOUT_S)
-        bench(node.addr, workload, count=OPERATIONS, clients=window, keys=KEYS)
+        bench(node.addr, workload, count=OPERATIONS[window], clients=window, keys=KEYS)
         found = {}
         for actor, tracer in tracers.items():
             tracer.signal(signal.SIGINT)
             tracer.wait(READY_TIMEOUT_S)
             tracer.close()
             text = (node.folder / f"{actor}.calls").read_text(encoding="utf-8")
-            found[actor] = {name: int(calls) / OPERATIONS
+            found[actor] = {name: int(calls) / OPERATIONS[window]
                             for calls, name in re.findall(r"^\s*(\d+) ([a-z]\w*)$", text, re.M) if name != "total"}
         node.stop()
         return found
