@@ -285,8 +285,11 @@ static void run_measure(cursor_t *self) {
     high_seek(self);
 }
 
-/* After a slow seek to `key`, which lies in no gap. */
+/* After a slow seek to `key`, which lies in no gap. The first seek in a new store is slow only
+ * because the code is cold, and every new key would have to split a gap that covers all keys. */
 static void seek_note(cursor_t *self, slice_t key, uint64_t cost_ns) {
+    if (!key.size && !cursor_valid(self))
+        return;
     gaps_bound(&self->low, key, false);
     if (high_set(self) && gap_offer(self, cost_ns) >= LOWERED_MOST)
         run_measure(self);

@@ -205,6 +205,21 @@ static kv_t *run_make(temp_dir_t *dir) {
     return store_open(dir, 1);
 }
 
+/* A new state checks that its store is empty. */
+static void an_empty_store_is_not_one_gap(void **unused) {
+    (void) unused;
+    temp_dir_t dir;
+    temp_dir_make(&dir);
+    kv_t *kv = store_open(&dir, 1);
+    kv_iterator_t *at = kv_iterator_new(kv);
+    kv_iterator_seek(at, slice_of_text(""));
+    kv_iterator_destroy(&at);
+    size_t gaps = ((kv_leveldb_t *) kv)->cursors.gaps.count;
+    kv_close(&kv);
+    temp_dir_remove(&dir);
+    assert_int_equal(gaps, 0);
+}
+
 static void a_run_in_the_tables_is_read_once(void **unused) {
     (void) unused;
     temp_dir_t dir;
@@ -442,6 +457,7 @@ int main(void) {
         cmocka_unit_test(the_head_of_a_busy_queue_takes_few_steps),
         cmocka_unit_test(a_walk_ends_at_its_bound),
         cmocka_unit_test(jumps_match_a_model),
+        cmocka_unit_test(an_empty_store_is_not_one_gap),
         cmocka_unit_test(a_run_in_the_tables_is_read_once),
         cmocka_unit_test(seeks_at_the_end_of_a_run_do_not_read_it),
         cmocka_unit_test(descending_seeks_read_a_run_only_a_few_times),
