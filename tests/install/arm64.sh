@@ -20,7 +20,7 @@ cmake --build build-arm64 --parallel "$(nproc)"
 rm -rf "$work"
 mkdir -p "$root"/{dev,proc,tmp}
 DESTDIR=$root cmake --install build-arm64 --strip >/dev/null
-cp -a --parents /usr/lib/ld-linux-aarch64.so.1 /usr/lib/"$triplet"/*.so* "$root"
+(cd / && cp -a --parents usr/lib/ld-linux-aarch64.so.1 usr/lib/"$triplet"/*.so* "$root")
 ln -s usr/lib "$root/lib"
 cp tests/install/arm64_init.sh "$root/init"
 tar -C "$root/tmp" --strip-components=1 --no-same-owner --exclude=killed --exclude=native \
