@@ -197,7 +197,9 @@ class Process:
     def close(self):
         """Kill what is left of the session, and wait for the last word of its log."""
         deadline = time.monotonic() + 10
-        while self.popen.poll() is None or session_pids(self.pid):
+        # The kernel reuses a pid only after its session has ended, so that session is a stranger's.
+        reused = self.popen.poll() is not None and os.path.exists(f"/proc/{self.pid}")
+        while not reused and (self.popen.poll() is None or session_pids(self.pid)):
             for pid in session_pids(self.pid):
                 pid_signal(pid, signal.SIGKILL)
             self.popen.poll()
