@@ -7,6 +7,7 @@ strace, which is attached for the measured operations alone. With callgrind the 
 flush, is among what is counted.
 """
 
+import os
 import pathlib
 import re
 import shutil
@@ -132,7 +133,10 @@ def measure(workload, window):
     return figures
 
 
-def counts(_trial):
-    """The figures of all workloads."""
+def counts(trial):
+    """The figures of all workloads. On one CPU, the sizes of the batches vary less."""
+    cpus = os.sched_getaffinity(0)
+    trial.callback(os.sched_setaffinity, 0, cpus)
+    os.sched_setaffinity(0, {min(cpus)})
     return {f"{workload}, window {window}: {name}": figure
             for workload, window in WORKLOADS for name, figure in measure(workload, window).items()}
