@@ -12,6 +12,8 @@ from workloads import apiserver, conditions, footprint, kubernetes, native, soak
 
 KEYS = 100_000
 TIMED: Plan = {"seconds": 5}
+# Drax flushes its last writes seconds later. That cost belongs to them, and not to the next load.
+FLUSHED: Plan = {"rest_s": guard.FLUSHED_S}
 USUAL: Plan = {"keys": KEYS, **TIMED}
 WORKS = {"put": "put", "get": "linearizable get", "sget": "stale get", "mix": "90% gets, 10% puts"}
 
@@ -49,7 +51,7 @@ KUBERNETES = [
         Line("all_written_gb", "{count:,} Pods, with churn and compaction: written to disk"),
         Line("list10000_s", "list {count:,} Pods in pages of 10,000", 0.6, 0.2),
         Line("list500_s", "list {count:,} Pods in pages of 500", 0.6, 0.2),
-        Line("lease_p99_us", "p99 of Lease updates, beside two lists", 0.2, 0.03),
+        Line("lease_p99_us", "p99 of Lease updates, beside a compaction and two lists", 0.2, 0.03),
         Line("peak_mb", "{count:,} Pods: peak memory, without the page cache", 0.1, 0.02),
         Line("with_cache_mb", "{count:,} Pods: memory at the end, with the page cache"),
         Line("disk_mb", "{count:,} Pods: disk space after the compaction"),
@@ -106,12 +108,12 @@ CONDITIONS = [
         Line("create_cpu_us", "create {count:,} watches: CPU time for each", 1.5, 0.7),
         Line("small_cpu_us", "an event of 100 bytes for {count:,} watchers: CPU time", 1, 0.3),
         Line("large_cpu_us", "an event of 8 kB for {count:,} watchers: CPU time", 1, 0.3)]),
-    Row("small_values", conditions.small_values, {"count": 500_000}, [
+    Row("small_values", conditions.small_values, {"count": 500_000, **FLUSHED}, [
         Line("written_kb", "{count:,} values of 256 bytes, 100 a txn: written to disk for each")]),
-    Row("replay", conditions.replay, {"count": 100_000}, [
+    Row("replay", conditions.replay, {"count": 100_000, **FLUSHED}, [
         Line("replay_cpu_us", "watch {count:,} keys from the first revision: CPU time", 2, 1),
         Line("save_cpu_s", "`etcdctl snapshot save` of {count:,} keys: CPU time", 2.5, 1)]),
-    Row("snapshot", conditions.snapshot, {"count": 10_000}, [
+    Row("snapshot", conditions.snapshot, {"count": 10_000, **FLUSHED}, [
         Line("save_cpu_s", "`etcdctl snapshot save` of {count:,} Pods: CPU time", 2.5, 1)]),
 ]
 

@@ -16,7 +16,9 @@ SECTIONS = [
     Section("A large Kubernetes cluster", ["pods"], """
         A load generator in C writes Pods of 8 kB in the way that kube-apiserver does. Then 5,000
         node Leases and some other objects keep changing for {churn_s:g} s, while a client in Python
-        compacts the history and lists the Pods. Both stores get the same requests."""),
+        compacts the history and lists the Pods. Both stores get the same requests. Leases are
+        updated at a fixed rate, so their latency includes the backlog of a store that cannot keep
+        up with that rate while it compacts."""),
     Section("Under kube-apiserver", ["apiserver"], """
         32 clients of kube-apiserver 1.34 create ConfigMaps of 4 kB, and then replace each one."""),
     Section("Requests through the etcd API", ["requests", "one_cpu"], """
