@@ -116,6 +116,20 @@ static void keeper_continue(keeper_t *self) {
     call_pause(self->task.call, self->count >= RENEWALS_MAX || !fits);
 }
 
+/* A renewal also answers the earlier ones of its lease that are still open. On a slow disk, one that
+ * has timed out and is being retried would otherwise hold back all later responses, and the client
+ * would give up a lease that was renewed. */
+static void earlier_renewals_answer(const renewal_t *self) {
+    renewal_t *earlier = STAILQ_FIRST(&self->keeper->renewals);
+    for (; earlier != self; earlier = STAILQ_NEXT(earlier, link)) {
+        if (earlier->lease != self->lease || earlier->request.state == REQUEST_IDLE)
+            continue;
+        native_cancel(&earlier->request);
+        earlier->ttl = self->ttl;
+        earlier->revision = self->revision;
+    }
+}
+
 /* A lease that is gone is not an error: its TTL is 0. */
 static void renewal_answered(void *hint, const native_answer_t *answer) {
     renewal_t *self = hint;
@@ -125,6 +139,7 @@ static void renewal_answered(void *hint, const native_answer_t *answer) {
     }
     self->ttl = field_seconds(&answer->fields, "ttl_ms");
     self->revision = field_number(&answer->fields, "revision");
+    earlier_renewals_answer(self);
     keeper_continue(self->keeper);
 }
 

@@ -1,5 +1,5 @@
-/* test_etcd_range_size.c: a Range at the most that gRPC can carry, 2 GiB. The transport and the
- * services are real. The gateway is scripted, and only claims that its values are large. */
+/* test_etcd_services.c: the real transport and services with a scripted gateway, which claims
+ * that its values reach gRPC's limit of 2 GiB, or leaves some renewals unanswered. */
 #include <stdlib.h>
 
 #include <zmq.h>
@@ -24,6 +24,7 @@ typedef struct fixture {
     uint64_t value_bytes; /* of the one pair of each measured page */
     bool endless;         /* each measured page says that more follow */
     unsigned read_pages, measured_pages;
+    int renewals_to_ignore;
 } fixture_t;
 
 static int fixture_open(void **state) {
@@ -63,11 +64,15 @@ static void page_write(map_t *result, const char *key, uint64_t value_bytes, boo
     map_uint(&pair, "size", value_bytes);
 }
 
-/* Returns false for the page after the measuring, because that one would have to be large. */
+/* Returns false to send no response. The page after the measuring would have to be large. */
 static bool outcome_write(fixture_t *self, const request_t *request, buffer_t *out) {
     rpc_success(out);
     map_t result = map_begin(out);
     map_uint(&result, "revision", 5);
+    if (request->method == METHOD_LEASE_KEEPALIVE) {
+        map_uint(&result, "ttl_ms", 10000);
+        return self->renewals_to_ignore-- <= 0;
+    }
     if (request->method != METHOD_RANGE) { /* the status */
         map_uint(&result, "cluster", 1);
         return true;
@@ -107,6 +112,16 @@ static void gateway_serve(fixture_t *self) {
     buffer_free(&response);
 }
 
+static void step(fixture_t *self) {
+    services_turn(self->services, self->port->now_ms);
+    port_run(self->port);
+    zmq_pollitem_t items[] = {{.socket = self->gateway, .events = ZMQ_POLLIN},
+                              {.fd = services_fd(self->services), .events = ZMQ_POLLIN}};
+    zmq_poll(items, 2, 1);
+    if (items[0].revents)
+        gateway_serve(self);
+}
+
 /* Makes a Range call, and runs until it has failed or asks the gateway for its second page. */
 static exchange_t *range_run(fixture_t *self, uint64_t value_bytes) {
     static const char from_a_to_z[] = "\0\0\0\0\x06"
@@ -120,13 +135,7 @@ static exchange_t *range_run(fixture_t *self, uint64_t value_bytes) {
     exchange_write(call, from_a_to_z, sizeof from_a_to_z - 1, true);
     for (int steps = 0; !call->closed && self->read_pages < 2; steps++) {
         assert_true(steps < WAIT_STEPS && self->measured_pages < 10);
-        services_turn(self->services, self->port->now_ms);
-        port_run(self->port);
-        zmq_pollitem_t items[] = {{.socket = self->gateway, .events = ZMQ_POLLIN},
-                                  {.fd = services_fd(self->services), .events = ZMQ_POLLIN}};
-        zmq_poll(items, 2, 1);
-        if (items[0].revents)
-            gateway_serve(self);
+        step(self);
     }
     return call;
 }
@@ -158,12 +167,52 @@ static void measuring_stops_at_the_limit(void **state) {
     assert_int_equal(self->measured_pages, 4);
 }
 
+static void renewal_send(exchange_t *call, uint8_t lease) {
+    const uint8_t request[] = {0, 0, 0, 0, 2, 0x08, lease};
+    exchange_write(call, request, sizeof request, false);
+}
+
+/* Waits for the responses of one turn, which must renew exactly these leases. */
+static void renewed_expect(fixture_t *self, exchange_t *call, const char *leases) {
+    for (int steps = 0; !call->body.size; steps++) {
+        assert_true(steps < WAIT_STEPS);
+        step(self);
+    }
+    size_t at = 0;
+    for (; *leases; leases++) {
+        assert_true(at < call->body.size);
+        size_t size = grpc_prefix_size(call->body.data + at);
+        Etcd__LeaseResponse *response =
+            etcd__lease_response__unpack(NULL, size, call->body.data + at + GRPC_PREFIX_BYTES);
+        assert_int_equal(response->id, *leases);
+        assert_int_equal(response->ttl, 10);
+        etcd__lease_response__free_unpacked(response, NULL);
+        at += GRPC_PREFIX_BYTES + size;
+    }
+    assert_int_equal(at, call->body.size);
+    buffer_reset(&call->body);
+}
+
+static void a_renewal_answers_the_earlier_ones_of_its_own_lease(void **state) {
+    fixture_t *self = *state;
+    exchange_t *call =
+        exchange_new(client_new(self->port), "/etcdserverpb.Lease/LeaseKeepAlive", NULL, NULL);
+    self->renewals_to_ignore = 2;
+    renewal_send(call, 'a');
+    renewal_send(call, 'b');
+    renewal_send(call, 'a');
+    renewed_expect(self, call, "a");
+    renewal_send(call, 'b');
+    renewed_expect(self, call, "bab");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_open, fixture_close)
 
 int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(the_largest_response_is_sent_and_one_byte_more_is_refused),
         TEST(measuring_stops_at_the_limit),
+        TEST(a_renewal_answers_the_earlier_ones_of_its_own_lease),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
