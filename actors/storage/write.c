@@ -202,7 +202,10 @@ static void sync_measure(storage_actor_t *self, uint64_t began_ms) {
         self->writes.long_syncs = 0;
     else if (++self->writes.long_syncs >= STORAGE_LINGER_SYNCS)
         self->writes.linger_ms = ended_ms + STORAGE_LINGER_MS;
-    if (self->writes.sync_ms < STORAGE_SLOW_SYNC_MS || ended_ms < self->writes.sync_warn_ms)
+    if (self->writes.sync_ms < STORAGE_SLOW_SYNC_MS)
+        return;
+    self->writes.linger_ms = ended_ms + STORAGE_SLOW_LINGER_MS;
+    if (ended_ms < self->writes.sync_warn_ms)
         return;
     self->writes.sync_warn_ms = ended_ms + STORAGE_SLOW_SYNC_PERIOD_MS;
     log_warning(self->log, "slow disk: a sync of the write-ahead log took %llu ms",

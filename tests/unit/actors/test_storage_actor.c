@@ -27,9 +27,10 @@ static int open_unless_full(void *self, const char *path, bool create, fs_file_t
 
 static unsigned appends;
 static uint64_t append_ms; /* how long each takes */
+static uint64_t disk_start_ms;
 
 static uint64_t disk_clock_ms(void) {
-    return appends * append_ms;
+    return disk_start_ms + appends * append_ms;
 }
 
 static int append_counted(fs_file_t *file, struct iovec *parts, int count, uint64_t offset) {
@@ -49,7 +50,7 @@ static void node_start(fixture_t *f, worker_mode_t workers) {
     fs = *fs_posix();
     fs.open = open_unless_full;
     fs.append = append_counted;
-    append_ms = 0;
+    append_ms = disk_start_ms = 0;
     disk_full = false;
     kv_calls_left = -1;
     fixture_init(f, (storage_options_t){.fs = &fs,
@@ -857,7 +858,8 @@ static void a_conditional_commit_is_dropped_with_its_write(void **state) {
 static void after_many_slow_syncs_the_next_one_waits_briefly_for_the_commit(void **state) {
     fixture_t *f = *state;
     format(f);
-    append_ms = f->now_ms; /* so that the disk's clock is ahead of the turns so far */
+    disk_start_ms = f->now_ms;
+    append_ms = 10;
     for (uint64_t i = 1; i < STORAGE_LINGER_SYNCS; i++) {
         write_comes(f, NULL, 1, 0);
         turn(f);
@@ -883,6 +885,22 @@ static void after_many_slow_syncs_the_next_one_waits_briefly_for_the_commit(void
     put_comes(f, 4, 4, "v", 0);
     turn(f);
     assert_int_equal(f->storage->writes.long_syncs, 0);
+}
+
+static void one_very_slow_sync_makes_the_next_one_wait_longer(void **state) {
+    fixture_t *f = *state;
+    format(f);
+    disk_start_ms = f->now_ms;
+    append_ms = STORAGE_SLOW_SYNC_MS;
+    put_comes(f, 1, 1, "v", 0);
+    turn(f);
+    put_to_acknowledge(f, 2, 1, 0);
+    f->now_ms = disk_clock_ms() + STORAGE_SLOW_LINGER_MS - 1;
+    turn(f);
+    assert_int_equal(journal_last_index(f->storage->journal), 1);
+    f->now_ms++;
+    turn(f);
+    assert_int_equal(journal_last_index(f->storage->journal), 2);
 }
 
 static void slow_syncs_count(void *hint, log_level_t level, const char *actor, const char *text) {
@@ -1822,6 +1840,7 @@ int main(void) {
         T(a_replaced_entry_is_not_answered_before_the_sync),
         T(a_conditional_commit_is_dropped_with_its_write),
         T(after_many_slow_syncs_the_next_one_waits_briefly_for_the_commit),
+        T(one_very_slow_sync_makes_the_next_one_wait_longer),
         T(slow_syncs_are_logged_at_a_limited_rate),
         T(timestamps_leave_a_slow_disk_idle),
         T(timestamps_leave_slow_followers_idle),
