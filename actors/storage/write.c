@@ -31,13 +31,17 @@ static void commit_receive(storage_actor_t *self, uint64_t commit) {
  * synced yet. The same quorum already has the entries before it. But counting commits only entries
  * of the leader's term (dissertation 3.6.2), so the synced log must end in that term. A write that
  * ends in the term of the synced log also replaces none of it. */
-void storage_commit_synced(storage_actor_t *self) {
-    const message_write_t *write = &self->writes.first->message.write;
+static bool continues_synced_term(const storage_actor_t *self, const message_write_t *write) {
     const entries_t *entries = &write->entries;
     uint64_t synced = journal_last_index(self->journal);
-    if (!write->has_hard_state && entries->count &&
-        entries->items[entries->count - 1].term == journal_term_at(self->journal, synced))
-        storage_commit_raise(self, MIN_OF(write->commit, entries->items[0].index - 1));
+    return !write->has_hard_state && entries->count &&
+           entries->items[entries->count - 1].term == journal_term_at(self->journal, synced);
+}
+
+void storage_commit_synced(storage_actor_t *self) {
+    const message_write_t *write = &self->writes.first->message.write;
+    if (continues_synced_term(self, write))
+        storage_commit_raise(self, MIN_OF(write->commit, write->entries.items[0].index - 1));
 }
 
 /* Moves the entries of `next` to the end of `self`, if they continue it. On a network volume, each
@@ -198,6 +202,7 @@ static uint64_t clock_read(const storage_actor_t *self) {
 static void sync_measure(storage_actor_t *self, uint64_t began_ms) {
     uint64_t ended_ms = clock_read(self);
     self->writes.sync_ms = ended_ms - began_ms;
+    self->writes.linger_ms = 0;
     if (self->writes.sync_ms < STORAGE_LINGER_MS)
         self->writes.long_syncs = 0;
     else if (++self->writes.long_syncs >= STORAGE_LINGER_SYNCS)
@@ -213,9 +218,10 @@ static void sync_measure(storage_actor_t *self, uint64_t began_ms) {
 }
 
 /* The commit of what was just synced usually comes a moment later. If the next sync had begun by
- * then, the results would wait for all of it. */
+ * then, the results would wait for all of it. A vote or a new term does not wait. */
 static bool lingers(const storage_actor_t *self, uint64_t now_ms) {
-    return now_ms < self->writes.linger_ms &&
+    return now_ms < self->writes.linger_ms && self->writes.first &&
+           continues_synced_term(self, &self->writes.last->message.write) &&
            storage_committed(self) < journal_last_index(self->journal);
 }
 
@@ -279,7 +285,7 @@ void storage_written_turn(storage_actor_t *self, uint64_t now_ms) {
 uint64_t storage_write_deadline(const storage_actor_t *self) {
     uint64_t at = UINT64_MAX;
     if (self->writes.blocked)
-        at = self->writes.retry_ms;
+        at = MAX_OF(self->writes.retry_ms, self->writes.linger_ms);
     else if (self->writes.first)
         at = self->writes.linger_ms;
     return deadline_min(at, self->writes.written_ms);

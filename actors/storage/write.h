@@ -11,8 +11,8 @@
  * syncs also occur on a fast disk, if the CPUs are busy. */
 #define STORAGE_LINGER_SYNCS 32u
 #define STORAGE_LINGER_MS 2u
-/* The wait after a single sync of STORAGE_SLOW_SYNC_MS. The nodes finish such syncs far apart, and
- * a write that has to wait for one more of them is likely to time out. */
+/* The wait after a single sync of STORAGE_SLOW_SYNC_MS or more. The nodes finish such syncs far
+ * apart, and a write that has to wait for one more of them is likely to time out. */
 #define STORAGE_SLOW_LINGER_MS 250u
 /* So much later raft hears of a write that was acknowledged from here; at once after so many bytes,
  * because raft keeps the entries in memory until then. */

@@ -116,9 +116,9 @@ static void keeper_continue(keeper_t *self) {
     call_pause(self->task.call, self->count >= RENEWALS_MAX || !fits);
 }
 
-/* A renewal also answers the earlier ones of its lease that are still open. On a slow disk, one that
- * has timed out and is being retried would otherwise hold back all later responses, and the client
- * would give up a lease that was renewed. */
+/* A renewal also answers the earlier ones of its lease that are still open. On a slow disk, one
+ * that has timed out and is being retried would otherwise hold back all later responses, and the
+ * client would give up a lease that was renewed. */
 static void earlier_renewals_answer(const renewal_t *self) {
     renewal_t *earlier = STAILQ_FIRST(&self->keeper->renewals);
     for (; earlier != self; earlier = STAILQ_NEXT(earlier, link)) {

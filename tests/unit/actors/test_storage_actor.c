@@ -901,6 +901,10 @@ static void one_very_slow_sync_makes_the_next_one_wait_longer(void **state) {
     f->now_ms++;
     turn(f);
     assert_int_equal(journal_last_index(f->storage->journal), 2);
+    f->now_ms = disk_clock_ms();
+    put_to_acknowledge(f, 3, 2, 0); /* a new leader commits nothing before its own entry */
+    turn(f);
+    assert_int_equal(journal_last_index(f->storage->journal), 3);
 }
 
 static void slow_syncs_count(void *hint, log_level_t level, const char *actor, const char *text) {
