@@ -69,8 +69,11 @@ void operator_learn(process_t *raft) {
     machine_t *self = raft->machine;
     if (self->copy || self->stranger.own)
         return;
-    if (self->heals && healed(self, raft->raft->core))
+    if (self->heals && healed(self, raft->raft->core)) {
         self->lost = self->heals = false;
+        /* No write is at stake any more, so the node need not wait forever (process.c). */
+        raft->raft->options.doubt_ms = schedule_doubt_ms(self->world->schedule);
+    }
     bool told = operator_founding(self->world) && raft->raft->phase == RAFT_JOINING;
     if (told || raft->raft->phase == RAFT_FORMATTING || raft->raft->phase == RAFT_RUNNING)
         self->node = raft->raft->node;
