@@ -31,8 +31,8 @@ class RealEtcd(EtcdMember):
 
     def __init__(self, test: DraxTestCase, tls: bool = False, snapshot: str | None = None,
                  data: str | None = None, secrets: Secrets | None = None,
-                 flags: Sequence[str] = ()) -> None:
-        super().__init__(tls=tls)
+                 flags: Sequence[str] = (), program: str = ETCD) -> None:
+        super().__init__(program=program, tls=tls)
         test.addCleanup(self.close)
         self.home = self.data = data or f"{self.base}/etcd"
         if snapshot:

@@ -37,7 +37,8 @@ class Patroni(PatroniTestCase):
     def test_move(self) -> None:
         blocks = page_blocks("### Patroni", "reference/MIGRATION-DETAILS.md")
         prepare, pause, move, settings, resume = blocks
-        etcd = RealEtcd(self)
+        # Debian 12's Patroni lists the members before it logs in, which etcd 3.5.30 refuses.
+        etcd = RealEtcd(self, program="/usr/bin/etcd")
         etcd.login_require("old", "secret", "/service/")
         self.variables |= {"ETCD": etcd.url, "ETCD_USER": "old", "SCOPE": "pg", "CONFIG": "n0.yml"}
         self.variables["DRAX_ENDPOINTS"] = self.drax.nodes[0].home
