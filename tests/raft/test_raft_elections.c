@@ -218,6 +218,42 @@ static void a_voter_that_objects_is_awaited_for_a_limited_time(void **state) {
     raft_destroy(&core);
 }
 
+/* Runs until the power-loss wait ends. Returns whether the node then campaigns without delay. */
+static bool hurries_after_giving_up(raft_t *core, uint64_t *now_ms) {
+    uint64_t end_ms = *now_ms + RAFT_DOUBT_MS + 5 * TIMEOUT_MS;
+    while (raft_loss(core) != RAFT_LOSS_GIVEN_UP) {
+        *now_ms += RAFT_HEARTBEAT_MS;
+        assert_true(*now_ms < end_ms);
+        raft_tick(core, *now_ms);
+        if (raft_role(core) != RAFT_LEADER)
+            ask(core, MESSAGE_PRE_VOTE, 2, raft_term(core) + 1, CORE_LAST);
+        core_write(core);
+    }
+    *now_ms += TIMEOUT_MS / 2;
+    raft_tick(core, *now_ms);
+    return raft_role(core) == RAFT_CANDIDATE;
+}
+
+static void a_node_that_led_without_recovering_lets_others_go_first(void **state) {
+    (void) state;
+    config_t config = core_config(3);
+    raft_t *core = restarted(&core_options, &config, RAFT_DOUBT_POWER);
+    uint64_t now_ms = CORE_BEGIN_MS;
+    assert_true(hurries_after_giving_up(core, &now_ms));
+    message_t grant = core_message(MESSAGE_PRE_VOTE_RESULT, 2, raft_term(core) + 1);
+    grant.vote_result.granted = true;
+    core_step(core, grant);
+    core_write(core);
+    grant.kind = MESSAGE_VOTE_RESULT;
+    core_step(core, grant);
+    core_write(core);
+    assert_int_equal(raft_role(core), RAFT_LEADER);
+    assert_false(hurries_after_giving_up(core, &now_ms));
+    raft_tick(core, now_ms + 2 * TIMEOUT_MS);
+    assert_int_equal(raft_role(core), RAFT_CANDIDATE);
+    raft_destroy(&core);
+}
+
 /* Node 1 sent the promotion of learner 2, and crashed before it had written that entry itself. */
 static void an_only_voter_elects_no_leader_that_it_would_refuse(void **state) {
     (void) state;
@@ -249,6 +285,7 @@ int main(void) {
         cmocka_unit_test(a_node_does_not_give_up_while_it_ignores_leaders),
         cmocka_unit_test(refusals_are_reported_once_with_their_reason),
         cmocka_unit_test(a_voter_that_objects_is_awaited_for_a_limited_time),
+        cmocka_unit_test(a_node_that_led_without_recovering_lets_others_go_first),
         cmocka_unit_test(an_only_voter_elects_no_leader_that_it_would_refuse),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

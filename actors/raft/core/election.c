@@ -45,6 +45,12 @@ void election_terms_skip(raft_t *self) {
     raft_election_hasten(self);
 }
 
+/* A leader that commits an entry has recovered. So this node has led in vain, for example because
+ * it has no state to send. It would win again each time, because giving up hastens its election. */
+static bool led_without_recovering(const raft_t *self) {
+    return self->loss.given_up && self->term_start;
+}
+
 void election_tick(raft_t *self) {
     if (self->now_ms < self->deadline_ms)
         return;
@@ -54,8 +60,8 @@ void election_tick(raft_t *self) {
         election_timer_reset(self);
         return;
     }
-    /* It could not serve: who has room may go first, once. */
-    bool yields = self->no_space && !self->yielded;
+    /* It could not serve, so the others may go first, once. */
+    bool yields = (self->no_space || led_without_recovering(self)) && !self->yielded;
     if (election_eligible(self) && !raft_disk_stalled(self) && !yields)
         election_stand(self, false);
     else
