@@ -96,10 +96,11 @@ bool probe_turn(probe_t *self, const message_raft_status_t *raft, const config_t
     self->availability = decide(self, fault, raft, members);
     bool open = availability_is_open(self->availability);
     self->has_opened = self->has_opened || open;
-    if (now_ms < self->due_ms)
-        return false;
-    self->due_ms = now_ms + (open ? OPEN_INTERVAL_MS : CLOSED_INTERVAL_MS);
-    return true;
+    uint64_t next_ms = now_ms + (open ? OPEN_INTERVAL_MS : CLOSED_INTERVAL_MS);
+    bool due = now_ms >= self->due_ms;
+    if (due || next_ms < self->due_ms) /* the shorter interval applies at once */
+        self->due_ms = next_ms;
+    return due;
 }
 
 void probe_hasten(probe_t *self) {

@@ -125,6 +125,16 @@ static void an_outage_or_a_pause_is_not_held_against_the_node(void **unused) {
     assert_after(&node, READS_FAIL, LEFT_BEHIND, 3000);
 }
 
+static void it_probes_more_often_as_soon_as_it_steps_aside(void **unused) {
+    (void) unused;
+    node_t node = serving();
+    probe_hasten(&node.probe);
+    assert_true(probe_turn(&node.probe, &node.raft, &node.members, node.now_ms));
+    node.raft.excluded = true;
+    assert_false(probe_turn(&node.probe, &node.raft, &node.members, node.now_ms));
+    assert_true(probe_turn(&node.probe, &node.raft, &node.members, node.now_ms + 250));
+}
+
 static void it_returns_when_it_has_kept_up(void **unused) {
     (void) unused;
     node_t node = left_behind();
@@ -160,6 +170,7 @@ int main(void) {
         cmocka_unit_test(lag_or_a_full_disk_alone_is_no_reason),
         cmocka_unit_test(an_overloaded_node_that_stores_its_entries_stays),
         cmocka_unit_test(an_outage_or_a_pause_is_not_held_against_the_node),
+        cmocka_unit_test(it_probes_more_often_as_soon_as_it_steps_aside),
         cmocka_unit_test(it_returns_when_it_has_kept_up),
         cmocka_unit_test(it_returns_without_a_leader_only_if_its_storage_runs),
         cmocka_unit_test(silent_storage_closes_a_member_but_not_a_single_node),
