@@ -99,6 +99,15 @@ static void ghosts_remove(world_t *self) {
     }
 }
 
+/* Nobody knows of such a node, so its operator restarts it with a current --peer list. */
+static void stranded_restart(world_t *self) {
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
+        machine_t *machine = &self->machines[slot];
+        if (machine->inhabited && joining_is_stranded(machine))
+            machine_stop(machine, SETTLE_STEP_US);
+    }
+}
+
 static bool agreed(const world_t *self, char *missing, size_t size) {
     unsigned leader = operator_leader(self);
     size_t nodes = 0;
@@ -244,6 +253,7 @@ static void settle_step(void *hint, uint64_t argument) {
     (void) argument;
     leader_await(self);
     ghosts_remove(world);
+    stranded_restart(world);
     bool whole = agreed(world, missing, sizeof missing) && users_idle(world->users);
     if (whole && self->asked && !questions_answered(self)) {
         whole = false;

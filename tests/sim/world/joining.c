@@ -179,6 +179,16 @@ bool joining_has_peers(const machine_t *self) {
     return !self->founds || (self->stranger.own && self->world->schedule->listed);
 }
 
+bool joining_is_stranded(const machine_t *self) {
+    const joining_t *joining = &self->joining;
+    for (size_t i = 0; i < joining->settings.peer_count; i++) {
+        unsigned slot = joining->lines[i].slot;
+        if (slot != self->slot && self->world->machines[slot].inhabited)
+            return false;
+    }
+    return self->world->counts.removals && !self->founds && wants(self);
+}
+
 void joining_prepare(machine_t *self) {
     joining_t *joining = &self->joining;
     bool listed = self->world->schedule->listed && !self->world->counts.removals &&
