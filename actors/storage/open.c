@@ -319,6 +319,11 @@ static bool config_base(const storage_actor_t *self, uint64_t *applied, config_t
         *config = *state_config(self->state);
         return true;
     }
+    /* Right after a snapshot, only the state has the cluster time. A leader without it would start
+     * at 0, and nothing would expire until it had caught up. */
+    bool empty = journal_first_index(self->journal) > journal_last_index(self->journal);
+    if (empty && !journal_time_ms(self->journal))
+        return false;
     return home_members_load(self->options.fs, self->home, journal_salt(self->journal), applied,
                              config) == 0 &&
            *applied + 1 >= journal_first_index(self->journal) &&

@@ -267,7 +267,7 @@ struct raft {
     uint64_t leader_refused; /* blocks of this node, as its last heartbeat said */
     bool reserve_left;    /* as raft_reserve says */
     bool leader_no_space; /* the leader refuses writes */
-    bool yielded;         /* this node, whose disk is full, let its turn to stand pass */
+    bool yielded;         /* this node, which could not serve, let its turn to stand pass */
     struct {
         uint64_t id;
         vote_t vote;
