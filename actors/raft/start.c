@@ -236,6 +236,7 @@ void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t 
                         .last_index = opened->last_index,
                         .commit = opened->commit,
                         .time_ms = opened->time_ms,
+                        .time_lost = opened->time_lost,
                         .lost_index = opened->lost_index,
                         .lost_term = opened->lost_term,
                         .doubt = opened->doubt,

@@ -319,11 +319,6 @@ static bool config_base(const storage_actor_t *self, uint64_t *applied, config_t
         *config = *state_config(self->state);
         return true;
     }
-    /* Right after a snapshot, only the state has the cluster time. A leader without it would start
-     * at 0, and nothing would expire until it had caught up. */
-    bool empty = journal_first_index(self->journal) > journal_last_index(self->journal);
-    if (empty && !journal_time_ms(self->journal))
-        return false;
     return home_members_load(self->options.fs, self->home, journal_salt(self->journal), applied,
                              config) == 0 &&
            *applied + 1 >= journal_first_index(self->journal) &&
@@ -385,6 +380,9 @@ static void storage_opened_send(storage_actor_t *self) {
         opened->time_ms = journal_time_ms(self->journal);
         if (storage_has_state(self) && state_time_ms(self->state) > opened->time_ms)
             opened->time_ms = state_time_ms(self->state);
+        /* Right after a snapshot, the log is empty, and only the state has the time. */
+        opened->time_lost = !storage_has_state(self) && !opened->time_ms &&
+                            opened->first_index > opened->last_index;
         opened->no_space = storage_no_space(self);
         opened->gateway_boot = gateway_boot_floor(self);
         opened->runs = malloc(run_count * sizeof *opened->runs);

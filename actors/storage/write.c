@@ -218,7 +218,7 @@ static void sync_measure(storage_actor_t *self, uint64_t began_ms) {
 }
 
 /* The commit of what was just synced usually comes a moment later. If the next sync had begun by
- * then, the results would wait for all of it. A vote or a new term does not wait. */
+ * then, the results would wait for all of it. A vote or a new term ends the wait. */
 static bool lingers(const storage_actor_t *self, uint64_t now_ms) {
     return now_ms < self->writes.linger_ms && self->writes.first &&
            continues_synced_term(self, &self->writes.last->message.write) &&

@@ -197,6 +197,7 @@ MESSAGE_ROW(39, OPENED, opened,
     FIELD_INDEX(lost_index)  /* the disk lost the log's end, which was here; 0: not known */
     FIELD_INDEX(lost_term)
     FIELD_ENUM(raft_doubt_t, doubt, RAFT_DOUBT_NONE, RAFT_DOUBT_END - 1)
+    FIELD_BOOL(time_lost)    /* the cluster time was lost with the state */
     FIELD_BOOL(restored)     /* the home was made from a snapshot */
     FIELD_BOOL(confirmed))   /* the operator wants this cluster although another one calls it */
 

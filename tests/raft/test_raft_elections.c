@@ -254,6 +254,28 @@ static void a_node_that_led_without_recovering_lets_others_go_first(void **state
     raft_destroy(&core);
 }
 
+static void a_node_without_the_time_campaigns_only_after_hearing_a_leader(void **state) {
+    (void) state;
+    config_t config = core_config(3);
+    const raft_boot_t boot = {.term = 1,
+                              .first_index = CORE_LAST + 1,
+                              .last_index = CORE_LAST,
+                              .commit = CORE_LAST,
+                              .time_lost = true,
+                              .runs = &(term_run_t){CORE_LAST, 1},
+                              .run_count = 1,
+                              .configs = &config,
+                              .config_count = 1};
+    raft_t *core;
+    assert_int_equal(raft_new(&core, &core_options, &boot, CORE_BEGIN_MS), 0);
+    raft_tick(core, CORE_BEGIN_MS + 2 * TIMEOUT_MS);
+    assert_int_equal(raft_role(core), RAFT_FOLLOWER);
+    core_step(core, core_message(MESSAGE_HEARTBEAT, 2, 1));
+    raft_tick(core, CORE_BEGIN_MS + 4 * TIMEOUT_MS);
+    assert_int_equal(raft_role(core), RAFT_CANDIDATE);
+    raft_destroy(&core);
+}
+
 /* Node 1 sent the promotion of learner 2, and crashed before it had written that entry itself. */
 static void an_only_voter_elects_no_leader_that_it_would_refuse(void **state) {
     (void) state;
@@ -285,6 +307,7 @@ int main(void) {
         cmocka_unit_test(a_node_does_not_give_up_while_it_ignores_leaders),
         cmocka_unit_test(refusals_are_reported_once_with_their_reason),
         cmocka_unit_test(a_voter_that_objects_is_awaited_for_a_limited_time),
+        cmocka_unit_test(a_node_without_the_time_campaigns_only_after_hearing_a_leader),
         cmocka_unit_test(a_node_that_led_without_recovering_lets_others_go_first),
         cmocka_unit_test(an_only_voter_elects_no_leader_that_it_would_refuse),
     };

@@ -43,6 +43,7 @@ void election_terms_skip(raft_t *self) {
     uint64_t term = raft_term_skip(self->term, raft_random(self, 0, UINT64_MAX));
     become_follower(self, term < RAFT_NUMBER_MAX ? term : self->term, 0);
     raft_election_hasten(self);
+    self->yielded = false;
 }
 
 /* A leader that commits an entry has recovered. So this node has led in vain, for example because
@@ -147,6 +148,10 @@ static void votes_request(raft_t *self) {
 void election_stand(raft_t *self, bool transfer) {
     assert(self->role != RAFT_LEADER && election_eligible(self));
     if (self->term + 1 >= RAFT_NUMBER_MAX) { /* a lie led here; the next term nobody would hear */
+        become_follower(self, self->term, 0);
+        return;
+    }
+    if (self->time_lost) { /* it would lead from time 0, so nothing would expire for long */
         become_follower(self, self->term, 0);
         return;
     }

@@ -237,6 +237,7 @@ struct raft {
     uint64_t time_base_ms, time_at_ms; /* cluster time was the first at the second */
     uint64_t time_term;                /* whose leader told it; 0: none did */
     uint64_t time_led_ms, time_led_at_ms; /* the latest time that a leader had, and when */
+    bool time_lost;                       /* as in raft_boot_t */
     uint64_t time_limit_ms;               /* a leader's time stops there */
     uint64_t time_commit;                 /* its commit index at the last tick */
 

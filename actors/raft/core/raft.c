@@ -90,6 +90,7 @@ int raft_new(raft_t **out, const raft_options_t *options, const raft_boot_t *boo
     self->now_ms = now_ms;
     self->time_base_ms = self->time_led_ms = boot->time_ms;
     self->time_at_ms = self->time_led_at_ms = now_ms;
+    self->time_lost = boot->time_lost;
     self->term = boot->term;
     self->vote = boot->vote;
     self->role = RAFT_FOLLOWER;
@@ -193,6 +194,7 @@ uint64_t raft_time_ms(const raft_t *self) {
  * at half its speed until they agree. That is only an estimate: if this node leads, it continues from
  * the latest time that it was told, so that nothing ends early. */
 void raft_time_learn(raft_t *self, uint64_t time_ms) {
+    self->time_lost = false;
     if (time_ms >= self->time_led_ms || self->time_term != self->term) {
         self->time_led_ms = time_ms;
         self->time_led_at_ms = self->now_ms;

@@ -65,6 +65,7 @@ typedef struct raft_boot {
     uint64_t first_index, last_index;
     uint64_t commit; /* known to be committed */
     uint64_t time_ms;
+    bool time_lost; /* the node does not campaign until a leader has told it the time */
     /* The disk lost the log's end, which was this entry; 0: none is known (loss.h). */
     uint64_t lost_index, lost_term;
     raft_doubt_t doubt;

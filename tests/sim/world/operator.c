@@ -71,7 +71,7 @@ void operator_learn(process_t *raft) {
         return;
     if (self->heals && healed(self, raft->raft->core)) {
         self->lost = self->heals = false;
-        /* No write is at stake any more, so the node need not wait forever (process.c). */
+        /* No write is at stake any more, so its next core need not wait forever (process.c). */
         raft->raft->options.doubt_ms = schedule_doubt_ms(self->world->schedule);
     }
     bool told = operator_founding(self->world) && raft->raft->phase == RAFT_JOINING;

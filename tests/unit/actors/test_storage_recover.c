@@ -224,9 +224,9 @@ static void a_node_without_its_state_knows_the_members(void **state) {
     assert_true(opened->first_index > 2);
     assert_int_equal(opened->config_count, 1);
     assert_int_equal(config_voters(opened->configs), 2);
-    /* With the log that a snapshot leaves, it lacks the cluster time, and must not campaign. */
-    assert_int_equal(journal_reset(f.storage->journal, f.last, 1), 0);
-    assert_int_equal(open_now(&f)->config_count, 0);
+    assert_false(opened->time_lost);
+    assert_int_equal(journal_reset(f.storage->journal, f.last, 1), 0); /* as a snapshot does */
+    assert_true(open_now(&f)->time_lost);
     fixture_clear(&f);
 }
 
