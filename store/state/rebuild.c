@@ -371,6 +371,9 @@ static int meta_load(rebuild_t *self) {
                           .config = *options->last.config};
     records_lose(self, "the state's position in the log is lost: unless the node was stopped "
                        "cleanly, the writes of its last seconds are left out");
+    if (!self->meta.time_ms)
+        records_lose(self, "the cluster time is lost: keys with a TTL, leases and locks may expire "
+                           "late, by up to the age of the cluster");
     return 0;
 }
 

@@ -453,6 +453,35 @@ static void salvage_saves_a_consistent_state_whatever_is_damaged(void **state) {
     flips_sweep(3, salvage_check);
 }
 
+static void time_warning_keep(void *logged, log_level_t level, const char *actor,
+                              const char *text) {
+    if (strstr(text, "the cluster time is lost"))
+        log_keep(logged, level, actor, text);
+}
+
+/* Only the meta record has the time while the log is empty, as it is after a snapshot. */
+static void salvage_warns_if_the_cluster_time_is_lost(void **state) {
+    fixture_t node;
+    glob_t tables;
+    (void) state;
+    node_make(&node);
+    entries_clear(&cluster_log);
+    log_members(3);
+    run(&node, NULL);
+    node_restart(&node); /* the whole state is now one block of one table */
+    assert_int_equal(journal_reset(node.storage->journal, cluster_log.count, 1), 0);
+    storage_actor_destroy(&node.storage);
+    assert_int_equal(glob(temp_dir_path(&node.home, "*/*/*.ldb"), 0, NULL, &tables), 0);
+    int fd = open(tables.gl_pathv[0], O_WRONLY | O_CLOEXEC);
+    assert_int_equal(write(fd, "junk", 4), 4);
+    close(fd);
+    node.log.sink = time_warning_keep;
+    assert_int_equal(salvage(&node), 0);
+    assert_int_equal(node.logged.warnings, 1);
+    globfree(&tables);
+    fixture_clear(&node);
+}
+
 /* ---- derived records ---- */
 
 /* Adds the pair `key` to the state of a stopped node, or deletes the first pair of its kind. */
@@ -738,6 +767,7 @@ int main(void) {
         cmocka_unit_test(a_member_heals_from_a_flipped_bit_in_any_file),
         cmocka_unit_test(a_node_that_is_alone_never_answers_wrongly),
         cmocka_unit_test(salvage_saves_a_consistent_state_whatever_is_damaged),
+        cmocka_unit_test(salvage_warns_if_the_cluster_time_is_lost),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
