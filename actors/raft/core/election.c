@@ -147,11 +147,9 @@ static void votes_request(raft_t *self) {
 
 void election_stand(raft_t *self, bool transfer) {
     assert(self->role != RAFT_LEADER && election_eligible(self));
-    if (self->term + 1 >= RAFT_NUMBER_MAX) { /* a lie led here; the next term nobody would hear */
-        become_follower(self, self->term, 0);
-        return;
-    }
-    if (self->time_lost) { /* it would lead from time 0, so nothing would expire for long */
+    /* Nobody would accept a term beyond the limit, which only a forged message leads to. A node
+     * that has lost the cluster time would lead from time 0, so nothing would expire for long. */
+    if (self->term + 1 >= RAFT_NUMBER_MAX || self->time_lost) {
         become_follower(self, self->term, 0);
         return;
     }
