@@ -56,13 +56,19 @@ class Entry(NamedTuple):
         text = median + unit if unit.endswith("/s") else f"{median} {unit}".strip()
         return text if least == most else f"{text} ({least} to {most})"
 
+    def ratio_text(self) -> str:
+        if not self.other:
+            return "-"
+        ratio = self.own / self.other
+        return "<0.01x" if 0 < ratio < 0.005 else f"{ratio:.2f}x"
+
     def goal(self, value: float) -> str:
         unit = f" {self.line.unit}" if self.line.absolute else "x"
         return f"{value:g}{unit}" if value else "-"
 
 
 Columns = dict[str, Callable[[Entry], str]]
-RATIO: Columns = {"ratio": lambda entry: f"{entry.own / entry.other:.2f}x" if entry.other else "-"}
+RATIO: Columns = {"ratio": Entry.ratio_text}
 GOALS: Columns = {
     "must": lambda entry: entry.goal(entry.line.must),
     "aim": lambda entry: entry.goal(entry.line.aim),
