@@ -369,6 +369,9 @@ static void gateway_receive(void *hint, message_t *message, uint64_t now_ms) {
     case MESSAGE_STORE_STATUS:
         store_status(self, &message->store_status);
         break;
+    case MESSAGE_DISK_FAILED:
+        probe_storage_failed(&self->probe);
+        break;
     default:
         log_warning(self->log, "unexpected message kind=%s", message_kind_name(message->kind));
     }

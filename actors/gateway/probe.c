@@ -118,6 +118,10 @@ void probe_storage_heard(probe_t *self) {
     self->silent_ms = 0;
 }
 
+void probe_storage_failed(probe_t *self) {
+    self->silent_ms = STORAGE_DOWN_MS;
+}
+
 bool probe_doubts_storage(const probe_t *self) {
     return self->silent_ms >= 2 * (uint64_t) OPEN_INTERVAL_MS;
 }

@@ -41,6 +41,8 @@ bool probe_turn(probe_t *self, const message_raft_status_t *raft, const config_t
 void probe_hasten(probe_t *self);
 void probe_answered(probe_t *self, uint64_t sent_ms, uint64_t now_ms);
 void probe_storage_heard(probe_t *self);
+/* Storage counts as down, without the usual wait, until it is heard again. */
+void probe_storage_failed(probe_t *self);
 /* Whether storage has been so quiet that a stale read must show whether it runs. */
 bool probe_doubts_storage(const probe_t *self);
 /* Whether requests that need a quorum are to fail at once. */

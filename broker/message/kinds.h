@@ -310,6 +310,8 @@ MESSAGE_ROW(52, STORE_STATUS, store_status,
     FIELD_U64(history_first)                     /* the first revision in the history */
     FIELD_PAYLOAD(roster, .may_be_empty = true)) /* the users (roster.h), if they have changed */
 
+MESSAGE_BARE(60, DISK_FAILED, FIELD_NIL) /* storage ends because of an I/O error */
+
 /* The changes after revision `after`, up to stamp.revision. */
 MESSAGE_ROW(55, CHANGES, changes,
     FIELD_STAMP(stamp)

@@ -2,8 +2,11 @@
  *
  *   DRAX_SLOW_DISK = FILE   contains the delay of each sync in milliseconds; no delay if it is
  *                           missing. It is read at every sync, so a test can change the delay.
+ *                           If the delay is negative, the sync fails with EIO.
  */
 #include <dlfcn.h>
+#include <errno.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -11,23 +14,28 @@
 
 #define EXPORT __attribute__((visibility("default")))
 
-static void wait_longer(void) {
+/* Returns false, and sets errno, if the sync is to fail. */
+static bool wait_longer(void) {
     const char *path = getenv("DRAX_SLOW_DISK");
     FILE *file = path ? fopen(path, "re") : NULL;
-    unsigned ms = 0;
+    int ms = 0;
     if (!file)
-        return;
-    if (fscanf(file, "%u", &ms) == 1) {
+        return true;
+    if (fscanf(file, "%d", &ms) == 1 && ms > 0) {
         struct timespec left = {ms / 1000, 1000000L * (ms % 1000)};
         while (nanosleep(&left, &left))
             ;
     }
     (void) fclose(file);
+    if (ms < 0)
+        errno = EIO;
+    return ms >= 0;
 }
 
 EXPORT int fdatasync(int fd) {
     static int (*real)(int);
-    wait_longer();
+    if (!wait_longer())
+        return -1;
     if (!real)
         *(void **) &real = dlsym(RTLD_NEXT, "fdatasync");
     return real(fd);
@@ -35,7 +43,8 @@ EXPORT int fdatasync(int fd) {
 
 EXPORT int fsync(int fd) {
     static int (*real)(int);
-    wait_longer();
+    if (!wait_longer())
+        return -1;
     if (!real)
         *(void **) &real = dlsym(RTLD_NEXT, "fsync");
     return real(fd);

@@ -1,16 +1,18 @@
 """Slow disks: which node leads if only the leader's disk is slow, and if all disks are.
 
-A shim (slow_disk.c) makes the syncs of a node slow, while clients write through all of them."""
+A shim (slow_disk.c) makes the syncs of a node slow or fail, while clients write through all nodes.
+"""
 
 import os
 import time
 import unittest
 
-from harness import Node
+from harness import PATIENCE_S, Node, wait_until
 from workload import LoadTestCase
 
 SHIM = os.environ.get("DRAX_SLOW_DISK_SHIM", "")
 SLOW_MS = 150
+FAILING = -1
 HANDED_OVER_S = 30  # eight lost samples, one a second (actors/raft/core/leadership.c)
 STAYS_S = 15
 
@@ -59,6 +61,16 @@ class SlowDisk(LoadTestCase):
         self.stays_check(leader)
         for node in self.nodes:
             self.slow(node, 0)
+        self.load_end()
+
+    def test_a_member_whose_sync_fails_steps_aside_before_it_is_left_behind(self) -> None:
+        sick = self.arena.followers()[0]
+        self.slow(sick, FAILING)
+        first = sick.process.line_wait(lambda line: "stepping aside" in line, PATIENCE_S)
+        self.assertIn("its storage does not respond", first)
+        self.progress_wait(20)
+        self.slow(sick, 0)
+        wait_until(lambda: sick.status()["availability"] == "serving", PATIENCE_S, "its return")
         self.load_end()
 
 

@@ -162,6 +162,15 @@ static void silent_storage_closes_a_member_but_not_a_single_node(void **unused) 
     assert_never(&single, STORAGE_SILENT, STORAGE_DOWN);
 }
 
+static void a_failed_disk_closes_a_member_at_once(void **unused) {
+    (void) unused;
+    node_t node = serving();
+    probe_storage_failed(&node.probe);
+    assert_after(&node, STORAGE_SILENT, STORAGE_DOWN, 0);
+    closed_check(&node, STORAGE_SILENT);
+    assert_after(&node, READS_SUCCEED, SERVING, 3000);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_starting_node_opens_when_it_has_caught_up),
@@ -174,6 +183,7 @@ int main(void) {
         cmocka_unit_test(it_returns_when_it_has_kept_up),
         cmocka_unit_test(it_returns_without_a_leader_only_if_its_storage_runs),
         cmocka_unit_test(silent_storage_closes_a_member_but_not_a_single_node),
+        cmocka_unit_test(a_failed_disk_closes_a_member_at_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
