@@ -27,7 +27,7 @@ typedef struct probe {
     uint64_t missing;   /* as in raft's last status */
     /* For how long each of these has been true. A pause of this process does not count. */
     uint64_t unserved_ms; /* no probe has succeeded */
-    uint64_t silent_ms;   /* storage has sent nothing */
+    uint64_t silent_ms;   /* storage has sent nothing; a failure counts as a long silence */
     uint64_t behind_ms;   /* no probe has succeeded, and the entry `missing` has not been stored */
     uint64_t current_ms;  /* probes succeed promptly */
     uint64_t sound_ms;    /* there is no reason to step aside */

@@ -199,7 +199,7 @@ static int turn(storage_actor_t *self, uint64_t now_ms) {
 static int storage_turn(void *hint, uint64_t now_ms) {
     storage_actor_t *self = hint;
     int rc = turn(self, now_ms);
-    if (rc == DRAX_EIO) /* a restart rarely helps, so clients should not wait for one */
+    if (rc == DRAX_EIO) /* the disk has probably failed, so clients should go elsewhere */
         self->post->local(self->post->self, ACTOR_GATEWAY,
                           &(message_t){.kind = MESSAGE_DISK_FAILED});
     return rc == DRAX_ECORRUPT && storage_has_log(self) ? storage_turn_failed(self) : rc;

@@ -472,6 +472,7 @@ static void salvage_warns_if_the_cluster_time_is_lost(void **state) {
     assert_int_equal(journal_reset(node.storage->journal, cluster_log.count, 1), 0);
     storage_actor_destroy(&node.storage);
     assert_int_equal(glob(temp_dir_path(&node.home, "*/*/*.ldb"), 0, NULL, &tables), 0);
+    assert_int_equal(tables.gl_pathc, 1);
     int fd = open(tables.gl_pathv[0], O_WRONLY | O_CLOEXEC);
     assert_int_equal(write(fd, "junk", 4), 4);
     close(fd);
