@@ -7,6 +7,7 @@
 #define STARTING_POLL_MS 20u /* because gRPC clients are waiting */
 #define SILENT_MS 1000u
 #define CUT_OFF_MS 3000u
+#define GATEWAY_DOWN_MS 10000u
 
 static void node_ask(node_t *self, native_request_t *request, native_answered_fn *answered) {
     native_ask(self->native, &self->requester, request, NATIVE_REPEATABLE, answered, self);
@@ -96,6 +97,7 @@ void node_update(node_t *self, const fields_t *status) {
     self->leader = field_number(status, "leader");
     raise_to(&self->term, field_number(status, "term"));
     raise_to(&self->revision, revision);
+    self->unanswered_ms = 0;
     if (self->leader)
         self->leaderless_ms = 0;
     /* A restart of the gateway alone does not close the port. */
@@ -127,6 +129,11 @@ static void poll_due(void *hint) {
         status_ask(self);
     if (self->leaderless_ms <= CUT_OFF_MS)
         self->leaderless_ms += poll_ms;
+    /* If the actors are threads, a failed disk ends the gateway too, so it cannot report that. */
+    if (self->unanswered_ms < GATEWAY_DOWN_MS)
+        self->unanswered_ms += poll_ms;
+    else if (availability_is_open(self->availability))
+        self->availability = AVAILABILITY_STORAGE_DOWN;
     if (node_is_cut_off(self))
         self->leader_lost(self->hint);
 }

@@ -25,6 +25,7 @@ typedef struct node {
     uint64_t version;        /* of the cluster */
     uint64_t term, revision; /* the highest that were seen */
     unsigned leaderless_ms;  /* since the last status that named a leader */
+    unsigned unanswered_ms;  /* since the last status */
     availability_t availability;
     bool called;        /* a client has made a call */
     bool ready;         /* the clients' requests are admitted */

@@ -1,5 +1,5 @@
 /* test_etcd_services.c: the real transport and services with a scripted gateway, which claims
- * that its values reach gRPC's limit of 2 GiB, or leaves some renewals unanswered. */
+ * that its values reach gRPC's limit of 2 GiB, or leaves some requests unanswered. */
 #include <stdlib.h>
 
 #include <zmq.h>
@@ -206,6 +206,30 @@ static void a_renewal_answers_the_earlier_ones_of_its_own_lease(void **state) {
     renewed_expect(self, call, "bab");
 }
 
+static void serving_wait(fixture_t *self) {
+    for (int steps = 0; services_availability(self->services) != AVAILABILITY_SERVING; steps++) {
+        assert_true(steps < WAIT_STEPS);
+        self->port->now_ms++;
+        step(self);
+    }
+}
+
+static void time_pass_without_gateway(fixture_t *self, unsigned ms) {
+    while (ms--)
+        services_turn(self->services, ++self->port->now_ms);
+}
+
+static void the_port_steps_aside_while_the_gateway_is_silent(void **state) {
+    fixture_t *self = *state;
+    for (int outage = 0; outage < 2; outage++) {
+        serving_wait(self);
+        time_pass_without_gateway(self, 9000);
+        assert_int_equal(services_availability(self->services), AVAILABILITY_SERVING);
+        time_pass_without_gateway(self, 2000);
+        assert_int_equal(services_availability(self->services), AVAILABILITY_STORAGE_DOWN);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_open, fixture_close)
 
 int main(void) {
@@ -213,6 +237,7 @@ int main(void) {
         TEST(the_largest_response_is_sent_and_one_byte_more_is_refused),
         TEST(measuring_stops_at_the_limit),
         TEST(a_renewal_answers_the_earlier_ones_of_its_own_lease),
+        TEST(the_port_steps_aside_while_the_gateway_is_silent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
