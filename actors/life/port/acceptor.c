@@ -3,13 +3,19 @@
  * ZeroMQ cannot stop listening without closing all connections that the listener has accepted. So
  * it keeps listening, and a socket filter makes the kernel drop new connection attempts, which
  * clients then retry.
+ *
+ * Since Linux commit 5d39580f68e6, that filter needs CAP_NET_ADMIN. Without it, the port demands
+ * the highest IP TTL instead, which is less exact. A host on the same link can send that TTL. And a
+ * connection whose TCP handshake was under way inherits the demand, so it hangs until ZeroMQ's
+ * handshake times out.
  */
 #include "actors/life/port/acceptor.h"
 
-#include <assert.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <linux/filter.h>
 #include <netinet/in.h>
+#include <netinet/ip.h>
 #include <poll.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -114,12 +120,25 @@ static bool descriptors_short(const acceptor_t *self) {
 
 /* ---- pausing and resuming ---- */
 
-static bool paused_set(const acceptor_t *self, bool paused) {
-    assert(self->listener >= 0 && paused != self->paused);
+static bool filter_set(int listener, bool drop) {
     struct sock_filter none = BPF_STMT(BPF_RET | BPF_K, 0); /* accept 0 bytes of each packet */
     const struct sock_fprog program = {.len = 1, .filter = &none};
-    return setsockopt(self->listener, SOL_SOCKET, paused ? SO_ATTACH_FILTER : SO_DETACH_FILTER,
-                      &program, sizeof program) == 0;
+    return setsockopt(listener, SOL_SOCKET, drop ? SO_ATTACH_FILTER : SO_DETACH_FILTER, &program,
+                      sizeof program) == 0;
+}
+
+/* An IPv6 socket can also take IPv4 connections, so it needs both options. */
+static bool minimum_ttl_set(int listener, int ttl) {
+    (void) setsockopt(listener, IPPROTO_IPV6, IPV6_MINHOPCOUNT, &ttl, sizeof ttl);
+    return setsockopt(listener, IPPROTO_IP, IP_MINTTL, &ttl, sizeof ttl) == 0;
+}
+
+/* Detaching fails if no filter is attached, so resuming undoes whichever of the two has paused. */
+static void pause_apply(const acceptor_t *self, uint64_t now_ms) {
+    bool applied = filter_set(self->listener, self->paused) ||
+                   minimum_ttl_set(self->listener, self->paused ? MAXTTL : 0);
+    if (!applied && self->paused && now_ms >= self->warn_ms)
+        log_warning(self->log, "cannot pause the port: %s", strerror(errno));
 }
 
 /* Accepts and closes the pending connections, using the spare descriptor. ZeroMQ's thread would
@@ -193,9 +212,10 @@ void acceptor_turn(acceptor_t *self, uint64_t now_ms) {
         return;
     self->next_ms = now_ms + ACCEPTOR_CHECK_MS;
     bool paused = descriptors_short(self);
-    if (paused != self->paused && paused_set(self, paused)) {
+    if (paused != self->paused) {
         self->paused = paused;
         self->paused_ms = now_ms;
+        pause_apply(self, now_ms);
         pause_log(self, now_ms);
     }
     if (self->paused)

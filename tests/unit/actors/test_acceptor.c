@@ -1,10 +1,12 @@
-/* test_acceptor.c: pending connections are closed while accepting is paused, even if another thread
- * takes every descriptor that becomes free, as ZeroMQ's thread does. */
+/* test_acceptor.c: a paused port drops connection attempts. Its pending connections are closed,
+ * even if another thread takes every descriptor that becomes free, as ZeroMQ's thread does. */
+#include <linux/capability.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "actors/life/port/acceptor.h"
@@ -36,23 +38,28 @@ int accept_late(int fd, void *address, void *size) {
     return accept4(fd, (struct sockaddr *) address, size, 0);
 }
 
-static void the_backlog_is_emptied_while_paused(void **state) {
-    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
-    socklen_t size = sizeof address;
+static int listener_open(struct sockaddr_in *address) {
+    *address = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    socklen_t size = sizeof *address;
     int listener = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
+    assert_int_equal(bind(listener, (struct sockaddr *) address, size), 0);
+    assert_int_equal(getsockname(listener, (struct sockaddr *) address, &size), 0);
+    assert_int_equal(listen(listener, 1), 0);
+    return listener;
+}
+
+static void the_backlog_is_emptied_while_paused(void **state) {
+    struct sockaddr_in address;
+    int listener = listener_open(&address);
     struct pollfd waiting = {.fd = listener, .events = POLLIN};
     acceptor_t acceptor = {.listener = listener, .spare = dup(listener), .paused = true};
     pthread_t rival;
     (void) state;
-    assert_int_equal(bind(listener, (struct sockaddr *) &address, size), 0);
-    assert_int_equal(getsockname(listener, (struct sockaddr *) &address, &size), 0);
-    assert_int_equal(listen(listener, 1), 0);
-    assert_int_equal(connect(socket(AF_INET, SOCK_STREAM, 0), (struct sockaddr *) &address, size),
-                     0);
+    int client = socket(AF_INET, SOCK_STREAM, 0);
+    assert_int_equal(connect(client, (struct sockaddr *) &address, sizeof address), 0);
     assert_int_equal(poll(&waiting, 1, 10000), 1);
     assert_int_equal(pthread_barrier_init(&barrier, NULL, 2), 0);
     assert_int_equal(pthread_create(&rival, NULL, rival_run, NULL), 0);
-    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){DESCRIPTORS, DESCRIPTORS}), 0);
     descriptors_take();
 
     acceptor_turn(&acceptor, 1);
@@ -62,7 +69,39 @@ static void the_backlog_is_emptied_while_paused(void **state) {
     assert_int_equal(pthread_join(rival, NULL), 0);
 }
 
+static void capabilities_drop(void) {
+    struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
+    struct __user_cap_data_struct none[_LINUX_CAPABILITY_U32S_3] = {{0}};
+    assert_int_equal(syscall(SYS_capset, &header, none), 0);
+}
+
+static void a_port_pauses_and_resumes_without_privileges(void **state) {
+    struct sockaddr_in address;
+    int listener = listener_open(&address);
+    struct pollfd client = {.fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0),
+                            .events = POLLOUT};
+    const log_t log = {.level = LOG_LEVEL_ERROR, .actor = "test"};
+    acceptor_t acceptor = {.listener = listener, .spare = dup(listener), .log = &log};
+    (void) state;
+    assert_int_equal(setsockopt(client.fd, IPPROTO_IP, IP_TTL, &(int){64}, sizeof(int)), 0);
+    capabilities_drop();
+    descriptors_take();
+    acceptor_turn(&acceptor, 1);
+    closefrom(acceptor.spare + 1);
+    assert_int_equal(connect(client.fd, (struct sockaddr *) &address, sizeof address), -1);
+    assert_int_equal(poll(&client, 1, 200), 0);
+
+    acceptor_turn(&acceptor, 1 + ACCEPTOR_CHECK_MS);
+    assert_int_equal(poll(&client, 1, 30000), 1);
+    assert_int_equal(client.revents, POLLOUT);
+    closefrom(listener);
+}
+
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(the_backlog_is_emptied_while_paused)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_backlog_is_emptied_while_paused),
+        cmocka_unit_test(a_port_pauses_and_resumes_without_privileges),
+    };
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){DESCRIPTORS, DESCRIPTORS}), 0);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
