@@ -159,7 +159,10 @@ class Members(EtcdTestCase):
 
     def test_a_single_member_has_logins_and_only_the_ports_that_it_names(self) -> None:
         metrics = f"127.0.0.1:{ports_find(1)[0]}"
-        member = self.member(flags=[f"--listen-metrics-urls=http://{metrics}"]).start()
+        member = self.member(flags=[f"--listen-metrics-urls=http://{metrics}"])
+        if os.geteuid() != 0:  # only root may see the sockets of a process that holds a secret
+            member.prefix = ["unshare", "--map-root-user"]
+        member.start()
         self.assertEqual(listeners(member), {member.addr, metrics})
         self.assertEqual(os.listdir(member.base), ["default"])
         for path in "/metrics", "/health", "/livez", "/readyz":
