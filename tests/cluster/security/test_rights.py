@@ -1,6 +1,7 @@
 """Permissions (docs/reference/SECURITY.md), and that a revoked permission is gone on every node."""
 
 import itertools
+import tempfile
 import time
 from typing import Any
 
@@ -141,7 +142,10 @@ class Rights(KeyedTestCase):
         name, path = self.credentials(self.first, "--backup")
         self.first.call("put", "k", "v")
         self.assertEqual(cli("whoami", endpoints=path), f"{name}\tbackup\t\n")
-        saved = cli("backup", self.directory(), endpoints=path).strip()
+        # Not on the machine's disk, because a backup is refused if that is more than 80% full.
+        folder = tempfile.TemporaryDirectory(prefix="drax-test-", dir="/dev/shm")
+        self.addCleanup(folder.cleanup)
+        saved = cli("backup", folder.name, endpoints=path).strip()
         self.assertEqual(cli("snapshot", "check", saved), "ok\n")
         for words in (["get", "k"], ["put", "k", "w"], ["user", "list"]):
             self.assertIn("may not", cli_run(*words, endpoints=path)[2])
