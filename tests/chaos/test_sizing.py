@@ -15,6 +15,7 @@ MIB = 1 << 20
 MANUAL = pathlib.Path(__file__).parents[2] / "docs/reference/DRAXD.md"
 VALUE = os.urandom(32 << 10)
 STEP_KEYS = 16
+RESERVE_LEAST_BYTES = 100 * MIB  # with 64 MiB of data (actors/storage/space.c)
 # With little data, the fixed part of the rule leaves most of the volume free.
 DATA_MIB = 1024 if os.environ.get("DRAX_RELEASE") else 128
 AS_WITH_ETCD = ["--history-previous=on", "--history-age=10m"]
@@ -30,6 +31,18 @@ def documented_mib(row: str, data_mib: int) -> int:
                      MANUAL.read_text(encoding="utf-8"), re.MULTILINE)
     assert rule
     return int(rule[1]) * data_mib + int(rule[2] or 0)
+
+
+def reserve_wait(node: Node) -> None:
+    """Waits until the reserve file has stopped growing. Under load it lags behind the data, and
+    the part that it lacks would count as free space."""
+    sizes: list[int] = []
+
+    def settled() -> bool:
+        sizes.append(pathlib.Path(node.home, "reserve").stat().st_size)
+        return sizes[-1] >= RESERVE_LEAST_BYTES and sizes[-3:] == [sizes[-1]] * 3
+
+    wait_until(settled, 60, "a complete reserve", 1)
 
 
 def shrink(volume: disk.Disk, free_bytes: int) -> None:
@@ -113,6 +126,7 @@ class Sizing(DraxTestCase):
             with self.subTest(flags=flags):
                 node, = self.start(1, 64, flags)
                 self.update(32)
+                reserve_wait(node)
                 shrink(self.disks[0], 48 * MIB)
                 with self.assertRaisesRegex(RpcError, "disk is nearly full"):
                     self.update(512, Backup(node))
