@@ -2,41 +2,18 @@
 
 import os
 import re
-import shutil
 import subprocess
 from pathlib import Path
-from typing import Any
 
 import keyed
-from etcd_harness import ETCDCTL_ENV, EtcdTestCase, Secrets
-from etcd_member import ETCD, EtcdMember, members_start
-from harness import BIN, DRAXD, Process, cli_run, environment, ports_find, session_pids, wait_until
-from real_etcd import RealEtcd, tls_flags
+from as_etcd import LINK, TRANSLATED, MembersTestCase, attempt, ctl, logins_enable
+from etcd_harness import EtcdTestCase
+from etcd_member import EtcdMember, members_start
+from harness import DRAXD, Process, cli_run, environment, ports_find, session_pids, wait_until
+from real_etcd import tls_flags
 from watched import fetch
 
-LINK = os.path.join(BIN, "../as-etcd/etcd")
-TRANSLATED = "runs in the place of etcd"
 PAIR = "--initial-cluster=default=http://127.0.0.1:1,b=http://127.0.0.1:3"
-
-
-def attempt(*flags: str, **variables: str) -> str:
-    """What a start prints. It ends before it opens a port, because it has no data directory."""
-    done = subprocess.run([DRAXD, "etcd", "--data-dir=/dev/null/data", *flags], timeout=60,
-                          env=environment(variables), capture_output=True, text=True, check=False)
-    assert done.returncode in ((73,) if TRANSLATED in done.stderr else (64, 78)), done
-    return done.stderr
-
-
-def ctl(member: EtcdMember, command: str, *flags: str) -> str:
-    argv = ["etcdctl", f"--endpoints={member.url}", "--dial-timeout=30s", "--command-timeout=30s"]
-    return subprocess.run([*argv, *flags, *command.split()], env=ETCDCTL_ENV, text=True, timeout=90,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False).stdout
-
-
-def logins_enable(member: EtcdMember, *flags: str) -> None:
-    for command in "put k private", "user add root:pw", "user grant-role root root", "auth enable":
-        said = ctl(member, command, *flags)
-    assert "Authentication Enabled" in said, said
 
 
 def listeners(member: EtcdMember) -> set[str]:
@@ -110,16 +87,6 @@ class Flags(EtcdTestCase):
         self.assertIn("conflicts", attempt("--client-cert-auth=0", ETCD_CLIENT_CERT_AUTH="1"))
         self.assertIn("client URLs are on loopback", attempt(PAIR, DRAX_RAFT_ADDR="0.0.0.0:2"))
 
-    def test_it_knows_every_flag_in_the_help_of_etcd(self) -> None:
-        text = subprocess.check_output([ETCD, "--help"], stderr=subprocess.STDOUT, text=True)
-        flags = re.findall(r"^  (--[\w-]+) (.*)", text, re.M)
-        self.assertGreater(len(flags), 70)
-        for flag, default in flags:
-            said = attempt(flag)
-            self.assertNotIn("is not a flag", said)
-            self.assertEqual("expected a value" in said, not re.match("'?(true|false)", default),
-                             flag)
-
     def test_the_internal_setting_does_not_bypass_the_checks(self) -> None:
         argv = [DRAXD, "check-config", "--etcd=localhost:5", "--as-etcd=on"]
         done = subprocess.run(argv, env=environment(), capture_output=True, check=False)
@@ -133,30 +100,7 @@ class Flags(EtcdTestCase):
         self.assertNotIn(b"etcd", subprocess.check_output([DRAXD, "--home=/etcd", "--version"]))
 
 
-class Members(EtcdTestCase):
-    def setUp(self) -> None:
-        super().setUp()
-        self.secrets = Secrets()
-        self.addCleanup(self.secrets.close)
-
-    def member(self, name: str = "default", program: str = LINK, **options: Any) -> EtcdMember:
-        member = EtcdMember(name, program, **options)
-        self.nodes.append(member)
-        self.addCleanup(member.close)
-        return member
-
-    def several(self, count: int, **options: Any) -> list[EtcdMember]:
-        members = [self.member(f"m{number}", **options) for number in range(count)]
-        for member, port in zip(members, ports_find(count, adjacent=2)):
-            member.peer_url = member.peer_url.replace(member.raft_addr, f"127.0.0.1:{port}")
-            member.cluster = members
-        return members
-
-    def refusal(self, member: EtcdMember) -> str:
-        self.assertEqual(member.start(wait=False).process.wait(60), 78)
-        member.process.close()
-        return "\n".join(member.process.lines())
-
+class Members(MembersTestCase):
     def test_a_single_member_has_logins_and_only_the_ports_that_it_names(self) -> None:
         metrics = f"127.0.0.1:{ports_find(1)[0]}"
         member = self.member(flags=[f"--listen-metrics-urls=http://{metrics}"])
@@ -185,23 +129,6 @@ class Members(EtcdTestCase):
         self.addCleanup(process.close)
         process.line_wait(lambda line: "ready to serve client requests" in line, 60)
         self.assertEqual(Path(folder, "a.etcd/drax.key").stat().st_mode & 0o777, 0o600)
-
-    def test_certificates_count_as_in_etcd(self) -> None:
-        """A CA demands a certificate, but only --client-cert-auth makes its name a login."""
-        cert, key = self.secrets.certificate("root")
-        root = [f"--cacert={self.secrets.ca}", f"--cert={cert}", f"--key={key}"]
-        for program in ETCD, LINK:
-            flags = [*tls_flags(self.secrets), "--client-cert-auth=false"]
-            member = self.member(program=program, tls=True, flags=flags).start()
-            logins_enable(member, *root)
-            curl = ["curl", "-s", "--noproxy", "*", "--cacert", self.secrets.ca,
-                    f"{member.url}/version"]
-            self.assertEqual(subprocess.run(curl, capture_output=True, check=False).stdout, b"")
-            self.assertIn(b"etcd", subprocess.check_output([*curl, "--cert", cert, "--key", key]))
-            self.assertIn("user name is empty", ctl(member, "get k", *root))
-            self.assertIn("private", ctl(member, "get k --user=root:pw", *root))
-            member.flags.pop()
-            self.assertIn("private", ctl(member.restart(), "get k", *root))
 
     def test_members_with_a_secret(self) -> None:
         members = self.several(3, peer_tls=True, env={"DRAX_KEY": self.secrets.key_file})
@@ -257,22 +184,3 @@ class Members(EtcdTestCase):
         other.peer_url = f"http://{node.addr}"
         for each in [node.start(wait=False), member.start(wait=False)]:
             each.process.line_wait(lambda line: "only one runs as etcd" in line, 60)
-
-    def test_the_data_of_etcd_moves_with_the_commands_of_the_refusal(self) -> None:
-        etcd = RealEtcd(self)
-        etcd.ctl("put", "k", "private")
-        etcd.ctl("snapshot", "save", f"{etcd.base}/open")
-        etcd.login_require("app", "pw", "app/")
-        etcd.ctl("snapshot", "save", f"{etcd.base}/closed")
-        etcd.stop()
-        member = self.member()
-        shutil.copytree(etcd.data, member.home)
-        self.assertRegex(self.refusal(member), "etcdctl snapshot save .* drax-cli snapshot restore")
-        subprocess.run(["diff", "-r", etcd.data, member.home], check=True)
-        for name, wanted in ("open", "private"), ("closed", "user name is empty"):
-            member = self.member()
-            keyed.cli("snapshot", "restore", f"{etcd.base}/{name}", member.home, "localhost:2380")
-            self.assertIn(wanted, ctl(member.start(), "get k"))
-        member = self.several(2)[0]  # whose peer ports would bypass the logins
-        keyed.cli("snapshot", "restore", f"{etcd.base}/closed", member.home, member.peer_url)
-        self.assertIn("has authentication enabled", self.refusal(member))
