@@ -26,7 +26,6 @@ declare -A RELEASE=(
 
 REPORTS=()
 STEPS_PASSED=0 STEPS_FAILED=0
-TIERS=()
 
 say() { printf '%s\n' "$*" >&2; }
 
@@ -59,15 +58,8 @@ step_run() { # NAME COMMAND...
 
 tier_test() {
     ./run build test
-    # If check follows, its build begins on idle processors. tier_check completes it.
-    if [[ " ${TIERS[*]} " == *" test check "* ]]; then
-        idle_exec ./run build address &>/dev/null </dev/null &
-        trap 'kill -- -'"$!"' 2>/dev/null || true' EXIT
-    fi
     REPORTS+=(build-test/test.xml)
     tests_run build-test test.xml -L '^test$' --timeout 600
-    wait
-    trap - EXIT
 }
 
 # Nothing here is sensitive to delays.
@@ -168,10 +160,10 @@ tier_release() {
 }
 
 command_tiers() { # TIER or NAME=NUMBER...
-    local word counts passed failed skipped
+    local word counts passed failed skipped tiers=()
     for word; do
         case $word in
-        test | check | tsan | release) TIERS+=("$word") ;;
+        test | check | tsan | release) tiers+=("$word") ;;
         [a-z]*=[1-9]*)
             [[ -n ${RELEASE[${word%%=*}]:-} && ${word#*=} != *[!0-9]* ]] || usage
             RELEASE[${word%%=*}]=${word#*=}
@@ -180,7 +172,7 @@ command_tiers() { # TIER or NAME=NUMBER...
         esac
     done
     rm -f build-*/{test,check,release,thread}.xml
-    for word in "${TIERS[@]}"; do "tier_$word"; done
+    for word in "${tiers[@]}"; do "tier_$word"; done
     counts=$(/usr/bin/python3 -B tests/counts.py "${REPORTS[@]}") ||
         { say "run: a run of ctest left no report"; exit 1; }
     read -r passed failed skipped <<<"$counts"
