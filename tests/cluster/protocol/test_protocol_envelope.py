@@ -253,13 +253,18 @@ class Order(ProtocolTest):
         self.assertEqual(self.c.answer(sent[3])["revision"], first + 1)
 
     def test_a_slow_request_does_not_hold_up_another_client(self):
-        big = b"x" * 1000000
-        sent = [self.c.send("put", f"slow/{i}", big) for i in range(10)]
+        """Only the other client's last call lets the slow request end, so their order is certain."""
         other = self.client(self.server)
+        held = other.call("lock", "slow/lock", ttl_ms=600000)
+        slow = self.c.send("lock", "slow/lock", {"ttl_ms": 600000, "wait_ms": 600000})
+        self.c.call("put", "slow/mark", "")  # applied after the lock request, which therefore waits
         other.call("ping")
         other.call("status")
-        for msgid in sent:
-            self.c.answer(msgid)
+        other.call("put", "slow/key", "served")
+        self.assertEqual(other.call("get", "slow/key")["value"], b"served")
+        self.c.quiet_check()
+        other.call("unlock", "slow/lock", held["token"])
+        self.c.call("unlock", "slow/lock", self.c.answer(slow)["token"])
         self.c.call("delete_tree", "slow")
 
 
