@@ -1,6 +1,5 @@
 """A node that gets SIGTERM first answers the etcd calls that it has accepted."""
 
-import contextlib
 import json
 import signal
 import socket
@@ -27,7 +26,8 @@ class Stopping(EtcdTestCase):
         client.put(b"first")
         watch = client.stream()
         watch.create(key=b"watched")
-        http = self.enterContext(contextlib.closing(http_connection(node, user)))
+        http = http_connection(node, user)
+        self.addCleanup(http.close)
         http.connect()
         storage = node.kill("storage", signal.SIGSTOP)  # so no write is answered yet
         put = client.start("Put", key=b"grpc")
@@ -38,7 +38,8 @@ class Stopping(EtcdTestCase):
         wait_until(lambda: refuses_connections(node), 30, "the end of accepting")
         pid_signal(storage, signal.SIGCONT)
         self.assertGreater(put.result().header.revision, 0)
-        response = self.enterContext(http.getresponse())
+        response = http.getresponse()
+        self.addCleanup(response.close)
         self.assertEqual((response.status, response.getheader("Connection")), (200, "close"))
         self.assertEqual(error_of(watch.next), "UNAVAILABLE etcdserver: server stopped")
         self.assertEqual(node.process.wait(30), 0)
@@ -62,7 +63,8 @@ class Stopping(EtcdTestCase):
 
     def test_the_actors_stop_in_order_after_a_drax_etcd_that_hangs(self) -> None:
         node = self.etcd_node()
-        client = self.enterContext(node.client())
+        client = node.client()
+        self.addCleanup(client.close)
         client.call("lock", "lock", ttl_ms=60_000)
         waiter = client.send("lock", "lock", {"ttl_ms": 60_000, "wait_ms": 60_000})
         client.call("put", "k", "v")  # follows the waiter

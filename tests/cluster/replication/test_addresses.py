@@ -1,6 +1,5 @@
 """Addresses that get reused: a connection is established, but another node is at its other end."""
 
-import contextlib
 import os
 import unittest
 
@@ -21,7 +20,8 @@ class Addresses(DraxTestCase):
         """A node that peers reach through a relay. The relay stands for a host name: as with DNS,
         a new target affects only new connections."""
         node = self.node(name, start=False, peers=peers)
-        relay = self.enterContext(contextlib.closing(SlowLink(node.raft_addr, MBIT)))
+        relay = SlowLink(node.raft_addr, MBIT)
+        self.addCleanup(relay.close)
         node.flags = ["--raft-advertise", relay.addr]
         return node.start(), relay
 
@@ -60,7 +60,8 @@ class Addresses(DraxTestCase):
 
     def test_a_peer_name_leads_to_another_new_node_at_first(self) -> None:
         first, joining = self.node("first"), self.node("joining", start=False)
-        relay = self.enterContext(contextlib.closing(SlowLink(self.waiting_node().addr, MBIT)))
+        relay = SlowLink(self.waiting_node().addr, MBIT)
+        self.addCleanup(relay.close)
         joining.peers = [relay.addr]
         joining.start(wait=False)
         assert joining.process

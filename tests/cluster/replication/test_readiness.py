@@ -1,6 +1,5 @@
 """A joining node is ready only when it has caught up and votes."""
 
-import contextlib
 import os
 import select
 import socket
@@ -30,7 +29,8 @@ class Readiness(DraxTestCase):
         for number in range(20):
             revision = first.call("put", f"key/{number}", os.urandom(100_000))["index"]
 
-        manager = self.enterContext(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
+        manager = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+        self.addCleanup(manager.close)
         manager.bind(os.path.join(self.directory(), "notify"))
         manager.settimeout(TIMEOUT_S)
         read_fd, write_fd = os.pipe()
@@ -39,7 +39,8 @@ class Readiness(DraxTestCase):
         http = f"127.0.0.1:{ports_find(1)[0]}"
         node = self.node("joining", start=False, peers=[first.addr])
         # Heartbeats pass, but the data would take 16 s.
-        line = self.enterContext(contextlib.closing(SlowLink(node.raft_addr, mbit=1)))
+        line = SlowLink(node.raft_addr, mbit=1)
+        self.addCleanup(line.close)
         node.flags = ["--raft-advertise", line.addr, "--http", http, "--ready-fd", str(write_fd)]
         node.process = Process(node.argv(), {"NOTIFY_SOCKET": manager.getsockname()}, node.log,
                                pass_fds=[write_fd])
