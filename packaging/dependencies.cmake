@@ -1,5 +1,5 @@
 # Finds the libraries and tools that Drax is built with, and checks their versions. Everything that
-# is missing or too old is reported in one message. The minimums are chosen to admit RHEL 9, and
+# is missing or too old is reported in one message. The minimums admit RHEL 9 and Ubuntu 22.04, and
 # docs/reference/INSTALL.md lists them. The results' names begin with DRAX_, because a host project
 # shares CMake's cache with us, and may look for the same libraries.
 include(CheckSymbolExists)
@@ -66,7 +66,7 @@ drax_package(DRAX_MD 1.0 libmd-dev libmd)
 drax_library(DRAX_LEVELDB 1.23 libleveldb-dev leveldb leveldb/db.h "const int kM..orVersion =")
 
 if(NOT DRAX_LIBRARIES_ONLY)
-  drax_package(DRAX_JANSSON 2.14 libjansson-dev jansson)
+  drax_package(DRAX_JANSSON 2.13 libjansson-dev jansson)
   drax_package(DRAX_EDIT 3.1 libedit-dev libedit)
   drax_package(DRAX_HTTPD 0.9.72 libmicrohttpd-dev libmicrohttpd)
   drax_package(DRAX_CURL 7.74 libcurl4-openssl-dev libcurl)
@@ -78,9 +78,16 @@ if(NOT DRAX_LIBRARIES_ONLY)
   drax_require(OpenSSL 3.0 "${OPENSSL_VERSION}" libssl-dev)
   drax_library(DRAX_HTTP_PARSER 2.9 libhttp-parser-dev http_parser http_parser.h
     "^#define HTTP_PARSER_VERSION_M")
+  # Newer packages of protobuf-c have no protoc-c, but only a plugin for protoc.
   find_program(DRAX_PROTOC_C protoc-c)
-  if(NOT DRAX_PROTOC_C)
-    drax_require(protoc-c 1.3.3 "" protobuf-c-compiler)
+  find_program(DRAX_PROTOC protoc)
+  find_program(DRAX_PROTOC_GEN_C protoc-gen-c)
+  if(DRAX_PROTOC_C)
+    set(DRAX_PROTO_COMPILER ${DRAX_PROTOC_C})
+  elseif(DRAX_PROTOC AND DRAX_PROTOC_GEN_C)
+    set(DRAX_PROTO_COMPILER ${DRAX_PROTOC} --plugin=protoc-gen-c=${DRAX_PROTOC_GEN_C})
+  else()
+    drax_require("protoc-c, or protoc with protoc-gen-c," 1.3.3 "" protobuf-c-compiler)
   endif()
 endif()
 
@@ -108,7 +115,7 @@ function(drax_proto_library target proto)
   set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
   cmake_path(GET proto PARENT_PATH folder)
   file(MAKE_DIRECTORY ${generated}.new ${generated}/${folder})
-  execute_process(COMMAND ${DRAX_PROTOC_C} --c_out=${generated}.new ${proto}.proto
+  execute_process(COMMAND ${DRAX_PROTO_COMPILER} --c_out=${generated}.new ${proto}.proto
     WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} COMMAND_ERROR_IS_FATAL ANY)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
     ${PROJECT_SOURCE_DIR}/${proto}.proto)

@@ -3,10 +3,18 @@
 
 #include <string.h>
 
+/* No field has a longer name. */
+#define NAME_BYTES 128u
+
 const json_t *json_at(const json_t *object, const char *path) {
     while (*path) {
         size_t size = strcspn(path, ".");
-        object = json_object_getn(object, path, size);
+        char name[NAME_BYTES];
+        if (size >= sizeof name)
+            return NULL;
+        memcpy(name, path, size);
+        name[size] = '\0';
+        object = json_object_get(object, name);
         path += size + (path[size] == '.');
     }
     return json_is_null(object) ? NULL : object;

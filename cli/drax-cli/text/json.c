@@ -32,9 +32,11 @@ static json_t *object_from_field(const drax_field_t *field) {
     json_t *object = json_object();
     for (size_t i = 0; object && i < drax_field_count(field); i++) {
         size_t size;
-        const char *name = drax_field_bytes(drax_field_name(field, i), &size);
-        json_t *value = json_from_field(drax_field_at(field, i));
-        if (json_object_setn_new(object, name ? name : "", size, value) == 0)
+        const char *bytes = drax_field_bytes(drax_field_name(field, i), &size);
+        char *name = strndup(bytes ? bytes : "", size); /* jansson refuses a name of NULL */
+        int rc = json_object_set_new(object, name, json_from_field(drax_field_at(field, i)));
+        free(name);
+        if (rc == 0)
             continue;
         json_decref(object);
         object = NULL;
