@@ -144,7 +144,7 @@ static bool names_wait(const settings_t *settings) {
 
 int main(int argc, char **argv) {
     settings_t settings;
-    char detail[512] = "";
+    char detail[LIMIT_LOG_LINE_BYTES] = "";
     char *const *etcd_words = as_etcd_words(argv);
     int rc = etcd_words ? as_etcd_load(&settings, etcd_words, detail, sizeof detail)
                         : settings_load(&settings, argc, argv, detail, sizeof detail);

@@ -16,6 +16,7 @@
 #include "broker/base/clock.h"
 #include "broker/error.h"
 #include "broker/stats/stats.h"
+#include "store/home/etcd_data.h"
 #include "store/home/keyed.h"
 
 #define CHILDREN 5
@@ -388,6 +389,10 @@ int supervisor_run(settings_t *settings, const log_t *log) {
         code = keys_check(settings, log);
     if (code)
         return code;
+    int rc = settings->as_etcd ? home_etcd_guard(settings->home) : 0;
+    if (rc) /* a node must start on a full disk, too */
+        log_warning(log, "cannot create the file %s/member, which keeps etcd from starting there: %s",
+                    settings->home, error_text(rc));
     self.beat_fd = watchdog_listen(self.beat_name);
     if (self.beat_fd < 0)
         log_warning(log, "cannot start the watchdog for hung actors: %s", strerror(errno));

@@ -16,14 +16,15 @@
 #include <unistd.h>
 
 #include "broker/error.h"
+#include "store/home/etcd_data.h"
 
 /* The deepest files are state/N/values/N.vlog. */
 #define DEPTH_MAX 4u
 
 /* A node refuses a journal without an identity. So with this order, an interrupted move leaves a
  * data directory that is neither used nor taken for an empty one. */
-static const char *const data_names[] = {"identity", "state", "members", "commit",
-                                         "synced",   "run",   "keyed",   "journal"};
+static const char *const data_names[] = {"identity", "state", "members", "commit",        "synced",
+                                         "run",      "keyed", "journal", ETCD_MEMBER_NAME};
 #define DATA_NAMES (sizeof data_names / sizeof *data_names)
 
 static int fail(const char *what, const char *home, char *detail, size_t detail_size) {
@@ -40,6 +41,13 @@ static void close_quietly(int fd) {
     int error = errno;
     (void) close(fd);
     errno = error;
+}
+
+/* Whether this one of `data_names` is etcd's directory, and not the node's plain file. */
+static bool belongs_to_etcd(int home, const char *name) {
+    struct stat status;
+    return strcmp(name, ETCD_MEMBER_NAME) == 0 &&
+           fstatat(home, name, &status, AT_SYMLINK_NOFOLLOW) == 0 && !S_ISREG(status.st_mode);
 }
 
 /* ---- the owner ---- */
@@ -90,7 +98,8 @@ int home_owner_apply(const char *home, char *detail, size_t detail_size) {
     int fd = directory_open(AT_FDCWD, home, 0);
     bool ok = fd >= 0 && fstat(fd, &status) == 0 && entry_give(fd, "lock", &status, 1);
     for (size_t i = 0; ok && i < DATA_NAMES; i++)
-        ok = entry_give(fd, data_names[i], &status, DEPTH_MAX);
+        ok =
+            belongs_to_etcd(fd, data_names[i]) || entry_give(fd, data_names[i], &status, DEPTH_MAX);
     ok = ok && syncfs(fd) == 0;
     close_quietly(fd);
     return ok ? 0 : fail("change the owner of the files in", home, detail, detail_size);
@@ -101,7 +110,8 @@ int home_owner_apply(const char *home, char *detail, size_t detail_size) {
 static bool data_exists(int home) {
     struct stat status;
     for (size_t i = 0; i < DATA_NAMES; i++)
-        if (fstatat(home, data_names[i], &status, AT_SYMLINK_NOFOLLOW) == 0 || errno != ENOENT)
+        if (!belongs_to_etcd(home, data_names[i]) &&
+            (fstatat(home, data_names[i], &status, AT_SYMLINK_NOFOLLOW) == 0 || errno != ENOENT))
             return true;
     return false;
 }
@@ -117,11 +127,14 @@ static int old_create(int home, char *name, size_t name_size) {
     }
 }
 
+static bool entry_move(int home, int old, const char *name) {
+    return belongs_to_etcd(home, name) || renameat(home, name, old, name) == 0 || errno == ENOENT;
+}
+
 /* Moves all of the data, or moves back what it has moved. */
 static bool data_move(int home, int old) {
     size_t moved = 0;
-    while (moved < DATA_NAMES &&
-           (renameat(home, data_names[moved], old, data_names[moved]) == 0 || errno == ENOENT))
+    while (moved < DATA_NAMES && entry_move(home, old, data_names[moved]))
         moved++;
     if (moved == DATA_NAMES && fsync(old) == 0 && fsync(home) == 0)
         return true;

@@ -21,6 +21,7 @@
 
 #include "broker/error.h"
 #include "broker/limits.h"
+#include "store/fs/fs.h"
 
 #define HEX_DIGITS "0123456789abcdef"
 #define NUMBER_DIGITS 16u
@@ -82,14 +83,14 @@ static finding_t entries_examine(const char *home, char *path, size_t path_size)
     return found;
 }
 
-/* The first draxd set-aside moves a node's files to old-1. */
-static bool is_drax(const char *home) {
-    return exists(home, "identity") || exists(home, "journal") || exists(home, "old-1/identity");
+/* Whether an etcd with the data directory `home` would find data there. */
+static bool has_member_directory(const char *home) {
+    char path[LIMIT_PATH_BYTES + NAME_MAX + 1];
+    snprintf(path, sizeof path, "%s/" ETCD_MEMBER_NAME, home);
+    return exists(path, "snap") || exists(path, "wal") || is_unreadable_etcd(path);
 }
 
-int home_etcd_data_check(const char *home, char *detail, size_t detail_size) {
-    if (is_drax(home))
-        return 0;
+static int new_home_check(const char *home, char *detail, size_t detail_size) {
     char path[LIMIT_PATH_BYTES + NAME_MAX + 1];
     snprintf(path, sizeof path, "%s", home);
     finding_t found = directory_examine(home);
@@ -101,7 +102,8 @@ int home_etcd_data_check(const char *home, char *detail, size_t detail_size) {
         detail, detail_size,
         "%s %s Drax cannot read etcd's files, and would serve an empty store. Choose another "
         "data directory than %s, and move the data there: run etcdctl snapshot save FILE while "
-        "etcd runs, and then drax-cli snapshot restore FILE NEW_DIRECTORY HOST:2380. Or copy "
+        "etcd runs, and then drax-cli snapshot restore FILE NEW_DIRECTORY HOST:2380 on one member "
+        "only. The other members join it with empty data directories. Or copy "
         "the keys with drax-cli import --from-etcd (see MIGRATING.md)",
         path,
         found == FOUND_DATA ? "contains etcd's data."
@@ -109,4 +111,44 @@ int home_etcd_data_check(const char *home, char *detail, size_t detail_size) {
                               "mode. But its name suggests that it is etcd's.",
         home);
     return DRAX_ECONFIG;
+}
+
+int home_etcd_data_check(const char *home, char *detail, size_t detail_size) {
+    bool has_node = exists(home, "identity") || exists(home, "journal");
+    bool had_node = exists(home, "old-1/identity"); /* where the first set-aside has moved it */
+    if ((has_node || had_node) && !has_member_directory(home))
+        return 0;
+    if (!has_node)
+        return new_home_check(home, detail, detail_size);
+    snprintf(detail, detail_size,
+             "%s has both Drax's data and etcd's directory member/, and either may be the one "
+             "that you want. To keep Drax's data, move member/ elsewhere. To keep etcd's, move "
+             "Drax's files away with draxd set-aside --home DIRECTORY, and then start etcd, or "
+             "restore its snapshot in a new directory (see MIGRATING.md)",
+             home);
+    return DRAX_ECONFIG;
+}
+
+int home_etcd_guard(const char *home) {
+    static const char text[] =
+        "This directory has the data of Drax, which has run here in the place of etcd.\n"
+        "etcd cannot read that data. This file keeps it from serving an empty store.\n"
+        "\n"
+        "To go back to etcd with your data, stop Drax, and run:\n"
+        "\n"
+        "    drax-cli snapshot save drax.snapshot --home THIS_DIRECTORY\n"
+        "    drax-cli snapshot convert drax.snapshot drax.db\n"
+        "    etcdutl snapshot restore drax.db --data-dir NEW_DIRECTORY\n"
+        "\n"
+        "Give the new directory to etcd's user, and start etcd on it. With several members\n"
+        "or with logins, follow \"Go back to etcd\" in Drax's MIGRATING.md instead.\n"
+        "\n"
+        "To start an empty etcd here, run draxd set-aside --home THIS_DIRECTORY.\n";
+    char path[LIMIT_PATH_BYTES + NAME_MAX + 1];
+    struct stat status;
+    snprintf(path, sizeof path, "%s/" ETCD_MEMBER_NAME, home);
+    (void) rmdir(path); /* only if it is empty, as after rm -r member/snap member/wal */
+    if (lstat(path, &status) == 0)
+        return S_ISREG(status.st_mode) ? 0 : DRAX_EEXIST;
+    return fs_replace(fs_posix(), home, ETCD_MEMBER_NAME, text, sizeof text - 1);
 }

@@ -1,4 +1,4 @@
-"""A new node refuses a directory with a real etcd's data, and writes nothing there."""
+"""A node refuses a directory with a real etcd's data, and writes nothing there."""
 
 import os
 import shutil
@@ -42,7 +42,7 @@ class EtcdsDirectory(DraxTestCase):
         before = listing(self.volume)
         code, said = self.draxd(home, *words, user=user)
         self.assertEqual(code, EXIT_CONFIG, said)
-        self.assertRegex(said, r"etcd's.*import --from-etcd \(see MIGRATING.md\)")
+        self.assertRegex(said, r"etcd's.*one member only.*import --from-etcd \(see MIGRATING.md\)")
         self.assertEqual(listing(self.volume), before)
 
     def test_every_way_to_start_is_refused(self) -> None:
@@ -96,9 +96,34 @@ class EtcdsDirectory(DraxTestCase):
         Path(node.home, "drax.conf").touch()
         node.start().call("put", "a", "1")
         node.stop()
-        shutil.copytree(self.volume / "member", Path(node.home, "member"), dirs_exist_ok=True)
+        for name in "member.old", "default/member":
+            shutil.copytree(self.volume / "member", Path(node.home, name))
         self.assertEqual(node.start().call("get", "a")["value"], b"1")
         node.stop()
         shutil.rmtree(Path(node.home, "old-1"))
         subprocess.run([DRAXD, "set-aside", "--home", node.home], env=environment(), check=True)
         self.assertFalse(node.start().call("exists", "a")["exists"])
+
+    def test_the_operator_chooses_between_a_nodes_data_and_etcds_beside_it(self) -> None:
+        self.etcd_run(self.volume)
+        node = self.node(base=str(self.volume))
+        node.call("put", "a", "1")
+        node.stop()
+        home, away = Path(node.home), self.volume / "member"
+        member = away.rename(home / "member")
+        before = listing(home)
+        for word in "run", "storage", "check-config":
+            code, said = self.draxd(home, word)
+            self.assertEqual(code, EXIT_CONFIG, said)
+            self.assertRegex(said, "move member/ elsewhere.* draxd set-aside")
+        self.assertEqual(listing(home), before)
+        member.rename(away)
+        self.assertEqual(node.start().call("get", "a")["value"], b"1")
+        node.stop()
+
+        before = listing(away.rename(member))
+        for printed in f"{home}/old-1\n", "":
+            argv = [DRAXD, "set-aside", "--home", node.home]
+            self.assertEqual(subprocess.check_output(argv, env=environment(), text=True), printed)
+        self.assertEqual(listing(member), before)
+        self.refused(home)
