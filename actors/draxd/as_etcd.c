@@ -1,8 +1,10 @@
 /* as_etcd.c: see as_etcd.h. */
 #include "actors/draxd/as_etcd.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "broker/address.h"
@@ -23,14 +25,31 @@ char *const *as_etcd_words(char *const *argv) {
     return NULL;
 }
 
+/* Kubernetes' fsGroup widens the mode of every file at each mount, and the node would refuse the
+ * file that it has created itself. A link of either kind may lead to a file of the user's. */
+static void own_key_mode_reset(const char *path, const log_t *log) {
+    const mode_t wanted = S_IRUSR | S_IWUSR;
+    struct stat status;
+    if (lstat(path, &status) != 0 || !S_ISREG(status.st_mode) || status.st_nlink != 1)
+        return;
+    mode_t mode = status.st_mode & ALLPERMS;
+    if (mode != wanted && fchmodat(AT_FDCWD, path, wanted, AT_SYMLINK_NOFOLLOW) == 0)
+        log_warning(log, "reset the mode of the cluster secret file %s from %04o to %04o", path,
+                    mode, wanted);
+}
+
 /* Each of these two returns why the member must not start, or NULL. */
-static const char *single_prepare(settings_t *settings, const etcd_start_t *start) {
+static const char *single_prepare(settings_t *settings, const etcd_start_t *start,
+                                  const log_t *log) {
     if (start->existing && home_is_new(settings->home))
         return "--initial-cluster-state is existing, but the data directory has no cluster, and "
                "--initial-cluster names no other member";
-    if (!settings->key[0] && snprintf(settings->key, sizeof settings->key, "%s/drax.key",
-                                      settings->home) >= (int) sizeof settings->key)
+    if (settings->key[0])
+        return NULL;
+    if (snprintf(settings->key, sizeof settings->key, "%s/drax.key", settings->home) >=
+        (int) sizeof settings->key)
         return "--data-dir is too long";
+    own_key_mode_reset(settings->key, log);
     return NULL;
 }
 
@@ -75,8 +94,8 @@ int as_etcd_load(settings_t *out, char *const *words, char *detail, size_t detai
         log_info(&log, "ignoring the image's DRAX_KEY, because " IMAGE_KEY " does not exist");
         out->key[0] = '\0';
     }
-    const char *refusal =
-        settings_portless(out) ? single_prepare(out, &start) : several_check(out, &start, &log);
+    const char *refusal = settings_portless(out) ? single_prepare(out, &start, &log)
+                                                 : several_check(out, &start, &log);
     if (refusal) {
         snprintf(detail, detail_size, "%s", refusal);
         return DRAX_ECONFIG;

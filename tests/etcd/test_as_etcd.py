@@ -130,6 +130,26 @@ class Members(MembersTestCase):
         process.line_wait(lambda line: "ready to serve client requests" in line, 60)
         self.assertEqual(Path(folder, "a.etcd/drax.key").stat().st_mode & 0o777, 0o600)
 
+    def test_only_the_mode_of_its_own_secret_file_is_reset(self) -> None:
+        member = self.member().start()
+        key = Path(member.home, "drax.key")
+        for mode in 0o660, 0o777:
+            key.chmod(mode)
+            member.restart()
+            self.assertTrue(member.log_has(f"from {mode:04o} to 0600"))
+            self.assertEqual(key.stat().st_mode & 0o777, 0o600)
+        member.stop()
+        key.chmod(0o660)
+        member.env["DRAX_KEY"] = str(key)
+        self.assertIn("chmod", self.refusal(member))
+        del member.env["DRAX_KEY"]
+        target = key.rename(f"{member.base}/target")
+        for link in ["ln", "-s"], ["ln"]:
+            subprocess.run([*link, target, key], check=True)
+            self.assertIn("chmod", self.refusal(member))
+            key.unlink()
+        self.assertEqual(target.stat().st_mode & 0o777, 0o660)
+
     def test_members_with_a_secret(self) -> None:
         members = self.several(3, peer_tls=True, env={"DRAX_KEY": self.secrets.key_file})
         members_start(members)
