@@ -64,6 +64,7 @@ typedef struct gateway_options {
     const char *addr, *raft_addr; /* as advertised; borrowed */
     const char *peers; /* --peer, for `status`; borrowed, NULL for none */
     const char *home;  /* likewise */
+    bool isolated;     /* the node has neither ports nor a transport, so no peer can reach it */
     bool as_etcd;      /* for `status` */
     const gateway_keys_t *keys; /* borrowed; NULL: as one that is zeroed */
     uint64_t (*wall_s)(void);   /* seconds since 1970, for people; may be NULL */

@@ -227,6 +227,11 @@ void gateway_admin(gateway_actor_t *self, uint64_t token, const request_t *reque
         gateway_fail(self, token, RPC_INVALID_ARGUMENT, "the address is too long");
         return;
     }
+    if (request->method == METHOD_MEMBER_ADD && self->options.isolated) {
+        gateway_fail(self, token, RPC_INVALID_ARGUMENT,
+                     "this node has no peer ports, so another member could not reach it");
+        return;
+    }
     if (adds_loopback(&self->members, request, message.admin.raft_addr)) {
         gateway_fail(self, token, RPC_INVALID_ARGUMENT,
                      "the members are on several machines, so they cannot reach a loopback address");

@@ -302,6 +302,7 @@ static int gateway_make(life_t *self, char *detail, size_t detail_size) {
                                  .addr = self->options.settings->advertise,
                                  .raft_addr = self->options.settings->raft_advertise,
                                  .peers = self->peers,
+                                 .isolated = self->options.unbound && !self->options.transport,
                                  .as_etcd = self->options.settings->as_etcd,
                                  .home = self->options.settings->home,
                                  .keys = listeners_keys(self->front),

@@ -123,6 +123,14 @@ class Members(MembersTestCase):
         member.env["DRAX_KEY"] = f"{member.base}/mistyped"
         self.assertIn("no such cluster secret file", self.refusal(member))
 
+    def test_a_member_without_ports_adds_no_other(self) -> None:
+        member = self.member().start()
+        other = (f"127.0.0.1:{port}" for port in ports_find(2))
+        code, _, said = cli_run("member", "add", *other, endpoints=member.home)
+        self.assertNotEqual(code, 0)
+        self.assertIn("has no peer ports", said)
+        self.assertEqual(ctl(member.restart(), "member list").count("\n"), 1)
+
     def test_the_default_data_directory(self) -> None:
         folder, url = self.directory(), f"http://127.0.0.1:{ports_find(1)[0]}"
         process = Process([LINK], {"ETCD_NAME": "a", "ETCD_LISTEN_CLIENT_URLS": url}, cwd=folder)
