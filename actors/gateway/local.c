@@ -74,6 +74,8 @@ static void status_pack(const gateway_actor_t *self, const sender_t *sender, buf
     map_str(&map, "peers", self->options.peers ? self->options.peers : "");
     if (self->options.as_etcd)
         map_bool(&map, "as_etcd", true);
+    if (raft->restored_alone)
+        map_bool(&map, "restored_alone", true);
     pack_id(&map, "awaits", raft->awaits);
     map_bool(&map, "unused", node_unused(self));
     map_str(&map, "version", DRAX_VERSION);

@@ -126,7 +126,7 @@ typedef enum {
     RAFT_PROBLEM_REFUSES,       /* the only leader that it hears contradicts it */
     RAFT_PROBLEM_FORKED,        /* that leader has a quorum: this node has stopped for good */
     RAFT_PROBLEM_OTHER_CLUSTER, /* another cluster calls it or is in --peer; it serves */
-    RAFT_PROBLEM_SECOND         /* another cluster calls it, and it has stopped meanwhile */
+    RAFT_PROBLEM_SECOND         /* likewise, and it has stopped meanwhile */
 } raft_problem_t;
 
 /* A leader that calls this node, and that this node does not follow. */
@@ -361,6 +361,9 @@ void raft_pushes_turn(raft_actor_t *self, uint64_t now_ms);
 void raft_pushes_end(raft_actor_t *self);
 
 /* members.c */
+/* Whether this node was restored from a snapshot and is its cluster's only voter. That is also
+ * known while it has stopped serving. */
+bool raft_restored_alone(const raft_actor_t *self);
 void raft_members_connect(raft_actor_t *self);
 void raft_members_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 void raft_members_turn(raft_actor_t *self, uint64_t now_ms);

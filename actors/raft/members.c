@@ -155,9 +155,14 @@ void raft_actor_met(raft_actor_t *self, const member_t *member, uint64_t now_ms)
     raft_members_connect(self);
 }
 
+bool raft_restored_alone(const raft_actor_t *self) {
+    const member_t *own = config_member(&self->latest, self->node);
+    return self->restored && own && own->role == MEMBER_VOTER && config_voters(&self->latest) == 1;
+}
+
 uint64_t raft_actor_cluster(const raft_actor_t *self, bool *led) {
     *led = self->core && raft_leader(self->core);
-    return self->core ? self->cluster : 0;
+    return self->core || self->problem == RAFT_PROBLEM_SECOND ? self->cluster : 0;
 }
 
 const config_t *raft_actor_members(const raft_actor_t *self) {

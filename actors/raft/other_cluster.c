@@ -12,6 +12,10 @@
  *
  * A leader of release 0.1.0 is recognized in the same way. Only a leader counts, because the
  * remains of a cluster that has lost its quorum must not stop the cluster that has replaced it.
+ *
+ * A node of another cluster in --peer only sets `problem`, unless both nodes are restored sole
+ * voters. Then a snapshot was restored on every member, as etcd needs it, and each would be a store
+ * of its own. So this node stops serving for as long as the peer says so, unless it is confirmed.
  */
 #include <assert.h>
 #include <string.h>
@@ -107,8 +111,27 @@ void raft_other_cluster_receive(raft_actor_t *self, const message_t *message, ui
         members_heard(self, message, now_ms);
 }
 
+static void other_restore_met(raft_actor_t *self, const char *addr, uint64_t now_ms) {
+    self->other_cluster_ms = now_ms;
+    if (!self->core)
+        return;
+    raft_core_end(self, RAFT_EXCLUDED);
+    raft_actor_problem(self, RAFT_PROBLEM_SECOND,
+                       "this node and its peer %s were restored as separate clusters, so this "
+                       "node does not serve. Keep one restored node. Stop all the others, run "
+                       "draxd set-aside on them, and start them again, so that they join it. To "
+                       "keep separate clusters, stop this node and run draxd confirm-restore",
+                       addr);
+}
+
 void raft_actor_met_other_cluster(raft_actor_t *self, const char *addr, uint64_t cluster,
-                                  uint64_t now_ms) {
+                                  bool restored_alone, uint64_t now_ms) {
+    if (restored_alone && raft_restored_alone(self) && !self->confirmed) {
+        other_restore_met(self, addr, now_ms);
+        return;
+    }
+    if (!self->core)
+        return; /* a survivor of the old cluster must not keep this node stopped */
     self->other_cluster_ms = now_ms;
     if (self->problem == RAFT_PROBLEM_NONE)
         raft_actor_problem(self, RAFT_PROBLEM_OTHER_CLUSTER,
@@ -124,7 +147,7 @@ void raft_other_cluster_turn(raft_actor_t *self, uint64_t now_ms) {
     raft_actor_problem_end(self, RAFT_PROBLEM_OTHER_CLUSTER);
     if (self->problem != RAFT_PROBLEM_SECOND)
         return;
-    log_info(self->log, "the other cluster no longer contacts this node: serving again");
+    log_info(self->log, "the conflict with the other cluster has ended: serving again");
     raft_actor_problem_end(self, RAFT_PROBLEM_SECOND);
     self->phase = RAFT_WAITING;
     raft_storage_ask(self);

@@ -60,15 +60,16 @@ void raft_actor_await(raft_actor_t *self, uint64_t id);
 /* Another node has the same id: this one draws another. */
 void raft_actor_rename(raft_actor_t *self);
 
-/* The cluster that this node takes part in; 0: none. `led`: it hears a leader. */
+/* The cluster that this node takes part in, or will again once a second cluster is gone; 0: none.
+ * `led`: it hears a leader. */
 uint64_t raft_actor_cluster(const raft_actor_t *self, bool *led);
 /* A node of that cluster says that it is `member`, and where. */
 void raft_actor_met(raft_actor_t *self, const member_t *member, uint64_t now_ms);
 /* The node that --peer names as `addr` reports that it is in another cluster. That is a problem
- * until it has not been reported for RAFT_FOREIGN_MS. */
+ * until it has not been reported for RAFT_FOREIGN_MS. `restored_alone` is from its status. */
 #define RAFT_FOREIGN_MS 5000u
 void raft_actor_met_other_cluster(raft_actor_t *self, const char *addr, uint64_t cluster,
-                                  uint64_t now_ms);
+                                  bool restored_alone, uint64_t now_ms);
 /* Its latest membership; count 0: none. */
 const config_t *raft_actor_members(const raft_actor_t *self);
 

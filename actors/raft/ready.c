@@ -32,6 +32,7 @@ void raft_status_send(raft_actor_t *self) {
     status->role = RAFT_LEARNER;
     status->no_space = self->no_space;
     status->excluded = self->phase == RAFT_EXCLUDED || self->problem == RAFT_PROBLEM_REMOVED;
+    status->restored_alone = raft_restored_alone(self);
     status->missing = self->missing;
     status->gateway_boot = self->gateway_boot;
     memcpy(status->problem, self->problem_text, sizeof status->problem);

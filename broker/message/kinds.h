@@ -251,6 +251,7 @@ MESSAGE_ROW(47, RAFT_STATUS, raft_status,
     FIELD_BOOL(no_space)
     FIELD_BOOL(cluster_full) /* no quorum has space, so writes that add data are refused */
     FIELD_BOOL(excluded)     /* the cluster has removed or rejected this node */
+    FIELD_BOOL(restored_alone) /* it was restored from a snapshot, and is the only voter */
     /* An entry that was promptly committed without this node, or 0. It stays until it is stored,
      * or until the quorum stalls too. */
     FIELD_INDEX(missing)

@@ -140,6 +140,8 @@ static void result_take(unpack_t *in, rpc_node_t *out) {
             peers_take(in, out);
         else if (slice_is(name, "as_etcd"))
             out->as_etcd = unpack_bool(in);
+        else if (slice_is(name, "restored_alone"))
+            out->restored_alone = unpack_bool(in);
         else
             (void) value_take(in);
     }

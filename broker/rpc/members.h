@@ -25,6 +25,7 @@ typedef struct rpc_node {
     bool lists; /* it tells `peers`: it is of a release that founds clusters by them */
     char peers[LIMIT_PEERS_BYTES];
     bool as_etcd;
+    bool restored_alone;
 } rpc_node_t;
 
 /* Reads the response to the status or member_add request `msgid`, from a node that may send

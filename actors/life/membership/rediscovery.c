@@ -44,7 +44,8 @@ bool rediscovery_hear(rediscovery_t *self, size_t peer, slice_t payload, uint64_
     self->peers[peer].state =
         node.cluster == own ? REDISCOVERY_SAME_CLUSTER : REDISCOVERY_OTHER_CLUSTER;
     if (node.cluster != own) {
-        raft_actor_met_other_cluster(self->raft, self->settings->peers[peer], node.cluster, now_ms);
+        raft_actor_met_other_cluster(self->raft, self->settings->peers[peer], node.cluster,
+                                     node.restored_alone, now_ms);
     } else if (node.raft_addr[0]) {
         member_t member = {.id = node.node, .role = MEMBER_VOTER};
         memcpy(member.addr, node.addr, sizeof member.addr);

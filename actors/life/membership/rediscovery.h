@@ -2,6 +2,7 @@
  *
  * Each peer is asked until it reports this node's cluster. A peer in another cluster is a
  * `problem`, because the operator expects something else, but this node stays in its own cluster.
+ * If it stops serving because of that (actors/raft/other_cluster.c), it keeps asking.
  * While there is no leader, all peers are asked repeatedly, because the members may all have moved
  * to addresses that the log does not have.
  *

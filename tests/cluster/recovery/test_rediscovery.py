@@ -1,8 +1,10 @@
 """Nodes that restart elsewhere: all at new addresses at once, and one beside another cluster."""
 
+import subprocess
 import unittest
 
-from harness import DraxTestCase, Node, cli_run, ports_find, put_until_done, wait_until
+from harness import (DRAXD, DraxTestCase, Node, cli_run, environment, ports_find, put_until_done,
+                     wait_until)
 
 FOUND_S = 30
 
@@ -61,6 +63,40 @@ class Rediscovery(DraxTestCase):
         for node in (stranger, alone):
             self.assertIn(str(node.status()["cluster"]), told)
         self.assertEqual(alone.call("get", "key")["value"], b"alone")
+
+
+class RestoredOnEveryMember(DraxTestCase):
+    def setUp(self) -> None:
+        super().setUp()
+        source, path = self.node("source"), f"{self.directory()}/saved"
+        source.call("put", "key", "saved")
+        self.assertEqual(cli_run("snapshot", "save", path, endpoints=source.addr)[0], 0)
+        self.first, self.second = nodes = [self.node(name, start=False) for name in ("m1", "m2")]
+        for node in nodes:
+            node.peers = [each.addr for each in nodes]
+            restore = "snapshot", "restore", path, node.home, node.addr, node.raft_addr
+            self.assertEqual(cli_run(*restore)[0], 0)
+            node.start(wait=False)
+        for node in nodes:
+            wait_until(lambda: "separate" in (node.status()["problem"] or ""), 60, "its stop")
+            self.fails("UNAVAILABLE", node.call, "put", "key", node.name)
+
+    def second_restart_after(self, command: str) -> None:
+        self.second.stop()
+        subprocess.run([DRAXD, command, "--home", self.second.home], env=environment(), check=True)
+        self.second.start()
+
+    def test_the_advice_leads_to_one_cluster(self) -> None:
+        self.second_restart_after("set-aside")
+        self.assertEqual(self.second.call("get", "key")["value"], b"saved")
+        self.assertEqual(self.second.status()["cluster"], self.first.status()["cluster"])
+        wait_until(lambda: "restored_alone" not in self.first.status(), 30, "a second voter")
+
+    def test_only_a_confirmed_node_serves(self) -> None:
+        self.second_restart_after("confirm-restore")
+        self.second.log_wait("stays in cluster")
+        self.second.call("put", "key", "confirmed")
+        wait_until(lambda: self.first.status()["leader"] is None, 60, "the other node's stop")
 
 
 if __name__ == "__main__":

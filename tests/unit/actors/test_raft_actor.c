@@ -1216,6 +1216,35 @@ static void a_restored_node_does_not_serve_while_it_is_called(void **state) {
     assert_string_equal(status_now(f).problem, "");
 }
 
+static void a_restored_node_does_not_serve_beside_another(void **state) {
+    fixture_t *f = *state;
+    bool led;
+    restored_leads(f, false);
+    raft_actor_met_other_cluster(f->raft, "survivor:1", 5000, false, f->now_ms);
+    assert_true(raft_actor_ops.ready(f->raft));
+    for (unsigned answers = 0; answers < 3; answers++) {
+        raft_actor_met_other_cluster(f->raft, "restored:1", 6000, true, f->now_ms);
+        assert_false(raft_actor_ops.ready(f->raft));
+        assert_non_null(strstr(status_now(f).problem, "restored:1"));
+        assert_true(status_now(f).restored_alone);                    /* so the peer stops too */
+        assert_int_equal(raft_actor_cluster(f->raft, &led), CLUSTER); /* so it keeps asking */
+        f->now_ms += RAFT_FOREIGN_MS - 1;
+        turn(f);
+        assert_null(fake_post_find(&f->post, MESSAGE_OPEN));
+    }
+    raft_actor_met_other_cluster(f->raft, "survivor:1", 5000, false, f->now_ms++);
+    turn(f);
+    assert_non_null(fake_post_find(&f->post, MESSAGE_OPEN));
+}
+
+static void a_node_that_was_not_restored_serves_beside_one_that_was(void **state) {
+    fixture_t *f = *state;
+    leads(f);
+    raft_actor_met_other_cluster(f->raft, "restored:1", 6000, true, f->now_ms);
+    assert_true(raft_actor_ops.ready(f->raft));
+    assert_false(status_now(f).restored_alone);
+}
+
 static void a_confirmed_restore_serves_on(void **state) {
     fixture_t *f = *state;
     restored_leads(f, true);
@@ -1854,6 +1883,8 @@ int main(void) {
         T(a_home_that_is_not_given_up_is_told_of),
         T(who_founded_a_second_cluster_ends_it),
         T(a_restored_node_does_not_serve_while_it_is_called),
+        T(a_restored_node_does_not_serve_beside_another),
+        T(a_node_that_was_not_restored_serves_beside_one_that_was),
         T(a_confirmed_restore_serves_on),
         J(who_has_other_voters_serves_on_and_tells),
         T(an_only_voter_stops_for_a_leader_of_its_cluster),
