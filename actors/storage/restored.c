@@ -37,6 +37,10 @@ int storage_restored_start(storage_actor_t *self) {
     int rc = self->options.keyed ? membership_secure(self) : 0;
     if (rc)
         return rc;
+    if (self->options.etcd_guarded && !config_etcd_logins(state_config(self->state)))
+        log_warning(self->log,
+                    "the etcd port's logins are off, as in the snapshot, so users and rights do "
+                    "not count there: every etcd client that can connect is an administrator");
     self->identity.unstarted = false;
     return home_identity_save(self->options.fs, self->home, &self->identity);
 }

@@ -127,6 +127,13 @@ class Table(EtcdTestCase):
         node.call("key_on")
         wait_until(lambda: not node.status()["warning"], TIMEOUT_S, "the end of the warning")
 
+    def test_doctor_names_an_open_web_ui(self) -> None:
+        public = "[::ffff:127.0.0.1]"  # as in expose()
+        for host, key in (public, False), (public, True), ("127.0.0.1", False):
+            node = self.etcd_node(key=key, flags=["--http", f"{host}:{ports_find(1)[0]}"])
+            found = cli_run("doctor", endpoints=node.home)[1]
+            self.assertEqual(b"all keys to anyone" in found, host == public and not key, found)
+
 
 class Switch(EtcdTestCase):
     def setUp(self) -> None:
@@ -175,6 +182,16 @@ class Switch(EtcdTestCase):
         self.assertEqual(error_of(unknown.next), DENIED)
         self.assertIn("permission denied", beyond.next().cancel_reason)
         self.assertEqual(app.put(b"app/k", lease=lease), kept.events(1)[0].kv.mod_revision)
+
+    def test_the_user_commands_say_when_rights_do_not_count(self) -> None:
+        home = self.server.home
+        for off in False, True:
+            if off:
+                self.admin.call("AuthDisable")
+            for line in "add app --write app --file -", "grant app --read other", "remove app":
+                code, _, said = cli_run("user", *line.split(), endpoints=home)
+                self.assertEqual((code, "logins are off" in said), (0, off), said)
+        self.assertNotIn(b"logins", cli_run("doctor", endpoints=home)[1])
 
     def test_a_guest_cannot_change_native_users(self) -> None:
         self.server.call("role_add", "held")
@@ -252,6 +269,7 @@ class Restore(EtcdTestCase):
                 self.assertEqual({mechanism(node.addr), mechanism(node.raft_addr)}, {"CURVE"})
                 self.assertFalse(node.log_has("unencrypted"))
                 self.assertEqual(node.log_has("auth disable"), logins == "on")
+                self.assertEqual(node.log_has("rights do not count"), logins == "off")
                 node.crash()
 
     def test_logins_that_were_on_stay_on(self) -> None:

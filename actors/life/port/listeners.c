@@ -117,8 +117,8 @@ uint64_t listeners_connection_id(void *hint, const envelope_t *envelope) {
 static const char *etcd_warn(const listeners_t *self) {
     static const char text[] =
         "the etcd port needs neither a login nor a certificate: anyone who can reach it can read, "
-        "change and delete everything. Run drax-cli key on, or set --etcd-ca (see "
-        "reference/SECURITY.md)";
+        "change and delete everything. Set --etcd-ca, or add a user for each client and run "
+        "drax-cli key on (see reference/SECURITY.md)";
     if (!self->etcd_unguarded || !self->gateway ||
         gateway_etcd_policy(self->gateway) != ETCD_POLICY_GUESTS)
         return NULL;
@@ -137,6 +137,16 @@ static void keys_status_update(listeners_t *self) {
         self->keys.servers[i] = security->keys.server.items[i].public_key;
 }
 
+/* drax-web logs this itself. In the place of etcd, the port has no web UI. */
+static void http_warn(listeners_t *self) {
+    const settings_t *settings = self->options->settings;
+    if (settings->http[0] && !address_loopback(settings->http) && !settings->as_etcd)
+        snprintf(self->warning, sizeof self->warning,
+                 "the web UI at %s shows all keys to anyone who can reach it. Keep --http on "
+                 "loopback, or enable authentication with --key (see reference/SECURITY.md)",
+                 settings->http);
+}
+
 static void plain_warn(listeners_t *self) {
     const settings_t *settings = self->options->settings;
     const char *open = address_loopback(settings->addr) ? settings->raft_addr : settings->addr;
@@ -146,8 +156,12 @@ static void plain_warn(listeners_t *self) {
     self->etcd_unguarded = etcd;
     if (etcd)
         open = exposed;
-    if (self->security->on || !life_binds_tcp(self->options) || (address_loopback(open) && !off))
+    if (self->security->on || !life_binds_tcp(self->options))
         return;
+    if (address_loopback(open) && !off) {
+        http_warn(self);
+        return;
+    }
     snprintf(self->warning, sizeof self->warning,
              "%s%sanyone who can reach it can read, change and delete everything. %s (see "
              "reference/SECURITY.md)",

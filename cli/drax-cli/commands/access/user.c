@@ -17,6 +17,7 @@
 #include "cli/drax-cli/commands/access/password.h"
 #include "cli/drax-cli/commands/io/rows.h"
 #include "cli/drax-cli/text/json.h"
+#include "cli/status/collector.h"
 
 #define RIGHTS_USAGE                                                                               \
     "[--read DIR]... [--write DIR]... [--read-prefix P]... [--write-prefix P]... [--compact] "     \
@@ -254,6 +255,17 @@ static int option_add(drax_options_t *options, const char *flag, const char *tex
     return error ? cli_fail(EXIT_SYSTEM, "out of memory") : EXIT_OK;
 }
 
+/* Logins are also off in a cluster without authentication, which may have no etcd port at all. */
+static void logins_warn(const cli_t *cli) {
+    json_t *status;
+    if (status_read(cli->drax, &status) == 0 && json_text_is(status, "etcd_logins", "off") &&
+        (json_text_is(status, "keys", "on") || json_at(status, "vitals.etcd")))
+        cli_fail(EXIT_OK, "warning: the etcd port's logins are off, so users and rights do not "
+                          "count there: every etcd client that can connect is an administrator "
+                          "(see reference/SECURITY.md)");
+    json_decref(status);
+}
+
 /* Makes `call` with the options from the command line, plus `public_key` unless that is NULL. */
 static int change(cli_t *cli, user_call_fn *call, const char *public_key) {
     drax_options_t *options = cli->options;
@@ -269,6 +281,8 @@ static int change(cli_t *cli, user_call_fn *call, const char *public_key) {
     if (code != EXIT_OK)
         return code;
     int error = call(cli->drax, cli->arguments[0], options, cli_result(cli));
+    if (error == 0)
+        logins_warn(cli);
     return error == 0 && output_taken(cli) ? EXIT_OK : cli_report(cli, error, NULL);
 }
 
