@@ -33,7 +33,8 @@ const command_t commands_key[] = {
      "Use this for a cluster that has run unencrypted so far. First start all nodes\n"
      "with the same --key, and give all clients their credentials (see user add).\n"
      "This cannot be undone. The command also turns on the logins of the etcd port,\n"
-     "which etcdctl auth disable can turn off again.\n",
+     "which locks out every etcd client that has no user. An administrator can turn\n"
+     "them off again with etcdctl auth disable.\n",
      0,
      0,
      {{0}},
