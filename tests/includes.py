@@ -51,7 +51,7 @@ SHOWS = {
     "cli/drax-cli/bench": "bench",
     "cli/drax-cli/commands": "",
     "cli/drax-cli/doctor": "doctor",
-    "cli/status": "backups collector json_path sizes",
+    "cli/status": "backups collector json_path sizes verdict",
     "cli/drax-web": "",
 }
 

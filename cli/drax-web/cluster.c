@@ -1,9 +1,9 @@
-/* cluster.c: serves /api/cluster, the report of collector.h with the fields "backup" and "checkup".
- * It is cached, so the members are queried at most five times a second, however many browsers are
+/* cluster.c: serves /api/cluster, the report of collector.h with the fields "verdict", "backup" and "checkup", and with "unhealthy" for each member that is. It is cached, so the members are queried at most five times a second, however many browsers are
  * open. */
 #include <time.h>
 
 #include "cli/drax-web/web.h"
+#include "cli/status/verdict.h"
 
 #define MEMBER_TIMEOUT_MS 700u
 #define REPORT_KEPT_US 200000u
@@ -25,7 +25,28 @@ static json_t *backups_json(const backups_t *backups, long long now_s) {
                      backups_overdue(backups, now_s), "time_s", time_s);
 }
 
+static void verdict_add(json_t *report) {
+    static const char *const kinds[] = {[VERDICT_NO_QUORUM] = "no_quorum",
+                                        [VERDICT_NO_LEADER] = "no_leader",
+                                        [VERDICT_NO_SPACE] = "no_space",
+                                        [VERDICT_DEGRADED] = "degraded",
+                                        [VERDICT_HEALTHY] = "healthy"};
+    const verdict_t verdict = verdict_of_cluster(report);
+    (void) json_object_set_new(report, "verdict",
+                               json_pack("{s:s,s:i,s:i,s:i,s:i,s:i}", "kind", kinds[verdict.kind],
+                                         "members", verdict.members, "unhealthy", verdict.unhealthy,
+                                         "voters", verdict.voters, "quorum", verdict.quorum,
+                                         "spare", verdict.spare));
+    json_t *member;
+    for (size_t i = 0; (member = json_array_get(json_at(report, "members"), i)); i++) {
+        const health_t health = verdict_of_member(member);
+        if (health.kind != HEALTH_HEALTHY)
+            (void) json_object_set_new(member, "unhealthy", json_string(health.text));
+    }
+}
+
 static void report_extend(web_t *self) {
+    verdict_add(self->report);
     const backups_t backups = backups_recent(self);
     const time_t now_s = time(NULL);
     uint64_t now_ms = stats_now_us(self->stats) / 1000;

@@ -1,8 +1,10 @@
 """The page in Chromium, by mouse and by keyboard. DRAX_SCREENSHOTS names a folder for pictures."""
 
+import contextlib
 import os
 import re
 import shutil
+import subprocess
 import tempfile
 import time
 from typing import Any
@@ -11,9 +13,10 @@ from selenium import webdriver
 from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.keys import Keys
 
-from harness import CLI, Cluster, DraxTestCase, Process, ports_find, wait_until
+from harness import CLI, Cluster, DraxTestCase, Process, cli_run, ports_find, wait_until
 from keyed import cli
 from watched import http_addr, with_http
+from wire import RpcError
 
 FLAGS = """--headless --disable-gpu --disable-quic --no-first-run --disable-background-networking
 --disable-component-update --disable-sync --disable-dev-shm-usage"""
@@ -154,6 +157,29 @@ class Page(DraxTestCase):
         self.assertEqual(facts["Last backup"], "none known")
         self.assertRegex(facts["Size"], r"^[\d.]+ [kM]?B$")
         self.looks_check("findings")
+
+        subprocess.run("openssl x509 -in server-m1.crt -key server-m1.key -days 0 "
+                       "-out expired.crt".split(), cwd=pki, check=True)
+        os.rename(f"{pki}/expired.crt", f"{pki}/server-m1.crt")
+        node.restart()
+        self.shows("#members p", "Unavailable: etcd clients reject this node, because its "
+                                 "certificate has expired.")
+        self.shows("#verdict.bad h1", "The node is unavailable")
+        self.assertEqual(cli_run("health", "--all", endpoints=node.addr)[:2],
+                         (1, f"{node.addr}\tcertificate_expired\n".encode()))
+        self.looks_check("expired")
+
+    def test_a_node_at_its_quota_is_not_called_unavailable(self) -> None:
+        node = self.node(flags=[*with_http()["flags"], "--quota", "16MiB"])
+        self.browser.get(f"http://{http_addr(node)}/")
+
+        def shown() -> bool:
+            with contextlib.suppress(RpcError):
+                node.call("put", os.urandom(8).hex(), os.urandom(500_000))
+            return self.texts("#verdict.warn h1") == ["Out of space"]
+
+        wait_until(shown, 60, "the headline")
+        self.assertEqual(cli_run("health", "--all", endpoints=node.addr)[0], 0)
 
     def test_a_finding_goes_when_its_member_is_back(self) -> None:
         node = self.all.nodes[1]

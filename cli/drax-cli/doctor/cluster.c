@@ -9,8 +9,7 @@
 #define DISTANT_MARGIN_MS 30
 
 typedef struct summary {
-    size_t voters, answering; /* all voters, and those that respond */
-    bool has_leader, upgrade_due;
+    bool upgrade_due;
     bool shielded;        /* a member runs, but cannot be asked (collector.h) */
     const json_t *newest; /* the responding member that has the newest log */
 } summary_t;
@@ -25,15 +24,11 @@ static bool log_newer(const json_t *a, const json_t *b) {
 }
 
 static summary_t summary_make(const json_t *report) {
-    summary_t summary = {.has_leader = json_at(report, "status.leader"), .upgrade_due = true};
+    summary_t summary = {.upgrade_due = true};
     const json_t *member;
     for (size_t i = 0; (member = doctor_member(report, i)); i++) {
-        bool voter = json_text_is(member, "role", "voter");
-        summary.voters += voter;
         bool shielded = json_at(member, "shielded");
         summary.shielded = summary.shielded || shielded;
-        summary.answering += voter && (doctor_answers(member) || shielded);
-        summary.has_leader = summary.has_leader || json_at(member, "status.leader");
         if (!shielded && !json_number_at(member, "status.upgrade_due"))
             summary.upgrade_due = false;
         if (doctor_answers(member) && log_newer(member, summary.newest))
@@ -42,12 +37,12 @@ static summary_t summary_make(const json_t *report) {
     return summary;
 }
 
-static void voters_judge(doctor_t *self, size_t voters) {
+static void voters_judge(doctor_t *self, int voters) {
     if (!voters || voters % 2)
         return;
     json_t *finding =
         doctor_find(self, "voters", NULL,
-                    "the number of voters is even: %zu voters tolerate no more failures than %zu",
+                    "the number of voters is even: %d voters tolerate no more failures than %d",
                     voters, voters - 1);
     doctor_advise_change(self, finding, "Add a node, or remove one with drax-cli member remove ID");
 }
@@ -109,17 +104,18 @@ static void rescue_add(doctor_t *self, const json_t *member) {
 
 void doctor_judge(doctor_t *self) {
     summary_t summary = summary_make(self->report);
-    bool lost = !summary.has_leader && 2 * summary.answering <= summary.voters;
+    const verdict_t verdict = verdict_of_cluster(self->report);
+    bool lost = verdict.kind == VERDICT_NO_QUORUM;
     const json_t *member;
-    self->has_leader = summary.has_leader;
+    self->has_leader = verdict_has_leader(&verdict);
     if (!doctor_member(self->report, 0) && json_at(self->report, "status.problem"))
         doctor_find(self, "problem", NULL, "%s", json_text_at(self->report, "status.problem"));
     else if (lost)
         doctor_find(self, "majority", NULL,
-                    "the cluster has lost quorum and cannot accept writes: it needs %zu of %zu "
+                    "the cluster has lost quorum and cannot accept writes: it needs %d of %d "
                     "voters. Bring back the members listed below",
-                    summary.voters / 2 + 1, summary.voters);
-    else if (!summary.has_leader)
+                    verdict.quorum, verdict.voters);
+    else if (!self->has_leader)
         doctor_find(self, "leader", NULL,
                     "the cluster has no leader and cannot accept writes. Fix the problems listed "
                     "below, and check the nodes' logs");
@@ -131,8 +127,8 @@ void doctor_judge(doctor_t *self) {
         doctor_pools_judge(self, member);
     for (size_t i = 0; (member = doctor_member(self->report, i)); i++)
         doctor_settings_judge(self, member);
-    voters_judge(self, summary.voters);
-    if (summary.has_leader && summary.upgrade_due)
+    voters_judge(self, verdict.voters);
+    if (self->has_leader && summary.upgrade_due)
         doctor_find(self, "level", NULL,
                     "%s the new release, but its new features are still off. When you "
                     "are sure that you will not downgrade, run drax-cli upgrade finish",

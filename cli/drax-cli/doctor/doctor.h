@@ -13,6 +13,7 @@
 
 #include "cli/status/backups.h"
 #include "cli/status/collector.h"
+#include "cli/status/verdict.h"
 
 /* The pause between the two reports. A condition that has passed by then, such as an election, is
  * not reported. */

@@ -4,7 +4,6 @@
 #include <string.h>
 #include <time.h>
 
-#include "broker/base/availability.h"
 #include "broker/base/minmax.h"
 #include "cli/drax-cli/doctor/doctor.h"
 
@@ -80,8 +79,7 @@ static void ports_judge(doctor_t *self, const json_t *member) {
 /* ---- what the member reports about itself ---- */
 
 void doctor_availability_judge(doctor_t *self, const json_t *status) {
-    availability_t availability =
-        availability_parse(slice_of_text(json_text_at(status, "availability")));
+    availability_t availability = status_availability(status);
     if (availability_is_aside(availability))
         doctor_find(self, "aside", status, "%s. Its log has the details",
                     availability_text(availability));
@@ -173,18 +171,38 @@ static void machine_judge(doctor_t *self, const json_t *member) {
                     json_number_at(vitals, "memory_percent"));
 }
 
-static bool etcd_down(const json_t *member) {
-    return json_is_false(json_at(member, "status.vitals.etcd.running"));
+/* Whether the member had the same health in the earlier report, because an election or a single
+ * restart takes only a moment. */
+static bool health_lasts(const doctor_t *self, const json_t *member, health_kind_t kind) {
+    const json_t *earlier;
+    for (size_t i = 0; (earlier = doctor_member(self->before, i)); i++)
+        if (json_number_at(earlier, "id") == json_number_at(member, "id"))
+            return verdict_of_member(earlier).kind == kind;
+    return false;
 }
 
-/* It must be down in both reports, because a single restart takes only a moment. */
-static void etcd_judge(doctor_t *self, const json_t *member) {
-    const json_t *earlier;
-    for (size_t i = 0; etcd_down(member) && (earlier = doctor_member(self->before, i)); i++)
-        if (json_number_at(earlier, "id") == json_number_at(member, "id") && etcd_down(earlier))
-            doctor_find(self, "etcd", member,
-                        "drax-etcd is not running, so etcd clients cannot use this node. The "
-                        "node's log says why. Check that no other program has the --etcd port");
+/* Every member that stays unhealthy gets a finding, here or where the comments say. */
+static void health_judge(doctor_t *self, const json_t *member) {
+    const health_t health = verdict_of_member(member);
+    if (!self->has_leader || !health_lasts(self, member, health.kind))
+        return;
+    switch (health.kind) {
+    case HEALTH_LEADERLESS:
+    case HEALTH_NOT_SERVING:
+        if (!availability_is_aside(
+                status_availability(json_at(member, "status")))) /* reports_judge */
+            doctor_find(self, "unhealthy", member, "%s. Its log has the details", health.text);
+        break;
+    case HEALTH_ETCD_DOWN:
+        doctor_find(self, "etcd", member,
+                    "drax-etcd is not running, so etcd clients cannot use this node. The "
+                    "node's log says why. Check that no other program has the --etcd port");
+        break;
+    case HEALTH_UNREACHABLE:         /* silence_judge */
+    case HEALTH_CERTIFICATE_EXPIRED: /* certificates_judge */
+    case HEALTH_HEALTHY:
+        break;
+    }
 }
 
 /* `field` is in the member's `vitals.etcd`. */
@@ -308,7 +326,7 @@ void doctor_member_judge(doctor_t *self, const json_t *member) {
     space_judge(self, member);
     history_judge(self, member);
     machine_judge(self, member);
-    etcd_judge(self, member);
+    health_judge(self, member);
     certificates_judge(self, member);
     lag_judge(self, member);
     clock_judge(self, member);

@@ -7,13 +7,15 @@ import { plotsAdd } from "./plots.js";
 import { count, duration, relative, size } from "./text.js";
 
 /**
- * As in docs/reference/PROTOCOL.md, cli/status/collector.h and cli/drax-web/checkup.h.
+ * As in docs/reference/PROTOCOL.md, cli/status/ (collector.h, verdict.h) and cli/drax-web/checkup.h.
  * @typedef {Record<string, number> & {running: boolean}} Etcd
  * @typedef {Record<string, number> & {unreached: number[], etcd?: Etcd}} Vitals
  * @typedef {{addr: string, role: string, leader: number?, term: number, revision: number,
- *   commit: number, applied: number, version: string, node: number, no_space: boolean,
- *   vitals?: Vitals}} Status
- * @typedef {{id: number, role: string, addr: string, status?: Status, error?: string}} Member
+ *   commit: number, applied: number, version: string, node: number, vitals?: Vitals}} Status
+ * @typedef {{id: number, role: string, addr: string, status?: Status, error?: string,
+ *   unhealthy?: string}} Member
+ * @typedef {{kind: string, members: number, unhealthy: number, voters: number, quorum: number,
+ *   spare: number}} Verdict
  * @typedef {{failed: boolean, overdue: boolean, time_s: number}} Backup
  * @typedef {{finding: string, node?: string, text: string}} Finding
  * @typedef {{time_s: number, findings: Finding[]}} Checkup
@@ -34,10 +36,10 @@ export async function clusterFollow() {
 }
 
 /**
- * @param {{failure?: string, status: Status, members: Member[], backup?: Backup,
+ * @param {{failure?: string, status: Status, members: Member[], verdict: Verdict, backup?: Backup,
  *   checkup?: Checkup}} report
  */
-function show({ failure, status, members, backup, checkup }) {
+function show({ failure, status, members, verdict, backup, checkup }) {
   if (checkup) checkup.findings = checkup.findings.filter((each) => !isOver(each, members));
   byId("live").classList.toggle("old", Boolean(failure));
   byId("checkup").hidden = !checkup?.findings.length;
@@ -52,7 +54,7 @@ function show({ failure, status, members, backup, checkup }) {
     .sort((a, b) => (b.status?.term ?? 0) - (a.status?.term ?? 0)).at(0);
   const best = leader?.status ?? status;
   const nowMs = status.vitals?.time_ms ?? Date.now(); // the browser's clock may be wrong
-  verdictShow(...verdict(members, leader, checkup));
+  verdictShow(...verdictWords(verdict, checkup));
   patch(byId("here"), `connected to ${status.addr}`);
   if (checkup) checkupShow(checkup, nowMs);
   patch(byId("facts"), ...facts({
@@ -79,29 +81,31 @@ function isOver({ finding, node }, members) {
 }
 
 /**
- * @param {Member[]} members @param {Member} [leader] @param {Checkup} [checkup]
+ * The tone, the headline and its meaning.
+ * @param {Verdict} verdict @param {Checkup} [checkup]
  * @returns {[string, string, string]}
  */
-function verdict(members, leader, checkup) {
-  const voters = members.filter((member) => member.role === "voter");
-  const needed = Math.floor(voters.length / 2) + 1;
+function verdictWords({ kind, members, unhealthy, voters, quorum, spare }, checkup) {
   const doctor = "Run drax-cli doctor for advice.";
-  if (voters.filter((member) => member.status).length < needed) {
-    return ["bad", "No quorum", `Writes need ${needed} of ${voters.length} voters. ${doctor}`];
+  const margin = spare > 0 ? `The cluster is available, and can lose ${spare} of its voters.`
+    : voters < 3 ? "A cluster needs at least three voters to tolerate a failure."
+      : "The cluster is available, but cannot lose another voter.";
+  if (kind === "no_quorum") {
+    return ["bad", "No quorum", `Writes need ${quorum} of ${voters} voters. ${doctor}`];
   }
-  if (!leader) return ["bad", "No leader", `Writes are waiting for an election. ${doctor}`];
-  const out = members.filter(({ status }) => !status?.leader || status.no_space);
-  const spare = voters.filter((member) => !out.includes(member)).length - needed;
-  if (out.length) {
-    const next = spare > 0 ? `The cluster is available, and can lose ${spare} more of its voters.`
-      : spare === 0 ? "The cluster is available, but cannot lose another voter." : doctor;
-    const verb = out.length === 1 ? "is" : "are";
-    return ["warn", `${out.length} of ${members.length} members ${verb} unavailable`, next];
+  if (kind === "no_leader") {
+    return ["bad", "No leader", `Writes are waiting for an election. ${doctor}`];
+  }
+  if (kind === "no_space") {
+    return ["warn", "Out of space", `Reads work, but writes that add data are refused. ${doctor}`];
+  }
+  if (kind === "degraded") {
+    const headline = members === 1 ? "The node is unavailable"
+      : `${unhealthy} of ${members} members ${unhealthy === 1 ? "is" : "are"} unavailable`;
+    return spare < 0 ? ["bad", headline, doctor] : ["warn", headline, margin];
   }
   const tone = !checkup ? "unchecked" : checkup.findings.length ? "warn" : "good";
-  return [tone, members.length > 1 ? `All ${members.length} members are up` : "The node is up",
-    spare ? `The cluster can lose ${spare} of its voters and stay available.`
-      : "A cluster needs at least three voters to tolerate a failure."];
+  return [tone, members > 1 ? `All ${members} members are up` : "The node is up", margin];
 }
 
 /** @param {string} tone @param {string} headline @param {string} meaning */
@@ -148,6 +152,7 @@ function card(member, commit) {
   return html("li", { class: `card ${role}` },
     html("h2", {}, html("span", {}, member.addr), html("span", { class: "badge" }, role)),
     html("small", {}, `${member.role} ${member.id}`),
+    ...(status && member.unhealthy ? [html("p", {}, `Unavailable: ${member.unhealthy}.`)] : []),
     status ? html("dl", {}, ...metrics(status, commit)) : html("p", {}, why));
 }
 

@@ -80,6 +80,7 @@ class RestoredOnEveryMember(DraxTestCase):
         for node in nodes:
             wait_until(lambda: "separate" in (node.status()["problem"] or ""), 60, "its stop")
             self.fails("UNAVAILABLE", node.call, "put", "key", node.name)
+            self.assertEqual(cli_run("health", "--all", endpoints=node.addr)[0], 1)
 
     def second_restart_after(self, command: str) -> None:
         self.second.stop()

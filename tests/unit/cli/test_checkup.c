@@ -1,4 +1,5 @@
-/* The findings in the web UI: when they are computed, and what they leave out. */
+/* The findings in the web UI: when they are computed, what they leave out, and that they agree with
+ * the verdict. */
 #include <string.h>
 
 #include "cli/drax-cli/doctor/doctor.h"
@@ -107,6 +108,57 @@ static void quorum_loss_comes_without_the_rescue_commands(void **state) {
     texts_check(report, &no_backups, (const char *[]){lost, down, down, NULL});
 }
 
+/* A report of three healthy voters. The last `count` of them get `fields` in their status. */
+static json_t *report_of_three(int count, const char *fields) {
+    json_t *members = json_array(), *changes = json_loads(fields, 0, NULL);
+    for (int id = 1; id <= 3; id++) {
+        json_t *status = json_pack("{s:i,s:i,s:i,s:s}", "cluster", 7, "node", id, "leader", 1,
+                                   "version", drax_version());
+        if (id > 3 - count)
+            assert_int_equal(json_object_update(status, changes), 0);
+        json_array_append_new(members, json_pack("{s:i,s:s,s:i,s:o}", "id", id, "role", "voter",
+                                                 "answered_ms", 9000, "status", status));
+    }
+    json_decref(changes);
+    return json_pack("{s:O,s:o}", "status", json_at(json_array_get(members, 0), "status"),
+                     "members", members);
+}
+
+static void the_verdict_and_the_findings_agree(void **state) {
+    (void) state;
+    static const struct {
+        const char *fields, *word;
+        int count;
+        verdict_kind_t kind;
+        int spare, findings;
+    } rows[] = {
+        {"{}", "healthy", 0, VERDICT_HEALTHY, 1, 0},
+        {"{\"leader\": null}", "leaderless", 1, VERDICT_DEGRADED, 0, 1},
+        {"{\"leader\": null}", "leaderless", 3, VERDICT_NO_LEADER, -2, 1},
+        {"{\"availability\": \"left_behind\"}", "left_behind", 1, VERDICT_DEGRADED, 0, 1},
+        {"{\"availability\": \"starting\"}", "starting", 1, VERDICT_DEGRADED, 0, 1},
+        {"{\"availability\": \"stalled\"}", "stalled", 3, VERDICT_DEGRADED, -2, 3},
+        {"{\"no_space\": true}", "healthy", 1, VERDICT_HEALTHY, 0, 1},
+        {"{\"no_space\": true}", "healthy", 2, VERDICT_NO_SPACE, -1, 2},
+        {"{\"vitals\": {\"etcd\": {\"running\": false}}}", "etcd_down", 1, VERDICT_DEGRADED, 0, 1},
+        {"{\"vitals\": {\"time_ms\": 9000, \"etcd\": {\"cert_expiry_s\": 9}}}",
+         "certificate_expired", 3, VERDICT_DEGRADED, -2, 3},
+        {"{\"vitals\": {\"time_ms\": 9000, \"etcd\": {\"cert_expiry_s\": 10}}}", "healthy", 3,
+         VERDICT_HEALTHY, 1, 3},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        json_t *report = report_of_three(rows[i].count, rows[i].fields);
+        checkup_t checkup = {0};
+        assert_string_equal(verdict_of_member(doctor_member(report, 2)).word, rows[i].word);
+        assert_int_equal(verdict_of_cluster(report).kind, rows[i].kind);
+        assert_int_equal(verdict_of_cluster(report).spare, rows[i].spare);
+        assert_int_equal(count_at(&checkup, report, 0), -1);
+        assert_int_equal(count_at(&checkup, report, DOCTOR_PAUSE_MS), rows[i].findings);
+        checkup_reset(&checkup);
+        json_decref(report);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(findings_are_kept_for_30_s_and_dropped_when_old),
@@ -114,6 +166,7 @@ int main(void) {
         cmocka_unit_test(a_members_findings_name_no_user_path_or_command),
         cmocka_unit_test(backups_name_no_host_file_or_key),
         cmocka_unit_test(quorum_loss_comes_without_the_rescue_commands),
+        cmocka_unit_test(the_verdict_and_the_findings_agree),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

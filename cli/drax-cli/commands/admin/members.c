@@ -3,6 +3,7 @@
 #include "cli/drax-cli/commands/io/rows.h"
 #include "cli/drax-cli/text/json.h"
 #include "cli/status/collector.h"
+#include "cli/status/verdict.h"
 
 /* The timeout for each member's status. */
 #define MEMBER_TIMEOUT_MS 1000u
@@ -19,7 +20,7 @@ const command_t commands_health[] = {
      "Checks that the cluster serves requests",
      "Tries a read that needs a quorum, and prints healthy. doctor checks more.\n"
      "\n"
-     "  --all   print one line per member; the exit code is 1 unless all have a leader\n",
+     "  --all   print one line per member; the exit code is 1 unless all are healthy\n",
      0,
      0,
      {{"all", FLAG_SWITCH}},
@@ -38,7 +39,9 @@ static uint64_t member_timeout_ms(const cli_t *cli) {
     return MIN_OF(cli->timeout_ms, MEMBER_TIMEOUT_MS);
 }
 
-static int members_print(cli_t *cli, const char *const *head, member_fn *print) {
+/* `verdict` gets the verdict on what was printed, unless it is NULL. */
+static int members_print(cli_t *cli, const char *const *head, member_fn *print,
+                         verdict_t *verdict) {
     uint64_t timeout_ms = member_timeout_ms(cli);
     collector_t *collector = collector_new(cli->drax);
     json_t *report;
@@ -57,6 +60,8 @@ static int members_print(cli_t *cli, const char *const *head, member_fn *print) 
     int printed = rows_end(&rows, EXIT_OK);
     if (json_at(report, "status.warning"))
         cli_fail(EXIT_OK, "warning: %s", json_text_at(report, "status.warning"));
+    if (verdict)
+        *verdict = verdict_of_cluster(report);
     json_decref(report);
     return MAX_OF(printed, code);
 }
@@ -95,26 +100,31 @@ static int member_row(const cli_t *cli, rows_t *rows, const json_t *report, json
 int cli_status_all(cli_t *cli) {
     static const char *const head[] = {"ID",       "ADDR",   "ROLE",    "MEMBER",  "LEADER", "TERM",
                                        "REVISION", "COMMIT", "APPLIED", "VERSION", NULL};
-    return members_print(cli, head, member_row);
+    return members_print(cli, head, member_row, NULL);
 }
 
 static int health_row(const cli_t *cli, rows_t *rows, const json_t *report, json_t *member) {
-    bool led = json_at(member, "status.leader");
-    const char *health = led ? "healthy" : json_at(member, "status") ? "leaderless" : "unreachable";
-    const char *addr = json_text_at(member, "addr");
-    int code = EXIT_OK;
+    const char *addr = json_text_at(member, "addr"), *health = verdict_of_member(member).word;
     (void) report;
-    if (cli->output == OUTPUT_JSON) {
-        code = cli_json_print(stdout, json_pack("{s:s,s:s}", "addr", addr, "health", health));
-    } else {
-        rows_text(rows, addr);
-        rows_text(rows, health);
-    }
-    return code == EXIT_OK && !led ? EXIT_NOT : code;
+    if (cli->output == OUTPUT_JSON)
+        return cli_json_print(stdout, json_pack("{s:s,s:s}", "addr", addr, "health", health));
+    rows_text(rows, addr);
+    rows_text(rows, health);
+    return EXIT_OK;
+}
+
+static int health_all(cli_t *cli) {
+    static const char *const head[] = {"ADDR", "HEALTH", NULL};
+    verdict_t verdict = {0};
+    int code = members_print(cli, head, health_row, &verdict);
+    if (code != EXIT_OK)
+        return code;
+    if (!verdict.members)
+        return cli_fail(EXIT_NOT, "the node knows no members: run drax-cli doctor");
+    return verdict.unhealthy ? EXIT_NOT : EXIT_OK;
 }
 
 static int health_run(cli_t *cli) {
-    static const char *const head[] = {"ADDR", "HEALTH", NULL};
     char text[COLLECTOR_SPLIT_BYTES];
     collector_t *collector = collector_new(cli->drax);
     bool split = collector && collector_split(collector, member_timeout_ms(cli), text, sizeof text);
@@ -122,7 +132,7 @@ static int health_run(cli_t *cli) {
     if (split)
         return cli_fail(EXIT_NOT, "%s", text);
     if (cli->given[0])
-        return members_print(cli, head, health_row);
+        return health_all(cli);
     /* Another member must not answer in its place. */
     drax_options_discovery_set(cli->options, false);
     int error = drax_member_list(cli->drax, cli->options, NULL);
