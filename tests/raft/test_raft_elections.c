@@ -1,4 +1,5 @@
 /* test_raft_elections.c: elections on slow disks, the election timeout, and refused votes. */
+#include "actors/raft/core/loss.h"
 #include "tests/raft/core_helper.h"
 #include "tests/raft/timed.h"
 #include "tests/support/test.h"
@@ -296,6 +297,116 @@ static void an_only_voter_elects_no_leader_that_it_would_refuse(void **state) {
     raft_destroy(&core);
 }
 
+/* A weak vote travels as a refusal, so only a full pre-vote names the next term. */
+static void vote_comes(raft_t *core, message_kind_t kind, uint64_t from, vote_t vote) {
+    bool full = vote == VOTE_FULL;
+    message_t answer = core_message(kind, from, raft_term(core));
+    if (full && kind == MESSAGE_PRE_VOTE_RESULT)
+        answer.term++;
+    answer.vote_result.granted = full;
+    answer.to_boot = full ? 0 : vote;
+    core_step(core, answer);
+    core_write(core);
+}
+
+/* The refusal may have been meant for a copy of this node, which has an older log. */
+static void a_granted_pre_vote_replaces_a_refusal(void **state) {
+    (void) state;
+    raft_t *core = core_follower(3, CORE_BEGIN_MS);
+    raft_tick(core, raft_deadline_ms(core));
+    vote_comes(core, MESSAGE_PRE_VOTE_RESULT, 2, VOTE_REFUSED);
+    assert_int_equal(raft_term(core), 1);
+    vote_comes(core, MESSAGE_PRE_VOTE_RESULT, 2, VOTE_FULL);
+    assert_int_equal(raft_term(core), 2);
+    raft_destroy(&core);
+}
+
+/* Node 1 is the only voter, and has lost power. It hears that node `leader` leads in term 2, but
+ * gets no entry of that term. Node 2 is its learner. */
+static raft_t *only_voter_that_heard(uint64_t leader) {
+    config_t config = core_config(2);
+    config.members[1].role = MEMBER_LEARNER;
+    raft_t *core = restarted(&core_options, &config, RAFT_DOUBT_POWER);
+    core_step(core, core_message(MESSAGE_HEARTBEAT, leader, 2));
+    core_write(core);
+    assert_int_equal(raft_leader(core), leader);
+    return core;
+}
+
+static bool wins_with_its_learner_after_hearing(uint64_t leader) {
+    raft_t *core = only_voter_that_heard(leader);
+    raft_tick(core, CORE_BEGIN_MS + 2 * TIMEOUT_MS);
+    assert_int_equal(raft_role(core), RAFT_CANDIDATE);
+    vote_comes(core, MESSAGE_PRE_VOTE_RESULT, 2, VOTE_UNSURE);
+    vote_comes(core, MESSAGE_VOTE_RESULT, 2, VOTE_UNSURE);
+    bool wins = raft_role(core) == RAFT_LEADER;
+    raft_destroy(&core);
+    return wins;
+}
+
+/* The learner has lost power too, and with it the only entry of its term. */
+static void all_members_elect_a_leader_after_the_short_term_of_a_learner(void **state) {
+    (void) state;
+    assert_true(wins_with_its_learner_after_hearing(2));
+    assert_false(wins_with_its_learner_after_hearing(9)); /* an unknown leader proves a loss */
+}
+
+/* Node 2 keeps asking for a pre-vote, with a log that ends at `last`. Returns how long the full
+ * vote took, or UINT64_MAX if it did not come within two power-loss waits. */
+static uint64_t full_vote_wait_ms(raft_t *core, uint64_t last) {
+    for (uint64_t ms = 0; ms < 2 * (uint64_t) RAFT_DOUBT_MS; ms += RAFT_HEARTBEAT_MS) {
+        raft_tick(core, CORE_BEGIN_MS + ms);
+        if (grants_pre_vote(core, 2, last))
+            return ms;
+    }
+    return UINT64_MAX;
+}
+
+/* No election is unanimous if the learner's log names a member that has never started. */
+static void an_only_voter_gives_up_only_for_a_longer_log(void **state) {
+    (void) state;
+    raft_t *core = only_voter_that_heard(2);
+    assert_in_range(full_vote_wait_ms(core, CORE_LAST + 1), RAFT_DOUBT_MS,
+                    RAFT_DOUBT_MS + 2 * TIMEOUT_MS);
+    raft_destroy(&core);
+
+    core = only_voter_that_heard(2);
+    assert_int_equal(full_vote_wait_ms(core, CORE_LAST), UINT64_MAX);
+    assert_int_not_equal(raft_role(core), RAFT_LEADER);
+    raft_destroy(&core);
+}
+
+/* The membership was lost with the state, so any number of members may have the lost entries. */
+static void a_node_without_its_membership_waits_before_it_votes(void **state) {
+    (void) state;
+    raft_t *core = core_new(&(raft_boot_t){.term = 1,
+                                           .first_index = CORE_LAST + 1,
+                                           .last_index = CORE_LAST,
+                                           .commit = CORE_LAST,
+                                           .doubt = RAFT_DOUBT_POWER,
+                                           .runs = &(term_run_t){CORE_LAST, 1},
+                                           .run_count = 1});
+    assert_in_range(full_vote_wait_ms(core, CORE_LAST), RAFT_DOUBT_MS,
+                    RAFT_DOUBT_MS + 2 * TIMEOUT_MS);
+    raft_destroy(&core);
+}
+
+/* Two targets would campaign at once, and split the vote. */
+static void a_transfer_keeps_a_target_that_was_told_to_campaign(void **state) {
+    (void) state;
+    raft_t *core = core_leader(3);
+    core_acknowledge(core, 3, CORE_LAST + 1);
+    assert_int_equal(raft_transfer_rotate(core), 0);
+    assert_non_null(core_sent(raft_ready(core), MESSAGE_TIMEOUT_NOW, 3));
+
+    core_acknowledge(core, 2, CORE_LAST + 1); /* a new transfer would now choose node 2 */
+    assert_int_equal(raft_transfer_rotate(core), 0);
+    assert_null(core_sent(raft_ready(core), MESSAGE_TIMEOUT_NOW, 2));
+    assert_int_equal(raft_transfer(core, 0), 0);
+    assert_null(core_sent(raft_ready(core), MESSAGE_TIMEOUT_NOW, 2));
+    raft_destroy(&core);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(slow_disks_elect_a_leader),
@@ -310,6 +421,11 @@ int main(void) {
         cmocka_unit_test(a_node_without_the_time_campaigns_only_after_hearing_a_leader),
         cmocka_unit_test(a_node_that_led_without_recovering_lets_others_go_first),
         cmocka_unit_test(an_only_voter_elects_no_leader_that_it_would_refuse),
+        cmocka_unit_test(a_granted_pre_vote_replaces_a_refusal),
+        cmocka_unit_test(all_members_elect_a_leader_after_the_short_term_of_a_learner),
+        cmocka_unit_test(an_only_voter_gives_up_only_for_a_longer_log),
+        cmocka_unit_test(a_node_without_its_membership_waits_before_it_votes),
+        cmocka_unit_test(a_transfer_keeps_a_target_that_was_told_to_campaign),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -92,6 +92,35 @@ static void what_waits_too_long_is_refused(void **state) {
     no_answer_expected(f);
 }
 
+/* The state tells from this time whether the write's session may have expired meanwhile. */
+static void a_write_that_waited_keeps_the_time_of_its_arrival(void **state) {
+    fixture_t *f = *state;
+    const uint64_t arrival_ms = 500000;
+    paced_blocks_fill(f);
+    message_t status = {.kind = MESSAGE_RAFT_STATUS,
+                        .raft_status = {.cluster = 99,
+                                        .node = GATEWAY_NODE,
+                                        .leader = 5,
+                                        .term = 1,
+                                        .commit = 1,
+                                        .time_ms = arrival_ms},
+                        .config =
+                            config_copy(&(config_t){.index = 1, .level = LEVEL_DATED_BLOCKS})};
+    message_comes(f, ACTOR_RAFT, &status);
+    sent_alone(f, 'B', TXN);
+    nothing_expected(f);
+
+    f->now_ms += 100;
+    result_comes_simple(f, 1);
+    turn(f);
+    turn_at(f, f->now_ms + GATEWAY_GATHER_MS);
+    const message_t *proposal =
+        propose_expected(f, GATEWAY_PACED_BLOCKS + 1, GATEWAY_PACED_BLOCKS, 1);
+    block_t block;
+    assert_int_equal(block_open(&block, payload_slice(proposal->propose.payload)), 0);
+    assert_int_equal(block.taken_ms, arrival_ms);
+}
+
 static void a_write_that_waited_does_not_shorten_the_time_of_others(void **state) {
     fixture_t *f = *state;
     paced_blocks_fill(f);
@@ -240,6 +269,7 @@ int main(void) {
         TEST(only_two_blocks_with_ranges_are_in_flight),
         TEST(connections_take_turns),
         TEST(what_waits_too_long_is_refused),
+        TEST(a_write_that_waited_keeps_the_time_of_its_arrival),
         TEST(a_write_that_waited_does_not_shorten_the_time_of_others),
         TEST(the_window_of_large_writes_follows_the_throughput),
         TEST(a_put_passes_the_large_writes_of_another_client),

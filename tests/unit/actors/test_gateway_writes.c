@@ -388,6 +388,28 @@ static void the_boot_of_blocks_is_above_all_earlier_ones(void **state) {
     assert_int_equal(propose_expected(f, 2, 1, 1)->propose.boot, 2001);
 }
 
+/* The boot in the first block of a new gateway whose clock is behind the boot `known`. */
+static uint64_t boot_chosen(uint64_t known, uint64_t seed) {
+    void *state = NULL;
+    assert_int_equal(fixture_new(&state), 0);
+    fixture_t *f = state;
+    f->gateway->options.seed = seed;
+    message_t status = {.kind = MESSAGE_RAFT_STATUS,
+                        .raft_status = {.node = GATEWAY_NODE, .leader = 5, .gateway_boot = known}};
+    message_comes(f, ACTOR_RAFT, &status);
+    client_sends(f, 'A', PUT_1);
+    turn(f);
+    uint64_t boot = propose_expected(f, 1, 0, 1)->propose.boot;
+    fixture_destroy(&state);
+    return boot;
+}
+
+/* The blocks of the first process may still be in flight when the second one starts. */
+static void two_processes_that_know_the_same_boot_take_different_ones(void **state) {
+    (void) state;
+    assert_int_not_equal(boot_chosen(GATEWAY_BOOT + 50, 1), boot_chosen(GATEWAY_BOOT + 50, 2));
+}
+
 /* ---- refusals ---- */
 
 static void refused_without_leader_is_proposed_again(void **state) {
@@ -721,6 +743,7 @@ int main(void) {
         T(what_is_under_way_is_bounded),
         T(silence_is_answered_by_repetition),
         T(the_boot_of_blocks_is_above_all_earlier_ones),
+        cmocka_unit_test(two_processes_that_know_the_same_boot_take_different_ones),
         T(refused_without_leader_is_proposed_again),
         T(those_after_a_refused_one_follow_it_again),
         T(no_space_is_unavailable),

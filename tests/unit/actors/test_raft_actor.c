@@ -154,6 +154,27 @@ static void a_founder_takes_no_id_that_others_know(void **state) {
     assert_int_not_equal(fake_post_expect(&f->post, MESSAGE_FORMAT)->format.node, NODE);
 }
 
+/* The same, but it is started again with a --peer list that names only itself. */
+static void a_node_that_bootstraps_from_a_list_of_one_takes_a_new_id(void **state) {
+    fixture_t *f = *state;
+    const config_t alone = {.count = 1, .members = {{NODE, MEMBER_VOTER, "own:1", "own:2"}}};
+    storage_is_there(f);
+    opened_comes(f, &(message_opened_t){.node = NODE});
+    raft_actor_found(f->raft, &alone);
+    const message_t *format = fake_post_find(&f->post, MESSAGE_FORMAT);
+    assert_non_null(format);
+    assert_int_not_equal(format->format.node, NODE);
+    assert_int_equal(message_config(format)->members[0].id, format->format.node);
+}
+
+/* The gateway takes 0 for an unknown time, and would leave its blocks undated. */
+static void the_time_of_a_new_cluster_is_not_reported_as_unknown(void **state) {
+    fixture_t *f = *state;
+    leads(f);
+    assert_int_equal(raft_time_ms(f->raft->core), 0);
+    assert_int_equal(status_now(f).time_ms, 1);
+}
+
 static void a_founded_node_starts_from_its_log(void **state) {
     fixture_t *f = *state;
     config_t config = {.index = 1, .count = 1};
@@ -1534,6 +1555,22 @@ static void a_failed_snapshot_begins_again_when_offered(void **state) {
     fetch_expected(f, 0, 0);
 }
 
+/* No time passes here, so neither request is a retry after a timeout. */
+static void a_snapshot_is_resumed_when_its_sender_is_elected_again(void **state) {
+    fixture_t *f = *state;
+    joined(f);
+    offer_comes(f);
+    fetch_expected(f, 0, 0);
+    chunk_comes(f, LEADER, 6, 0, 0);
+    staged_comes(f, 6, 0, false, 0);
+    fetch_expected(f, 6, 1);
+    peer_comes(f, LEADER, &(message_t){.kind = MESSAGE_HEARTBEAT, .term = 2});
+    turn(f);
+    fetch_expected(f, 6, 1);
+    chunk_comes(f, LEADER, 6, 1, DRAX_ENOTFOUND); /* it has restarted, and forgotten the transfer */
+    fetch_expected(f, 0, 0);
+}
+
 static void state_wanted_comes(fixture_t *f) {
     message_t message = {.kind = MESSAGE_SNAPSHOT_FETCH};
     comes(f, ACTOR_STORAGE, &message);
@@ -1838,6 +1875,8 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         T(an_empty_home_founds_a_cluster),
         T(a_founder_takes_no_id_that_others_know),
+        J(a_node_that_bootstraps_from_a_list_of_one_takes_a_new_id),
+        T(the_time_of_a_new_cluster_is_not_reported_as_unknown),
         T(a_founded_node_starts_from_its_log),
         T(contradictions_end_the_actor),
         T(without_a_core_nothing_is_taken),
@@ -1899,6 +1938,7 @@ int main(void) {
         J(several_chunks_are_under_way),
         J(a_snapshot_of_an_unknown_leader_is_taken),
         J(a_failed_snapshot_begins_again_when_offered),
+        J(a_snapshot_is_resumed_when_its_sender_is_elected_again),
         J(a_lost_state_is_pulled_from_the_leader),
         J(a_snapshot_is_asked_for_once_there_is_a_way),
         T(a_lost_state_is_not_asked_of_oneself),

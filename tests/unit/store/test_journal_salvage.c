@@ -113,6 +113,26 @@ static void test_missing_segment(void **state) {
     }
 }
 
+/* The segment that continues the state is unreadable. A member must not keep the later segments,
+ * because it counts all entries before its log as committed. */
+static void test_repair_leaves_no_gap_after_the_state(void **state) {
+    (void) state;
+    const journal_options_t options = {
+        .segment_bytes = SEGMENT, .salt = SALT, .repair = true, .reached = 2, .reached_term = 1};
+    bench_t self;
+    char path[64];
+    journal_begin(&self);
+    path_set(path, 1);
+    fs_faulty_flip(self.disk, path, 9, 0xff);
+    int rc = journal_open(&self.journal, fs_faulty_fs(self.disk), "j", &options, self.detail,
+                          sizeof self.detail);
+    assert_int_equal(rc, 0);
+    assert_int_equal(journal_first_index(self.journal), options.reached + 1);
+    assert_int_equal(journal_last_index(self.journal), options.reached);
+    journal_close(&self.journal);
+    bench_end(&self);
+}
+
 static void test_nothing_left(void **state) {
     (void) state;
     bench_t self;
@@ -132,6 +152,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_one_damaged_byte),
         cmocka_unit_test(test_missing_segment),
+        cmocka_unit_test(test_repair_leaves_no_gap_after_the_state),
         cmocka_unit_test(test_nothing_left),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
