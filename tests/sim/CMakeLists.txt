@@ -21,7 +21,8 @@ target_link_libraries(drax_sim PRIVATE drax_sim_world)
 drax_command_test(sim_same nice $<TARGET_FILE:drax_sim> --seeds 1 12 --twice --no-shrink)
 drax_tests_set(sim_same TIMEOUT 300)
 
-# Schedules that once showed a bug.
+# Schedules that reach a rare state, or once showed a bug. They drift as the code changes, so a fix
+# in the product needs a unit test or a scenario, and a mutant.
 file(GLOB SIM_SCHEDULES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/schedules/*.txt)
 foreach(schedule ${SIM_SCHEDULES})
   get_filename_component(name ${schedule} NAME_WE)
