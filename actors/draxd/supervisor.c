@@ -391,7 +391,7 @@ int supervisor_run(settings_t *settings, const log_t *log) {
         return code;
     int rc = settings->as_etcd ? home_etcd_guard(settings->home) : 0;
     if (rc) /* a node must start on a full disk, too */
-        log_warning(log, "cannot create the file %s/member, which keeps etcd from starting there: %s",
+        log_warning(log, "cannot create the file %s/member, which keeps etcd out: %s",
                     settings->home, error_text(rc));
     self.beat_fd = watchdog_listen(self.beat_name);
     if (self.beat_fd < 0)

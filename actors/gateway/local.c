@@ -231,7 +231,8 @@ void gateway_admin(gateway_actor_t *self, uint64_t token, const request_t *reque
     }
     if (request->method == METHOD_MEMBER_ADD && self->options.isolated) {
         gateway_fail(self, token, RPC_INVALID_ARGUMENT,
-                     "this node has no peer ports, so another member could not reach it");
+                     "this node has no peer ports, so another member could not reach it. In the "
+                     "place of etcd, it opens them if --initial-cluster lists other members");
         return;
     }
     if (adds_loopback(&self->members, request, message.admin.raft_addr)) {

@@ -118,9 +118,10 @@ static void other_restore_met(raft_actor_t *self, const char *addr, uint64_t now
     raft_core_end(self, RAFT_EXCLUDED);
     raft_actor_problem(self, RAFT_PROBLEM_SECOND,
                        "this node and its peer %s were restored as separate clusters, so this "
-                       "node does not serve. Keep one restored node. Stop all the others, run "
-                       "draxd set-aside on them, and start them again, so that they join it. To "
-                       "keep separate clusters, stop this node and run draxd confirm-restore",
+                       "node does not serve. Keep the node that clients have written to, which is "
+                       "the one that started first. Stop all the others, run draxd set-aside on "
+                       "them, and start them again. To keep separate clusters, stop each node and "
+                       "run draxd confirm-restore",
                        addr);
 }
 

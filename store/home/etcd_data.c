@@ -123,9 +123,9 @@ int home_etcd_data_check(const char *home, char *detail, size_t detail_size) {
     snprintf(detail, detail_size,
              "%s has both Drax's data and etcd's directory member/, and either may be the one "
              "that you want. To keep Drax's data, move member/ elsewhere. To keep etcd's, move "
-             "Drax's files away with draxd set-aside --home DIRECTORY, and then start etcd, or "
+             "Drax's files away with draxd set-aside --home %s, and then start etcd, or "
              "restore its snapshot in a new directory (see MIGRATING.md)",
-             home);
+             home, home);
     return DRAX_ECONFIG;
 }
 
