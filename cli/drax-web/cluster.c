@@ -1,5 +1,6 @@
-/* cluster.c: serves /api/cluster, the report of collector.h with the fields "verdict", "backup" and "checkup", and with "unhealthy" for each member that is. It is cached, so the members are queried at most five times a second, however many browsers are
- * open. */
+/* cluster.c: serves /api/cluster, the report of collector.h with the fields "verdict", "backup" and
+ * "checkup". A member that is not healthy has the reason in "unhealthy". The report is cached, so
+ * the members are queried at most five times a second, however many browsers are open. */
 #include <time.h>
 
 #include "cli/drax-web/web.h"

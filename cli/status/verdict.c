@@ -5,6 +5,10 @@ availability_t status_availability(const json_t *status) {
     return availability_parse(slice_of_text(json_text_at(status, "availability")));
 }
 
+bool status_etcd_down(const json_t *status) {
+    return json_is_false(json_at(status, "vitals.etcd.running"));
+}
+
 /* Only the server's own certificate counts, because --etcd-ca may keep an expired authority beside
  * its successor. */
 static bool certificate_expired(const json_t *status) {
@@ -22,7 +26,7 @@ health_t verdict_of_member(const json_t *member) {
     if (availability != AVAILABILITY_SERVING)
         return (health_t){HEALTH_NOT_SERVING, availability_name(availability),
                           availability_text(availability)};
-    if (json_is_false(json_at(status, "vitals.etcd.running")))
+    if (status_etcd_down(status))
         return (health_t){HEALTH_ETCD_DOWN, "etcd_down", "this node's etcd port is closed"};
     if (certificate_expired(status))
         return (health_t){HEALTH_CERTIFICATE_EXPIRED, "certificate_expired",
@@ -34,7 +38,7 @@ verdict_t verdict_of_cluster(const json_t *report) {
     const json_t *members = json_at(report, "members");
     verdict_t verdict = {.members = (int) json_array_size(members)};
     bool has_leader = json_at(report, "status.leader");
-    int running = 0, serving = 0, with_room = 0; /* of the voters */
+    int running = 0, with_room = 0; /* of the voters */
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *member = json_array_get(members, i);
         health_kind_t health = verdict_of_member(member).kind;
@@ -44,16 +48,15 @@ verdict_t verdict_of_cluster(const json_t *report) {
             continue;
         verdict.voters++;
         running += health != HEALTH_UNREACHABLE || json_at(member, "shielded");
-        serving += health == HEALTH_HEALTHY;
         with_room += health == HEALTH_HEALTHY && !json_number_at(member, "status.no_space");
     }
     verdict.quorum = verdict.voters / 2 + 1;
     verdict.spare = with_room - verdict.quorum;
     if (!has_leader)
         verdict.kind = running < verdict.quorum ? VERDICT_NO_QUORUM : VERDICT_NO_LEADER;
-    else if (serving >= verdict.quorum && with_room < verdict.quorum)
-        verdict.kind = VERDICT_NO_SPACE;
+    else if (verdict.unhealthy)
+        verdict.kind = VERDICT_DEGRADED;
     else
-        verdict.kind = verdict.unhealthy ? VERDICT_DEGRADED : VERDICT_HEALTHY;
+        verdict.kind = verdict.spare < 0 ? VERDICT_NO_SPACE : VERDICT_HEALTHY;
     return verdict;
 }

@@ -29,8 +29,8 @@ typedef struct health {
 typedef enum {
     VERDICT_NO_QUORUM,
     VERDICT_NO_LEADER,
-    VERDICT_NO_SPACE, /* a quorum is healthy, but too few of its voters have room */
     VERDICT_DEGRADED, /* a member is not healthy */
+    VERDICT_NO_SPACE, /* no quorum has room */
     VERDICT_HEALTHY
 } verdict_kind_t;
 
@@ -42,6 +42,8 @@ typedef struct verdict {
 } verdict_t;
 
 availability_t status_availability(const json_t *status);
+bool status_etcd_down(const json_t *status);
+
 health_t verdict_of_member(const json_t *member);
 verdict_t verdict_of_cluster(const json_t *report);
 

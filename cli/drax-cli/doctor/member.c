@@ -171,38 +171,28 @@ static void machine_judge(doctor_t *self, const json_t *member) {
                     json_number_at(vitals, "memory_percent"));
 }
 
-/* Whether the member had the same health in the earlier report, because an election or a single
- * restart takes only a moment. */
-static bool health_lasts(const doctor_t *self, const json_t *member, health_kind_t kind) {
+/* The same member in the earlier report, or NULL. */
+static const json_t *member_before(const doctor_t *self, const json_t *member) {
     const json_t *earlier;
     for (size_t i = 0; (earlier = doctor_member(self->before, i)); i++)
         if (json_number_at(earlier, "id") == json_number_at(member, "id"))
-            return verdict_of_member(earlier).kind == kind;
-    return false;
+            break;
+    return earlier;
 }
 
-/* Every member that stays unhealthy gets a finding, here or where the comments say. */
+/* Reports the kinds of bad health that no other finding covers. They must be in both reports,
+ * because an election or a single restart takes only a moment. */
 static void health_judge(doctor_t *self, const json_t *member) {
+    const json_t *status = json_at(member, "status"), *earlier = member_before(self, member);
     const health_t health = verdict_of_member(member);
-    if (!self->has_leader || !health_lasts(self, member, health.kind))
-        return;
-    switch (health.kind) {
-    case HEALTH_LEADERLESS:
-    case HEALTH_NOT_SERVING:
-        if (!availability_is_aside(
-                status_availability(json_at(member, "status")))) /* reports_judge */
-            doctor_find(self, "unhealthy", member, "%s. Its log has the details", health.text);
-        break;
-    case HEALTH_ETCD_DOWN:
+    bool unready = health.kind == HEALTH_LEADERLESS || health.kind == HEALTH_NOT_SERVING;
+    bool reported = !self->has_leader || availability_is_aside(status_availability(status));
+    if (unready && !reported && verdict_of_member(earlier).kind == health.kind)
+        doctor_find(self, "unready", member, "%s. Its log has the details", health.text);
+    if (status_etcd_down(status) && status_etcd_down(json_at(earlier, "status")))
         doctor_find(self, "etcd", member,
                     "drax-etcd is not running, so etcd clients cannot use this node. The "
                     "node's log says why. Check that no other program has the --etcd port");
-        break;
-    case HEALTH_UNREACHABLE:         /* silence_judge */
-    case HEALTH_CERTIFICATE_EXPIRED: /* certificates_judge */
-    case HEALTH_HEALTHY:
-        break;
-    }
 }
 
 /* `field` is in the member's `vitals.etcd`. */

@@ -7,7 +7,8 @@ import { plotsAdd } from "./plots.js";
 import { count, duration, relative, size } from "./text.js";
 
 /**
- * As in docs/reference/PROTOCOL.md, cli/status/ (collector.h, verdict.h) and cli/drax-web/checkup.h.
+ * As in docs/reference/PROTOCOL.md, cli/status/collector.h, cli/status/verdict.h and
+ * cli/drax-web/checkup.h.
  * @typedef {Record<string, number> & {running: boolean}} Etcd
  * @typedef {Record<string, number> & {unreached: number[], etcd?: Etcd}} Vitals
  * @typedef {{addr: string, role: string, leader: number?, term: number, revision: number,
