@@ -1,11 +1,12 @@
 """Contract section 2, the outside of a message: envelopes, msgid, kinds, shapes, limits, order."""
 
+import signal
 import unittest
 
 import msgpack
 import zmq
 
-from harness import ServerTestCase
+from harness import ServerTestCase, pid_signal
 from wire import RpcError, key_bytes, request_pack
 
 DEFAULT_MAX_REQUEST = 1572864
@@ -253,7 +254,21 @@ class Order(ProtocolTest):
         self.assertEqual(self.c.answer(sent[3])["revision"], first + 1)
 
     def test_a_slow_request_does_not_hold_up_another_client(self):
-        """Only the other client's last call lets the slow request end, so their order is certain."""
+        """Storage goes on only after the other client has its answers. If those waited for the
+        puts, the puts would time out."""
+        node = self.node(flags=["--actors", "processes"])
+        slow, other = self.client(node), self.client(node)
+        storage = node.kill("storage", signal.SIGSTOP)
+        sent = [slow.send("put", f"slow/{i}", b"x" * 100000) for i in range(10)]
+        slow.call("ping")  # so the gateway has read the puts
+        other.call("ping")
+        other.call("status")
+        self.assertEqual(slow.answers, {})
+        pid_signal(storage, signal.SIGCONT)
+        self.assertEqual([slow.answer(msgid)["index"] for msgid in sent], list(range(1, 11)))
+
+    def test_a_waiting_lock_does_not_hold_up_another_client(self):
+        """Only the other client's last call ends the wait, so their order is certain."""
         other = self.client(self.server)
         held = other.call("lock", "slow/lock", ttl_ms=600000)
         slow = self.c.send("lock", "slow/lock", {"ttl_ms": 600000, "wait_ms": 600000})
