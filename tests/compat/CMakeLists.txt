@@ -12,11 +12,14 @@ function(drax_compat_test release name)
 endfunction()
 
 file(GLOB releases CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/releases releases/*)
+list(SORT releases COMPARE NATURAL)
+list(GET releases -1 latest)
 foreach(release ${releases})
   # The tests of release 0.1.0 choose ports from 10000 to 32000 without reserving them, and the old
   # data directories have fixed ports in that range. So only one of these tests runs at a time.
   drax_python_test(compat_${release} -m unittest -v checker.test_data checker.test_interface
-                   IMPORTS docs ENVIRONMENT DRAX_COMPAT_RELEASE=${release})
+                   IMPORTS docs ENVIRONMENT DRAX_COMPAT_RELEASE=${release}
+                   DRAX_CFLAGS=${DRAX_TEST_CFLAGS})
   drax_tests_set(compat_${release} TIER check COST 60 TIMEOUT 900 RESOURCE_LOCK released_ports)
 
   # ctest adds this fixture to any other tier that has a test which needs it.
@@ -27,13 +30,13 @@ foreach(release ${releases})
                  FIXTURES_SETUP released_${release})
 
   drax_compat_test(${release} rolling test_rolling.Rolling)
-  drax_tests_set(compat_${release}_rolling TIER release LONGER COST 300 RUN_SERIAL ON)
+  drax_tests_set(compat_${release}_rolling LONGER COST 300 RUN_SERIAL ON)
 
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS releases/${release}/mixed.txt)
   file(STRINGS releases/${release}/mixed.txt tests)
   drax_compat_test(${release} mixed ${tests})
-  if(release VERSION_LESS 0.4.0)
-    drax_tests_set(compat_${release}_mixed TIER release)
+  if(NOT release STREQUAL latest)
+    drax_tests_set("compat_${release}_(mixed|rolling)" TIER release)
   endif()
 endforeach()
 

@@ -1,11 +1,11 @@
-"""The etcd port's logins after an upgrade from release 0.4.0, and that release's drax-cli."""
+"""The etcd port's logins after an upgrade from release 0.4.0, and an earlier drax-cli's backups."""
 
 import os
 
 import keyed
 from etcd_harness import EtcdError, EtcdTestCase, call, login
 from harness import DRAXD
-from test_rolling import RELEASED, released_run
+from test_rolling import NEWEST, RELEASED, released_run
 
 
 class Logins(EtcdTestCase):
@@ -16,16 +16,18 @@ class Logins(EtcdTestCase):
         node.restart()
         with self.assertRaisesRegex(EtcdError, "upgrade finish"):
             call(node, "auth/disable", token)
-        self.assertEqual(node.call("upgrade_finish")["level"], 4)
+        self.assertEqual(node.call("upgrade_finish")["level"], NEWEST)
         self.assertEqual(node.status()["etcd_logins"], "on")
         call(node, "auth/disable", token)
         self.assertEqual(node.status()["etcd_logins"], "off")
         released_run("drax-cli", "--endpoints", node.home, "key", "on")
         self.assertEqual(node.status()["etcd_logins"], "on")
 
-    def test_the_earlier_cli_saves_a_cluster_of_version_4(self) -> None:
+
+class Backups(EtcdTestCase):
+    def test_the_earlier_cli_saves_a_cluster_of_the_newest_version(self) -> None:
         node = self.etcd_node(key=True)
-        self.assertEqual(node.status()["level"], 4)
+        self.assertEqual(node.status()["level"], NEWEST)
         call(node, "auth/disable", login(node, node.user_add("admin", admin=True)))
         call(node, "kv/put", key="aw==", value="dg==")  # so that the history has a guest
         for logins in "off", "on":

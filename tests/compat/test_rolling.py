@@ -25,6 +25,8 @@ from workload import LoadTestCase
 
 RELEASED = os.environ.get("DRAX_RELEASED", "")
 CONVERTED = "0.1.0", "0.2.0", "0.3.0"  # these releases cannot open the present state
+NEWEST = 4  # the cluster version of the present build
+FINISHED = b"%d\n" % NEWEST  # what `upgrade finish` prints
 ROUNDS = int(os.environ.get("DRAX_COMPAT_ROUNDS", "1"))
 WRITES_BETWEEN = 50
 RECORDS = 300  # of an import
@@ -265,7 +267,7 @@ class Finish(RollingTestCase):
         self.assertNotEqual(self.finish()[0], 0)
         for member in (first, third):
             self.change(member, BIN)
-        self.assertEqual(self.finish(), (0, b"4\n"))
+        self.assertEqual(self.finish(), (0, FINISHED))
         self.assertNotEqual(self.restored(), 0)
         self.assertEqual(first.stop()[0], 0)
         first.bin = RELEASED
@@ -359,10 +361,10 @@ class Mixed(RollingTestCase):
             for member in self.members:
                 self.change(member, folder)
                 if any(each.bin == RELEASED for each in self.members):
-                    self.assertNotEqual(self.finish()[1], b"4\n")
+                    self.assertNotEqual(self.finish()[1], FINISHED)
                 self.exercise()
         self.assertEqual({member.status()["level"] for member in self.members}, {1})
-        self.assertEqual(self.finish(), (0, b"4\n"))
+        self.assertEqual(self.finish(), (0, FINISHED))
         self.exercise()
 
 

@@ -6,7 +6,7 @@ import unittest
 
 import test_rolling
 from harness import BIN, cli_run, wait_until
-from test_rolling import PATIENCE, RELEASED, WRITES_BETWEEN, Member
+from test_rolling import FINISHED, NEWEST, PATIENCE, RELEASED, WRITES_BETWEEN, Member
 
 LONG_MS = 3_600_000
 
@@ -53,7 +53,7 @@ class Upgrade(test_rolling.Mixed):
         for member, folder in (first, BIN), (second, BIN), (first, RELEASED), (third, BIN):
             self.change(member, folder)
             self.lead(member)
-            self.assertNotEqual(self.finish()[1], b"4\n")
+            self.assertNotEqual(self.finish()[1], FINISHED)
             for each in self.members:
                 self.ids_continue(each)
             self.trees_delete(member)
@@ -62,7 +62,7 @@ class Upgrade(test_rolling.Mixed):
         self.sizes_need_only_an_upgraded_node(old=first, new=second)
         self.change(first, BIN)
         self.assertEqual(self.levels(), {2})
-        self.assertEqual(self.finish(), (0, b"4\n"))
+        self.assertEqual(self.finish(), (0, FINISHED))
         for member in self.members:
             self.ids_continue(member)
         self.write(first, "put", "fenced", "", fence=["held/1", 2])
@@ -70,7 +70,7 @@ class Upgrade(test_rolling.Mixed):
         self.write(first, "lease_revoke", 1)
         self.assertFalse(third.call("exists", "leased/1")["exists"])
         self.states_agree()
-        self.assertEqual(self.levels(), {4})
+        self.assertEqual(self.levels(), {NEWEST})
 
     def test_under_load(self) -> None:
         self.start(RELEASED, RELEASED, RELEASED)
@@ -78,33 +78,35 @@ class Upgrade(test_rolling.Mixed):
         for member in self.members:
             self.progress_wait(WRITES_BETWEEN)
             self.change(member, BIN)
-        self.assertEqual(self.finish(), (0, b"4\n"))
+        self.assertEqual(self.finish(), (0, FINISHED))
         self.progress_wait(WRITES_BETWEEN)
         self.load_end()
         self.states_agree()
 
 
 class SameFormats(Upgrade):
-    """Release 0.4.0 has the present formats, so it can come back until the upgrade is finished."""
+    """From 0.4.0 on, a release has the present formats, and can come back until the finish."""
 
     def test_there_and_back_and_finished(self) -> None:
-        """Each release leads the other, and 0.4.0 opens the data that this release has written."""
+        """Each release leads the other, and the earlier one opens what this one has written."""
         self.start(RELEASED, RELEASED, RELEASED)
         first, second, third = self.members
+        before = {first.status()["level"]}
         self.last_id = self.write(first, "lease_grant", LONG_MS)["lease"]
         for member, folder in (first, BIN), (second, BIN), (third, BIN), (first, RELEASED):
             self.change(member, folder)
             self.lead(member)
-            self.assertEqual(self.levels(), {3})
+            self.assertEqual(self.levels(), before)
             for each in self.members:
                 self.ids_continue(each)
             self.trees_delete(member)
             self.large_values_read(member)
             self.states_agree()
         self.assertFalse(first.logged("snapshot installed"))
-        self.assertNotEqual(self.finish()[1], b"4\n")
+        if before != {NEWEST}:
+            self.assertNotEqual(self.finish()[1], FINISHED)
         self.change(first, BIN)
-        self.assertEqual(self.finish(), (0, b"4\n"))
+        self.assertEqual(self.finish(), (0, FINISHED))
         self.ids_continue(first)
         self.states_agree()
 

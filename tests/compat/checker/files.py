@@ -2,11 +2,10 @@
 
 import functools
 import re
-import subprocess
-from pathlib import Path
 
+from checker import project
 from checker.release import ReleaseTestCase
-from installed import BUILD, SOURCE
+from installed import SOURCE
 from wire import CODES
 
 
@@ -26,13 +25,20 @@ def first_column(heading: str) -> list[str]:
 class Files(ReleaseTestCase):
     def install_check(self, name: str, _: str) -> None:
         """`lib` stands for the folder of libraries."""
-        prefix = Path("usr").resolve()
-        if not prefix.exists():
-            subprocess.run(["cmake", "--install", BUILD, "--prefix", prefix], check=True,
-                           capture_output=True, timeout=120)
+        prefix = project.prefix()
         folder, _, rest = name.partition("/")
         top = next(prefix.rglob("libdrax.so")).parent if folder == "lib" else prefix / folder
         self.assertTrue((top / rest).exists())
+
+    def cmake_check(self, name: str, _: str) -> None:
+        """A subproject is only configured, because a build would compile all of Drax again."""
+        way, target = name.split()
+        self.assertIn(f"-- found {target}", project.configure(way))
+        if way == "find_package":
+            self.assertTrue(project.program(target).exists())
+
+    def cmakeoption_check(self, name: str, default: str) -> None:
+        self.assertIn(f"{name}:BOOL={default}", project.configure("add_subdirectory"))
 
     def errors_check(self, _: str, codes: str) -> None:
         """There may be no others, because clients take an unknown code for a broken protocol."""

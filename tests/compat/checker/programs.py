@@ -142,6 +142,14 @@ class Programs(ReleaseTestCase):
             else:
                 self.draxd_says(os.EX_USAGE, f"{flag}: ", form, "\n", last, "x")
 
+    def etcdflag_check(self, word: str, _: str) -> None:
+        """No node starts, even if the flag takes the next word for its value."""
+        self.assertIn("--first-bad", draxd_run("etcd", word, "--first-bad", "--second-bad")[1])
+
+    def etcdprints_check(self, flag: str, then: str) -> None:
+        code, said = draxd_run("etcd", flag)
+        self.assertEqual((code, said[: len(then)]), (0, then))
+
     def setting_refused(self, text: str, *words: str, **variables: str) -> None:
         """The flags keep draxd from the usual directory and ports, in case it takes the value."""
         nowhere = {"home": "/dev/null/none", "addr": f"{HOST}:{ports_find(1, 2)[0]}"}

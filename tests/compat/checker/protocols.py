@@ -9,7 +9,8 @@ from collections.abc import Iterator
 from typing import Any
 
 from checker.methods import HOUR_MS, Caller
-from checker.release import HTTP_OFFSET, EtcdClient, OldNode, ReleaseTestCase, names_so_far
+from checker.release import ETCD_OFFSET, HTTP_OFFSET, EtcdClient, OldNode, ReleaseTestCase
+from checker.release import names_so_far
 from harness import PATIENCE_S, wait_until
 
 NO_VALUE = 0.5  # of any option, so a call with it does nothing
@@ -33,18 +34,20 @@ class Protocols(ReleaseTestCase):
     # ---- the native protocol ----
 
     def calls_make(self) -> None:
-        """Makes all calls in order, at the leader. They may use a LEASE and an INDEX of r/b."""
+        """Makes all calls in order, at the leader. They may use a LEASE, a SPARE lease, and an
+        INDEX of r/b."""
         node = self.server
         node.call("leader_transfer", node.status()["node"])
         wait_until(lambda: node.status()["role"] == "leader", PATIENCE_S, "the transfer")
         node.call("put", "r/a", "1", ttl_ms=HOUR_MS)
         lease = node.call("lease_grant", HOUR_MS)["lease"]
+        spare = node.call("lease_grant", HOUR_MS)["lease"]
         index = node.call("put", "r/b", "1")["index"]
         self.positional: dict[str, list[Any]] = {}
         self.types: dict[str, str] = {}
         for call in names_so_far("rpc"):
             call = call.replace("LEASE", str(lease)).replace("INDEX", str(index))
-            method, *params = json.loads(call)
+            method, *params = json.loads(call.replace("SPARE", str(spare)))
             self.positional[method] = [param for param in params if not isinstance(param, dict)]
             for path, kind in fields(node.call(method, *params)):
                 self.types[f"{method} {path}"] = kind
@@ -99,10 +102,17 @@ class Protocols(ReleaseTestCase):
 
     # ---- HTTP ----
 
-    def http_check(self, name: str, then: str) -> None:
+    def http_check(self, name: str, then: str, offset: int = HTTP_OFFSET) -> None:
         path, _, accept = name.partition(" as ")
-        with self.server.http(HTTP_OFFSET, path, Accept=accept or "*/*") as response:
+        with self.server.http(offset, path, Accept=accept or "*/*") as response:
             self.assertEqual(f"{response.status} {response.headers.get_content_type()}", then)
+
+    def etcdhttp_check(self, name: str, then: str) -> None:
+        self.http_check(name, then, ETCD_OFFSET)
+
+    def etcdmetric_check(self, name: str, _: str) -> None:
+        with self.server.http(ETCD_OFFSET, "/metrics") as response:
+            self.assertIn(f"\n{name} ", response.read().decode())
 
     @functools.cached_property
     def metrics(self) -> str:

@@ -15,9 +15,10 @@ from typing import Any
 from unittest import mock
 
 import keyed
+from checker import project
 from harness import DRAXD, PATIENCE_S, DraxTestCase, Node, cli_run, environment, ports_find
 from harness import wait_until
-from wire import RpcError
+from wire import Client, RpcError
 
 Facts = dict[str, Any]
 FOLDER = Path(__file__).resolve().parents[1] / "releases" / os.environ["DRAX_COMPAT_RELEASE"]
@@ -108,9 +109,11 @@ class OldNode(Node):
             return str(error)
         return ""
 
+    def endpoints(self) -> str:
+        return f"./admin.drax,{self.addr}" if self.keyed else self.addr
+
     def cli(self, *words: str) -> tuple[int, bytes, str]:
-        endpoints = f"./admin.drax,{self.addr}" if self.keyed else self.addr
-        return cli_run("--endpoints", endpoints, "--timeout", "30s", *words)
+        return cli_run("--endpoints", self.endpoints(), "--timeout", "30s", *words)
 
     def http(self, offset: int, path: str, body: bytes | None = None, **headers: str) -> Any:
         """The open response, whatever its status."""
@@ -120,6 +123,46 @@ class OldNode(Node):
             return opener.open(request, timeout=PATIENCE_S)
         except urllib.error.HTTPError as error:
             return error
+
+
+class LocalNode(OldNode):
+    """Every native call goes through the socket in the data directory, whoever makes it."""
+
+    def client(self, **_: Any) -> Client:
+        return Client(f"ipc://{self.home}/run/{'admin' if self.keyed else 'local'}.ipc")
+
+    def endpoints(self) -> str:
+        return self.home
+
+    def is_ready_line(self, line: str) -> bool:
+        return "ready addr=" in line
+
+
+class EmbeddedNode(LocalNode):
+    def __init__(self, name: str, etcd: bool) -> None:
+        super().__init__(name, etcd)
+        self.keyed = False
+
+    def argv(self, *_: str) -> list[str]:
+        return [str(project.program("drax::node_static")), self.home]
+
+
+class AsEtcdNode(LocalNode):
+    """Starts through the installed link, and finds its data directory by its name."""
+
+    def __init__(self, name: str, etcd: bool) -> None:
+        super().__init__(name, etcd)
+        self.env.update(ETCD_MAX_TXN_OPS="2", ETCD_PORT="set by Kubernetes")
+
+    def argv(self, *_: str) -> list[str]:
+        url = f"http://{self.address(ETCD_OFFSET)}"
+        return [str(project.prefix() / "libexec/drax/as-etcd/etcd"),
+                "-name", self.name.removesuffix(".etcd"),
+                f"--listen-client-urls={url}", "--advertise-client-urls", url,
+                "--listen-metrics-urls", f"http://{self.address(HTTP_OFFSET)}"]
+
+
+KINDS = {None: OldNode, "local": LocalNode, "embedded": EmbeddedNode, "as etcd": AsEtcdNode}
 
 
 class EtcdClient:
@@ -134,7 +177,9 @@ class EtcdClient:
 
     def call(self, who: str, path: str, body: dict[str, Any]) -> Any:
         """The open response to the call, or to a login that failed. `who` is NAME:PASSWORD, or a
-        name alone for the password of its credentials file."""
+        name alone for the password of its credentials file. An empty `who` does not log in."""
+        if not who:
+            return self.post(path, body)
         if who not in self.tokens:
             name, _, password = who.partition(":")
             password = password or keyed.cli("user", "password", f"{name}.drax").strip()
@@ -179,7 +224,7 @@ class ReleaseTestCase(DraxTestCase):
 
     def old_node(self, name: str, facts: Facts) -> OldNode:
         """A node that is not started yet."""
-        node = OldNode(name, facts["etcd"])
+        node = KINDS[facts.get("kind")](name, facts["etcd"])
         self.nodes.append(node)
         self.addCleanup(node.close)
         return node

@@ -11,7 +11,7 @@ from pathlib import Path
 import keyed
 from checker.answers import DAY_MS, differences, fits
 from checker.release import ETCD_OFFSET, EXPECTED, FOLDER, HOST, Facts, OldNode, ReleaseTestCase
-from checker.release import draxd_run, facts_of, start
+from checker.release import HTTP_OFFSET, draxd_run, facts_of, listens, recorded, start
 from harness import BIN, PATIENCE_S, cli_run, wait_until
 
 VERIFY_LEVEL = 3  # the first cluster version that has all methods of `intact_check`
@@ -72,6 +72,12 @@ class Data(ReleaseTestCase):
         status = node.status()
         self.assertTrue(fits(then, status, 0), f"{status}, and was {then}")
 
+    def routes_check(self, node: OldNode, facts: Facts) -> None:
+        for path, status in facts.get("routes", {}).items():
+            wait_until(lambda: listens(node.port + HTTP_OFFSET), PATIENCE_S, "the HTTP port")
+            with node.http(HTTP_OFFSET, path) as response:
+                self.assertEqual(response.status, status, path)
+
     def intact_check(self, node: OldNode, facts: Facts) -> None:
         """Right answers are not enough, because a node silently repairs what it cannot read."""
         if node.status()["level"] < VERIFY_LEVEL:
@@ -97,6 +103,7 @@ class Data(ReleaseTestCase):
         self.stop(nodes)
         start(nodes)
         self.content_check(nodes[0], facts)
+        self.routes_check(nodes[0], facts)
         self.calls_check(nodes[-1], facts, "changes")
         self.intact_check(nodes[0], facts)
         digests = wait_until(lambda: digests_at_one_index(nodes), PATIENCE_S, "one applied index")
@@ -154,7 +161,8 @@ class Data(ReleaseTestCase):
     def test_snapshots(self) -> None:
         for number, snapshot in enumerate(EXPECTED["snapshots"]):
             with self.subTest(snapshot):
-                facts = {**facts_of("three"), **snapshot}
+                answers = recorded()[snapshot["recorded"]] if "recorded" in snapshot else {}
+                facts = {**facts_of("three"), **answers, **snapshot}
                 node = self.old_node(f"restored{number}", facts)
                 facts["revision"] = self.restore(node, facts)
                 start([node])
