@@ -21,7 +21,7 @@ from typing import Any
 
 from harness import BIN, Cluster, Node, cli_run, environment, wait_until
 from wire import NoAnswer, RpcError
-from workload import LoadTestCase
+from workload import WORKERS, LoadTestCase
 
 RELEASED = os.environ.get("DRAX_RELEASED", "")
 CONVERTED = "0.1.0", "0.2.0", "0.3.0"  # these releases cannot open the present state
@@ -225,7 +225,9 @@ class Rolling(RollingTestCase):
         """Of whichever release it is; it comes back as it was."""
         leader = self.rolling.leader()
         leader.crash()
-        self.progress()
+        # More writes than can have been under way. They are slow, because a third of all attempts
+        # wait for the dead node.
+        self.progress_wait(WORKERS + 1)
         leader.start()
         self.progress()
 
