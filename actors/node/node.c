@@ -201,6 +201,7 @@ int node_error(int rc) {
     case DRAX_EIO:
     case DRAX_ENOSPC:
     case DRAX_ECORRUPT:
+    case DRAX_EVERSION:
     case DRAX_ECONVERT:
         return DRAX_ERR_STORAGE;
     default:

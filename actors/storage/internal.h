@@ -195,6 +195,9 @@ int storage_home_open(storage_actor_t *self, char *detail, size_t detail_size);
 bool storage_home_unused(storage_actor_t *self);
 /* From now on it is an empty one, which keeps `callers`; the actor has to be made anew. */
 int storage_home_vacate(storage_actor_t *self, const config_t *callers);
+/* Call this before a membership of cluster version `level` is stored. On success, the identity
+ * durably keeps out the releases that do not know that version. DRAX_ENOSPC: try again later. */
+int storage_identity_raise(storage_actor_t *self, uint64_t level);
 /* Makes the node that a FORMAT names in a home that holds none. */
 int storage_format(storage_actor_t *self, const message_t *message);
 void storage_open_receive(storage_actor_t *self);

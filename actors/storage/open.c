@@ -10,6 +10,8 @@
  *  2. State and journal that do not fit each other are refused, but for what an installed snapshot
  *     or a state that can be made again explains (recover.c).
  *  3. OPENED tells nothing that is not durable, and tells it whole or not at all.
+ *  4. The identity covers every cluster version in the journal and in the current state (home.h).
+ *     Its version falls only after both have been removed.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -104,6 +106,9 @@ static int names_load(storage_actor_t *self, const char **repair, char *detail,
     }
     if (rc == DRAX_ENOTFOUND)
         return 0; /* a new home, or one whose making was cut short: FORMAT makes it */
+    if (rc == DRAX_EVERSION)
+        return storage_detail_set(detail, detail_size,
+                                  "the data directory needs a newer release of Drax", rc);
     if (rc)
         return storage_detail_set(detail, detail_size, "cannot read the file identity", rc);
     if (!self->identity.cluster) {
@@ -161,6 +166,18 @@ int storage_home_open(storage_actor_t *self, char *detail, size_t detail_size) {
     return 0;
 }
 
+int storage_identity_raise(storage_actor_t *self, uint64_t level) {
+    if (home_identity_covers(&self->identity, level))
+        return 0;
+    home_identity_t raised = self->identity;
+    raised.level = level;
+    space_release(&self->space);
+    int rc = home_identity_save(self->options.fs, self->home, &raised);
+    if (rc == 0)
+        self->identity.level = level;
+    return rc;
+}
+
 /* ---- giving up a home that nobody used ---- */
 
 /* From the applied state on: no command of a client, and no other member? */
@@ -211,7 +228,8 @@ static uint64_t gateway_boot_floor(storage_actor_t *self) {
 int storage_home_vacate(storage_actor_t *self, const config_t *callers) {
     log_info(self->log, "discarding this single-node cluster, to which no client has written");
     self->phase = STORAGE_VACANT;
-    int rc = home_identity_save(self->options.fs, self->home, &(home_identity_t){.hint = *callers});
+    const home_identity_t vacant = {.hint = *callers, .level = self->identity.level};
+    int rc = home_identity_save(self->options.fs, self->home, &vacant);
     return rc ? rc : DRAX_EVACATED;
 }
 
@@ -292,7 +310,8 @@ int storage_format(storage_actor_t *self, const message_t *message) {
     self->identity = (home_identity_t){.cluster = format->cluster,
                                        .node = format->node,
                                        .hint = *message_config(message),
-                                       .machine = drawn_on};
+                                       .machine = drawn_on,
+                                       .level = message_config(message)->level};
     if (rc == 0)
         rc = storage_loss_find(self, false);
     self->identity.machine = 0;
@@ -393,6 +412,10 @@ static void storage_opened_send(storage_actor_t *self) {
             self->fatal = DRAX_ENOMEM;
         }
         opened->config_count = configs_gather(self, &opened->configs);
+        /* An older identity may have been copied over the node's own. If this fails, the next
+         * start tries again. */
+        if (opened->config_count)
+            (void) storage_identity_raise(self, opened->configs[opened->config_count - 1].level);
     }
     if (message_config_set(&out, &self->identity.hint))
         self->fatal = DRAX_ENOMEM;

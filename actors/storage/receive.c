@@ -67,8 +67,10 @@ static void stage_run(worker_job_t *job) {
     const message_snapshot_t *chunk = &staged->message.snapshot;
     staged->code =
         state_staging_add(staging->state, chunk->chunk, payload_slice(chunk->payload), chunk->last);
-    if (staged->code == 0 && chunk->last)
+    if (staged->code == 0 && chunk->last) {
+        staging->level = state_staging_level(staging->state);
         staged->code = state_staging_finish(&staging->state, &staging->kv);
+    }
 }
 
 static void stage_done(worker_job_t *job) {
@@ -164,7 +166,9 @@ static int install(storage_actor_t *self) {
     const message_snapshot_t *meta = &staging->last;
     uint64_t old_number = self->current.number;
     home_current_t current = {staging->number, meta->index, meta->snapshot_term};
-    int rc = home_current_save(self->options.fs, self->home, &current);
+    int rc = storage_identity_raise(self, staging->level);
+    if (rc == 0)
+        rc = home_current_save(self->options.fs, self->home, &current);
     if (rc)
         return rc;
     self->current = current;

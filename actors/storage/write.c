@@ -106,6 +106,12 @@ static int write_append(storage_actor_t *self, message_write_t *write) {
                   (unsigned long long) from, (unsigned long long) storage_applied(self));
         return DRAX_EPROTO;
     }
+    for (size_t i = 0; i < entries->count; i++) {
+        const config_t *config = entries->items[i].config;
+        int raised = config ? storage_identity_raise(self, config->level) : 0;
+        if (raised)
+            return raised;
+    }
     int rc = journal_append(self->journal, write->has_hard_state, write->term, write->vote,
                             entries->items, entries->count);
     if (rc)

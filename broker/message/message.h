@@ -38,7 +38,8 @@
 #define LEVEL_BOUNDS 2u       /* an entry has a work budget, and users share the pools of the state */
 #define CLUSTER_VERSION_3 3u  /* what release 0.4.0 changes in the effect of entries */
 #define CLUSTER_VERSION_4 4u  /* likewise for release 0.5.0 */
-#define LEVEL_LAST CLUSTER_VERSION_4 /* that this release knows */
+#define CLUSTER_VERSION_5 5u  /* release 0.6.0: the file identity names the version (home.h) */
+#define LEVEL_LAST CLUSTER_VERSION_5 /* that this release knows */
 
 /* The levels that a node speaks, lowest in the upper half. Release 0.1.0 sends 0. */
 #define LEVELS_SPOKEN ((uint64_t) LEVEL_LAST)

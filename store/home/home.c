@@ -84,12 +84,16 @@ bool home_file_correct(const fs_t *fs, const char *directory, const char *name) 
 
 /* ---- identity ---- */
 
+bool home_identity_covers(const home_identity_t *identity, uint64_t level) {
+    return level < CLUSTER_VERSION_5 || level <= identity->level;
+}
+
 int home_identity_save(const fs_t *fs, const char *directory, const home_identity_t *identity) {
     char text[HOME_FILE_BYTES];
-    size_t size = (size_t) snprintf(text, sizeof text,
-                                    "drax-identity 1\ncluster %" PRIu64 "\nnode %" PRIu64 "\n%s",
-                                    identity->cluster, identity->node,
-                                    identity->restored ? "restored\n" : "");
+    uint64_t version = identity->level < CLUSTER_VERSION_5 ? 1 : identity->level;
+    size_t size = (size_t) snprintf(
+        text, sizeof text, "drax-identity %" PRIu64 "\ncluster %" PRIu64 "\nnode %" PRIu64 "\n%s",
+        version, identity->cluster, identity->node, identity->restored ? "restored\n" : "");
     if (identity->unstarted)
         size += (size_t) snprintf(text + size, sizeof text - size, "unstarted\n");
     if (identity->machine)
@@ -123,9 +127,14 @@ int home_identity_load(const fs_t *fs, const char *directory, home_identity_t *o
     int rc = text_load(fs, directory, "identity", text, sizeof text);
     if (rc)
         return rc;
-    if (sscanf(text, "drax-identity 1\ncluster %" SCNu64 "\nnode %" SCNu64 "\n", &out->cluster,
-               &out->node) != 2)
+    uint64_t version = 0;
+    int fields = sscanf(text, "drax-identity %" SCNu64 "\ncluster %" SCNu64 "\nnode %" SCNu64 "\n",
+                        &version, &out->cluster, &out->node);
+    if (version > LEVEL_LAST)
+        return DRAX_EVERSION;
+    if (fields != 3 || (version != 1 && version < CLUSTER_VERSION_5))
         return DRAX_ECORRUPT;
+    out->level = version == 1 ? 0 : version;
     out->restored = strstr(text, "\nrestored\n") != NULL;
     out->unstarted = strstr(text, "\nunstarted\n") != NULL;
     const char *machine = strstr(text, "\nmachine ");

@@ -13,7 +13,7 @@
  *   state/VERIFIED  when the state last passed a check of all its records
  *   state/NNNNNNNN/ LevelDB, or only the empty file DISCARDED (home_state_discard)
  *
- *   identity = "drax-identity 1\n" "cluster C\n" "node N\n" [ "restored\n" ] [ "unstarted\n" ]
+ *   identity = "drax-identity V\n" "cluster C\n" "node N\n" [ "restored\n" ] [ "unstarted\n" ]
  *              [ "machine M\n" ] [ "founded LEVEL\n" ] { member } sum
  *   member   = "member ID ROLE ADDR RAFT_ADDR\n"
  *   CURRENT  = "drax-state 1\n" "number N\n" "index I\n" "term T\n" sum
@@ -28,6 +28,10 @@
  * `index` and `term` are those of the snapshot
  * that the state was installed from (0: none): the only case in which the state may be ahead of the
  * journal.
+ *
+ * V is the highest cluster version that the data directory may hold, or 1 for all versions below 5.
+ * Every release reads the identity before it opens any data, and stops at a V that it does not
+ * know. Otherwise it could take newer data for damage, and destroy that data by a repair.
  */
 #ifndef DRAX_ACTORS_HOME_H
 #define DRAX_ACTORS_HOME_H
@@ -41,6 +45,7 @@ typedef struct home_identity {
     bool restored; /* … from a snapshot; release 0.1.0 neither says nor reads it */
     bool unstarted; /* it was restored, and no node has run on it yet (actors/storage/restored.c) */
     uint64_t machine; /* home_machine, in a home without a cluster; 0: not known */
+    uint64_t level;   /* V; 0 if V is 1 */
 } home_identity_t;
 
 typedef struct home_current {
@@ -72,6 +77,10 @@ int home_identity_load(const fs_t *fs, const char *directory, home_identity_t *o
 int home_identity_save(const fs_t *fs, const char *directory, const home_identity_t *identity);
 int home_current_load(const fs_t *fs, const char *directory, home_current_t *out);
 int home_current_save(const fs_t *fs, const char *directory, const home_current_t *current);
+
+/* Whether `identity` lets the data directory hold this cluster version. If not, save it with
+ * that `level` first. A release that does not know the version then loads it with DRAX_EVERSION. */
+bool home_identity_covers(const home_identity_t *identity, uint64_t level);
 
 int home_damage_load(const fs_t *fs, const char *directory, home_damage_t *out);
 int home_damage_save(const fs_t *fs, const char *directory, const home_damage_t *damage);

@@ -177,8 +177,11 @@ static int home_fill(restore_t *self) {
         rc = journal_end(self, log, journal);
     journal_close(&log);
     const home_current_t current = {.number = 1, .index = self->index, .term = self->term};
-    const home_identity_t identity = {
-        .cluster = self->cluster, .node = self->node, .restored = true, .unstarted = true};
+    const home_identity_t identity = {.cluster = self->cluster,
+                                      .node = self->node,
+                                      .restored = true,
+                                      .unstarted = true,
+                                      .level = LEVEL_LAST};
     if (rc == 0)
         rc = home_current_save(fs, home, &current);
     if (rc == 0 && self->keyed)

@@ -180,7 +180,10 @@ static int identity_shadow(shadow_t *self) {
     const fs_t *fs = fs_posix();
     home_identity_t identity;
     int rc = small_copy(self, "identity");
-    if (rc || home_identity_load(fs, self->to, &identity) == 0)
+    if (rc)
+        return rc;
+    rc = home_identity_load(fs, self->to, &identity);
+    if (rc == 0 || rc == DRAX_EVERSION)
         return rc;
     log_warning(self->log, "the file identity is missing or damaged");
     identity = (home_identity_t){.cluster = 1, .node = 1};

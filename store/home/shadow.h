@@ -16,7 +16,8 @@
 /* Creates the shadow `to` of `home`, an absolute path, and replaces any earlier one. The caller
  * holds the locks of `home`. Unreadable parts are logged and left out, and a damaged identity or
  * CURRENT is made up. On failure `detail` gets a message. DRAX_ENOTFOUND: `home` holds no node.
- * DRAX_EIO, DRAX_ENOSPC, DRAX_ENOMEM: `to` cannot be written. */
+ * DRAX_EIO, DRAX_ENOSPC, DRAX_ENOMEM: `to` cannot be written. DRAX_EVERSION: `home` has the data of
+ * a newer release. */
 int home_shadow(const char *home, const char *to, const log_t *log, char *detail,
                 size_t detail_size);
 

@@ -312,6 +312,10 @@ uint64_t state_staging_cluster(const state_staging_t *self) {
     return self->meta.cluster;
 }
 
+uint64_t state_staging_level(const state_staging_t *self) {
+    return self->meta.config.level;
+}
+
 bool state_staging_keyed(const state_staging_t *self) {
     return self->meta.config.keyed;
 }

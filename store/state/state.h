@@ -327,6 +327,7 @@ uint64_t lease_numbers_base(uint64_t wall_us, uint64_t node);
 /* What the first chunk tells; 0 before it. */
 uint64_t state_staging_index(const state_staging_t *self);
 uint64_t state_staging_cluster(const state_staging_t *self);
+uint64_t state_staging_level(const state_staging_t *self);
 bool state_staging_keyed(const state_staging_t *self);
 bool state_staging_etcd_logins(const state_staging_t *self);
 uint64_t state_staging_term(const state_staging_t *self);

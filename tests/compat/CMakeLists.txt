@@ -30,15 +30,19 @@ foreach(release ${releases})
                  FIXTURES_SETUP released_${release})
 
   drax_compat_test(${release} rolling test_rolling.Rolling)
-  drax_tests_set(compat_${release}_rolling LONGER COST 300 RUN_SERIAL ON)
+  drax_tests_set(compat_${release}_rolling LONGER COST 30 RUN_SERIAL ON)
 
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS releases/${release}/mixed.txt)
   file(STRINGS releases/${release}/mixed.txt tests)
   drax_compat_test(${release} mixed ${tests})
+  drax_compat_test(${release} refusal test_refusal)
   if(NOT release STREQUAL latest)
-    drax_tests_set("compat_${release}_(mixed|rolling)" TIER release)
+    drax_tests_set("compat_${release}_(mixed|refusal|rolling)" TIER release)
   endif()
 endforeach()
+
+# The tier `check` builds these two releases anyway, for the tests below.
+drax_tests_set("compat_0.[13].0_refusal" TIER check)
 
 # In a process of its own, because it enters a network namespace.
 drax_compat_test(0.1.0 doctor test_doctor.Doctor.test_an_older_release_and_then_the_level)

@@ -5,7 +5,7 @@ import os
 import keyed
 from etcd_harness import EtcdError, EtcdTestCase, call, login
 from harness import DRAXD
-from test_rolling import NEWEST, RELEASED, released_run
+from test_rolling import NEWEST, RELEASED, released_run, released_version
 
 
 class Logins(EtcdTestCase):
@@ -40,3 +40,8 @@ class Backups(EtcdTestCase):
             keyed.cli("snapshot", "restore", file, copy.home, copy.addr)
             self.assertEqual(copy.start().call("get", "k")["value"], b"v")
             self.assertEqual(copy.status()["etcd_logins"], logins)
+            if released_version() != "0.4.0":  # which cannot have its logins off
+                draxd = os.path.join(RELEASED, "draxd")
+                back = self.etcd_node(f"back-{logins}", start=False, key=True, draxd=draxd)
+                released_run("drax-cli", "snapshot", "restore", file, back.home, back.addr)
+                self.assertEqual(back.start().call("get", "k")["value"], b"v")

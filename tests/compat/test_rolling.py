@@ -25,7 +25,7 @@ from workload import WORKERS, LoadTestCase
 
 RELEASED = os.environ.get("DRAX_RELEASED", "")
 CONVERTED = "0.1.0", "0.2.0", "0.3.0"  # these releases cannot open the present state
-NEWEST = 4  # the cluster version of the present build
+NEWEST = 5  # the cluster version of the present build
 FINISHED = b"%d\n" % NEWEST  # what `upgrade finish` prints
 ROUNDS = int(os.environ.get("DRAX_COMPAT_ROUNDS", "1"))
 WRITES_BETWEEN = 50
@@ -275,7 +275,7 @@ class Finish(RollingTestCase):
         first.bin = RELEASED
         first.start(wait=False)
         assert first.process
-        first.process.line_wait(lambda line: "a membership that cannot be read" in line, 30)
+        first.process.line_wait(lambda line: "identity" in line, 30)
         first.crash()
         first.bin = BIN
         first.start()

@@ -103,12 +103,24 @@ class SameFormats(Upgrade):
             self.large_values_read(member)
             self.states_agree()
         self.assertFalse(first.logged("snapshot installed"))
-        if before != {NEWEST}:
-            self.assertNotEqual(self.finish()[1], FINISHED)
+        self.assertNotEqual(self.finish()[1], FINISHED)
         self.change(first, BIN)
         self.assertEqual(self.finish(), (0, FINISHED))
         self.ids_continue(first)
         self.states_agree()
+
+    def test_a_new_node_that_has_run_alone_joins_and_goes_back(self) -> None:
+        """The packages start a new node alone, at the newest cluster version."""
+        first, second, _ = self.members
+        self.start(RELEASED)
+        first.call("put", "key", "value")
+        peers, second.peers = second.peers, []
+        second.start()
+        second.peers = peers
+        second.restart()
+        self.rolling.voters_wait(2)
+        self.change(second, RELEASED)
+        self.assertEqual(second.call("get", "key")["value"], b"value")
 
 
 if __name__ == "__main__":

@@ -18,7 +18,7 @@
 static void identity_check(const fs_t *fs) {
     static home_identity_t identity, again;
     int rc = home_identity_load(fs, "h", &identity);
-    assert(rc == 0 || rc == DRAX_ECORRUPT);
+    assert(rc == 0 || rc == DRAX_ECORRUPT || rc == DRAX_EVERSION);
     if (rc)
         return;
     assert((identity.node || !identity.cluster) && identity.hint.count <= LIMIT_MEMBERS);

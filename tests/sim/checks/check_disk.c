@@ -89,11 +89,21 @@ void check_disk_snapshot(checks_t *self, unsigned slot) {
     self->slots[slot].replaced_from = 0;
 }
 
+/* An older release must not get as far as the state. */
+static void identity_check(checks_t *self, unsigned slot, const struct storage_actor *storage) {
+    uint64_t level = storage->state ? state_config(storage->state)->level : 0;
+    if (level >= CLUSTER_VERSION_5 && storage->identity.level < level)
+        world_fail(self->world, "identity before version",
+                   "slot %u: its state has cluster version %llu, its identity %llu", slot, U(level),
+                   U(storage->identity.level));
+}
+
 void check_disk_turn(checks_t *self, unsigned slot) {
     slot_checks_t *at = &self->slots[slot];
     const struct storage_actor *storage = world_storage(self->world, slot);
     if (storage->writes.seq_durable == at->write_seq && !staging_active(&storage->staging))
         at->replaced_from = UINT64_MAX;
+    identity_check(self, slot, storage);
     at->unrepaired = storage->journal && journal_damaged_upto(storage->journal);
     uint64_t flushed = storage->state ? state_flushed(storage->state) : UINT64_MAX;
     if (storage->state && journal_first_index(storage->journal) > flushed + 1)

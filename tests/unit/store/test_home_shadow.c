@@ -94,6 +94,15 @@ static int teardown(void **state) {
     return 0;
 }
 
+static void test_newer_release(void **state) {
+    fixture_t *f = *state;
+    const home_identity_t identity = {.cluster = 5, .node = 6, .level = LEVEL_LAST + 1};
+    file_make(f, "journal/0000000000000001.seg", "journal", 7);
+    assert_int_equal(home_identity_save(fs_posix(), f->home, &identity), 0);
+    assert_int_equal(home_shadow(f->home, f->to, &f->log, f->detail, sizeof f->detail),
+                     DRAX_EVERSION);
+}
+
 static void test_copies_and_links(void **state) {
     fixture_t *f = *state;
     const home_identity_t identity = {.cluster = 5, .node = 6};
@@ -171,6 +180,7 @@ static void test_no_node(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_copies_and_links, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_newer_release, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_page_that_cannot_be_read, setup, teardown),
         cmocka_unit_test_setup_teardown(test_no_node, setup, teardown),
     };
