@@ -38,6 +38,13 @@ void storage_commit_open(storage_actor_t *self) {
     storage_commit_raise(self, self->apply.settle_floor);
 }
 
+static int commit_record(storage_actor_t *self, uint64_t index) {
+    commit_note_t *note = self->apply.note;
+    if (!note || index <= commit_note_index(note))
+        return 0;
+    return storage_note_check(self, "commit", commit_note_put(note, index), &self->apply.skipping);
+}
+
 void storage_apply_reset(storage_actor_t *self) {
     tail_clear(&self->tail);
     self->apply.commit = storage_applied(self);
@@ -193,16 +200,17 @@ int storage_apply_turn(storage_actor_t *self, uint64_t now_ms) {
         return 0;
     uint64_t upto = storage_committed(self);
     size_t budget = STORAGE_APPLY_BYTES;
-    if (self->apply.note)
-        commit_note_put(self->apply.note, upto); /* before anybody can see what it comes to */
+    int rc = commit_record(self, upto); /* before anybody can see what it comes to */
+    if (rc)
+        return rc;
     upto = MIN_OF(upto, storage_apply_limit(self));
     while (budget && state_applied(self->state) < upto) {
         if (storage_overlay_full(self))
             return 0;
         uint64_t before = state_applied(self->state);
         bool in_tail = tail_next(&self->tail, before) != NULL;
-        int rc = in_tail ? apply_from_tail(self, upto, &budget, now_ms)
-                         : apply_from_journal(self, upto, &budget, now_ms);
+        rc = in_tail ? apply_from_tail(self, upto, &budget, now_ms)
+                     : apply_from_journal(self, upto, &budget, now_ms);
         if (rc)
             return rc;
         if (state_applied(self->state) == before)

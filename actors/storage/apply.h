@@ -19,6 +19,7 @@
 typedef struct apply {
     uint64_t commit;
     commit_note_t *note;   /* NULL: it could not be created */
+    bool skipping;         /* the last note found no space */
     uint64_t settle_index; /* the journal's end at the start, which may have been applied before */
     uint64_t settle_ms; /* without a leader, the node is settled at this time; 0: it is settled */
     uint64_t settle_floor; /* but not before it has applied this index, which the note had */

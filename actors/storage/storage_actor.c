@@ -148,6 +148,9 @@ static int answers_turn(storage_actor_t *self, uint64_t now_ms) {
 }
 
 static int log_turn(storage_actor_t *self, uint64_t now_ms) {
+    storage_doubt_record(self);
+    if (loss_unrecorded(&self->loss))
+        return self->fatal;
     int rc = storage_receive_turn(self, now_ms);
     return rc ? rc : storage_write_turn(self, now_ms);
 }
@@ -209,7 +212,9 @@ static uint64_t storage_deadline(const void *hint, uint64_t now_ms) {
     const storage_actor_t *self = hint;
     if (self->busy)
         return now_ms;
-    uint64_t at = MIN_OF(storage_ask_ms(self), storage_write_deadline(self));
+    uint64_t at =
+        loss_unrecorded(&self->loss) ? now_ms + STORAGE_RETRY_MS : storage_write_deadline(self);
+    at = MIN_OF(at, storage_ask_ms(self));
     at = MIN_OF(at, storage_reserve_deadline(self, now_ms));
     if (storage_has_state(self)) {
         at = MIN_OF(at, storage_apply_deadline(self, now_ms));

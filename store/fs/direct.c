@@ -136,6 +136,14 @@ static int blocks_write(const fs_direct_t *self, size_t size, uint64_t offset) {
     return 0;
 }
 
+/* The caller will write up to `end`. The size stays known unless that extends the file. */
+static int write_decline(fs_direct_t *self, uint64_t end) {
+    self->known = false;
+    if (end > self->size)
+        self->size = 0;
+    return 0;
+}
+
 int fs_direct_write(fs_direct_t *self, const struct iovec *parts, int count, uint64_t offset,
                     bool append, bool *done) {
     size_t size = 0;
@@ -145,11 +153,11 @@ int fs_direct_write(fs_direct_t *self, const struct iovec *parts, int count, uin
     uint64_t end = (offset + size + BLOCK_BYTES - 1) / BLOCK_BYTES * BLOCK_BYTES;
     *done = false;
     if (size == 0 || size > FS_DIRECT_BYTES || !within(self, end))
-        return 0;
+        return write_decline(self, offset + size);
     if (self->path)
         direct_begin(self);
     if (self->fd < 0 || !edges_load(self, offset, size, begin, end, append))
-        return 0;
+        return write_decline(self, offset + size);
     uint8_t *at = self->blocks + (size_t) (offset - begin);
     for (int i = 0; i < count; i++) {
         if (parts[i].iov_len)

@@ -28,7 +28,7 @@ void fs_direct_destroy(fs_direct_t **self);
  * be read. */
 int fs_direct_write(fs_direct_t *self, const struct iovec *parts, int count, uint64_t offset,
                     bool append, bool *done);
-/* The file was written or cut through the other descriptor. */
+/* The file was resized through the other descriptor. */
 void fs_direct_changed(fs_direct_t *self);
 
 #endif

@@ -6,6 +6,7 @@
 #include "store/fs/fs.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "broker/error.h"
 #include "broker/limits.h"
@@ -21,6 +22,22 @@ int fs_allocate(const fs_t *fs, fs_file_t *file, uint64_t from, uint64_t to) {
         struct iovec part = {zeros, to - at < sizeof zeros ? (size_t) (to - at) : sizeof zeros};
         rc = fs->pwritev(file, &part, 1, at);
     }
+    return rc;
+}
+
+int fs_open_fixed(const fs_t *fs, const char *path, void *data, size_t size, fs_file_t **out) {
+    size_t got = 0;
+    int rc = fs->open(fs->self, path, false, out);
+    if (rc == DRAX_ENOTFOUND)
+        rc = fs->open(fs->self, path, true, out);
+    if (rc)
+        return rc;
+    memset(data, 0, size);
+    rc = fs->pread(*out, data, size, 0, &got);
+    if (rc == 0 && got < size)
+        rc = fs_allocate(fs, *out, got, size);
+    if (rc)
+        fs->close(out);
     return rc;
 }
 

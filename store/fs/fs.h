@@ -44,11 +44,6 @@ typedef struct fs {
                 void *hint);
     int (*remove_tree)(void *self,
                        const char *path); /* a directory and all below; absent is fine */
-    /* The first `size` bytes of the file at `path` as memory, until unmap; what the file lacks of
-     * them, or all of it, is made of zeros. What is stored there is the file's, also when the
-     * process is killed right after; a power loss may take it back to any earlier content. */
-    int (*map)(void *self, const char *path, size_t size, void **out);
-    void (*unmap)(void *self, void *memory, size_t size);
     /* Bytes that may still be written to the file system of `path`. */
     int (*space)(void *self, const char *path, uint64_t *bytes);
     /* A monotonic clock, to tell how long a call took. NULL: calls take no time. */
@@ -75,6 +70,9 @@ int fs_sync_timed(const fs_t *fs, fs_file_t *file, uint64_t *took_us);
 /* Extends a file of `from` bytes to `to` bytes that occupy disk space, by writing zeros if `fs`
  * has no faster way. After a failure the file may have any size in between. */
 int fs_allocate(const fs_t *fs, fs_file_t *file, uint64_t from, uint64_t to);
+/* Opens or creates a file that has a fixed `size`, and reads it into `data`. A shorter file is
+ * extended with zeros, which occupy disk space. */
+int fs_open_fixed(const fs_t *fs, const char *path, void *data, size_t size, fs_file_t **out);
 /* Replaces `path` by `size` bytes at once: temporary file, sync, rename, sync of the directory. */
 int fs_replace(const fs_t *fs, const char *directory, const char *name, const void *data,
                size_t size);

@@ -15,7 +15,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -89,8 +88,6 @@ static int posix_pread(fs_file_t *file, void *data, size_t size, uint64_t offset
 }
 
 static int cached_write(fs_file_t *file, struct iovec *parts, int count, uint64_t offset) {
-    if (file->direct)
-        fs_direct_changed(file->direct);
     while (count > 0) {
         if (parts->iov_len == 0) {
             parts++;
@@ -248,7 +245,6 @@ static int posix_remove_tree(void *self, const char *path) {
     return 0;
 }
 
-/* With blocks of its own: a store into memory has no way to say that the disk is full. */
 static int file_reach(int fd, size_t size) {
     struct stat status;
     int error;
@@ -267,31 +263,6 @@ static int posix_allocate(fs_file_t *file, uint64_t size) {
     if (file->direct)
         fs_direct_changed(file->direct);
     return file_reach(file->fd, (size_t) size);
-}
-
-static int posix_map(void *self, const char *path, size_t size, void **out) {
-    (void) self;
-    *out = NULL;
-    int fd = fs_descriptor_open(path, O_RDWR | O_CREAT | O_NOFOLLOW);
-    if (fd < 0)
-        return errno_code();
-    int code = file_reach(fd, size);
-    if (code == 0) {
-        void *memory = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
-        if (memory == MAP_FAILED)
-            code = errno_code();
-        else
-            *out = memory;
-    }
-    int kept = errno;
-    (void) close(fd);
-    errno = kept;
-    return code;
-}
-
-static void posix_unmap(void *self, void *memory, size_t size) {
-    (void) self;
-    (void) munmap(memory, size);
 }
 
 static int posix_space(void *self, const char *path, uint64_t *bytes) {
@@ -326,8 +297,6 @@ const fs_t *fs_posix(void) {
         .sync_dir = posix_sync_dir,
         .list = posix_list,
         .remove_tree = posix_remove_tree,
-        .map = posix_map,
-        .unmap = posix_unmap,
         .space = posix_space,
         .now_us = posix_now_us,
     };

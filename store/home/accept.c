@@ -49,8 +49,7 @@ static int loss_give_up(sync_note_t *note, journal_t *journal,
         rc = journal_sync(journal);
     if (rc)
         return rc;
-    sync_note_put(note, &mark);
-    return sync_note_clean_set(note);
+    return sync_note_save_clean(note, &mark);
 }
 
 int home_loss_accept(const fs_t *fs, const char *home, const home_acceptance_t *acceptance,

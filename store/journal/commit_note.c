@@ -14,17 +14,17 @@
 
 #define NOTES 2u
 
-/* As it lies in the file. Volatile: written for whoever comes after this process. */
+/* As it lies in the file. */
 typedef struct note {
-    volatile uint64_t index, checksum;
+    uint64_t index, checksum;
 } note_t;
 
 struct commit_note {
     const fs_t *fs;
-    note_t *notes; /* the file */
+    fs_file_t *file;
     uint64_t salt;
     uint64_t index; /* the greatest */
-    unsigned next;  /* which is written next: not the one that holds `index` */
+    unsigned next;  /* which is written next: not the one that was written last */
 };
 
 static uint64_t checksum_of(const commit_note_t *self, uint64_t index) {
@@ -36,18 +36,17 @@ int commit_note_open(commit_note_t **out, const fs_t *fs, const char *path, uint
     commit_note_t *self = calloc(1, sizeof *self);
     if (!self)
         return DRAX_ENOMEM;
-    void *memory;
-    int rc = fs->map(fs->self, path, NOTES * sizeof(note_t), &memory);
+    note_t notes[NOTES];
+    int rc = fs_open_fixed(fs, path, notes, sizeof notes, &self->file);
     if (rc) {
         free(self);
         return rc;
     }
     self->fs = fs;
-    self->notes = memory;
     self->salt = salt;
     for (unsigned i = 0; i < NOTES; i++) {
-        uint64_t index = self->notes[i].index;
-        if (index <= self->index || self->notes[i].checksum != checksum_of(self, index))
+        uint64_t index = notes[i].index;
+        if (index <= self->index || notes[i].checksum != checksum_of(self, index))
             continue;
         self->index = index;
         self->next = (i + 1) % NOTES;
@@ -60,13 +59,16 @@ uint64_t commit_note_index(const commit_note_t *self) {
     return self->index;
 }
 
-void commit_note_put(commit_note_t *self, uint64_t index) {
+int commit_note_put(commit_note_t *self, uint64_t index) {
     if (index <= self->index)
-        return;
+        return 0;
     self->index = index;
-    self->notes[self->next].index = index;
-    self->notes[self->next].checksum = checksum_of(self, index);
-    self->next = (self->next + 1) % NOTES;
+    note_t note = {index, checksum_of(self, index)};
+    struct iovec part = {&note, sizeof note};
+    int rc = self->fs->pwritev(self->file, &part, 1, self->next * sizeof note);
+    if (rc == 0)
+        self->next = (self->next + 1) % NOTES;
+    return rc;
 }
 
 void commit_note_close(commit_note_t **self) {
@@ -74,6 +76,6 @@ void commit_note_close(commit_note_t **self) {
     *self = NULL;
     if (!note)
         return;
-    note->fs->unmap(note->fs->self, note->notes, NOTES * sizeof(note_t));
+    note->fs->close(&note->file);
     free(note);
 }

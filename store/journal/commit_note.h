@@ -2,9 +2,8 @@
  *
  * The journal says what is durable, not what of it is committed; after a start that is heard from a
  * leader. A node that hears none would go back behind what it has already shown. So it notes each
- * commit index before anything is applied up to it, in a small file mapped into memory: no system
- * call, nothing is synced. What is noted is there after the process was killed; after a power loss
- * an older note is, or none.
+ * commit index before anything is applied up to it, in a small file that is never synced. What is
+ * noted is there after the process was killed; after a power loss an older note is, or none.
  *
  * Owns: the file. Must not know: what is committed, and why.
  *
@@ -21,13 +20,14 @@
 
 typedef struct commit_note commit_note_t;
 
-/* Opens the note at `path`, or makes it, for the journal with `salt`. What fs_t's map says;
+/* Opens the note at `path`, or makes it, for the journal with `salt`. Errors of the file system;
  * DRAX_ENOMEM. */
 int commit_note_open(commit_note_t **out, const fs_t *fs, const char *path, uint64_t salt);
-/* The greatest index noted; 0: none. */
+/* The greatest index that was read or put; 0: none. */
 uint64_t commit_note_index(const commit_note_t *self);
-/* Notes `index`; one that is not beyond the last is ignored. */
-void commit_note_put(commit_note_t *self, uint64_t index);
+/* Notes `index`; one that is not beyond the last is ignored. Errors of the file system: the file
+ * then keeps an older note until a greater index is put. */
+int commit_note_put(commit_note_t *self, uint64_t index);
 void commit_note_close(commit_note_t **self);
 
 #endif

@@ -9,8 +9,6 @@
  */
 #include "store/journal/sync_note.h"
 
-#include <assert.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -27,13 +25,12 @@ _Static_assert(MARK_WORDS == 8, "a mark is eight numbers, without padding");
 
 struct sync_note {
     const fs_t *fs;
-    volatile uint64_t *words; /* the mapped file; volatile, because the next process reads it */
+    fs_file_t *file;
+    uint64_t words[CLEAN_WORD + 1U]; /* a copy of the file */
     uint64_t salt;
     uint64_t number; /* of the last note; 0: none */
     sync_mark_t last;
-    char path[LIMIT_PATH_BYTES];
-    fs_file_t *file; /* of a note that is not mapped; `words` is then `copy` */
-    uint64_t copy[CLEAN_WORD + 1U];
+    bool was_clean;
 };
 
 /* The codes count down from the greatest boot. */
@@ -53,43 +50,21 @@ static uint64_t checksum_of(const sync_note_t *self, const uint64_t *words) {
 }
 
 static void note_read(sync_note_t *self, unsigned slot) {
-    uint64_t words[NOTE_WORDS];
-    for (unsigned i = 0; i < NOTE_WORDS; i++)
-        words[i] = self->words[slot * NOTE_WORDS + i];
+    const uint64_t *words = self->words + slot * NOTE_WORDS;
     if (words[0] <= self->number || words[NOTE_WORDS - 1] != checksum_of(self, words))
         return;
     self->number = words[0];
     memcpy(&self->last, words + 1, sizeof self->last);
+    self->was_clean = self->words[CLEAN_WORD] == words[NOTE_WORDS - 1];
 }
 
-static int file_map(sync_note_t *self) {
-    void *memory;
-    int rc = self->fs->map(self->fs->self, self->path, FILE_BYTES, &memory);
-    self->words = rc ? NULL : memory;
-    return rc;
-}
-
-static int file_read(sync_note_t *self) {
-    const fs_t *fs = self->fs;
-    size_t got;
-    int rc = fs->open(fs->self, self->path, false, &self->file);
-    if (rc == DRAX_ENOTFOUND)
-        rc = fs->open(fs->self, self->path, true, &self->file);
-    if (rc)
-        return rc;
-    self->words = self->copy;
-    return fs->pread(self->file, self->copy, FILE_BYTES, 0, &got);
-}
-
-static int note_open(sync_note_t **out, const fs_t *fs, const char *path, uint64_t salt,
-                     int (*file_attach)(sync_note_t *self)) {
+int sync_note_open(sync_note_t **out, const fs_t *fs, const char *path, uint64_t salt) {
     sync_note_t *self = *out = calloc(1, sizeof *self);
     if (!self)
         return DRAX_ENOMEM;
     self->fs = fs;
     self->salt = salt;
-    (void) snprintf(self->path, sizeof self->path, "%s", path);
-    int rc = file_attach(self);
+    int rc = fs_open_fixed(fs, path, self->words, FILE_BYTES, &self->file);
     if (rc) {
         sync_note_close(out);
         return rc;
@@ -99,58 +74,42 @@ static int note_open(sync_note_t **out, const fs_t *fs, const char *path, uint64
     return 0;
 }
 
-int sync_note_open(sync_note_t **out, const fs_t *fs, const char *path, uint64_t salt) {
-    return note_open(out, fs, path, salt, file_map);
-}
-
-int sync_note_load(sync_note_t **out, const fs_t *fs, const char *path, uint64_t salt) {
-    return note_open(out, fs, path, salt, file_read);
-}
-
 bool sync_note_last(const sync_note_t *self, sync_mark_t *out) {
     *out = self->last;
     return self->number != 0;
 }
 
-void sync_note_put(sync_note_t *self, const sync_mark_t *mark) {
-    uint64_t words[NOTE_WORDS] = {++self->number};
+/* After a failure, the next note goes to the same slot (invariant 3). */
+static int note_write(sync_note_t *self, const sync_mark_t *mark, bool clean) {
+    uint64_t *words = self->words + (self->number + 1) % NOTES * NOTE_WORDS;
+    words[0] = self->number + 1;
     memcpy(words + 1, mark, sizeof *mark);
     words[NOTE_WORDS - 1] = checksum_of(self, words);
-    volatile uint64_t *slot = self->words + self->number % NOTES * NOTE_WORDS;
-    for (unsigned i = 0; i < NOTE_WORDS; i++)
-        slot[i] = words[i];
-    self->words[CLEAN_WORD] = 0;
+    self->words[CLEAN_WORD] = clean ? words[NOTE_WORDS - 1] : 0;
+    int rc = self->fs->pwritev(self->file, &(struct iovec){self->words, FILE_BYTES}, 1, 0);
+    if (rc)
+        return rc;
+    self->number++;
     self->last = *mark;
+    return 0;
+}
+
+int sync_note_put(sync_note_t *self, const sync_mark_t *mark) {
+    return note_write(self, mark, false);
 }
 
 int sync_note_save(sync_note_t *self, const sync_mark_t *mark) {
-    assert(self->file); /* it is not mapped */
-    sync_note_put(self, mark);
-    return self->fs->pwritev(self->file, &(struct iovec){self->copy, FILE_BYTES}, 1, 0);
+    int rc = note_write(self, mark, false);
+    return rc ? rc : self->fs->sync(self->file);
 }
 
-int sync_note_flush(sync_note_t *self) {
-    fs_file_t *file;
-    int rc = self->fs->open(self->fs->self, self->path, false, &file);
-    if (rc)
-        return rc;
-    rc = self->fs->sync(file);
-    self->fs->close(&file);
-    return rc;
-}
-
-static uint64_t last_checksum(const sync_note_t *self) {
-    return self->words[self->number % NOTES * NOTE_WORDS + NOTE_WORDS - 1];
-}
-
-int sync_note_clean_set(sync_note_t *self) {
-    assert(!self->file); /* it is mapped */
-    self->words[CLEAN_WORD] = last_checksum(self);
-    return sync_note_flush(self);
+int sync_note_save_clean(sync_note_t *self, const sync_mark_t *mark) {
+    int rc = note_write(self, mark, true);
+    return rc ? rc : self->fs->sync(self->file);
 }
 
 bool sync_note_is_clean(const sync_note_t *self) {
-    return self->number && self->words[CLEAN_WORD] == last_checksum(self);
+    return self->was_clean;
 }
 
 void sync_note_close(sync_note_t **self) {
@@ -160,7 +119,5 @@ void sync_note_close(sync_note_t **self) {
         return;
     if (note->file)
         note->fs->close(&note->file);
-    else if (note->words)
-        note->fs->unmap(note->fs->self, (void *) (uintptr_t) note->words, FILE_BYTES);
     free(note);
 }

@@ -2,15 +2,19 @@
  *
  * A journal whose last batch is damaged or missing looks like one whose last sync never finished.
  * So after each sync, and before the sync is acknowledged, the journal's end is written to a small
- * memory-mapped file, as in commit_note.h. If the process is killed, the last note survives. A
- * power loss may leave an older note, or none. A note that lies beyond the journal's end proves
- * that data was lost, and says where the log ended.
+ * file. If the process is killed, the last note survives. A power loss may leave an older note, or
+ * none. A note that lies beyond the journal's end proves that data was lost, and says where the log
+ * ended.
+ *
+ * The file is not mapped, because on btrfs an overwrite needs space, and a store into a mapping
+ * could report a full volume only with SIGBUS.
  *
  * Owns: the file. Must not know: what follows from a loss.
  *
  * Invariants
  *  1. A note describes only data that was synced.
  *  2. A note is valid only if its checksum, which includes the journal's salt, is correct.
+ *  3. A write that fails leaves the previous note intact.
  */
 #ifndef DRAX_STORE_SYNC_NOTE_H
 #define DRAX_STORE_SYNC_NOTE_H
@@ -34,20 +38,18 @@ uint64_t sync_machine(uint64_t machine, raft_doubt_t doubt);
 raft_doubt_t sync_machine_doubt(uint64_t noted);
 
 /* Opens or creates the note at `path`, for the journal with `salt`. Fails with DRAX_ENOMEM, or with
- * the errors of `map` in fs_t. */
+ * an error of the file system. */
 int sync_note_open(sync_note_t **out, const fs_t *fs, const char *path, uint64_t salt);
-/* The same without mapping the file. Such a note is written only by sync_note_save. Both return
- * errors of the file system. */
-int sync_note_load(sync_note_t **out, const fs_t *fs, const char *path, uint64_t salt);
-int sync_note_save(sync_note_t *self, const sync_mark_t *mark);
 /* Gives the last mark that was put. Returns false if there is none. */
 bool sync_note_last(const sync_note_t *self, sync_mark_t *out);
-void sync_note_put(sync_note_t *self, const sync_mark_t *mark);
-/* Makes the last mark durable. Errors of the file system. */
-int sync_note_flush(sync_note_t *self);
-/* Durably records a clean shutdown. Any later mark, even one that an older release writes, undoes
- * that. Errors of the file system. */
-int sync_note_clean_set(sync_note_t *self);
+/* Writes `mark` without a sync. This and the next two return errors of the file system. */
+int sync_note_put(sync_note_t *self, const sync_mark_t *mark);
+/* Writes `mark` durably. */
+int sync_note_save(sync_note_t *self, const sync_mark_t *mark);
+/* The same, with the record of a clean shutdown. Any later mark, even one that an older release
+ * writes, undoes that record. */
+int sync_note_save_clean(sync_note_t *self, const sync_mark_t *mark);
+/* Whether the file had that record when it was opened. */
 bool sync_note_is_clean(const sync_note_t *self);
 void sync_note_close(sync_note_t **self);
 

@@ -251,6 +251,8 @@ static int faulty_pwritev(fs_file_t *file, struct iovec *parts, int count, uint6
     int code = call_begin(self, true, &stopping);
     if (self->stopped && !stopping)
         return code;
+    if (code == 0 && file->node->refusal)
+        code = code_set(file->node->refusal);
     uint64_t total = 0;
     for (int i = 0; i < count; i++)
         total += parts[i].iov_len;
@@ -293,8 +295,6 @@ static int faulty_sync(fs_file_t *file) {
     bool stopping;
     int code = call_begin(file->disk, false, &stopping);
     if (code == 0) {
-        if (file->node->mapped)
-            node_touch(file->node);
         node_settle(file->node);
     } else if (!file->disk->stopped) {
         /* The kernel forgets that these were never written. */
@@ -411,36 +411,6 @@ static int faulty_remove_tree(void *hint, const char *path) {
     return 0;
 }
 
-static int faulty_map(void *hint, const char *path, size_t size, void **out) {
-    fs_faulty_t *self = hint;
-    bool stopping;
-    *out = NULL;
-    int code = call_begin(self, true, &stopping);
-    if (code != 0)
-        return code;
-    const name_t *name = table_find(&self->seen, path);
-    uint64_t there = name ? name->node->size : 0;
-    if (!name && !parent_there(&self->seen, path))
-        return code_set(DRAX_ENOTFOUND);
-    if (self->limit != 0 && size > there && fs_faulty_used(self) + size - there > self->limit)
-        return code_set(DRAX_ENOSPC);
-    if (!name)
-        operation_add(self, NULL, path, node_new(false));
-    node_t *node = table_find(&self->seen, path)->node;
-    if (size > there)
-        node_resize(node, size);
-    node->mapped = true;
-    *out = node->data;
-    return 0;
-}
-
-/* The file stays, and with it its memory. */
-static void faulty_unmap(void *hint, void *memory, size_t size) {
-    (void) hint;
-    (void) memory;
-    (void) size;
-}
-
 static int faulty_space(void *hint, const char *path, uint64_t *bytes) {
     fs_faulty_t *self = hint;
     (void) path;
@@ -471,8 +441,6 @@ fs_faulty_t *fs_faulty_new(uint64_t seed) {
         .sync_dir = faulty_sync_dir,
         .list = faulty_list,
         .remove_tree = faulty_remove_tree,
-        .map = faulty_map,
-        .unmap = faulty_unmap,
         .space = faulty_space,
     };
     return self;
@@ -579,8 +547,6 @@ void fs_faulty_crash(fs_faulty_t *self, fs_crash_t how) {
     table_clear(&self->seen);
     for (size_t i = 0; i < self->kept.count; i++) {
         node_t *node = self->kept.items[i].node;
-        if (node->mapped)
-            node_touch(node);
         if (how == FS_CRASH_RANDOM)
             node_settle_some(node, &self->random);
         node_restart(node);
@@ -592,6 +558,10 @@ static node_t *node_at(const fs_faulty_t *self, const char *path) {
     const name_t *name = table_find(&self->seen, path);
     assert(name && !name->node->directory);
     return name->node;
+}
+
+void fs_faulty_refuse(fs_faulty_t *self, const char *path, int code) {
+    node_at(self, path)->refusal = code;
 }
 
 void fs_faulty_flip(fs_faulty_t *self, const char *path, uint64_t offset, uint8_t mask) {

@@ -12,8 +12,6 @@
  *  3. A sync that fails leaves what it should have written readable but forgotten: a later sync
  * that succeeds does not bring it to the disk (as Linux does).
  *  4. A write that fails may have been done in part.
- *  5. What is stored into a mapped file is as a write that was not synced. Such a file must neither
- *     go nor grow until it is unmapped.
  */
 #ifndef DRAX_TESTS_FS_FAULTY_H
 #define DRAX_TESTS_FS_FAULTY_H
@@ -41,6 +39,9 @@ uint64_t fs_faulty_calls(const fs_faulty_t *self);
 void fs_faulty_fail(fs_faulty_t *self, uint64_t nth, uint64_t times, int code);
 /* True when a call has failed since fs_faulty_fail. */
 bool fs_faulty_failed(const fs_faulty_t *self);
+/* Every write to this file, which must exist, fails with `code`; 0 ends that. On a full btrfs
+ * volume, for example, an overwrite of one file can fail while that of another succeeds. */
+void fs_faulty_refuse(fs_faulty_t *self, const char *path, int code);
 /* Bytes that all files together may have. 0: no limit. */
 void fs_faulty_limit(fs_faulty_t *self, uint64_t bytes);
 uint64_t fs_faulty_used(const fs_faulty_t *self);

@@ -8,12 +8,13 @@
  * votes after a loss (actors/raft/core/loss.c).
  *
  * Invariants
- *  1. A sync is noted before it is acknowledged.
+ *  1. A sync is noted before it is acknowledged, unless the note finds no space.
  *  2. A loss stays noted until the log reaches its old end again, or the operator accepts the loss.
  *  3. A term and vote that the log has lost are written to it again before raft starts.
  *  4. A doubt stays noted until raft ends it, or the operator accepts the loss. The fact that the
  *     data directory is a copy is durable before anything overwrites the evidence.
  *  5. The record of a clean shutdown is gone from the disk before the node acknowledges anything.
+ *     So storage does not start unless it can write the note.
  */
 #include <assert.h>
 #include <stdio.h>
@@ -30,7 +31,17 @@ static bool log_ends_before(const storage_actor_t *self, uint64_t term, uint64_t
     return ends_before(journal_term_at(self->journal, last), last, term, index);
 }
 
-void storage_synced(storage_actor_t *self) {
+int storage_note_check(const storage_actor_t *self, const char *name, int rc, bool *skipping) {
+    bool warned = *skipping;
+    *skipping = rc == DRAX_ENOSPC;
+    if (*skipping && !warned)
+        log_warning(self->log, "no space left to update the file %s: going on without that", name);
+    else if (rc && !*skipping)
+        log_error(self->log, "cannot write the file %s: %s", name, error_text(rc));
+    return *skipping ? 0 : rc;
+}
+
+static const sync_mark_t *mark_update(storage_actor_t *self) {
     sync_mark_t *mark = &self->loss.mark;
     const journal_t *journal = self->journal;
     mark->machine = sync_machine(self->options.machine, self->loss.doubt);
@@ -41,22 +52,44 @@ void storage_synced(storage_actor_t *self) {
     mark->vote = journal_vote(journal);
     if (!log_ends_before(self, mark->lost_term, mark->lost_index))
         mark->lost_term = mark->lost_index = 0;
-    if (self->loss.synced)
-        sync_note_put(self->loss.synced, mark);
+    return mark;
+}
+
+void storage_synced(storage_actor_t *self) {
+    const sync_mark_t *mark = mark_update(self);
+    int rc = sync_note_put(self->loss.synced, mark);
+    if (storage_note_check(self, "synced", rc, &self->loss.skipping) != 0)
+        self->fatal = rc;
     if (self->loss.witness &&
         self->loss.doubt < RAFT_DOUBT_COPY) /* the same copy may be restored again */
         witness_put(self->loss.witness, mark);
+}
+
+/* Storage waits for space instead of ending, because a restart would forget the doubt. */
+void storage_doubt_record(storage_actor_t *self) {
+    if (!self->loss.unrecorded)
+        return;
+    int rc = sync_note_save(self->loss.synced, mark_update(self));
+    self->loss.unrecorded = rc != 0;
+    if (rc == DRAX_ENOSPC)
+        space_release(&self->space);
+    else if (rc)
+        self->fatal = rc;
 }
 
 void storage_doubt_set(storage_actor_t *self, raft_doubt_t doubt) {
     if (self->loss.doubt == doubt || !storage_has_log(self))
         return;
     self->loss.doubt = doubt;
-    storage_synced(self);
-    /* Otherwise any older note that a power loss may leave is cautious enough. */
-    int rc = self->loss.synced && doubt >= RAFT_DOUBT_COPY ? sync_note_flush(self->loss.synced) : 0;
-    if (rc)
-        self->fatal = rc;
+    if (doubt < RAFT_DOUBT_COPY) { /* any older note is cautious enough */
+        storage_synced(self);
+        return;
+    }
+    self->loss.unrecorded = true;
+    storage_doubt_record(self);
+    if (self->loss.unrecorded)
+        log_error(self->log, "cannot record in the file synced that this data directory is out of "
+                             "date: writes wait until that succeeds");
 }
 
 /* A node must never vote twice in a term, so the note's term and vote are written to the log
@@ -77,7 +110,9 @@ static int note_take(storage_actor_t *self, const sync_mark_t *was) {
         ends_before(mark->lost_term, mark->lost_index, was->last_term, was->last_index)) {
         mark->lost_term = was->last_term;
         mark->lost_index = was->last_index;
-        sync_note_put(self->loss.synced, mark);
+        int rc = sync_note_save(self->loss.synced, mark);
+        if (rc)
+            return rc;
     }
     return vote_restore(self, was);
 }
@@ -140,24 +175,28 @@ static raft_doubt_t doubt_since(const storage_actor_t *self, uint64_t noted, boo
 }
 
 /* Reads the local note, if there is one, and sets the doubt that follows from it. */
-static bool note_read(storage_actor_t *self, bool used, sync_mark_t *was) {
+static int note_read(storage_actor_t *self, bool used, sync_mark_t *was, bool *noted) {
     bool made;
     int rc = synced_open(self, &made);
-    if (rc)
-        log_warning(self->log, "cannot record syncs in the file synced: %s", error_text(rc));
-    bool noted = rc == 0 && sync_note_last(self->loss.synced, was);
-    if (used && (rc || !made || self->damage.log_damaged))
-        self->loss.doubt =
-            doubt_since(self, was->machine, noted && sync_note_is_clean(self->loss.synced));
+    if (rc) {
+        log_error(self->log, "cannot open the file synced: %s", error_text(rc));
+        return rc;
+    }
+    *noted = sync_note_last(self->loss.synced, was);
+    if (used && (!made || self->damage.log_damaged))
+        self->loss.doubt = doubt_since(self, was->machine, sync_note_is_clean(self->loss.synced));
     /* It may be an image from before the node joined, and the node may have voted since. */
     if (!used && self->identity.machine)
         self->loss.doubt = doubt_since(self, self->identity.machine, false);
-    return noted;
+    return 0;
 }
 
 int storage_loss_find(storage_actor_t *self, bool used) {
     sync_mark_t was = {0}, seen = {0};
-    bool noted = note_read(self, used, &was);
+    bool noted = false;
+    int rc = note_read(self, used, &was, &noted);
+    if (rc)
+        return rc;
     witness_read(self, &seen);
     if (rolled_back(self, &was, &seen) && self->loss.doubt < RAFT_DOUBT_COPY)
         self->loss.doubt = RAFT_DOUBT_COPY;
@@ -165,11 +204,9 @@ int storage_loss_find(storage_actor_t *self, bool used) {
         log_warning(self->log, "this data directory was copied or restored: it may lack writes "
                                "that its node acknowledged later, and only one of the copies may "
                                "run");
-    int rc = noted ? note_take(self, &was) : 0;
-    if (rc)
-        return rc;
-    storage_synced(self);
-    rc = self->loss.synced ? sync_note_flush(self->loss.synced) : 0;
+    rc = noted ? note_take(self, &was) : 0;
+    if (rc == 0)
+        rc = sync_note_save(self->loss.synced, mark_update(self));
     if (rc == 0)
         rc = vote_restore(self, &seen);
     if (rc == 0)
@@ -179,8 +216,12 @@ int storage_loss_find(storage_actor_t *self, bool used) {
 }
 
 void storage_loss_close(storage_actor_t *self) {
-    if (self->loss.synced && self->stopping)
-        (void) sync_note_clean_set(self->loss.synced); /* without it, the next boot is in doubt */
+    bool clean = self->loss.synced && self->stopping;
+    int rc = clean ? sync_note_save_clean(self->loss.synced, &self->loss.mark) : 0;
+    if (rc)
+        log_warning(self->log,
+                    "cannot record the clean stop, so a reboot will count as a power loss: %s",
+                    error_text(rc));
     sync_note_close(&self->loss.synced);
     witness_close(&self->loss.witness);
 }

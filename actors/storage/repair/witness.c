@@ -54,7 +54,7 @@ static int note_open(witness_t *self) {
         (void) self->fs.mkdir(self->fs.self, self->path);
         *slash = '/';
     }
-    return sync_note_load(&self->note, &self->fs, self->path, self->salt);
+    return sync_note_open(&self->note, &self->fs, self->path, self->salt);
 }
 
 static void first_read(witness_t *self) {
@@ -77,7 +77,7 @@ static int latest_write(witness_t *self) {
     pthread_mutex_unlock(&self->lock);
     int rc = self->note ? 0 : note_open(self);
     if (rc == 0)
-        rc = sync_note_save(self->note, &mark);
+        rc = sync_note_put(self->note, &mark);
     pthread_mutex_lock(&self->lock);
     if (rc == 0)
         self->writing_ms = 0;

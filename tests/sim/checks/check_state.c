@@ -21,9 +21,10 @@ static void digest_check(checks_t *self, unsigned slot, uint64_t applied, uint64
 
 /* A node that starts answers stale reads once it has applied what it had, or, when 3 s have passed,
  * what it had noted to be committed: all that it can have shown, unless the note went with a power
- * loss, could not be made, or was dropped as the log may have lost what it speaks of.
+ * loss, could not be written, or was dropped as the log may have lost what it speaks of.
  */
 static void settle_note(slot_checks_t *at, const struct storage_actor *storage) {
+    at->forgetful = at->forgetful || storage->apply.skipping;
     if (at->settled || !storage_has_log(storage))
         return;
     at->forgetful = at->forgetful || !storage->apply.note || storage_loss_possible(storage);
@@ -42,7 +43,7 @@ static void settle_note(slot_checks_t *at, const struct storage_actor *storage) 
     at->lapsed = behind && at->forgetful;
     at->lapses += at->lapsed;
     if (!behind)
-        at->forgetful = !storage->apply.note;
+        at->forgetful = !storage->apply.note || storage->apply.skipping;
 }
 
 uint64_t checks_memory(const checks_t *self, unsigned slot) {

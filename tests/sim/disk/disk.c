@@ -88,21 +88,6 @@ static int disk_space(void *hint, const char *path, uint64_t *bytes) {
     return rc ? rc : below->space(below->self, path, bytes);
 }
 
-/* What is stored into it takes no call, so none can fail. */
-static int disk_map(void *hint, const char *path, size_t size, void **out) {
-    disk_t *self = hint;
-    const fs_t *below = fs_faulty_fs(self->faulty);
-    *out = NULL;
-    int rc = below_ok(self);
-    return rc ? rc : below->map(below->self, path, size, out);
-}
-
-static void disk_unmap(void *hint, void *memory, size_t size) {
-    disk_t *self = hint;
-    const fs_t *below = fs_faulty_fs(self->faulty);
-    below->unmap(below->self, memory, size);
-}
-
 /* ---- the calls: those that change something ---- */
 
 static int disk_open(void *hint, const char *path, bool create, fs_file_t **out) {
@@ -126,9 +111,16 @@ static int disk_open(void *hint, const char *path, bool create, fs_file_t **out)
     return 0;
 }
 
+/* A third of the disks are like btrfs: while they are full, overwrites fail too, but not all. */
+static bool write_refused(disk_t *self) {
+    return self->filled && self->options.seed % 3 == 0 && stream_chance(&self->random, 300);
+}
+
 static int write_begin(const fs_file_t *file) {
     bool stopping;
     int rc = disk_call(file->disk, &stopping);
+    if (rc == 0 && write_refused(file->disk))
+        fs_faulty_fail(file->disk->faulty, 1, 1, DRAX_ENOSPC);
     if (rc == 0)
         files_fail(file->disk, DISK_WRITE);
     return rc;
@@ -310,8 +302,6 @@ disk_t *disk_new(const disk_options_t *options) {
                       .sync_dir = disk_sync_dir,
                       .list = disk_list,
                       .remove_tree = disk_remove_tree,
-                      .map = disk_map,
-                      .unmap = disk_unmap,
                       .space = disk_space};
     return self;
 }

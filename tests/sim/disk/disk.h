@@ -61,7 +61,7 @@ typedef enum { DISK_WRITE, DISK_SYNC, DISK_STATE, DISK_OPERATIONS } disk_operati
 void disk_fail(disk_t *self, disk_operation_t operation, uint64_t nth);
 /* How many such failures came about. */
 uint64_t disk_failures(const disk_t *self);
-/* No more than `bytes` beyond what is used now can be written. */
+/* No more than `bytes` beyond what is used now can be written. On some disks, any write may fail. */
 void disk_fill(disk_t *self, uint64_t bytes);
 /* There is room for one store, but a second one cannot be written. The disk reports `bytes` as
  * free, and its store as so large that a peer's state usually fits in its place. */

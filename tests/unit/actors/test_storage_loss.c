@@ -7,6 +7,8 @@
 
 #define MACHINE(number) ((uint64_t) (number) << 32 | 9) /* of the same home */
 #define SEGMENT HOME "/journal/0000000000000001.seg"
+#define SYNCED HOME "/synced"
+#define COMMIT HOME "/commit"
 
 static const message_opened_t *opened(fixture_t *f) {
     fake_post_skip(&f->post);
@@ -25,6 +27,7 @@ static void entry_comes(fixture_t *f, uint64_t term, uint64_t index) {
 static void setup_empty(fixture_t *f) {
     fixture_init_faulty(f, 1,
                         (storage_options_t){.machine = MACHINE(1), .witness = "outside/witness"});
+    f->options.segment_bytes = 64 << 10;
     f->now_ms = 1000;
     const fs_t *fs = fs_faulty_fs(f->disk);
     assert_int_equal(fs->mkdir(fs->self, "outside"), 0);
@@ -246,7 +249,7 @@ static void a_home_that_never_had_a_note_is_trusted(void **state) {
     setup_with_damage(&f);
     storage_actor_destroy(&f.storage);
     const fs_t *fs = fs_faulty_fs(f.disk);
-    assert_int_equal(fs->remove(fs->self, HOME "/synced"), 0);
+    assert_int_equal(fs->remove(fs->self, SYNCED), 0);
     assert_int_equal(fs->remove(fs->self, "outside/witness-5"), 0);
     assert_int_equal(start(&f), 0);
     assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_NONE);
@@ -262,6 +265,96 @@ static void a_commit_index_beyond_the_log_is_not_believed(void **state) {
     commit_note_put(f.storage->apply.note, 2);
     restart(&f);
     assert_int_equal(opened(&f)->commit, 0);
+    fixture_clear(&f);
+}
+
+static void routine_notes_are_skipped_without_space(void **state) {
+    (void) state;
+    fixture_t f;
+    setup_with_an_entry(&f);
+    commit_comes(&f, 1);
+    turn(&f);
+    for (uint64_t index = 2; index < 200;) { /* a refused write is done in part, at random */
+        unsigned warnings = f.logged.warnings;
+        fs_faulty_refuse(f.disk, SYNCED, DRAX_ENOSPC);
+        fs_faulty_refuse(f.disk, COMMIT, DRAX_ENOSPC);
+        for (unsigned i = 0; i < 3; i++, index++) {
+            entry_comes(&f, 1, index);
+            commit_comes(&f, index);
+            turn(&f);
+            assert_int_equal(storage_applied(f.storage), index);
+        }
+        assert_int_equal(f.logged.warnings, warnings + 2); /* one for each file */
+        fs_faulty_refuse(f.disk, SYNCED, 0);
+        restart(&f);
+        assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_NONE); /* older notes are intact */
+        assert_true(opened(&f)->commit >= 1);
+    }
+    fixture_clear(&f);
+}
+
+static void routine_notes_are_not_skipped_for_another_error(void **state) {
+    (void) state;
+    const char *const paths[] = {SYNCED, COMMIT};
+    for (size_t i = 0; i < 2; i++) {
+        fixture_t f;
+        setup_with_an_entry(&f);
+        fs_faulty_refuse(f.disk, paths[i], DRAX_EIO);
+        write_comes(&f, NULL, 2, 1);
+        assert_int_equal(storage_actor_ops.turn(f.storage, f.now_ms), DRAX_EIO);
+        fixture_clear(&f);
+    }
+}
+
+/* Each call of a start fails in turn. A start that succeeds has made its findings durable. */
+static void no_start_without_a_durable_note(void **state) {
+    (void) state;
+    enum { CLEAN, COPY, LOSS, KINDS };
+    for (unsigned run = 0; run < 2 * KINDS; run++) {
+        unsigned kind = run % KINDS;
+        bool failed = true;
+        for (uint64_t nth = 1; failed; nth++) {
+            fixture_t f;
+            setup_with_an_entry(&f);
+            uint64_t damaged = journal_synced(f.storage->journal);
+            entry_comes(&f, 2, 2);
+            if (kind != LOSS)
+                storage_actor_ops.stop(f.storage, 1000);
+            crash(&f, FS_CRASH_KEEP);
+            if (kind == LOSS)
+                fs_faulty_flip(f.disk, SEGMENT, damaged + 8, 1);
+            f.options.machine += kind == COPY;
+            f.options.witness = NULL;
+            fs_faulty_fail(f.disk, nth, 1, run < KINDS ? DRAX_ENOSPC : DRAX_EIO);
+            uint64_t calls = fs_faulty_calls(f.disk);
+            int rc = start(&f);
+            failed = fs_faulty_calls(f.disk) >= calls + nth;
+            if (rc)
+                restart(&f);
+            f.options.machine = MACHINE(1); /* only the note can tell of a copy now */
+            power_cycle(&f);
+            assert_int_equal(opened(&f)->doubt, kind == COPY ? RAFT_DOUBT_COPY : RAFT_DOUBT_POWER);
+            assert_int_equal(opened(&f)->lost_index, kind == LOSS ? 2 : 0);
+            fixture_clear(&f);
+        }
+    }
+}
+
+static void a_vote_waits_until_a_copy_is_recorded(void **state) {
+    (void) state;
+    fixture_t f;
+    setup_with_an_entry(&f);
+    fs_faulty_refuse(f.disk, SYNCED, DRAX_ENOSPC);
+    comes(&f, ACTOR_RAFT, &(message_t){.kind = MESSAGE_CLOCK, .clock.doubt = RAFT_DOUBT_COPY});
+    entry_comes(&f, 2, 2);
+    assert_int_equal(journal_term(f.storage->journal), 1);
+    assert_in_range(storage_actor_ops.deadline(f.storage, f.now_ms), f.now_ms + 1,
+                    f.now_ms + STORAGE_RETRY_MS);
+    fs_faulty_refuse(f.disk, SYNCED, 0);
+    turn(&f);
+    assert_int_equal(journal_term(f.storage->journal), 2);
+    power_cycle(&f);
+    assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_COPY);
     fixture_clear(&f);
 }
 
@@ -337,6 +430,10 @@ int main(void) {
         cmocka_unit_test(a_commit_index_beyond_the_log_is_not_believed),
         cmocka_unit_test(an_image_from_before_the_bootstrap),
         cmocka_unit_test(a_home_that_never_had_a_note_is_trusted),
+        cmocka_unit_test(routine_notes_are_skipped_without_space),
+        cmocka_unit_test(routine_notes_are_not_skipped_for_another_error),
+        cmocka_unit_test(no_start_without_a_durable_note),
+        cmocka_unit_test(a_vote_waits_until_a_copy_is_recorded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -279,46 +279,42 @@ static void test_partial_write(void **state) {
     fs->close(&file);
 }
 
-static void test_map(void **state) {
+static void test_open_fixed(void **state) {
     home_t *self = *state;
     const fs_t *fs = self->fs;
-    char *memory, *again;
-    assert_int_equal(fs->map(fs->self, path(self, "a"), 16, (void **) &memory), 0);
-    assert_memory_equal(memory, "\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0", 16);
-    memcpy(memory, "noted", 5);
-    char data[32];
-    size_t size;
-    assert_int_equal(fs_load(fs, path(self, "a"), data, sizeof data, &size), 0);
-    assert_int_equal(size, 16);
-    assert_memory_equal(data, "noted", 6);
-    assert_int_equal(fs->map(fs->self, path(self, "a"), 24, (void **) &again), 0);
-    assert_memory_equal(again, "noted", 6);
-    again[0] = 'N';
-    assert_int_equal(memory[0], 'N');
-    fs->unmap(fs->self, memory, 16);
-    fs->unmap(fs->self, again, 24);
-    assert_int_equal(fs->map(fs->self, path(self, "no/a"), 16, (void **) &memory), DRAX_ENOTFOUND);
-    assert_null(memory);
+    fs_file_t *file;
+    char data[8] = "garbage", text[] = "note";
+    uint64_t size;
+    assert_int_equal(fs_open_fixed(fs, path(self, "a"), data, 4, &file), 0);
+    assert_memory_equal(data, "\0\0\0\0", 4);
+    assert_int_equal(fs->pwritev(file, &(struct iovec){text, 4}, 1, 0), 0);
+    fs->close(&file);
+    assert_int_equal(fs_open_fixed(fs, path(self, "a"), data, 8, &file), 0);
+    assert_memory_equal(data, "note\0\0\0\0", 8);
+    assert_int_equal(fs->size(file, &size), 0);
+    assert_int_equal(size, 8);
+    fs->close(&file);
+    assert_int_equal(fs_open_fixed(fs, path(self, "no/a"), data, 8, &file), DRAX_ENOTFOUND);
     assert_int_equal(symlink("a", path(self, "link")), 0);
-    assert_int_equal(fs->map(fs->self, path(self, "link"), 16, (void **) &memory), DRAX_EIO);
+    assert_int_equal(fs_open_fixed(fs, path(self, "link"), data, 8, &file), DRAX_EIO);
 }
 
-/* A file that cannot have the size is not mapped: a store beyond its end would be a signal. */
-static void test_map_without_room(void **state) {
+static void test_open_fixed_without_room(void **state) {
     home_t *self = *state;
     const fs_t *fs = self->fs;
     struct rlimit before;
     assert_int_equal(getrlimit(RLIMIT_FSIZE, &before), 0);
     struct rlimit small = before;
     small.rlim_cur = 10;
-    void *memory;
+    fs_file_t *file;
+    char data[16];
     void (*handler)(int) = signal(SIGXFSZ, SIG_IGN);
     assert_int_equal(setrlimit(RLIMIT_FSIZE, &small), 0);
-    int rc = fs->map(fs->self, path(self, "a"), 16, &memory);
+    int rc = fs_open_fixed(fs, path(self, "a"), data, sizeof data, &file);
     assert_int_equal(setrlimit(RLIMIT_FSIZE, &before), 0);
     (void) signal(SIGXFSZ, handler);
     assert_int_equal(rc, DRAX_EIO);
-    assert_null(memory);
+    assert_null(file);
 }
 
 static int count_visit(void *hint, const char *name) {
@@ -414,8 +410,8 @@ int main(void) {
         CASE(test_read_write),
         CASE(test_many_parts),
         CASE(test_partial_write),
-        CASE(test_map),
-        CASE(test_map_without_room),
+        CASE(test_open_fixed),
+        CASE(test_open_fixed_without_room),
         CASE(test_writes_in_place),
         CASE(test_appends_in_place),
         CASE(test_write_after_rename),
