@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "actors/gateway/internal.h"
+#include "actors/gateway/limits/space.h"
 #include "broker/base/array.h"
 #include "broker/limits.h"
 
@@ -434,8 +435,9 @@ void gateway_refused(gateway_actor_t *self, const message_refused_t *refused, ui
         self->propose_ms = now_ms + GATEWAY_REFUSED_MS;
         return;
     }
+    rpc_reason_t reason = gateway_space_reason(&self->raft, &self->members);
     for (size_t i = 0; i < block->count; i++)
-        gateway_refuse(self, block->tokens[i], REASON_NO_SPACE, "no space left on disk");
+        gateway_refuse(self, block->tokens[i], reason, "no space left on disk");
     block_remove(self, block);
 }
 

@@ -235,7 +235,7 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
     if (!objection)
         objection = gateway_refusal(self, &request);
     if (!objection) /* so the request was decoded */
-        objection = gateway_space_refusal(&self->raft, &request);
+        objection = gateway_space_refusal(&self->raft, &self->members, &request);
     now_set(self, now_ms);
     if (rc == DRAX_EAGAIN) { /* not for an answer */
         if (request.credit)

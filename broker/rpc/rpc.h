@@ -187,7 +187,7 @@ typedef enum {
     REASON_NO_ROLE = 8,
     REASON_NOT_GRANTED = 9, /* the role to the user, or the range to the role */
     REASON_PROTECTED = 10,  /* the role root */
-    REASON_ASIDE = 11       /* the node has stepped aside, so only another node is worth a retry */
+    REASON_ASIDE = 11       /* the node is aside or full, so only another node is worth a retry */
 } rpc_reason_t;
 
 /* Why a request was refused: a code of the protocol and a sentence. Static or in-struct storage. */

@@ -145,7 +145,7 @@ static const rpc_error_t *space_refusal(const gateway_actor_t *self, const waiti
     rpc_error_t error;
     bool decoded = self->raft.cluster_full && item->command &&
                    command_decode(payload_slice(item->command), &request, &error) == 0;
-    return decoded ? gateway_space_refusal(&self->raft, &request) : NULL;
+    return decoded ? gateway_space_refusal(&self->raft, &self->members, &request) : NULL;
 }
 
 /* Returns true if the request was passed on or has ended, and false if it must wait. */

@@ -14,9 +14,13 @@
  * write. */
 bool request_adds_data(const request_t *request);
 
+/* The reason for a refusal for lack of space. etcd's clients take REASON_NO_SPACE as final, so it
+ * is REASON_ASIDE unless this node knows that no quorum has room. */
+rpc_reason_t gateway_space_reason(const message_raft_status_t *raft, const config_t *members);
+
 /* Why a decoded request is refused, in static storage; NULL if it is not. `raft` is the last status
  * that raft sent. */
-const rpc_error_t *gateway_space_refusal(const message_raft_status_t *raft,
+const rpc_error_t *gateway_space_refusal(const message_raft_status_t *raft, const config_t *members,
                                          const request_t *request);
 
 #endif

@@ -70,12 +70,27 @@ static void a_full_cluster_takes_deletes_only(void **state) {
     propose_expected(f, 2, 1, 1);
 }
 
+static void a_refusal_is_final_only_if_no_quorum_has_room(void **unused) {
+    (void) unused;
+    const request_t put = {.method = METHOD_PUT};
+    config_t members = {.count = 3};
+    message_raft_status_t raft = {.leader = 5, .no_space = true};
+    assert_int_equal(gateway_space_reason(&raft, &members), REASON_ASIDE);
+    raft.cluster_full = true;
+    assert_int_equal(gateway_space_refusal(&raft, &members, &put)->reason, REASON_NO_SPACE);
+    raft.leader = 0;
+    assert_int_equal(gateway_space_refusal(&raft, &members, &put)->reason, REASON_ASIDE);
+    members.count = 1;
+    assert_int_equal(gateway_space_refusal(&raft, &members, &put)->reason, REASON_NO_SPACE);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(writes_that_add_data),
         cmocka_unit_test(requests_that_add_none),
         cmocka_unit_test_setup_teardown(a_full_cluster_takes_deletes_only, fixture_new,
                                         fixture_destroy),
+        cmocka_unit_test(a_refusal_is_final_only_if_no_quorum_has_room),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
