@@ -1,11 +1,13 @@
 #include "actors/draxd/run.h"
 
+#include <poll.h>
 #include <signal.h>
 #include <sys/eventfd.h>
 #include <sys/prctl.h>
 #include <unistd.h>
 #include <zmq.h>
 
+#include "actors/draxd/disk_wait.h"
 #include "actors/draxd/memory.h"
 #include "actors/draxd/pid.h"
 #include "actors/draxd/process.h"
@@ -118,11 +120,18 @@ static int signal_read(void *hint, uint64_t now_ms) {
     return guests_check(self, now_ms);
 }
 
+static bool is_late(const guest_t *guest, uint64_t now_ms) {
+    return guest->turn_ms && !guest->ended &&
+           now_ms > guest->turn_ms + 2 * guest->host->heartbeat_ms;
+}
+
 /* A thread that is still opening its disk is not checked, and neither is such a process. */
 static bool threads_turning(const host_t *self, uint64_t now_ms) {
     for (size_t i = 0; i < self->count; i++) {
         const guest_t *guest = &self->guests[i];
-        if (guest->turn_ms && !guest->ended && now_ms > guest->turn_ms + 2 * self->heartbeat_ms)
+        if (!is_late(guest, now_ms))
+            continue;
+        if (guest->actor != ACTOR_STORAGE || !disk_wait_check(self->stats, now_ms))
             return false;
     }
     return true;
@@ -144,7 +153,9 @@ static void memory_check(host_t *self, uint64_t now_ms) {
 static int host_turn(void *hint, uint64_t now_ms) {
     host_t *self = hint;
     notify_turn(&self->notify);
-    if (threads_turning(self, now_ms))
+    if (!self->threaded)
+        atomic_store_explicit(&self->guests[0].turn_ms, now_ms, memory_order_relaxed);
+    if (!self->threaded || (self->heartbeat_ms && threads_turning(self, now_ms)))
         watchdog_turn(&self->watchdog, &self->notify, now_ms);
     if (now_ms >= memory_deadline(&self->memory))
         memory_check(self, now_ms);
@@ -243,7 +254,6 @@ static void *thread_main(void *hint) {
 /* ---- starting and stopping ---- */
 
 static bool threads_start(host_t *self, loop_t *loop) {
-    self->heartbeat_ms = (self->watchdog.interval_ms + 3) / 4;
     self->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (host_attach(self, loop) != 0 || loop_add_bell(loop, self->wake_fd, guests_check, self) != 0)
         return false;
@@ -274,9 +284,36 @@ static int threads_run(host_t *self) {
     return 0;
 }
 
+/* Sends the heartbeats of a storage process while its main thread waits for the disk. */
+static void *stand_in_main(void *hint) {
+    guest_t *storage = hint;
+    const host_t *host = storage->host;
+    struct pollfd end = {.fd = storage->wake_fd, .events = POLLIN};
+    while (poll(&end, 1, (int) host->heartbeat_ms) <= 0)
+        if (is_late(storage, clock_now_ms()) && disk_wait_check(host->stats, clock_now_ms()))
+            notify_beat(&host->notify);
+    return NULL;
+}
+
+/* Runs a process's only actor, on the main thread. */
+static int single_run(guest_t *guest) {
+    if (guest->actor != ACTOR_STORAGE || !guest->host->heartbeat_ms)
+        return guest_run(guest);
+    guest->wake_fd = eventfd(0, EFD_CLOEXEC);
+    if (guest->wake_fd < 0 || !thread_start(&guest->thread, stand_in_main, guest)) {
+        log_error(&guest->host->log, "cannot start: out of file descriptors or threads");
+        return DRAX_ENOMEM;
+    }
+    int rc = guest_run(guest);
+    (void) eventfd_write(guest->wake_fd, 1);
+    (void) pthread_join(guest->thread, NULL);
+    return rc;
+}
+
 /* Takes the memory, the locks and the ZeroMQ context for `wanted`. 0 or an exit code. */
 static int host_open(host_t *self, actor_t wanted) {
     uint64_t bytes = 0;
+    self->heartbeat_ms = (self->watchdog.interval_ms + 3) / 4;
     int code = process_home(self->settings, &self->log);
     for (size_t i = 0; code == 0 && i < GUESTS_MAX; i++) {
         actor_t actor = stopping_order[i];
@@ -319,7 +356,7 @@ int run_actor(actor_t actor, settings_t *settings) {
     int code = host_open(&self, actor);
     if (code)
         return code;
-    int rc = threaded ? threads_run(&self) : guest_run(&self.guests[0]);
+    int rc = threaded ? threads_run(&self) : single_run(&self.guests[0]);
     zmq_ctx_term(self.context);
     zap_destroy(&self.zap);
     return process_exit_code(rc);

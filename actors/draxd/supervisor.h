@@ -12,6 +12,7 @@
  * killed, which makes it one that died. Exits 64 and 78, and 69 and 73 before the node was ever
  * ready, end the node with that code. But no exit of drax-web or drax-etcd ends a node that has
  * been ready. Children die with the supervisor (parent-death signal).
+ * Storage is not killed while it waits for its disk (disk_wait.h).
  */
 #ifndef DRAX_ACTORS_SUPERVISOR_H
 #define DRAX_ACTORS_SUPERVISOR_H

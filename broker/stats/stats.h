@@ -8,7 +8,7 @@
  *  1. Each metric has one writer, which its struct names, except for a peer's `sent_bytes`. Each
  *     read of a metric is atomic, but reads of several metrics are not a consistent snapshot.
  *  2. A node's behaviour never depends on a metric. So actors stay deterministic, although this
- *     module reads the clock.
+ *     module reads the clock. As an exception, the restarts of storage can make a node step aside.
  */
 #ifndef DRAX_BROKER_STATS_H
 #define DRAX_BROKER_STATS_H
@@ -152,8 +152,9 @@ typedef struct stats {
     /* Those that all members should share. The supervisor sets them before it has a child. */
     stats_setting_t settings[STATS_SETTINGS];
     size_t setting_count;
-    uint64_t start_s; /* of the supervisor, in seconds since 1970 */
-    bool portless;    /* the node binds no client port and no Raft port */
+    uint64_t start_s;      /* of the supervisor, in seconds since 1970 */
+    bool portless;         /* the node binds no client port and no Raft port */
+    metric_t disk_wait_ms; /* when storage was last seen to wait for its disk; 0: never */
 } stats_t;
 
 /* Creates the metrics for this process and its children; they are never freed. NULL, with errno. */

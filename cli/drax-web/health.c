@@ -66,7 +66,9 @@ static availability_t availability_of(const stats_t *stats) {
 /* A node that has stepped aside has dealt with its storage, and a restart would not fix a disk. */
 static checks_t live_checks(const stats_t *stats) {
     check_t storage = alive_check(stats, ACTOR_STORAGE);
-    storage.ok = storage.ok || availability_is_aside(availability_of(stats));
+    uint64_t wait_ms = metric_get(&stats->disk_wait_ms);
+    bool waits = wait_ms && stats_now_us(stats) / 1000 < wait_ms + SUPERVISOR_HUNG_MS;
+    storage.ok = storage.ok || waits || availability_is_aside(availability_of(stats));
     return (checks_t){{storage, alive_check(stats, ACTOR_RAFT), alive_check(stats, ACTOR_GATEWAY)}};
 }
 
