@@ -382,6 +382,7 @@ static void gateway_neighbour(void *hint, actor_t neighbour, uint64_t now_ms) {
     gateway_actor_t *self = hint;
     now_set(self, now_ms);
     if (neighbour == ACTOR_STORAGE) {
+        probe_storage_restarted(&self->probe);
         gateway_blocks_again(self); /* results may be lost */
         gateway_watches_again(self);
         gateway_reads_again(self);
@@ -400,6 +401,9 @@ static void gateway_neighbour(void *hint, actor_t neighbour, uint64_t now_ms) {
 
 static void availability_turn(gateway_actor_t *self) {
     availability_t before = self->probe.availability;
+    const stats_t *stats = self->options.stats;
+    if (stats)
+        probe_restarts_count(&self->probe, metric_get(&stats->actors[ACTOR_STORAGE].restarts));
     if (probe_turn(&self->probe, &self->raft, &self->members, self->now_ms))
         gateway_reads_probe(self);
     availability_t now = self->probe.availability;

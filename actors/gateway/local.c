@@ -83,6 +83,7 @@ static void status_pack(const gateway_actor_t *self, const sender_t *sender, buf
     /* on this node's disk, of what it had acknowledged */
     map_str(&map, "loss", raft_loss_name(raft->loss));
     pack_text(&map, "availability", availability_name(self->probe.availability));
+    pack_text(&map, "storage", probe_storage_state(&self->probe));
     (void) map_entry(&map, "problem");
     if (raft->problem[0])
         pack_str(out, raft->problem);

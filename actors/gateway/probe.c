@@ -31,6 +31,13 @@ static bool is_current(const probe_t *self) {
     return self->served_ms && self->turn_ms < self->served_ms + PROMPT_MS;
 }
 
+/* The wait after the suspicion allows for disks that do not all return at the same moment. A node
+ * that is closed anyway has no clients to lose. */
+static bool storage_is_down(const probe_t *self) {
+    return self->silent_ms >= STORAGE_DOWN_MS &&
+           (self->suspect_ms >= BEHIND_MS || !availability_is_open(self->availability));
+}
+
 /* The reason to step aside, or AVAILABILITY_SERVING if there is none. */
 static availability_t fault_find(const probe_t *self, const message_raft_status_t *raft,
                                  const config_t *members) {
@@ -39,7 +46,7 @@ static availability_t fault_find(const probe_t *self, const message_raft_status_
     if (raft->excluded || (unlisted && (self->has_opened || !raft->leader)))
         return AVAILABILITY_NOT_MEMBER;
     bool alone = members->count == 1; /* so its clients have nowhere to go */
-    if (self->silent_ms >= STORAGE_DOWN_MS && !alone)
+    if (storage_is_down(self) && !alone)
         return AVAILABILITY_STORAGE_DOWN;
     if (self->unserved_ms >= FAILED_MS && self->behind_ms >= BEHIND_MS &&
         leader_commits_without_it(raft))
@@ -72,11 +79,22 @@ static availability_t decide(const probe_t *self, availability_t fault,
     return self->unserved_ms >= stall_ms ? AVAILABILITY_STALLED : AVAILABILITY_SERVING;
 }
 
+static void silence_advance(probe_t *self, uint64_t commit, uint64_t passed_ms) {
+    self->silent_ms += passed_ms;
+    self->suspect_ms += self->suspect ? passed_ms : 0;
+    self->excused_ms -= MIN_OF(passed_ms, self->excused_ms);
+    if (self->silent_ms >= FAILED_MS) { /* an earlier commit may precede the others' stall */
+        self->suspect = self->suspect || commit > self->commit;
+        self->excused_ms = FAILED_MS + OPEN_INTERVAL_MS;
+    }
+    self->commit = commit;
+}
+
 static void timers_advance(probe_t *self, const message_raft_status_t *raft, uint64_t now_ms) {
     uint64_t passed_ms = self->turn_ms ? MIN_OF(now_ms - self->turn_ms, OPEN_INTERVAL_MS) : 0;
     self->turn_ms = now_ms;
     self->unserved_ms += passed_ms;
-    self->silent_ms += passed_ms;
+    silence_advance(self, raft->commit, passed_ms);
     self->sound_ms += passed_ms;
     self->current_ms = is_current(self) ? self->current_ms + passed_ms : 0;
     self->unled_ms = is_led(raft) ? 0 : self->unled_ms + passed_ms;
@@ -111,15 +129,33 @@ void probe_answered(probe_t *self, uint64_t sent_ms, uint64_t now_ms) {
     if (sent_ms <= self->served_ms || now_ms > sent_ms + LIMIT_REQUEST_TIMEOUT_MS)
         return;
     self->served_ms = sent_ms;
-    self->unserved_ms = self->behind_ms = 0;
+    self->unserved_ms = self->behind_ms = self->excused_ms = 0;
 }
 
 void probe_storage_heard(probe_t *self) {
-    self->silent_ms = 0;
+    self->silent_ms = self->suspect_ms = 0;
+    self->suspect = false;
 }
 
 void probe_storage_failed(probe_t *self) {
-    self->silent_ms = STORAGE_DOWN_MS;
+    self->silent_ms = self->suspect_ms = STORAGE_DOWN_MS;
+}
+
+void probe_storage_restarted(probe_t *self) {
+    self->suspect = true;
+}
+
+void probe_restarts_count(probe_t *self, uint64_t restarts) {
+    if (!self->silent_ms)
+        self->restarts = restarts;
+    else if (restarts > self->restarts + 1) /* after one, it may still be opening a stalled disk */
+        self->suspect = true;
+}
+
+const char *probe_storage_state(const probe_t *self) {
+    if (storage_is_down(self))
+        return "down";
+    return self->excused_ms ? "waiting" : "running";
 }
 
 bool probe_doubts_storage(const probe_t *self) {

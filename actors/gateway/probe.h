@@ -3,6 +3,7 @@
  * etcd's Go client sends an equal share of its calls to every node that accepts its connection. So
  * the gateway probes its own node with a linearizable read. A failing probe alone is no reason to
  * step aside, because without a quorum, or if all disks are slow or full, no other node is better.
+ * Neither is silent storage, because it may be waiting for a volume that all members share.
  *
  *   starting --caught up, or no leader for a minute--> open (serving or stalled)
  *   starting or open --a fault of this node--> aside
@@ -25,9 +26,15 @@ typedef struct probe {
     uint64_t turn_ms;
     uint64_t served_ms; /* when the latest probe that succeeded was sent; 0: none has */
     uint64_t missing;   /* as in raft's last status */
+    uint64_t commit;    /* likewise */
+    uint64_t restarts;  /* of storage, when it was last known to run */
+    /* Since storage was last heard, it has failed or restarted, or the others have gone on. */
+    bool suspect;
+    uint64_t excused_ms; /* for so much longer, a wait for the disk explains failing probes */
     /* For how long each of these has been true. A pause of this process does not count. */
     uint64_t unserved_ms; /* no probe has succeeded */
     uint64_t silent_ms;   /* storage has sent nothing; a failure counts as a long silence */
+    uint64_t suspect_ms;  /* storage is `suspect` */
     uint64_t behind_ms;   /* no probe has succeeded, and the entry `missing` has not been stored */
     uint64_t current_ms;  /* probes succeed promptly */
     uint64_t sound_ms;    /* there is no reason to step aside */
@@ -43,6 +50,12 @@ void probe_answered(probe_t *self, uint64_t sent_ms, uint64_t now_ms);
 void probe_storage_heard(probe_t *self);
 /* Storage counts as down, without the usual wait, until it is heard again. */
 void probe_storage_failed(probe_t *self);
+/* A new storage actor has connected. */
+void probe_storage_restarted(probe_t *self);
+/* Takes the supervisor's count, which alone shows that storage ends before it can connect. */
+void probe_restarts_count(probe_t *self, uint64_t restarts);
+/* The field `storage` of `status`: "running", "waiting" (for its disk) or "down". */
+const char *probe_storage_state(const probe_t *self);
 /* Whether storage has been so quiet that a stale read must show whether it runs. */
 bool probe_doubts_storage(const probe_t *self);
 /* Whether requests that need a quorum are to fail at once. */

@@ -5,11 +5,12 @@ import contextlib
 import json
 import signal
 import socket
+from http.client import RemoteDisconnected
 from typing import Any
 from urllib.error import HTTPError
 from urllib.request import ProxyHandler, build_opener
 
-from etcd_harness import EtcdError, EtcdTestCase, b64, call, http_connection
+from etcd_harness import EtcdTestCase, b64, call, http_connection
 from grpc_client import HAS_LEADER, GrpcClient, error_of
 from harness import PATIENCE_S, cli_run, pid_signal, ports_find, wait_until
 
@@ -47,7 +48,7 @@ class Aside(EtcdTestCase):
         self.assertRegex(get(sick, "/livez"), "^200")
         for path in "/readyz", "/health":
             self.assertRegex(get(sick, path), "^503 .*does not serve, because")
-        with self.assertRaisesRegex(EtcdError, "does not serve"):
+        with self.assertRaises(RemoteDisconnected):
             call(sick, "kv/put", cert_of=user, key=b64("k"))
         self.assertIn("does not serve", str(self.fails("UNAVAILABLE", sick.call, "get", "k")))
         refusal = self.fails("UNAVAILABLE", self.client(sick, **user.keys).call, "member_remove", 1)
@@ -70,6 +71,9 @@ class Aside(EtcdTestCase):
         watch = connection.getresponse()
         leader.call("member_remove", gone.status()["node"])
         self.assertIn(b"server stopped", watch.read())
+        for path in "kv/range", "kv/deleterange", "kv/txn", "lease/grant", "lease/keepalive":
+            with self.subTest(path), self.assertRaises(RemoteDisconnected):
+                call(gone, path, key=b64("k"), TTL=60, ID=1)
 
         web = f"127.0.0.1:{ports_find(1)[0]}"
         gone.flags += ["--http", web]

@@ -142,8 +142,18 @@ static void status_answered(void *hint, const native_answer_t *answer) {
     task_reply(task, &response.base);
 }
 
+/* /livez reads no data, because a read would wait for a stalled disk. */
+static void liveness_answered(void *hint, const native_answer_t *answer) {
+    static const failure_t down = {GRPC_UNAVAILABLE, "drax: this node's storage has failed"};
+    if (field_is(&answer->fields, "storage", "down") &&
+        availability_is_open(availability_parse(field_bytes(&answer->fields, "availability"))))
+        task_fail(hint, &down);
+    else
+        task_acknowledge(hint, answer);
+}
+
 static void status_begin(task_t *task) {
-    task_status_ask(task, status_answered);
+    task_status_ask(task, task->call->probe ? liveness_answered : status_answered);
 }
 
 const service_t status_service = {.size = sizeof(task_t), .request = status_begin};

@@ -97,6 +97,7 @@ void node_update(node_t *self, const fields_t *status) {
     self->leader = field_number(status, "leader");
     raise_to(&self->term, field_number(status, "term"));
     raise_to(&self->revision, revision);
+    self->disk_awaited = field_is(status, "storage", "waiting");
     self->unanswered_ms = 0;
     if (self->leader)
         self->leaderless_ms = 0;
@@ -155,7 +156,8 @@ bool node_has_leader(const node_t *self) {
 }
 
 bool node_is_cut_off(const node_t *self) {
-    return self->leaderless_ms > CUT_OFF_MS || self->availability == AVAILABILITY_STALLED;
+    return self->leaderless_ms > CUT_OFF_MS ||
+           (self->availability == AVAILABILITY_STALLED && !self->disk_awaited);
 }
 
 Etcd__ResponseHeader node_header(node_t *self, uint64_t revision) {

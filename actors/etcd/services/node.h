@@ -27,6 +27,7 @@ typedef struct node {
     unsigned leaderless_ms;  /* since the last status that named a leader */
     unsigned unanswered_ms;  /* since the last status */
     availability_t availability;
+    bool disk_awaited;  /* by storage, now or a moment ago */
     bool called;        /* a client has made a call */
     bool ready;         /* the clients' requests are admitted */
     bool logins_known;  /* the gateway has told whether logins are on */
@@ -45,7 +46,8 @@ void node_called(node_t *self);
 void node_update(node_t *self, const fields_t *status);
 
 bool node_has_leader(const node_t *self);
-/* Whether the node has had no leader, or no gateway, for 3 s, or is stalled. */
+/* Whether the node has had no leader, or no gateway, for 3 s, or is stalled. A wait for the disk
+ * does not count, as in etcd, because no other node has events that its watches lack. */
 bool node_is_cut_off(const node_t *self);
 /* A header with a revision that the store has reached. 0 stands for the highest one seen. */
 Etcd__ResponseHeader node_header(node_t *self, uint64_t revision);

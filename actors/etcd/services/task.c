@@ -71,9 +71,16 @@ bool task_keep(task_t *self, size_t *part, size_t bytes) {
     return true;
 }
 
+/* Other reads need no mention, because a node that is aside refuses their first request. */
+static bool only_reads(etcd_method_t method) {
+    return method == ETCD_METHOD_RANGE || method == ETCD_METHOD_MEMBER_LIST;
+}
+
 void task_send(task_t *self, native_request_t *request, native_kind_t kind,
                native_answered_fn *answered, void *hint) {
     assert(!self->denial);
+    if (self->call && !only_reads(self->call->method))
+        self->call->effects++;
     native_ask(self->context->native, &self->requester, request, kind, answered, hint);
 }
 
@@ -165,6 +172,8 @@ void task_fail(task_t *self, const failure_t *failure) {
 
 void task_fail_native(task_t *self, const native_answer_t *answer) {
     const failure_t *failure = task_failure(self, answer);
+    if (answer->code == RPC_UNAVAILABLE && self->call->effects == 1)
+        self->call->effects = 0; /* its only request was refused */
     if (failure->text) {
         task_fail(self, failure);
         return;

@@ -35,12 +35,14 @@ typedef struct call {
     /* Set by the services if a write is applied, but its result is still to be fetched or sent.
      * While it is set, any error reaches the client as GRPC_DATA_LOSS. */
     bool irrevocable;
+    /* Counted by the services: their requests to the node that may have had an effect. */
+    uint64_t effects;
     /* Set by the transport when it ends the call so that its client goes elsewhere. Nothing may be
      * undone for it, because a Lock that is repeated there takes over the same key. */
     bool dismissed;
 
     /* Who is calling. None of this changes during a call. */
-    bool probe;     /* the call is the read behind /health, /readyz or /livez */
+    bool probe;     /* the call is the request behind /health, /readyz or /livez */
     bool certified; /* the client has presented a certificate that is valid for --etcd-ca */
     /* The certificate's CN. "" if it has none or several, or one that is too long or has a NUL. */
     char common_name[CALL_NAME_BYTES];

@@ -212,11 +212,25 @@ static void body_write(connection_t *connection, stream_t *stream) {
     stream_consume(stream, size);
 }
 
+/* Patroni 3.0 goes to another member if its connection fails, but not after a 503. Clients may
+ * repeat a call that got no response, so a call that may have been applied still gets its error. */
+static bool is_hung_up_on(const stream_t *stream) {
+    return availability_is_aside(stream->server->availability) && !stream->responding &&
+           stream->http_status == problem_http_status(GRPC_UNAVAILABLE) && stream->route &&
+           stream->route->kind == ROUTE_METHOD && !stream->call.effects;
+}
+
 static void http1_produce(connection_t *connection) {
     http1_t *self = connection->session;
     stream_t *stream = self->stream;
     if (!stream || stream_is_broken(stream) || !stream_ready(stream))
         return;
+    if (is_hung_up_on(stream)) {
+        connection_advance(connection, PHASE_CLOSING);
+        stream_release(stream);
+        request_reset(connection);
+        return;
+    }
     if (!stream->responding)
         head_write(connection, stream);
     while (stream->out_bytes && connection->out.size < BOUND_BATCH_BYTES)

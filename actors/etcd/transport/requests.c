@@ -87,7 +87,7 @@ static bool route_follow(stream_t *self, const head_t *head, problem_t *problem)
         break;
     case ROUTE_ALIVE:
         self->format = FORMAT_HEALTH;
-        if (!availability_is_open(availability)) /* a restart would not help, so nothing is read */
+        if (!availability_is_open(availability)) /* a restart would not help, so nothing is asked */
             stream_reply(self, HEALTHY_TEXT, strlen(HEALTHY_TEXT));
         break;
     case ROUTE_GRPC_HEALTH:
@@ -208,7 +208,10 @@ static void input_consume(stream_t *self, size_t size) {
 /* ---- decoding and delivering ---- */
 
 static ProtobufCMessage *health_request(stream_t *self, problem_t *problem) {
+    static Etcd__Empty empty = ETCD__EMPTY__INIT; /* never changed */
     static const char key[] = "health";
+    if (self->route->kind == ROUTE_ALIVE)
+        return &empty.base;
     Etcd__RangeRequest *request = arena_alloc(&self->arena, sizeof *request);
     if (!request) {
         problem_no_memory(problem);
@@ -217,7 +220,6 @@ static ProtobufCMessage *health_request(stream_t *self, problem_t *problem) {
     etcd__range_request__init(request);
     request->key = (ProtobufCBinaryData){strlen(key), (uint8_t *) key};
     request->count_only = true;
-    request->serializable = self->route->kind == ROUTE_ALIVE;
     return &request->base;
 }
 

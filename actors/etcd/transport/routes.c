@@ -39,7 +39,7 @@ const route_t route_options = {.kind = ROUTE_OPTIONS};
 static const route_t version = {.kind = ROUTE_VERSION};
 static const route_t metrics = {.kind = ROUTE_METRICS};
 static const route_t ready = {.kind = ROUTE_READY, .method = ETCD_METHOD_RANGE};
-static const route_t alive = {.kind = ROUTE_ALIVE, .method = ETCD_METHOD_RANGE};
+static const route_t alive = {.kind = ROUTE_ALIVE, .method = ETCD_METHOD_STATUS};
 
 static bool starts_with(slice_t path, const char *prefix) {
     size_t size = strlen(prefix);

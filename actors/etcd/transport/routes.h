@@ -16,7 +16,7 @@ typedef enum {
     ROUTE_VERSION,
     ROUTE_METRICS,
     ROUTE_READY, /* succeeds if a linearizable read does */
-    ROUTE_ALIVE  /* succeeds if a serializable read does */
+    ROUTE_ALIVE  /* succeeds if the gateway responds, and storage has not failed */
 } route_kind_t;
 
 typedef struct route {

@@ -8,7 +8,8 @@
  *
  * A step waits only while some connection needs it, so a port without clients stops at once.
  *
- * A node that steps aside ends the connections that it has in the same way, and then runs on.
+ * A node that steps aside ends the connections that it has in the same way, and then runs on. But
+ * its watches and renewals end with the notice, because it cannot serve them while it waits.
  */
 #include "actors/etcd/transport/internal.h"
 #include "broker/limits.h"
@@ -27,12 +28,16 @@ _Static_assert(CLOSE_MS < SUPERVISOR_STOP_MS, "the supervisor would kill the pro
 
 static const problem_t stopped = {GRPC_UNAVAILABLE, "etcdserver: server stopped"};
 
+static bool is_watch_or_renewal(const stream_t *stream) {
+    return stream->shape == SHAPE_STREAMS || stream->call.method == ETCD_METHOD_OBSERVE;
+}
+
 /* Whether only the client, or another client, decides when the call ends. */
 static bool is_open_ended(const stream_t *stream) {
     etcd_method_t method = stream->call.method;
     bool health = stream->route && stream->route->kind == ROUTE_GRPC_HEALTH;
-    return health || stream->shape == SHAPE_STREAMS || method == ETCD_METHOD_OBSERVE ||
-           method == ETCD_METHOD_LOCK || method == ETCD_METHOD_CAMPAIGN;
+    return health || is_watch_or_renewal(stream) || method == ETCD_METHOD_LOCK ||
+           method == ETCD_METHOD_CAMPAIGN;
 }
 
 static bool answer_is_awaited(const stream_t *stream, uint64_t now_ms) {
@@ -70,6 +75,8 @@ static bool connection_stop(connection_t *self, admission_t admission) {
     TAILQ_FOREACH(stream, &self->streams, sibling) {
         if (now_ms >= self->server->stop.began_ms + START_MS)
             unstarted_end(stream);
+        if (availability_is_aside(self->server->availability) && is_watch_or_renewal(stream))
+            stream_end(stream, &stopped);
         busy = busy || answer_is_awaited(stream, now_ms);
     }
     return busy;

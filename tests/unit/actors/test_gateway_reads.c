@@ -414,7 +414,7 @@ static void ping_and_status_need_nobody(void **state) {
                     "\"members_index\": 0, \"peers\": \"\", \"awaits\": nil, \"unused\": false, "
                     "\"version\": \"" DRAX_VERSION
                     "\", \"no_space\": false, \"loss\": \"none\", "
-                    "\"availability\": \"starting\", \"problem\": nil, "
+                    "\"availability\": \"starting\", \"storage\": \"running\", \"problem\": nil, "
                     "\"digest\": \"0000000000000000\", \"verified_s\": nil, "
                     "\"level\": 0, \"upgrade_due\": true, "
                     "\"keys\": \"none\", \"key_file\": nil, \"server_keys\": [], \"warning\": nil, "
@@ -556,7 +556,7 @@ static void status_tells_what_is_known(void **state) {
                     "\"awaits\": nil, \"unused\": false, "
                     "\"version\": \"" DRAX_VERSION "\", \"no_space\": true, "
                     "\"loss\": \"none\", "
-                    "\"availability\": \"starting\", \"problem\": nil, "
+                    "\"availability\": \"starting\", \"storage\": \"running\", \"problem\": nil, "
                     "\"digest\": \"0000000000abcdef\", \"verified_s\": nil, "
                     "\"level\": 0, \"upgrade_due\": true, "
                     "\"keys\": \"none\", \"key_file\": nil, \"server_keys\": [], \"warning\": nil, "

@@ -148,18 +148,12 @@ static void it_returns_without_a_leader_only_if_its_storage_runs(void **unused) 
     node_t node = left_behind();
     node.raft.leader = 0;
     assert_after(&node, READS_FAIL, STALLED, 10000);
+    node = left_behind();
+    probe_storage_heard(&node.probe);
     assert_after(&node, STORAGE_SILENT, STORAGE_DOWN, 10000);
+    node.raft.leader = 0;
     closed_check(&node, STORAGE_SILENT);
     assert_after(&node, READS_FAIL, STALLED, 10000);
-}
-
-static void silent_storage_closes_a_member_but_not_a_single_node(void **unused) {
-    (void) unused;
-    node_t member = serving(), single = serving();
-    assert_never(&member, STORAGE_SILENT, STALLED);
-    assert_int_equal(member.probe.availability, AVAILABILITY_STORAGE_DOWN);
-    single.members = (config_t){.count = 1, .members = {{.id = NODE}}};
-    assert_never(&single, STORAGE_SILENT, STORAGE_DOWN);
 }
 
 static void a_failed_disk_closes_a_member_at_once(void **unused) {
@@ -169,6 +163,73 @@ static void a_failed_disk_closes_a_member_at_once(void **unused) {
     assert_after(&node, STORAGE_SILENT, STORAGE_DOWN, 0);
     closed_check(&node, STORAGE_SILENT);
     assert_after(&node, READS_SUCCEED, SERVING, 3000);
+}
+
+static void stays_waiting(node_t *self, behaviour_t behaviour, uint64_t most_ms) {
+    for (uint64_t ms = 0; ms < most_ms; ms += STEP_MS) {
+        run(self, behaviour, AVAILABILITY_END, STEP_MS);
+        assert_true(availability_is_open(self->probe.availability));
+        assert_string_equal(probe_storage_state(&self->probe), "waiting");
+    }
+}
+
+static node_t waiting(void) {
+    node_t node = serving();
+    run(&node, STORAGE_SILENT, AVAILABILITY_END, 1000);
+    node.raft.commit++; /* the other disks stall a little later */
+    assert_after(&node, STORAGE_SILENT, STALLED, 14000);
+    stays_waiting(&node, STORAGE_SILENT, LONG_MS);
+    return node;
+}
+
+static void a_stall_of_all_disks_closes_no_member(void **unused) {
+    (void) unused;
+    node_t node = waiting();
+    node.raft.commit++; /* the other disks return a little earlier */
+    stays_waiting(&node, STORAGE_SILENT, 2000);
+    stays_waiting(&node, READS_FAIL, 3000);
+    assert_after(&node, READS_SUCCEED, SERVING, 500);
+    assert_string_equal(probe_storage_state(&node.probe), "running");
+    assert_never(&node, STORAGE_SILENT, STORAGE_DOWN);
+}
+
+static void storage_that_responds_but_cannot_apply_is_not_waiting(void **unused) {
+    (void) unused;
+    node_t node = waiting();
+    run(&node, READS_FAIL, AVAILABILITY_END, 7500);
+    assert_int_equal(node.probe.availability, AVAILABILITY_STALLED);
+    assert_string_equal(probe_storage_state(&node.probe), "running");
+}
+
+static void silent_storage_is_down_if_the_others_commit(void **unused) {
+    (void) unused;
+    node_t node = waiting();
+    node.raft.commit++;
+    assert_after(&node, STORAGE_SILENT, STORAGE_DOWN, 4000);
+    closed_check(&node, STORAGE_SILENT);
+}
+
+static void silent_storage_is_down_if_restarts_do_not_help(void **unused) {
+    (void) unused;
+    node_t connects = waiting(), ends = waiting();
+    probe_storage_restarted(&connects.probe);
+    assert_after(&connects, STORAGE_SILENT, STORAGE_DOWN, 4000);
+    probe_storage_heard(&ends.probe);
+    for (uint64_t restarts = 7; restarts <= 8; restarts++) {
+        probe_restarts_count(&ends.probe, restarts);
+        assert_never(&ends, STORAGE_SILENT, STORAGE_DOWN);
+    }
+    probe_restarts_count(&ends.probe, 9);
+    assert_after(&ends, STORAGE_SILENT, STORAGE_DOWN, 4000);
+}
+
+static void a_single_node_stays_open_with_a_failed_disk(void **unused) {
+    (void) unused;
+    node_t node = serving();
+    node.members = (config_t){.count = 1, .members = {{.id = NODE}}};
+    probe_storage_failed(&node.probe);
+    assert_never(&node, STORAGE_SILENT, STORAGE_DOWN);
+    assert_string_equal(probe_storage_state(&node.probe), "down");
 }
 
 int main(void) {
@@ -182,8 +243,12 @@ int main(void) {
         cmocka_unit_test(it_probes_more_often_as_soon_as_it_steps_aside),
         cmocka_unit_test(it_returns_when_it_has_kept_up),
         cmocka_unit_test(it_returns_without_a_leader_only_if_its_storage_runs),
-        cmocka_unit_test(silent_storage_closes_a_member_but_not_a_single_node),
         cmocka_unit_test(a_failed_disk_closes_a_member_at_once),
+        cmocka_unit_test(a_stall_of_all_disks_closes_no_member),
+        cmocka_unit_test(storage_that_responds_but_cannot_apply_is_not_waiting),
+        cmocka_unit_test(silent_storage_is_down_if_the_others_commit),
+        cmocka_unit_test(silent_storage_is_down_if_restarts_do_not_help),
+        cmocka_unit_test(a_single_node_stays_open_with_a_failed_disk),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

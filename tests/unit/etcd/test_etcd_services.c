@@ -25,6 +25,8 @@ typedef struct fixture {
     bool endless;         /* each measured page says that more follow */
     unsigned read_pages, measured_pages;
     int renewals_to_ignore;
+    const char *storage; /* if set, the node has a leader, but is stalled */
+    rpc_code_t failure;  /* of all requests but `status` */
 } fixture_t;
 
 static int fixture_open(void **state) {
@@ -66,6 +68,10 @@ static void page_write(map_t *result, const char *key, uint64_t value_bytes, boo
 
 /* Returns false to send no response. The page after the measuring would have to be large. */
 static bool outcome_write(fixture_t *self, const request_t *request, buffer_t *out) {
+    if (self->failure && request->method != METHOD_STATUS) {
+        rpc_failure_because(out, self->failure, REASON_ASIDE, "scripted");
+        return true;
+    }
     rpc_success(out);
     map_t result = map_begin(out);
     map_uint(&result, "revision", 5);
@@ -75,6 +81,11 @@ static bool outcome_write(fixture_t *self, const request_t *request, buffer_t *o
     }
     if (request->method != METHOD_RANGE) { /* the status */
         map_uint(&result, "cluster", 1);
+        if (self->storage) {
+            map_uint(&result, "leader", 1);
+            map_str(&result, "availability", "stalled");
+            map_str(&result, "storage", self->storage);
+        }
         return true;
     }
     if (request->keys_only) {
@@ -230,6 +241,60 @@ static void the_port_steps_aside_while_the_gateway_is_silent(void **state) {
     }
 }
 
+/* The response to an HTTP/1.0 request, or "" if the connection ends without one. */
+static const char *response_to(fixture_t *self, const char *request) {
+    client_t *client = client_new(self->port);
+    client_write(client, request);
+    for (int steps = 0; !client->finished; steps++) {
+        assert_true(steps < WAIT_STEPS);
+        self->port->now_ms += self->failure ? 2 : 0; /* for the pauses between attempts */
+        step(self);
+    }
+    return client_read(client);
+}
+
+#define JSON_CALL(path) "POST /v3/" path " HTTP/1.0\r\nContent-Length: 14\r\n\r\n{\"key\":\"aw==\"}"
+
+static void only_a_call_that_was_not_applied_gets_no_response(void **state) {
+    fixture_t *self = *state;
+    server_set_availability(self->port->server, AVAILABILITY_LEFT_BEHIND, self->port->now_ms);
+    self->failure = RPC_UNAVAILABLE;
+    assert_string_equal(response_to(self, JSON_CALL("kv/put")), "");
+    assert_string_equal(response_to(self, JSON_CALL("cluster/member/list")), "");
+    self->failure = RPC_TIMEOUT;
+    assert_contains(response_to(self, JSON_CALL("kv/put")), " 503 ");
+    server_set_availability(self->port->server, AVAILABILITY_SERVING, self->port->now_ms);
+    self->failure = RPC_UNAVAILABLE;
+    assert_contains(response_to(self, JSON_CALL("kv/put")), " 503 ");
+}
+
+static void livez_passes_unless_storage_has_failed(void **state) {
+    fixture_t *self = *state;
+    self->storage = "waiting";
+    assert_contains(response_to(self, "GET /livez HTTP/1.0\r\n\r\n"), " 200 ");
+    assert_int_equal(self->read_pages + self->measured_pages, 0);
+    self->storage = "down";
+    assert_contains(response_to(self, "GET /livez HTTP/1.0\r\n\r\n"), " 503 ");
+}
+
+static void stall(fixture_t *self, const char *storage) {
+    self->storage = storage;
+    assert_contains(response_to(self, JSON_CALL("maintenance/status")), " 200 ");
+    time_pass_without_gateway(self, 500);
+    port_run(self->port);
+}
+
+static void a_stalled_node_ends_its_streams_unless_it_waits_for_its_disk(void **state) {
+    fixture_t *self = *state;
+    exchange_t *call = exchange_new(client_new(self->port), "/etcdserverpb.Lease/LeaseKeepAlive",
+                                    "hasleader", "true");
+    renewal_send(call, 'a');
+    stall(self, "waiting");
+    assert_false(call->closed);
+    stall(self, "running");
+    assert_contains(call->headers, "no leader");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_open, fixture_close)
 
 int main(void) {
@@ -238,6 +303,9 @@ int main(void) {
         TEST(measuring_stops_at_the_limit),
         TEST(a_renewal_answers_the_earlier_ones_of_its_own_lease),
         TEST(the_port_steps_aside_while_the_gateway_is_silent),
+        TEST(only_a_call_that_was_not_applied_gets_no_response),
+        TEST(livez_passes_unless_storage_has_failed),
+        TEST(a_stalled_node_ends_its_streams_unless_it_waits_for_its_disk),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

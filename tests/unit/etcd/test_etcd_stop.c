@@ -188,7 +188,11 @@ static void a_node_that_is_aside_takes_no_grpc_and_no_streams(void **state) {
     client_t *grpc = client_new(port), *json = client_new(port);
     exchange_put(grpc);
     client_post(json, "/v3/watch", "", "{}");
-    assert_contains(client_read(json), "it was removed");
+    assert_string_equal(client_read(json), "");
+    assert_true(json->finished);
+    client_t *probe = client_new(port);
+    client_write(probe, "GET /readyz HTTP/1.1\r\n\r\n");
+    assert_contains(client_read(probe), "it was removed");
     assert_true(!grpc->connection && port->requests == 0);
 }
 
@@ -201,6 +205,21 @@ static void a_stop_may_begin_while_the_node_steps_aside(void **state) {
     server_set_availability(port->server, AVAILABILITY_SERVING, port->now_ms + CLOSE_MS);
     assert_int_equal(stop_after(port, CLOSE_MS), SERVER_STOPPED);
     assert_int_equal(port->cancelled, 2);
+}
+
+static void watches_and_renewals_end_with_the_notice(void **state) {
+    port_t *port = *state;
+    client_t *client = client_new(port);
+    exchange_t *watch = exchange_watch(client), *lock = exchange_lock(client);
+    exchange_t *renewal = exchange_new(client, "/etcdserverpb.Lease/LeaseKeepAlive", NULL, NULL);
+    exchange_write(renewal, "\0\0\0\0\0", 5, false);
+    exchange_t *put = exchange_put(client);
+    stay(port, AVAILABILITY_LEFT_BEHIND, 50);
+    assert_true(client->goaway);
+    assert_contains(watch->headers, "grpc-status: 14\n");
+    assert_contains(renewal->headers, "grpc-status: 14\n");
+    stay(port, AVAILABILITY_LEFT_BEHIND, DRAIN_MS - 100);
+    assert_false(lock->closed || put->closed);
 }
 
 int main(void) {
@@ -218,6 +237,7 @@ int main(void) {
         PORT_TEST(stepping_aside_ends_only_the_earlier_connections),
         PORT_TEST(a_node_that_is_aside_takes_no_grpc_and_no_streams),
         PORT_TEST(a_stop_may_begin_while_the_node_steps_aside),
+        PORT_TEST(watches_and_renewals_end_with_the_notice),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
