@@ -369,8 +369,13 @@ static int life_open(life_t *self, char *detail, size_t detail_size) {
     int rc = security_open(&self->security, own->settings, own->log, detail, detail_size);
     if (rc == 0)
         rc = loop_new(&self->loop);
-    if (rc == 0)
+    if (rc)
+        return rc;
+    unsigned attempts = 0;
+    do {
+        detail[0] = '\0';
         rc = mail_new(&self->mail, &options, detail, detail_size);
+    } while (rc == DRAX_ENOSPC && storage_socket_room(own->home, &attempts));
     if (rc == 0)
         rc = actor_make(self, detail, detail_size);
     if (rc)

@@ -136,6 +136,8 @@ static void reserve_done(worker_job_t *job) {
 
 void storage_reserve_turn(storage_actor_t *self, uint64_t now_ms) {
     space_turn(self, now_ms);
+    if (writes_blocked(&self->writes)) /* on btrfs, even an append within a segment needs space */
+        space_release(&self->space);
     if (space_grow(&self->space, data_bytes(self)))
         space_replenish(&self->space); /* at once, because under load some job is always running */
     if (self->reserve.segment || now_ms < self->reserve.retry_ms)

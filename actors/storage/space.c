@@ -20,6 +20,7 @@
 #define GROWTH_MOST_BYTES (64u << 20)
 #define TIGHT_SHARE 6u   /* space is tight if the state could grow by less than a sixth */
 #define PINNED_FACTOR 4u /* long reads may take this many times the space that they leave */
+#define SOCKET_RETRIES 3u /* storage may take the reserve back before the socket exists */
 
 static uint64_t beyond(uint64_t bytes, uint64_t threshold) {
     return bytes > threshold ? bytes - threshold : 0;
@@ -96,6 +97,7 @@ static void file_resize(space_t *self, uint64_t bytes) {
         rc = fs->open(fs->self, self->path, true, &file);
     if (rc)
         return;
+    (void) fs->size(file, &self->reserved_bytes);
     if (bytes < self->reserved_bytes)
         (void) fs->truncate(file, bytes);
     else
@@ -109,17 +111,34 @@ static void file_shrink(space_t *self, uint64_t bytes) {
         file_resize(self, bytes);
 }
 
-void space_open(space_t *self, const storage_options_t *options) {
-    const fs_t *fs = options->fs;
+static void file_measure(space_t *self) {
+    const fs_t *fs = self->options->fs;
     fs_file_t *file = NULL;
+    if (fs->open(fs->self, self->path, false, &file) != 0)
+        return;
+    (void) fs->size(file, &self->reserved_bytes);
+    fs->close(&file);
+}
+
+/* The whole file goes, because cutting off a part could extend a file that storage has just shrunk,
+ * and the extension would occupy no space. */
+bool storage_socket_room(const char *home, unsigned *attempts) {
+    if (++*attempts > SOCKET_RETRIES)
+        return false;
+    space_t space = {.options = &(storage_options_t){.fs = fs_posix()}};
+    (void) snprintf(space.path, sizeof space.path, "%s/" RESERVE_NAME, home);
+    file_resize(&space, 0);
+    return true;
+}
+
+void space_open(space_t *self, const storage_options_t *options) {
     uint64_t available = 0;
     *self = (space_t){.options = options, .surplus_bytes = UINT64_MAX, .check_ms = UINT64_MAX};
     (void) space_grow(self, 0);
     (void) snprintf(self->path, sizeof self->path, "%s/" RESERVE_NAME, options->home);
-    if (!options->volume_bytes || fs->open(fs->self, self->path, false, &file) != 0)
+    if (!options->volume_bytes)
         return;
-    (void) fs->size(file, &self->reserved_bytes);
-    fs->close(&file);
+    file_measure(self);
     /* The state's size is not known yet, but the file was sized for it. */
     if (self->reserved_bytes >= unit_bytes(self))
         self->file_unit_bytes = unit_bytes(self);
@@ -181,6 +200,8 @@ static uint64_t borrowed_bytes(const space_t *self) {
 
 static void disk_check(space_t *self, uint64_t unflushed_bytes) {
     uint64_t available = 0;
+    if (self->reserved_bytes)
+        file_measure(self); /* another actor may have emptied it */
     if (!self->options->volume_bytes || !available_read(self, &available))
         return;
     uint64_t reserve = whole_bytes(self);

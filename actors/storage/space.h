@@ -11,6 +11,8 @@
  *                  purpose, and is taken back afterwards. If the working space is used up, half of
  *                  it is released too, because the compaction that frees space needs room to start.
  *
+ * Another actor may empty the file to create its sockets (storage_socket_room).
+ *
  * A node with little data needs little of either part, so its file starts at 3 MiB (space_grow).
  *
  * A node is low on space if the free space and the file together are less than both parts at

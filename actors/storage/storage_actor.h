@@ -77,6 +77,11 @@ int storage_actor_new(storage_actor_t **out, const storage_options_t *options, c
                       size_t detail_size);
 void storage_actor_destroy(storage_actor_t **self);
 
+/* Any actor calls this if a socket in `home` has found no space, as on a full XFS volume, with
+ * `*attempts` at 0 the first time. Releases the reserve (space.h), which storage takes back at its
+ * next check. Returns true if the attempt should be repeated. Keeps errno otherwise. */
+bool storage_socket_room(const char *home, unsigned *attempts);
+
 /* For the loop: workers to watch, by a number below STORAGE_WORKERS (worker_fd, worker_collect). */
 #define STORAGE_WORKERS 3u
 worker_t *storage_actor_worker(storage_actor_t *self, unsigned number);

@@ -43,6 +43,10 @@ static inline bool writes_waiting(const writes_t *self) {
     return self->first != NULL;
 }
 
+static inline bool writes_blocked(const writes_t *self) {
+    return self->blocked;
+}
+
 static inline uint64_t writes_sync_ms(const writes_t *self) {
     return self->sync_ms;
 }

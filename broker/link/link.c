@@ -475,6 +475,9 @@ static int errno_code(int error) {
     case EMFILE:
     case ENFILE:
         return DRAX_EMFILE;
+    case ENOSPC:
+    case EDQUOT:
+        return DRAX_ENOSPC;
     default: /* ETERM, EACCES … */
         return DRAX_EIO;
     }

@@ -24,7 +24,7 @@ typedef enum { LINK_LOCAL, LINK_PEER, LINK_PEER_LARGE } link_scope_t;
 
 /* Binds (for tcp see endpoint_tcp_bind). `detail` gets a sentence that names the endpoint on
  * failure: DRAX_EINUSE (address in use), DRAX_EINVAL (no such address), DRAX_EIO, DRAX_ENOMEM,
- * DRAX_EMFILE.
+ * DRAX_EMFILE, DRAX_ENOSPC.
  * Binding an ipc path takes it away from whoever else has bound it: a lock file must guard it. */
 int link_inbox_new(link_inbox_t **out, void *context, link_scope_t scope, const char *endpoint,
                    char *detail, size_t detail_size);

@@ -16,7 +16,7 @@ UNSERVED = ("UNAVAILABLE", "TIMEOUT")
 
 
 class Arena:
-    def __init__(self, count, network=False, disks=None):
+    def __init__(self, count, network=False, disks=None, disk_type=Disk):
         """`disks`: the size of each node's own, or None: all homes in one folder's file system."""
         self.network = None
         self.slow = None  # SlowPaths while there are any
@@ -24,7 +24,7 @@ class Arena:
         self.cluster = None
         try:
             self.network = Network(count) if network else None
-            self.disks = [Disk(disks) for _ in range(count)] if disks else []
+            self.disks = [disk_type(disks) for _ in range(count)] if disks else []
             self.cluster = self.cluster_new(count)
         except BaseException:
             self.close()
@@ -39,6 +39,7 @@ class Arena:
             found.update(self.network.place(number))
         if self.disks:
             found.update(base=self.disks[number].path)
+            found["prefix"] = [*found.get("prefix", ()), *self.disks[number].PREFIX]
         return found
 
     @property

@@ -1,16 +1,18 @@
 """A node's home on a real file system of its own that can lose its power and fill up.
 
-Owns: an image, its loop device, an ext4 on it and where that is mounted. Must not know: nodes.
+Owns: an image, its loop device, a file system on it and where that is mounted. Must not know: nodes.
 
 States: mounted -> cut (every access fails) -> unmounted -> checked -> mounted.
 """
 
 import contextlib
 import os
+import pathlib
 import shutil
 import subprocess
 import tempfile
 import time
+import unittest
 
 import kernel
 from harness import UNCLOSED
@@ -26,14 +28,17 @@ def enter():
 
 
 class Disk:
+    """An ext4 without blocks that are reserved for root."""
+
+    PREFIX: tuple[str, ...] = ()  # of a command that uses the disk
+
     def __init__(self, size=IMAGE_BYTES):
         self.path = tempfile.mkdtemp(prefix="drax-disk-")
         self.device = None
         UNCLOSED.append(self)
         try:
             self.device, self.device_path = kernel.require("loop-devices", lambda: self.attach(size))
-            kernel.command("mkfs.ext4", "-q", "-F", "-m", "0", "-E", "lazy_itable_init=0,lazy_journal_init=0",
-                           self.device_path)
+            self.format()
             self.mount()
         except BaseException:
             self.close()
@@ -43,6 +48,10 @@ class Disk:
         with tempfile.TemporaryFile(dir=self.path) as image:
             image.truncate(size)
             return kernel.loop_attach(image.fileno())
+
+    def format(self) -> None:
+        kernel.command("mkfs.ext4", "-q", "-F", "-m", "0", "-E", "lazy_itable_init=0,lazy_journal_init=0",
+                       self.device_path)
 
     def mount(self):
         kernel.command("mount", "-t", "ext4", "-o", "noatime", self.device_path, self.path)
@@ -111,3 +120,55 @@ class Disk:
             self.device = None
         if not os.path.ismount(self.path):
             shutil.rmtree(self.path, ignore_errors=True)
+
+
+class DefaultDisk(Disk):
+    """A file system as mkfs makes it. A test is skipped if the kernel lacks it.
+
+    mkfs refuses an XFS below 300 MiB, and has other defaults for an ext4 below 512 MiB."""
+
+    KIND: str
+    OPTIONS = "defaults"
+    UNREPORTED_BYTES = 1 << 30  # the filler also tries to take space that does not count as free
+
+    def format(self) -> None:
+        kernel.command(f"mkfs.{self.KIND}", "-q", self.device_path)
+
+    def mount(self) -> None:
+        try:
+            kernel.command("mount", "-t", self.KIND, "-o", self.OPTIONS, self.device_path, self.path)
+        except OSError:
+            if self.KIND in pathlib.Path("/proc/filesystems").read_text("ascii").split():
+                raise
+            raise unittest.SkipTest(f"the kernel has no {self.KIND}") from None
+
+    def free_bytes(self) -> int:
+        kernel.command("sync", "-f", self.path)  # until then, btrfs reports an old number
+        return int(super().free_bytes())
+
+    def fill(self, leave: int = 0) -> None:
+        wanted = self.free_bytes() - leave + (0 if leave else self.UNREPORTED_BYTES)
+        with pathlib.Path(self.path, FILLER).open("ab") as filler:
+            fd = filler.fileno()
+            for bits in range(26, 11, -2):
+                with contextlib.suppress(OSError):
+                    while wanted >= 1 << bits:
+                        os.posix_fallocate(fd, os.fstat(fd).st_size, 1 << bits)
+                        wanted -= 1 << bits
+
+
+class Ext4(DefaultDisk):
+    """Neither the node nor the filler may use the reserved 5%, as if they did not run as root."""
+
+    KIND = "ext4"
+    OPTIONS = "resuid=1"
+    PREFIX = ("setpriv", "--bounding-set=-sys_resource", "--inh-caps=-sys_resource")
+    UNREPORTED_BYTES = 0
+
+
+class Xfs(DefaultDisk):
+    KIND = "xfs"
+
+
+class Btrfs(DefaultDisk):
+    KIND = "btrfs"

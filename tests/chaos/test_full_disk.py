@@ -1,5 +1,5 @@
 """Disks without space: of a follower, of the leader, of a majority; by a foreign file and by the
-node's own data.
+node's own data. Each test runs on ext4, XFS and btrfs.
 
 While a majority has space, it writes: a full leader hands over. Without one, writes may be refused, or
 their outcome be unknown, but within the time that users are promised; reads are served by every node;
@@ -16,9 +16,7 @@ from harness import put_until_done, wait_until
 from wire import RpcError, key_bytes
 from workload import LoadTestCase
 
-DISK_BYTES = 176 << 20    # the journal's history, spares, and the state
-ALONE_DISK_BYTES = 320 << 20
-ALONE_FREE_BYTES = 121 << 20  # of which the growing reserve and log take 49 MiB
+DISK_BYTES = 512 << 20
 VALUE = b"v" * (256 << 10)
 BULK_KEYS = 8             # written over and over: the journal grows, the state hardly
 ANSWER_S = 5              # docs/internals/testing.md, "Real faults"
@@ -33,9 +31,10 @@ def setUpModule():
 
 class FullDiskTest(LoadTestCase):
     LARGE_SHARE = 0.1
+    DISK: type[disk.Disk] = disk.Ext4
 
     def arena_start(self, count, size):
-        self.arena = self.own(Arena(count, disks=size))
+        self.arena = self.own(Arena(count, disks=size, disk_type=self.DISK))
         self.arena.nodes[0].flags += ["--history-previous", "on"]
         self.arena.start()
 
@@ -73,6 +72,8 @@ class FullDiskTest(LoadTestCase):
 class OfSome(FullDiskTest):
     """A foreign file takes the space of some nodes while clients write."""
 
+    FULL_NODES_APPEND = True
+
     def setUp(self):
         super().setUp()
         self.arena_start(3, DISK_BYTES)
@@ -103,10 +104,10 @@ class OfSome(FullDiskTest):
         return took
 
     def writes_check(self, served):
-        """Every write through any node is answered in time, and succeeds if they are served."""
+        """Every write through any node is answered in time, and succeeds through the nodes in `served`."""
         def check(node):
             code, took = answer_timed(node, "put", "probe", "full")
-            self.assertIn(code, (None,) if served else (None, *UNSERVED))
+            self.assertIn(code, (None,) if node in served else (None, *UNSERVED))
             self.assertLess(took, ANSWER_S)
         in_parallel(check, self.arena.nodes)
 
@@ -121,7 +122,8 @@ class OfSome(FullDiskTest):
                 if majority:
                     wait_until(lambda full=victims: self.arena.cluster.leader() not in full, HANDED_OVER_S,
                                "a leader with space")
-                self.writes_check(served=majority)
+                appending = [node for node in self.arena.nodes if self.FULL_NODES_APPEND or node not in victims]
+                self.writes_check(served=appending if majority else [])
                 self.reads_check("kept", victims)
                 print(f"{name} full: healed after {self.heal(victims):.2f} s", flush=True)
                 self.progress_wait(20)
@@ -131,11 +133,13 @@ class OfSome(FullDiskTest):
 class OfOne(FullDiskTest):
     """A node alone fills its disk with what it is given."""
 
+    FREE_BYTES = 121 << 20  # of which the growing reserve and log take 49 MiB
+
     def test_its_own_data(self):
-        self.arena_start(1, ALONE_DISK_BYTES)
+        self.arena_start(1, DISK_BYTES)
         node = self.arena.nodes[0]
         ballast = self.arena.disk(node)
-        ballast.fill(leave=ALONE_FREE_BYTES)
+        ballast.fill(leave=self.FREE_BYTES)
         acknowledged, refusal = self.bulk(node, itertools.count(), "own/{:05}".format)
         self.assertEqual(refusal.code, "UNAVAILABLE")
         self.assertIn("space", refusal.text)
@@ -178,6 +182,24 @@ class OfOne(FullDiskTest):
                 pairs = client.call("list", directory, keys_only=True)["pairs"]
                 found |= {key_bytes(pair["key"]).decode() for pair in pairs}
         self.assertLessEqual(set(acknowledged), found)
+
+
+class OfSomeOnXfs(OfSome):
+    DISK = disk.Xfs
+
+
+class OfSomeOnBtrfs(OfSome):
+    DISK = disk.Btrfs
+    FULL_NODES_APPEND = False  # an append needs space, and the foreign file takes what is released
+
+
+class OfOneOnXfs(OfOne):
+    DISK = disk.Xfs
+
+
+class OfOneOnBtrfs(OfOne):
+    DISK = disk.Btrfs
+    FREE_BYTES = OfOne.FREE_BYTES + (48 << 20)  # the overwritten parts of the log stay allocated
 
 
 if __name__ == "__main__":

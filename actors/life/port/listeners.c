@@ -12,6 +12,7 @@
 #include "actors/life/port/acceptor.h"
 #include "actors/life/port/connection_table.h"
 #include "actors/life/port/memory_monitor.h"
+#include "actors/storage/storage_actor.h"
 #include "broker/base/clock.h"
 #include "broker/base/minmax.h"
 #include "broker/error.h"
@@ -339,8 +340,11 @@ static int local_listen(listeners_t *self, listener_t *listener, const char *nam
     if (rc)
         return rc;
     int home_fd = local_endpoint(endpoint, home, name);
-    rc = proxy ? clients_bind_proxy(listener->clients, endpoint)
-               : clients_bind_local(listener->clients, endpoint);
+    unsigned attempts = 0;
+    do
+        rc = proxy ? clients_bind_proxy(listener->clients, endpoint)
+                   : clients_bind_local(listener->clients, endpoint);
+    while (rc && (errno == ENOSPC || errno == EDQUOT) && storage_socket_room(home, &attempts));
     if (rc)
         snprintf(detail, detail_size, "cannot listen on %s: %s", listener->path,
                  zmq_strerror(errno));

@@ -72,6 +72,19 @@ static void the_reserve_follows_the_state(void **state) {
     assert_int_equal(file_bytes(f), RESERVE_BYTES);
 }
 
+static void the_reserve_returns_after_another_actor_has_emptied_it(void **state) {
+    fixture_t *f = *state;
+    fs_faulty_resize(f->disk, "./reserve", 0);
+    assert_false(low(f, 0));
+    space_replenish(&f->space);
+    assert_int_equal(file_bytes(f), RESERVE_BYTES);
+
+    fs_faulty_resize(f->disk, "./reserve", 0);
+    fs_faulty_limit(f->disk, 1);
+    space_release(&f->space); /* a truncation would extend the file, with a hole */
+    assert_true(file_bytes(f) <= 1);
+}
+
 static void a_young_node_has_a_small_file_but_is_low_on_space_as_early(void **state) {
     fixture_t *f = *state;
     f->options.volume_bytes = 1024 * MIB;
@@ -271,6 +284,7 @@ static void a_small_volume_gets_small_flushes_and_segments(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         T(the_reserve_follows_the_state),
+        T(the_reserve_returns_after_another_actor_has_emptied_it),
         T(a_young_node_has_a_small_file_but_is_low_on_space_as_early),
         T(a_full_volume_releases_nothing_until_the_node_writes),
         T(half_of_the_restart_space_follows_when_the_working_space_is_used_up),
