@@ -1,14 +1,15 @@
 """With the volume and the quota that the manual asks for, the history, backups and a follower that
-catches up give way, and no write is refused."""
+catches up give way, and no write is refused. etcdctl has room for a backup."""
 
 import os
 import pathlib
 import random
 import re
+import subprocess
 import unittest
 
 import disk
-from harness import DraxTestCase, Node, wait_until
+from harness import DraxTestCase, Node, ports_find, wait_until
 from wire import RpcError
 
 MIB = 1 << 20
@@ -19,16 +20,18 @@ RESERVE_LEAST_BYTES = 100 * MIB  # with 64 MiB of data (actors/storage/space.c)
 # With little data, the fixed part of the rule leaves most of the volume free.
 DATA_MIB = 1024 if os.environ.get("DRAX_RELEASE") else 128
 AS_WITH_ETCD = ["--history-previous=on", "--history-age=10m"]
+# The words before each rule in the manual.
+VOLUME, NATIVE_VOLUME, QUOTA = "| volume |", "only with `drax-cli`,", "| `--quota` |"
 
 
 def setUpModule() -> None:
     disk.enter()
 
 
-def documented_mib(row: str, data_mib: int) -> int:
-    """Evaluates a row of the manual's sizing rule."""
-    rule = re.search(rf"^\| {row} \| (\d) times the data(?:, plus (\d+) MiB)?",
-                     MANUAL.read_text(encoding="utf-8"), re.MULTILINE)
+def documented_mib(words: str, data_mib: int) -> int:
+    """Evaluates the sizing rule that follows these words."""
+    rule = re.search(rf"{re.escape(words)} (\d) times the data(?:,? plus (\d+) MiB)?",
+                     " ".join(MANUAL.read_text(encoding="utf-8").split()))
     assert rule
     return int(rule[1]) * data_mib + int(rule[2] or 0)
 
@@ -69,12 +72,13 @@ class Backup:
 
 
 class Sizing(DraxTestCase):
-    def start(self, count: int, data_mib: int, flags: list[str]) -> list[Node]:
+    def start(self, count: int, data_mib: int, flags: list[str], rule: str = NATIVE_VOLUME,
+              disk_type: type[disk.Disk] = disk.Disk) -> list[Node]:
         """Starts nodes of the documented size, and writes the data. The leader comes first."""
-        disks = [disk.Disk(documented_mib("volume", data_mib) * MIB) for _ in range(count)]
+        disks = [disk_type(documented_mib(rule, data_mib) * MIB) for _ in range(count)]
         for volume in disks:
             self.addCleanup(volume.close)
-        quota = f"--quota={documented_mib('`--quota`', data_mib)}MiB"
+        quota = f"--quota={documented_mib(QUOTA, data_mib)}MiB"
         cluster = self.cluster(count, flags=[quota, *flags], each=lambda i: {"base": disks[i].path})
         self.disks = disks
         self.writer = self.client(cluster.leader())
@@ -120,6 +124,21 @@ class Sizing(DraxTestCase):
         revision = leader.status()["revision"]
         wait_until(lambda: away.status()["revision"] == revision, 60, "that the follower is level")
         self.assertEqual(away.call("get", "marker")["value"], b"written while it was away")
+
+    def test_etcdctl_saves_a_snapshot_beside_a_full_history(self) -> None:
+        for disk_type in disk.Ext4, disk.Xfs, disk.Btrfs:
+            with self.subTest(disk_type.KIND):
+                etcd = f"127.0.0.1:{ports_find(1)[0]}"
+                node, = self.start(1, DATA_MIB, ["--etcd", etcd], VOLUME, disk_type)
+                self.update(DATA_MIB)
+                reserve_wait(node)
+                backup = pathlib.Path(self.directory(), "backup")
+                command = ["etcdctl", "--endpoints", etcd, "snapshot", "save", str(backup)]
+                done = subprocess.run(command, capture_output=True, timeout=300, check=False)
+                self.assertEqual(done.returncode, 0, done.stderr)
+                self.assertGreater(backup.stat().st_size, DATA_MIB * MIB)
+                self.assertFalse(node.log_has("no space left"))
+            self.doCleanups()
 
     def test_a_backup_ends_before_it_fills_the_volume(self) -> None:
         for flags in AS_WITH_ETCD, ["--history-previous=off"]:  # the latter also pins the log
