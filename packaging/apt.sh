@@ -29,7 +29,7 @@ fi
 apt-get install -q -y --no-install-recommends "${packages[@]}"
 for package in "${packages[@]}"; do
     case $package in
-    prometheus | etcd-server | patroni | postgresql)
+    prometheus | etcd-server | patroni | postgresql | haproxy)
         systemctl disable "${package%-server}" 2>/dev/null || true
         ;;
     esac
