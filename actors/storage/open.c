@@ -153,7 +153,8 @@ int storage_home_open(storage_actor_t *self, char *detail, size_t detail_size) {
     detail[0] = '\0';
     rc = storage_loss_find(self, true);
     if (rc)
-        return storage_detail_set(detail, detail_size, "cannot write to the write-ahead log", rc);
+        return storage_detail_set(detail, detail_size,
+                                  "cannot write the file synced or the write-ahead log", rc);
     rc = storage_state_recover(self, detail, detail_size);
     if (rc == 0)
         rc = storage_log_recovered(self);

@@ -271,6 +271,8 @@ int storage_write_turn(storage_actor_t *self, uint64_t now_ms) {
         }
         stats_synced(self->options.stats, began_us);
         storage_synced(self);
+        if (self->fatal)
+            return self->fatal;
         sync_measure(self, began_ms);
         self->writes.seq_durable = appended;
         if (ack.to)

@@ -300,8 +300,11 @@ static void routine_notes_are_not_skipped_for_another_error(void **state) {
         fixture_t f;
         setup_with_an_entry(&f);
         fs_faulty_refuse(f.disk, paths[i], DRAX_EIO);
+        fake_post_skip(&f.post);
         write_comes(&f, NULL, 2, 1);
         assert_int_equal(storage_actor_ops.turn(f.storage, f.now_ms), DRAX_EIO);
+        if (strcmp(paths[i], SYNCED) == 0)
+            assert_null(fake_post_find(&f.post, MESSAGE_WRITTEN));
         fixture_clear(&f);
     }
 }
