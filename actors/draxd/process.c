@@ -59,7 +59,7 @@ int process_lock_actor(actor_t actor, const settings_t *settings, const log_t *l
 int process_exit_code(int rc) {
     if (rc == 0)
         return 0;
-    if (rc == DRAX_ECONFIG)
+    if (rc == DRAX_ECONFIG || rc == DRAX_EVERSION)
         return EXIT_CONFIG;
     if (rc == DRAX_ECONVERT)
         return EXIT_CANTCREAT;
