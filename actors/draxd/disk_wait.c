@@ -18,7 +18,8 @@ static const char *text_read(char out[TEXT_BYTES], const char *thread, const cha
     return text ? text : "";
 }
 
-/* On FUSE, a sync is an ordinary sleep. */
+/* On FUSE, a sync is an ordinary sleep. Only root can see the system call of a process that holds a
+ * cluster secret, so other such nodes still count that sleep as a hang. */
 static bool thread_waits(const char *thread) {
     char text[TEXT_BYTES], state = 0;
     (void) sscanf(text_read(text, thread, "stat"), "%*[^)]) %c", &state);

@@ -256,6 +256,17 @@ static bool last_error_says_busy(const fixture_t *fixture) {
     return memmem(bytes->data, bytes->size, "reason\1", 7) != NULL;
 }
 
+static void one_full_disk_is_not_a_full_cluster(void **state) {
+    fixture_t *fixture = *state;
+    sends(fixture, named("a"), PUT);
+    proposed_as(fixture, named("a"));
+    refused_comes(fixture, 1, DRAX_ENOSPC);
+    const buffer_t *bytes = &fixture->answers[0].bytes;
+    const char aside[] = {'r', 'e', 'a', 's', 'o', 'n', REASON_ASIDE};
+    assert_non_null(memmem(bytes->data, bytes->size, aside, sizeof aside));
+    error_expected(fixture, CLIENT, 1, "UNAVAILABLE");
+}
+
 static void a_response_that_is_dropped_leaves_an_error(void **state) {
     fixture_t *fixture = *state;
     shares_resize(fixture->gateway->shares, POOL_UNSENT_BYTES, 1);
@@ -567,6 +578,7 @@ int main(void) {
         TEST(no_other_socket_takes_the_options_of_the_proxy),
         TEST(a_write_waits_neither_for_a_read_nor_for_a_deletion),
         TEST(large_responses_wait_for_the_window),
+        TEST(one_full_disk_is_not_a_full_cluster),
         TEST(a_response_that_is_dropped_leaves_an_error),
         TEST(the_response_to_a_write_without_a_session_is_never_dropped),
         TEST(a_write_without_a_session_gets_all_the_time_of_its_block),

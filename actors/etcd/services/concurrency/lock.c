@@ -110,8 +110,10 @@ static void own_key_find(waiter_t *self) {
     range_read(&self->candidates.reader, &self->own, own_key_read);
 }
 
+/* A full cluster or a full node cannot make the check. If the node has stepped aside for another
+ * reason, it also refuses the read that follows. */
 static void right_checked(void *hint, const native_answer_t *answer) {
-    if (answer->code && answer->reason != REASON_NO_SPACE)
+    if (answer->code && answer->reason != REASON_NO_SPACE && answer->reason != REASON_ASIDE)
         task_fail_native(hint, answer);
     else
         own_key_find(hint);
