@@ -18,8 +18,8 @@
 #define RESTART_MOST_BYTES (256u << 20)
 /* Allocating takes time on some file systems, so the file grows by at most this much at once. */
 #define GROWTH_MOST_BYTES (64u << 20)
-#define TIGHT_SHARE 6u   /* space is tight if the state could grow by less than a sixth */
-#define PINNED_FACTOR 4u /* long reads may take this many times the space that they leave */
+#define TIGHT_SHARE 6u    /* space is tight if the state could grow by less than a sixth */
+#define PINNED_FACTOR 4u  /* long reads may take this many times the space that they leave */
 #define SOCKET_RETRIES 3u /* storage may take the reserve back before the socket exists */
 
 static uint64_t beyond(uint64_t bytes, uint64_t threshold) {

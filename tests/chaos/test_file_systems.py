@@ -3,6 +3,7 @@
 import os
 import pathlib
 import unittest
+from collections.abc import Callable
 
 import disk
 from embedded_host import Host, build
@@ -47,7 +48,8 @@ class OnExt4(DraxTestCase):
         node = self.start()
         self.volume.fill()
         self.cli("delete", "keys/0")
-        for key, end in enumerate((node.stop, node.crash), 1):
+        ends: list[Callable[[], object]] = [node.stop, node.crash]
+        for key, end in enumerate(ends, 1):
             end()
             self.volume.fill()
             node.start()
