@@ -38,6 +38,7 @@ typedef struct model_lease {
 typedef struct model {
     model_key_t keys[KEYS]; /* sorted by name */
     model_lease_t leases[LEASES];
+    bool leased; /* a lease has been granted */
     uint64_t granted;
     uint64_t revision;
 } model_t;
@@ -140,6 +141,7 @@ static void lease_random(replay_t *self, model_key_t *key, unsigned value, const
     if (!lease->there && lease->id % 2 == 0) { /* some are used after their end */
         snprintf(out, COMMAND_BYTES, "[0, 1, \"lease_grant\", [%llu, {%s}]]",
                  (unsigned long long) ttl_ms, options);
+        model->leased = true;
         *lease = (model_lease_t){++model->granted, true, ttl_ms, self->time_ms + ttl_ms};
     } else if (what == 0) {
         snprintf(out, COMMAND_BYTES, "[0, 1, \"lease_keepalive\", [%llu, {%s}]]",
@@ -256,6 +258,9 @@ static void block_random(replay_t *self, state_t *leader, buffer_t *out) {
     buffer_t command = {0};
     char text[COMMAND_BYTES];
     buffer_reset(out);
+    if (!self->model.leased) /* the first lease id depends on the cluster version */
+        self->model.granted =
+            state_config(leader)->level >= CLUSTER_VERSION_3 ? lease_numbers_base(1, 1) : 0;
     if (what == 0) {
         assert_int_equal(state_expire_block(leader, self->time_ms, 0, out, &count), 0);
         model_expire(&self->model, self->time_ms);
