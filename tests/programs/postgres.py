@@ -4,6 +4,7 @@ import contextlib
 import glob
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -11,6 +12,7 @@ from typing import Any
 
 from harness import Process, pid_is_alive, pid_signal, ports_find, wait_until
 from programs import ProgramTestCase, fetch
+from wire import NoAnswer, RpcError
 
 # Stricter than Patroni's defaults, which are 30, 10 and 10 s.
 TIMINGS = {"ttl": 20, "loop_wait": 2, "retry_timeout": 9}
@@ -20,6 +22,8 @@ AS_POSTGRES = ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-group
 
 
 class PatroniTestCase(ProgramTestCase):
+    primary: Process  # set by the test
+
     def setUp(self) -> None:
         super().setUp()
         self.bin = max(glob.glob("/usr/lib/postgresql/*/bin"))
@@ -65,6 +69,20 @@ class PatroniTestCase(ProgramTestCase):
                 pid = int(file.readline())
             pid_signal(pid, signal.SIGQUIT)
             wait_until(lambda: not pid_is_alive(pid), 30, "PostgreSQL stops")
+
+    def demotions(self) -> list[str]:
+        return [line for line in self.primary.lines() if re.search("(?i)demot", line)]
+
+    def endpoint(self) -> Any:
+        """The node to which the primary's Patroni sends its requests."""
+        urls = re.findall(r"Selected new etcd server (\S+)", "\n".join(self.primary.lines()))
+        return next((node for node in self.drax.nodes if node.etcd_url in urls[-1:]), None)
+
+    def leadership_move(self, node: Any) -> bool:
+        if self.drax.leader() is not node:
+            with contextlib.suppress(RpcError, NoAnswer):
+                node.call("leader_transfer", node.status()["node"])
+        return self.drax.leader() is node
 
     def role_wait(self, index: int, role: str) -> None:
         url = f"http://127.0.0.1:{self.rest_ports[index]}/{role}"

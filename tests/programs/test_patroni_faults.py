@@ -1,17 +1,12 @@
 """Patroni keeps its primary while the Drax leader is killed, frozen or cut off, whether or not
 Patroni is connected to that node. It needs root."""
 
-import contextlib
-import re
 import time
-from typing import Any
 
-import kernel
 from faults import Crash, Fault, Freeze, Isolation
 from networked import NetworkTestCase
 from postgres import TIMINGS, PatroniTestCase
 from programs import fetch
-from wire import NoAnswer, RpcError
 
 LASTS_S = TIMINGS["ttl"] + TIMINGS["loop_wait"]  # so the lease expires unless it is renewed
 
@@ -51,23 +46,6 @@ class PatroniFaults(NetworkTestCase, PatroniTestCase):
         self.assertTrue(failures or not connected, "Patroni did not use the node")
         print(f"\n{fault_type.__name__} of the leader, {'' if connected else 'not '}connected:",
               f"{len(failures)} requests to it failed", end="", flush=True)
-
-    def demotions(self) -> list[str]:
-        return [line for line in self.primary.lines() if re.search("(?i)demot", line)]
-
-    def endpoint(self) -> Any:
-        """The node to which the primary's Patroni has one connection for its watch and one for its
-        requests. It may also have one to the node that it last asked for the members."""
-        sockets = kernel.command("ss", "-Htnp", "state", "established").splitlines()
-        own = [line.split()[3] for line in sockets if f"pid={self.primary.pid}," in line]
-        used = [node for node in self.drax.nodes if own.count(node.etcd) >= 2]
-        return used[0] if len(used) == 1 else None
-
-    def leadership_move(self, node: Any) -> bool:
-        if self.drax.leader() is not node:
-            with contextlib.suppress(RpcError, NoAnswer):
-                node.call("leader_transfer", node.status()["node"])
-        return self.drax.leader() is node
 
     def leader_key_read(self) -> tuple[bytes, int]:
         """The holder of Patroni's leader key, and the revision since which the key has existed."""

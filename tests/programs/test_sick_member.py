@@ -1,8 +1,8 @@
-"""kube-apiserver and a native client work on three members while one of them is sick.
+"""kube-apiserver, Patroni and a native client work on three members while one of them is sick.
 
 Each row of FAULTS runs for a follower and for the leader, and each node has a real file system of
-its own. It needs root, and a process of its own. DRAX_SICK_FAULTS selects rows, separated by
-commas."""
+its own. The sick member is the one that Patroni uses. In a last row, `all_frozen`, all disks stall.
+It needs root, and a process of its own. DRAX_SICK_FAULTS selects rows, separated by commas."""
 
 import contextlib
 import itertools
@@ -21,9 +21,11 @@ from apiserver import MAPS, ApiServerTestCase
 from etcd_harness import EtcdCluster, EtcdTestCase
 from grpc_client import GrpcClient
 from harness import PATIENCE_S, cli_run, put_until_done
+from postgres import PatroniTestCase
 
 GRACE_S = 15  # calls that begin this soon after a fault may fail
 OBSERVED_S = 8
+STALL_S, RECOVERY_S = 30, 3
 ASIDE = ("not_member", "storage_down", "left_behind")
 CALL_INTERVAL_S = 0.03
 DISK_BYTES = 1 << 30
@@ -38,6 +40,7 @@ class Clients:
         self.test = test
         self.endpoints = ",".join(dict.fromkeys([sick.addr, *test.drax.addrs()]))
         self.results: list[tuple[float, Any]] = []  # each call's start, and its future error or ""
+        self.successes: list[tuple[float, Any]] = []  # when a call succeeded, and its kind
         self.ended = threading.Event()
         self.thread = threading.Thread(target=self.run)
         self.thread.start()
@@ -50,6 +53,12 @@ class Clients:
         code, _, error = cli_run(*words, endpoints=self.endpoints)
         return f"{words}: {error}" if code else ""
 
+    def call(self, function: Any, *words: Any) -> str:
+        error = function(*words)
+        if not error:
+            self.successes.append((time.monotonic(), words[0]))
+        return error
+
     def run(self) -> None:
         calls: Iterator[Any] = itertools.cycle([
             (self.kubernetes, MAPS, "POST", {"metadata": {"generateName": "sick-"}}),
@@ -60,7 +69,7 @@ class Clients:
         ])
         with ThreadPoolExecutor(256) as pool:
             while not self.ended.wait(CALL_INTERVAL_S):
-                self.results.append((time.monotonic(), pool.submit(*next(calls))))
+                self.results.append((time.monotonic(), pool.submit(self.call, *next(calls))))
 
     def close(self) -> None:
         self.ended.set()
@@ -76,7 +85,7 @@ def setUpModule() -> None:
     disk.enter()
 
 
-class SickMember(ApiServerTestCase):
+class SickMember(ApiServerTestCase, PatroniTestCase):
     def drax_start(self) -> Any:
         cluster = EtcdCluster(3)
         self.disks = {}
@@ -179,7 +188,9 @@ class SickMember(ApiServerTestCase):
         """Until every node serves and has its share of kube-apiserver's connections."""
         def connected() -> bool:
             found = [node.status() for node in self.drax.nodes]
-            counts = [status["vitals"]["etcd"]["connections"] for status in found]
+            sockets = kernel.command("ss", "-Htnp", "state", "established").splitlines()
+            peers = [line.split()[3] for line in sockets if f"pid={self.server.pid}," in line]
+            counts = [peers.count(node.etcd) for node in self.drax.nodes]
             return (all(status["availability"] == "serving" for status in found) and
                     min(counts) == max(counts) > 0)
 
@@ -187,7 +198,11 @@ class SickMember(ApiServerTestCase):
         self.eventually("kube-apiserver uses all members", connected)
 
     def row_run(self, role: str, fault: Any, grace_s: int, steps_aside: bool) -> None:
-        node = self.drax.leader() if role == "leader" else self.drax.followers()[0]
+        self.role_wait(0, "primary")
+        demotions = len(self.demotions())
+        node = self.eventually("Patroni has chosen a node", self.endpoint)
+        leader = node if role == "leader" else self.other(node)
+        self.eventually(f"{leader.name} leads", lambda: self.leadership_move(leader))
         with contextlib.closing(Clients(self, node)) as clients:
             with contextlib.contextmanager(fault)(self, node):
                 struck = time.monotonic()
@@ -197,21 +212,48 @@ class SickMember(ApiServerTestCase):
             self.connected_wait()
         failures = [(round(began - struck, 1), error) for began, error in clients.failures()]
         print(f"{fault.__name__} {role}: {len(failures)} of {len(clients.results)} calls failed",
-              f"(the last began after {failures[-1][0]} s)" if failures else "", flush=True)
+              f"(the last began after {failures[-1][0]} s: {failures[-1][1]})" if failures else "",
+              flush=True)
         self.assertFalse([each for each in failures if not grace_s or each[0] > grace_s])
         self.assertTrue(aside or not steps_aside, "the fault had no effect")
+        self.assertFalse(self.demotions()[demotions:], "\n".join(self.primary.lines()[-150:]))
+
+    def all_frozen(self) -> None:
+        """Patroni cannot renew its lease, so it demotes its primary until the stall is over."""
+        logged = {node: len(node.log) for node in self.drax.nodes}
+        with contextlib.closing(Clients(self, self.drax.leader())) as clients:
+            with contextlib.ExitStack() as stall:
+                for node in [*self.drax.followers(), self.drax.leader()]:
+                    stall.enter_context(contextlib.contextmanager(self.frozen)(node))
+                time.sleep(STALL_S)
+            ended = time.monotonic()
+            time.sleep(RECOVERY_S + OBSERVED_S)
+        first = {kind: at - ended for at, kind in reversed(clients.successes) if at > ended}
+        last_s = max(began for began, _ in clients.failures()) - ended
+        print(f"all_frozen: each kind of call succeeded within {max(first.values()):.1f} s of the",
+              f"end, and the last that failed began at {last_s:+.1f} s", flush=True)
+        self.assertEqual(len(first), 5)
+        self.assertLess(max(last_s, *first.values()), RECOVERY_S)
+        for node, count in logged.items():
+            self.assertNotRegex("\n".join(node.log[count:]), "stepping aside|killing it")
+        self.role_wait(0, "primary")
 
     def test_clients_go_on(self) -> None:
         self.ballast_write(self.drax.nodes[0])
         self.drax.nodes[0].call("put", "native", "v")
+        self.primary = self.member_start(0)
         self.server_start()
+        self.role_wait(0, "primary")
         self.connected_wait()
         chosen = os.environ.get("DRAX_SICK_FAULTS")
         rows = [row for row in self.FAULTS if not chosen or row[0].__name__ in chosen.split(",")]
-        self.assertTrue(rows)
+        stalls = not chosen or "all_frozen" in chosen.split(",")
+        self.assertTrue(rows or stalls)
         for row, role in itertools.product(rows, ("follower", "leader")):
             with self.subTest(fault=row[0].__name__, role=role):
                 self.row_run(role, *row)
+        if stalls:
+            self.all_frozen()
 
 
 class AllAreSlow(EtcdTestCase):
