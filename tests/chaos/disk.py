@@ -172,3 +172,8 @@ class Xfs(DefaultDisk):
 
 class Btrfs(DefaultDisk):
     KIND = "btrfs"
+
+    def drain(self) -> None:
+        """btrfs frees a deleted file's space only at its next commit, which can take 30 s."""
+        super().drain()
+        subprocess.run(["sync", "--file-system", self.path], check=True)
