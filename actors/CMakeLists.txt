@@ -23,14 +23,15 @@ if(DRAX_LIBRARIES_ONLY)
   return()
 endif()
 
-# What a supervised process needs, for draxd and drax-etcd.
-add_library(drax_process STATIC
-  draxd/helper_process.c draxd/memory.c draxd/notify.c draxd/process.c draxd/watchdog.c
-)
-target_link_libraries(drax_process PUBLIC drax_store drax_broker)
-
+# What a process that hosts actors needs, for draxd and drax-etcd.
+set(process_files "/(disk_wait|memory|notify|pid|process|run|watchdog|zmq_accept)\\.c$")
 file(GLOB DRAX_DAEMON_SOURCES CONFIGURE_DEPENDS draxd/*.c)
-list(FILTER DRAX_DAEMON_SOURCES EXCLUDE REGEX "/(helper_process|memory|notify|process|watchdog)\\.c$")
+set(DRAX_PROCESS_SOURCES ${DRAX_DAEMON_SOURCES})
+list(FILTER DRAX_PROCESS_SOURCES INCLUDE REGEX "${process_files}")
+list(FILTER DRAX_DAEMON_SOURCES EXCLUDE REGEX "${process_files}")
+add_library(drax_process OBJECT ${DRAX_PROCESS_SOURCES})
+target_link_libraries(drax_process PUBLIC drax_actors)
+
 add_executable(draxd ${DRAX_DAEMON_SOURCES})
 target_link_libraries(draxd PRIVATE drax_process drax_actors)
 set_target_properties(draxd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)

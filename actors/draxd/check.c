@@ -70,7 +70,7 @@ static int program_check(actor_t child, char path[PATH_MAX], const log_t *log) {
 /* Only drax-etcd can read certificates. It gets the same command line, and logs what is wrong. */
 static int etcd_check(const settings_t *settings, char *const *argv, const log_t *log) {
     char path[PATH_MAX];
-    int code = program_check(CHILD_ETCD, path, log), status = 0;
+    int code = program_check(ACTOR_GATEWAY, path, log), status = 0;
     if (code || !settings->etcd_cert[0])
         return code;
     pid_t pid;

@@ -36,25 +36,26 @@ bool child_program_find(actor_t actor, char out[PATH_MAX]) {
     char own[PATH_MAX];
     const char *path = own_path();
     snprintf(out, PATH_MAX, "%s/drax-%s", path && realpath(path, own) ? dirname(own) : "/usr/bin",
-             child_name(actor));
+             actor == CHILD_WEB ? "web" : "etcd");
     return access(out, X_OK) == 0;
 }
 
 const char *child_name(actor_t actor) {
-    return actor == CHILD_WEB      ? "web"
-           : actor == CHILD_ETCD   ? "etcd"
-           : actor == CHILD_ACTORS ? RUN_ALL_NAME
-                                   : actor_name(actor);
+    return actor == CHILD_WEB ? "web" : actor == CHILD_ACTORS ? RUN_ALL_NAME : actor_name(actor);
 }
 
-bool child_is_program(actor_t actor) {
-    return actor == CHILD_WEB || actor == CHILD_ETCD;
+bool child_serves_etcd(const settings_t *settings, actor_t actor) {
+    return settings->etcd[0] && (actor == ACTOR_GATEWAY || actor == CHILD_ACTORS);
 }
 
 static _Noreturn void program_exec(const child_exec_t *self, const char **argv) {
     argv[0] = strrchr(self->path, '/') + 1;
-    if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == self->parent)
+    if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == self->parent) {
+        /* The actors must stay in one release if a package replaces the file. */
+        if (self->actor != CHILD_WEB && !started_by_loader())
+            (void) fexecve(self->program_fd, (char *const *) argv, environ);
         (void) execv(self->path, (char *const *) argv);
+    }
     log_error(self->log, "cannot run %s: %s", self->path, strerror(errno));
     _exit(EXIT_SOFTWARE);
 }
@@ -93,7 +94,9 @@ void child_exec(const child_exec_t *self) {
     sigprocmask(SIG_SETMASK, &none, NULL);
     /* A terminal's Ctrl-C is for the supervisor, which stops its children in order. */
     setpgid(0, 0);
-    if (child_is_program(self->actor))
+    if (child_serves_etcd(self->settings, self->actor))
+        program_exec(self, argv);
+    if (self->actor == CHILD_WEB)
         program_exec(self, argv + 1);
     (void) execv(started_by_loader() ? own_path() : "/proc/self/exe", (char *const *) argv);
     (void) fexecve(self->program_fd, (char *const *) argv, environ);

@@ -16,20 +16,18 @@
 
 /* In place of an actor: the program drax-web, which lies beside this one. */
 #define CHILD_WEB ACTOR_NONE
-/* Likewise: drax-etcd. */
-#define CHILD_ETCD ((actor_t) (ACTOR_END + 1))
 /* Likewise: all three in one process. */
 #define CHILD_ACTORS RUN_ALL
 
 const char *child_name(actor_t actor);
-/* Whether the child is a program of its own, drax-NAME, and not draxd. */
-bool child_is_program(actor_t actor);
+/* Whether the child has a gateway with an etcd port. Its program is then drax-etcd. */
+bool child_serves_etcd(const settings_t *settings, actor_t actor);
 
 typedef struct child_exec {
     const settings_t *settings;
     const log_t *log;
     actor_t actor;
-    int program_fd;    /* this program, for where there is no /proc */
+    int program_fd;    /* the actor's program, whatever has become of its file */
     const char *path;  /* from child_program_find, if the child is a program of its own */
     int ready_fd;      /* inherited; the child tells there that it is ready */
     pid_t parent;      /* the supervisor */
@@ -40,8 +38,7 @@ typedef struct child_exec {
  * working directory changes. */
 int child_program_open(void);
 
-/* Likewise: the path of a child that is a program of its own. False, with errno: it cannot be run.
- */
+/* Likewise: the path of drax-web, or else of drax-etcd. False, with errno: it cannot be run. */
 bool child_program_find(actor_t actor, char out[PATH_MAX]);
 
 /* In the child, right after fork. */

@@ -1,4 +1,5 @@
 /* draxd.c: the one binary of a node: supervisor, storage, raft or gateway (DRAXD.md). */
+#include <errno.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,6 +9,7 @@
 #include "actors/draxd/accept_loss.h"
 #include "actors/draxd/as_etcd.h"
 #include "actors/draxd/check.h"
+#include "actors/draxd/child_exec.h"
 #include "actors/draxd/memory.h"
 #include "actors/draxd/process.h"
 #include "actors/draxd/run.h"
@@ -66,7 +68,22 @@ static bool memory_refuse(const settings_t *settings) {
     return true;
 }
 
-static int command_run(settings_t *settings, char *const *argv) {
+/* With --etcd, this process becomes drax-etcd, so that draxd needs no TLS or HTTP library. */
+static int gateway_run(actor_t actor, settings_t *settings, char **argv, const log_t *log) {
+    char path[PATH_MAX];
+    if (!settings->etcd[0])
+        return run_actor(actor, settings, NULL);
+    if (getenv(PROCESS_PARENT)) /* a supervisor of this release starts drax-etcd itself */
+        log_error(log, PROCESS_UPGRADED_TEXT);
+    if (child_program_find(actor, path)) {
+        argv[0] = path;
+        (void) execv(path, argv);
+    }
+    log_error(log, "--etcd needs %s: %s", path, strerror(errno));
+    return EXIT_CONFIG;
+}
+
+static int command_run(settings_t *settings, char **argv) {
     log_t log = settings_log(settings, actor_name(ACTOR_SUPERVISOR));
     switch (settings->command) {
     case SETTINGS_HELP:
@@ -78,13 +95,13 @@ static int command_run(settings_t *settings, char *const *argv) {
         fputs(settings_version(), stdout);
         return printed_code();
     case SETTINGS_STORAGE:
-        return run_actor(ACTOR_STORAGE, settings);
+        return run_actor(ACTOR_STORAGE, settings, NULL);
     case SETTINGS_RAFT:
-        return run_actor(ACTOR_RAFT, settings);
+        return run_actor(ACTOR_RAFT, settings, NULL);
     case SETTINGS_GATEWAY:
-        return run_actor(ACTOR_GATEWAY, settings);
+        return gateway_run(ACTOR_GATEWAY, settings, argv, &log);
     case SETTINGS_ACTORS:
-        return run_actor(RUN_ALL, settings);
+        return gateway_run(RUN_ALL, settings, argv, &log);
     case SETTINGS_ACCEPT_LOSS:
     case SETTINGS_CONFIRM_RESTORE:
     case SETTINGS_SET_ASIDE:

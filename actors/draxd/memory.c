@@ -19,7 +19,7 @@
  * separately. That is slower, but returns the memory to the kernel as soon as it is freed. */
 #define TIGHT_BYTES (512u << 20)
 #define MAPPED_BYTES (256 << 10)
-/* drax-etcd gets about as much as the gateway, because both buffer requests and responses. */
+/* The etcd port gets about as much as the gateway, because both buffer requests and responses. */
 #define ETCD_SIXTEENTHS 3u
 /* Its connections may take a quarter of the node's memory on top of that. The maximum is enough for
  * about as many clients as the gateway has watches for one user. */
@@ -109,33 +109,28 @@ uint64_t memory_for_actors(uint64_t node_bytes, bool etcd) {
     return node_bytes - (etcd ? memory_etcd_share(node_bytes) : 0);
 }
 
-/* Lend only three quarters, because the metrics of other processes are up to a second old. */
-static uint64_t lendable(uint64_t shares, uint64_t used) {
-    return shares > used ? (shares - used) / 4 * 3 : 0;
+uint64_t memory_etcd_limit(uint64_t node_bytes) {
+    uint64_t for_actors = memory_for_actors(node_bytes, true);
+    uint64_t unassigned = for_actors / 16 * 15; /* as in memory_share */
+    for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_GATEWAY; actor++)
+        unassigned -= memory_share(actor, for_actors);
+    return memory_etcd_share(node_bytes) + MIN_OF(unassigned, memory_etcd_connections(node_bytes));
 }
 
 uint64_t memory_loan(actor_t borrower, uint64_t node_bytes, const stats_t *stats) {
-    uint64_t etcd_share = node_bytes / (16 - ETCD_SIXTEENTHS) * ETCD_SIXTEENTHS;
-    uint64_t etcd_used = metric_get(&stats->etcd.process.memory_bytes);
-    uint64_t shares = 0, used = etcd_used > etcd_share ? etcd_used - etcd_share : 0;
+    uint64_t shares = 0, used = 0;
+    if (borrower != ACTOR_GATEWAY && metric_get(&stats->etcd.enabled))
+        shares = node_bytes / (16 - ETCD_SIXTEENTHS) * ETCD_SIXTEENTHS;
     for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_GATEWAY; actor++) {
         if (actor == borrower)
             continue;
         shares += memory_share(actor, node_bytes);
         used += metric_get(&stats->actors[actor].memory_bytes);
     }
+    /* Lend only three quarters, because the metrics of other processes are up to a second old. */
+    uint64_t lendable = shares > used ? (shares - used) / 4 * 3 : 0;
     uint64_t most = memory_share(borrower, UINT64_MAX) - memory_share(borrower, node_bytes);
-    return MIN_OF(lendable(shares, used), most);
-}
-
-uint64_t memory_etcd_loan(uint64_t node_bytes, const stats_t *stats) {
-    uint64_t used = 0;
-    /* Actors that are threads all report their process, and only one reports it as resident. */
-    for (actor_t actor = ACTOR_STORAGE; stats && actor <= ACTOR_GATEWAY; actor++)
-        if (metric_get(&stats->actors[actor].resident_bytes))
-            used += metric_get(&stats->actors[actor].memory_bytes);
-    uint64_t unused = lendable(memory_for_actors(node_bytes, true), used);
-    return MIN_OF(unused, memory_etcd_connections(node_bytes));
+    return MIN_OF(lendable, most);
 }
 
 uint64_t memory_least_with_etcd(uint64_t max_request_bytes) {

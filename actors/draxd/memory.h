@@ -39,12 +39,13 @@ void memory_publish(memory_t *self, stats_actor_t *metrics);
 
 /* ---- computing the limits ---- */
 
-/* drax-etcd's share of its node's memory limit. */
+/* The etcd port's share of its node's memory limit. */
 uint64_t memory_etcd_share(uint64_t node_bytes);
-/* What drax-etcd's connections may take beyond that share. It also follows the machine's memory. */
+/* What the port's connections may take beyond that share. It also follows the machine's memory. */
 uint64_t memory_etcd_connections(uint64_t node_bytes);
-/* How much of that the actors can spare now, according to `stats`, which may be NULL. */
-uint64_t memory_etcd_loan(uint64_t node_bytes, const stats_t *stats);
+/* What the port adds to the limit of the gateway's process: its share, and as much for its
+ * connections as belongs to no actor. The rest of that comes from the gateway's loan. */
+uint64_t memory_etcd_limit(uint64_t node_bytes);
 /* What is left of the node's limit for the three actors, to be passed as `node_bytes` below. */
 uint64_t memory_for_actors(uint64_t node_bytes, bool etcd);
 /* How much an actor may currently use beyond its share: most of what the other two actors leave
@@ -52,7 +53,7 @@ uint64_t memory_for_actors(uint64_t node_bytes, bool etcd);
  * ZeroMQ, which takes up to 80 KB per connection and reads messages before the actor can refuse
  * them. Share and loan together never exceed what the actor would get on a node without a limit. */
 uint64_t memory_loan(actor_t borrower, uint64_t node_bytes, const stats_t *stats);
-/* As memory_least, for a node that also runs drax-etcd. */
+/* As memory_least, for a node with --etcd. */
 uint64_t memory_least_with_etcd(uint64_t max_request_bytes);
 
 #endif

@@ -40,6 +40,7 @@ typedef struct guest {
 typedef struct host {
     /* These do not change while threads run. */
     settings_t *settings;
+    const extra_port_t *etcd_port; /* may be NULL */
     log_t log;
     stats_t *stats; /* NULL: nothing is counted */
     void *context;
@@ -216,6 +217,7 @@ static int guest_attach(guest_t *self, loop_t *loop) {
 static int guest_run(guest_t *self) {
     const host_t *host = self->host;
     const log_t log = settings_log(host->settings, actor_name(self->actor));
+    const extra_port_t *port = self->actor == ACTOR_GATEWAY ? host->etcd_port : NULL;
     const life_options_t options = {.actor = self->actor,
                                     .settings = host->settings,
                                     .log = &log,
@@ -225,6 +227,7 @@ static int guest_run(guest_t *self) {
                                     .home = ".",
                                     .memory_bytes = memory_share(self->actor, host->node_bytes),
                                     .queues = host->threaded ? host->queues : NULL,
+                                    .extra_port = port,
                                     .ready = guest_ready,
                                     .busy = guest_busy,
                                     .hint = self};
@@ -312,7 +315,7 @@ static int single_run(guest_t *guest) {
 
 /* Takes the memory, the locks and the ZeroMQ context for `wanted`. 0 or an exit code. */
 static int host_open(host_t *self, actor_t wanted) {
-    uint64_t bytes = 0;
+    uint64_t bytes = self->etcd_port ? memory_etcd_limit(memory_group_limit("")) : 0;
     self->heartbeat_ms = (self->watchdog.interval_ms + 3) / 4;
     int code = process_home(self->settings, &self->log);
     for (size_t i = 0; code == 0 && i < GUESTS_MAX; i++) {
@@ -336,11 +339,12 @@ static int host_open(host_t *self, actor_t wanted) {
     return 0;
 }
 
-int run_actor(actor_t actor, settings_t *settings) {
+int run_actor(actor_t actor, settings_t *settings, const extra_port_t *etcd_port) {
     if (!process_parent_tie())
         return EXIT_SOFTWARE;
     bool threaded = actor == RUN_ALL;
     host_t self = {.settings = settings,
+                   .etcd_port = etcd_port,
                    .log = settings_log(settings, threaded ? RUN_ALL_NAME : actor_name(actor)),
                    .stats = stats_inherit(),
                    .signal_fd = process_signals(SIGHUP),

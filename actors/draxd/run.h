@@ -11,6 +11,7 @@
 #ifndef DRAX_ACTORS_RUN_H
 #define DRAX_ACTORS_RUN_H
 
+#include "actors/life/port/extra_port.h"
 #include "broker/config/config.h"
 
 /* In place of an actor: all three. */
@@ -18,7 +19,8 @@
 /* The name of that process, as a draxd command and in the log. */
 #define RUN_ALL_NAME "actors"
 
-/* Runs the actor in the foreground. Returns the process's exit code. */
-int run_actor(actor_t actor, settings_t *settings);
+/* Runs the actor in the foreground. Returns the process's exit code. `etcd_port` is for the
+ * gateway, and may be NULL. */
+int run_actor(actor_t actor, settings_t *settings, const extra_port_t *etcd_port);
 
 #endif

@@ -19,7 +19,7 @@
 #include "store/home/etcd_data.h"
 #include "store/home/keyed.h"
 
-#define CHILDREN 5
+#define CHILDREN 4
 /* How often a node that is still starting asks its service manager for more time. */
 #define STARTING_NOTIFY_MS 2000u
 
@@ -33,7 +33,8 @@ typedef struct child {
     uint64_t start_ms; /* when to start it, while it is not running */
     uint32_t backoff_ms;
     char path[PATH_MAX]; /* of a program of its own */
-    name_watch_t names;
+    int program_fd;
+    name_watch_t names, etcd_names;
 } child_t;
 
 typedef struct supervisor {
@@ -67,7 +68,7 @@ static void child_start(supervisor_t *self, child_t *child, uint64_t now_ms) {
             (void) fcntl(fds[1], F_SETFD, 0);
             child_exec(&(child_exec_t){.settings = self->settings,
                                        .log = self->log,
-                                       .program_fd = self->program_fd,
+                                       .program_fd = child->program_fd,
                                        .path = child->path,
                                        .actor = child->actor,
                                        .ready_fd = fds[1],
@@ -131,8 +132,8 @@ static void process_count(const supervisor_t *self, const child_t *child, stats_
 
 /* It has become ready, or has ended. */
 static void child_count(const supervisor_t *self, const child_t *child) {
-    if (self->stats && child->actor == CHILD_ETCD)
-        process_count(self, child, &self->stats->etcd.process);
+    if (self->stats && !child->pid && child_serves_etcd(self->settings, child->actor))
+        metric_set(&self->stats->etcd.running, 0);
     for (actor_t actor = ACTOR_NONE; self->stats && actor < ACTOR_END; actor++)
         if (child->actor == CHILD_ACTORS ? actor >= ACTOR_STORAGE : actor == child->actor)
             process_count(self, child, &self->stats->actors[actor]);
@@ -156,6 +157,8 @@ static void end_with(supervisor_t *self, int code, uint64_t now_ms) {
     self->stopping = true;
     self->exit_code = code;
     self->kill_ms = now_ms + SUPERVISOR_STOP_MS;
+    if (self->settings->etcd[0]) /* its clients take none of the actors' time */
+        self->kill_ms += SUPERVISOR_STOP_MS;
     notify_state(&self->notify, "STOPPING=1");
 }
 
@@ -168,11 +171,9 @@ static void child_exited(supervisor_t *self, child_t *child, int status, uint64_
         close(child->ready_fd);
     child->ready_fd = -1;
     child_count(self, child);
-    if (self->stopping && child->actor == CHILD_ETCD)
-        self->kill_ms = now_ms + SUPERVISOR_STOP_MS; /* its clients take none of the actors' time */
     if (self->stopping)
         return;
-    bool needed = child->actor == CHILD_ETCD ? !self->announced : child->actor != CHILD_WEB;
+    bool needed = child->actor != CHILD_WEB;
     bool misled = needed && (code == EXIT_USAGE || code == EXIT_CONFIG);
     bool refused = code == EXIT_UNAVAILABLE || (needed && code == EXIT_CANTCREAT);
     if (misled || (refused && !self->announced)) {
@@ -238,27 +239,34 @@ static void hung_kill(supervisor_t *self, uint64_t now_ms) {
 /* ---- children whose host name has moved ---- */
 
 static const char *child_addresses(const settings_t *settings, actor_t actor) {
-    if (child_is_program(actor))
-        return actor == CHILD_WEB ? settings->http : settings->etcd;
+    if (actor == CHILD_WEB)
+        return settings->http;
     if (actor == ACTOR_STORAGE)
         return "";
     return actor == ACTOR_GATEWAY ? settings->addr : settings->raft_addr;
+}
+
+static void names_follow(const supervisor_t *self, const child_t *child, name_watch_t *names,
+                         uint64_t now_ms) {
+    if (!child->pid || !name_watch_turn(names, now_ms))
+        return;
+    log_warning(self->log, "%s has a new IP address: restarting %s to listen there", names->address,
+                child_name(child->actor));
+    (void) kill(child->pid, SIGTERM);
 }
 
 static void moved_restart(supervisor_t *self, uint64_t now_ms) {
     for (int i = 0; i < self->count; i++) {
         child_t *child = &self->children[i];
         /* Only the process with the actor threads sends heartbeats before its ports are open. */
-        bool listens = child->ready || (child->beat_ms && child->actor != CHILD_ACTORS);
-        if (!child->pid || !listens || !name_watch_turn(&child->names, now_ms))
-            continue;
-        log_warning(self->log, "%s has a new IP address: restarting %s to listen there",
-                    child->names.address, child_name(child->actor));
-        (void) kill(child->pid, SIGTERM);
+        if (child->ready || (child->beat_ms && child->actor != CHILD_ACTORS))
+            names_follow(self, child, &child->names, now_ms);
+        if (self->stats && metric_get(&self->stats->etcd.running))
+            names_follow(self, child, &child->etcd_names, now_ms);
     }
 }
 
-/* ---- stopping: etcd, gateway, raft, storage, web, each when the one before it has gone ---- */
+/* ---- stopping: gateway, raft, storage, web, each when the one before it has gone ---- */
 
 static bool stop_step(supervisor_t *self, uint64_t now_ms) {
     for (int i = self->count; i-- > 0;) {
@@ -346,26 +354,30 @@ static int supervise(supervisor_t *self) {
     }
 }
 
-/* `flag` is the setting that asks for a program of its own. False: that program is missing. */
-static bool child_add(supervisor_t *self, actor_t actor, const char *flag) {
+/* False: the child's program is missing. */
+static bool child_add(supervisor_t *self, actor_t actor) {
     child_t *child = &self->children[self->count++];
-    *child = (child_t){.actor = actor, .ready_fd = -1};
+    bool etcd = child_serves_etcd(self->settings, actor);
+    *child = (child_t){.actor = actor, .ready_fd = -1, .program_fd = self->program_fd};
     child->names.addresses = child_addresses(self->settings, actor);
-    if (!child_is_program(actor) || child_program_find(actor, child->path))
-        return true;
-    log_error(self->log, "%s needs %s: %s", flag, child->path, strerror(errno));
-    return false;
+    child->etcd_names.addresses = etcd ? self->settings->etcd : "";
+    if ((etcd || actor == CHILD_WEB) && !child_program_find(actor, child->path)) {
+        log_error(self->log, "%s needs %s: %s", etcd ? "--etcd" : "--http", child->path,
+                  strerror(errno));
+        return false;
+    }
+    if (etcd)
+        child->program_fd = open(child->path, O_PATH | O_CLOEXEC);
+    return true;
 }
 
 static bool children_add(supervisor_t *self) {
-    const settings_t *settings = self->settings;
-    if (settings->http[0] && !child_add(self, CHILD_WEB, "--http"))
+    if (self->settings->http[0] && !child_add(self, CHILD_WEB))
         return false;
-    if (settings->threads)
-        (void) child_add(self, CHILD_ACTORS, "");
-    for (actor_t actor = ACTOR_STORAGE; !settings->threads && actor <= ACTOR_GATEWAY; actor++)
-        (void) child_add(self, actor, "");
-    return !settings->etcd[0] || child_add(self, CHILD_ETCD, "--etcd");
+    if (self->settings->threads)
+        return child_add(self, CHILD_ACTORS);
+    return child_add(self, ACTOR_STORAGE) && child_add(self, ACTOR_RAFT) &&
+           child_add(self, ACTOR_GATEWAY);
 }
 
 int supervisor_run(settings_t *settings, const log_t *log) {
@@ -405,8 +417,10 @@ int supervisor_run(settings_t *settings, const log_t *log) {
         log_warning(log, "cannot create the shared memory for metrics: %s", strerror(errno));
     }
     code = supervise(&self);
-    for (int i = 0; i < self.count; i++)
+    for (int i = 0; i < self.count; i++) {
         lookup_destroy(&self.children[i].names.lookup);
+        lookup_destroy(&self.children[i].etcd_names.lookup);
+    }
     if (code == 0)
         log_info(log, "stopped");
     return code;

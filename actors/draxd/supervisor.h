@@ -1,5 +1,5 @@
-/* supervisor.h: starts a node's three actors as processes, or as one (run.h), drax-web and
- * drax-etcd, and keeps them alive.
+/* supervisor.h: starts a node's three actors as processes, or as one (run.h), and drax-web,
+ * and keeps them alive.
  *
  * Owns: the children and the lock on the home. Carries no data and uses no ZeroMQ: it forks before
  * any context exists.
@@ -10,7 +10,7 @@
  * SUPERVISOR_BACKOFF_MAX_MS and begins anew once the child stayed up for SUPERVISOR_HEALTHY_MS.
  * A child whose loop was heard (watchdog.h) and then takes no turn for SUPERVISOR_HUNG_MS is
  * killed, which makes it one that died. Exits 64 and 78, and 69 and 73 before the node was ever
- * ready, end the node with that code. But no exit of drax-web or drax-etcd ends a node that has
+ * ready, end the node with that code. But no exit of drax-web ends a node that has
  * been ready. Children die with the supervisor (parent-death signal).
  * Storage is not killed while it waits for its disk (disk_wait.h).
  */

@@ -11,11 +11,11 @@ target_link_libraries(drax_etcd_transport PUBLIC drax_broker drax_etcd_messages 
   PkgConfig::DRAX_NGHTTP2 PkgConfig::DRAX_JANSSON PkgConfig::DRAX_ZLIB ${DRAX_HTTP_PARSER_LIBRARY})
 
 file(GLOB_RECURSE DRAX_ETCD_SERVICES_SOURCES CONFIGURE_DEPENDS services/*.c)
-add_library(drax_etcd_services STATIC ${DRAX_ETCD_SERVICES_SOURCES} ../storage/worker.c)
+add_library(drax_etcd_services STATIC ${DRAX_ETCD_SERVICES_SOURCES})
 target_link_libraries(drax_etcd_services PUBLIC drax_etcd_transport
-  PRIVATE drax_password drax_store OpenSSL::Crypto PkgConfig::DRAX_XXHASH)
+  PRIVATE drax_password drax_actors OpenSSL::Crypto PkgConfig::DRAX_XXHASH)
 
-add_executable(drax_etcd main.c sockets.c)
+add_executable(drax_etcd main.c port.c sockets.c)
 set_target_properties(drax_etcd PROPERTIES
   OUTPUT_NAME drax-etcd
   RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin

@@ -1,161 +1,85 @@
-/* main.c: drax-etcd, which serves etcd's v3 API as a client of its node's gateway. This file wires
- * the sockets, the transport and the services together, and runs their turns on one thread. */
-#include <errno.h>
+/* main.c: drax-etcd, the program that runs in the place of `draxd gateway` or `draxd actors` on a
+ * node with --etcd. */
 #include <poll.h>
-#include <string.h>
-#include <sysexits.h>
+#include <stdlib.h>
+#include <unistd.h>
 
-#include "actors/draxd/helper_process.h"
-#include "actors/etcd/services/services.h"
-#include "actors/etcd/sockets.h"
+#include "actors/draxd/process.h"
+#include "actors/draxd/watchdog.h"
+#include "actors/etcd/port.h"
+#include "actors/etcd/transport/tls/certificates.h"
 #include "broker/base/clock.h"
 #include "broker/base/minmax.h"
+#include "broker/error.h"
+#include "broker/keys/local.h"
 
-/* The parts of the process's memory limit. The rest is for malloc's overhead. */
-#define TRANSPORT_MEMORY_DIVISOR 2u
-#define SERVICES_MEMORY_DIVISOR 4u
+static const char help[] =
+    "drax-etcd is the gateway of a Drax node that also serves the etcd v3 API, over gRPC and JSON.\n"
+    "draxd, draxd gateway and draxd actors start it when you give --etcd HOST:PORT.\n"
+    "It needs no service of its own. If it has one, that service only waits to be stopped.\n";
 
-enum { FD_SIGNALS, FD_SOCKETS, FD_SERVICES, FD_SNAPSHOTS, FD_HASHER, FD_COUNT };
-
-typedef struct program {
-    helper_process_t process;
-    certificates_t *certificates; /* NULL without TLS */
-    services_t *services;
-    server_t *server;
-    sockets_t *sockets;
-    server_phase_t phase;
-} program_t;
-
-static uint64_t wall_s(void) {
-    return clock_wall_ms() / 1000;
+static int certificates_verify(const settings_t *settings, const log_t *log) {
+    stats_etcd_t stats = {0};
+    if (!settings->etcd_cert[0])
+        return 0;
+    certificates_t *certificates = certificates_new(settings, log, &stats, clock_wall_ms() / 1000);
+    int code = certificates ? 0 : EXIT_CONFIG;
+    certificates_destroy(&certificates);
+    return code;
 }
 
-static bool certificates_open(program_t *self) {
-    helper_process_t *process = &self->process;
-    if (!process->settings.etcd_cert[0])
-        return true;
-    self->certificates =
-        certificates_new(&process->settings, &process->log, process->stats, wall_s());
-    return self->certificates != NULL;
-}
-
-static bool program_open(program_t *self) {
-    helper_process_t *process = &self->process;
-    self->services =
-        services_new(&process->settings, process->gateway, process->stats, &process->log,
-                     process->memory_bytes / SERVICES_MEMORY_DIVISOR, clock_now_ms());
-    if (!self->services)
-        return false;
-    self->server = server_new(&(server_options_t){
-        .handler = services_handler(self->services),
-        .settings = &process->settings,
-        .log = &process->log,
-        .stats = process->stats,
-        .node_stats = process->node_stats,
-        .certificates = self->certificates,
-        .memory_bytes = (size_t) (process->memory_bytes / TRANSPORT_MEMORY_DIVISOR),
-        .connections_bytes = (size_t) memory_etcd_connections(process->node_bytes),
-        .max_connections = sockets_max_connections(),
-    });
-    self->sockets = self->server ? sockets_new(self->server, process->listeners) : NULL;
-    if (!self->sockets)
-        log_error(&process->log, "cannot start: %s", strerror(errno));
+/* Up to 0.5.0, drax-etcd was a process beside the gateway. An operator's supervisor may still start
+ * it, and expect readiness and heartbeats. */
+static int placeholder_run(settings_t *settings, const log_t *log) {
+    char old_socket[LIMIT_PATH_BYTES + sizeof PROXY_SOCKET];
+    struct pollfd signals = {.fd = process_signals(0), .events = POLLIN};
+    notify_t notify = notify_open();
+    watchdog_t watchdog = watchdog_asked();
+    bool old_supervisor = getenv(PROCESS_PARENT) != NULL;
+    (void) snprintf(old_socket, sizeof old_socket, "%s/" PROXY_SOCKET, settings->home);
+    if (old_supervisor || access(old_socket, F_OK) == 0)
+        log_error(log, PROCESS_UPGRADED_TEXT);
     else
-        server_set_availability(self->server, AVAILABILITY_STARTING, clock_now_ms());
-    return self->sockets != NULL;
-}
-
-static void program_close(program_t *self) {
-    if (self->server)
-        server_end_calls(self->server, clock_now_ms());
-    sockets_destroy(&self->sockets);
-    server_destroy(&self->server);
-    if (self->services)
-        services_destroy(&self->services);
-    certificates_destroy(&self->certificates);
-}
-
-static void program_reload(program_t *self) {
-    services_reload(self->services);
-    if (self->certificates)
-        certificates_reload(self->certificates, wall_s());
-}
-
-/* Once a stop has ended the calls, the services must not undo anything for them. A client may be
- * repeating its Lock on another node already, where it takes over the same key. */
-static bool services_run(const program_t *self) {
-    return self->phase == SERVER_RUNNING || self->phase == SERVER_DRAINING;
-}
-
-static int wait_ms(const program_t *self, uint64_t now_ms) {
-    uint64_t at_ms =
-        MIN_OF(server_deadline(self->server, now_ms), helper_process_deadline(&self->process));
-    if (services_run(self))
-        at_ms = MIN_OF(at_ms, services_deadline(self->services, now_ms));
-    return at_ms > now_ms ? (int) (at_ms - now_ms) : 0;
-}
-
-/* All requests that have arrived go to the gateway together, and all responses for a client are
- * written together. */
-static void turn(program_t *self, bool sockets_ready, uint64_t now_ms) {
-    server_set_logins_required(self->server, services_logins_required(self->services));
-    if (sockets_ready)
-        sockets_serve(self->sockets, now_ms);
-    server_turn(self->server, now_ms);
-    if (services_run(self))
-        services_turn(self->services, now_ms);
-    server_set_availability(self->server, services_availability(self->services), now_ms);
-    server_turn(self->server, now_ms);
-    sockets_flush(self->sockets, now_ms);
-    helper_process_turn(&self->process, now_ms);
-    if (self->certificates)
-        certificates_check(self->certificates, now_ms, wall_s());
-}
-
-static int program_run(program_t *self) {
-    struct pollfd fds[FD_COUNT] = {
-        [FD_SIGNALS] = {.fd = self->process.signal_fd, .events = POLLIN},
-        [FD_SOCKETS] = {.fd = sockets_fd(self->sockets), .events = POLLIN},
-        [FD_SERVICES] = {.events = POLLIN},
-        [FD_SNAPSHOTS] = {.events = POLLIN},
-        [FD_HASHER] = {.events = POLLIN},
-    };
-    for (bool ready = false; self->phase != SERVER_STOPPED;) {
-        if (!ready && services_ready(self->services)) {
-            ready = true;
-            helper_process_ready(&self->process);
-        }
-        fds[FD_SERVICES].fd = services_run(self) ? services_fd(self->services) : -1;
-        fds[FD_SNAPSHOTS].fd = services_run(self) ? services_snapshot_fd(self->services) : -1;
-        fds[FD_HASHER].fd = services_run(self) ? services_hasher_fd(self->services) : -1;
-        if (poll(fds, FD_COUNT, wait_ms(self, clock_now_ms())) < 0 && errno != EINTR) {
-            log_error(&self->process.log, "cannot wait for clients: %s", strerror(errno));
-            return EX_SOFTWARE;
-        }
-        bool stop = fds[FD_SIGNALS].revents && helper_process_stop_requested(&self->process);
-        if (helper_process_reload_requested(&self->process))
-            program_reload(self);
-        if (stop && self->phase == SERVER_RUNNING)
-            sockets_stop_accepting(self->sockets);
-        if (stop || self->phase != SERVER_RUNNING)
-            self->phase = server_stop(self->server, clock_now_ms());
-        turn(self, fds[FD_SOCKETS].revents != 0, clock_now_ms());
-    }
-    return EX_OK;
+        log_info(log, "the gateway is serving the etcd API, so this service can be removed");
+    if (old_supervisor || signals.fd < 0)
+        return EXIT_SOFTWARE;
+    process_ready_fd(settings);
+    notify_state(&notify, "READY=1");
+    uint64_t wait_ms = watchdog.interval_ms ? watchdog.interval_ms : UINT64_MAX;
+    do {
+        notify_turn(&notify);
+        watchdog_turn(&watchdog, &notify, clock_now_ms());
+    } while (poll(&signals, 1, (int) MIN_OF(wait_ms, SUPERVISOR_WAIT_MS)) <= 0);
+    notify_state(&notify, "STOPPING=1");
+    return 0;
 }
 
 int main(int argc, char **argv) {
-    program_t self = {0};
-    int exit_code;
-    if (!helper_process_open(&self.process, argc, argv, &exit_code))
-        return exit_code;
-    if (!certificates_open(&self))
-        return EX_CONFIG;
-    if (self.process.settings.command == SETTINGS_CHECK) {
-        certificates_destroy(&self.certificates);
-        return EX_OK;
+    settings_t settings;
+    char detail[LIMIT_LOG_LINE_BYTES] = "";
+    int rc = settings_load_here(&settings, argc, argv, detail, sizeof detail);
+    if (rc) {
+        fprintf(stderr, "drax-etcd: %s\n", detail);
+        return rc == DRAX_EUSAGE ? EXIT_USAGE : EXIT_CONFIG;
     }
-    exit_code = program_open(&self) ? program_run(&self) : EX_SOFTWARE;
-    program_close(&self);
-    return exit_code;
+    if (settings.command == SETTINGS_HELP)
+        return fputs(help, stdout) < 0;
+    if (settings.command == SETTINGS_VERSION)
+        return puts("drax-etcd (Drax) " DRAX_VERSION) < 0;
+    if (settings.key[0] || settings.etcd_key[0])
+        keys_core_files_disable();
+    const log_t log = settings_log(&settings, "etcd");
+    switch (settings.etcd[0] ? settings.command : SETTINGS_HELP) {
+    case SETTINGS_GATEWAY:
+        return etcd_port_run(ACTOR_GATEWAY, &settings, &log);
+    case SETTINGS_ACTORS:
+        return etcd_port_run(RUN_ALL, &settings, &log);
+    case SETTINGS_CHECK:
+        return certificates_verify(&settings, &log);
+    case SETTINGS_RUN:
+        return placeholder_run(&settings, &log);
+    default:
+        fputs(help, stderr);
+        return EXIT_USAGE;
+    }
 }

@@ -10,7 +10,6 @@
 #include "actors/gateway/internal.h"
 #include "broker/base/minmax.h"
 #include "broker/limits.h"
-#include "broker/message/proxy.h"
 
 static_assert(PENDING_OWED_BYTES >= GATEWAY_SMALL_BYTES, "a dropped response gets an error");
 
@@ -28,18 +27,6 @@ static void response_make(gateway_actor_t *self, const envelope_t *envelope, uin
     reason_remove(self, envelope, outcome);
 }
 
-int gateway_transmit(gateway_actor_t *self, const envelope_t *envelope, slice_t message,
-                     payload_t *holder) {
-    bool counted = proxy_counted(message.size) &&
-                   envelope_is_of_proxy(envelope, self->proxy.id, self->proxy.id_size);
-    if (counted && self->proxy.sent_bytes >= self->proxy.limit_bytes)
-        return DRAX_EAGAIN;
-    int rc = self->options.respond(self->options.hint, envelope, message, holder);
-    if (rc == 0 && counted)
-        self->proxy.sent_bytes += message.size;
-    return rc;
-}
-
 int gateway_send(gateway_actor_t *self, account_t *account, envelope_t *envelope,
                  buffer_t *message) {
     slice_t bytes = {message->data, message->failed ? 0 : message->size};
@@ -53,8 +40,9 @@ int gateway_send(gateway_actor_t *self, account_t *account, envelope_t *envelope
     if (account)
         envelope->user = account->share->id;
     /* If earlier responses are queued, this one is queued too, to keep their order. */
-    int rc =
-        account && account->unsent ? DRAX_EAGAIN : gateway_transmit(self, envelope, bytes, kept);
+    int rc = account && account->unsent
+                 ? DRAX_EAGAIN
+                 : self->options.respond(self->options.hint, envelope, bytes, kept);
     if (rc == DRAX_EAGAIN && account) {
         if (!kept)
             kept = payload_copy(bytes.data, bytes.size);
@@ -80,7 +68,7 @@ static void dropped_error_send(gateway_actor_t *self, account_t *account, envelo
     rpc_response(&self->response, msgid, (slice_t){outcome.data, outcome.size});
     self->response.failed |= outcome.failed;
     reason_remove(self, envelope, (slice_t){outcome.data, outcome.size});
-    /* Only the proxy socket has a queue that is sure to take it. */
+    /* Only the etcd port has a queue that is sure to take it. */
     (void) gateway_send(self, account && account_is_proxied(account) ? account : NULL, envelope,
                         &self->response);
     buffer_free(&outcome);
@@ -90,7 +78,7 @@ static bool response_send(gateway_actor_t *self, account_t *account, envelope_t 
                           uint32_t msgid) {
     size_t size = self->response.size;
     int rc = gateway_send(self, account, envelope, &self->response);
-    bool proxied = envelope->connection == CONNECTION_PROXY; /* drax-etcd reads, and asks again */
+    bool proxied = envelope->connection == CONNECTION_PROXY; /* the port reads, and asks again */
     if (rc == DRAX_ETOOLARGE && !proxied && self->now_ms >= self->dropped_ms) {
         self->dropped_ms = self->now_ms + GATEWAY_WARN_MS;
         const char *user = shares_find(self->shares, &envelope->sender)->name;

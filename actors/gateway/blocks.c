@@ -154,7 +154,7 @@ static void late_give_up(gateway_actor_t *self, block_item_t *block, uint64_t no
     for (size_t i = 0; i < block->count; i++) {
         const pending_t *pending = pendings_find(self->pendings, block->tokens[i]);
         if (pending && pending->envelope->irreplaceable)
-            continue; /* it cannot be retried, so it waits until the block or drax-etcd gives up */
+            continue; /* it cannot be retried, so it waits until the block or its call gives up */
         if (pending && pending->deadline_ms <= now_ms)
             gateway_expire(self, block->tokens[i], true, true);
         else if (pending && pending->deadline_ms < block->late_ms)

@@ -12,13 +12,6 @@ envelope_t *envelope_copy(const envelope_t *envelope) {
     return copy;
 }
 
-bool envelope_is_of_proxy(const envelope_t *envelope, const uint8_t *id, size_t id_size) {
-    uint16_t own_size; /* of the routing id alone, without the origin */
-    memcpy(&own_size, envelope->bytes, sizeof own_size);
-    return envelope->connection == CONNECTION_PROXY &&
-           routing_id_compare(id, id_size, envelope->bytes + 2, own_size) == 0;
-}
-
 /* FNV-1a. */
 size_t routing_id_hash(const uint8_t *id, size_t size) {
     uint64_t hash = 0xcbf29ce484222325u;

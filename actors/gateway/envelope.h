@@ -8,8 +8,7 @@
 #include "broker/message/proxy.h"
 #include "broker/rpc/rpc.h"
 
-/* The `connection` of all messages on the local socket, and on the proxy socket. For the latter,
- * the gateway moves the sender to the envelope, and extends the routing id over the origin
+/* The `connection` of all messages on the local socket, and of those from the etcd port
  * (message/proxy.h). */
 #define CONNECTION_LOCAL UINT64_C(1)
 #define CONNECTION_PROXY UINT64_MAX
@@ -19,7 +18,7 @@ typedef struct envelope {
     uint64_t connection; /* distinguishes connections that reuse a routing id; 0 if unencrypted */
     uint64_t came_us;    /* the time of arrival, for the metrics; set by the gateway */
     method_t method;     /* for the metrics; set by the gateway */
-    bool irreplaceable;  /* drax-etcd cannot fetch the response again; set by the gateway */
+    bool irreplaceable;  /* the etcd port cannot fetch the response again; set by the gateway */
     sender_t sender;
     call_info_t caller;
     uint64_t user;    /* the id of the sender's user, or 0; set by the gateway before it sends */
@@ -29,8 +28,6 @@ typedef struct envelope {
 } envelope_t;
 
 envelope_t *envelope_copy(const envelope_t *envelope); /* NULL: out of memory */
-/* Whether it is from the proxy socket's connection with this routing id, whatever its origin. */
-bool envelope_is_of_proxy(const envelope_t *envelope, const uint8_t *id, size_t id_size);
 
 /* For hash tables that are indexed by routing id. */
 size_t routing_id_hash(const uint8_t *id, size_t size);

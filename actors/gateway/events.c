@@ -161,7 +161,7 @@ static void denied_tell(gateway_actor_t *self, watch_t *watch, slice_t why) {
 
 /* Ends a watch without credentials, because authentication was enabled. The client port is about to
  * close its connections, so a stream there is not told: a client that has credentials reconnects
- * with them and resumes its watch. The proxy socket keeps its connections. */
+ * with them and resumes its watch. The etcd port keeps its connections. */
 static void anonymous_watch_end(gateway_actor_t *self, watch_t *watch) {
     static const char why[] = SENDER_NO_LOGIN_TEXT;
     if (watch->envelope->connection == CONNECTION_PROXY) {
@@ -174,8 +174,8 @@ static void anonymous_watch_end(gateway_actor_t *self, watch_t *watch) {
     buffer_free(&outcome);
 }
 
-/* Ends the watches on the proxy socket that began under another policy, also those that ask storage
- * for nothing because they have no credit. drax-etcd opens them again, if their clients may. */
+/* Ends the watches of the etcd port that began under another policy, also those that ask storage
+ * for nothing because they have no credit. The port opens them again, if their clients may. */
 static void anonymous_watches_end(gateway_actor_t *self) {
     etcd_policy_t before = self->watch.policy;
     self->watch.policy = gateway_etcd_policy(self);
@@ -227,17 +227,16 @@ static void live_tell(gateway_actor_t *self, watch_t *watch, uint64_t next) {
         watch_fall_behind(self, watch, group->event_first);
 }
 
-/* Watches of one group that share a notification to drax-etcd (message/proxy.h). */
+/* Watches of one group that share a notification to the etcd port (message/proxy.h). */
 typedef struct audience {
     watch_t *watches[PROXY_SHARED_WATCHES];
     size_t count;
 } audience_t;
 
 /* Not if something is queued for its origin, because the notification would overtake that. */
-static bool may_share(const gateway_actor_t *self, const watch_t *watch) {
+static bool may_share(const watch_t *watch) {
     return !watch->poll && watch->credit && !watch->account->unsent && !watch->account->gone &&
-           watch->envelope->caller.address[0] && /* drax-etcd 0.4.0 would ignore `also` */
-           envelope_is_of_proxy(watch->envelope, self->proxy.id, self->proxy.id_size);
+           account_is_proxied(watch->account);
 }
 
 /* Returns false if it cannot be sent at once. It is never queued, because later messages for its
@@ -256,8 +255,8 @@ static bool shared_send(gateway_actor_t *self, const audience_t *audience, uint6
     events_add(note, (slice_t){group->events.data, group->events.size}, group->event_count);
     named_add(note, "next", next);
     first->envelope->user = first->account->share->id;
-    return !note->failed &&
-           gateway_transmit(self, first->envelope, (slice_t){note->data, note->size}, NULL) == 0;
+    return !note->failed && self->options.respond(self->options.hint, first->envelope,
+                                                  (slice_t){note->data, note->size}, NULL) == 0;
 }
 
 static void audience_tell(gateway_actor_t *self, audience_t *audience, uint64_t next) {
@@ -282,7 +281,7 @@ static void group_tell(gateway_actor_t *self, watch_group_t *group, uint64_t nex
             continue;
         if (watch->next > group->event_first || group->events.failed)
             watch_fall_behind(self, watch, group->event_first);
-        else if (may_share(self, watch))
+        else if (may_share(watch))
             audience.watches[audience.count++] = watch;
         else
             live_tell(self, watch, next);

@@ -65,8 +65,8 @@ static void unsent_turn(gateway_actor_t *self) {
         bool served = false;
         while (account->unsent) {
             payload_t *response = account->unsent->response;
-            int rc = gateway_transmit(self, account->unsent->envelope, payload_slice(response),
-                                      response);
+            int rc = self->options.respond(self->options.hint, account->unsent->envelope,
+                                           payload_slice(response), response);
             if (rc == DRAX_EAGAIN)
                 break;
             if (rc)
@@ -74,7 +74,7 @@ static void unsent_turn(gateway_actor_t *self) {
             account_sent(self->pendings, account);
             served = true;
         }
-        if (served && account->unsent) /* accounts may share a window, so they take turns */
+        if (served && account->unsent) /* accounts may share a queue, so they take turns */
             account_requeue(self->pendings, account);
         if (!account->unsent)
             gateway_watches_resume(self, account);
@@ -219,11 +219,7 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
     request_t request;
     rpc_error_t error;
     error.reason = REASON_NONE;
-    if (!gateway_proxy_take(self, *envelope, &payload)) {
-        free(*envelope);
-        *envelope = NULL;
-        return;
-    }
+    gateway_proxy_admit(self, *envelope);
     buffer_t copy = {0};
     int rc = request_decode_floats(&payload, &copy, &request, &error);
     request.sender = (*envelope)->sender;

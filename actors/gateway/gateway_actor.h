@@ -27,6 +27,7 @@
 
 #include "actors/actor.h"
 #include "actors/gateway/envelope.h"
+#include "broker/base/availability.h"
 #include "broker/keys/keys.h"
 #include "broker/log.h"
 #include "broker/message/share.h"
@@ -50,6 +51,14 @@ typedef enum {
     ETCD_POLICY_GUESTS,  /* Drax's own ports are secured, and etcd's logins are off */
     ETCD_POLICY_LOGINS
 } etcd_policy_t;
+
+/* The part of `status` that the etcd port needs in every turn. A number is 0 if it is unknown. */
+typedef struct gateway_facts {
+    uint64_t cluster, node, leader, term, revision, cluster_version;
+    etcd_policy_t policy;
+    availability_t availability;
+    bool disk_awaited; /* by storage, now or a moment ago */
+} gateway_facts_t;
 
 typedef struct gateway_options {
     const post_t *post;
@@ -91,6 +100,7 @@ void gateway_actor_connections(gateway_actor_t *self, const sender_t *largest, p
 /* Whether this node is its cluster's only member and has never proposed a write. */
 bool gateway_actor_unused(const gateway_actor_t *self);
 etcd_policy_t gateway_etcd_policy(const gateway_actor_t *self);
+gateway_facts_t gateway_actor_facts(const gateway_actor_t *self);
 
 extern const actor_ops_t gateway_actor_ops;
 

@@ -10,7 +10,7 @@
  *   watch.c          watches and long polls: how they begin, wait and end
  *   locks.c          requests that wait for a lock
  *   senders.c        who asks: told to the state, or asked of it
- *   proxy.c          requests that drax-etcd makes on behalf of its clients
+ *   proxy.c          requests that the etcd port makes on behalf of its clients
  *   local.c          ping, status and the membership methods
  *   readiness.c      when the node is ready, and what it logs until then
  *   unknown_users.c  writes from keys that belong to no known user
@@ -199,13 +199,6 @@ typedef struct counting {
     uint64_t ask_ms, announce_ms, deadline_ms;
 } counting_t;
 
-/* The flow control of drax-etcd's latest connection (message/proxy.h). */
-typedef struct proxy_window {
-    uint8_t id[UINT8_MAX]; /* its routing id */
-    size_t id_size;        /* 0: no connection has a window */
-    uint64_t sent_bytes, limit_bytes;
-} proxy_window_t;
-
 struct gateway_actor {
     gateway_options_t options;
     const post_t *post;
@@ -217,7 +210,6 @@ struct gateway_actor {
     shares_t *shares; /* those of `pendings` */
     pool_use_t connections; /* as last reported, and who had the most */
     sender_t connections_holder;
-    proxy_window_t proxy;
     uint64_t dropped_ms;            /* the log does not tell of dropped answers again before */
     bool admitted;                  /* an account has become so since the last turn */
     bool stopping;
@@ -274,9 +266,6 @@ struct gateway_actor {
  * DRAX_ENOMEM. */
 int gateway_send(gateway_actor_t *self, account_t *account, envelope_t *envelope,
                  buffer_t *message);
-/* As options.respond, within the window of the proxy socket. */
-int gateway_transmit(gateway_actor_t *self, const envelope_t *envelope, slice_t message,
-                     payload_t *holder);
 /* Sends a response; takes the envelope over. */
 void gateway_respond(gateway_actor_t *self, account_t *account, envelope_t *envelope,
                      uint32_t msgid, slice_t outcome);
@@ -399,10 +388,9 @@ void gateway_check_answer(gateway_actor_t *self, uint64_t token, slice_t outcome
 void gateway_audit(const gateway_actor_t *self, const request_t *request, slice_t name);
 
 /* proxy.c */
-/* For a message on the proxy socket, notes its origin and its sender in the envelope, and removes
- * the sender from the payload. Returns false if the message was a window, and so is done with. */
-bool gateway_proxy_take(gateway_actor_t *self, envelope_t *envelope, slice_t *payload);
-/* Is it a message on the proxy socket whose sender the present policy does not admit? */
+/* For a request of the etcd port, turns its login into the sender that it acts as. */
+void gateway_proxy_admit(const gateway_actor_t *self, envelope_t *envelope);
+/* Is it a message of the etcd port whose sender the present policy does not admit? */
 bool gateway_proxy_excludes(const gateway_actor_t *self, const envelope_t *envelope);
 /* Why the sender or the options are not acceptable on the envelope's socket; NULL if they are. */
 const rpc_error_t *gateway_proxy_refusal(const gateway_actor_t *self, const envelope_t *envelope,

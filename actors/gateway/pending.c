@@ -112,7 +112,7 @@ int account_keep(pendings_t *self, account_t *account, envelope_t **envelope,
                  payload_t **response) {
     size_t size = unsent_size(*envelope, *response);
     unsent_t *item = NULL;
-    /* drax-etcd bounds its open requests, and must learn the outcome of each. It sends a write
+    /* The etcd port bounds its open requests, and must learn the outcome of each. It sends a write
      * without a session only if it has reserved memory for the response. */
     bool owed = account_is_proxied(account) &&
                 (payload_size(*response) <= PENDING_OWED_BYTES || (*envelope)->irreplaceable);

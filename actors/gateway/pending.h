@@ -3,8 +3,8 @@
  * Owns: a table of requests, found by token in constant time, and the connections' accounts: how
  * many requests and bytes each has open, and answers it has not taken. A connection's account lasts
  * as long as it has anything open. Everything is bounded for a connection (limits.h), and counts
- * against the share of the connection's user (shares.h). A connection to the proxy socket has one
- * account for each origin and sender.
+ * against the share of the connection's user (shares.h). A connection to the etcd port has one
+ * account for each sender.
  */
 #ifndef DRAX_ACTORS_PENDING_H
 #define DRAX_ACTORS_PENDING_H
@@ -15,7 +15,7 @@
 #include "actors/gateway/limits/shares.h"
 #include "broker/rpc/rpc.h"
 
-/* For the proxy socket, a response of up to this size is never dropped. */
+/* For the etcd port, a response of up to this size is never dropped. */
 #define PENDING_OWED_BYTES 512u
 
 typedef struct unsent {

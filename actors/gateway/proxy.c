@@ -1,12 +1,12 @@
-/* proxy.c: requests on the proxy socket, which drax-etcd makes on behalf of its clients.
+/* proxy.c: the requests that the etcd port makes on behalf of its clients, and what it is told.
  *
- * Only the node's own Unix user can open that socket, so the gateway believes the sender with which
- * each message begins. From there on, the request is treated like one that the user has sent: the
- * state checks its grants, and each pair of an origin and a sender has its own account.
+ * The port puts its client's login into the envelope. From there on, the request is treated like
+ * one that the user has sent: the state checks its grants, and each pair of a connection and a
+ * sender has its own account.
  *
  * Invariants
- *  1. sender_admit decides who gets in, for each request. drax-etcd learns of a new policy later,
- *     so it only reports what a client has proved, and may refuse it early.
+ *  1. sender_admit decides who gets in, for each request. A call can outlast a policy, so the port
+ *     only reports what a client has proved, and may refuse it early.
  *  2. The policy comes from the latest membership, which may be uncommitted or out of date. So the
  *     state checks again that a sender without a login is allowed (rights.c).
  */
@@ -23,9 +23,23 @@ etcd_policy_t gateway_etcd_policy(const gateway_actor_t *self) {
     return joined ? ETCD_POLICY_GUESTS : ETCD_POLICY_UNKNOWN;
 }
 
+gateway_facts_t gateway_actor_facts(const gateway_actor_t *self) {
+    return (gateway_facts_t){
+        .cluster = self->raft.cluster,
+        .node = self->raft.node,
+        .leader = self->raft.leader,
+        .term = self->raft.term,
+        .revision = self->revision,
+        .cluster_version = self->members.level,
+        .policy = gateway_etcd_policy(self),
+        .availability = self->probe.availability,
+        .disk_awaited = strcmp(probe_storage_state(&self->probe), "waiting") == 0,
+    };
+}
+
 /* Returns whether the client gets in. If so, turns its login into the sender that it acts as. */
 static bool sender_admit(etcd_policy_t policy, const call_info_t *caller, sender_t *sender) {
-    if (sender->kind == SENDER_LOCAL || sender->kind == SENDER_NODE) /* drax-etcd itself */
+    if (sender->kind == SENDER_LOCAL || sender->kind == SENDER_NODE) /* the port itself */
         return true;
     switch (policy) {
     case ETCD_POLICY_NONE:
@@ -46,28 +60,10 @@ static bool sender_admit(etcd_policy_t policy, const call_info_t *caller, sender
     return false;
 }
 
-static void window_set(proxy_window_t *self, const envelope_t *envelope, uint64_t limit_bytes) {
-    if (routing_id_compare(self->id, self->id_size, envelope->bytes + 2, envelope->id_size) != 0) {
-        *self = (proxy_window_t){.id_size = envelope->id_size};
-        memcpy(self->id, envelope->bytes + 2, envelope->id_size);
-    }
-    self->limit_bytes = limit_bytes;
-}
-
-bool gateway_proxy_take(gateway_actor_t *self, envelope_t *envelope, slice_t *payload) {
-    uint64_t limit_bytes;
-    if (envelope->connection != CONNECTION_PROXY)
-        return true;
-    if (proxy_window_read(*payload, &limit_bytes)) {
-        window_set(&self->proxy, envelope, limit_bytes);
-        return false;
-    }
-    envelope->id_size = envelope->size - 2;
-    envelope->caller = proxy_caller_take(payload);
-    envelope->sender = sender_take(payload);
-    /* gateway_proxy_refusal reports a failure, once the request's msgid is known. */
-    (void) sender_admit(gateway_etcd_policy(self), &envelope->caller, &envelope->sender);
-    return true;
+/* gateway_proxy_refusal reports a failure, once the request's msgid is known. */
+void gateway_proxy_admit(const gateway_actor_t *self, envelope_t *envelope) {
+    if (envelope->connection == CONNECTION_PROXY)
+        (void) sender_admit(gateway_etcd_policy(self), &envelope->caller, &envelope->sender);
 }
 
 bool gateway_proxy_excludes(const gateway_actor_t *self, const envelope_t *envelope) {

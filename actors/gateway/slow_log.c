@@ -24,7 +24,7 @@ payload_t *slow_log_key(const request_t *request) {
 }
 
 /* Locks, watches, verify, changes of the cluster, and ping and status at a starting node wait by
- * design. drax-etcd's own requests would take the place of its clients' requests in the log. */
+ * design. The etcd port's own requests would take the place of its clients' requests in the log. */
 static bool is_exempt(const pending_t *pending) {
     return pending->method == METHOD_LOCK || method_watches(pending->method) ||
            pending->method == METHOD_VERIFY || pending->kind == PENDING_ADMIN ||

@@ -12,7 +12,6 @@
 #include "broker/address.h"
 #include "broker/error.h"
 #include "broker/limits.h"
-#include "broker/message/proxy.h"
 
 /* Answers that ZeroMQ queues for one client, and no more large ones than outgoing.h says; what it
  * does not take beyond that waits, bounded in bytes, with the gateway. */
@@ -144,19 +143,9 @@ int clients_new_keyed(clients_t **out, void *context, const char *address, zap_t
     return rc;
 }
 
-static int ipc_bind(clients_t *self, const char *endpoint, uint64_t connection) {
-    self->connection = connection;
-    return zap_local_secure(self->socket) || zmq_bind(self->socket, endpoint) ? DRAX_EIO : 0;
-}
-
 int clients_bind_local(clients_t *self, const char *endpoint) {
-    return ipc_bind(self, endpoint, CONNECTION_LOCAL);
-}
-
-int clients_bind_proxy(clients_t *self, const char *endpoint) {
-    if (option_set(self->socket, ZMQ_SNDHWM, PROXY_QUEUE_MESSAGES) != 0)
-        return DRAX_EIO;
-    return ipc_bind(self, endpoint, CONNECTION_PROXY);
+    self->connection = CONNECTION_LOCAL;
+    return zap_local_secure(self->socket) || zmq_bind(self->socket, endpoint) ? DRAX_EIO : 0;
 }
 
 void clients_polled(clients_t *self) {

@@ -25,8 +25,6 @@ int clients_new_keyed(clients_t **out, void *context, const char *address, zap_t
 /* Of one without a port: binds an ipc endpoint for root and this user, and all that it serves are
  * administrators. DRAX_EIO with errno. */
 int clients_bind_local(clients_t *self, const char *endpoint);
-/* The same for the proxy socket, whose messages name their own senders (envelope.h). */
-int clients_bind_proxy(clients_t *self, const char *endpoint);
 /* Somebody else asks its socket for events, before the next send. */
 void clients_polled(clients_t *self);
 /* Binds an inproc endpoint as well, for clients in the same process. DRAX_EIO. */

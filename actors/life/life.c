@@ -17,6 +17,7 @@
 #include "actors/raft/raft_actor.h"
 #include "actors/storage/storage_actor.h"
 #include "broker/base/clock.h"
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "broker/link/endpoint.h"
 #include "store/home/claim.h"
@@ -42,7 +43,7 @@ struct life {
     loop_t *loop;
     char peers[LIMIT_PEERS_BYTES]; /* gateway */
     char witness[LIMIT_PATH_BYTES]; /* storage */
-    bool told_ready;
+    bool told_ready, stopping;
     uint64_t figures_ms; /* when they are due */
     uint64_t boot;
 };
@@ -107,7 +108,10 @@ static int keys_turn(life_t *self, uint64_t now_ms) {
 }
 
 void life_keys_reload(life_t *self) {
+    const extra_port_t *port = self->options.extra_port;
     security_reload(&self->security);
+    if (port)
+        port->reload(port->self);
 }
 
 /* ---- turns ---- */
@@ -134,12 +138,27 @@ static void obstacle_report(const life_t *self) {
     self->options.hindered(self->options.hint, obstacle);
 }
 
+/* An extra port stops before its gateway, so that the calls that it has accepted are answered. */
+static int actor_turn(life_t *self, uint64_t now_ms) {
+    const extra_port_t *port = self->options.extra_port;
+    if (!port)
+        return self->ops->turn(self->actor, now_ms);
+    int rc = port->before_turn(port->self, self->stopping, now_ms);
+    if (rc == LOOP_DONE)
+        self->ops->stop(self->actor, now_ms);
+    else if (rc)
+        return rc;
+    rc = self->ops->turn(self->actor, now_ms);
+    port->after_turn(port->self, now_ms);
+    return rc;
+}
+
 static int life_turn(void *hint, uint64_t now_ms) {
     life_t *self = hint;
     acceptor_turn(&self->acceptor, now_ms);
     int rc = keys_turn(self, now_ms);
     if (rc == 0)
-        rc = self->ops->turn(self->actor, now_ms);
+        rc = actor_turn(self, now_ms);
     if (rc == 0 && self->front)
         listeners_turn(self->front, now_ms);
     if (rc == DRAX_EVACATED)
@@ -163,6 +182,9 @@ static int life_turn(void *hint, uint64_t now_ms) {
 static uint64_t life_deadline(const void *hint, uint64_t now_ms) {
     const life_t *self = hint;
     uint64_t at_ms = self->ops->deadline(self->actor, now_ms);
+    const extra_port_t *port = self->options.extra_port;
+    if (port)
+        at_ms = MIN_OF(at_ms, port->deadline(port->self, now_ms));
     return at_ms < security_deadline(&self->security) ? at_ms : security_deadline(&self->security);
 }
 
@@ -316,6 +338,9 @@ static int gateway_make(life_t *self, char *detail, size_t detail_size) {
     self->actor = self->gateway;
     if (rc == 0)
         listeners_attach(self->front, self->gateway);
+    const extra_port_t *port = self->options.extra_port;
+    if (rc == 0 && port)
+        rc = port->open(port->self, self->loop, self->gateway, self->options.stats);
     return rc;
 }
 
@@ -414,6 +439,8 @@ void life_destroy(life_t **self_p) {
     join_destroy(&self->join);
     storage_actor_destroy(&self->storage);
     raft_actor_destroy(&self->raft);
+    if (self->options.extra_port)
+        self->options.extra_port->close(self->options.extra_port->self);
     gateway_actor_destroy(&self->gateway);
     listeners_destroy(&self->front);
     mail_destroy(&self->mail);
@@ -441,7 +468,9 @@ int life_run(life_t *self) {
 }
 
 void life_stop(life_t *self, uint64_t now_ms) {
-    self->ops->stop(self->actor, now_ms);
+    self->stopping = true;
+    if (!self->options.extra_port)
+        self->ops->stop(self->actor, now_ms);
 }
 
 void life_clients_endpoint(char *out, size_t size, const char *inproc) {

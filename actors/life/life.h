@@ -8,6 +8,7 @@
 #define DRAX_ACTORS_LIFE_H
 
 #include "actors/life/loop.h"
+#include "actors/life/port/extra_port.h"
 #include "actors/life/transport.h"
 #include "broker/config/config.h"
 #include "broker/link/queue.h"
@@ -31,6 +32,7 @@ typedef struct life_options {
     bool unbound;          /* no port for clients or peers */
     uint64_t memory_bytes; /* as in gateway_options_t */
     bool memory_advisory;  /* as in storage_options_t */
+    const extra_port_t *extra_port; /* only for the gateway; may be NULL */
     /* Carries the node's connections instead of TCP; may be NULL. */
     const transport_t *transport;
     /* Of each actor, where all three are threads of a draxd; else NULL. */

@@ -7,7 +7,7 @@
  *
  * From cluster version 4 on, 8 is added to the 3 or 4 of a guest.
  *
- * Blocks, queries and history requests use this format, and so does drax-etcd on the proxy socket.
+ * Blocks, queries and history requests use this format.
  * A client cannot forge a sender, because no MessagePack value begins with 0xc1 and the gateway
  * forwards only requests that it could decode.
  */
@@ -32,7 +32,7 @@ typedef enum {
 
 /* The size of the longest prefix. */
 #define SENDER_BYTES (3u + LIMIT_USER_NAME_BYTES)
-/* Why the proxy socket refuses a request without a sender while authentication is enabled. */
+/* Why the etcd port refuses a request without a sender while authentication is enabled. */
 #define SENDER_NO_LOGIN_TEXT "authentication is enabled, and the request names no user"
 
 typedef struct sender {

@@ -116,7 +116,7 @@ typedef struct request {
     bool stale, keys_only, count_only, reverse, lives;
     bool full, whole, shallow, keep_value, keep_lease, with_keys;
     bool with_previous; /* the option previous */
-    bool pin, pinned, sizes; /* pin, pinned: range, on the proxy socket (message/proxy.h) */
+    bool pin, pinned, sizes; /* pin, pinned: range, from the etcd port (message/proxy.h) */
     uint64_t max_bytes;      /* range and txn, likewise; 0: not given */
     bool uncounted; /* range: `count` is false */
     bool txn_writes; /* txn: one of its branches has a write, possibly in a nested txn */
@@ -174,7 +174,7 @@ method_kind_t request_kind(const request_t *request);
 bool request_scans(const request_t *request);
 
 /* What an error's code does not tell. It is the number `reason` in the error's details, so that
- * drax-etcd need not match the text. Only the proxy socket gets it. */
+ * the etcd port need not match the text. Only that port gets it. */
 typedef enum {
     REASON_NONE = 0,
     REASON_BUSY = 1,     /* the node lacks room at the moment, and a retry will succeed */

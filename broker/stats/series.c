@@ -201,8 +201,8 @@ static void etcd_security_write(exposition_t *self, const stats_etcd_t *etcd) {
 }
 
 static void etcd_write(exposition_t *self, const stats_etcd_t *etcd) {
-    metric_single(self, METRIC_GAUGE, "drax_etcd_up", metric_get(&etcd->process.running),
-                  "1 if drax-etcd is running, otherwise 0.");
+    metric_single(self, METRIC_GAUGE, "drax_etcd_up", metric_get(&etcd->running),
+                  "1 if the etcd port is open, otherwise 0.");
     metric_single(self, METRIC_GAUGE, "drax_etcd_connections", metric_get(&etcd->connections),
                   "Number of open connections to the etcd API.");
     metric_single(self, METRIC_GAUGE, "drax_etcd_streams", metric_get(&etcd->streams),
@@ -210,13 +210,13 @@ static void etcd_write(exposition_t *self, const stats_etcd_t *etcd) {
     metric_single(self, METRIC_GAUGE, "drax_etcd_watches", metric_get(&etcd->watches),
                   "Number of active watches of etcd clients.");
     metric_single(self, METRIC_GAUGE, "drax_etcd_buffered_bytes", metric_get(&etcd->buffered_bytes),
-                  "Size of the requests and responses that drax-etcd holds.");
+                  "Size of the requests and responses that the etcd port holds.");
     metric_single(self, METRIC_GAUGE, "drax_etcd_waiting_calls", metric_get(&etcd->waiting),
                   "Number of calls that wait for memory.");
     metric_single(self, METRIC_COUNTER, "drax_etcd_refused", metric_get(&etcd->refused),
-                  "Number of connections and calls that drax-etcd refused at a limit.");
+                  "Number of connections and calls that the etcd port refused at a limit.");
     metric_single(self, METRIC_COUNTER, "drax_etcd_evictions", metric_get(&etcd->evictions),
-                  "Number of times that drax-etcd dropped a stalled client to free memory.");
+                  "Number of times that the etcd port dropped a stalled client to free memory.");
     etcd_answers_write(self, etcd);
     etcd_security_write(self, etcd);
 }
@@ -240,17 +240,17 @@ static void actors_write(exposition_t *self, const stats_actor_t *actors,
     actor_sample(self, ACTOR_NONE, &actors[ACTOR_NONE].restarts);
     for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_GATEWAY; actor++)
         actor_sample(self, actor, &actors[actor].restarts);
-    etcd_sample(self, etcd, &etcd->process.restarts);
+    etcd_sample(self, etcd, &actors[ACTOR_GATEWAY].restarts);
     metric_family(self, METRIC_GAUGE, "drax_actor_memory_bytes",
                   "Private memory that the process uses.");
     for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_GATEWAY; actor++)
         actor_sample(self, actor, &actors[actor].memory_bytes);
-    etcd_sample(self, etcd, &etcd->process.memory_bytes);
+    etcd_sample(self, etcd, &actors[ACTOR_GATEWAY].memory_bytes);
     metric_family(self, METRIC_GAUGE, "drax_actor_memory_limit_bytes",
                   "Memory limit of the process. The process is restarted if it uses more.");
     for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_GATEWAY; actor++)
         actor_sample(self, actor, &actors[actor].memory_most_bytes);
-    etcd_sample(self, etcd, &etcd->process.memory_most_bytes);
+    etcd_sample(self, etcd, &actors[ACTOR_GATEWAY].memory_most_bytes);
 }
 
 static void settings_write(exposition_t *self, const stats_t *stats) {

@@ -98,17 +98,14 @@ static void etcd_network_write(exposition_t *self, const stats_raft_t *raft) {
 
 static void process_write(exposition_t *self, const stats_t *stats) {
     const stats_etcd_t *etcd = &stats->etcd;
-    const stats_actor_t *const processes[] = {&etcd->process, &stats->actors[ACTOR_STORAGE],
-                                              &stats->actors[ACTOR_RAFT],
-                                              &stats->actors[ACTOR_GATEWAY]};
     uint64_t resident_bytes = 0, virtual_bytes = 0, cpu_us = 0;
-    for (size_t i = 0; i < sizeof processes / sizeof processes[0]; i++) {
-        resident_bytes += metric_get(&processes[i]->resident_bytes);
-        virtual_bytes += metric_get(&processes[i]->virtual_bytes);
-        cpu_us += metric_get(&processes[i]->cpu_us);
+    for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_GATEWAY; actor++) {
+        resident_bytes += metric_get(&stats->actors[actor].resident_bytes);
+        virtual_bytes += metric_get(&stats->actors[actor].virtual_bytes);
+        cpu_us += metric_get(&stats->actors[actor].cpu_us);
     }
     metric_single(self, METRIC_GAUGE, "process_resident_memory_bytes", resident_bytes,
-                  "The resident memory of the node's actors and of drax-etcd together.");
+                  "The resident memory of the node's actors together.");
     metric_single(self, METRIC_GAUGE, "process_virtual_memory_bytes", virtual_bytes,
                   "The virtual memory of the same processes.");
     metric_family(self, METRIC_COUNTER, "process_cpu_seconds", "CPU time of the same processes.");
@@ -117,9 +114,9 @@ static void process_write(exposition_t *self, const stats_t *stats) {
                   "When the node was started, in seconds since 1970.");
     metric_single(self, METRIC_GAUGE, "process_open_fds",
                   metric_get(&etcd->connections) + metric_get(&etcd->other_files),
-                  "Number of file descriptors that drax-etcd has open.");
+                  "Number of file descriptors that the gateway's process has open.");
     metric_single(self, METRIC_GAUGE, "process_max_fds", metric_get(&etcd->max_files),
-                  "Number of file descriptors that drax-etcd may open.");
+                  "Number of file descriptors that the gateway's process may open.");
 }
 
 /* ---- calls ---- */

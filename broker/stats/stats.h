@@ -8,7 +8,8 @@
  *  1. Each metric has one writer, which its struct names, except for a peer's `sent_bytes`. Each
  *     read of a metric is atomic, but reads of several metrics are not a consistent snapshot.
  *  2. A node's behaviour never depends on a metric. So actors stay deterministic, although this
- *     module reads the clock. As an exception, the restarts of storage can make a node step aside.
+ *     module reads the clock. As an exception, the restarts of storage can make a node step aside,
+ *     and the supervisor and the etcd port act on whether that port is or was open.
  */
 #ifndef DRAX_BROKER_STATS_H
 #define DRAX_BROKER_STATS_H
@@ -116,7 +117,8 @@ typedef struct stats_etcd_method {
 
 typedef struct stats_etcd {
     metric_t enabled; /* by the supervisor: the node has --etcd */
-    stats_actor_t process;
+    metric_t running; /* the port is open; the supervisor resets this when the gateway ends */
+    metric_t has_run; /* it has been open since the supervisor started */
     metric_t connections, streams, watches;
     metric_t buffered_bytes;
     metric_t other_files, max_files; /* descriptors that are no connections, and the limit of all */

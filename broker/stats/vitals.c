@@ -45,7 +45,7 @@ static uint64_t process_memory_percent(const stats_actor_t *process) {
 
 /* The memory usage of the process that is nearest to its limit. */
 static uint64_t memory_percent(const stats_t *self) {
-    uint64_t highest = process_memory_percent(&self->etcd.process);
+    uint64_t highest = 0;
     for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_GATEWAY; actor++) {
         uint64_t percent = process_memory_percent(&self->actors[actor]);
         highest = MAX_OF(percent, highest);
@@ -71,10 +71,11 @@ static void settings_pack(const stats_t *self, buffer_t *out) {
         map_str(&map, self->settings[i].name, self->settings[i].value);
 }
 
-static void etcd_pack(const stats_etcd_t *etcd, buffer_t *out) {
+static void etcd_pack(const stats_t *self, buffer_t *out) {
+    const stats_etcd_t *etcd = &self->etcd;
     map_t map = map_begin(out);
-    map_bool(&map, "running", metric_get(&etcd->process.running) != 0);
-    map_uint(&map, "restarts", metric_get(&etcd->process.restarts));
+    map_bool(&map, "running", metric_get(&etcd->running) != 0);
+    map_uint(&map, "restarts", metric_get(&self->actors[ACTOR_GATEWAY].restarts));
     map_uint(&map, "connections", metric_get(&etcd->connections));
     map_uint(&map, "buffered_bytes", metric_get(&etcd->buffered_bytes));
     map_uint(&map, "refused", metric_get(&etcd->refused));
@@ -124,5 +125,5 @@ void stats_vitals_pack(const stats_t *self, buffer_t *out) {
     unreached_pack(&self->raft, map_entry(&map, "unreached"));
     settings_pack(self, map_entry(&map, "settings"));
     if (metric_get(&self->etcd.enabled))
-        etcd_pack(&self->etcd, map_entry(&map, "etcd"));
+        etcd_pack(self, map_entry(&map, "etcd"));
 }

@@ -82,8 +82,8 @@ static checks_t ready_checks(const stats_t *stats) {
         running_check(stats, ACTOR_GATEWAY),
         {"leader", metric_get(&stats->raft.leader) != 0, "this node knows no leader"},
         {"applied", applied || metric_get(&stats->raft.no_space), "this node is seconds behind"},
-        {metric_get(&stats->etcd.enabled) ? "etcd" : NULL,
-         metric_get(&stats->etcd.process.running) != 0, "drax-etcd is down"},
+        {metric_get(&stats->etcd.enabled) ? "etcd" : NULL, metric_get(&stats->etcd.running) != 0,
+         "the etcd port is closed"},
     }};
 }
 

@@ -192,7 +192,7 @@ class EtcdWatcher(threading.Thread):
     """Follows all keys with `watch`, and keeps asking for progress.
 
     With one node, it leaves a stream only if the stream fails, so drax-etcd has to carry the watch
-    over failures of the gateway. With several, it resumes at another node about once a second.
+    over failures of other actors. With several, it resumes at another node about once a second.
     Each stream has a second watch that starts in the past, so progress must wait for that watch.
     """
 

@@ -55,7 +55,7 @@ class EtcdLoadTestCase(LoadTestCase):
             watcher.join(60)
 
     def whole(self) -> bool:
-        return all(set(node.actors()) == {*ACTORS, "etcd"} for node in self.loaded)
+        return all(set(node.actors()) == set(ACTORS) for node in self.loaded)
 
     def verify(self) -> None:
         super().verify()

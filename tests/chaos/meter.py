@@ -48,20 +48,18 @@ def private_bytes(pid: int) -> int:
 
 
 class Meter:
-    """Samples the memory of the actors and of drax-etcd, and notices when one of them ends."""
+    """Samples the memory of the actors, and notices when one of them ends."""
 
     def __init__(self, nodes: list[Any]) -> None:
         self.pids = {node.name: node.actors() for node in nodes}
-        for node in nodes:
-            if getattr(node, "etcd", ""):
-                self.pids[node.name]["etcd"] = node.etcd_pid()
         self.peaks: dict[str, dict[str, Peak]] = {name: {} for name in self.pids}
         self.ended: dict[str, float] = {}
 
     def sample(self) -> None:
         for name, pids in self.pids.items():
             sizes = {actor: private_bytes(pid) for actor, pid in pids.items()}
-            for part, size in {**sizes, "total": sum(sizes.values())}.items():
+            total = sum({pids[actor]: size for actor, size in sizes.items()}.values())  # by process
+            for part, size in {**sizes, "total": total}.items():
                 now = Peak(size, time.monotonic())
                 self.peaks[name][part] = max(now, self.peaks[name].get(part, now))
             for actor in sizes:

@@ -38,8 +38,8 @@ class EtcdFaults(EtcdLoadTestCase):
 
     def test_each_fault_once(self) -> None:
         self.load_start(self.arena.nodes)
-        faults = [self.fault(Kill, kind=kind) for kind in (*KINDS, "etcd")]
-        faults += [self.fault(Pause, kind=kind) for kind in ("gateway", "etcd")]
+        faults = [self.fault(Kill, kind=kind) for kind in KINDS]
+        faults += [self.fault(Pause, kind="gateway")]
         faults += [self.fault(each) for each in (Freeze, Partition, Blackout)]
         faults += [self.fault(Power, node=self.random.choice(self.arena.nodes))]
         self.random.shuffle(faults)
@@ -68,7 +68,7 @@ class EtcdFaults(EtcdLoadTestCase):
 
     def response_lose(self) -> None:
         """The other nodes commit a follower's write, but its gateway dies before it can respond.
-        drax-etcd then repeats the write."""
+        The write must not be applied again."""
         follower = self.arena.cluster.followers()[0]
         worker = EtcdWorker(WORKERS, [follower], self.record, 0)
         with contextlib.closing(worker), ThreadPoolExecutor() as pool:

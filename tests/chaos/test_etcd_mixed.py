@@ -1,4 +1,4 @@
-"""The campaigns of test_mixed.py, with etcd clients and with drax-etcd among the victims.
+"""The campaigns of test_mixed.py, with etcd clients.
 
 DRAX_CHAOS_SECONDS sets the length of the run."""
 

@@ -67,6 +67,15 @@ class Names(DraxTestCase):
             self.assertFalse(listens(OLD, port))
         put_until_done(self.first, "key", "value", TIMEOUT_S)
 
+    def test_the_etcd_port_follows_a_name_of_its_own(self) -> None:
+        (port,) = ports_find(1)
+        (self.names / "etcd.test").write_text(OLD)
+        self.member.flags = ["--etcd", f"etcd.test:{port}"]
+        self.member.start()
+        (self.names / "etcd.test").write_text(NEW)
+        wait_until(lambda: listens(NEW, port), TIMEOUT_S, "the port at the new address")
+        self.assertFalse(listens(OLD, port))
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -10,7 +10,7 @@ from typing import Any
 from urllib.error import HTTPError
 from urllib.request import ProxyHandler, build_opener
 
-from etcd_harness import EtcdTestCase, b64, call, http_connection
+from etcd_harness import PROCESSES, EtcdTestCase, b64, call, http_connection
 from grpc_client import HAS_LEADER, GrpcClient, error_of
 from harness import PATIENCE_S, cli_run, pid_signal, ports_find, wait_until
 
@@ -32,7 +32,7 @@ def protocol_chosen(node: Any) -> Any:
 
 class Aside(EtcdTestCase):
     def test_a_member_with_hanging_storage_steps_aside_until_the_others_die(self) -> None:
-        cluster = self.etcd_cluster(3, tls=True, key=True)
+        cluster = self.etcd_cluster(3, tls=True, key=True, env=PROCESSES)
         user = cluster.user_add("app", admin=True)
         leader, (sick, other) = cluster.leader(), cluster.followers()
         client = GrpcClient(self, sick, user)

@@ -12,6 +12,6 @@ class Hang(EtcdTestCase):
     def test_it_is_replaced(self) -> None:
         node = self.etcd_node()
         pid_signal(node.etcd_pid(), signal.SIGSTOP)
-        node.process.line_wait(lambda line: "etcd has taken no turn" in line, 120)
+        node.process.line_wait(lambda line: "has taken no turn" in line, 120)
         restart_wait(node, 1)
         call(node, "kv/put", key=b64("k"), value=b64("v"))

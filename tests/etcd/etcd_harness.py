@@ -22,13 +22,12 @@ from harness import (
     Cluster,
     DraxTestCase,
     Node,
-    pid_argv,
     ports_find,
-    session_pids,
     wait_until,
 )
 
 ETCDCTL_ENV = {"PATH": os.environ["PATH"], "ETCDCTL_API": "3"}
+PROCESSES = {"DRAX_ACTORS": "processes"}  # the `env` of a test that strikes a single actor
 
 
 def memory_peak(pid: int) -> int:
@@ -179,12 +178,8 @@ class EtcdNode(Node):
                 self.secrets.close()
 
     def etcd_pid(self, timeout: float = 30) -> int:
-        """Waits until the process drax-etcd exists. It may not be listening yet."""
-
-        def found() -> list[int]:
-            return [pid for pid in session_pids(self.pid) if pid_argv(pid)[:1] == ["drax-etcd"]]
-
-        return wait_until(found, timeout, f"{self.name}'s drax-etcd")[0]
+        """Waits until the process with the etcd port exists. It may not be listening yet."""
+        return int(self.pid_of("gateway", timeout))
 
 
 class EtcdCluster(Cluster):

@@ -227,10 +227,11 @@ class Switch(EtcdTestCase):
     def test_joining_and_restarted_nodes_follow_the_cluster(self) -> None:
         self.admin.call("AuthDisable")
         others = [self.etcd_node(name, key=True, tls=True, secrets=self.server.secrets,
-                                 peers=[self.server.addr]) for name in ("second", "third")]
+                                 peers=[self.server.addr], flags=["--actors", "processes"])
+                  for name in ("second", "third")]
         client = UserClient(self, others[0].restart(), cert_of=self.anyone)
         watch, _ = client.first_response("Watch", create_request={"key": b"k"})
-        for actor in "gateway", "raft":
+        for actor in "storage", "raft":
             others[0].kill(actor)
             self.assertEqual(client.put(b"k"), watch.events(1)[0].kv.mod_revision)
         others[1].stop()

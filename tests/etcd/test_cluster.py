@@ -1,16 +1,14 @@
 """Three nodes: what native and etcd clients see, failures of a gateway and loss of the quorum."""
 
 import signal
-import time
 from typing import Any
 
-from etcd_harness import EtcdTestCase, login
+from etcd_harness import PROCESSES, EtcdTestCase, login
 from grpc_client import HAS_LEADER, GrpcClient, error_of, prefix
 from harness import pid_signal, wait_until
 from user_client import DENIED, UserClient, cancel_reason
 
 NO_LEADER = "UNAVAILABLE etcdserver: no leader"
-GIVE_UP_S = 7
 
 
 class Cluster(EtcdTestCase):
@@ -44,29 +42,30 @@ class Cluster(EtcdTestCase):
         self.assertEqual([(event["key"], event["index"], event.get("value", b""))
                           for event in nodes[0].call("history_tree", "d")["events"]], events)
 
-    def test_a_write_and_a_watch_survive_a_crash_of_the_gateway(self) -> None:
-        cluster = self.etcd_cluster(3)
+    def test_a_crash_of_the_gateway_ends_its_calls_and_repeats_no_write(self) -> None:
+        cluster = self.etcd_cluster(3, env=PROCESSES)
         node, other = cluster.followers()
         etcd = GrpcClient(self, node)
         stream = etcd.stream()
         stream.create(key=b"once")
         # The write is committed, but its node cannot respond before the gateway is gone.
         storage = node.kill("storage", signal.SIGSTOP)
-        started = time.monotonic()
         write = etcd.start("Put", key=b"once", value=b"1")
         wait_until(lambda: other.call("exists", "once")["exists"], 30, "the commit")
         node.kill("gateway")
         pid_signal(storage, signal.SIGCONT)
-        if write.exception():  # only a very slow machine gets here
-            self.assertGreaterEqual(time.monotonic() - started, GIVE_UP_S)
+        self.assertRegex(error_of(write.result), "^UNAVAILABLE")
+        self.assertRegex(error_of(stream.next), "^UNAVAILABLE")
         other.call("put", "once", "2")
         wait_until(lambda: not etcd.start("Range", key=b"once").exception(), 60, "both writes")
+        stream = etcd.stream()
+        stream.create(key=b"once", start_revision=1)
         self.assertEqual([(event.kv.value, event.kv.version)
                           for response in stream.until_progress() for event in response.events],
                          [(b"1", 1), (b"2", 2)])
 
     def test_the_rights_of_resumed_watches_on_a_node_that_is_behind(self) -> None:
-        cluster = self.etcd_cluster(3, key=True)
+        cluster = self.etcd_cluster(3, key=True, env=PROCESSES)
         users = cluster.user_add("revoked", read=["app"]), cluster.user_add("granted")
         leader, node = cluster.leader(), cluster.followers()[0]
         revoked, granted = (UserClient(self, node, login(node, user)) for user in users)

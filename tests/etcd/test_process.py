@@ -1,18 +1,30 @@
-"""drax-etcd as one of a node's processes: its start, restarts, memory limit and monitoring."""
+"""The gateway's process with its etcd port: its start, restarts, memory limit and monitoring."""
 
 import json
 import os
 import shutil
 import signal
 import socket
+from pathlib import Path
 from typing import Any
 
 from control_group import memory_reported
-from etcd_harness import EtcdNode, EtcdTestCase, b64, call, unb64
-from harness import BIN, DRAXD, Process, cli_run, pid_signal, sanitizer_check, wait_until
+from etcd_harness import EtcdNode, EtcdTestCase, EtcdUser, b64, call, unb64
+from harness import (
+    ACTORS,
+    BIN,
+    DRAXD,
+    Process,
+    cli_run,
+    pid_signal,
+    put_until_done,
+    sanitizer_check,
+    wait_until,
+)
 from watched import api, fetch, http_addr, metrics, with_http
 
 MIB = 1 << 20
+DRAX_ETCD = os.path.join(BIN, "drax-etcd")
 
 
 def read(node: EtcdNode, key: str) -> bytes:
@@ -72,29 +84,63 @@ class Starting(EtcdTestCase):
         node = self.etcd_node(start=False, env=memory_reported(100 * MIB))
         self.refused(node, 78, "needs at least 119 MiB with --etcd")
 
-    def test_as_a_service_of_its_own(self) -> None:
-        node = self.etcd_node(start=False)
-        service = Process([os.path.join(BIN, "drax-etcd"), *node.argv()[1:]])
+
+class OwnSupervisor(EtcdTestCase):
+    def service(self, argv: list[str], env: dict[str, str]) -> Process:
+        service = Process(argv, env)
         self.addCleanup(service.close)
+        return service
+
+    def test_with_a_service_for_drax_etcd(self) -> None:
+        for commands in ACTORS[::-1], ("actors",):
+            node = self.etcd_node(start=False)
+            with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+                manager.bind(f"{self.directory()}/notify")
+                manager.settimeout(60)
+                env = {"NOTIFY_SOCKET": manager.getsockname(), "WATCHDOG_USEC": "30000"}
+                services = [self.service([DRAX_ETCD, *node.argv()[1:]], env)]
+                self.assertEqual([manager.recv(64) for _ in range(3)],
+                                 [b"READY=1", b"WATCHDOG=1", b"WATCHDOG=1"])
+            services += [self.service(node.argv(command), node.env) for command in commands]
+            put_until_done(node, "k", "v", 60)
+            services[1].line_wait(lambda line: "serving the etcd API" in line, 60)
+            for service in services:
+                service.signal(signal.SIGHUP)
+            self.assertEqual(read(node, "k"), b"v")
+            for service in services:
+                service.signal(signal.SIGTERM)
+                self.assertEqual(service.wait(30), 0)
+                sanitizer_check("a service", service.lines())
+
+    def test_native_clients_are_served_while_the_port_is_taken(self) -> None:
+        node = self.etcd_node(start=False)
+        with port_take(node):
+            service = self.service(node.argv("actors"), node.env)
+            service.line_wait(lambda line: "upgraded, restart the whole node" in line, 60)
+            put_until_done(node, "k", "v", 60)
         service.line_wait(lambda line: "serving the etcd API" in line, 60)
-        node.process = Process(node.argv("actors"), node.env, node.log)
-        wait_until(lambda: cli_run("put", "k", "v", endpoints=node.addr)[0] == 0, 60, "a write")
-        service.signal(signal.SIGHUP)  # there is nothing to reload
         self.assertEqual(read(node, "k"), b"v")
-        service.signal(signal.SIGTERM)
-        self.assertEqual(service.wait(30), 0)
-        sanitizer_check("drax-etcd", service.lines())
+
+    def test_among_the_processes_of_an_older_release(self) -> None:
+        node = self.etcd_node(start=False)
+        argv = [DRAX_ETCD, *node.argv()[1:]]
+        child = self.service(argv, {"DRAX_SUPERVISOR": str(os.getpid())})
+        self.assertEqual(child.wait(60), 70)
+        os.makedirs(f"{node.home}/run")
+        Path(node.home, "run/proxy.ipc").touch()
+        for service in child, self.service(argv, {}):
+            service.line_wait(lambda line: "restart the whole node" in line, 60)
 
 
 class Running(EtcdTestCase):
     def test_a_crash_costs_only_connections(self) -> None:
-        node = self.etcd_node(flags=with_http()["flags"])
+        node = self.etcd_node(flags=[*with_http()["flags"], "--actors", "processes"])
         call(node, "kv/put", key=b64("k"), value=b64("v"))
         actors = node.actors()
         pid_signal(node.etcd_pid(), signal.SIGKILL)
         restart_wait(node, 1)
         self.assertEqual(read(node, "k"), b"v")
-        self.assertEqual(node.actors(), actors)
+        self.assertEqual(node.actors(), actors | {"gateway": node.etcd_pid()})
         self.assertEqual(metrics(node)['actor_restarts_total{actor="etcd"}'], 1)
         wait_until(lambda: metrics(node)['etcd_requests_total{grpc_code="OK"}'] == 2, 30, "counts")
         node.kill()
@@ -114,16 +160,39 @@ class Running(EtcdTestCase):
 
         with wait_until(taken, 30, "the port"):
             node.kill("supervisor", signal.SIGCONT)
-            node.process.line_wait(lambda line: "etcd ended with code 69" in line, 60)
-            node.call("put", "k", "v")
+            node.process.line_wait(lambda line: "cannot listen on" in line, 60)
+            put_until_done(node, "k", "v", 60)
             self.assertEqual(metrics(node)["etcd_up"], 0)
             self.assertIn("[-]etcd failed", fetch(http_addr(node), "/readyz").text)
             self.assertFalse(api(http_addr(node), "cluster")["status"]["vitals"]["etcd"]["running"])
             found = cli_run("-o", "json", "doctor", endpoints=node.addr)[1].splitlines()
             self.assertIn("etcd", [json.loads(line)["finding"] for line in found])
-        restart_wait(node, 2)
+        restart_wait(node, 1)
+        self.assertEqual(vitals(node)["restarts"], 1)
         self.assertEqual(read(node, "k"), b"v")
         self.assertIn("[+]etcd ok", fetch(http_addr(node), "/readyz?verbose").text)
+
+    def test_a_restart_with_a_broken_certificate(self) -> None:
+        node = self.etcd_node(tls=True)
+        user, file = EtcdUser(node.secrets, "anyone"), Path(node.secrets.server_cert)
+        certificate = file.read_bytes()
+        file.write_text("broken")
+        node.kill("gateway")
+        put_until_done(node, "k", "v", 60)
+        self.assertFalse(vitals(node)["running"])
+        file.write_bytes(certificate)
+        restart_wait(node, 1)
+        call(node, "kv/put", cert_of=user, key=b64("k"))
+        self.assertEqual(vitals(node)["restarts"], 1)
+
+    def test_a_restart_keeps_its_release_when_the_program_is_replaced(self) -> None:
+        folder = self.directory()
+        program = shutil.copy(DRAX_ETCD, folder)
+        node = self.etcd_node(draxd=shutil.copy(DRAXD, folder))
+        os.rename(shutil.copy("/bin/false", folder), program)
+        node.kill("gateway")
+        restart_wait(node, 1)
+        call(node, "kv/put", key=b64("k"))
 
     def test_the_manual_lists_its_metrics_and_it_has_a_share_of_the_memory(self) -> None:
         node = self.etcd_node(env=memory_reported(2048 * MIB), flags=with_http()["flags"])
@@ -134,7 +203,8 @@ class Running(EtcdTestCase):
                 self.assertIn(f"`{line.split()[2].removeprefix('drax_')}`", manual)
         name = 'actor_memory_limit_bytes{actor="etcd"}'
         limit = wait_until(lambda: metrics(node)[name], 30, name)
-        self.assertTrue(640 * MIB < limit < 1024 * MIB, limit)  # 384 MiB and a loan
+        self.assertTrue(1024 * MIB < limit < 2048 * MIB, limit)  # 384 + 312 MiB, and a loan
+        self.assertIn(name.replace("etcd", "gateway"), metrics(node))
 
     def test_without_the_flag_only_the_setting_is_reported(self) -> None:
         node = self.node(**with_http())

@@ -4,7 +4,7 @@ import signal
 import threading
 from collections.abc import Callable
 
-from etcd_harness import EtcdNode, EtcdTestCase, login
+from etcd_harness import PROCESSES, EtcdNode, EtcdTestCase, login
 from harness import pid_signal, wait_until
 from user_client import UserClient
 
@@ -28,7 +28,7 @@ def slow_line(node: EtcdNode, method: str, request: Callable[[], object]) -> str
 
 class SlowRequests(EtcdTestCase):
     def test_both_protocols(self) -> None:
-        node = self.etcd_node(key=True)
+        node = self.etcd_node(key=True, env=PROCESSES)
         user = node.user_add("alice", write=["app"])
         etcd = UserClient(self, node, login(node, user))
         native = self.client(node, **user.keys)

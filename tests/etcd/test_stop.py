@@ -4,7 +4,7 @@ import json
 import signal
 import socket
 
-from etcd_harness import EtcdNode, EtcdTestCase, EtcdUser, b64, http_connection
+from etcd_harness import PROCESSES, EtcdNode, EtcdTestCase, EtcdUser, b64, http_connection
 from grpc_client import GrpcClient, error_of, prefix
 from harness import pid_signal, wait_until
 from wire import RpcError
@@ -20,7 +20,7 @@ def refuses_connections(node: EtcdNode) -> bool:
 
 class Stopping(EtcdTestCase):
     def test_accepted_writes_are_answered_and_streams_end(self) -> None:
-        node = self.etcd_node(tls=True)
+        node = self.etcd_node(tls=True, env=PROCESSES)
         user = EtcdUser(node.secrets, "anybody")
         client = GrpcClient(self, node, user)
         client.put(b"first")
@@ -44,6 +44,19 @@ class Stopping(EtcdTestCase):
         self.assertEqual(error_of(watch.next), "UNAVAILABLE etcdserver: server stopped")
         self.assertEqual(node.process.wait(30), 0)
 
+    def test_threads_answer_an_accepted_write_too(self) -> None:
+        node = self.etcd_node(flags=["--actors", "threads"])
+        body, http = json.dumps({"key": b64("k")}).encode(), http_connection(node)
+        self.addCleanup(http.close)
+        http.request("POST", "/v3/kv/put", body[:1], {"Content-Length": str(len(body))})
+        GrpcClient(self, node).put(b"later")
+        node.kill("supervisor", signal.SIGTERM)
+        wait_until(lambda: refuses_connections(node), 30, "the end of accepting")
+        http.send(body[1:])
+        with http.getresponse() as response:
+            self.assertEqual(response.status, 200)
+        self.assertEqual(node.process.wait(30), 0)
+
     def test_a_waiter_keeps_its_place(self) -> None:
         """Its client may repeat the call elsewhere at once, so nothing may delete its key."""
         node = self.etcd_node()
@@ -61,14 +74,13 @@ class Stopping(EtcdTestCase):
         client.call("Unlock", key=holder.key)
         self.assertIn(waiter.result().key, [pair.key for pair in queue])
 
-    def test_the_actors_stop_in_order_after_a_drax_etcd_that_hangs(self) -> None:
+    def test_native_waiters_are_told_after_the_etcd_port_has_closed(self) -> None:
         node = self.etcd_node()
-        client = node.client()
-        self.addCleanup(client.close)
+        GrpcClient(self, node).stream().create(key=b"k")
+        client = self.client(node)
         client.call("lock", "lock", ttl_ms=60_000)
         waiter = client.send("lock", "lock", {"ttl_ms": 60_000, "wait_ms": 60_000})
         client.call("put", "k", "v")  # follows the waiter
-        pid_signal(node.etcd_pid(), signal.SIGSTOP)
         self.assertEqual(node.stop()[0], 0)
         with self.assertRaisesRegex(RpcError, "the node is stopping"):
             client.answer(waiter)

@@ -3,7 +3,7 @@
 from collections import defaultdict
 from typing import Any
 
-from etcd_harness import EtcdNode, EtcdTestCase
+from etcd_harness import PROCESSES, EtcdNode, EtcdTestCase
 from grpc_client import GrpcClient, prefix
 from harness import pid_rss, wait_until
 
@@ -182,15 +182,15 @@ class Watch(EtcdTestCase):
                 told = response.header.revision
         self.assertGreaterEqual(response.header.revision, told)
 
-    def test_a_current_watch_outlives_a_compaction_and_a_crash_of_the_gateway(self) -> None:
-        node = self.etcd_node("crashing")
+    def test_a_current_watch_outlives_a_compaction_and_a_crash_of_storage(self) -> None:
+        node = self.etcd_node("crashing", env=PROCESSES)
         etcd = GrpcClient(self, node)
         stream = etcd.stream()
         stream.create(key=b"quiet")
         floor = max(etcd.put(b"busy") for _ in range(2))
         self.assertEqual(stream.until_progress(), [])
         etcd.call("Compact", revision=floor)
-        node.kill("gateway")
+        node.kill("storage")
         wait_until(lambda: not etcd.start("Put", key=b"quiet").exception(), 60, "a write")
         self.assertEqual(stream.events(1)[0].kv.mod_revision, floor + 1)
 

@@ -200,7 +200,7 @@ const service_t alarm_service = {.size = sizeof(task_t), .request = alarm_begin}
 
 /* Drax frees disk space by itself, so there is nothing to do. */
 static void defragment_begin(task_t *task) {
-    task_status_ask(task, task_status_acknowledge);
+    task_status_ask(task, task_acknowledge);
 }
 
 const service_t defragment_service = {.size = sizeof(task_t), .request = defragment_begin};

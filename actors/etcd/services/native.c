@@ -2,7 +2,7 @@
  *
  *   IDLE --> QUEUED --> SENT --> IDLE, with the response
  *             ^  ^        | |
- *             |  PAUSED <-+ |    after UNAVAILABLE, TIMEOUT or the end of the connection
+ *             |  PAUSED <-+ |    after UNAVAILABLE or TIMEOUT
  *             DEFERRED <----+    there was no room for the result
  *
  * FAILED is a request that cannot be sent, and whose timeout will report that.
@@ -12,24 +12,26 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "actors/etcd/services/channel.h"
 #include "broker/base/array.h"
 #include "broker/base/minmax.h"
+#include "broker/error.h"
 #include "broker/limits.h"
 #include "broker/rpc/client.h"
 
-#define TURN_MESSAGES 1024u   /* received in one turn, or else ... */
-#define TURN_BYTES (4u << 20) /* ... this many bytes */
+#define TURN_MESSAGES 1024u   /* received, or sent, at a time, or else ... */
+#define TURN_BYTES (1u << 20) /* ... this many bytes */
 #define FRAMING_BYTES 48u     /* added to a body: the msgid, `client` and `seq` */
 #define MESSAGE_BYTES 256u    /* what a message in flight takes besides its body */
-#define WINDOW_MAX_BYTES (16u << 20)
+/* Beyond these limits, messages wait in the gateway, where connections take turns. The bytes of
+ * small messages do not count, so a renewal overtakes the large responses that wait there. */
+#define INBOX_MESSAGES 2048u
+#define INBOX_BYTES (4u << 20)
+#define SMALL_BYTES 4096u
 #define RETRY_PAUSE_MS 50u
 #define BUSY_DOUBLINGS 4u      /* of that pause, while the gateway has no room */
 #define RETRY_REFUSED_MS 3000u /* later, the gateway's definite refusal is the better answer */
 /* A write that may have been applied must not be repeated after its session has been forgotten. */
 #define UNCERTAIN_MAX_MS (SESSION_IDLE_MS / 2)
-#define RECONNECT_MS 100u
-#define SILENCE_MS 10000u /* the gateway responds within 8 s, so the connection is broken */
 
 TAILQ_HEAD(request_list, native_request);
 
@@ -48,20 +50,27 @@ typedef struct slot {
     requester_t requester;     /* of a cancelled request */
     size_t bytes;              /* 0 if the slot is free */
     uint32_t next_free;        /* a msgid, or 0 */
-    uint64_t sent_ms;
 } slot_t;
+
+typedef struct delivery {
+    STAILQ_ENTRY(delivery) link;
+    slice_t message; /* in `holder`, or else in `copy` */
+    payload_t *holder;
+    uint8_t copy[];
+} delivery_t;
 
 struct native {
     native_options_t options;
-    channel_t channel;
-    timeout_t timeout; /* disconnected: to connect; otherwise to look for silence */
+    STAILQ_HEAD(, delivery) inbox;
+    size_t inbox_count, inbox_bytes;
+    bool sending; /* the gateway is being called */
     native_needs_t known;
     struct request_list queues[NEEDS_END];
     session_t *sessions;
     slot_t *slots;
     size_t slot_count, slot_capacity, in_flight_bytes;
     uint32_t first_free;
-    buffer_t head;
+    buffer_t scratch;
 };
 
 static uint64_t now_ms(const native_t *self) {
@@ -259,46 +268,12 @@ void native_ask(native_t *self, const requester_t *requester, native_request_t *
         request_enqueue(request);
 }
 
-/* ---- the connection ---- */
-
-static void connect_due(void *hint);
-
-static void disconnect(native_t *self) {
-    channel_disconnect(&self->channel);
-    for (const slot_t *slot = self->slots; slot < self->slots + self->slot_count; slot++)
-        if (slot->request)
-            request_lost(slot->request, REASON_NONE);
-    self->slot_count = self->in_flight_bytes = self->first_free = 0;
-    timeout_start(&self->timeout, self->options.timeouts, RECONNECT_MS, connect_due, self);
-    self->options.disconnected(self->options.hint);
-}
-
-static void silence_check(void *hint) {
-    native_t *self = hint;
-    bool silent = !self->channel.up;
-    for (size_t i = 0; i < self->slot_count; i++)
-        silent |= self->slots[i].bytes && self->slots[i].sent_ms + SILENCE_MS <= now_ms(self);
-    if (silent)
-        disconnect(self);
-    else
-        timeout_start(&self->timeout, self->options.timeouts, SILENCE_MS / 2, silence_check, self);
-}
-
-static void connect_due(void *hint) {
-    native_t *self = hint;
-    if (channel_connect(&self->channel, self->options.endpoint) == 0)
-        timeout_start(&self->timeout, self->options.timeouts, SILENCE_MS / 2, silence_check, self);
-    else
-        timeout_start(&self->timeout, self->options.timeouts, RECONNECT_MS, connect_due, self);
-}
-
 /* ---- sending ---- */
 
 /* The request that can be sent now, or NULL. The transport admits fewer bytes of requests than may
  * be in flight, so only cancelled ones reach that limit. */
 static native_request_t *request_next(const native_t *self) {
-    if (!self->channel.up || self->channel.broken ||
-        self->in_flight_bytes >= self->options.memory_bytes / 2)
+    if (self->in_flight_bytes >= self->options.memory_bytes / 2)
         return NULL;
     for (size_t needs = NEEDS_END; needs-- > self->known;)
         if (!TAILQ_EMPTY(&self->queues[needs]))
@@ -317,44 +292,35 @@ static bool slot_take(native_t *self, native_request_t *request) {
         return false;
     }
     size_t bytes = request->body.bytes.size + MESSAGE_BYTES;
-    self->slots[request->msgid - 1] =
-        (slot_t){.request = request, .bytes = bytes, .sent_ms = now_ms(self)};
+    self->slots[request->msgid - 1] = (slot_t){.request = request, .bytes = bytes};
     self->in_flight_bytes += bytes;
     return true;
 }
 
-/* Begins a message in the scratch buffer. */
-static buffer_t *head_begin(native_t *self, const requester_t *requester) {
-    buffer_reset(&self->head);
-    proxy_caller_write(&self->head, &requester->caller);
-    sender_write(&self->head, &requester->sender);
-    return &self->head;
+void native_post(native_t *self, const requester_t *requester, const buffer_t *message) {
+    self->sending = true;
+    self->options.gateway.send(self->options.gateway.self, requester, message);
+    self->sending = false;
 }
 
 /* Sends [0, msgid, body ...], with `client` and `seq` added to the options at the body's end. */
 static void message_send(native_t *self, const native_request_t *request) {
-    buffer_t *head = head_begin(self, request->requester);
-    const uint8_t *body = request->body.bytes.data;
-    size_t options_at = request->body.options.header_at;
-    const uint8_t options = (uint8_t) (body[options_at] + (request->session ? 2 : 0));
-    pack_array(head, 4);
-    pack_uint(head, RPC_REQUEST);
-    pack_uint(head, request->msgid);
-    size_t front = head->size;
-    if (request->session) {
-        pack_str(head, "client");
-        pack_bin(head, request->session->client, sizeof request->session->client);
-        pack_named(head, "seq", request->seq);
+    buffer_t *out = &self->scratch;
+    buffer_reset(out);
+    pack_array(out, 4);
+    pack_uint(out, RPC_REQUEST);
+    pack_uint(out, request->msgid);
+    size_t options_at = out->size + request->body.options.header_at;
+    buffer_append(out, request->body.bytes.data, request->body.bytes.size);
+    if (request->session && !out->failed) {
+        out->data[options_at] += 2;
+        pack_str(out, "client");
+        pack_bin(out, request->session->client, sizeof request->session->client);
+        pack_named(out, "seq", request->seq);
     }
-    self->channel.broken |= head->failed;
-    if (head->failed)
-        return;
-    const slice_t parts[] = {{head->data, front},
-                             {body, options_at},
-                             {&options, 1},
-                             {body + options_at + 1, request->body.bytes.size - options_at - 1},
-                             {head->data + front, head->size - front}};
-    channel_send(&self->channel, request->requester->origin, parts, sizeof parts / sizeof *parts);
+    native_post(self, request->requester, out);
+    if (out->size > TURN_BYTES)
+        buffer_free(out);
 }
 
 static void request_send(native_t *self, native_request_t *request) {
@@ -370,21 +336,52 @@ static void request_send(native_t *self, native_request_t *request) {
     message_send(self, request);
 }
 
-void native_post(native_t *self, const requester_t *requester, const buffer_t *message) {
-    const buffer_t *head = head_begin(self, requester);
-    const slice_t parts[] = {{head->size ? head->data : message->data, head->size},
-                             {message->data, message->size}};
-    self->channel.broken |= message->failed || head->failed;
-    channel_send(&self->channel, requester->origin, parts, sizeof parts / sizeof *parts);
-}
-
 void native_send(native_t *self) {
-    for (native_request_t *request; (request = request_next(self)) != NULL;)
+    for (size_t count = 0, bytes = 0; count < TURN_MESSAGES && bytes < TURN_BYTES; count++) {
+        native_request_t *request = request_next(self);
+        if (!request)
+            return;
+        bytes += request->body.bytes.size;
         request_send(self, request);
-    channel_flush(&self->channel);
+    }
 }
 
 /* ---- receiving ---- */
+
+static size_t counted_bytes(slice_t message) {
+    return message.size > SMALL_BYTES ? message.size : 0;
+}
+
+static bool inbox_has_room(const native_t *self, slice_t message) {
+    uint64_t most = MIN_OF(self->options.memory_bytes / 4, INBOX_BYTES);
+    return self->inbox_count < INBOX_MESSAGES &&
+           (!counted_bytes(message) || self->inbox_bytes < most);
+}
+
+int native_deliver(native_t *self, slice_t message, payload_t *holder) {
+    /* A gateway that refuses a request at once may have no room to keep the refusal either. */
+    if (!self->sending && !inbox_has_room(self, message))
+        return DRAX_EAGAIN;
+    delivery_t *item = malloc(sizeof *item + (holder ? 0 : message.size));
+    if (!item)
+        return DRAX_EAGAIN;
+    *item = (delivery_t){.message = message, .holder = payload_ref(holder)};
+    if (!holder)
+        item->message.data = memcpy(item->copy, message.data, message.size);
+    STAILQ_INSERT_TAIL(&self->inbox, item, link);
+    self->inbox_count++;
+    self->inbox_bytes += counted_bytes(message);
+    return 0;
+}
+
+static void inbox_drop_first(native_t *self) {
+    delivery_t *item = STAILQ_FIRST(&self->inbox);
+    STAILQ_REMOVE_HEAD(&self->inbox, link);
+    self->inbox_count--;
+    self->inbox_bytes -= counted_bytes(item->message);
+    payload_unref(&item->holder);
+    free(item);
+}
 
 static void answer_read(native_answer_t *out, const rpc_response_t *response) {
     out->code = response->code;
@@ -456,23 +453,18 @@ static size_t message_take(native_t *self, slice_t bytes) {
 }
 
 void native_receive(native_t *self) {
-    zmq_msg_t message;
     size_t count = 0, bytes = 0;
-    channel_poll(&self->channel);
-    while (count < TURN_MESSAGES && bytes < TURN_BYTES &&
-           channel_receive(&self->channel, &message)) {
-        size_t size = zmq_msg_size(&message);
-        size_t times = message_take(self, (slice_t){zmq_msg_data(&message), size});
+    while (count < TURN_MESSAGES && bytes < TURN_BYTES && self->inbox_count) {
+        slice_t message = STAILQ_FIRST(&self->inbox)->message;
+        size_t times = message_take(self, message);
         count += times;
-        bytes += times * size;
-        (void) zmq_msg_close(&message);
+        bytes += times * message.size;
+        inbox_drop_first(self);
     }
-    if (!channel_check(&self->channel))
-        disconnect(self);
 }
 
 bool native_busy(const native_t *self) {
-    return channel_busy(&self->channel) || request_next(self);
+    return self->inbox_count || request_next(self);
 }
 
 /* ---- the client as a whole ---- */
@@ -481,16 +473,11 @@ native_t *native_new(const native_options_t *options) {
     native_t *self = calloc(1, sizeof *self);
     if (!self)
         return NULL;
-    uint64_t window_bytes = options->memory_bytes / 4;
     self->options = *options;
     self->known = NEEDS_NOTHING;
     for (size_t needs = 0; needs < NEEDS_END; needs++)
         TAILQ_INIT(&self->queues[needs]);
-    if (channel_init(&self->channel, MIN_OF(window_bytes, WINDOW_MAX_BYTES)) != 0) {
-        native_destroy(&self);
-        return NULL;
-    }
-    connect_due(self);
+    STAILQ_INIT(&self->inbox);
     return self;
 }
 
@@ -506,17 +493,13 @@ void native_destroy(native_t **self_p) {
         next = session->next;
         free(session);
     }
-    timeout_stop(&self->timeout);
-    channel_free(&self->channel);
-    buffer_free(&self->head);
+    while (self->inbox_count)
+        inbox_drop_first(self);
+    buffer_free(&self->scratch);
     free(self->slots);
     free(self);
 }
 
 void native_admit(native_t *self, native_needs_t known) {
     self->known = known;
-}
-
-int native_fd(const native_t *self) {
-    return self->channel.epoll_fd;
 }

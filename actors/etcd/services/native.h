@@ -1,7 +1,7 @@
-/* native.h: an asynchronous client of this node's gateway.
+/* native.h: an asynchronous client of the gateway, on the gateway's own thread.
  *
- * Owns: the connection, the requests that wait for it or for a response, their sessions and their
- * retries. Must not know: etcd.
+ * Owns: the requests that wait to be sent or for a response, their sessions and their retries, and
+ * the messages that the gateway has delivered. Must not know: etcd.
  *
  * Each message names its origin and its sender. The gateway checks that user's rights, and decides
  * whose turn it is, so requests are simply sent in the order in which they are made.
@@ -55,7 +55,7 @@ typedef void native_answered_fn(void *hint, const native_answer_t *answer);
 typedef struct requester {
     sender_t sender;
     call_info_t caller;
-    uint64_t origin; /* the etcd connection; 0: drax-etcd itself */
+    uint64_t origin; /* the etcd connection; 0: the port itself */
     native_needs_t needs;
 } requester_t;
 
@@ -94,22 +94,27 @@ typedef struct native_request {
     TAILQ_ENTRY(native_request) in_queue, in_session;
 } native_request_t;
 
+/* The way to the gateway. `send` borrows the message, which has `failed` if memory has run out. It
+ * may call native_deliver. */
+typedef struct native_gateway {
+    void *self;
+    void (*send)(void *self, const requester_t *requester, const buffer_t *message);
+} native_gateway_t;
+
 typedef struct native_options {
-    const char *endpoint;       /* of the proxy socket */
+    native_gateway_t gateway;
     uint64_t max_request_bytes; /* the gateway's limit */
-    uint64_t memory_bytes;      /* for the messages in ZeroMQ's queues */
+    uint64_t memory_bytes;      /* for the requests in flight and the delivered messages */
     timeouts_t *timeouts;
     void *hint;
     void (*notified)(void *hint, uint64_t watch, const fields_t *fields);
     /* The result of a cancelled request, which may have begun a watch. */
     void (*orphaned)(void *hint, const requester_t *requester, const fields_t *result);
-    /* The connection has ended, and so have its watches. */
-    void (*disconnected)(void *hint);
 } native_options_t;
 
 typedef struct native native_t;
 
-/* Borrows the endpoint and the timeouts. Returns NULL if it runs out of memory or descriptors. */
+/* Borrows the timeouts. Returns NULL if it runs out of memory. */
 native_t *native_new(const native_options_t *options);
 /* All requests must be idle. */
 void native_destroy(native_t **self);
@@ -125,16 +130,17 @@ void native_resume(native_request_t *request);
 void native_cancel(native_request_t *request);
 /* Whether a request that is not idle may have reached the gateway. */
 bool native_was_sent(const native_request_t *request);
-/* Sends a whole message that needs no response, on the current connection. */
+/* Sends a whole message that needs no response. */
 void native_post(native_t *self, const requester_t *requester, const buffer_t *message);
 
-/* A descriptor that becomes readable when native_receive has work. */
-int native_fd(const native_t *self);
+/* Queues a message of the gateway for native_receive. `holder` is NULL, or has those bytes and is
+ * shared. DRAX_EAGAIN: too much is queued, so the gateway has to keep it for now. */
+int native_deliver(native_t *self, slice_t message, payload_t *holder);
 /* Handles a bounded number of the messages that have arrived. */
 void native_receive(native_t *self);
-/* Sends the requests for which there is room. */
+/* Sends a bounded number of the requests for which there is room. */
 void native_send(native_t *self);
-/* Whether native_receive or native_send has work, even if the descriptor is not readable. */
+/* Whether native_receive or native_send has work. */
 bool native_busy(const native_t *self);
 
 #endif

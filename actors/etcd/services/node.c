@@ -3,11 +3,9 @@
 
 #include "broker/base/minmax.h"
 
-/* Time without a leader is counted in polls, so that a pause of this process does not count. */
-#define STARTING_POLL_MS 20u /* because gRPC clients are waiting */
-#define SILENT_MS 1000u
 #define CUT_OFF_MS 3000u
-#define GATEWAY_DOWN_MS 10000u
+#define PAUSE_MS 1000u /* more time between two turns is a pause of this process */
+#define FIRST_RETRY_MS 250u
 
 static void node_ask(node_t *self, native_request_t *request, native_answered_fn *answered) {
     native_ask(self->native, &self->requester, request, NATIVE_REPEATABLE, answered, self);
@@ -53,7 +51,7 @@ static void first_write(node_t *self) {
 
 static void first_read_answered(void *hint, const native_answer_t *answer) {
     if (answer->code)
-        return; /* the next status starts over */
+        return; /* a later turn starts over */
     if (field_number(&answer->fields, "revision"))
         ready_set(hint, true);
     else
@@ -62,8 +60,10 @@ static void first_read_answered(void *hint, const native_answer_t *answer) {
 
 /* A node at revision 0 may merely be behind, so a linearizable read decides. */
 static void first_read(node_t *self) {
-    if (self->ready || !self->called || !self->cluster || self->first.state != REQUEST_IDLE)
+    if (self->ready || !self->called || !self->cluster || self->first.state != REQUEST_IDLE ||
+        self->timeouts->now_ms < self->first_ms)
         return;
+    self->first_ms = self->timeouts->now_ms + FIRST_RETRY_MS;
     encode_method(&self->first.body, METHOD_EXISTS, 1);
     pack_str(&self->first.body.bytes, NODE_FIRST_KEY);
     encode_options(&self->first.body);
@@ -75,84 +75,47 @@ void node_called(node_t *self) {
     first_read(self);
 }
 
-/* ---- the status ---- */
+/* ---- the facts ---- */
 
 static void raise_to(uint64_t *highest, uint64_t value) {
     *highest = MAX_OF(value, *highest);
 }
 
-void node_update(node_t *self, const fields_t *status) {
-    uint64_t cluster = field_number(status, "cluster"), revision = field_number(status, "revision");
-    if (cluster && cluster != self->cluster) {
-        self->cluster = cluster;
+void node_update(node_t *self, const gateway_facts_t *facts) {
+    if (facts->cluster && facts->cluster != self->cluster) {
+        self->cluster = facts->cluster;
         self->term = self->revision = 1;
         ready_set(self, false);
     }
-    if (field_bytes(status, "etcd_logins").size) {
-        self->logins_known = true;
-        self->authenticates = field_is(status, "etcd_logins", "on");
-    }
-    self->id = field_number(status, "node");
-    self->version = field_number(status, "level");
-    self->leader = field_number(status, "leader");
-    raise_to(&self->term, field_number(status, "term"));
-    raise_to(&self->revision, revision);
-    self->disk_awaited = field_is(status, "storage", "waiting");
-    self->unanswered_ms = 0;
-    if (self->leader)
-        self->leaderless_ms = 0;
-    /* A restart of the gateway alone does not close the port. */
-    availability_t availability = availability_parse(field_bytes(status, "availability"));
-    if (availability != AVAILABILITY_STARTING || !availability_is_open(self->availability))
-        self->availability = availability;
-    if (cluster && revision)
+    uint64_t passed_ms = MIN_OF(self->timeouts->now_ms - self->updated_ms, PAUSE_MS);
+    self->updated_ms = self->timeouts->now_ms;
+    self->leaderless_ms = self->leader || facts->leader ? 0 : self->leaderless_ms + passed_ms;
+    if (facts->policy != ETCD_POLICY_UNKNOWN)
+        self->authenticates = facts->policy == ETCD_POLICY_LOGINS;
+    self->id = facts->node;
+    self->version = facts->cluster_version;
+    self->leader = facts->leader;
+    raise_to(&self->term, facts->term);
+    raise_to(&self->revision, facts->revision);
+    self->disk_awaited = facts->disk_awaited;
+    self->availability = facts->availability;
+    if (facts->cluster && facts->revision)
         ready_set(self, true);
     first_read(self);
-}
-
-static void status_answered(void *hint, const native_answer_t *answer) {
-    if (!answer->code)
-        node_update(hint, &answer->fields);
-}
-
-static void status_ask(node_t *self) {
-    encode_method(&self->status.body, METHOD_STATUS, 0);
-    encode_options(&self->status.body);
-    node_ask(self, &self->status, status_answered);
-}
-
-static void poll_due(void *hint) {
-    node_t *self = hint;
-    unsigned poll_ms =
-        self->availability == AVAILABILITY_STARTING ? STARTING_POLL_MS : NODE_POLL_MS;
-    timeout_start(&self->poll, self->timeouts, poll_ms, poll_due, self);
-    if (self->status.state == REQUEST_IDLE)
-        status_ask(self);
-    if (self->leaderless_ms <= CUT_OFF_MS)
-        self->leaderless_ms += poll_ms;
-    /* If the actors are threads, a failed disk ends the gateway too, so it cannot report that. */
-    if (self->unanswered_ms < GATEWAY_DOWN_MS)
-        self->unanswered_ms += poll_ms;
-    else if (availability_is_open(self->availability))
-        self->availability = AVAILABILITY_STORAGE_DOWN;
-    if (node_is_cut_off(self))
-        self->leader_lost(self->hint);
 }
 
 void node_start(node_t *self) {
     self->requester = (requester_t){.sender.kind = SENDER_LOCAL, .needs = NEEDS_NOTHING};
     self->revision = 1;
-    poll_due(self);
+    self->updated_ms = self->timeouts->now_ms;
 }
 
 void node_stop(node_t *self) {
-    timeout_stop(&self->poll);
-    native_cancel(&self->status);
     native_cancel(&self->first);
 }
 
 bool node_has_leader(const node_t *self) {
-    return self->leader && self->leaderless_ms <= SILENT_MS;
+    return self->leader != 0;
 }
 
 bool node_is_cut_off(const node_t *self) {

@@ -1,6 +1,6 @@
-/* node.h: what drax-etcd knows about its node, for the headers of responses and for `hasleader`.
+/* node.h: what the services know of their node, for the headers of responses and for `hasleader`.
  *
- * It asks the gateway for its status four times a second. It also holds back the clients' requests
+ * It is given the gateway's facts in every turn. It also holds back the clients' requests
  * until the store is at revision 1 or later, because an empty etcd is at revision 1 and Kubernetes
  * relies on that. Drax starts at 0, so the first call makes a transaction put and delete
  * NODE_FIRST_KEY. Calls that need no login do not count, and wait only for a cluster.
@@ -10,31 +10,27 @@
 
 #include "actors/etcd/services/native.h"
 #include "actors/etcd/transport/call.h"
-#include "broker/base/availability.h"
+#include "actors/gateway/gateway_actor.h"
 
 #define NODE_FIRST_KEY "drax-etcd-first-revision"
-#define NODE_POLL_MS 250u
 
 typedef struct node {
     native_t *native;
     timeouts_t *timeouts;
-    void (*leader_lost)(void *hint); /* called at each poll while node_is_cut_off */
-    void *hint;
 
     uint64_t cluster, id, leader;
     uint64_t version;        /* of the cluster */
     uint64_t term, revision; /* the highest that were seen */
-    unsigned leaderless_ms;  /* since the last status that named a leader */
-    unsigned unanswered_ms;  /* since the last status */
+    uint64_t updated_ms;
+    uint64_t leaderless_ms; /* for how long it has had no leader */
     availability_t availability;
-    bool disk_awaited;  /* by storage, now or a moment ago */
-    bool called;        /* a client has made a call */
-    bool ready;         /* the clients' requests are admitted */
-    bool logins_known;  /* the gateway has told whether logins are on */
-    bool authenticates; /* they were on when it last did */
-    timeout_t poll;
-    requester_t requester; /* drax-etcd itself */
-    native_request_t status, first;
+    bool disk_awaited;     /* by storage, now or a moment ago */
+    bool called;           /* a client has made a call */
+    bool ready;            /* the clients' requests are admitted */
+    bool authenticates;    /* logins are known to be on */
+    requester_t requester; /* the port itself */
+    native_request_t first;
+    uint64_t first_ms; /* the earliest time to ask for the first revision again */
 } node_t;
 
 /* The first group of fields must be set, and the others zero. */
@@ -42,11 +38,10 @@ void node_start(node_t *self);
 void node_stop(node_t *self);
 /* Takes note that a client has made a call. */
 void node_called(node_t *self);
-/* Takes note of the result of a `status` request. */
-void node_update(node_t *self, const fields_t *status);
+void node_update(node_t *self, const gateway_facts_t *facts);
 
 bool node_has_leader(const node_t *self);
-/* Whether the node has had no leader, or no gateway, for 3 s, or is stalled. A wait for the disk
+/* Whether the node has had no leader for 3 s, or is stalled. A wait for the disk
  * does not count, as in etcd, because no other node has events that its watches lack. */
 bool node_is_cut_off(const node_t *self);
 /* A header with a revision that the store has reached. 0 stands for the highest one seen. */

@@ -109,8 +109,7 @@ static uint64_t on_owner(void *hint, const call_t *call) {
 }
 
 /* Without this, a client that watches a node that is cut off would never notice. */
-static void on_leader_lost(void *hint) {
-    context_t *context = hint;
+static void leader_streams_end(context_t *context) {
     for (task_t *task = LIST_FIRST(&context->tasks), *next; task; task = next) {
         next = LIST_NEXT(task, link);
         if (task->service->stream && task->call && task->call->needs_leader)
@@ -129,18 +128,8 @@ void services_reload(services_t *self) {
     }
 }
 
-bool services_ready(const services_t *self) {
-    const context_t *context = &self->context;
-    return context->node.logins_known || !context->settings->key[0] ||
-           !context->settings->etcd_ca[0];
-}
-
 bool services_logins_required(const services_t *self) {
     return self->context.node.authenticates;
-}
-
-availability_t services_availability(const services_t *self) {
-    return self->context.node.availability;
 }
 
 call_handler_t services_handler(services_t *self) {
@@ -152,8 +141,8 @@ call_handler_t services_handler(services_t *self) {
                             .owner = on_owner};
 }
 
-int services_fd(const services_t *self) {
-    return native_fd(self->context.native);
+int services_deliver(services_t *self, slice_t message, payload_t *holder) {
+    return native_deliver(self->context.native, message, holder);
 }
 
 int services_snapshot_fd(const services_t *self) {
@@ -164,9 +153,17 @@ int services_hasher_fd(const services_t *self) {
     return hasher_fd(self->context.hasher);
 }
 
+void services_receive(services_t *self, const gateway_facts_t *facts, uint64_t now_ms) {
+    context_t *context = context_at(self, now_ms);
+    bool was_cut_off = node_is_cut_off(&context->node);
+    node_update(&context->node, facts);
+    if (!was_cut_off && node_is_cut_off(&context->node)) /* request_serve refuses later ones */
+        leader_streams_end(context);
+    native_receive(context->native);
+}
+
 void services_turn(services_t *self, uint64_t now_ms) {
     context_t *context = context_at(self, now_ms);
-    native_receive(context->native);
     snapshots_turn(context->snapshots);
     hasher_report(context->hasher);
     timeouts_run(&context->timeouts);
@@ -179,20 +176,19 @@ uint64_t services_deadline(const services_t *self, uint64_t now_ms) {
 }
 
 /* Returns false, and logs why, if it fails. services_destroy then frees what has been created. */
-static bool context_open(context_t *context, const settings_t *settings, const char *gateway,
+static bool context_open(context_t *context, const settings_t *settings, native_gateway_t gateway,
                          stats_etcd_t *stats, const log_t *log, uint64_t memory_bytes) {
     if (!logins_open(&context->logins, settings, log, stats))
         return false;
     context->hasher = hasher_new();
     context->native =
-        native_new(&(native_options_t){.endpoint = gateway,
+        native_new(&(native_options_t){.gateway = gateway,
                                        .max_request_bytes = settings->max_request_bytes,
                                        .memory_bytes = memory_bytes,
                                        .timeouts = &context->timeouts,
                                        .hint = &context->upstream_watches,
                                        .notified = upstream_watches_notified,
-                                       .orphaned = upstream_watches_orphaned,
-                                       .disconnected = upstream_watches_disconnected});
+                                       .orphaned = upstream_watches_orphaned});
     if (!context->hasher || !context->native) {
         log_error(log, NO_CLIENT_TEXT);
         return false;
@@ -203,7 +199,7 @@ static bool context_open(context_t *context, const settings_t *settings, const c
     return context->snapshots != NULL;
 }
 
-services_t *services_new(const settings_t *settings, const char *gateway, stats_etcd_t *stats,
+services_t *services_new(const settings_t *settings, native_gateway_t gateway, stats_etcd_t *stats,
                          const log_t *log, uint64_t memory_bytes, uint64_t now_ms) {
     services_t *self = calloc(1, sizeof *self);
     if (!self) {
@@ -220,10 +216,7 @@ services_t *services_new(const settings_t *settings, const char *gateway, stats_
     context->logins.share = token_lease_renew;
     context->logins.hint = context;
     context->upstream_watches.native = context->native;
-    context->node = (node_t){.native = context->native,
-                             .timeouts = &context->timeouts,
-                             .leader_lost = on_leader_lost,
-                             .hint = context};
+    context->node = (node_t){.native = context->native, .timeouts = &context->timeouts};
     node_start(&context->node);
     return self;
 }

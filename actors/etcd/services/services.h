@@ -10,17 +10,18 @@
 #ifndef DRAX_ACTORS_ETCD_SERVICES_H
 #define DRAX_ACTORS_ETCD_SERVICES_H
 
+#include "actors/etcd/services/native.h"
 #include "actors/etcd/transport/call.h"
-#include "broker/base/availability.h"
+#include "actors/gateway/gateway_actor.h"
 #include "broker/config/config.h"
 #include "broker/log.h"
 #include "broker/stats/stats.h"
 
 typedef struct services services_t;
 
-/* Borrows its arguments for its lifetime, and does not wait for the gateway at the endpoint
- * `gateway`. `memory_bytes` is for ZeroMQ's queues. Returns NULL, and logs why, if it fails. */
-services_t *services_new(const settings_t *settings, const char *gateway, stats_etcd_t *stats,
+/* Borrows its arguments for its lifetime. `memory_bytes` is for the messages to and from the
+ * gateway. Returns NULL, and logs why, if it fails. */
+services_t *services_new(const settings_t *settings, native_gateway_t gateway, stats_etcd_t *stats,
                          const log_t *log, uint64_t memory_bytes, uint64_t now_ms);
 /* Every call must have ended or been cancelled. */
 void services_destroy(services_t **self);
@@ -28,20 +29,19 @@ void services_destroy(services_t **self);
 /* Reads the cluster secret file again, and ends the calls whose tokens are no longer valid. If the
  * file is invalid, logs an error and changes nothing. */
 void services_reload(services_t *self);
-/* False while a client with only a password is refused because it is not known if logins are on. */
-bool services_ready(const services_t *self);
 /* Whether the etcd port's logins are known to be on. */
 bool services_logins_required(const services_t *self);
-availability_t services_availability(const services_t *self);
 
 call_handler_t services_handler(services_t *self);
-/* A descriptor that becomes readable when a turn is needed. It never changes. */
-int services_fd(const services_t *self);
-/* The same for the thread that makes snapshots. */
+/* As native_deliver. */
+int services_deliver(services_t *self, slice_t message, payload_t *holder);
+/* An eventfd that is written when the thread that makes snapshots needs services_turn. */
 int services_snapshot_fd(const services_t *self);
 /* The same for the passwords that other threads have hashed. */
 int services_hasher_fd(const services_t *self);
-/* Handles the gateway's messages and the timeouts, and sends the requests that are waiting. */
+/* Takes the gateway's news: its facts, and a bounded number of the messages that it has delivered. */
+void services_receive(services_t *self, const gateway_facts_t *facts, uint64_t now_ms);
+/* Handles the other threads' results and the timeouts, and sends requests that are waiting. */
 void services_turn(services_t *self, uint64_t now_ms);
 /* The latest time of the next turn. Ask after the last call of the handler. */
 uint64_t services_deadline(const services_t *self, uint64_t now_ms);

@@ -110,8 +110,6 @@ void task_status_ask(task_t *self, native_answered_fn *answered) {
 bool task_status_take(task_t *self, const native_answer_t *answer) {
     if (answer->code)
         task_fail_native(self, answer);
-    else
-        node_update(&self->context->node, &answer->fields);
     return !answer->code;
 }
 
@@ -194,9 +192,4 @@ void task_acknowledge(void *hint, const native_answer_t *answer) {
     Etcd__HeaderResponse response = ETCD__HEADER_RESPONSE__INIT;
     response.header = &header;
     task_reply(self, &response.base);
-}
-
-void task_status_acknowledge(void *hint, const native_answer_t *answer) {
-    if (task_status_take(hint, answer))
-        task_acknowledge(hint, answer);
 }

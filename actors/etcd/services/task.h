@@ -77,7 +77,7 @@ void task_free(task_t *self);
 void task_ask(task_t *self, native_kind_t kind, native_answered_fn *answered);
 /* Asks for the node's status, which needs neither a cluster nor a revision. */
 void task_status_ask(task_t *self, native_answered_fn *answered);
-/* Passes that status to the node_t. Returns false, and ends the task, if the request has failed. */
+/* Returns false, and ends the task, if that request has failed. */
 bool task_status_take(task_t *self, const native_answer_t *answer);
 /* Sends a request whose result takes no memory: it is small, or is not kept. */
 void task_send(task_t *self, native_request_t *request, native_kind_t kind,
@@ -105,7 +105,5 @@ void task_fail_native(task_t *self, const native_answer_t *answer);
 void task_abandon(task_t *self); /* its call is over already */
 /* A native_answered_fn that ends the task with the error, or with a response that is a header. */
 void task_acknowledge(void *hint, const native_answer_t *answer);
-/* The same for task_status_ask, after task_status_take. */
-void task_status_acknowledge(void *hint, const native_answer_t *answer);
 
 #endif

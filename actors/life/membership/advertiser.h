@@ -7,7 +7,7 @@
  *
  * Publishing is a write, and a node that bootstrapped alone by mistake can rejoin its cluster only
  * while it has no writes (actors/raft/other_cluster.c). So the URL is held back until the cluster
- * has a write or a second member. Until then only this node's drax-etcd needs it, and knows it
+ * has a write or a second member. Until then only this node's etcd port needs it, and knows it
  * anyway.
  */
 #ifndef DRAX_ACTORS_ADVERTISER_H

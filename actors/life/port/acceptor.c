@@ -29,6 +29,7 @@
 #include "broker/thread.h"
 
 #define PEER_MARGIN_PARTS 4u
+#define NEIGHBOUR_PARTS 4u
 #define POLL_BATCH 256u /* descriptors per call of poll */
 
 static rlim_t descriptors_end(void) {
@@ -101,7 +102,10 @@ bool acceptor_descriptors_left(unsigned count) {
 
 size_t acceptor_descriptors(const acceptor_t *self) {
     size_t end = descriptors_end();
-    return self->most ? MIN_OF(self->most, end) : end;
+    size_t own = self->has_neighbour ? end - end / NEIGHBOUR_PARTS : end;
+    if (self->most)
+        own = MIN_OF(self->most, own);
+    return MIN_OF(own + self->neighbour_count, end);
 }
 
 unsigned acceptor_margin(const acceptor_t *self) {
@@ -174,7 +178,7 @@ static void pause_log(acceptor_t *self, uint64_t now_ms) {
         return;
     self->warn_ms = now_ms + ACCEPTOR_WARN_MS;
     log_warning(self->log, "%s: not accepting new connections",
-                acceptor_descriptors(self) < descriptors_end()
+                acceptor_descriptors(self) == self->most + self->neighbour_count
                     ? "the memory limit allows no more connections"
                     : "few file descriptors are left");
 }

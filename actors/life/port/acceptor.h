@@ -33,6 +33,10 @@ typedef struct acceptor {
     const log_t *log;
     size_t most;      /* a lower limit on descriptors than the process's own; 0 for none */
     bool for_clients; /* otherwise for peers; the owner of a client port closes its connections */
+    /* The etcd port is in this process too. A quarter of the descriptors is left to it, and its
+     * connections, which the owner counts here, are not held against this port. */
+    bool has_neighbour;
+    size_t neighbour_count;
     bool paused;
     uint64_t paused_ms; /* since when */
     bool warned;        /* the current pause has been logged */

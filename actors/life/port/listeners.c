@@ -50,7 +50,7 @@ struct listeners {
     const security_t *security;
     loop_t *loop;
     gateway_actor_t *gateway;
-    listener_t port, local, proxy;
+    listener_t port, local;
     acceptor_t acceptor; /* for `port` */
     advertiser_t advertiser;
     connection_table_t *connections;
@@ -94,13 +94,14 @@ static int clients_read(void *hint, uint64_t now_ms) {
 }
 
 static clients_t *clients_of(const listeners_t *self, const envelope_t *envelope) {
-    if (envelope->connection == CONNECTION_PROXY)
-        return self->proxy.clients;
     return envelope->sender.kind == SENDER_LOCAL ? self->local.clients : self->port.clients;
 }
 
 int listeners_respond(void *hint, const envelope_t *envelope, slice_t response, payload_t *holder) {
     listeners_t *self = hint;
+    const extra_port_t *extra = self->options->extra_port;
+    if (envelope->connection == CONNECTION_PROXY)
+        return extra->respond(extra->self, response, holder);
     if (advertiser_receive(&self->advertiser, envelope, response))
         return 0;
     clients_t *to = clients_of(self, envelope);
@@ -230,7 +231,7 @@ static void overload_report(listeners_t *self, connection_counts_t counts, uint6
 
 /* Closes idle connections while accepting is paused. With authentication, it closes enough for
  * other users to connect again. Without it, it closes only enough for the local administrator, and
- * for the files and peers of the other actors if they are in the same process. */
+ * for the files and peers of the other actors and for the etcd port, if these share the process. */
 static void overload_turn(listeners_t *self, uint64_t now_ms) {
     if (self->overload_ms && now_ms >= self->overload_ms) {
         gateway_actor_connections(self->gateway, &(sender_t){0}, (pool_use_t){0});
@@ -241,11 +242,12 @@ static void overload_turn(listeners_t *self, uint64_t now_ms) {
     connection_counts_t counts = connections_count(self);
     self->count_ms = now_ms + ACCEPTOR_CHECK_MS + counts.connections / COUNTED_PER_MS;
     size_t most = acceptor_descriptors(&self->acceptor), margin = acceptor_margin(&self->acceptor);
-    if (counts.connections < most / 4)
+    if (4 * counts.connections + self->acceptor.neighbour_count < most)
         return; /* something else has taken the descriptors, for example a host program */
     overload_report(self, counts, now_ms);
     size_t wanted = counts.descriptors + (self->security->on ? 2 * margin + most / 32 : margin / 2);
-    bool shared = self->options->inproc || self->options->settings->threads;
+    bool shared =
+        self->options->inproc || self->options->settings->threads || self->options->extra_port;
     if (!(has_secrets(self) || shared) || wanted <= most)
         return;
     uint32_t idle_ms = acceptor_idle_ms(&self->acceptor, now_ms);
@@ -283,6 +285,7 @@ static uint64_t listeners_deadline(const void *hint, uint64_t now_ms) {
 static int acceptor_register(listeners_t *self, void *socket) {
     acceptor_open(&self->acceptor, socket, self->options->log);
     self->acceptor.for_clients = true;
+    self->acceptor.has_neighbour = self->options->extra_port != NULL;
     if (memory_limited(self) && !self->options->inproc) /* it would count a host's descriptors */
         self->acceptor.most = OTHER_DESCRIPTORS + self->options->memory_bytes / CONNECTION_BYTES;
     if (self->acceptor.listener < 0)
@@ -329,12 +332,10 @@ int listeners_port_open(listeners_t *self, char *detail, size_t detail_size) {
     return rc ? rc : listener_register(self, &self->port);
 }
 
-/* `listener` is the local socket or the proxy socket. */
-static int local_listen(listeners_t *self, listener_t *listener, const char *name, char *detail,
-                        size_t detail_size) {
+static int local_listen(listeners_t *self, const char *name, char *detail, size_t detail_size) {
+    listener_t *listener = &self->local;
     char endpoint[ENDPOINT_BYTES];
     const char *home = self->options->home;
-    bool proxy = listener == &self->proxy;
     snprintf(listener->path, sizeof listener->path, "%s/%s", home, name);
     int rc = clients_new(&listener->clients, self->options->context, NULL, detail, detail_size);
     if (rc)
@@ -342,8 +343,7 @@ static int local_listen(listeners_t *self, listener_t *listener, const char *nam
     int home_fd = local_endpoint(endpoint, home, name);
     unsigned attempts = 0;
     do
-        rc = proxy ? clients_bind_proxy(listener->clients, endpoint)
-                   : clients_bind_local(listener->clients, endpoint);
+        rc = clients_bind_local(listener->clients, endpoint);
     while (rc && (errno == ENOSPC || errno == EDQUOT) && storage_socket_room(home, &attempts));
     if (rc)
         snprintf(detail, detail_size, "cannot listen on %s: %s", listener->path,
@@ -356,9 +356,9 @@ static int local_listen(listeners_t *self, listener_t *listener, const char *nam
 /* A node without secrets can do without the socket, as on a file system that has no sockets. */
 static int administrator_listen(listeners_t *self, char *detail, size_t detail_size) {
     if (has_secrets(self))
-        return local_listen(self, &self->local, LOCAL_SOCKET, detail, detail_size);
+        return local_listen(self, LOCAL_SOCKET, detail, detail_size);
     char reason[LIMIT_LOG_LINE_BYTES] = "";
-    int rc = local_listen(self, &self->local, LOCAL_KEYLESS_SOCKET, reason, sizeof reason);
+    int rc = local_listen(self, LOCAL_KEYLESS_SOCKET, reason, sizeof reason);
     if (rc) {
         log_warning(self->options->log, "drax-cli cannot connect through the data directory: %s",
                     reason[0] ? reason : error_text(rc));
@@ -383,7 +383,7 @@ static void sockets_unlink(const listeners_t *self) {
     }
 }
 
-/* ZeroMQ aborts if it has no descriptor for a new ipc connection. So the Unix sockets are renamed
+/* ZeroMQ aborts if it has no descriptor for a new ipc connection. So the Unix socket is renamed
  * while descriptors are short, which stops new connections and keeps the existing ones. A host
  * program can take the descriptors too, and its node may have no port that would pause. */
 static void local_visibility_update(listeners_t *self, uint64_t now_ms) {
@@ -396,11 +396,13 @@ static void local_visibility_update(listeners_t *self, uint64_t now_ms) {
         return;
     self->local_hidden = hide;
     listener_hide(&self->local, hide);
-    listener_hide(&self->proxy, hide);
 }
 
 void listeners_turn(listeners_t *self, uint64_t now_ms) {
     bool checks = self->acceptor.listener >= 0 && now_ms >= self->acceptor.next_ms;
+    const extra_port_t *extra = self->options->extra_port;
+    if (checks && extra)
+        self->acceptor.neighbour_count = extra->connections(extra->self);
     acceptor_turn(&self->acceptor, now_ms);
     if (checks || now_ms >= self->visibility_ms)
         local_visibility_update(self, now_ms);
@@ -418,7 +420,8 @@ void listeners_turn(listeners_t *self, uint64_t now_ms) {
 }
 
 bool listeners_ready(const listeners_t *self) {
-    return advertiser_ready(&self->advertiser);
+    const extra_port_t *extra = self->options->extra_port;
+    return advertiser_ready(&self->advertiser) && (!extra || extra->ready(extra->self));
 }
 
 /* ---- creation and destruction ---- */
@@ -445,8 +448,6 @@ int listeners_new(listeners_t **out, const life_options_t *options, const securi
         rc = listeners_port_open(self, detail, detail_size);
     if (rc == 0)
         rc = administrator_listen(self, detail, detail_size);
-    if (rc == 0 && options->settings->etcd[0])
-        rc = local_listen(self, &self->proxy, PROXY_SOCKET, detail, detail_size);
     if (rc == 0 && inproc)
         rc = clients_bind_inproc(has_secrets(self) ? self->local.clients : self->port.clients,
                                  inproc);
@@ -473,7 +474,6 @@ void listeners_destroy(listeners_t **self_p) {
     acceptor_unregister(self);
     listener_close(self, &self->port);
     listener_close(self, &self->local);
-    listener_close(self, &self->proxy);
     memory_monitor_close(&self->memory_monitor);
     connection_table_destroy(&self->connections);
     free(self);

@@ -31,7 +31,7 @@ uint64_t listeners_connection_id(void *hint, const envelope_t *envelope);
 int listeners_port_open(listeners_t *self, char *detail, size_t detail_size);
 /* Call this after each turn of the gateway. */
 void listeners_turn(listeners_t *self, uint64_t now_ms);
-/* False while the node's readiness waits for its etcd URL to be published (advertiser.h). */
+/* False while the node's readiness waits for its etcd port or URL (advertiser.h). */
 bool listeners_ready(const listeners_t *self);
 
 #endif

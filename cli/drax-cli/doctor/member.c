@@ -191,7 +191,7 @@ static void health_judge(doctor_t *self, const json_t *member) {
         doctor_find(self, "unready", member, "%s. Its log has the details", health.text);
     if (status_etcd_down(status) && status_etcd_down(json_at(earlier, "status")))
         doctor_find(self, "etcd", member,
-                    "drax-etcd is not running, so etcd clients cannot use this node. The "
+                    "the etcd port is closed, so etcd clients cannot use this node. The "
                     "node's log says why. Check that no other program has the --etcd port");
 }
 

@@ -26,7 +26,7 @@ class Pair(NamedTuple):
 
 class Member(EtcdNode):
     def actors(self) -> dict[str, int]:
-        """Includes drax-etcd, so that a fault strikes the whole node, as it does with etcd."""
+        """All its processes, so that a fault strikes the whole node, as it does with etcd."""
         return {str(pid): pid for pid in session_pids(self.pid) if pid != self.pid}
 
 

@@ -172,7 +172,7 @@ static void waiting_remove(history_t *self, uint64_t msgid) {
         }
 }
 
-/* Senders with a name come through drax-etcd's socket. */
+/* Senders with a name come through the etcd port. */
 static bool cannot_be_retried(const operation_t *operation) {
     return operation->station.sender.name_size && !operation->wrong &&
            request_kind(&operation->request) == METHOD_KIND_WRITE &&

@@ -103,28 +103,14 @@ static envelope_t *envelope_make(uint64_t id) {
     return envelope;
 }
 
-/* A user who is identified by name comes through the proxy socket, as drax-etcd's clients do. */
-static void proxy_receive(process_t *gateway, envelope_t *envelope, slice_t request,
-                          uint64_t now_ms) {
-    buffer_t message = {0};
-    sender_write(&message, &envelope->sender);
-    buffer_append(&message, request.data, request.size);
-    envelope->sender = (sender_t){.kind = SENDER_ANYBODY};
-    envelope->connection = CONNECTION_PROXY;
-    gateway_actor_request(gateway->gateway, &envelope, (slice_t){message.data, message.size},
-                          now_ms);
-    buffer_free(&message);
-}
-
 void connection_receive(process_t *gateway, letter_t *letter, uint64_t now_ms) {
     envelope_t *envelope = envelope_make(letter->connection);
     const sender_t *sender = connection_find(gateway->world, letter->connection)->listener.sender;
     if (gateway->world->schedule->keyed)
         envelope->sender = sender ? *sender : (sender_t){.kind = SENDER_NODE};
-    if (envelope->sender.name_size)
-        proxy_receive(gateway, envelope, payload_slice(letter->payload), now_ms);
-    else
-        gateway_actor_request(gateway->gateway, &envelope, payload_slice(letter->payload), now_ms);
+    if (envelope->sender.name_size) /* only the etcd port identifies a user by name */
+        envelope->connection = CONNECTION_PROXY;
+    gateway_actor_request(gateway->gateway, &envelope, payload_slice(letter->payload), now_ms);
 }
 
 /* ---- to the user ---- */

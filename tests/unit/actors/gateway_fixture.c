@@ -17,6 +17,8 @@ static int respond(void *hint, const envelope_t *envelope, slice_t response, pay
     char client = (char) envelope->bytes[2];
     if (client == f->refusing)
         return f->refusing_code;
+    if (f->max_answer_bytes && response.size > f->max_answer_bytes)
+        return DRAX_EAGAIN;
     assert_true(f->answer_count < sizeof f->answers / sizeof f->answers[0]);
     given_answer_t *answer = &f->answers[f->answer_count++];
     answer->client = client;

@@ -27,7 +27,8 @@ typedef struct fixture {
     uint64_t now_ms;
     char refusing; /* this client takes no answers */
     int refusing_code;
-    bool proxied; /* the last answer was for the proxy socket, so an error may have a reason */
+    size_t max_answer_bytes; /* a larger answer gets DRAX_EAGAIN; 0: no limit */
+    bool proxied; /* the last answer was for the etcd port, so an error may have a reason */
     given_answer_t answers[64];
     size_t answer_count, answer_at;
 } fixture_t;

@@ -1,4 +1,4 @@
-/* test_gateway_proxy.c: the senders, shares, order and window of the proxy socket. */
+/* test_gateway_proxy.c: the senders, shares and order of the etcd port's requests. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -28,28 +28,39 @@ static void cluster_becomes(fixture_t *fixture, unsigned level, bool keyed) {
     gateway->members.keyed = keyed;
 }
 
-static void bytes_send(fixture_t *fixture, uint64_t connection, slice_t bytes) {
+static void bytes_send(fixture_t *fixture, const envelope_t *from, slice_t bytes) {
     const uint8_t frame[] = {1, 0, CLIENT};
     envelope_t *envelope = calloc(1, sizeof *envelope + sizeof frame);
     assert_non_null(envelope);
-    envelope->connection = connection;
-    envelope->sender.kind = connection == CONNECTION_LOCAL ? SENDER_LOCAL : SENDER_ANYBODY;
+    *envelope = *from;
     envelope->size = sizeof frame;
     envelope->id_size = 1;
     memcpy(envelope->bytes, frame, sizeof frame);
     gateway_actor_request(fixture->gateway, &envelope, bytes, fixture->now_ms);
 }
 
+static void caller_sends(fixture_t *fixture, call_info_t caller, sender_t sender,
+                         const char *call) {
+    const envelope_t from = {.connection = CONNECTION_PROXY, .sender = sender, .caller = caller};
+    buffer_t bytes = {0};
+    text_msgpack(&bytes, call);
+    bytes_send(fixture, &from, (slice_t){bytes.data, bytes.size});
+    buffer_free(&bytes);
+}
+
+/* Writes `sender` in front of the request, as it is in a block. */
 static void sends_on(fixture_t *fixture, uint64_t connection, sender_t sender, const char *call) {
+    envelope_t from = {.connection = connection};
+    from.sender.kind = connection == CONNECTION_LOCAL ? SENDER_LOCAL : SENDER_ANYBODY;
     buffer_t bytes = {0};
     sender_write(&bytes, &sender);
     text_msgpack(&bytes, call);
-    bytes_send(fixture, connection, (slice_t){bytes.data, bytes.size});
+    bytes_send(fixture, &from, (slice_t){bytes.data, bytes.size});
     buffer_free(&bytes);
 }
 
 static void sends(fixture_t *fixture, sender_t sender, const char *call) {
-    sends_on(fixture, CONNECTION_PROXY, sender, call);
+    caller_sends(fixture, (call_info_t){0}, sender, call);
 }
 
 static void proposed_as(fixture_t *fixture, sender_t expected) {
@@ -121,13 +132,8 @@ static void only_a_trusted_caller_becomes_a_guest(void **state) {
     sends(fixture, KEY_OF_A, PUT);
     refused_with(fixture, "PERMISSION_DENIED");
 
-    buffer_t bytes = {0};
     sender_t sender = KEY_OF_A;
-    proxy_caller_write(&bytes, &(call_info_t){.address = "192.0.2.1", .trusted = true});
-    sender_write(&bytes, &sender);
-    text_msgpack(&bytes, PUT);
-    bytes_send(fixture, CONNECTION_PROXY, (slice_t){bytes.data, bytes.size});
-    buffer_free(&bytes);
+    caller_sends(fixture, (call_info_t){.address = "192.0.2.1", .trusted = true}, sender, PUT);
     sender.guest = true;
     proposed_as(fixture, sender);
 }
@@ -224,10 +230,12 @@ static void a_write_waits_neither_for_a_read_nor_for_a_deletion(void **state) {
     assert_non_null(posted(fixture, MESSAGE_PROPOSE));
 }
 
-static void window_sends(fixture_t *fixture, uint64_t limit) {
-    uint8_t message[PROXY_WINDOW_MESSAGE_BYTES];
-    proxy_window_write(message, limit);
-    bytes_send(fixture, CONNECTION_PROXY, (slice_t){message, sizeof message});
+static void port_fills(fixture_t *fixture) {
+    fixture->max_answer_bytes = 4096;
+}
+
+static void port_drains(fixture_t *fixture) {
+    fixture->max_answer_bytes = 0;
     turn(fixture);
 }
 
@@ -236,17 +244,17 @@ static void stale_read(fixture_t *fixture, sender_t sender, const char *outcome)
     answer_comes(fixture, query_token(posted(fixture, MESSAGE_QUERY)), outcome);
 }
 
-static void large_responses_wait_for_the_window(void **state) {
+static void large_responses_wait_for_the_port(void **state) {
     fixture_t *fixture = *state;
-    window_sends(fixture, 1);
     stale_read(fixture, named("a"), "nil \"v\"*5000");
+    port_fills(fixture);
     stale_read(fixture, named("a"), "nil \"v\"*5000");
     assert_int_equal(fixture->answer_count, 1);
     stale_read(fixture, named("b"), "nil \"v\"");
     assert_int_equal(fixture->answer_count, 2);
-    window_sends(fixture, 5000);
+    turn(fixture);
     assert_int_equal(fixture->answer_count, 2);
-    window_sends(fixture, 6000);
+    port_drains(fixture);
     assert_int_equal(fixture->answer_count, 3);
     fixture->answer_at = 3;
 }
@@ -270,7 +278,7 @@ static void one_full_disk_is_not_a_full_cluster(void **state) {
 static void a_response_that_is_dropped_leaves_an_error(void **state) {
     fixture_t *fixture = *state;
     shares_resize(fixture->gateway->shares, POOL_UNSENT_BYTES, 1);
-    window_sends(fixture, 0);
+    port_fills(fixture);
     fixture->refusing = CLIENT;
     fixture->refusing_code = DRAX_EAGAIN;
     stale_read(fixture, named("a"), "nil \"v\"*5000");
@@ -284,12 +292,12 @@ static void the_response_to_a_write_without_a_session_is_never_dropped(void **st
     fixture_t *fixture = *state;
     const char *outcome = "nil \"v\"*5000";
     shares_resize(fixture->gateway->shares, POOL_UNSENT_BYTES, 1);
-    window_sends(fixture, 0);
+    port_fills(fixture);
     sends(fixture, named("a"), PUT);
     proposed_as(fixture, named("a"));
     result_comes(fixture, 1, 1, &outcome);
     no_answer_expected(fixture);
-    window_sends(fixture, 1);
+    port_drains(fixture);
     answer_expected(fixture, CLIENT, "[1, 1, nil, \"v\"*5000]");
 }
 
@@ -441,23 +449,15 @@ static void change_comes(fixture_t *fixture, unsigned size) {
 }
 
 /* Live watches of "k", each with credit for two notifications. */
-static void watches_begin_as(fixture_t *fixture, call_info_t caller, sender_t user, size_t count) {
-    buffer_t request = {0};
-    proxy_caller_write(&request, &caller);
-    sender_write(&request, &user);
-    text_msgpack(&request, "[0, 1, \"watch\", [\"k\", {\"credit\": 2}]]");
+static void watches_begin(fixture_t *fixture, const char *user, size_t count) {
     for (size_t i = 0; i < count; i++) {
-        bytes_send(fixture, CONNECTION_PROXY, (slice_t){request.data, request.size});
+        caller_sends(fixture, (call_info_t){.address = "192.0.2.1"}, named(user),
+                     "[0, 1, \"watch\", [\"k\", {\"credit\": 2}]]");
         fixture->gateway->watch.live_known = true;
         answer_comes(fixture, query_token(posted(fixture, MESSAGE_QUERY)),
                      "nil {\"next\": 1, \"view\": 0}");
         buffer_free(&fixture->answers[--fixture->answer_count].bytes);
     }
-    buffer_free(&request);
-}
-
-static void watches_begin(fixture_t *fixture, const char *user, size_t count) {
-    watches_begin_as(fixture, (call_info_t){.address = "192.0.2.1"}, named(user), count);
 }
 
 /* Takes the next notification, and returns the number of watches that it is for. */
@@ -473,7 +473,6 @@ static size_t audience_next(fixture_t *fixture) {
 }
 
 static void watches_share_notifications_within_the_limits_and_their_credit(void **state) {
-    window_sends(*state, UINT64_MAX);
     watches_begin(*state, "a", 2);
     watches_begin(*state, "b", PROXY_SHARED_WATCHES);
     change_comes(*state, 1);
@@ -486,16 +485,8 @@ static void watches_share_notifications_within_the_limits_and_their_credit(void 
     no_answer_expected(*state);
 }
 
-static void an_older_proxy_gets_a_notification_for_each_watch(void **state) {
-    window_sends(*state, UINT64_MAX);
-    watches_begin_as(*state, (call_info_t){0}, named("a"), 2);
-    change_comes(*state, 1);
-    assert_int_equal(audience_next(*state), 1);
-    assert_int_equal(audience_next(*state), 1);
-}
-
 static void a_shared_notification_overtakes_nothing(void **state) {
-    window_sends(*state, 0);
+    port_fills(*state);
     watches_begin(*state, "a", 2);
     watches_begin(*state, "b", 1);
     stale_read(*state, named("b"), "nil \"v\"*5000");
@@ -505,25 +496,20 @@ static void a_shared_notification_overtakes_nothing(void **state) {
 }
 
 static void notifications_that_must_wait_are_not_shared(void **state) {
-    window_sends(*state, 0);
+    port_fills(*state);
     watches_begin(*state, "a", 1);
     watches_begin(*state, "b", 1);
     change_comes(*state, 5000);
     no_answer_expected(*state);
-    window_sends(*state, UINT64_MAX);
+    port_drains(*state);
     assert_int_equal(audience_next(*state), 1);
     assert_int_equal(audience_next(*state), 1);
 }
 
 /* Storage answers the read at once, but the etcd call to which it belongs is `age_ms` old. */
 static void read_of_a_call(fixture_t *fixture, uint64_t age_ms, const char *request) {
-    buffer_t bytes = {0};
-    proxy_caller_write(
-        &bytes, &(call_info_t){.began_ms = fixture->now_ms - age_ms, .address = "192.0.2.1"});
-    sender_write(&bytes, &KEY_OF_A);
-    text_msgpack(&bytes, request);
-    bytes_send(fixture, CONNECTION_PROXY, (slice_t){bytes.data, bytes.size});
-    buffer_free(&bytes);
+    const call_info_t caller = {.began_ms = fixture->now_ms - age_ms, .address = "192.0.2.1"};
+    caller_sends(fixture, caller, KEY_OF_A, request);
     answer_comes(fixture, query_token(posted(fixture, MESSAGE_QUERY)), "nil {}");
 }
 
@@ -577,8 +563,8 @@ int main(void) {
         TEST(a_watch_that_is_overtaken_by_key_on_does_not_begin),
         TEST(no_other_socket_takes_the_options_of_the_proxy),
         TEST(a_write_waits_neither_for_a_read_nor_for_a_deletion),
-        TEST(large_responses_wait_for_the_window),
         TEST(one_full_disk_is_not_a_full_cluster),
+        TEST(large_responses_wait_for_the_port),
         TEST(a_response_that_is_dropped_leaves_an_error),
         TEST(the_response_to_a_write_without_a_session_is_never_dropped),
         TEST(a_write_without_a_session_gets_all_the_time_of_its_block),
@@ -589,7 +575,6 @@ int main(void) {
         TEST(a_watch_ahead_of_the_node_takes_a_read_index),
         TEST(a_watch_that_waits_for_storage_keeps_the_subscription),
         TEST(watches_share_notifications_within_the_limits_and_their_credit),
-        TEST(an_older_proxy_gets_a_notification_for_each_watch),
         TEST(a_shared_notification_overtakes_nothing),
         TEST(notifications_that_must_wait_are_not_shared),
         TEST(slow_requests_are_logged_at_a_limited_rate),

@@ -80,23 +80,16 @@ static void test_loans(void **state) {
     assert_true(memory_loan(ACTOR_GATEWAY, UINT64_MAX, &stats) == 0);
 }
 
-static void actor_uses(stats_t *stats, actor_t actor, uint64_t bytes, uint64_t resident) {
-    metric_set(&stats->actors[actor].memory_bytes, bytes);
-    metric_set(&stats->actors[actor].resident_bytes, resident);
-}
-
-static void test_etcd_borrows_for_its_connections(void **state) {
-    static stats_t stats;
-    const uint64_t node = 512 * MIB; /* drax-etcd 96, storage 260, gateway 78, raft 52 */
+static void test_the_gateway_has_the_memory_of_the_etcd_port(void **state) {
+    static stats_t stats = {.etcd.enabled = 1};
+    const uint64_t node = 512 * MIB; /* the etcd port 96, storage 260, gateway 78, raft 52 */
     (void) state;
-    assert_true(memory_etcd_loan(node, NULL) == 128 * MIB);
-    assert_true(memory_etcd_loan(node, &stats) == 128 * MIB);
-    metric_set(&stats.etcd.process.memory_bytes, 196 * MIB); /* memory is not lent twice */
-    assert_true(memory_loan(ACTOR_GATEWAY, memory_for_actors(node, true), &stats) == 159 * MIB);
-    actor_uses(&stats, ACTOR_STORAGE, 316 * MIB, 320 * MIB);
-    assert_true(memory_etcd_loan(node, &stats) == 75 * MIB);
-    actor_uses(&stats, ACTOR_RAFT, 316 * MIB, 0); /* a thread of the same process */
-    assert_true(memory_etcd_loan(node, &stats) == 75 * MIB);
+    assert_true(memory_etcd_limit(node) == 96 * MIB);
+    assert_true(memory_loan(ACTOR_GATEWAY, memory_for_actors(node, true), &stats) == 234 * MIB);
+    metric_set(&stats.actors[ACTOR_GATEWAY].memory_bytes, 174 * MIB);
+    assert_true(memory_loan(ACTOR_STORAGE, memory_for_actors(node, true), &stats) == 39 * MIB);
+    assert_true(memory_etcd_limit(UINT64_MAX) ==
+                LIMIT_ACTOR_BYTES + memory_etcd_connections(UINT64_MAX));
     assert_in_range(memory_etcd_connections(UINT64_MAX), 129 * MIB, 2048 * MIB);
 }
 
@@ -171,7 +164,7 @@ int main(void) {
         cmocka_unit_test(test_group_limits),
         cmocka_unit_test(test_shares),
         cmocka_unit_test(test_loans),
-        cmocka_unit_test(test_etcd_borrows_for_its_connections),
+        cmocka_unit_test(test_the_gateway_has_the_memory_of_the_etcd_port),
         cmocka_unit_test(test_etcd_takes_its_share_from_the_actors),
         cmocka_unit_test(test_the_least_limit_grows_with_the_largest_request),
         cmocka_unit_test(test_only_touched_memory_counts),

@@ -1129,6 +1129,31 @@ static void a_lost_state_is_damage(void **state) {
     assert_null(f->storage);
 }
 
+static bool backup_contains(fixture_t *f, const char *request, const char *text) {
+    message_t message = {.kind = MESSAGE_QUERY, .query.payload = text_batch(1, request)};
+    comes(f, ACTOR_GATEWAY, &message);
+    for (int turns = 0; turns < 10; turns++)
+        turn(f);
+    const message_t *answer = fake_post_find(&f->post, MESSAGE_ANSWER);
+    assert_non_null(answer);
+    assert_true(bytes_contain(payload_slice(answer->answer.payload), "value3"));
+    return bytes_contain(payload_slice(answer->answer.payload), text);
+}
+
+static void a_backup_may_limit_its_history(void **state) {
+    fixture_t *f = *state;
+    format(f);
+    for (unsigned i = 1; i <= 4; i++) {
+        char put[64];
+        snprintf(put, sizeof put, "[0, 1, \"put\", [\"k%u\", \"value%u\"]]", i / 4, i);
+        entry_t entry = block_entry(i, 1, NODE, i, i - 1, put);
+        write_comes(f, &entry, 1, i);
+        turn(f);
+    }
+    assert_true(backup_contains(f, "[0, 1, \"snapshot\", [0, 0]]", "value1"));
+    assert_false(backup_contains(f, "[0, 1, \"snapshot\", [0, 0, {\"max_bytes\": 1}]]", "value1"));
+}
+
 static void reads_that_were_taken_for_small_are_handed_back(void **state) {
     fixture_t *f = *state;
     format(f);
@@ -1859,6 +1884,7 @@ int main(void) {
         T(a_lost_state_is_damage),
         T(a_new_node_keeps_its_id),
         T(reads_that_were_taken_for_small_are_handed_back),
+        T(a_backup_may_limit_its_history),
         T(a_home_that_nobody_used_is_given_up_to_join),
         T(a_home_that_joined_stays_however_short_its_log),
         T(a_home_that_was_written_to_stays),

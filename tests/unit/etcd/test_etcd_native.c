@@ -1,37 +1,17 @@
-/* test_etcd_native.c: the retries of drax-etcd's native client, against a scripted gateway. The
- * sockets are real, but time passes only when a test says so. */
+/* test_etcd_native.c: the retries and the queues of the services' native client, against a scripted
+ * gateway. Time passes only when a test says so. */
 #include <stdlib.h>
 
-#include <zmq.h>
-
 #include "actors/etcd/services/native.h"
+#include "broker/error.h"
 #include "broker/limits.h"
-#include "broker/message/proxy.h"
 #include "tests/support/test.h"
 
 #define PAUSE_MS 100u /* longer than the client's pauses */
 #define MEMORY_BYTES (64u << 10)
-#define WAIT_STEPS 60000
-
-typedef struct fixture {
-    void *context, *gateway;
-    char endpoint[64];
-    timeouts_t timeouts;
-    native_t *native;
-    unsigned answers, disconnections;
-    rpc_code_t code; /* of the last answer */
-    native_request_t first, second;
-    sender_t orphan_sender;
-    bool no_room;
-    size_t reserved;
-    uint64_t window; /* the last limit that the gateway has received */
-    requester_t alice, bob;
-} fixture_t;
 
 /* A request as the gateway has received it. */
 typedef struct received {
-    uint8_t peer[16];
-    size_t peer_size;
     uint32_t msgid;
     uint64_t seq;
     uint64_t origin;
@@ -39,14 +19,56 @@ typedef struct received {
     uint8_t client[16];
 } received_t;
 
+typedef struct fixture {
+    received_t last;
+    unsigned unread; /* requests since the last `receive` */
+    bool refusing;   /* the gateway responds at once */
+    timeouts_t timeouts;
+    native_t *native;
+    unsigned answers;
+    rpc_code_t code; /* of the last answer */
+    native_request_t first, second;
+    sender_t orphan_sender;
+    bool no_room;
+    size_t reserved;
+    requester_t alice, bob;
+} fixture_t;
+
 static void answered(void *hint, const native_answer_t *answer) {
     fixture_t *self = hint;
     self->answers++;
     self->code = answer->code;
 }
 
-static void disconnected(void *hint) {
-    ((fixture_t *) hint)->disconnections++;
+static int deliver(fixture_t *self, uint32_t msgid, rpc_code_t code, rpc_reason_t reason,
+                   size_t size) {
+    static uint8_t zeros[LIMIT_PAGE_BYTES];
+    buffer_t outcome = {0}, response = {0};
+    if (code) {
+        rpc_failure_because(&outcome, code, reason, "scripted");
+    } else {
+        rpc_success(&outcome);
+        pack_bin(&outcome, zeros, size);
+    }
+    rpc_response(&response, msgid, (slice_t){outcome.data, outcome.size});
+    int rc = native_deliver(self->native, (slice_t){response.data, response.size}, NULL);
+    buffer_free(&outcome);
+    buffer_free(&response);
+    return rc;
+}
+
+static void gateway_take(void *hint, const requester_t *requester, const buffer_t *message) {
+    fixture_t *self = hint;
+    request_t request;
+    rpc_error_t error;
+    assert_int_equal(request_decode((slice_t){message->data, message->size}, &request, &error), 0);
+    self->last =
+        (received_t){request.msgid, request.seq, requester->origin, requester->sender, {0}};
+    if (request.client.size == sizeof self->last.client)
+        memcpy(self->last.client, request.client.data, request.client.size);
+    self->unread++;
+    if (self->refusing)
+        assert_int_equal(deliver(self, request.msgid, RPC_TOO_LARGE, REASON_NONE, 0), 0);
 }
 
 static void orphaned(void *hint, const requester_t *requester, const fields_t *result) {
@@ -62,20 +84,12 @@ static bool reserve(void *hint, size_t bytes) {
 
 static int fixture_open(void **state) {
     fixture_t *self = *state = calloc(1, sizeof *self);
-    size_t size = sizeof self->endpoint;
-    int linger = 0;
-    self->context = zmq_ctx_new();
-    self->gateway = zmq_socket(self->context, ZMQ_ROUTER);
-    assert_int_equal(zmq_setsockopt(self->gateway, ZMQ_LINGER, &linger, sizeof linger), 0);
-    assert_int_equal(zmq_bind(self->gateway, "tcp://127.0.0.1:*"), 0);
-    assert_int_equal(zmq_getsockopt(self->gateway, ZMQ_LAST_ENDPOINT, self->endpoint, &size), 0);
-    self->native = native_new(&(native_options_t){.endpoint = self->endpoint,
+    self->native = native_new(&(native_options_t){.gateway = {self, gateway_take},
                                                   .max_request_bytes = LIMIT_REQUEST_MIN_BYTES,
                                                   .memory_bytes = MEMORY_BYTES,
                                                   .timeouts = &self->timeouts,
                                                   .hint = self,
-                                                  .orphaned = orphaned,
-                                                  .disconnected = disconnected});
+                                                  .orphaned = orphaned});
     assert_non_null(self->native);
     native_admit(self->native, NEEDS_REVISION);
     self->alice = (requester_t){.sender = sender_named(slice_of_text("alice")), .origin = 7};
@@ -88,8 +102,6 @@ static int fixture_close(void **state) {
     native_cancel(&self->first);
     native_cancel(&self->second);
     native_destroy(&self->native);
-    zmq_close(self->gateway);
-    zmq_ctx_term(self->context);
     free(self);
     return 0;
 }
@@ -99,16 +111,6 @@ static void turn(fixture_t *self, uint64_t elapsed_ms) {
     native_receive(self->native);
     timeouts_run(&self->timeouts);
     native_send(self->native);
-}
-
-/* Waits a moment for either side, and returns whether the gateway has a request. */
-static bool step(fixture_t *self, int *steps) {
-    zmq_pollitem_t items[] = {{.socket = self->gateway, .events = ZMQ_POLLIN},
-                              {.fd = native_fd(self->native), .events = ZMQ_POLLIN}};
-    assert_true(++*steps < WAIT_STEPS);
-    turn(self, 0);
-    zmq_poll(items, 2, 1);
-    return items[0].revents != 0;
 }
 
 static void put_as(fixture_t *self, const requester_t *requester, native_request_t *request,
@@ -126,49 +128,17 @@ static void put(fixture_t *self, native_request_t *request, native_kind_t kind) 
 }
 
 static received_t receive(fixture_t *self) {
-    received_t out = {0};
-    uint8_t bytes[LIMIT_REQUEST_MIN_BYTES];
-    request_t request;
-    rpc_error_t error;
-    size_t size;
-    do {
-        for (int steps = 0; !step(self, &steps);)
-            continue;
-        out.peer_size = (size_t) zmq_recv(self->gateway, out.peer, sizeof out.peer, 0);
-        size = (size_t) zmq_recv(self->gateway, bytes, sizeof bytes, 0);
-    } while (proxy_window_read((slice_t){bytes, size}, &self->window));
-    assert_int_equal(size, sizeof out.origin);
-    memcpy(&out.origin, bytes, size);
-    size = (size_t) zmq_recv(self->gateway, bytes, sizeof bytes, 0);
-    slice_t message = {bytes, size};
-    out.sender = sender_take(&message);
-    assert_int_equal(request_decode(message, &request, &error), 0);
-    if (request.client.size == sizeof out.client)
-        memcpy(out.client, request.client.data, sizeof out.client);
-    out.msgid = request.msgid;
-    out.seq = request.seq;
-    return out;
+    turn(self, 0);
+    assert_int_equal(self->unread, 1);
+    self->unread = 0;
+    return self->last;
 }
 
-/* Responds, and waits until the client has seen the response to `request`. */
 static void respond_with(fixture_t *self, const native_request_t *request, received_t to,
                          rpc_code_t code, rpc_reason_t reason, size_t size) {
-    static const uint8_t zeros[MEMORY_BYTES];
-    buffer_t outcome = {0}, response = {0};
-    if (code) {
-        rpc_failure_because(&outcome, code, reason, "scripted");
-    } else {
-        rpc_success(&outcome);
-        pack_bin(&outcome, zeros, size);
-    }
-    rpc_response(&response, to.msgid, (slice_t){outcome.data, outcome.size});
-    zmq_send(self->gateway, to.peer, to.peer_size, ZMQ_SNDMORE);
-    zmq_send(self->gateway, &to.origin, sizeof to.origin, ZMQ_SNDMORE);
-    zmq_send(self->gateway, response.data, response.size, 0);
-    buffer_free(&outcome);
-    buffer_free(&response);
-    for (int steps = 0; request->state == REQUEST_SENT;)
-        step(self, &steps);
+    assert_int_equal(deliver(self, to.msgid, code, reason, size), 0);
+    turn(self, 0);
+    assert_int_not_equal(request->state, REQUEST_SENT);
 }
 
 static void respond(fixture_t *self, const native_request_t *request, received_t to,
@@ -256,18 +226,17 @@ static void later_writes_do_not_push_an_open_one_out_of_the_session(void **state
     assert_int_equal(receive(self).seq, SESSION_ANSWERS + 1);
 }
 
-static void a_silent_connection_is_replaced(void **state) {
+static void a_late_response_answers_no_other_request(void **state) {
     fixture_t *self = *state;
     put(self, &self->first, NATIVE_WRITE);
-    (void) receive(self);
+    received_t late = receive(self);
     turn(self, NATIVE_GIVE_UP_MS);
     assert_int_equal(self->code, RPC_TIMEOUT);
-    assert_int_equal(self->disconnections, 0);
-    turn(self, NATIVE_GIVE_UP_MS);
-    assert_int_equal(self->disconnections, 1);
     put(self, &self->first, NATIVE_WRITE);
-    turn(self, PAUSE_MS);
-    respond(self, &self->first, receive(self), RPC_OK);
+    received_t next = receive(self);
+    respond(self, &self->second, late, RPC_OK);
+    assert_int_equal(self->answers, 1);
+    respond(self, &self->first, next, RPC_OK);
     assert_int_equal(self->code, RPC_OK);
 }
 
@@ -334,14 +303,32 @@ static void a_write_is_not_repeated_after_its_session_may_have_ended(void **stat
     assert_true(self->answers == 1 && self->code == RPC_TIMEOUT);
 }
 
-static void the_window_follows_what_has_been_received(void **state) {
+static void a_large_response_ends_the_turn_and_keeps_only_large_ones_out(void **state) {
     fixture_t *self = *state;
     put(self, &self->first, NATIVE_REPEATABLE);
-    respond_with(self, &self->first, receive(self), RPC_OK, REASON_NONE, MEMORY_BYTES / 4);
-    assert_int_equal(self->window, MEMORY_BYTES / 4);
-    put(self, &self->first, NATIVE_REPEATABLE);
-    (void) receive(self);
-    assert_int_equal(self->window, MEMORY_BYTES / 4 + self->reserved);
+    uint32_t msgid = receive(self).msgid;
+    assert_int_equal(deliver(self, 0, RPC_OK, REASON_NONE, LIMIT_PAGE_BYTES), 0);
+    assert_int_equal(deliver(self, 0, RPC_OK, REASON_NONE, 5000), DRAX_EAGAIN);
+    assert_int_equal(deliver(self, msgid, RPC_OK, REASON_NONE, 100), 0);
+    turn(self, 0);
+    assert_true(self->answers == 0 && native_busy(self->native));
+    assert_int_equal(deliver(self, 0, RPC_OK, REASON_NONE, 5000), 0);
+    turn(self, 0);
+    assert_true(self->answers == 1 && !native_busy(self->native));
+}
+
+static void a_full_inbox_still_takes_an_immediate_refusal(void **state) {
+    fixture_t *self = *state;
+    for (unsigned count = 0; deliver(self, 0, RPC_OK, REASON_NONE, 0) == 0; count++)
+        assert_true(count < 10000);
+    self->refusing = true;
+    put(self, &self->first, NATIVE_WRITE);
+    native_send(self->native);
+    turn(self, 0);
+    assert_int_equal(self->answers, 0);
+    while (native_busy(self->native))
+        turn(self, 0);
+    assert_true(self->answers == 1 && self->code == RPC_TOO_LARGE);
 }
 
 static void cancelled_requests_count_until_they_are_answered(void **state) {
@@ -355,8 +342,6 @@ static void cancelled_requests_count_until_they_are_answered(void **state) {
         turn(self, 0);
     }
     respond(self, &self->second, oldest, RPC_OK);
-    for (int steps = 0; self->first.state == REQUEST_QUEUED;)
-        step(self, &steps);
     assert_int_equal(sender_compare(&self->orphan_sender, &self->alice.sender), 0);
     assert_int_equal(self->first.state, REQUEST_SENT);
 }
@@ -370,13 +355,14 @@ int main(void) {
         TEST(a_write_without_a_seq_is_never_repeated),
         TEST(a_write_gives_up_its_seq_however_long_it_has_waited),
         TEST(later_writes_do_not_push_an_open_one_out_of_the_session),
-        TEST(a_silent_connection_is_replaced),
+        TEST(a_late_response_answers_no_other_request),
         TEST(a_denial_does_not_hide_that_a_write_may_have_been_applied),
         TEST(a_busy_gateway_is_asked_until_it_has_room),
         TEST(a_node_that_is_aside_fails_a_request_after_one_pause),
         TEST(a_result_without_room_is_fetched_again),
         TEST(a_write_is_not_repeated_after_its_session_may_have_ended),
-        TEST(the_window_follows_what_has_been_received),
+        TEST(a_large_response_ends_the_turn_and_keeps_only_large_ones_out),
+        TEST(a_full_inbox_still_takes_an_immediate_refusal),
         TEST(cancelled_requests_count_until_they_are_answered),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,8 +2,6 @@
  * that its values reach gRPC's limit of 2 GiB, or leaves some requests unanswered. */
 #include <stdlib.h>
 
-#include <zmq.h>
-
 #include "actors/etcd/services/services.h"
 #include "broker/message/proxy.h"
 #include "broker/message/sender.h"
@@ -12,14 +10,12 @@
 #include "tests/unit/etcd/port_fixture.h"
 
 #define WAIT_STEPS 60000
-#define MESSAGE_BYTES 1024u
 #define REFUSAL "grpc-status: 8\ngrpc-message: drax: the response would have more than 2 GiB"
 
 typedef struct fixture {
     port_t *port;
     services_t *services;
-    void *context, *gateway;
-    char endpoint[64];
+    gateway_facts_t facts;
     /* The script, for one call. Its first page has one empty value. */
     uint64_t value_bytes; /* of the one pair of each measured page */
     bool endless;         /* each measured page says that more follow */
@@ -29,19 +25,16 @@ typedef struct fixture {
     rpc_code_t failure;  /* of all requests but `status` */
 } fixture_t;
 
+static void gateway_serve(void *hint, const requester_t *requester, const buffer_t *message);
+
 static int fixture_open(void **state) {
     fixture_t *self = calloc(1, sizeof *self);
     assert(self);
-    size_t size = sizeof self->endpoint;
-    int linger = 0;
-    self->context = zmq_ctx_new();
-    self->gateway = zmq_socket(self->context, ZMQ_ROUTER);
-    assert_int_equal(zmq_setsockopt(self->gateway, ZMQ_LINGER, &linger, sizeof linger), 0);
-    assert_int_equal(zmq_bind(self->gateway, "tcp://127.0.0.1:*"), 0);
-    assert_int_equal(zmq_getsockopt(self->gateway, ZMQ_LAST_ENDPOINT, self->endpoint, &size), 0);
+    self->facts =
+        (gateway_facts_t){.cluster = 1, .revision = 5, .availability = AVAILABILITY_SERVING};
     port_t *port = self->port = port_new();
-    self->services = services_new(&port->settings, self->endpoint, &port->stats, &port->log,
-                                  PORT_MEMORY_BYTES, port->now_ms);
+    self->services = services_new(&port->settings, (native_gateway_t){self, gateway_serve},
+                                  &port->stats, &port->log, PORT_MEMORY_BYTES, port->now_ms);
     assert_non_null(self->services);
     *state = self;
     return port_start(port, services_handler(self->services));
@@ -52,8 +45,6 @@ static int fixture_close(void **state) {
     server_destroy(&self->port->server); /* cancels the calls, so it needs the services */
     services_destroy(&self->services);
     port_teardown((void **) &self->port);
-    zmq_close(self->gateway);
-    zmq_ctx_term(self->context);
     free(self);
     return 0;
 }
@@ -97,40 +88,26 @@ static bool outcome_write(fixture_t *self, const request_t *request, buffer_t *o
     return self->read_pages++ == 0;
 }
 
-static void gateway_serve(fixture_t *self) {
-    uint8_t peer[16], bytes[MESSAGE_BYTES];
-    uint64_t origin, window;
-    size_t peer_size = (size_t) zmq_recv(self->gateway, peer, sizeof peer, 0);
-    size_t size = (size_t) zmq_recv(self->gateway, bytes, sizeof bytes, 0);
-    if (proxy_window_read((slice_t){bytes, size}, &window))
-        return;
-    memcpy(&origin, bytes, sizeof origin);
-    slice_t message = {bytes, (size_t) zmq_recv(self->gateway, bytes, sizeof bytes, 0)};
-    assert_in_range(message.size, 1, sizeof bytes);
-    (void) proxy_caller_take(&message);
-    (void) sender_take(&message);
+static void gateway_serve(void *hint, const requester_t *requester, const buffer_t *message) {
+    fixture_t *self = hint;
+    (void) requester;
     request_t request;
     rpc_error_t error;
-    assert_int_equal(request_decode(message, &request, &error), 0);
+    assert_int_equal(request_decode((slice_t){message->data, message->size}, &request, &error), 0);
     buffer_t outcome = {0}, response = {0};
     if (outcome_write(self, &request, &outcome)) {
         rpc_response(&response, request.msgid, (slice_t){outcome.data, outcome.size});
-        zmq_send(self->gateway, peer, peer_size, ZMQ_SNDMORE);
-        zmq_send(self->gateway, &origin, sizeof origin, ZMQ_SNDMORE);
-        zmq_send(self->gateway, response.data, response.size, 0);
+        assert_int_equal(
+            services_deliver(self->services, (slice_t){response.data, response.size}, NULL), 0);
     }
     buffer_free(&outcome);
     buffer_free(&response);
 }
 
 static void step(fixture_t *self) {
+    services_receive(self->services, &self->facts, self->port->now_ms);
     services_turn(self->services, self->port->now_ms);
     port_run(self->port);
-    zmq_pollitem_t items[] = {{.socket = self->gateway, .events = ZMQ_POLLIN},
-                              {.fd = services_fd(self->services), .events = ZMQ_POLLIN}};
-    zmq_poll(items, 2, 1);
-    if (items[0].revents)
-        gateway_serve(self);
 }
 
 /* Makes a Range call, and runs until it has failed or asks the gateway for its second page. */
@@ -217,28 +194,24 @@ static void a_renewal_answers_the_earlier_ones_of_its_own_lease(void **state) {
     renewed_expect(self, call, "bab");
 }
 
-static void serving_wait(fixture_t *self) {
-    for (int steps = 0; services_availability(self->services) != AVAILABILITY_SERVING; steps++) {
-        assert_true(steps < WAIT_STEPS);
+static void time_pass(fixture_t *self, unsigned ms) {
+    while (ms--) {
         self->port->now_ms++;
         step(self);
     }
 }
 
-static void time_pass_without_gateway(fixture_t *self, unsigned ms) {
-    while (ms--)
-        services_turn(self->services, ++self->port->now_ms);
-}
-
-static void the_port_steps_aside_while_the_gateway_is_silent(void **state) {
+static void streams_end_after_three_seconds_without_a_leader(void **state) {
     fixture_t *self = *state;
-    for (int outage = 0; outage < 2; outage++) {
-        serving_wait(self);
-        time_pass_without_gateway(self, 9000);
-        assert_int_equal(services_availability(self->services), AVAILABILITY_SERVING);
-        time_pass_without_gateway(self, 2000);
-        assert_int_equal(services_availability(self->services), AVAILABILITY_STORAGE_DOWN);
-    }
+    exchange_t *call = exchange_new(client_new(self->port), "/etcdserverpb.Lease/LeaseKeepAlive",
+                                    "hasleader", "true");
+    renewal_send(call, 'a');
+    renewed_expect(self, call, "a");
+    self->port->now_ms += 20000; /* a pause of the process counts as one second */
+    time_pass(self, 1900);
+    assert_false(call->closed);
+    time_pass(self, 200);
+    assert_contains(call->headers, "no leader");
 }
 
 /* The response to an HTTP/1.0 request, or "" if the connection ends without one. */
@@ -277,11 +250,11 @@ static void livez_passes_unless_storage_has_failed(void **state) {
     assert_contains(response_to(self, "GET /livez HTTP/1.0\r\n\r\n"), " 503 ");
 }
 
-static void stall(fixture_t *self, const char *storage) {
-    self->storage = storage;
-    assert_contains(response_to(self, JSON_CALL("maintenance/status")), " 200 ");
-    time_pass_without_gateway(self, 500);
-    port_run(self->port);
+static void stall(fixture_t *self, bool disk_awaited) {
+    self->facts.leader = 1;
+    self->facts.availability = AVAILABILITY_STALLED;
+    self->facts.disk_awaited = disk_awaited;
+    time_pass(self, 500);
 }
 
 static void a_stalled_node_ends_its_streams_unless_it_waits_for_its_disk(void **state) {
@@ -289,9 +262,9 @@ static void a_stalled_node_ends_its_streams_unless_it_waits_for_its_disk(void **
     exchange_t *call = exchange_new(client_new(self->port), "/etcdserverpb.Lease/LeaseKeepAlive",
                                     "hasleader", "true");
     renewal_send(call, 'a');
-    stall(self, "waiting");
+    stall(self, true);
     assert_false(call->closed);
-    stall(self, "running");
+    stall(self, false);
     assert_contains(call->headers, "no leader");
 }
 
@@ -302,7 +275,7 @@ int main(void) {
         TEST(the_largest_response_is_sent_and_one_byte_more_is_refused),
         TEST(measuring_stops_at_the_limit),
         TEST(a_renewal_answers_the_earlier_ones_of_its_own_lease),
-        TEST(the_port_steps_aside_while_the_gateway_is_silent),
+        TEST(streams_end_after_three_seconds_without_a_leader),
         TEST(only_a_call_that_was_not_applied_gets_no_response),
         TEST(livez_passes_unless_storage_has_failed),
         TEST(a_stalled_node_ends_its_streams_unless_it_waits_for_its_disk),

@@ -7,7 +7,7 @@
 #include "actors/etcd/services/auth/admin.h"
 #include "broker/base/clock.h"
 
-#define SWITCH_DELAY_MS (NODE_POLL_MS + 50u)
+#define SWITCH_DELAY_MS 300u
 
 /* ---- Authenticate ---- */
 
@@ -187,10 +187,10 @@ const service_t auth_status_service = {.size = sizeof(task_t), .request = auth_s
 static void switch_confirm(void *hint) {
     task_t *task = hint;
     task->requester.sender = (sender_t){.kind = SENDER_LOCAL}; /* the caller may be locked out */
-    task_status_ask(task, task_status_acknowledge);
+    task_status_ask(task, task_acknowledge);
 }
 
-/* The client's next call may go to any node, which could refuse it until its next poll. */
+/* The client's next call may go to any node, which could refuse it until it has the change. */
 static void switched(void *hint, const native_answer_t *answer) {
     admin_task_t *self = hint;
     if (answer->code)

@@ -3,7 +3,7 @@
  * It checks only that a token is authentic and has not expired, and extends a token that is used.
  * Whether the user exists, and what it may do, is checked by the state for every native request. So
  * nothing about a user is cached here. The gateway decides who gets in (gateway/proxy.c), so it is
- * harmless that drax-etcd learns a moment late that logins were turned on or off.
+ * harmless that logins may be turned on or off during a call.
  *
  * The limits on failed logins protect the node and its log. They delay only the responses to wrong
  * passwords, because behind a proxy, all clients have the same address and the same connection. As
@@ -28,7 +28,7 @@ typedef enum {
      * and if that fails, it demotes itself instead of logging in again. */
     ACCESS_RENEWAL,
     ACCESS_WATCH, /* a login, but the method reports a denial in its own way */
-    ACCESS_OPEN   /* nothing; drax-etcd makes the native requests in its own name */
+    ACCESS_OPEN   /* nothing; the port makes the native requests in its own name */
 } access_t;
 
 typedef struct login {

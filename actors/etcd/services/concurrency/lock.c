@@ -6,7 +6,7 @@
  *
  * A call that fails or is cancelled deletes its key, so that it does not block the queue until its
  * lease ends. But a key that existed before and was not seen waiting is kept, because its owner may
- * be holding the lock. If the user has lost its rights meanwhile, drax-etcd itself deletes the key.
+ * be holding the lock. If the user has lost its rights meanwhile, the port itself deletes the key.
  */
 #include <assert.h>
 #include <inttypes.h>

@@ -148,12 +148,6 @@ void upstream_watches_orphaned(void *hint, const requester_t *requester, const f
         cancel_post(hint, requester, id);
 }
 
-void upstream_watches_disconnected(void *hint) {
-    upstream_watches_t *self = hint;
-    for (upstream_watch_t *watch; (watch = RB_MIN(upstream_watch_tree, &self->open)) != NULL;)
-        watch_reopen(watch);
-}
-
 void upstream_watches_free(upstream_watches_t *self) {
     assert(RB_EMPTY(&self->open));
     buffer_free(&self->message);

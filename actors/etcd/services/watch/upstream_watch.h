@@ -1,9 +1,9 @@
-/* upstream_watch.h: a native watch at the gateway, which outlives its connection.
+/* upstream_watch.h: a native watch at the gateway.
  *
- * An upstream watch delivers each change of a range of keys once and in order. If its connection
- * ends, for example because the gateway restarts, it watches again from the first revision that it
- * has not delivered, and keeps trying while the node has no quorum. It also watches again if the
- * gateway withdraws it because rights have changed, so every refusal arrives in the same way.
+ * An upstream watch delivers each change of a range of keys once and in order, and keeps trying to
+ * begin while the node has no quorum. If the gateway withdraws it because rights have changed, it
+ * watches again from the first revision that it has not delivered, so every refusal arrives in the
+ * same way.
  *
  * It buffers nothing. The gateway sends at most UPSTREAM_WATCH_CREDIT notifications after the last
  * upstream_watch_resume, and serves a watch that has fallen behind from the history.
@@ -63,7 +63,6 @@ void upstream_watch_rewind(upstream_watch_t *self, elements_t changes);
 /* The callbacks of native_options_t. `hint` is the upstream_watches_t. */
 void upstream_watches_notified(void *hint, uint64_t id, const fields_t *fields);
 void upstream_watches_orphaned(void *hint, const requester_t *requester, const fields_t *result);
-void upstream_watches_disconnected(void *hint);
 /* All watches must be closed. */
 void upstream_watches_free(upstream_watches_t *self);
 
