@@ -13,17 +13,24 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "broker/base/clock.h"
 #include "broker/base/minmax.h"
 
 #define EVENTS_PER_TURN 128
 #define ACCEPTS_PER_TURN 32u
-/* A step of a TLS handshake signs or verifies, which takes milliseconds with a large RSA key. */
-#define HANDSHAKE_STEPS_PER_TURN 8u
+/* A step of a TLS handshake signs or verifies, which takes milliseconds with a large RSA key. A turn
+ * begins no further step after they have taken this long. */
+#define HANDSHAKES_US 2000u
 #define WRITES_PER_TURN 8u /* of one connection */
+/* After a turn has written this much, each connection gets only one write. */
+#define TURN_WRITE_BYTES ((size_t) 1 << 20)
 #define READ_BYTES ((size_t) 64 << 10)
 #define ACCEPT_PAUSE_MS 100u
-/* Kept for surplus connections and for ZeroMQ, which aborts if it cannot open a file. */
+/* Kept for surplus connections, for native clients and for the process's other files. */
 #define RESERVED_FILES 256u
+/* If native clients have taken more than that, the port still leaves this many free, because ZeroMQ
+ * aborts if it cannot open a file. */
+#define SPARE_FILES 48u
 
 /* The kernel drops a client that has vanished, or has read nothing, for SILENCE_S. */
 #define SILENCE_S 60
@@ -43,15 +50,20 @@ struct sockets {
     server_t *server;
     int epoll, listeners[SETTINGS_ETCD_MAX];
     size_t listener_count;
-    uint64_t resume_ms; /* when accepting is tried again; 0: it is not paused */
+    uint64_t resume_ms;   /* when accepting is tried again; 0: it is not paused */
+    size_t written_bytes; /* in this turn */
     uint8_t input[READ_BYTES];
 };
 
-size_t sockets_max_connections(void) {
+static size_t max_files(void) {
     struct rlimit files;
     if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur > INT32_MAX)
         return INT32_MAX;
-    size_t count = (size_t) files.rlim_cur;
+    return (size_t) files.rlim_cur;
+}
+
+size_t sockets_max_connections(void) {
+    size_t count = max_files();
     return count / 2 > RESERVED_FILES ? count - RESERVED_FILES : count / 4;
 }
 
@@ -83,7 +95,7 @@ static bool socket_read(sockets_t *self, client_t *client, uint64_t now_ms) {
 }
 
 /* False if the connection has failed. `*more` tells whether output may be left. */
-static bool socket_write(client_t *client, bool *more) {
+static bool socket_write(sockets_t *self, client_t *client, bool *more) {
     *more = true;
     for (unsigned i = 0; i < WRITES_PER_TURN; i++) {
         slice_t output = connection_output(client->connection);
@@ -91,9 +103,12 @@ static bool socket_write(client_t *client, bool *more) {
             *more = false;
             break;
         }
+        if (i > 0 && self->written_bytes >= TURN_WRITE_BYTES)
+            break;
         ssize_t size = send(client->fd, output.data, output.size, MSG_NOSIGNAL);
         if (size < 0)
             return error_is_temporary();
+        self->written_bytes += (size_t) size;
         connection_sent(client->connection, (size_t) size);
         if ((size_t) size < output.size)
             break;
@@ -104,7 +119,7 @@ static bool socket_write(client_t *client, bool *more) {
 /* Writes, and follows the connection's state. False if the client must be closed. */
 static bool client_flush(sockets_t *self, client_t *client) {
     bool more;
-    if (!socket_write(client, &more))
+    if (!socket_write(self, client, &more))
         return false;
     connection_state_t state = connection_state(client->connection);
     if (state == CONNECTION_DEAD)
@@ -187,11 +202,15 @@ static bool listeners_set(sockets_t *self, int operation, uint32_t events) {
 }
 
 static void listener_serve(sockets_t *self, int listener, uint64_t now_ms) {
+    size_t files = max_files(), first_spare = files - MIN_OF(files / 16, SPARE_FILES);
     for (unsigned i = 0; i < ACCEPTS_PER_TURN; i++) {
         peer_t peer = {.v6 = {0}};
         socklen_t size = sizeof peer;
         int fd = accept4(listener, &peer.any, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
-        if (fd >= 0) {
+        if (fd >= 0 && (size_t) fd >= first_spare) { /* the kernel assigns the lowest number */
+            (void) close(fd);
+            errno = EMFILE;
+        } else if (fd >= 0) {
             client_open(self, fd, &peer, now_ms);
             continue;
         }
@@ -258,18 +277,21 @@ int sockets_fd(const sockets_t *self) {
 void sockets_serve(sockets_t *self, uint64_t now_ms) {
     struct epoll_event events[EVENTS_PER_TURN];
     int count = epoll_wait(self->epoll, events, EVENTS_PER_TURN, 0);
-    unsigned handshake_steps = 0;
+    uint64_t handshakes_us = 0;
     bool listener_ready = false;
     /* Serving one client frees no other, so the rest of the events stay valid. */
     for (int i = 0; i < count; i++) {
         client_t *client = events[i].data.ptr;
-        if (client && connection_is_handshaking(client->connection) &&
-            ++handshake_steps > HANDSHAKE_STEPS_PER_TURN)
+        bool handshake = client && connection_is_handshaking(client->connection);
+        if (handshake && handshakes_us >= HANDSHAKES_US)
             continue;
+        uint64_t began_us = handshake ? clock_now_us() : 0;
         if (!client)
             listener_ready = true;
         else if (!client_serve(self, client, events[i].events, now_ms))
             client_close(client);
+        if (handshake)
+            handshakes_us += clock_now_us() - began_us;
     }
     for (size_t i = 0; listener_ready && i < self->listener_count; i++)
         listener_serve(self, self->listeners[i], now_ms);
@@ -277,6 +299,7 @@ void sockets_serve(sockets_t *self, uint64_t now_ms) {
 
 void sockets_flush(sockets_t *self, uint64_t now_ms) {
     changed_flush(self);
+    self->written_bytes = 0;
     if (self->resume_ms && now_ms >= self->resume_ms && listeners_set(self, EPOLL_CTL_MOD, EPOLLIN))
         self->resume_ms = 0;
 }

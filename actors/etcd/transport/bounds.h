@@ -73,8 +73,9 @@
 
 /* ---- one turn ---- */
 
-#define BOUND_REQUESTS_PER_TURN 64u             /* of one stream */
-#define BOUND_UNPACKED_BYTES ((size_t) 4 << 20) /* of gzip; further messages wait */
-#define BOUND_BATCH_BYTES ((size_t) 48 << 10)   /* more output waits until this much is written */
+#define BOUND_REQUESTS_PER_TURN 64u           /* of one stream */
+#define BOUND_BATCH_BYTES ((size_t) 48 << 10) /* more output waits until this much is written */
+/* After a turn has decoded and encoded this much, large messages wait for the next one. */
+#define BOUND_CODED_BYTES ((size_t) 1 << 20)
 
 #endif

@@ -182,8 +182,8 @@ struct server {
     size_t connection_bytes; /* the estimated cost of each */
     size_t max_connections, max_streams;
     size_t connection_count, surplus_count, stream_count, due_count;
-    size_t unpacked_bytes; /* from gzip, in this turn */
-    bool scraped;          /* /metrics has been answered in this turn */
+    size_t coded_bytes; /* of requests and responses, in this turn */
+    bool scraped;       /* /metrics has been answered in this turn */
     uint64_t last_connection_id;
     TAILQ_HEAD(, connection) connections, changed, surplus;
     /* What the services do not hold waits for its client, and may belong to no user. So it makes

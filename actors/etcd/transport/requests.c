@@ -246,17 +246,18 @@ static ProtobufCMessage *compressed_decode(stream_t *self, slice_t packed, probl
         too_large(self, problem);
         return NULL;
     }
-    self->server->unpacked_bytes += size;
+    self->server->coded_bytes += size;
     uint8_t *data = gzip_unpack(packed, size, problem);
     ProtobufCMessage *request = data ? message_decode(self, (slice_t){data, size}, problem) : NULL;
     free(data);
     return request;
 }
 
-/* A few bytes can unpack to a thousand times as many, so the bytes that a turn reads do not bound
- * its work. Returns true if the frame has to wait for the next turn. */
+/* The bytes that a turn reads do not bound its work, because a few can complete a large message, or
+ * unpack to one. Returns true if the frame has to wait for the next turn. */
 static bool frame_postpone(stream_t *self, const frame_t *frame) {
-    if (!frame->compressed || self->server->unpacked_bytes < BOUND_UNPACKED_BYTES)
+    bool small = !frame->compressed && frame->size <= BOUND_SMALL_BYTES;
+    if (small || self->server->coded_bytes < BOUND_CODED_BYTES)
         return false;
     stream_wake(self);
     return true;
@@ -273,6 +274,7 @@ static delivery_t frame_deliver(stream_t *self, const frame_t *frame, problem_t 
     const call_handler_t *handler = &self->server->options.handler;
     if (frame_postpone(self, frame) || !memory_for_request(self, REQUEST_COPIES * frame->size))
         return DELIVERY_WAITS;
+    self->server->coded_bytes += frame->size;
     const ProtobufCMessage *request =
         (frame->compressed ? compressed_decode : message_decode)(self, frame->message, problem);
     if (!request)

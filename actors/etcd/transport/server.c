@@ -95,7 +95,10 @@ static void server_sweep(server_t *self) {
 
 static void stream_turn(server_t *self, stream_t *stream) {
     const call_handler_t *handler = &self->options.handler;
-    if (stream->was_congested && !call_congested(&stream->call)) {
+    bool drained = stream->was_congested && !call_congested(&stream->call);
+    if (drained && self->coded_bytes >= BOUND_CODED_BYTES) {
+        stream_wake(stream); /* because the services may send its next page at once */
+    } else if (drained) {
         stream->was_congested = false;
         if (stream->serving && !stream_has_ended(stream))
             handler->drained(handler->self, &stream->call, self->now_ms);
@@ -120,7 +123,7 @@ static void stream_turn(server_t *self, stream_t *stream) {
 
 void server_turn(server_t *self, uint64_t now_ms) {
     self->now_ms = now_ms;
-    self->unpacked_bytes = 0;
+    self->coded_bytes = 0;
     self->scraped = false;
     if (now_ms >= self->sweep_ms)
         server_sweep(self);

@@ -316,6 +316,7 @@ static uint8_t *chunk_add(stream_t *self, size_t size) {
     if (!self->out_bytes)
         self->moved_ms = self->server->now_ms;
     self->out_bytes += size;
+    self->server->coded_bytes += size;
     if (self->metrics)
         metric_add(&self->server->options.stats->sent_bytes, size);
     self->was_congested |= self->out_bytes >= CALL_CONGESTED_BYTES;

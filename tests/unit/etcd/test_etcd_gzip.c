@@ -83,7 +83,7 @@ static void a_stream_may_compress_some_messages(void **state) {
 }
 
 static void a_turn_unpacks_a_bounded_amount(void **state) {
-    enum { FIRST_TURN = BOUND_UNPACKED_BYTES / PORT_REQUEST_BYTES + 1, COUNT = 2 * FIRST_TURN };
+    enum { FIRST_TURN = BOUND_CODED_BYTES / PORT_REQUEST_BYTES + 1, COUNT = 2 * FIRST_TURN };
     port_t *port = *state;
     packed_t message = packed_of(PORT_REQUEST_BYTES);
     exchange_t *exchange = exchange_watch(client_new(port));
@@ -97,12 +97,36 @@ static void a_turn_unpacks_a_bounded_amount(void **state) {
     assert_int_equal(port->requests, 1 + COUNT);
 }
 
+static void only_small_messages_overtake_in_a_turn_that_is_used_up(void **state) {
+    static const uint8_t large[PREFIX_BYTES + 4099] = {0, 0, 0, 0x10, 3, 0x7a, 0x80, 0x20};
+    port_t *port = *state;
+    packed_t message = packed_of(PORT_REQUEST_BYTES);
+    exchange_t *exchanges[3];
+    call_t *calls[3];
+    for (size_t i = 0; i < 3; i++) {
+        exchanges[i] = exchange_watch(client_new(port));
+        calls[i] = port->call;
+        call_pause(calls[i], true);
+    }
+    for (size_t bytes = 0; bytes < BOUND_CODED_BYTES; bytes += PORT_REQUEST_BYTES)
+        exchange_write(exchanges[0], message.data, message.size, false);
+    exchange_write(exchanges[1], large, sizeof large, false);
+    exchange_write(exchanges[2], "\0\0\0\0\0", PREFIX_BYTES, false);
+    for (size_t i = 0; i < 3; i++)
+        call_pause(calls[i], false);
+    server_turn(port->server, port->now_ms);
+    assert_ptr_equal(port->call, calls[2]);
+    server_turn(port->server, port->now_ms);
+    assert_ptr_equal(port->call, calls[1]);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         PORT_TEST(the_unpacked_size_is_limited),
         PORT_TEST(a_damaged_message_is_refused),
         PORT_TEST(a_stream_may_compress_some_messages),
         PORT_TEST(a_turn_unpacks_a_bounded_amount),
+        PORT_TEST(only_small_messages_overtake_in_a_turn_that_is_used_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
