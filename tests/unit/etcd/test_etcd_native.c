@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "actors/etcd/services/native.h"
+#include "actors/etcd/services/watch/upstream_watch.h"
 #include "broker/error.h"
 #include "broker/limits.h"
 #include "tests/support/test.h"
@@ -17,6 +18,7 @@ typedef struct received {
     uint64_t origin;
     sender_t sender;
     uint8_t client[16];
+    uint64_t from;
 } received_t;
 
 typedef struct fixture {
@@ -62,8 +64,8 @@ static void gateway_take(void *hint, const requester_t *requester, const buffer_
     request_t request;
     rpc_error_t error;
     assert_int_equal(request_decode((slice_t){message->data, message->size}, &request, &error), 0);
-    self->last =
-        (received_t){request.msgid, request.seq, requester->origin, requester->sender, {0}};
+    self->last = (received_t){request.msgid,     request.seq, requester->origin,
+                              requester->sender, {0},         request.from};
     if (request.client.size == sizeof self->last.client)
         memcpy(self->last.client, request.client.data, request.client.size);
     self->unread++;
@@ -346,6 +348,30 @@ static void cancelled_requests_count_until_they_are_answered(void **state) {
     assert_int_equal(self->first.state, REQUEST_SENT);
 }
 
+static void a_withdrawn_watch_continues_where_it_was(void **state) {
+    static const upstream_watch_handler_t handler;
+    fixture_t *self = *state;
+    upstream_watches_t watches = {.native = self->native};
+    upstream_watch_t watch = {.watches = &watches,
+                              .requester = &self->alice,
+                              .handler = &handler,
+                              .span = {.start = slice_of_text("k"), .single = true}};
+    upstream_watch_resume(&watch);
+    respond(self, &watch.request, receive(self), RPC_OK);
+    buffer_t note = {0};
+    map_t map = map_begin(&note);
+    map_str(&map, "denied", "the policy has changed");
+    map_uint(&map, "compacted", 7);
+    fields_t fields;
+    assert_true(fields_open(&fields, (slice_t){note.data, note.size}));
+    upstream_watches_notified(&watches, watch.id, &fields);
+    uint64_t from = receive(self).from;
+    upstream_watch_close(&watch);
+    upstream_watches_free(&watches);
+    buffer_free(&note);
+    assert_int_equal(from, 7);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_open, fixture_close)
 
 int main(void) {
@@ -364,6 +390,7 @@ int main(void) {
         TEST(a_large_response_ends_the_turn_and_keeps_only_large_ones_out),
         TEST(a_full_inbox_still_takes_an_immediate_refusal),
         TEST(cancelled_requests_count_until_they_are_answered),
+        TEST(a_withdrawn_watch_continues_where_it_was),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
