@@ -208,7 +208,8 @@ class SickMember(ApiServerTestCase, PatroniTestCase):
                 struck = time.monotonic()
                 if grace_s:
                     time.sleep(grace_s + OBSERVED_S)
-                aside = node.alive() and node.status()["availability"] in ASIDE
+                ended = any("actors ended with" in line for line in node.log[-10:])  # as threads
+                aside = node.alive() and (ended or node.status()["availability"] in ASIDE)
             self.connected_wait()
         failures = [(round(began - struck, 1), error) for began, error in clients.failures()]
         print(f"{fault.__name__} {role}: {len(failures)} of {len(clients.results)} calls failed",
