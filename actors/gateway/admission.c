@@ -47,7 +47,7 @@ static bool may_read(const account_t *account, const shares_t *shares) {
 static uint32_t answer_expected(const admission_t *self, const pending_t *pending) {
     const account_t *account = pending->account;
     bool small = account->window && account->answer_bytes <= ADMISSION_SMALL_BYTES;
-    if (self->wary && pending->method == METHOD_TXN && !pending->unchecked)
+    if (self->wary && pending->method == METHOD_TXN && pending->stage == STAGE_READ_QUEUED)
         return small ? ADMISSION_GUESS_BYTES : ADMISSION_TXN_GUESS_BYTES; /* of many values */
     uint32_t guess = self->wary ? ADMISSION_GUESS_BYTES : ADMISSION_SMALL_BYTES;
     return account->window ? (uint32_t) account->answer_bytes : guess;
@@ -82,9 +82,7 @@ pending_t *admission_next(admission_t *self, pendings_t *pendings) {
     return NULL;
 }
 
-void admission_returned(admission_t *self, pendings_t *pendings, pending_t *pending) {
-    account_t *account = pending->account;
-    pendings_reading_end(pendings, pending);
+void admission_returned(admission_t *self, account_t *account) {
     self->wary = ADMISSION_WARY;
     if (account->answer_bytes < ADMISSION_GUESS_BYTES) { /* its past may have misled */
         account->answer_bytes = 0;

@@ -41,6 +41,6 @@ pending_t *admission_next(admission_t *self, pendings_t *pendings);
 void admission_answered(admission_t *self, account_t *account, size_t size);
 
 /* Storage handed back a read that had gone; it is to be added again. */
-void admission_returned(admission_t *self, pendings_t *pendings, pending_t *pending);
+void admission_returned(admission_t *self, account_t *account);
 
 #endif

@@ -106,7 +106,7 @@ bool gateway_answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
     account_t *account;
     slow_log_answered(&self->slow_log, self->log, pending, outcome, self->now_ms);
     response_make(self, pending->envelope, msgid, outcome);
-    if (pending->reading)
+    if (stage_is_with_storage(pending->stage))
         admission_answered(&self->admission, pending->account, outcome.size);
     if (pending->lock)
         waits_close(self->locks.waits, &pending->lock);
@@ -121,7 +121,7 @@ void gateway_forget(gateway_actor_t *self, uint64_t token) {
     envelope_t *envelope;
     account_t *account;
     assert(pending);
-    if (pending->reading)
+    if (stage_is_with_storage(pending->stage))
         admission_answered(&self->admission, pending->account, 0);
     pendings_close(self->pendings, pending, &envelope, &account);
     free(envelope);

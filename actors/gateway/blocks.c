@@ -71,6 +71,7 @@ void gateway_client_write(gateway_actor_t *self, pending_t *pending, slice_t com
     block_item_t *block = command_add(self, token, command, self->now_ms);
     if (!block)
         return;
+    pendings_stage_set(self->pendings, pending, STAGE_PROPOSED);
     pending->account->last_block = block->number;
     /* A request that has waited in order.c is older than the block. */
     if (pending->taken_ms && pending->taken_ms < block->taken_ms)
@@ -277,7 +278,7 @@ static uint64_t open_until(const gateway_actor_t *self) {
         return 0; /* the leader may be waiting for it */
     if (self->raft.rtt_ms < GATEWAY_FAR_MS && self->open->count < before)
         return opened_ms + GATEWAY_GATHER_MS;
-    if (self->open->count < gateway_reads_in_hand(self) / GATEWAY_MIXED_SHARE)
+    if (self->open->count < pendings_count_queries(self->pendings) / GATEWAY_MIXED_SHARE)
         return opened_ms + GATEWAY_MIXED_MS;
     return 0;
 }

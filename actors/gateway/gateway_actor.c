@@ -6,6 +6,7 @@
 
 #include "actors/gateway/internal.h"
 #include "actors/gateway/limits/space.h"
+#include "broker/base/minmax.h"
 #include "broker/limits.h"
 
 /* ---- time ---- */
@@ -84,39 +85,15 @@ static void unsent_turn(gateway_actor_t *self) {
 
 /* ---- requests ---- */
 
-/* Whether the request names the place from which it continues, so that a read index would not
- * change what it gets. Native watches still take one: their clients resume them all at once, and
- * rely on its failure to leave a node that has no quorum. */
-static bool continues(const envelope_t *envelope, const request_t *request) {
-    if (method_watches(request->method))
-        return request->from && envelope->connection == CONNECTION_PROXY;
-    return request->method == METHOD_SNAPSHOT && request->snapshot;
-}
-
-static pending_kind_t kind_of(const request_t *request) {
-    switch (request_kind(request)) {
-    case METHOD_KIND_READ:
-        return request->stale ? PENDING_STALE : PENDING_READ;
-    case METHOD_KIND_WRITE:
-        return PENDING_WRITE;
-    case METHOD_KIND_LOCAL: /* of a user: senders.c */
-        return PENDING_STALE;
-    case METHOD_KIND_ADMIN:
-        return request->sender.kind == SENDER_USER ? PENDING_READ : PENDING_ADMIN;
-    case METHOD_KIND_WATCH:
-    case METHOD_KIND_LOCK:
-        break;
-    }
-    abort(); /* connection_handlers serves these at once */
-}
-
 static void request_local(gateway_actor_t *self, envelope_t **envelope, const request_t *request,
                           uint64_t now_ms) {
-    uint64_t token;
+    pending_t *pending;
     bool wait = gateway_local_waits(self, &request->sender) && !self->stopping;
-    if (wait && pendings_open(self->pendings, envelope, PENDING_LOCAL, request, NULL, 0,
-                              now_ms + GATEWAY_LOCAL_MS, &token) == 0)
+    if (wait && pendings_open(self->pendings, envelope, request, NULL, 0, now_ms + GATEWAY_LOCAL_MS,
+                              &pending) == 0) {
+        pendings_stage_set(self->pendings, pending, STAGE_AWAITING_NODE);
         return;
+    }
     buffer_t outcome = {0};
     gateway_local(self, request->method, &request->sender, &outcome);
     answer_at_once(self, envelope, request->msgid, &outcome);
@@ -161,57 +138,16 @@ typedef void connection_handler_t(gateway_actor_t *self, envelope_t **envelope,
 
 static connection_handler_t *const connection_handlers[METHOD_END] = {METHODS_CONNECTION(HANDLER)};
 
-static void request_serve(gateway_actor_t *self, envelope_t **envelope, const request_t *request,
-                          slice_t payload, uint64_t now_ms) {
-    pending_kind_t kind = continues(*envelope, request) ? PENDING_STALE : kind_of(request);
-    bool ordered = kind == PENDING_WRITE || request->method == METHOD_TXN;
-    bool unchecked = ordered && gateway_write_needs_check(self, *envelope);
-    (*envelope)->irreplaceable = kind == PENDING_WRITE && !request->client.size &&
-                                 (*envelope)->connection == CONNECTION_PROXY;
-    if (unchecked)
-        kind = PENDING_READ;
-    bool read = kind == PENDING_READ || kind == PENDING_STALE;
-    payload = gateway_command(self, &request->sender, payload);
-    payload_t *kept = read && payload.size ? payload_copy(payload.data, payload.size) : NULL;
-    size_t size = payload.size + ((*envelope)->size > GATEWAY_SMALL_BYTES ? (*envelope)->size : 0);
-    uint64_t token = 0;
-    int rc = !payload.size || (read && !kept)
-                 ? DRAX_ENOMEM
-                 : pendings_open(self->pendings, envelope, kind, request, kept, size,
-                                 now_ms + LIMIT_REQUEST_TIMEOUT_MS, &token);
-    payload_unref(&kept);
-    if (rc) {
-        refuse(self, envelope, request->msgid, RPC_UNAVAILABLE, REASON_BUSY,
-               "too many requests are waiting");
-        return;
-    }
-    pending_t *pending = pendings_find(self->pendings, token);
-    pending->taken_ms = self->taken_ms;
-    pending->key = slow_log_key(request);
-    if (unchecked)
-        pendings_uncheck(self->pendings, pending);
-    if (method_watches(request->method))
-        gateway_watch_begin(self, request);
-    if (request->method == METHOD_LOCK)
-        gateway_lock_begin(self, token, request, now_ms);
-    if (kind == PENDING_ADMIN)
-        gateway_audit(self, request, (slice_t){NULL, 0});
-    if (ordered && !unchecked)
-        gateway_order(self, token, payload, now_ms);
-    else if (read)
-        gateway_read(self, token);
-    else
-        gateway_admin(self, token, request);
-}
-
 /* Whether the request fails at once, so that its client tries another node. A client of the local
  * socket has no other node. */
 static bool is_turned_away(const gateway_actor_t *self, const envelope_t *envelope,
                            const request_t *request) {
     if (!probe_refuses(&self->probe) || envelope->connection == CONNECTION_LOCAL)
         return false;
-    pending_kind_t kind = kind_of(request);
-    return kind == PENDING_WRITE || kind == PENDING_READ;
+    method_kind_t kind = request_kind(request);
+    if (kind == METHOD_KIND_ADMIN) /* the check of a user needs a read index */
+        return request->sender.kind == SENDER_USER;
+    return kind == METHOD_KIND_WRITE || (kind == METHOD_KIND_READ && !request->stale);
 }
 
 void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t payload,
@@ -251,8 +187,9 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
         const char *why = availability_text(self->probe.availability);
         refuse(self, envelope, request.msgid, RPC_UNAVAILABLE, REASON_ASIDE,
                self->raft.problem[0] ? self->raft.problem : why);
-    } else {
-        request_serve(self, envelope, &request, payload, now_ms);
+    } else if (gateway_request_open(self, envelope, &request, payload) != 0) {
+        refuse(self, envelope, request.msgid, RPC_UNAVAILABLE, REASON_BUSY,
+               "too many requests are waiting");
     }
     buffer_free(&copy);
     free(*envelope);
@@ -336,7 +273,7 @@ static void gateway_receive(void *hint, message_t *message, uint64_t now_ms) {
         gateway_refused(self, &message->refused, now_ms);
         break;
     case MESSAGE_READ_READY:
-        gateway_held_ready(self, &message->read);
+        gateway_read_index(self, &message->read);
         break;
     case MESSAGE_READ_FAILED:
         gateway_reads_refused(self);
@@ -426,6 +363,7 @@ static int gateway_turn(void *hint, uint64_t now_ms) {
                           now_ms);
     gateway_order_turn(self);
     bool block_left = gateway_blocks_turn(self, now_ms);
+    gateway_requests_expire(self);
     gateway_reads_turn(self, block_left, now_ms);
     if (self->options.probes)
         availability_turn(self);
@@ -439,17 +377,13 @@ static int gateway_turn(void *hint, uint64_t now_ms) {
 
 static uint64_t gateway_deadline(const void *hint, uint64_t now_ms) {
     const gateway_actor_t *self = hint;
-    uint64_t at = gateway_blocks_deadline(self);
-    uint64_t ordered = gateway_order_deadline(self);
-    at = ordered < at ? ordered : at;
-    uint64_t reads = gateway_reads_deadline(self);
-    at = reads < at ? reads : at;
-    uint64_t watches = gateway_watches_deadline(self);
-    at = watches < at ? watches : at;
-    uint64_t locks = gateway_locks_deadline(self);
-    at = locks < at ? locks : at;
-    uint64_t readiness = gateway_readiness_deadline(self);
-    at = readiness < at ? readiness : at;
+    uint64_t at = gateway_requests_deadline(self);
+    at = MIN_OF(at, gateway_blocks_deadline(self));
+    at = MIN_OF(at, gateway_order_deadline(self));
+    at = MIN_OF(at, gateway_reads_deadline(self));
+    at = MIN_OF(at, gateway_watches_deadline(self));
+    at = MIN_OF(at, gateway_locks_deadline(self));
+    at = MIN_OF(at, gateway_readiness_deadline(self));
     if (self->options.probes && self->probe.due_ms < at)
         at = self->probe.due_ms;
     if (pendings_unsent(self->pendings) && now_ms + GATEWAY_UNSENT_RETRY_MS < at)
@@ -480,13 +414,12 @@ static bool gateway_stopped(const void *hint) {
 static void gateway_figures(void *hint, uint64_t now_ms) {
     gateway_actor_t *self = hint;
     stats_gateway_t *figures = &self->options.stats->gateway;
-    uint64_t waiting = 0;
     (void) now_ms;
-    for (lock_item_t *item = waits_first(self->locks.waits); item; item = waits_next(item))
-        waiting++;
-    metric_set(&figures->locks_waiting, waiting);
+    metric_set(&figures->locks_waiting, pendings_count_stage(self->pendings, STAGE_LOCK_QUEUED));
     metric_set(&figures->writes_pending,
-               pendings_count_kind(self->pendings, PENDING_WRITE) - waiting);
+               pendings_count_stage(self->pendings, STAGE_COUNTING) +
+                   pendings_count_stage(self->pendings, STAGE_WRITE_QUEUED) +
+                   pendings_count_stage(self->pendings, STAGE_PROPOSED));
     metric_set(&figures->watches, watches_count(self->watch.table));
 }
 

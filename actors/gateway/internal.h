@@ -1,11 +1,12 @@
 /* internal.h: the gateway actor's insides, shared by its files:
  *
  *   gateway_actor.c  life, requests in, messages, turns
+ *   requests.c       routes a request through its stages (stage.h)
  *   order.c          when a write may enter a block
  *   count_ahead.c    deletions that may be large
  *   blocks.c         writes: blocks, proposed in order until their results come
  *   reads.c          reads: queries to storage, read indexes from raft
- *   held.c           what storage answers; on a quiet gateway held until the read index is known
+ *   held.c           on a quiet gateway, answers are held until the read index is known
  *   events.c         what watches hear
  *   watch.c          watches and long polls: how they begin, wait and end
  *   locks.c          requests that wait for a lock
@@ -260,6 +261,17 @@ struct gateway_actor {
     buffer_t scratch, response, command;
 };
 
+/* requests.c */
+/* Opens a request that cannot be answered at once, and passes it on. Fails as pendings_open. */
+int gateway_request_open(gateway_actor_t *self, envelope_t **envelope, const request_t *request,
+                         slice_t payload);
+/* Storage's answers to queries, and raft's read index for answers that are held. */
+void gateway_answers(gateway_actor_t *self, const message_answer_t *answers);
+void gateway_read_index(gateway_actor_t *self, const message_read_t *ready);
+/* Ends the requests in the list by age whose time is over. */
+void gateway_requests_expire(gateway_actor_t *self);
+uint64_t gateway_requests_deadline(const gateway_actor_t *self);
+
 /* answers.c */
 /* Sends `message`, or keeps it until the client takes it; its memory may be taken over. `account`
  * may be NULL. DRAX_ETOOLARGE: there is no room to keep it. DRAX_ENOTFOUND: the client is gone.
@@ -309,8 +321,8 @@ uint64_t gateway_blocks_deadline(const gateway_actor_t *self);
 void gateway_blocks_free(gateway_actor_t *self);
 
 /* order.c */
-/* A write, or a txn without writes, that came at `received_ms`. It goes on now or when it may. */
-void gateway_order(gateway_actor_t *self, uint64_t token, slice_t command, uint64_t received_ms);
+/* A write, or a txn without writes. It goes on now or when it may. */
+void gateway_order(gateway_actor_t *self, pending_t *pending, slice_t command);
 void gateway_order_turn(gateway_actor_t *self);
 uint64_t gateway_order_deadline(const gateway_actor_t *self);
 void gateway_order_free(gateway_actor_t *self);
@@ -320,6 +332,7 @@ void gateway_order_free(gateway_actor_t *self);
  * used. */
 void gateway_count_ahead_begin(gateway_actor_t *self, counting_t *counting, uint64_t token,
                                const payload_t *command, uint64_t received_ms);
+void gateway_count_ahead_answer(pending_t *pending, slice_t outcome);
 /* Does it still wait for its keys to be counted? Then ask again at gateway_count_ahead_deadline. */
 bool gateway_count_ahead_waits(gateway_actor_t *self, counting_t *counting, pending_t *pending);
 uint64_t gateway_count_ahead_deadline(const counting_t *counting);
@@ -327,8 +340,8 @@ uint64_t gateway_count_ahead_deadline(const counting_t *counting);
 /* locks.c */
 int gateway_locks_init(gateway_locks_t *self);
 void gateway_locks_free(gateway_locks_t *self);
-/* A lock request was opened as `token`. */
-void gateway_lock_begin(gateway_actor_t *self, uint64_t token, const request_t *request,
+/* A lock request was opened. */
+void gateway_lock_begin(gateway_actor_t *self, pending_t *pending, const request_t *request,
                         uint64_t now_ms);
 /* It waits, as `waiter`. */
 void gateway_lock_waits(gateway_actor_t *self, uint64_t token, uint64_t waiter);
@@ -350,7 +363,14 @@ bool gateway_locks_command(gateway_actor_t *self, buffer_t *out);
 uint64_t gateway_locks_deadline(const gateway_actor_t *self);
 
 /* reads.c */
-size_t gateway_reads_in_hand(const gateway_actor_t *self);
+/* Queues the request's query. `queued` is STAGE_CHECK_QUEUED or STAGE_READ_QUEUED. */
+void gateway_read(gateway_actor_t *self, pending_t *pending, stage_t queued);
+/* Storage had no room for the answer, so the query is queued again. `pending` may be NULL. */
+void gateway_read_returned(gateway_actor_t *self, pending_t *pending);
+/* Notes that storage has answered, for gateway_read_waited. */
+void gateway_read_served(gateway_actor_t *self, const pending_t *pending);
+/* Whether a query that expires has lost its time to other queries. */
+bool gateway_read_waited(const gateway_actor_t *self, const pending_t *pending);
 /* `block_left`: in this turn, so reads that would wait for more go along. */
 void gateway_reads_turn(gateway_actor_t *self, bool block_left, uint64_t now_ms);
 /* Sends the reads of probe.h. */
@@ -360,15 +380,12 @@ void gateway_reads_refused(gateway_actor_t *self);
 uint64_t gateway_reads_deadline(const gateway_actor_t *self);
 
 /* held.c */
-/* The read waits for its turn. */
-void gateway_read(gateway_actor_t *self, uint64_t token);
-/* May the answers to this turn's linearizable queries be held? */
-bool gateway_held_may(const gateway_actor_t *self);
-/* They are, as self->read_id: `queries` (shared) goes to storage. */
+/* Sends `queries` (shared) to storage, and holds their answers. */
 void gateway_held_begin(gateway_actor_t *self, payload_t *queries, size_t count);
-void gateway_held_ready(gateway_actor_t *self, const message_read_t *ready);
-/* Storage's answers to queries, held ones and others. */
-void gateway_answers(gateway_actor_t *self, const message_answer_t *answers);
+/* Takes a read index. Returns the answers that may be given out now (owned), or NULL. */
+payload_t *gateway_held_ready(gateway_actor_t *self, const message_read_t *ready);
+/* Takes answers that have a held_id. Returns true if they may be given out now. */
+bool gateway_held_answers(gateway_actor_t *self, const message_answer_t *answers);
 /* Raft came anew, and knows of no held reads: their queries wait in storage, as others do. */
 void gateway_held_park(gateway_actor_t *self);
 void gateway_held_end(gateway_actor_t *self);
@@ -378,12 +395,6 @@ void gateway_held_end(gateway_actor_t *self);
 const rpc_error_t *gateway_refusal(const gateway_actor_t *self, const request_t *request);
 /* The payload with its sender, borrowed until the next call; size 0: no memory. */
 slice_t gateway_command(gateway_actor_t *self, const sender_t *sender, slice_t payload);
-/* Storage has said whether the user may have what the gateway serves itself. False: ask again. */
-bool gateway_permission_answer(gateway_actor_t *self, uint64_t token, slice_t outcome);
-/* Adds the query whether a write's key is a user's (unknown_users.c), and takes storage's
- * answer. */
-void gateway_check_query_add(const pending_t *pending, uint64_t token, buffer_t *queries);
-void gateway_check_answer(gateway_actor_t *self, uint64_t token, slice_t outcome);
 /* A line for the log. `name`: of a user. */
 void gateway_audit(const gateway_actor_t *self, const request_t *request, slice_t name);
 
@@ -397,8 +408,9 @@ const rpc_error_t *gateway_proxy_refusal(const gateway_actor_t *self, const enve
                                            const request_t *request);
 
 /* unknown_users.c */
-/* Must a write in this envelope wait until storage has confirmed that a user has its key? */
+/* Must this write of a SENDER_USER wait until storage has confirmed that a user has its key? */
 bool gateway_write_needs_check(gateway_actor_t *self, const envelope_t *envelope);
+void gateway_unknown_user_confirmed(gateway_actor_t *self, account_t *account);
 /* Lets the writes go on whose key storage has confirmed. */
 void gateway_unknown_users_turn(gateway_actor_t *self);
 
@@ -423,7 +435,9 @@ bool gateway_node_known(const gateway_actor_t *self);
 /* Whether the response to ping, status or key_on must wait, because the node is starting or has not
  * yet switched its client port to encryption. */
 bool gateway_local_waits(const gateway_actor_t *self, const sender_t *asker);
-void gateway_admin(gateway_actor_t *self, uint64_t token, const request_t *request);
+/* Passes the request to raft. `user`: the name for the log, if a user has sent it. */
+void gateway_admin(gateway_actor_t *self, pending_t *pending, const request_t *request,
+                   slice_t user);
 void gateway_admin_result(gateway_actor_t *self, const message_t *message);
 
 /* watch.c */

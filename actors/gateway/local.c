@@ -133,9 +133,9 @@ void gateway_local_turn(gateway_actor_t *self) {
         return;
     pending_t *next;
     for (pending_t *pending = pendings_oldest(self->pendings);
-         pending && pendings_count_kind(self->pendings, PENDING_LOCAL); pending = next) {
+         pending && pendings_count_stage(self->pendings, STAGE_AWAITING_NODE); pending = next) {
         next = pendings_newer(self->pendings, pending);
-        if (pending->kind == PENDING_LOCAL &&
+        if (pending->stage == STAGE_AWAITING_NODE &&
             !gateway_local_waits(self, &pending->envelope->sender))
             gateway_local_answer(self, pendings_token(self->pendings, pending));
     }
@@ -219,7 +219,11 @@ static bool adds_loopback(const config_t *members, const request_t *request, con
     return spread;
 }
 
-void gateway_admin(gateway_actor_t *self, uint64_t token, const request_t *request) {
+void gateway_admin(gateway_actor_t *self, pending_t *pending, const request_t *request,
+                   slice_t user) {
+    uint64_t token = pendings_token(self->pendings, pending);
+    pendings_stage_set(self->pendings, pending, STAGE_WITH_RAFT);
+    gateway_audit(self, request, user);
     message_t message = {.kind = MESSAGE_ADMIN};
     message.admin.token = token;
     message.admin.op = admin_op(request->method);
@@ -300,7 +304,7 @@ static void admin_fail(gateway_actor_t *self, uint64_t token, const message_t *r
 void gateway_admin_result(gateway_actor_t *self, const message_t *message) {
     const message_admin_t *admin = &message->admin;
     pending_t *pending = pendings_find(self->pendings, admin->token);
-    if (!pending || pending->kind != PENDING_ADMIN)
+    if (!pending || pending->stage != STAGE_WITH_RAFT)
         return;
     if (admin->code) {
         admin_fail(self, admin->token, message);
@@ -308,7 +312,7 @@ void gateway_admin_result(gateway_actor_t *self, const message_t *message) {
     }
     if (admin->op == ADMIN_KEY_ON) {
         self->key_on_done = true;
-        pendings_turn_into(self->pendings, pending, PENDING_LOCAL);
+        pendings_stage_set(self->pendings, pending, STAGE_AWAITING_NODE);
         return;
     }
     buffer_t outcome = {0};

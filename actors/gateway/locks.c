@@ -61,13 +61,12 @@ bool gateway_locks_command(gateway_actor_t *self, buffer_t *out) {
 
 /* ---- how they come ---- */
 
-void gateway_lock_begin(gateway_actor_t *self, uint64_t token, const request_t *request,
+void gateway_lock_begin(gateway_actor_t *self, pending_t *pending, const request_t *request,
                         uint64_t now_ms) {
-    pending_t *pending = pendings_find(self->pendings, token);
     lock_item_t spec = {
         .account = pending->account,
         .msgid = request->msgid,
-        .token = token,
+        .token = pendings_token(self->pendings, pending),
         .arrived_ms = now_ms,
         .ttl_ms = request->ttl_ms,
         .connection_id =
@@ -102,6 +101,7 @@ void gateway_lock_waits(gateway_actor_t *self, uint64_t token, uint64_t waiter) 
     uint64_t check_ms = item->arrived_ms + GATEWAY_WAITS_CHECK_MS;
     if (!waits_first(locks->waits) || check_ms < locks->check_ms)
         locks->check_ms = check_ms;
+    pendings_stage_set(self->pendings, pending, STAGE_LOCK_QUEUED);
     waits_waiter_set(locks->waits, item, waiter);
     if (item->cancelled)
         number_push(locks, WAIT_CANCEL, waiter);

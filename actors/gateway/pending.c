@@ -18,9 +18,8 @@ struct pendings {
     uint32_t touched;        /* slots from here on were never used, nor their memory */
     uint32_t generation;     /* of a slot's first use */
     uint32_t oldest, newest; /* index + 1 */
-    size_t kinds[PENDING_LOCAL + 1];
-    size_t unchecked;   /* of all accounts */
-    size_t reading;     /* of all accounts */
+    uint32_t stages[STAGE_COUNT];
+    uint32_t queries, linearizable;
     zhashx_t *accounts; /* by routing id */
     TAILQ_HEAD(, account) unsent;
 };
@@ -185,6 +184,52 @@ static void age_remove(pendings_t *self, const pending_t *pending) {
         self->newest = pending->older;
 }
 
+typedef enum { LEAVE = -1, ENTER = 1 } direction_t;
+
+/* Counts the request into or out of every sum that depends on its stage. */
+static inline void sums_update(pendings_t *self, const pending_t *pending, direction_t direction) {
+    account_t *account = pending->account;
+    uint32_t step = (uint32_t) direction;
+    if (pending->stage != STAGE_FREE)
+        self->stages[pending->stage] += step;
+    if (!stage_has_query(pending->stage))
+        return;
+    self->queries += step;
+    if (!pending->stale)
+        self->linearizable += step;
+    if (pending_is_unchecked(pending))
+        account->unchecked += step;
+    else if (pending->method == METHOD_TXN && pending->stage != STAGE_BEHIND_WRITES)
+        account->txn_reads += step;
+    if (!stage_is_with_storage(pending->stage))
+        return;
+    account->reading += step;
+    if (direction == ENTER)
+        shares_take(self->shares, pending->share, POOL_READ_BYTES, pending->answer_bytes);
+    else
+        shares_give(self->shares, pending->share, POOL_READ_BYTES, pending->answer_bytes);
+}
+
+void pendings_stage_set(pendings_t *self, pending_t *pending, stage_t stage) {
+    assert(stage_may_change(pending->kind, pending->stage, stage));
+    bool aged = pending_ages(pending);
+    sums_update(self, pending, LEAVE);
+    pending->stage = stage;
+    sums_update(self, pending, ENTER);
+    if (!aged && pending_ages(pending))
+        age_push(self, (uint32_t) (pending - self->slots));
+    else if (aged && !pending_ages(pending))
+        age_remove(self, pending);
+    if (!pending->account->unchecked)
+        pending->account->admitted = false;
+}
+
+void pendings_index_require(pendings_t *self, pending_t *pending) {
+    assert(pending->stale && stage_has_query(pending->stage));
+    pending->stale = false;
+    self->linearizable++;
+}
+
 /* A conditional write of Kubernetes has three parts: a compare, a put or delete, and a get. */
 #define NARROW_TXN_PARTS 8u
 
@@ -197,16 +242,13 @@ static int part_widens(void *hint, const request_t *part, bool compare) {
 
 static bool is_wide(const request_t *request) {
     size_t count = 0;
-    if (request->method == METHOD_UNKNOWN || request_kind(request) != METHOD_KIND_WRITE)
-        return false;
     if (request->method == METHOD_TXN)
         return txn_visit(request, part_widens, &count) != 0;
     return part_widens(&count, request, false) != 0;
 }
 
-int pendings_open(pendings_t *self, envelope_t **envelope, pending_kind_t kind,
-                  const request_t *request, payload_t *bytes, size_t size, uint64_t deadline_ms,
-                  uint64_t *token) {
+int pendings_open(pendings_t *self, envelope_t **envelope, const request_t *request,
+                  payload_t *bytes, size_t size, uint64_t deadline_ms, pending_t **out) {
     account_t *account = pendings_account(self, *envelope);
     if (!account)
         return DRAX_EAGAIN;
@@ -222,10 +264,11 @@ int pendings_open(pendings_t *self, envelope_t **envelope, pending_kind_t kind,
     assert(slot < SLOTS);
     pending_t *pending = &self->slots[slot];
     uint32_t generation = again ? pending->generation : self->generation;
+    method_kind_t kind = request_kind(request);
     deletion_t deletion;
     *pending = (pending_t){.kind = kind,
-                           .scans = request->method != METHOD_UNKNOWN && request_scans(request),
-                           .wide = is_wide(request),
+                           .scans = request_scans(request),
+                           .wide = kind == METHOD_KIND_WRITE && is_wide(request),
                            .counts_ahead = request_deletion(request, &deletion),
                            .generation = generation,
                            .msgid = request->msgid,
@@ -242,10 +285,8 @@ int pendings_open(pendings_t *self, envelope_t **envelope, pending_kind_t kind,
     account->bytes += size;
     shares_take(self->shares, pending->share, POOL_REQUESTS, 1);
     shares_take(self->shares, pending->share, POOL_REQUEST_BYTES, size);
-    self->kinds[kind]++;
-    if (kind != PENDING_WRITE)
-        age_push(self, slot);
-    *token = pendings_token(self, pending);
+    pendings_stage_set(self, pending, STAGE_ARRIVED);
+    *out = pending;
     return 0;
 }
 
@@ -259,40 +300,16 @@ pending_t *pendings_find(pendings_t *self, uint64_t token) {
     if (slot >= SLOTS)
         return NULL;
     pending_t *pending = &self->slots[slot];
-    return pending->kind != PENDING_FREE && pending->generation == token >> 22 ? pending : NULL;
-}
-
-void pendings_uncheck(pendings_t *self, pending_t *pending) {
-    pending->unchecked = true;
-    pending->account->unchecked++;
-    self->unchecked++;
-}
-
-static void unchecked_end(pendings_t *self, pending_t *pending) {
-    pending->account->unchecked -= pending->unchecked;
-    self->unchecked -= pending->unchecked;
-    pending->unchecked = false;
-    if (!pending->account->unchecked)
-        pending->account->admitted = false;
+    return pending->stage != STAGE_FREE && pending->generation == token >> 22 ? pending : NULL;
 }
 
 bool pendings_has_unchecked(pendings_t *self, const envelope_t *envelope) {
-    account_t *account = self->unchecked ? pendings_account(self, envelope) : NULL;
+    bool checks = self->stages[STAGE_CHECK_QUEUED] || self->stages[STAGE_CHECKING];
+    account_t *account = checks ? pendings_account(self, envelope) : NULL;
     bool has = account && account->unchecked;
     if (account)
         account_settle(self, account);
     return has;
-}
-
-uint64_t pendings_checked(pendings_t *self, pending_t *pending, bool write) {
-    assert(pending->unchecked);
-    unchecked_end(self, pending);
-    pendings_turn_into(self, pending, write ? PENDING_WRITE : PENDING_READ);
-    if (write) {
-        age_remove(self, pending);
-        payload_unref(&pending->request);
-    }
-    return pendings_token_renew(self, pending);
 }
 
 uint64_t pendings_token_renew(const pendings_t *self, pending_t *pending) {
@@ -304,30 +321,15 @@ void pendings_close(pendings_t *self, pending_t *pending, envelope_t **envelope,
                     account_t **account) {
     *envelope = pending->envelope;
     *account = pending->account;
-    if (pending->kind != PENDING_WRITE)
-        age_remove(self, pending);
-    self->kinds[pending->kind]--;
-    unchecked_end(self, pending);
-    if (pending->reading)
-        pendings_reading_end(self, pending);
-    pending->account->txn_reads -= pending->txn_read;
+    pendings_stage_set(self, pending, STAGE_FREE);
     shares_give(self->shares, pending->share, POOL_REQUESTS, 1);
     shares_give(self->shares, pending->share, POOL_REQUEST_BYTES, pending->bytes);
     pending->account->bytes -= pending->bytes;
     pending->account->requests--;
     payload_unref(&pending->request);
     payload_unref(&pending->key);
-    pending->kind = PENDING_FREE;
     pending->generation = (pending->generation + 1) & 0x7fffffffu;
     self->free[self->free_count++] = (uint32_t) (pending - self->slots);
-}
-
-void pendings_turn_into(pendings_t *self, pending_t *pending, pending_kind_t kind) {
-    if (pending->reading)
-        pendings_reading_end(self, pending);
-    self->kinds[pending->kind]--;
-    self->kinds[kind]++;
-    pending->kind = kind;
 }
 
 pending_t *pendings_oldest(pendings_t *self) {
@@ -348,26 +350,25 @@ void pendings_reading_begin(pendings_t *self, pending_t *pending, uint32_t answe
     size_t half = use.used < use.size ? (use.size - use.used + 1) / 2 : 0;
     if (pending->share->kind != SENDER_ANYBODY && answer_bytes > half)
         answer_bytes = (uint32_t) half;
-    pending->reading = true;
     pending->answer_bytes = answer_bytes;
-    shares_take(self->shares, pending->share, POOL_READ_BYTES, answer_bytes);
-    pending->account->reading++;
-    self->reading++;
-}
-
-void pendings_reading_end(pendings_t *self, pending_t *pending) {
-    pending->reading = false;
-    shares_give(self->shares, pending->share, POOL_READ_BYTES, pending->answer_bytes);
-    pending->account->reading--;
-    self->reading--;
+    pendings_stage_set(self, pending,
+                       stage_checks_user(pending->stage) ? STAGE_CHECKING : STAGE_READING);
 }
 
 size_t pendings_count_reading(const pendings_t *self) {
-    return self->reading;
+    return self->stages[STAGE_CHECKING] + self->stages[STAGE_READING];
 }
 
-size_t pendings_count_kind(const pendings_t *self, pending_kind_t kind) {
-    return self->kinds[kind];
+size_t pendings_count_stage(const pendings_t *self, stage_t stage) {
+    return self->stages[stage];
+}
+
+size_t pendings_count_queries(const pendings_t *self) {
+    return self->queries;
+}
+
+size_t pendings_count_linearizable(const pendings_t *self) {
+    return self->linearizable;
 }
 
 /* ---- life ---- */
@@ -413,7 +414,7 @@ void pendings_destroy(pendings_t **self_p) {
     if (!self)
         return;
     for (uint32_t i = 0; i < self->touched; i++) {
-        if (self->slots[i].kind == PENDING_FREE)
+        if (self->slots[i].stage == STAGE_FREE)
             continue;
         free(self->slots[i].envelope);
         payload_unref(&self->slots[i].request);

@@ -13,7 +13,7 @@
 
 #include "actors/gateway/envelope.h"
 #include "actors/gateway/limits/shares.h"
-#include "broker/rpc/rpc.h"
+#include "actors/gateway/stage.h"
 
 /* For the etcd port, a response of up to this size is never dropped. */
 #define PENDING_OWED_BYTES 512u
@@ -60,28 +60,17 @@ static inline bool account_is_proxied(const account_t *self) {
     return self->connection == CONNECTION_PROXY;
 }
 
-/* LOCAL: ping and status, while the gateway does not know its node yet. */
-typedef enum {
-    PENDING_FREE,
-    PENDING_READ,
-    PENDING_STALE,
-    PENDING_WRITE,
-    PENDING_ADMIN,
-    PENDING_LOCAL
-} pending_kind_t;
-
 /* What storage last said of a deletion: that it holds nobody up, or is to be counted first. */
 typedef enum { DELETION_UNKNOWN, DELETION_READY, DELETION_LARGE } deletion_state_t;
 
 typedef struct pending {
-    pending_kind_t kind;
-    deletion_state_t deletion;
+    stage_t stage;
+    method_kind_t kind;        /* as request_kind */
+    deletion_state_t deletion; /* in STAGE_COUNTING */
     bool wide;                /* it is a write that may touch many keys */
     bool scans, counts_ahead; /* as request_scans and request_deletion */
-    bool txn_read; /* it counts in its account's txn_reads */
-    bool unchecked; /* a write that is a read until its key is known to be a user's */
-    bool reading; /* it is with storage */
-    uint32_t answer_bytes; /* and then, about so much comes back */
+    bool stale;               /* its query needs no read index; set on arrival */
+    uint32_t answer_bytes;    /* while it is with storage: about so much comes back */
     bool delayed; /* a read that lost some of its time by waiting for room */
     uint32_t generation;
     uint32_t msgid;
@@ -91,17 +80,33 @@ typedef struct pending {
     account_t *account;
     share_t *share;         /* that it counts against: the account's when it was opened */
     struct lock_item *lock; /* locks.c; NULL: it is no lock request */
-    payload_t *request;     /* reads: to ask again when storage comes anew */
+    payload_t *request;     /* queries: to ask again when storage comes anew */
     payload_t *key;         /* from slow_log_key */
     size_t bytes;
     uint64_t deadline_ms;
     uint64_t taken_ms;     /* writes: the gateway's taken_ms when the request arrived */
-    uint32_t older, newer; /* list by age, of all but writes; index + 1, 0 = none */
+    uint32_t older, newer; /* list by age (pending_ages); index + 1, 0 = none */
 } pending_t;
 
 /* When the gateway received the request. */
 static inline uint64_t pending_received_ms(const pending_t *self) {
     return self->deadline_ms - LIMIT_REQUEST_TIMEOUT_MS;
+}
+
+/* Whether it keeps its position among the writes of its connection (order.c). */
+static inline bool pending_is_ordered(const pending_t *self) {
+    return self->kind == METHOD_KIND_WRITE || self->method == METHOD_TXN;
+}
+
+/* Whether it waits until its key is known to be a user's (unknown_users.c). */
+static inline bool pending_is_unchecked(const pending_t *self) {
+    return stage_checks_user(self->stage) && pending_is_ordered(self);
+}
+
+/* Whether it is in the list by age. A checked write expires with its queue or its block. */
+static inline bool pending_ages(const pending_t *self) {
+    return self->kind == METHOD_KIND_WRITE ? stage_checks_user(self->stage)
+                                           : self->stage != STAGE_FREE;
 }
 
 typedef struct pendings pendings_t;
@@ -117,22 +122,18 @@ shares_t *pendings_shares(pendings_t *self);
 /* As shares_users_set; each account then draws on the share of the user who has its key now. */
 int pendings_users_set(pendings_t *self, payload_t *roster);
 
-/* Opens a request, taking `*envelope` over and sharing `request` (may be NULL). `*token` names it.
+/* Opens a request in STAGE_ARRIVED, taking `*envelope` over and sharing `bytes` (may be NULL).
  * DRAX_EAGAIN: over a limit, DRAX_ENOMEM; the envelope then stays the caller's. */
-int pendings_open(pendings_t *self, envelope_t **envelope, pending_kind_t kind,
-                  const request_t *request, payload_t *bytes, size_t size, uint64_t deadline_ms,
-                  uint64_t *token);
-/* It goes on as another kind, and is not with storage. Neither kind is that of a write. */
-void pendings_turn_into(pendings_t *self, pending_t *pending, pending_kind_t kind);
+int pendings_open(pendings_t *self, envelope_t **envelope, const request_t *request,
+                  payload_t *bytes, size_t size, uint64_t deadline_ms, pending_t **out);
+/* Moves it along an arrow of stage.h, and updates every sum that depends on its stage. */
+void pendings_stage_set(pendings_t *self, pending_t *pending, stage_t stage);
+/* Its stale query needs a read index from now on. */
+void pendings_index_require(pendings_t *self, pending_t *pending);
 /* Gives it a new token, so that answers to its earlier queries no longer find it. */
 uint64_t pendings_token_renew(const pendings_t *self, pending_t *pending);
-/* Marks a read that was just opened as a write or txn whose key is to be checked first. */
-void pendings_uncheck(pendings_t *self, pending_t *pending);
-/* Does the envelope's connection have such a request? */
+/* Does the envelope's connection have a request that is pending_is_unchecked? */
 bool pendings_has_unchecked(pendings_t *self, const envelope_t *envelope);
-/* Turns such a request into what it was, and returns its new token. The old token, under which
- * storage may still answer, names nothing any more. */
-uint64_t pendings_checked(pendings_t *self, pending_t *pending, bool write);
 /* NULL: no such request (answered already). */
 pending_t *pendings_find(pendings_t *self, uint64_t token);
 uint64_t pendings_token(const pendings_t *self, const pending_t *pending);
@@ -141,15 +142,17 @@ uint64_t pendings_token(const pendings_t *self, const pending_t *pending);
 void pendings_close(pendings_t *self, pending_t *pending, envelope_t **envelope,
                     account_t **account);
 
-/* The oldest read or admin request, and the next newer one; NULL: none. */
+/* The oldest request in the list by age, and the next newer one; NULL: none. */
 pending_t *pendings_oldest(pendings_t *self);
 pending_t *pendings_newer(pendings_t *self, const pending_t *pending);
 size_t pendings_count(const pendings_t *self);
 /* It is with storage from now on, and its answer will have about so many bytes; and how many are. */
 void pendings_reading_begin(pendings_t *self, pending_t *pending, uint32_t answer_bytes);
-void pendings_reading_end(pendings_t *self, pending_t *pending);
 size_t pendings_count_reading(const pendings_t *self);
-size_t pendings_count_kind(const pendings_t *self, pending_kind_t kind);
+size_t pendings_count_stage(const pendings_t *self, stage_t stage);
+/* The requests that have a query (stage_has_query), and those of them that need a read index. */
+size_t pendings_count_queries(const pendings_t *self);
+size_t pendings_count_linearizable(const pendings_t *self);
 
 /* The account of an envelope's connection, made if need be; NULL: too many, or no memory. For
  * answers to messages that were never opened; end with account_settle. */

@@ -11,15 +11,38 @@ static bool parks(method_t method) {
     return method_watches(method) || method == METHOD_SNAPSHOT;
 }
 
-static void query_add(gateway_actor_t *self, pending_t *pending) {
-    bool stale = pending->kind == PENDING_STALE;
-    buffer_t *queries = stale ? &self->stale_queries : &self->queries;
+void gateway_read(gateway_actor_t *self, pending_t *pending, stage_t queued) {
     uint64_t token = pendings_token(self->pendings, pending);
-    if (pending->unchecked)
-        gateway_check_query_add(pending, token, queries);
+    pendings_stage_set(self->pendings, pending, queued);
+    if (admission_add(&self->admission, pending, token) != 0)
+        gateway_fail(self, token, RPC_UNAVAILABLE, "out of memory");
+}
+
+void gateway_read_returned(gateway_actor_t *self, pending_t *pending) {
+    if (!pending || !stage_is_with_storage(pending->stage))
+        return;
+    admission_returned(&self->admission, pending->account);
+    gateway_read(self, pending,
+                 pending->stage == STAGE_CHECKING ? STAGE_CHECK_QUEUED : STAGE_READ_QUEUED);
+}
+
+/* Adds a query of the gateway's own, for a method without parameters. */
+static void own_query_add(buffer_t *queries, uint64_t token, const sender_t *sender,
+                          method_t method) {
+    size_t start = batch_add_begin(queries, token);
+    sender_write(queries, sender);
+    rpc_request_begin(queries, 0, method, 0);
+    batch_add_end(queries, start);
+}
+
+static void query_add(gateway_actor_t *self, pending_t *pending) {
+    buffer_t *queries = pending->stale ? &self->stale_queries : &self->queries;
+    uint64_t token = pendings_token(self->pendings, pending);
+    if (pending_is_unchecked(pending)) /* storage answers a ping with the user's name */
+        own_query_add(queries, token, &pending->account->sender, METHOD_PING);
     else
         batch_add(queries, token, payload_slice(pending->request));
-    if (stale) {
+    if (pending->stale) {
         self->stale_count++;
     } else {
         self->query_count++;
@@ -56,31 +79,18 @@ static void index_ask(gateway_actor_t *self, bool held, uint64_t now_ms) {
     self->post->local(self->post->self, ACTOR_RAFT, &message);
 }
 
+void gateway_read_served(gateway_actor_t *self, const pending_t *pending) {
+    if (pending_ages(pending) && self->now_ms >= pending_received_ms(pending) + GATEWAY_LATE_MS)
+        self->served_late_ms[stage_has_query(pending->stage) && !pending->stale] = self->now_ms;
+}
+
 /* Did the read lose its time to other reads? If it was with storage, the sign of that is that other
  * reads had to wait there too, and were served. Otherwise a retry would fail in the same way. */
-static bool read_waited(const gateway_actor_t *self, const pending_t *pending) {
+bool gateway_read_waited(const gateway_actor_t *self, const pending_t *pending) {
     uint64_t received_ms = pending_received_ms(pending);
-    bool others_waited = self->served_late_ms[pending->kind == PENDING_READ] > received_ms;
-    return !pending->reading || pending->delayed || (others_waited && !parks(pending->method));
-}
-
-static void reads_expire(gateway_actor_t *self, uint64_t now_ms) {
-    for (pending_t *pending = pendings_oldest(self->pendings);
-         pending && now_ms >= pending->deadline_ms; pending = pendings_oldest(self->pendings)) {
-        uint64_t token = pendings_token(self->pendings, pending);
-        if (pending->kind == PENDING_ADMIN)
-            gateway_fail(self, token, RPC_TIMEOUT,
-                         "no result in time; the request may still take effect");
-        else if (pending->kind == PENDING_LOCAL)
-            gateway_local_answer(self, token);
-        else
-            gateway_expire(self, token, false, read_waited(self, pending));
-    }
-}
-
-size_t gateway_reads_in_hand(const gateway_actor_t *self) {
-    return pendings_count_kind(self->pendings, PENDING_READ) +
-           pendings_count_kind(self->pendings, PENDING_STALE);
+    bool others_waited = self->served_late_ms[!pending->stale] > received_ms;
+    return !stage_is_with_storage(pending->stage) || pending->delayed ||
+           (others_waited && !parks(pending->method));
 }
 
 /* Do reads wait for more of their kind? As commands do (blocks.c): until they are as many
@@ -89,7 +99,7 @@ size_t gateway_reads_in_hand(const gateway_actor_t *self) {
  * more; but with a block, whose way is theirs, they leave. */
 static bool reads_gather(gateway_actor_t *self, bool block_left, uint64_t now_ms) {
     size_t reading = pendings_count_reading(self->pendings);
-    size_t waiting = gateway_reads_in_hand(self) - reading;
+    size_t waiting = pendings_count_queries(self->pendings) - reading;
     size_t enough = self->blocks ? reading * GATEWAY_MIXED_READS : reading;
     bool sending = self->query_count || self->stale_count; /* once more: these go along */
     if (waiting == 0 || waiting >= enough || sending || block_left)
@@ -108,17 +118,23 @@ static void reads_take(gateway_actor_t *self, uint64_t now_ms) {
     }
 }
 
+/* May the answers to this turn's linearizable queries be held? */
+static bool gateway_held_may(const gateway_actor_t *self) {
+    size_t reads = pendings_count_linearizable(self->pendings);
+    return self->raft.leader && !self->blocks && !self->query_parks && reads == self->query_count &&
+           reads <= GATEWAY_HELD_READS;
+}
+
 void gateway_reads_turn(gateway_actor_t *self, bool block_left, uint64_t now_ms) {
-    reads_expire(self, now_ms);
     if (!reads_gather(self, block_left, now_ms))
         reads_take(self, now_ms);
-    if (!pendings_count_kind(self->pendings, PENDING_READ))
+    if (!pendings_count_linearizable(self->pendings))
         gateway_held_end(self);
     bool held = gateway_held_may(self);
     if (self->query_count)
         self->read_id++;
     /* First what takes a round to the peers; the query is with storage long before it is over. */
-    bool wanted = pendings_count_kind(self->pendings, PENDING_READ) > 0;
+    bool wanted = pendings_count_linearizable(self->pendings) > 0;
     bool again = now_ms >= self->asked_ms + GATEWAY_READ_REPEAT_MS;
     if (wanted && self->raft.leader && (self->asked_id != self->read_id || again))
         index_ask(self, held || self->held.read_id == self->read_id, now_ms);
@@ -130,10 +146,8 @@ void gateway_reads_turn(gateway_actor_t *self, bool block_left, uint64_t now_ms)
 static void probe_send(gateway_actor_t *self, uint64_t read_id, uint64_t sent_ms) {
     buffer_t query = {0};
     batch_begin(&query, 1);
-    size_t start = batch_add_begin(&query, GATEWAY_PROBE_TOKEN | sent_ms);
-    sender_write(&query, &(sender_t){.kind = SENDER_LOCAL});
-    rpc_request_begin(&query, 0, METHOD_WHOAMI, 0);
-    batch_add_end(&query, start);
+    own_query_add(&query, GATEWAY_PROBE_TOKEN | sent_ms, &(sender_t){.kind = SENDER_LOCAL},
+                  METHOD_WHOAMI);
     message_t message = {.kind = MESSAGE_QUERY,
                          .query = {.read_id = read_id, .payload = buffer_take(&query)}};
     if (message.query.payload)
@@ -161,7 +175,7 @@ void gateway_reads_again(gateway_actor_t *self) {
     buffer_reset(&self->stale_queries);
     for (pending_t *pending = pendings_oldest(self->pendings); pending;
          pending = pendings_newer(self->pendings, pending))
-        if (pending->reading)
+        if (stage_is_with_storage(pending->stage))
             query_add(self, pending);
 }
 
@@ -172,11 +186,7 @@ void gateway_reads_refused(gateway_actor_t *self) {
 }
 
 uint64_t gateway_reads_deadline(const gateway_actor_t *self) {
-    const pending_t *oldest = pendings_oldest(self->pendings);
-    if (!oldest)
-        return UINT64_MAX;
-    uint64_t again = self->asked_ms + GATEWAY_READ_REPEAT_MS;
-    bool wanted = pendings_count_kind(self->pendings, PENDING_READ) > 0 && self->raft.leader;
-    uint64_t at = wanted && again < oldest->deadline_ms ? again : oldest->deadline_ms;
+    bool wanted = pendings_count_linearizable(self->pendings) > 0 && self->raft.leader;
+    uint64_t at = wanted ? self->asked_ms + GATEWAY_READ_REPEAT_MS : UINT64_MAX;
     return self->gather_until_ms && self->gather_until_ms < at ? self->gather_until_ms : at;
 }

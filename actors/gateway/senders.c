@@ -2,16 +2,13 @@
  *
  * The gateway knows who sent a request, and the state knows that sender's permissions. Reads and
  * writes are passed on with their sender (sender.h), and the state checks them. For a method that
- * the gateway serves itself, it first asks storage whether the user may call it:
+ * the gateway serves itself, it first asks storage whether the user may call it (requests.c):
  *
  *   ping, status     with a stale query, because they must work without a quorum. After a refusal
  *                    it asks again with a linearizable query, because the user may be new
  *   administration   with a linearizable query
  */
-#include <assert.h>
-
 #include "actors/gateway/internal.h"
-#include "broker/rpc/client.h"
 
 /* Refuses a request that needs a higher cluster version than the committed one. */
 static const rpc_error_t *version_refusal(const gateway_actor_t *self, const request_t *request) {
@@ -84,53 +81,4 @@ void gateway_audit(const gateway_actor_t *self, const request_t *request, slice_
     else
         log_info(self->log, "administration: %s by=%s id=%llu", method,
                  kind == SENDER_LOCAL ? SENDER_NAME_LOCAL : SENDER_NAME_NODE, id);
-}
-
-static void admitted(gateway_actor_t *self, pending_t *pending, uint64_t token, slice_t name) {
-    request_t request;
-    rpc_error_t error;
-    if (method_kind(pending->method) == METHOD_KIND_LOCAL) {
-        pendings_turn_into(self->pendings, pending, PENDING_LOCAL);
-    } else if (command_decode(payload_slice(pending->request), &request, &error) == 0) {
-        pendings_turn_into(self->pendings, pending, PENDING_ADMIN);
-        gateway_audit(self, &request, name);
-        gateway_admin(self, token, &request);
-    }
-}
-
-bool gateway_permission_answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
-    pending_t *pending = pendings_find(self->pendings, token);
-    assert(pending);
-    if (!pending->reading)
-        return true; /* the query was repeated, and this is the second answer */
-    unpack_t in = unpack_begin(outcome);
-    slice_t name = unpack_str(&in);
-    bool again = in.code && pending->kind == PENDING_STALE && self->raft.leader;
-    if (again)
-        pendings_turn_into(self->pendings, pending, PENDING_READ);
-    else if (in.code)
-        gateway_answer(self, token, outcome);
-    else
-        admitted(self, pending, token, name);
-    return !again;
-}
-
-/* Storage answers a user's ping with the name of the user, or with a refusal. */
-void gateway_check_query_add(const pending_t *pending, uint64_t token, buffer_t *queries) {
-    assert(pending->unchecked);
-    size_t start = batch_add_begin(queries, token);
-    sender_write(queries, &pending->account->sender);
-    rpc_request_begin(queries, 0, METHOD_PING, 0);
-    batch_add_end(queries, start);
-}
-
-void gateway_check_answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
-    unpack_t in = unpack_begin(outcome);
-    (void) unpack_str(&in);
-    if (in.code) {
-        gateway_answer(self, token, outcome);
-        return;
-    }
-    pendings_find(self->pendings, token)->account->admitted = true;
-    self->admitted = true;
 }

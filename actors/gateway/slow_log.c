@@ -27,8 +27,8 @@ payload_t *slow_log_key(const request_t *request) {
  * design. The etcd port's own requests would take the place of its clients' requests in the log. */
 static bool is_exempt(const pending_t *pending) {
     return pending->method == METHOD_LOCK || method_watches(pending->method) ||
-           pending->method == METHOD_VERIFY || pending->kind == PENDING_ADMIN ||
-           pending->kind == PENDING_LOCAL ||
+           pending->method == METHOD_VERIFY || pending->stage == STAGE_WITH_RAFT ||
+           pending->stage == STAGE_AWAITING_NODE ||
            (account_is_proxied(pending->account) && !pending->envelope->caller.address[0]);
 }
 

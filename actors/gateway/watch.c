@@ -420,8 +420,7 @@ static void unsubscribe_turn(gateway_actor_t *self) {
     if (!self->watch.subscribed || watches_count(self->watch.table) ||
         self->now_ms < self->watch.unsubscribe_ms)
         return;
-    if (pendings_count_kind(self->pendings, PENDING_READ) || /* one of them may be a watch */
-        pendings_count_kind(self->pendings, PENDING_STALE)) {
+    if (pendings_count_queries(self->pendings)) { /* one of them may be a watch */
         self->watch.unsubscribe_ms = self->now_ms + GATEWAY_LINGER_MS;
         return;
     }

@@ -55,6 +55,11 @@ void gateway_count_ahead_begin(gateway_actor_t *self, counting_t *counting, uint
         storage_ask(self, counting);
 }
 
+void gateway_count_ahead_answer(pending_t *pending, slice_t outcome) {
+    unpack_t in = unpack_begin(outcome);
+    pending->deletion = unpack_bool(&in) ? DELETION_READY : DELETION_LARGE;
+}
+
 bool gateway_count_ahead_waits(gateway_actor_t *self, counting_t *counting, pending_t *pending) {
     assert(pendings_find(self->pendings, counting->token) == pending);
     if (pending->deletion == DELETION_READY || !may_wait(self, counting))

@@ -39,9 +39,8 @@
 
 typedef struct waiting {
     uint64_t token, received_ms;
-    payload_t *command; /* NULL: it is a read */
-    bool deletion;
-    counting_t counting;
+    payload_t *command;  /* NULL: it is a read */
+    counting_t counting; /* in STAGE_COUNTING */
     STAILQ_ENTRY(waiting) link;
 } waiting_t;
 
@@ -58,7 +57,7 @@ static bool is_bulk(const pending_t *pending) {
 }
 
 static bool needs_room(const pending_t *pending) {
-    return pending->kind == PENDING_WRITE && (pending->scans || is_bulk(pending));
+    return pending->kind == METHOD_KIND_WRITE && (pending->scans || is_bulk(pending));
 }
 
 static bool has_room(const gateway_actor_t *self, const pending_t *pending) {
@@ -71,20 +70,15 @@ static bool in_order(const gateway_actor_t *self, const pending_t *pending) {
     const account_t *account = pending->account;
     if (account_is_proxied(account))
         return true;
-    return pending->kind == PENDING_WRITE ? account->txn_reads == 0
-                                          : gateway_blocks_done(self, account->last_block);
+    return pending->kind == METHOD_KIND_WRITE ? account->txn_reads == 0
+                                              : gateway_blocks_done(self, account->last_block);
 }
 
 static void request_release(gateway_actor_t *self, pending_t *pending, slice_t command) {
-    uint64_t token = pendings_token(self->pendings, pending);
-    if (pending->kind == PENDING_WRITE) {
+    if (pending->stage == STAGE_BEHIND_WRITES)
+        gateway_read(self, pending, STAGE_READ_QUEUED);
+    else
         gateway_client_write(self, pending, command, pending->scans, is_bulk(pending));
-        return;
-    }
-    assert(pending->method == METHOD_TXN && !pending->txn_read);
-    pending->txn_read = true;
-    pending->account->txn_reads++;
-    gateway_read(self, token);
 }
 
 /* ---- arriving ---- */
@@ -108,23 +102,29 @@ static write_queue_t *queue_of(gateway_actor_t *self, account_t *account) {
     return queue;
 }
 
-void gateway_order(gateway_actor_t *self, uint64_t token, slice_t command, uint64_t received_ms) {
-    pending_t *pending = pendings_find(self->pendings, token);
-    assert(pending && !pending->unchecked); /* unknown_users.c has released it */
-    bool write = pending->kind == PENDING_WRITE;
-    bool deletion = pending->counts_ahead;
+static stage_t first_stage(const pending_t *pending) {
+    if (pending->kind == METHOD_KIND_READ)
+        return STAGE_BEHIND_WRITES;
+    return pending->counts_ahead ? STAGE_COUNTING : STAGE_WRITE_QUEUED;
+}
+
+void gateway_order(gateway_actor_t *self, pending_t *pending, slice_t command) {
+    pendings_stage_set(self->pendings, pending, first_stage(pending));
+    bool write = pending->kind == METHOD_KIND_WRITE;
+    bool deletion = pending->stage == STAGE_COUNTING;
     bool lacks_room = needs_room(pending) && (self->crowded || !has_room(self, pending));
     bool behind = pending->account->write_queue && !account_is_proxied(pending->account);
     if (!behind && !deletion && !lacks_room && in_order(self, pending)) {
         request_release(self, pending, command);
         return;
     }
+    uint64_t token = pendings_token(self->pendings, pending);
+    uint64_t received_ms = pending_received_ms(pending);
     waiting_t *item = malloc(sizeof *item);
     if (item)
         *item = (waiting_t){.token = token,
                             .received_ms = received_ms,
-                            .command = write ? payload_copy(command.data, command.size) : NULL,
-                            .deletion = deletion};
+                            .command = write ? payload_copy(command.data, command.size) : NULL};
     write_queue_t *queue =
         item && (item->command || !write) ? queue_of(self, pending->account) : NULL;
     if (!queue) {
@@ -162,9 +162,11 @@ static bool item_advance(gateway_actor_t *self, waiting_t *item) {
                      "the user was removed while the request was waiting");
         return true;
     }
-    if (item->deletion && gateway_count_ahead_waits(self, &item->counting, pending))
-        return false;
-    item->deletion = false;
+    if (pending->stage == STAGE_COUNTING) {
+        if (gateway_count_ahead_waits(self, &item->counting, pending))
+            return false;
+        pendings_stage_set(self->pendings, pending, STAGE_WRITE_QUEUED);
+    }
     if (!in_order(self, pending))
         return false;
     if (needs_room(pending) && !has_room(self, pending)) {
@@ -179,16 +181,23 @@ static bool item_advance(gateway_actor_t *self, waiting_t *item) {
     return true;
 }
 
+static bool is_counting(const gateway_actor_t *self, const waiting_t *item) {
+    const pending_t *pending = pendings_find(self->pendings, item->token);
+    return pending && pending->stage == STAGE_COUNTING;
+}
+
 /* The item that may go although `item` waits, or NULL. */
-static waiting_t *item_overtaking(const write_queue_t *queue, const waiting_t *item) {
-    return item->deletion && account_is_proxied(queue->account) ? STAILQ_NEXT(item, link) : NULL;
+static waiting_t *item_overtaking(const gateway_actor_t *self, const write_queue_t *queue,
+                                  const waiting_t *item) {
+    return account_is_proxied(queue->account) && is_counting(self, item) ? STAILQ_NEXT(item, link)
+                                                                         : NULL;
 }
 
 /* Returns an item that was passed on or has ended, or NULL if all must wait. */
 static waiting_t *queue_advance(gateway_actor_t *self, const write_queue_t *queue) {
     waiting_t *item = STAILQ_FIRST(&queue->items);
     while (item && !item_advance(self, item))
-        item = item_overtaking(queue, item);
+        item = item_overtaking(self, queue, item);
     return item;
 }
 
@@ -236,9 +245,10 @@ uint64_t gateway_order_deadline(const gateway_actor_t *self) {
     const write_queue_t *queue;
     TAILQ_FOREACH(queue, &self->write_queues, link) {
         for (const waiting_t *item = STAILQ_FIRST(&queue->items); item;
-             item = item_overtaking(queue, item)) {
-            uint64_t next_ms = item->deletion ? gateway_count_ahead_deadline(&item->counting)
-                                              : item->received_ms + WAIT_MS;
+             item = item_overtaking(self, queue, item)) {
+            uint64_t next_ms = is_counting(self, item)
+                                   ? gateway_count_ahead_deadline(&item->counting)
+                                   : item->received_ms + WAIT_MS;
             at = MIN_OF(next_ms, at);
         }
     }

@@ -2,9 +2,9 @@
  *
  * Such a write is not proposed, because every node would have to sync it only to refuse it. But the
  * roster may be out of date: the user may just have been added through another node. So the write
- * waits as a linearizable read that asks storage whether a user has the public key (senders.c).
- * Then it either gets storage's refusal or continues as a write. A txn without writes is treated
- * the same, because it keeps its position among the writes.
+ * waits while a linearizable query asks storage whether a user has the public key.
+ * Then it either gets storage's refusal or continues. A txn without writes is treated the same,
+ * because it keeps its position among the writes.
  *
  * Invariant: the writes of a connection keep their order. While one of them waits here, all later
  * writes wait too, and they continue together.
@@ -12,28 +12,28 @@
 #include <assert.h>
 
 #include "actors/gateway/internal.h"
-#include "broker/limits.h"
 
 bool gateway_write_needs_check(gateway_actor_t *self, const envelope_t *envelope) {
-    if (envelope->sender.kind != SENDER_USER)
-        return false;
     if (share_is_unknown_users(shares_find(self->shares, &envelope->sender)))
         return true;
     return pendings_has_unchecked(self->pendings, envelope);
 }
 
+/* It gets a new token, because storage may still answer the check under the old one. */
 static void write_release(gateway_actor_t *self, pending_t *pending) {
-    request_t request;
-    rpc_error_t error;
-    assert(pending->unchecked && pending->request);
+    assert(pending->request);
     payload_t *command = payload_ref(pending->request);
-    bool read = command_decode(payload_slice(command), &request, &error) == 0 &&
-                request_kind(&request) == METHOD_KIND_READ;
-    uint64_t token = pendings_checked(self->pendings, pending, !read);
+    if (pending->kind == METHOD_KIND_WRITE)
+        payload_unref(&pending->request);
+    uint64_t token = pendings_token_renew(self->pendings, pending);
     if (pending->lock)
         pending->lock->token = token;
-    gateway_order(self, token, payload_slice(command), pending_received_ms(pending));
+    gateway_order(self, pending, payload_slice(command));
     payload_unref(&command);
+}
+
+void gateway_unknown_user_confirmed(gateway_actor_t *self, account_t *account) {
+    account->admitted = self->admitted = true;
 }
 
 void gateway_unknown_users_turn(gateway_actor_t *self) {
@@ -41,7 +41,7 @@ void gateway_unknown_users_turn(gateway_actor_t *self) {
     for (pending_t *pending = pendings_oldest(self->pendings); pending && self->admitted;
          pending = next) {
         next = pendings_newer(self->pendings, pending);
-        if (pending->unchecked && pending->account->admitted)
+        if (pending_is_unchecked(pending) && pending->account->admitted)
             write_release(self, pending);
     }
     self->admitted = false;

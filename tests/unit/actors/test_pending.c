@@ -24,12 +24,15 @@ static envelope_t *envelope_of(uint32_t client) {
 }
 
 /* Opens a request of `client`; 0 when it was refused (tokens of this file's tables are never 0). */
-static uint64_t open_sized(pendings_t *pendings, uint32_t client, pending_kind_t kind,
-                           size_t size) {
+static uint64_t open_sized(pendings_t *pendings, uint32_t client, stage_t stage, size_t size) {
     envelope_t *envelope = envelope_of(client);
-    request_t request = {.msgid = 70 + client, .method = METHOD_GET};
-    uint64_t token = 0;
-    int rc = pendings_open(pendings, &envelope, kind, &request, NULL, size, 500, &token);
+    static const method_t methods[] = {[STAGE_READ_QUEUED] = METHOD_GET,
+                                       [STAGE_WRITE_QUEUED] = METHOD_PUT,
+                                       [STAGE_WITH_RAFT] = METHOD_MEMBER_ADD,
+                                       [STAGE_CHECK_QUEUED] = METHOD_PING};
+    request_t request = {.msgid = 70 + client, .method = methods[stage]};
+    pending_t *pending;
+    int rc = pendings_open(pendings, &envelope, &request, NULL, size, 500, &pending);
     if (rc) {
         assert_int_equal(rc, DRAX_EAGAIN);
         assert_non_null(envelope);
@@ -37,11 +40,12 @@ static uint64_t open_sized(pendings_t *pendings, uint32_t client, pending_kind_t
         return 0;
     }
     assert_null(envelope);
-    return token;
+    pendings_stage_set(pendings, pending, stage);
+    return pendings_token(pendings, pending);
 }
 
-static uint64_t open_one(pendings_t *pendings, uint32_t client, pending_kind_t kind) {
-    return open_sized(pendings, client, kind, 10);
+static uint64_t open_one(pendings_t *pendings, uint32_t client, stage_t stage) {
+    return open_sized(pendings, client, stage, 10);
 }
 
 static void close_one(pendings_t *pendings, uint64_t token) {
@@ -65,7 +69,7 @@ static int teardown(void **state) {
 
 static void a_token_names_one_request_once(void **state) {
     pendings_t *pendings = *state;
-    uint64_t first = open_one(pendings, 1, PENDING_WRITE);
+    uint64_t first = open_one(pendings, 1, STAGE_WRITE_QUEUED);
     pending_t *pending = pendings_find(pendings, first);
     assert_non_null(pending);
     assert_int_equal(pending->msgid, 71);
@@ -75,7 +79,7 @@ static void a_token_names_one_request_once(void **state) {
     assert_null(pendings_find(pendings, first));
     assert_int_equal(pendings_count(pendings), 0);
     /* The place is used again, the token is not. */
-    uint64_t second = open_one(pendings, 1, PENDING_WRITE);
+    uint64_t second = open_one(pendings, 1, STAGE_WRITE_QUEUED);
     assert_true(second != first);
     assert_int_equal(second & 0x3fffff, first & 0x3fffff);
     assert_null(pendings_find(pendings, first));
@@ -90,10 +94,10 @@ static void tokens_wrap_below_2_to_the_53(void **state) {
     (void) state;
     pendings_t *pendings;
     assert_int_equal(pendings_new(&pendings, UINT64_MAX), 0);
-    uint64_t first = open_one(pendings, 1, PENDING_WRITE);
+    uint64_t first = open_one(pendings, 1, STAGE_WRITE_QUEUED);
     assert_true(first < UINT64_C(1) << 53);
     close_one(pendings, first);
-    uint64_t second = open_one(pendings, 1, PENDING_WRITE);
+    uint64_t second = open_one(pendings, 1, STAGE_WRITE_QUEUED);
     assert_true(second < UINT64_C(1) << 22); /* generation 0 again */
     assert_non_null(pendings_find(pendings, second));
     assert_null(pendings_find(pendings, first));
@@ -104,61 +108,61 @@ static void a_client_has_a_number_of_requests(void **state) {
     pendings_t *pendings = *state;
     uint64_t token = 0;
     for (unsigned i = 0; i < LIMIT_CLIENT_PENDING; i++) {
-        token = open_one(pendings, 1, PENDING_WRITE);
+        token = open_one(pendings, 1, STAGE_WRITE_QUEUED);
         assert_true(token);
     }
-    assert_int_equal(open_one(pendings, 1, PENDING_WRITE), 0);
-    assert_true(open_one(pendings, 2, PENDING_WRITE));
+    assert_int_equal(open_one(pendings, 1, STAGE_WRITE_QUEUED), 0);
+    assert_true(open_one(pendings, 2, STAGE_WRITE_QUEUED));
     close_one(pendings, token);
-    assert_true(open_one(pendings, 1, PENDING_WRITE));
-    assert_int_equal(open_one(pendings, 1, PENDING_WRITE), 0);
+    assert_true(open_one(pendings, 1, STAGE_WRITE_QUEUED));
+    assert_int_equal(open_one(pendings, 1, STAGE_WRITE_QUEUED), 0);
 }
 
 static void a_client_has_a_number_of_bytes(void **state) {
     pendings_t *pendings = *state;
-    assert_int_equal(open_sized(pendings, 1, PENDING_READ, LIMIT_CLIENT_PENDING_BYTES + 1), 0);
-    uint64_t token = open_sized(pendings, 1, PENDING_READ, LIMIT_CLIENT_PENDING_BYTES);
+    assert_int_equal(open_sized(pendings, 1, STAGE_READ_QUEUED, LIMIT_CLIENT_PENDING_BYTES + 1), 0);
+    uint64_t token = open_sized(pendings, 1, STAGE_READ_QUEUED, LIMIT_CLIENT_PENDING_BYTES);
     assert_true(token);
-    assert_int_equal(open_sized(pendings, 1, PENDING_READ, 1), 0);
+    assert_int_equal(open_sized(pendings, 1, STAGE_READ_QUEUED, 1), 0);
     close_one(pendings, token);
-    assert_true(open_sized(pendings, 1, PENDING_READ, 1));
+    assert_true(open_sized(pendings, 1, STAGE_READ_QUEUED, 1));
 }
 
 static void all_clients_have_a_number_of_requests(void **state) {
     pendings_t *pendings = *state;
     uint64_t token = 0;
     for (unsigned i = 0; i < LIMIT_GATEWAY_PENDING; i++) {
-        token = open_one(pendings, 1 + i / LIMIT_CLIENT_PENDING, PENDING_READ);
+        token = open_one(pendings, 1 + i / LIMIT_CLIENT_PENDING, STAGE_READ_QUEUED);
         assert_true(token);
     }
     assert_int_equal(pendings_count(pendings), LIMIT_GATEWAY_PENDING);
-    assert_int_equal(open_one(pendings, 99, PENDING_READ), 0);
+    assert_int_equal(open_one(pendings, 99, STAGE_READ_QUEUED), 0);
     close_one(pendings, token);
-    assert_true(open_one(pendings, 99, PENDING_READ));
+    assert_true(open_one(pendings, 99, STAGE_READ_QUEUED));
 }
 
 static void all_clients_have_a_number_of_bytes(void **state) {
     pendings_t *pendings = *state;
     unsigned clients = LIMIT_GATEWAY_PENDING_BYTES / LIMIT_CLIENT_PENDING_BYTES;
     for (unsigned i = 0; i < clients; i++)
-        assert_true(open_sized(pendings, i, PENDING_READ, LIMIT_CLIENT_PENDING_BYTES));
-    assert_int_equal(open_sized(pendings, 99, PENDING_READ, 1), 0);
+        assert_true(open_sized(pendings, i, STAGE_READ_QUEUED, LIMIT_CLIENT_PENDING_BYTES));
+    assert_int_equal(open_sized(pendings, 99, STAGE_READ_QUEUED, 1), 0);
     close_one(pendings, pendings_token(pendings, pendings_oldest(pendings)));
-    assert_true(open_sized(pendings, 99, PENDING_READ, 1));
+    assert_true(open_sized(pendings, 99, STAGE_READ_QUEUED, 1));
 }
 
 static void ages_are_kept_of_all_but_writes(void **state) {
     pendings_t *pendings = *state;
     assert_null(pendings_oldest(pendings));
     uint64_t tokens[4];
-    open_one(pendings, 1, PENDING_WRITE);
+    open_one(pendings, 1, STAGE_WRITE_QUEUED);
     for (unsigned i = 0; i < 4; i++) {
-        tokens[i] = open_one(pendings, i, i == 2 ? PENDING_ADMIN : PENDING_READ);
-        open_one(pendings, 1, PENDING_WRITE);
+        tokens[i] = open_one(pendings, i, i == 2 ? STAGE_WITH_RAFT : STAGE_READ_QUEUED);
+        open_one(pendings, 1, STAGE_WRITE_QUEUED);
     }
-    assert_int_equal(pendings_count_kind(pendings, PENDING_READ), 3);
-    assert_int_equal(pendings_count_kind(pendings, PENDING_ADMIN), 1);
-    assert_int_equal(pendings_count_kind(pendings, PENDING_WRITE), 5);
+    assert_int_equal(pendings_count_stage(pendings, STAGE_READ_QUEUED), 3);
+    assert_int_equal(pendings_count_stage(pendings, STAGE_WITH_RAFT), 1);
+    assert_int_equal(pendings_count_stage(pendings, STAGE_WRITE_QUEUED), 5);
     close_one(pendings, tokens[1]); /* from the middle */
     static const unsigned left[] = {0, 2, 3};
     pending_t *at = pendings_oldest(pendings);
@@ -170,7 +174,7 @@ static void ages_are_kept_of_all_but_writes(void **state) {
     at = pendings_oldest(pendings);
     assert_int_equal(pendings_token(pendings, at), tokens[2]);
     assert_null(pendings_newer(pendings, at));
-    uint64_t later = open_one(pendings, 1, PENDING_STALE);
+    uint64_t later = open_one(pendings, 1, STAGE_CHECK_QUEUED);
     assert_int_equal(pendings_token(pendings, pendings_newer(pendings, at)), later);
     close_one(pendings, tokens[2]);
     close_one(pendings, later);
@@ -248,8 +252,8 @@ static void unsent_answers_are_bounded(void **state) {
 static void a_small_machine_has_fewer_bytes(void **state) {
     pendings_t *pendings = *state;
     pendings_bound(pendings, 1000);
-    assert_true(open_sized(pendings, 1, PENDING_READ, 600));
-    assert_int_equal(open_sized(pendings, 2, PENDING_READ, 600), 0);
+    assert_true(open_sized(pendings, 1, STAGE_READ_QUEUED, 600));
+    assert_int_equal(open_sized(pendings, 2, STAGE_READ_QUEUED, 600), 0);
     assert_int_equal(keep(pendings, 1, 600), 0);
     assert_int_equal(keep(pendings, 2, 600), DRAX_ETOOLARGE);
 }
@@ -268,8 +272,8 @@ static void accounts_are_bounded(void **state) {
     for (uint32_t i = 0; i < LIMIT_CLIENT_CONNECTIONS; i++)
         assert_int_equal(keep(pendings, i, 1), 0);
     assert_null(account_of(pendings, LIMIT_CLIENT_CONNECTIONS));
-    assert_int_equal(open_one(pendings, LIMIT_CLIENT_CONNECTIONS, PENDING_READ), 0);
-    assert_true(open_one(pendings, 5, PENDING_READ));
+    assert_int_equal(open_one(pendings, LIMIT_CLIENT_CONNECTIONS, STAGE_READ_QUEUED), 0);
+    assert_true(open_one(pendings, 5, STAGE_READ_QUEUED));
 }
 
 int main(void) {

@@ -1,0 +1,198 @@
+/* requests.c: routes a request through its stages (stage.h). It decides where a request goes first,
+ * what an answer of storage means in each stage, and how a request ends when its time is over. */
+#include "actors/gateway/internal.h"
+
+/* ---- arriving ---- */
+
+/* Whether the request names the place from which it continues, so that a read index would not
+ * change what it gets. Native watches still take one: their clients resume them all at once, and
+ * rely on its failure to leave a node that has no quorum. */
+static bool continues(const envelope_t *envelope, const request_t *request) {
+    if (method_watches(request->method))
+        return request->from && envelope->connection == CONNECTION_PROXY;
+    return request->method == METHOD_SNAPSHOT && request->snapshot;
+}
+
+/* The state checks the user of a read or a write when it serves the request. So only these need a
+ * check first: what the state never sees (senders.c), and what must not reach the log in vain. */
+static bool needs_check(gateway_actor_t *self, const envelope_t *envelope,
+                        const request_t *request) {
+    if (request->sender.kind != SENDER_USER)
+        return false;
+    method_kind_t kind = method_kind(request->method); /* any txn counts as a write */
+    if (kind == METHOD_KIND_WRITE)
+        return gateway_write_needs_check(self, envelope);
+    return kind != METHOD_KIND_READ;
+}
+
+int gateway_request_open(gateway_actor_t *self, envelope_t **envelope, const request_t *request,
+                         slice_t payload) {
+    method_kind_t kind = request_kind(request);
+    bool check = needs_check(self, *envelope, request);
+    bool queries = check || kind == METHOD_KIND_READ;
+    (*envelope)->irreplaceable = kind == METHOD_KIND_WRITE && !request->client.size &&
+                                 (*envelope)->connection == CONNECTION_PROXY;
+    slice_t command = gateway_command(self, &request->sender, payload);
+    payload_t *kept = queries && command.size ? payload_copy(command.data, command.size) : NULL;
+    if (!command.size || (queries && !kept))
+        return DRAX_ENOMEM;
+    size_t size = command.size + ((*envelope)->size > GATEWAY_SMALL_BYTES ? (*envelope)->size : 0);
+    pending_t *pending;
+    int rc = pendings_open(self->pendings, envelope, request, kept, size,
+                           self->now_ms + LIMIT_REQUEST_TIMEOUT_MS, &pending);
+    payload_unref(&kept);
+    if (rc)
+        return rc;
+    pending->stale =
+        kind == METHOD_KIND_LOCAL ||
+        (kind == METHOD_KIND_READ && (request->stale || continues(pending->envelope, request)));
+    pending->taken_ms = self->taken_ms;
+    pending->key = slow_log_key(request);
+    if (method_watches(request->method))
+        gateway_watch_begin(self, request);
+    if (request->method == METHOD_LOCK)
+        gateway_lock_begin(self, pending, request, self->now_ms);
+
+    if (check)
+        gateway_read(self, pending, STAGE_CHECK_QUEUED);
+    else if (pending_is_ordered(pending))
+        gateway_order(self, pending, command);
+    else if (kind == METHOD_KIND_READ)
+        gateway_read(self, pending, STAGE_READ_QUEUED);
+    else
+        gateway_admin(self, pending, request, (slice_t){NULL, 0});
+    return 0;
+}
+
+/* ---- storage's answers ---- */
+
+static void user_confirmed(gateway_actor_t *self, pending_t *pending, slice_t name) {
+    request_t request;
+    rpc_error_t error;
+    if (pending_is_ordered(pending)) /* its connection's writes go on together, in this turn */
+        gateway_unknown_user_confirmed(self, pending->account);
+    else if (pending->kind == METHOD_KIND_LOCAL)
+        pendings_stage_set(self->pendings, pending, STAGE_AWAITING_NODE);
+    else if (command_decode(payload_slice(pending->request), &request, &error) == 0)
+        gateway_admin(self, pending, &request, name);
+}
+
+/* The outcome is the name of the user, or a refusal. */
+static void user_checked(gateway_actor_t *self, pending_t *pending, uint64_t token,
+                         slice_t outcome) {
+    unpack_t in = unpack_begin(outcome);
+    slice_t name = unpack_str(&in);
+    if (!in.code) {
+        user_confirmed(self, pending, name);
+    } else if (pending->stale && self->raft.leader) { /* the user may be new */
+        pendings_index_require(self->pendings, pending);
+        gateway_read(self, pending, STAGE_CHECK_QUEUED);
+    } else {
+        gateway_answer(self, token, outcome);
+    }
+}
+
+/* A node that is behind may not know the user's rights or the start revision yet. So a watch that
+ * its state refuses, or that starts beyond its next revision, is asked again with a read index. */
+static void watch_read(gateway_actor_t *self, pending_t *pending, uint64_t token, slice_t outcome) {
+    if (pending->stale &&
+        (rpc_outcome_code(outcome) != RPC_OK || pending->from > self->revision + 1)) {
+        pendings_index_require(self->pendings, pending);
+        (void) pendings_token_renew(self->pendings, pending);
+        gateway_read(self, pending, STAGE_READ_QUEUED);
+    } else {
+        gateway_watch_answer(self, token, outcome);
+    }
+}
+
+/* If the query is queued, this is the answer to an earlier copy. It counts only for requests whose
+ * query cannot have changed from stale to linearizable since. */
+static void request_answered(gateway_actor_t *self, pending_t *pending, uint64_t token,
+                             slice_t outcome) {
+    gateway_read_served(self, pending);
+    switch (pending->stage) {
+    case STAGE_CHECK_QUEUED:
+        if (pending_is_ordered(pending))
+            user_checked(self, pending, token, outcome);
+        break;
+    case STAGE_CHECKING:
+        user_checked(self, pending, token, outcome);
+        break;
+    case STAGE_READ_QUEUED:
+        if (method_watches(pending->method))
+            gateway_watch_orphan(self, outcome);
+        else
+            gateway_answer(self, token, outcome);
+        break;
+    case STAGE_READING:
+        if (method_watches(pending->method))
+            watch_read(self, pending, token, outcome);
+        else
+            gateway_answer(self, token, outcome);
+        break;
+    case STAGE_COUNTING:
+        gateway_count_ahead_answer(pending, outcome);
+        break;
+    case STAGE_FREE:
+    case STAGE_ARRIVED:
+    case STAGE_BEHIND_WRITES:
+    case STAGE_WRITE_QUEUED:
+    case STAGE_PROPOSED:
+    case STAGE_LOCK_QUEUED:
+    case STAGE_WITH_RAFT:
+    case STAGE_AWAITING_NODE:
+        break; /* a late or repeated answer */
+    }
+}
+
+static void answers_give(gateway_actor_t *self, const payload_t *answers) {
+    batch_t batch;
+    uint64_t token;
+    slice_t outcome;
+    if (batch_open(&batch, payload_slice(answers)) != 0)
+        return;
+    while (batch_next(&batch, &token, &outcome) == 1) {
+        pending_t *pending = pendings_find(self->pendings, token);
+        if (outcome.size == 0)
+            gateway_read_returned(self, pending);
+        else if (pending)
+            request_answered(self, pending, token, outcome);
+        else if (token & GATEWAY_PROBE_TOKEN)
+            probe_answered(&self->probe, token & ~GATEWAY_PROBE_TOKEN, self->now_ms);
+        else
+            gateway_watch_orphan(self, outcome);
+    }
+}
+
+void gateway_answers(gateway_actor_t *self, const message_answer_t *answers) {
+    if (!answers->held_id || gateway_held_answers(self, answers))
+        answers_give(self, answers->payload);
+}
+
+void gateway_read_index(gateway_actor_t *self, const message_read_t *ready) {
+    payload_t *answers = gateway_held_ready(self, ready);
+    if (answers)
+        answers_give(self, answers);
+    payload_unref(&answers);
+}
+
+/* ---- expiring ---- */
+
+uint64_t gateway_requests_deadline(const gateway_actor_t *self) {
+    const pending_t *oldest = pendings_oldest(self->pendings);
+    return oldest ? oldest->deadline_ms : UINT64_MAX;
+}
+
+void gateway_requests_expire(gateway_actor_t *self) {
+    const pending_t *pending;
+    while ((pending = pendings_oldest(self->pendings)) && self->now_ms >= pending->deadline_ms) {
+        uint64_t token = pendings_token(self->pendings, pending);
+        if (pending->stage == STAGE_WITH_RAFT)
+            gateway_fail(self, token, RPC_TIMEOUT,
+                         "no result in time; the request may still take effect");
+        else if (pending->stage == STAGE_AWAITING_NODE)
+            gateway_local_answer(self, token);
+        else
+            gateway_expire(self, token, false, gateway_read_waited(self, pending));
+    }
+}
