@@ -21,7 +21,7 @@ static void reason_remove(gateway_actor_t *self, const envelope_t *envelope, sli
 
 static void response_make(gateway_actor_t *self, const envelope_t *envelope, uint32_t msgid,
                           slice_t outcome) {
-    stats_answered(self->options.stats, envelope->method, outcome, envelope->came_us);
+    stats_answered(self->node.options.stats, envelope->method, outcome, envelope->came_us);
     buffer_reset(&self->response);
     rpc_response(&self->response, msgid, outcome);
     reason_remove(self, envelope, outcome);
@@ -42,7 +42,7 @@ int gateway_send(gateway_actor_t *self, account_t *account, envelope_t *envelope
     /* If earlier responses are queued, this one is queued too, to keep their order. */
     int rc = account && account->unsent
                  ? DRAX_EAGAIN
-                 : self->options.respond(self->options.hint, envelope, bytes, kept);
+                 : self->node.options.respond(self->node.options.hint, envelope, bytes, kept);
     if (rc == DRAX_EAGAIN && account) {
         if (!kept)
             kept = payload_copy(bytes.data, bytes.size);
@@ -79,10 +79,11 @@ static bool response_send(gateway_actor_t *self, account_t *account, envelope_t 
     size_t size = self->response.size;
     int rc = gateway_send(self, account, envelope, &self->response);
     bool proxied = envelope->connection == CONNECTION_PROXY; /* the port reads, and asks again */
-    if (rc == DRAX_ETOOLARGE && !proxied && self->now_ms >= self->dropped_ms) {
-        self->dropped_ms = self->now_ms + GATEWAY_WARN_MS;
+    if (rc == DRAX_ETOOLARGE && !proxied && self->node.now_ms >= self->dropped_ms) {
+        self->dropped_ms = self->node.now_ms + GATEWAY_WARN_MS;
         const char *user = shares_find(self->shares, &envelope->sender)->name;
-        log_warning(self->log, "a client is not reading its responses, so some are dropped user=%s",
+        log_warning(self->node.options.log,
+                    "a client is not reading its responses, so some are dropped user=%s",
                     rpc_name_shown((slice_t){(const uint8_t *) user, strlen(user)}).text);
     }
     if (rc == DRAX_ETOOLARGE && size > GATEWAY_SMALL_BYTES && envelope->method != METHOD_UNKNOWN)
@@ -104,7 +105,7 @@ bool gateway_answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
     uint32_t msgid = pending->msgid;
     envelope_t *envelope;
     account_t *account;
-    slow_log_answered(&self->slow_log, self->log, pending, outcome, self->now_ms);
+    slow_log_answered(&self->slow_log, self->node.options.log, pending, outcome, self->node.now_ms);
     response_make(self, pending->envelope, msgid, outcome);
     if (stage_is_with_storage(pending->stage))
         admission_answered(&self->admission, pending->account, outcome.size);
@@ -154,8 +155,8 @@ static const char *timeout_text(const message_raft_status_t *raft, bool exposed)
 
 void gateway_expire(gateway_actor_t *self, uint64_t token, bool exposed, bool waited) {
     failure_answer(self, token, exposed ? RPC_TIMEOUT : RPC_UNAVAILABLE,
-                   self->raft.leader && waited ? REASON_BUSY : REASON_NONE,
-                   timeout_text(&self->raft, exposed));
+                   self->node.raft.leader && waited ? REASON_BUSY : REASON_NONE,
+                   timeout_text(&self->node.raft, exposed));
 }
 
 void gateway_client_gone(gateway_actor_t *self, account_t *account) {

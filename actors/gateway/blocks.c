@@ -17,8 +17,8 @@ static block_item_t *block_open_new(gateway_actor_t *self, uint64_t now_ms) {
     block->deadline_ms = now_ms + LIMIT_REQUEST_TIMEOUT_MS;
     block->late_ms = UINT64_MAX;
     block->number = ++self->block_count;
-    block->taken_ms = self->taken_ms;
-    block->wall_s = self->options.wall_s ? self->options.wall_s() : 0;
+    block->taken_ms = self->node.taken_ms;
+    block->wall_s = self->node.options.wall_s ? self->node.options.wall_s() : 0;
     *self->blocks_last = block;
     self->blocks_last = &block->next;
     self->open = block;
@@ -68,7 +68,7 @@ void gateway_client_write(gateway_actor_t *self, pending_t *pending, slice_t com
     uint64_t token = pendings_token(self->pendings, pending);
     if (paced && self->open && self->open->paced && !open_takes_paced(self, command.size))
         self->open = NULL;
-    block_item_t *block = command_add(self, token, command, self->now_ms);
+    block_item_t *block = command_add(self, token, command, self->node.now_ms);
     if (!block)
         return;
     pendings_stage_set(self->pendings, pending, STAGE_PROPOSED);
@@ -76,7 +76,7 @@ void gateway_client_write(gateway_actor_t *self, pending_t *pending, slice_t com
     /* A request that has waited in order.c is older than the block. */
     if (pending->taken_ms && pending->taken_ms < block->taken_ms)
         block->taken_ms = pending->taken_ms;
-    bool heavy = pending->wide && self->raft.rtt_ms < GATEWAY_FAR_MS;
+    bool heavy = pending->wide && self->node.raft.rtt_ms < GATEWAY_FAR_MS;
     size_t weight = heavy ? GATEWAY_WIDE_BLOCK_WEIGHT : 1;
     if (paced && weight > block->weight) {
         self->paced_blocks += weight - block->weight;
@@ -93,7 +93,7 @@ void gateway_client_write(gateway_actor_t *self, pending_t *pending, slice_t com
 
 /* Raft holds the blocks of all gateways at once, and has less memory than a gateway. */
 static size_t proposed_most_bytes(const gateway_actor_t *self) {
-    uint64_t share = self->options.memory_bytes / 24;
+    uint64_t share = self->node.options.memory_bytes / 24;
     return share && share < LIMIT_PROPOSED_BYTES ? (size_t) share : LIMIT_PROPOSED_BYTES;
 }
 
@@ -103,7 +103,8 @@ bool gateway_blocks_take_paced(const gateway_actor_t *self, size_t size) {
 
 bool gateway_blocks_full(const gateway_actor_t *self) {
     return self->block_bytes >= proposed_most_bytes(self) ||
-           self->bulk_bytes >= window_size(&self->window, self->now_ms, self->raft.rtt_ms);
+           self->bulk_bytes >=
+               window_size(&self->window, self->node.now_ms, self->node.raft.rtt_ms);
 }
 
 bool gateway_blocks_done(const gateway_actor_t *self, uint64_t number) {
@@ -181,11 +182,11 @@ static int block_build(gateway_actor_t *self, block_item_t *block, uint64_t prev
     if (block->payload)
         commands.data = old.data + old.size - block->bytes;
     buffer_reset(&self->scratch);
-    if (self->dated)
-        block_begin_dated(&self->scratch, self->raft.node, self->block_boot, block->seq, prev,
+    if (self->node.dated)
+        block_begin_dated(&self->scratch, self->node.raft.node, self->block_boot, block->seq, prev,
                           block->taken_ms, block->wall_s, block->count);
     else
-        block_begin(&self->scratch, self->raft.node, self->block_boot, block->seq, prev,
+        block_begin(&self->scratch, self->node.raft.node, self->block_boot, block->seq, prev,
                     block->count);
     buffer_append(&self->scratch, commands.data, commands.size);
     payload_t *payload = buffer_take(&self->scratch);
@@ -212,7 +213,7 @@ static bool block_propose(gateway_actor_t *self, block_item_t *block, uint64_t p
                          .propose = {.boot = self->block_boot,
                                      .seq = block->seq,
                                      .payload = payload_ref(block->payload)}};
-    self->post->local(self->post->self, ACTOR_RAFT, &message);
+    gateway_post(&self->node, ACTOR_RAFT, &message);
     block->proposed = true;
     block->proposed_ms = now_ms;
     block->exposed++;
@@ -220,8 +221,8 @@ static bool block_propose(gateway_actor_t *self, block_item_t *block, uint64_t p
 }
 
 static bool leader_reachable(const gateway_actor_t *self) {
-    return self->raft_known && self->raft.node && self->raft.leader &&
-           self->post->boot(self->post->self, ACTOR_RAFT);
+    return self->node.raft_known && self->node.raft.node && self->node.raft.leader &&
+           gateway_reaches(&self->node, ACTOR_RAFT);
 }
 
 /* A block's boot is above any that this node's gateways are known to have used, whatever the clock
@@ -231,12 +232,12 @@ static void block_boot_choose(gateway_actor_t *self) {
     if (self->block_boot)
         return;
     uint64_t floor = self->boot_floor;
-    if (self->raft.gateway_boot > floor)
-        floor = self->raft.gateway_boot;
-    self->block_node = self->raft.node;
-    self->block_boot = self->options.boot;
+    if (self->node.raft.gateway_boot > floor)
+        floor = self->node.raft.gateway_boot;
+    self->block_node = self->node.raft.node;
+    self->block_boot = self->node.options.boot;
     if (floor >= self->block_boot)
-        self->block_boot = floor + 1 + self->options.seed % GATEWAY_BOOT_STEP;
+        self->block_boot = floor + 1 + self->node.options.seed % GATEWAY_BOOT_STEP;
 }
 
 /* Blocks of an earlier life came that have a greater boot, so none of this one counts any more: the
@@ -274,9 +275,9 @@ static size_t under_way(const gateway_actor_t *self) {
 static uint64_t open_until(const gateway_actor_t *self) {
     uint64_t opened_ms = self->open->deadline_ms - LIMIT_REQUEST_TIMEOUT_MS;
     size_t before = under_way(self);
-    if (before && before < self->options.group_size)
+    if (before && before < self->node.options.group_size)
         return 0; /* the leader may be waiting for it */
-    if (self->raft.rtt_ms < GATEWAY_FAR_MS && self->open->count < before)
+    if (self->node.raft.rtt_ms < GATEWAY_FAR_MS && self->open->count < before)
         return opened_ms + GATEWAY_GATHER_MS;
     if (self->open->count < pendings_count_queries(self->pendings) / GATEWAY_MIXED_SHARE)
         return opened_ms + GATEWAY_MIXED_MS;
@@ -286,7 +287,7 @@ static uint64_t open_until(const gateway_actor_t *self) {
 /* When the oldest one is repeated because there is no other way to know. */
 static uint64_t repeat_ms(const gateway_actor_t *self) {
     const block_item_t *block = self->blocks;
-    if (!block || !block->proposed || self->raft.refused)
+    if (!block || !block->proposed || self->node.raft.refused)
         return UINT64_MAX;
     return block->proposed_ms + GATEWAY_REPEAT_MS;
 }
@@ -317,7 +318,7 @@ bool gateway_blocks_turn(gateway_actor_t *self, uint64_t now_ms) {
         self->open = NULL;
         return false;
     }
-    if (self->block_boot && self->block_node != self->raft.node)
+    if (self->block_boot && self->block_node != self->node.raft.node)
         block_boot_renew(self, self->block_boot); /* under another id a block would count again */
     block_boot_choose(self);
     uint64_t prev = self->confirmed;
@@ -373,7 +374,8 @@ void gateway_result(gateway_actor_t *self, const message_result_t *result, uint6
         return;
     }
     if (rc || batch.count != block->count) {
-        log_error(self->log, "the results do not match the requests of a proposal batch seq=%llu",
+        log_error(self->node.options.log,
+                  "the results do not match the requests of a proposal batch seq=%llu",
                   (unsigned long long) block->seq);
         block_fail(self, block, RPC_TIMEOUT, "the result of the write was lost");
         return;
@@ -387,7 +389,7 @@ void gateway_result(gateway_actor_t *self, const message_result_t *result, uint6
             gateway_answer(self, block->tokens[i], outcome);
     }
     uint64_t took_ms = now_ms + LIMIT_REQUEST_TIMEOUT_MS - block->deadline_ms;
-    window_earn(&self->window, block->bulk_bytes, took_ms, now_ms, self->raft.rtt_ms);
+    window_earn(&self->window, block->bulk_bytes, took_ms, now_ms, self->node.raft.rtt_ms);
     block_remove(self, block);
 }
 
@@ -436,7 +438,7 @@ void gateway_refused(gateway_actor_t *self, const message_refused_t *refused, ui
         self->propose_ms = now_ms + GATEWAY_REFUSED_MS;
         return;
     }
-    rpc_reason_t reason = gateway_space_reason(&self->raft, &self->members);
+    rpc_reason_t reason = gateway_space_reason(&self->node.raft, &self->node.members);
     for (size_t i = 0; i < block->count; i++)
         gateway_refuse(self, block->tokens[i], reason, "no space left on disk");
     block_remove(self, block);

@@ -45,7 +45,7 @@ static bool note_send(gateway_actor_t *self, watch_t *watch) {
         return false;
     int rc = gateway_send(self, watch->account, watch->envelope, &self->watch.note);
     if (rc == DRAX_ETOOLARGE || rc == DRAX_ENOMEM)
-        watch->share->ask_ms = self->now_ms + GATEWAY_NO_ROOM_MS;
+        watch->share->ask_ms = self->node.now_ms + GATEWAY_NO_ROOM_MS;
     return rc == 0;
 }
 
@@ -60,11 +60,11 @@ static bool poll_answer(gateway_actor_t *self, watch_t *watch, slice_t events, s
     pack_map(note, 3);
     events_add(note, events, count);
     named_add(note, "next", next);
-    named_add(note, "revision", self->revision);
+    named_add(note, "revision", self->node.revision);
     note->failed = note->failed || success.failed;
     bool sent = note_send(self, watch);
     if (sent) {
-        stats_answered(self->options.stats, watch->envelope->method, head,
+        stats_answered(self->node.options.stats, watch->envelope->method, head,
                        watch->envelope->came_us);
         gateway_watch_end(self, watch, NULL);
     }
@@ -76,7 +76,7 @@ static bool poll_answer(gateway_actor_t *self, watch_t *watch, slice_t events, s
 static void heartbeat_plan(gateway_actor_t *self, watch_t *watch) {
     uint64_t least_ms = watches_count(self->watch.table) / LIMIT_HEARTBEATS_PER_MS;
     uint64_t delay_ms = watch->heartbeat_ms > least_ms ? watch->heartbeat_ms : least_ms;
-    watches_due_set(self->watch.table, watch, self->now_ms + delay_ms);
+    watches_due_set(self->watch.table, watch, self->node.now_ms + delay_ms);
 }
 
 static void watch_advance(gateway_actor_t *self, watch_t *watch, uint64_t next) {
@@ -115,7 +115,7 @@ static void watch_idle(gateway_actor_t *self, watch_t *watch) {
     heartbeat_plan(self, watch);
     if (watch->account->unsent)
         return; /* it has something to read */
-    if (probe_refuses(&self->probe) && watch->envelope->connection != CONNECTION_LOCAL)
+    if (probe_refuses(&self->node.probe) && watch->envelope->connection != CONNECTION_LOCAL)
         return; /* the silence makes its client watch elsewhere */
     event_begin(&self->watch.note, watch, 2);
     events_add(&self->watch.note, none, 0);
@@ -178,13 +178,13 @@ static void anonymous_watch_end(gateway_actor_t *self, watch_t *watch) {
  * for nothing because they have no credit. The port opens them again, if their clients may. */
 static void anonymous_watches_end(gateway_actor_t *self) {
     etcd_policy_t before = self->watch.policy;
-    self->watch.policy = gateway_etcd_policy(self);
+    self->watch.policy = gateway_policy(&self->node);
     if (before == self->watch.policy)
         return;
     watch_t *next;
     for (watch_t *watch = watches_first(self->watch.table); watch; watch = next) {
         next = watches_next(self->watch.table, watch);
-        if (!gateway_proxy_excludes(self, watch->envelope))
+        if (!gateway_proxy_excludes(&self->node, watch->envelope))
             continue;
         watch->next = gateway_watch_next(self, watch);
         anonymous_watch_end(self, watch);
@@ -255,8 +255,9 @@ static bool shared_send(gateway_actor_t *self, const audience_t *audience, uint6
     events_add(note, (slice_t){group->events.data, group->events.size}, group->event_count);
     named_add(note, "next", next);
     first->envelope->user = first->account->share->id;
-    return !note->failed && self->options.respond(self->options.hint, first->envelope,
-                                                  (slice_t){note->data, note->size}, NULL) == 0;
+    return !note->failed &&
+           self->node.options.respond(self->node.options.hint, first->envelope,
+                                      (slice_t){note->data, note->size}, NULL) == 0;
 }
 
 static void audience_tell(gateway_actor_t *self, audience_t *audience, uint64_t next) {
@@ -319,7 +320,7 @@ static void group_visit(void *hint, watch_group_t *group) {
 /* A user's rights can be revoked, and a client without credentials loses all with `key on`. */
 static bool may_lose_access(const gateway_actor_t *self, const watch_t *watch) {
     sender_kind_t kind = watch->envelope->sender.kind;
-    return kind == SENDER_USER || (kind == SENDER_ANYBODY && self->options.keys->file);
+    return kind == SENDER_USER || (kind == SENDER_ANYBODY && self->node.options.keys->file);
 }
 
 /* Storage is at `revision`, and what lies between is not told: those that it may concern ask. So do
@@ -397,12 +398,13 @@ static void pairs_take(gateway_actor_t *self, watch_t *watch, const past_answer_
  * time is the node's and not the watch's, because each long poll is a new watch. */
 static bool unreadable_wait(gateway_actor_t *self, watch_t *watch) {
     gateway_watches_t *all = &self->watch;
-    if (!all->unreadable_last_ms || self->now_ms >= all->unreadable_last_ms + GATEWAY_READABLE_MS)
-        all->unreadable_first_ms = self->now_ms;
-    all->unreadable_last_ms = self->now_ms;
-    if (self->now_ms >= all->unreadable_first_ms + GATEWAY_UNREADABLE_MS)
+    if (!all->unreadable_last_ms ||
+        self->node.now_ms >= all->unreadable_last_ms + GATEWAY_READABLE_MS)
+        all->unreadable_first_ms = self->node.now_ms;
+    all->unreadable_last_ms = self->node.now_ms;
+    if (self->node.now_ms >= all->unreadable_first_ms + GATEWAY_UNREADABLE_MS)
         return false;
-    watch->share->ask_ms = self->now_ms + GATEWAY_NO_ROOM_MS;
+    watch->share->ask_ms = self->node.now_ms + GATEWAY_NO_ROOM_MS;
     gateway_watch_ask(self, watch);
     return true;
 }
@@ -506,7 +508,8 @@ void gateway_events_turn(gateway_actor_t *self) {
     watch_t *watch;
     self->watch.copied_bytes = 0;
     anonymous_watches_end(self);
-    while ((watch = watches_first_due(self->watch.table)) != NULL && watch->due_ms <= self->now_ms)
+    while ((watch = watches_first_due(self->watch.table)) != NULL &&
+           watch->due_ms <= self->node.now_ms)
         if (!due_wait(self, watch))
             watch_idle(self, watch);
 }

@@ -13,16 +13,16 @@
 
 /* 0: raft has told none. */
 static uint64_t cluster_ms(const gateway_actor_t *self, uint64_t now_ms) {
-    return self->raft.time_ms ? self->raft.time_ms + (now_ms - self->raft_ms) : 0;
+    return self->node.raft.time_ms ? self->node.raft.time_ms + (now_ms - self->raft_ms) : 0;
 }
 
 static void now_set(gateway_actor_t *self, uint64_t now_ms) {
-    if (self->now_ms && now_ms > self->now_ms + GATEWAY_PAUSE_MS) {
-        self->paused_ms = cluster_ms(self, self->now_ms);
+    if (self->node.now_ms && now_ms > self->node.now_ms + GATEWAY_PAUSE_MS) {
+        self->paused_ms = cluster_ms(self, self->node.now_ms);
         self->pause_over_ms = now_ms + GATEWAY_PAUSE_MS;
     }
-    self->now_ms = now_ms;
-    self->taken_ms = now_ms < self->pause_over_ms ? self->paused_ms : cluster_ms(self, now_ms);
+    self->node.now_ms = now_ms;
+    self->node.taken_ms = now_ms < self->pause_over_ms ? self->paused_ms : cluster_ms(self, now_ms);
 }
 
 /* ---- answers at once ---- */
@@ -42,8 +42,8 @@ static void answer_at_once(gateway_actor_t *self, envelope_t **envelope, uint32_
 static void refuse(gateway_actor_t *self, envelope_t **envelope, uint32_t msgid, rpc_code_t code,
                    rpc_reason_t reason, const char *text) {
     buffer_t outcome = {0};
-    if (self->options.stats)
-        metric_add(&self->options.stats->gateway.refused[code], 1);
+    if (self->node.options.stats)
+        metric_add(&self->node.options.stats->gateway.refused[code], 1);
     rpc_failure_because(&outcome, code, reason, text);
     answer_at_once(self, envelope, msgid, &outcome);
     buffer_free(&outcome);
@@ -54,7 +54,7 @@ static void size_refuse(gateway_actor_t *self, envelope_t **envelope, uint32_t m
     snprintf(
         text, sizeof text,
         "the request has %zu bytes, but this node's limit is %llu (draxd --max-request, up to 16MiB)",
-        size, (unsigned long long) self->options.max_request_bytes);
+        size, (unsigned long long) self->node.options.max_request_bytes);
     refuse(self, envelope, msgid, RPC_TOO_LARGE, REASON_REQUEST_SIZE, text);
 }
 
@@ -66,8 +66,8 @@ static void unsent_turn(gateway_actor_t *self) {
         bool served = false;
         while (account->unsent) {
             payload_t *response = account->unsent->response;
-            int rc = self->options.respond(self->options.hint, account->unsent->envelope,
-                                           payload_slice(response), response);
+            int rc = self->node.options.respond(self->node.options.hint, account->unsent->envelope,
+                                                payload_slice(response), response);
             if (rc == DRAX_EAGAIN)
                 break;
             if (rc)
@@ -88,7 +88,7 @@ static void unsent_turn(gateway_actor_t *self) {
 static void request_local(gateway_actor_t *self, envelope_t **envelope, const request_t *request,
                           uint64_t now_ms) {
     pending_t *pending;
-    bool wait = gateway_local_waits(self, &request->sender) && !self->stopping;
+    bool wait = gateway_local_waits(self, &request->sender) && !self->node.stopping;
     if (wait && pendings_open(self->pendings, envelope, request, NULL, 0, now_ms + GATEWAY_LOCAL_MS,
                               &pending) == 0) {
         pendings_stage_set(self->pendings, pending, STAGE_AWAITING_NODE);
@@ -122,7 +122,7 @@ static void request_lock_cancel(gateway_actor_t *self, envelope_t **envelope,
     account_t *account = pendings_account(self->pendings, *envelope);
     buffer_t outcome = {0};
     if (account)
-        gateway_lock_cancel(self, account, request->target, self->now_ms);
+        gateway_lock_cancel(self, account, request->target, self->node.now_ms);
     rpc_success(&outcome);
     pack_map(&outcome, 0);
     answer_at_once(self, envelope, request->msgid, &outcome);
@@ -142,7 +142,7 @@ static connection_handler_t *const connection_handlers[METHOD_END] = {METHODS_CO
  * socket has no other node. */
 static bool is_turned_away(const gateway_actor_t *self, const envelope_t *envelope,
                            const request_t *request) {
-    if (!probe_refuses(&self->probe) || envelope->connection == CONNECTION_LOCAL)
+    if (!probe_refuses(&self->node.probe) || envelope->connection == CONNECTION_LOCAL)
         return false;
     method_kind_t kind = request_kind(request);
     if (kind == METHOD_KIND_ADMIN) /* the check of a user needs a read index */
@@ -155,24 +155,24 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
     request_t request;
     rpc_error_t error;
     error.reason = REASON_NONE;
-    gateway_proxy_admit(self, *envelope);
+    gateway_proxy_admit(&self->node, *envelope);
     buffer_t copy = {0};
     int rc = request_decode_floats(&payload, &copy, &request, &error);
     request.sender = (*envelope)->sender;
     (*envelope)->method = request.method;
     (*envelope)->irreplaceable = false;
-    (*envelope)->came_us = stats_now_us(self->options.stats);
+    (*envelope)->came_us = stats_now_us(self->node.options.stats);
     const rpc_error_t *objection =
-        rc ? &error : gateway_proxy_refusal(self, *envelope, &request);
+        rc ? &error : gateway_proxy_refusal(&self->node, *envelope, &request);
     if (!objection)
-        objection = gateway_refusal(self, &request);
+        objection = gateway_refusal(&self->node, &request);
     if (!objection) /* so the request was decoded */
-        objection = gateway_space_refusal(&self->raft, &self->members, &request);
+        objection = gateway_space_refusal(&self->node.raft, &self->node.members, &request);
     now_set(self, now_ms);
     if (rc == DRAX_EAGAIN) { /* not for an answer */
         if (request.credit)
             gateway_credit(self, *envelope, &request);
-    } else if (payload.size > self->options.max_request_bytes) {
+    } else if (payload.size > self->node.options.max_request_bytes) {
         size_refuse(self, envelope, request.msgid, payload.size);
     } else if (objection) {
         refuse(self, envelope, request.msgid, objection->code, objection->reason, objection->text);
@@ -181,12 +181,12 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
         request_local(self, envelope, &request, now_ms);
     } else if (connection_handlers[request.method]) {
         connection_handlers[request.method](self, envelope, &request);
-    } else if (self->stopping) {
+    } else if (self->node.stopping) {
         refuse(self, envelope, request.msgid, RPC_UNAVAILABLE, REASON_NONE, "the node is stopping");
     } else if (is_turned_away(self, *envelope, &request)) {
-        const char *why = availability_text(self->probe.availability);
+        const char *why = availability_text(self->node.probe.availability);
         refuse(self, envelope, request.msgid, RPC_UNAVAILABLE, REASON_ASIDE,
-               self->raft.problem[0] ? self->raft.problem : why);
+               self->node.raft.problem[0] ? self->node.raft.problem : why);
     } else if (gateway_request_open(self, envelope, &request, payload) != 0) {
         refuse(self, envelope, request.msgid, RPC_UNAVAILABLE, REASON_BUSY,
                "too many requests are waiting");
@@ -199,23 +199,23 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
 /* ---- messages ---- */
 
 static void stamp_learn(gateway_actor_t *self, const message_stamp_t *stamp) {
-    if (stamp->revision > self->revision)
-        self->revision = stamp->revision;
+    if (stamp->revision > self->node.revision)
+        self->node.revision = stamp->revision;
     if (stamp->applied >= self->applied) {
         self->applied = stamp->applied;
         self->digest = stamp->digest;
     }
     self->no_space = stamp->no_space;
-    probe_storage_heard(&self->probe);
+    probe_storage_heard(&self->node.probe);
 }
 
 /* Not before the level is committed: without it the release before may come back, and must be able
  * to read what is in the log. Then for good, also while a later membership is not committed. */
 static void level_learn(gateway_actor_t *self, const message_raft_status_t *status) {
-    const config_t *members = &self->members;
-    if (status->cluster && members->index <= status->commit && members->level > self->level)
-        self->level = (unsigned) members->level;
-    self->dated = self->level >= LEVEL_DATED_BLOCKS;
+    const config_t *members = &self->node.members;
+    if (status->cluster && members->index <= status->commit && members->level > self->node.level)
+        self->node.level = (unsigned) members->level;
+    self->node.dated = self->node.level >= LEVEL_DATED_BLOCKS;
 }
 
 /* Blocks that the leader had not taken when it told first were for another one. */
@@ -225,22 +225,22 @@ static bool blocks_refused(const message_raft_status_t *before, const message_ra
 
 static void raft_status(gateway_actor_t *self, const message_t *message) {
     const message_raft_status_t *status = &message->raft_status;
-    bool changed = status->leader != self->raft.leader || status->term != self->raft.term;
-    if (!changed && blocks_refused(&self->raft, status))
+    bool changed = status->leader != self->node.raft.leader || status->term != self->node.raft.term;
+    if (!changed && blocks_refused(&self->node.raft, status))
         gateway_blocks_again(self);
     /* Raft has no time until it has a core. */
-    uint64_t time_ms = status->time_ms ? status->time_ms : cluster_ms(self, self->now_ms);
-    self->raft = *status;
-    self->raft.time_ms = time_ms;
-    config_assign(&self->members, message_config(message));
-    if (self->members.keyed)
-        self->last_policy = gateway_etcd_policy(self);
-    self->raft_ms = self->now_ms;
-    self->raft_known = true;
+    uint64_t time_ms = status->time_ms ? status->time_ms : cluster_ms(self, self->node.now_ms);
+    self->node.raft = *status;
+    self->node.raft.time_ms = time_ms;
+    config_assign(&self->node.members, message_config(message));
+    if (self->node.members.keyed)
+        self->node.last_policy = gateway_policy(&self->node);
+    self->raft_ms = self->node.now_ms;
+    self->node.raft_known = true;
     level_learn(self, status);
     if (!changed || !status->leader)
         return;
-    probe_hasten(&self->probe);
+    probe_hasten(&self->node.probe);
     gateway_blocks_backdate(self, time_ms);
     /* A new leader may not have what was sent to the old one: the same again, in order. */
     gateway_blocks_again(self);
@@ -255,7 +255,7 @@ static void store_status(gateway_actor_t *self, const message_store_status_t *st
         return;
     int rc = pendings_users_set(self->pendings, status->roster);
     if (rc)
-        log_warning(self->log, "cannot update the list of users: %s", error_text(rc));
+        log_warning(self->node.options.log, "cannot update the list of users: %s", error_text(rc));
     else if (status->stamp.applied >= self->applied) /* else a newer key may be missing */
         gateway_events_strangers_end(self);
 }
@@ -303,10 +303,11 @@ static void gateway_receive(void *hint, message_t *message, uint64_t now_ms) {
         store_status(self, &message->store_status);
         break;
     case MESSAGE_DISK_FAILED:
-        probe_storage_failed(&self->probe);
+        probe_storage_failed(&self->node.probe);
         break;
     default:
-        log_warning(self->log, "unexpected message kind=%s", message_kind_name(message->kind));
+        log_warning(self->node.options.log, "unexpected message kind=%s",
+                    message_kind_name(message->kind));
     }
     message_clear(message);
 }
@@ -315,13 +316,13 @@ static void gateway_neighbour(void *hint, actor_t neighbour, uint64_t now_ms) {
     gateway_actor_t *self = hint;
     now_set(self, now_ms);
     if (neighbour == ACTOR_STORAGE) {
-        probe_storage_restarted(&self->probe);
+        probe_storage_restarted(&self->node.probe);
         gateway_blocks_again(self); /* results may be lost */
         gateway_watches_again(self);
         gateway_reads_again(self);
         gateway_locks_again(self);
     } else if (neighbour == ACTOR_RAFT) {
-        self->raft.leader = 0; /* until it tells */
+        self->node.raft.leader = 0; /* until it tells */
         self->asked_id = 0;
         gateway_held_park(self);
         gateway_blocks_again(self);
@@ -333,21 +334,21 @@ static void gateway_neighbour(void *hint, actor_t neighbour, uint64_t now_ms) {
 /* ---- turns ---- */
 
 static void availability_turn(gateway_actor_t *self) {
-    availability_t before = self->probe.availability;
-    const stats_t *stats = self->options.stats;
+    availability_t before = self->node.probe.availability;
+    const stats_t *stats = self->node.options.stats;
     if (stats)
-        probe_restarts_count(&self->probe, metric_get(&stats->actors[ACTOR_STORAGE].restarts));
-    if (probe_turn(&self->probe, &self->raft, &self->members, self->now_ms))
+        probe_restarts_count(&self->node.probe, metric_get(&stats->actors[ACTOR_STORAGE].restarts));
+    if (probe_turn(&self->node.probe, &self->node.raft, &self->node.members, self->node.now_ms))
         gateway_reads_probe(self);
-    availability_t now = self->probe.availability;
-    if (self->options.stats) /* at once, because /readyz must agree with readiness */
-        metric_set(&self->options.stats->gateway.availability, now);
+    availability_t now = self->node.probe.availability;
+    if (self->node.options.stats) /* at once, because /readyz must agree with readiness */
+        metric_set(&self->node.options.stats->gateway.availability, now);
     if (now == before)
         return;
     if (availability_is_aside(now))
-        log_warning(self->log, "stepping aside: %s", availability_text(now));
+        log_warning(self->node.options.log, "stepping aside: %s", availability_text(now));
     else if (availability_is_aside(before))
-        log_info(self->log, "no longer stepping aside: %s", availability_text(now));
+        log_info(self->node.options.log, "no longer stepping aside: %s", availability_text(now));
 }
 
 static int gateway_turn(void *hint, uint64_t now_ms) {
@@ -365,12 +366,12 @@ static int gateway_turn(void *hint, uint64_t now_ms) {
     bool block_left = gateway_blocks_turn(self, now_ms);
     gateway_requests_expire(self);
     gateway_reads_turn(self, block_left, now_ms);
-    if (self->options.probes)
+    if (self->node.options.probes)
         availability_turn(self);
     unsent_turn(self);
     gateway_events_turn(self);
     gateway_watches_turn(self);
-    if (self->stopping && now_ms >= self->stop_ms)
+    if (self->node.stopping && now_ms >= self->stop_ms)
         self->stop_over = true;
     return 0;
 }
@@ -384,20 +385,20 @@ static uint64_t gateway_deadline(const void *hint, uint64_t now_ms) {
     at = MIN_OF(at, gateway_watches_deadline(self));
     at = MIN_OF(at, gateway_locks_deadline(self));
     at = MIN_OF(at, gateway_readiness_deadline(self));
-    if (self->options.probes && self->probe.due_ms < at)
-        at = self->probe.due_ms;
+    if (self->node.options.probes && self->node.probe.due_ms < at)
+        at = self->node.probe.due_ms;
     if (pendings_unsent(self->pendings) && now_ms + GATEWAY_UNSENT_RETRY_MS < at)
         at = now_ms + GATEWAY_UNSENT_RETRY_MS;
-    if (self->stopping && self->stop_ms < at)
+    if (self->node.stopping && self->stop_ms < at)
         at = self->stop_ms;
     return at;
 }
 
 static void gateway_stop(void *hint, uint64_t now_ms) {
     gateway_actor_t *self = hint;
-    if (self->stopping)
+    if (self->node.stopping)
         return;
-    self->stopping = true;
+    self->node.stopping = true;
     self->stop_ms = now_ms + GATEWAY_STOP_MS;
     now_set(self, now_ms);
     gateway_events_stop(self);
@@ -408,12 +409,12 @@ static void gateway_stop(void *hint, uint64_t now_ms) {
 static bool gateway_stopped(const void *hint) {
     const gateway_actor_t *self = hint;
     bool drained = pendings_count(self->pendings) == 0 && !pendings_unsent(self->pendings);
-    return self->stopping && (drained || self->stop_over);
+    return self->node.stopping && (drained || self->stop_over);
 }
 
 static void gateway_figures(void *hint, uint64_t now_ms) {
     gateway_actor_t *self = hint;
-    stats_gateway_t *figures = &self->options.stats->gateway;
+    stats_gateway_t *figures = &self->node.options.stats->gateway;
     (void) now_ms;
     metric_set(&figures->locks_waiting, pendings_count_stage(self->pendings, STAGE_LOCK_QUEUED));
     metric_set(&figures->writes_pending,
@@ -434,6 +435,35 @@ const actor_ops_t gateway_actor_ops = {
     .figures = gateway_figures,
 };
 
+/* ---- for the ports ---- */
+
+etcd_policy_t gateway_etcd_policy(const gateway_actor_t *self) {
+    return gateway_policy(&self->node);
+}
+
+gateway_facts_t gateway_actor_facts(const gateway_actor_t *self) {
+    return (gateway_facts_t){
+        .cluster = self->node.raft.cluster,
+        .node = self->node.raft.node,
+        .leader = self->node.raft.leader,
+        .term = self->node.raft.term,
+        .revision = self->node.revision,
+        .cluster_version = self->node.members.level,
+        .policy = gateway_etcd_policy(self),
+        .availability = self->node.probe.availability,
+        .disk_awaited = strcmp(probe_storage_state(&self->node.probe), "waiting") == 0,
+    };
+}
+
+uint64_t gateway_actor_user(gateway_actor_t *self, const sender_t *sender) {
+    return shares_find(self->shares, sender)->id;
+}
+
+void gateway_actor_connections(gateway_actor_t *self, const sender_t *largest, pool_use_t use) {
+    self->connections = use;
+    self->connections_holder = *largest;
+}
+
 /* ---- life ---- */
 
 int gateway_actor_new(gateway_actor_t **out, const gateway_options_t *options) {
@@ -442,19 +472,17 @@ int gateway_actor_new(gateway_actor_t **out, const gateway_options_t *options) {
     if (!self)
         return DRAX_ENOMEM;
     static const gateway_keys_t no_keys;
-    self->options = *options;
-    self->options.keys = options->keys ? options->keys : &no_keys;
-    self->post = options->post;
-    self->log = options->log;
+    self->node.options = *options;
+    self->node.options.keys = options->keys ? options->keys : &no_keys;
     self->blocks_last = &self->blocks;
     TAILQ_INIT(&self->write_queues);
-    self->raft.role = RAFT_LEARNER;
+    self->node.raft.role = RAFT_LEARNER;
     TAILQ_INIT(&self->watch.asking);
     SLIST_INIT(&self->watch.touched);
     int rc = pendings_new(&self->pendings, options->boot);
     if (rc == 0) {
         self->shares = pendings_shares(self->pendings);
-        gateway_pools_size(self);
+        gateway_pools_size(self->shares, options->memory_bytes);
     }
     if (rc == 0)
         rc = watches_new(&self->watch.table, self->shares, options->boot);

@@ -21,7 +21,7 @@ void gateway_held_begin(gateway_actor_t *self, payload_t *queries, size_t count)
         (held_reads_t){.read_id = self->read_id, .count = count, .queries = payload_ref(queries)};
     message_t message = {.kind = MESSAGE_QUERY, .query = {.held_id = self->read_id}};
     message.query.payload = payload_ref(queries);
-    self->post->local(self->post->self, ACTOR_STORAGE, &message);
+    gateway_post(&self->node, ACTOR_STORAGE, &message);
 }
 
 /* They are answered once `index` is applied, or (0) once storage has the index of their read_id. */
@@ -29,7 +29,7 @@ static void ask_again(gateway_actor_t *self, uint64_t index) {
     message_t message = {.kind = MESSAGE_QUERY, .query = {.index = index}};
     message.query.read_id = index ? 0 : self->held.read_id;
     message.query.payload = payload_ref(self->held.queries);
-    self->post->local(self->post->self, ACTOR_STORAGE, &message);
+    gateway_post(&self->node, ACTOR_STORAGE, &message);
     gateway_held_end(self);
 }
 
@@ -45,7 +45,7 @@ static bool compare(gateway_actor_t *self, uint64_t applied) {
 payload_t *gateway_held_ready(gateway_actor_t *self, const message_read_t *ready) {
     held_reads_t *held = &self->held;
     payload_t *answers = NULL;
-    if (ready->boot != self->options.boot || !held->read_id || held->indexed ||
+    if (ready->boot != self->node.options.boot || !held->read_id || held->indexed ||
         ready->read_id < held->read_id)
         return NULL;
     held->indexed = true;

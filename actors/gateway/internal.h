@@ -28,18 +28,14 @@
 #define DRAX_ACTORS_GATEWAY_INTERNAL_H
 
 #include "actors/gateway/admission.h"
-#include "actors/gateway/gateway_actor.h"
+#include "actors/gateway/limits/pools.h"
+#include "actors/gateway/limits/window.h"
+#include "actors/gateway/node.h"
 #include "actors/gateway/pending.h"
-#include "actors/gateway/probe.h"
 #include "actors/gateway/slow_log.h"
 #include "actors/gateway/waits.h"
 #include "actors/gateway/watches.h"
-#include "actors/gateway/limits/window.h"
-#include "broker/error.h"
-#include "broker/message/block.h"
-#include "broker/message/message.h"
 #include "broker/message/past.h"
-#include "broker/pack/unpack.h"
 
 /* A block without a result is repeated after this long where a leader of release 0.1.0 does not tell
  * what it has not taken; a read; and what was refused. */
@@ -70,8 +66,6 @@
 #define GATEWAY_PAUSE_MS 2000u
 /* Boots are microseconds of the clock, or go on from the last in steps of up to this (17 s). */
 #define GATEWAY_BOOT_STEP (1u << 24)
-/* Questions about past changes that are with storage at a time. */
-#define GATEWAY_QUESTIONS 32u
 /* A user's watches pause so long when there is no room for what they are told. */
 #define GATEWAY_NO_ROOM_MS 50u
 /* Watches wait so long for history that storage cannot read, and then end as compacted. The time
@@ -201,11 +195,7 @@ typedef struct counting {
 } counting_t;
 
 struct gateway_actor {
-    gateway_options_t options;
-    const post_t *post;
-    const log_t *log;
-    uint64_t now_ms;   /* of the last event */
-    uint64_t taken_ms; /* cluster time when what comes now was sent, at the earliest; 0: unknown */
+    gateway_node_t node;
     uint64_t paused_ms, pause_over_ms; /* cluster time before a pause, and until when it counts */
     pendings_t *pendings;
     shares_t *shares; /* those of `pendings` */
@@ -213,23 +203,16 @@ struct gateway_actor {
     sender_t connections_holder;
     uint64_t dropped_ms;            /* the log does not tell of dropped answers again before */
     bool admitted;                  /* an account has become so since the last turn */
-    bool stopping;
     uint64_t stop_ms;
     bool stop_over;
 
-    message_raft_status_t raft; /* as last told, at raft_ms */
-    config_t members;           /* likewise */
-    uint64_t raft_ms;
-    bool raft_known;
+    uint64_t raft_ms;          /* when node.raft was told */
     bool key_on_done;          /* raft has reported that a key_on is committed */
-    etcd_policy_t last_policy; /* by the last membership with `keyed`, for a restart of raft */
-    bool dated;                /* blocks tell when they were taken */
     bool store_known;
-    uint64_t revision, applied, digest; /* as last told by storage */
+    uint64_t applied, digest; /* as last told by storage */
     bool no_space;
     const char *awaited;   /* what the node's start waits for */
     uint64_t readiness_ms; /* when to log that; 0: no turn yet; UINT64_MAX: the start is over */
-    probe_t probe;
     slow_log_t slow_log;
 
     uint64_t block_boot;                 /* 0: not chosen yet */
@@ -244,7 +227,6 @@ struct gateway_actor {
     window_t window;
     TAILQ_HEAD(write_queues, write_queue) write_queues; /* of requests that wait in order.c */
     bool crowded;                     /* one of these waited for room in the last turn */
-    unsigned level;                   /* the highest cluster version known to be committed */
 
     gateway_watches_t watch;
     gateway_locks_t locks;
@@ -390,35 +372,12 @@ bool gateway_held_answers(gateway_actor_t *self, const message_answer_t *answers
 void gateway_held_park(gateway_actor_t *self);
 void gateway_held_end(gateway_actor_t *self);
 
-/* senders.c */
-/* What can be told without the state against a request; NULL: nothing. */
-const rpc_error_t *gateway_refusal(const gateway_actor_t *self, const request_t *request);
-/* The payload with its sender, borrowed until the next call; size 0: no memory. */
-slice_t gateway_command(gateway_actor_t *self, const sender_t *sender, slice_t payload);
-/* A line for the log. `name`: of a user. */
-void gateway_audit(const gateway_actor_t *self, const request_t *request, slice_t name);
-
-/* proxy.c */
-/* For a request of the etcd port, turns its login into the sender that it acts as. */
-void gateway_proxy_admit(const gateway_actor_t *self, envelope_t *envelope);
-/* Is it a message of the etcd port whose sender the present policy does not admit? */
-bool gateway_proxy_excludes(const gateway_actor_t *self, const envelope_t *envelope);
-/* Why the sender or the options are not acceptable on the envelope's socket; NULL if they are. */
-const rpc_error_t *gateway_proxy_refusal(const gateway_actor_t *self, const envelope_t *envelope,
-                                           const request_t *request);
-
 /* unknown_users.c */
 /* Must this write of a SENDER_USER wait until storage has confirmed that a user has its key? */
 bool gateway_write_needs_check(gateway_actor_t *self, const envelope_t *envelope);
 void gateway_unknown_user_confirmed(gateway_actor_t *self, account_t *account);
 /* Lets the writes go on whose key storage has confirmed. */
 void gateway_unknown_users_turn(gateway_actor_t *self);
-
-/* pools.c */
-/* Sizes all pools from options.memory_bytes. */
-void gateway_pools_size(gateway_actor_t *self);
-/* Appends the list `pools` of `status`. */
-void gateway_pools_pack(const gateway_actor_t *self, buffer_t *out);
 
 /* readiness.c */
 bool gateway_ready(const void *hint); /* as in actor_ops_t */

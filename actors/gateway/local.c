@@ -21,11 +21,11 @@ static void pack_id(map_t *map, const char *name, uint64_t id) {
 /* Storage may have told of more than raft has yet. Whether that includes the membership only raft
  * knows: a snapshot may have taken its place, and a new node would join by one that is gone. */
 static uint64_t commit_told(const gateway_actor_t *self) {
-    uint64_t commit = self->raft.commit;
+    uint64_t commit = self->node.raft.commit;
     if (self->applied <= commit)
         return commit;
-    bool open = self->members.index > commit && self->members.index <= self->applied;
-    return open ? self->members.index - 1 : self->applied;
+    bool open = self->node.members.index > commit && self->node.members.index <= self->applied;
+    return open ? self->node.members.index - 1 : self->applied;
 }
 
 static void pack_text(map_t *map, const char *name, const char *text) {
@@ -48,31 +48,32 @@ static void keys_pack(const gateway_keys_t *keys, sender_kind_t asker, map_t *ma
 
 /* A restored node has had no write of its own, and a node that joins may know only the founder. */
 static bool node_unused(const gateway_actor_t *self) {
-    return gateway_actor_unused(self) && self->revision == 0 &&
-           config_member(&self->members, self->raft.node);
+    return gateway_actor_unused(self) && self->node.revision == 0 &&
+           config_member(&self->node.members, self->node.raft.node);
 }
 
 static void status_pack(const gateway_actor_t *self, const sender_t *sender, buffer_t *out) {
     static const char *const logins[] = {
         [ETCD_POLICY_NONE] = "off", [ETCD_POLICY_GUESTS] = "off", [ETCD_POLICY_LOGINS] = "on"};
     sender_kind_t asker = sender->kind;
-    const message_raft_status_t *raft = &self->raft;
+    const message_raft_status_t *raft = &self->node.raft;
     map_t map = map_begin(out);
     map_uint(&map, "cluster", raft->cluster);
     map_uint(&map, "node", raft->node);
     /* where it is now; the members' are in the log, and may be older */
-    map_str(&map, "addr", self->options.addr);
-    map_str(&map, "raft_addr", self->options.raft_addr);
+    map_str(&map, "addr", self->node.options.addr);
+    map_str(&map, "raft_addr", self->node.options.raft_addr);
     map_str(&map, "role", raft_role_name(raft->role));
     pack_id(&map, "leader", raft->leader);
     map_uint(&map, "term", raft->term);
-    map_uint(&map, "revision", self->revision);
+    map_uint(&map, "revision", self->node.revision);
     map_uint(&map, "commit", commit_told(self));
     map_uint(&map, "applied", self->applied);
-    rpc_members(map_entry(&map, "members"), &self->members, raft->waits);
-    map_uint(&map, "members_index", self->members.index); /* the log entry that they come from */
-    map_str(&map, "peers", self->options.peers ? self->options.peers : "");
-    if (self->options.as_etcd)
+    rpc_members(map_entry(&map, "members"), &self->node.members, raft->waits);
+    map_uint(&map, "members_index",
+             self->node.members.index); /* the log entry that they come from */
+    map_str(&map, "peers", self->node.options.peers ? self->node.options.peers : "");
+    if (self->node.options.as_etcd)
         map_bool(&map, "as_etcd", true);
     if (raft->restored_alone)
         map_bool(&map, "restored_alone", true);
@@ -82,8 +83,8 @@ static void status_pack(const gateway_actor_t *self, const sender_t *sender, buf
     map_bool(&map, "no_space", self->no_space || raft->no_space);
     /* on this node's disk, of what it had acknowledged */
     map_str(&map, "loss", raft_loss_name(raft->loss));
-    pack_text(&map, "availability", availability_name(self->probe.availability));
-    pack_text(&map, "storage", probe_storage_state(&self->probe));
+    pack_text(&map, "availability", availability_name(self->node.probe.availability));
+    pack_text(&map, "storage", probe_storage_state(&self->node.probe));
     (void) map_entry(&map, "problem");
     if (raft->problem[0])
         pack_str(out, raft->problem);
@@ -92,18 +93,18 @@ static void status_pack(const gateway_actor_t *self, const sender_t *sender, buf
     char digest[17]; /* of the state at `applied`; all 64 bits, so as text */
     snprintf(digest, sizeof digest, "%016llx", (unsigned long long) self->digest);
     map_str(&map, "digest", digest);
-    const stats_t *stats = self->options.stats;
+    const stats_t *stats = self->node.options.stats;
     pack_id(&map, "verified_s", stats ? metric_get(&stats->storage.verified_s) : 0);
-    map_uint(&map, "level", self->members.level);
+    map_uint(&map, "level", self->node.members.level);
     /* does something wait for upgrade_finish? */
-    map_bool(&map, "upgrade_due", self->members.level < LEVEL_LAST);
-    keys_pack(self->options.keys, asker, &map);
-    pack_text(&map, "etcd_logins", logins[gateway_etcd_policy(self)]);
-    pack_text(&map, "home", asker == SENDER_USER ? NULL : self->options.home);
-    stats_vitals_pack(self->options.stats, map_entry(&map, "vitals"));
+    map_bool(&map, "upgrade_due", self->node.members.level < LEVEL_LAST);
+    keys_pack(self->node.options.keys, asker, &map);
+    pack_text(&map, "etcd_logins", logins[gateway_policy(&self->node)]);
+    pack_text(&map, "home", asker == SENDER_USER ? NULL : self->node.options.home);
+    stats_vitals_pack(self->node.options.stats, map_entry(&map, "vitals"));
     (void) map_entry(&map, "pools"); /* it names users, so it is for administrators */
     if (shares_find(self->shares, sender)->admin)
-        gateway_pools_pack(self, out);
+        gateway_pools_pack(self->shares, self->connections, &self->connections_holder, out);
     else
         pack_nil(out);
 }
@@ -111,16 +112,16 @@ static void status_pack(const gateway_actor_t *self, const sender_t *sender, buf
 /* A gateway that just started knows nothing, and what it said then would seem to go back: a lower
  * revision, another role. */
 bool gateway_node_known(const gateway_actor_t *self) {
-    return self->raft_known && self->store_known;
+    return self->node.raft_known && self->store_known;
 }
 
 /* Whether the cluster has enabled authentication, but the client port is still unencrypted. That
  * lasts a fraction of a second (actors/life/security.h). */
 static bool port_switching(const gateway_actor_t *self) {
-    const config_t *members = &self->members;
-    bool committed = members->index <= self->raft.commit || members->index <= self->applied;
-    return (self->key_on_done || (members->keyed && committed)) && self->options.keys->file &&
-           !self->options.keys->on;
+    const config_t *members = &self->node.members;
+    bool committed = members->index <= self->node.raft.commit || members->index <= self->applied;
+    return (self->key_on_done || (members->keyed && committed)) && self->node.options.keys->file &&
+           !self->node.options.keys->on;
 }
 
 /* A client of the port cannot wait for the switch, because that closes its connection. */
@@ -157,8 +158,8 @@ static void ping_pack(const gateway_actor_t *self, const sender_t *asker, buffer
     pack_map(out, 3);
     pack_str(out, "version");
     pack_str(out, DRAX_VERSION);
-    pack_named(out, "node", self->raft.node);
-    pack_named(out, "revision", self->revision);
+    pack_named(out, "node", self->node.raft.node);
+    pack_named(out, "revision", self->node.revision);
 }
 
 /* Appends the result map. */
@@ -223,7 +224,7 @@ void gateway_admin(gateway_actor_t *self, pending_t *pending, const request_t *r
                    slice_t user) {
     uint64_t token = pendings_token(self->pendings, pending);
     pendings_stage_set(self->pendings, pending, STAGE_WITH_RAFT);
-    gateway_audit(self, request, user);
+    gateway_audit(&self->node, request, user);
     message_t message = {.kind = MESSAGE_ADMIN};
     message.admin.token = token;
     message.admin.op = admin_op(request->method);
@@ -234,22 +235,22 @@ void gateway_admin(gateway_actor_t *self, pending_t *pending, const request_t *r
         gateway_fail(self, token, RPC_INVALID_ARGUMENT, "the address is too long");
         return;
     }
-    if (request->method == METHOD_MEMBER_ADD && self->options.isolated) {
+    if (request->method == METHOD_MEMBER_ADD && self->node.options.isolated) {
         gateway_fail(self, token, RPC_INVALID_ARGUMENT,
                      "this node has no peer ports, so another member could not reach it. In the "
                      "place of etcd, it opens them if --initial-cluster lists other members");
         return;
     }
-    if (adds_loopback(&self->members, request, message.admin.raft_addr)) {
+    if (adds_loopback(&self->node.members, request, message.admin.raft_addr)) {
         gateway_fail(self, token, RPC_INVALID_ARGUMENT,
                      "the members are on several machines, so they cannot reach a loopback address");
         return;
     }
-    if (!self->post->boot(self->post->self, ACTOR_RAFT)) {
+    if (!gateway_reaches(&self->node, ACTOR_RAFT)) {
         gateway_fail(self, token, RPC_UNAVAILABLE, "the node is starting");
         return;
     }
-    self->post->local(self->post->self, ACTOR_RAFT, &message);
+    gateway_post(&self->node, ACTOR_RAFT, &message);
 }
 
 static const char *admin_refusal(const message_t *result, char text[LIMIT_PROBLEM_BYTES]) {
@@ -325,7 +326,7 @@ void gateway_admin_result(gateway_actor_t *self, const message_t *message) {
     } else if (admin->op != ADMIN_ETCD_OPEN) {
         if (admin->op == ADMIN_ADD) {
             map_uint(&map, "id", admin->id);
-            map_uint(&map, "cluster", self->raft.cluster);
+            map_uint(&map, "cluster", self->node.raft.cluster);
         }
         rpc_members(map_entry(&map, "members"), message_config(message), NULL);
     }

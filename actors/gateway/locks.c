@@ -69,8 +69,9 @@ void gateway_lock_begin(gateway_actor_t *self, pending_t *pending, const request
         .token = pendings_token(self->pendings, pending),
         .arrived_ms = now_ms,
         .ttl_ms = request->ttl_ms,
-        .connection_id =
-            self->options.line ? self->options.line(self->options.hint, pending->envelope) : 0,
+        .connection_id = self->node.options.line
+                             ? self->node.options.line(self->node.options.hint, pending->envelope)
+                             : 0,
         .once = request->client.size != 0,
         .deadline_ms = request->has_wait ? gateway_wait_end(request, now_ms) : WAITS_NO_DEADLINE};
     /* Without an item: should it have to wait, it cannot. */
@@ -130,8 +131,8 @@ static void roll_call_heard(gateway_actor_t *self, uint64_t waiter) {
     lock_item_t *item = waits_of_waiter(self->locks.waits, waiter);
     for (; item; item = waits_of_waiter_next(item)) {
         here = here || !item->gone_ms;
-        if (!item->missed_ms && item_overdue(item, self->now_ms))
-            item->missed_ms = self->now_ms;
+        if (!item->missed_ms && item_overdue(item, self->node.now_ms))
+            item->missed_ms = self->node.now_ms;
     }
     if (here)
         number_push(&self->locks, WAIT_RESUME, ROLL_HERE ^ waiter);
@@ -149,20 +150,21 @@ static void roll_here_heard(gateway_actor_t *self, uint64_t waiter) {
 }
 
 static void item_look(gateway_actor_t *self, lock_item_t *item, uint64_t now_ms) {
-    if (item->connection_id && !item->gone_ms && !self->options.line_stands(item->connection_id))
+    if (item->connection_id && !item->gone_ms &&
+        !self->node.options.line_stands(item->connection_id))
         item->gone_ms = now_ms;
     if (!item->gone_ms || item->cancelled)
         return;
     bool missed = item->missed_ms && now_ms >= item->missed_ms + GATEWAY_WAITS_LOOK_MS / 2;
     if (item->once ? missed : item_overdue(item, now_ms))
         item_cancel(&self->locks, item, now_ms);
-    else if (item->once && self->dated) /* a gateway of release 0.1.0 would not answer */
+    else if (item->once && self->node.dated) /* a gateway of release 0.1.0 would not answer */
         number_push(&self->locks, WAIT_RESUME, ROLL_CALL ^ item->waiter);
 }
 
 static void waiters_look(gateway_actor_t *self, uint64_t now_ms) {
     gateway_locks_t *locks = &self->locks;
-    if (!self->options.line || locks->leaderless_ms || now_ms < locks->look_ms)
+    if (!self->node.options.line || locks->leaderless_ms || now_ms < locks->look_ms)
         return;
     locks->look_ms = now_ms + GATEWAY_WAITS_LOOK_MS;
     for (lock_item_t *item = waits_first(locks->waits); item; item = waits_next(item))
@@ -239,7 +241,7 @@ static void waiters_check(gateway_locks_t *self) {
 
 static void leader_watch(gateway_actor_t *self, uint64_t now_ms) {
     gateway_locks_t *locks = &self->locks;
-    if (self->raft_known && self->raft.leader)
+    if (self->node.raft_known && self->node.raft.leader)
         locks->leaderless_ms = 0;
     else if (!locks->leaderless_ms)
         locks->leaderless_ms = now_ms;
@@ -278,7 +280,7 @@ uint64_t gateway_locks_deadline(const gateway_actor_t *self) {
         return UINT64_MAX;
     uint64_t at =
         locks->leaderless_ms ? locks->leaderless_ms + GATEWAY_LEADERLESS_MS : locks->check_ms;
-    if (self->options.line && !locks->leaderless_ms && locks->look_ms < at)
+    if (self->node.options.line && !locks->leaderless_ms && locks->look_ms < at)
         at = locks->look_ms;
     const lock_item_t *first = waits_first_due(locks->waits);
     return first && first->deadline_ms < at ? first->deadline_ms : at;

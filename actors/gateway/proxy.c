@@ -1,4 +1,4 @@
-/* proxy.c: the requests that the etcd port makes on behalf of its clients, and what it is told.
+/* proxy.c: the requests that the etcd port makes on behalf of its clients.
  *
  * The port puts its client's login into the envelope. From there on, the request is treated like
  * one that the user has sent: the state checks its grants, and each pair of a connection and a
@@ -11,9 +11,9 @@
  *     state checks again that a sender without a login is allowed (rights.c).
  */
 #include "broker/message/proxy.h"
-#include "actors/gateway/internal.h"
+#include "actors/gateway/node.h"
 
-etcd_policy_t gateway_etcd_policy(const gateway_actor_t *self) {
+etcd_policy_t gateway_policy(const gateway_node_t *self) {
     if (!self->members.keyed)
         return self->options.keys->on ? self->last_policy : ETCD_POLICY_NONE;
     if (config_etcd_logins(&self->members))
@@ -21,20 +21,6 @@ etcd_policy_t gateway_etcd_policy(const gateway_actor_t *self) {
     /* A joining node first copies old memberships, from times when logins may have been off. */
     bool joined = config_member(&self->members, self->raft.node) != NULL;
     return joined ? ETCD_POLICY_GUESTS : ETCD_POLICY_UNKNOWN;
-}
-
-gateway_facts_t gateway_actor_facts(const gateway_actor_t *self) {
-    return (gateway_facts_t){
-        .cluster = self->raft.cluster,
-        .node = self->raft.node,
-        .leader = self->raft.leader,
-        .term = self->raft.term,
-        .revision = self->revision,
-        .cluster_version = self->members.level,
-        .policy = gateway_etcd_policy(self),
-        .availability = self->probe.availability,
-        .disk_awaited = strcmp(probe_storage_state(&self->probe), "waiting") == 0,
-    };
 }
 
 /* Returns whether the client gets in. If so, turns its login into the sender that it acts as. */
@@ -61,19 +47,19 @@ static bool sender_admit(etcd_policy_t policy, const call_info_t *caller, sender
 }
 
 /* gateway_proxy_refusal reports a failure, once the request's msgid is known. */
-void gateway_proxy_admit(const gateway_actor_t *self, envelope_t *envelope) {
+void gateway_proxy_admit(const gateway_node_t *self, envelope_t *envelope) {
     if (envelope->connection == CONNECTION_PROXY)
-        (void) sender_admit(gateway_etcd_policy(self), &envelope->caller, &envelope->sender);
+        (void) sender_admit(gateway_policy(self), &envelope->caller, &envelope->sender);
 }
 
-bool gateway_proxy_excludes(const gateway_actor_t *self, const envelope_t *envelope) {
+bool gateway_proxy_excludes(const gateway_node_t *self, const envelope_t *envelope) {
     sender_t sender = envelope->sender;
     return envelope->connection == CONNECTION_PROXY &&
-           (!sender_admit(gateway_etcd_policy(self), &envelope->caller, &sender) ||
+           (!sender_admit(gateway_policy(self), &envelope->caller, &sender) ||
             sender_compare(&sender, &envelope->sender) != 0);
 }
 
-const rpc_error_t *gateway_proxy_refusal(const gateway_actor_t *self, const envelope_t *envelope,
+const rpc_error_t *gateway_proxy_refusal(const gateway_node_t *self, const envelope_t *envelope,
                                          const request_t *request) {
     static const rpc_error_t no_login = {RPC_PERMISSION_DENIED, SENDER_NO_LOGIN_TEXT,
                                          REASON_NO_LOGIN};
@@ -86,7 +72,7 @@ const rpc_error_t *gateway_proxy_refusal(const gateway_actor_t *self, const enve
     if (envelope->connection != CONNECTION_PROXY)
         return request->max_bytes || request->pin || request->pinned ? &reserved : NULL;
     if (gateway_proxy_excludes(self, envelope))
-        return gateway_etcd_policy(self) == ETCD_POLICY_UNKNOWN ? &starting : &no_login;
+        return gateway_policy(self) == ETCD_POLICY_UNKNOWN ? &starting : &no_login;
     bool bad = envelope->sender.name_size && !rpc_name_valid(sender_identity(&envelope->sender));
     return bad && !envelope->sender.guest ? &bad_name : NULL;
 }

@@ -21,22 +21,22 @@
 /* A full or damaged disk can keep a voter from applying. `status` reports that, and waiting would
  * not help. */
 static bool is_stuck(const gateway_actor_t *self) {
-    return self->no_space || self->raft.no_space || self->raft.problem[0];
+    return self->no_space || self->node.raft.no_space || self->node.raft.problem[0];
 }
 
 static bool membership_reached(const gateway_actor_t *self) {
-    uint64_t index = self->members.index;
-    return index <= self->applied || (is_stuck(self) && index <= self->raft.commit);
+    uint64_t index = self->node.members.index;
+    return index <= self->applied || (is_stuck(self) && index <= self->node.raft.commit);
 }
 
 /* What the node still waits for, or NULL if it is ready. */
 static const char *awaited(const gateway_actor_t *self) {
-    const message_raft_status_t *raft = &self->raft;
-    if (!self->raft_known || !self->post->boot(self->post->self, ACTOR_STORAGE))
+    const message_raft_status_t *raft = &self->node.raft;
+    if (!self->node.raft_known || !gateway_reaches(&self->node, ACTOR_STORAGE))
         return "the storage and raft actors to start";
     if (!raft->leader)
         return "a leader";
-    if (self->options.ready_as_learner)
+    if (self->node.options.ready_as_learner)
         return NULL;
     if (raft->role == RAFT_LEARNER)
         return "this learner to catch up with the leader and become a voter";
@@ -44,7 +44,7 @@ static const char *awaited(const gateway_actor_t *self) {
         return "the leader to send what this node may have lost, so that it can vote";
     if (!membership_reached(self))
         return "the latest membership to be committed and applied";
-    bool closed = self->options.probes && !availability_is_open(self->probe.availability);
+    bool closed = self->node.options.probes && !availability_is_open(self->node.probe.availability);
     return closed && !is_stuck(self) ? "this node to catch up with the leader" : NULL;
 }
 
@@ -54,7 +54,7 @@ bool gateway_ready(const void *hint) {
 
 /* Raft's status covers earlier gateways, but it may lag behind this gateway's own proposals. */
 bool gateway_actor_unused(const gateway_actor_t *self) {
-    return self->members.count <= 1 && !self->raft.gateway_boot && !self->seq;
+    return self->node.members.count <= 1 && !self->node.raft.gateway_boot && !self->seq;
 }
 
 void gateway_readiness_turn(gateway_actor_t *self, uint64_t now_ms) {
@@ -68,12 +68,12 @@ void gateway_readiness_turn(gateway_actor_t *self, uint64_t now_ms) {
     } else if (now_ms >= self->readiness_ms) {
         self->readiness_ms = now_ms + READINESS_REPEAT_MS;
         assert(!strstr(what, "ready")); /* invariant 2 */
-        log_info(self->log, "waiting for %s: commit=%llu applied=%llu", what,
-                 (unsigned long long) self->raft.commit, (unsigned long long) self->applied);
+        log_info(self->node.options.log, "waiting for %s: commit=%llu applied=%llu", what,
+                 (unsigned long long) self->node.raft.commit, (unsigned long long) self->applied);
     }
     self->awaited = what;
 }
 
 uint64_t gateway_readiness_deadline(const gateway_actor_t *self) {
-    return self->raft_known && self->readiness_ms ? self->readiness_ms : UINT64_MAX;
+    return self->node.raft_known && self->readiness_ms ? self->readiness_ms : UINT64_MAX;
 }

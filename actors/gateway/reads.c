@@ -63,7 +63,7 @@ static void queries_send(gateway_actor_t *self, buffer_t *queries, size_t *count
         if (message.query.payload && held)
             gateway_held_begin(self, message.query.payload, *count);
         else if (message.query.payload)
-            self->post->local(self->post->self, ACTOR_STORAGE, &message);
+            gateway_post(&self->node, ACTOR_STORAGE, &message);
         message_clear(&message);
     }
     *count = 0;
@@ -73,15 +73,17 @@ static void queries_send(gateway_actor_t *self, buffer_t *queries, size_t *count
 static void index_ask(gateway_actor_t *self, bool held, uint64_t now_ms) {
     message_t message = {
         .kind = MESSAGE_READ,
-        .read_request = {.boot = self->options.boot, .read_id = self->read_id, .held = held}};
+        .read_request = {.boot = self->node.options.boot, .read_id = self->read_id, .held = held}};
     self->asked_id = self->read_id;
     self->asked_ms = now_ms;
-    self->post->local(self->post->self, ACTOR_RAFT, &message);
+    gateway_post(&self->node, ACTOR_RAFT, &message);
 }
 
 void gateway_read_served(gateway_actor_t *self, const pending_t *pending) {
-    if (pending_ages(pending) && self->now_ms >= pending_received_ms(pending) + GATEWAY_LATE_MS)
-        self->served_late_ms[stage_has_query(pending->stage) && !pending->stale] = self->now_ms;
+    if (pending_ages(pending) &&
+        self->node.now_ms >= pending_received_ms(pending) + GATEWAY_LATE_MS)
+        self->served_late_ms[stage_has_query(pending->stage) && !pending->stale] =
+            self->node.now_ms;
 }
 
 /* Did the read lose its time to other reads? If it was with storage, the sign of that is that other
@@ -121,8 +123,8 @@ static void reads_take(gateway_actor_t *self, uint64_t now_ms) {
 /* May the answers to this turn's linearizable queries be held? */
 static bool gateway_held_may(const gateway_actor_t *self) {
     size_t reads = pendings_count_linearizable(self->pendings);
-    return self->raft.leader && !self->blocks && !self->query_parks && reads == self->query_count &&
-           reads <= GATEWAY_HELD_READS;
+    return self->node.raft.leader && !self->blocks && !self->query_parks &&
+           reads == self->query_count && reads <= GATEWAY_HELD_READS;
 }
 
 void gateway_reads_turn(gateway_actor_t *self, bool block_left, uint64_t now_ms) {
@@ -136,7 +138,7 @@ void gateway_reads_turn(gateway_actor_t *self, bool block_left, uint64_t now_ms)
     /* First what takes a round to the peers; the query is with storage long before it is over. */
     bool wanted = pendings_count_linearizable(self->pendings) > 0;
     bool again = now_ms >= self->asked_ms + GATEWAY_READ_REPEAT_MS;
-    if (wanted && self->raft.leader && (self->asked_id != self->read_id || again))
+    if (wanted && self->node.raft.leader && (self->asked_id != self->read_id || again))
         index_ask(self, held || self->held.read_id == self->read_id, now_ms);
     queries_send(self, &self->queries, &self->query_count, self->read_id, held);
     queries_send(self, &self->stale_queries, &self->stale_count, 0, false);
@@ -151,19 +153,19 @@ static void probe_send(gateway_actor_t *self, uint64_t read_id, uint64_t sent_ms
     message_t message = {.kind = MESSAGE_QUERY,
                          .query = {.read_id = read_id, .payload = buffer_take(&query)}};
     if (message.query.payload)
-        self->post->local(self->post->self, ACTOR_STORAGE, &message);
+        gateway_post(&self->node, ACTOR_STORAGE, &message);
     buffer_free(&query);
 }
 
 /* A probe does not queue behind the clients' reads, and is not repeated, because the next follows. */
 void gateway_reads_probe(gateway_actor_t *self) {
-    if (probe_doubts_storage(&self->probe))
+    if (probe_doubts_storage(&self->node.probe))
         probe_send(self, 0, 0);
-    if (!self->raft.leader)
+    if (!self->node.raft.leader)
         return;
     self->read_id++;
-    index_ask(self, false, self->now_ms);
-    probe_send(self, self->read_id, self->now_ms);
+    index_ask(self, false, self->node.now_ms);
+    probe_send(self, self->read_id, self->node.now_ms);
 }
 
 /* Storage came anew: it has forgotten the queries. */
@@ -186,7 +188,7 @@ void gateway_reads_refused(gateway_actor_t *self) {
 }
 
 uint64_t gateway_reads_deadline(const gateway_actor_t *self) {
-    bool wanted = pendings_count_linearizable(self->pendings) > 0 && self->raft.leader;
+    bool wanted = pendings_count_linearizable(self->pendings) > 0 && self->node.raft.leader;
     uint64_t at = wanted ? self->asked_ms + GATEWAY_READ_REPEAT_MS : UINT64_MAX;
     return self->gather_until_ms && self->gather_until_ms < at ? self->gather_until_ms : at;
 }

@@ -32,26 +32,26 @@ int gateway_request_open(gateway_actor_t *self, envelope_t **envelope, const req
     bool queries = check || kind == METHOD_KIND_READ;
     (*envelope)->irreplaceable = kind == METHOD_KIND_WRITE && !request->client.size &&
                                  (*envelope)->connection == CONNECTION_PROXY;
-    slice_t command = gateway_command(self, &request->sender, payload);
+    slice_t command = gateway_command(&self->node, &request->sender, payload, &self->command);
     payload_t *kept = queries && command.size ? payload_copy(command.data, command.size) : NULL;
     if (!command.size || (queries && !kept))
         return DRAX_ENOMEM;
     size_t size = command.size + ((*envelope)->size > GATEWAY_SMALL_BYTES ? (*envelope)->size : 0);
     pending_t *pending;
     int rc = pendings_open(self->pendings, envelope, request, kept, size,
-                           self->now_ms + LIMIT_REQUEST_TIMEOUT_MS, &pending);
+                           self->node.now_ms + LIMIT_REQUEST_TIMEOUT_MS, &pending);
     payload_unref(&kept);
     if (rc)
         return rc;
     pending->stale =
         kind == METHOD_KIND_LOCAL ||
         (kind == METHOD_KIND_READ && (request->stale || continues(pending->envelope, request)));
-    pending->taken_ms = self->taken_ms;
+    pending->taken_ms = self->node.taken_ms;
     pending->key = slow_log_key(request);
     if (method_watches(request->method))
         gateway_watch_begin(self, request);
     if (request->method == METHOD_LOCK)
-        gateway_lock_begin(self, pending, request, self->now_ms);
+        gateway_lock_begin(self, pending, request, self->node.now_ms);
 
     if (check)
         gateway_read(self, pending, STAGE_CHECK_QUEUED);
@@ -84,7 +84,7 @@ static void user_checked(gateway_actor_t *self, pending_t *pending, uint64_t tok
     slice_t name = unpack_str(&in);
     if (!in.code) {
         user_confirmed(self, pending, name);
-    } else if (pending->stale && self->raft.leader) { /* the user may be new */
+    } else if (pending->stale && self->node.raft.leader) { /* the user may be new */
         pendings_index_require(self->pendings, pending);
         gateway_read(self, pending, STAGE_CHECK_QUEUED);
     } else {
@@ -96,7 +96,7 @@ static void user_checked(gateway_actor_t *self, pending_t *pending, uint64_t tok
  * its state refuses, or that starts beyond its next revision, is asked again with a read index. */
 static void watch_read(gateway_actor_t *self, pending_t *pending, uint64_t token, slice_t outcome) {
     if (pending->stale &&
-        (rpc_outcome_code(outcome) != RPC_OK || pending->from > self->revision + 1)) {
+        (rpc_outcome_code(outcome) != RPC_OK || pending->from > self->node.revision + 1)) {
         pendings_index_require(self->pendings, pending);
         (void) pendings_token_renew(self->pendings, pending);
         gateway_read(self, pending, STAGE_READ_QUEUED);
@@ -158,7 +158,7 @@ static void answers_give(gateway_actor_t *self, const payload_t *answers) {
         else if (pending)
             request_answered(self, pending, token, outcome);
         else if (token & GATEWAY_PROBE_TOKEN)
-            probe_answered(&self->probe, token & ~GATEWAY_PROBE_TOKEN, self->now_ms);
+            probe_answered(&self->node.probe, token & ~GATEWAY_PROBE_TOKEN, self->node.now_ms);
         else
             gateway_watch_orphan(self, outcome);
     }
@@ -185,7 +185,8 @@ uint64_t gateway_requests_deadline(const gateway_actor_t *self) {
 
 void gateway_requests_expire(gateway_actor_t *self) {
     const pending_t *pending;
-    while ((pending = pendings_oldest(self->pendings)) && self->now_ms >= pending->deadline_ms) {
+    while ((pending = pendings_oldest(self->pendings)) &&
+           self->node.now_ms >= pending->deadline_ms) {
         uint64_t token = pendings_token(self->pendings, pending);
         if (pending->stage == STAGE_WITH_RAFT)
             gateway_fail(self, token, RPC_TIMEOUT,

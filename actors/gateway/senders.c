@@ -8,10 +8,10 @@
  *                    it asks again with a linearizable query, because the user may be new
  *   administration   with a linearizable query
  */
-#include "actors/gateway/internal.h"
+#include "actors/gateway/node.h"
 
 /* Refuses a request that needs a higher cluster version than the committed one. */
-static const rpc_error_t *version_refusal(const gateway_actor_t *self, const request_t *request) {
+static const rpc_error_t *version_refusal(const gateway_node_t *self, const request_t *request) {
     static const rpc_error_t starting = {.code = RPC_UNAVAILABLE, .text = "the node is starting"};
     static const rpc_error_t users = {
         .code = RPC_INVALID_ARGUMENT,
@@ -38,7 +38,7 @@ static const rpc_error_t *version_refusal(const gateway_actor_t *self, const req
     return request->version < needed && !named ? &count : &other;
 }
 
-const rpc_error_t *gateway_refusal(const gateway_actor_t *self, const request_t *request) {
+const rpc_error_t *gateway_refusal(const gateway_node_t *self, const request_t *request) {
     static const rpc_error_t keys_on = {.code = RPC_UNAVAILABLE, .text = RPC_KEYS_ON_TEXT};
     static const rpc_error_t no_key = {
         .code = RPC_INVALID_ARGUMENT,
@@ -54,12 +54,12 @@ const rpc_error_t *gateway_refusal(const gateway_actor_t *self, const request_t 
     return version_refusal(self, request);
 }
 
-slice_t gateway_command(gateway_actor_t *self, const sender_t *sender, slice_t payload) {
+slice_t gateway_command(const gateway_node_t *self, const sender_t *sender, slice_t payload,
+                        buffer_t *command) {
     /* Before LEVEL_USERS commands have no sender, and every client is an administrator. */
     bool early = sender->kind == SENDER_LOCAL && !self->dated && !self->options.keys->on;
     if (sender->kind == SENDER_ANYBODY || early)
         return payload;
-    buffer_t *command = &self->command;
     if (command->capacity > 2 * (size_t) LIMIT_BLOCK_BYTES)
         buffer_free(command);
     buffer_reset(command);
@@ -68,7 +68,7 @@ slice_t gateway_command(gateway_actor_t *self, const sender_t *sender, slice_t p
     return (slice_t){command->data, command->failed ? 0 : command->size};
 }
 
-void gateway_audit(const gateway_actor_t *self, const request_t *request, slice_t name) {
+void gateway_audit(const gateway_node_t *self, const request_t *request, slice_t name) {
     sender_kind_t kind = request->sender.kind;
     const char *method = method_name(request->method);
     unsigned long long id = request->id;
@@ -76,9 +76,9 @@ void gateway_audit(const gateway_actor_t *self, const request_t *request, slice_
     if (kind == SENDER_ANYBODY || (kind == SENDER_NODE && request->method == METHOD_MEMBER_ADD))
         return;
     if (kind == SENDER_USER)
-        log_info(self->log, "administration: %s by=%s id=%llu", method, rpc_name_shown(name).text,
-                 id);
+        log_info(self->options.log, "administration: %s by=%s id=%llu", method,
+                 rpc_name_shown(name).text, id);
     else
-        log_info(self->log, "administration: %s by=%s id=%llu", method,
+        log_info(self->options.log, "administration: %s by=%s id=%llu", method,
                  kind == SENDER_LOCAL ? SENDER_NAME_LOCAL : SENDER_NAME_NODE, id);
 }

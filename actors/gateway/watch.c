@@ -30,7 +30,7 @@ static void subscribe(gateway_actor_t *self, bool on) {
     message_t message = {.kind = MESSAGE_SUBSCRIBE, .subscribe = {on}};
     self->watch.subscribed = on;
     self->watch.live_known = false;
-    self->post->local(self->post->self, ACTOR_STORAGE, &message);
+    gateway_post(&self->node, ACTOR_STORAGE, &message);
     gateway_watches_tell(self);
 }
 
@@ -38,12 +38,12 @@ void gateway_watch_begin(gateway_actor_t *self, const request_t *request) {
     if (is_read(request) || self->watch.subscribed)
         return;
     subscribe(self, true);
-    self->watch.unsubscribe_ms = self->now_ms + GATEWAY_LINGER_MS;
+    self->watch.unsubscribe_ms = self->node.now_ms + GATEWAY_LINGER_MS;
 }
 
 void gateway_watches_tell(gateway_actor_t *self) {
     message_t message = {.kind = MESSAGE_SUBSCRIBE, .subscribe = {self->watch.subscribed}};
-    self->post->local(self->post->self, ACTOR_RAFT, &message);
+    gateway_post(&self->node, ACTOR_RAFT, &message);
 }
 
 /* What storage says of a watch's begin. */
@@ -98,16 +98,16 @@ static watch_t *watch_open(gateway_actor_t *self, const pending_t *pending,
     uint8_t scratch[LIMIT_KEY_BYTES + 1];
     uint64_t credit = request->has_credit ? request->credit : LIMIT_WATCH_CREDIT;
     uint64_t heartbeat_ms = request->heartbeat_ms ? request->heartbeat_ms : LIMIT_WATCH_IDLE_MS;
-    watch_spec_t spec = {
-        .poll = is_poll(request),
-        .filter = request_filter(request, scratch),
-        .msgid = request->msgid,
-        .next = beginning->next,
-        .view = beginning->view,
-        .credit = is_poll(request) ? 1 : credit,
-        .heartbeat_ms = heartbeat_ms,
-        .due_ms = is_poll(request) ? gateway_wait_end(request, pending_received_ms(pending))
-                                   : self->now_ms + heartbeat_ms};
+    watch_spec_t spec = {.poll = is_poll(request),
+                         .filter = request_filter(request, scratch),
+                         .msgid = request->msgid,
+                         .next = beginning->next,
+                         .view = beginning->view,
+                         .credit = is_poll(request) ? 1 : credit,
+                         .heartbeat_ms = heartbeat_ms,
+                         .due_ms = is_poll(request)
+                                       ? gateway_wait_end(request, pending_received_ms(pending))
+                                       : self->node.now_ms + heartbeat_ms};
     envelope_t *envelope = envelope_copy(pending->envelope);
     watch_t *watch =
         envelope ? watches_open(self->watch.table, &spec, pending->account, &envelope) : NULL;
@@ -127,15 +127,15 @@ void gateway_watch_answer(gateway_actor_t *self, uint64_t token, slice_t outcome
         gateway_answer(self, token, outcome);
         return;
     }
-    if (gateway_proxy_excludes(self, pending->envelope)) { /* the policy has changed since */
+    if (gateway_proxy_excludes(&self->node, pending->envelope)) { /* the policy has changed since */
         gateway_watch_orphan(self, outcome);
         gateway_fail(self, token, RPC_UNAVAILABLE, RPC_KEYS_ON_TEXT);
         return;
     }
-    watch_t *watch = self->stopping ? NULL : watch_open(self, pending, &request, &beginning);
+    watch_t *watch = self->node.stopping ? NULL : watch_open(self, pending, &request, &beginning);
     if (!watch) {
         gateway_watch_orphan(self, outcome);
-        if (self->stopping)
+        if (self->node.stopping)
             gateway_refuse(self, token, REASON_NONE, "the node is stopping");
         else
             gateway_refuse(self, token, REASON_TOO_MANY_WATCHES, "too many watches");
@@ -192,7 +192,7 @@ static watch_t *queue_first(const gateway_actor_t *self) {
     TAILQ_FOREACH(share, &self->watch.asking, in_asking) {
         if (!shares_allow(self->shares, share, POOL_HISTORY_QUERIES, 1))
             continue;
-        if (share->ask_ms <= self->now_ms)
+        if (share->ask_ms <= self->node.now_ms)
             return TAILQ_FIRST(&share->asking);
         if (!first || share->ask_ms < first->ask_ms)
             first = share;
@@ -218,7 +218,7 @@ static bool questions_send(gateway_actor_t *self, size_t count) {
     message.history.payload = buffer_take(&self->scratch);
     if (!message.history.payload)
         return false;
-    self->post->local(self->post->self, ACTOR_STORAGE, &message);
+    gateway_post(&self->node, ACTOR_STORAGE, &message);
     return true;
 }
 
@@ -266,7 +266,8 @@ static void questions_take_back(gateway_actor_t *self, size_t first) {
 static void questions_turn(gateway_actor_t *self) {
     size_t before = self->watch.asked_count;
     buffer_t bytes = {0};
-    for (watch_t *watch; (watch = queue_first(self)) && watch->share->ask_ms <= self->now_ms;) {
+    for (watch_t *watch;
+         (watch = queue_first(self)) && watch->share->ask_ms <= self->node.now_ms;) {
         question_add(self, watch, &bytes);
         question_begin(self, watch);
     }
@@ -338,8 +339,8 @@ void gateway_watch_progress(gateway_actor_t *self, const envelope_t *envelope,
                             const request_t *request, buffer_t *outcome) {
     unpack_t in = unpack_begin(request->watches);
     size_t count = unpack_array(&in, LIMIT_CLIENT_WATCHES);
-    uint64_t progress = self->revision;
-    if (self->stopping) { /* its streams have ended, but their clients do not know that yet */
+    uint64_t progress = self->node.revision;
+    if (self->node.stopping) { /* its streams have ended, but their clients do not know that yet */
         rpc_failure(outcome, RPC_UNAVAILABLE, "the node is stopping");
         return;
     }
@@ -361,7 +362,7 @@ void gateway_watch_progress(gateway_actor_t *self, const envelope_t *envelope,
     pack_str(outcome, "progress");
     pack_uint(outcome, progress);
     pack_str(outcome, "revision");
-    pack_uint(outcome, self->revision);
+    pack_uint(outcome, self->node.revision);
 }
 
 /* ---- ending ---- */
@@ -382,7 +383,7 @@ void gateway_watch_end(gateway_actor_t *self, watch_t *watch, const buffer_t *ou
     watches_close(self->watch.table, watch);
     account_settle(self->pendings, account);
     if (watches_count(self->watch.table) == 0)
-        self->watch.unsubscribe_ms = self->now_ms + GATEWAY_LINGER_MS;
+        self->watch.unsubscribe_ms = self->node.now_ms + GATEWAY_LINGER_MS;
 }
 
 static void gone_turn(gateway_actor_t *self) {
@@ -418,10 +419,10 @@ void gateway_watches_stop(gateway_actor_t *self) {
 
 static void unsubscribe_turn(gateway_actor_t *self) {
     if (!self->watch.subscribed || watches_count(self->watch.table) ||
-        self->now_ms < self->watch.unsubscribe_ms)
+        self->node.now_ms < self->watch.unsubscribe_ms)
         return;
     if (pendings_count_queries(self->pendings)) { /* one of them may be a watch */
-        self->watch.unsubscribe_ms = self->now_ms + GATEWAY_LINGER_MS;
+        self->watch.unsubscribe_ms = self->node.now_ms + GATEWAY_LINGER_MS;
         return;
     }
     subscribe(self, false);
@@ -436,7 +437,8 @@ void gateway_watches_turn(gateway_actor_t *self) {
 uint64_t gateway_watches_deadline(const gateway_actor_t *self) {
     const watch_t *asking = queue_first(self), *watch = watches_first_due(self->watch.table);
     if (asking && asking->share->ask_ms < watch->due_ms)
-        return asking->share->ask_ms > self->now_ms ? asking->share->ask_ms : self->now_ms;
+        return asking->share->ask_ms > self->node.now_ms ? asking->share->ask_ms
+                                                         : self->node.now_ms;
     if (watch)
         return watch->due_ms;
     return self->watch.subscribed ? self->watch.unsubscribe_ms : UINT64_MAX;

@@ -14,15 +14,15 @@
 #include "broker/base/minmax.h"
 
 static void storage_ask(gateway_actor_t *self, counting_t *counting) {
-    assert(self->raft.leader && self->now_ms < counting->deadline_ms);
+    assert(self->node.raft.leader && self->node.now_ms < counting->deadline_ms);
     message_t message = {.kind = MESSAGE_QUERY};
-    counting->ask_ms = self->now_ms + GATEWAY_READ_REPEAT_MS;
+    counting->ask_ms = self->node.now_ms + GATEWAY_READ_REPEAT_MS;
     buffer_reset(&self->scratch);
     batch_begin(&self->scratch, 1);
     batch_add(&self->scratch, counting->token, payload_slice(counting->command));
     message.query.payload = buffer_take(&self->scratch);
     if (message.query.payload)
-        self->post->local(self->post->self, ACTOR_STORAGE, &message);
+        gateway_post(&self->node, ACTOR_STORAGE, &message);
 }
 
 /* Proposes the command that makes the other nodes count the keys too. */
@@ -30,20 +30,21 @@ static void announce(gateway_actor_t *self, counting_t *counting) {
     request_t request;
     rpc_error_t error;
     deletion_t deletion;
-    if (self->now_ms < counting->announce_ms ||
+    if (self->node.now_ms < counting->announce_ms ||
         command_decode(payload_slice(counting->command), &request, &error) != 0 ||
         !request_deletion(&request, &deletion))
         return;
-    counting->announce_ms = self->now_ms + GATEWAY_ANNOUNCE_MS;
+    counting->announce_ms = self->node.now_ms + GATEWAY_ANNOUNCE_MS;
     buffer_reset(&self->scratch);
     count_ahead_write(&self->scratch, &deletion);
     if (!self->scratch.failed)
         gateway_write(self, GATEWAY_NO_TOKEN, (slice_t){self->scratch.data, self->scratch.size},
-                      self->now_ms);
+                      self->node.now_ms);
 }
 
 static bool may_wait(const gateway_actor_t *self, const counting_t *counting) {
-    return self->raft.leader && !self->stopping && self->now_ms < counting->deadline_ms;
+    return self->node.raft.leader && !self->node.stopping &&
+           self->node.now_ms < counting->deadline_ms;
 }
 
 void gateway_count_ahead_begin(gateway_actor_t *self, counting_t *counting, uint64_t token,
@@ -66,10 +67,10 @@ bool gateway_count_ahead_waits(gateway_actor_t *self, counting_t *counting, pend
         return false;
     if (pending->deletion == DELETION_LARGE) {
         pending->deletion = DELETION_UNKNOWN;
-        counting->ask_ms = self->now_ms + GATEWAY_COUNT_AHEAD_AGAIN_MS;
+        counting->ask_ms = self->node.now_ms + GATEWAY_COUNT_AHEAD_AGAIN_MS;
         announce(self, counting);
     }
-    if (self->now_ms >= counting->ask_ms)
+    if (self->node.now_ms >= counting->ask_ms)
         storage_ask(self, counting);
     return true;
 }

@@ -143,9 +143,9 @@ void gateway_order(gateway_actor_t *self, pending_t *pending, slice_t command) {
 static const rpc_error_t *space_refusal(const gateway_actor_t *self, const waiting_t *item) {
     request_t request;
     rpc_error_t error;
-    bool decoded = self->raft.cluster_full && item->command &&
+    bool decoded = self->node.raft.cluster_full && item->command &&
                    command_decode(payload_slice(item->command), &request, &error) == 0;
-    return decoded ? gateway_space_refusal(&self->raft, &self->members, &request) : NULL;
+    return decoded ? gateway_space_refusal(&self->node.raft, &self->node.members, &request) : NULL;
 }
 
 /* Returns true if the request was passed on or has ended, and false if it must wait. */
@@ -153,7 +153,7 @@ static bool item_advance(gateway_actor_t *self, waiting_t *item) {
     pending_t *pending = pendings_find(self->pendings, item->token);
     if (!pending)
         return true; /* it was cancelled or has timed out */
-    if (self->now_ms >= item->received_ms + WAIT_MS) {
+    if (self->node.now_ms >= item->received_ms + WAIT_MS) {
         gateway_expire(self, item->token, false, true);
         return true;
     }

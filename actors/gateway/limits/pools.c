@@ -3,7 +3,8 @@
  * Under a memory limit a pool gets a fraction of the gateway's memory. The fractions add up to more
  * than one, because a single user fills only half of each pool.
  */
-#include "actors/gateway/internal.h"
+#include "actors/gateway/limits/pools.h"
+#include "actors/gateway/admission.h"
 #include "broker/base/minmax.h"
 #include "broker/limits.h"
 #include "broker/message/past.h"
@@ -43,20 +44,9 @@ static size_t pool_size(const pool_spec_t *spec, uint64_t memory_bytes) {
     return MIN_OF(size, spec->most);
 }
 
-void gateway_pools_size(gateway_actor_t *self) {
+void gateway_pools_size(shares_t *shares, uint64_t memory_bytes) {
     for (pool_t pool = 0; pool < POOL_COUNT; pool++)
-        shares_resize(self->shares, pool, pool_size(&POOLS[pool], self->options.memory_bytes));
-}
-
-/* ---- connections, which actors/life counts ---- */
-
-uint64_t gateway_actor_user(gateway_actor_t *self, const sender_t *sender) {
-    return shares_find(self->shares, sender)->id;
-}
-
-void gateway_actor_connections(gateway_actor_t *self, const sender_t *largest, pool_use_t use) {
-    self->connections = use;
-    self->connections_holder = *largest;
+        shares_resize(shares, pool, pool_size(&POOLS[pool], memory_bytes));
 }
 
 /* ---- status ---- */
@@ -85,14 +75,13 @@ static bool is_reported(const report_t *report) {
            report->use.used >= report->use.size / REPORTED_PARTS;
 }
 
-void gateway_pools_pack(const gateway_actor_t *self, buffer_t *out) {
-    report_t reports[POOL_COUNT + 1] = {
-        {"connections", shares_find(self->shares, &self->connections_holder), self->connections}};
+void gateway_pools_pack(shares_t *shares, pool_use_t connections, const sender_t *holder,
+                        buffer_t *out) {
+    report_t reports[POOL_COUNT + 1] = {{"connections", shares_find(shares, holder), connections}};
     size_t count = is_reported(&reports[0]);
     for (pool_t pool = 0; pool < POOL_COUNT; pool++) {
-        const share_t *largest = shares_largest(self->shares, pool);
-        reports[count] =
-            (report_t){POOLS[pool].name, largest, shares_use(self->shares, largest, pool)};
+        const share_t *largest = shares_largest(shares, pool);
+        reports[count] = (report_t){POOLS[pool].name, largest, shares_use(shares, largest, pool)};
         count += is_reported(&reports[count]);
     }
     pack_array(out, count);

@@ -71,7 +71,7 @@ static const char *node_missing(const world_t *self, unsigned slot, unsigned lea
     if (state_applied(storage->state) != raft_last_index(other->core))
         return "applied entries";
     /* A node that has stepped aside learns from its next probe that it has caught up. */
-    const probe_t *probe = &world_gateway(self, slot)->probe;
+    const probe_t *probe = &world_gateway(self, slot)->node.probe;
     if (probe_refuses(probe) || probe->availability == AVAILABILITY_STALLED)
         return "a successful probe";
     return "";

@@ -23,9 +23,9 @@ static sender_t named(const char *name) {
 /* A committed membership. */
 static void cluster_becomes(fixture_t *fixture, unsigned level, bool keyed) {
     gateway_actor_t *gateway = fixture->gateway;
-    gateway->members.count = 1;
-    gateway->members.level = gateway->level = level;
-    gateway->members.keyed = keyed;
+    gateway->node.members.count = 1;
+    gateway->node.members.level = gateway->node.level = level;
+    gateway->node.members.keyed = keyed;
 }
 
 static void bytes_send(fixture_t *fixture, const envelope_t *from, slice_t bytes) {
@@ -123,10 +123,11 @@ static void users_are_ignored_without_authentication(void **state) {
 static void only_a_trusted_caller_becomes_a_guest(void **state) {
     fixture_t *fixture = *state;
     cluster_becomes(fixture, CLUSTER_VERSION_4, true);
-    fixture->gateway->members.etcd_open = true;
-    fixture->gateway->members.members[0].id = GATEWAY_NODE + 1; /* from before this node joined */
+    fixture->gateway->node.members.etcd_open = true;
+    fixture->gateway->node.members.members[0].id =
+        GATEWAY_NODE + 1; /* from before this node joined */
     assert_int_equal(gateway_etcd_policy(fixture->gateway), ETCD_POLICY_UNKNOWN);
-    fixture->gateway->members.members[0].id = GATEWAY_NODE;
+    fixture->gateway->node.members.members[0].id = GATEWAY_NODE;
     sends(fixture, ANYBODY, PUT);
     refused_with(fixture, "PERMISSION_DENIED");
     sends(fixture, KEY_OF_A, PUT);
@@ -141,7 +142,7 @@ static void only_a_trusted_caller_becomes_a_guest(void **state) {
 static void nobody_gets_in_while_the_policy_is_unknown(void **state) {
     static const gateway_keys_t keys = {.file = "key", .on = true};
     fixture_t *fixture = *state;
-    fixture->gateway->options.keys = &keys;
+    fixture->gateway->node.options.keys = &keys;
     cluster_becomes(fixture, CLUSTER_VERSION_4, false);
     sends(fixture, ANYBODY, PUT);
     refused_with(fixture, "UNAVAILABLE");
@@ -163,7 +164,7 @@ static void nothing_new_is_proposed_before_cluster_version_2(void **state) {
         "[0, 1, \"user_add\", [\"c\", {\"backup\": true}]]",
         "[0, 1, \"user_revoke\", [\"a\", {\"compact\": true}]]"};
     fixture_t *fixture = *state;
-    fixture->gateway->options.keys = &keys;
+    fixture->gateway->node.options.keys = &keys;
     cluster_becomes(fixture, LEVEL_USERS, true);
     sends(fixture, named("a"), PUT);
     refused_with(fixture, "INVALID_ARGUMENT");
@@ -382,9 +383,9 @@ static void only_what_continues_needs_no_read_index(void **state) {
     };
     fixture_t *fixture = *state;
     cluster_becomes(fixture, LEVEL_BOUNDS, false);
-    fixture->gateway->revision = 9;
+    fixture->gateway->node.revision = 9;
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-        fixture->gateway->raft.leader = rows[i].leader;
+        fixture->gateway->node.raft.leader = rows[i].leader;
         sends_on(fixture, rows[i].connection, ANYBODY, rows[i].request);
         const message_t *query = posted(fixture, MESSAGE_QUERY);
         assert_int_equal(query->query.read_id != 0, rows[i].indexed);
@@ -395,7 +396,7 @@ static void only_what_continues_needs_no_read_index(void **state) {
 
 static void answered_after_a_read_index(fixture_t *fixture, uint64_t revision,
                                         const char *outcome) {
-    fixture->gateway->revision = revision;
+    fixture->gateway->node.revision = revision;
     sends(fixture, KEY_OF_A, RESUME);
     uint64_t token = query_token(posted(fixture, MESSAGE_QUERY));
     answer_comes(fixture, token, outcome);

@@ -45,16 +45,16 @@ static void only_an_embedded_node_is_ready_as_a_learner(void **state) {
     fixture_t *f = *state;
     const message_raft_status_t status = {.leader = LEADER, .role = RAFT_LEARNER};
     assert_false(ready_with(f, status, PROMOTION));
-    f->gateway->options.ready_as_learner = true;
+    f->gateway->node.options.ready_as_learner = true;
     assert_true(ready_with(f, status, PROMOTION));
 }
 
 static void a_returning_voter_waits_until_it_has_caught_up(void **state) {
     fixture_t *f = *state;
     const message_raft_status_t status = {.leader = LEADER, .role = RAFT_FOLLOWER};
-    f->gateway->options.probes = true;
+    f->gateway->node.options.probes = true;
     assert_false(ready_with(f, status, PROMOTION));
-    f->gateway->probe.availability = AVAILABILITY_SERVING;
+    f->gateway->node.probe.availability = AVAILABILITY_SERVING;
     assert_true(ready_with(f, status, PROMOTION));
 }
 

@@ -326,10 +326,10 @@ static void short_heartbeats_slow_down_with_many_watches(void **state) {
 static void a_node_that_is_aside_sends_no_heartbeats(void **state) {
     fixture_t *f = *state;
     uint64_t watch = watch_begins(f, 'A', "[0, 1, \"watch\", [\"k\", {\"heartbeat_ms\": 100}]]", 5);
-    f->gateway->probe.availability = AVAILABILITY_LEFT_BEHIND;
+    f->gateway->node.probe.availability = AVAILABILITY_LEFT_BEHIND;
     turn_at(f, f->now_ms + 100);
     no_answer_expected(f);
-    f->gateway->probe.availability = AVAILABILITY_SERVING;
+    f->gateway->node.probe.availability = AVAILABILITY_SERVING;
     turn_at(f, f->now_ms + 100);
     event_expected(f, 'A', watch, "\"events\": [], \"next\": 6");
 }

@@ -35,7 +35,7 @@ static void three_proposed(fixture_t *f) {
 
 static void the_writes_that_a_group_commit_waits_for_leave_at_once(void **state) {
     fixture_t *f = *state;
-    f->gateway->options.group_size = 3;
+    f->gateway->node.options.group_size = 3;
     status_comes(f, 5, 1);
     for (unsigned seq = 1; seq <= 3; seq++) {
         client_sends(f, 'A', PUT_1);
@@ -393,7 +393,7 @@ static uint64_t boot_chosen(uint64_t known, uint64_t seed) {
     void *state = NULL;
     assert_int_equal(fixture_new(&state), 0);
     fixture_t *f = state;
-    f->gateway->options.seed = seed;
+    f->gateway->node.options.seed = seed;
     message_t status = {.kind = MESSAGE_RAFT_STATUS,
                         .raft_status = {.node = GATEWAY_NODE, .leader = 5, .gateway_boot = known}};
     message_comes(f, ACTOR_RAFT, &status);

@@ -1,0 +1,57 @@
+/* node.h: what the gateway knows about its node, and the rules that depend on nothing else.
+ *
+ * The parts of the gateway see it through a const pointer, so they cannot use it to share state.
+ */
+#ifndef DRAX_ACTORS_GATEWAY_NODE_H
+#define DRAX_ACTORS_GATEWAY_NODE_H
+
+#include "actors/gateway/gateway_actor.h"
+#include "actors/gateway/probe.h"
+#include "broker/error.h"
+#include "broker/message/block.h"
+#include "broker/pack/unpack.h"
+
+typedef struct gateway_node {
+    gateway_options_t options;
+    uint64_t now_ms;   /* of the last event */
+    uint64_t taken_ms; /* cluster time when what comes now was sent, at the earliest; 0: unknown */
+    bool stopping;
+    bool raft_known; /* raft has reported the next two */
+    message_raft_status_t raft;
+    config_t members;
+    unsigned level;            /* the highest cluster version known to be committed */
+    bool dated;                /* at that version, blocks tell when they were taken */
+    etcd_policy_t last_policy; /* by the last membership with `keyed`, for a restart of raft */
+    uint64_t revision;         /* the highest that storage has reported */
+    probe_t probe;
+} gateway_node_t;
+
+/* Sends `message` to another actor of this node, and clears it. */
+static inline void gateway_post(const gateway_node_t *self, actor_t to, message_t *message) {
+    self->options.post->local(self->options.post->self, to, message);
+}
+
+static inline bool gateway_reaches(const gateway_node_t *self, actor_t actor) {
+    return self->options.post->boot(self->options.post->self, actor) != 0;
+}
+
+/* senders.c */
+/* What can be told without the state against a request; NULL: nothing. */
+const rpc_error_t *gateway_refusal(const gateway_node_t *self, const request_t *request);
+/* The payload with its sender, which may be built in `command`; size 0: no memory. */
+slice_t gateway_command(const gateway_node_t *self, const sender_t *sender, slice_t payload,
+                        buffer_t *command);
+/* A line for the log. `name`: of a user. */
+void gateway_audit(const gateway_node_t *self, const request_t *request, slice_t name);
+
+/* proxy.c */
+etcd_policy_t gateway_policy(const gateway_node_t *self);
+/* For a request of the etcd port, turns its login into the sender that it acts as. */
+void gateway_proxy_admit(const gateway_node_t *self, envelope_t *envelope);
+/* Is it a message of the etcd port whose sender the present policy does not admit? */
+bool gateway_proxy_excludes(const gateway_node_t *self, const envelope_t *envelope);
+/* Why the sender or the options are not acceptable on the envelope's socket; NULL if they are. */
+const rpc_error_t *gateway_proxy_refusal(const gateway_node_t *self, const envelope_t *envelope,
+                                         const request_t *request);
+
+#endif
