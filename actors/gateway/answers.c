@@ -1,33 +1,29 @@
-/* answers.c: ends a request: sends its response to the client, and frees it.
- *
- * The other files of the gateway call this one, and it calls none of them. If the end of a request
- * affects watches or locks, that is recorded in their tables and handled in their next turn.
- */
+/* answers.c: see answers.h. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "actors/gateway/internal.h"
+#include "actors/gateway/answers.h"
 #include "broker/base/minmax.h"
 #include "broker/limits.h"
 
 static_assert(PENDING_OWED_BYTES >= GATEWAY_SMALL_BYTES, "a dropped response gets an error");
 
 /* Other clients get their errors as earlier releases sent them. */
-static void reason_remove(gateway_actor_t *self, const envelope_t *envelope, slice_t outcome) {
+static void reason_remove(gateway_answers_t *self, const envelope_t *envelope, slice_t outcome) {
     if (envelope->connection != CONNECTION_PROXY && !self->response.failed)
         rpc_reason_remove(&self->response, self->response.size - outcome.size);
 }
 
-static void response_make(gateway_actor_t *self, const envelope_t *envelope, uint32_t msgid,
+static void response_make(gateway_answers_t *self, const envelope_t *envelope, uint32_t msgid,
                           slice_t outcome) {
-    stats_answered(self->node.options.stats, envelope->method, outcome, envelope->came_us);
+    stats_answered(self->node->options.stats, envelope->method, outcome, envelope->came_us);
     buffer_reset(&self->response);
     rpc_response(&self->response, msgid, outcome);
     reason_remove(self, envelope, outcome);
 }
 
-int gateway_send(gateway_actor_t *self, account_t *account, envelope_t *envelope,
+int gateway_send(gateway_answers_t *self, account_t *account, envelope_t *envelope,
                  buffer_t *message) {
     slice_t bytes = {message->data, message->failed ? 0 : message->size};
     payload_t *kept = NULL;
@@ -42,7 +38,7 @@ int gateway_send(gateway_actor_t *self, account_t *account, envelope_t *envelope
     /* If earlier responses are queued, this one is queued too, to keep their order. */
     int rc = account && account->unsent
                  ? DRAX_EAGAIN
-                 : self->node.options.respond(self->node.options.hint, envelope, bytes, kept);
+                 : self->node->options.respond(self->node->options.hint, envelope, bytes, kept);
     if (rc == DRAX_EAGAIN && account) {
         if (!kept)
             kept = payload_copy(bytes.data, bytes.size);
@@ -57,7 +53,7 @@ int gateway_send(gateway_actor_t *self, account_t *account, envelope_t *envelope
 
 /* Tries to send a small error in place of a large response that had to be dropped, so that the
  * client can retry without waiting for its own timeout. */
-static void dropped_error_send(gateway_actor_t *self, account_t *account, envelope_t *envelope,
+static void dropped_error_send(gateway_answers_t *self, account_t *account, envelope_t *envelope,
                                uint32_t msgid) {
     buffer_t outcome = {0};
     bool read = method_kind(envelope->method) == METHOD_KIND_READ;
@@ -74,15 +70,15 @@ static void dropped_error_send(gateway_actor_t *self, account_t *account, envelo
     buffer_free(&outcome);
 }
 
-static bool response_send(gateway_actor_t *self, account_t *account, envelope_t *envelope,
+static bool response_send(gateway_answers_t *self, account_t *account, envelope_t *envelope,
                           uint32_t msgid) {
     size_t size = self->response.size;
     int rc = gateway_send(self, account, envelope, &self->response);
     bool proxied = envelope->connection == CONNECTION_PROXY; /* the port reads, and asks again */
-    if (rc == DRAX_ETOOLARGE && !proxied && self->node.now_ms >= self->dropped_ms) {
-        self->dropped_ms = self->node.now_ms + GATEWAY_WARN_MS;
-        const char *user = shares_find(self->shares, &envelope->sender)->name;
-        log_warning(self->node.options.log,
+    if (rc == DRAX_ETOOLARGE && !proxied && self->node->now_ms >= self->dropped_ms) {
+        self->dropped_ms = self->node->now_ms + GATEWAY_WARN_MS;
+        const char *user = shares_find(pendings_shares(self->pendings), &envelope->sender)->name;
+        log_warning(self->node->options.log,
                     "a client is not reading its responses, so some are dropped user=%s",
                     rpc_name_shown((slice_t){(const uint8_t *) user, strlen(user)}).text);
     }
@@ -92,43 +88,40 @@ static bool response_send(gateway_actor_t *self, account_t *account, envelope_t 
     return rc == 0;
 }
 
-void gateway_respond(gateway_actor_t *self, account_t *account, envelope_t *envelope,
+void gateway_respond(gateway_answers_t *self, account_t *account, envelope_t *envelope,
                      uint32_t msgid, slice_t outcome) {
     response_make(self, envelope, msgid, outcome);
     (void) response_send(self, account, envelope, msgid);
 }
 
-bool gateway_answer(gateway_actor_t *self, uint64_t token, slice_t outcome) {
+bool gateway_answer(gateway_answers_t *self, uint64_t token, slice_t outcome) {
     pending_t *pending = pendings_find(self->pendings, token);
     if (!pending)
         return false;
     uint32_t msgid = pending->msgid;
     envelope_t *envelope;
     account_t *account;
-    slow_log_answered(&self->slow_log, self->node.options.log, pending, outcome, self->node.now_ms);
+    slow_log_answered(&self->slow_log, self->node->options.log, pending, outcome,
+                      self->node->now_ms);
     response_make(self, pending->envelope, msgid, outcome);
-    if (stage_is_with_storage(pending->stage))
-        admission_answered(&self->admission, pending->account, outcome.size);
-    if (pending->lock)
-        waits_close(self->locks.waits, &pending->lock);
+    self->ending(self->hint, pending, outcome.size);
     pendings_close(self->pendings, pending, &envelope, &account);
     bool sent = response_send(self, account, envelope, msgid);
     account_settle(self->pendings, account);
     return sent;
 }
 
-void gateway_forget(gateway_actor_t *self, uint64_t token) {
+void gateway_forget(gateway_answers_t *self, uint64_t token) {
     pending_t *pending = pendings_find(self->pendings, token);
     envelope_t *envelope;
     account_t *account;
     assert(pending);
-    if (stage_is_with_storage(pending->stage))
-        admission_answered(&self->admission, pending->account, 0);
+    self->ending(self->hint, pending, 0);
     pendings_close(self->pendings, pending, &envelope, &account);
     free(envelope);
 }
 
-static void failure_answer(gateway_actor_t *self, uint64_t token, rpc_code_t code,
+static void failure_answer(gateway_answers_t *self, uint64_t token, rpc_code_t code,
                            rpc_reason_t reason, const char *text) {
     buffer_t outcome = {0};
     assert(code != RPC_OK);
@@ -137,11 +130,12 @@ static void failure_answer(gateway_actor_t *self, uint64_t token, rpc_code_t cod
     buffer_free(&outcome);
 }
 
-void gateway_fail(gateway_actor_t *self, uint64_t token, rpc_code_t code, const char *text) {
+void gateway_fail(gateway_answers_t *self, uint64_t token, rpc_code_t code, const char *text) {
     failure_answer(self, token, code, REASON_NONE, text);
 }
 
-void gateway_refuse(gateway_actor_t *self, uint64_t token, rpc_reason_t reason, const char *text) {
+void gateway_refuse(gateway_answers_t *self, uint64_t token, rpc_reason_t reason,
+                    const char *text) {
     failure_answer(self, token, RPC_UNAVAILABLE, reason, text);
 }
 
@@ -153,18 +147,29 @@ static const char *timeout_text(const message_raft_status_t *raft, bool exposed)
     return raft->problem[0] ? raft->problem : "no leader with a quorum was reached in time";
 }
 
-void gateway_expire(gateway_actor_t *self, uint64_t token, bool exposed, bool waited) {
+void gateway_expire(gateway_answers_t *self, uint64_t token, bool exposed, bool waited) {
     failure_answer(self, token, exposed ? RPC_TIMEOUT : RPC_UNAVAILABLE,
-                   self->node.raft.leader && waited ? REASON_BUSY : REASON_NONE,
-                   timeout_text(&self->node.raft, exposed));
+                   self->node->raft.leader && waited ? REASON_BUSY : REASON_NONE,
+                   timeout_text(&self->node->raft, exposed));
 }
 
-void gateway_client_gone(gateway_actor_t *self, account_t *account) {
+void gateway_client_gone(gateway_answers_t *self, account_t *account) {
     if (account->gone || !account->watch_count)
         return;
     account->gone = true;
-    account->gone_next = self->watch.gone;
-    self->watch.gone = account;
+    account->gone_next = self->gone;
+    self->gone = account;
+}
+
+account_t *gateway_gone_take(gateway_answers_t *self) {
+    account_t *account = self->gone;
+    if (account)
+        self->gone = account->gone_next;
+    return account;
+}
+
+void gateway_answers_free(gateway_answers_t *self) {
+    buffer_free(&self->response);
 }
 
 /* Adds a millisecond so that the wait never ends early, because `now_ms` is rounded down. */

@@ -50,7 +50,7 @@ static block_item_t *command_add(gateway_actor_t *self, uint64_t token, slice_t 
     block_item_t *block =
         open_takes(self, command.size) ? self->open : block_open_new(self, now_ms);
     if (!block || !token_push(block, token)) {
-        gateway_fail(self, token, RPC_UNAVAILABLE, "out of memory");
+        gateway_fail(&self->answers, token, RPC_UNAVAILABLE, "out of memory");
         return NULL;
     }
     block_add(&block->commands, command);
@@ -138,7 +138,7 @@ static void block_remove(gateway_actor_t *self, block_item_t *block) {
 static void block_fail(gateway_actor_t *self, block_item_t *block, rpc_code_t code,
                        const char *text) {
     for (size_t i = 0; i < block->count; i++)
-        gateway_fail(self, block->tokens[i], code, text);
+        gateway_fail(&self->answers, block->tokens[i], code, text);
     block_remove(self, block);
 }
 
@@ -158,7 +158,7 @@ static void late_give_up(gateway_actor_t *self, block_item_t *block, uint64_t no
         if (pending && pending->envelope->irreplaceable)
             continue; /* it cannot be retried, so it waits until the block or its call gives up */
         if (pending && pending->deadline_ms <= now_ms)
-            gateway_expire(self, block->tokens[i], true, true);
+            gateway_expire(&self->answers, block->tokens[i], true, true);
         else if (pending && pending->deadline_ms < block->late_ms)
             block->late_ms = pending->deadline_ms;
     }
@@ -167,9 +167,9 @@ static void late_give_up(gateway_actor_t *self, block_item_t *block, uint64_t no
 /* The answer to a block that cannot be waited for any longer (invariant 2). */
 static void block_give_up(gateway_actor_t *self, block_item_t *block) {
     if (block_asks(block))
-        gateway_locks_unheard(self);
+        gateway_locks_unheard(&self->locks);
     for (size_t i = 0; i < block->count; i++)
-        gateway_expire(self, block->tokens[i], block->exposed, !block->exposed);
+        gateway_expire(&self->answers, block->tokens[i], block->exposed, !block->exposed);
     block_remove(self, block);
 }
 
@@ -370,7 +370,7 @@ void gateway_result(gateway_actor_t *self, const message_result_t *result, uint6
     int rc = batch_open(&batch, payload_slice(result->payload));
     if (!block) { /* given up, or told for the second time */
         if (rc == 0)
-            gateway_lock_orphans(self, &batch);
+            gateway_lock_orphans(&self->locks, &batch);
         return;
     }
     if (rc || batch.count != block->count) {
@@ -384,9 +384,9 @@ void gateway_result(gateway_actor_t *self, const message_result_t *result, uint6
     slice_t outcome;
     for (size_t i = 0; batch_next(&batch, &waiter, &outcome) == 1; i++) {
         if (waiter)
-            gateway_lock_waits(self, block->tokens[i], waiter);
+            gateway_lock_waits(&self->locks, block->tokens[i], waiter);
         else
-            gateway_answer(self, block->tokens[i], outcome);
+            gateway_answer(&self->answers, block->tokens[i], outcome);
     }
     uint64_t took_ms = now_ms + LIMIT_REQUEST_TIMEOUT_MS - block->deadline_ms;
     window_earn(&self->window, block->bulk_bytes, took_ms, now_ms, self->node.raft.rtt_ms);
@@ -418,7 +418,7 @@ void gateway_skipped(gateway_actor_t *self, const message_skipped_t *skipped, ui
     while (self->blocks && self->blocks->seq && self->blocks->seq <= skipped->last_seq)
         block_fail(self, self->blocks, RPC_TIMEOUT,
                    "the write was applied but its result was lost");
-    gateway_locks_again(self); /* and so may be what it came to for those that wait */
+    gateway_locks_again(&self->locks); /* and so may be what it came to for those that wait */
     if (skipped->seq > skipped->last_seq)
         block_in_vain(self, skipped->seq, now_ms);
 }
@@ -440,7 +440,7 @@ void gateway_refused(gateway_actor_t *self, const message_refused_t *refused, ui
     }
     rpc_reason_t reason = gateway_space_reason(&self->node.raft, &self->node.members);
     for (size_t i = 0; i < block->count; i++)
-        gateway_refuse(self, block->tokens[i], reason, "no space left on disk");
+        gateway_refuse(&self->answers, block->tokens[i], reason, "no space left on disk");
     block_remove(self, block);
 }
 

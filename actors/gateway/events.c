@@ -43,7 +43,7 @@ static void event_begin(buffer_t *out, const watch_t *watch, size_t fields) {
 static bool note_send(gateway_actor_t *self, watch_t *watch) {
     if (watch->account->gone)
         return false;
-    int rc = gateway_send(self, watch->account, watch->envelope, &self->watch.note);
+    int rc = gateway_send(&self->answers, watch->account, watch->envelope, &self->watch.note);
     if (rc == DRAX_ETOOLARGE || rc == DRAX_ENOMEM)
         watch->share->ask_ms = self->node.now_ms + GATEWAY_NO_ROOM_MS;
     return rc == 0;

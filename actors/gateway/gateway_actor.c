@@ -32,7 +32,8 @@ static void answer_at_once(gateway_actor_t *self, envelope_t **envelope, uint32_
                            const buffer_t *outcome) {
     account_t *account = pendings_account(self->pendings, *envelope);
     if (!outcome->failed) {
-        gateway_respond(self, account, *envelope, msgid, (slice_t){outcome->data, outcome->size});
+        gateway_respond(&self->answers, account, *envelope, msgid,
+                        (slice_t){outcome->data, outcome->size});
         *envelope = NULL;
     }
     if (account)
@@ -71,7 +72,7 @@ static void unsent_turn(gateway_actor_t *self) {
             if (rc == DRAX_EAGAIN)
                 break;
             if (rc)
-                gateway_client_gone(self, account);
+                gateway_client_gone(&self->answers, account);
             account_sent(self->pendings, account);
             served = true;
         }
@@ -122,7 +123,7 @@ static void request_lock_cancel(gateway_actor_t *self, envelope_t **envelope,
     account_t *account = pendings_account(self->pendings, *envelope);
     buffer_t outcome = {0};
     if (account)
-        gateway_lock_cancel(self, account, request->target, self->node.now_ms);
+        gateway_lock_cancel(&self->locks, account, request->target, self->node.now_ms);
     rpc_success(&outcome);
     pack_map(&outcome, 0);
     answer_at_once(self, envelope, request->msgid, &outcome);
@@ -294,7 +295,7 @@ static void gateway_receive(void *hint, message_t *message, uint64_t now_ms) {
         gateway_result(self, &message->result, now_ms);
         break;
     case MESSAGE_SETTLED:
-        gateway_settled(self, &message->outcomes);
+        gateway_settled(&self->locks, &message->outcomes);
         break;
     case MESSAGE_SKIPPED:
         gateway_skipped(self, &message->skipped, now_ms);
@@ -320,7 +321,7 @@ static void gateway_neighbour(void *hint, actor_t neighbour, uint64_t now_ms) {
         gateway_blocks_again(self); /* results may be lost */
         gateway_watches_again(self);
         gateway_reads_again(self);
-        gateway_locks_again(self);
+        gateway_locks_again(&self->locks);
     } else if (neighbour == ACTOR_RAFT) {
         self->node.raft.leader = 0; /* until it tells */
         self->asked_id = 0;
@@ -357,8 +358,8 @@ static int gateway_turn(void *hint, uint64_t now_ms) {
     gateway_readiness_turn(self, now_ms);
     gateway_local_turn(self);
     gateway_unknown_users_turn(self);
-    gateway_locks_turn(self, now_ms);
-    while (gateway_locks_command(self, &self->scratch))
+    gateway_locks_turn(&self->locks, now_ms);
+    while (gateway_locks_command(&self->locks, &self->scratch))
         if (!self->scratch.failed)
             gateway_write(self, GATEWAY_NO_TOKEN, (slice_t){self->scratch.data, self->scratch.size},
                           now_ms);
@@ -383,7 +384,7 @@ static uint64_t gateway_deadline(const void *hint, uint64_t now_ms) {
     at = MIN_OF(at, gateway_order_deadline(self));
     at = MIN_OF(at, gateway_reads_deadline(self));
     at = MIN_OF(at, gateway_watches_deadline(self));
-    at = MIN_OF(at, gateway_locks_deadline(self));
+    at = MIN_OF(at, gateway_locks_deadline(&self->locks));
     at = MIN_OF(at, gateway_readiness_deadline(self));
     if (self->node.options.probes && self->node.probe.due_ms < at)
         at = self->node.probe.due_ms;
@@ -403,7 +404,7 @@ static void gateway_stop(void *hint, uint64_t now_ms) {
     now_set(self, now_ms);
     gateway_events_stop(self);
     gateway_watches_stop(self);
-    gateway_locks_stop(self);
+    gateway_locks_stop(&self->locks);
 }
 
 static bool gateway_stopped(const void *hint) {
@@ -466,6 +467,23 @@ void gateway_actor_connections(gateway_actor_t *self, const sender_t *largest, p
 
 /* ---- life ---- */
 
+static void request_ending(void *hint, pending_t *pending, size_t outcome_bytes) {
+    gateway_actor_t *self = hint;
+    if (stage_is_with_storage(pending->stage))
+        admission_answered(&self->admission, pending->account, outcome_bytes);
+    if (pending->lock)
+        gateway_lock_end(&self->locks, pending);
+}
+
+/* Gives each part what it may call. */
+static void parts_connect(gateway_actor_t *self) {
+    const gateway_node_t *node = &self->node;
+    pendings_t *pendings = self->pendings;
+    gateway_answers_t *answers = &self->answers;
+    *answers = (gateway_answers_t){node, pendings, request_ending, .hint = self};
+    self->locks = (gateway_locks_t){node, pendings, .answers = answers};
+}
+
 int gateway_actor_new(gateway_actor_t **out, const gateway_options_t *options) {
     *out = NULL;
     gateway_actor_t *self = calloc(1, sizeof *self);
@@ -483,6 +501,7 @@ int gateway_actor_new(gateway_actor_t **out, const gateway_options_t *options) {
     if (rc == 0) {
         self->shares = pendings_shares(self->pendings);
         gateway_pools_size(self->shares, options->memory_bytes);
+        parts_connect(self);
     }
     if (rc == 0)
         rc = watches_new(&self->watch.table, self->shares, options->boot);
@@ -511,7 +530,7 @@ void gateway_actor_destroy(gateway_actor_t **self_p) {
     buffer_free(&self->queries);
     buffer_free(&self->stale_queries);
     buffer_free(&self->scratch);
-    buffer_free(&self->response);
+    gateway_answers_free(&self->answers);
     buffer_free(&self->command);
     free(self);
     *self_p = NULL;

@@ -30,10 +30,7 @@
 #include "actors/gateway/admission.h"
 #include "actors/gateway/limits/pools.h"
 #include "actors/gateway/limits/window.h"
-#include "actors/gateway/node.h"
-#include "actors/gateway/pending.h"
-#include "actors/gateway/slow_log.h"
-#include "actors/gateway/waits.h"
+#include "actors/gateway/locks.h"
 #include "actors/gateway/watches.h"
 #include "broker/message/past.h"
 
@@ -56,10 +53,7 @@
 /* Answers are held for so many reads, and when they are no larger in all. */
 #define GATEWAY_HELD_READS 16u
 #define GATEWAY_HELD_BYTES (4u << 20)
-/* A larger response takes its buffer along to ZeroMQ; a smaller one is copied, and leaves it. */
-#define GATEWAY_COPY_BYTES (256u << 10)
 #define GATEWAY_UNSENT_RETRY_MS 5u
-#define GATEWAY_WARN_MS 10000u
 #define GATEWAY_STOP_MS 2000u
 /* A turn comes every second. After a longer silence this process stood still, and for as long again
  * what clients send may be as old as that. */
@@ -72,17 +66,8 @@
  * begins anew once there has been no such failure for GATEWAY_READABLE_MS. */
 #define GATEWAY_UNREADABLE_MS 30000u
 #define GATEWAY_READABLE_MS 5000u
-/* Up to this size, what is sent to a client or comes with a request counts as small. */
-#define GATEWAY_SMALL_BYTES 512u
 /* Without watches, changes are still wanted for this long: pollers come back. */
 #define GATEWAY_LINGER_MS 5000u
-/* What became of those that wait is asked this often, in commands of up to so many. */
-#define GATEWAY_WAITS_CHECK_MS 5000u
-#define GATEWAY_WAITS_COMMAND 8192u
-/* So often it is looked whether they are still connected. */
-#define GATEWAY_WAITS_LOOK_MS 500u
-/* After so long without a leader they are answered TIMEOUT. */
-#define GATEWAY_LEADERLESS_MS 3000u
 /* A large deletion waits so long at most until its keys are counted; so often storage is asked
  * whether they are, and the other nodes are told to count. */
 #define GATEWAY_COUNT_AHEAD_MS 3000u
@@ -167,25 +152,10 @@ typedef struct gateway_watches {
     watch_list_t list;
     size_t unwatched; /* changes that no watch wanted, which count towards the next list */
     SLIST_HEAD(, watch_group) touched;
-    account_t *gone;    /* linked by gone_next */
     buffer_t questions; /* for the next HISTORY */
     size_t notices;     /* among them, those that get no answer */
     buffer_t note;      /* the notification being made */
 } gateway_watches_t;
-
-/* Numbers of requests that wait, for one of the gateway's own commands. */
-typedef struct numbers {
-    uint64_t *items;
-    size_t count, capacity;
-} numbers_t;
-
-typedef struct gateway_locks {
-    waits_t *waits;
-    numbers_t commands[2];  /* by wait_op_t, until there is a leader */
-    uint64_t check_ms;      /* when to ask what became of them */
-    uint64_t leaderless_ms; /* since when there is no leader; 0: there is one */
-    uint64_t look_ms;       /* when to look for those that are gone */
-} gateway_locks_t;
 
 /* A deletion that waits until its keys are counted. */
 typedef struct counting {
@@ -201,7 +171,6 @@ struct gateway_actor {
     shares_t *shares; /* those of `pendings` */
     pool_use_t connections; /* as last reported, and who had the most */
     sender_t connections_holder;
-    uint64_t dropped_ms;            /* the log does not tell of dropped answers again before */
     bool admitted;                  /* an account has become so since the last turn */
     uint64_t stop_ms;
     bool stop_over;
@@ -213,7 +182,6 @@ struct gateway_actor {
     bool no_space;
     const char *awaited;   /* what the node's start waits for */
     uint64_t readiness_ms; /* when to log that; 0: no turn yet; UINT64_MAX: the start is over */
-    slow_log_t slow_log;
 
     uint64_t block_boot;                 /* 0: not chosen yet */
     uint64_t block_node;                 /* for which it was chosen */
@@ -229,7 +197,6 @@ struct gateway_actor {
     bool crowded;                     /* one of these waited for room in the last turn */
 
     gateway_watches_t watch;
-    gateway_locks_t locks;
 
     admission_t admission;           /* reads that are not with storage yet */
     uint64_t read_id;                /* of the last linearizable query */
@@ -240,7 +207,11 @@ struct gateway_actor {
     size_t query_count, stale_count;
     bool query_parks; /* one of them is not for gateway_held_begin */
     held_reads_t held;
-    buffer_t scratch, response, command;
+    buffer_t scratch, command;
+
+    /* The parts: */
+    gateway_answers_t answers;
+    gateway_locks_t locks;
 };
 
 /* requests.c */
@@ -253,30 +224,6 @@ void gateway_read_index(gateway_actor_t *self, const message_read_t *ready);
 /* Ends the requests in the list by age whose time is over. */
 void gateway_requests_expire(gateway_actor_t *self);
 uint64_t gateway_requests_deadline(const gateway_actor_t *self);
-
-/* answers.c */
-/* Sends `message`, or keeps it until the client takes it; its memory may be taken over. `account`
- * may be NULL. DRAX_ETOOLARGE: there is no room to keep it. DRAX_ENOTFOUND: the client is gone.
- * DRAX_ENOMEM. */
-int gateway_send(gateway_actor_t *self, account_t *account, envelope_t *envelope,
-                 buffer_t *message);
-/* Sends a response; takes the envelope over. */
-void gateway_respond(gateway_actor_t *self, account_t *account, envelope_t *envelope,
-                     uint32_t msgid, slice_t outcome);
-/* Drops a pending request that will be answered otherwise; its account stays. */
-void gateway_forget(gateway_actor_t *self, uint64_t token);
-/* False: the outcome did not reach the client. */
-bool gateway_answer(gateway_actor_t *self, uint64_t token, slice_t outcome);
-void gateway_fail(gateway_actor_t *self, uint64_t token, rpc_code_t code, const char *text);
-/* Ends the request with UNAVAILABLE. */
-void gateway_refuse(gateway_actor_t *self, uint64_t token, rpc_reason_t reason, const char *text);
-/* Ends a request whose time is over: with TIMEOUT if it is a write that may still be applied, and
- * otherwise with UNAVAILABLE. `waited`: it lost some of that time to other requests. */
-void gateway_expire(gateway_actor_t *self, uint64_t token, bool exposed, bool waited);
-/* Its watches end at the end of the turn. */
-void gateway_client_gone(gateway_actor_t *self, account_t *account);
-/* When the wait_ms of `request` are over, which came at `now_ms`. */
-uint64_t gateway_wait_end(const request_t *request, uint64_t now_ms);
 
 /* blocks.c */
 void gateway_write(gateway_actor_t *self, uint64_t token, slice_t command, uint64_t now_ms);
@@ -318,31 +265,6 @@ void gateway_count_ahead_answer(pending_t *pending, slice_t outcome);
 /* Does it still wait for its keys to be counted? Then ask again at gateway_count_ahead_deadline. */
 bool gateway_count_ahead_waits(gateway_actor_t *self, counting_t *counting, pending_t *pending);
 uint64_t gateway_count_ahead_deadline(const counting_t *counting);
-
-/* locks.c */
-int gateway_locks_init(gateway_locks_t *self);
-void gateway_locks_free(gateway_locks_t *self);
-/* A lock request was opened. */
-void gateway_lock_begin(gateway_actor_t *self, pending_t *pending, const request_t *request,
-                        uint64_t now_ms);
-/* It waits, as `waiter`. */
-void gateway_lock_waits(gateway_actor_t *self, uint64_t token, uint64_t waiter);
-/* Results of a block that was given up: those that wait in it and that nobody can ask for again do
- * not wait any longer. */
-void gateway_lock_orphans(gateway_actor_t *self, batch_t *results);
-void gateway_settled(gateway_actor_t *self, const message_outcomes_t *settled);
-/* Its client does not want it any more: answered within LIMIT_REQUEST_TIMEOUT_MS. */
-void gateway_lock_cancel(gateway_actor_t *self, const account_t *account, uint32_t msgid,
-                         uint64_t now_ms);
-/* Storage has come anew: what it told may be lost. */
-void gateway_locks_again(gateway_actor_t *self);
-/* A command for those that wait had no result in time: nor would a grant be told. */
-void gateway_locks_unheard(gateway_actor_t *self);
-void gateway_locks_stop(gateway_actor_t *self);
-void gateway_locks_turn(gateway_actor_t *self, uint64_t now_ms);
-/* The next command about those that wait, for a block of this turn. False: there is none. */
-bool gateway_locks_command(gateway_actor_t *self, buffer_t *out);
-uint64_t gateway_locks_deadline(const gateway_actor_t *self);
 
 /* reads.c */
 /* Queues the request's query. `queued` is STAGE_CHECK_QUEUED or STAGE_READ_QUEUED. */

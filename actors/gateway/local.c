@@ -147,9 +147,9 @@ void gateway_local_answer(gateway_actor_t *self, uint64_t token) {
     const pending_t *pending = pendings_find(self->pendings, token);
     gateway_local(self, pending->method, &pending->envelope->sender, &outcome);
     if (outcome.failed)
-        gateway_fail(self, token, RPC_UNAVAILABLE, "out of memory");
+        gateway_fail(&self->answers, token, RPC_UNAVAILABLE, "out of memory");
     else
-        gateway_answer(self, token, (slice_t){outcome.data, outcome.size});
+        gateway_answer(&self->answers, token, (slice_t){outcome.data, outcome.size});
     buffer_free(&outcome);
 }
 
@@ -232,22 +232,23 @@ void gateway_admin(gateway_actor_t *self, pending_t *pending, const request_t *r
     message.admin.force = request->force;
     if ((request->addr.size && !text_copy(message.admin.addr, request->addr)) ||
         (request->raft_addr.size && !text_copy(message.admin.raft_addr, request->raft_addr))) {
-        gateway_fail(self, token, RPC_INVALID_ARGUMENT, "the address is too long");
+        gateway_fail(&self->answers, token, RPC_INVALID_ARGUMENT, "the address is too long");
         return;
     }
     if (request->method == METHOD_MEMBER_ADD && self->node.options.isolated) {
-        gateway_fail(self, token, RPC_INVALID_ARGUMENT,
+        gateway_fail(&self->answers, token, RPC_INVALID_ARGUMENT,
                      "this node has no peer ports, so another member could not reach it. In the "
                      "place of etcd, it opens them if --initial-cluster lists other members");
         return;
     }
     if (adds_loopback(&self->node.members, request, message.admin.raft_addr)) {
-        gateway_fail(self, token, RPC_INVALID_ARGUMENT,
-                     "the members are on several machines, so they cannot reach a loopback address");
+        gateway_fail(
+            &self->answers, token, RPC_INVALID_ARGUMENT,
+            "the members are on several machines, so they cannot reach a loopback address");
         return;
     }
     if (!gateway_reaches(&self->node, ACTOR_RAFT)) {
-        gateway_fail(self, token, RPC_UNAVAILABLE, "the node is starting");
+        gateway_fail(&self->answers, token, RPC_UNAVAILABLE, "the node is starting");
         return;
     }
     gateway_post(&self->node, ACTOR_RAFT, &message);
@@ -279,26 +280,28 @@ static void admin_fail(gateway_actor_t *self, uint64_t token, const message_t *r
     char text[LIMIT_PROBLEM_BYTES];
     switch (admin->code) {
     case DRAX_ENOTFOUND:
-        gateway_fail(self, token, RPC_INVALID_ARGUMENT,
+        gateway_fail(&self->answers, token, RPC_INVALID_ARGUMENT,
                      admin->op == ADMIN_TRANSFER ? "no such voter can take over leadership"
                                                  : "no such member");
         break;
     case DRAX_EEXIST:
-        gateway_fail(self, token, RPC_INVALID_ARGUMENT, "the address belongs to an active member");
+        gateway_fail(&self->answers, token, RPC_INVALID_ARGUMENT,
+                     "the address belongs to an active member");
         break;
     case DRAX_EINVAL:
-        gateway_fail(self, token, RPC_INVALID_ARGUMENT, admin_refusal(result, text));
+        gateway_fail(&self->answers, token, RPC_INVALID_ARGUMENT, admin_refusal(result, text));
         break;
     case DRAX_ESILENT:
     case DRAX_ESNAPSHOT:
     case DRAX_EBEHIND:
-        gateway_fail(self, token, RPC_INVALID_ARGUMENT, error_text(admin->code));
+        gateway_fail(&self->answers, token, RPC_INVALID_ARGUMENT, error_text(admin->code));
         break;
     case DRAX_ETIMEDOUT:
-        gateway_fail(self, token, RPC_TIMEOUT, "not committed in time; it may still be applied");
+        gateway_fail(&self->answers, token, RPC_TIMEOUT,
+                     "not committed in time; it may still be applied");
         break;
     default:
-        gateway_fail(self, token, RPC_UNAVAILABLE, error_text(admin->code));
+        gateway_fail(&self->answers, token, RPC_UNAVAILABLE, error_text(admin->code));
     }
 }
 
@@ -331,8 +334,8 @@ void gateway_admin_result(gateway_actor_t *self, const message_t *message) {
         rpc_members(map_entry(&map, "members"), message_config(message), NULL);
     }
     if (outcome.failed)
-        gateway_fail(self, admin->token, RPC_TIMEOUT, "out of memory");
+        gateway_fail(&self->answers, admin->token, RPC_TIMEOUT, "out of memory");
     else
-        gateway_answer(self, admin->token, (slice_t){outcome.data, outcome.size});
+        gateway_answer(&self->answers, admin->token, (slice_t){outcome.data, outcome.size});
     buffer_free(&outcome);
 }

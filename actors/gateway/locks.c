@@ -19,7 +19,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "actors/gateway/internal.h"
+#include "actors/gateway/locks.h"
 #include "broker/base/array.h"
 #include "broker/pack/unpack.h"
 
@@ -53,15 +53,14 @@ static bool command_take(gateway_locks_t *self, wait_op_t op, buffer_t *out) {
     return true;
 }
 
-bool gateway_locks_command(gateway_actor_t *self, buffer_t *out) {
-    gateway_locks_t *locks = &self->locks;
-    return !locks->leaderless_ms &&
-           (command_take(locks, WAIT_CANCEL, out) || command_take(locks, WAIT_RESUME, out));
+bool gateway_locks_command(gateway_locks_t *self, buffer_t *out) {
+    return !self->leaderless_ms &&
+           (command_take(self, WAIT_CANCEL, out) || command_take(self, WAIT_RESUME, out));
 }
 
 /* ---- how they come ---- */
 
-void gateway_lock_begin(gateway_actor_t *self, pending_t *pending, const request_t *request,
+void gateway_lock_begin(gateway_locks_t *self, pending_t *pending, const request_t *request,
                         uint64_t now_ms) {
     lock_item_t spec = {
         .account = pending->account,
@@ -69,13 +68,21 @@ void gateway_lock_begin(gateway_actor_t *self, pending_t *pending, const request
         .token = pendings_token(self->pendings, pending),
         .arrived_ms = now_ms,
         .ttl_ms = request->ttl_ms,
-        .connection_id = self->node.options.line
-                             ? self->node.options.line(self->node.options.hint, pending->envelope)
+        .connection_id = self->node->options.line
+                             ? self->node->options.line(self->node->options.hint, pending->envelope)
                              : 0,
         .once = request->client.size != 0,
         .deadline_ms = request->has_wait ? gateway_wait_end(request, now_ms) : WAITS_NO_DEADLINE};
     /* Without an item: should it have to wait, it cannot. */
-    pending->lock = waits_open(self->locks.waits, &spec);
+    pending->lock = waits_open(self->waits, &spec);
+}
+
+void gateway_lock_token_set(pending_t *pending, uint64_t token) {
+    pending->lock->token = token;
+}
+
+void gateway_lock_end(gateway_locks_t *self, pending_t *pending) {
+    waits_close(self->waits, &pending->lock);
 }
 
 /* Its time is over since its deadline, or now; whether it is known to wait already or not. */
@@ -89,34 +96,33 @@ static void item_cancel(gateway_locks_t *self, lock_item_t *item, uint64_t now_m
         number_push(self, WAIT_CANCEL, item->waiter);
 }
 
-void gateway_lock_waits(gateway_actor_t *self, uint64_t token, uint64_t waiter) {
-    gateway_locks_t *locks = &self->locks;
+void gateway_lock_waits(gateway_locks_t *self, uint64_t token, uint64_t waiter) {
     pending_t *pending = pendings_find(self->pendings, token);
     lock_item_t *item = pending ? pending->lock : NULL;
     if (!item) {
-        number_push(locks, WAIT_CANCEL, waiter);
-        gateway_fail(self, token, RPC_TIMEOUT, "out of memory");
+        number_push(self, WAIT_CANCEL, waiter);
+        gateway_fail(self->answers, token, RPC_TIMEOUT, "out of memory");
         return;
     }
     /* The result may be late, and the lock may have been granted at any time since the request. */
     uint64_t check_ms = item->arrived_ms + GATEWAY_WAITS_CHECK_MS;
-    if (!waits_first(locks->waits) || check_ms < locks->check_ms)
-        locks->check_ms = check_ms;
+    if (!waits_first(self->waits) || check_ms < self->check_ms)
+        self->check_ms = check_ms;
     pendings_stage_set(self->pendings, pending, STAGE_LOCK_QUEUED);
-    waits_waiter_set(locks->waits, item, waiter);
+    waits_waiter_set(self->waits, item, waiter);
     if (item->cancelled)
-        number_push(locks, WAIT_CANCEL, waiter);
+        number_push(self, WAIT_CANCEL, waiter);
 }
 
-void gateway_lock_orphans(gateway_actor_t *self, batch_t *results) {
+void gateway_lock_orphans(gateway_locks_t *self, batch_t *results) {
     uint64_t waiter;
     slice_t once;
     while (batch_next(results, &waiter, &once) == 1) {
         item_t item;
         if (!waiter || unpack_item(&once, &item) != 0 || item.type != ITEM_BOOL || item.number)
             continue;
-        if (!waits_of_waiter(self->locks.waits, waiter))
-            number_push(&self->locks, WAIT_CANCEL, waiter);
+        if (!waits_of_waiter(self->waits, waiter))
+            number_push(self, WAIT_CANCEL, waiter);
     }
 }
 
@@ -126,70 +132,70 @@ static bool item_overdue(const lock_item_t *item, uint64_t now_ms) {
     return item->gone_ms && now_ms - item->gone_ms >= item->ttl_ms;
 }
 
-static void roll_call_heard(gateway_actor_t *self, uint64_t waiter) {
+static void roll_call_heard(gateway_locks_t *self, uint64_t waiter) {
     bool here = false;
-    lock_item_t *item = waits_of_waiter(self->locks.waits, waiter);
+    lock_item_t *item = waits_of_waiter(self->waits, waiter);
     for (; item; item = waits_of_waiter_next(item)) {
         here = here || !item->gone_ms;
-        if (!item->missed_ms && item_overdue(item, self->node.now_ms))
-            item->missed_ms = self->node.now_ms;
+        if (!item->missed_ms && item_overdue(item, self->node->now_ms))
+            item->missed_ms = self->node->now_ms;
     }
     if (here)
-        number_push(&self->locks, WAIT_RESUME, ROLL_HERE ^ waiter);
+        number_push(self, WAIT_RESUME, ROLL_HERE ^ waiter);
 }
 
 /* The place in the queue stays, and is the business of whoever answered. */
-static void roll_here_heard(gateway_actor_t *self, uint64_t waiter) {
+static void roll_here_heard(gateway_locks_t *self, uint64_t waiter) {
     lock_item_t *next;
-    for (lock_item_t *item = waits_of_waiter(self->locks.waits, waiter); item; item = next) {
+    for (lock_item_t *item = waits_of_waiter(self->waits, waiter); item; item = next) {
         next = waits_of_waiter_next(item);
         if (item->gone_ms)
-            gateway_fail(self, item->token, RPC_TIMEOUT,
+            gateway_fail(self->answers, item->token, RPC_TIMEOUT,
                          "the lock request is now waiting on another connection");
     }
 }
 
-static void item_look(gateway_actor_t *self, lock_item_t *item, uint64_t now_ms) {
+static void item_look(gateway_locks_t *self, lock_item_t *item, uint64_t now_ms) {
     if (item->connection_id && !item->gone_ms &&
-        !self->node.options.line_stands(item->connection_id))
+        !self->node->options.line_stands(item->connection_id))
         item->gone_ms = now_ms;
     if (!item->gone_ms || item->cancelled)
         return;
     bool missed = item->missed_ms && now_ms >= item->missed_ms + GATEWAY_WAITS_LOOK_MS / 2;
     if (item->once ? missed : item_overdue(item, now_ms))
-        item_cancel(&self->locks, item, now_ms);
-    else if (item->once && self->node.dated) /* a gateway of release 0.1.0 would not answer */
-        number_push(&self->locks, WAIT_RESUME, ROLL_CALL ^ item->waiter);
+        item_cancel(self, item, now_ms);
+    else if (item->once && self->node->dated) /* a gateway of release 0.1.0 would not answer */
+        number_push(self, WAIT_RESUME, ROLL_CALL ^ item->waiter);
 }
 
-static void waiters_look(gateway_actor_t *self, uint64_t now_ms) {
-    gateway_locks_t *locks = &self->locks;
-    if (!self->node.options.line || locks->leaderless_ms || now_ms < locks->look_ms)
+static void waiters_look(gateway_locks_t *self, uint64_t now_ms) {
+    if (!self->node->options.line || self->leaderless_ms || now_ms < self->look_ms)
         return;
-    locks->look_ms = now_ms + GATEWAY_WAITS_LOOK_MS;
-    for (lock_item_t *item = waits_first(locks->waits); item; item = waits_next(item))
+    self->look_ms = now_ms + GATEWAY_WAITS_LOOK_MS;
+    for (lock_item_t *item = waits_first(self->waits); item; item = waits_next(item))
         item_look(self, item, now_ms);
 }
 
 /* ---- how they end ---- */
 
 /* What the state says of a number goes to all requests that wait under it. */
-static void waiter_answer(gateway_actor_t *self, uint64_t waiter, slice_t outcome) {
+static void waiter_answer(gateway_locks_t *self, uint64_t waiter, slice_t outcome) {
     lock_item_t *next;
-    for (lock_item_t *item = waits_of_waiter(self->locks.waits, waiter); item; item = next) {
+    for (lock_item_t *item = waits_of_waiter(self->waits, waiter); item; item = next) {
         next = waits_of_waiter_next(item);
         if (outcome.size)
-            gateway_answer(self, item->token, outcome);
+            gateway_answer(self->answers, item->token, outcome);
         else /* it was granted, or cancelled, and that was told while storage did not live */
-            gateway_fail(self, item->token, RPC_TIMEOUT, "the lock request is no longer waiting");
+            gateway_fail(self->answers, item->token, RPC_TIMEOUT,
+                         "the lock request is no longer waiting");
     }
 }
 
-void gateway_settled(gateway_actor_t *self, const message_outcomes_t *settled) {
+void gateway_settled(gateway_locks_t *self, const message_outcomes_t *settled) {
     batch_t batch;
     uint64_t waiter;
     slice_t outcome;
-    if (!waits_first(self->locks.waits) || batch_open(&batch, payload_slice(settled->payload)) != 0)
+    if (!waits_first(self->waits) || batch_open(&batch, payload_slice(settled->payload)) != 0)
         return;
     while (batch_next(&batch, &waiter, &outcome) == 1) {
         waiter_answer(self, waiter, outcome);
@@ -198,30 +204,29 @@ void gateway_settled(gateway_actor_t *self, const message_outcomes_t *settled) {
     }
 }
 
-void gateway_lock_cancel(gateway_actor_t *self, const account_t *account, uint32_t msgid,
+void gateway_lock_cancel(gateway_locks_t *self, const account_t *account, uint32_t msgid,
                          uint64_t now_ms) {
-    lock_item_t *item = waits_of_request(self->locks.waits, account, msgid);
+    lock_item_t *item = waits_of_request(self->waits, account, msgid);
     for (; item; item = waits_of_request_next(item))
-        item_cancel(&self->locks, item, now_ms);
+        item_cancel(self, item, now_ms);
 }
 
 /* Answers all that wait without knowing what becomes of them. Those that nobody can ask for again
  * are not to have the lock. */
-static void waiters_abandon(gateway_actor_t *self, const char *why) {
-    gateway_locks_t *locks = &self->locks;
+static void waiters_abandon(gateway_locks_t *self, const char *why) {
     lock_item_t *item;
-    while ((item = waits_first(locks->waits)) != NULL) {
+    while ((item = waits_first(self->waits)) != NULL) {
         if (!item->once)
-            number_push(locks, WAIT_CANCEL, item->waiter);
-        gateway_fail(self, item->token, RPC_TIMEOUT, why);
+            number_push(self, WAIT_CANCEL, item->waiter);
+        gateway_fail(self->answers, item->token, RPC_TIMEOUT, why);
     }
 }
 
-void gateway_locks_unheard(gateway_actor_t *self) {
+void gateway_locks_unheard(gateway_locks_t *self) {
     waiters_abandon(self, "this node is too far behind; the lock may still be granted");
 }
 
-void gateway_locks_stop(gateway_actor_t *self) {
+void gateway_locks_stop(gateway_locks_t *self) {
     waiters_abandon(self, "the node is stopping; the lock may still be granted");
 }
 
@@ -239,55 +244,52 @@ static void waiters_check(gateway_locks_t *self) {
     }
 }
 
-static void leader_watch(gateway_actor_t *self, uint64_t now_ms) {
-    gateway_locks_t *locks = &self->locks;
-    if (self->node.raft_known && self->node.raft.leader)
-        locks->leaderless_ms = 0;
-    else if (!locks->leaderless_ms)
-        locks->leaderless_ms = now_ms;
-    else if (now_ms >= locks->leaderless_ms + GATEWAY_LEADERLESS_MS)
+static void leader_watch(gateway_locks_t *self, uint64_t now_ms) {
+    if (self->node->raft_known && self->node->raft.leader)
+        self->leaderless_ms = 0;
+    else if (!self->leaderless_ms)
+        self->leaderless_ms = now_ms;
+    else if (now_ms >= self->leaderless_ms + GATEWAY_LEADERLESS_MS)
         waiters_abandon(self, "there is no leader; the lock may still be granted");
 }
 
 /* The cancel, or what it came to, may have been lost. It is put into the log once more: who was
  * told nothing does not hold a lock, if it can be helped. */
-static void item_give_up(gateway_actor_t *self, const lock_item_t *item) {
-    number_push(&self->locks, WAIT_CANCEL, item->waiter);
-    gateway_fail(self, item->token, RPC_TIMEOUT,
+static void item_give_up(gateway_locks_t *self, const lock_item_t *item) {
+    number_push(self, WAIT_CANCEL, item->waiter);
+    gateway_fail(self->answers, item->token, RPC_TIMEOUT,
                  "no result in time; the lock may still be granted");
 }
 
-void gateway_locks_turn(gateway_actor_t *self, uint64_t now_ms) {
-    gateway_locks_t *locks = &self->locks;
+void gateway_locks_turn(gateway_locks_t *self, uint64_t now_ms) {
     lock_item_t *item;
     leader_watch(self, now_ms);
     waiters_look(self, now_ms);
-    while ((item = waits_first_due(locks->waits)) != NULL && item->deadline_ms <= now_ms) {
+    while ((item = waits_first_due(self->waits)) != NULL && item->deadline_ms <= now_ms) {
         if (item->cancelled)
             item_give_up(self, item);
         else
-            item_cancel(locks, item, now_ms);
+            item_cancel(self, item, now_ms);
     }
-    if (locks->leaderless_ms || !waits_first(locks->waits) || now_ms < locks->check_ms)
+    if (self->leaderless_ms || !waits_first(self->waits) || now_ms < self->check_ms)
         return;
-    waiters_check(locks);
-    locks->check_ms = now_ms + GATEWAY_WAITS_CHECK_MS;
+    waiters_check(self);
+    self->check_ms = now_ms + GATEWAY_WAITS_CHECK_MS;
 }
 
-uint64_t gateway_locks_deadline(const gateway_actor_t *self) {
-    const gateway_locks_t *locks = &self->locks;
-    if (!waits_first(locks->waits))
+uint64_t gateway_locks_deadline(const gateway_locks_t *self) {
+    if (!waits_first(self->waits))
         return UINT64_MAX;
     uint64_t at =
-        locks->leaderless_ms ? locks->leaderless_ms + GATEWAY_LEADERLESS_MS : locks->check_ms;
-    if (self->node.options.line && !locks->leaderless_ms && locks->look_ms < at)
-        at = locks->look_ms;
-    const lock_item_t *first = waits_first_due(locks->waits);
+        self->leaderless_ms ? self->leaderless_ms + GATEWAY_LEADERLESS_MS : self->check_ms;
+    if (self->node->options.line && !self->leaderless_ms && self->look_ms < at)
+        at = self->look_ms;
+    const lock_item_t *first = waits_first_due(self->waits);
     return first && first->deadline_ms < at ? first->deadline_ms : at;
 }
 
-void gateway_locks_again(gateway_actor_t *self) {
-    self->locks.check_ms = 0;
+void gateway_locks_again(gateway_locks_t *self) {
+    self->check_ms = 0;
 }
 
 /* ---- life ---- */

@@ -15,7 +15,7 @@ void gateway_read(gateway_actor_t *self, pending_t *pending, stage_t queued) {
     uint64_t token = pendings_token(self->pendings, pending);
     pendings_stage_set(self->pendings, pending, queued);
     if (admission_add(&self->admission, pending, token) != 0)
-        gateway_fail(self, token, RPC_UNAVAILABLE, "out of memory");
+        gateway_fail(&self->answers, token, RPC_UNAVAILABLE, "out of memory");
 }
 
 void gateway_read_returned(gateway_actor_t *self, pending_t *pending) {

@@ -51,7 +51,7 @@ int gateway_request_open(gateway_actor_t *self, envelope_t **envelope, const req
     if (method_watches(request->method))
         gateway_watch_begin(self, request);
     if (request->method == METHOD_LOCK)
-        gateway_lock_begin(self, pending, request, self->node.now_ms);
+        gateway_lock_begin(&self->locks, pending, request, self->node.now_ms);
 
     if (check)
         gateway_read(self, pending, STAGE_CHECK_QUEUED);
@@ -88,7 +88,7 @@ static void user_checked(gateway_actor_t *self, pending_t *pending, uint64_t tok
         pendings_index_require(self->pendings, pending);
         gateway_read(self, pending, STAGE_CHECK_QUEUED);
     } else {
-        gateway_answer(self, token, outcome);
+        gateway_answer(&self->answers, token, outcome);
     }
 }
 
@@ -122,13 +122,13 @@ static void request_answered(gateway_actor_t *self, pending_t *pending, uint64_t
         if (method_watches(pending->method))
             gateway_watch_orphan(self, outcome);
         else
-            gateway_answer(self, token, outcome);
+            gateway_answer(&self->answers, token, outcome);
         break;
     case STAGE_READING:
         if (method_watches(pending->method))
             watch_read(self, pending, token, outcome);
         else
-            gateway_answer(self, token, outcome);
+            gateway_answer(&self->answers, token, outcome);
         break;
     case STAGE_COUNTING:
         gateway_count_ahead_answer(pending, outcome);
@@ -189,11 +189,11 @@ void gateway_requests_expire(gateway_actor_t *self) {
            self->node.now_ms >= pending->deadline_ms) {
         uint64_t token = pendings_token(self->pendings, pending);
         if (pending->stage == STAGE_WITH_RAFT)
-            gateway_fail(self, token, RPC_TIMEOUT,
+            gateway_fail(&self->answers, token, RPC_TIMEOUT,
                          "no result in time; the request may still take effect");
         else if (pending->stage == STAGE_AWAITING_NODE)
             gateway_local_answer(self, token);
         else
-            gateway_expire(self, token, false, gateway_read_waited(self, pending));
+            gateway_expire(&self->answers, token, false, gateway_read_waited(self, pending));
     }
 }

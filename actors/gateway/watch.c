@@ -124,33 +124,34 @@ void gateway_watch_answer(gateway_actor_t *self, uint64_t token, slice_t outcome
     beginning_t beginning;
     if (command_decode(payload_slice(pending->request), &request, &error) != 0 ||
         is_read(&request) || !outcome_read(outcome, &beginning)) {
-        gateway_answer(self, token, outcome);
+        gateway_answer(&self->answers, token, outcome);
         return;
     }
     if (gateway_proxy_excludes(&self->node, pending->envelope)) { /* the policy has changed since */
         gateway_watch_orphan(self, outcome);
-        gateway_fail(self, token, RPC_UNAVAILABLE, RPC_KEYS_ON_TEXT);
+        gateway_fail(&self->answers, token, RPC_UNAVAILABLE, RPC_KEYS_ON_TEXT);
         return;
     }
     watch_t *watch = self->node.stopping ? NULL : watch_open(self, pending, &request, &beginning);
     if (!watch) {
         gateway_watch_orphan(self, outcome);
         if (self->node.stopping)
-            gateway_refuse(self, token, REASON_NONE, "the node is stopping");
+            gateway_refuse(&self->answers, token, REASON_NONE, "the node is stopping");
         else
-            gateway_refuse(self, token, REASON_TOO_MANY_WATCHES, "too many watches");
+            gateway_refuse(&self->answers, token, REASON_TOO_MANY_WATCHES, "too many watches");
         return;
     }
     if (watch->poll) {
-        gateway_forget(self, token);
+        gateway_forget(&self->answers, token);
     } else {
         stream_answer(&self->watch.note, watch, &beginning);
         if (self->watch.note.failed) {
             gateway_watch_end(self, watch, NULL);
-            gateway_fail(self, token, RPC_UNAVAILABLE, "out of memory");
+            gateway_fail(&self->answers, token, RPC_UNAVAILABLE, "out of memory");
             return;
         }
-        if (!gateway_answer(self, token, (slice_t){self->watch.note.data, self->watch.note.size})) {
+        if (!gateway_answer(&self->answers, token,
+                            (slice_t){self->watch.note.data, self->watch.note.size})) {
             gateway_watch_end(self, watch, NULL); /* its client does not know of it */
             return;
         }
@@ -376,7 +377,7 @@ void gateway_watch_end(gateway_actor_t *self, watch_t *watch, const buffer_t *ou
     if (watch->poll && outcome && !outcome->failed && !account->gone) {
         envelope_t *envelope = watch->envelope;
         watch->envelope = NULL;
-        gateway_respond(self, account, envelope, watch->msgid,
+        gateway_respond(&self->answers, account, envelope, watch->msgid,
                         (slice_t){outcome->data, outcome->size});
     }
     gateway_watch_list_closing(self, watch);
@@ -387,9 +388,7 @@ void gateway_watch_end(gateway_actor_t *self, watch_t *watch, const buffer_t *ou
 }
 
 static void gone_turn(gateway_actor_t *self) {
-    while (self->watch.gone) {
-        account_t *account = self->watch.gone;
-        self->watch.gone = account->gone_next;
+    for (account_t *account; (account = gateway_gone_take(&self->answers)) != NULL;) {
         watch_t *watch;
         while ((watch = LIST_FIRST(&account->watches)) != NULL)
             gateway_watch_end(self, watch, NULL);

@@ -129,7 +129,7 @@ void gateway_order(gateway_actor_t *self, pending_t *pending, slice_t command) {
         item && (item->command || !write) ? queue_of(self, pending->account) : NULL;
     if (!queue) {
         item_free(item);
-        gateway_fail(self, token, RPC_UNAVAILABLE, "out of memory");
+        gateway_fail(&self->answers, token, RPC_UNAVAILABLE, "out of memory");
         return;
     }
     STAILQ_INSERT_TAIL(&queue->items, item, link);
@@ -154,11 +154,11 @@ static bool item_advance(gateway_actor_t *self, waiting_t *item) {
     if (!pending)
         return true; /* it was cancelled or has timed out */
     if (self->node.now_ms >= item->received_ms + WAIT_MS) {
-        gateway_expire(self, item->token, false, true);
+        gateway_expire(&self->answers, item->token, false, true);
         return true;
     }
     if (pending->share->removed) {
-        gateway_fail(self, item->token, RPC_UNAVAILABLE,
+        gateway_fail(&self->answers, item->token, RPC_UNAVAILABLE,
                      "the user was removed while the request was waiting");
         return true;
     }
@@ -175,7 +175,7 @@ static bool item_advance(gateway_actor_t *self, waiting_t *item) {
     }
     const rpc_error_t *refusal = space_refusal(self, item);
     if (refusal)
-        gateway_refuse(self, item->token, refusal->reason, refusal->text);
+        gateway_refuse(&self->answers, item->token, refusal->reason, refusal->text);
     else
         request_release(self, pending, payload_slice(item->command));
     return true;

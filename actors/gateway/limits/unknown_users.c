@@ -27,7 +27,7 @@ static void write_release(gateway_actor_t *self, pending_t *pending) {
         payload_unref(&pending->request);
     uint64_t token = pendings_token_renew(self->pendings, pending);
     if (pending->lock)
-        pending->lock->token = token;
+        gateway_lock_token_set(pending, token);
     gateway_order(self, pending, payload_slice(command));
     payload_unref(&command);
 }

@@ -547,7 +547,7 @@ static void verify_and_changes_of_the_cluster_are_not_slow(void **state) {
     assert_int_equal(fixture->answer_count, 1);
     turn_at(fixture, fixture->now_ms + LIMIT_REQUEST_TIMEOUT_MS);
     assert_int_equal(fixture->answer_count, 2);
-    assert_int_equal(fixture->gateway->slow_log.next_ms, 0);
+    assert_int_equal(fixture->gateway->answers.slow_log.next_ms, 0);
 }
 
 int main(void) {
