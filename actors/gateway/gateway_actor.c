@@ -246,7 +246,7 @@ static void raft_status(gateway_actor_t *self, const message_t *message) {
     /* A new leader may not have what was sent to the old one: the same again, in order. */
     gateway_blocks_again(self);
     self->propose_ms = 0;
-    self->asked_id = 0;
+    gateway_reads_index_again(&self->reads);
 }
 
 static void store_status(gateway_actor_t *self, const message_store_status_t *status) {
@@ -277,7 +277,7 @@ static void gateway_receive(void *hint, message_t *message, uint64_t now_ms) {
         gateway_read_index(self, &message->read);
         break;
     case MESSAGE_READ_FAILED:
-        gateway_reads_refused(self);
+        gateway_reads_refused(&self->reads);
         break;
     case MESSAGE_ADMIN_RESULT:
         gateway_admin_result(self, message);
@@ -320,12 +320,12 @@ static void gateway_neighbour(void *hint, actor_t neighbour, uint64_t now_ms) {
         probe_storage_restarted(&self->node.probe);
         gateway_blocks_again(self); /* results may be lost */
         gateway_watches_again(self);
-        gateway_reads_again(self);
+        gateway_reads_again(&self->reads);
         gateway_locks_again(&self->locks);
     } else if (neighbour == ACTOR_RAFT) {
         self->node.raft.leader = 0; /* until it tells */
-        self->asked_id = 0;
-        gateway_held_park(self);
+        gateway_reads_index_again(&self->reads);
+        gateway_held_park(&self->held);
         gateway_blocks_again(self);
         if (self->watch.subscribed)
             gateway_watches_tell(self);
@@ -340,7 +340,7 @@ static void availability_turn(gateway_actor_t *self) {
     if (stats)
         probe_restarts_count(&self->node.probe, metric_get(&stats->actors[ACTOR_STORAGE].restarts));
     if (probe_turn(&self->node.probe, &self->node.raft, &self->node.members, self->node.now_ms))
-        gateway_reads_probe(self);
+        gateway_reads_probe(&self->reads);
     availability_t now = self->node.probe.availability;
     if (self->node.options.stats) /* at once, because /readyz must agree with readiness */
         metric_set(&self->node.options.stats->gateway.availability, now);
@@ -366,7 +366,7 @@ static int gateway_turn(void *hint, uint64_t now_ms) {
     gateway_order_turn(self);
     bool block_left = gateway_blocks_turn(self, now_ms);
     gateway_requests_expire(self);
-    gateway_reads_turn(self, block_left, now_ms);
+    gateway_reads_turn(&self->reads, self->blocks != NULL, block_left, now_ms);
     if (self->node.options.probes)
         availability_turn(self);
     unsent_turn(self);
@@ -382,7 +382,7 @@ static uint64_t gateway_deadline(const void *hint, uint64_t now_ms) {
     uint64_t at = gateway_requests_deadline(self);
     at = MIN_OF(at, gateway_blocks_deadline(self));
     at = MIN_OF(at, gateway_order_deadline(self));
-    at = MIN_OF(at, gateway_reads_deadline(self));
+    at = MIN_OF(at, gateway_reads_deadline(&self->reads));
     at = MIN_OF(at, gateway_watches_deadline(self));
     at = MIN_OF(at, gateway_locks_deadline(&self->locks));
     at = MIN_OF(at, gateway_readiness_deadline(self));
@@ -470,7 +470,7 @@ void gateway_actor_connections(gateway_actor_t *self, const sender_t *largest, p
 static void request_ending(void *hint, pending_t *pending, size_t outcome_bytes) {
     gateway_actor_t *self = hint;
     if (stage_is_with_storage(pending->stage))
-        admission_answered(&self->admission, pending->account, outcome_bytes);
+        gateway_read_end(&self->reads, pending, outcome_bytes);
     if (pending->lock)
         gateway_lock_end(&self->locks, pending);
 }
@@ -482,6 +482,8 @@ static void parts_connect(gateway_actor_t *self) {
     gateway_answers_t *answers = &self->answers;
     *answers = (gateway_answers_t){node, pendings, request_ending, .hint = self};
     self->locks = (gateway_locks_t){node, pendings, .answers = answers};
+    self->held = (held_reads_t){.node = node};
+    self->reads = (gateway_reads_t){node, pendings, answers, .held = &self->held};
 }
 
 int gateway_actor_new(gateway_actor_t **out, const gateway_options_t *options) {
@@ -521,14 +523,13 @@ void gateway_actor_destroy(gateway_actor_t **self_p) {
         return;
     gateway_blocks_free(self);
     gateway_order_free(self);
-    gateway_held_end(self);
+    gateway_reads_free(&self->reads);
+    gateway_held_end(&self->held);
     watches_destroy(&self->watch.table);
     buffer_free(&self->watch.questions);
     buffer_free(&self->watch.note);
     gateway_locks_free(&self->locks);
     pendings_destroy(&self->pendings);
-    buffer_free(&self->queries);
-    buffer_free(&self->stale_queries);
     buffer_free(&self->scratch);
     gateway_answers_free(&self->answers);
     buffer_free(&self->command);

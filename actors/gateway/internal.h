@@ -27,32 +27,25 @@
 #ifndef DRAX_ACTORS_GATEWAY_INTERNAL_H
 #define DRAX_ACTORS_GATEWAY_INTERNAL_H
 
-#include "actors/gateway/admission.h"
 #include "actors/gateway/limits/pools.h"
 #include "actors/gateway/limits/window.h"
 #include "actors/gateway/locks.h"
+#include "actors/gateway/reads.h"
 #include "actors/gateway/watches.h"
 #include "broker/message/past.h"
 
 /* A block without a result is repeated after this long where a leader of release 0.1.0 does not tell
  * what it has not taken; a read; and what was refused. */
 #define GATEWAY_REPEAT_MS 1000u
-#define GATEWAY_READ_REPEAT_MS 250u
-#define GATEWAY_REFUSED_MS 20u
 /* An open block waits for more commands no longer than this; and reads for more reads. */
 #define GATEWAY_GATHER_MS 20u
 /* But not where the network alone takes so long: what gathers would travel in bursts, which the
  * kernel spreads out again. Load is no such reason: small blocks would add to it. */
 #define GATEWAY_FAR_MS 20u
-#define GATEWAY_GATHER_READS_MS 2u
 /* Where both are asked for: a block is to hold one command for so many reads, but waits no longer
  * than this for them; and reads are to be so many times as many as storage has. */
 #define GATEWAY_MIXED_SHARE 8u
 #define GATEWAY_MIXED_MS 3u
-#define GATEWAY_MIXED_READS 3u
-/* Answers are held for so many reads, and when they are no larger in all. */
-#define GATEWAY_HELD_READS 16u
-#define GATEWAY_HELD_BYTES (4u << 20)
 #define GATEWAY_UNSENT_RETRY_MS 5u
 #define GATEWAY_STOP_MS 2000u
 /* A turn comes every second. After a longer silence this process stood still, and for as long again
@@ -83,12 +76,8 @@
  * ones stay within the budget of their entry. */
 #define GATEWAY_PACED_COMMANDS 256u
 #define GATEWAY_PACED_BYTES (128u << 10)
-/* A shorter wait for room does not count. A command then has the deadline of its block. */
-#define GATEWAY_LATE_MS 250u
 /* Of a command of the gateway's own. */
 #define GATEWAY_NO_TOKEN UINT64_MAX
-/* The token of a probe is this bit and the time when it was sent. */
-#define GATEWAY_PROBE_TOKEN (UINT64_C(1) << 62)
 /* `ping` and `status` wait this long for a node that is just starting. */
 #define GATEWAY_LOCAL_MS 3500u
 
@@ -114,18 +103,6 @@ typedef struct block_item {
     bool proposed;    /* since the last change of leader */
     struct block_item *next;
 } block_item_t;
-
-/* The reads of one turn, whose answers are held. */
-typedef struct held_reads {
-    uint64_t read_id; /* 0: there are none */
-    size_t count;
-    payload_t *queries; /* as QUERY carries them */
-    payload_t *answers; /* as ANSWER did; NULL: not here yet */
-    uint64_t applied;   /* where storage was then */
-    bool lost;          /* they were not kept */
-    bool indexed;       /* raft has named `index` */
-    uint64_t index;
-} held_reads_t;
 
 typedef struct asked {
     uint64_t watch;
@@ -198,20 +175,13 @@ struct gateway_actor {
 
     gateway_watches_t watch;
 
-    admission_t admission;           /* reads that are not with storage yet */
-    uint64_t read_id;                /* of the last linearizable query */
-    uint64_t gather_until_ms;        /* reads wait for more; 0: none does */
-    uint64_t served_late_ms[2];      /* when a read was last served late; [1]: linearizable */
-    uint64_t asked_id, asked_ms;     /* the last read index wanted, and when */
-    buffer_t queries, stale_queries; /* this turn's, as batch elements */
-    size_t query_count, stale_count;
-    bool query_parks; /* one of them is not for gateway_held_begin */
-    held_reads_t held;
     buffer_t scratch, command;
 
     /* The parts: */
     gateway_answers_t answers;
     gateway_locks_t locks;
+    held_reads_t held;
+    gateway_reads_t reads;
 };
 
 /* requests.c */
@@ -265,34 +235,6 @@ void gateway_count_ahead_answer(pending_t *pending, slice_t outcome);
 /* Does it still wait for its keys to be counted? Then ask again at gateway_count_ahead_deadline. */
 bool gateway_count_ahead_waits(gateway_actor_t *self, counting_t *counting, pending_t *pending);
 uint64_t gateway_count_ahead_deadline(const counting_t *counting);
-
-/* reads.c */
-/* Queues the request's query. `queued` is STAGE_CHECK_QUEUED or STAGE_READ_QUEUED. */
-void gateway_read(gateway_actor_t *self, pending_t *pending, stage_t queued);
-/* Storage had no room for the answer, so the query is queued again. `pending` may be NULL. */
-void gateway_read_returned(gateway_actor_t *self, pending_t *pending);
-/* Notes that storage has answered, for gateway_read_waited. */
-void gateway_read_served(gateway_actor_t *self, const pending_t *pending);
-/* Whether a query that expires has lost its time to other queries. */
-bool gateway_read_waited(const gateway_actor_t *self, const pending_t *pending);
-/* `block_left`: in this turn, so reads that would wait for more go along. */
-void gateway_reads_turn(gateway_actor_t *self, bool block_left, uint64_t now_ms);
-/* Sends the reads of probe.h. */
-void gateway_reads_probe(gateway_actor_t *self);
-void gateway_reads_again(gateway_actor_t *self);
-void gateway_reads_refused(gateway_actor_t *self);
-uint64_t gateway_reads_deadline(const gateway_actor_t *self);
-
-/* held.c */
-/* Sends `queries` (shared) to storage, and holds their answers. */
-void gateway_held_begin(gateway_actor_t *self, payload_t *queries, size_t count);
-/* Takes a read index. Returns the answers that may be given out now (owned), or NULL. */
-payload_t *gateway_held_ready(gateway_actor_t *self, const message_read_t *ready);
-/* Takes answers that have a held_id. Returns true if they may be given out now. */
-bool gateway_held_answers(gateway_actor_t *self, const message_answer_t *answers);
-/* Raft came anew, and knows of no held reads: their queries wait in storage, as others do. */
-void gateway_held_park(gateway_actor_t *self);
-void gateway_held_end(gateway_actor_t *self);
 
 /* unknown_users.c */
 /* Must this write of a SENDER_USER wait until storage has confirmed that a user has its key? */

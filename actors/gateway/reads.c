@@ -3,7 +3,7 @@
  * index; or its answer waits here (held.c). */
 #include <string.h>
 
-#include "actors/gateway/internal.h"
+#include "actors/gateway/reads.h"
 #include "broker/rpc/client.h"
 
 /* Storage may answer these later than at once, and then at a state that it does not name. */
@@ -11,19 +11,23 @@ static bool parks(method_t method) {
     return method_watches(method) || method == METHOD_SNAPSHOT;
 }
 
-void gateway_read(gateway_actor_t *self, pending_t *pending, stage_t queued) {
+void gateway_read(gateway_reads_t *self, pending_t *pending, stage_t queued) {
     uint64_t token = pendings_token(self->pendings, pending);
     pendings_stage_set(self->pendings, pending, queued);
     if (admission_add(&self->admission, pending, token) != 0)
-        gateway_fail(&self->answers, token, RPC_UNAVAILABLE, "out of memory");
+        gateway_fail(self->answers, token, RPC_UNAVAILABLE, "out of memory");
 }
 
-void gateway_read_returned(gateway_actor_t *self, pending_t *pending) {
+void gateway_read_returned(gateway_reads_t *self, pending_t *pending) {
     if (!pending || !stage_is_with_storage(pending->stage))
         return;
     admission_returned(&self->admission, pending->account);
     gateway_read(self, pending,
                  pending->stage == STAGE_CHECKING ? STAGE_CHECK_QUEUED : STAGE_READ_QUEUED);
+}
+
+void gateway_read_end(gateway_reads_t *self, const pending_t *pending, size_t outcome_bytes) {
+    admission_answered(&self->admission, pending->account, outcome_bytes);
 }
 
 /* Adds a query of the gateway's own, for a method without parameters. */
@@ -35,7 +39,7 @@ static void own_query_add(buffer_t *queries, uint64_t token, const sender_t *sen
     batch_add_end(queries, start);
 }
 
-static void query_add(gateway_actor_t *self, pending_t *pending) {
+static void query_add(gateway_reads_t *self, pending_t *pending) {
     buffer_t *queries = pending->stale ? &self->stale_queries : &self->queries;
     uint64_t token = pendings_token(self->pendings, pending);
     if (pending_is_unchecked(pending)) /* storage answers a ping with the user's name */
@@ -50,7 +54,7 @@ static void query_add(gateway_actor_t *self, pending_t *pending) {
     }
 }
 
-static void queries_send(gateway_actor_t *self, buffer_t *queries, size_t *count, uint64_t read_id,
+static void queries_send(gateway_reads_t *self, buffer_t *queries, size_t *count, uint64_t read_id,
                          bool held) {
     if (*count && !queries->failed) {
         buffer_reset(&self->scratch);
@@ -61,34 +65,34 @@ static void queries_send(gateway_actor_t *self, buffer_t *queries, size_t *count
         message.query.small = !self->admission.wary;
         message.query.payload = buffer_take(&self->scratch);
         if (message.query.payload && held)
-            gateway_held_begin(self, message.query.payload, *count);
+            gateway_held_begin(self->held, read_id, message.query.payload, *count);
         else if (message.query.payload)
-            gateway_post(&self->node, ACTOR_STORAGE, &message);
+            gateway_post(self->node, ACTOR_STORAGE, &message);
         message_clear(&message);
     }
     *count = 0;
     buffer_reset(queries);
 }
 
-static void index_ask(gateway_actor_t *self, bool held, uint64_t now_ms) {
+static void index_ask(gateway_reads_t *self, bool held, uint64_t now_ms) {
     message_t message = {
         .kind = MESSAGE_READ,
-        .read_request = {.boot = self->node.options.boot, .read_id = self->read_id, .held = held}};
+        .read_request = {.boot = self->node->options.boot, .read_id = self->read_id, .held = held}};
     self->asked_id = self->read_id;
     self->asked_ms = now_ms;
-    gateway_post(&self->node, ACTOR_RAFT, &message);
+    gateway_post(self->node, ACTOR_RAFT, &message);
 }
 
-void gateway_read_served(gateway_actor_t *self, const pending_t *pending) {
+void gateway_read_served(gateway_reads_t *self, const pending_t *pending) {
     if (pending_ages(pending) &&
-        self->node.now_ms >= pending_received_ms(pending) + GATEWAY_LATE_MS)
+        self->node->now_ms >= pending_received_ms(pending) + GATEWAY_LATE_MS)
         self->served_late_ms[stage_has_query(pending->stage) && !pending->stale] =
-            self->node.now_ms;
+            self->node->now_ms;
 }
 
 /* Did the read lose its time to other reads? If it was with storage, the sign of that is that other
  * reads had to wait there too, and were served. Otherwise a retry would fail in the same way. */
-bool gateway_read_waited(const gateway_actor_t *self, const pending_t *pending) {
+bool gateway_read_waited(const gateway_reads_t *self, const pending_t *pending) {
     uint64_t received_ms = pending_received_ms(pending);
     bool others_waited = self->served_late_ms[!pending->stale] > received_ms;
     return !stage_is_with_storage(pending->stage) || pending->delayed ||
@@ -99,10 +103,10 @@ bool gateway_read_waited(const gateway_actor_t *self, const pending_t *pending) 
  * as storage has, or it has answered; not longer than GATEWAY_GATHER_READS_MS, as what storage has
  * may be slow. Beside writes a round costs more, as all three nodes are busy, so they wait for
  * more; but with a block, whose way is theirs, they leave. */
-static bool reads_gather(gateway_actor_t *self, bool block_left, uint64_t now_ms) {
+static bool reads_gather(gateway_reads_t *self, bool writing, bool block_left, uint64_t now_ms) {
     size_t reading = pendings_count_reading(self->pendings);
     size_t waiting = pendings_count_queries(self->pendings) - reading;
-    size_t enough = self->blocks ? reading * GATEWAY_MIXED_READS : reading;
+    size_t enough = writing ? reading * GATEWAY_MIXED_READS : reading;
     bool sending = self->query_count || self->stale_count; /* once more: these go along */
     if (waiting == 0 || waiting >= enough || sending || block_left)
         return false;
@@ -111,7 +115,7 @@ static bool reads_gather(gateway_actor_t *self, bool block_left, uint64_t now_ms
     return now_ms < self->gather_until_ms;
 }
 
-static void reads_take(gateway_actor_t *self, uint64_t now_ms) {
+static void reads_take(gateway_reads_t *self, uint64_t now_ms) {
     self->gather_until_ms = 0;
     pending_t *pending;
     while ((pending = admission_next(&self->admission, self->pendings)) != NULL) {
@@ -121,31 +125,31 @@ static void reads_take(gateway_actor_t *self, uint64_t now_ms) {
 }
 
 /* May the answers to this turn's linearizable queries be held? */
-static bool gateway_held_may(const gateway_actor_t *self) {
+static bool gateway_held_may(const gateway_reads_t *self) {
     size_t reads = pendings_count_linearizable(self->pendings);
-    return self->node.raft.leader && !self->blocks && !self->query_parks &&
-           reads == self->query_count && reads <= GATEWAY_HELD_READS;
+    return self->node->raft.leader && !self->query_parks && reads == self->query_count &&
+           reads <= GATEWAY_HELD_READS;
 }
 
-void gateway_reads_turn(gateway_actor_t *self, bool block_left, uint64_t now_ms) {
-    if (!reads_gather(self, block_left, now_ms))
+void gateway_reads_turn(gateway_reads_t *self, bool writing, bool block_left, uint64_t now_ms) {
+    if (!reads_gather(self, writing, block_left, now_ms))
         reads_take(self, now_ms);
     if (!pendings_count_linearizable(self->pendings))
-        gateway_held_end(self);
-    bool held = gateway_held_may(self);
+        gateway_held_end(self->held);
+    bool held = !writing && gateway_held_may(self);
     if (self->query_count)
         self->read_id++;
     /* First what takes a round to the peers; the query is with storage long before it is over. */
     bool wanted = pendings_count_linearizable(self->pendings) > 0;
     bool again = now_ms >= self->asked_ms + GATEWAY_READ_REPEAT_MS;
-    if (wanted && self->node.raft.leader && (self->asked_id != self->read_id || again))
-        index_ask(self, held || self->held.read_id == self->read_id, now_ms);
+    if (wanted && self->node->raft.leader && (self->asked_id != self->read_id || again))
+        index_ask(self, held || gateway_held_id(self->held) == self->read_id, now_ms);
     queries_send(self, &self->queries, &self->query_count, self->read_id, held);
     queries_send(self, &self->stale_queries, &self->stale_count, 0, false);
     self->query_parks = false;
 }
 
-static void probe_send(gateway_actor_t *self, uint64_t read_id, uint64_t sent_ms) {
+static void probe_send(gateway_reads_t *self, uint64_t read_id, uint64_t sent_ms) {
     buffer_t query = {0};
     batch_begin(&query, 1);
     own_query_add(&query, GATEWAY_PROBE_TOKEN | sent_ms, &(sender_t){.kind = SENDER_LOCAL},
@@ -153,24 +157,24 @@ static void probe_send(gateway_actor_t *self, uint64_t read_id, uint64_t sent_ms
     message_t message = {.kind = MESSAGE_QUERY,
                          .query = {.read_id = read_id, .payload = buffer_take(&query)}};
     if (message.query.payload)
-        gateway_post(&self->node, ACTOR_STORAGE, &message);
+        gateway_post(self->node, ACTOR_STORAGE, &message);
     buffer_free(&query);
 }
 
 /* A probe does not queue behind the clients' reads, and is not repeated, because the next follows. */
-void gateway_reads_probe(gateway_actor_t *self) {
-    if (probe_doubts_storage(&self->node.probe))
+void gateway_reads_probe(gateway_reads_t *self) {
+    if (probe_doubts_storage(&self->node->probe))
         probe_send(self, 0, 0);
-    if (!self->node.raft.leader)
+    if (!self->node->raft.leader)
         return;
     self->read_id++;
-    index_ask(self, false, self->node.now_ms);
-    probe_send(self, self->read_id, self->node.now_ms);
+    index_ask(self, false, self->node->now_ms);
+    probe_send(self, self->read_id, self->node->now_ms);
 }
 
 /* Storage came anew: it has forgotten the queries. */
-void gateway_reads_again(gateway_actor_t *self) {
-    gateway_held_end(self);
+void gateway_reads_again(gateway_reads_t *self) {
+    gateway_held_end(self->held);
     self->query_count = self->stale_count = 0;
     self->query_parks = false;
     buffer_reset(&self->queries);
@@ -181,14 +185,24 @@ void gateway_reads_again(gateway_actor_t *self) {
             query_add(self, pending);
 }
 
+void gateway_reads_index_again(gateway_reads_t *self) {
+    self->asked_id = 0;
+}
+
 /* Leadership was lost, or none is known: ask again a little later, or when there is a leader. */
-void gateway_reads_refused(gateway_actor_t *self) {
+void gateway_reads_refused(gateway_reads_t *self) {
     if (self->asked_ms > GATEWAY_READ_REPEAT_MS)
         self->asked_ms -= GATEWAY_READ_REPEAT_MS - GATEWAY_REFUSED_MS;
 }
 
-uint64_t gateway_reads_deadline(const gateway_actor_t *self) {
-    bool wanted = pendings_count_linearizable(self->pendings) > 0 && self->node.raft.leader;
+uint64_t gateway_reads_deadline(const gateway_reads_t *self) {
+    bool wanted = pendings_count_linearizable(self->pendings) > 0 && self->node->raft.leader;
     uint64_t at = wanted ? self->asked_ms + GATEWAY_READ_REPEAT_MS : UINT64_MAX;
     return self->gather_until_ms && self->gather_until_ms < at ? self->gather_until_ms : at;
+}
+
+void gateway_reads_free(gateway_reads_t *self) {
+    buffer_free(&self->queries);
+    buffer_free(&self->stale_queries);
+    buffer_free(&self->scratch);
 }

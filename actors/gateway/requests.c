@@ -54,11 +54,11 @@ int gateway_request_open(gateway_actor_t *self, envelope_t **envelope, const req
         gateway_lock_begin(&self->locks, pending, request, self->node.now_ms);
 
     if (check)
-        gateway_read(self, pending, STAGE_CHECK_QUEUED);
+        gateway_read(&self->reads, pending, STAGE_CHECK_QUEUED);
     else if (pending_is_ordered(pending))
         gateway_order(self, pending, command);
     else if (kind == METHOD_KIND_READ)
-        gateway_read(self, pending, STAGE_READ_QUEUED);
+        gateway_read(&self->reads, pending, STAGE_READ_QUEUED);
     else
         gateway_admin(self, pending, request, (slice_t){NULL, 0});
     return 0;
@@ -86,7 +86,7 @@ static void user_checked(gateway_actor_t *self, pending_t *pending, uint64_t tok
         user_confirmed(self, pending, name);
     } else if (pending->stale && self->node.raft.leader) { /* the user may be new */
         pendings_index_require(self->pendings, pending);
-        gateway_read(self, pending, STAGE_CHECK_QUEUED);
+        gateway_read(&self->reads, pending, STAGE_CHECK_QUEUED);
     } else {
         gateway_answer(&self->answers, token, outcome);
     }
@@ -99,7 +99,7 @@ static void watch_read(gateway_actor_t *self, pending_t *pending, uint64_t token
         (rpc_outcome_code(outcome) != RPC_OK || pending->from > self->node.revision + 1)) {
         pendings_index_require(self->pendings, pending);
         (void) pendings_token_renew(self->pendings, pending);
-        gateway_read(self, pending, STAGE_READ_QUEUED);
+        gateway_read(&self->reads, pending, STAGE_READ_QUEUED);
     } else {
         gateway_watch_answer(self, token, outcome);
     }
@@ -109,7 +109,7 @@ static void watch_read(gateway_actor_t *self, pending_t *pending, uint64_t token
  * query cannot have changed from stale to linearizable since. */
 static void request_answered(gateway_actor_t *self, pending_t *pending, uint64_t token,
                              slice_t outcome) {
-    gateway_read_served(self, pending);
+    gateway_read_served(&self->reads, pending);
     switch (pending->stage) {
     case STAGE_CHECK_QUEUED:
         if (pending_is_ordered(pending))
@@ -154,7 +154,7 @@ static void answers_give(gateway_actor_t *self, const payload_t *answers) {
     while (batch_next(&batch, &token, &outcome) == 1) {
         pending_t *pending = pendings_find(self->pendings, token);
         if (outcome.size == 0)
-            gateway_read_returned(self, pending);
+            gateway_read_returned(&self->reads, pending);
         else if (pending)
             request_answered(self, pending, token, outcome);
         else if (token & GATEWAY_PROBE_TOKEN)
@@ -165,12 +165,12 @@ static void answers_give(gateway_actor_t *self, const payload_t *answers) {
 }
 
 void gateway_answers(gateway_actor_t *self, const message_answer_t *answers) {
-    if (!answers->held_id || gateway_held_answers(self, answers))
+    if (!answers->held_id || gateway_held_answers(&self->held, answers))
         answers_give(self, answers->payload);
 }
 
 void gateway_read_index(gateway_actor_t *self, const message_read_t *ready) {
-    payload_t *answers = gateway_held_ready(self, ready);
+    payload_t *answers = gateway_held_ready(&self->held, ready);
     if (answers)
         answers_give(self, answers);
     payload_unref(&answers);
@@ -194,6 +194,7 @@ void gateway_requests_expire(gateway_actor_t *self) {
         else if (pending->stage == STAGE_AWAITING_NODE)
             gateway_local_answer(self, token);
         else
-            gateway_expire(&self->answers, token, false, gateway_read_waited(self, pending));
+            gateway_expire(&self->answers, token, false,
+                           gateway_read_waited(&self->reads, pending));
     }
 }

@@ -76,7 +76,7 @@ static bool in_order(const gateway_actor_t *self, const pending_t *pending) {
 
 static void request_release(gateway_actor_t *self, pending_t *pending, slice_t command) {
     if (pending->stage == STAGE_BEHIND_WRITES)
-        gateway_read(self, pending, STAGE_READ_QUEUED);
+        gateway_read(&self->reads, pending, STAGE_READ_QUEUED);
     else
         gateway_client_write(self, pending, command, pending->scans, is_bulk(pending));
 }
