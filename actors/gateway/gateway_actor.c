@@ -228,7 +228,7 @@ static void raft_status(gateway_actor_t *self, const message_t *message) {
     const message_raft_status_t *status = &message->raft_status;
     bool changed = status->leader != self->node.raft.leader || status->term != self->node.raft.term;
     if (!changed && blocks_refused(&self->node.raft, status))
-        gateway_blocks_again(self);
+        gateway_blocks_again(&self->blocks);
     /* Raft has no time until it has a core. */
     uint64_t time_ms = status->time_ms ? status->time_ms : cluster_ms(self, self->node.now_ms);
     self->node.raft = *status;
@@ -242,10 +242,7 @@ static void raft_status(gateway_actor_t *self, const message_t *message) {
     if (!changed || !status->leader)
         return;
     probe_hasten(&self->node.probe);
-    gateway_blocks_backdate(self, time_ms);
-    /* A new leader may not have what was sent to the old one: the same again, in order. */
-    gateway_blocks_again(self);
-    self->propose_ms = 0;
+    gateway_blocks_new_leader(&self->blocks, time_ms);
     gateway_reads_index_again(&self->reads);
 }
 
@@ -271,7 +268,7 @@ static void gateway_receive(void *hint, message_t *message, uint64_t now_ms) {
         raft_status(self, message);
         break;
     case MESSAGE_PROPOSE_REFUSED:
-        gateway_refused(self, &message->refused, now_ms);
+        gateway_refused(&self->blocks, &message->refused, now_ms);
         break;
     case MESSAGE_READ_READY:
         gateway_read_index(self, &message->read);
@@ -292,13 +289,13 @@ static void gateway_receive(void *hint, message_t *message, uint64_t now_ms) {
         gateway_past(self, &message->outcomes);
         break;
     case MESSAGE_RESULT:
-        gateway_result(self, &message->result, now_ms);
+        gateway_result(&self->blocks, &message->result, now_ms);
         break;
     case MESSAGE_SETTLED:
         gateway_settled(&self->locks, &message->outcomes);
         break;
     case MESSAGE_SKIPPED:
-        gateway_skipped(self, &message->skipped, now_ms);
+        gateway_skipped(&self->blocks, &message->skipped, now_ms);
         break;
     case MESSAGE_STORE_STATUS:
         store_status(self, &message->store_status);
@@ -318,7 +315,7 @@ static void gateway_neighbour(void *hint, actor_t neighbour, uint64_t now_ms) {
     now_set(self, now_ms);
     if (neighbour == ACTOR_STORAGE) {
         probe_storage_restarted(&self->node.probe);
-        gateway_blocks_again(self); /* results may be lost */
+        gateway_blocks_again(&self->blocks); /* results may be lost */
         gateway_watches_again(self);
         gateway_reads_again(&self->reads);
         gateway_locks_again(&self->locks);
@@ -326,7 +323,7 @@ static void gateway_neighbour(void *hint, actor_t neighbour, uint64_t now_ms) {
         self->node.raft.leader = 0; /* until it tells */
         gateway_reads_index_again(&self->reads);
         gateway_held_park(&self->held);
-        gateway_blocks_again(self);
+        gateway_blocks_again(&self->blocks);
         if (self->watch.subscribed)
             gateway_watches_tell(self);
     }
@@ -357,16 +354,16 @@ static int gateway_turn(void *hint, uint64_t now_ms) {
     now_set(self, now_ms);
     gateway_readiness_turn(self, now_ms);
     gateway_local_turn(self);
-    gateway_unknown_users_turn(self);
+    gateway_unknown_users_turn(&self->order);
     gateway_locks_turn(&self->locks, now_ms);
     while (gateway_locks_command(&self->locks, &self->scratch))
         if (!self->scratch.failed)
-            gateway_write(self, GATEWAY_NO_TOKEN, (slice_t){self->scratch.data, self->scratch.size},
-                          now_ms);
-    gateway_order_turn(self);
-    bool block_left = gateway_blocks_turn(self, now_ms);
+            gateway_write(&self->blocks, GATEWAY_NO_TOKEN,
+                          (slice_t){self->scratch.data, self->scratch.size}, now_ms);
+    gateway_order_turn(&self->order);
+    bool block_left = gateway_blocks_turn(&self->blocks, now_ms);
     gateway_requests_expire(self);
-    gateway_reads_turn(&self->reads, self->blocks != NULL, block_left, now_ms);
+    gateway_reads_turn(&self->reads, gateway_blocks_in_flight(&self->blocks), block_left, now_ms);
     if (self->node.options.probes)
         availability_turn(self);
     unsent_turn(self);
@@ -380,8 +377,8 @@ static int gateway_turn(void *hint, uint64_t now_ms) {
 static uint64_t gateway_deadline(const void *hint, uint64_t now_ms) {
     const gateway_actor_t *self = hint;
     uint64_t at = gateway_requests_deadline(self);
-    at = MIN_OF(at, gateway_blocks_deadline(self));
-    at = MIN_OF(at, gateway_order_deadline(self));
+    at = MIN_OF(at, gateway_blocks_deadline(&self->blocks));
+    at = MIN_OF(at, gateway_order_deadline(&self->order));
     at = MIN_OF(at, gateway_reads_deadline(&self->reads));
     at = MIN_OF(at, gateway_watches_deadline(self));
     at = MIN_OF(at, gateway_locks_deadline(&self->locks));
@@ -484,6 +481,8 @@ static void parts_connect(gateway_actor_t *self) {
     self->locks = (gateway_locks_t){node, pendings, .answers = answers};
     self->held = (held_reads_t){.node = node};
     self->reads = (gateway_reads_t){node, pendings, answers, .held = &self->held};
+    self->blocks = (gateway_blocks_t){node, pendings, answers, .locks = &self->locks};
+    self->order = (gateway_order_t){node, pendings, answers, &self->reads, .blocks = &self->blocks};
 }
 
 int gateway_actor_new(gateway_actor_t **out, const gateway_options_t *options) {
@@ -494,8 +493,6 @@ int gateway_actor_new(gateway_actor_t **out, const gateway_options_t *options) {
     static const gateway_keys_t no_keys;
     self->node.options = *options;
     self->node.options.keys = options->keys ? options->keys : &no_keys;
-    self->blocks_last = &self->blocks;
-    TAILQ_INIT(&self->write_queues);
     self->node.raft.role = RAFT_LEARNER;
     TAILQ_INIT(&self->watch.asking);
     SLIST_INIT(&self->watch.touched);
@@ -504,6 +501,7 @@ int gateway_actor_new(gateway_actor_t **out, const gateway_options_t *options) {
         self->shares = pendings_shares(self->pendings);
         gateway_pools_size(self->shares, options->memory_bytes);
         parts_connect(self);
+        gateway_order_init(&self->order);
     }
     if (rc == 0)
         rc = watches_new(&self->watch.table, self->shares, options->boot);
@@ -521,8 +519,8 @@ void gateway_actor_destroy(gateway_actor_t **self_p) {
     gateway_actor_t *self = *self_p;
     if (!self)
         return;
-    gateway_blocks_free(self);
-    gateway_order_free(self);
+    gateway_blocks_free(&self->blocks);
+    gateway_order_free(&self->order);
     gateway_reads_free(&self->reads);
     gateway_held_end(&self->held);
     watches_destroy(&self->watch.table);

@@ -54,7 +54,8 @@ bool gateway_ready(const void *hint) {
 
 /* Raft's status covers earlier gateways, but it may lag behind this gateway's own proposals. */
 bool gateway_actor_unused(const gateway_actor_t *self) {
-    return self->node.members.count <= 1 && !self->node.raft.gateway_boot && !self->seq;
+    return self->node.members.count <= 1 && !self->node.raft.gateway_boot &&
+           !gateway_blocks_ever_proposed(&self->blocks);
 }
 
 void gateway_readiness_turn(gateway_actor_t *self, uint64_t now_ms) {

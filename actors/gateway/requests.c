@@ -21,7 +21,7 @@ static bool needs_check(gateway_actor_t *self, const envelope_t *envelope,
         return false;
     method_kind_t kind = method_kind(request->method); /* any txn counts as a write */
     if (kind == METHOD_KIND_WRITE)
-        return gateway_write_needs_check(self, envelope);
+        return gateway_write_needs_check(&self->order, envelope);
     return kind != METHOD_KIND_READ;
 }
 
@@ -56,7 +56,7 @@ int gateway_request_open(gateway_actor_t *self, envelope_t **envelope, const req
     if (check)
         gateway_read(&self->reads, pending, STAGE_CHECK_QUEUED);
     else if (pending_is_ordered(pending))
-        gateway_order(self, pending, command);
+        gateway_order(&self->order, pending, command);
     else if (kind == METHOD_KIND_READ)
         gateway_read(&self->reads, pending, STAGE_READ_QUEUED);
     else
@@ -70,7 +70,7 @@ static void user_confirmed(gateway_actor_t *self, pending_t *pending, slice_t na
     request_t request;
     rpc_error_t error;
     if (pending_is_ordered(pending)) /* its connection's writes go on together, in this turn */
-        gateway_unknown_user_confirmed(self, pending->account);
+        gateway_unknown_user_confirmed(&self->order, pending->account);
     else if (pending->kind == METHOD_KIND_LOCAL)
         pendings_stage_set(self->pendings, pending, STAGE_AWAITING_NODE);
     else if (command_decode(payload_slice(pending->request), &request, &error) == 0)

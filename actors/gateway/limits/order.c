@@ -26,8 +26,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "actors/gateway/internal.h"
 #include "actors/gateway/limits/space.h"
+#include "actors/gateway/writes.h"
 #include "broker/base/minmax.h"
 
 /* A request is refused after this wait, because too little of its timeout would be left. */
@@ -60,25 +60,26 @@ static bool needs_room(const pending_t *pending) {
     return pending->kind == METHOD_KIND_WRITE && (pending->scans || is_bulk(pending));
 }
 
-static bool has_room(const gateway_actor_t *self, const pending_t *pending) {
-    return (!pending->scans || gateway_blocks_take_paced(self, pending->bytes)) &&
-           (!is_bulk(pending) || !gateway_blocks_full(self));
+static bool has_room(const gateway_order_t *self, const pending_t *pending) {
+    return (!pending->scans || gateway_blocks_take_paced(self->blocks, pending->bytes)) &&
+           (!is_bulk(pending) || !gateway_blocks_full(self->blocks));
 }
 
 /* Have the earlier requests of its connection that it must wait for been answered? */
-static bool in_order(const gateway_actor_t *self, const pending_t *pending) {
+static bool in_order(const gateway_order_t *self, const pending_t *pending) {
     const account_t *account = pending->account;
     if (account_is_proxied(account))
         return true;
-    return pending->kind == METHOD_KIND_WRITE ? account->txn_reads == 0
-                                              : gateway_blocks_done(self, account->last_block);
+    return pending->kind == METHOD_KIND_WRITE
+               ? account->txn_reads == 0
+               : gateway_blocks_done(self->blocks, account->last_block);
 }
 
-static void request_release(gateway_actor_t *self, pending_t *pending, slice_t command) {
+static void request_release(gateway_order_t *self, pending_t *pending, slice_t command) {
     if (pending->stage == STAGE_BEHIND_WRITES)
-        gateway_read(&self->reads, pending, STAGE_READ_QUEUED);
+        gateway_read(self->reads, pending, STAGE_READ_QUEUED);
     else
-        gateway_client_write(self, pending, command, pending->scans, is_bulk(pending));
+        gateway_client_write(self->blocks, pending, command, pending->scans, is_bulk(pending));
 }
 
 /* ---- arriving ---- */
@@ -89,7 +90,7 @@ static void item_free(waiting_t *item) {
     free(item);
 }
 
-static write_queue_t *queue_of(gateway_actor_t *self, account_t *account) {
+static write_queue_t *queue_of(gateway_order_t *self, account_t *account) {
     if (account->write_queue)
         return account->write_queue;
     write_queue_t *queue = malloc(sizeof *queue);
@@ -108,7 +109,7 @@ static stage_t first_stage(const pending_t *pending) {
     return pending->counts_ahead ? STAGE_COUNTING : STAGE_WRITE_QUEUED;
 }
 
-void gateway_order(gateway_actor_t *self, pending_t *pending, slice_t command) {
+void gateway_order(gateway_order_t *self, pending_t *pending, slice_t command) {
     pendings_stage_set(self->pendings, pending, first_stage(pending));
     bool write = pending->kind == METHOD_KIND_WRITE;
     bool deletion = pending->stage == STAGE_COUNTING;
@@ -129,7 +130,7 @@ void gateway_order(gateway_actor_t *self, pending_t *pending, slice_t command) {
         item && (item->command || !write) ? queue_of(self, pending->account) : NULL;
     if (!queue) {
         item_free(item);
-        gateway_fail(&self->answers, token, RPC_UNAVAILABLE, "out of memory");
+        gateway_fail(self->answers, token, RPC_UNAVAILABLE, "out of memory");
         return;
     }
     STAILQ_INSERT_TAIL(&queue->items, item, link);
@@ -140,25 +141,26 @@ void gateway_order(gateway_actor_t *self, pending_t *pending, slice_t command) {
 /* ---- leaving ---- */
 
 /* The disks may have filled while it waited. */
-static const rpc_error_t *space_refusal(const gateway_actor_t *self, const waiting_t *item) {
+static const rpc_error_t *space_refusal(const gateway_order_t *self, const waiting_t *item) {
     request_t request;
     rpc_error_t error;
-    bool decoded = self->node.raft.cluster_full && item->command &&
+    bool decoded = self->node->raft.cluster_full && item->command &&
                    command_decode(payload_slice(item->command), &request, &error) == 0;
-    return decoded ? gateway_space_refusal(&self->node.raft, &self->node.members, &request) : NULL;
+    return decoded ? gateway_space_refusal(&self->node->raft, &self->node->members, &request)
+                   : NULL;
 }
 
 /* Returns true if the request was passed on or has ended, and false if it must wait. */
-static bool item_advance(gateway_actor_t *self, waiting_t *item) {
+static bool item_advance(gateway_order_t *self, waiting_t *item) {
     pending_t *pending = pendings_find(self->pendings, item->token);
     if (!pending)
         return true; /* it was cancelled or has timed out */
-    if (self->node.now_ms >= item->received_ms + WAIT_MS) {
-        gateway_expire(&self->answers, item->token, false, true);
+    if (self->node->now_ms >= item->received_ms + WAIT_MS) {
+        gateway_expire(self->answers, item->token, false, true);
         return true;
     }
     if (pending->share->removed) {
-        gateway_fail(&self->answers, item->token, RPC_UNAVAILABLE,
+        gateway_fail(self->answers, item->token, RPC_UNAVAILABLE,
                      "the user was removed while the request was waiting");
         return true;
     }
@@ -175,26 +177,26 @@ static bool item_advance(gateway_actor_t *self, waiting_t *item) {
     }
     const rpc_error_t *refusal = space_refusal(self, item);
     if (refusal)
-        gateway_refuse(&self->answers, item->token, refusal->reason, refusal->text);
+        gateway_refuse(self->answers, item->token, refusal->reason, refusal->text);
     else
         request_release(self, pending, payload_slice(item->command));
     return true;
 }
 
-static bool is_counting(const gateway_actor_t *self, const waiting_t *item) {
+static bool is_counting(const gateway_order_t *self, const waiting_t *item) {
     const pending_t *pending = pendings_find(self->pendings, item->token);
     return pending && pending->stage == STAGE_COUNTING;
 }
 
 /* The item that may go although `item` waits, or NULL. */
-static waiting_t *item_overtaking(const gateway_actor_t *self, const write_queue_t *queue,
+static waiting_t *item_overtaking(const gateway_order_t *self, const write_queue_t *queue,
                                   const waiting_t *item) {
     return account_is_proxied(queue->account) && is_counting(self, item) ? STAILQ_NEXT(item, link)
                                                                          : NULL;
 }
 
 /* Returns an item that was passed on or has ended, or NULL if all must wait. */
-static waiting_t *queue_advance(gateway_actor_t *self, const write_queue_t *queue) {
+static waiting_t *queue_advance(gateway_order_t *self, const write_queue_t *queue) {
     waiting_t *item = STAILQ_FIRST(&queue->items);
     while (item && !item_advance(self, item))
         item = item_overtaking(self, queue, item);
@@ -202,7 +204,7 @@ static waiting_t *queue_advance(gateway_actor_t *self, const write_queue_t *queu
 }
 
 /* Drops an item. False: that was the last one, and the queue is freed. */
-static bool queue_drop(gateway_actor_t *self, write_queue_t *queue, waiting_t *item) {
+static bool queue_drop(gateway_order_t *self, write_queue_t *queue, waiting_t *item) {
     assert(item); /* invariant 2 */
     STAILQ_REMOVE(&queue->items, item, waiting, link);
     item_free(item);
@@ -218,7 +220,7 @@ static bool queue_drop(gateway_actor_t *self, write_queue_t *queue, waiting_t *i
 
 /* Serves the queues round-robin until each is empty or must wait. The queues that were served least
  * stay at the front. Skips users with more than `most_requests` open requests. */
-static void queues_advance(gateway_actor_t *self, size_t most_requests) {
+static void queues_advance(gateway_order_t *self, size_t most_requests) {
     struct write_queues waiting = TAILQ_HEAD_INITIALIZER(waiting);
     for (write_queue_t *queue; (queue = TAILQ_FIRST(&self->write_queues)) != NULL;) {
         TAILQ_REMOVE(&self->write_queues, queue, link);
@@ -234,13 +236,13 @@ static void queues_advance(gateway_actor_t *self, size_t most_requests) {
     TAILQ_CONCAT(&self->write_queues, &waiting, link);
 }
 
-void gateway_order_turn(gateway_actor_t *self) {
+void gateway_order_turn(gateway_order_t *self) {
     self->crowded = false;
     queues_advance(self, LIGHT_REQUESTS);
     queues_advance(self, SIZE_MAX);
 }
 
-uint64_t gateway_order_deadline(const gateway_actor_t *self) {
+uint64_t gateway_order_deadline(const gateway_order_t *self) {
     uint64_t at = UINT64_MAX;
     const write_queue_t *queue;
     TAILQ_FOREACH(queue, &self->write_queues, link) {
@@ -255,7 +257,12 @@ uint64_t gateway_order_deadline(const gateway_actor_t *self) {
     return at;
 }
 
-void gateway_order_free(gateway_actor_t *self) {
+void gateway_order_init(gateway_order_t *self) {
+    TAILQ_INIT(&self->write_queues);
+}
+
+void gateway_order_free(gateway_order_t *self) {
+    buffer_free(&self->scratch);
     for (write_queue_t *queue; (queue = TAILQ_FIRST(&self->write_queues)) != NULL;) {
         TAILQ_REMOVE(&self->write_queues, queue, link);
         while (queue_drop(self, queue, STAILQ_FIRST(&queue->items)))

@@ -11,16 +11,16 @@
  */
 #include <assert.h>
 
-#include "actors/gateway/internal.h"
+#include "actors/gateway/writes.h"
 
-bool gateway_write_needs_check(gateway_actor_t *self, const envelope_t *envelope) {
-    if (share_is_unknown_users(shares_find(self->shares, &envelope->sender)))
+bool gateway_write_needs_check(gateway_order_t *self, const envelope_t *envelope) {
+    if (share_is_unknown_users(shares_find(pendings_shares(self->pendings), &envelope->sender)))
         return true;
     return pendings_has_unchecked(self->pendings, envelope);
 }
 
 /* It gets a new token, because storage may still answer the check under the old one. */
-static void write_release(gateway_actor_t *self, pending_t *pending) {
+static void write_release(gateway_order_t *self, pending_t *pending) {
     assert(pending->request);
     payload_t *command = payload_ref(pending->request);
     if (pending->kind == METHOD_KIND_WRITE)
@@ -32,11 +32,11 @@ static void write_release(gateway_actor_t *self, pending_t *pending) {
     payload_unref(&command);
 }
 
-void gateway_unknown_user_confirmed(gateway_actor_t *self, account_t *account) {
+void gateway_unknown_user_confirmed(gateway_order_t *self, account_t *account) {
     account->admitted = self->admitted = true;
 }
 
-void gateway_unknown_users_turn(gateway_actor_t *self) {
+void gateway_unknown_users_turn(gateway_order_t *self) {
     pending_t *next = NULL;
     for (pending_t *pending = pendings_oldest(self->pendings); pending && self->admitted;
          pending = next) {

@@ -54,7 +54,8 @@ static const char *node_missing(const world_t *self, unsigned slot, unsigned lea
     if (storage_no_space(storage))
         return "space";
     /* Of users that have gone: they may still delete all. */
-    if (world_gateway(self, slot)->blocks || !TAILQ_EMPTY(&world_gateway(self, slot)->write_queues))
+    if (world_gateway(self, slot)->blocks.first ||
+        !TAILQ_EMPTY(&world_gateway(self, slot)->order.write_queues))
         return "the end of writes";
     if (hours_doubted(&self->machines[slot]))
         return "trust in what it is sent";

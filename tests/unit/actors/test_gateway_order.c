@@ -148,11 +148,11 @@ static size_t blocks_commit(fixture_t *f, uint64_t took_ms) {
     for (size_t i = 0; i < LIMIT_BLOCK_COMMANDS; i++)
         outcomes[i] = "nil {}";
     turn_at(f, f->now_ms + took_ms);
-    while (f->gateway->blocks)
-        result_comes(f, f->gateway->blocks->seq, f->gateway->blocks->count, outcomes);
+    while (f->gateway->blocks.first)
+        result_comes(f, f->gateway->blocks.first->seq, f->gateway->blocks.first->count, outcomes);
     turn(f);
     fake_post_skip(&f->post);
-    return f->gateway->block_bytes;
+    return f->gateway->blocks.block_bytes;
 }
 
 static void the_window_of_large_writes_follows_the_throughput(void **state) {
@@ -160,7 +160,8 @@ static void the_window_of_large_writes_follows_the_throughput(void **state) {
     f->refusing = 'A'; /* with the code 0, so its responses count as sent and are not kept */
     status_comes(f, 5, 1);
     large_writes_send(f);
-    assert_in_range(f->gateway->block_bytes, WINDOW_LEAST_BYTES, WINDOW_LEAST_BYTES + 100000);
+    assert_in_range(f->gateway->blocks.block_bytes, WINDOW_LEAST_BYTES,
+                    WINDOW_LEAST_BYTES + 100000);
     assert_in_range(blocks_commit(f, GATEWAY_GATHER_MS), 2 * WINDOW_LEAST_BYTES, SIZE_MAX);
     assert_in_range(blocks_commit(f, GATEWAY_GATHER_MS), 3 * WINDOW_LEAST_BYTES, SIZE_MAX);
     assert_in_range(blocks_commit(f, 10ULL * WINDOW_MS), WINDOW_LEAST_BYTES,
@@ -170,11 +171,12 @@ static void the_window_of_large_writes_follows_the_throughput(void **state) {
 static void a_put_passes_the_large_writes_of_another_client(void **state) {
     fixture_t *f = *state;
     status_comes(f, 5, 1);
-    window_earn(&f->gateway->window, 2ULL * LIMIT_PROPOSED_BYTES, 0, f->now_ms, 0);
+    window_earn(&f->gateway->blocks.window, 2ULL * LIMIT_PROPOSED_BYTES, 0, f->now_ms, 0);
     large_writes_send(f);
     sent_alone(f, 'B', PUT);
-    assert_in_range(f->gateway->block_bytes, LIMIT_PROPOSED_BYTES, LIMIT_PROPOSED_BYTES + 5000);
-    const block_item_t *last = f->gateway->blocks;
+    assert_in_range(f->gateway->blocks.block_bytes, LIMIT_PROPOSED_BYTES,
+                    LIMIT_PROPOSED_BYTES + 5000);
+    const block_item_t *last = f->gateway->blocks.first;
     while (last->next)
         last = last->next;
     assert_int_equal(pendings_find(f->gateway->pendings, last->tokens[last->count - 1])->msgid, 2);

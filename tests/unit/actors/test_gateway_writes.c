@@ -232,7 +232,7 @@ static void a_block_is_closed_at_its_limit(void **state) {
 
 static void a_block_is_closed_at_its_bytes(void **state) {
     fixture_t *f = *state;
-    window_earn(&f->gateway->window, 2ULL * LIMIT_PROPOSED_BYTES, 0, f->now_ms, 0);
+    window_earn(&f->gateway->blocks.window, 2ULL * LIMIT_PROPOSED_BYTES, 0, f->now_ms, 0);
     status_comes(f, 5, 1);
     const char *put = "[0, 1, \"put\", [\"k\", \"v\"*4000]]"; /* 4015 bytes */
     for (unsigned i = 0; i < 300; i++)
@@ -345,7 +345,7 @@ static void silence_is_borne(void **state) {
 /* More would only stand in line, and grow old there. */
 static void what_is_under_way_is_bounded(void **state) {
     fixture_t *f = *state;
-    window_earn(&f->gateway->window, 2ULL * LIMIT_PROPOSED_BYTES, 0, f->now_ms, 0);
+    window_earn(&f->gateway->blocks.window, 2ULL * LIMIT_PROPOSED_BYTES, 0, f->now_ms, 0);
     status_comes(f, 5, 1);
     const char *put = "[0, 1, \"put\", [\"k\", \"v\"*4000]]"; /* 4015 bytes */
     for (size_t i = 0; i < 2 * LIMIT_PROPOSED_BYTES / 4015; i++)
