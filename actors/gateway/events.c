@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "actors/gateway/internal.h"
+#include "actors/gateway/watch.h"
 #include "broker/limits.h"
 #include "broker/message/past.h"
 
@@ -39,20 +39,20 @@ static void event_begin(buffer_t *out, const watch_t *watch, size_t fields) {
     named_add(out, "watch", watch->id);
 }
 
-/* Sends what stands in watch.note to the client of `watch`. False: it cannot be taken now. */
-static bool note_send(gateway_actor_t *self, watch_t *watch) {
+/* Sends what stands in `note` to the client of `watch`. False: it cannot be taken now. */
+static bool note_send(gateway_watches_t *self, watch_t *watch) {
     if (watch->account->gone)
         return false;
-    int rc = gateway_send(&self->answers, watch->account, watch->envelope, &self->watch.note);
+    int rc = gateway_send(self->answers, watch->account, watch->envelope, &self->note);
     if (rc == DRAX_ETOOLARGE || rc == DRAX_ENOMEM)
-        watch->share->ask_ms = self->node.now_ms + GATEWAY_NO_ROOM_MS;
+        watch->share->ask_ms = self->node->now_ms + GATEWAY_NO_ROOM_MS;
     return rc == 0;
 }
 
 /* False: the answer cannot be taken now, and the poll goes on. */
-static bool poll_answer(gateway_actor_t *self, watch_t *watch, slice_t events, size_t count,
+static bool poll_answer(gateway_watches_t *self, watch_t *watch, slice_t events, size_t count,
                         uint64_t next) {
-    buffer_t *note = &self->watch.note, success = {0};
+    buffer_t *note = &self->note, success = {0};
     rpc_success(&success);
     slice_t head = {success.data, success.size};
     buffer_reset(note);
@@ -60,11 +60,11 @@ static bool poll_answer(gateway_actor_t *self, watch_t *watch, slice_t events, s
     pack_map(note, 3);
     events_add(note, events, count);
     named_add(note, "next", next);
-    named_add(note, "revision", self->node.revision);
+    named_add(note, "revision", self->node->revision);
     note->failed = note->failed || success.failed;
     bool sent = note_send(self, watch);
     if (sent) {
-        stats_answered(self->node.options.stats, watch->envelope->method, head,
+        stats_answered(self->node->options.stats, watch->envelope->method, head,
                        watch->envelope->came_us);
         gateway_watch_end(self, watch, NULL);
     }
@@ -73,13 +73,13 @@ static bool poll_answer(gateway_actor_t *self, watch_t *watch, slice_t events, s
 }
 
 /* Many streams with short heartbeats must not keep the gateway busy. */
-static void heartbeat_plan(gateway_actor_t *self, watch_t *watch) {
-    uint64_t least_ms = watches_count(self->watch.table) / LIMIT_HEARTBEATS_PER_MS;
+static void heartbeat_plan(gateway_watches_t *self, watch_t *watch) {
+    uint64_t least_ms = watches_count(self->table) / LIMIT_HEARTBEATS_PER_MS;
     uint64_t delay_ms = watch->heartbeat_ms > least_ms ? watch->heartbeat_ms : least_ms;
-    watches_due_set(self->watch.table, watch, self->node.now_ms + delay_ms);
+    watches_due_set(self->table, watch, self->node->now_ms + delay_ms);
 }
 
-static void watch_advance(gateway_actor_t *self, watch_t *watch, uint64_t next) {
+static void watch_advance(gateway_watches_t *self, watch_t *watch, uint64_t next) {
     watch->credit--;
     watch->next = next;
     heartbeat_plan(self, watch);
@@ -87,15 +87,15 @@ static void watch_advance(gateway_actor_t *self, watch_t *watch, uint64_t next) 
 
 /* Tells `watch` of events, after which it goes on at `next`. A poll ends with that. False: it
  * cannot be told now, and nothing has changed. */
-static bool events_tell(gateway_actor_t *self, watch_t *watch, slice_t events, size_t count,
+static bool events_tell(gateway_watches_t *self, watch_t *watch, slice_t events, size_t count,
                         uint64_t next) {
     if (watch->poll)
         return poll_answer(self, watch, events, count, next);
     if (!watch->credit || watch->account->unsent)
         return false;
-    event_begin(&self->watch.note, watch, 2);
-    events_add(&self->watch.note, events, count);
-    named_add(&self->watch.note, "next", next);
+    event_begin(&self->note, watch, 2);
+    events_add(&self->note, events, count);
+    named_add(&self->note, "next", next);
     if (!note_send(self, watch))
         return false;
     watch_advance(self, watch, next);
@@ -104,7 +104,7 @@ static bool events_tell(gateway_actor_t *self, watch_t *watch, slice_t events, s
 
 /* Nothing happened for it: a stream hears where it is, without need of credit; a poll's time is up.
  */
-static void watch_idle(gateway_actor_t *self, watch_t *watch) {
+static void watch_idle(gateway_watches_t *self, watch_t *watch) {
     static const slice_t none = {NULL, 0};
     uint64_t next = gateway_watch_next(self, watch);
     if (watch->poll) {
@@ -115,22 +115,22 @@ static void watch_idle(gateway_actor_t *self, watch_t *watch) {
     heartbeat_plan(self, watch);
     if (watch->account->unsent)
         return; /* it has something to read */
-    if (probe_refuses(&self->node.probe) && watch->envelope->connection != CONNECTION_LOCAL)
+    if (probe_refuses(&self->node->probe) && watch->envelope->connection != CONNECTION_LOCAL)
         return; /* the silence makes its client watch elsewhere */
-    event_begin(&self->watch.note, watch, 2);
-    events_add(&self->watch.note, none, 0);
-    named_add(&self->watch.note, "next", next);
+    event_begin(&self->note, watch, 2);
+    events_add(&self->note, none, 0);
+    named_add(&self->note, "next", next);
     (void) note_send(self, watch);
 }
 
-static void compacted_tell(gateway_actor_t *self, watch_t *watch, uint64_t first) {
+static void compacted_tell(gateway_watches_t *self, watch_t *watch, uint64_t first) {
     buffer_t outcome = {0};
     if (watch->poll) {
         rpc_compacted(&outcome, first);
     } else {
-        event_begin(&self->watch.note, watch, 2);
-        named_add(&self->watch.note, "compacted", first);
-        events_add(&self->watch.note, (slice_t){NULL, 0}, 0);
+        event_begin(&self->note, watch, 2);
+        named_add(&self->note, "compacted", first);
+        events_add(&self->note, (slice_t){NULL, 0}, 0);
         if (!note_send(self, watch)) {
             gateway_watch_ask(self, watch); /* storage will say the same again */
             return;
@@ -141,9 +141,9 @@ static void compacted_tell(gateway_actor_t *self, watch_t *watch, uint64_t first
 }
 
 /* With `compacted` as well: who does not know `denied` begins anew, and is refused then. */
-static void denied_tell(gateway_actor_t *self, watch_t *watch, slice_t why) {
+static void denied_tell(gateway_watches_t *self, watch_t *watch, slice_t why) {
     char text[LIMIT_PROBLEM_BYTES];
-    buffer_t outcome = {0}, *note = &self->watch.note;
+    buffer_t outcome = {0}, *note = &self->note;
     snprintf(text, sizeof text, "%.*s", (int) why.size, (const char *) why.data);
     if (watch->poll) {
         rpc_failure(&outcome, RPC_PERMISSION_DENIED, text);
@@ -162,7 +162,7 @@ static void denied_tell(gateway_actor_t *self, watch_t *watch, slice_t why) {
 /* Ends a watch without credentials, because authentication was enabled. The client port is about to
  * close its connections, so a stream there is not told: a client that has credentials reconnects
  * with them and resumes its watch. The etcd port keeps its connections. */
-static void anonymous_watch_end(gateway_actor_t *self, watch_t *watch) {
+static void anonymous_watch_end(gateway_watches_t *self, watch_t *watch) {
     static const char why[] = SENDER_NO_LOGIN_TEXT;
     if (watch->envelope->connection == CONNECTION_PROXY) {
         denied_tell(self, watch, (slice_t){(const uint8_t *) why, sizeof why - 1});
@@ -176,15 +176,15 @@ static void anonymous_watch_end(gateway_actor_t *self, watch_t *watch) {
 
 /* Ends the watches of the etcd port that began under another policy, also those that ask storage
  * for nothing because they have no credit. The port opens them again, if their clients may. */
-static void anonymous_watches_end(gateway_actor_t *self) {
-    etcd_policy_t before = self->watch.policy;
-    self->watch.policy = gateway_policy(&self->node);
-    if (before == self->watch.policy)
+static void anonymous_watches_end(gateway_watches_t *self) {
+    etcd_policy_t before = self->policy;
+    self->policy = gateway_policy(self->node);
+    if (before == self->policy)
         return;
     watch_t *next;
-    for (watch_t *watch = watches_first(self->watch.table); watch; watch = next) {
-        next = watches_next(self->watch.table, watch);
-        if (!gateway_proxy_excludes(&self->node, watch->envelope))
+    for (watch_t *watch = watches_first(self->table); watch; watch = next) {
+        next = watches_next(self->table, watch);
+        if (!gateway_proxy_excludes(self->node, watch->envelope))
             continue;
         watch->next = gateway_watch_next(self, watch);
         anonymous_watch_end(self, watch);
@@ -194,14 +194,14 @@ static void anonymous_watches_end(gateway_actor_t *self) {
 /* ---- as it comes about ---- */
 
 struct visit {
-    gateway_actor_t *self;
+    gateway_watches_t *self;
     uint64_t revision;
     slice_t event;
     bool watched;
 };
 
-static void watch_fall_behind(gateway_actor_t *self, watch_t *watch, uint64_t revision) {
-    watches_state_set(self->watch.table, watch, WATCH_BEHIND);
+static void watch_fall_behind(gateway_watches_t *self, watch_t *watch, uint64_t revision) {
+    watches_state_set(self->table, watch, WATCH_BEHIND);
     watch->next = watch->next > revision ? watch->next : revision;
     gateway_watch_ask(self, watch);
 }
@@ -209,17 +209,17 @@ static void watch_fall_behind(gateway_actor_t *self, watch_t *watch, uint64_t re
 /* Counts a copy of events that is about to be made. One change may concern thousands of watches, so
  * a turn copies no more than may wait for clients. False: the watch must fall behind instead, and
  * is served from history at the pace of its client. */
-static bool copy_allowed(gateway_actor_t *self, size_t size) {
+static bool copy_allowed(gateway_watches_t *self, size_t size) {
     if (size <= GATEWAY_SMALL_BYTES)
         return true;
-    if (self->watch.copied_bytes >= shares_size(self->shares, POOL_UNSENT_BYTES))
+    if (self->copied_bytes >= shares_size(self->shares, POOL_UNSENT_BYTES))
         return false;
-    self->watch.copied_bytes += size;
+    self->copied_bytes += size;
     return true;
 }
 
 /* Gives a live watch the events of its group, or lets it fall behind. */
-static void live_tell(gateway_actor_t *self, watch_t *watch, uint64_t next) {
+static void live_tell(gateway_watches_t *self, watch_t *watch, uint64_t next) {
     const watch_group_t *group = watch->group;
     slice_t events = {group->events.data, group->events.size};
     if (!copy_allowed(self, events.size) ||
@@ -241,10 +241,10 @@ static bool may_share(const watch_t *watch) {
 
 /* Returns false if it cannot be sent at once. It is never queued, because later messages for its
  * other origins would overtake it. */
-static bool shared_send(gateway_actor_t *self, const audience_t *audience, uint64_t next) {
+static bool shared_send(gateway_watches_t *self, const audience_t *audience, uint64_t next) {
     const watch_t *first = audience->watches[0];
     const watch_group_t *group = first->group;
-    buffer_t *note = &self->watch.note;
+    buffer_t *note = &self->note;
     if (!copy_allowed(self, group->events.size))
         return false;
     event_begin(note, first, 3);
@@ -256,11 +256,11 @@ static bool shared_send(gateway_actor_t *self, const audience_t *audience, uint6
     named_add(note, "next", next);
     first->envelope->user = first->account->share->id;
     return !note->failed &&
-           self->node.options.respond(self->node.options.hint, first->envelope,
-                                      (slice_t){note->data, note->size}, NULL) == 0;
+           self->node->options.respond(self->node->options.hint, first->envelope,
+                                       (slice_t){note->data, note->size}, NULL) == 0;
 }
 
-static void audience_tell(gateway_actor_t *self, audience_t *audience, uint64_t next) {
+static void audience_tell(gateway_watches_t *self, audience_t *audience, uint64_t next) {
     bool sent = audience->count > 1 && shared_send(self, audience, next);
     for (size_t i = 0; i < audience->count; i++) {
         if (sent)
@@ -272,7 +272,7 @@ static void audience_tell(gateway_actor_t *self, audience_t *audience, uint64_t 
 }
 
 /* Gives a group's events to its live watches, which then go on at `next`. */
-static void group_tell(gateway_actor_t *self, watch_group_t *group, uint64_t next) {
+static void group_tell(gateway_watches_t *self, watch_group_t *group, uint64_t next) {
     audience_t audience = {0};
     watch_t *later;
     for (watch_t *watch = TAILQ_FIRST(&group->watches); watch && group->event_count;
@@ -297,13 +297,13 @@ static void group_tell(gateway_actor_t *self, watch_group_t *group, uint64_t nex
 
 static void group_visit(void *hint, watch_group_t *group) {
     struct visit *visit = hint;
-    gateway_actor_t *self = visit->self;
+    gateway_watches_t *self = visit->self;
     visit->watched = true;
     if (!group->live)
         return;
     if (!group->is_touched) {
         group->is_touched = true;
-        SLIST_INSERT_HEAD(&self->watch.touched, group, touched);
+        SLIST_INSERT_HEAD(&self->touched, group, touched);
     }
     if (group->event_count && group->events.size >= LIMIT_EVENTS_BYTES &&
         visit->revision != group->event_last)
@@ -318,98 +318,97 @@ static void group_visit(void *hint, watch_group_t *group) {
 }
 
 /* A user's rights can be revoked, and a client without credentials loses all with `key on`. */
-static bool may_lose_access(const gateway_actor_t *self, const watch_t *watch) {
+static bool may_lose_access(const gateway_watches_t *self, const watch_t *watch) {
     sender_kind_t kind = watch->envelope->sender.kind;
-    return kind == SENDER_USER || (kind == SENDER_ANYBODY && self->node.options.keys->file);
+    return kind == SENDER_USER || (kind == SENDER_ANYBODY && self->node->options.keys->file);
 }
 
 /* Storage is at `revision`, and what lies between is not told: those that it may concern ask. So do
  * those whose rights may be others now, because storage checks them with each question. */
-static void live_jump(gateway_actor_t *self, uint64_t revision) {
-    for (watch_t *watch = watches_first(self->watch.table); watch;
-         watch = watches_next(self->watch.table, watch)) {
+static void live_jump(gateway_watches_t *self, uint64_t revision) {
+    for (watch_t *watch = watches_first(self->table); watch;
+         watch = watches_next(self->table, watch)) {
         watch->next = gateway_watch_next(self, watch);
         bool ahead = watch->next > revision && !may_lose_access(self, watch);
-        watches_state_set(self->watch.table, watch,
+        watches_state_set(self->table, watch,
                           ahead && !watch->asked && !watch->queued && !watch->view ? WATCH_LIVE
                                                                                    : WATCH_BEHIND);
     }
-    self->watch.live = revision;
-    self->watch.live_known = true;
-    for (watch_t *watch = watches_first(self->watch.table); watch;
-         watch = watches_next(self->watch.table, watch))
+    self->live = revision;
+    self->live_known = true;
+    for (watch_t *watch = watches_first(self->table); watch;
+         watch = watches_next(self->table, watch))
         gateway_watch_ask(self, watch);
 }
 
-void gateway_changes(gateway_actor_t *self, const message_changes_t *changes) {
+void gateway_changes(gateway_watches_t *self, const message_changes_t *changes) {
     batch_t batch;
     struct visit visit = {.self = self};
     anonymous_watches_end(self);
-    self->watch.heard_bytes += payload_size(changes->payload);
-    if (self->watch.heard_bytes >= PAST_HEARD_BYTES) {
-        gateway_storage_notify(self, PAST_HEARD, self->watch.heard_bytes);
-        self->watch.heard_bytes = 0;
+    self->heard_bytes += payload_size(changes->payload);
+    if (self->heard_bytes >= PAST_HEARD_BYTES) {
+        gateway_storage_notify(self, PAST_HEARD, self->heard_bytes);
+        self->heard_bytes = 0;
     }
-    if (!self->watch.subscribed || batch_open(&batch, payload_slice(changes->payload)) != 0)
+    if (!self->subscribed || batch_open(&batch, payload_slice(changes->payload)) != 0)
         return;
-    if (!self->watch.live_known || changes->after != self->watch.live || !batch.count)
+    if (!self->live_known || changes->after != self->live || !batch.count)
         live_jump(self, changes->after);
     while (batch_next(&batch, &visit.revision, &visit.event) == 1) {
         slice_t key;
         visit.watched = false;
         if (event_key(visit.event, &key) == 0)
-            watches_match(self->watch.table, key, group_visit, &visit);
+            watches_match(self->table, key, group_visit, &visit);
         if (!visit.watched)
             gateway_watch_list_unwatched(self);
     }
     watch_group_t *group;
-    while ((group = SLIST_FIRST(&self->watch.touched)) != NULL) {
-        SLIST_REMOVE_HEAD(&self->watch.touched, touched);
+    while ((group = SLIST_FIRST(&self->touched)) != NULL) {
+        SLIST_REMOVE_HEAD(&self->touched, touched);
         group_tell(self, group, changes->stamp.revision + 1);
-        watches_events_given(self->watch.table, group);
+        watches_events_given(self->table, group);
     }
-    self->watch.live = changes->stamp.revision;
+    self->live = changes->stamp.revision;
 }
 
 /* ---- what was asked for ---- */
 
 /* A page of first pairs. It is this watch's alone, so it is kept if it cannot be sent at once. */
-static void pairs_take(gateway_actor_t *self, watch_t *watch, const past_answer_t *answer) {
-    event_begin(&self->watch.note, watch, 2);
-    pack_str(&self->watch.note, "pairs");
-    pack_array(&self->watch.note, answer->count);
-    buffer_append(&self->watch.note, answer->events.data, answer->events.size);
-    pack_str(&self->watch.note, "more");
-    pack_bool(&self->watch.note, answer->more);
+static void pairs_take(gateway_watches_t *self, watch_t *watch, const past_answer_t *answer) {
+    event_begin(&self->note, watch, 2);
+    pack_str(&self->note, "pairs");
+    pack_array(&self->note, answer->count);
+    buffer_append(&self->note, answer->events.data, answer->events.size);
+    pack_str(&self->note, "more");
+    pack_bool(&self->note, answer->more);
     if (!note_send(self, watch)) {
         gateway_storage_notify(self, PAST_END, watch->view); /* the page is lost */
-        compacted_tell(self, watch, self->watch.live + 1);   /* it has to begin anew */
+        compacted_tell(self, watch, self->live + 1);         /* it has to begin anew */
         return;
     }
     watch->credit--;
     heartbeat_plan(self, watch);
     if (!answer->more)
-        watches_view_end(self->watch.table, watch);
+        watches_view_end(self->table, watch);
     gateway_watch_ask(self, watch);
 }
 
 /* A read error may pass, and damage is repaired from the log or from a peer. So the watch asks
  * again. But a node that is alone may never recover, and then its client has to begin anew. The
  * time is the node's and not the watch's, because each long poll is a new watch. */
-static bool unreadable_wait(gateway_actor_t *self, watch_t *watch) {
-    gateway_watches_t *all = &self->watch;
-    if (!all->unreadable_last_ms ||
-        self->node.now_ms >= all->unreadable_last_ms + GATEWAY_READABLE_MS)
-        all->unreadable_first_ms = self->node.now_ms;
-    all->unreadable_last_ms = self->node.now_ms;
-    if (self->node.now_ms >= all->unreadable_first_ms + GATEWAY_UNREADABLE_MS)
+static bool unreadable_wait(gateway_watches_t *self, watch_t *watch) {
+    if (!self->unreadable_last_ms ||
+        self->node->now_ms >= self->unreadable_last_ms + GATEWAY_READABLE_MS)
+        self->unreadable_first_ms = self->node->now_ms;
+    self->unreadable_last_ms = self->node->now_ms;
+    if (self->node->now_ms >= self->unreadable_first_ms + GATEWAY_UNREADABLE_MS)
         return false;
-    watch->share->ask_ms = self->node.now_ms + GATEWAY_NO_ROOM_MS;
+    watch->share->ask_ms = self->node->now_ms + GATEWAY_NO_ROOM_MS;
     gateway_watch_ask(self, watch);
     return true;
 }
 
-static void past_take(gateway_actor_t *self, watch_t *watch, const past_answer_t *answer) {
+static void past_take(gateway_watches_t *self, watch_t *watch, const past_answer_t *answer) {
     watch->asked = false;
     if (answer->denied.size && watch->envelope->sender.kind == SENDER_ANYBODY) {
         anonymous_watch_end(self, watch);
@@ -439,44 +438,44 @@ static void past_take(gateway_actor_t *self, watch_t *watch, const past_answer_t
     } else if (answer->next > watch->next) {
         watch->next = answer->next;
     }
-    if (watch->next <= self->watch.live) {
+    if (watch->next <= self->live) {
         gateway_watch_ask(self, watch);
         return;
     }
-    watches_state_set(self->watch.table, watch, WATCH_LIVE);
+    watches_state_set(self->table, watch, WATCH_LIVE);
     if (watch->late)
         watch_idle(self, watch);
 }
 
 /* History begins at `first` now: those that wait for credit and are not reached any more end. */
-void gateway_history_first(gateway_actor_t *self, uint64_t first) {
-    if (first == self->watch.history_first)
+void gateway_history_first(gateway_watches_t *self, uint64_t first) {
+    if (first == self->history_first)
         return;
-    self->watch.history_first = first;
+    self->history_first = first;
     watch_t *next;
-    for (watch_t *watch = watches_first(self->watch.table);
-         watch && watches_count_behind(self->watch.table); watch = next) {
-        next = watches_next(self->watch.table, watch);
+    for (watch_t *watch = watches_first(self->table); watch && watches_count_behind(self->table);
+         watch = next) {
+        next = watches_next(self->table, watch);
         if (watch->state == WATCH_BEHIND && watch->next < first)
             compacted_tell(self, watch, first);
     }
 }
 
 /* Those that ask are refused by storage. The others would stay until their client has read. */
-void gateway_events_strangers_end(gateway_actor_t *self) {
+void gateway_events_strangers_end(gateway_watches_t *self) {
     static const char no_key[] =
         "the credentials of this connection were revoked: no user has the key any more";
     static const char no_name[] = "the user of this connection was removed";
     watch_t *next;
-    for (watch_t *watch = watches_first(self->watch.table); watch; watch = next) {
-        next = watches_next(self->watch.table, watch);
+    for (watch_t *watch = watches_first(self->table); watch; watch = next) {
+        next = watches_next(self->table, watch);
         const char *why = watch->account->sender.name_size ? no_name : no_key;
         if (share_is_unknown_users(watch->account->share) && !watch->asked && !watch->queued)
             denied_tell(self, watch, (slice_t){(const uint8_t *) why, strlen(why)});
     }
 }
 
-void gateway_past(gateway_actor_t *self, const message_outcomes_t *answers) {
+void gateway_past(gateway_watches_t *self, const message_outcomes_t *answers) {
     batch_t batch;
     uint64_t token;
     slice_t bytes;
@@ -485,7 +484,7 @@ void gateway_past(gateway_actor_t *self, const message_outcomes_t *answers) {
         return;
     while (batch_next(&batch, &token, &bytes) == 1) {
         past_answer_t answer;
-        watch_t *watch = watches_find(self->watch.table, token);
+        watch_t *watch = watches_find(self->table, token);
         gateway_question_end(self, token);
         if (watch && watch->asked && past_answer_read(&answer, bytes) == 0)
             past_take(self, watch, &answer);
@@ -496,27 +495,26 @@ void gateway_past(gateway_actor_t *self, const message_outcomes_t *answers) {
 
 /* A poll whose time is up while it is behind hears of what there is: its answer is on the way. It
  * waits for that no longer than other requests do. */
-static bool due_wait(gateway_actor_t *self, watch_t *watch) {
+static bool due_wait(gateway_watches_t *self, watch_t *watch) {
     if (!watch->poll || watch->state == WATCH_LIVE || watch->late)
         return false;
     watch->late = true;
-    watches_due_set(self->watch.table, watch, watch->due_ms + LIMIT_REQUEST_TIMEOUT_MS);
+    watches_due_set(self->table, watch, watch->due_ms + LIMIT_REQUEST_TIMEOUT_MS);
     return true;
 }
 
-void gateway_events_turn(gateway_actor_t *self) {
+void gateway_events_turn(gateway_watches_t *self) {
     watch_t *watch;
-    self->watch.copied_bytes = 0;
+    self->copied_bytes = 0;
     anonymous_watches_end(self);
-    while ((watch = watches_first_due(self->watch.table)) != NULL &&
-           watch->due_ms <= self->node.now_ms)
+    while ((watch = watches_first_due(self->table)) != NULL && watch->due_ms <= self->node->now_ms)
         if (!due_wait(self, watch))
             watch_idle(self, watch);
 }
 
-void gateway_events_stop(gateway_actor_t *self) {
-    for (watch_t *watch = watches_first(self->watch.table); watch;
-         watch = watches_next(self->watch.table, watch))
+void gateway_events_stop(gateway_watches_t *self) {
+    for (watch_t *watch = watches_first(self->table); watch;
+         watch = watches_next(self->table, watch))
         if (!watch->poll)
             watch_idle(self, watch);
 }

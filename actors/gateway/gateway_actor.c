@@ -79,7 +79,7 @@ static void unsent_turn(gateway_actor_t *self) {
         if (served && account->unsent) /* accounts may share a queue, so they take turns */
             account_requeue(self->pendings, account);
         if (!account->unsent)
-            gateway_watches_resume(self, account);
+            gateway_watches_resume(&self->watch, account);
         account_settle(self->pendings, account);
     }
 }
@@ -103,7 +103,7 @@ static void request_local(gateway_actor_t *self, envelope_t **envelope, const re
 
 static void request_watch(gateway_actor_t *self, envelope_t **envelope, const request_t *request) {
     buffer_t outcome = {0};
-    gateway_watch_cancel(self, *envelope, request);
+    gateway_watch_cancel(&self->watch, *envelope, request);
     rpc_success(&outcome);
     pack_map(&outcome, 0);
     answer_at_once(self, envelope, request->msgid, &outcome);
@@ -113,7 +113,7 @@ static void request_watch(gateway_actor_t *self, envelope_t **envelope, const re
 static void request_progress(gateway_actor_t *self, envelope_t **envelope,
                              const request_t *request) {
     buffer_t outcome = {0};
-    gateway_watch_progress(self, *envelope, request, &outcome);
+    gateway_watch_progress(&self->watch, *envelope, request, &outcome);
     answer_at_once(self, envelope, request->msgid, &outcome);
     buffer_free(&outcome);
 }
@@ -172,7 +172,7 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
     now_set(self, now_ms);
     if (rc == DRAX_EAGAIN) { /* not for an answer */
         if (request.credit)
-            gateway_credit(self, *envelope, &request);
+            gateway_credit(&self->watch, *envelope, &request);
     } else if (payload.size > self->node.options.max_request_bytes) {
         size_refuse(self, envelope, request.msgid, payload.size);
     } else if (objection) {
@@ -248,14 +248,14 @@ static void raft_status(gateway_actor_t *self, const message_t *message) {
 
 static void store_status(gateway_actor_t *self, const message_store_status_t *status) {
     self->store_known = true;
-    gateway_history_first(self, status->history_first);
+    gateway_history_first(&self->watch, status->history_first);
     if (!payload_size(status->roster))
         return;
     int rc = pendings_users_set(self->pendings, status->roster);
     if (rc)
         log_warning(self->node.options.log, "cannot update the list of users: %s", error_text(rc));
     else if (status->stamp.applied >= self->applied) /* else a newer key may be missing */
-        gateway_events_strangers_end(self);
+        gateway_events_strangers_end(&self->watch);
 }
 
 static void gateway_receive(void *hint, message_t *message, uint64_t now_ms) {
@@ -283,10 +283,10 @@ static void gateway_receive(void *hint, message_t *message, uint64_t now_ms) {
         gateway_answers(self, &message->answer);
         break;
     case MESSAGE_CHANGES:
-        gateway_changes(self, &message->changes);
+        gateway_changes(&self->watch, &message->changes);
         break;
     case MESSAGE_PAST:
-        gateway_past(self, &message->outcomes);
+        gateway_past(&self->watch, &message->outcomes);
         break;
     case MESSAGE_RESULT:
         gateway_result(&self->blocks, &message->result, now_ms);
@@ -316,7 +316,7 @@ static void gateway_neighbour(void *hint, actor_t neighbour, uint64_t now_ms) {
     if (neighbour == ACTOR_STORAGE) {
         probe_storage_restarted(&self->node.probe);
         gateway_blocks_again(&self->blocks); /* results may be lost */
-        gateway_watches_again(self);
+        gateway_watches_again(&self->watch);
         gateway_reads_again(&self->reads);
         gateway_locks_again(&self->locks);
     } else if (neighbour == ACTOR_RAFT) {
@@ -324,8 +324,7 @@ static void gateway_neighbour(void *hint, actor_t neighbour, uint64_t now_ms) {
         gateway_reads_index_again(&self->reads);
         gateway_held_park(&self->held);
         gateway_blocks_again(&self->blocks);
-        if (self->watch.subscribed)
-            gateway_watches_tell(self);
+        gateway_watches_tell(&self->watch);
     }
 }
 
@@ -367,8 +366,8 @@ static int gateway_turn(void *hint, uint64_t now_ms) {
     if (self->node.options.probes)
         availability_turn(self);
     unsent_turn(self);
-    gateway_events_turn(self);
-    gateway_watches_turn(self);
+    gateway_events_turn(&self->watch);
+    gateway_watches_turn(&self->watch);
     if (self->node.stopping && now_ms >= self->stop_ms)
         self->stop_over = true;
     return 0;
@@ -380,7 +379,7 @@ static uint64_t gateway_deadline(const void *hint, uint64_t now_ms) {
     at = MIN_OF(at, gateway_blocks_deadline(&self->blocks));
     at = MIN_OF(at, gateway_order_deadline(&self->order));
     at = MIN_OF(at, gateway_reads_deadline(&self->reads));
-    at = MIN_OF(at, gateway_watches_deadline(self));
+    at = MIN_OF(at, gateway_watches_deadline(&self->watch));
     at = MIN_OF(at, gateway_locks_deadline(&self->locks));
     at = MIN_OF(at, gateway_readiness_deadline(self));
     if (self->node.options.probes && self->node.probe.due_ms < at)
@@ -399,8 +398,8 @@ static void gateway_stop(void *hint, uint64_t now_ms) {
     self->node.stopping = true;
     self->stop_ms = now_ms + GATEWAY_STOP_MS;
     now_set(self, now_ms);
-    gateway_events_stop(self);
-    gateway_watches_stop(self);
+    gateway_events_stop(&self->watch);
+    gateway_watches_stop(&self->watch);
     gateway_locks_stop(&self->locks);
 }
 
@@ -419,7 +418,7 @@ static void gateway_figures(void *hint, uint64_t now_ms) {
                pendings_count_stage(self->pendings, STAGE_COUNTING) +
                    pendings_count_stage(self->pendings, STAGE_WRITE_QUEUED) +
                    pendings_count_stage(self->pendings, STAGE_PROPOSED));
-    metric_set(&figures->watches, watches_count(self->watch.table));
+    metric_set(&figures->watches, gateway_watches_count(&self->watch));
 }
 
 const actor_ops_t gateway_actor_ops = {
@@ -474,15 +473,16 @@ static void request_ending(void *hint, pending_t *pending, size_t outcome_bytes)
 
 /* Gives each part what it may call. */
 static void parts_connect(gateway_actor_t *self) {
-    const gateway_node_t *node = &self->node;
-    pendings_t *pendings = self->pendings;
-    gateway_answers_t *answers = &self->answers;
-    *answers = (gateway_answers_t){node, pendings, request_ending, .hint = self};
-    self->locks = (gateway_locks_t){node, pendings, .answers = answers};
-    self->held = (held_reads_t){.node = node};
-    self->reads = (gateway_reads_t){node, pendings, answers, .held = &self->held};
-    self->blocks = (gateway_blocks_t){node, pendings, answers, .locks = &self->locks};
-    self->order = (gateway_order_t){node, pendings, answers, &self->reads, .blocks = &self->blocks};
+#define COMMON .node = &self->node, .pendings = self->pendings, .answers = &self->answers
+    self->answers = (gateway_answers_t){
+        .node = &self->node, .pendings = self->pendings, .ending = request_ending, .hint = self};
+    self->held = (held_reads_t){.node = &self->node};
+    self->reads = (gateway_reads_t){COMMON, .held = &self->held};
+    self->locks = (gateway_locks_t){COMMON};
+    self->blocks = (gateway_blocks_t){COMMON, .locks = &self->locks};
+    self->order = (gateway_order_t){COMMON, .reads = &self->reads, .blocks = &self->blocks};
+    self->watch = (gateway_watches_t){COMMON, .shares = self->shares};
+#undef COMMON
 }
 
 int gateway_actor_new(gateway_actor_t **out, const gateway_options_t *options) {
@@ -494,17 +494,14 @@ int gateway_actor_new(gateway_actor_t **out, const gateway_options_t *options) {
     self->node.options = *options;
     self->node.options.keys = options->keys ? options->keys : &no_keys;
     self->node.raft.role = RAFT_LEARNER;
-    TAILQ_INIT(&self->watch.asking);
-    SLIST_INIT(&self->watch.touched);
     int rc = pendings_new(&self->pendings, options->boot);
     if (rc == 0) {
         self->shares = pendings_shares(self->pendings);
         gateway_pools_size(self->shares, options->memory_bytes);
         parts_connect(self);
         gateway_order_init(&self->order);
+        rc = gateway_watches_init(&self->watch);
     }
-    if (rc == 0)
-        rc = watches_new(&self->watch.table, self->shares, options->boot);
     if (rc == 0)
         rc = gateway_locks_init(&self->locks);
     if (rc) {
@@ -523,9 +520,7 @@ void gateway_actor_destroy(gateway_actor_t **self_p) {
     gateway_order_free(&self->order);
     gateway_reads_free(&self->reads);
     gateway_held_end(&self->held);
-    watches_destroy(&self->watch.table);
-    buffer_free(&self->watch.questions);
-    buffer_free(&self->watch.note);
+    gateway_watches_free(&self->watch);
     gateway_locks_free(&self->locks);
     pendings_destroy(&self->pendings);
     buffer_free(&self->scratch);

@@ -49,7 +49,7 @@ int gateway_request_open(gateway_actor_t *self, envelope_t **envelope, const req
     pending->taken_ms = self->node.taken_ms;
     pending->key = slow_log_key(request);
     if (method_watches(request->method))
-        gateway_watch_begin(self, request);
+        gateway_watch_begin(&self->watch, request);
     if (request->method == METHOD_LOCK)
         gateway_lock_begin(&self->locks, pending, request, self->node.now_ms);
 
@@ -101,7 +101,7 @@ static void watch_read(gateway_actor_t *self, pending_t *pending, uint64_t token
         (void) pendings_token_renew(self->pendings, pending);
         gateway_read(&self->reads, pending, STAGE_READ_QUEUED);
     } else {
-        gateway_watch_answer(self, token, outcome);
+        gateway_watch_answer(&self->watch, token, outcome);
     }
 }
 
@@ -120,7 +120,7 @@ static void request_answered(gateway_actor_t *self, pending_t *pending, uint64_t
         break;
     case STAGE_READ_QUEUED:
         if (method_watches(pending->method))
-            gateway_watch_orphan(self, outcome);
+            gateway_watch_orphan(&self->watch, outcome);
         else
             gateway_answer(&self->answers, token, outcome);
         break;
@@ -160,7 +160,7 @@ static void answers_give(gateway_actor_t *self, const payload_t *answers) {
         else if (token & GATEWAY_PROBE_TOKEN)
             probe_answered(&self->node.probe, token & ~GATEWAY_PROBE_TOKEN, self->node.now_ms);
         else
-            gateway_watch_orphan(self, outcome);
+            gateway_watch_orphan(&self->watch, outcome);
     }
 }
 

@@ -8,7 +8,7 @@
  * A list is sent only after more unwatched changes than there are watches, which pays for it. So a
  * node whose watches come and go all the time, or cover all changes, does without a list.
  */
-#include "actors/gateway/internal.h"
+#include "actors/gateway/watch.h"
 
 #define UNWATCHED_LEAST 32U
 
@@ -27,40 +27,40 @@ static bool list_fits(watches_t *table) {
     return count <= PAST_LIST_FILTERS && bytes <= PAST_LIST_BYTES;
 }
 
-static void list_send(gateway_actor_t *self) {
-    watches_t *table = self->watch.table;
+static void list_send(gateway_watches_t *self) {
+    watches_t *table = self->table;
     gateway_storage_notify(self, PAST_LIST_BEGIN, 0);
     for (watch_t *watch = watches_first(table); watch; watch = watches_next(table, watch))
         if (own_filter(watch))
             gateway_storage_tell(
                 self, &(past_question_t){.kind = PAST_LIST_ADD, .filter = watch->group->filter});
     gateway_storage_notify(self, PAST_LIST_END, 0);
-    self->watch.list = WATCH_LIST_EXACT;
+    self->list = WATCH_LIST_EXACT;
 }
 
-void gateway_watch_list_unwatched(gateway_actor_t *self) {
-    if (self->watch.list == WATCH_LIST_EXACT ||
-        ++self->watch.unwatched < UNWATCHED_LEAST + watches_count(self->watch.table))
+void gateway_watch_list_unwatched(gateway_watches_t *self) {
+    if (self->list == WATCH_LIST_EXACT ||
+        ++self->unwatched < UNWATCHED_LEAST + watches_count(self->table))
         return;
-    self->watch.unwatched = 0;
-    if (list_fits(self->watch.table))
+    self->unwatched = 0;
+    if (list_fits(self->table))
         list_send(self);
 }
 
-void gateway_watch_list_withdraw(gateway_actor_t *self) {
+void gateway_watch_list_withdraw(gateway_watches_t *self) {
     gateway_storage_notify(self, PAST_LIST_BEGIN, 0); /* a list that has no end */
-    self->watch.list = WATCH_LIST_NONE;
+    self->list = WATCH_LIST_NONE;
 }
 
-void gateway_watch_list_opened(gateway_actor_t *self, const watch_t *watch) {
+void gateway_watch_list_opened(gateway_watches_t *self, const watch_t *watch) {
     if (!own_filter(watch))
         return;
-    if (self->watch.list != WATCH_LIST_NONE)
+    if (self->list != WATCH_LIST_NONE)
         gateway_watch_list_withdraw(self);
-    self->watch.unwatched = 0;
+    self->unwatched = 0;
 }
 
-void gateway_watch_list_closing(gateway_actor_t *self, const watch_t *watch) {
-    if (self->watch.list == WATCH_LIST_EXACT && own_filter(watch) && !TAILQ_NEXT(watch, in_group))
-        self->watch.list = WATCH_LIST_STALE;
+void gateway_watch_list_closing(gateway_watches_t *self, const watch_t *watch) {
+    if (self->list == WATCH_LIST_EXACT && own_filter(watch) && !TAILQ_NEXT(watch, in_group))
+        self->list = WATCH_LIST_STALE;
 }

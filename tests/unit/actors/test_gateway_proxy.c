@@ -421,7 +421,7 @@ static void a_watch_ahead_of_the_node_takes_a_read_index(void **state) {
 
 static void a_watch_that_waits_for_storage_keeps_the_subscription(void **state) {
     fixture_t *fixture = *state;
-    gateway_watch_begin(fixture->gateway, &(request_t){.method = METHOD_WATCH});
+    gateway_watch_begin(&fixture->gateway->watch, &(request_t){.method = METHOD_WATCH});
     fixture->now_ms += GATEWAY_LINGER_MS;
     sends(fixture, KEY_OF_A, RESUME);
     turn(fixture);
