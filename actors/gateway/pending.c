@@ -332,6 +332,18 @@ void pendings_close(pendings_t *self, pending_t *pending, envelope_t **envelope,
     self->free[self->free_count++] = (uint32_t) (pending - self->slots);
 }
 
+const pending_t *pendings_next(const pendings_t *self, const pending_t *previous) {
+    const pending_t *end = self->slots + self->touched;
+    for (const pending_t *at = previous ? previous + 1 : self->slots; at < end; at++)
+        if (at->stage != STAGE_FREE)
+            return at;
+    return NULL;
+}
+
+const account_t *pendings_account_next(pendings_t *self, const account_t *previous) {
+    return previous ? zhashx_next(self->accounts) : zhashx_first(self->accounts);
+}
+
 pending_t *pendings_oldest(pendings_t *self) {
     return self->oldest ? &self->slots[self->oldest - 1] : NULL;
 }

@@ -142,6 +142,10 @@ uint64_t pendings_token(const pendings_t *self, const pending_t *pending);
 void pendings_close(pendings_t *self, pending_t *pending, envelope_t **envelope,
                     account_t **account);
 
+/* For audits: the request or account after `previous` (NULL: the first), or NULL at the end.
+ * Only one walk over the accounts can be under way. */
+const pending_t *pendings_next(const pendings_t *self, const pending_t *previous);
+const account_t *pendings_account_next(pendings_t *self, const account_t *previous);
 /* The oldest request in the list by age, and the next newer one; NULL: none. */
 pending_t *pendings_oldest(pendings_t *self);
 pending_t *pendings_newer(pendings_t *self, const pending_t *pending);

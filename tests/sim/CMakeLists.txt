@@ -7,7 +7,7 @@ drax_helpers(drax_sim_judge history/*.c model/*.c random.c users/requests.c
 drax_c_tests(history/test_*.c model/test_*.c LIBS drax_sim_judge drax_support)
 drax_test(test_sim_checks checks/test_sim_checks.c checks/checks.c checks/check_cluster.c
   checks/check_disk.c checks/check_log.c checks/check_reads.c checks/check_state.c
-  checks/check_time.c
+  checks/check_gateway.c checks/check_time.c
   LIBS drax_sim_judge drax_actors drax_support)
 
 drax_helpers(drax_sim_world checks/*.c disk/*.c faults/*.c users/*.c world/*.c

@@ -106,6 +106,8 @@ void checks_turn(checks_t *self, unsigned slot, actor_t actor) {
     } else if (actor == ACTOR_STORAGE) {
         check_disk_turn(self, slot);
         check_state_turn(self, slot);
+    } else {
+        check_gateway_turn(self, slot);
     }
 }
 

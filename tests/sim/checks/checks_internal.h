@@ -155,6 +155,9 @@ void check_disk_clear(checks_t *self);
 void check_state_turn(checks_t *self, unsigned slot);
 void check_state_finish(checks_t *self, unsigned slot);
 
+/* ---- check_gateway.c ---- */
+void check_gateway_turn(checks_t *self, unsigned slot);
+
 /* ---- check_time.c ---- */
 /* A leader acts now. Returns how much cluster time may have passed in the run so far. */
 uint64_t check_time_led(checks_t *self);
