@@ -308,7 +308,7 @@ static void admin_fail(gateway_actor_t *self, uint64_t token, const message_t *r
 void gateway_admin_result(gateway_actor_t *self, const message_t *message) {
     const message_admin_t *admin = &message->admin;
     pending_t *pending = pendings_find(self->pendings, admin->token);
-    if (!pending || pending->stage != STAGE_WITH_RAFT)
+    if (!pending || pending->stage != STAGE_WITH_RAFT || admin->op != admin_op(pending->method))
         return;
     if (admin->code) {
         admin_fail(self, admin->token, message);
