@@ -59,8 +59,10 @@ static block_item_t *command_add(gateway_blocks_t *self, uint64_t token, slice_t
     return block;
 }
 
-void gateway_write(gateway_blocks_t *self, uint64_t token, slice_t command, uint64_t now_ms) {
-    (void) command_add(self, token, command, now_ms);
+void gateway_write(gateway_blocks_t *self, const buffer_t *command) {
+    if (!command->failed)
+        (void) command_add(self, GATEWAY_NO_TOKEN, (slice_t){command->data, command->size},
+                           self->node->now_ms);
 }
 
 void gateway_client_write(gateway_blocks_t *self, pending_t *pending, slice_t command, bool paced,

@@ -17,11 +17,6 @@
 
 /* ---- saying it ---- */
 
-static void named_add(buffer_t *out, const char *name, uint64_t value) {
-    pack_str(out, name);
-    pack_uint(out, value);
-}
-
 static void events_add(buffer_t *out, slice_t events, size_t count) {
     pack_str(out, "events");
     pack_array(out, count);
@@ -36,7 +31,7 @@ static void event_begin(buffer_t *out, const watch_t *watch, size_t fields) {
     pack_str(out, "event");
     pack_array(out, 1);
     pack_map(out, fields + 1);
-    named_add(out, "watch", watch->id);
+    pack_named(out, "watch", watch->id);
 }
 
 /* Sends what stands in `note` to the client of `watch`. False: it cannot be taken now. */
@@ -59,8 +54,8 @@ static bool poll_answer(gateway_watches_t *self, watch_t *watch, slice_t events,
     rpc_response(note, watch->msgid, head);
     pack_map(note, 3);
     events_add(note, events, count);
-    named_add(note, "next", next);
-    named_add(note, "revision", self->node->revision);
+    pack_named(note, "next", next);
+    pack_named(note, "revision", self->node->revision);
     note->failed = note->failed || success.failed;
     bool sent = note_send(self, watch);
     if (sent) {
@@ -95,7 +90,7 @@ static bool events_tell(gateway_watches_t *self, watch_t *watch, slice_t events,
         return false;
     event_begin(&self->note, watch, 2);
     events_add(&self->note, events, count);
-    named_add(&self->note, "next", next);
+    pack_named(&self->note, "next", next);
     if (!note_send(self, watch))
         return false;
     watch_advance(self, watch, next);
@@ -119,7 +114,7 @@ static void watch_idle(gateway_watches_t *self, watch_t *watch) {
         return; /* the silence makes its client watch elsewhere */
     event_begin(&self->note, watch, 2);
     events_add(&self->note, none, 0);
-    named_add(&self->note, "next", next);
+    pack_named(&self->note, "next", next);
     (void) note_send(self, watch);
 }
 
@@ -129,7 +124,7 @@ static void compacted_tell(gateway_watches_t *self, watch_t *watch, uint64_t fir
         rpc_compacted(&outcome, first);
     } else {
         event_begin(&self->note, watch, 2);
-        named_add(&self->note, "compacted", first);
+        pack_named(&self->note, "compacted", first);
         events_add(&self->note, (slice_t){NULL, 0}, 0);
         if (!note_send(self, watch)) {
             gateway_watch_ask(self, watch); /* storage will say the same again */
@@ -149,7 +144,7 @@ static void denied_tell(gateway_watches_t *self, watch_t *watch, slice_t why) {
         rpc_failure(&outcome, RPC_PERMISSION_DENIED, text);
     } else {
         event_begin(note, watch, 3);
-        named_add(note, "compacted", watch->next);
+        pack_named(note, "compacted", watch->next);
         events_add(note, (slice_t){NULL, 0}, 0);
         pack_str(note, "denied");
         pack_str(note, text);
@@ -253,7 +248,7 @@ static bool shared_send(gateway_watches_t *self, const audience_t *audience, uin
     for (size_t i = 1; i < audience->count; i++)
         pack_uint(note, audience->watches[i]->id);
     events_add(note, (slice_t){group->events.data, group->events.size}, group->event_count);
-    named_add(note, "next", next);
+    pack_named(note, "next", next);
     first->envelope->user = first->account->share->id;
     return !note->failed &&
            self->node->options.respond(self->node->options.hint, first->envelope,

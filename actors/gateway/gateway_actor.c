@@ -356,9 +356,7 @@ static int gateway_turn(void *hint, uint64_t now_ms) {
     gateway_unknown_users_turn(&self->order);
     gateway_locks_turn(&self->locks, now_ms);
     while (gateway_locks_command(&self->locks, &self->scratch))
-        if (!self->scratch.failed)
-            gateway_write(&self->blocks, GATEWAY_NO_TOKEN,
-                          (slice_t){self->scratch.data, self->scratch.size}, now_ms);
+        gateway_write(&self->blocks, &self->scratch);
     gateway_order_turn(&self->order);
     bool block_left = gateway_blocks_turn(&self->blocks, now_ms);
     gateway_requests_expire(self);

@@ -1,4 +1,4 @@
-/* held.c: a shortcut for a quiet gateway, where answers wait here for their read index.
+/* held.c: a shortcut for a quiet gateway, whose answers wait here for their read index.
  *
  * Storage answers such a query at once, and says up to where it has applied the log; raft tells the
  * index to the gateway. That saves a hop. The answer is the right one if it was evaluated at the

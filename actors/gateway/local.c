@@ -135,7 +135,7 @@ void gateway_local_turn(gateway_actor_t *self) {
     pending_t *next;
     for (pending_t *pending = pendings_oldest(self->pendings);
          pending && pendings_count_stage(self->pendings, STAGE_AWAITING_NODE); pending = next) {
-        next = pendings_newer(self->pendings, pending);
+        next = pendings_newer(pending);
         if (pending->stage == STAGE_AWAITING_NODE &&
             !gateway_local_waits(self, &pending->envelope->sender))
             gateway_local_answer(self, pendings_token(self->pendings, pending));

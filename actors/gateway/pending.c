@@ -17,7 +17,7 @@ struct pendings {
     uint32_t free_count;
     uint32_t touched;        /* slots from here on were never used, nor their memory */
     uint32_t generation;     /* of a slot's first use */
-    uint32_t oldest, newest; /* index + 1 */
+    TAILQ_HEAD(, pending) by_age;
     uint32_t stages[STAGE_COUNT];
     uint32_t queries, linearizable;
     zhashx_t *accounts; /* by routing id */
@@ -162,28 +162,6 @@ void account_sent(pendings_t *self, account_t *account) {
 
 /* ---- requests ---- */
 
-static void age_push(pendings_t *self, uint32_t slot) {
-    pending_t *pending = &self->slots[slot];
-    pending->older = self->newest;
-    pending->newer = 0;
-    if (self->newest)
-        self->slots[self->newest - 1].newer = slot + 1;
-    else
-        self->oldest = slot + 1;
-    self->newest = slot + 1;
-}
-
-static void age_remove(pendings_t *self, const pending_t *pending) {
-    if (pending->older)
-        self->slots[pending->older - 1].newer = pending->newer;
-    else
-        self->oldest = pending->newer;
-    if (pending->newer)
-        self->slots[pending->newer - 1].older = pending->older;
-    else
-        self->newest = pending->older;
-}
-
 typedef enum { LEAVE = -1, ENTER = 1 } direction_t;
 
 /* Counts the request into or out of every sum that depends on its stage. */
@@ -217,9 +195,9 @@ void pendings_stage_set(pendings_t *self, pending_t *pending, stage_t stage) {
     pending->stage = stage;
     sums_update(self, pending, ENTER);
     if (!aged && pending_ages(pending))
-        age_push(self, (uint32_t) (pending - self->slots));
+        TAILQ_INSERT_TAIL(&self->by_age, pending, by_age);
     else if (aged && !pending_ages(pending))
-        age_remove(self, pending);
+        TAILQ_REMOVE(&self->by_age, pending, by_age);
     if (!pending->account->unchecked)
         pending->account->admitted = false;
 }
@@ -345,11 +323,11 @@ const account_t *pendings_account_next(pendings_t *self, const account_t *previo
 }
 
 pending_t *pendings_oldest(pendings_t *self) {
-    return self->oldest ? &self->slots[self->oldest - 1] : NULL;
+    return TAILQ_FIRST(&self->by_age);
 }
 
-pending_t *pendings_newer(pendings_t *self, const pending_t *pending) {
-    return pending->newer ? &self->slots[pending->newer - 1] : NULL;
+pending_t *pendings_newer(const pending_t *pending) {
+    return TAILQ_NEXT(pending, by_age);
 }
 
 size_t pendings_count(const pendings_t *self) {
@@ -390,6 +368,7 @@ int pendings_new(pendings_t **out, uint64_t seed) {
     pendings_t *self = calloc(1, sizeof *self);
     if (!self)
         return DRAX_ENOMEM;
+    TAILQ_INIT(&self->by_age);
     TAILQ_INIT(&self->unsent);
     self->slots = calloc(SLOTS, sizeof *self->slots);
     self->free = malloc(SLOTS * sizeof *self->free);

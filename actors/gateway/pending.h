@@ -85,7 +85,7 @@ typedef struct pending {
     size_t bytes;
     uint64_t deadline_ms;
     uint64_t taken_ms;     /* writes: the gateway's taken_ms when the request arrived */
-    uint32_t older, newer; /* list by age (pending_ages); index + 1, 0 = none */
+    TAILQ_ENTRY(pending) by_age; /* if pending_ages */
 } pending_t;
 
 /* When the gateway received the request. */
@@ -148,7 +148,7 @@ const pending_t *pendings_next(const pendings_t *self, const pending_t *previous
 const account_t *pendings_account_next(pendings_t *self, const account_t *previous);
 /* The oldest request in the list by age, and the next newer one; NULL: none. */
 pending_t *pendings_oldest(pendings_t *self);
-pending_t *pendings_newer(pendings_t *self, const pending_t *pending);
+pending_t *pendings_newer(const pending_t *pending);
 size_t pendings_count(const pendings_t *self);
 /* It is with storage from now on, and its answer will have about so many bytes; and how many are. */
 void pendings_reading_begin(pendings_t *self, pending_t *pending, uint32_t answer_bytes);

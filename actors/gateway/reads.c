@@ -180,7 +180,7 @@ void gateway_reads_again(gateway_reads_t *self) {
     buffer_reset(&self->queries);
     buffer_reset(&self->stale_queries);
     for (pending_t *pending = pendings_oldest(self->pendings); pending;
-         pending = pendings_newer(self->pendings, pending))
+         pending = pendings_newer(pending))
         if (stage_is_with_storage(pending->stage))
             query_add(self, pending);
 }

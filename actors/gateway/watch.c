@@ -88,10 +88,8 @@ static void stream_answer(buffer_t *out, const watch_t *watch, const beginning_t
     buffer_reset(out);
     rpc_success(out);
     pack_map(out, beginning->fields + 2);
-    pack_str(out, "watch");
-    pack_uint(out, watch->id);
-    pack_str(out, "next");
-    pack_uint(out, watch->next);
+    pack_named(out, "watch", watch->id);
+    pack_named(out, "next", watch->next);
     buffer_append(out, beginning->rest.data, beginning->rest.size);
 }
 
@@ -361,10 +359,8 @@ void gateway_watch_progress(gateway_watches_t *self, const envelope_t *envelope,
     }
     rpc_success(outcome);
     pack_map(outcome, 2);
-    pack_str(outcome, "progress");
-    pack_uint(outcome, progress);
-    pack_str(outcome, "revision");
-    pack_uint(outcome, self->node->revision);
+    pack_named(outcome, "progress", progress);
+    pack_named(outcome, "revision", self->node->revision);
 }
 
 /* ---- ending ---- */

@@ -14,7 +14,7 @@
 /* But not where the network alone takes so long: what gathers would travel in bursts, which the
  * kernel spreads out again. Load is no such reason: small blocks would add to it. */
 #define GATEWAY_FAR_MS 20u
-/* Where both are asked for: a block is to hold one command for so many reads, but waits no longer
+/* Among reads, a block is to hold one command for so many reads, but waits no longer
  * than this for them. */
 #define GATEWAY_MIXED_SHARE 8u
 #define GATEWAY_MIXED_MS 3u
@@ -96,12 +96,13 @@ typedef struct gateway_order {
 
     TAILQ_HEAD(write_queues, write_queue) write_queues; /* of requests that wait in order.c */
     bool crowded;  /* one of these waited for room in the last turn */
-    bool admitted; /* an account has become so since the last turn */
+    bool admitted; /* storage has confirmed an account's user since the last turn */
     buffer_t scratch;
 } gateway_order_t;
 
 /* blocks.c */
-void gateway_write(gateway_blocks_t *self, uint64_t token, slice_t command, uint64_t now_ms);
+/* Adds a command of the gateway's own to the open block, unless its buffer has failed. */
+void gateway_write(gateway_blocks_t *self, const buffer_t *command);
 /* The same for a client's request, which may have waited. `paced`: its cost depends on the data.
  * `bulk`: its connection sends much, so it counts against the window. */
 void gateway_client_write(gateway_blocks_t *self, pending_t *pending, slice_t command, bool paced,

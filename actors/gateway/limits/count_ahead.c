@@ -37,9 +37,7 @@ static void announce(gateway_order_t *self, counting_t *counting) {
     counting->announce_ms = self->node->now_ms + GATEWAY_ANNOUNCE_MS;
     buffer_reset(&self->scratch);
     count_ahead_write(&self->scratch, &deletion);
-    if (!self->scratch.failed)
-        gateway_write(self->blocks, GATEWAY_NO_TOKEN,
-                      (slice_t){self->scratch.data, self->scratch.size}, self->node->now_ms);
+    gateway_write(self->blocks, &self->scratch);
 }
 
 static bool may_wait(const gateway_order_t *self, const counting_t *counting) {

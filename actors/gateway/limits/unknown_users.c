@@ -40,7 +40,7 @@ void gateway_unknown_users_turn(gateway_order_t *self) {
     pending_t *next = NULL;
     for (pending_t *pending = pendings_oldest(self->pendings); pending && self->admitted;
          pending = next) {
-        next = pendings_newer(self->pendings, pending);
+        next = pendings_newer(pending);
         if (pending_is_unchecked(pending) && pending->account->admitted)
             write_release(self, pending);
     }

@@ -29,7 +29,7 @@ static void requests_check(audit_t *self) {
         linearizable += stage_has_query(at->stage) && !at->stale;
         ageing += pending_ages(at);
     }
-    for (const pending_t *at = pendings_oldest(pendings); at; at = pendings_newer(pendings, at))
+    for (const pending_t *at = pendings_oldest(pendings); at; at = pendings_newer(at))
         listed++;
     for (stage_t stage = 0; stage < STAGE_COUNT; stage++)
         sum_check(self, "requests in a stage", pendings_count_stage(pendings, stage),

@@ -166,16 +166,16 @@ static void ages_are_kept_of_all_but_writes(void **state) {
     close_one(pendings, tokens[1]); /* from the middle */
     static const unsigned left[] = {0, 2, 3};
     pending_t *at = pendings_oldest(pendings);
-    for (unsigned i = 0; i < 3; i++, at = pendings_newer(pendings, at))
+    for (unsigned i = 0; i < 3; i++, at = pendings_newer(at))
         assert_int_equal(pendings_token(pendings, at), tokens[left[i]]);
     assert_null(at);
     close_one(pendings, tokens[3]); /* the newest */
     close_one(pendings, tokens[0]); /* the oldest */
     at = pendings_oldest(pendings);
     assert_int_equal(pendings_token(pendings, at), tokens[2]);
-    assert_null(pendings_newer(pendings, at));
+    assert_null(pendings_newer(at));
     uint64_t later = open_one(pendings, 1, STAGE_CHECK_QUEUED);
-    assert_int_equal(pendings_token(pendings, pendings_newer(pendings, at)), later);
+    assert_int_equal(pendings_token(pendings, pendings_newer(at)), later);
     close_one(pendings, tokens[2]);
     close_one(pendings, later);
     assert_null(pendings_oldest(pendings));
