@@ -44,14 +44,15 @@ static int account_compare(const void *a, const void *b) {
     return sender_compare(&one->sender, &other->sender);
 }
 
+/* Every request calls this. It avoids calloc, which bypasses the thread's cache in glibc. */
 static account_t *account_new(const envelope_t *envelope) {
-    account_t *account = calloc(1, sizeof *account + envelope->id_size);
+    account_t *account = malloc(sizeof *account + envelope->id_size);
     if (!account)
         return NULL;
-    account->unsent_last = &account->unsent;
-    account->sender = envelope->sender;
-    account->connection = envelope->connection;
-    account->id_size = envelope->id_size;
+    *account = (account_t){.unsent_last = &account->unsent,
+                           .sender = envelope->sender,
+                           .connection = envelope->connection,
+                           .id_size = envelope->id_size};
     memcpy(account->id, envelope->bytes + 2, envelope->id_size);
     return account;
 }
