@@ -1,10 +1,14 @@
 /* sockets.c: one level-triggered epoll set with the listeners and all connections. A connection
- * that has more to read or write than a turn allows is simply reported again. */
+ * that has more to read or write than a turn allows is simply reported again.
+ *
+ * Connections in their TLS handshake are in a second set, which is one member of the first. So a
+ * request never queues behind them, however many they are. */
 #include "actors/etcd/sockets.h"
 
 #include <arpa/inet.h>
 #include <assert.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
@@ -28,8 +32,10 @@
 #define ACCEPT_PAUSE_MS 100u
 /* Kept for surplus connections, for native clients and for the process's other files. */
 #define RESERVED_FILES 256u
-/* If native clients have taken more than that, the port still leaves this many free, because ZeroMQ
- * aborts if it cannot open a file. */
+/* If native clients have taken more than that, the port counts as full once only CROWDED_FILES are
+ * free, which is enough for the native port to go on accepting. Even its surplus connections leave
+ * SPARE_FILES, because ZeroMQ aborts if it cannot open a file. */
+#define CROWDED_FILES 128u
 #define SPARE_FILES 48u
 
 /* The kernel drops a client that has vanished, or has read nothing, for SILENCE_S. */
@@ -41,6 +47,7 @@
 
 typedef struct client {
     int fd;
+    int epoll; /* the set that has it */
     connection_t *connection;
     uint32_t events; /* that epoll reports */
     bool shut;       /* its writing has been shut down */
@@ -48,7 +55,7 @@ typedef struct client {
 
 struct sockets {
     server_t *server;
-    int epoll, listeners[SETTINGS_ETCD_MAX];
+    int epoll, handshakes, listeners[SETTINGS_ETCD_MAX];
     size_t listener_count;
     uint64_t resume_ms;   /* when accepting is tried again; 0: it is not paused */
     size_t written_bytes; /* in this turn */
@@ -67,12 +74,18 @@ size_t sockets_max_connections(void) {
     return count / 2 > RESERVED_FILES ? count - RESERVED_FILES : count / 4;
 }
 
-static bool events_set(sockets_t *self, int operation, int fd, uint32_t events, client_t *client) {
-    struct epoll_event event = {.events = events, .data.ptr = client};
-    return epoll_ctl(self->epoll, operation, fd, &event) == 0;
+/* `tag` is a client, NULL for a listener, or the sockets_t for the set of handshakes. */
+static bool events_set(int epoll, int operation, int fd, uint32_t events, void *tag) {
+    struct epoll_event event = {.events = events, .data.ptr = tag};
+    return epoll_ctl(epoll, operation, fd, &event) == 0;
 }
 
 /* ---- one connection ---- */
+
+static bool client_register(const sockets_t *self, client_t *client) {
+    client->epoll = connection_is_handshaking(client->connection) ? self->handshakes : self->epoll;
+    return events_set(client->epoll, EPOLL_CTL_ADD, client->fd, client->events, client);
+}
 
 static void client_close(client_t *client) {
     if (client->connection)
@@ -133,7 +146,7 @@ static bool client_flush(sockets_t *self, client_t *client) {
     if (events == client->events)
         return true;
     client->events = events;
-    return events_set(self, EPOLL_CTL_MOD, client->fd, events, client);
+    return events_set(client->epoll, EPOLL_CTL_MOD, client->fd, events, client);
 }
 
 static bool client_serve(sockets_t *self, client_t *client, uint32_t events, uint64_t now_ms) {
@@ -142,6 +155,23 @@ static bool client_serve(sockets_t *self, client_t *client, uint32_t events, uin
     if (events & (EPOLLIN | EPOLLHUP) && !socket_read(self, client, now_ms))
         return false;
     return !(events & EPOLLOUT) || client_flush(self, client);
+}
+
+static bool handshake_serve(sockets_t *self, client_t *client, uint32_t events, uint64_t now_ms) {
+    if (!client_serve(self, client, events, now_ms))
+        return false;
+    if (connection_is_handshaking(client->connection))
+        return true;
+    return events_set(client->epoll, EPOLL_CTL_DEL, client->fd, 0, NULL) &&
+           client_register(self, client);
+}
+
+static void handshakes_serve(sockets_t *self, uint64_t now_ms) {
+    struct epoll_event event; /* one at a time, so that they are served in their order */
+    uint64_t end_us = clock_now_us() + HANDSHAKES_US;
+    while (clock_now_us() < end_us && epoll_wait(self->handshakes, &event, 1, 0) == 1)
+        if (!handshake_serve(self, event.data.ptr, event.events, now_ms))
+            client_close(event.data.ptr);
 }
 
 /* ---- accepting ---- */
@@ -188,7 +218,7 @@ static void client_open(sockets_t *self, int fd, const peer_t *peer, uint64_t no
     }
     *client = (client_t){.fd = fd, .events = EPOLLIN};
     client->connection = connection_open(self->server, client, peer_text(peer, text), now_ms);
-    if (client->connection && events_set(self, EPOLL_CTL_ADD, fd, client->events, client))
+    if (client->connection && client_register(self, client))
         options_set(fd);
     else
         client_close(client);
@@ -197,8 +227,17 @@ static void client_open(sockets_t *self, int fd, const peer_t *peer, uint64_t no
 static bool listeners_set(sockets_t *self, int operation, uint32_t events) {
     bool done = true;
     for (size_t i = 0; i < self->listener_count; i++)
-        done = done && events_set(self, operation, self->listeners[i], events, NULL);
+        done = done && events_set(self->epoll, operation, self->listeners[i], events, NULL);
     return done;
+}
+
+/* Whether all descriptors below `end` are in use. */
+static bool files_are_taken(const sockets_t *self, size_t end) {
+    int lowest = fcntl(self->epoll, F_DUPFD_CLOEXEC, 0);
+    if (lowest < 0)
+        return true;
+    (void) close(lowest);
+    return (size_t) lowest >= end;
 }
 
 static void listener_serve(sockets_t *self, int listener, uint64_t now_ms) {
@@ -211,7 +250,11 @@ static void listener_serve(sockets_t *self, int listener, uint64_t now_ms) {
             (void) close(fd);
             errno = EMFILE;
         } else if (fd >= 0) {
+            bool crowded = files_are_taken(self, files - MIN_OF(files / 6, CROWDED_FILES));
+            server_set_crowded(self->server, crowded);
             client_open(self, fd, &peer, now_ms);
+            if (crowded)
+                return; /* the connection that gives way is closed at the end of the turn */
             continue;
         }
         /* Without files or memory the listener stays readable, and the loop would spin. */
@@ -235,7 +278,10 @@ sockets_t *sockets_new(server_t *server, const int *listeners) {
         self->listeners[self->listener_count++] = *listeners;
     }
     self->epoll = epoll_create1(EPOLL_CLOEXEC);
-    if (self->epoll >= 0 && listeners_set(self, EPOLL_CTL_ADD, EPOLLIN))
+    self->handshakes = epoll_create1(EPOLL_CLOEXEC);
+    if (self->epoll >= 0 && self->handshakes >= 0 &&
+        events_set(self->epoll, EPOLL_CTL_ADD, self->handshakes, EPOLLIN, self) &&
+        listeners_set(self, EPOLL_CTL_ADD, EPOLLIN))
         return self;
     int error = errno;
     sockets_destroy(&self);
@@ -266,6 +312,8 @@ void sockets_destroy(sockets_t **pointer) {
     changed_flush(self);
     if (self->epoll >= 0)
         (void) close(self->epoll);
+    if (self->handshakes >= 0)
+        (void) close(self->handshakes);
     free(self);
     *pointer = NULL;
 }
@@ -277,21 +325,16 @@ int sockets_fd(const sockets_t *self) {
 void sockets_serve(sockets_t *self, uint64_t now_ms) {
     struct epoll_event events[EVENTS_PER_TURN];
     int count = epoll_wait(self->epoll, events, EVENTS_PER_TURN, 0);
-    uint64_t handshakes_us = 0;
     bool listener_ready = false;
     /* Serving one client frees no other, so the rest of the events stay valid. */
     for (int i = 0; i < count; i++) {
-        client_t *client = events[i].data.ptr;
-        bool handshake = client && connection_is_handshaking(client->connection);
-        if (handshake && handshakes_us >= HANDSHAKES_US)
-            continue;
-        uint64_t began_us = handshake ? clock_now_us() : 0;
-        if (!client)
+        void *tag = events[i].data.ptr;
+        if (!tag)
             listener_ready = true;
-        else if (!client_serve(self, client, events[i].events, now_ms))
-            client_close(client);
-        if (handshake)
-            handshakes_us += clock_now_us() - began_us;
+        else if (tag == self)
+            handshakes_serve(self, now_ms);
+        else if (!client_serve(self, tag, events[i].events, now_ms))
+            client_close(tag);
     }
     for (size_t i = 0; listener_ready && i < self->listener_count; i++)
         listener_serve(self, self->listeners[i], now_ms);

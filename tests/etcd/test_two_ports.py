@@ -73,19 +73,32 @@ class TwoPorts(EtcdTestCase):
         for _ in range(32):
             self.client(node).call("ping")
 
+    def test_idle_clients_of_both_ports_lock_neither(self) -> None:
+        node = self.etcd_node(prefix=FEW_FILES)
+        for _ in range(FILES // 2):
+            self.connect(node.addr).recv(1)
+        self.etcd_fill(node, FILES)
+        wait_until(lambda: self.etcd_fill(node, 64) == 64, PATIENCE_S, "idle ones that give way", 1)
+        self.client(node).call("ping", timeout=PATIENCE_S)
+
     def test_the_memory_for_native_connections_is_their_own(self) -> None:
         node = self.etcd_node(env=memory_reported(128 * MIB, "quarantine_size_mb=1"))
         self.assertEqual(self.etcd_fill(node, 300), 300)
         self.assertGreater(self.native_fill(node, "allows no more connections"), 400)
 
-    def test_a_renewal_and_a_native_read_overtake_a_wave_of_handshakes(self) -> None:
+    def slow_tls_node(self) -> EtcdNode:
         node = self.etcd_node(tls=True, start=False)
-        secrets, user = node.secrets, EtcdUser(node.secrets, "anyone")
+        secrets = node.secrets
         subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:4096", "-nodes", "-subj",
                         "/CN=slow", "-addext", "subjectAltName=IP:127.0.0.1", "-CA", secrets.ca,
                         "-CAkey", f"{secrets.folder}/ca.key", "-keyout", secrets.server_key,
                         "-out", secrets.server_cert], check=True, capture_output=True)
-        etcd, native = GrpcClient(self, node.start(), user), self.client(node)
+        node.start()
+        return node
+
+    def test_a_renewal_and_a_native_read_overtake_a_wave_of_handshakes(self) -> None:
+        node = self.slow_tls_node()
+        etcd, native = GrpcClient(self, node, EtcdUser(node.secrets, "anyone")), self.client(node)
         lease, renewals, hello = etcd.grant(), etcd.stream("LeaseKeepAlive"), client_hello()
 
         def overtaken() -> bool:
@@ -104,6 +117,27 @@ class TwoPorts(EtcdTestCase):
             return len(answered) < len(wave)
 
         wait_until(overtaken, PATIENCE_S, "responses before the last handshake")
+
+    def test_a_request_does_not_queue_behind_waiting_handshakes(self) -> None:
+        """The wave is many times larger than the events of one turn. If the request shared a queue
+        with it, each of the turns before its own would answer at least one handshake."""
+        node = self.slow_tls_node()
+        http, hello = http_connection(node, EtcdUser(node.secrets, "anyone")), client_hello()
+        self.addCleanup(http.close)
+        http.request("GET", "/version")
+        http.getresponse().read()
+        wave = [self.connect(node.etcd) for _ in range(900)]
+        wait_until(lambda: connections(node) == 1 + len(wave), PATIENCE_S, "the connections")
+        gateway = node.kill("gateway", signal.SIGSTOP)
+        with select.epoll() as arrivals:  # which reports sockets in the order of their input
+            for client in wave:
+                client.sendall(hello)
+                arrivals.register(client, select.EPOLLIN)
+            http.request("GET", "/version")
+            arrivals.register(http.sock, select.EPOLLIN)
+            pid_signal(gateway, signal.SIGCONT)
+            select.select([http.sock], [], [], PATIENCE_S)
+            self.assertLess([fd for fd, _ in arrivals.poll()].index(http.sock.fileno()), 7)
 
     def test_a_renewal_and_a_native_read_overtake_a_large_json_response(self) -> None:
         node = self.etcd_node()

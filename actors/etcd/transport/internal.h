@@ -181,6 +181,7 @@ struct server {
     budget_t budget;
     size_t connection_bytes; /* the estimated cost of each */
     size_t max_connections, max_streams;
+    bool crowded; /* see server_set_crowded */
     size_t connection_count, surplus_count, stream_count, due_count;
     size_t coded_bytes; /* of requests and responses, in this turn */
     bool scraped;       /* /metrics has been answered in this turn */
@@ -220,7 +221,7 @@ static inline bool stream_is_broken(const stream_t *self) {
 }
 
 static inline bool server_has_room(const server_t *self) {
-    return self->connection_count - self->surplus_count < self->max_connections;
+    return !self->crowded && self->connection_count - self->surplus_count < self->max_connections;
 }
 
 static inline bool connection_is_idle(const connection_t *self) {

@@ -48,6 +48,10 @@ void server_set_logins_required(server_t *self, bool required) {
     self->logins_required = required;
 }
 
+void server_set_crowded(server_t *self, bool crowded) {
+    self->crowded = crowded;
+}
+
 /* ---- timeouts ---- */
 
 static void stream_sweep(stream_t *stream, uint64_t now_ms) {
