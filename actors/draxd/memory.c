@@ -117,6 +117,11 @@ uint64_t memory_etcd_limit(uint64_t node_bytes) {
     return memory_etcd_share(node_bytes) + MIN_OF(unassigned, memory_etcd_connections(node_bytes));
 }
 
+uint64_t memory_etcd_least_loan(uint64_t node_bytes) {
+    uint64_t needed = memory_etcd_share(node_bytes) + memory_etcd_connections(node_bytes);
+    return needed - memory_etcd_limit(node_bytes);
+}
+
 uint64_t memory_loan(actor_t borrower, uint64_t node_bytes, const stats_t *stats) {
     uint64_t shares = 0, used = 0;
     if (borrower != ACTOR_GATEWAY && metric_get(&stats->etcd.enabled))

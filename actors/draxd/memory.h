@@ -44,8 +44,10 @@ uint64_t memory_etcd_share(uint64_t node_bytes);
 /* What the port's connections may take beyond that share. It also follows the machine's memory. */
 uint64_t memory_etcd_connections(uint64_t node_bytes);
 /* What the port adds to the limit of the gateway's process: its share, and as much for its
- * connections as belongs to no actor. The rest of that comes from the gateway's loan. */
+ * connections as belongs to no actor. */
 uint64_t memory_etcd_limit(uint64_t node_bytes);
+/* The rest of what its connections may take. The gateway's loan is never less than that. */
+uint64_t memory_etcd_least_loan(uint64_t node_bytes);
 /* What is left of the node's limit for the three actors, to be passed as `node_bytes` below. */
 uint64_t memory_for_actors(uint64_t node_bytes, bool etcd);
 /* How much an actor may currently use beyond its share: most of what the other two actors leave

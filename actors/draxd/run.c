@@ -48,6 +48,7 @@ typedef struct host {
     link_queue_t *queues[ACTOR_END];
     int signal_fd, wake_fd;
     uint64_t node_bytes;   /* the memory limit of the node's three actors */
+    uint64_t least_loan;   /* for the etcd port's connections */
     uint64_t heartbeat_ms; /* the maximum time between two turns of a thread; 0 for no limit */
     bool threaded;
     size_t count;
@@ -141,6 +142,7 @@ static bool threads_turning(const host_t *self, uint64_t now_ms) {
 static void memory_check(host_t *self, uint64_t now_ms) {
     if (self->stats && !self->threaded)
         self->memory.borrowed = memory_loan(self->guests[0].actor, self->node_bytes, self->stats);
+    self->memory.borrowed = MAX_OF(self->memory.borrowed, self->least_loan);
     memory_turn(&self->memory, now_ms);
     for (size_t i = 0; self->stats && i < self->count; i++) {
         stats_actor_t *metrics = &self->stats->actors[self->guests[i].actor];
@@ -316,6 +318,8 @@ static int single_run(guest_t *guest) {
 /* Takes the memory, the locks and the ZeroMQ context for `wanted`. 0 or an exit code. */
 static int host_open(host_t *self, actor_t wanted) {
     uint64_t bytes = self->etcd_port ? memory_etcd_limit(memory_group_limit("")) : 0;
+    if (self->etcd_port && !self->threaded)
+        self->least_loan = memory_etcd_least_loan(memory_group_limit(""));
     self->heartbeat_ms = (self->watchdog.interval_ms + 3) / 4;
     int code = process_home(self->settings, &self->log);
     for (size_t i = 0; code == 0 && i < GUESTS_MAX; i++) {

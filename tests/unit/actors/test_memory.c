@@ -85,6 +85,7 @@ static void test_the_gateway_has_the_memory_of_the_etcd_port(void **state) {
     const uint64_t node = 512 * MIB; /* the etcd port 96, storage 260, gateway 78, raft 52 */
     (void) state;
     assert_true(memory_etcd_limit(node) == 96 * MIB);
+    assert_true(memory_etcd_least_loan(node) == 128 * MIB);
     assert_true(memory_loan(ACTOR_GATEWAY, memory_for_actors(node, true), &stats) == 234 * MIB);
     metric_set(&stats.actors[ACTOR_GATEWAY].memory_bytes, 174 * MIB);
     assert_true(memory_loan(ACTOR_STORAGE, memory_for_actors(node, true), &stats) == 39 * MIB);
