@@ -171,6 +171,8 @@ static void child_exited(supervisor_t *self, child_t *child, int status, uint64_
         close(child->ready_fd);
     child->ready_fd = -1;
     child_count(self, child);
+    if (self->stopping && child_serves_etcd(self->settings, child->actor))
+        self->kill_ms = now_ms + SUPERVISOR_STOP_MS; /* for the others, even if this one has hung */
     if (self->stopping)
         return;
     bool needed = child->actor != CHILD_WEB;

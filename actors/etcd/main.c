@@ -40,9 +40,14 @@ static int placeholder_run(settings_t *settings, const log_t *log) {
     if (old_supervisor || access(old_socket, F_OK) == 0)
         log_error(log, PROCESS_UPGRADED_TEXT);
     else
-        log_info(log, "the gateway is serving the etcd API, so this service can be removed");
+        log_info(
+            log,
+            "the gateway is serving the etcd API with its own --etcd settings, also for TLS. If it has them all, this service can be removed");
     if (old_supervisor || signals.fd < 0)
         return EXIT_SOFTWARE;
+    int code = certificates_verify(settings, log); /* so that a rolling restart stops here */
+    if (code)
+        return code;
     process_ready_fd(settings);
     notify_state(&notify, "READY=1");
     uint64_t wait_ms = watchdog.interval_ms ? watchdog.interval_ms : UINT64_MAX;

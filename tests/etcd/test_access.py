@@ -23,7 +23,7 @@ from etcd_harness import (
     login,
 )
 from grpc_client import error_of, prefix
-from harness import cli_run, ports_find, wait_until
+from harness import cli_run, ports_find, put_until_done, wait_until
 from user_client import DENIED, LOG_IN_AGAIN, NO_LOGIN, UserClient
 from watched import api, http_addr, with_http
 
@@ -234,6 +234,10 @@ class Switch(EtcdTestCase):
         for actor in "storage", "raft":
             others[0].kill(actor)
             self.assertEqual(client.put(b"k"), watch.events(1)[0].kv.mod_revision)
+        others[0].kill("gateway")
+        put_until_done(others[0], "k", "the new gateway runs", TIMEOUT_S)
+        wait_until(lambda: others[0].status()["vitals"]["etcd"]["running"], TIMEOUT_S, "its port")
+        UserClient(self, others[0], cert_of=self.anyone).put(b"k")
         others[1].stop()
         keyed.cli("key", "on", endpoints=others[0].home)
         for node in self.server, others[0], others[1].start():

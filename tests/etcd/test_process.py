@@ -112,6 +112,11 @@ class OwnSupervisor(EtcdTestCase):
                 self.assertEqual(service.wait(30), 0)
                 sanitizer_check("a service", service.lines())
 
+    def test_the_service_for_drax_etcd_fails_on_a_broken_certificate(self) -> None:
+        node = self.etcd_node(start=False, tls=True)
+        Path(node.secrets.server_cert).write_text("broken")
+        self.assertEqual(self.service([DRAX_ETCD, *node.argv()[1:]], {}).wait(60), 78)
+
     def test_native_clients_are_served_while_the_port_is_taken(self) -> None:
         node = self.etcd_node(start=False)
         with port_take(node):

@@ -84,3 +84,11 @@ class Stopping(EtcdTestCase):
         self.assertEqual(node.stop()[0], 0)
         with self.assertRaisesRegex(RpcError, "the node is stopping"):
             client.answer(waiter)
+
+    def test_a_leader_hands_over_after_a_gateway_that_hangs(self) -> None:
+        node = self.etcd_node(env=PROCESSES)
+        self.etcd_node("other", peers=[node.addr])
+        self.assertEqual(node.status()["role"], "leader")
+        node.kill("gateway", signal.SIGSTOP)
+        self.assertEqual(node.stop()[0], 0)
+        self.assertTrue(node.log_has("role=follower"))
