@@ -280,7 +280,7 @@ static void gateway_receive(void *hint, message_t *message, uint64_t now_ms) {
         gateway_admin_result(self, message);
         break;
     case MESSAGE_ANSWER:
-        gateway_answers(self, &message->answer);
+        gateway_storage_answered(self, &message->answer);
         break;
     case MESSAGE_CHANGES:
         gateway_changes(&self->watch, &message->changes);

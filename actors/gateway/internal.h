@@ -67,7 +67,7 @@ struct gateway_actor {
 int gateway_request_open(gateway_actor_t *self, envelope_t **envelope, const request_t *request,
                          slice_t payload);
 /* Storage's answers to queries, and raft's read index for answers that are held. */
-void gateway_answers(gateway_actor_t *self, const message_answer_t *answers);
+void gateway_storage_answered(gateway_actor_t *self, const message_answer_t *answers);
 void gateway_read_index(gateway_actor_t *self, const message_read_t *ready);
 /* Ends the requests in the list by age whose time is over. */
 void gateway_requests_expire(gateway_actor_t *self);

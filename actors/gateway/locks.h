@@ -36,8 +36,9 @@ void gateway_locks_free(gateway_locks_t *self);
 /* A lock request was opened. */
 void gateway_lock_begin(gateway_locks_t *self, pending_t *pending, const request_t *request,
                         uint64_t now_ms);
-/* For a request that has a `lock`: it got a new token before it was proposed; it ends. */
+/* For a request that has a `lock`: it got a new token before it was proposed. */
 void gateway_lock_token_set(pending_t *pending, uint64_t token);
+/* Such a request ends. */
 void gateway_lock_end(gateway_locks_t *self, pending_t *pending);
 /* It waits, as `waiter`. */
 void gateway_lock_waits(gateway_locks_t *self, uint64_t token, uint64_t waiter);

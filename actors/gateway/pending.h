@@ -69,7 +69,7 @@ typedef struct pending {
     deletion_state_t deletion; /* in STAGE_COUNTING */
     bool wide;                /* it is a write that may touch many keys */
     bool scans, counts_ahead; /* as request_scans and request_deletion */
-    bool stale;               /* its query needs no read index; set on arrival */
+    bool stale;               /* its query needs no read index; see pendings_index_require */
     uint32_t answer_bytes;    /* while it is with storage: about so much comes back */
     bool delayed; /* a read that lost some of its time by waiting for room */
     uint32_t generation;

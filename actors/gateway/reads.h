@@ -7,7 +7,7 @@
 
 /* A request for a read index is repeated after this long. */
 #define GATEWAY_READ_REPEAT_MS 250u
-/* Likewise, a request for a read index or a block that raft has refused. */
+/* A request for a read index, or a block, that raft has refused is repeated after this time. */
 #define GATEWAY_REFUSED_MS 20u
 /* Reads wait this long for more reads; beside writes, for so many times as many as storage has. */
 #define GATEWAY_GATHER_READS_MS 2u

@@ -44,8 +44,8 @@ int gateway_request_open(gateway_actor_t *self, envelope_t **envelope, const req
     if (rc)
         return rc;
     pending->stale =
-        kind == METHOD_KIND_LOCAL ||
-        (kind == METHOD_KIND_READ && (request->stale || continues(pending->envelope, request)));
+        kind == METHOD_KIND_LOCAL || (kind == METHOD_KIND_READ && !check &&
+                                      (request->stale || continues(pending->envelope, request)));
     pending->taken_ms = self->node.taken_ms;
     pending->key = slow_log_key(request);
     if (method_watches(request->method))
@@ -164,7 +164,7 @@ static void answers_give(gateway_actor_t *self, const payload_t *answers) {
     }
 }
 
-void gateway_answers(gateway_actor_t *self, const message_answer_t *answers) {
+void gateway_storage_answered(gateway_actor_t *self, const message_answer_t *answers) {
     if (!answers->held_id || gateway_held_answers(&self->held, answers))
         answers_give(self, answers->payload);
 }

@@ -1,6 +1,6 @@
-/* check_gateway.c: every sum that a gateway keeps equals a fresh count, and each part has exactly
- * the requests that are in its stages. A sum that drifts would otherwise show only in a long run,
- * as a limit that is reached without load. */
+/* check_gateway.c: a gateway's totals equal a fresh count of its requests. A sum that drifts would
+ * otherwise show only in a long run, as a limit that is reached without load. It does not recount
+ * each user's share, the unsent responses or the queues of order.c. */
 #include "actors/gateway/internal.h"
 #include "tests/sim/checks/checks_internal.h"
 
