@@ -14,7 +14,7 @@
 #include "broker/keys/local.h"
 
 static const char help[] =
-    "drax-etcd is the gateway of a Drax node that also serves the etcd v3 API, over gRPC and JSON.\n"
+    "drax-etcd is the gateway of a Drax node that serves the etcd v3 API, over gRPC and JSON.\n"
     "draxd, draxd gateway and draxd actors start it when you give --etcd HOST:PORT.\n"
     "It needs no service of its own. If it has one, that service only waits to be stopped.\n";
 
@@ -40,9 +40,9 @@ static int placeholder_run(settings_t *settings, const log_t *log) {
     if (old_supervisor || access(old_socket, F_OK) == 0)
         log_error(log, PROCESS_UPGRADED_TEXT);
     else
-        log_info(
-            log,
-            "the gateway is serving the etcd API with its own --etcd settings, also for TLS. If it has them all, this service can be removed");
+        log_info(log,
+                 "the gateway is serving the etcd API with its own --etcd settings, also for TLS. "
+                 "If it has them all, this service can be removed");
     if (old_supervisor || signals.fd < 0)
         return EXIT_SOFTWARE;
     int code = certificates_verify(settings, log); /* so that a rolling restart stops here */

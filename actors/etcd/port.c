@@ -48,8 +48,8 @@ typedef struct port {
     server_phase_t phase;
     uint64_t now_ms, count_ms;
     bool turn_owed; /* the gateway has got a request since its turn, or has a response to repeat */
-    /* As of the gateway's last turn, which decided the availability. Otherwise the end of a wait for
-     * the disk would look like a stall without one for a moment, and end the watches. */
+    /* As of the gateway's last turn, which decided the availability. Otherwise the end of a wait
+     * for the disk would look like a stall without one for a moment, and end the watches. */
     bool disk_awaited;
     int fatal;
 } port_t;

@@ -4,8 +4,9 @@
  *   closed <--> opening --> open --> stopped
  *
  * Invariants
- *  1. An address or a certificate that cannot be used ends the gateway only at the first start under
- *     draxd's supervisor. Otherwise the gateway serves its other clients, and the port tries again.
+ *  1. An address or a certificate that cannot be used ends the gateway only at the first start
+ *     under draxd's supervisor. Otherwise the gateway serves its other clients, and the port tries
+ *     again.
  *  2. Another thread makes these attempts, because they may wait for a name server.
  */
 #ifndef DRAX_ACTORS_ETCD_PORT_H

@@ -22,8 +22,8 @@
 
 #define EVENTS_PER_TURN 128
 #define ACCEPTS_PER_TURN 32u
-/* A step of a TLS handshake signs or verifies, which takes milliseconds with a large RSA key. A turn
- * begins no further step after they have taken this long. */
+/* A step of a TLS handshake signs or verifies, which takes milliseconds with a large RSA key. A
+ * turn begins no further step after they have taken this long. */
 #define HANDSHAKES_US 2000u
 #define WRITES_PER_TURN 8u /* of one connection */
 /* After a turn has written this much, each connection gets only one write. */

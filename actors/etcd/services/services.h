@@ -39,7 +39,7 @@ int services_deliver(services_t *self, slice_t message, payload_t *holder);
 int services_snapshot_fd(const services_t *self);
 /* The same for the passwords that other threads have hashed. */
 int services_hasher_fd(const services_t *self);
-/* Takes the gateway's news: its facts, and a bounded number of the messages that it has delivered. */
+/* Takes the gateway's facts, and a bounded number of the messages that it has delivered. */
 void services_receive(services_t *self, const gateway_facts_t *facts, uint64_t now_ms);
 /* Handles the other threads' results and the timeouts, and sends requests that are waiting. */
 void services_turn(services_t *self, uint64_t now_ms);

@@ -45,8 +45,8 @@ void server_destroy(server_t **self);
  * users out, so each handshake and each call then needs a client certificate. */
 void server_set_logins_required(server_t *self, bool required);
 
-/* Tells whether the process is short of descriptors. While it is, the server treats a new connection
- * as it does at `max_connections`. */
+/* Tells whether the process is short of descriptors. While it is, the server treats a new
+ * connection as it does at `max_connections`. */
 void server_set_crowded(server_t *self, bool crowded);
 
 /* Delivers requests and news to the services, and prepares the output of their responses. */
