@@ -92,7 +92,8 @@ class TwoPorts(EtcdTestCase):
         subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:4096", "-nodes", "-subj",
                         "/CN=slow", "-addext", "subjectAltName=IP:127.0.0.1", "-CA", secrets.ca,
                         "-CAkey", f"{secrets.folder}/ca.key", "-keyout", secrets.server_key,
-                        "-out", secrets.server_cert], check=True, capture_output=True)
+                        "-addext", "basicConstraints=CA:FALSE", "-out", secrets.server_cert],
+                       check=True, capture_output=True)
         node.start()
         return node
 
