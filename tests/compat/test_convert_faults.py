@@ -6,10 +6,12 @@ from __future__ import annotations
 import os
 import re
 import shutil
+import subprocess
+import time
 import unittest
 
 import disk
-from harness import BIN, START_TIMEOUT_S
+from harness import BIN, START_TIMEOUT_S, wait_until
 from old_state import OldStateTestCase, files, value
 from test_rolling import RELEASED, Member
 
@@ -144,6 +146,19 @@ class Space(FaultTestCase):
         small = self.volume(64 << 20)
         member = self.filled(self.volume())
         states = os.path.join(member.home, "state")
+
+        def compact() -> bool:
+            used = subprocess.run(["du", "-sb", states], capture_output=True, check=False).stdout
+            return int(used.split()[0]) < 1.2 * KEYS * VALUE_BYTES
+
+        # A stop during a compaction leaves files, whose deletion would make room for the copy.
+        for _ in range(ATTEMPTS):
+            if compact():
+                break
+            member.start()
+            time.sleep(1)  # for the compaction to begin again
+            wait_until(compact, START_TIMEOUT_S, "the end of the compaction")
+            member.stop()
         os.symlink(shutil.move(states, small.path), states)
         small.fill(leave=12 << 20)
         self.refusal(member, "filled up during the copy")
