@@ -16,6 +16,10 @@
 
 /* True when `text` is HOST:PORT as above and fits in LIMIT_ADDR_BYTES. */
 bool address_valid(const char *text);
+/* Whether `text` is instead the path of a Unix socket, on which only the etcd port can listen. */
+static inline bool address_is_path(const char *text) {
+    return text[0] == '/';
+}
 /* Is the host one that means every interface: *, 0.0.0.0 or [::]? Such an address can be bound, and
  * can be neither connected to nor advertised. */
 bool address_wildcard(const char *address);

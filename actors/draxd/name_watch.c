@@ -9,7 +9,8 @@ bool name_watch_turn(name_watch_t *self, uint64_t now_ms) {
         self->next_ms = now_ms + NAME_WATCH_MS;
         if (!self->rest || !self->rest[0])
             self->rest = self->addresses;
-        if (address_next(&self->rest, self->address) && !address_numeric(self->address))
+        if (address_next(&self->rest, self->address) && !address_is_path(self->address) &&
+            !address_numeric(self->address))
             (void) lookup_new(&self->lookup, self->address); /* or in the next round */
     }
     char endpoint[ENDPOINT_BYTES];

@@ -36,8 +36,9 @@ typedef struct port {
     worker_t *opener;
 
     /* While the port is opening, these three belong to the opener's thread. */
-    certificates_t *certificates;         /* NULL without TLS */
-    int listeners[SETTINGS_ETCD_MAX + 1]; /* followed by -1 */
+    certificates_t *certificates; /* NULL without TLS */
+    etcd_listener_t listeners[SETTINGS_ETCD_MAX];
+    size_t listener_count;
     int attempt_rc;
 
     port_state_t state;
@@ -104,18 +105,18 @@ static int port_respond(void *hint, slice_t response, payload_t *holder) {
 
 static int listeners_open(port_t *self) {
     char address[LIMIT_ADDR_BYTES];
-    int *fd = self->listeners;
-    for (const char *rest = self->settings->etcd, *why; address_next(&rest, address); fd++) {
-        *fd = address_listen(address, &why);
-        if (*fd >= 0)
+    size_t count = 0;
+    for (const char *rest = self->settings->etcd; address_next(&rest, address); count++) {
+        const char *why = etcd_listener_open(&self->listeners[count], self->settings, address);
+        if (!why)
             continue;
         log_error(self->log, "cannot listen on %s (--etcd): %s%s", address, why,
                   self->node_stats ? "" : ". If Drax was upgraded, restart the whole node");
-        while (fd > self->listeners)
-            (void) close(*--fd);
+        while (count)
+            etcd_listener_close(&self->listeners[--count]);
         return DRAX_EINUSE;
     }
-    *fd = -1;
+    self->listener_count = count;
     return 0;
 }
 
@@ -145,7 +146,8 @@ static int serving_begin(port_t *self) {
         .connections_bytes = (size_t) memory_etcd_connections(self->node_bytes),
         .max_connections = sockets_max_connections(),
     });
-    self->sockets = self->server ? sockets_new(self->server, self->listeners) : NULL;
+    self->sockets =
+        self->server ? sockets_new(self->server, self->listeners, self->listener_count) : NULL;
     if (!self->sockets ||
         loop_add(self->loop, NULL, sockets_fd(self->sockets), sockets_read, self->sockets) != 0) {
         log_error(self->log, "cannot start: %s", strerror(errno));

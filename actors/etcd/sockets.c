@@ -55,7 +55,8 @@ typedef struct client {
 
 struct sockets {
     server_t *server;
-    int epoll, handshakes, listeners[SETTINGS_ETCD_MAX];
+    int epoll, handshakes;
+    etcd_listener_t listeners[SETTINGS_ETCD_MAX];
     size_t listener_count;
     uint64_t resume_ms;   /* when accepting is tried again; 0: it is not paused */
     size_t written_bytes; /* in this turn */
@@ -200,6 +201,8 @@ typedef union peer {
 /* An IPv4 client has the same text whether the listener is IPv4 or IPv6. */
 static const char *peer_text(const peer_t *peer, char out[CALL_PEER_BYTES]) {
     const struct in6_addr *v6 = &peer->v6.sin6_addr;
+    if (peer->any.sa_family == AF_UNIX)
+        return "unix";
     if (peer->any.sa_family == AF_INET)
         return inet_ntop(AF_INET, &peer->v4.sin_addr, out, CALL_PEER_BYTES);
     if (IN6_IS_ADDR_V4MAPPED(v6))
@@ -208,7 +211,8 @@ static const char *peer_text(const peer_t *peer, char out[CALL_PEER_BYTES]) {
     return inet_ntop(AF_INET6, v6, out, CALL_PEER_BYTES);
 }
 
-static void client_open(sockets_t *self, int fd, const peer_t *peer, uint64_t now_ms) {
+static void client_open(sockets_t *self, int fd, const peer_t *peer, etcd_protocols_t protocols,
+                        uint64_t now_ms) {
     char text[CALL_PEER_BYTES];
     _Static_assert(sizeof text >= INET6_ADDRSTRLEN, "inet_ntop cannot fail");
     client_t *client = malloc(sizeof *client);
@@ -217,7 +221,8 @@ static void client_open(sockets_t *self, int fd, const peer_t *peer, uint64_t no
         return;
     }
     *client = (client_t){.fd = fd, .events = EPOLLIN};
-    client->connection = connection_open(self->server, client, peer_text(peer, text), now_ms);
+    client->connection =
+        connection_open(self->server, client, peer_text(peer, text), protocols, now_ms);
     if (client->connection && client_register(self, client))
         options_set(fd);
     else
@@ -227,7 +232,7 @@ static void client_open(sockets_t *self, int fd, const peer_t *peer, uint64_t no
 static bool listeners_set(sockets_t *self, int operation, uint32_t events) {
     bool done = true;
     for (size_t i = 0; i < self->listener_count; i++)
-        done = done && events_set(self->epoll, operation, self->listeners[i], events, NULL);
+        done = done && events_set(self->epoll, operation, self->listeners[i].fd, events, NULL);
     return done;
 }
 
@@ -240,19 +245,19 @@ static bool files_are_taken(const sockets_t *self, size_t end) {
     return (size_t) lowest >= end;
 }
 
-static void listener_serve(sockets_t *self, int listener, uint64_t now_ms) {
+static void listener_serve(sockets_t *self, const etcd_listener_t *listener, uint64_t now_ms) {
     size_t files = max_files(), first_spare = files - MIN_OF(files / 16, SPARE_FILES);
     for (unsigned i = 0; i < ACCEPTS_PER_TURN; i++) {
         peer_t peer = {.v6 = {0}};
         socklen_t size = sizeof peer;
-        int fd = accept4(listener, &peer.any, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        int fd = accept4(listener->fd, &peer.any, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (fd >= 0 && (size_t) fd >= first_spare) { /* the kernel assigns the lowest number */
             (void) close(fd);
             errno = EMFILE;
         } else if (fd >= 0) {
             bool crowded = files_are_taken(self, files - MIN_OF(files / 6, CROWDED_FILES));
             server_set_crowded(self->server, crowded);
-            client_open(self, fd, &peer, now_ms);
+            client_open(self, fd, &peer, listener->protocols, now_ms);
             if (crowded)
                 return; /* the connection that gives way is closed at the end of the turn */
             continue;
@@ -268,15 +273,14 @@ static void listener_serve(sockets_t *self, int listener, uint64_t now_ms) {
 
 /* ---- all connections ---- */
 
-sockets_t *sockets_new(server_t *server, const int *listeners) {
+sockets_t *sockets_new(server_t *server, const etcd_listener_t *listeners, size_t count) {
+    assert(count <= SETTINGS_ETCD_MAX);
     sockets_t *self = calloc(1, sizeof *self);
     if (!self)
         return NULL;
     self->server = server;
-    for (; *listeners >= 0; listeners++) {
-        assert(self->listener_count < SETTINGS_ETCD_MAX);
-        self->listeners[self->listener_count++] = *listeners;
-    }
+    for (size_t i = 0; i < count; i++)
+        self->listeners[self->listener_count++] = listeners[i];
     self->epoll = epoll_create1(EPOLL_CLOEXEC);
     self->handshakes = epoll_create1(EPOLL_CLOEXEC);
     if (self->epoll >= 0 && self->handshakes >= 0 &&
@@ -291,7 +295,7 @@ sockets_t *sockets_new(server_t *server, const int *listeners) {
 
 void sockets_stop_accepting(sockets_t *self) {
     while (self->listener_count)
-        (void) close(self->listeners[--self->listener_count]);
+        etcd_listener_close(&self->listeners[--self->listener_count]);
 }
 
 static void changed_flush(sockets_t *self) {
@@ -337,7 +341,7 @@ void sockets_serve(sockets_t *self, uint64_t now_ms) {
             client_close(tag);
     }
     for (size_t i = 0; listener_ready && i < self->listener_count; i++)
-        listener_serve(self, self->listeners[i], now_ms);
+        listener_serve(self, &self->listeners[i], now_ms);
 }
 
 void sockets_flush(sockets_t *self, uint64_t now_ms) {

@@ -5,7 +5,7 @@
  * higher one has set.
  *
  * Invariants of settings that were loaded
- *   1. Every path is absolute; every address is valid.
+ *   1. Every path is absolute; every address is valid, or with as_etcd the path of an etcd socket.
  *   2. advertise, raft_advertise, etcd_advertise and peers can be connected to: none is a wildcard.
  *   3. addr and raft_addr differ.
  *   4. If etcd and key are both set, etcd has TLS or only loopback addresses, or as_etcd is set.
@@ -347,6 +347,8 @@ static int etcd_addresses_check(loading_t *self) {
     int code = loading_code(self, SETTING_ETCD);
     char address[LIMIT_ADDR_BYTES], other[LIMIT_ADDR_BYTES];
     for (const char *rest = settings->etcd; address_next(&rest, address);) {
+        if (address_is_path(address) && !settings->as_etcd)
+            return loading_fail(self, code, "etcd: expected HOST:PORT, not the path %s", address);
         if (etcd_rival(settings, address))
             return loading_fail(self, code, "%s and etcd are both %s: they must differ",
                                 etcd_rival(settings, address), address);
@@ -362,7 +364,7 @@ static int etcd_addresses_check(loading_t *self) {
 
 bool settings_etcd_exposed(const settings_t *self, char out[LIMIT_ADDR_BYTES]) {
     for (const char *rest = self->etcd; address_next(&rest, out);)
-        if (!address_loopback(out))
+        if (!address_loopback(out) && !address_is_path(out))
             return true;
     return false;
 }
@@ -375,7 +377,9 @@ static int etcd_advertise_default(loading_t *self) {
     if (!settings_etcd_exposed(settings, address))
         (void) address_next(&list, address);
     const char *host = address_wildcard(address) ? settings->advertise : address;
-    if (address_with_port(settings->etcd_advertise, host, address_port(address)))
+    if (address_is_path(address))
+        strcpy(settings->etcd_advertise, address);
+    else if (address_with_port(settings->etcd_advertise, host, address_port(address)))
         return loading_fail(self, loading_code(self, SETTING_ETCD),
                             "etcd %s listens on every interface: set --etcd-advertise to the "
                             "address that etcd clients should connect to",
@@ -415,8 +419,25 @@ static int etcd_tls_check(loading_t *self) {
     return 0;
 }
 
+static bool is_listed(const char *list, const char *address) {
+    for (char entry[LIMIT_ADDR_BYTES]; address_next(&list, entry);)
+        if (strcmp(entry, address) == 0)
+            return true;
+    return false;
+}
+
+etcd_protocols_t settings_etcd_protocols(const settings_t *self, const char *address) {
+    bool http_only = is_listed(self->etcd_http_only, address);
+    return (etcd_protocols_t){.tls = self->etcd_cert[0] && !is_listed(self->etcd_plain, address),
+                              .grpc = !http_only,
+                              .http = http_only || !self->etcd_http_only[0]};
+}
+
 const char *settings_etcd_scheme(const settings_t *self) {
-    return self->etcd_cert[0] ? "https://" : "http://";
+    bool tls = settings_etcd_protocols(self, self->etcd_advertise).tls;
+    if (address_is_path(self->etcd_advertise))
+        return tls ? "unixs://" : "unix://";
+    return tls ? "https://" : "http://";
 }
 
 /* Checks `etcd` against the other settings, and fills in the defaults that depend on it. */

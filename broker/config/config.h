@@ -139,10 +139,19 @@ reach_t settings_peers_reach(const settings_t *self, char advice[SETTINGS_ADVICE
 /* The peers as one text, HOST:PORT[,HOST:PORT…]: the same for the same peers. */
 void settings_peers(const settings_t *self, char out[LIMIT_PEERS_BYTES]);
 
-/* How this node's etcd URL begins: "https://" or "http://". */
+/* What one address of `etcd` serves. */
+typedef struct etcd_protocols {
+    bool tls;
+    bool grpc;
+    bool http; /* calls in JSON, health checks and metrics */
+} etcd_protocols_t;
+
+etcd_protocols_t settings_etcd_protocols(const settings_t *self, const char *address);
+
+/* How this node's etcd URL begins, for example "https://". */
 const char *settings_etcd_scheme(const settings_t *self);
 
-/* Finds the first address of `etcd` that is not a loopback address. False if there is none. */
+/* Finds the first address of `etcd` that other machines can reach. False if there is none. */
 bool settings_etcd_exposed(const settings_t *self, char out[LIMIT_ADDR_BYTES]);
 
 /* Whether other machines can connect to the etcd port without a certificate while its logins are

@@ -43,6 +43,9 @@ static const etcd_row_t table[] = {
     {TRANSLATED, SETTING_ETCD_CA, "trusted-ca-file", "", "with --etcd-client-cert-auth on"},
     {TRANSLATED, NONE, "client-cert-auth?", "false",
      "use --etcd-client-cert-auth on (DRAX_ETCD_CLIENT_CERT_AUTH=on), with --etcd-ca"},
+    {TRANSLATED, SETTING_ETCD, "listen-client-http-urls", "", "which serves gRPC and HTTP"},
+    {TRANSLATED, NONE, "cipher-suites", "", "only draxd etcd can restrict the ciphers"},
+    {TRANSLATED, NONE, "tls-min-version", "TLS1.2", "only draxd etcd can turn off TLS 1.2"},
     {TRANSLATED, SETTING_ETCD_TOKEN_TTL, "auth-token-ttl", "", NULL},
     {TRANSLATED, SETTING_QUOTA, "quota-backend-bytes", "", NULL},
     {TRANSLATED, SETTING_MAX_REQUEST, "max-request-bytes", "", NULL},
@@ -61,10 +64,7 @@ static const etcd_row_t table[] = {
      "", "Drax cannot restrict the names in certificates"},
     {REFUSED, NONE, "host-whitelist", "*", "Drax serves the etcd API under every host name"},
     {REFUSED, NONE, "enable-grpc-gateway?", "true", "Drax always serves JSON beside gRPC"},
-    {REFUSED, SETTING_ETCD, "listen-client-http-urls", "", "all client URLs serve gRPC and HTTP"},
-    {REFUSED, NONE, "cipher-suites", "", "Drax has a fixed list of ciphers"},
-    {REFUSED, NONE, "tls-min-version", "TLS1.2", "Drax always accepts TLS 1.2 and 1.3"},
-    {REFUSED, NONE, "tls-max-version", "TLS1.3", "Drax always accepts TLS 1.2 and 1.3"},
+    {REFUSED, NONE, "tls-max-version", "TLS1.3", "Drax always accepts TLS 1.3"},
     {REFUSED, SETTING_ETCD_CERT, "auto-tls?", "false", "drax-cli cert new creates a certificate"},
     {REFUSED, NONE, "auth-token", "simple",
      "Drax always issues simple tokens, which each use extends"},
@@ -81,7 +81,7 @@ static const etcd_row_t table[] = {
      "discovery-keepalive-timeout discovery-insecure-transport? discovery-cert discovery-key "
      "discovery-insecure-skip-tls-verify? discovery-cacert discovery-user discovery-password",
      "", "Drax needs a fixed list of members"},
-    {REFUSED, NONE, "enable-v2? " EXPERIMENTAL "enable-v2v3 proxy", "false off",
+    {REFUSED, NONE, EXPERIMENTAL "enable-v2v3 proxy", "false off",
      "Drax has no v2 API and no proxy"},
 
     /* These may also begin with EXPERIMENTAL. */
@@ -93,6 +93,7 @@ static const etcd_row_t table[] = {
     {IGNORED, SETTING_ELECTION_TIMEOUT, "heartbeat-interval", "", "with a unit, as in 1000ms"},
     {IGNORED, SETTING_LOG_LEVEL, "debug? log-package-levels", "", NULL},
     {IGNORED, SETTING_LOG_FORMAT, "logger", "", NULL},
+    {IGNORED, NONE, "enable-v2?", "", "Drax has no v2 API"},
     {IGNORED, NONE, "wal-dir", "", "Drax keeps its write-ahead log in --home"},
     {IGNORED, NONE, "cors", "", "Drax refuses all requests from browsers"},
     {IGNORED, NONE, "log-output log-outputs enable-log-rotation? log-rotation-config-json", "",

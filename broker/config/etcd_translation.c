@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "broker/address.h"
 #include "broker/base/minmax.h"
@@ -30,6 +31,13 @@ static void store(translation_t *self, const char *flag, setting_t setting, cons
         self->rc = setting_store(&self->loading, setting, ORIGIN_FLAG, flag, value);
 }
 
+/* No DRAX_ variable can set it, even if `value` is empty. */
+static void internal_store(translation_t *self, const char *flag, setting_t setting,
+                           const char *value) {
+    store(self, flag, setting, value);
+    self->loading.origins[setting] = ORIGIN_FLAG;
+}
+
 static void copy(translation_t *self, const char *flag, setting_t setting) {
     store(self, flag, setting, etcd_flag(&self->flags, flag));
 }
@@ -47,7 +55,7 @@ static void default_store(translation_t *self, setting_t setting, const char *va
 /* ---- addresses ---- */
 
 typedef struct urls {
-    bool plain, tls;             /* whether some have http://, and whether some have https:// */
+    bool tls;                    /* whether some have https:// */
     char best[LIMIT_ADDR_BYTES]; /* the first that is not on loopback, or else the last; or "" */
 } urls_t;
 
@@ -60,7 +68,6 @@ static urls_t urls_parse(translation_t *self, const char *flag, const char *list
         bool plain = strcmp(scheme, "http") == 0, tls = strcmp(scheme, "https") == 0;
         if (!host || !url[host] || !(plain || tls))
             refuse(self, flag, "http://HOST:PORT or https://HOST:PORT");
-        urls.plain |= plain;
         urls.tls |= tls;
         if (!urls.best[0] || address_loopback(urls.best))
             snprintf(urls.best, sizeof urls.best, "%s", url + host);
@@ -73,18 +80,124 @@ static urls_t urls_of(translation_t *self, const char *flag) {
     return urls_parse(self, flag, etcd_flag(&self->flags, flag));
 }
 
-static void clients_translate(translation_t *self) {
-    const urls_t clients = urls_of(self, "--listen-client-urls");
-    if (clients.plain && clients.tls)
-        refuse(self, "--listen-client-urls", "either http:// or https:// in all URLs");
-    copy(self, "--listen-client-urls", SETTING_ETCD);
+/* ---- the client port ---- */
+
+typedef struct client_url {
+    bool tls;
+    char address[LIMIT_ADDR_BYTES]; /* HOST:PORT, or the absolute path of a socket */
+} client_url_t;
+
+static client_url_t client_url_parse(translation_t *self, const char *flag, const char *url) {
+    client_url_t out = {0};
+    char scheme[8] = "", directory[LIMIT_PATH_BYTES] = "";
+    int start = 0;
+    (void) sscanf(url, " %7[a-z]://%n", scheme, &start);
+    out.tls = strcmp(scheme, "https") == 0 || strcmp(scheme, "unixs") == 0;
+    if (!start || (strcmp(scheme, "unix") != 0 && strcmp(scheme, "unixs") != 0)) {
+        const urls_t tcp = urls_parse(self, flag, url);
+        if (text_endpoints_clean(out.address, sizeof out.address, tcp.best, false))
+            out.address[0] = '\0';
+        return out;
+    }
+    self->flags.start->tls |= out.tls;
+    const char *path = url + start;
+    bool relative = path[0] != '/';
+    if (!path[0] || (relative && !getcwd(directory, sizeof directory)) ||
+        snprintf(out.address, sizeof out.address, "%s%s%s", directory, relative ? "/" : "", path) >=
+            (int) sizeof out.address)
+        refuse(self, flag, "unix://PATH, with a short path");
+    return out;
+}
+
+/* A list that does not fit has too many entries, for which its setting refuses it. */
+static void list_append(char list[LIMIT_PEERS_BYTES], const char *entry) {
+    size_t used = strlen(list);
+    snprintf(list + used, (size_t) LIMIT_PEERS_BYTES - used, "%s%s", used ? "," : "", entry);
+}
+
+/* Returns whether an address has TLS. */
+static bool listeners_translate(translation_t *self) {
+    static const char *const flags[] = {"--listen-client-urls", "--listen-client-http-urls"};
+    char all[LIMIT_PEERS_BYTES] = "", plain[sizeof all] = "", http_only[sizeof all] = "";
+    bool tls = false, plain_exposed = false;
+    for (size_t i = 0; i < 2; i++) {
+        const char *list = etcd_flag(&self->flags, flags[i]);
+        for (char entry[LIMIT_ADDR_BYTES]; address_next(&list, entry);) {
+            const client_url_t url = client_url_parse(self, flags[i], entry);
+            if (!address_valid(url.address) && !address_is_path(url.address))
+                refuse(self, flags[i], "HOST:PORT in each URL, with a port from 1 to 65535");
+            list_append(all, url.address);
+            if (i == 1)
+                list_append(http_only, url.address);
+            tls |= url.tls;
+            if (url.tls)
+                continue;
+            list_append(plain, url.address);
+            plain_exposed |= !address_loopback(url.address) && !address_is_path(url.address);
+        }
+    }
+    if (tls && plain_exposed)
+        refuse(self, flags[0], "http:// only on loopback, because other client URLs have https://");
+    store(self, flags[0], SETTING_ETCD, all);
+    internal_store(self, flags[0], SETTING_ETCD_PLAIN, tls ? plain : "");
+    internal_store(self, flags[1], SETTING_ETCD_HTTP_ONLY, http_only);
+    return tls;
+}
+
+/* Chooses the first URL that is not on loopback, or else the last. A socket, and port 0, which test
+ * suites give beside a socket, leave the default. */
+static void advertised_translate(translation_t *self, const char *flag) {
+    char best[LIMIT_ADDR_BYTES] = "";
+    const char *list = etcd_flag(&self->flags, flag);
+    for (char entry[LIMIT_ADDR_BYTES]; address_next(&list, entry);) {
+        const client_url_t url = client_url_parse(self, flag, entry);
+        const char *port = strrchr(entry, ':');
+        if (address_is_path(url.address) || (port && strcmp(port, ":0") == 0))
+            continue;
+        if (!address_valid(url.address))
+            refuse(self, flag, "HOST:PORT in each URL");
+        if (!best[0] || address_loopback(best))
+            strcpy(best, url.address);
+    }
     char advertised[LIMIT_ADDR_BYTES];
-    address_local(advertised, urls_of(self, "--advertise-client-urls").best);
-    store(self, "--advertise-client-urls", SETTING_ETCD_ADVERTISE, advertised);
+    address_local(advertised, best);
+    store(self, flag, SETTING_ETCD_ADVERTISE, advertised);
+}
+
+/* Keeps those of Drax's own ciphers that etcd's list has too. As in etcd, TLS 1.3 has no list. */
+static void ciphers_translate(translation_t *self, const char *flag) {
+    /* By Go's names and by OpenSSL's. Go has the last two with and without _SHA256. */
+    static const char *const ciphers[][2] = {
+        {"TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256", "ECDHE-ECDSA-AES128-GCM-SHA256"},
+        {"TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256", "ECDHE-RSA-AES128-GCM-SHA256"},
+        {"TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384", "ECDHE-ECDSA-AES256-GCM-SHA384"},
+        {"TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384", "ECDHE-RSA-AES256-GCM-SHA384"},
+        {"TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305", "ECDHE-ECDSA-CHACHA20-POLY1305"},
+        {"TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305", "ECDHE-RSA-CHACHA20-POLY1305"},
+    };
+    const char *list = etcd_flag(&self->flags, flag), *rest = list;
+    for (char name[LIMIT_ADDR_BYTES]; address_next(&rest, name);)
+        if (strncmp(name, "TLS_", strlen("TLS_")) != 0)
+            refuse(self, flag, "names such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256");
+    char kept[LIMIT_PEERS_BYTES] = "";
+    for (size_t i = 0; i < sizeof ciphers / sizeof *ciphers; i++)
+        if (strstr(list, ciphers[i][0]))
+            list_append(kept, ciphers[i][1]);
+    bool only_13 = flag_is(self, "--tls-min-version", "TLS1.3");
+    if (!only_13 && !flag_is(self, "--tls-min-version", "TLS1.2"))
+        refuse(self, "--tls-min-version", "TLS1.2 or TLS1.3");
+    bool none = only_13 || (list[0] && !kept[0]);
+    internal_store(self, flag, SETTING_ETCD_CIPHERS, none ? "none" : kept);
+}
+
+static void clients_translate(translation_t *self) {
+    bool tls = listeners_translate(self);
+    advertised_translate(self, "--advertise-client-urls");
+    ciphers_translate(self, "--cipher-suites");
     if (urls_of(self, "--listen-metrics-urls").tls)
         refuse(self, "--listen-metrics-urls", "http://, because only the client URLs can have TLS");
     copy(self, "--listen-metrics-urls", SETTING_HTTP);
-    if (!clients.tls) { /* etcd ignores these too */
+    if (!tls) { /* etcd ignores these too */
         ignore(self, "--cert-file");
         ignore(self, "--key-file");
         ignore(self, "--trusted-ca-file");
@@ -101,6 +214,8 @@ static void clients_translate(translation_t *self) {
     if (flag_is(self, "--client-cert-auth", "true"))
         store(self, "--client-cert-auth", SETTING_ETCD_CLIENT_CERT_AUTH, "on");
 }
+
+/* ---- members ---- */
 
 /* Makes the other members of NAME=URL,... the peers, and returns this member's URL. */
 static urls_t peers_translate(translation_t *self, const char *flag) {

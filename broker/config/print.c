@@ -1,6 +1,7 @@
 /* print.c: loaded settings as text, for the supervisor's children and for comparing members. */
 #include <string.h>
 
+#include "broker/address.h"
 #include "broker/config/internal.h"
 
 /* Whether the setting belongs to a feature that is off, such as the etcd API without --etcd. */
@@ -19,6 +20,8 @@ static bool is_implicit(const settings_t *self, setting_t setting) {
         return !self->tunnel && strcmp(self->advertise, self->addr) == 0;
     case SETTING_RAFT_ADVERTISE:
         return !self->tunnel && strcmp(self->raft_advertise, self->raft_addr) == 0;
+    case SETTING_ETCD_ADVERTISE: /* a socket would be refused */
+        return address_is_path(self->etcd_advertise);
     case SETTING_HISTORY_SIZE: /* it would become an upper bound */
         return !self->history_size_given;
     default:

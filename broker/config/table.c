@@ -65,7 +65,7 @@ static bool listeners_parse(const setting_row_t *row, settings_t *settings, cons
     size_t count = 0;
     bool valid = text[0] != '\0';
     for (const char *rest = text; address_next(&rest, address); count++)
-        valid = valid && address_valid(address);
+        valid = valid && (address_valid(address) || address_is_path(address));
     if (!valid)
         return EXPECTED(expected, "HOST:PORT[,HOST:PORT...]");
     if (count > SETTINGS_ETCD_MAX || !text_set(row, settings, text))

@@ -102,7 +102,16 @@
       .needs = {OTHER(ETCD)}, .same_on_all = true)                                                 \
   ROW(AS_ETCD, "as-etcd", choice, as_etcd,                                                         \
       "Internal. draxd etcd passes it to its processes, and it is refused otherwise.",             \
-      .needs = {OTHER(ETCD)})                                                                      \
+      .needs = {OTHER(ETCD)}, .what = "which only draxd etcd sets")                                \
+  ROW(ETCD_PLAIN, "etcd-plain", listeners, etcd_plain,                                             \
+      "Internal. The addresses of --etcd that have no TLS, although others do.",                   \
+      .needs = {OTHER(AS_ETCD)})                                                                   \
+  ROW(ETCD_HTTP_ONLY, "etcd-http-only", listeners, etcd_http_only,                                 \
+      "Internal. The addresses of --etcd that serve no gRPC. The others then serve only gRPC.",    \
+      .needs = {OTHER(AS_ETCD)})                                                                   \
+  ROW(ETCD_CIPHERS, "etcd-ciphers", names, etcd_ciphers,                                           \
+      "Internal. The ciphers for TLS 1.2 by OpenSSL's names, or none for TLS 1.3 only.",           \
+      .needs = {OTHER(AS_ETCD)})                                                                   \
   ROW(HTTP, "http", listener, http,                                                                \
       "The address for metrics, health checks and the web UI. Default: off.")                      \
   ROW(HTTP_HOST, "http-host", names, http_host,                                                    \

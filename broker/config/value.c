@@ -34,7 +34,10 @@ int setting_store(loading_t *self, setting_t setting, origin_t origin, const cha
                             "%s: the path '%s' contains %s. Remove that character, or if it is "
                             "intended, create the path first",
                             where, shown, hint);
-    if (form == FORM_ADDRESSES && !setting_is_word(row, taken)) {
+    bool listeners = row->type == setting_row(SETTING_ETCD)->type;
+    if (listeners && (value[0] == '/' || strstr(value, ",/"))) {
+        taken = value; /* cleaning would change the path of a socket */
+    } else if (form == FORM_ADDRESSES && !setting_is_word(row, taken)) {
         advice = text_endpoints_clean(clean, sizeof clean, value, setting == SETTING_PEER);
         taken = advice ? "" : clean;
     }

@@ -36,6 +36,7 @@ class Flags(EtcdTestCase):
                 "--history-age=600s --auto-compaction-retention",
             "--advertise-client-urls=http://0.0.0.0:5": "--etcd-advertise=127.0.0.1:5",
             "--pre-vote --log-level warn --auto-tls=F": "--pre-vote --auto-tls --log-level=warning",
+            "--enable-v2": "--enable-v2",
             "--cert-file=unused --client-cert-auth": "--cert-file --etcd-client-cert-auth=off",
             PAIR: "--peer=127.0.0.1:1,127.0.0.1:3 --raft-addr=localhost:2381",
             f"{PAIR} --initial-cluster-state=existing": "--peer=127.0.0.1:3",
@@ -47,7 +48,7 @@ class Flags(EtcdTestCase):
     def test_refusals(self) -> None:
         tls = "--listen-client-urls=https://localhost:5 --cert-file=c --key-file=k"
         unsupported = """--client-crl-file=f --peer-crl-file=f --client-cert-allowed-hostname=h
-            --peer-cert-allowed-cn=n --host-whitelist=h --cipher-suites=c --tls-min-version=TLS1.3
+            --peer-cert-allowed-cn=n --host-whitelist=h --tls-max-version=TLS1.2
             --auto-tls --auth-token=jwt --bcrypt-cost=12 --enable-grpc-gateway=0 --config-file=f
             --force-new-cluster --discovery=u --discovery-srv=d --proxy=readonly --auth-token="""
         for flags, reason in {
@@ -58,9 +59,15 @@ class Flags(EtcdTestCase):
             "--listen-metrics-urls=http://localhost:2379": "they must differ",
             "--name": "expected a value",
             "--max-txn-ops=many": "expected a number",
-            "--listen-client-urls=unix://localhost:5": "expected http://HOST:PORT",
+            "--listen-client-urls=ftp://localhost:5": "expected http://HOST:PORT",
+            "--listen-client-urls=http://localhost:0": "a port from 1 to 65535",
+            "--listen-client-urls=unix://": "expected unix://PATH",
+            "--listen-client-http-urls=http://localhost:2379": "overlap",
+            "--cipher-suites=ECDHE-RSA-AES128-GCM-SHA256": "expected names such as",
+            "--tls-min-version=TLS1.1": "expected TLS1.2 or TLS1.3",
             "--listen-client-urls=https://localhost:5": "expected --cert-file",
-            "--listen-client-urls=https://localhost:5,http://localhost:6": "either http:// or",
+            "--listen-client-urls=https://localhost:5,http://0.0.0.0:6": "only on loopback",
+            f"{tls} --listen-client-http-urls=http://0.0.0.0:6": "only on loopback",
             f"{tls} --client-cert-auth": "expected --trusted-ca-file",
             f"{tls} --listen-metrics-urls=https://localhost:6": "expected http://",
             f"{PAIR} --name=c": "this member's --name",

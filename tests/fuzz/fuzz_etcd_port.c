@@ -49,6 +49,7 @@ typedef struct client {
 
 typedef struct world {
     server_t *server;
+    etcd_protocols_t protocols;
     uint64_t now_ms;
     unsigned handshakes_left;
     client_t clients[CLIENTS];
@@ -146,7 +147,8 @@ static void encrypted_send(world_t *self, client_t *client) {
 
 static void client_open(world_t *self, client_t *client) {
     SSL_free(client->ssl);
-    *client = (client_t){.connection = connection_open(self->server, client, "::1", self->now_ms)};
+    *client = (client_t){
+        .connection = connection_open(self->server, client, "::1", self->protocols, self->now_ms)};
     if (!client->connection || !self->handshakes_left || client >= self->clients + TLS_CLIENTS)
         return;
     self->handshakes_left--;
@@ -275,7 +277,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     fuzz_input_t in = {{data, size}};
     bool tls = size >= 3 && memcmp(data, "TLS", 3) == 0;
     (void) fuzz_bytes(&in, tls ? 3 : 0);
-    world_t self = {.handshakes_left = tls ? HANDSHAKES_MAX : 0};
+    world_t self = {.protocols = {.tls = tls, .grpc = true, .http = true},
+                    .handshakes_left = tls ? HANDSHAKES_MAX : 0};
     self.server = server_new(&(server_options_t){
         .handler = {&self, on_request, on_news, on_news, on_cancel, NULL},
         .settings = tls ? &tls_settings : &settings,

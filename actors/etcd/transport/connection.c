@@ -86,18 +86,21 @@ static bool surplus_place_find(server_t *server) {
     return false;
 }
 
-connection_t *connection_open(server_t *server, void *socket, const char *peer, uint64_t now_ms) {
+connection_t *connection_open(server_t *server, void *socket, const char *peer,
+                              etcd_protocols_t protocols, uint64_t now_ms) {
     server->now_ms = now_ms;
+    assert(!protocols.tls || server->options.certificates);
     bool surplus = !place_find(server);
     if (surplus && !surplus_place_find(server))
         return NULL;
     connection_t *self = malloc(sizeof *self);
     if (!self)
         return NULL;
-    uint64_t greeting_ms = server->options.certificates ? BOUND_HANDSHAKE_MS : BOUND_REQUEST_MS;
+    uint64_t greeting_ms = protocols.tls ? BOUND_HANDSHAKE_MS : BOUND_REQUEST_MS;
     *self = (connection_t){
         .server = server,
         .socket = socket,
+        .protocols = protocols,
         .id = ++server->last_connection_id,
         .opened_ms = now_ms,
         .deadline_ms = now_ms + (surplus ? BOUND_LINGER_MS : greeting_ms),
@@ -179,7 +182,7 @@ size_t connection_read_limit(const connection_t *self) {
 }
 
 bool connection_is_handshaking(const connection_t *self) {
-    return self->server->options.certificates && self->phase == PHASE_OPEN &&
+    return self->protocols.tls && self->phase == PHASE_OPEN &&
            (!self->tls || tls_state(self->tls) == TLS_HANDSHAKING);
 }
 
@@ -250,7 +253,7 @@ void connection_receive(connection_t *self, slice_t bytes, uint64_t now_ms) {
     if (connection_is_handshaking(self) && !self->tls && (full || self->in.size))
         buffer_append(&self->in, bytes.data, bytes.size);
     else
-        (server->options.certificates ? encrypted_receive : plain_receive)(self, bytes);
+        (self->protocols.tls ? encrypted_receive : plain_receive)(self, bytes);
     connection_memory_record(self);
     /* A few bytes can claim a ClientHello that is far larger than any real one. */
     if (full && connection_is_handshaking(self) &&

@@ -141,7 +141,7 @@ static unsigned json_check(const head_t *self, problem_t *problem) {
     return 0;
 }
 
-unsigned head_check(const head_t *self, problem_t *problem) {
+unsigned head_check(const head_t *self, etcd_protocols_t protocols, problem_t *problem) {
     if (self->bytes > BOUND_HEAD_BYTES) {
         problem_set(problem, GRPC_INVALID_ARGUMENT, "drax: the headers are larger than %zu KiB",
                     BOUND_HEAD_BYTES >> 10);
@@ -152,8 +152,12 @@ unsigned head_check(const head_t *self, problem_t *problem) {
     if (self->has_origin)
         return refuse(problem, 403, GRPC_PERMISSION_DENIED,
                       "requests from web pages (with the header Origin) are not allowed");
+    if (!head_is_grpc(self) && !protocols.http)
+        return refuse(problem, 404, GRPC_NOT_FOUND, "HTTP is served on --listen-client-http-urls");
     if (!head_is_grpc(self))
         return json_check(self, problem);
+    if (!protocols.grpc)
+        return refuse(problem, 501, GRPC_UNIMPLEMENTED, "gRPC is served on --listen-client-urls");
     if (!self->grpc_path || self->verb != VERB_POST)
         return refuse(problem, 501, GRPC_UNIMPLEMENTED, "there is no such gRPC method");
     return 0;

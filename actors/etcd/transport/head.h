@@ -4,6 +4,7 @@
 
 #include "actors/etcd/transport/problem.h"
 #include "actors/etcd/transport/routes.h"
+#include "broker/config/config.h"
 
 typedef enum { VERB_OTHER, VERB_POST, VERB_GET, VERB_HEAD, VERB_OPTIONS } verb_t;
 
@@ -30,6 +31,6 @@ static inline bool head_is_grpc(const head_t *self) {
 
 /* Returns 0 if the request may be served, and then it has a route. Otherwise sets `problem` and
  * returns the HTTP status that goes with it. */
-unsigned head_check(const head_t *self, problem_t *problem);
+unsigned head_check(const head_t *self, etcd_protocols_t protocols, problem_t *problem);
 
 #endif

@@ -123,7 +123,7 @@ static void malformed_refuse(connection_t *connection) {
     self->keep_alive = false;
     self->head.malformed = true;
     if (self->stream) {
-        (void) head_check(&self->head, &problem);
+        (void) head_check(&self->head, connection->protocols, &problem);
         stream_end(self->stream, &problem);
         return;
     }

@@ -148,6 +148,7 @@ struct connection {
     void *socket;
     uint64_t id;
     char peer[CALL_PEER_BYTES];
+    etcd_protocols_t protocols; /* that its client may use */
     tls_t *tls;                 /* NULL without TLS, and until the client's first bytes */
     const protocol_t *protocol; /* NULL until the first bytes show which it is */
     void *session;              /* the protocol's state */

@@ -123,7 +123,7 @@ stream_t *requests_begin(connection_t *connection, const head_t *head) {
     problem_t problem;
     self->format = head_is_grpc(head) ? FORMAT_GRPC : FORMAT_JSON;
     self->bodiless = head->verb == VERB_HEAD;
-    self->http_status = head_check(head, &problem);
+    self->http_status = head_check(head, connection->protocols, &problem);
     if (!self->http_status)
         counting_begin(self, head->route);
     if (self->http_status || !handshake_check(self, &problem) ||

@@ -86,8 +86,10 @@ typedef enum {
 } connection_state_t;
 
 /* Returns a new connection that remembers `socket` for its owner, or NULL if the client must be
- * turned away without a response. `peer` is the client's IP address. */
-connection_t *connection_open(server_t *server, void *socket, const char *peer, uint64_t now_ms);
+ * turned away without a response. `peer` is the client's IP address, and `protocols` are those
+ * of the address that it has connected to. */
+connection_t *connection_open(server_t *server, void *socket, const char *peer,
+                              etcd_protocols_t protocols, uint64_t now_ms);
 /* Frees the connection. Its calls are cancelled in the next turn. */
 void connection_close(connection_t **self);
 

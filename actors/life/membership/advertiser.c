@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "broker/address.h"
 #include "broker/rpc/client.h"
 
 /* Longer than a request can take, so that only one is under way at a time. */
@@ -33,7 +34,7 @@ void advertiser_open(advertiser_t *self, const life_options_t *options) {
 static void request_pack(const advertiser_t *self, buffer_t *out) {
     const settings_t *settings = self->options->settings;
     char url[sizeof "https://" + LIMIT_ADDR_BYTES] = "";
-    if (serves_etcd(self))
+    if (serves_etcd(self) && !address_is_path(settings->etcd_advertise))
         snprintf(url, sizeof url, "%s%s", settings_etcd_scheme(settings), settings->etcd_advertise);
     rpc_request_begin(out, 0, METHOD_MEMBER_ADVERTISE, 1);
     pack_str(out, url);

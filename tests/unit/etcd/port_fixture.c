@@ -223,7 +223,8 @@ client_t *client_new(port_t *port) {
     assert(self);
     *self = (client_t){.next = port->clients, .port = port};
     port->clients = self;
-    self->connection = connection_open(port->server, self, "192.0.2.7", port->now_ms);
+    self->connection = connection_open(port->server, self, "192.0.2.7",
+                                       settings_etcd_protocols(&port->settings, ""), port->now_ms);
     port_run(port);
     return self;
 }

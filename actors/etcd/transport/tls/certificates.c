@@ -22,6 +22,7 @@
 #include <xxhash.h>
 
 #include "actors/etcd/transport/tls/tls.h"
+#include "broker/address.h"
 #include "broker/base/minmax.h"
 #include "broker/x509/chain.h"
 
@@ -207,8 +208,9 @@ static bool authorities_load(attempt_t *self, const char *path) {
 }
 
 static bool attempt_load(attempt_t *self, const settings_t *settings) {
-    *self = (attempt_t){
-        .context = tls_context_new(), .flag = "--etcd-cert", .path = settings->etcd_cert};
+    *self = (attempt_t){.context = tls_context_new(settings->etcd_ciphers),
+                        .flag = "--etcd-cert",
+                        .path = settings->etcd_cert};
     if (!self->context)
         return openssl_fail(self);
     return (!settings->etcd_ca[0] || authorities_load(self, settings->etcd_ca)) &&
@@ -263,7 +265,7 @@ static void host_check(const certificates_t *self) {
     (void) snprintf(host, sizeof host, "%s", address + bracket);
     host[strcspn(host, bracket ? "]" : ":")] = '\0';
     X509 *own = SSL_CTX_get0_certificate(self->context);
-    if (!host[0] || X509_check_ip_asc(own, host, 0) == 1 ||
+    if (!host[0] || address_is_path(address) || X509_check_ip_asc(own, host, 0) == 1 ||
         X509_check_host(own, host, 0, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, NULL) == 1)
         return;
     names_list(own, names);

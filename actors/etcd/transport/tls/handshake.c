@@ -52,7 +52,8 @@ static tls_verify_t verify_choose(const server_t *server) {
 }
 
 bool handshake_check(const stream_t *stream, problem_t *problem) {
-    return stream->call.certified || verify_choose(stream->server) != TLS_VERIFY_REQUIRED ||
+    return stream->call.certified || stream->call.plain ||
+           verify_choose(stream->server) != TLS_VERIFY_REQUIRED ||
            problem_set(problem, GRPC_UNAUTHENTICATED,
                        "drax: logins are off, so this port needs a client certificate");
 }

@@ -61,7 +61,7 @@ static int purpose_excuse(int valid, X509_STORE_CTX *check) {
     return 1;
 }
 
-SSL_CTX *tls_context_new(void) {
+SSL_CTX *tls_context_new(const char *ciphers) {
     SSL_CTX *context = SSL_CTX_new(TLS_server_method());
     if (!context)
         return NULL;
@@ -72,10 +72,13 @@ SSL_CTX *tls_context_new(void) {
     (void) SSL_CTX_set_max_cert_list(context, (long) BOUND_HANDSHAKE_INPUT_BYTES);
     SSL_CTX_set_alpn_select_cb(context, protocol_select, NULL);
     SSL_CTX_set_cert_verify_callback(context, chain_verify, NULL);
+    bool none = strcmp(ciphers, "none") == 0;
+    int oldest = none ? TLS1_3_VERSION : TLS1_2_VERSION;
     /* The system may demand a newer version. As in etcd, a CA need not be a root. */
-    if ((SSL_CTX_get_min_proto_version(context) >= TLS1_2_VERSION ||
-         SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION)) &&
-        SSL_CTX_set_num_tickets(context, 0) && SSL_CTX_set_cipher_list(context, CIPHERS) &&
+    if ((SSL_CTX_get_min_proto_version(context) >= oldest ||
+         SSL_CTX_set_min_proto_version(context, oldest)) &&
+        SSL_CTX_set_num_tickets(context, 0) &&
+        SSL_CTX_set_cipher_list(context, ciphers[0] && !none ? ciphers : CIPHERS) &&
         X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN))
         return context;
     SSL_CTX_free(context);
