@@ -33,7 +33,7 @@ add_library(drax_process OBJECT ${DRAX_PROCESS_SOURCES})
 target_link_libraries(drax_process PUBLIC drax_actors)
 
 add_executable(draxd ${DRAX_DAEMON_SOURCES})
-target_link_libraries(draxd PRIVATE drax_process drax_actors)
+target_link_libraries(draxd PRIVATE drax_process drax_actors PkgConfig::DRAX_YAML)
 set_target_properties(draxd PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 target_link_options(draxd PRIVATE -Wl,--as-needed)
 

@@ -74,6 +74,7 @@ if(NOT DRAX_LIBRARIES_ONLY)
   drax_package(DRAX_PROTOBUF_C 1.3.3 libprotobuf-c-dev libprotobuf-c)
   drax_package(DRAX_ZLIB 1.2.11 zlib1g-dev zlib)
   drax_package(DRAX_CRYPT 4.4 libcrypt-dev libxcrypt)
+  drax_package(DRAX_YAML 0.2.2 libyaml-dev yaml-0.1)
   find_package(OpenSSL QUIET)
   drax_require(OpenSSL 3.0 "${OPENSSL_VERSION}" libssl-dev)
   drax_library(DRAX_HTTP_PARSER 2.9 libhttp-parser-dev http_parser http_parser.h

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "actors/draxd/etcd_config.h"
 #include "broker/address.h"
 #include "broker/error.h"
 #include "store/home/etcd_data.h"
@@ -81,9 +82,23 @@ static void setting_append(void *line, const char *name, const char *value) {
     snprintf((char *) line + used, LIMIT_LOG_LINE_BYTES - used, " --%s=%s", name, value);
 }
 
+static int settings_read(settings_t *out, etcd_start_t *start, char *const *words, char *detail,
+                         size_t detail_size) {
+    const char *path = settings_etcd_config_path(words);
+    if (!path)
+        return settings_load_etcd(out, start, words, NULL, detail, detail_size);
+    etcd_config_t config;
+    *out = (settings_t){.as_etcd = true}; /* for printing an error */
+    int rc = etcd_config_read(&config, path, detail, detail_size);
+    if (!rc)
+        rc = settings_load_etcd(out, start, words, &config, detail, detail_size);
+    etcd_config_free(&config);
+    return rc ? DRAX_ECONFIG : 0;
+}
+
 int as_etcd_load(settings_t *out, char *const *words, char *detail, size_t detail_size) {
     etcd_start_t start;
-    int rc = settings_load_etcd(out, &start, words, detail, detail_size);
+    int rc = settings_read(out, &start, words, detail, detail_size);
     if (rc || out->command != SETTINGS_RUN)
         return rc;
     if (home_etcd_data_check(out->home, detail, detail_size) != 0)

@@ -68,9 +68,27 @@ typedef struct etcd_start {
     char ignored[SETTINGS_ADVICE_BYTES]; /* flags and variables, each after a space */
 } etcd_start_t;
 
-/* As settings_load, for etcd's flags in `words`, which end with NULL, and its variables. */
-int settings_load_etcd(settings_t *out, etcd_start_t *start, char *const *words, char *detail,
-                       size_t detail_size);
+#define ETCD_CONFIG_KEYS_MAX 512
+
+typedef struct etcd_config_entry {
+    char *section; /* "" at the top */
+    char *key;
+    char *value; /* as a flag would take it; NULL if no flag could */
+} etcd_config_entry_t;
+
+/* The content of etcd's --config-file. */
+typedef struct etcd_config {
+    etcd_config_entry_t entries[ETCD_CONFIG_KEYS_MAX];
+    size_t count;
+} etcd_config_t;
+
+/* The path of that file, from etcd's flags in `words`, which end with NULL, or from its variable.
+ * NULL if there is none, or if `words` do not start a member. */
+const char *settings_etcd_config_path(char *const *words);
+
+/* As settings_load, for etcd's flags and variables. Unless `config` is NULL, it replaces both. */
+int settings_load_etcd(settings_t *out, etcd_start_t *start, char *const *words,
+                       const etcd_config_t *config, char *detail, size_t detail_size);
 
 /* Whether the node listens neither on `addr` nor on `raft_addr`. */
 static inline bool settings_portless(const settings_t *self) {

@@ -9,6 +9,7 @@
 #include <assert.h>
 #include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -55,6 +56,8 @@ static const etcd_row_t table[] = {
     {TRANSLATED, SETTING_ETCD_PROGRESS_INTERVAL,
      "watch-progress-notify-interval " EXPERIMENTAL "watch-progress-notify-interval", "", NULL},
     {TRANSLATED, SETTING_ELECTION_TIMEOUT, "election-timeout", "", "with a unit, as in 1000ms"},
+    {TRANSLATED, NONE, "config-file", "",
+     "only draxd etcd reads etcd's file; --config (DRAX_CONFIG) takes a file of Drax's settings"},
     {TRANSLATED, SETTING_LOG_LEVEL, "log-level", "", NULL},
     {TRANSLATED, SETTING_LOG_FORMAT, "log-format", "", NULL},
 
@@ -71,8 +74,6 @@ static const etcd_row_t table[] = {
     {REFUSED, NONE, "bcrypt-cost", "4 5 6 7 8 9 10", "Drax hashes passwords with a cost of 10"},
     {REFUSED, NONE, "root-password root-password-file", "", /* variables of Bitnami's image */
      "Drax adds no user by itself, so run etcdctl user add root and etcdctl auth enable"},
-    {REFUSED, NONE, "config-file", "",
-     "Drax cannot read etcd's file; --config (DRAX_CONFIG) takes a file of Drax's settings"},
     {REFUSED, NONE, "force-new-cluster?", "false",
      "run drax-cli doctor to recover from a loss of quorum"},
     {REFUSED, SETTING_PEER,
@@ -170,9 +171,9 @@ void etcd_flag_ignore(etcd_flags_t *self, const char *word) {
 /* Messages have only the name in `word`, because a value may be a secret. */
 static int value_take(etcd_flags_t *self, etcd_flag_t flag, const char *word, const char *value) {
     const etcd_row_t *row = flag.row;
-    bool variable = word[0] != '-';
-    int code = variable ? DRAX_ECONFIG : DRAX_EUSAGE, size = (int) strcspn(word, "=");
-    if (flag.is_switch)
+    bool variable = strncmp(word, ETCD_PREFIX, strlen(ETCD_PREFIX)) == 0;
+    int code = word[0] == '-' ? DRAX_EUSAGE : DRAX_ECONFIG, size = (int) strcspn(word, "=");
+    if (flag.is_switch && value)
         value = word_find("1 t T true True TRUE", value)      ? "true"
                 : word_find("0 f F false False FALSE", value) ? "false"
                                                               : NULL;
@@ -194,6 +195,15 @@ static int value_take(etcd_flags_t *self, etcd_flag_t flag, const char *word, co
     return 0;
 }
 
+/* As in etcd, no flag or variable counts beside a file. */
+static int given_take(etcd_flags_t *self, etcd_flag_t flag, const char *word, const char *value) {
+    if (!self->config)
+        return value_take(self, flag, word, value);
+    if (!word_find(flag.row->names, "config-file"))
+        etcd_flag_ignore(self, word);
+    return 0;
+}
+
 static int variables_read(etcd_flags_t *self) {
     int rc = 0;
     for (char *const *entry = environ; !rc && entry && *entry; entry++) {
@@ -203,33 +213,100 @@ static int variables_read(etcd_flags_t *self) {
             continue;
         name_read(name, *entry);
         etcd_flag_t flag = flag_find(name);
-        rc = flag.row ? value_take(self, flag, *entry, equals + 1) : 0;
+        rc = flag.row ? given_take(self, flag, *entry, equals + 1) : 0;
     }
     return rc;
 }
 
+/* The flag that a key of the file stands for, if etcd obeys the key in that section. */
+static etcd_flag_t key_find(const char *section, const char *key) {
+    char name[NAME_BYTES];
+    name_read(name, key);
+    if (strcasecmp(name, key) != 0)
+        return (etcd_flag_t){0};
+    bool client = strcasecmp(section, "client-transport-security") == 0;
+    bool peer = strcasecmp(section, "peer-transport-security") == 0;
+    if ((client || peer) && word_find("allowed-cn allowed-hostname", name))
+        return flag_find("peer-cert-allowed-cn");
+    if (strcasecmp(section, "discovery-config") == 0 && word_find("discovery-token", name))
+        return flag_find(name);
+    bool of_tls = word_find("cert-file key-file trusted-ca-file client-cert-auth auto-tls", name);
+    return (of_tls ? client : !section[0]) ? flag_find(name) : (etcd_flag_t){0};
+}
+
+static int entry_take(etcd_flags_t *self, const etcd_config_entry_t *entry) {
+    char path[NAME_BYTES], shown[NAME_BYTES];
+    const etcd_flag_t as_section = key_find("", entry->section);
+    if (as_section.row) /* its value is a mapping */
+        return value_take(self, as_section, entry->section, NULL);
+    snprintf(path, sizeof path, "%s%s%s", entry->section, entry->section[0] ? "." : "", entry->key);
+    const etcd_flag_t flag = key_find(entry->section, entry->key);
+    if (flag.row)
+        return value_take(self, flag, path, entry->value);
+    etcd_flag_ignore(self, log_escape(shown, sizeof shown, path, strlen(path)));
+    return 0;
+}
+
+typedef struct argument {
+    const char *word;
+    char name[NAME_BYTES];
+    etcd_flag_t flag;
+    const char *value; /* NULL: it is missing */
+} argument_t;
+
+/* Takes the next flag and its value off `*words`. Returns false if none is left. */
+static bool argument_next(char *const **words, argument_t *out) {
+    char *const *at = *words;
+    if (!*at || (strcmp(*at, "--") == 0 && !at[1]))
+        return false;
+    *out = (argument_t){.word = *at++};
+    if (out->word[0] == '-')
+        name_read(out->name, out->word);
+    out->flag = flag_find(out->name);
+    const char *equals = strchr(out->word, '=');
+    if (equals)
+        out->value = equals + 1;
+    else if (out->flag.is_switch)
+        out->value = "true";
+    else if (*at)
+        out->value = *at++;
+    *words = at;
+    return true;
+}
+
+const char *settings_etcd_config_path(char *const *words) {
+    const char *path = "";
+    for (argument_t given; argument_next(&words, &given);) {
+        if (!given.flag.row || !given.value)
+            return NULL;
+        if (strcmp(given.name, "config-file") == 0)
+            path = given.value;
+    }
+    if (!path[0])
+        path = getenv(ETCD_PREFIX "CONFIG_FILE");
+    return path && path[0] ? path : NULL;
+}
+
 int etcd_flags_read(etcd_flags_t *self, char *const *words) {
-    for (; *words && (strcmp(*words, "--") != 0 || words[1]); words++) {
-        char name[NAME_BYTES] = "";
-        const char *word = *words, *equals = strchr(word, '=');
-        if (word[0] == '-')
-            name_read(name, word);
-        if (word_find("h help version", name)) {
-            self->loading->settings->command = name[0] == 'h' ? SETTINGS_HELP : SETTINGS_VERSION;
+    for (argument_t given; argument_next(&words, &given);) {
+        char shown[NAME_BYTES];
+        if (word_find("h help version", given.name)) {
+            self->loading->settings->command =
+                given.name[0] == 'h' ? SETTINGS_HELP : SETTINGS_VERSION;
             return 0;
         }
-        etcd_flag_t flag = flag_find(name);
-        if (!flag.row)
-            return loading_fail(self->loading, DRAX_EUSAGE, "'%s' is not a flag of etcd 3.4 to 3.6",
-                                log_escape(name, sizeof name, word, strcspn(word, "=")));
-        int rc = value_take(self, flag, word,
-                            equals           ? equals + 1
-                            : flag.is_switch ? "true"
-                                             : *++words);
+        if (!given.flag.row)
+            return loading_fail(
+                self->loading, DRAX_EUSAGE, "'%s' is not a flag of etcd 3.4 to 3.6",
+                log_escape(shown, sizeof shown, given.word, strcspn(given.word, "=")));
+        int rc = given_take(self, given.flag, given.word, given.value);
         if (rc)
             return rc;
     }
-    return variables_read(self);
+    int rc = variables_read(self);
+    for (size_t i = 0; !rc && self->config && i < self->config->count; i++)
+        rc = entry_take(self, &self->config->entries[i]);
+    return rc;
 }
 
 const char *etcd_flag(const etcd_flags_t *self, const char *name) {

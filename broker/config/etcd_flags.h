@@ -6,14 +6,15 @@
 
 #define ETCD_FLAG_ROWS_MAX 64
 
-/* Set the first two fields. */
+/* Set the first three fields. */
 typedef struct etcd_flags {
     loading_t *loading;
     etcd_start_t *start;
-    const char *values[ETCD_FLAG_ROWS_MAX]; /* borrowed from argv or the environment */
+    const etcd_config_t *config;            /* NULL: there is no --config-file */
+    const char *values[ETCD_FLAG_ROWS_MAX]; /* borrowed from argv, the environment or `config` */
 } etcd_flags_t;
 
-/* Reads `words`, which end with NULL, in Go's flag syntax, and then the ETCD_ variables. Stops at
+/* Reads `words`, which end with NULL, in Go's flag syntax, then the ETCD_ variables, and then the file. Stops at
  * --help and --version. 0, DRAX_EUSAGE or DRAX_ECONFIG. */
 int etcd_flags_read(etcd_flags_t *self, char *const *words);
 

@@ -310,9 +310,9 @@ static void log_translate(translation_t *self) {
         copy(self, "--log-format", SETTING_LOG_FORMAT);
 }
 
-int settings_load_etcd(settings_t *out, etcd_start_t *start, char *const *words, char *detail,
-                       size_t detail_size) {
-    translation_t self = {.flags = {.loading = &self.loading, .start = start},
+int settings_load_etcd(settings_t *out, etcd_start_t *start, char *const *words,
+                       const etcd_config_t *config, char *detail, size_t detail_size) {
+    translation_t self = {.flags = {.loading = &self.loading, .start = start, .config = config},
                           .loading = loading_begin(out, detail, detail_size)};
     *start = (etcd_start_t){0};
     store(&self, "etcd", SETTING_AS_ETCD, "on");

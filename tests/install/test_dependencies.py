@@ -20,7 +20,7 @@ UBUNTU_22_04 = {
     "libzmq": "4.3.4", "libczmq": "4.2.1", "msgpack-c": "3.3.0", "libxxhash": "0.8.1",
     "libbsd": "0.11.5", "libmd": "1.0.4", "jansson": "2.13.1", "libedit": "3.1",
     "libmicrohttpd": "0.9.75", "libcurl": "7.81.0", "libnghttp2": "1.43.0",
-    "libprotobuf-c": "1.3.3", "zlib": "1.2.11", "libxcrypt": "4.4.27",
+    "libprotobuf-c": "1.3.3", "zlib": "1.2.11", "libxcrypt": "4.4.27", "yaml-0.1": "0.2.2",
 }
 
 
