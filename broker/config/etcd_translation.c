@@ -299,6 +299,16 @@ static void limits_translate(translation_t *self) {
         refuse(self, "--auto-compaction-mode", "periodic or revision");
 }
 
+/* etcd compacts nothing by itself, so its clients resume a quiet watch from any old revision. Only a
+ * quota bounds such a history, and a DRAX_ variable may still set that, so call this last. */
+static void history_default(translation_t *self) {
+    const setting_row_t *row = setting_row(SETTING_HISTORY_AGE);
+    settings_t *settings = self->loading.settings;
+    if (settings->quota_bytes && flag_is(self, "--auto-compaction-mode", "periodic") &&
+        self->loading.origins[SETTING_HISTORY_AGE] == ORIGIN_DEFAULT)
+        setting_number_set(row, settings, row->most);
+}
+
 static void log_translate(translation_t *self) {
     const char *level = etcd_flag(&self->flags, "--log-level");
     if (strcasecmp(level, "warn") == 0)
@@ -327,5 +337,6 @@ int settings_load_etcd(settings_t *out, etcd_start_t *start, char *const *words,
     members_translate(&self);
     limits_translate(&self);
     int rc = self.rc ? self.rc : loading_finish(&self.loading);
+    history_default(&self);
     return out->command == SETTINGS_RUN ? rc : 0; /* --help and --version never fail */
 }

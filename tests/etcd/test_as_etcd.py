@@ -25,7 +25,9 @@ def listeners(member: EtcdMember) -> set[str]:
 class Flags(EtcdTestCase):
     def test_translations(self) -> None:
         for flags, wanted in {
-            "": "--etcd=localhost:2379 --quota=2048MiB --etcd-token-ttl=300s",
+            "": "--etcd=localhost:2379 --quota=2048MiB --etcd-token-ttl=300s --history-age=2592000s",
+            "--auto-compaction-retention=0": "--history-age=2592000s",
+            "--quota-backend-bytes=-1": "--history-age=600s",
             "-max-txn-ops 5 --max-txn-ops=0x10 --": "--max-txn-ops=16",
             "--max-txn-ops=99999 --election-timeout=100":
                 "--max-txn-ops=1024 --election-timeout=500ms",
@@ -88,6 +90,8 @@ class Flags(EtcdTestCase):
                        DRAX_ELECTION_TIMEOUT="2s", DRAX_PEER="127.0.0.1:1")
         self.assertRegex(said, "ignored: ETCD_SNAPSHOT_COUNT;.*txn-ops=9 .*timeout=2s")
         self.assertNotRegex(said, "--peer|variable ETCD_(MAX|PORT)")
+        self.assertIn("--history-age=600s", attempt(DRAX_QUOTA="0"))
+        self.assertIn("--history-age=5s", attempt(DRAX_HISTORY_AGE="5s"))
         said = attempt(ETCD_ROOT_PASSWORD="hidden")
         self.assertIn("ETCD_ROOT_PASSWORD is not supported", said)
         self.assertNotIn("hidden", said)
