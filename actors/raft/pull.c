@@ -122,11 +122,22 @@ void raft_pull_chunk(raft_actor_t *self, message_t *message, uint64_t now_ms) {
     ask(self, now_ms);
 }
 
+/* While storage stores chunks of an earlier transfer, it drops those of this one. It may be free
+ * now, and the timeouts so far say nothing about the link. */
+static void dropped_ask_again(raft_actor_t *self, uint64_t now_ms) {
+    if (!staging(&self->pull))
+        return;
+    self->pull.patience_ms = RAFT_PULL_RETRY_MS;
+    ask_again(self, now_ms);
+}
+
 void raft_pull_staged(raft_actor_t *self, const message_snapshot_t *staged, uint64_t now_ms) {
     pull_t *pull = &self->pull;
-    if (!pull->from || staged->session != pull->session)
+    if (!pull->from)
         return;
-    if (staged->code) {
+    if (staged->session != pull->session) {
+        dropped_ask_again(self, now_ms);
+    } else if (staged->code) {
         raft_pull_end(self); /* the leader offers again */
     } else if (staged->chunk == pull->chunk && staging(pull)) {
         pull->chunk++;
