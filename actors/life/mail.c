@@ -26,7 +26,6 @@ typedef struct waiting {
 typedef struct {
     link_outlet_t *outlet; /* NULL: not a neighbour of this actor */
     uint64_t boot;         /* 0: not there */
-    uint64_t lost;         /* the boot it had when it was given up */
     uint64_t hello_at;     /* when to ask again while it is not there */
     uint32_t hello_ms;     /* the pause after the last HELLO */
     waiting_t *first, **last;
@@ -50,7 +49,7 @@ static message_t hello_make(const mail_t *self, actor_t to, bool reply) {
     return (message_t){.kind = MESSAGE_HELLO,
                        .actor = self->options.actor,
                        .from_boot = self->options.boot,
-                       .to_boot = self->neighbours[to].boot,
+                       .to_boot = reply ? self->neighbours[to].boot : 0,
                        .hello = {.actor = self->options.actor, .reply = reply}};
 }
 
@@ -96,7 +95,6 @@ static void neighbour_lose(mail_t *self, actor_t actor, const char *why) {
     log_error(self->options.log, "resetting the connection to the %s actor: %s",
               actor_name(actor), why);
     waiting_clear(neighbour);
-    neighbour->lost = neighbour->boot;
     neighbour->boot = 0;
     message_t hello = hello_make(self, actor, false);
     (void) waiting_add(neighbour, &hello); /* else mail_turn sends one */
@@ -158,9 +156,10 @@ static void hello_ask(mail_t *self, actor_t to, uint64_t now_ms) {
 }
 
 /* The answer goes before all that follows it, so it waits with that while the outlet is still
- * connecting to the neighbour's new life. */
-static void hello_answer(mail_t *self, actor_t to) {
-    message_t message = hello_make(self, to, true);
+ * connecting to the neighbour's new life. With `asks`, it also tells the neighbour to begin again
+ * and to answer. */
+static void hello_answer(mail_t *self, actor_t to, bool asks) {
+    message_t message = hello_make(self, to, !asks);
     if (self->neighbours[to].first || send_now(self, to, &message) == DRAX_EAGAIN)
         waiting_push(self, to, &message);
 }
@@ -185,6 +184,12 @@ static void post_peers(void *hint, uint64_t own, const config_t *config, const c
 
 /* ---- receiving ---- */
 
+/* A HELLO that asks is only ever added to an empty queue. */
+static bool hello_ask_waits(const neighbour_t *neighbour) {
+    const waiting_t *first = neighbour->first;
+    return first && first->message.kind == MESSAGE_HELLO && !first->message.hello.reply;
+}
+
 static void hello_receive(mail_t *self, const message_t *message, uint64_t now_ms) {
     actor_t actor = message->actor;
     neighbour_t *neighbour = &self->neighbours[actor];
@@ -196,13 +201,14 @@ static void hello_receive(mail_t *self, const message_t *message, uint64_t now_m
     /* One that names no boot has heard nothing yet, whatever was sent to it: it starts, its
      * connection broke, or it has given this one up. */
     bool anew = neighbour->boot != message->from_boot || !message->to_boot;
+    bool replaced = neighbour->boot && neighbour->boot != message->from_boot; /* invariant 3 */
+    bool asks = replaced || (anew && hello_ask_waits(neighbour));
     if (anew) {
-        if (neighbour->boot || message->from_boot != neighbour->lost)
-            waiting_clear(neighbour); /* else nothing waits but the HELLO for who was given up */
+        waiting_clear(neighbour);
         neighbour->boot = message->from_boot;
     }
-    if (!message->hello.reply)
-        hello_answer(self, actor);
+    if (asks || !message->hello.reply)
+        hello_answer(self, actor, asks);
     if (anew) {
         log_debug(self->options.log, "connected to the %s actor", actor_name(actor));
         self->options.ops->neighbour(self->options.self, actor, now_ms);
@@ -416,7 +422,7 @@ void mail_begin_again(mail_t *self, void *actor, uint64_t boot) {
     self->options.boot = boot;
     for (actor_t neighbour = ACTOR_NONE; neighbour < ACTOR_END; neighbour++) {
         waiting_clear(&self->neighbours[neighbour]);
-        self->neighbours[neighbour].boot = self->neighbours[neighbour].lost = 0;
+        self->neighbours[neighbour].boot = 0;
         self->neighbours[neighbour].hello_at = 0;
     }
 }

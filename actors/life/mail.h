@@ -9,6 +9,10 @@
  * that the neighbour's last HELLO named.
  *  2. To one boot of a neighbour, messages arrive in the order sent and none is left out. Where one
  *     is, for want of memory or room, both begin again as if the neighbour were new.
+ *  3. After a HELLO that replaces a neighbour's boot, the neighbour is asked again, so the last
+ *     HELLO is from the process that runs. The inbox reads its connections in turn, and so a dead
+ *     process's HELLO can follow its successor's. Boots do not show which of the two is newer,
+ *     because the clock can go back.
  *
  * A HELLO without the receiver's boot says that its sender has heard nothing yet; it is repeated
  * until it is answered. So the actor may be told of the same life of a neighbour more than once.

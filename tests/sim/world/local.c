@@ -29,14 +29,13 @@ static void hello_send(process_t *self, actor_t to, bool reply) {
     message_t message = {.kind = MESSAGE_HELLO,
                          .actor = self->actor,
                          .from_boot = self->boot,
-                         .to_boot = self->neighbours[to].boot,
+                         .to_boot = reply ? self->neighbours[to].boot : 0,
                          .hello = {.actor = self->actor, .reply = reply}};
     letter_send(self, to, &message);
 }
 
 void local_lose(process_t *self, actor_t to) {
     self->neighbours[to].boot = 0;
-    self->neighbours[to].knows = false;
     hello_send(self, to, false);
 }
 
@@ -56,27 +55,22 @@ void local_send(process_t *self, actor_t to, message_t *message) {
 static void hello_receive(process_t *self, const message_t *message, uint64_t now_ms) {
     actor_t actor = message->actor;
     neighbour_t *neighbour = &self->neighbours[actor];
-    bool knows = message->to_boot == self->boot;
-    if (message->to_boot && !knows)
+    if (message->to_boot && message->to_boot != self->boot)
         return; /* it answers an earlier process */
-    bool anew = neighbour->boot != message->from_boot || (neighbour->knows && !message->to_boot);
-    if (anew) {
-        neighbour->boot = message->from_boot;
-        neighbour->knows = false;
-    }
-    neighbour->knows = neighbour->knows || knows;
-    if (!message->hello.reply)
-        hello_send(self, actor, true);
+    bool anew = neighbour->boot != message->from_boot || !message->to_boot;
+    bool replaced = neighbour->boot && neighbour->boot != message->from_boot;
+    neighbour->boot = message->from_boot;
+    if (replaced || !message->hello.reply)
+        hello_send(self, actor, !replaced);
     if (anew)
         self->ops->neighbour(self->self, actor, now_ms);
 }
 
 void local_receive(process_t *self, message_t *message, uint64_t now_ms) {
-    neighbour_t *neighbour = &self->neighbours[message->actor];
+    const neighbour_t *neighbour = &self->neighbours[message->actor];
     if (message->kind == MESSAGE_HELLO) {
         hello_receive(self, message, now_ms);
     } else if (message->to_boot == self->boot && message->from_boot == neighbour->boot) {
-        neighbour->knows = true;
         self->ops->receive(self->self, message, now_ms);
     }
     message_clear(message);

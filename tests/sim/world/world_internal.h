@@ -55,7 +55,6 @@
 /* An actor of the same node, as one process knows it. */
 typedef struct neighbour {
     uint64_t boot;    /* 0: not there */
-    bool knows;       /* it has spoken to this boot */
     uint64_t last_us; /* when the last letter to it arrives: order is kept */
 } neighbour_t;
 

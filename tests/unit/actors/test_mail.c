@@ -338,6 +338,67 @@ static void an_answer_to_an_earlier_life_is_none(void **state) {
     assert_true(storage->neighbour_calls[ACTOR_RAFT] > 0);
 }
 
+static bool storage_is_told(const void *hint) {
+    return ((const fixture_t *) hint)->actors[ACTOR_STORAGE].neighbour_calls[ACTOR_RAFT] > 0;
+}
+
+static bool raft_is_told(const void *hint) {
+    return ((const fixture_t *) hint)->actors[ACTOR_RAFT].neighbour_calls[ACTOR_STORAGE] > 0;
+}
+
+/* Storage stands still while raft is restarted. Its inbox then reads the two connections in turn,
+ * so the last HELLO is that of the dead raft, which has sent more of them. */
+static void a_dead_actor_does_not_displace_its_successor(void **state) {
+    fixture_t *f = *state;
+    node_actor_t *storage = start(f, ACTOR_STORAGE, 1), *raft = start(f, ACTOR_RAFT, 3);
+    assert_int_equal(run_without(f, storage, never, 800), DRAX_ETIMEDOUT);
+    stop(raft);
+    start(f, ACTOR_RAFT, 2); /* the clock has gone back, so the boots do not show the order */
+    assert_int_equal(run_without(f, storage, never, 250), DRAX_ETIMEDOUT);
+    assert_int_equal(run_without(f, raft, storage_is_told, PATIENCE_MS), LOOP_DONE);
+    run_until(f, all_know_each_other);
+}
+
+/* Storage gets the HELLO of a dead raft, while the running one stands still. */
+static void late_hello_comes(fixture_t *f, bool reply) {
+    link_outlet_t *outlet;
+    char endpoint[ENDPOINT_BYTES];
+    endpoint_ipc(endpoint, ACTOR_STORAGE);
+    assert_int_equal(link_outlet_new(&outlet, f->context, LINK_LOCAL, endpoint), 0);
+    const message_t hello = {.kind = MESSAGE_HELLO,
+                             .actor = ACTOR_RAFT,
+                             .from_boot = 99,
+                             .to_boot = reply ? f->actors[ACTOR_STORAGE].boot : 0,
+                             .hello = {.actor = ACTOR_RAFT, .reply = reply}};
+    node_actor_t *raft = &f->actors[ACTOR_RAFT];
+    for (unsigned ms = 0; link_send(outlet, &hello) != 0 && ms < PATIENCE_MS; ms += 20)
+        assert_int_equal(run_without(f, raft, never, 1), DRAX_ETIMEDOUT);
+    raft->neighbour_calls[ACTOR_STORAGE] = f->actors[ACTOR_STORAGE].neighbour_calls[ACTOR_RAFT] = 0;
+    assert_int_equal(run_without(f, raft, storage_is_told, PATIENCE_MS), LOOP_DONE);
+    link_outlet_destroy(&outlet);
+}
+
+/* Raft must be told too, because storage has forgotten what raft had asked for. */
+static void both_begin_again_after_a_late_hello(void **state) {
+    fixture_t *f = *state;
+    node_actor_t *storage = start(f, ACTOR_STORAGE, 1);
+    start(f, ACTOR_RAFT, 2);
+    run_until(f, all_know_each_other);
+    run_a_while(f);
+    late_hello_comes(f, true);
+    run_until(f, raft_is_told);
+    run_until(f, all_know_each_other);
+    /* Also if storage's own HELLO still waits for room when another late one arrives. */
+    run_a_while(f);
+    for (uint64_t number = 0; number < 40000; number++)
+        clock_post(storage, ACTOR_RAFT, number);
+    assert_int_equal(run_without(f, &f->actors[ACTOR_RAFT], never, 250), DRAX_ETIMEDOUT);
+    late_hello_comes(f, false);
+    late_hello_comes(f, false);
+    run_until(f, raft_is_told);
+    run_until(f, all_know_each_other);
+}
+
 /* ---- a slow neighbour ---- */
 
 #define MANY 20000u
@@ -554,6 +615,8 @@ int main(void) {
         T(another_life_is_told_and_gets_nothing_old),
         T(only_the_present_lives_count),
         T(an_answer_to_an_earlier_life_is_none),
+        T(a_dead_actor_does_not_displace_its_successor),
+        T(both_begin_again_after_a_late_hello),
         T(a_slow_neighbour_gets_all_in_order),
         T(a_neighbour_too_slow_begins_again),
         T(peers_are_reached_and_stay_peers),
