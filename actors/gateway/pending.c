@@ -207,6 +207,7 @@ void pendings_index_require(pendings_t *self, pending_t *pending) {
     assert(pending->stale && stage_has_query(pending->stage));
     pending->stale = false;
     self->linearizable++;
+    (void) pendings_token_renew(self, pending);
 }
 
 /* A conditional write of Kubernetes has three parts: a compare, a put or delete, and a get. */

@@ -128,7 +128,8 @@ int pendings_open(pendings_t *self, envelope_t **envelope, const request_t *requ
                   payload_t *bytes, size_t size, uint64_t deadline_ms, pending_t **out);
 /* Moves it along an arrow of stage.h, and updates every sum that depends on its stage. */
 void pendings_stage_set(pendings_t *self, pending_t *pending, stage_t stage);
-/* Its stale query needs a read index from now on. */
+/* Its stale query needs a read index from now on. It gets a new token, because a stale answer may
+ * arrive again. */
 void pendings_index_require(pendings_t *self, pending_t *pending);
 /* Gives it a new token, so that answers to its earlier queries no longer find it. */
 uint64_t pendings_token_renew(const pendings_t *self, pending_t *pending);

@@ -98,15 +98,14 @@ static void watch_read(gateway_actor_t *self, pending_t *pending, uint64_t token
     if (pending->stale &&
         (rpc_outcome_code(outcome) != RPC_OK || pending->from > self->node.revision + 1)) {
         pendings_index_require(self->pendings, pending);
-        (void) pendings_token_renew(self->pendings, pending);
         gateway_read(&self->reads, pending, STAGE_READ_QUEUED);
     } else {
         gateway_watch_answer(&self->watch, token, outcome);
     }
 }
 
-/* If the query is queued, this is the answer to an earlier copy. It counts only for requests whose
- * query cannot have changed from stale to linearizable since. */
+/* If the query is queued, this is the answer to an earlier copy. A watch, and the check of a
+ * request that is not ordered, then wait for the answer to the queued copy. */
 static void request_answered(gateway_actor_t *self, pending_t *pending, uint64_t token,
                              slice_t outcome) {
     gateway_read_served(&self->reads, pending);

@@ -419,6 +419,19 @@ static void a_watch_ahead_of_the_node_takes_a_read_index(void **state) {
     answered_after_a_read_index(*state, 8, RESUMED);
 }
 
+static void a_repeated_stale_refusal_does_not_deny_a_new_user(void **state) {
+    fixture_t *fixture = *state;
+    const char *refusal = "[\"PERMISSION_DENIED\", \"text\"] nil";
+    sends(fixture, (sender_t){.kind = SENDER_USER, .key = {{'n'}}}, "[0, 1, \"ping\", []]");
+    uint64_t stale_token = query_token(posted(fixture, MESSAGE_QUERY));
+    answer_comes(fixture, stale_token, refusal);
+    uint64_t token = query_token(posted(fixture, MESSAGE_QUERY));
+    answer_comes(fixture, stale_token, refusal);
+    no_answer_expected(fixture);
+    answer_comes(fixture, token, "\"new\"");
+    assert_int_equal(pendings_count_stage(fixture->gateway->pendings, STAGE_AWAITING_NODE), 1);
+}
+
 static void a_watch_that_waits_for_storage_keeps_the_subscription(void **state) {
     fixture_t *fixture = *state;
     gateway_watch_begin(&fixture->gateway->watch, &(request_t){.method = METHOD_WATCH});
@@ -574,6 +587,7 @@ int main(void) {
         TEST(only_what_continues_needs_no_read_index),
         TEST(a_watch_is_refused_only_after_a_read_index),
         TEST(a_watch_ahead_of_the_node_takes_a_read_index),
+        TEST(a_repeated_stale_refusal_does_not_deny_a_new_user),
         TEST(a_watch_that_waits_for_storage_keeps_the_subscription),
         TEST(watches_share_notifications_within_the_limits_and_their_credit),
         TEST(a_shared_notification_overtakes_nothing),
