@@ -413,11 +413,18 @@ void gateway_watches_stop(gateway_watches_t *self) {
 
 /* ---- turns ---- */
 
+static bool watch_is_pending(const gateway_watches_t *self) {
+    const pending_t *pending = pendings_next(self->pendings, NULL);
+    while (pending && !method_watches(pending->method))
+        pending = pendings_next(self->pendings, pending);
+    return pending != NULL;
+}
+
 static void unsubscribe_turn(gateway_watches_t *self) {
     if (!self->subscribed || watches_count(self->table) ||
         self->node->now_ms < self->unsubscribe_ms)
         return;
-    if (pendings_count_queries(self->pendings)) { /* one of them may be a watch */
+    if (watch_is_pending(self)) {
         self->unsubscribe_ms = self->node->now_ms + GATEWAY_LINGER_MS;
         return;
     }

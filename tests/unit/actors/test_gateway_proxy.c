@@ -441,6 +441,16 @@ static void a_watch_that_waits_for_storage_keeps_the_subscription(void **state) 
     assert_true(fixture->gateway->watch.subscribed);
 }
 
+static void a_read_does_not_keep_the_subscription(void **state) {
+    fixture_t *fixture = *state;
+    gateway_watch_begin(&fixture->gateway->watch, &(request_t){.method = METHOD_WATCH});
+    fixture->now_ms += GATEWAY_LINGER_MS;
+    sends(fixture, KEY_OF_A, "[0, 1, \"get\", [\"k\"]]");
+    turn(fixture);
+    assert_int_equal(pendings_count_queries(fixture->gateway->pendings), 1);
+    assert_false(fixture->gateway->watch.subscribed);
+}
+
 /* ---- notifications that watches share ---- */
 
 /* The key "k" gets a value of `size` bytes at the next revision. */
@@ -589,6 +599,7 @@ int main(void) {
         TEST(a_watch_ahead_of_the_node_takes_a_read_index),
         TEST(a_repeated_stale_refusal_does_not_deny_a_new_user),
         TEST(a_watch_that_waits_for_storage_keeps_the_subscription),
+        TEST(a_read_does_not_keep_the_subscription),
         TEST(watches_share_notifications_within_the_limits_and_their_credit),
         TEST(a_shared_notification_overtakes_nothing),
         TEST(notifications_that_must_wait_are_not_shared),
