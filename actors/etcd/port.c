@@ -49,9 +49,6 @@ typedef struct port {
     server_phase_t phase;
     uint64_t now_ms, count_ms;
     bool turn_owed; /* the gateway has got a request since its turn, or has a response to repeat */
-    /* As of the gateway's last turn, which decided the availability. Otherwise the end of a wait
-     * for the disk would look like a stall without one for a moment, and end the watches. */
-    bool disk_awaited;
     int fatal;
 } port_t;
 
@@ -252,7 +249,6 @@ static void port_close(void *hint) {
 
 static void calls_advance(port_t *self, uint64_t now_ms) {
     gateway_facts_t facts = gateway_actor_facts(self->gateway);
-    facts.disk_awaited = self->disk_awaited;
     if (services_run(self))
         services_receive(self->services, &facts, now_ms);
     server_set_logins_required(self->server, services_logins_required(self->services));
@@ -296,7 +292,6 @@ static void port_after_turn(void *hint, uint64_t now_ms) {
     port_t *self = hint;
     if (self->state != PORT_OPEN)
         return;
-    self->disk_awaited = gateway_actor_facts(self->gateway).disk_awaited;
     calls_advance(self, now_ms);
     sockets_flush(self->sockets, now_ms);
     if (self->certificates)

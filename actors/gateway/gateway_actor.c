@@ -337,6 +337,7 @@ static void availability_turn(gateway_actor_t *self) {
         probe_restarts_count(&self->node.probe, metric_get(&stats->actors[ACTOR_STORAGE].restarts));
     if (probe_turn(&self->node.probe, &self->node.raft, &self->node.members, self->node.now_ms))
         gateway_reads_probe(&self->reads);
+    self->disk_awaited = strcmp(probe_storage_state(&self->node.probe), "waiting") == 0;
     availability_t now = self->node.probe.availability;
     if (self->node.options.stats) /* at once, because /readyz must agree with readiness */
         metric_set(&self->node.options.stats->gateway.availability, now);
@@ -446,7 +447,7 @@ gateway_facts_t gateway_actor_facts(const gateway_actor_t *self) {
         .cluster_version = self->node.members.level,
         .policy = gateway_etcd_policy(self),
         .availability = self->node.probe.availability,
-        .disk_awaited = strcmp(probe_storage_state(&self->node.probe), "waiting") == 0,
+        .disk_awaited = self->disk_awaited,
     };
 }
 

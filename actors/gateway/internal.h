@@ -47,6 +47,9 @@ struct gateway_actor {
     bool store_known;
     uint64_t applied, digest; /* as last told by storage */
     bool no_space;
+    /* As of the turn that decided the availability. Otherwise the end of a wait for the disk would
+     * look like a stall without one for a moment, and end the etcd port's watches. */
+    bool disk_awaited;
     const char *awaited;   /* what the node's start waits for */
     uint64_t readiness_ms; /* when to log that; 0: no turn yet; UINT64_MAX: the start is over */
 
