@@ -1,14 +1,9 @@
 #include "broker/memory.h"
 
-#include <stdint.h>
-#include <sys/mman.h>
+__attribute__((weak)) void memory_large(void *memory, size_t size) {
+    (void) memory;
+    (void) size;
+}
 
-#define PAGE_BYTES 4096u
-#define LARGE_BYTES (4u << 20)
-
-void memory_large(void *memory, size_t size) {
-    size_t before = -(uintptr_t) memory % PAGE_BYTES;
-    if (size >= LARGE_BYTES)
-        (void) madvise((char *) memory + before, (size - before) / PAGE_BYTES * PAGE_BYTES,
-                       MADV_HUGEPAGE);
+__attribute__((weak)) void memory_trim(void) {
 }

@@ -3,13 +3,17 @@
 #include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "actors/draxd/process.h"
 #include "broker/base/minmax.h"
 #include "broker/limits.h"
+#include "broker/memory.h"
 
+#define PAGE_BYTES 4096u
+#define LARGE_BYTES (4u << 20)
 /* The assumed maximum rate at which memory fills, which determines when the next check is due. */
 #define BYTES_PER_MS (1u << 20)
 #define CHECK_MIN_MS 10u
@@ -25,6 +29,19 @@
  * about as many clients as the gateway has watches for one user. */
 #define ETCD_CONNECTION_PARTS 4u
 #define ETCD_CONNECTIONS_MAX_BYTES ((uint64_t) 2 << 30)
+
+/* ---- the heap (broker/memory.h) ---- */
+
+void memory_large(void *memory, size_t size) {
+    size_t before = -(uintptr_t) memory % PAGE_BYTES;
+    if (size >= LARGE_BYTES)
+        (void) madvise((char *) memory + before, (size - before) / PAGE_BYTES * PAGE_BYTES,
+                       MADV_HUGEPAGE);
+}
+
+void memory_trim(void) {
+    (void) malloc_trim(0);
+}
 
 /* ---- current usage ---- */
 
@@ -60,7 +77,7 @@ static uint64_t used_bytes(memory_t *self, uint64_t most, uint64_t now_ms) {
     uint64_t present = resident_bytes(self);
     if (present <= most && (present <= self->most / 2 || now_ms < self->trim_ms))
         return present;
-    (void) malloc_trim(0);
+    memory_trim();
     self->trim_ms = now_ms + TRIM_MS;
     return resident_bytes(self);
 }

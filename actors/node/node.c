@@ -12,6 +12,7 @@
  */
 #include <assert.h>
 #include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -293,6 +294,17 @@ static int node_new(drax_node_t **out, const drax_node_options_t *options, char 
     return 0;
 }
 
+/* The first socket starts ZeroMQ's threads, which begin with the signal mask of this one. */
+static bool context_start(drax_node_t *self) {
+    sigset_t all, before;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    self->context = life_context_new(true);
+    bool started = self->context && zap_new(&self->zap, self->context) == 0;
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    return started;
+}
+
 /* Makes the home this node's own, and gets what the threads need from the system. */
 static int node_claim(drax_node_t *self, char *detail, size_t detail_size) {
     static const char *const names[NODE_LOCKS] = {"lock", "run/storage.lock", "run/raft.lock",
@@ -312,8 +324,7 @@ static int node_claim(drax_node_t *self, char *detail, size_t detail_size) {
         rc = ports_open(&self->ports, home, detail, detail_size);
     if (rc)
         return node_error(rc);
-    self->context = life_context_new(true);
-    bool made = self->context && zap_new(&self->zap, self->context) == 0;
+    bool made = context_start(self);
     for (size_t i = 0; i < NODE_PARTS; i++) {
         self->parts[i].stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
         made = made && self->parts[i].stop_fd >= 0;

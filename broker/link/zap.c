@@ -182,7 +182,7 @@ int zap_new(zap_t **out, void *context) {
     self->lock = (pthread_mutex_t) PTHREAD_MUTEX_INITIALIZER;
     self->socket = zmq_socket(context, ZMQ_REP);
     if (self->socket && zmq_setsockopt(self->socket, ZMQ_LINGER, &none, sizeof none) == 0 &&
-        zmq_bind(self->socket, "inproc://zeromq.zap.01") == 0 &&
+        TEMP_FAILURE_RETRY(zmq_bind(self->socket, "inproc://zeromq.zap.01")) == 0 &&
         thread_start(&self->thread, handler_run, self)) {
         *out = self;
         return 0;

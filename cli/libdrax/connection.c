@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/un.h>
+#include <unistd.h>
 
 #include "broker/address.h"
 #include "broker/error.h"
@@ -245,7 +246,7 @@ static int endpoint_connect(connection_t *self, const char *endpoint) {
     const int ipv6 = strchr(endpoint, '[') != NULL;
     snprintf(self->endpoint, sizeof self->endpoint, "%s", endpoint);
     return zmq_setsockopt(self->socket, ZMQ_IPV6, &ipv6, sizeof ipv6) != 0 ||
-                   zmq_connect(self->socket, endpoint) != 0
+                   TEMP_FAILURE_RETRY(zmq_connect(self->socket, endpoint)) != 0
                ? DRAX_EIO
                : 0;
 }
@@ -306,7 +307,7 @@ static int monitor_open(connection_t *self, void *context) {
                        ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL | ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL |
                        ZMQ_EVENT_HANDSHAKE_FAILED_AUTH;
     snprintf(name, sizeof name, "inproc://monitor-%p-%u", (void *) self, self->serial++);
-    if (zmq_socket_monitor(self->socket, name, events) != 0)
+    if (TEMP_FAILURE_RETRY(zmq_socket_monitor(self->socket, name, events)) != 0)
         return DRAX_EIO;
     self->monitor = zmq_socket(context, ZMQ_PAIR);
     if (!self->monitor) {
@@ -315,7 +316,7 @@ static int monitor_open(connection_t *self, void *context) {
     }
     if (zmq_setsockopt(self->monitor, ZMQ_LINGER, &none, sizeof none) != 0 ||
         zmq_setsockopt(self->monitor, ZMQ_RCVHWM, &none, sizeof none) != 0 ||
-        zmq_connect(self->monitor, name) != 0)
+        TEMP_FAILURE_RETRY(zmq_connect(self->monitor, name)) != 0)
         return DRAX_EIO;
     return socket_watch(self, self->monitor, &self->monitor_fd, &self->monitor_news);
 }

@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "broker/base/clock.h"
 #include "broker/error.h"
 #include "broker/limits.h"
 #include "store/hash.h"
@@ -55,12 +56,11 @@ int home_make(const char *home, char *detail, size_t detail_size) {
 
 static bool lock_wait(int fd, int kind) {
     const struct timespec step = {.tv_nsec = LOCK_STEP_MS * 1000000};
-    unsigned waited_ms = 0;
+    const uint64_t until_ms = clock_now_ms() + HOME_LOCK_WAIT_MS; /* signals cut the steps short */
     while (flock(fd, kind | LOCK_NB) != 0) {
-        if (waited_ms >= HOME_LOCK_WAIT_MS)
+        if (clock_now_ms() >= until_ms)
             return false;
         (void) nanosleep(&step, NULL);
-        waited_ms += LOCK_STEP_MS;
     }
     return true;
 }

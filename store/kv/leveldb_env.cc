@@ -37,6 +37,7 @@
 #include <atomic>
 #include <cerrno>
 #include <chrono>
+#include <csignal>
 #include <cstdlib>
 #include <cstring>
 #include <memory>
@@ -408,6 +409,16 @@ class Environment final : public leveldb::EnvWrapper {
 
     Shared *shared() {
         return &shared_;
+    }
+
+    /* The first call starts LevelDB's thread, which inherits the caller's signal mask. In a
+     * restore, the caller is a thread of the host program, whose signals must not go there. */
+    void Schedule(void (*function)(void *), void *argument) override {
+        sigset_t all, before;
+        sigfillset(&all);
+        pthread_sigmask(SIG_SETMASK, &all, &before);
+        target()->Schedule(function, argument);
+        pthread_sigmask(SIG_SETMASK, &before, nullptr);
     }
 
     void Count(const std::string &directory) {

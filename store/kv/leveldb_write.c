@@ -13,11 +13,11 @@
  * needs all iterators and snapshots closed (DRAX_EAGAIN until then), and room on the disk
  * (DRAX_ENOSPC until then, while reads go on). So a full disk heals by itself.
  */
-#include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "broker/error.h"
+#include "broker/memory.h"
 #include "store/kv/leveldb_env.h"
 #include "store/kv/leveldb_internal.h"
 
@@ -229,7 +229,7 @@ static void delete_tell(void *batch, const char *key, size_t key_size) {
 /* What is due now and then. `write_lock` is held. */
 static void upkeep(kv_leveldb_t *self) {
     kv_leveldb_buffer_fit(self);
-    (void) malloc_trim(0); /* write buffers and batches */
+    memory_trim(); /* write buffers and batches */
 }
 
 /* While one write follows the other. */
