@@ -240,14 +240,16 @@ DRAX_API int drax_node_snapshot_to_etcd(const drax_node_options_t *options, cons
 DRAX_API int drax_node_start(drax_node_t **out, const drax_node_options_t *options, char *detail,
                              size_t detail_size);
 
-/* Waits until the node can serve: it has joined and knows a leader. DRAX_ERR_TIMEOUT: not yet. The
- * node's failure, when it has ended. DRAX_ERR_CLOSED: it is being stopped. */
+/* Waits until the node can serve: it is a member and knows a leader. Each call checks that anew,
+ * which takes up to a second more if the node hangs. A node notices a lost quorum within a few
+ * election timeouts. DRAX_ERR_TIMEOUT: it is not ready. The node's failure, when it has ended.
+ * DRAX_ERR_CLOSED: it is being stopped. Also fails like drax_node_store. */
 DRAX_API int drax_node_ready_wait(drax_node_t *self, uint64_t timeout_ms);
 
 /* Waits until the node is ready, is a voter, and knows that its cluster has at least `count`
- * voters. drax_node_ready_wait returns while a joining node is still a learner, so three nodes
- * survive the loss of one only after each has waited here for 3. Fails like drax_node_ready_wait
- * and drax_node_store. */
+ * voters, whether they are up or not. drax_node_ready_wait returns while a joining node is still a
+ * learner, so three nodes survive the loss of one only after each has waited here for 3. Fails like
+ * drax_node_ready_wait. */
 DRAX_API int drax_node_voters_wait(drax_node_t *self, size_t count, uint64_t timeout_ms);
 
 /* Writes one sentence about the node's state to `out`, which says why a wait above has timed out:

@@ -66,6 +66,9 @@ struct drax_node {
 /* The code of drax.h for one of broker/error.h. */
 int node_error(int rc);
 
+/* Waits until every part has been ready once. Fails like drax_node_ready_wait. */
+int node_started_wait(drax_node_t *self, uint64_t timeout_ms);
+
 /* With the lock held: records the first failure and ends all parts. */
 void node_fail(drax_node_t *self, int error, const char *detail);
 /* With the lock held: while stopping, tells the next part that is to stop; after a failure, all. */

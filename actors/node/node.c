@@ -115,7 +115,7 @@ static int node_wait(drax_node_t *self, bool (*reached)(const drax_node_t *), ui
     return error;
 }
 
-int drax_node_ready_wait(drax_node_t *self, uint64_t timeout_ms) {
+int node_started_wait(drax_node_t *self, uint64_t timeout_ms) {
     return node_wait(self, node_ready, timeout_ms, NULL, 0);
 }
 

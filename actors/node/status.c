@@ -1,23 +1,26 @@
 /* status.c: what an embedded node's own `status` says about its membership.
  *
- * Owns: waiting for voters, and explaining what the node waits for. It asks through a client from
- * drax_node_store, whose reference keeps the node valid if another thread stops it.
+ * Owns: waiting for a leader and for voters, and explaining what the node waits for. It asks
+ * through a client from drax_node_store, whose reference keeps the node valid if another thread
+ * stops it.
  */
 #include <stdio.h>
 #include <string.h>
 
 #include "actors/node/internal.h"
 #include "broker/base/clock.h"
+#include "broker/base/minmax.h"
 
 /* The interval between two looks at the members. */
 #define STATUS_POLL_MS 20u
-#define STATUS_EXPLAIN_TIMEOUT_MS 1000u
+#define STATUS_TIMEOUT_MS 1000u
 #define UPGRADE_ADVICE                                                                             \
     "; an upgrade is unfinished: when all nodes run this release, run drax-cli upgrade finish"
 
 typedef struct {
     size_t voters;
     bool member, voter; /* of this node */
+    bool has_leader;
     bool committed;     /* the membership is known to be committed */
     char others[LIMIT_PEERS_BYTES + 2 * LIMIT_MEMBERS]; /* the addresses of the other voters */
 } membership_t;
@@ -52,6 +55,7 @@ static void membership_read(membership_t *out, const drax_field_t *status) {
     const drax_field_t *members = drax_field_find(status, "members");
     *out = (membership_t){.committed =
                               number_of(status, "members_index") <= number_of(status, "commit")};
+    out->has_leader = number_of(status, "leader") != 0;
     for (size_t i = 0; i < drax_field_count(members); i++) {
         const drax_field_t *member = drax_field_at(members, i);
         out->voters += is_voter(member);
@@ -64,37 +68,51 @@ static void membership_read(membership_t *out, const drax_field_t *status) {
     }
 }
 
-/* ---- waiting for voters ---- */
+/* ---- waiting ---- */
 
-static bool voters_reached(drax_t *store, size_t count) {
+static bool is_ready(const membership_t *membership) {
+    return membership->member && membership->has_leader;
+}
+
+/* If `voters` is 0, the node may be a learner. */
+static bool membership_reached(drax_t *store, size_t voters) {
     drax_result_t *status;
     membership_t membership;
     if (drax_status(store, NULL, &status) != 0)
         return false;
     membership_read(&membership, drax_result_map(status));
     drax_result_destroy(&status);
-    return membership.voter && membership.voters >= count && membership.committed;
+    bool votes = membership.voter && membership.voters >= voters && membership.committed;
+    return is_ready(&membership) && (voters == 0 || votes);
 }
 
-static int voters_await(drax_node_t *self, drax_t *store, size_t count, uint64_t timeout_ms) {
-    uint64_t begin_ms = clock_now_ms();
-    int error = drax_node_ready_wait(self, timeout_ms);
+static int membership_poll(drax_node_t *self, drax_t *store, size_t voters, uint64_t timeout_ms) {
+    uint64_t begin_ms = clock_now_ms(), pause_ms = MIN_OF(timeout_ms, STATUS_POLL_MS);
+    int error = node_started_wait(self, timeout_ms);
     if (error != 0)
         return error;
+    (void) drax_timeout_set(store, STATUS_TIMEOUT_MS);
     do
-        error =
-            voters_reached(store, count) ? 0 : drax_node_end_wait(self, STATUS_POLL_MS, NULL, 0);
+        error = membership_reached(store, voters) ? 0 : drax_node_end_wait(self, pause_ms, NULL, 0);
     while (error == DRAX_ERR_TIMEOUT && clock_now_ms() - begin_ms < timeout_ms);
     return error;
 }
 
-int drax_node_voters_wait(drax_node_t *self, size_t count, uint64_t timeout_ms) {
+static int membership_wait(drax_node_t *self, size_t voters, uint64_t timeout_ms) {
     drax_t *store;
     int error = drax_node_store(self, &store);
     if (error == 0)
-        error = voters_await(self, store, count, timeout_ms);
+        error = membership_poll(self, store, voters, timeout_ms);
     drax_destroy(&store);
     return error;
+}
+
+int drax_node_ready_wait(drax_node_t *self, uint64_t timeout_ms) {
+    return membership_wait(self, 0, timeout_ms);
+}
+
+int drax_node_voters_wait(drax_node_t *self, size_t count, uint64_t timeout_ms) {
+    return membership_wait(self, MAX_OF(count, 1), timeout_ms);
 }
 
 /* ---- explaining ---- */
@@ -111,7 +129,7 @@ static void status_explain(const drax_node_t *self, const drax_field_t *status, 
     bool upgrade_due = drax_field_bool(drax_field_find(status, "upgrade_due"));
     if (problem_size)
         snprintf(out, size, "%.*s", problem_size, problem);
-    else if (number_of(status, "cluster") && !number_of(status, "leader") && !membership.voter)
+    else if (number_of(status, "cluster") && !membership.has_leader && !membership.voter)
         snprintf(out, size,
                  "the node is a learner that no leader has contacted: check that the voters are up "
                  "and can connect to %s",
@@ -119,7 +137,7 @@ static void status_explain(const drax_node_t *self, const drax_field_t *status, 
     else if (!membership.member)
         snprintf(out, size, "the node is not a member of a cluster yet (peers: %s)",
                  peers[0] ? peers : "none");
-    else if (!number_of(status, "leader"))
+    else if (!membership.has_leader)
         snprintf(out, size,
                  "the node knows no leader: an election needs %zu of %zu voters (other voters: %s)",
                  membership.voters / 2 + 1, membership.voters, others);
@@ -145,7 +163,7 @@ void drax_node_explain(drax_node_t *self, char *out, size_t size) {
     drax_result_t *status = NULL;
     int error = drax_node_store(self, &store);
     if (error == 0 && !obstacle_explain(self, out, size)) {
-        (void) drax_timeout_set(store, STATUS_EXPLAIN_TIMEOUT_MS);
+        (void) drax_timeout_set(store, STATUS_TIMEOUT_MS);
         error = drax_status(store, NULL, &status);
     }
     if (status)
