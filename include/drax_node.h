@@ -132,7 +132,7 @@ DRAX_API void drax_node_options_hash_optional_set(drax_node_options_t *self, boo
 
 /* ---- from a snapshot ---- */
 
-/* Makes a home from `file`, which `drax-cli snapshot save` wrote: a node that is started there is a
+/* Makes a home from `file`, which drax_node_snapshot_save wrote: a node that is started there is a
  * cluster of one, which others may join, with all that the file holds: keys, times to live, leases,
  * locks, and the answers that clients may still ask for. Of the options, "home" must be missing or
  * hold no node yet, and the four addresses say where the node will be. The file is checked whole;
@@ -160,6 +160,24 @@ DRAX_API int drax_node_restore_by_clock(const drax_node_options_t *options, cons
                                         uint64_t *revision, char *detail, size_t detail_size);
 
 /* ---- to a snapshot ---- */
+
+/* Saves a backup of a running cluster to `file`, with every write that was acknowledged before the
+ * call. `store` is any client that may take backups, such as one from drax_node_store. `file` is
+ * replaced only when the snapshot is complete, verified and durable. `revision` (may be NULL) gets
+ * the snapshot's revision, and `detail` is as for drax_node_start. The client's timeout applies to
+ * each chunk. DRAX_ERR_STORAGE (the file), and the errors of the client's calls. */
+DRAX_API int drax_node_snapshot_save(drax_t *store, const char *file, uint64_t *revision,
+                                     char *detail, size_t detail_size);
+
+/* Called before a chunk of `size` bytes is written after `written` others. Returns false to end the
+ * download with DRAX_ERR_INTERRUPTED. */
+typedef bool drax_node_chunk_fn(void *hint, uint64_t written, size_t size);
+
+/* Only the first step of drax_node_snapshot_save: overwrites the existing regular file `file`, and
+ * neither verifies nor syncs it. `each` may be NULL. */
+DRAX_API int drax_node_snapshot_download(drax_t *store, const char *file, drax_node_chunk_fn *each,
+                                         void *hint, uint64_t *revision, char *detail,
+                                         size_t detail_size);
 
 typedef struct drax_node_saved {
     uint64_t revision;

@@ -15,13 +15,14 @@
 #define STATUS_POLL_MS 20u
 #define STATUS_TIMEOUT_MS 1000u
 #define UPGRADE_ADVICE                                                                             \
-    "; an upgrade is unfinished: when all nodes run this release, run drax-cli upgrade finish"
+    "; an upgrade is unfinished: when all nodes run this release, finish it from the "             \
+    "program or with drax-cli upgrade finish"
 
 typedef struct {
     size_t voters;
     bool member, voter; /* of this node */
     bool has_leader;
-    bool committed;     /* the membership is known to be committed */
+    bool committed; /* the membership is known to be committed */
     char others[LIMIT_PEERS_BYTES + 2 * LIMIT_MEMBERS]; /* the addresses of the other voters */
 } membership_t;
 

@@ -1,4 +1,4 @@
-// drax-cli administers nodes whose transport it cannot use.
+// A program administers its nodes, and so does drax-cli, although it cannot use their transport.
 
 package drax_test
 
@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"drax/bindings/go/node"
 )
 
 func cliProgram(t *testing.T) string {
@@ -21,24 +23,29 @@ func cliProgram(t *testing.T) string {
 
 // The steps of docs/EMBEDDING.md.
 func TestClusterIsRestoredFromABackup(t *testing.T) {
-	program, file := cliProgram(t), filepath.Join(t.TempDir(), "backup")
-	cli := func(words ...string) {
-		check(t, exec.CommandContext(patient(t), program, words...).Run())
-	}
+	file := filepath.Join(t.TempDir(), "backup")
 	var network memoryNetwork
 	old := start(t, network.config("old", ""))
 	check(t, old.KVStore().Put("saved", []byte("value"), nil))
-	cli("--endpoints", old.Home(), "snapshot", "save", file)
+	check(t, old.KVStore().FinishUpgrade(patient(t)))
+	revision, err := old.SaveSnapshot(file)
+	check(t, err)
+	if revision != 1 {
+		t.Fatalf("the snapshot has revision %d", revision)
+	}
+	_, err = old.SaveSnapshot(file + "/below")
+	mentions(t, err, "cannot write")
 	old.Shutdown()
+	mentions(t, node.Restore(file, old.Home()), old.Home())
 
 	restored := network.config("a", "a,b,c")
 	restored.Home = filepath.Join(t.TempDir(), "restored")
-	cli("snapshot", "restore", file, restored.Home)
+	check(t, node.Restore(file, restored.Home))
 	start(t, restored)
 	start(t, network.config("b", "a,b,c"))
 	last := start(t, network.config("c", "a,b,c"))
 	check(t, last.WaitVoters(patient(t), 3))
-	_, err := last.KVStore().Get("saved")
+	_, err = last.KVStore().Get("saved")
 	check(t, err)
 }
 

@@ -208,6 +208,11 @@ func (c *Cluster) Metrics() (string, error) {
 	return c.node.Metrics()
 }
 
+// SaveSnapshot saves a backup of the cluster, for node.Restore. See node.Node.SaveSnapshot.
+func (c *Cluster) SaveSnapshot(file string) (revision uint64, err error) {
+	return c.node.SaveSnapshot(file)
+}
+
 // ReloadKey makes the node read its cluster secret file again.
 func (c *Cluster) ReloadKey() error {
 	return c.node.ReloadKey()

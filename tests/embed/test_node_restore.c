@@ -36,30 +36,18 @@ static void bytes_add(fixture_t *f, const void *data, size_t size) {
     f->size += size;
 }
 
-/* As drax-cli does. */
 static void file_save(fixture_t *f, drax_t *store) {
-    uint64_t snapshot = 0;
-    bool last = false;
-    bytes_add(f, HEAD, HEAD_BYTES);
-    for (uint64_t chunk = 0; !last; chunk++) {
-        drax_request_t *request = drax_request_new("snapshot", DRAX_READ);
-        drax_result_t *result;
-        size_t size;
-        drax_request_uint_add(request, snapshot);
-        drax_request_uint_add(request, chunk);
-        assert_int_equal(drax_request_call(store, request, NULL, &result), 0);
-        const drax_field_t *map = drax_result_map(result);
-        const void *data = drax_field_bytes(drax_field_find(map, "data"), &size);
-        uint8_t head[4] = {(uint8_t) (size >> 24), (uint8_t) (size >> 16), (uint8_t) (size >> 8),
-                           (uint8_t) size};
-        snapshot = drax_field_uint(drax_field_find(map, "snapshot"));
-        last = drax_field_bool(drax_field_find(map, "last"));
-        f->revision = drax_field_uint(drax_field_find(map, "revision"));
-        bytes_add(f, head, sizeof head);
-        bytes_add(f, data, size);
-        drax_result_destroy(&result);
-        drax_request_destroy(&request);
-    }
+    char path[96], block[4096];
+    (void) snprintf(path, sizeof path, "%s/backup", f->folder->top);
+    assert_int_equal(drax_node_snapshot_save(store, path, &f->revision, NULL, 0), 0);
+    drax_interrupt(store); /* a save that fails keeps the previous file */
+    assert_int_equal(drax_node_snapshot_save(store, path, NULL, NULL, 0), DRAX_ERR_INTERRUPTED);
+    FILE *file = fopen(path, "r");
+    assert_non_null(file);
+    for (size_t size; (size = fread(block, 1, sizeof block, file)) > 0;)
+        bytes_add(f, block, size);
+    assert_int_equal(fclose(file), 0);
+    assert_memory_equal(f->bytes, HEAD, HEAD_BYTES);
 }
 
 static int setup(void **state) {

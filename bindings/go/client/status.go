@@ -59,3 +59,10 @@ func (c *Client) RemoveMember(ctx context.Context, id uint64) error {
 	_, err := c.call(ctx, request)
 	return err
 }
+
+// FinishUpgrade enables the features of this release, once all members run it. Afterwards no node
+// can be downgraded.
+func (c *Client) FinishUpgrade(ctx context.Context) error {
+	_, err := c.call(ctx, libdrax.Request{Method: "upgrade_finish", Kind: libdrax.Once})
+	return err
+}

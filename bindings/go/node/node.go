@@ -215,6 +215,40 @@ func (n *Node) KVStore(retryTimeout time.Duration) *client.Client {
 	return client.Of(libdrax.Adopt(unsafe.Pointer(drax), retryTimeout))
 }
 
+// SaveSnapshot saves a backup of the running cluster. It replaces file only when the snapshot is
+// complete and verified. Stop makes it fail.
+func (n *Node) SaveSnapshot(file string) (revision uint64, err error) {
+	var store *C.drax_t
+	if code := n.use(func() C.int { return C.drax_node_store(n.node, &store) }); code != 0 {
+		return 0, libdrax.Failure(int(code), "")
+	}
+	defer C.drax_destroy(&store)
+	path := C.CString(file)
+	defer C.free(unsafe.Pointer(path))
+	var saved C.uint64_t
+	var detail [C.DRAX_NODE_DETAIL_BYTES]C.char
+	code := C.drax_node_snapshot_save(store, path, &saved, &detail[0], C.size_t(len(detail)))
+	return uint64(saved), libdrax.Failure(int(code), C.GoString(&detail[0]))
+}
+
+// Restore creates the data directory home from a backup. Restore only one node, and let the others
+// join it with empty directories, because each restored directory is a cluster of its own.
+func Restore(file, home string) error {
+	options := C.drax_node_options_new()
+	if options == nil {
+		return libdrax.Failure(C.DRAX_ERR_NO_MEMORY, "")
+	}
+	defer C.drax_node_options_destroy(&options)
+	if err := set(options, "home", home); err != nil {
+		return err
+	}
+	path := C.CString(file)
+	defer C.free(unsafe.Pointer(path))
+	var detail [C.DRAX_NODE_DETAIL_BYTES]C.char
+	code := C.drax_node_restore_by_clock(options, path, nil, &detail[0], C.size_t(len(detail)))
+	return libdrax.Failure(int(code), C.GoString(&detail[0]))
+}
+
 // ReloadKey makes the node read its cluster secret file again, as SIGHUP does for draxd.
 func (n *Node) ReloadKey() error {
 	var detail [C.DRAX_NODE_DETAIL_BYTES]C.char

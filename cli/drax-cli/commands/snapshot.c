@@ -1,11 +1,7 @@
 /* snapshot.c: snapshot save, convert, check, info and restore.
  *
- *   file  = "DRAXSNAP" version:u32 frame{1,}    version 1; numbers are big endian
- *   frame = size:u32 chunk                      as the server gives them
- *
  * A file is complete when it has its name: it is written beside, and renamed.
  */
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -18,11 +14,6 @@
 #include "cli/drax-cli/commands/progress.h"
 #include "cli/drax-cli/text/json.h"
 #include "drax_node.h"
-
-#define HEAD "DRAXSNAP\0\0\0\1"
-#define HEAD_BYTES 12
-/* A snapshot is kept by the node where it was begun: it is begun again when that one goes. */
-#define SAVE_TRIES 3u
 
 #define SKIP_HASH_HELP                                                                             \
     "  --skip-hash-check   accept the file member/snap/db of a stopped etcd, which\n"              \
@@ -186,78 +177,24 @@ static int file_convert(const char *from, const char *to) {
 typedef struct save {
     cli_t *cli;
     FILE *file;
-    uint64_t snapshot; /* 0: to be begun */
-    uint64_t chunk;    /* the next */
     uint64_t revision;
-    bool complete;
     bool for_etcd;
-    uint64_t bytes;
     progress_t progress;
     unsigned spared_percent;
     bool crowded; /* so much of the disk would not stay free */
 } save_t;
 
-static int chunk_call(const save_t *self, drax_result_t **out) {
-    drax_request_t *request = drax_request_new("snapshot", DRAX_READ);
-    *out = NULL;
-    if (!request)
-        return DRAX_ERR_NO_MEMORY;
-    drax_request_uint_add(request, self->snapshot);
-    drax_request_uint_add(request, self->chunk);
-    int error = drax_request_call(self->cli->drax, request, NULL, out);
-    drax_request_destroy(&request);
-    return error;
-}
-
-static bool room_left(save_t *self, size_t size) {
+static bool chunk_admit(void *hint, uint64_t written, size_t size) {
+    save_t *self = hint;
     struct statvfs disk;
+    progress_bytes_show(&self->progress, written + size, 0);
     if (self->spared_percent && fstatvfs(fileno(self->file), &disk) == 0 && disk.f_blocks)
         self->crowded =
             disk.f_bavail <= disk.f_blocks * self->spared_percent / 100 + size / disk.f_frsize;
     return !self->crowded;
 }
 
-/* False: it cannot be written; errno says why. */
-static bool chunk_write(save_t *self, const drax_result_t *result) {
-    size_t size;
-    const drax_field_t *map = drax_result_map(result);
-    const void *data = drax_field_bytes(drax_field_find(map, "data"), &size);
-    const uint8_t head[4] = {(uint8_t) (size >> 24), (uint8_t) (size >> 16), (uint8_t) (size >> 8),
-                             (uint8_t) size};
-    self->snapshot = drax_field_uint(drax_field_find(map, "snapshot"));
-    self->revision = drax_field_uint(drax_field_find(map, "revision"));
-    self->complete = drax_field_bool(drax_field_find(map, "last"));
-    self->chunk++;
-    self->bytes += size;
-    progress_bytes_show(&self->progress, self->bytes, 0);
-    return room_left(self, size) && fwrite(head, 1, sizeof head, self->file) == sizeof head &&
-           fwrite(data, 1, size, self->file) == size;
-}
-
-/* One try. 0, or a DRAX_ERR_… of the call; DRAX_ERR_STORAGE: the file, with errno. */
-static int chunks_save(save_t *self) {
-    self->snapshot = self->chunk = self->bytes = 0;
-    self->complete = false;
-    rewind(self->file);
-    if (ftruncate(fileno(self->file), 0) != 0 ||
-        fwrite(HEAD, 1, HEAD_BYTES, self->file) != HEAD_BYTES)
-        return DRAX_ERR_STORAGE;
-    while (!self->complete) {
-        drax_result_t *result;
-        int error = chunk_call(self, &result);
-        bool written = error == 0 && chunk_write(self, result);
-        drax_result_destroy(&result);
-        if (error != 0)
-            return error;
-        if (!written)
-            return DRAX_ERR_STORAGE;
-    }
-    return fflush(self->file) == 0 ? 0 : DRAX_ERR_STORAGE;
-}
-
-static int write_fail(const save_t *self, const char *part) {
-    if (!self->crowded)
-        return cli_fail(EXIT_IO, "%s: %s", part, strerror(errno));
+static int crowded_fail(const save_t *self, const char *part) {
     return cli_fail(EXIT_IO,
                     "%s would use the last %u%% of its disk; free some space there, or choose "
                     "another directory",
@@ -266,13 +203,16 @@ static int write_fail(const save_t *self, const char *part) {
 
 static int file_save(save_t *self, const char *part) {
     char detail[DRAX_NODE_DETAIL_BYTES];
-    int error = DRAX_ERR_INVALID_ARGUMENT;
     progress_begin(&self->progress, "saved", 0, false);
-    for (unsigned tries = 0; error == DRAX_ERR_INVALID_ARGUMENT && tries < SAVE_TRIES; tries++)
-        error = chunks_save(self);
+    int error = drax_node_snapshot_download(self->cli->drax, part, chunk_admit, self,
+                                            &self->revision, detail, sizeof detail);
     progress_wipe(&self->progress);
+    if (self->crowded)
+        return crowded_fail(self, part);
+    if (error == DRAX_ERR_STORAGE)
+        return cli_fail(EXIT_IO, "%s", detail);
     if (error != 0)
-        return error == DRAX_ERR_STORAGE ? write_fail(self, part) : cli_call_fail(self->cli, error);
+        return cli_call_fail(self->cli, error);
     if (self->for_etcd)
         return file_convert(part, part);
     if (drax_node_snapshot_check(part, detail, sizeof detail) != 0)
