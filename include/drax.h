@@ -473,8 +473,9 @@ DRAX_API int drax_options_role_add(drax_options_t *self, const char *role);
 /* The password for the etcd API, for drax_user_add and _password. `hash` is its bcrypt hash, as
  * crypt(3) returns it. */
 DRAX_API int drax_options_password_hash_set(drax_options_t *self, const char *hash);
-/* For drax_lease_grant: the lease gets no owner, so every user may use it. Only for administrators,
- * from cluster version 3 on. */
+/* For drax_lease_grant: the lease gets no owner. A user may renew it, revoke it or attach a key if
+ * it may write every key on it (SECURITY.md). The option is only for administrators, and needs
+ * cluster version 3. */
 DRAX_API void drax_options_shared_set(drax_options_t *self, bool shared);
 
 /* The calling user. Its name is nil if authentication is disabled. Options: stale. */
