@@ -112,6 +112,11 @@ typedef void drax_node_log_fn(void *hint, drax_log_level_t level, const char *ac
 DRAX_API void drax_node_options_log_set(drax_node_options_t *self, drax_node_log_fn *log,
                                         void *hint);
 
+/* Instead, for a runtime that cannot take callbacks: writes lines of "LEVEL ACTOR: TEXT" to the
+ * non-blocking pipe `fd`, where LEVEL is as in "log-level". A line is dropped if the pipe is full.
+ * Keep both ends open until drax_node_stop has returned. */
+DRAX_API void drax_node_options_log_pipe_set(drax_node_options_t *self, int fd);
+
 /* Told once when a node that had started ends by a failure, see drax_node_end_wait; not after
  * drax_node_stop. Called by one of the node's threads: it may tell another thread, and must not
  * call the node. */

@@ -1,7 +1,10 @@
 #include "actors/node/options.h"
 
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 drax_node_options_t *drax_node_options_new(void) {
     return calloc(1, sizeof(drax_node_options_t));
@@ -50,6 +53,18 @@ void drax_node_options_transport_set(drax_node_options_t *self, drax_node_route_
 void drax_node_options_log_set(drax_node_options_t *self, drax_node_log_fn *log, void *hint) {
     self->log = log;
     self->log_hint = hint;
+}
+
+static void pipe_log(void *fd, drax_log_level_t level, const char *actor, const char *text) {
+    char line[PIPE_BUF]; /* so that it is written whole or not at all */
+    snprintf(line, sizeof line, "%s %s: %s", log_level_name((log_level_t) level), actor, text);
+    size_t size = strlen(line);
+    line[size++] = '\n';
+    (void) !write((int) (intptr_t) fd, line, size);
+}
+
+void drax_node_options_log_pipe_set(drax_node_options_t *self, int fd) {
+    drax_node_options_log_set(self, pipe_log, (void *) (intptr_t) fd);
 }
 
 void drax_node_options_ended_set(drax_node_options_t *self, drax_node_ended_fn *ended, void *hint) {

@@ -5,12 +5,14 @@
         print(db.get("greeting"))
 
 Keys and values are given as str (UTF-8) or bytes. Keys come back as str, values as bytes. Times are
-in seconds.
+in seconds. `drax.open("data")` runs a node inside this program instead.
 """
 
 from . import aio, txn
-from ._blocking import Cache, Client, Election, Grant, Lease, Lock, Watch, connect
+from ._blocking import Cache, Client, Election, Grant, Lease, Lock, Node, Watch, connect
+from ._blocking import open as open  # noqa: F401 (in __all__, it would hide the built-in)
 from ._local import local
+from ._node import restore
 from ._values import Change, Fence, Pair
 from .errors import (
     CannotLock,
@@ -62,6 +64,7 @@ __all__ = [
     "Lock",
     "LockLost",
     "NoMemory",
+    "Node",
     "Pair",
     "PermissionDenied",
     "PreviousNotSpecified",
@@ -77,5 +80,6 @@ __all__ = [
     "aio",
     "connect",
     "local",
+    "restore",
     "txn",
 ]

@@ -9,6 +9,7 @@ from typing import Any, Concatenate, ParamSpec, Self, TypeVar
 
 from . import _cache, _grant, _lease, _lock, _store, _watch
 from ._engine import Steps
+from ._node import Path
 from ._steps import block
 from ._values import Change, Text, encode, prefix_range
 
@@ -208,6 +209,10 @@ class Client(_store.Store):
     compact = _method(_store.compact)
     txn = _method(_store.txn)
     status = _method(_store.status)
+    members = _method(_store.members)
+    remove_member = _method(_store.remove_member)
+    finish_upgrade = _method(_store.finish_upgrade)
+    save_snapshot = _store.save_snapshot
     _holder = _method(_grant.holder)
     _lease_find = _method(_lease.find)
 
@@ -341,3 +346,18 @@ def connect(
     endpoint serves. `discovery=False` or DRAX_DISCOVERY=off turns that off.
     """
     return Client(endpoints, timeout=timeout, discovery=discovery)
+
+
+class Node(_store.Embedding, Client):
+    """A client with its own node in this process, which stops when it is closed. See `open`."""
+
+    wait_ready = _method(_store.wait_ready)
+
+
+def open(home: Path, *, timeout: float = 5, **settings: object) -> Node:
+    """Starts a node with the data directory `home`. It does not wait for a quorum.
+
+    `settings` are draxd's flags, with underscores. For a cluster, give each node its own address in
+    `addr`, and all addresses in `peer`. Without either, the node binds no port.
+    """
+    return Node(home, timeout=timeout, **settings)

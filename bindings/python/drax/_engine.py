@@ -18,6 +18,7 @@ from typing import Any, ClassVar, NamedTuple, Protocol, Self, TypeVar
 from . import _native
 from ._handle import Handle
 from ._native import Kind, ffi, lib, text_of
+from ._node import EmbeddedNode
 from ._values import Result, milliseconds
 from .errors import Closed, Error, Usage
 
@@ -51,13 +52,19 @@ Steps = Generator[Wait, None, T]
 class Engine:
     exiting_thread: ClassVar[int | None] = None  # the thread that closes the clients at exit
 
-    def __init__(self, endpoints: str | None, timeout: float, discovery: bool | None) -> None:
+    def __init__(
+        self, target: EmbeddedNode | str | None, timeout: float, discovery: bool | None
+    ) -> None:
         timeout_ms = milliseconds(timeout, "timeout")
-        self.client = _client_new(endpoints)
+        self._node: EmbeddedNode | None = None
+        if isinstance(target, EmbeddedNode):
+            self._node, self.client, self.endpoints = target, target.client, target.home
+        else:
+            self.client = _client_new(target)
+            self.endpoints = text_of(self.client.call(lib.drax_endpoints))
         self.client.call(lib.drax_timeout_set, timeout_ms)
         if discovery is not None:
             self.client.call(lib.drax_discovery_set, bool(discovery))
-        self.endpoints = text_of(self.client.call(lib.drax_endpoints))
         self.timeout = timeout_ms / 1000
         self.at_close: set[Callable[[], object]] = set()
         self.closed = False
@@ -70,6 +77,8 @@ class Engine:
         if self.closed:
             raise Closed(_CLOSED)
         if self._process != os.getpid():
+            if self._node:
+                self._node.check_process()
             self.client.close_inherited("it belongs to the parent process")
             self.check(self.client.call(lib.drax_thread_start, lib.DRAX_THREAD_DRIVES))
             self.started, self._process = time.monotonic(), os.getpid()
@@ -79,6 +88,8 @@ class Engine:
         if code < 0:
             detail = _native.detail_new()
             self.client.call(lib.drax_error_detail, detail, len(detail))
+            if self._node:
+                self._node.check_failure()
             raise Error.of(code, text_of(detail))
 
     def open(self, kind: Kind, constructor: Any, *arguments: Any) -> Handle:
@@ -145,6 +156,8 @@ class Engine:
             _engines.discard(self)
             self.notify(ffi.NULL)
             self.client.close_all(_CLOSED)
+            if self._node:
+                self._node.close()
 
 
 class Future:
@@ -202,5 +215,6 @@ _engines: set[Engine] = set()
 @atexit.register
 def _all_close() -> None:
     Engine.exiting_thread = threading.get_native_id()
-    for engine in _engines.copy():
+    # Nodes come last, because other clients may need them to release their locks.
+    for engine in sorted(_engines.copy(), key=lambda each: each._node is not None):
         engine.close()

@@ -57,9 +57,11 @@ def text_of(pointer: Any) -> str:
     return ffi.string(pointer).decode("utf-8", "replace")
 
 
-def _symbols() -> Any:
-    library = load("libdrax.so.0")
-    names = [name for name in dir(library) if not name.startswith("drax_node_")]
+@functools.cache
+def symbols(*, node: bool) -> Any:
+    """The functions of libdrax, or those of libdrax_node, which most programs never load."""
+    library = load("libdrax_node.so.0" if node else "libdrax.so.0")
+    names = [name for name in dir(library) if name.startswith("drax_node_") == node]
     try:
         return types.SimpleNamespace(**{name: getattr(library, name) for name in names})
     except AttributeError as error:
@@ -67,7 +69,7 @@ def _symbols() -> Any:
         raise ImportError(f"the libdrax that was found is too old: {version}") from error
 
 
-lib = _symbols()
+lib = symbols(node=False)
 
 
 class Kind(NamedTuple):

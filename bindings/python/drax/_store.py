@@ -5,8 +5,9 @@ import time
 from collections.abc import Iterable, Iterator
 from typing import Any, SupportsIndex
 
+from . import _node
 from . import txn as parts
-from ._engine import Engine, Steps
+from ._engine import Engine, Steps, Wait
 from ._native import lib
 from ._values import (
     Change,
@@ -17,6 +18,7 @@ from ._values import (
     all_of,
     change_of,
     encode,
+    milliseconds,
     number,
     optional,
     pair_of,
@@ -29,6 +31,7 @@ from .errors import Compacted, KeyNotFound, LockLost, Timeout
 Endpoints = str | os.PathLike[str] | Iterable[str] | None
 
 _KEY_BYTES_MAX = 4096
+_READY_POLL_S = 0.02
 
 
 class Store:
@@ -50,6 +53,19 @@ class Store:
 
     def __repr__(self) -> str:
         return f"<drax client of {self.endpoints}>"
+
+
+class Embedding(Store):
+    """The base of the blocking and the asyncio node."""
+
+    def __init__(self, home: _node.Path, *, timeout: float = 5, **settings: object) -> None:
+        milliseconds(timeout, "timeout")  # an invalid one must not leave a node running
+        self._node = _node.EmbeddedNode(home, settings)
+        self._engine = Engine(self._node, timeout, None)
+
+    def explain(self) -> str:
+        """A sentence for people about the node's state, such as why it knows no leader."""
+        return self._node.explain()
 
 
 def _endpoints_text(endpoints: Endpoints) -> str | None:
@@ -436,3 +452,37 @@ def compact(self: Store, revision: int, *, timeout: float | None = None) -> Step
 def status(self: Store, *, timeout: float | None = None) -> Steps[Result]:
     """Returns the status of a node at one of the given endpoints, and of its cluster."""
     return _read(self, "status", timeout=timeout)
+
+
+def members(self: Store, *, timeout: float | None = None) -> Steps[list[Result]]:
+    """Returns the cluster's members, each with "id", "addr", "raft_addr" and "role"."""
+    return (yield from _read(self, "member_list", timeout=timeout))["members"]
+
+
+def remove_member(self: Store, member: int, *, timeout: float | None = None) -> Steps[None]:
+    """Removes the member with this id. Raises InvalidArgument if that would lose the quorum."""
+    yield from self._engine.call("member_remove", lib.DRAX_ONCE, [number(member, "id")], timeout)
+
+
+def finish_upgrade(self: Store, *, timeout: float | None = None) -> Steps[int]:
+    """Raises the cluster version, and returns it. Afterwards no node can be downgraded."""
+    return (yield from self._engine.call("upgrade_finish", lib.DRAX_ONCE, [], timeout))["level"]
+
+
+def save_snapshot(self: Store, file: _node.Path) -> int:
+    """Saves a verified backup for `drax.restore`, and returns its revision."""
+    self._engine.enter()
+    return _node.save(self._engine.client, file)
+
+
+def wait_ready(self: Embedding, *, voters: int = 0, timeout: float | None = None) -> Steps[None]:
+    """Waits until the node is a member and knows a leader, or raises Timeout with the reason.
+
+    `voters`: it must also be one of at least so many voters, which need not all be up.
+    """
+    deadline = time.monotonic() + self._engine.seconds(timeout)
+    self._engine.enter()
+    while not self._node.is_ready(number(voters, "voters", 0)):
+        if time.monotonic() >= deadline:
+            raise Timeout(self.explain())
+        yield Wait(self._engine, self._engine.client.out, _READY_POLL_S)  # nothing reports this

@@ -13,10 +13,11 @@ from typing import Any, Concatenate, ParamSpec, Self, TypeVar
 
 from . import _cache, _grant, _lease, _lock, _store, _watch
 from ._engine import Steps
+from ._node import Path
 from ._steps import suspend
 from ._values import Change, Text, encode, prefix_range
 
-__all__ = ["Cache", "Client", "Election", "Grant", "Lease", "Lock", "Watch", "connect"]
+__all__ = ["Cache", "Client", "Election", "Grant", "Lease", "Lock", "Node", "Watch", "connect"]
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -213,6 +214,9 @@ class Client(_store.Store):
     compact = _method(_store.compact)
     txn = _method(_store.txn)
     status = _method(_store.status)
+    members = _method(_store.members)
+    remove_member = _method(_store.remove_member)
+    finish_upgrade = _method(_store.finish_upgrade)
     _holder = _method(_grant.holder)
     _lease_find = _method(_lease.find)
 
@@ -300,6 +304,10 @@ class Client(_store.Store):
         """A cache of a directory, for `await` or `async with`."""
         return Cache(self, directory, timeout)
 
+    async def save_snapshot(self, file: Path) -> int:
+        """As `drax.Client.save_snapshot`. It runs in a thread, and continues if it is cancelled."""
+        return await asyncio.to_thread(_store.save_snapshot, self, file)
+
     async def close(self) -> None:
         """Releases the client's locks. Calls that are still waiting raise Closed."""
         await asyncio.to_thread(self._engine.close)
@@ -316,3 +324,14 @@ def connect(
 ) -> Client:
     """As `drax.connect`. It does not wait, so it needs no `await`."""
     return Client(endpoints, timeout=timeout, discovery=discovery)
+
+
+class Node(_store.Embedding, Client):
+    """As `drax.Node`."""
+
+    wait_ready = _method(_store.wait_ready)
+
+
+def open(home: Path, *, timeout: float = 5, **settings: object) -> Node:
+    """As `drax.open`. It does not wait for the cluster, so it needs no `await`."""
+    return Node(home, timeout=timeout, **settings)

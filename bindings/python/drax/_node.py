@@ -1,0 +1,145 @@
+"""Wraps libdrax_node: a node in this process, its log, and snapshot files."""
+
+import contextlib
+import logging
+import os
+import threading
+from collections.abc import Iterator
+from typing import Any
+
+from ._handle import Handle
+from ._native import CLIENT, Kind, Owned, check, detail_new, ffi, symbols, text_of
+from ._sleep import LONGEST_S, sleep
+from .errors import Closed, Timeout, Usage
+
+Path = str | os.PathLike[str]
+
+_NODE = ffi.typeof("drax_node_t **")
+_OPTIONS = ffi.typeof("drax_node_options_t **")
+_REVISION = ffi.typeof("uint64_t *")
+_PIPE_BYTES = 1 << 20  # all that a pipe can hold, so that no read ends within a line
+_LAST_LINES_S = 2  # limited, because a signal handler may close a node from within `logging`
+
+
+class _Log:
+    """A pipe, and a thread that passes its lines to `logging`. The node never waits for Python."""
+
+    def __init__(self) -> None:
+        self._reader, self.fd = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
+        self._closing = False
+        self._thread = threading.Thread(target=self._run, name="drax log", daemon=True)
+        self._thread.start()
+
+    def _run(self) -> None:
+        with open(self._reader, "rb", buffering=0) as pipe:
+            last = False
+            while not last:
+                sleep(self._reader, 0 if self._closing else LONGEST_S)
+                last = self._closing
+                for line in filter(None, (pipe.read(_PIPE_BYTES) or b"").splitlines()):
+                    level, _, text = line.decode(errors="replace").partition(" ")
+                    logging.getLogger("drax").log(getattr(logging, level.upper()), "%s", text)
+
+    def close(self) -> None:
+        self._closing = True
+        with contextlib.suppress(OSError):  # the thread is awake, or has ended
+            os.write(self.fd, b"\n")  # closing would not wake it while a forked child has the pipe
+        os.close(self.fd)
+        with contextlib.suppress(RuntimeError):  # a `__del__` method can run in that thread
+            self._thread.join(_LAST_LINES_S)
+
+
+def _text(value: object) -> bytes:
+    """A setting or a path, as draxd's command line would have it."""
+    if isinstance(value, bool):
+        return b"on" if value else b"off"
+    if isinstance(value, (list, tuple)):
+        return b",".join(map(_text, value))
+    text = os.fsencode(value if isinstance(value, (bytes, os.PathLike)) else str(value))
+    if b"\0" in text:
+        raise Usage("a setting or a path must not contain NUL")
+    return text
+
+
+@contextlib.contextmanager
+def _options(home: Path, settings: dict[str, object], log: _Log) -> Iterator[Any]:
+    lib = symbols(node=True)
+    with Owned(Kind(_OPTIONS, lib.drax_node_options_destroy), lib.drax_node_options_new()) as out:
+        for name, value in [*settings.items(), ("home", os.fspath(home))]:
+            if value is not None:
+                flag = _text(name.replace("_", "-"))
+                check(lib.drax_node_options_set(out[0], flag, _text(value)))
+        lib.drax_node_options_log_pipe_set(out[0], log.fd)
+        yield out[0]
+
+
+class EmbeddedNode:
+    """A running node. An Engine takes over its `client`, and closes the node after the client."""
+
+    def __init__(self, home: Path, settings: dict[str, object]) -> None:
+        self.home = os.path.abspath(home)
+        self._lib, self._process, self._log = symbols(node=True), os.getpid(), _Log()
+        self._node, self.client = Handle(Kind(_NODE, self._stop)), Handle(CLIENT)
+        unbound, detail = not (settings.get("addr") or settings.get("peer")), detail_new()
+        try:
+            with _options(home, settings, self._log) as options:
+                self._lib.drax_node_options_unbound_set(options, unbound)
+                code = self._lib.drax_node_start(self._node.out, options, detail, len(detail))
+            check(code, text_of(detail))
+            check(self._node.call(self._lib.drax_node_store, self.client.out))
+        except BaseException:
+            self.close()
+            raise
+
+    def check_process(self) -> None:
+        if self._process != os.getpid():
+            advice = f"a worker reaches it with drax.connect({self.home!r})"
+            raise Closed(f"the node runs only in the process that opened it; {advice}")
+
+    def check_failure(self) -> None:
+        """Raises the reason why the node has ended by itself, if it has."""
+        detail = detail_new()
+        code = self._node.call(self._lib.drax_node_end_wait, 0, detail, len(detail))
+        if code != Timeout.code:
+            check(code, text_of(detail))
+
+    def is_ready(self, voters: int) -> bool:
+        self.check_failure()
+        if voters:
+            return self._node.call(self._lib.drax_node_voters_wait, voters, 0) == 0
+        return self._node.call(self._lib.drax_node_ready_wait, 0) == 0
+
+    def explain(self) -> str:
+        self.check_process()
+        text = detail_new()
+        self._node.call(self._lib.drax_node_explain, text, len(text))
+        return text_of(text)
+
+    def close(self) -> None:
+        self._node.close_all("the node is closed")
+
+    def _stop(self, node: Any) -> None:
+        if self._process == os.getpid():
+            self._lib.drax_node_stop(node)
+            self._log.close()
+
+
+def _file_call(source: Any, function: Any, file: Path) -> int:
+    revision, detail = ffi.new(_REVISION), detail_new()
+    code = function(source, _text(os.fspath(file)), revision, detail, len(detail))
+    check(code, text_of(detail))
+    return revision[0]
+
+
+def save(client: Handle, file: Path) -> int:
+    return client.call(_file_call, symbols(node=True).drax_node_snapshot_save, file)
+
+
+def restore(file: Path, home: Path) -> int:
+    """Creates the data directory `home` from a backup, and returns its revision.
+
+    Restore only one node, and let the others join it with empty directories, because each restored
+    directory is a cluster of its own.
+    """
+    with contextlib.closing(_Log()) as log, _options(home, {}, log) as options:
+        return _file_call(options, symbols(node=True).drax_node_restore_by_clock, file)

@@ -1,0 +1,144 @@
+"""A lasting node inside the program."""
+
+import asyncio
+import contextlib
+import os
+import pathlib
+import socket
+import subprocess
+import sys
+import tempfile
+import threading
+import unittest
+from typing import Any
+
+import drax
+
+PATIENCE_S = 60
+
+EXIT = """
+import logging, threading
+logging.basicConfig(level=logging.INFO, stream=sys.stdout)
+db = drax.open(sys.argv[1], timeout=60)
+grant = db.acquire("own", ttl=3600)
+other = drax.connect(db.endpoints, timeout=60)
+other_grant = other.acquire("other", ttl=3600)
+threading.Thread(target=list, args=[db.watch("k")], daemon=True).start()
+threading.Thread(target=lambda: db.wait_ready(voters=3), daemon=True).start()
+"""
+FAILURE = """
+import resource
+logging.disable()
+db = drax.open(sys.argv[1], timeout=60)
+db.put("k", "before")
+resource.setrlimit(resource.RLIMIT_FSIZE, (1, 1))  # every write to a file fails
+for call in (lambda: db.put("k", "after"), lambda: db.get("k"), db.wait_ready):
+    try:
+        call()
+    except drax.Storage as error:
+        print(error)
+"""
+FORK = """
+db = drax.open(sys.argv[1], timeout=60)
+grant = db.acquire("lock", ttl=3600)
+if os.fork() == 0:
+    for call in (lambda: db.get("k"), lambda: db.watch("k"), db.wait_ready, db.explain):
+        try:
+            call()
+        except drax.Closed as error:
+            print(error)
+    drax.connect(db.endpoints, timeout=60).put("k", "child")
+    sys.exit()
+assert os.wait()[1] == 0 and db.get("k") == b"child"
+db.put("k", "parent", fence=grant)
+"""
+
+
+def tcp_sockets() -> set[str]:
+    """Those of this process that listen."""
+    own = set()
+    for path in pathlib.Path("/proc/self/fd").iterdir():
+        with contextlib.suppress(FileNotFoundError):
+            own.add(os.readlink(path))
+    tables = pathlib.Path("/proc/net").glob("tcp*")
+    rows = [line.split() for table in tables for line in table.read_text().splitlines()]
+    return own & {f"socket:[{row[9]}]" for row in rows if row[3] == "0A"}
+
+
+class Open(unittest.TestCase):
+    def setUp(self) -> None:
+        self.top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.home = self.top / "data"
+
+    def open(self, **settings: Any) -> drax.Node:
+        return self.enterContext(drax.open(self.home, timeout=PATIENCE_S, **settings))
+
+    def address(self) -> str:
+        """Stays reserved, and a node can bind it."""
+        reservation = self.enterContext(socket.socket())
+        reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        reservation.bind(("127.0.0.1", 0))
+        return f"127.0.0.1:{reservation.getsockname()[1]}"
+
+    def program(self, text: str) -> str:
+        text = "import drax, logging, os, sys; logging.lastResort.setLevel('ERROR')" + text
+        command = [sys.executable, "-Wignore::DeprecationWarning", "-c", text, str(self.home)]
+        done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S)
+        self.assertEqual((done.returncode, done.stderr), (0, ""))
+        return done.stdout
+
+    def test_it_lasts_logs_and_binds_no_port(self) -> None:
+        sockets, threads = tcp_sockets(), set(threading.enumerate())
+        with self.assertLogs("drax") as log, self.open(history_previous=True, quota=None) as db:
+            index = db.put("k", "old")
+            db.put("k", "new")
+            self.assertEqual(db.get("k", revision=index), b"old")
+            self.assertLessEqual(tcp_sockets(), sockets)
+        self.assertRegex("".join(log.output), "INFO:drax:raft: .*leader")
+        self.assertLessEqual(set(threading.enumerate()), threads)
+        self.assertRaises(drax.Closed, db.get, "k")
+        self.assertEqual(self.open().get("k"), b"new")
+        self.assertNotIn("open", drax.__all__ + drax.aio.__all__)
+
+    def test_a_refused_start_leaves_nothing_running(self) -> None:
+        self.assertRaisesRegex(drax.Usage, "no-such", self.open, no_such=1)
+        self.assertRaisesRegex(drax.Usage, "NUL", self.open, key="a\0b")
+        self.assertRaises(drax.Usage, drax.open, self.home, timeout=-1)
+        self.open().wait_ready(voters=1)
+
+    def test_it_starts_without_a_quorum(self) -> None:
+        peers, sockets = [self.address(), self.address()], tcp_sockets()
+        db = self.open(addr=peers[0], raft_addr=self.address(), peer=peers, log_level="error")
+        self.assertTrue(tcp_sockets() - sockets)
+        self.assertRaises(drax.Timeout, db.wait_ready, timeout=0.1)
+        with drax.open(self.top / "b", addr=peers[1], raft_addr=self.address(), peer=peers):
+            db.wait_ready(voters=2)
+            ids = {member["addr"]: member["id"] for member in db.members()}
+            db.remove_member(ids[peers[1]])
+        self.assertEqual([member["addr"] for member in db.members()], peers[:1])
+
+    def test_calls_raise_the_failure_of_the_node(self) -> None:
+        self.assertEqual(self.program(FAILURE).count("storage: cannot go on"), 3)
+
+    def test_asyncio_and_a_backup(self) -> None:
+        backup = self.top / "backup"
+
+        async def save() -> None:
+            async with drax.aio.open(self.top / "old", timeout=PATIENCE_S) as db:
+                await db.wait_ready(voters=1)
+                self.assertEqual(await db.finish_upgrade(), (await db.status())["level"])
+                self.assertEqual(await db.put("k", "v"), await db.save_snapshot(backup))
+
+        asyncio.run(save())
+        self.assertRaises(drax.InUse, drax.restore, backup, self.top / "old")
+        revision = drax.restore(backup, self.home)
+        db = self.open()
+        self.assertEqual((db.get("k"), db.put("k", "w")), (b"v", revision + 1))
+        self.assertRaisesRegex(drax.Storage, "cannot write", db.save_snapshot, backup / "below")
+
+    def test_the_interpreter_exits_and_releases_its_locks(self) -> None:
+        self.assertIn("INFO:drax:", self.program(EXIT))
+        self.assertEqual(self.open().list(), [])
+
+    def test_a_forked_child_is_told_how_to_connect(self) -> None:
+        self.assertEqual(self.program(FORK).count(f"drax.connect('{self.home}')"), 4)
