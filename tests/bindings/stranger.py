@@ -122,10 +122,12 @@ def variables(endpoints: str = "") -> dict[str, str]:
 class Program:
     """A program that runs until its test ends, and exchanges lines with the test."""
 
-    def __init__(self, test: DraxTestCase, endpoints: str, *command: Word) -> None:
+    def __init__(
+        self, test: DraxTestCase, endpoints: str, *command: Word, env: dict[str, str] | None = None
+    ) -> None:
         self.process = subprocess.Popen(
-            ["setpriv", "--pdeathsig", "KILL", "--", *command],
-            env=environment(variables(endpoints)),
+            ["setpriv", "--pdeathsig", "KILL", "--", "env", "--default-signal=INT", *command],
+            env=environment(env or variables(endpoints)),
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             text=True,

@@ -5,7 +5,8 @@ import textwrap
 import tomllib
 
 from harness import DraxTestCase
-from stranger import SOURCE, Program, go, python, run, variables
+from replicas import Replicas
+from stranger import SOURCE, Program, go, libraries, python, run, top, variables
 
 PYTHON, GO = SOURCE / "bindings/python", SOURCE / "bindings/go"
 SHORT = ("watch", "lock", "elect")
@@ -48,6 +49,26 @@ class Manual(DraxTestCase):
         self.assertEqual(classes, [(name.title().replace("_", ""), code) for name, code in codes])
         version = tomllib.loads((PYTHON / "pyproject.toml").read_text())["project"]["version"]
         self.assertIn(f"project(drax VERSION {version} ", (SOURCE / "CMakeLists.txt").read_text())
+
+    def test_the_readme_embeds_a_node_in_three_lines(self) -> None:
+        screen = "\n".join((SOURCE / "README.md").read_text().splitlines()[:24])
+        (program,) = re.findall(r"```python\n(.*?)```", screen, re.S)
+        self.assertEqual(program.count("\n"), 3)
+        run(*python(), "-c", program, env=variables())
+        read = "import drax; print(drax.open('data', timeout=60).get('color'))"
+        self.assertEqual(run(*python(), "-c", read, env=variables()), "b'blue'\n")
+
+    def test_replica_in_python(self) -> None:
+        example = *python(), PYTHON / "examples/replica.py"
+        Replicas(self, example, python(), variables()).failover_check()
+
+    def test_replica_in_c(self) -> None:
+        source, program = SOURCE / "docs/examples/replica.c", top() / "replica"
+        flags = f"-I{SOURCE}/include", f"-L{libraries()}", "-ldrax_node", "-ldrax"
+        run("cc", "-Wall", "-Wextra", "-Werror", source, "-o", program, *flags)
+        replicas = Replicas(self, [program], python(), variables())
+        replicas.failover_check()
+        replicas.lone_start_check("green")
 
     def test_watch(self) -> None:
         node = self.node()

@@ -94,6 +94,8 @@ class TestPages(Installed):
             if block.reason:
                 form = "run in another form" if block.commands else "not run"
                 print(f"{where} is {form}: {block.reason}")
+            elif name == "README.md" and block.text.startswith("import drax"):
+                print(f"{where} is run by tests/bindings/test_manual.py")
             elif block.language in FILES:
                 files.add(block_file(block))
                 shell.save(block_file(block), block.text)
