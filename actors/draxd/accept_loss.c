@@ -10,6 +10,7 @@
 #include "store/home/accept.h"
 #include "store/home/claim.h"
 #include "store/home/contents.h"
+#include "store/home/etcd_data.h"
 
 #define DETAIL_BYTES (LIMIT_PATH_BYTES + 256)
 
@@ -54,6 +55,8 @@ static int decision_record(const settings_t *settings, char detail[DETAIL_BYTES]
 static int set_aside(const char *home, char detail[DETAIL_BYTES]) {
     char old[LIMIT_PATH_BYTES];
     int rc = locks_take(home, false, detail);
+    if (rc == 0)
+        rc = home_takeover_check(home, detail, DETAIL_BYTES);
     if (rc == 0)
         rc = home_set_aside(home, old, detail, DETAIL_BYTES);
     if (rc == 0 && old[0])

@@ -8,10 +8,12 @@
 #include <unistd.h>
 
 #include "actors/draxd/etcd_config.h"
+#include "actors/draxd/notify.h"
 #include "broker/address.h"
 #include "broker/error.h"
 #include "store/home/etcd_data.h"
 #include "store/home/keyed.h"
+#include "store/home/takeover.h"
 
 /* The container image sets DRAX_KEY to this, and it is not on etcd's volume. */
 #define IMAGE_KEY "/var/lib/drax/drax.key"
@@ -77,6 +79,21 @@ static const char *several_check(const settings_t *settings, const etcd_start_t 
     return NULL;
 }
 
+/* Converting a large database can take longer than systemd allows for a start. */
+static void start_extend(void *notify) {
+    notify_starting(notify);
+}
+
+/* Takes over any data of etcd in the data directory, or refuses it. */
+static int etcd_data_take(const settings_t *settings, const log_t *log, char *detail,
+                          size_t detail_size) {
+    notify_t notify = notify_open();
+    int rc = home_take_over(settings, log, start_extend, &notify, detail, detail_size);
+    if (notify.fd >= 0)
+        (void) close(notify.fd);
+    return rc ? rc : home_etcd_data_check(settings->home, detail, detail_size);
+}
+
 static void setting_append(void *line, const char *name, const char *value) {
     size_t used = strlen(line);
     snprintf((char *) line + used, LIMIT_LOG_LINE_BYTES - used, " --%s=%s", name, value);
@@ -101,10 +118,10 @@ int as_etcd_load(settings_t *out, char *const *words, char *detail, size_t detai
     int rc = settings_read(out, &start, words, detail, detail_size);
     if (rc || out->command != SETTINGS_RUN)
         return rc;
-    if (home_etcd_data_check(out->home, detail, detail_size) != 0)
-        return DRAX_ECONFIG;
     log_t log = settings_log(out, actor_name(ACTOR_SUPERVISOR));
     log.level = LOG_LEVEL_INFO; /* whoever expects etcd must learn that this is Drax */
+    if (etcd_data_take(out, &log, detail, detail_size) != 0)
+        return DRAX_ECONFIG;
     if (strcmp(out->key, IMAGE_KEY) == 0 && access(IMAGE_KEY, F_OK) != 0) {
         log_info(&log, "ignoring the image's DRAX_KEY, because " IMAGE_KEY " does not exist");
         out->key[0] = '\0';

@@ -12,8 +12,8 @@
 /* etcd's part of argv, if the program or its first argument is named etcd. Otherwise NULL. */
 char *const *as_etcd_words(char *const *argv);
 
-/* As settings_load, for those words. Logs the result. It changes no file, except for the mode of a
- * single member's own cluster secret file. */
+/* As settings_load, for those words. Logs the result. For a single member, it also takes over
+ * etcd's data (takeover.h), and resets the mode of the member's own cluster secret file. */
 int as_etcd_load(settings_t *out, char *const *words, char *detail, size_t detail_size);
 
 #endif

@@ -89,6 +89,13 @@ uint64_t protobuf_number(slice_t message, unsigned field) {
     return field_find(&message, field, TYPE_VARINT, &found) ? found.number : 0;
 }
 
+bool protobuf_number_next(slice_t *rest, unsigned field, uint64_t *out) {
+    field_t found = {0};
+    bool present = field_find(rest, field, TYPE_VARINT, &found);
+    *out = present ? found.number : 0;
+    return present;
+}
+
 bool protobuf_next(slice_t *rest, unsigned field, slice_t *out) {
     field_t found = {0};
     bool present = field_find(rest, field, TYPE_BYTES, &found);

@@ -31,5 +31,7 @@ uint64_t protobuf_number(slice_t message, unsigned field);
 slice_t protobuf_bytes(slice_t message, unsigned field);
 /* Takes the next element of a repeated field of messages off `rest`. False if none is left. */
 bool protobuf_next(slice_t *rest, unsigned field, slice_t *out);
+/* The same for a repeated field of numbers that is not packed. */
+bool protobuf_number_next(slice_t *rest, unsigned field, uint64_t *out);
 
 #endif

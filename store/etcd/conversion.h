@@ -25,6 +25,7 @@ typedef struct conversion {
     bool spares_disk;      /* they leave a tenth of their volume free, or 1 GiB if that is less */
     size_t sort_bytes;     /* of memory for sorting; 0: CONVERSION_SORT_BYTES */
     bool hash_optional;    /* etcd's file may lack its hash, as member/snap/db does */
+    bool taken_over;       /* it is member/snap/db, has all writes, and its node starts next */
     observer_t observer;
     /* The part of the whole work that conversion_progress is about; 0 and 0 for all of it. */
     unsigned from_percent, to_percent;

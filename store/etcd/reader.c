@@ -108,6 +108,8 @@ static int hash_check(etcd_reader_t *self, spool_t *file) {
 }
 
 static int missing_hash_accept(etcd_reader_t *self) {
+    if (self->conversion->taken_over)
+        return 0;
     if (!self->conversion->hash_optional)
         return conversion_fail(
             self->conversion, DRAX_ECORRUPT,

@@ -107,7 +107,7 @@ int home_owner_apply(const char *home, char *detail, size_t detail_size) {
 
 /* ---- setting data aside ---- */
 
-static bool data_exists(int home) {
+bool home_data_exists(int home) {
     struct stat status;
     for (size_t i = 0; i < DATA_NAMES; i++)
         if (!belongs_to_etcd(home, data_names[i]) &&
@@ -127,22 +127,29 @@ static int old_create(int home, char *name, size_t name_size) {
     }
 }
 
-static bool entry_move(int home, int old, const char *name) {
-    return belongs_to_etcd(home, name) || renameat(home, name, old, name) == 0 || errno == ENOENT;
+static bool entry_move(int from, int to, const char *name) {
+    return belongs_to_etcd(from, name) || renameat(from, name, to, name) == 0 || errno == ENOENT;
 }
 
 /* Moves all of the data, or moves back what it has moved. */
-static bool data_move(int home, int old) {
+static bool data_move(int from, int to) {
     size_t moved = 0;
-    while (moved < DATA_NAMES && entry_move(home, old, data_names[moved]))
+    while (moved < DATA_NAMES && entry_move(from, to, data_names[moved]))
         moved++;
-    if (moved == DATA_NAMES && fsync(old) == 0 && fsync(home) == 0)
+    if (moved == DATA_NAMES && fsync(to) == 0 && fsync(from) == 0)
         return true;
     int error = errno;
     while (moved-- > 0)
-        (void) renameat(old, data_names[moved], home, data_names[moved]);
+        (void) renameat(to, data_names[moved], from, data_names[moved]);
     errno = error;
     return false;
+}
+
+int home_data_move_up(int home, const char *name) {
+    int below = directory_open(home, name, O_NOFOLLOW);
+    bool ok = below >= 0 && fsync(below) == 0 && fsync(home) == 0 && data_move(below, home);
+    close_quietly(below);
+    return ok ? 0 : DRAX_EIO;
 }
 
 /* `name` gets the name of the new subdirectory. */
@@ -159,7 +166,7 @@ static bool data_set_aside(int home, char *name, size_t name_size) {
 int home_set_aside(const char *home, char out[LIMIT_PATH_BYTES], char *detail, size_t detail_size) {
     char name[32] = "";
     int fd = directory_open(AT_FDCWD, home, 0);
-    bool ok = fd >= 0 && (!data_exists(fd) || data_set_aside(fd, name, sizeof name));
+    bool ok = fd >= 0 && (!home_data_exists(fd) || data_set_aside(fd, name, sizeof name));
     int rc = ok ? 0 : fail("move the data in", home, detail, detail_size);
     out[0] = '\0';
     if (ok && name[0])

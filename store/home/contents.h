@@ -7,6 +7,7 @@
 #ifndef DRAX_STORE_HOME_CONTENTS_H
 #define DRAX_STORE_HOME_CONTENTS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "broker/limits.h"
@@ -15,6 +16,13 @@
  * Afterwards `home` counts as empty. `out` is "" if there was no data. DRAX_EIO: the data is
  * still in its place. */
 int home_set_aside(const char *home, char out[LIMIT_PATH_BYTES], char *detail, size_t detail_size);
+
+/* Whether the open directory `home` has anything that home_set_aside would move. Needs no lock. */
+bool home_data_exists(int home);
+
+/* Durably moves a node's data from the subdirectory `name` into the open directory `home`, after it
+ * has synced both. Repeat the call after an interruption. DRAX_EIO, with errno. */
+int home_data_move_up(int home, const char *name);
 
 /* If this process is root and `home` belongs to another user, gives that user the node's files that
  * root has created, so that a node which runs as that user can open them. Does nothing if root is

@@ -113,7 +113,19 @@ static int new_home_check(const char *home, char *detail, size_t detail_size) {
     return DRAX_ECONFIG;
 }
 
+int home_takeover_check(const char *home, char *detail, size_t detail_size) {
+    if (!exists(home, TAKEOVER_MARK "/"))
+        return 0;
+    snprintf(detail, detail_size,
+             "the takeover of etcd's data in %s is unfinished. To finish it, start Drax in the "
+             "place of etcd again, as a single member",
+             home);
+    return DRAX_ECONFIG;
+}
+
 int home_etcd_data_check(const char *home, char *detail, size_t detail_size) {
+    if (home_takeover_check(home, detail, detail_size) != 0)
+        return DRAX_ECONFIG;
     bool has_node = exists(home, "identity") || exists(home, "journal");
     bool had_node = exists(home, "old-1/identity"); /* where the first set-aside has moved it */
     if ((has_node || had_node) && !has_member_directory(home))
@@ -123,8 +135,8 @@ int home_etcd_data_check(const char *home, char *detail, size_t detail_size) {
     snprintf(detail, detail_size,
              "%s has both Drax's data and etcd's directory member/, and either may be the one "
              "that you want. To keep Drax's data, move member/ elsewhere. To keep etcd's, move "
-             "Drax's files away with draxd set-aside --home %s, and then start etcd, or "
-             "restore its snapshot in a new directory (see MIGRATING.md)",
+             "Drax's files away with draxd set-aside --home %s, and then start etcd or Drax in "
+             "its place, or restore etcd's snapshot in a new directory (see MIGRATING.md)",
              home, home);
     return DRAX_ECONFIG;
 }

@@ -10,10 +10,18 @@
 
 /* etcd keeps all its data in a subdirectory of this name. */
 #define ETCD_MEMBER_NAME "member"
+/* The subdirectory in which draxd converts etcd's data (takeover.h). */
+#define TAKEOVER_NAME "drax-takeover"
+#define TAKEOVER_MARK TAKEOVER_NAME "/" ETCD_MEMBER_NAME
+
+/* Returns DRAX_ECONFIG, with advice in `detail`, if TAKEOVER_MARK is a directory, because `home`
+ * may then have only a part of its files. Returns 0 otherwise. */
+int home_takeover_check(const char *home, char *detail, size_t detail_size);
 
 /* Returns DRAX_ECONFIG, with advice in `detail`, if `home` is etcd's data directory. Unless a node
  * has had its data there, the same goes for a part of such a directory, and for its parent. A
- * directory that cannot be read is judged by its name. Returns 0 otherwise. Changes nothing. */
+ * directory that cannot be read is judged by its name. Also fails as home_takeover_check does.
+ * Returns 0 otherwise. Changes nothing. */
 int home_etcd_data_check(const char *home, char *detail, size_t detail_size);
 
 /* Durably creates the plain file ETCD_MEMBER_NAME, on which etcd fails to start, unless it exists.

@@ -239,7 +239,7 @@ int home_restore(const settings_t *settings, const char *file, revision_jump_t j
     }
     if (rc && self.begun)
         home_undo(&self, found);
-    if (rc == 0 && self.keyed && self.file.of_etcd)
+    if (rc == 0 && self.keyed && self.file.of_etcd && !conversion->taken_over)
         conversion_warn(
             &self.file.conversion,
             "authentication is enabled, so the node starts only with --key FILE; if you "

@@ -47,7 +47,7 @@ class BesideEtcd(MembersTestCase):
         etcd.login_require("app", "pw", "app/")
         etcd.ctl("snapshot", "save", f"{etcd.base}/closed")
         etcd.stop()
-        member = self.member()
+        member = self.several(2)[0]
         shutil.copytree(etcd.data, member.home)
         self.assertRegex(self.refusal(member), "etcdctl snapshot save .* drax-cli snapshot restore")
         subprocess.run(["diff", "-r", etcd.data, member.home], check=True)

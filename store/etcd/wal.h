@@ -1,0 +1,27 @@
+/* wal.h: finds out from etcd's write-ahead log where it ends, and who the members are there.
+ *
+ *   member/snap/TERM-INDEX.snap   = SnapshotFile     the members at INDEX
+ *   member/wal/SEQUENCE-INDEX.wal = frame* zero*
+ *   frame = size:u56 flags:u8 Record padding         little-endian, and padded to 8 bytes
+ *
+ * Capitals are protobuf messages. An entry replaces all earlier ones with the same or a higher
+ * index. Checksums are not verified, because no data is taken from these files.
+ *
+ * The database lists members too, but a restore by etcd 3.4 leaves those of the old cluster there.
+ */
+#ifndef DRAX_STORE_ETCD_WAL_H
+#define DRAX_STORE_ETCD_WAL_H
+
+#include "store/etcd/conversion.h"
+
+typedef struct etcd_wal {
+    uint64_t last_index;
+    uint64_t applied_index; /* of the last entry that member/snap/db has recorded */
+    bool has_others; /* voters or learners; one that etcd has refused to add may count, too */
+} etcd_wal_t;
+
+/* `member` is the open directory member/. Fails with DRAX_ECORRUPT, DRAX_ETOOLARGE, or as the
+ * functions of spool.h do, and tells the conversion why. */
+int etcd_wal_read(int member, conversion_t *conversion, etcd_wal_t *out);
+
+#endif

@@ -1,0 +1,208 @@
+/* takeover.c: see takeover.h. */
+#include "store/home/takeover.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "broker/error.h"
+#include "store/etcd/wal.h"
+#include "store/fs/fs.h"
+#include "store/home/claim.h"
+#include "store/home/contents.h"
+#include "store/home/etcd_data.h"
+#include "store/home/restore.h"
+
+#define DATABASE ETCD_MEMBER_NAME "/snap/db"
+#define SEVERAL_ADVICE                                                                             \
+    "A restore on every member would give several stores, so restore on one member only, and "     \
+    "empty the data directories of the others. If a member's --initial-cluster lists only "        \
+    "itself, it must be that one"
+
+typedef struct takeover {
+    const settings_t *settings;
+    const log_t *log;
+    char work[LIMIT_PATH_BYTES]; /* the path of TAKEOVER_NAME */
+    conversion_t conversion;     /* has the reason for a failure */
+    int home, member, database, lock;
+    void (*progress)(void *hint);
+    void *hint;
+    unsigned percent;
+} takeover_t;
+
+static int refuse(takeover_t *self, const char *why) {
+    return conversion_fail(&self->conversion, DRAX_ECONFIG, "%s", why);
+}
+
+static int system_fail(takeover_t *self, const char *what) {
+    return conversion_fail(&self->conversion, DRAX_EIO, "cannot %s: %s", what, strerror(errno));
+}
+
+static bool is_marked(const takeover_t *self) {
+    return home_takeover_check(self->settings->home, NULL, 0) != 0;
+}
+
+/* ---- the conditions ---- */
+
+/* Keeps the database's lock, which excludes both etcd and another takeover. */
+static int conditions_check(takeover_t *self) {
+    if (self->settings->peer_count)
+        return refuse(self, "--initial-cluster names several members. " SEVERAL_ADVICE);
+    /* NFS gives an exclusive lock only to a writer. */
+    self->database = openat(self->home, DATABASE, O_RDWR | O_CLOEXEC);
+    if (self->database < 0)
+        return system_fail(self, "open " DATABASE);
+    if (flock(self->database, LOCK_EX | LOCK_NB) != 0)
+        return errno == EWOULDBLOCK ? refuse(self, "etcd or another program is still using it")
+                                    : system_fail(self, "lock " DATABASE);
+    etcd_wal_t wal;
+    int rc = etcd_wal_read(self->member, &self->conversion, &wal);
+    if (rc == 0 && wal.has_others)
+        return refuse(self, "it belongs to a cluster of several members. " SEVERAL_ADVICE);
+    if (rc || wal.applied_index == wal.last_index)
+        return rc;
+    return conversion_fail(&self->conversion, DRAX_ECONFIG,
+                           "its log ends at entry %" PRIu64 " and its database at entry %" PRIu64
+                           ", so writes could be lost. Start etcd without clients, put any key, "
+                           "stop etcd with SIGTERM, and try again",
+                           wal.last_index, wal.applied_index);
+}
+
+/* ---- the steps ---- */
+
+static void on_warning(void *hint, const char *text) {
+    const takeover_t *self = hint;
+    log_warning(self->log, "%s", text);
+}
+
+static void on_progress(void *hint, unsigned percent) {
+    takeover_t *self = hint;
+    if (percent != self->percent)
+        self->progress(self->hint);
+    self->percent = percent;
+}
+
+static int work_remove(takeover_t *self) {
+    const fs_t *fs = fs_posix();
+    if (is_marked(self))
+        return refuse(self, "etcd's files have moved to " TAKEOVER_NAME);
+    return fs->remove_tree(fs->self, self->work) ? system_fail(self, "remove " TAKEOVER_NAME) : 0;
+}
+
+/* The revision goes on without a jump, as it would if etcd were started here. */
+static int database_restore(takeover_t *self) {
+    settings_t settings = *self->settings;
+    char path[LIMIT_PATH_BYTES];
+    uint64_t revision;
+    (void) snprintf(path, sizeof path, "%.4000s/" DATABASE, settings.home);
+    memcpy(settings.home, self->work, sizeof self->work);
+    log_info(self->log, "converting etcd's database %s", path);
+    int rc = home_restore(&settings, path, (revision_jump_t){0}, &self->conversion, &revision,
+                          self->conversion.problem, sizeof self->conversion.problem);
+    if (rc == 0 && (unlinkat(self->home, TAKEOVER_NAME "/lock", 0) != 0 ||
+                    home_etcd_guard(self->work) != 0 || fsync(self->home) != 0))
+        return system_fail(self, "write to " TAKEOVER_NAME);
+    return rc;
+}
+
+/* Some file systems, such as NFS, cannot exchange names. There, nothing keeps etcd out until the
+ * supervisor has created the plain file. */
+static int member_move(takeover_t *self) {
+    const int home = self->home;
+    if (renameat2(home, ETCD_MEMBER_NAME, home, TAKEOVER_MARK, RENAME_EXCHANGE) == 0)
+        return 0;
+    bool moved = errno == EINVAL && unlinkat(home, TAKEOVER_MARK, 0) == 0 &&
+                 renameat(home, ETCD_MEMBER_NAME, home, TAKEOVER_MARK) == 0;
+    return moved ? 0 : system_fail(self, "move " ETCD_MEMBER_NAME "/");
+}
+
+/* Steps 1 and 2. */
+static int begin(takeover_t *self) {
+    int rc = conditions_check(self);
+    if (rc)
+        return rc;
+    rc = work_remove(self);
+    if (rc == 0)
+        rc = database_restore(self);
+    if (rc == 0)
+        rc = member_move(self);
+    if (rc)
+        (void) work_remove(self);
+    return rc;
+}
+
+static int stale_keep(takeover_t *self) {
+    char name[32];
+    struct stat status;
+    unsigned number = 0;
+    do
+        (void) snprintf(name, sizeof name, "before-drax-%u", ++number);
+    while (fstatat(self->home, name, &status, AT_SYMLINK_NOFOLLOW) == 0);
+    /* Before the rename, because no later start would say it. */
+    log_warning(self->log,
+                "Drax has taken over etcd's data, and keeps etcd's files in %s/%s. They are now "
+                "stale, because they get no more writes. Delete them when you no longer need them",
+                self->settings->home, name);
+    bool kept =
+        renameat(self->home, TAKEOVER_NAME, self->home, name) == 0 && fsync(self->home) == 0;
+    return kept ? 0 : system_fail(self, "rename " TAKEOVER_NAME);
+}
+
+/* Steps 3 and 4. */
+static int finish(takeover_t *self) {
+    int rc = home_lock(&self->lock, self->settings->home, "lock", self->conversion.problem,
+                       sizeof self->conversion.problem);
+    if (rc)
+        return rc;
+    if (home_data_move_up(self->home, TAKEOVER_NAME) != 0)
+        return system_fail(self, "move the files in " TAKEOVER_NAME);
+    return stale_keep(self);
+}
+
+static int steps_run(takeover_t *self) {
+    if (is_marked(self))
+        return self->settings->peer_count ? 0 : finish(self);
+    self->member =
+        openat(self->home, ETCD_MEMBER_NAME, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (self->member < 0 || faccessat(self->home, DATABASE, F_OK, 0) != 0 ||
+        home_data_exists(self->home))
+        return 0;
+    int rc = begin(self);
+    return rc ? rc : finish(self);
+}
+
+int home_take_over(const settings_t *settings, const log_t *log, void (*progress)(void *hint),
+                   void *hint, char *detail, size_t detail_size) {
+    takeover_t self = {.settings = settings,
+                       .log = log,
+                       .conversion = {.directory = settings->home,
+                                      .taken_over = true,
+                                      .observer = {on_warning, &self, on_progress, &self}},
+                       .home = open(settings->home, O_RDONLY | O_DIRECTORY | O_CLOEXEC),
+                       .member = -1,
+                       .database = -1,
+                       .lock = -1,
+                       .progress = progress,
+                       .hint = hint};
+    (void) snprintf(self.work, sizeof self.work, "%.4000s/" TAKEOVER_NAME, settings->home);
+    int rc = self.home < 0 || strlen(settings->home) > LIMIT_HOME_BYTES ? 0 : steps_run(&self);
+    if (rc)
+        (void) snprintf(
+            detail, detail_size, "cannot take over etcd's data in %s: %s. %s", settings->home,
+            self.conversion.problem[0] ? self.conversion.problem : error_text(rc),
+            faccessat(self.home, DATABASE, F_OK, 0) != 0
+                ? "The next start resumes the takeover"
+                : "etcd's files are unchanged. To move the data by hand, run etcdctl snapshot save "
+                  "FILE while etcd runs, and then drax-cli snapshot restore FILE NEW_DIRECTORY "
+                  "HOST:2380 (see MIGRATING.md)");
+    const int opened[] = {self.lock, self.database, self.member, self.home};
+    for (size_t i = 0; i < sizeof opened / sizeof *opened; i++)
+        if (opened[i] >= 0)
+            (void) close(opened[i]);
+    return rc;
+}

@@ -1,0 +1,28 @@
+/* takeover.h: converts the data directory of a single etcd, as a restore or a clean stop leaves it.
+ *
+ * A converted member could not talk to other members, and Drax cannot replay etcd's log. So etcd
+ * must have been alone, and its database must have the log's last entry.
+ *
+ *   1. The database is restored in the subdirectory TAKEOVER_NAME.
+ *   2. etcd's member/ moves in there, in exchange for the plain file that keeps etcd out.
+ *   3. Drax's files move up into the data directory.
+ *   4. The subdirectory, which is now a data directory of etcd, gets the name before-drax-N.
+ *
+ * Invariants
+ *  1. Each step is durable before the next begins, and none changes a file of etcd.
+ *  2. Until step 2, etcd may run again, so each attempt discards what an earlier one has restored.
+ *  3. From step 2 until step 4, member/ in the subdirectory marks the unfinished takeover
+ *     (home_takeover_check). Nothing else uses the data directory, and a start resumes at step 3.
+ */
+#ifndef DRAX_STORE_HOME_TAKEOVER_H
+#define DRAX_STORE_HOME_TAKEOVER_H
+
+#include "broker/config/config.h"
+
+/* Does nothing unless the data directory has etcd's member/ and no data of Drax, or an unfinished
+ * takeover. On failure, `detail` gets the reason and advice, and the data directory is either
+ * unchanged or marked. `progress` is called for each percent of the conversion. */
+int home_take_over(const settings_t *settings, const log_t *log, void (*progress)(void *hint),
+                   void *hint, char *detail, size_t detail_size);
+
+#endif
