@@ -17,15 +17,10 @@
 
 #include "broker/error.h"
 #include "store/home/etcd_data.h"
+#include "store/home/files.h"
 
 /* The deepest files are state/N/values/N.vlog. */
 #define DEPTH_MAX 4u
-
-/* A node refuses a journal without an identity. So with this order, an interrupted move leaves a
- * data directory that is neither used nor taken for an empty one. */
-static const char *const data_names[] = {"identity", "state", "members", "commit",        "synced",
-                                         "run",      "keyed", "journal", ETCD_MEMBER_NAME};
-#define DATA_NAMES (sizeof data_names / sizeof *data_names)
 
 static int fail(const char *what, const char *home, char *detail, size_t detail_size) {
     if (!detail[0])
@@ -43,11 +38,15 @@ static void close_quietly(int fd) {
     errno = error;
 }
 
-/* Whether this one of `data_names` is etcd's directory, and not the node's plain file. */
+/* Whether `name` is etcd's directory, and not the node's plain file. */
 static bool belongs_to_etcd(int home, const char *name) {
     struct stat status;
     return strcmp(name, ETCD_MEMBER_NAME) == 0 &&
            fstatat(home, name, &status, AT_SYMLINK_NOFOLLOW) == 0 && !S_ISREG(status.st_mode);
+}
+
+static bool is_data(int home, const home_file_t *file) {
+    return file->set_aside == SET_ASIDE_MOVES && !belongs_to_etcd(home, file->name);
 }
 
 /* ---- the owner ---- */
@@ -97,9 +96,8 @@ int home_owner_apply(const char *home, char *detail, size_t detail_size) {
         return 0;
     int fd = directory_open(AT_FDCWD, home, 0);
     bool ok = fd >= 0 && fstat(fd, &status) == 0 && entry_give(fd, "lock", &status, 1);
-    for (size_t i = 0; ok && i < DATA_NAMES; i++)
-        ok =
-            belongs_to_etcd(fd, data_names[i]) || entry_give(fd, data_names[i], &status, DEPTH_MAX);
+    for (size_t i = 0; ok && i < home_file_count; i++)
+        ok = !is_data(fd, &home_files[i]) || entry_give(fd, home_files[i].name, &status, DEPTH_MAX);
     ok = ok && syncfs(fd) == 0;
     close_quietly(fd);
     return ok ? 0 : fail("change the owner of the files in", home, detail, detail_size);
@@ -109,9 +107,10 @@ int home_owner_apply(const char *home, char *detail, size_t detail_size) {
 
 bool home_data_exists(int home) {
     struct stat status;
-    for (size_t i = 0; i < DATA_NAMES; i++)
-        if (!belongs_to_etcd(home, data_names[i]) &&
-            (fstatat(home, data_names[i], &status, AT_SYMLINK_NOFOLLOW) == 0 || errno != ENOENT))
+    for (size_t i = 0; i < home_file_count; i++)
+        if (is_data(home, &home_files[i]) &&
+            (fstatat(home, home_files[i].name, &status, AT_SYMLINK_NOFOLLOW) == 0 ||
+             errno != ENOENT))
             return true;
     return false;
 }
@@ -127,20 +126,21 @@ static int old_create(int home, char *name, size_t name_size) {
     }
 }
 
-static bool entry_move(int from, int to, const char *name) {
-    return belongs_to_etcd(from, name) || renameat(from, name, to, name) == 0 || errno == ENOENT;
+static bool entry_move(int from, int to, const home_file_t *file) {
+    return !is_data(from, file) || renameat(from, file->name, to, file->name) == 0 ||
+           errno == ENOENT;
 }
 
 /* Moves all of the data, or moves back what it has moved. */
 static bool data_move(int from, int to) {
     size_t moved = 0;
-    while (moved < DATA_NAMES && entry_move(from, to, data_names[moved]))
+    while (moved < home_file_count && entry_move(from, to, &home_files[moved]))
         moved++;
-    if (moved == DATA_NAMES && fsync(to) == 0 && fsync(from) == 0)
+    if (moved == home_file_count && fsync(to) == 0 && fsync(from) == 0)
         return true;
     int error = errno;
     while (moved-- > 0)
-        (void) renameat(to, data_names[moved], from, data_names[moved]);
+        (void) entry_move(to, from, &home_files[moved]);
     errno = error;
     return false;
 }

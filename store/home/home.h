@@ -1,17 +1,5 @@
 /* home.h: the small files of a node's home, apart from the journal's and LevelDB's own.
- *
- *   identity        who this node is; with cluster 0 it has no cluster yet
- *   keyed           its keys are on (keyed.h)
- *   confirmed-C     empty: the operator wants cluster C, although another one calls this node
- *   journal/        segments (journal.h)
- *   members         the membership at an entry that the journal still follows
- *   commit          the commit index last known (commit_note.h)
- *   synced          how far the journal was synced (sync_note.h)
- *   state/CURRENT   the state directory in force, and where it was installed
- *   state/DIFFERS   one that was found to differ from the other nodes', and is not to be used
- *   state/DAMAGE    what is being done about a damaged one, and the time of the last repair
- *   state/VERIFIED  when the state last passed a check of all its records
- *   state/NNNNNNNN/ LevelDB, or only the empty file DISCARDED (home_state_discard)
+ * The table in files.c lists them all.
  *
  *   identity = "drax-identity V\n" "cluster C\n" "node N\n" [ "restored\n" ] [ "unstarted\n" ]
  *              [ "machine M\n" ] [ "founded LEVEL\n" ] { member } sum

@@ -1,12 +1,9 @@
-/* shadow.c: see shadow.h.
+/* shadow.c: see shadow.h. The table in files.c says which small files are copied. In the folders:
  *
- *   identity, keyed, synced, state/CURRENT, state/DIFFERS copied
  *   journal/N.seg                                         copied
  *   state/N/CURRENT, MANIFEST-N, N.log                    copied
  *   state/N/N.ldb, state/N/values/N.vlog                  links
  *   state/N/large/N.val, of releases before 0.4.0         links
- *
- * The commit index is not copied, because a reader applies the whole write-ahead log.
  */
 #include "store/home/shadow.h"
 
@@ -20,6 +17,7 @@
 
 #include "broker/base/minmax.h"
 #include "broker/error.h"
+#include "store/home/files.h"
 #include "store/home/home.h"
 
 #define PIECE_BYTES (1u << 20)
@@ -175,14 +173,19 @@ static int small_copy(shadow_t *self, const char *name) {
     return rc ? rc : file_copy(self, paths.from, paths.to);
 }
 
+static int small_files_copy(shadow_t *self) {
+    int rc = folder_make(self, "state/");
+    for (size_t i = 0; rc == 0 && i < home_file_count; i++)
+        if (home_files[i].salvage == SALVAGE_COPIES)
+            rc = small_copy(self, home_files[i].name);
+    return rc;
+}
+
 /* A reader does not need the node's real identity. */
 static int identity_shadow(shadow_t *self) {
     const fs_t *fs = fs_posix();
     home_identity_t identity;
-    int rc = small_copy(self, "identity");
-    if (rc)
-        return rc;
-    rc = home_identity_load(fs, self->to, &identity);
+    int rc = home_identity_load(fs, self->to, &identity);
     if (rc == 0 || rc == DRAX_EVERSION)
         return rc;
     log_warning(self->log, "the file identity is missing or damaged");
@@ -192,11 +195,8 @@ static int identity_shadow(shadow_t *self) {
 
 static int current_shadow(shadow_t *self, home_current_t *out) {
     const fs_t *fs = fs_posix();
-    int rc = small_copy(self, "state/CURRENT");
-    if (rc == 0)
-        rc = small_copy(self, "state/DIFFERS");
-    if (rc || home_current_load(fs, self->to, out) == 0)
-        return rc;
+    if (home_current_load(fs, self->to, out) == 0)
+        return 0;
     log_warning(self->log, "the file state/CURRENT is missing or damaged");
     *out = (home_current_t){.number = self->state ? self->state : 1};
     return home_current_save(fs, self->to, out) ? fail(self, self->to) : 0;
@@ -205,9 +205,7 @@ static int current_shadow(shadow_t *self, home_current_t *out) {
 static int state_shadow(shadow_t *self) {
     char folder[64];
     home_current_t current;
-    int rc = folder_make(self, "state/");
-    if (rc == 0)
-        rc = current_shadow(self, &current);
+    int rc = current_shadow(self, &current);
     if (rc)
         return rc;
     static const char *const parts[] = {"", "values/", "large/"};
@@ -231,11 +229,9 @@ static int all_shadow(shadow_t *self) {
     if (rc == 0 && !self->files && !self->state)
         return DRAX_ENOTFOUND;
     if (rc == 0)
+        rc = small_files_copy(self);
+    if (rc == 0)
         rc = state_shadow(self);
-    if (rc == 0)
-        rc = small_copy(self, "synced");
-    if (rc == 0)
-        rc = small_copy(self, "keyed");
     return rc ? rc : identity_shadow(self);
 }
 
