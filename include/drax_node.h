@@ -30,6 +30,8 @@
 #ifndef DRAX_NODE_H
 #define DRAX_NODE_H
 
+#include <stdio.h>
+
 #include "drax.h"
 
 #ifdef __cplusplus
@@ -178,11 +180,11 @@ DRAX_API int drax_node_snapshot_save(drax_t *store, const char *file, uint64_t *
  * download with DRAX_ERR_INTERRUPTED. */
 typedef bool drax_node_chunk_fn(void *hint, uint64_t written, size_t size);
 
-/* Only the first step of drax_node_snapshot_save: overwrites the existing regular file `file`, and
- * neither verifies nor syncs it. `each` may be NULL. */
-DRAX_API int drax_node_snapshot_download(drax_t *store, const char *file, drax_node_chunk_fn *each,
-                                         void *hint, uint64_t *revision, char *detail,
-                                         size_t detail_size);
+/* Only the first step of drax_node_snapshot_save: overwrites `stream`, which is a regular file, and
+ * neither verifies nor syncs it. `name` is for messages, and `each` may be NULL. */
+DRAX_API int drax_node_snapshot_download(drax_t *store, FILE *stream, const char *name,
+                                         drax_node_chunk_fn *each, void *hint, uint64_t *revision,
+                                         char *detail, size_t detail_size);
 
 typedef struct drax_node_saved {
     uint64_t revision;

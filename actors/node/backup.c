@@ -67,21 +67,20 @@ static int write_fail(const char *file, char *detail, size_t detail_size) {
     return DRAX_ERR_STORAGE;
 }
 
-int drax_node_snapshot_download(drax_t *store, const char *file, drax_node_chunk_fn *each,
-                                void *hint, uint64_t *revision, char *detail, size_t detail_size) {
+int drax_node_snapshot_download(drax_t *store, FILE *stream, const char *name,
+                                drax_node_chunk_fn *each, void *hint, uint64_t *revision,
+                                char *detail, size_t detail_size) {
     char problem[DRAX_NODE_DETAIL_BYTES];
-    download_t self = {.store = store,
-                       .file = {.path = file, .detail = problem, .detail_size = sizeof problem},
-                       .each = each,
-                       .hint = hint};
-    self.file.file = fopen(file, "r+e");
-    if (!self.file.file)
-        return write_fail(file, detail, detail_size);
+    download_t self = {
+        .store = store,
+        .file = {.file = stream, .path = name, .detail = problem, .detail_size = sizeof problem},
+        .each = each,
+        .hint = hint};
     int error = DRAX_ERR_INVALID_ARGUMENT;
     for (unsigned tries = 0; error == DRAX_ERR_INVALID_ARGUMENT && tries < DOWNLOAD_TRIES; tries++)
         error = download_try(&self);
-    if (fclose(self.file.file) != 0 && error == 0)
-        return write_fail(file, detail, detail_size);
+    if (error == 0 && saved_flush(&self.file) != 0)
+        error = DRAX_ERR_STORAGE;
     snprintf(detail, detail_size, "%s", error && !problem[0] ? drax_error_text(error) : problem);
     if (error == 0 && revision)
         *revision = self.at.revision;
@@ -93,8 +92,8 @@ int drax_node_snapshot_save(drax_t *store, const char *file, uint64_t *revision,
     outfile_t output;
     if (!outfile_open(&output, file, OUTFILE_STAGED))
         return write_fail(file, detail, detail_size);
-    int error = drax_node_snapshot_download(store, output.temporary, NULL, NULL, revision, detail,
-                                            detail_size);
+    int error = drax_node_snapshot_download(store, output.file, output.temporary, NULL, NULL,
+                                            revision, detail, detail_size);
     if (error == 0)
         error = drax_node_snapshot_check(output.temporary, detail, detail_size);
     if (error == 0 && !outfile_commit(&output))

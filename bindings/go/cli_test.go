@@ -36,6 +36,9 @@ func TestClusterIsRestoredFromABackup(t *testing.T) {
 	_, err = old.SaveSnapshot(file + "/below")
 	mentions(t, err, "cannot write")
 	old.Shutdown()
+	if old.KVStore().FinishUpgrade(patient(t)) == nil {
+		t.Fatal("a node that has stopped finished an upgrade")
+	}
 	mentions(t, node.Restore(file, old.Home()), old.Home())
 
 	restored := network.config("a", "a,b,c")

@@ -357,7 +357,7 @@ class Node(_store.Embedding, Client):
 def open(home: Path, *, timeout: float = 5, **settings: object) -> Node:
     """Starts a node with the data directory `home`. It does not wait for a quorum.
 
-    `settings` are draxd's flags, with underscores. For a cluster, give each node its own address in
-    `addr`, and all addresses in `peer`. Without either, the node binds no port.
+    `settings` are those of EMBEDDED-NODES.md, with underscores. For a cluster, give each node its
+    own address in `addr`, and all addresses in `peer`. Without either, the node binds no port.
     """
     return Node(home, timeout=timeout, **settings)

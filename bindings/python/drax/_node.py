@@ -26,6 +26,7 @@ class _Log:
 
     def __init__(self) -> None:
         self._reader, self.fd = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
+        self._kept = os.dup(self._reader)  # no write may raise SIGPIPE after the thread has ended
         self._closing = False
         self._thread = threading.Thread(target=self._run, name="drax log", daemon=True)
         self._thread.start()
@@ -38,13 +39,15 @@ class _Log:
                 last = self._closing
                 for line in filter(None, (pipe.read(_PIPE_BYTES) or b"").splitlines()):
                     level, _, text = line.decode(errors="replace").partition(" ")
-                    logging.getLogger("drax").log(getattr(logging, level.upper()), "%s", text)
+                    with contextlib.suppress(Exception):  # of the program's handlers
+                        logging.getLogger("drax").log(getattr(logging, level.upper()), "%s", text)
 
     def close(self) -> None:
         self._closing = True
-        with contextlib.suppress(OSError):  # the thread is awake, or has ended
+        with contextlib.suppress(OSError):  # the thread is awake
             os.write(self.fd, b"\n")  # closing would not wake it while a forked child has the pipe
         os.close(self.fd)
+        os.close(self._kept)
         with contextlib.suppress(RuntimeError):  # a `__del__` method can run in that thread
             self._thread.join(_LAST_LINES_S)
 
@@ -136,7 +139,8 @@ def save(client: Handle, file: Path) -> int:
 
 
 def restore(file: Path, home: Path) -> int:
-    """Creates the data directory `home` from a backup, and returns its revision.
+    """Creates the data directory `home` from a backup, and returns the revision at which the
+    restored cluster starts, which is far above the backup's.
 
     Restore only one node, and let the others join it with empty directories, because each restored
     directory is a cluster of its own.

@@ -26,12 +26,12 @@ from ._values import (
     prefix_end,
     prefix_range,
 )
-from .errors import Compacted, KeyNotFound, LockLost, Timeout
+from .errors import Compacted, Error, KeyNotFound, LockLost, Timeout
 
 Endpoints = str | os.PathLike[str] | Iterable[str] | None
 
 _KEY_BYTES_MAX = 4096
-_READY_POLL_S = 0.02
+READY_POLL_S = 0.02
 
 
 class Store:
@@ -472,7 +472,21 @@ def finish_upgrade(self: Store, *, timeout: float | None = None) -> Steps[int]:
 def save_snapshot(self: Store, file: _node.Path) -> int:
     """Saves a verified backup for `drax.restore`, and returns its revision."""
     self._engine.enter()
-    return _node.save(self._engine.client, file)
+    try:
+        return _node.save(self._engine.client, file)
+    except Error:
+        if isinstance(self, Embedding):
+            self._node.check_failure()
+        raise
+
+
+def check_ready(self: Embedding, voters: int, deadline: float) -> bool:
+    """One step of `wait_ready`. It can block for seconds if the node hangs."""
+    self._engine.enter()
+    ready = self._node.is_ready(number(voters, "voters", 0))
+    if not ready and time.monotonic() >= deadline:
+        raise Timeout(self.explain())
+    return ready
 
 
 def wait_ready(self: Embedding, *, voters: int = 0, timeout: float | None = None) -> Steps[None]:
@@ -481,8 +495,5 @@ def wait_ready(self: Embedding, *, voters: int = 0, timeout: float | None = None
     `voters`: it must also be one of at least so many voters, which need not all be up.
     """
     deadline = time.monotonic() + self._engine.seconds(timeout)
-    self._engine.enter()
-    while not self._node.is_ready(number(voters, "voters", 0)):
-        if time.monotonic() >= deadline:
-            raise Timeout(self.explain())
-        yield Wait(self._engine, self._engine.client.out, _READY_POLL_S)  # nothing reports this
+    while not check_ready(self, voters, deadline):
+        yield Wait(self._engine, self._engine.client.out, READY_POLL_S)  # nothing reports this

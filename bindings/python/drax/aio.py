@@ -8,6 +8,7 @@ import asyncio
 import contextlib
 import functools
 import inspect
+import time
 from collections.abc import AsyncIterator, Callable, Coroutine, Generator, Mapping
 from typing import Any, Concatenate, ParamSpec, Self, TypeVar
 
@@ -329,7 +330,11 @@ def connect(
 class Node(_store.Embedding, Client):
     """As `drax.Node`."""
 
-    wait_ready = _method(_store.wait_ready)
+    async def wait_ready(self, *, voters: int = 0, timeout: float | None = None) -> None:
+        """As `drax.Node.wait_ready`."""
+        deadline = time.monotonic() + self._engine.seconds(timeout)
+        while not await asyncio.to_thread(_store.check_ready, self, voters, deadline):
+            await asyncio.sleep(_store.READY_POLL_S)
 
 
 def open(home: Path, *, timeout: float = 5, **settings: object) -> Node:

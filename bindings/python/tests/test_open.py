@@ -32,11 +32,20 @@ logging.disable()
 db = drax.open(sys.argv[1], timeout=60)
 db.put("k", "before")
 resource.setrlimit(resource.RLIMIT_FSIZE, (1, 1))  # every write to a file fails
-for call in (lambda: db.put("k", "after"), lambda: db.get("k"), db.wait_ready):
+for call in (lambda: db.put("k", "after"), lambda: db.get("k"), db.wait_ready,
+             lambda: db.save_snapshot(sys.argv[1] + ".backup")):
     try:
         call()
     except drax.Storage as error:
         print(error)
+"""
+BAD_FILTER = """
+import signal
+signal.signal(signal.SIGPIPE, signal.SIG_DFL)
+logging.getLogger("drax").setLevel("INFO")
+logging.getLogger("drax").addFilter(lambda record: print(record.getMessage()) or 1 / 0)
+with drax.open(sys.argv[1], timeout=60) as db:
+    db.put("k", "v")
 """
 FORK = """
 db = drax.open(sys.argv[1], timeout=60)
@@ -104,6 +113,7 @@ class Open(unittest.TestCase):
         self.assertRaisesRegex(drax.Usage, "no-such", self.open, no_such=1)
         self.assertRaisesRegex(drax.Usage, "NUL", self.open, key="a\0b")
         self.assertRaises(drax.Usage, drax.open, self.home, timeout=-1)
+        self.assertRaises(drax.Usage, self.open, peer=[])  # it must not begin a second cluster
         self.open().wait_ready(voters=1)
 
     def test_it_starts_without_a_quorum(self) -> None:
@@ -118,7 +128,10 @@ class Open(unittest.TestCase):
         self.assertEqual([member["addr"] for member in db.members()], peers[:1])
 
     def test_calls_raise_the_failure_of_the_node(self) -> None:
-        self.assertEqual(self.program(FAILURE).count("storage: cannot go on"), 3)
+        self.assertEqual(self.program(FAILURE).count("storage: cannot go on"), 4)
+
+    def test_the_log_survives_a_filter_that_raises(self) -> None:
+        self.assertIn("leader", self.program(BAD_FILTER))
 
     def test_asyncio_and_a_backup(self) -> None:
         backup = self.top / "backup"

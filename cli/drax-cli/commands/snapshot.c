@@ -204,7 +204,7 @@ static int crowded_fail(const save_t *self, const char *part) {
 static int file_save(save_t *self, const char *part) {
     char detail[DRAX_NODE_DETAIL_BYTES];
     progress_begin(&self->progress, "saved", 0, false);
-    int error = drax_node_snapshot_download(self->cli->drax, part, chunk_admit, self,
+    int error = drax_node_snapshot_download(self->cli->drax, self->file, part, chunk_admit, self,
                                             &self->revision, detail, sizeof detail);
     progress_wipe(&self->progress);
     if (self->crowded)
