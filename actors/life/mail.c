@@ -200,10 +200,10 @@ static void hello_receive(mail_t *self, const message_t *message, uint64_t now_m
         return;
     /* One that names no boot has heard nothing yet, whatever was sent to it: it starts, its
      * connection broke, or it has given this one up. */
-    bool anew = neighbour->boot != message->from_boot || !message->to_boot;
-    bool replaced = neighbour->boot && neighbour->boot != message->from_boot; /* invariant 3 */
-    bool asks = replaced || (anew && hello_ask_waits(neighbour));
-    if (anew) {
+    bool changed = neighbour->boot != message->from_boot;
+    bool anew = changed || !message->to_boot;
+    bool asks = changed && (neighbour->boot || hello_ask_waits(neighbour)); /* invariant 3 */
+    if (changed) { /* otherwise the neighbour may still be taking these messages (invariant 2) */
         waiting_clear(neighbour);
         neighbour->boot = message->from_boot;
     }

@@ -359,15 +359,15 @@ static void a_dead_actor_does_not_displace_its_successor(void **state) {
     run_until(f, all_know_each_other);
 }
 
-/* Storage gets the HELLO of a dead raft, while the running one stands still. */
-static void late_hello_comes(fixture_t *f, bool reply) {
+/* Storage gets a HELLO from this boot of raft, while the running one stands still. */
+static void hello_comes(fixture_t *f, uint64_t boot, bool reply) {
     link_outlet_t *outlet;
     char endpoint[ENDPOINT_BYTES];
     endpoint_ipc(endpoint, ACTOR_STORAGE);
     assert_int_equal(link_outlet_new(&outlet, f->context, LINK_LOCAL, endpoint), 0);
     const message_t hello = {.kind = MESSAGE_HELLO,
                              .actor = ACTOR_RAFT,
-                             .from_boot = 99,
+                             .from_boot = boot,
                              .to_boot = reply ? f->actors[ACTOR_STORAGE].boot : 0,
                              .hello = {.actor = ACTOR_RAFT, .reply = reply}};
     node_actor_t *raft = &f->actors[ACTOR_RAFT];
@@ -385,7 +385,7 @@ static void both_begin_again_after_a_late_hello(void **state) {
     start(f, ACTOR_RAFT, 2);
     run_until(f, all_know_each_other);
     run_a_while(f);
-    late_hello_comes(f, true);
+    hello_comes(f, 99, true);
     run_until(f, raft_is_told);
     run_until(f, all_know_each_other);
     /* Also if storage's own HELLO still waits for room when another late one arrives. */
@@ -393,10 +393,26 @@ static void both_begin_again_after_a_late_hello(void **state) {
     for (uint64_t number = 0; number < 40000; number++)
         clock_post(storage, ACTOR_RAFT, number);
     assert_int_equal(run_without(f, &f->actors[ACTOR_RAFT], never, 250), DRAX_ETIMEDOUT);
-    late_hello_comes(f, false);
-    late_hello_comes(f, false);
+    hello_comes(f, 99, false);
+    hello_comes(f, 99, false);
     run_until(f, raft_is_told);
     run_until(f, all_know_each_other);
+}
+
+static bool raft_has_all(const void *hint) {
+    return ((const fixture_t *) hint)->actors[ACTOR_RAFT].received == 40001;
+}
+
+static void a_repeated_hello_leaves_no_gap(void **state) {
+    fixture_t *f = *state;
+    node_actor_t *storage = start(f, ACTOR_STORAGE, 1), *raft = start(f, ACTOR_RAFT, 2);
+    run_until(f, all_know_each_other);
+    run_a_while(f);
+    for (uint64_t number = 0; number < 40000; number++)
+        clock_post(storage, ACTOR_RAFT, number);
+    hello_comes(f, raft->boot, false);
+    clock_post(storage, ACTOR_RAFT, 40000);
+    run_until(f, raft_has_all);
 }
 
 /* ---- a slow neighbour ---- */
@@ -617,6 +633,7 @@ int main(void) {
         T(an_answer_to_an_earlier_life_is_none),
         T(a_dead_actor_does_not_displace_its_successor),
         T(both_begin_again_after_a_late_hello),
+        T(a_repeated_hello_leaves_no_gap),
         T(a_slow_neighbour_gets_all_in_order),
         T(a_neighbour_too_slow_begins_again),
         T(peers_are_reached_and_stay_peers),
