@@ -129,6 +129,8 @@
 
 /* ---- storage ---- */
 #define JOURNAL_SEGMENT_BYTES (16u << 20)
+#define HISTORY_AGE_USUAL_MS (UINT64_C(10) * 60000)
+#define HISTORY_AGE_MAX_MS (UINT64_C(30) * 24 * 3600000) /* which means: while there is room */
 #define JOURNAL_KEEP_BYTES (64u << 20) /* history: at least this much, or … */
 #define JOURNAL_KEEP_REVISIONS 100000u /* … this many revisions, whichever is less */
 #define STATE_FEW_KEYS 1050000u        /* up to so many, memory is small and the same */

@@ -299,14 +299,13 @@ static void limits_translate(translation_t *self) {
         refuse(self, "--auto-compaction-mode", "periodic or revision");
 }
 
-/* etcd compacts nothing by itself, so its clients resume a quiet watch from any old revision. Only a
- * quota bounds such a history, and a DRAX_ variable may still set that, so call this last. */
+/* etcd compacts nothing by itself, so its clients resume a quiet watch from any old revision. Only
+ * a quota bounds such a history, and a DRAX_ variable may still set that, so call this last. */
 static void history_default(translation_t *self) {
-    const setting_row_t *row = setting_row(SETTING_HISTORY_AGE);
     settings_t *settings = self->loading.settings;
     if (settings->quota_bytes && flag_is(self, "--auto-compaction-mode", "periodic") &&
         self->loading.origins[SETTING_HISTORY_AGE] == ORIGIN_DEFAULT)
-        setting_number_set(row, settings, row->most);
+        settings->history_age_ms = HISTORY_AGE_MAX_MS;
 }
 
 static void log_translate(translation_t *self) {

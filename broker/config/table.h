@@ -137,8 +137,8 @@
   ROW(HISTORY_AGE, "history-age", duration, history_age_ms,                                        \
       "Keep changes at least this long, even beyond the default --history-size, while the disk "   \
       "and the quota have room.",                                                                  \
-      .least = SECOND, .most = 30 * DAY, .example = "10m", .zero = "none",                         \
-      .etcd_default = 10 * MINUTE, .same_on_all = true)                                            \
+      .least = SECOND, .most = HISTORY_AGE_MAX_MS, .example = "10m", .zero = "none",               \
+      .etcd_default = HISTORY_AGE_USUAL_MS, .same_on_all = true)                                   \
   ROW(HISTORY_PREVIOUS, "history-previous", choice, history_previous,                              \
       "Keep the previous value of each change, for reads at a revision and for watches that ask "  \
       "for it.",                                                                                   \

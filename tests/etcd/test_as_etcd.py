@@ -25,7 +25,8 @@ def listeners(member: EtcdMember) -> set[str]:
 class Flags(EtcdTestCase):
     def test_translations(self) -> None:
         for flags, wanted in {
-            "": "--etcd=localhost:2379 --quota=2048MiB --etcd-token-ttl=300s --history-age=2592000s",
+            "": "--etcd=localhost:2379 --quota=2048MiB --etcd-token-ttl=300s "
+                "--history-age=2592000s",
             "--auto-compaction-retention=0": "--history-age=2592000s",
             "--quota-backend-bytes=-1": "--history-age=600s",
             "-max-txn-ops 5 --max-txn-ops=0x10 --": "--max-txn-ops=16",

@@ -99,6 +99,11 @@ static bool oldest_goes(const trim_t *self) {
            (state->oldest.last <= self->through || outlived(state, &state->oldest));
 }
 
+/* With the greatest age, it is normal that space ends the history, and no reason for an alert. */
+static uint64_t promised_ms(const history_age_t *age) {
+    return age->age_ms == HISTORY_AGE_MAX_MS ? HISTORY_AGE_USUAL_MS : age->age_ms;
+}
+
 static int oldest_gather(trim_t *self, merge_t *walk, history_reader_t *record) {
     state_t *state = self->state;
     const history_head_t *head = &record->head;
@@ -109,7 +114,7 @@ static int oldest_gather(trim_t *self, merge_t *walk, history_reader_t *record) 
         return rc;
     bool by_space = state->keep.age.bytes == state->keep.age.room;
     if (by_space && young(state, head) && head->last >= state->meta.compacted)
-        state->keep.short_until_ms = head->time_ms + state->keep.age.age_ms;
+        state->keep.short_until_ms = head->time_ms + promised_ms(&state->keep.age);
     state->meta.history.trimmed = head->total;
     key_gather(self, walk->key);
     return 0;

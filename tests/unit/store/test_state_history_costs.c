@@ -330,6 +330,19 @@ static void young_history_gives_way_to_space_and_to_compact(void **state) {
     assert_false(state_history_status(world->state).cut_short);
 }
 
+static void the_greatest_age_is_short_only_below_the_usual_one(void **state) {
+    world_t *world = *state;
+    history_age_t age = {.age_ms = HISTORY_AGE_MAX_MS, .bytes = 6500, .room = 6500};
+    state_history_keep(world->state, 2500, 1000);
+    state_history_age(world->state, &age);
+    puts_apply(world);
+    settle(world);
+    assert_true(state_history_status(world->state).cut_short);
+    age.now_ms = world->time_ms + HISTORY_AGE_USUAL_MS;
+    state_history_age(world->state, &age);
+    assert_false(state_history_status(world->state).cut_short);
+}
+
 #define RANGE_AT(revision, option)                                                                 \
     CALL("range", "\"k\", \"l\", {\"revision\": " revision ", \"" option "\": true}")
 
@@ -436,6 +449,7 @@ int main(void) {
         TEST(turning_the_index_off_loses_no_event),
         TEST(age_extends_the_history_until_it_has_passed),
         TEST(young_history_gives_way_to_space_and_to_compact),
+        TEST(the_greatest_age_is_short_only_below_the_usual_one),
         TEST(a_pin_outlasts_compact_for_a_while),
         TEST(a_pin_is_bounded_by_time_and_by_space),
         TEST(the_values_of_a_huge_deletion_go_when_it_is_old),
