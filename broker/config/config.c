@@ -370,12 +370,18 @@ bool settings_etcd_exposed(const settings_t *self, char out[LIMIT_ADDR_BYTES]) {
 }
 
 /* Lists often begin with a loopback address, which is of no use to clients on other machines. */
+static int advertising_rank(const settings_t *settings, const char *address) {
+    if (!address[0] || !settings_etcd_protocols(settings, address).grpc)
+        return 0;
+    return address_is_path(address) ? 1 : address_loopback(address) ? 2 : 3;
+}
+
 static int etcd_advertise_default(loading_t *self) {
     settings_t *settings = self->settings;
-    char address[LIMIT_ADDR_BYTES];
-    const char *list = settings->etcd;
-    if (!settings_etcd_exposed(settings, address))
-        (void) address_next(&list, address);
+    char address[LIMIT_ADDR_BYTES] = "", next[LIMIT_ADDR_BYTES];
+    for (const char *rest = settings->etcd; address_next(&rest, next);)
+        if (advertising_rank(settings, next) > advertising_rank(settings, address))
+            strcpy(address, next);
     const char *host = address_wildcard(address) ? settings->advertise : address;
     if (address_is_path(address))
         strcpy(settings->etcd_advertise, address);
@@ -435,6 +441,11 @@ etcd_protocols_t settings_etcd_protocols(const settings_t *self, const char *add
 
 const char *settings_etcd_scheme(const settings_t *self) {
     bool tls = settings_etcd_protocols(self, self->etcd_advertise).tls;
+    char plain[LIMIT_ADDR_BYTES]; /* one may be spelled localhost, and the other 127.0.0.1 */
+    for (const char *rest = self->etcd_plain; address_next(&rest, plain);)
+        if (address_loopback(self->etcd_advertise) &&
+            address_port(plain) == address_port(self->etcd_advertise))
+            tls = false;
     if (address_is_path(self->etcd_advertise))
         return tls ? "unixs://" : "unix://";
     return tls ? "https://" : "http://";

@@ -65,7 +65,10 @@ static const etcd_row_t table[] = {
      "Drax reads no revocation lists, and accepts revoked certificates"},
     {REFUSED, NONE, "client-cert-allowed-hostname peer-cert-allowed-cn peer-cert-allowed-hostname",
      "", "Drax cannot restrict the names in certificates"},
-    {REFUSED, NONE, "host-whitelist", "*", "Drax serves the etcd API under every host name"},
+    {REFUSED, NONE, "tlsinfo", "", /* the file can also set the fields of etcd's Go structs */
+     "Drax takes TLS settings only from client-transport-security, and reads no revocation lists"},
+    {REFUSED, NONE, "host-whitelist hostwhitelist", "*",
+     "Drax serves the etcd API under every host name"},
     {REFUSED, NONE, "enable-grpc-gateway?", "true", "Drax always serves JSON beside gRPC"},
     {REFUSED, NONE, "tls-max-version", "TLS1.3", "Drax always accepts TLS 1.3"},
     {REFUSED, SETTING_ETCD_CERT, "auto-tls?", "false", "drax-cli cert new creates a certificate"},
@@ -228,6 +231,8 @@ static etcd_flag_t key_find(const char *section, const char *key) {
     bool peer = strcasecmp(section, "peer-transport-security") == 0;
     if ((client || peer) && word_find("allowed-cn allowed-hostname", name))
         return flag_find("peer-cert-allowed-cn");
+    if (strcasestr(section, "TLSInfo"))
+        return flag_find("tlsinfo");
     if (strcasecmp(section, "discovery-config") == 0 && word_find("discovery-token", name))
         return flag_find(name);
     bool of_tls = word_find("cert-file key-file trusted-ca-file client-cert-auth auto-tls", name);

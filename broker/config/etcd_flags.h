@@ -14,8 +14,8 @@ typedef struct etcd_flags {
     const char *values[ETCD_FLAG_ROWS_MAX]; /* borrowed from argv, the environment or `config` */
 } etcd_flags_t;
 
-/* Reads `words`, which end with NULL, in Go's flag syntax, then the ETCD_ variables, and then the file. Stops at
- * --help and --version. 0, DRAX_EUSAGE or DRAX_ECONFIG. */
+/* Reads `words`, which end with NULL, in Go's flag syntax, then the ETCD_ variables, and then the
+ * file. Stops at --help and --version. 0, DRAX_EUSAGE or DRAX_ECONFIG. */
 int etcd_flags_read(etcd_flags_t *self, char *const *words);
 
 /* The value of the translated flag --NAME, or its default, or "". A switch is "true" or "false". */

@@ -39,6 +39,8 @@ class Flags(EtcdTestCase):
                 "--history-age=600s --auto-compaction-retention",
             "--advertise-client-urls=http://0.0.0.0:5": "--etcd-advertise=127.0.0.1:5",
             "--pre-vote --log-level warn --auto-tls=F": "--pre-vote --auto-tls --log-level=warning",
+            "--listen-client-urls=unix:///s,http://[::1]:5 --listen-client-http-urls=http://h:6":
+                "--etcd-advertise=[::1]:5",
             "--enable-v2": "--enable-v2",
             "--cert-file=unused --client-cert-auth": "--cert-file --etcd-client-cert-auth=off",
             PAIR: "--peer=127.0.0.1:1,127.0.0.1:3 --raft-addr=localhost:2381",

@@ -60,6 +60,8 @@ class ConfigFile(MembersTestCase):
             TLS + "  auto-tls: on": "is not supported",
             "peer-transport-security: {allowed-hostname: a}": "is not supported",
             "discovery-config: {discovery-token: a}": "is not supported",
+            "ClientTLSInfo: {CRLFile: /l}": "is not supported",
+            "HostWhitelist: {a: {}}": "expected a value",
             "auth-token: ''": "is not supported",
             HTTPS + "cert-file: /c\nkey-file: /k": "expected --cert-file",
             TLS + "  trusted-ca-file: {a: b}": "expected a value",

@@ -24,7 +24,8 @@ typedef struct tls_identity {
     uint64_t expiry_s;
 } tls_identity_t;
 
-/* A context with the port's versions, ciphers and ALPN, and without certificates. NULL on error. `ciphers` is the value of --etcd-ciphers. */
+/* A context with the port's versions, ciphers and ALPN, and without certificates. NULL on error.
+ * `ciphers` is the value of --etcd-ciphers. */
 SSL_CTX *tls_context_new(const char *ciphers);
 
 /* The end of a certificate's validity, in seconds since 1970. At least 1. */
