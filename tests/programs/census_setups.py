@@ -13,7 +13,7 @@ class Setup(NamedTuple):
     probes: str  # how the project sees that a member is up
     steps: str = "start"  # methods of Site, with their arguments
     open_ports: str = ""  # between the members; by default, all
-    fails_at: str = ""  # the step that needs something that Drax lacks on purpose
+    outcome: str = "works"  # or a pattern for the step that needs what Drax lacks, and the reason
 
 
 def urls(scheme: str, clients: str = "{ip}", peers: str = "{ip}", peer_scheme: str = "") -> str:
@@ -56,19 +56,20 @@ SETUPS = [
     Setup("kubeadm-one", 1, "flags", KUBEADM, "GET http://127.0.0.1:2381/readyz",
           "start; restart; restore one"),
     Setup("kubeadm-three", 1, "flags", KUBEADM, "GET http://127.0.0.1:2381/readyz",
-          "start; add learner; add learner; restart; remove url"),
+          "start; add learner; add learner; restart; remove"),
     Setup("kind", 1, "flags", KUBEADM, "GET http://127.0.0.1:2381/livez", "start; restart"),
     Setup("kubespray", 3, "variables",
           urls("https", BOTH) + NEW + MUTUAL
           + "metrics=basic election-timeout=5000 heartbeat-interval=250 proxy=off "
           "auto-compaction-retention=8", "notify, etcdctl endpoint health --cluster",
-          "option --version; start; add voter; remove url; restore one"),
+          "option --version; start; add voter; remove; restore one"),
     Setup("kubeasz", 3, "flags",
           urls("https") + NEW + CERT + PEER_CERT
           + "listen-client-urls=https://{ip}:2379,http://127.0.0.1:2379 wal-dir= "
           "auto-compaction-retention=1 max-request-bytes=10485760 "
           "quota-backend-bytes=8589934592", "notify, POST http://127.0.0.1:2379/v3/lease/leases",
-          "start; add voter; remove url; restore all", fails_at="restore"),
+          "start; add voter; remove; restore all",
+          outcome="restore: .*several members"),
     Setup("rke2", 1, "file",
           urls("https", BOTH, BOTH) + MUTUAL
           + "initial-cluster-state=new listen-client-http-urls=https://127.0.0.1:2382 "
@@ -76,7 +77,8 @@ SETUPS = [
           "heartbeat-interval=500 log-outputs=[stderr] logger=zap "
           "experimental-watch-progress-notify-interval=5000000000",
           "GET http://127.0.0.1:2381/health?serializable=true",
-          "start; ctl defrag; finds both; add learner; reads member/wal", fails_at="reads"),
+          "start; ctl defrag; finds both; add learner; reads member/wal",
+          outcome="reads: .*member/wal"),
     Setup("the-hard-way", 1, "flags", urls("http").replace("{ip}", "127.0.0.1") + NEW,
           "notify, etcdctl member list"),
     Setup("karmada", 1, "flags",
@@ -88,7 +90,8 @@ SETUPS = [
           urls("https", ANY, ANY) + NEW + MUTUAL
           + "listen-metrics-urls=http://0.0.0.0:2381 auto-compaction-mode=periodic "
           "auto-compaction-retention=5m", "GET http://{ip}:2381/livez",
-          "start; logins certificate; restart; restore all", fails_at="restore"),
+          "start; logins certificate; restart; restore all",
+          outcome="restore: .*several members"),
     Setup("vcluster-one", 1, "flags",
           urls("https", ANY, ANY) + NEW + MUTUAL
           + "listen-metrics-urls=http://0.0.0.0:2381", "GET http://{ip}:2381/readyz",
@@ -119,7 +122,8 @@ SETUPS = [
     Setup("calico", 1, "flags",
           "enable-v2=true listen-client-urls=http://0.0.0.0:2379,http://0.0.0.0:4001 "
           "advertise-client-urls=http://{ip}:2379,http://127.0.0.1:2379,http://{ip}:4001",
-          "GET /v2/keys", fails_at="start"),
+          "GET /v2/keys",
+          outcome="start: timed out: .*/v2/keys"),
     Setup("testcontainers", 1, "flags",
           "name=default listen-client-urls=http://0.0.0.0:2379 "
           "advertise-client-urls=http://0.0.0.0:2379", HEALTH),
@@ -127,7 +131,8 @@ SETUPS = [
           BITNAMI + urls("http", ANY, ANY)
           + "initial-cluster=-", HEALTH,
           "change root-password=secret listen-client-urls=http://127.0.0.1:2379; start; "
-          "logins password; change; restart", fails_at="start"),
+          "logins password; change; restart",
+          outcome="start: .*ROOT_PASSWORD is not supported"),
     Setup("dynamo", 1, "variables",
           BITNAMI
           + "listen-client-urls=http://0.0.0.0:2379 "
@@ -149,7 +154,8 @@ SETUPS = [
           "auto-compaction-retention='1' tls-min-version='TLS1.2' tls-max-version='TLS1.3' "
           f"cipher-suites=[{AEAD}]", HEALTH),
     Setup("etcd-docs-docker", 3, "flags", urls("http", ANY, ANY) + NEW, HEALTH,
-          open_ports="2379-2380", fails_at="start"),
+          open_ports="2379-2380",
+          outcome="start: timed out"),
     Setup("etcd-docs-statefulset", 3, "flags",
           urls("http", ANY, ANY) + NEW
           + "wal-dir={dir}/wal listen-metrics-urls=http://0.0.0.0:8080",
@@ -157,5 +163,5 @@ SETUPS = [
     Setup("etcd-operator", 1, "variables",
           urls("http", ANY, ANY)
           + "initial-cluster-state=new", "etcdctl endpoint status",
-          "start; add learner; add learner; remove url"),
+          "start; add learner; add learner; remove"),
 ]

@@ -115,7 +115,7 @@ class Site(ExitStack):
 
     def etcdctl(self, command: str, at: int) -> subprocess.CompletedProcess[str]:
         return run(*self.host(at), "etcdctl", "--endpoints", *self.with_tls(self.url(at)),
-                   *self.login, *command.split())
+                   "--command-timeout=15s", *self.login, *command.split())
 
     def until(self, what: str, reached: Callable[[], Any]) -> Any:
         end = time.monotonic() + PATIENCE_S
@@ -242,10 +242,10 @@ class Site(ExitStack):
         self.probe(at)
         self.data_check()
 
-    def remove(self, by: str) -> None:
+    def remove(self) -> None:
         at = self.members.pop()
         process = self.running.pop(at)
-        self.ctl(f"member remove {self.finds(by, at):x}")
+        self.ctl(f"member remove {self.finds('url', at):x}")
         process.close()
         self.data_check()
         if len(self.listed()) != len(self.members):

@@ -7,16 +7,15 @@ from census_setups import SETUPS, Setup
 from census_site import Broken, Site
 
 
-def replay(setup: Setup) -> tuple[str, str]:
-    """The step that fails and the reason, or empty texts."""
+def replay(setup: Setup) -> str:
     with Site(setup) as site:
         for step in setup.steps.split("; "):
             verb, *words = step.split()
             try:
                 getattr(site, verb)(*words)
             except Broken as reason:
-                return verb, str(reason)
-    return "", ""
+                return f"{verb}: {reason}"
+    return "works"
 
 
 class Census(unittest.TestCase):
@@ -24,6 +23,6 @@ class Census(unittest.TestCase):
         network.enter()
         for setup in SETUPS:
             with self.subTest(setup.name):
-                step, reason = replay(setup)
-                print(f"{setup.name:24} {f'{step}: {reason[-200:]}' if step else 'works'}")
-                self.assertEqual(step, setup.fails_at, reason)
+                outcome = replay(setup)
+                print(f"{setup.name:24} {outcome[:150]}", flush=True)
+                self.assertRegex(outcome, f"^{setup.outcome}")
