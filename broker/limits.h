@@ -109,6 +109,7 @@
 
 /* ---- membership ---- */
 #define LIMIT_MEMBERS 16u
+#define LIMIT_MEMBER_NAME_BYTES 128u /* with its NUL */
 #define LIMIT_PEERS_BYTES (LIMIT_MEMBERS * LIMIT_ADDR_BYTES) /* --peer as text, with its NUL */
 #define LIMIT_OPENED_CONFIGS 1024u /* memberships in one OPENED */
 #define LIMIT_PROBLEM_BYTES 640u   /* a sentence that names two addresses, with its NUL */

@@ -205,10 +205,14 @@ static uint64_t member_id(const request_t *request) {
     return 1 + sum % UINT32_MAX;
 }
 
+static bool adds_member(admin_op_t op) {
+    return op == ADMIN_ADD || op == ADMIN_RESERVE;
+}
+
 /* Whether an operator adds a loopback address to members that have different hosts, none of which
  * is a loopback address. A joining node gives its id, and has made a more exact check itself. */
 static bool adds_loopback(const config_t *members, const request_t *request, const char *address) {
-    if (request->method != METHOD_MEMBER_ADD || request->id || !location_loopback(address))
+    if (!adds_member(admin_op(request->method)) || request->id || !location_loopback(address))
         return false;
     bool spread = false;
     for (size_t i = 0; i < members->count; i++) {
@@ -229,19 +233,26 @@ void gateway_admin(gateway_actor_t *self, pending_t *pending, const request_t *r
     message.admin.token = token;
     message.admin.op = admin_op(request->method);
     message.admin.id = member_id(request);
-    message.admin.force = request->force;
+    if (message.admin.op == ADMIN_RESERVE)
+        message.admin.scheme = request->https ? PEER_SCHEME_HTTPS : PEER_SCHEME_HTTP;
+    else if (message.admin.op == ADMIN_ADD)
+        message.admin.ticket = request->ticket;
+    else
+        message.admin.force = request->force;
     if ((request->addr.size && !text_copy(message.admin.addr, request->addr)) ||
         (request->raft_addr.size && !text_copy(message.admin.raft_addr, request->raft_addr))) {
         gateway_fail(&self->answers, token, RPC_INVALID_ARGUMENT, "the address is too long");
         return;
     }
-    if (request->method == METHOD_MEMBER_ADD && self->node.options.isolated) {
+    if (adds_member(message.admin.op) && self->node.options.isolated) {
         gateway_fail(&self->answers, token, RPC_INVALID_ARGUMENT,
                      "this node has no peer ports, so another member could not reach it. In the "
-                     "place of etcd, it opens them if --initial-cluster lists other members");
+                     "place of etcd, it needs DRAX_KEY=FILE (from drax-cli key new FILE) and free "
+                     "peer ports");
         return;
     }
-    if (adds_loopback(&self->node.members, request, message.admin.raft_addr)) {
+    const char *address = request->raft_addr.size ? message.admin.raft_addr : message.admin.addr;
+    if (adds_loopback(&self->node.members, request, address)) {
         gateway_fail(
             &self->answers, token, RPC_INVALID_ARGUMENT,
             "the members are on several machines, so they cannot reach a loopback address");
@@ -327,7 +338,7 @@ void gateway_admin_result(gateway_actor_t *self, const message_t *message) {
     } else if (admin->op == ADMIN_UPGRADE) {
         map_uint(&map, "level", message_config(message)->level);
     } else if (admin->op != ADMIN_ETCD_OPEN) {
-        if (admin->op == ADMIN_ADD) {
+        if (adds_member(admin->op)) {
             map_uint(&map, "id", admin->id);
             map_uint(&map, "cluster", self->node.raft.cluster);
         }

@@ -363,7 +363,7 @@ static void want(peers_t *self, uint64_t own, const config_t *config) {
             if (peer->id == member->id && strcmp(peer->raft_addr, member->raft_addr) == 0)
                 found = peer->wanted = true;
         }
-        if (!found)
+        if (!found && !member_is_reserved(member))
             peer_open(self, member);
     }
 }

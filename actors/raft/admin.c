@@ -29,12 +29,34 @@ static int removal_begin(raft_actor_t *self, admin_request_t *request) {
     return request->lacking ? DRAX_EINVAL : raft_member_remove(self->core, id, &request->index);
 }
 
+static int addition_begin(raft_actor_t *self, admin_request_t *request) {
+    const message_admin_t *admin = &request->admin;
+    int rc = raft_reservation_use(self->core, (uint32_t) admin->ticket, admin->addr,
+                                  admin->raft_addr, &request->index);
+    if (rc != DRAX_ENOTFOUND)
+        return rc;
+    return raft_member_add(self->core, admin->id, admin->addr, admin->raft_addr, &request->index);
+}
+
+/* A join gets a reserved id only when its use of the reservation is committed. Until then, another
+ * leader can still give that id to another join. */
+static void reserved_id_take(const raft_actor_t *self, message_admin_t *admin) {
+    const config_t *config = raft_config_committed(self->core);
+    for (size_t i = 0; i < config->count; i++) {
+        const member_t *member = &config->members[i];
+        if (member->ticket == admin->ticket && strcmp(member->addr, admin->addr) == 0)
+            admin->id = member->id;
+    }
+}
+
 static int request_begin(raft_actor_t *self, admin_request_t *request) {
     message_admin_t *admin = &request->admin;
     switch (admin->op) {
     case ADMIN_ADD:
-        return raft_member_add(self->core, admin->id, admin->addr, admin->raft_addr,
-                               &request->index);
+        return addition_begin(self, request);
+    case ADMIN_RESERVE:
+        return raft_member_reserve(self->core, &admin->id, admin->addr,
+                                   (peer_scheme_t) admin->scheme, &request->index);
     case ADMIN_REMOVE:
         return removal_begin(self, request);
     case ADMIN_PROMOTE:
@@ -49,6 +71,7 @@ static int request_begin(raft_actor_t *self, admin_request_t *request) {
     case ADMIN_ETCD_OPEN:
         return raft_etcd_open(self->core, &request->index);
     case ADMIN_MOVE:
+    case ADMIN_NAME:
     case ADMIN_END:
         break; /* is not kept */
     }
@@ -73,7 +96,7 @@ static bool request_done(const raft_actor_t *self, const admin_request_t *reques
         return !config_etcd_logins(raft_config_committed(self->core));
     if (request->admin.op == ADMIN_REMOVE)
         return !member;
-    return member && (request->admin.op == ADMIN_ADD || member->role == MEMBER_VOTER);
+    return member && (request->admin.op != ADMIN_PROMOTE || member->role == MEMBER_VOTER);
 }
 
 /* A node is ready as soon as it hears the leader, which may hear of it only a little later. */
@@ -85,6 +108,8 @@ static bool member_awaited(const admin_request_t *request, int code, uint64_t no
 
 /* 1: not decided yet; else the request's code. */
 static int request_progress(raft_actor_t *self, admin_request_t *request, uint64_t now_ms) {
+    if (request->admin.op == ADMIN_ADD && request->admin.ticket && request->index)
+        reserved_id_take(self, &request->admin);
     if (request_done(self, request))
         return 0;
     if (now_ms >= request->asked_ms + RAFT_ADMIN_MS)
@@ -102,6 +127,7 @@ static void request_log(const raft_actor_t *self, const message_admin_t *admin, 
         [ADMIN_ADD] = "add a member",          [ADMIN_REMOVE] = "remove a member",
         [ADMIN_PROMOTE] = "promote a member",  [ADMIN_TRANSFER] = "transfer leadership",
         [ADMIN_MOVE] = "move a member",        [ADMIN_UPGRADE] = "finish the upgrade",
+        [ADMIN_RESERVE] = "reserve a member",
         [ADMIN_KEY_ON] = "enable authentication",
         [ADMIN_ETCD_OPEN] = "turn the etcd port's logins off"};
     char id[32] = "";
@@ -168,6 +194,12 @@ void raft_admin_receive(raft_actor_t *self, const message_t *message, uint64_t n
         move_receive(self, message, now_ms);
         return;
     }
+    if (message->admin.op == ADMIN_NAME) {
+        if (leads) /* after a failure, the member asks again */
+            (void) raft_member_name(self->core, origin, message->admin.name,
+                                    (peer_scheme_t) message->admin.scheme);
+        return;
+    }
     if (!leads) {
         uint64_t leader = self->core ? raft_leader(self->core) : 0;
         if (origin || !leader) {
@@ -192,7 +224,8 @@ void raft_admin_receive(raft_actor_t *self, const message_t *message, uint64_t n
                                  .origin = origin,
                                  .asked_ms = now_ms,
                                  .commit = raft_commit(self->core)};
-    while (request->admin.op == ADMIN_ADD && request->admin.id == 0)
+    bool adds = request->admin.op == ADMIN_ADD || request->admin.op == ADMIN_RESERVE;
+    while (adds && request->admin.id == 0)
         request->admin.id = raft_actor_random(self) & UINT32_MAX;
     raft_admin_turn(self, now_ms);
 }

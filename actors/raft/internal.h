@@ -208,6 +208,8 @@ struct raft_actor {
     uint64_t told_by;
     config_t moved;      /* members that are elsewhere than the log says, and where */
     uint64_t members_ms; /* when the membership is announced again */
+    uint64_t name_ms;    /* when this node may announce its name again, */
+    uint64_t name_index; /* unless the membership has another index than this by then */
     uint64_t led_ms;     /* when a leader was last known */
     uint64_t storage_ms; /* when storage last connected, for example after a restart */
     uint64_t waits_ms;   /* since when it has had a possible loss and no leader, or 0 */
@@ -367,6 +369,7 @@ bool raft_restored_alone(const raft_actor_t *self);
 void raft_members_connect(raft_actor_t *self);
 void raft_members_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 void raft_members_turn(raft_actor_t *self, uint64_t now_ms);
+void raft_name_announce(raft_actor_t *self, uint64_t now_ms);
 /* On the leader: a member announces a new address. It repeats that until the log has the
  * address. */
 void raft_members_move(raft_actor_t *self, const message_admin_t *admin, uint64_t now_ms);

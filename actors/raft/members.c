@@ -260,6 +260,29 @@ void raft_members_ask(raft_actor_t *self, const config_t *config, uint64_t leade
     }
 }
 
+/* Asks the leader to log this node's name, until the log has it. The leader makes one change at a
+ * time and drops other requests, so each new membership is a reason to ask again. */
+void raft_name_announce(raft_actor_t *self, uint64_t now_ms) {
+    const config_t *config = raft_config(self->core);
+    const member_t *own = config_member(config, self->node);
+    peer_scheme_t scheme = self->options.scheme;
+    const char *name = scheme ? self->options.name : "";
+    if (!own || (own->scheme == scheme && strcmp(own->name, name) == 0))
+        return;
+    uint64_t leader = raft_leader(self->core);
+    if (!leader || config->level < CLUSTER_VERSION_5 || config->index > raft_commit(self->core) ||
+        (now_ms < self->name_ms && config->index == self->name_index))
+        return;
+    self->name_ms = now_ms + RAFT_MEMBERS_MS;
+    self->name_index = config->index;
+    message_t out = {.kind = MESSAGE_ADMIN, .admin = {.op = ADMIN_NAME, .scheme = scheme}};
+    (void) snprintf(out.admin.name, sizeof out.admin.name, "%s", name);
+    if (leader == self->node)
+        (void) raft_member_name(self->core, self->node, name, scheme);
+    else
+        (void) raft_actor_peer(self, leader, &out);
+}
+
 void raft_members_turn(raft_actor_t *self, uint64_t now_ms) {
     if (now_ms >= self->connect_ms) {
         self->connect_ms = now_ms + RAFT_CONNECT_MS;

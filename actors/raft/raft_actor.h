@@ -33,9 +33,12 @@ typedef struct raft_actor_options {
     uint64_t memory_bytes; /* that this actor may use; 0: there is no limit */
     uint32_t doubt_ms;     /* 0: RAFT_DOUBT_MS */
     bool join;             /* --peer was given */
+    bool patient;          /* it waits at its start as with --peer, though it has none */
     bool etcd_open;        /* a new cluster has etcd's logins off */
     const char *addr;      /* advertised to clients; borrowed */
     const char *raft_addr; /* advertised to peers; borrowed */
+    peer_scheme_t scheme;  /* of its peer URL, if it runs as etcd */
+    const char *name;      /* only with `scheme`; borrowed */
     /* 0: RAFT_ELECTION_TIMEOUT_MS */
     uint32_t election_timeout_ms;
     uint32_t group_commit_ms; /* 0: there is no group commit */
@@ -52,11 +55,16 @@ const config_t *raft_actor_callers(const raft_actor_t *self);
 /* The cluster has the node as `id`. `members` is where its log will come from; with index 1 they are
  * the first ones, and the node is one of them. */
 void raft_actor_joined(raft_actor_t *self, uint64_t cluster, const config_t *members);
+/* The same, but the leader has given the node a reserved `id` in the place of its own. */
+void raft_actor_joined_as(raft_actor_t *self, uint64_t id, uint64_t cluster,
+                          const config_t *members);
 /* A new cluster of `members`, all voters and this node among them. Each of them waits for it. */
 void raft_actor_found(raft_actor_t *self, const config_t *members);
 /* This node waits for the new node `id` to found its cluster, as its status then tells: it knows of
  * no other, and if one comes about, it is told here first. */
 void raft_actor_await(raft_actor_t *self, uint64_t id);
+/* A new random ticket for a join (member_t). It is never 0, and must never be stored on a disk. */
+uint32_t raft_actor_ticket(raft_actor_t *self);
 /* Another node has the same id: this one draws another. */
 void raft_actor_rename(raft_actor_t *self);
 

@@ -158,6 +158,17 @@ void raft_actor_joined(raft_actor_t *self, uint64_t cluster, const config_t *mem
     format_send(self);
 }
 
+void raft_actor_joined_as(raft_actor_t *self, uint64_t id, uint64_t cluster,
+                          const config_t *members) {
+    if (self->phase == RAFT_JOINING)
+        self->node = id;
+    raft_actor_joined(self, cluster, members);
+}
+
+uint32_t raft_actor_ticket(raft_actor_t *self) {
+    return (uint32_t) (1 + raft_actor_random(self) % UINT32_MAX);
+}
+
 void raft_actor_keys_set(raft_actor_t *self, const curve_key_t *node_key, bool on) {
     uint64_t bits = 0;
     for (size_t i = 0; i < sizeof bits; i++)
@@ -217,7 +228,8 @@ void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t 
     }
     /* With --peer, a node that is alone may be in the place of another cluster's member. It gives
      * that cluster's leader time to call (other_cluster.c) before it serves for the first time. */
-    bool patient = self->options.join && !self->confirmed && self->cores == 0;
+    bool patient =
+        (self->options.join || self->options.patient) && !self->confirmed && self->cores == 0;
     raft_options_t options = {.cluster = opened->cluster,
                               .id = opened->node,
                               .levels = self->options.levels,

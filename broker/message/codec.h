@@ -37,7 +37,9 @@ int codec_decode(message_t *out, slice_t header, payload_t *const *payloads, siz
 
 /* A membership as msgpack bytes and back: in entries on the wire, in the journal and in the state.
  *
- *   config = [index, [[id, role, addr, raft_addr] ...], level?, logins?]    level: not 0
+ *   config = [index, [member ...], level?, logins?]    level: not 0
+ *   member = [id, role, addr, raft_addr, (ticket, scheme, name)?]
+ *            The last three are present from level 5 on, if there is a ticket or a scheme.
  *   logins = config_etcd_logins; present exactly if `keyed`, and false only from level 4 on
  *
  * The encoder appends to `out`; DRAX_EINVAL: too many members; DRAX_ENOMEM. The decoder checks

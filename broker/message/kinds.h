@@ -113,11 +113,13 @@ MESSAGE_ROW(16, ADMIN, admin,
     FIELD_U64(token) /* names the request at its gateway */
     FIELD_ENUM(admin_op_t, op, ADMIN_ADD, ADMIN_END - 1)
     FIELD_ID(id)
-    FIELD_TEXT(addr, LIMIT_ADDR_BYTES)
+    MESSAGE_FIELD(union { char addr[LIMIT_ADDR_BYTES]; char name[LIMIT_ADDR_BYTES]; };,
+                  FIELD_TEXT(addr, LIMIT_ADDR_BYTES))
     FIELD_TEXT(raft_addr, LIMIT_ADDR_BYTES)
     FIELD_CODE(code) /* in a result */
     /* A result names the leader. In REMOVE, `force` 1 skips the quorum check; 0.2.0 ignores it. */
-    MESSAGE_FIELD(union { uint64_t leader; uint64_t force; };, FIELD_ID(leader))
+    MESSAGE_FIELD(union { uint64_t leader; uint64_t force; uint64_t ticket; uint64_t scheme; };,
+                  FIELD_ID(leader))
     FIELD_MEMBERSHIP) /* in a result */
 MESSAGE_SAME(17, ADMIN_RESULT, ADMIN)
 

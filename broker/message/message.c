@@ -10,6 +10,24 @@
 
 const config_t config_none;
 
+const char *peer_scheme_text(peer_scheme_t scheme) {
+    static const char *const texts[] = {
+        [PEER_SCHEME_NONE] = "", [PEER_SCHEME_HTTP] = "http://", [PEER_SCHEME_HTTPS] = "https://"};
+    return texts[scheme];
+}
+
+peer_scheme_t peer_scheme_of(const char *url) {
+    for (peer_scheme_t scheme = PEER_SCHEME_HTTP; scheme <= PEER_SCHEME_HTTPS; scheme++)
+        if (strncmp(url, peer_scheme_text(scheme), strlen(peer_scheme_text(scheme))) == 0)
+            return scheme;
+    return PEER_SCHEME_NONE;
+}
+
+bool member_is_reserved(const member_t *self) {
+    return self->scheme && !self->ticket && !self->name[0] &&
+           strcmp(self->addr, self->raft_addr) == 0;
+}
+
 void config_assign(config_t *self, const config_t *from) {
     self->index = from->index;
     self->level = from->level;

@@ -38,7 +38,7 @@
 #define LEVEL_BOUNDS 2u       /* an entry has a work budget, and users share the pools of the state */
 #define CLUSTER_VERSION_3 3u  /* what release 0.4.0 changes in the effect of entries */
 #define CLUSTER_VERSION_4 4u  /* likewise for release 0.5.0 */
-#define CLUSTER_VERSION_5 5u  /* release 0.6.0: the file identity names the version (home.h) */
+#define CLUSTER_VERSION_5 5u  /* release 0.6.0: see docs/internals/messages.md */
 #define LEVEL_LAST CLUSTER_VERSION_5 /* that this release knows */
 
 /* The levels that a node speaks, lowest in the upper half. Release 0.1.0 sends 0. */
@@ -79,12 +79,26 @@ static inline bool levels_hold(uint64_t levels, uint64_t level) {
 
 typedef enum { MEMBER_VOTER = 1, MEMBER_LEARNER = 2 } member_role_t;
 
+/* A member that runs as etcd has a peer URL, which is one of these schemes and its `addr`. */
+typedef enum { PEER_SCHEME_NONE, PEER_SCHEME_HTTP, PEER_SCHEME_HTTPS } peer_scheme_t;
+
+const char *peer_scheme_text(peer_scheme_t scheme); /* with its "://" */
+peer_scheme_t peer_scheme_of(const char *url);
+
 typedef struct member {
     uint64_t id; /* 1 .. 2^32-1, random, never used again after removal */
     member_role_t role;
     char addr[LIMIT_ADDR_BYTES];      /* clients connect here */
     char raft_addr[LIMIT_ADDR_BYTES]; /* peers' raft actors connect here */
+    /* These are all zeros before cluster version 5. */
+    uint32_t ticket; /* of the join that got this id from a reservation; 0: none did */
+    peer_scheme_t scheme;
+    char name[LIMIT_MEMBER_NAME_BYTES]; /* etcd's --name; "" until the member has announced it */
 } member_t;
+
+/* Whether this is a reservation: a learner whose id no node has been given yet. Its Raft port is
+ * unknown, so `raft_addr` repeats `addr`. */
+bool member_is_reserved(const member_t *self);
 
 /* A membership, sorted by id, and the level. `index` is the log index of the entry that made it (0:
  * none yet). */
@@ -212,7 +226,7 @@ typedef enum {
 } learner_wait_t;
 
 typedef enum {
-    ADMIN_ADD = 1,   /* id (0: choose one), addr, raft_addr: in as a learner */
+    ADMIN_ADD = 1,   /* id (0: choose one), addr, raft_addr, ticket: in as a learner */
     ADMIN_REMOVE,    /* id */
     ADMIN_PROMOTE,   /* id */
     ADMIN_TRANSFER,  /* id, or 0: the most up-to-date voter */
@@ -220,6 +234,8 @@ typedef enum {
     ADMIN_UPGRADE,   /* the cluster's level to the highest that all members speak */
     ADMIN_KEY_ON,    /* keys and etcd's logins on, once all members have the same key file */
     ADMIN_ETCD_OPEN, /* etcd's logins off */
+    ADMIN_RESERVE,   /* addr, scheme: a reservation, whose id the leader chooses */
+    ADMIN_NAME,      /* name, scheme: of the member that sends it. Has no result */
     ADMIN_END
 } admin_op_t;
 

@@ -96,6 +96,8 @@
   /* Members */                                                                                    \
   ROW(ID, "id", INTEGER(id, 1, UINT32_MAX))                                                        \
   ROW(FORCE, "force", FLAG(force))                                                                 \
+  ROW(TICKET, "ticket", INTEGER(ticket, 1, UINT32_MAX))                                            \
+  ROW(HTTPS, "https", FLAG(https))                                                                 \
   /* Users and roles */                                                                            \
   ROW(ADMIN, "admin", FLAG(admin))                                                                 \
   ROW(KEYS, "keys", SLICE(public_keys, rpc_public_keys_decode),                                    \

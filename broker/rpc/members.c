@@ -1,40 +1,45 @@
 #include "broker/rpc/members.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "broker/address.h"
 #include "broker/error.h"
 #include "broker/pack/unpack.h"
 
+map_t rpc_member(buffer_t *out, const member_t *member) {
+    map_t map = map_begin(out);
+    map_uint(&map, "id", member->id);
+    map_str(&map, "addr", member->addr);
+    map_str(&map, "raft_addr", member->raft_addr);
+    map_str(&map, "role", member->role == MEMBER_VOTER ? "voter" : "learner");
+    if (member->scheme) {
+        char url[sizeof "https://" + LIMIT_ADDR_BYTES];
+        snprintf(url, sizeof url, "%s%s", peer_scheme_text(member->scheme), member->addr);
+        map_str(&map, "name", member->name);
+        map_str(&map, "peer_url", url);
+    }
+    return map;
+}
+
 void rpc_members(buffer_t *out, const config_t *config, const learner_wait_t *waits) {
     pack_array(out, config->count);
     for (size_t i = 0; i < config->count; i++) {
-        const member_t *member = &config->members[i];
-        bool waiting = waits && waits[i] != LEARNER_WAITS_NOTHING;
-        pack_map(out, waiting ? 5 : 4);
-        pack_str(out, "id");
-        pack_uint(out, member->id);
-        pack_str(out, "addr");
-        pack_str(out, member->addr);
-        pack_str(out, "raft_addr");
-        pack_str(out, member->raft_addr);
-        pack_str(out, "role");
-        pack_str(out, member->role == MEMBER_VOTER ? "voter" : "learner");
-        if (!waiting)
-            continue;
-        pack_str(out, "waits_for");
-        pack_str(out, learner_wait_name(waits[i]));
+        map_t map = rpc_member(out, &config->members[i]);
+        if (waits && waits[i] != LEARNER_WAITS_NOTHING)
+            map_str(&map, "waits_for", learner_wait_name(waits[i]));
     }
 }
 
 void rpc_member_add(buffer_t *out, uint32_t msgid, uint64_t id, const char *addr,
-                    const char *raft_addr) {
+                    const char *raft_addr, uint32_t ticket) {
     rpc_request_begin(out, msgid, METHOD_MEMBER_ADD, 3);
     pack_str(out, addr);
     pack_str(out, raft_addr);
-    pack_map(out, 1);
-    pack_str(out, "id");
-    pack_uint(out, id);
+    map_t options = map_begin(out);
+    map_uint(&options, "id", id);
+    if (ticket)
+        map_uint(&options, "ticket", ticket);
 }
 
 /* ---- the responses ---- */
@@ -126,6 +131,8 @@ static void result_take(unpack_t *in, rpc_node_t *out) {
             address_take(in, out->addr);
         else if (slice_is(name, "raft_addr"))
             address_take(in, out->raft_addr);
+        else if (slice_is(name, "id"))
+            out->added = unpack_uint(in, UINT32_MAX);
         else if (slice_is(name, "commit"))
             out->commit = unpack_uint(in, LIMIT_INTEGER);
         else if (slice_is(name, "awaits"))

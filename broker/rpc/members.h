@@ -4,20 +4,25 @@
 #define DRAX_BROKER_RPC_MEMBERS_H
 
 #include "broker/message/message.h"
+#include "broker/pack/map.h"
 #include "broker/rpc/client.h"
+
+/* Appends {id, addr, raft_addr, role, name?, peer_url?}, to which the caller may add entries. */
+map_t rpc_member(buffer_t *out, const member_t *member);
 
 /* [{id, addr, raft_addr, role, waits_for?}…], as in the results of status and member_*. `waits`:
  * for each member; may be NULL. */
 void rpc_members(buffer_t *out, const config_t *config, const learner_wait_t *waits);
 
-/* A whole member_add request. */
+/* A whole member_add request. `ticket` may be 0. */
 void rpc_member_add(buffer_t *out, uint32_t msgid, uint64_t id, const char *addr,
-                    const char *raft_addr);
+                    const char *raft_addr, uint32_t ticket);
 
 /* What `status` tells of a node. A new one has cluster 0 and is its own only member; one that begins
  * to be another's has no member. */
 typedef struct rpc_node {
     uint64_t cluster, node;
+    uint64_t added; /* the id in the result of member_add */
     char addr[LIMIT_ADDR_BYTES], raft_addr[LIMIT_ADDR_BYTES]; /* empty: it does not tell */
     uint64_t awaits; /* the node that it expects to found its cluster; 0: none */
     uint64_t commit;

@@ -138,6 +138,8 @@ typedef struct request {
     uint64_t fence_token;
     uint64_t id; /* member id; 0: none */
     bool force;  /* member_remove */
+    bool https;  /* member_reserve */
+    uint64_t ticket; /* member_add; 0: none */
     slice_t addr, raft_addr;
     bool has_value; /* lock */
     uint64_t token; /* unlock */

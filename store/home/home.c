@@ -153,59 +153,6 @@ int home_identity_load(const fs_t *fs, const char *directory, home_identity_t *o
     return out->node || !out->cluster ? 0 : DRAX_ECORRUPT;
 }
 
-/* ---- the membership, apart from the state ---- */
-
-/* The file `members`, in the machine's own layout. */
-typedef struct members_file {
-    uint64_t sum; /* of the rest, seeded with the journal's salt */
-    uint64_t index;
-    config_t config;
-} members_file_t;
-
-static uint64_t members_sum(const members_file_t *file, uint64_t salt) {
-    const char *bytes = (const char *) file;
-    return XXH3_64bits_withSeed(bytes + sizeof file->sum, sizeof *file - sizeof file->sum, salt);
-}
-
-int home_members_save(const fs_t *fs, const char *directory, uint64_t salt, uint64_t index,
-                      const config_t *config) {
-    char path[LIMIT_PATH_BYTES + 16];
-    members_file_t content;
-    memset(&content, 0, sizeof content);
-    content.index = index;
-    config_assign(&content.config, config);
-    content.sum = members_sum(&content, salt);
-    snprintf(path, sizeof path, "%s/members", directory);
-    fs_file_t *file;
-    int rc = fs->open(fs->self, path, false, &file);
-    bool created = rc == DRAX_ENOTFOUND;
-    if (created)
-        rc = fs->open(fs->self, path, true, &file);
-    if (rc)
-        return rc;
-    rc = fs->pwritev(file, &(struct iovec){&content, sizeof content}, 1, 0);
-    if (rc == 0)
-        rc = fs->sync(file);
-    fs->close(&file);
-    return rc == 0 && created ? fs->sync_dir(fs->self, directory) : rc;
-}
-
-int home_members_load(const fs_t *fs, const char *directory, uint64_t salt, uint64_t *index,
-                      config_t *config) {
-    char path[LIMIT_PATH_BYTES + 16];
-    members_file_t content;
-    size_t size;
-    snprintf(path, sizeof path, "%s/members", directory);
-    int rc = fs_load(fs, path, &content, sizeof content, &size);
-    if (rc)
-        return rc;
-    if (size != sizeof content || content.sum != members_sum(&content, salt))
-        return DRAX_ECORRUPT;
-    *index = content.index;
-    *config = content.config;
-    return 0;
-}
-
 /* ---- confirming a restore ---- */
 
 #define CONFIRMED_FORMAT "confirmed-%" PRIu64

@@ -7,6 +7,7 @@
 #include "store/state/reads/page.h"
 
 #include "broker/error.h"
+#include "broker/rpc/members.h"
 #include "store/state/history/query_past.h"
 
 static read_handler_t get_answer, exists_answer, list_answer, range_answer, members_answer,
@@ -261,11 +262,7 @@ static int range_answer(state_t *self, const request_t *request, uint64_t time_m
 /* ---- members ---- */
 
 static void member_pack(buffer_t *out, const member_t *member, slice_t url) {
-    map_t map = map_begin(out);
-    map_uint(&map, "id", member->id);
-    map_str(&map, "addr", member->addr);
-    map_str(&map, "raft_addr", member->raft_addr);
-    map_str(&map, "role", member->role == MEMBER_VOTER ? "voter" : "learner");
+    map_t map = rpc_member(out, member);
     if (url.size)
         pack_key(map_entry(&map, "etcd_url"), url.data, url.size);
 }

@@ -449,7 +449,8 @@ def membership(burst: Burst) -> None:
     burst.call("compact", 1)  # no further, because other kinds search the whole history
     burst.call("revision_raise", burst.call("ping").get("revision", 0) + 1000)
     burst.call("member_advertise", "")
-    burst.call("member_add", *burst.target.spare_addrs)
+    burst.call("member_reserve", burst.target.spare_addrs[0])
+    burst.call("member_add", *burst.target.spare_addrs, {"ticket": 1})
     for member in burst.call("member_list").get("members", []):
         if member["addr"] == burst.target.spare_addrs[0]:
             burst.call("member_promote", member["id"])

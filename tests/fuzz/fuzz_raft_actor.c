@@ -140,7 +140,7 @@ static void turn(side_t *self) {
 static void joined_step(side_t *self) {
     config_t members = {.count = 1};
     uint64_t id;
-    members.members[0] = (member_t){2, MEMBER_VOTER, "h:1", "h:2"};
+    members.members[0] = (member_t){.id = 2, MEMBER_VOTER, "h:1", "h:2"};
     if (raft_actor_wants_join(self->raft, &id))
         raft_actor_joined(self->raft, 9, &members);
 }

@@ -89,7 +89,7 @@ static state_t *state_make(void) {
                                      .level = LEVEL_BOUNDS, /* inputs can guess its lease ids */
                                      .keyed = true,
                                      .count = 1,
-                                     .members = {{1, MEMBER_VOTER, "h:1", "h:2"}}};
+                                     .members = {{.id = 1, MEMBER_VOTER, "h:1", "h:2"}}};
     entry_t entry = {.index = 1, .term = 1, .kind = ENTRY_CONFIG, .config = config_copy(&members)};
     kv_t *kv = NULL;
     state_t *state = NULL;

@@ -285,7 +285,7 @@ static void test_member_moves(void **state) {
     assert_int_equal(raft_member_move(core, 2, "x:1", "long:2381"), 0);
     core_write(core);
     assert_int_equal(raft_commit(core), last + 1);
-    member_t moved = {2, MEMBER_LEARNER, "x:1", "long:2381"};
+    member_t moved = {.id = 2, MEMBER_LEARNER, "x:1", "long:2381"};
     assert_memory_equal(config_member(raft_config(core), 2), &moved, sizeof moved);
     assert_int_equal(raft_member_move(core, 1, "y:1", "y:2"), 0); /* the leader itself */
     core_write(core);

@@ -71,6 +71,12 @@ void config_random(config_t *out, uint64_t *seed) {
         member->role = flag(seed) ? MEMBER_VOTER : MEMBER_LEARNER;
         text_random(member->addr, LIMIT_ADDR_BYTES, seed);
         text_random(member->raft_addr, LIMIT_ADDR_BYTES, seed);
+        if (out->level < CLUSTER_VERSION_5)
+            continue;
+        member->ticket = flag(seed) ? (uint32_t) random_next(seed) : 0;
+        member->scheme = (peer_scheme_t) (random_next(seed) % (PEER_SCHEME_HTTPS + 1));
+        if (member->scheme)
+            text_random(member->name, sizeof member->name, seed);
     }
 }
 
@@ -207,7 +213,8 @@ bool config_equal(const config_t *a, const config_t *b) {
     for (size_t i = 0; i < a->count; i++) {
         const member_t *x = &a->members[i], *y = &b->members[i];
         if (x->id != y->id || x->role != y->role || strcmp(x->addr, y->addr) != 0 ||
-            strcmp(x->raft_addr, y->raft_addr) != 0)
+            strcmp(x->raft_addr, y->raft_addr) != 0 || x->ticket != y->ticket ||
+            x->scheme != y->scheme || strcmp(x->name, y->name) != 0)
             return false;
     }
     return true;

@@ -40,6 +40,7 @@ struct formation {
     void *veto_hint;
     char list[LIMIT_PEERS_BYTES];
     uint32_t msgid;
+    uint32_t ticket; /* lets the leader repeat a reserved id whose answer was lost; 0: none yet */
     bool stuck;      /* the cluster has lost quorum, so it cannot add this node */
     size_t add_peer; /* the peer that gets the next member_add */
     char logged[2 * LIMIT_PEERS_BYTES];
@@ -344,6 +345,15 @@ static bool adds_next(formation_t *self, size_t peer) {
     return self->add_peer == peer && !founds_another(self, peer);
 }
 
+/* Earlier releases would refuse a request with a ticket. */
+static uint32_t ticket_for(formation_t *self, const peer_t *peer) {
+    if (peer->node.members.level < CLUSTER_VERSION_5)
+        return 0;
+    if (!self->ticket)
+        self->ticket = raft_actor_ticket(self->raft);
+    return self->ticket;
+}
+
 bool formation_ask(formation_t *self, size_t peer, buffer_t *request) {
     peer_t *asked = &self->peers[peer];
     const settings_t *settings = self->settings;
@@ -353,7 +363,8 @@ bool formation_ask(formation_t *self, size_t peer, buffer_t *request) {
     if (asked->adds) {
         log_debug(self->log, "asking to join the cluster peer=%s", name_of(self, peer));
         self->add_peer = (peer + 1) % settings->peer_count;
-        rpc_member_add(request, asked->msgid, id, settings->advertise, settings->raft_advertise);
+        rpc_member_add(request, asked->msgid, id, settings->advertise, settings->raft_advertise,
+                       ticket_for(self, asked));
     } else {
         rpc_request_begin(request, asked->msgid, METHOD_STATUS, 0);
     }
@@ -406,7 +417,10 @@ bool formation_hear(formation_t *self, size_t peer, slice_t payload) {
         return true;
     }
     asked->adds = false;
-    if (rc == 0 && node.cluster && node.members.count)
+    const member_t *added = rc ? NULL : config_member(&node.members, node.added);
+    if (added && node.cluster && self->ticket && is_here(self, added))
+        raft_actor_joined_as(self->raft, added->id, node.cluster, &node.members);
+    else if (rc == 0 && node.cluster && node.members.count)
         raft_actor_joined(self->raft, node.cluster, &node.members);
     else if (!self->stuck)
         refusal_log(self, &response);

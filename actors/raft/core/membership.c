@@ -9,6 +9,8 @@
  *  2. A change is appended only when the one before it, and an entry of the leader's own term, are
  *     committed.
  *  3. A membership is in force from the moment it is in the log, and no longer when it is cut off.
+ *  4. A reserved id goes to one ticket, and never becomes a reservation again. A node that has lost
+ *     its data has forgotten its votes, and also its ticket, so it cannot get the id back.
  */
 #include <assert.h>
 #include <stdlib.h>
@@ -75,7 +77,7 @@ static void member_place(member_t *member, const char *addr, const char *raft_ad
 }
 
 static int member_insert(raft_t *self, uint64_t id, const char *addr, const char *raft_addr,
-                         uint64_t *index) {
+                         peer_scheme_t scheme, uint64_t *index) {
     config_t *config = config_copy(log_config(&self->log));
     if (!config)
         return DRAX_ENOMEM;
@@ -89,6 +91,7 @@ static int member_insert(raft_t *self, uint64_t id, const char *addr, const char
     memset(member, 0, sizeof *member);
     member->id = id;
     member->role = MEMBER_LEARNER;
+    member->scheme = scheme;
     member_place(member, addr, raft_addr);
     return change_append(self, config, index);
 }
@@ -128,7 +131,83 @@ int raft_member_add(raft_t *self, uint64_t id, const char *addr, const char *raf
     }
     if (config->count == LIMIT_MEMBERS)
         return DRAX_EINVAL;
-    return member_insert(self, id, addr, raft_addr, index);
+    return member_insert(self, id, addr, raft_addr, PEER_SCHEME_NONE, index);
+}
+
+/* Appends a membership in which `changed` takes the place of the member with its id. */
+static int member_change(raft_t *self, const member_t *changed, uint64_t *index) {
+    config_t *config;
+    int rc = change_begin(self, &config);
+    if (rc)
+        return rc;
+    for (size_t i = 0; i < config->count; i++)
+        if (config->members[i].id == changed->id)
+            config->members[i] = *changed;
+    return change_append(self, config, index);
+}
+
+int raft_member_reserve(raft_t *self, uint64_t *id, const char *addr, peer_scheme_t scheme,
+                        uint64_t *index) {
+    int rc = self->role == RAFT_LEADER ? change_allowed(self) : DRAX_ENOTLEADER;
+    if (rc)
+        return rc;
+    const config_t *config = log_config(&self->log);
+    if (config->level < CLUSTER_VERSION_5)
+        return DRAX_EVERSION;
+    const member_t *owner = address_owner(config, 0, addr, addr);
+    if (owner && member_is_reserved(owner) && owner->scheme == scheme) {
+        *id = owner->id;
+        *index = config->index;
+        return 0;
+    }
+    if (owner || config_member(config, *id))
+        return DRAX_EEXIST;
+    if (!*id || !scheme || scheme > PEER_SCHEME_HTTPS || !addresses_fit(addr, addr) ||
+        config->count == LIMIT_MEMBERS)
+        return DRAX_EINVAL;
+    return member_insert(self, *id, addr, addr, scheme, index);
+}
+
+int raft_reservation_use(raft_t *self, uint32_t ticket, const char *addr, const char *raft_addr,
+                         uint64_t *index) {
+    if (self->role != RAFT_LEADER)
+        return DRAX_ENOTLEADER;
+    const config_t *config = log_config(&self->log);
+    const member_t *member = address_owner(config, 0, addr, addr);
+    if (!ticket || !member || !addresses_fit(addr, raft_addr))
+        return DRAX_ENOTFOUND;
+    if (member->ticket == ticket) {
+        *index = config->index;
+        return 0;
+    }
+    if (!member_is_reserved(member))
+        return DRAX_ENOTFOUND;
+    if (address_owner(config, member->id, addr, raft_addr))
+        return DRAX_EEXIST;
+    member_t used = *member;
+    used.ticket = ticket;
+    member_place(&used, addr, raft_addr);
+    return member_change(self, &used, index);
+}
+
+int raft_member_name(raft_t *self, uint64_t id, const char *name, peer_scheme_t scheme) {
+    if (self->role != RAFT_LEADER)
+        return DRAX_ENOTLEADER;
+    const config_t *config = log_config(&self->log);
+    const member_t *member = config_member(config, id);
+    if (!member)
+        return DRAX_ENOTFOUND;
+    if (config->level < CLUSTER_VERSION_5)
+        return DRAX_EVERSION;
+    if (strlen(name) >= sizeof member->name || scheme > PEER_SCHEME_HTTPS || !scheme != !name[0])
+        return DRAX_EINVAL;
+    if (member->scheme == scheme && strcmp(member->name, name) == 0)
+        return 0;
+    member_t named = *member;
+    named.scheme = scheme;
+    strncpy(named.name, name, sizeof named.name - 1);
+    uint64_t index;
+    return member_change(self, &named, &index);
 }
 
 int raft_member_move(raft_t *self, uint64_t id, const char *addr, const char *raft_addr) {
@@ -143,15 +222,10 @@ int raft_member_move(raft_t *self, uint64_t id, const char *addr, const char *ra
         return 0;
     if (address_owner(log_config(&self->log), id, addr, raft_addr))
         return DRAX_EEXIST;
-    config_t *config;
-    int rc = change_begin(self, &config);
-    if (rc)
-        return rc;
-    for (size_t i = 0; i < config->count; i++)
-        if (config->members[i].id == id)
-            member_place(&config->members[i], addr, raft_addr);
+    member_t moved = *member;
+    member_place(&moved, addr, raft_addr);
     uint64_t index;
-    return change_append(self, config, &index);
+    return member_change(self, &moved, &index);
 }
 
 int raft_member_remove(raft_t *self, uint64_t id, uint64_t *index) {

@@ -162,6 +162,17 @@ uint64_t raft_quorum_lacks(const raft_t *self, uint64_t id, uint64_t since_ms, u
 /* The member has other addresses from now on; 0 also when they are those that it has. Errors as
  * above; DRAX_EEXIST: one of them belongs to another member. */
 int raft_member_move(raft_t *self, uint64_t id, const char *addr, const char *raft_addr);
+/* Adds a reservation (member_is_reserved) as `*id`. If the same one exists, sets `*id` to its id.
+ * Errors as above; DRAX_EEXIST: any other member has the address; DRAX_EVERSION. */
+int raft_member_reserve(raft_t *self, uint64_t *id, const char *addr, peer_scheme_t scheme,
+                        uint64_t *index);
+/* Uses up the reservation at `addr` for the join with `ticket`, which may repeat this. The node may
+ * learn the id only from a committed member that has its ticket. Errors as above; DRAX_ENOTFOUND:
+ * there is nothing for this join to use. */
+int raft_reservation_use(raft_t *self, uint32_t ticket, const char *addr, const char *raft_addr,
+                         uint64_t *index);
+/* Sets the member's name and scheme, or removes both. Errors as above; DRAX_EVERSION. */
+int raft_member_name(raft_t *self, uint64_t id, const char *name, peer_scheme_t scheme);
 
 /* A node elsewhere says, as `boot` (0: it does not tell), that it is the member `id`. HELD: the
  * member has answered since from where the log says, so the other one runs on a copy of its home.

@@ -77,10 +77,11 @@ static int state_copy(rebuild_t *rebuild, state_rebuilt_t *out) {
     uint64_t last = journal_last_index(self->journal);
     /* A placeholder, because a restore replaces the members and keeps only whether clients must
      * authenticate. */
-    const config_t config = {.level = LEVEL_LAST,
-                             .keyed = self->options.salvage && home_keyed(self->home),
-                             .count = 1,
-                             .members = {{1, MEMBER_VOTER, "lost:1", "lost:2"}}};
+    const config_t config = {
+        .level = LEVEL_LAST,
+        .keyed = self->options.salvage && home_keyed(self->home),
+        .count = 1,
+        .members = {{.id = 1, .role = MEMBER_VOTER, .addr = "lost:1", .raft_addr = "lost:2"}}};
     const state_rebuild_t options = {.hint = rebuild,
                                      .tolerance = tolerance_choose,
                                      .lost = loss_log,

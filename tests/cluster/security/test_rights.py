@@ -56,6 +56,7 @@ ANYBODYS: list[Call] = [
 ]
 ADMINS: list[Call] = [
     ("member_add", "127.0.0.1:1", "127.0.0.1:2", {"id": 77}),
+    ("member_reserve", "127.0.0.1:1"),
     ("member_promote", 78),
     ("member_remove", 77),
     ("leader_transfer", 78),

@@ -289,7 +289,7 @@ static void read_step(bench_t *self, past_read_t *past) {
 /* Raises the cluster version to 2, and makes the requests that need it. */
 static void bench_extend(bench_t *self) {
     config_t config = {.level = LEVEL_BOUNDS, .count = 1};
-    config.members[0] = (member_t){7, MEMBER_VOTER, "h:1", "h:2"};
+    config.members[0] = (member_t){.id = 7, MEMBER_VOTER, "h:1", "h:2"};
     entry_t entry = {.index = ++self->index, .term = 1, .kind = ENTRY_CONFIG, .config = &config};
     state_applied_t applied;
     assert_int_equal(state_apply(self->state, &entry, &applied), 0);

@@ -65,9 +65,9 @@ void three_voters_open(fixture_t *f, uint64_t cluster_version) {
     const config_t config = {.index = 1,
                              .level = cluster_version,
                              .count = 3,
-                             .members = {{NODE, MEMBER_VOTER, "a:1", "a:2"},
-                                         {6, MEMBER_VOTER, "b:1", "b:2"},
-                                         {7, MEMBER_VOTER, "c:1", "c:2"}}};
+                             .members = {{.id = NODE, MEMBER_VOTER, "a:1", "a:2"},
+                                         {.id = 6, MEMBER_VOTER, "b:1", "b:2"},
+                                         {.id = 7, MEMBER_VOTER, "c:1", "c:2"}}};
     storage_is_there(f);
     opened_log_comes(f, (message_opened_t){.last_index = 1, .commit = 1}, &config);
 }

@@ -537,7 +537,7 @@ static void status_tells_what_is_known(void **state) {
     *status = (message_raft_status_t){
         .cluster = 99, .node = 7, .role = RAFT_LEADER, .leader = 7, .term = 3, .commit = 40};
     config_t members = {.index = 12, .count = 1};
-    members.members[0] = (member_t){7, MEMBER_VOTER, "h:1", "h:2"};
+    members.members[0] = (member_t){.id = 7, MEMBER_VOTER, "h:1", "h:2"};
     message.config = config_copy(&members);
     message_comes(f, ACTOR_RAFT, &message);
     message = (message_t){.kind = MESSAGE_STORE_STATUS};
@@ -572,7 +572,7 @@ static void status_takes_no_membership_for_committed(void **state) {
     message_t message = {.kind = MESSAGE_RAFT_STATUS};
     message.raft_status = (message_raft_status_t){.cluster = 99, .node = 7, .commit = 10};
     config_t members = {.index = 12, .count = 1};
-    members.members[0] = (member_t){7, MEMBER_VOTER, "h:1", "h:2"};
+    members.members[0] = (member_t){.id = 7, MEMBER_VOTER, "h:1", "h:2"};
     message.config = config_copy(&members);
     message_comes(f, ACTOR_RAFT, &message);
     message = (message_t){.kind = MESSAGE_STORE_STATUS, .store_status = {.stamp.applied = 41}};
@@ -626,7 +626,7 @@ static void admin_result_comes(fixture_t *f, const message_t *asked, int code) {
     message.admin.code = code;
     message.admin.leader = 5;
     config_t members = {.count = 1};
-    members.members[0] = (member_t){7, MEMBER_LEARNER, "h:1", "h:2"};
+    members.members[0] = (member_t){.id = 7, MEMBER_LEARNER, "h:1", "h:2"};
     message.config = config_copy(&members);
     message_comes(f, ACTOR_RAFT, &message);
 }

@@ -157,7 +157,7 @@ static void a_founder_takes_no_id_that_others_know(void **state) {
 /* The same, but it is started again with a --peer list that names only itself. */
 static void a_node_that_bootstraps_from_a_list_of_one_takes_a_new_id(void **state) {
     fixture_t *f = *state;
-    const config_t alone = {.count = 1, .members = {{NODE, MEMBER_VOTER, "own:1", "own:2"}}};
+    const config_t alone = {.count = 1, .members = {{.id = NODE, MEMBER_VOTER, "own:1", "own:2"}}};
     storage_is_there(f);
     opened_comes(f, &(message_opened_t){.node = NODE});
     raft_actor_found(f->raft, &alone);
@@ -178,7 +178,7 @@ static void the_time_of_a_new_cluster_is_not_reported_as_unknown(void **state) {
 static void a_founded_node_starts_from_its_log(void **state) {
     fixture_t *f = *state;
     config_t config = {.index = 1, .count = 1};
-    config.members[0] = (member_t){NODE, MEMBER_VOTER, "own:1", "own:2"};
+    config.members[0] = (member_t){.id = NODE, MEMBER_VOTER, "own:1", "own:2"};
     message_opened_t like = {.vote = NODE, .last_index = 9, .commit = 7, .gateway_boot = 4000};
     storage_is_there(f);
     opened_log_comes(f, like, &config);
@@ -646,9 +646,9 @@ static void a_chunk_that_slow_storage_was_asked_for_twice_stays(void **state) {
 
 static config_t members_told(void) {
     config_t members = {.index = 20, .count = 3};
-    members.members[0] = (member_t){LEADER, MEMBER_VOTER, "lead:1", "lead:2"};
-    members.members[1] = (member_t){OTHER, MEMBER_VOTER, "other:1", "other:2"};
-    members.members[2] = (member_t){NODE, MEMBER_LEARNER, "own:1", "own:2"};
+    members.members[0] = (member_t){.id = LEADER, MEMBER_VOTER, "lead:1", "lead:2"};
+    members.members[1] = (member_t){.id = OTHER, MEMBER_VOTER, "other:1", "other:2"};
+    members.members[2] = (member_t){.id = NODE, MEMBER_LEARNER, "own:1", "own:2"};
     return members;
 }
 
@@ -864,7 +864,7 @@ static void who_is_behind_is_told_where_the_leader_is(void **state) {
     fixture_t *f = *state;
     joined(f);
     config_t config = members_told();
-    config.members[config.count++] = (member_t){5000, MEMBER_VOTER, "late:1", "late:2"};
+    config.members[config.count++] = (member_t){.id = 5000, MEMBER_VOTER, "late:1", "late:2"};
     members_come(f, 6000, &config); /* it does not say where it is itself */
     assert_int_equal(f->post.hint.count, 3);
     members_come(f, 5000, &config);
@@ -886,7 +886,7 @@ static void the_log_knows_better_than_who_was_told(void **state) {
     fixture_t *f = *state;
     joined(f);
     config_t config = members_told();
-    config.members[config.count++] = (member_t){5000, MEMBER_VOTER, "late:1", "late:2"};
+    config.members[config.count++] = (member_t){.id = 5000, MEMBER_VOTER, "late:1", "late:2"};
     members_come(f, 5000, &config);
     assert_non_null(config_member(&f->post.hint, 5000));
     message_t append = {.kind = MESSAGE_APPEND};
@@ -1147,8 +1147,8 @@ static void called_as_a_member(fixture_t *f, const char *raft_addr, bool by_lead
     message_t heartbeat = {.kind = MESSAGE_HEARTBEAT, .cluster = 5000, .from = 7, .to = 6};
     message_t members = {.kind = MESSAGE_MEMBERS, .cluster = 5000, .from = 7, .to = 6};
     config_t config = {.count = 2};
-    config.members[0] = (member_t){6, MEMBER_VOTER, "own:1", ""};
-    config.members[1] = (member_t){7, MEMBER_VOTER, "caller:1", "caller:2"};
+    config.members[0] = (member_t){.id = 6, MEMBER_VOTER, "own:1", ""};
+    config.members[1] = (member_t){.id = 7, MEMBER_VOTER, "caller:1", "caller:2"};
     strcpy(config.members[0].raft_addr, raft_addr);
     members.config = config_copy(&config);
     if (by_leader)
@@ -1178,7 +1178,7 @@ static void who_founded_an_unused_cluster_joins_the_first(void **state) {
 
 static void who_gave_its_cluster_up_founds_none_after_a_restart(void **state) {
     fixture_t *f = *state;
-    const config_t callers = {.count = 1, .members = {{LEADER, MEMBER_VOTER, "a:1", "a:2"}}};
+    const config_t callers = {.count = 1, .members = {{.id = LEADER, MEMBER_VOTER, "a:1", "a:2"}}};
     uint64_t id;
     storage_is_there(f);
     opened_hint_comes(f, &(message_opened_t){.node = NODE}, &callers);
@@ -1778,7 +1778,7 @@ static void unreadable_comes(fixture_t *f) {
 static void leads_five(fixture_t *f) {
     config_t config = {.index = 1, .level = LEVEL_PINGS, .count = 5};
     for (size_t i = 0; i < config.count; i++)
-        config.members[i] = (member_t){i + 1, MEMBER_VOTER, "own:1", "own:2"};
+        config.members[i] = (member_t){.id = i + 1, MEMBER_VOTER, "own:1", "own:2"};
     storage_is_there(f);
     opened_log_comes(f, (message_opened_t){.last_index = 1, .commit = 1}, &config);
     peer_comes(f, LEADER, &(message_t){.kind = MESSAGE_HEARTBEAT});

@@ -87,7 +87,7 @@ static void turns_until(fixture_t *f, uint64_t now_ms) {
 static message_opened_t *format(fixture_t *f) {
     message_t message = {.kind = MESSAGE_FORMAT, .format = {.cluster = CLUSTER, .node = NODE}};
     config_t hint = {.count = 1};
-    hint.members[0] = (member_t){9, MEMBER_VOTER, "h:1", "h:2"};
+    hint.members[0] = (member_t){.id = 9, MEMBER_VOTER, "h:1", "h:2"};
     message.config = config_copy(&hint);
     comes(f, ACTOR_RAFT, &message);
     return open_now(f);
@@ -310,8 +310,8 @@ static void the_leader_is_connected_to(void **state) {
     fixture_t *f = *state;
     format(f);
     config_t config = {.index = 1, .count = 2};
-    config.members[0] = (member_t){NODE, MEMBER_VOTER, "own:1", "own:2"};
-    config.members[1] = (member_t){NODE + 1, MEMBER_VOTER, "lead:1", "lead:2"};
+    config.members[0] = (member_t){.id = NODE, MEMBER_VOTER, "own:1", "own:2"};
+    config.members[1] = (member_t){.id = NODE + 1, MEMBER_VOTER, "lead:1", "lead:2"};
     entry_t entry = {.index = 1, .term = 1, .kind = ENTRY_CONFIG, .config = &config};
     message_t message = {.kind = MESSAGE_WRITE, .write = {.seq = ++f->seq, .commit = 1}};
     assert_int_equal(entries_push(&message.write.entries, &entry), 0);
@@ -1199,7 +1199,7 @@ static void first_entry_comes(fixture_t *f, uint64_t founder, const config_t *hi
     comes(f, ACTOR_RAFT, &message);
     assert_true(open_now(f)->formatted);
     config_t config = {.index = 1, .count = 1};
-    config.members[0] = (member_t){founder, MEMBER_VOTER, "h:1", "h:2"};
+    config.members[0] = (member_t){.id = founder, MEMBER_VOTER, "h:1", "h:2"};
     entry_t entry = {.index = 1, .term = 1, .kind = ENTRY_CONFIG};
     entry.config = malloc(sizeof config);
     *entry.config = config;
@@ -1216,7 +1216,8 @@ static void a_home_that_joined_stays_however_short_its_log(void **state) {
     fixture_t *f = *state;
     const config_t hint = {
         .count = 2,
-        .members = {{1, MEMBER_VOTER, "h:1", "h:2"}, {NODE, MEMBER_LEARNER, "i:1", "i:2"}}};
+        .members = {{.id = 1, MEMBER_VOTER, "h:1", "h:2"},
+                    {.id = NODE, MEMBER_LEARNER, "i:1", "i:2"}}};
     f->options.join = true;
     first_entry_comes(f, 1, &hint);
     restart(f);
@@ -1628,8 +1629,8 @@ static void nodes_flush_one_after_the_other(void **state) {
     config_t *config = calloc(1, sizeof *config);
     assert_non_null(config);
     *config = (config_t){.index = 1, .count = 2};
-    config->members[0] = (member_t){NODE + 1, MEMBER_VOTER, "other:1", "other:2"};
-    config->members[1] = (member_t){NODE, MEMBER_VOTER, "own:1", "own:2"};
+    config->members[0] = (member_t){.id = NODE + 1, MEMBER_VOTER, "other:1", "other:2"};
+    config->members[1] = (member_t){.id = NODE, MEMBER_VOTER, "own:1", "own:2"};
     entry_t entry = {.index = 1, .term = 1, .kind = ENTRY_CONFIG, .config = config};
     write_comes(f, &entry, 1, 1);
     turn(f);

@@ -45,7 +45,7 @@ static void log_members(size_t count) {
     config_t *config = calloc(1, sizeof *config);
     *config = (config_t){.index = cluster_log.count + 1, .level = LEVEL_BOUNDS, .count = count};
     for (size_t i = 0; i < count; i++)
-        config->members[i] = (member_t){NODE + i, MEMBER_VOTER, "host:1", "host:2"};
+        config->members[i] = (member_t){.id = NODE + i, MEMBER_VOTER, "host:1", "host:2"};
     log_push((entry_t){.kind = ENTRY_CONFIG, .config = config});
 }
 

@@ -10,7 +10,7 @@ static config_t alone(uint64_t index, uint64_t level) {
     return (config_t){.index = index,
                       .level = level,
                       .count = 1,
-                      .members = {{NODE, MEMBER_VOTER, "host:1", "host:2"}}};
+                      .members = {{.id = NODE, MEMBER_VOTER, "host:1", "host:2"}}};
 }
 
 static void version_comes(fixture_t *f, uint64_t level) {

@@ -363,10 +363,10 @@ static void a_vote_waits_until_a_copy_is_recorded(void **state) {
 
 /* Commits and flushes entries until the disk stops. The first one is a membership of two voters. */
 static void log_grow(fixture_t *f) {
-    config_t config = {
-        .index = 1,
-        .count = 2,
-        .members = {{NODE, MEMBER_VOTER, "a:1", "a:2"}, {NODE + 1, MEMBER_VOTER, "b:1", "b:2"}}};
+    config_t config = {.index = 1,
+                       .count = 2,
+                       .members = {{.id = NODE, MEMBER_VOTER, "a:1", "a:2"},
+                                   {.id = NODE + 1, MEMBER_VOTER, "b:1", "b:2"}}};
     uint64_t last = 0;
     for (uint64_t seq = 1; seq <= 8; seq++) {
         uint64_t now_ms = seq * 2 * STATE_FLUSH_MS;

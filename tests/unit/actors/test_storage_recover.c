@@ -205,10 +205,10 @@ static void a_state_that_nothing_makes_up_comes_from_the_leader(void **state) {
 static void a_node_without_its_state_knows_the_members(void **state) {
     (void) state;
     fixture_t f;
-    config_t config = {
-        .index = 1,
-        .count = 2,
-        .members = {{NODE, MEMBER_VOTER, "a:1", "a:2"}, {NODE + 1, MEMBER_VOTER, "b:1", "b:2"}}};
+    config_t config = {.index = 1,
+                       .count = 2,
+                       .members = {{.id = NODE, MEMBER_VOTER, "a:1", "a:2"},
+                                   {.id = NODE + 1, MEMBER_VOTER, "b:1", "b:2"}}};
     node_init(&f, 1);
     entry_t entry = {.index = ++f.last, .term = 1, .kind = ENTRY_CONFIG, .config = &config};
     message_t message = {.kind = MESSAGE_WRITE, .write = {.seq = ++f.seq}};

@@ -23,7 +23,7 @@ static void a_request_decodes(void **state) {
     (void) state;
     request_t request;
     rpc_error_t error;
-    rpc_member_add(&message, 70000, 5, "a:1", "a:2");
+    rpc_member_add(&message, 70000, 5, "a:1", "a:2", 0);
     assert_int_equal(request_decode((slice_t){message.data, message.size}, &request, &error), 0);
     assert_true(request.msgid == 70000 && request.method == METHOD_MEMBER_ADD && request.id == 5);
 }

@@ -144,7 +144,7 @@ static void peer_header_pack(buffer_t *out, int number, const char *body) {
 
 static void peer_bytes_check(int number, const char *body, size_t payloads, message_t message) {
     static config_t members = {
-        .index = 6, .count = 1, .members = {{7, MEMBER_VOTER, "a:1", "a:2"}}};
+        .index = 6, .count = 1, .members = {{.id = 7, MEMBER_VOTER, "a:1", "a:2"}}};
     message.from_boot = 21;
     message.to_boot = 22;
     message.cluster = 23;

@@ -253,7 +253,7 @@ const char *world_apply(world_t *self, const char *command) {
 
 void world_level(world_t *self, unsigned level, bool keyed) {
     config_t config = {.level = level, .keyed = keyed, .count = 1};
-    config.members[0] = (member_t){WORLD_NODE, MEMBER_VOTER, "h:1", "h:2"};
+    config.members[0] = (member_t){.id = WORLD_NODE, MEMBER_VOTER, "h:1", "h:2"};
     entry_t entry = {.index = state_applied(self->state) + 1, .term = 1, .kind = ENTRY_CONFIG};
     state_applied_t applied;
     entry.config = &config;

@@ -418,8 +418,8 @@ static void config_becomes_the_membership(void **state) {
     world_t *world = *state;
     state_applied_t applied;
     config_t config = {.count = 2};
-    config.members[0] = (member_t){3, MEMBER_VOTER, "h:1", "h:2"};
-    config.members[1] = (member_t){5, MEMBER_LEARNER, "i:1", "i:2"};
+    config.members[0] = (member_t){.id = 3, MEMBER_VOTER, "h:1", "h:2"};
+    config.members[1] = (member_t){.id = 5, MEMBER_LEARNER, "i:1", "i:2"};
     entry_t entry = {.index = 1, .term = 1, .kind = ENTRY_CONFIG, .config = &config};
     assert_int_equal(state_apply(world->state, &entry, &applied), 0);
     assert_int_equal(state_config(world->state)->index, 1);

@@ -22,7 +22,7 @@ static void sender_open(world_t *world, kv_t *kv, unsigned keys) {
     world_open(world, kv);
     world->time_ms = 5000;
     config_t config = {.count = 1};
-    config.members[0] = (member_t){3, MEMBER_VOTER, "h:1", "h:2"};
+    config.members[0] = (member_t){.id = 3, MEMBER_VOTER, "h:1", "h:2"};
     entry_t entry = {
         .index = 1, .term = 1, .time_ms = 5000, .kind = ENTRY_CONFIG, .config = &config};
     assert_int_equal(state_apply(world->state, &entry, &applied), 0);
