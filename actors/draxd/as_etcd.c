@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "actors/draxd/etcd_config.h"
+#include "actors/draxd/growth.h"
 #include "actors/draxd/notify.h"
 #include "broker/address.h"
 #include "broker/error.h"
@@ -60,8 +61,7 @@ static const char *several_check(const settings_t *settings, const etcd_start_t 
                                  const log_t *log) {
     char address[LIMIT_ADDR_BYTES];
     if (address_overlaps(settings->http, settings->raft_addr))
-        return "--listen-metrics-urls has the Raft port, which follows the peer port: choose "
-               "another one with DRAX_RAFT_ADDR=HOST:PORT";
+        return "DRAX_RAFT_ADDR overlaps --listen-metrics-urls";
     if (settings->key[0] && (home_keyed(settings->home) || home_takes_key(settings->home)))
         return NULL;
     if (home_keyed(settings->home) && !home_is_new(settings->home))
@@ -99,23 +99,9 @@ static void setting_append(void *line, const char *name, const char *value) {
     snprintf((char *) line + used, LIMIT_LOG_LINE_BYTES - used, " --%s=%s", name, value);
 }
 
-static int settings_read(settings_t *out, etcd_start_t *start, char *const *words, char *detail,
-                         size_t detail_size) {
-    const char *path = settings_etcd_config_path(words);
-    if (!path)
-        return settings_load_etcd(out, start, words, NULL, detail, detail_size);
-    etcd_config_t config;
-    *out = (settings_t){.as_etcd = true}; /* for printing an error */
-    int rc = etcd_config_read(&config, path, detail, detail_size);
-    if (!rc)
-        rc = settings_load_etcd(out, start, words, &config, detail, detail_size);
-    etcd_config_free(&config);
-    return rc ? DRAX_ECONFIG : 0;
-}
-
-int as_etcd_load(settings_t *out, char *const *words, char *detail, size_t detail_size) {
+static int input_load(settings_t *out, etcd_input_t input, char *detail, size_t detail_size) {
     etcd_start_t start;
-    int rc = settings_read(out, &start, words, detail, detail_size);
+    int rc = settings_load_etcd(out, &start, &input, detail, detail_size);
     if (rc || out->command != SETTINGS_RUN)
         return rc;
     log_t log = settings_log(out, actor_name(ACTOR_SUPERVISOR));
@@ -126,16 +112,33 @@ int as_etcd_load(settings_t *out, char *const *words, char *detail, size_t detai
         log_info(&log, "ignoring the image's DRAX_KEY, because " IMAGE_KEY " does not exist");
         out->key[0] = '\0';
     }
+    bool may_grow = settings_portless(out) && out->key[0];
     const char *refusal = settings_portless(out) ? single_prepare(out, &start, &log)
                                                  : several_check(out, &start, &log);
     if (refusal) {
         snprintf(detail, detail_size, "%s", refusal);
         return DRAX_ECONFIG;
     }
+    if (may_grow)
+        growth_prepare(out, input, &log);
     char line[LIMIT_LOG_LINE_BYTES] = "";
     settings_flags(out, setting_append, line);
     log_info(&log, "Drax " DRAX_VERSION " runs in the place of etcd; ignored:%s; settings:%s%s",
              start.ignored[0] ? start.ignored : " nothing", line,
              settings_portless(out) ? "; a single member leaves addr and raft-addr closed" : "");
     return 0;
+}
+
+int as_etcd_load(settings_t *out, char *const *words, char *detail, size_t detail_size) {
+    const char *path = settings_etcd_config_path(words);
+    if (!path)
+        return input_load(out, (etcd_input_t){.words = words}, detail, detail_size);
+    etcd_config_t config;
+    *out = (settings_t){.as_etcd = true}; /* for printing an error */
+    int rc = etcd_config_read(&config, path, detail, detail_size);
+    if (!rc)
+        rc =
+            input_load(out, (etcd_input_t){.words = words, .config = &config}, detail, detail_size);
+    etcd_config_free(&config);
+    return rc ? DRAX_ECONFIG : 0;
 }

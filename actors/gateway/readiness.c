@@ -29,6 +29,14 @@ static bool membership_reached(const gateway_actor_t *self) {
     return index <= self->applied || (is_stuck(self) && index <= self->node.raft.commit);
 }
 
+/* Scripts look a member of etcd up by its name as soon as it is ready. */
+static bool lacks_name(const gateway_node_t *node) {
+    if (!node->options.as_etcd || node->options.isolated || node->members.level < CLUSTER_VERSION_5)
+        return false;
+    const member_t *own = config_member(&node->members, node->raft.node);
+    return own && !own->name[0];
+}
+
 /* What the node still waits for, or NULL if it is ready. */
 static const char *awaited(const gateway_actor_t *self) {
     const message_raft_status_t *raft = &self->node.raft;
@@ -42,7 +50,7 @@ static const char *awaited(const gateway_actor_t *self) {
         return "this learner to catch up with the leader and become a voter";
     if (raft->loss == RAFT_LOSS_POSSIBLE || raft->loss == RAFT_LOSS_KNOWN)
         return "the leader to send what this node may have lost, so that it can vote";
-    if (!membership_reached(self))
+    if (!membership_reached(self) || (lacks_name(&self->node) && !is_stuck(self)))
         return "the latest membership to be committed and applied";
     bool closed = self->node.options.probes && !availability_is_open(self->node.probe.availability);
     return closed && !is_stuck(self) ? "this node to catch up with the leader" : NULL;

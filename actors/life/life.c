@@ -285,9 +285,13 @@ static int raft_make(life_t *self) {
                                     .group_commit_ms = settings->group_commit_ms,
                                     .doubt_ms = settings->power_loss_wait_ms,
                                     .join = settings->peer_count > 0,
+                                    .patient = settings->etcd_grows,
                                     .etcd_open = settings->as_etcd,
+                                    .name = settings->etcd_name,
                                     .addr = settings->advertise,
                                     .raft_addr = settings->raft_advertise};
+    if (!settings_portless(settings)) /* or else `addr` is not that of its peer URL */
+        options.scheme = peer_scheme_of(settings->etcd_peer_url);
     int rc = raft_actor_new(&self->raft, &options);
     self->actor = self->raft;
     if (rc == 0)

@@ -149,6 +149,32 @@ static int config_read(loading_t *self) {
     return file_read(self, value);
 }
 
+/* etcd's users write localhost and 127.0.0.1 side by side. */
+static bool addresses_collide(const char *a, const char *b) {
+    bool by_name = !address_numeric(a) || !address_numeric(b);
+    return address_overlaps(a, b) || (by_name && address_loopback(a) && address_loopback(b) &&
+                                      address_port(a) == address_port(b));
+}
+
+bool settings_address_taken(const settings_t *self, const char *address) {
+    char other[LIMIT_ADDR_BYTES];
+    for (const char *rest = self->etcd; address_next(&rest, other);)
+        if (addresses_collide(address, other))
+            return true;
+    return addresses_collide(address, self->http);
+}
+
+/* The port after that of `addr`. etcd's flags know nothing of it, so it gives way to them. */
+static int raft_addr_default(settings_t *settings) {
+    bool skips = settings->as_etcd && !settings_portless(settings);
+    unsigned port = address_port(settings->addr);
+    int rc;
+    do
+        rc = address_with_port(settings->raft_addr, settings->addr, ++port);
+    while (rc == 0 && skips && settings_address_taken(settings, settings->raft_addr));
+    return rc;
+}
+
 static int defaults_fill(loading_t *self) {
     settings_t *settings = self->settings;
     int rc = 0;
@@ -169,8 +195,7 @@ static int defaults_fill(loading_t *self) {
     if (self->advertise_auto)
         self->origins[SETTING_ADVERTISE] = ORIGIN_DEFAULT;
     place_default(self);
-    if (self->origins[SETTING_RAFT_ADDR] == ORIGIN_DEFAULT &&
-        address_with_port(settings->raft_addr, settings->addr, address_port(settings->addr) + 1))
+    if (self->origins[SETTING_RAFT_ADDR] == ORIGIN_DEFAULT && raft_addr_default(settings))
         return loading_fail(self, loading_code(self, SETTING_ADDR),
                             "addr %s leaves no port above it for raft: set --raft-addr",
                             settings->addr);

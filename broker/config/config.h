@@ -86,13 +86,22 @@ typedef struct etcd_config {
  * NULL if there is none, or if `words` do not start a member. */
 const char *settings_etcd_config_path(char *const *words);
 
-/* As settings_load, for etcd's flags and variables. Unless `config` is NULL, it replaces both. */
-int settings_load_etcd(settings_t *out, etcd_start_t *start, char *const *words,
-                       const etcd_config_t *config, char *detail, size_t detail_size);
+typedef struct etcd_input {
+    char *const *words;
+    const etcd_config_t *config; /* unless it is NULL, it replaces the flags and variables */
+    bool grows;                  /* a single member opens its peer ports, and needs valid URLs */
+} etcd_input_t;
+
+/* As settings_load, for etcd's flags, variables and file. */
+int settings_load_etcd(settings_t *out, etcd_start_t *start, const etcd_input_t *input,
+                       char *detail, size_t detail_size);
+
+/* Whether `address` overlaps one that the node serves the etcd API or HTTP on. */
+bool settings_address_taken(const settings_t *self, const char *address);
 
 /* Whether the node listens neither on `addr` nor on `raft_addr`. */
 static inline bool settings_portless(const settings_t *self) {
-    return self->as_etcd && !self->peer_count;
+    return self->as_etcd && !self->peer_count && !self->etcd_grows;
 }
 
 /* One setting by its name in the file and its value there, borrowed. */

@@ -34,6 +34,8 @@ static const etcd_row_t table[] = {
     {TRANSLATED, SETTING_ETCD, "listen-client-urls", "http://localhost:2379", NULL},
     {TRANSLATED, SETTING_ETCD_ADVERTISE, "advertise-client-urls", "", NULL},
     {TRANSLATED, SETTING_RAFT_ADDR, "listen-peer-urls", "http://localhost:2380", NULL},
+    {TRANSLATED, SETTING_RAFT_ADVERTISE, "initial-advertise-peer-urls", "http://localhost:2380",
+     NULL},
     {TRANSLATED, SETTING_PEER, "initial-cluster", "", "with the --addr of every node"},
     {TRANSLATED, NONE, "initial-cluster-state", "new",
      NOT_NEEDED ", because a new node asks its --peer nodes whether the cluster exists"},
@@ -89,7 +91,6 @@ static const etcd_row_t table[] = {
      "Drax has no v2 API and no proxy"},
 
     /* These may also begin with EXPERIMENTAL. */
-    {IGNORED, SETTING_RAFT_ADVERTISE, "initial-advertise-peer-urls", "", NULL},
     {IGNORED, SETTING_KEY,
      "peer-cert-file peer-key-file peer-client-cert-file peer-client-key-file peer-auto-tls? "
      "peer-trusted-ca-file peer-client-cert-auth? peer-skip-client-san-verification?",

@@ -6,6 +6,7 @@
 
 #include "broker/address.h"
 #include "broker/base/minmax.h"
+#include "broker/base/utf8.h"
 #include "broker/config/etcd_flags.h"
 #include "broker/error.h"
 
@@ -240,20 +241,48 @@ static urls_t peers_translate(translation_t *self, const char *flag) {
     return own;
 }
 
+/* etcd takes any name, so one that a membership cannot hold is escaped and cut, and not refused. */
+static void name_translate(translation_t *self) {
+    char escaped[LIMIT_MEMBER_NAME_BYTES];
+    const char *name = flag_is(self, "--name", "") ? "default" : etcd_flag(&self->flags, "--name");
+    size_t size = strlen(name);
+    if (size >= sizeof escaped || !utf8_valid(name, size) || !setting_printable(name))
+        name = log_escape(escaped, sizeof escaped, name, size);
+    store(self, "--name", SETTING_ETCD_NAME, name);
+}
+
+/* A member without peer ports only reports its URL, which therefore need not be valid. */
+static void peer_url_translate(translation_t *self, const urls_t *own) {
+    setting_label_t url;
+    const char *advertised = etcd_flag(&self->flags, "--initial-advertise-peer-urls");
+    if (own->best[0])
+        snprintf(url, sizeof url, "%s://%s", own->tls ? "https" : "http", own->best);
+    else
+        (void) address_next(&advertised, url);
+    store(self, "--initial-advertise-peer-urls", SETTING_ETCD_PEER_URL, url);
+}
+
 /* The peer port becomes --addr, because that is where nodes find each other. */
 static void members_translate(translation_t *self) {
     bool founds = flag_is(self, "--initial-cluster-state", "new");
     if (!founds && !flag_is(self, "--initial-cluster-state", "existing"))
         refuse(self, "--initial-cluster-state", "new or existing");
     self->flags.start->existing = !founds;
-    const urls_t own = peers_translate(self, "--initial-cluster");
-    if (!self->loading.settings->peer_count) {
+    const settings_t *settings = self->loading.settings;
+    urls_t own = peers_translate(self, "--initial-cluster");
+    if (settings->etcd_grows && !own.best[0])
+        own = urls_of(self, "--initial-advertise-peer-urls");
+    if (settings->etcd_grows && !own.best[0])
+        refuse(self, "--initial-advertise-peer-urls", "a URL");
+    name_translate(self);
+    peer_url_translate(self, &own);
+    if (settings_portless(settings)) {
         default_store(self, SETTING_WITNESS_DIR, "none"); /* a test leaves no file behind */
         return;
     }
     store(self, "--listen-peer-urls", SETTING_ADDR, urls_of(self, "--listen-peer-urls").best);
     store(self, "--initial-cluster", SETTING_ADVERTISE, own.best);
-    if (founds) /* a node that is not among its own peers can only join */
+    if (founds && settings->peer_count) /* a node that is not among its own peers can only join */
         store(self, "--initial-cluster", SETTING_PEER, own.best);
 }
 
@@ -319,13 +348,15 @@ static void log_translate(translation_t *self) {
         copy(self, "--log-format", SETTING_LOG_FORMAT);
 }
 
-int settings_load_etcd(settings_t *out, etcd_start_t *start, char *const *words,
-                       const etcd_config_t *config, char *detail, size_t detail_size) {
-    translation_t self = {.flags = {.loading = &self.loading, .start = start, .config = config},
-                          .loading = loading_begin(out, detail, detail_size)};
+int settings_load_etcd(settings_t *out, etcd_start_t *start, const etcd_input_t *input,
+                       char *detail, size_t detail_size) {
+    translation_t self = {
+        .flags = {.loading = &self.loading, .start = start, .config = input->config},
+        .loading = loading_begin(out, detail, detail_size)};
     *start = (etcd_start_t){0};
     store(&self, "etcd", SETTING_AS_ETCD, "on");
-    self.rc = etcd_flags_read(&self.flags, words);
+    store(&self, "etcd", SETTING_ETCD_GROWS, input->grows ? "on" : "off");
+    self.rc = etcd_flags_read(&self.flags, input->words);
     char home[LIMIT_PATH_BYTES];
     snprintf(home, sizeof home, "%s.etcd", etcd_flag(&self.flags, "--name"));
     if (flag_is(&self, "--data-dir", ""))

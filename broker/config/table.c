@@ -98,6 +98,11 @@ static bool names_parse(const setting_row_t *row, settings_t *settings, const ch
     return true;
 }
 
+static bool label_parse(const setting_row_t *row, settings_t *settings, const char *text,
+                        char *expected) {
+    return text_set(row, settings, text) || EXPECTED(expected, "1 to %zu bytes", row->size - 1);
+}
+
 /* Clients parse it as a semantic version, which has no sign and no leading zero. */
 static bool version_parse(const setting_row_t *row, settings_t *settings, const char *text,
                           char *expected) {
@@ -258,6 +263,7 @@ static const setting_type_t
     listeners_type = {FORM_ADDRESSES, "HOST:PORT[,...]", .parse = listeners_parse},
     peers_type     = {FORM_ADDRESSES, "HOST:PORT[,...]", .parse = peers_parse},
     names_type     = {FORM_TEXT, "NAME[,...]", .parse = names_parse},
+    label_type     = {FORM_TEXT, "TEXT", .parse = label_parse},
     version_type   = {FORM_TEXT, "VERSION", .parse = version_parse},
     choice_type    = {FORM_CHOICE, "on|off", .parse = choice_parse},
     level_type     = {FORM_LEVEL, "LEVEL", .parse = level_parse},

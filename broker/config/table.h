@@ -112,6 +112,13 @@
   ROW(ETCD_CIPHERS, "etcd-ciphers", names, etcd_ciphers,                                           \
       "Internal. The ciphers for TLS 1.2 by OpenSSL's names, or none for TLS 1.3 only.",           \
       .needs = {OTHER(AS_ETCD)})                                                                   \
+  ROW(ETCD_NAME, "etcd-name", label, etcd_name,                                                    \
+      "Internal. The member's name in the place of etcd.", .needs = {OTHER(AS_ETCD)})              \
+  ROW(ETCD_PEER_URL, "etcd-peer-url", label, etcd_peer_url,                                        \
+      "Internal. The member's peer URL in the place of etcd.", .needs = {OTHER(AS_ETCD)})          \
+  ROW(ETCD_GROWS, "etcd-grows", choice, etcd_grows,                                                \
+      "Internal. A single member in the place of etcd opens its peer ports.",                      \
+      .needs = {OTHER(AS_ETCD)})                                                                   \
   ROW(HTTP, "http", listener, http,                                                                \
       "The address for metrics, health checks and the web UI. Default: off.")                      \
   ROW(HTTP_HOST, "http-host", names, http_host,                                                    \
@@ -193,6 +200,7 @@ typedef char setting_listeners_t[SETTINGS_ETCD_MAX * LIMIT_ADDR_BYTES]; /* for a
 typedef setting_address_t setting_peers_t[SETTINGS_PEERS_MAX];          /* sorted, each once */
 typedef char setting_names_t[LIMIT_ADDR_BYTES];                         /* hosts, with commas */
 typedef char setting_version_t[16];                                     /* 3.MINOR.PATCH */
+typedef char setting_label_t[sizeof "https://" + LIMIT_ADDR_BYTES];     /* any text */
 typedef bool setting_choice_t;
 typedef int setting_level_t; /* log_level_t */
 typedef uint32_t setting_number_t;

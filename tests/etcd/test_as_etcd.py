@@ -45,6 +45,10 @@ class Flags(EtcdTestCase):
             "--cert-file=unused --client-cert-auth": "--cert-file --etcd-client-cert-auth=off",
             PAIR: "--peer=127.0.0.1:1,127.0.0.1:3 --raft-addr=localhost:2381",
             f"{PAIR} --initial-cluster-state=existing": "--peer=127.0.0.1:3",
+            f"{PAIR} --listen-metrics-urls=http://0.0.0.0:2381": "--raft-addr=localhost:2382",
+            f"{PAIR} --listen-metrics-urls=http://192.0.2.1:2381": "--raft-addr=localhost:2381",
+            f"{PAIR} --listen-metrics-urls=http://localhost:2382 "
+            "--listen-client-urls=http://127.0.0.1:2381": "--raft-addr=localhost:2383",
         }.items():
             with self.subTest(flags):
                 words = re.split(r"[;\s]", attempt(*flags.split()))
@@ -80,7 +84,6 @@ class Flags(EtcdTestCase):
             f"{PAIR} {tls}": "TLS need DRAX_KEY",
             PAIR.replace("http", "https"): "TLS need DRAX_KEY",
             f"{PAIR} --listen-peer-urls=http://0.0.0.0:1": "the client URLs are on loopback",
-            f"{PAIR} --listen-metrics-urls=http://0.0.0.0:2381": "DRAX_RAFT_ADDR",
         }.items():
             with self.subTest(flags):
                 said = attempt(*flags.split())
@@ -181,7 +184,8 @@ class Members(MembersTestCase):
         logins_enable(first)
         third.stop()
         third.cluster = [third]
-        self.assertIn("--initial-cluster must list them", self.refusal(third))
+        self.assertIn("private", ctl(third.start(), "get k --user=root:pw"))
+        third.stop()
         third.wipe()
         third.cluster, third.joins = members, True
         self.assertIn("user name is empty", ctl(third.start(), "get k"))

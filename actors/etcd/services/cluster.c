@@ -1,4 +1,4 @@
-/* cluster.c: the methods MemberList, Status, Alarm, Defragment and MoveLeader.
+/* cluster.c: the methods Status, Alarm, Defragment and MoveLeader.
  *
  * As in etcd, they describe the node that is asked, and all but MoveLeader work without a quorum.
  */
@@ -6,111 +6,6 @@
 #include <stdio.h>
 
 #include "actors/etcd/services/task.h"
-
-#define NAME_BYTES 32u
-#define MEMBER_URL_BYTES (LIMIT_ADDR_BYTES + sizeof "https://")
-
-static void text_copy(char *out, size_t size, const char *prefix, slice_t text) {
-    snprintf(out, size, "%s%.*s", prefix, (int) text.size, (const char *) text.data);
-}
-
-/* ---- MemberList ---- */
-
-typedef struct listed_member {
-    Etcd__Member member;
-    char name[NAME_BYTES], peer_url[MEMBER_URL_BYTES], client_url[MEMBER_URL_BYTES];
-    char *peer_urls[1], *client_urls[1];
-} listed_member_t;
-
-static void member_read(listed_member_t *out, const context_t *context, const fields_t *fields) {
-    Etcd__Member *member = &out->member;
-    etcd__member__init(member);
-    member->id = field_number(fields, "id");
-    member->islearner = field_is(fields, "role", "learner");
-    snprintf(out->name, sizeof out->name, "drax-%" PRIu64, member->id);
-    member->name = out->name;
-    text_copy(out->peer_url, sizeof out->peer_url, "tcp://", field_bytes(fields, "raft_addr"));
-    out->peer_urls[0] = out->peer_url;
-    member->peerurls = out->peer_urls;
-    member->n_peerurls = 1;
-    if (member->id == context->node.id) /* the cluster may not have recorded its URL yet */
-        text_copy(out->client_url, sizeof out->client_url, settings_etcd_scheme(context->settings),
-                  slice_of_text(context->settings->etcd_advertise));
-    else
-        text_copy(out->client_url, sizeof out->client_url, "", field_bytes(fields, "etcd_url"));
-    out->client_urls[0] = out->client_url;
-    member->clienturls = out->client_urls;
-    member->n_clienturls = out->client_url[0] != '\0';
-}
-
-static void members_reply(task_t *task, const fields_t *result) {
-    listed_member_t listed[LIMIT_MEMBERS];
-    Etcd__Member *members[LIMIT_MEMBERS];
-    elements_t elements = field_elements(result, "members");
-    size_t count = 0;
-    for (fields_t fields; count < LIMIT_MEMBERS && elements_next_map(&elements, &fields); count++) {
-        member_read(&listed[count], task->context, &fields);
-        members[count] = &listed[count].member;
-    }
-    Etcd__ResponseHeader header = task_header(task, result);
-    Etcd__MemberListResponse response = ETCD__MEMBER_LIST_RESPONSE__INIT;
-    response.header = &header;
-    response.members = members;
-    response.n_members = count;
-    task_reply(task, &response.base);
-}
-
-static void members_ask(task_t *task, bool stale, native_answered_fn *answered) {
-    encode_method(&task->request.body, METHOD_MEMBER_LIST, 0);
-    encode_options(&task->request.body);
-    encode_flag(&task->request.body, "stale", stale);
-    task_ask(task, NATIVE_REPEATABLE, answered);
-}
-
-/* The state of a node that is still joining lacks that node, and may lack others. Clients replace
- * their endpoints with the list, so an error is better. */
-static bool is_usable(const task_t *task, const native_answer_t *answer) {
-    elements_t members = field_elements(&answer->fields, "members");
-    for (fields_t member; !answer->code && elements_next_map(&members, &member);)
-        if (field_number(&member, "id") == task->context->node.id)
-            return true;
-    return false;
-}
-
-static void members_answered(void *hint, const native_answer_t *answer) {
-    if (answer->code)
-        task_fail_native(hint, answer);
-    else
-        members_reply(hint, &answer->fields);
-}
-
-static void stale_members_answered(void *hint, const native_answer_t *answer) {
-    if (is_usable(hint, answer))
-        members_reply(hint, &answer->fields);
-    else
-        members_ask(hint, false, members_answered);
-}
-
-static void fresh_members_answered(void *hint, const native_answer_t *answer) {
-    if (answer->code)
-        members_ask(hint, true, stale_members_answered);
-    else
-        members_reply(hint, &answer->fields);
-}
-
-/* A node that is catching up may have an old list, so the cluster is asked whenever it can be. */
-static void member_list_begin(task_t *task) {
-    const node_t *node = &task->context->node;
-    if (((const Etcd__MemberListRequest *) task->message)->linearizable)
-        members_ask(task, false, members_answered);
-    else if (node_has_leader(node) && !node_is_cut_off(node))
-        members_ask(task, false, fresh_members_answered);
-    else
-        members_ask(task, true, stale_members_answered);
-}
-
-const service_t member_list_service = {
-    .size = sizeof(task_t), .access = ACCESS_OPEN, .request = member_list_begin};
 
 /* ---- Status ---- */
 
@@ -123,7 +18,7 @@ static void status_answered(void *hint, const native_answer_t *answer) {
     (void) fields_open(&vitals, field_value(status, "vitals"));
     Etcd__ResponseHeader header = task_header(task, status);
     Etcd__StatusResponse response = ETCD__STATUS_RESPONSE__INIT;
-    char alarm[2 * NAME_BYTES], *errors[2];
+    char alarm[64], *errors[2];
     response.header = &header;
     response.version = (char *) task->context->settings->etcd_version;
     response.dbsize = (int64_t) field_number(&vitals, "quota_used_bytes");

@@ -46,6 +46,14 @@ typedef struct failure {
     ROW(invalid_management, INVALID_ARGUMENT, "etcdserver: invalid auth management")               \
     ROW(password_too_long, UNKNOWN, "bcrypt: password length exceeds 72 bytes")                    \
     ROW(too_many_requests, RESOURCE_EXHAUSTED, "etcdserver: too many requests")                    \
+    ROW(member_not_found, NOT_FOUND, "etcdserver: member not found")                               \
+    ROW(member_urls, INVALID_ARGUMENT, "etcdserver: given member URLs are invalid")                \
+    ROW(member_exists, FAILED_PRECONDITION, "etcdserver: Peer URLs already exists")                \
+    ROW(unhealthy, UNAVAILABLE, "etcdserver: unhealthy cluster")                                   \
+    ROW(last_voter, FAILED_PRECONDITION,                                                           \
+        "etcdserver: re-configuration failed due to not enough started members")                   \
+    ROW(learner_behind, FAILED_PRECONDITION,                                                       \
+        "etcdserver: can only promote a learner member which is in sync with leader")              \
     ROW(not_leader, FAILED_PRECONDITION, "etcdserver: not leader")                                 \
     ROW(bad_transferee, FAILED_PRECONDITION, "etcdserver: bad leader transferee")                  \
     ROW(election_not_leader, UNKNOWN, "election: not leader")                                      \

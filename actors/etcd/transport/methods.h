@@ -48,6 +48,14 @@
         "/election/resign")                                                                        \
     ROW(MEMBER_LIST, member_list, UNARY, MemberListRequest, member_list_request,                   \
         "/etcdserverpb.Cluster/MemberList", "/cluster/member/list")                                \
+    ROW(MEMBER_ADD, member_add, UNARY, MemberAddRequest, member_add_request,                       \
+        "/etcdserverpb.Cluster/MemberAdd", "/cluster/member/add")                                  \
+    ROW(MEMBER_REMOVE, member_remove, UNARY, MemberIdRequest, member_id_request,                   \
+        "/etcdserverpb.Cluster/MemberRemove", "/cluster/member/remove")                            \
+    ROW(MEMBER_PROMOTE, member_promote, UNARY, MemberIdRequest, member_id_request,                 \
+        "/etcdserverpb.Cluster/MemberPromote", "/cluster/member/promote")                          \
+    ROW(MEMBER_UPDATE, member_update, UNARY, MemberUpdateRequest, member_update_request,           \
+        "/etcdserverpb.Cluster/MemberUpdate", "/cluster/member/update")                            \
     ROW(STATUS, status, UNARY, Empty, empty, "/etcdserverpb.Maintenance/Status",                   \
         "/maintenance/status")                                                                     \
     ROW(ALARM, alarm, UNARY, AlarmRequest, alarm_request, "/etcdserverpb.Maintenance/Alarm",       \

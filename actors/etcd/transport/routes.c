@@ -24,10 +24,8 @@ static const route_t methods[] = {
      .request = &etcd__##message##__descriptor},
     ETCD_METHODS(ROW)
 #undef ROW
-        REFUSED("Cluster/", "/cluster/member/",
-                "members cannot be changed through the etcd API; use `drax-cli member`"),
-    REFUSED("Maintenance/Hash", "/maintenance/hash",
-            "the hash of etcd's database is not supported; use HashKV to compare the members"),
+        REFUSED("Maintenance/Hash", "/maintenance/hash",
+                "the hash of etcd's database is not supported; use HashKV to compare the members"),
     REFUSED("Maintenance/Downgrade", "/maintenance/downgrade",
             "etcd's downgrade is not supported; see `drax-cli upgrade`"),
     HEALTH("Check", UNARY, health_check_request),

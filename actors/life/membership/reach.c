@@ -64,7 +64,8 @@ int reach_member_check(reach_guard_t *self, uint64_t id, const config_t *members
     const member_t *own = config_member(members, id);
     if (settings_portless(settings) && members->count > 1) {
         snprintf(self->advice, sizeof self->advice,
-                 "this cluster has several members, so --initial-cluster must list them");
+                 "this cluster has several members, so --initial-cluster must list them, or this "
+                 "member needs DRAX_KEY and free peer ports");
         return DRAX_ECONFIG;
     }
     if (!self->loopback_only || !own || location_loopback(own->raft_addr))

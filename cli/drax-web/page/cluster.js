@@ -14,7 +14,7 @@ import { count, duration, relative, size } from "./text.js";
  * @typedef {{addr: string, role: string, leader: number?, term: number, revision: number,
  *   commit: number, applied: number, version: string, node: number, vitals?: Vitals}} Status
  * @typedef {{id: number, role: string, addr: string, status?: Status, error?: string,
- *   unhealthy?: string}} Member
+ *   unhealthy?: string, name?: string}} Member
  * @typedef {{kind: string, members: number, unhealthy: number, voters: number, quorum: number,
  *   spare: number}} Verdict
  * @typedef {{failed: boolean, overdue: boolean, time_s: number}} Backup
@@ -152,7 +152,7 @@ function card(member, commit) {
   const why = member.error === "PERMISSION_DENIED" ? "Authentication failed." : "Not responding.";
   return html("li", { class: `card ${role}` },
     html("h2", {}, html("span", {}, member.addr), html("span", { class: "badge" }, role)),
-    html("small", {}, `${member.role} ${member.id}`),
+    html("small", {}, `${member.name ? `${member.name}, ` : ""}${member.role} ${member.id}`),
     ...(status && member.unhealthy ? [html("p", {}, `Unavailable: ${member.unhealthy}.`)] : []),
     status ? html("dl", {}, ...metrics(status, commit)) : html("p", {}, why));
 }

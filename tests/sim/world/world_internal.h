@@ -119,6 +119,7 @@ typedef struct joining {
     formation_t *formation; /* NULL: it has a cluster */
     rediscovery_t rediscovery;
     join_line_t lines[SETTINGS_PEERS_MAX];
+    uint64_t reserved_id; /* the last one that a node at this slot was given, on any disk */
 } joining_t;
 
 /* A connection of storage (side_link.c): to the leader, or to a neighbour. */
@@ -202,7 +203,14 @@ typedef struct connection {
 
 /* ---- the operator ---- */
 
-typedef enum { TASK_NONE, TASK_REMOVE, TASK_PROMOTE, TASK_TRANSFER, TASK_UPGRADE } task_kind_t;
+typedef enum {
+    TASK_NONE,
+    TASK_REMOVE,
+    TASK_PROMOTE,
+    TASK_TRANSFER,
+    TASK_UPGRADE,
+    TASK_RESERVE
+} task_kind_t;
 
 /* A change asked for until a gateway says that it is done, or for good that it is not possible. */
 typedef struct task {

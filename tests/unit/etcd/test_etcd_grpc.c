@@ -40,7 +40,7 @@ static void bad_requests_never_reach_the_services(void **state) {
         {PUT, "\0\0\0\0\2\x3e\1", 7, true, "3\ngrpc-message: drax: the request is not valid"},
         {"/etcdserverpb.KV/Get", "", 0, false, "12\ngrpc-message: drax: there is no such"},
         {"/v3/kv/put", "", 0, false, "no such gRPC method"},
-        {"/etcdserverpb.Cluster/MemberAdd", "", 0, false, "drax-cli member"},
+        {"/etcdserverpb.Maintenance/Hash", "", 0, false, "use HashKV"},
         {"/etcdserverpb.Maintenance/Downgrade", "", 0, false, "drax-cli upgrade"},
     };
     port_t *port = *state;

@@ -106,7 +106,7 @@ static void bad_requests_never_reach_the_services(void **state) {
         {"/v2/keys", "", "", "404 Not Found"},
         {"/etcdserverpb.KV/Put", "Content-Type: application/grpc\r\n", "", "404 Not Found"},
         {"/version", "", "", "Allow: GET, HEAD"},
-        {"/v3/cluster/member/add", "", "{}", "501 Not Implemented"},
+        {"/v3/maintenance/downgrade", "", "{}", "501 Not Implemented"},
     };
     port_t *port = *state;
     client_t *client = client_new(port);
