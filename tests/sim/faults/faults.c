@@ -287,7 +287,10 @@ static bool add(world_t *self) {
             break;
     if (slot >= WORLD_SLOTS || nodes_count(self) >= FAULTS_MEMBERS_MAX)
         return false;
-    machine_start(&self->machines[slot], 0);
+    bool reserves = stream_chance(&self->random, 500); /* as etcd's MemberAdd does */
+    if (reserves)
+        operator_task(self, TASK_RESERVE, 0, slot, 0);
+    machine_start(&self->machines[slot], reserves ? stream_range(&self->random, 0, 200000) : 0);
     return true;
 }
 

@@ -56,6 +56,8 @@ void counts_print(const counts_t *self, double cpu_s, FILE *out) {
             self->elections, self->snapshots, self->process_crashes, self->power_losses,
             self->restarts);
     fprintf(out, "%" PRIu64 " states deleted for a snapshot\n", self->discards);
+    fprintf(out, "%" PRIu64 " joins with a reserved id, %" PRIu64 " such answers lost\n",
+            self->reserved_joins, self->reserved_answers_lost);
     fprintf(out,
             "%" PRIu64 " joins, %" PRIu64 " removals, %" PRIu64 " transfers, %" PRIu64
             " upgrades, %" PRIu64 " damaged disks refused, %" PRIu64 " disks wiped, %" PRIu64

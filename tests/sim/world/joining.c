@@ -5,11 +5,15 @@
  * node has that list instead. The operator changes --peer only after members were removed, or after
  * the list has bootstrapped a second cluster. A stranger that bootstraps a cluster (strangers.c)
  * has no --peer, or one that names only itself, and contacts the members that called it.
+ *
+ * In half of the runs, most nodes have names, as in the place of etcd. An answer that gives a node
+ * a reserved id is often lost, and the leader may change before the node asks again.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/rpc/members.h"
 #include "tests/sim/world/world_internal.h"
 
 #define JOINING_ANSWER_US 2000000u
@@ -47,13 +51,53 @@ static bool line_wanted(const join_line_t *self) {
             rediscovery_wants(&machine->joining.rediscovery, self->peer, clock_ms(machine)));
 }
 
+/* The id that this answer gives to a joining node in the place of its own, or 0. */
+static uint64_t reserved_id(const machine_t *self, slice_t payload) {
+    answer_t answer;
+    rpc_response_t response;
+    rpc_node_t node;
+    if (!answer_read(payload, &answer) || rpc_node_read(&node, &response, payload, answer.msgid))
+        return 0;
+    return node.added == self->processes[ACTOR_RAFT].raft->node ? 0 : node.added;
+}
+
+static bool reserved_answer_lose(join_line_t *self) {
+    world_t *world = self->machine->world;
+    if (world->healed || stream_chance(&world->random, 500))
+        return false;
+    world_trace(world, "n%u loses the answer with its reserved id", self->machine->slot);
+    world->counts.reserved_answers_lost++;
+    if (stream_chance(&world->random, 500))
+        operator_task(world, TASK_TRANSFER, 0, WORLD_SLOTS, 0);
+    line_end(self, JOINING_PAUSE_US);
+    formation_miss(self->machine->joining.formation, self->peer);
+    raft_wake(self->machine);
+    return true;
+}
+
+/* A node joins only with an empty disk, so with the same id it could vote a second time. */
+static void reserved_id_check(machine_t *self, uint64_t id) {
+    world_t *world = self->world;
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
+        if (world->machines[slot].joining.reserved_id == id)
+            world_fail(world, "id used once", "n%u gets an id that n%u had", self->slot, slot);
+    self->joining.reserved_id = id;
+    world->counts.reserved_joins++;
+}
+
 static bool answer_hear(join_line_t *self, slice_t payload) {
     machine_t *machine = self->machine;
     joining_t *joining = &machine->joining;
     if (!joining->formation)
         return rediscovery_hear(&joining->rediscovery, self->peer, payload, clock_ms(machine));
-    if (!wants(machine) || !formation_hear(joining->formation, self->peer, payload))
+    if (!wants(machine))
         return false;
+    uint64_t reserved = reserved_id(machine, payload);
+    if ((reserved && reserved_answer_lose(self)) ||
+        !formation_hear(joining->formation, self->peer, payload))
+        return false;
+    if (reserved)
+        reserved_id_check(machine, reserved);
     machine->world->counts.joins += !wants(machine);
     return true;
 }
@@ -134,9 +178,18 @@ static void callers_take(machine_t *self, const config_t *callers) {
                 peer_add(self, slot);
 }
 
+/* The name changes when the node moves, and the scheme when it loses its power. */
+static void name_give(const machine_t *self, raft_actor_options_t *options) {
+    if (self->world->schedule->seed % 4 < 2)
+        return;
+    options->name = self->addr;
+    options->scheme = (peer_scheme_t) ((self->slot + self->power_losses) % (PEER_SCHEME_HTTPS + 1));
+}
+
 void joining_step(process_t *raft) {
     machine_t *machine = raft->machine;
     joining_t *self = &machine->joining;
+    name_give(machine, &raft->raft->options);
     if (self->formation && !wants(machine))
         joining_forget(machine);
     const config_t *callers = raft_actor_callers(raft->raft);

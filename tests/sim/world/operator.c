@@ -268,7 +268,8 @@ static void task_ask(task_t *self) {
     static const char *const methods[] = {[TASK_REMOVE] = "member_remove",
                                           [TASK_PROMOTE] = "member_promote",
                                           [TASK_TRANSFER] = "leader_transfer",
-                                          [TASK_UPGRADE] = "upgrade_finish"};
+                                          [TASK_UPGRADE] = "upgrade_finish",
+                                          [TASK_RESERVE] = "member_reserve"};
     world_t *world = self->world;
     if (self->kind == TASK_UPGRADE && old_node_joins(world)) {
         task_plan(self, world->now_us + TASK_PAUSE_US);
@@ -285,7 +286,9 @@ static void task_ask(task_t *self) {
     pack_uint(&request, 0);
     pack_uint(&request, ++self->msgid);
     pack_str(&request, methods[self->kind]);
-    pack_array(&request, self->id ? 1 : 0);
+    pack_array(&request, self->id || self->kind == TASK_RESERVE ? 1 : 0);
+    if (self->kind == TASK_RESERVE)
+        pack_str(&request, world->machines[self->slot].addr);
     if (self->id)
         pack_uint(&request, self->id);
     world_send(world, self->connection, (slice_t){request.data, request.size});
@@ -300,7 +303,8 @@ static void task_step(void *hint, uint64_t number) {
     if (self->connection)
         world_disconnect(self->world, self->connection);
     self->connection = 0;
-    if (self->world->now_us >= self->until_us)
+    bool late = self->kind == TASK_RESERVE && self->world->machines[self->slot].node;
+    if (late || self->world->now_us >= self->until_us)
         task_end(self);
     else
         task_ask(self);
