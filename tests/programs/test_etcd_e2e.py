@@ -1,9 +1,9 @@
 """Runs etcd's end-to-end tests of the v3 API, from Debian's golang-etcd-server-dev, with draxd as
 the program `etcd`. They use fixed ports, so the process enters a network namespace.
 
-All of them run, except those that ETCD.md names beside a difference. One line of their helpers is
-changed, because it waits for log lines of etcd's internals. DRAX_TEST_E2E chooses tests by a
-regular expression.
+All of them run, except those that ETCD.md names beside a difference. Two lines of their helpers are
+changed. One waits for log lines of etcd's internals, and the other forgets that etcdctl pads a
+cluster id to 16 digits. DRAX_TEST_E2E chooses tests by a regular expression.
 """
 
 import os
@@ -22,7 +22,11 @@ from manual import DOCS
 GOPATH = Path("/usr/share/gocode")
 PACKAGE = "go.etcd.io/etcd/tests/e2e"
 SOURCES = GOPATH / "src" / PACKAGE
-READY_LINES = '"enabled capabilities for version", "published"'
+PATCHES = {
+    "etcd_process.go": ('"enabled capabilities for version", "published"',
+                        '"ready to serve client requests"'),
+    "ctl_v3_member_test.go": ("removed from cluster %s", "removed from cluster %16s"),
+}
 
 
 def left_out() -> list[str]:
@@ -35,10 +39,11 @@ class EndToEnd(DraxTestCase):
         super().setUp()
         kernel.require("network-namespaces", kernel.network_enter)
         self.program = Path(os.environ.get("DRAX_TEST_BUILT") or self.directory(), "e2e.test")
-        helper = SOURCES / "etcd_process.go"
-        text = helper.read_text(encoding="utf-8")
-        self.assertEqual(text.count(READY_LINES), 1)
-        overlay = {helper: text.replace(READY_LINES, '"ready to serve client requests"')}
+        overlay = {}
+        for name, (old, new) in PATCHES.items():
+            text = (SOURCES / name).read_text(encoding="utf-8")
+            self.assertEqual(text.count(old), 1)
+            overlay[SOURCES / name] = text.replace(old, new)
         go_suites.tests_build(self.program, PACKAGE, overlay, GOPATH)
         self.top = Path(self.directory())  # laid out like etcd's repository
         for folder in "bin", "tests/e2e":

@@ -7,10 +7,12 @@ lists the tests. DRAX_TEST_BUILT names a folder that keeps the compiled tests be
 
 import os
 import sys
+from collections.abc import Sequence
 from pathlib import Path
 
 import go_suites
-from etcd_harness import EtcdTestCase
+from as_etcd import MembersTestCase
+from etcd_member import EtcdMember, members_start
 from harness import Cluster, wait_until
 from programs import etcd_addrs, fetch
 
@@ -38,9 +40,10 @@ def tests_build(folder: Path) -> None:
         go_suites.tests_build(program, f"go.etcd.io/etcd/{package}", overlay, GOPATH)
 
 
-class EtcdSuite(EtcdTestCase):
+class EtcdSuite(MembersTestCase):
     drax: Cluster | None = None
     stores = 0
+    members: Sequence[EtcdMember] = ()
 
     def store_start(self) -> str:
         """Replaces the cluster by a new one. Returns the address of each of the nodes in turn."""
@@ -53,10 +56,19 @@ class EtcdSuite(EtcdTestCase):
         wait_until(lambda: fetch(f"http://{addr}/health").ok, 60, "the etcd API serves")
         return addr
 
+    def members_start(self) -> str:
+        """Only nodes that run as etcd change members. Returns the address of one of three."""
+        for member in self.members:
+            member.close()
+        self.members = self.several(3)
+        members_start(self.members)
+        return str(self.members[0].addr)
+
     def failure(self, program: Path, name: str) -> str:
         """Runs one test. Returns the lines that explain its failure, or "" if it has passed."""
+        start = self.members_start if name.startswith("TestMember") else self.store_start
         lines = go_suites.test_run(program, name, self.directory(), 60,
-                                   lambda line: self.store_start() if QUESTION in line else None)
+                                   lambda line: start() if QUESTION in line else None)
         return go_suites.failure(name, lines)
 
     def test_suite(self) -> None:
