@@ -7,9 +7,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "actors/draxd/check.h"
 #include "actors/draxd/etcd_config.h"
 #include "actors/draxd/growth.h"
 #include "actors/draxd/notify.h"
+#include "actors/draxd/process.h"
 #include "broker/address.h"
 #include "broker/error.h"
 #include "store/home/etcd_data.h"
@@ -42,10 +44,15 @@ static void own_key_mode_reset(const char *path, const log_t *log) {
                     mode, wanted);
 }
 
+static bool has_etcd_data(const settings_t *settings) {
+    char detail[LIMIT_LOG_LINE_BYTES];
+    return home_etcd_data_check(settings->home, detail, sizeof detail) != 0;
+}
+
 /* Each of these two returns why the member must not start, or NULL. */
 static const char *single_prepare(settings_t *settings, const etcd_start_t *start,
                                   const log_t *log) {
-    if (start->existing && home_is_new(settings->home))
+    if (start->existing && home_is_new(settings->home) && !has_etcd_data(settings))
         return "--initial-cluster-state is existing, but the data directory has no cluster, and "
                "--initial-cluster names no other member";
     if (settings->key[0])
@@ -79,21 +86,6 @@ static const char *several_check(const settings_t *settings, const etcd_start_t 
     return NULL;
 }
 
-/* Converting a large database can take longer than systemd allows for a start. */
-static void start_extend(void *notify) {
-    notify_starting(notify);
-}
-
-/* Takes over any data of etcd in the data directory, or refuses it. */
-static int etcd_data_take(const settings_t *settings, const log_t *log, char *detail,
-                          size_t detail_size) {
-    notify_t notify = notify_open();
-    int rc = home_take_over(settings, log, start_extend, &notify, detail, detail_size);
-    if (notify.fd >= 0)
-        (void) close(notify.fd);
-    return rc ? rc : home_etcd_data_check(settings->home, detail, detail_size);
-}
-
 static void setting_append(void *line, const char *name, const char *value) {
     size_t used = strlen(line);
     snprintf((char *) line + used, LIMIT_LOG_LINE_BYTES - used, " --%s=%s", name, value);
@@ -106,8 +98,6 @@ static int input_load(settings_t *out, etcd_input_t input, char *detail, size_t 
         return rc;
     log_t log = settings_log(out, actor_name(ACTOR_SUPERVISOR));
     log.level = LOG_LEVEL_INFO; /* whoever expects etcd must learn that this is Drax */
-    if (etcd_data_take(out, &log, detail, detail_size) != 0)
-        return DRAX_ECONFIG;
     if (strcmp(out->key, IMAGE_KEY) == 0 && access(IMAGE_KEY, F_OK) != 0) {
         log_info(&log, "ignoring the image's DRAX_KEY, because " IMAGE_KEY " does not exist");
         out->key[0] = '\0';
@@ -141,4 +131,27 @@ int as_etcd_load(settings_t *out, char *const *words, char *detail, size_t detai
             input_load(out, (etcd_input_t){.words = words, .config = &config}, detail, detail_size);
     etcd_config_free(&config);
     return rc ? DRAX_ECONFIG : 0;
+}
+
+/* Converting a large database can take longer than systemd allows for a start. */
+static void start_extend(void *notify) {
+    notify_starting(notify);
+}
+
+int as_etcd_take_over(const settings_t *settings) {
+    char detail[LIMIT_LOG_LINE_BYTES];
+    log_t log = settings_log(settings, actor_name(ACTOR_SUPERVISOR));
+    log.level = LOG_LEVEL_INFO;
+    if (!has_etcd_data(settings))
+        return 0;
+    int code = check_files(settings, &log); /* a start that must fail leaves the data to etcd */
+    if (code)
+        return code;
+    notify_t notify = notify_open();
+    int rc = home_take_over(settings, &log, start_extend, &notify, detail, sizeof detail);
+    if (notify.fd >= 0)
+        (void) close(notify.fd);
+    if (rc)
+        log_error(&log, "%s", detail);
+    return rc ? EXIT_CONFIG : 0;
 }

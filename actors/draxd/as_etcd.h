@@ -12,8 +12,11 @@
 /* etcd's part of argv, if the program or its first argument is named etcd. Otherwise NULL. */
 char *const *as_etcd_words(char *const *argv);
 
-/* As settings_load, for those words. Logs the result. For a single member, it also takes over
- * etcd's data (takeover.h), and resets the mode of the member's own cluster secret file. */
+/* As settings_load, for those words. Logs the result. For a single member, it also resets the
+ * mode of the member's own cluster secret file. */
 int as_etcd_load(settings_t *out, char *const *words, char *detail, size_t detail_size);
+
+/* Takes over any data of etcd in the data directory (takeover.h). Returns 0 or an exit code. */
+int as_etcd_take_over(const settings_t *settings);
 
 #endif

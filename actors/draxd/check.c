@@ -82,6 +82,21 @@ static int etcd_check(const settings_t *settings, char *const *argv, const log_t
     return error || !WIFEXITED(status) ? EXIT_SOFTWARE : WEXITSTATUS(status);
 }
 
+int check_files(const settings_t *settings, const log_t *log) {
+    char path[PATH_MAX];
+    const char *const files[] = {settings->etcd_cert, settings->etcd_key, settings->etcd_ca};
+    for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
+        if (files[i][0] && access(files[i], R_OK) != 0) {
+            log_error(log, "cannot read %s: %s", files[i], strerror(errno));
+            return EXIT_CONFIG;
+        }
+    }
+    int code = settings->http[0] ? program_check(CHILD_WEB, path, log) : 0;
+    if (!code && settings->etcd[0])
+        code = program_check(ACTOR_GATEWAY, path, log);
+    return code ? code : key_check(settings, log);
+}
+
 static int summary_print(const settings_t *settings) {
     char peers[LIMIT_PEERS_BYTES];
     settings_peers(settings, peers);

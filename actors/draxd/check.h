@@ -11,4 +11,7 @@
  * there is none. `argv` is draxd's command line. Returns the exit code that a start would have. */
 int check_run(const settings_t *settings, char *const *argv, const log_t *log);
 
+/* Only checks that the node has its programs, its cluster secret and its TLS files. */
+int check_files(const settings_t *settings, const log_t *log);
+
 #endif

@@ -112,7 +112,8 @@ static int command_run(settings_t *settings, char **argv) {
     case SETTINGS_RUN:
         break;
     }
-    return supervisor_run(settings, &log);
+    int code = settings->as_etcd ? as_etcd_take_over(settings) : 0;
+    return code ? code : supervisor_run(settings, &log);
 }
 
 /* For warnings about the settings, which appear at every log level. */

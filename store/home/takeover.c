@@ -66,6 +66,8 @@ static int conditions_check(takeover_t *self) {
         return refuse(self, "it belongs to a cluster of several members. " SEVERAL_ADVICE);
     if (rc || wal.applied_index == wal.last_index)
         return rc;
+    if (wal.applied_index > wal.last_index)
+        return refuse(self, "its log in member/wal is older than its database, as with --wal-dir");
     return conversion_fail(&self->conversion, DRAX_ECONFIG,
                            "its log ends at entry %" PRIu64 " and its database at entry %" PRIu64
                            ", so writes could be lost. Start etcd without clients, put any key, "
@@ -146,7 +148,8 @@ static int stale_keep(takeover_t *self) {
     /* Before the rename, because no later start would say it. */
     log_warning(self->log,
                 "Drax has taken over etcd's data, and keeps etcd's files in %s/%s. They are now "
-                "stale, because they get no more writes. Delete them when you no longer need them",
+                "stale, because they get no more writes. The history and any data of the v2 API "
+                "were not converted. MIGRATION-DETAILS.md gives the way back to these files",
                 self->settings->home, name);
     bool kept =
         renameat(self->home, TAKEOVER_NAME, self->home, name) == 0 && fsync(self->home) == 0;
@@ -199,7 +202,7 @@ int home_take_over(const settings_t *settings, const log_t *log, void (*progress
                 ? "The next start resumes the takeover"
                 : "etcd's files are unchanged. To move the data by hand, run etcdctl snapshot save "
                   "FILE while etcd runs, and then drax-cli snapshot restore FILE NEW_DIRECTORY "
-                  "HOST:2380 (see MIGRATING.md)");
+                  "HOST:2380 (see MIGRATION-DETAILS.md)");
     const int opened[] = {self.lock, self.database, self.member, self.home};
     for (size_t i = 0; i < sizeof opened / sizeof *opened; i++)
         if (opened[i] >= 0)

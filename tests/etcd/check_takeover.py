@@ -138,11 +138,27 @@ class Takeover(TakeoverTestCase):
         self.refused(self.switch(member), "longer than 4096 bytes")
         folder = Path(member.home, "member")
         (folder / "snap/db").write_bytes(b"")
-        self.refused(member, "cannot take over")
+        self.refused(member, "cannot take over(?!.*4096 bytes)")
         (folder / "wal").rename(f"{member.base}/wal")  # as with --wal-dir
         self.refused(member, "member/wal: No such file")
         folder.symlink_to(folder.rename(f"{member.base}/elsewhere"))
         self.refused(member, "contains etcd's data")
+
+    def test_a_start_that_must_fail_converts_nothing(self) -> None:
+        member = self.switch(self.etcd().start())
+        member.env["DRAX_KEY"] = f"{member.base}/no/key"
+        self.refused(member, "no/key")
+        member.env["DRAX_KEY"] = self.secrets.key_file
+        member.flags = [f"--listen-client-urls=https://{member.addr}", "--cert-file=/no/cert",
+                        "--key-file=/no/key"]
+        self.refused(member, "no/cert")
+
+    def test_a_converted_member_grows(self) -> None:
+        first, second = self.several(2, env={"DRAX_KEY": self.secrets.key_file})
+        first.program, first.cluster, second.joins = ETCD, [first], True
+        self.serves(self.switch(first.start()))
+        self.assertIn("added", ctl(first, f"member add m1 --peer-urls={second.peer_url}"))
+        self.serves(second)
 
     def test_unusual_logs(self) -> None:
         member = self.switch(self.etcd().start())
@@ -152,7 +168,7 @@ class Takeover(TakeoverTestCase):
         for log, why in (
                 (b"", "damaged"), (two[:-9], "damaged"), (alone + b"\xff" * 64, "damaged"),
                 (alone + change(3, ADD, 1), "damaged"),
-                (alone, "its log ends at entry 1 "),
+                (alone, "older than its database"),
                 (two + change(3, REMOVE, 1), SEVERAL),  # this member was removed
                 (two + change(3, REMOVE, 2) + change(3, ADD, 1), SEVERAL),  # an entry is replaced
                 (two + b"".join(change(index, ADD, 1) for index in range(3, 258)), "too often")):
