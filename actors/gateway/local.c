@@ -293,7 +293,7 @@ static void admin_fail(gateway_actor_t *self, uint64_t token, const message_t *r
     case DRAX_ENOTFOUND:
         gateway_fail(&self->answers, token, RPC_INVALID_ARGUMENT,
                      admin->op == ADMIN_TRANSFER ? "no such voter can take over leadership"
-                                                 : "no such member");
+                                                 : RPC_NO_MEMBER_TEXT);
         break;
     case DRAX_EEXIST:
         gateway_fail(&self->answers, token, RPC_INVALID_ARGUMENT,

@@ -7,6 +7,9 @@
 #include "broker/pack/map.h"
 #include "broker/rpc/client.h"
 
+/* The text of the refusal to change a member that does not exist. */
+#define RPC_NO_MEMBER_TEXT "no such member"
+
 /* Appends {id, addr, raft_addr, role, name?, peer_url?}, to which the caller may add entries. */
 map_t rpc_member(buffer_t *out, const member_t *member);
 

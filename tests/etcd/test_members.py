@@ -2,6 +2,7 @@
 
 import json
 import socket
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import keyed
@@ -80,6 +81,18 @@ class Growth(ChangesTestCase):
                 self.refused("free peer ports", first.restart(), "add", peerURLs=[second.peer_url])
             self.assertTrue(first.log_has(f"cannot grow: cannot listen on 127.0.0.1:{taken}"))
         self.join(first.restart(), second)
+
+    def test_a_reservation_needs_no_ports_and_is_removed_once(self) -> None:
+        first, second = self.secured(2)
+        number = change(first.start(), "add", peerURLs=[second.peer_url])["member"]["ID"]
+        first.stop()
+        with socket.create_server(("127.0.0.1", int(first.peer_url.split(":")[2]))):
+            self.assertEqual(sorted(listed(first.start())), ["", "m0"])
+        with ThreadPoolExecutor(8) as pool:
+            calls = [pool.submit(change, first, "remove", ID=number) for _ in range(8)]
+        for error in filter(None, (each.exception() for each in calls)):
+            self.assertIn("member not found", str(error))
+        self.assertEqual(list(listed(first)), ["m0"])
 
     def test_ports_that_would_not_be_secured_stay_closed(self) -> None:
         first, second = self.secured(2)

@@ -11,6 +11,7 @@
 
 #include "actors/etcd/services/task.h"
 #include "broker/address.h"
+#include "broker/rpc/members.h"
 
 #define URL_BYTES (LIMIT_ADDR_BYTES + sizeof "https://")
 
@@ -33,7 +34,8 @@ static void text_copy(char *out, size_t size, const char *prefix, slice_t text) 
 
 static void name_read(listed_member_t *out, const context_t *context, const fields_t *fields) {
     slice_t name = field_bytes(fields, "name"), url = field_bytes(fields, "peer_url");
-    if (settings_portless(context->settings) && context->node.version >= CLUSTER_VERSION_5) {
+    if (settings_portless(context->settings) && context->node.version >= CLUSTER_VERSION_5 &&
+        out->member.id == context->node.id) {
         name = slice_of_text(context->settings->etcd_name); /* it is alone, and announces none */
         url = slice_of_text(context->settings->etcd_peer_url);
     }
@@ -211,7 +213,10 @@ static void change_begin(task_t *task, change_listed_fn *listed) {
 /* Reads the members after the change, or else ends the task and returns false. The result has no
  * client URLs, and a node that has removed itself could not list the members again. */
 static bool change_take(change_t *self, const native_answer_t *answer, member_list_t *after) {
-    if (answer->code == RPC_INVALID_ARGUMENT && self->refusal)
+    bool invalid = answer->code == RPC_INVALID_ARGUMENT;
+    if (invalid && slice_compare(answer->text, slice_of_text(RPC_NO_MEMBER_TEXT)) == 0)
+        task_fail(&self->task, &failure_member_not_found);
+    else if (invalid && self->refusal)
         task_fail(&self->task, self->refusal);
     else if (answer->code)
         task_fail_native(&self->task, answer);

@@ -62,7 +62,10 @@ int reach_join_check(reach_guard_t *self, const char *peer, const config_t *memb
 int reach_member_check(reach_guard_t *self, uint64_t id, const config_t *members) {
     const settings_t *settings = self->settings;
     const member_t *own = config_member(members, id);
-    if (settings_portless(settings) && members->count > 1) {
+    size_t joined = 0;
+    for (size_t i = 0; i < members->count; i++)
+        joined += !member_is_reserved(&members->members[i]);
+    if (settings_portless(settings) && joined > 1) {
         snprintf(self->advice, sizeof self->advice,
                  "this cluster has several members, so --initial-cluster must list them, or this "
                  "member needs DRAX_KEY and free peer ports");
