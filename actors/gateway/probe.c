@@ -9,6 +9,8 @@
 #define PROMPT_MS 1000U /* a node that lags by less has caught up */
 #define FAILED_MS 5000U
 #define BEHIND_MS (FAILED_MS - OPEN_INTERVAL_MS) /* it may take a probe to learn of the commit */
+/* Silence that shows a wait for the disk. A sync may have held up reads before the silence. */
+#define DISK_WAIT_MS (FAILED_MS - SYNC_OVERDUE_MS)
 #define KEPT_UP_MS 3000U
 #define SOUND_MS 10000U
 #define UNLED_MS 60000U
@@ -74,7 +76,7 @@ static availability_t decide(const probe_t *self, availability_t fault,
         return self->availability;
     }
     /* Stalling ends etcd watches for good, so it waits if the node is likely to step aside. */
-    bool leaving = leader_commits_without_it(raft) || self->silent_ms >= FAILED_MS;
+    bool leaving = leader_commits_without_it(raft) || self->silent_ms >= DISK_WAIT_MS;
     uint64_t stall_ms = FAILED_MS + (leaving ? STORAGE_DOWN_MS : OPEN_INTERVAL_MS);
     return self->unserved_ms >= stall_ms ? AVAILABILITY_STALLED : AVAILABILITY_SERVING;
 }
@@ -83,10 +85,10 @@ static void silence_advance(probe_t *self, uint64_t commit, uint64_t passed_ms) 
     self->silent_ms += passed_ms;
     self->suspect_ms += self->suspect ? passed_ms : 0;
     self->excused_ms -= MIN_OF(passed_ms, self->excused_ms);
-    if (self->silent_ms >= FAILED_MS) { /* an earlier commit may precede the others' stall */
+    if (self->silent_ms >= FAILED_MS) /* an earlier commit may precede the others' stall */
         self->suspect = self->suspect || commit > self->commit;
+    if (self->silent_ms >= DISK_WAIT_MS)
         self->excused_ms = FAILED_MS + OPEN_INTERVAL_MS;
-    }
     self->commit = commit;
 }
 

@@ -12,7 +12,8 @@ void storage_commit_raise(storage_actor_t *self, uint64_t commit) {
 }
 
 uint64_t storage_committed(const storage_actor_t *self) {
-    return MIN_OF(self->apply.commit, journal_last_index(self->journal));
+    uint64_t last = MIN_OF(journal_last_index(self->journal), writes_commit_limit(&self->writes));
+    return MIN_OF(self->apply.commit, last);
 }
 
 /* What was known to be committed before this start counts at once; without the note the node serves

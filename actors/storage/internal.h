@@ -75,7 +75,7 @@ struct storage_actor {
     const post_t *post;
     const log_t *log;
     char home[LIMIT_PATH_BYTES];
-    worker_t *flusher, *reserver, *scanner;
+    worker_t *flusher, *reserver, *scanner, *syncer;
 
     /* What the data directory holds: */
     storage_phase_t phase;

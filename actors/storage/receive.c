@@ -214,6 +214,8 @@ int storage_receive_turn(storage_actor_t *self, uint64_t now_ms) {
     if (!staging_complete(&self->staging) || flush_running(&self->flush) ||
         scrub_checks_files(&self->scrub))
         return 0;
+    if (storage_sync_wait(self) != 0)
+        return self->fatal;
     if (superseded(self, &self->staging.last)) { /* entries came first, of a new leader */
         staged_send(self, self->staging.session, self->staging.last.chunk, false, DRAX_EEXIST);
         storage_staging_drop(self);

@@ -202,6 +202,12 @@ void storage_members_keep(storage_actor_t *self, uint64_t dropped) {
         log_warning(self->log, "cannot write the file members: %s", error_text(rc));
 }
 
+int storage_log_drop(storage_actor_t *self, uint64_t upto) {
+    storage_members_keep(self, upto);
+    int rc = storage_sync_wait(self);
+    return rc ? rc : journal_compact(self->journal, upto);
+}
+
 /* Keeps a number of revisions or of bytes of the log, whichever is less, and all entries that the
  * history needs. Never drops an entry that is not flushed yet or that a long read needs. */
 int storage_compact(storage_actor_t *self) {
@@ -231,8 +237,7 @@ int storage_compact(storage_actor_t *self) {
     if (upto < first)
         return 0;
     assert(upto <= flushed && upto <= pin);
-    storage_members_keep(self, upto);
-    int rc = journal_compact(self->journal, upto);
+    int rc = storage_log_drop(self, upto);
     if (rc)
         log_error(self->log, "cannot compact the write-ahead log: %s", error_text(rc));
     if (journal_first_index(self->journal) != first) {

@@ -33,6 +33,8 @@ uint64_t storage_snapshot_history_bytes(const storage_actor_t *self, bool for_pe
 /* Makes the file `members` durable at the index `dropped` or a later one. Call this before the
  * journal drops the entries up to that index, which must have been applied. */
 void storage_members_keep(storage_actor_t *self, uint64_t dropped);
+/* Drops the journal's segments that end at or before `upto`. Errors as of journal_compact. */
+int storage_log_drop(storage_actor_t *self, uint64_t upto);
 void storage_fetch(storage_actor_t *self, const message_t *message);
 int storage_compact(storage_actor_t *self);
 int storage_history_settle(storage_actor_t *self, const history_source_t *source);

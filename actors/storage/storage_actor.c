@@ -179,8 +179,8 @@ static int turn(storage_actor_t *self, uint64_t now_ms) {
     if (self->fatal)
         return self->fatal;
     storage_audit_turn(self);
-    int rc = 0;
-    if (storage_has_state(self) && writes_waiting(&self->writes))
+    int rc = storage_sync_turn(self);
+    if (rc == 0 && storage_has_state(self) && writes_waiting(&self->writes))
         rc = answers_turn(self, now_ms);
     if (rc == 0 && storage_has_log(self))
         rc = log_turn(self, now_ms);
@@ -196,6 +196,7 @@ static int turn(storage_actor_t *self, uint64_t now_ms) {
     storage_damage_report(self);
     storage_written_turn(self, now_ms);
     status_turn(self, now_ms);
+    storage_sync_overdue_wait(self, now_ms); /* last, so that the next sync gets all new writes */
     return self->fatal;
 }
 
@@ -242,7 +243,8 @@ static bool storage_stopped(const void *hint) {
     const storage_actor_t *self = hint;
     bool clean = !flush_pending(&self->flush);
     bool stuck = flush_no_space(&self->flush) || self->phase == STORAGE_STALLED;
-    return self->stopping && (clean || stuck) && !reserve_running(&self->reserve);
+    return self->stopping && (clean || stuck) && !reserve_running(&self->reserve) &&
+           !writes_unsynced(&self->writes);
 }
 
 static bool storage_ready(const void *hint) {
@@ -342,6 +344,8 @@ int storage_actor_new(storage_actor_t **out, const storage_options_t *options, c
     if (rc == 0)
         rc = worker_new(&self->scanner, options->workers);
     if (rc == 0)
+        rc = worker_new(&self->syncer, options->workers);
+    if (rc == 0)
         rc = storage_home_open(self, detail, detail_size);
     bool vacates = rc == 0 && options->join && storage_home_unused(self);
     if (vacates)
@@ -364,12 +368,13 @@ void storage_actor_destroy(storage_actor_t **self_p) {
     storage_actor_t *self = *self_p;
     if (!self)
         return;
-    worker_destroy(&self->flusher); /* first, because the end of a job can begin a long read */
+    storage_writes_close(self);
+    worker_destroy(&self->syncer);
+    worker_destroy(&self->flusher); /* early, because the end of a job can begin a long read */
     long_reads_end_all(&self->long_reads);
     worker_destroy(&self->scanner);
     worker_destroy(&self->reserver);
     storage_staging_drop(self);
-    storage_writes_clear(self);
     storage_queries_clear(self);
     storage_scans_clear(self);
     storage_watch_clear(self);
@@ -385,6 +390,7 @@ void storage_actor_destroy(storage_actor_t **self_p) {
 }
 
 worker_t *storage_actor_worker(storage_actor_t *self, unsigned number) {
-    worker_t *const workers[STORAGE_WORKERS] = {self->flusher, self->reserver, self->scanner};
+    worker_t *const workers[STORAGE_WORKERS] = {self->flusher, self->reserver, self->scanner,
+                                                self->syncer};
     return workers[number];
 }

@@ -69,6 +69,7 @@ typedef struct storage_options {
     void *hint;
     uint64_t (*wall_s)(void); /* seconds since 1970, for people; may be NULL */
     uint64_t (*clock_ms)(void); /* that of the turns, to time the disk within one; may be NULL */
+    bool slow_disk;             /* use the sync thread however fast the syncs are; for tests */
 } storage_options_t;
 
 /* Opens what the home holds; an empty home is fine. `detail` gets a sentence on failure:
@@ -83,7 +84,7 @@ void storage_actor_destroy(storage_actor_t **self);
 bool storage_socket_room(const char *home, unsigned *attempts);
 
 /* For the loop: workers to watch, by a number below STORAGE_WORKERS (worker_fd, worker_collect). */
-#define STORAGE_WORKERS 3u
+#define STORAGE_WORKERS 4u
 worker_t *storage_actor_worker(storage_actor_t *self, unsigned number);
 
 extern const actor_ops_t storage_actor_ops;

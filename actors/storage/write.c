@@ -1,14 +1,24 @@
-/* write.c: what raft wants durable, in order, with one sync for all that came in a turn. */
+/* write.c: what raft wants durable, in order, with one sync for all that came in a turn.
+ *
+ * On a slow disk, the sync runs on its own thread, so that storage goes on applying and answering.
+ *
+ * Invariants
+ *  1. One sync runs at a time. Meanwhile the journal is only read, and new writes wait.
+ *  2. Only sync_finish lets a write count as durable: for the leader, for raft, in the note of the
+ *     last sync, and for the commit index.
+ */
 #include <stdlib.h>
 #include <string.h>
 
 #include "actors/storage/internal.h"
 #include "broker/base/array.h"
+#include "broker/base/availability.h"
 #include "broker/base/minmax.h"
 
 /* ---- the queue ---- */
 
 void storage_writes_clear(storage_actor_t *self) {
+    (void) storage_sync_wait(self);
     while (self->writes.first) {
         write_item_t *next = self->writes.first->next;
         message_clear(&self->writes.first->message);
@@ -16,6 +26,11 @@ void storage_writes_clear(storage_actor_t *self) {
         self->writes.first = next;
     }
     self->writes.seq_received = self->writes.seq_durable = 0;
+}
+
+void storage_writes_close(storage_actor_t *self) {
+    self->writes.sync.ack.to = 0;
+    storage_writes_clear(self);
 }
 
 /* What it speaks of may still be in the queue, while the journal holds other entries at those
@@ -30,7 +45,8 @@ static void commit_receive(storage_actor_t *self, uint64_t commit) {
 /* A write's commit index may be conditional: it counts this node's copy of an entry that is not
  * synced yet. The same quorum already has the entries before it. But counting commits only entries
  * of the leader's term (dissertation 3.6.2), so the synced log must end in that term. A write that
- * ends in the term of the synced log also replaces none of it. */
+ * ends in the term of the synced log also replaces none of it. If the journal has unsynced
+ * writes, the result holds once they are synced, and `commit_limit` covers the time until then. */
 static bool continues_synced_term(const storage_actor_t *self, const message_write_t *write) {
     const entries_t *entries = &write->entries;
     uint64_t synced = journal_last_index(self->journal);
@@ -120,10 +136,9 @@ static int write_append(storage_actor_t *self, message_write_t *write) {
         tail_truncate(&self->tail, from);
     storage_entries_release(self); /* some of them may just have been replaced */
     for (size_t i = 0; i < entries->count; i++) {
-        self->writes.written_bytes += entry_size(&entries->items[i]);
+        self->writes.sync.bytes += entry_size(&entries->items[i]);
         tail_push(&self->tail, &entries->items[i], self->sizes.tail);
     }
-    self->written_changed |= self->writes.written_bytes >= STORAGE_WRITTEN_BYTES;
     return 0;
 }
 
@@ -201,21 +216,21 @@ static void write_blocked_set(storage_actor_t *self, bool blocked) {
         log_info(self->log, "there is disk space for the write-ahead log again");
 }
 
+/* ---- syncs ---- */
+
 static uint64_t clock_read(const storage_actor_t *self) {
     return self->options.clock_ms ? self->options.clock_ms() : 0;
 }
 
-static void sync_measure(storage_actor_t *self, uint64_t began_ms) {
-    uint64_t ended_ms = clock_read(self);
+static void sync_measure(storage_actor_t *self, uint64_t began_ms, uint64_t ended_ms) {
     self->writes.sync_ms = ended_ms - began_ms;
-    self->writes.linger_ms = 0;
-    if (self->writes.sync_ms < STORAGE_LINGER_MS)
+    if (self->writes.sync_ms < STORAGE_LONG_SYNC_MS)
         self->writes.long_syncs = 0;
-    else if (++self->writes.long_syncs >= STORAGE_LINGER_SYNCS)
-        self->writes.linger_ms = ended_ms + STORAGE_LINGER_MS;
+    else
+        self->writes.long_syncs++;
     if (self->writes.sync_ms < STORAGE_SLOW_SYNC_MS)
         return;
-    self->writes.linger_ms = ended_ms + STORAGE_SLOW_LINGER_MS;
+    self->writes.long_syncs = STORAGE_LONG_SYNCS;
     if (ended_ms < self->writes.sync_warn_ms)
         return;
     self->writes.sync_warn_ms = ended_ms + STORAGE_SLOW_SYNC_PERIOD_MS;
@@ -223,25 +238,83 @@ static void sync_measure(storage_actor_t *self, uint64_t began_ms) {
                 (unsigned long long) self->writes.sync_ms);
 }
 
-/* The commit of what was just synced usually comes a moment later. If the next sync had begun by
- * then, the results would wait for all of it. A vote or a new term ends the wait. */
-static bool lingers(const storage_actor_t *self, uint64_t now_ms) {
-    return now_ms < self->writes.linger_ms && self->writes.first &&
-           continues_synced_term(self, &self->writes.last->message.write) &&
-           storage_committed(self) < journal_last_index(self->journal);
+static void sync_run(worker_job_t *job) {
+    storage_actor_t *self = WORKER_JOB_OWNER(job, storage_actor_t, writes.sync.job);
+    uint64_t began_us = stats_now_us(self->options.stats);
+    self->writes.sync.code = journal_sync_run(self->journal);
+    self->writes.sync.ended_ms = clock_read(self);
+    stats_synced(self->options.stats, began_us);
 }
 
-int storage_write_turn(storage_actor_t *self, uint64_t now_ms) {
-    if (!self->writes.first)
-        write_blocked_set(self, false); /* what found no room was given up since */
-    if (!self->opened || (self->writes.blocked && now_ms < self->writes.retry_ms))
-        return 0;
-    if (lingers(self, now_ms))
-        return 0;
-    uint64_t appended = self->writes.seq_durable, began_ms = clock_read(self);
-    message_ack_t ack = {0};
+static void sync_done(worker_job_t *job) {
+    WORKER_JOB_OWNER(job, log_sync_t, job)->stage = SYNC_ENDED;
+}
+
+static void sync_finish(storage_actor_t *self) {
+    log_sync_t *sync = &self->writes.sync;
+    journal_sync_end(self->journal, sync->code);
+    if (sync->code) {
+        log_error(self->log, "journal sync failed: %s", error_text(sync->code));
+        sync->stage = SYNC_FAILED;
+        self->fatal = sync->code;
+        return;
+    }
+    sync->stage = SYNC_IDLE;
+    storage_synced(self);
+    if (self->fatal)
+        return;
+    sync_measure(self, sync->began_ms, sync->ended_ms);
+    self->writes.seq_durable = sync->seq;
+    self->writes.written_bytes += sync->bytes;
+    if (sync->ack.to)
+        acknowledge(self, &sync->ack, self->now_ms);
+    bool raft_waits = sync->has_hard_state || !sync->ack.to;
+    self->written_changed |= raft_waits || self->writes.written_bytes >= STORAGE_WRITTEN_BYTES;
+}
+
+static void sync_begin(storage_actor_t *self, bool on_thread) {
+    log_sync_t *sync = &self->writes.sync;
+    sync->stage = SYNC_RUNNING;
+    journal_sync_begin(self->journal);
+    if (on_thread) {
+        worker_submit(self->syncer, &sync->job);
+    } else {
+        sync_run(&sync->job);
+        sync_done(&sync->job);
+    }
+}
+
+int storage_sync_turn(storage_actor_t *self) {
+    if (self->writes.sync.stage == SYNC_ENDED)
+        sync_finish(self);
+    if (self->written_changed && !self->fatal)
+        written_send(self);
+    return self->fatal;
+}
+
+int storage_sync_wait(storage_actor_t *self) {
+    if (self->writes.sync.stage == SYNC_RUNNING)
+        worker_wait(self->syncer);
+    if (self->writes.sync.stage == SYNC_ENDED) {
+        sync_finish(self);
+        self->busy = true; /* its entries may be applied now */
+    }
+    return self->writes.sync.code;
+}
+
+void storage_sync_overdue_wait(storage_actor_t *self, uint64_t now_ms) {
+    if (now_ms >= self->writes.sync.overdue_ms)
+        (void) storage_sync_wait(self);
+}
+
+/* Appends the waiting writes that find room, and notes in `sync` what follows from them. */
+static int queue_append(storage_actor_t *self, log_sync_t *sync, uint64_t now_ms) {
+    uint64_t committed = storage_committed(self);
+    sync->commit_limit = journal_last_index(self->journal);
     while (self->writes.first) {
         write_item_t *item = self->writes.first;
+        if (!continues_synced_term(self, &item->message.write))
+            sync->commit_limit = committed;
         int rc = write_append(self, &item->message.write);
         if (rc == DRAX_ENOSPC) {
             write_blocked_set(self, true);
@@ -253,36 +326,38 @@ int storage_write_turn(storage_actor_t *self, uint64_t now_ms) {
             return rc;
         }
         write_blocked_set(self, false);
-        appended = item->message.write.seq;
+        sync->seq = item->message.write.seq;
         storage_commit_raise(self, item->message.write.commit);
-        self->written_changed |= item->message.write.has_hard_state; /* an answer may wait for it */
+        sync->has_hard_state |= item->message.write.has_hard_state;
         if (item->message.write.ack.to || item->message.write.entries.count)
-            ack = item->message.write.ack; /* what is replaced here is acknowledged no more */
+            sync->ack = item->message.write.ack; /* what is replaced is acknowledged no more */
         self->writes.first = item->next;
         message_clear(&item->message);
         free(item);
     }
-    if (appended != self->writes.seq_durable) {
-        uint64_t began_us = stats_now_us(self->options.stats);
-        int rc = journal_sync(self->journal);
-        if (rc) {
-            log_error(self->log, "journal sync failed: %s", error_text(rc));
-            return rc;
-        }
-        stats_synced(self->options.stats, began_us);
-        storage_synced(self);
-        if (self->fatal)
-            return self->fatal;
-        sync_measure(self, began_ms);
-        self->writes.seq_durable = appended;
-        if (ack.to)
-            acknowledge(self, &ack, now_ms);
-        else
-            self->written_changed = true;
-    }
-    if (self->written_changed)
-        written_send(self);
     return 0;
+}
+
+int storage_write_turn(storage_actor_t *self, uint64_t now_ms) {
+    if (!self->writes.first) {
+        write_blocked_set(self, false); /* what found no room was given up since */
+        return 0;
+    }
+    if (writes_unsynced(&self->writes) || (self->writes.blocked && now_ms < self->writes.retry_ms))
+        return 0;
+    bool slow = self->options.slow_disk || self->writes.long_syncs >= STORAGE_LONG_SYNCS;
+    bool on_thread = slow && !self->stopping; /* or new writes could delay the stop for ever */
+    log_sync_t *sync = &self->writes.sync;
+    *sync = (log_sync_t){.job = {.run = sync_run, .done = sync_done},
+                         .began_ms = clock_read(self),
+                         .overdue_ms = now_ms + SYNC_OVERDUE_MS};
+    journal_cached_set(self->journal, on_thread);
+    int rc = queue_append(self, sync, now_ms);
+    if (rc)
+        return rc;
+    if (sync->seq)
+        sync_begin(self, on_thread);
+    return storage_sync_turn(self);
 }
 
 void storage_written_turn(storage_actor_t *self, uint64_t now_ms) {
@@ -292,9 +367,9 @@ void storage_written_turn(storage_actor_t *self, uint64_t now_ms) {
 
 uint64_t storage_write_deadline(const storage_actor_t *self) {
     uint64_t at = UINT64_MAX;
-    if (self->writes.blocked)
-        at = MAX_OF(self->writes.retry_ms, self->writes.linger_ms);
-    else if (self->writes.first)
-        at = self->writes.linger_ms;
+    if (writes_unsynced(&self->writes))
+        at = self->writes.sync.overdue_ms;
+    else if (self->writes.blocked)
+        at = self->writes.retry_ms;
     return deadline_min(at, self->writes.written_ms);
 }

@@ -7,6 +7,10 @@
 
 #include "broker/base/slice.h"
 
+/* Storage answers for this long during a sync. Then it falls silent until the sync has ended, which
+ * is how the gateway notices a disk that hangs. */
+#define SYNC_OVERDUE_MS 1000U
+
 typedef enum {
     AVAILABILITY_STARTING,
     AVAILABILITY_SERVING,

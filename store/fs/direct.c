@@ -121,10 +121,9 @@ static bool edges_load(const fs_direct_t *self, uint64_t offset, size_t size, ui
            block_load(self, last, self->blocks + (size_t) (last - begin));
 }
 
-static int blocks_write(const fs_direct_t *self, size_t size, uint64_t offset) {
+static int blocks_write(const fs_direct_t *self, int fd, size_t size, uint64_t offset) {
     for (size_t done = 0; done < size;) {
-        ssize_t written =
-            pwrite(self->fd, self->blocks + done, size - done, (off_t) (offset + done));
+        ssize_t written = pwrite(fd, self->blocks + done, size - done, (off_t) (offset + done));
         if (written < 0 && errno == EINTR)
             continue;
         if (written <= 0) {
@@ -145,7 +144,7 @@ static int write_decline(fs_direct_t *self, uint64_t end) {
 }
 
 int fs_direct_write(fs_direct_t *self, const struct iovec *parts, int count, uint64_t offset,
-                    bool append, bool *done) {
+                    bool append, bool cached, bool *done) {
     size_t size = 0;
     for (int i = 0; i < count; i++)
         size += parts[i].iov_len;
@@ -165,7 +164,7 @@ int fs_direct_write(fs_direct_t *self, const struct iovec *parts, int count, uin
         at += parts[i].iov_len;
     }
     self->known = false;
-    if (blocks_write(self, (size_t) (end - begin), begin) != 0) {
+    if (blocks_write(self, cached ? self->other : self->fd, (size_t) (end - begin), begin) != 0) {
         if (errno != EINVAL)
             return -1;
         direct_end(self); /* blocks are larger here, or the file system changed its mind */

@@ -27,6 +27,8 @@ typedef struct fs {
     /* The same where nothing counts of what the file holds behind: of that, FS_APPEND_BYTES at most
      * may become zeros, within its size. */
     int (*append)(fs_file_t *file, struct iovec *parts, int count, uint64_t offset);
+    /* Like `append`, but leaves the wait for the disk to `sync`. NULL: `append` does so too. */
+    int (*append_cached)(fs_file_t *file, struct iovec *parts, int count, uint64_t offset);
     int (*sync)(fs_file_t *file); /* data, and the size if it changed */
     int (*size)(fs_file_t *file, uint64_t *out);
     int (*truncate)(fs_file_t *file, uint64_t size);

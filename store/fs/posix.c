@@ -120,19 +120,23 @@ static int cached_write(fs_file_t *file, struct iovec *parts, int count, uint64_
 }
 
 static int write_parts(fs_file_t *file, struct iovec *parts, int count, uint64_t offset,
-                       bool append) {
+                       bool append, bool cached) {
     bool done = false;
-    if (file->direct && fs_direct_write(file->direct, parts, count, offset, append, &done) != 0)
+    if (file->direct && fs_direct_write(file->direct, parts, count, offset, append, cached, &done))
         return errno_code();
     return done ? 0 : cached_write(file, parts, count, offset);
 }
 
 static int posix_pwritev(fs_file_t *file, struct iovec *parts, int count, uint64_t offset) {
-    return write_parts(file, parts, count, offset, false);
+    return write_parts(file, parts, count, offset, false, false);
 }
 
 static int posix_append(fs_file_t *file, struct iovec *parts, int count, uint64_t offset) {
-    return write_parts(file, parts, count, offset, true);
+    return write_parts(file, parts, count, offset, true, false);
+}
+
+static int posix_append_cached(fs_file_t *file, struct iovec *parts, int count, uint64_t offset) {
+    return write_parts(file, parts, count, offset, true, true);
 }
 
 static int posix_sync(fs_file_t *file) {
@@ -286,6 +290,7 @@ const fs_t *fs_posix(void) {
         .pread = posix_pread,
         .pwritev = posix_pwritev,
         .append = posix_append,
+        .append_cached = posix_append_cached,
         .sync = posix_sync,
         .size = posix_size,
         .truncate = posix_truncate,

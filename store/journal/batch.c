@@ -13,6 +13,7 @@
  * File systems that copy on write can still be found full in the write step: then what was written
  * is wiped, at once or before the next batch, so that it can never continue the chain.
  */
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -49,6 +50,7 @@ static int journal_clean(journal_t *self);
 static void tip_fill(const journal_t *self, header_t *out);
 
 int batch_write(journal_t *self, pending_t *items, size_t count, bool slack) {
+    assert(!self->syncing);
     int rc = self->unclean ? journal_clean(self) : 0;
     if (rc != 0)
         return rc;
@@ -244,7 +246,9 @@ static void writer_header(writer_t *self, const journal_t *journal, const segmen
 /* Writes out what has gathered, to `segment` from `offset` on. */
 static int writer_flush(writer_t *self, journal_t *journal, segment_t *segment, uint64_t offset) {
     segment->dirty = true;
-    int rc = journal->fs.append(segment->file, self->parts, self->part_count, offset);
+    int rc = journal->cached
+                 ? journal->fs.append_cached(segment->file, self->parts, self->part_count, offset)
+                 : journal->fs.append(segment->file, self->parts, self->part_count, offset);
     if (rc != 0 && rc != DRAX_ENOSPC && rc != DRAX_ENOMEM)
         journal->dead = true;
     if (segment == journal_current(journal)) {

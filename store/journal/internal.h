@@ -74,6 +74,8 @@ struct journal {
     uint64_t segment_bytes;
     uint64_t salt;
     bool dead;
+    bool syncing; /* between journal_sync_begin and journal_sync_end */
+    bool cached;  /* appends go to the page cache */
     bool damaged; /* a read has found damage */
     bool salvage, repair; /* as the options say; a repair is a salvage as well */
     uint64_t reached, reached_term;

@@ -10,6 +10,7 @@
  */
 #include "store/journal/journal.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -119,22 +120,43 @@ static int append_entries(append_t *append, const entry_t *entries, size_t count
     return 0;
 }
 
+void journal_cached_set(journal_t *self, bool cached) {
+    self->cached = cached && self->fs.append_cached;
+}
+
+void journal_sync_begin(journal_t *self) {
+    assert(!self->syncing && !self->dead);
+    self->syncing = true;
+}
+
+int journal_sync_run(const journal_t *self) {
+    for (size_t i = 0; i < self->segment_count; i++) {
+        const segment_t *segment = self->segments[i];
+        if (segment->dirty && self->fs.sync(segment->file) != 0)
+            return DRAX_EIO;
+    }
+    return 0;
+}
+
+void journal_sync_end(journal_t *self, int code) {
+    self->syncing = false;
+    if (code) {
+        self->dead = true;
+        return;
+    }
+    for (size_t i = 0; i < self->segment_count; i++)
+        self->segments[i]->dirty = false;
+    const segment_t *current = journal_current(self);
+    self->durable = current->base + current->end;
+}
+
 int journal_sync(journal_t *self) {
     if (self->dead)
         return DRAX_EIO;
-    for (size_t i = 0; i < self->segment_count; i++) {
-        segment_t *segment = self->segments[i];
-        if (!segment->dirty)
-            continue;
-        if (self->fs.sync(segment->file) != 0) {
-            self->dead = true;
-            return DRAX_EIO;
-        }
-        segment->dirty = false;
-    }
-    const segment_t *current = journal_current(self);
-    self->durable = current->base + current->end;
-    return 0;
+    journal_sync_begin(self);
+    int rc = journal_sync_run(self);
+    journal_sync_end(self, rc);
+    return rc;
 }
 
 /* ---- what may go ---- */

@@ -55,6 +55,13 @@ int journal_append(journal_t *self, bool hard_state, uint64_t term, uint64_t vot
 
 /* Makes all appends durable: one fdatasync when anything was written since. DRAX_EIO: dead. */
 int journal_sync(journal_t *self);
+/* The same in three steps, for a journal that is not dead. `run` may be called on another thread,
+ * and `end` takes its result. In between, nothing may be appended, compacted or reset. */
+void journal_sync_begin(journal_t *self);
+int journal_sync_run(const journal_t *self);
+void journal_sync_end(journal_t *self, int code);
+/* Whether appends use `append_cached` of fs.h from now on. */
+void journal_cached_set(journal_t *self, bool cached);
 
 /* Reads entries from `from` on into `out` (pushed; the caller clears): at least one, then as long
  * as they fit in `max_bytes`. Entries appended but not synced are readable too. Checksums are

@@ -3,6 +3,7 @@
 Each home is on an ext4 of its own. A cut (EXT4_IOC_SHUTDOWN without a flush of the log) leaves on the
 device what had been synced and whatever else happened to be there; then the node's processes are
 killed, the file system is checked, mounted, and the node starts from it. Clients write all the time.
+Half of the cuts meet slow syncs, which run on storage's sync thread.
 
 DRAX_POWER_CYCLES sets the number of cycles, DRAX_POWER_FLUSHES that of cuts aimed at a node's flushes
 and at its journal's end, DRAX_TEST_SEED the choices."""
@@ -19,6 +20,7 @@ from pathlib import Path
 
 import disk
 import kernel
+import slow_syncs
 from arena import Arena
 from harness import DraxTestCase, wait_until
 from recovery.value_log import CLEANING, segments
@@ -43,12 +45,16 @@ class Power(LoadTestCase):
         self.arena = self.own(Arena(3, disks=disk.IMAGE_BYTES))
         self.arena.nodes[0].flags += CLEANING
         self.arena.nodes[1].flags += ["--history-previous", "on"]
+        self.delay = os.path.join(self.directory(), "delay")
+        for node in self.arena.nodes:
+            node.env.update(slow_syncs.environment(self.delay))
         self.arena.start()
 
     def test_power_is_lost(self):
         self.load_start(self.arena.nodes)
         outages = {"one": [], "all": []}
         for cycle in range(CYCLES):
+            slow_syncs.delay_set(self.delay, 0 if cycle % 2 else slow_syncs.THREADED_MS)
             self.progress_wait(WRITES_BETWEEN)
             of_all = cycle % ALL_EVERY == ALL_EVERY - 1
             victims = self.arena.nodes if of_all else [self.victim()]
@@ -100,7 +106,9 @@ class Flushes(DraxTestCase):
         self.random = random.Random(f"{SEED} flushes")
         self.disk = disk.Disk(self.DISK_BYTES)
         self.addCleanup(self.disk.close)
-        self.lone = self.node(base=self.disk.path, flags=["--history-size", "4MiB", "--history-previous", "on"])
+        self.delay = os.path.join(self.directory(), "delay")
+        self.lone = self.node(base=self.disk.path, env=slow_syncs.environment(self.delay),
+                              flags=["--history-size", "4MiB", "--history-previous", "on"])
         self.sent = [0] * self.KEYS  # by key: the number that was sent last, …
         self.had = [0] * self.KEYS   # … and acknowledged last
 
@@ -108,6 +116,8 @@ class Flushes(DraxTestCase):
         print(f"DRAX_TEST_SEED={SEED}", flush=True)
         went_back = 0
         for cycle in range(FLUSHES):
+            slow = (cycle + cycle // 4) % 2 == 0  # each of the four kinds of cut, in turns
+            slow_syncs.delay_set(self.delay, slow_syncs.THREADED_MS if slow else 0)
             with self.beside(self.sync), self.beside(self.write):
                 if cycle % 4 == 3:
                     self.cleaning_wait()

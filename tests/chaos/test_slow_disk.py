@@ -7,12 +7,12 @@ import os
 import time
 import unittest
 
+import slow_syncs
 from harness import PATIENCE_S, Node, wait_until
 from workload import LoadTestCase
 
-SHIM = os.environ.get("DRAX_SLOW_DISK_SHIM", "")
 SLOW_MS = 150
-FAILING = -1
+HANGING_MS = 13000  # enough to step aside, and less than SUPERVISOR_HUNG_MS
 HANDED_OVER_S = 30  # eight lost samples, one a second (actors/raft/core/leadership.c)
 STAYS_S = 15
 
@@ -29,14 +29,10 @@ class SlowDisk(LoadTestCase):
         return os.path.join(self.folder, str(number))
 
     def options(self, number: int) -> dict[str, dict[str, str]]:
-        return {"env": {"LD_PRELOAD": SHIM, "DRAX_SLOW_DISK": self.file(number),
-                        "ASAN_OPTIONS": "exitcode=99:verify_asan_link_order=0"}}
+        return {"env": slow_syncs.environment(self.file(number))}
 
     def slow(self, node: Node, sync_ms: int) -> None:
-        path = self.file(self.nodes.index(node))
-        with open(path + ".new", "w", encoding="ascii") as out:
-            out.write(str(sync_ms))
-        os.rename(path + ".new", path)
+        slow_syncs.delay_set(self.file(self.nodes.index(node)), sync_ms)
 
     def stays_check(self, leader: Node) -> None:
         """It leads on, in the same term, while clients write."""
@@ -63,9 +59,22 @@ class SlowDisk(LoadTestCase):
             self.slow(node, 0)
         self.load_end()
 
+    def test_a_leader_whose_sync_thread_hangs_steps_down_and_aside(self) -> None:
+        for node in self.nodes:
+            self.slow(node, slow_syncs.THREADED_MS)
+        self.progress_wait(50)
+        sick = self.arena.leader()
+        self.slow(sick, HANGING_MS)
+        sick.log_wait("stepping aside")
+        self.assertNotEqual(sick.status()["role"], "leader")
+        self.slow(sick, 0)
+        self.progress_wait(20)
+        wait_until(lambda: sick.status()["availability"] == "serving", PATIENCE_S, "its return")
+        self.load_end()
+
     def test_a_member_whose_sync_fails_steps_aside_before_it_is_left_behind(self) -> None:
         sick = self.arena.followers()[0]
-        self.slow(sick, FAILING)
+        self.slow(sick, slow_syncs.FAILING)
         first = sick.process.line_wait(lambda line: "stepping aside" in line, PATIENCE_S)
         self.assertIn("its storage does not respond", first)
         self.progress_wait(20)

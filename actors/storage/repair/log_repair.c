@@ -52,8 +52,7 @@ static int damage_drop(storage_actor_t *self, uint64_t upto) {
     if (!storage_flushed_since(self, damage->forgot_ms + 1))
         return DRAX_EAGAIN;
     self->written_changed = true;
-    storage_members_keep(self, upto);
-    return journal_compact(self->journal, upto);
+    return storage_log_drop(self, upto);
 }
 
 void storage_log_repair_turn(storage_actor_t *self) {

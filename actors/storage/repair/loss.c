@@ -44,6 +44,7 @@ int storage_note_check(const storage_actor_t *self, const char *name, int rc, bo
 static const sync_mark_t *mark_update(storage_actor_t *self) {
     sync_mark_t *mark = &self->loss.mark;
     const journal_t *journal = self->journal;
+    assert(!writes_unsynced(&self->writes));
     mark->machine = sync_machine(self->options.machine, self->loss.doubt);
     mark->position = journal_synced(journal);
     mark->last_index = journal_last_index(journal);
@@ -79,6 +80,8 @@ void storage_doubt_record(storage_actor_t *self) {
 
 void storage_doubt_set(storage_actor_t *self, raft_doubt_t doubt) {
     if (self->loss.doubt == doubt || !storage_has_log(self))
+        return;
+    if (storage_sync_wait(self) != 0) /* the note also has the end of the log */
         return;
     self->loss.doubt = doubt;
     if (doubt < RAFT_DOUBT_COPY) { /* any older note is cautious enough */

@@ -26,6 +26,24 @@ void disk_sync_wait(disk_t *self) {
     disk_wait(self, half + stream_range(&self->random, 0, 2 * half + 1) + more_us);
 }
 
+void disk_log_sync_begin(disk_t *self, uint64_t now_us) {
+    disk_sync_wait(self);
+    self->log_sync_end_us = now_us + disk_took_us(self);
+}
+
+uint64_t disk_log_sync_advance(disk_t *self, uint64_t now_us) {
+    self->log_sync_left_us = self->log_sync_end_us > now_us ? self->log_sync_end_us - now_us : 0;
+    return self->log_sync_left_us;
+}
+
+uint64_t disk_log_sync_end_us(const disk_t *self) {
+    return self->log_sync_end_us;
+}
+
+void disk_log_sync_cancel(disk_t *self) {
+    self->log_sync_end_us = 0;
+}
+
 int disk_call(disk_t *self, bool *stopping) {
     *stopping = false;
     disk_wait(self, DISK_CALL_US);
@@ -143,7 +161,12 @@ static int disk_sync(fs_file_t *file) {
     if (rc)
         return rc;
     files_fail(self, DISK_SYNC);
-    disk_sync_wait(self);
+    if (self->log_sync_end_us && strstr(file->path, ".seg")) {
+        self->log_sync_end_us = 0;
+        disk_wait(self, self->log_sync_left_us);
+    } else {
+        disk_sync_wait(self);
+    }
     rc = fs_faulty_fs(self->faulty)->sync(file->below);
     if (rc == 0)
         self->options.synced(self->options.hint, file->path);

@@ -44,6 +44,13 @@ void disk_attach(disk_t *self);
 
 /* Time that calls took since this was asked last, in microseconds. */
 uint64_t disk_took_us(disk_t *self);
+/* A sync of the log begins on another thread. It lasts until the next call that syncs a segment,
+ * which makes the data durable, and takes only the time that is left. */
+void disk_log_sync_begin(disk_t *self, uint64_t now_us);
+/* Updates the time that is left, and returns it. */
+uint64_t disk_log_sync_advance(disk_t *self, uint64_t now_us);
+uint64_t disk_log_sync_end_us(const disk_t *self); /* 0: there is no such sync */
+void disk_log_sync_cancel(disk_t *self);
 /* Each sync takes this much longer, all together no more than the time it lasts: the syncs of one
  * turn are all taken at its beginning. */
 void disk_slow(disk_t *self, uint64_t more_us, uint64_t for_us);

@@ -31,6 +31,7 @@ struct disk {
     uint64_t cramped_bytes;
     uint64_t took_us;
     uint64_t more_us, slow_us; /* of each sync, and what is left of it in all */
+    uint64_t log_sync_end_us, log_sync_left_us;
     disk_store_t stores[DISK_STORES];
 };
 

@@ -59,6 +59,9 @@
 #define GROUP_COMMIT_IN_1000 500u
 #define SCHEDULE_GROUP_COMMIT_STREAM 41u
 
+/* Half of the seeds use the sync thread: for all syncs, or for half of them. */
+#define SCHEDULE_SYNC_THREAD_STREAM 47u
+
 typedef enum {
     AIM_LINKS, /* two sets of slots */
     AIM_SLOT,
@@ -328,6 +331,12 @@ static void group_commit_draw(schedule_t *self) {
         self->group_commit_ms = stream_chance(&random, 500) ? 1 : between(&random, 1, 50);
 }
 
+static void sync_thread_draw(schedule_t *self) {
+    stream_t random = stream_new(self->seed, SCHEDULE_SYNC_THREAD_STREAM);
+    if (stream_chance(&random, 500))
+        self->sync_thread = stream_chance(&random, 500) ? 1000 : 500;
+}
+
 static void extended_draw(schedule_t *self) {
     stream_t random = stream_new(self->seed, SCHEDULE_EXTENDED_STREAM);
     self->extended = stream_chance(&random, EXTENDED_IN_1000) ? between(&random, 1, 2) : 0;
@@ -412,5 +421,6 @@ void schedule_draw(schedule_t *self, uint64_t seed, uint32_t nodes) {
     keyed_draw(self);
     extended_draw(self);
     group_commit_draw(self);
+    sync_thread_draw(self);
     qsort(self->faults, self->count, sizeof self->faults[0], fault_order);
 }

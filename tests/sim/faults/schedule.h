@@ -90,6 +90,7 @@ typedef struct schedule {
     uint32_t extended; /* users also send the requests of cluster version 2. 1: all nodes keep
                         * previous pairs; 2: each start of a node's storage decides anew */
     uint32_t group_commit_ms; /* the setting of the nodes that are of this release */
+    uint32_t sync_thread;     /* so many of 1000 syncs of the log run on the sync thread */
     uint32_t impatient; /* 1: the power-loss wait is short although a disk forgets (forks.c) */
     uint32_t formed;  /* 1: faults begin when the cluster is whole; 0: at their time */
     uint32_t ends_ms; /* the last fault is over; then the world is healed */
@@ -115,7 +116,8 @@ uint32_t schedule_far_us(const schedule_t *self, unsigned from, unsigned to);
 void schedule_draw(schedule_t *self, uint64_t seed, uint32_t nodes);
 void schedule_print(const schedule_t *self, FILE *out);
 /* Reads what schedule_print wrote; a shape's missing lines are what the seed gives, except that
- * `extended` and `group_commit_ms` are then 0. 0, or -1 with the line in `error`. */
+ * `extended`, `group_commit_ms` and `sync_thread` are then 0. Returns 0, or -1 with the line in
+ * `error`. */
 int schedule_read(schedule_t *self, FILE *in, char *error, size_t error_size);
 const char *fault_name(fault_kind_t kind);
 void fault_print(const fault_t *self, char *out, size_t size);

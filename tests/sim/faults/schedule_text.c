@@ -75,6 +75,7 @@ static const struct {
     {"keyed", offsetof(schedule_t, keyed)},
     {"extended", offsetof(schedule_t, extended)},
     {"group_commit_ms", offsetof(schedule_t, group_commit_ms)},
+    {"sync_thread", offsetof(schedule_t, sync_thread)},
     {"codec", offsetof(schedule_t, codec)},
 };
 
@@ -139,7 +140,7 @@ static bool line_read(schedule_t *self, const char *line) {
         schedule_draw(self, number, 0);
         self->count = 0;
         /* So that schedules from before these fields still replay exactly. */
-        self->extended = self->group_commit_ms = 0;
+        self->extended = self->group_commit_ms = self->sync_thread = 0;
         return true;
     }
     for (size_t i = 0; i < FIELDS; i++) {

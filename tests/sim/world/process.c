@@ -3,6 +3,7 @@
  * A turn takes all letters that have arrived (up to LIMIT_TURN_MESSAGES), then lets the actor work,
  * all at one point of time; what it sends leaves when the disk calls before it are over, and until
  * the turn's end nothing more is received. So a slow sync holds up the process and nobody else.
+ * A sync on the sync thread holds up nothing, and makes its data durable only at its end.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -82,7 +83,10 @@ static void job_collect(void *hint, uint64_t argument) {
         return;
     self->job_planned[argument % STORAGE_WORKERS] = false;
     self->deadline_us = self->world->now_us; /* the loop wakes up for it */
+    uint64_t sync_end_us = disk_log_sync_end_us(self->machine->disk);
     worker_collect(worker_of(self, argument % STORAGE_WORKERS));
+    if (!disk_log_sync_end_us(self->machine->disk) && self->busy_us < sync_end_us)
+        self->busy_us = sync_end_us; /* the end of the job has waited for the sync */
     process_plan(self);
 }
 
@@ -101,12 +105,36 @@ static void job_run(void *hint, uint64_t argument) {
 
 static void jobs_plan(process_t *self) {
     for (unsigned which = 0; which < STORAGE_WORKERS; which++) {
-        if (self->job_planned[which] || !worker_waiting(worker_of(self, which)))
+        worker_t *worker = worker_of(self, which);
+        if (worker == self->storage->syncer || self->job_planned[which] || !worker_waiting(worker))
             continue;
         self->job_planned[which] = true;
         world_event(self->world, world_soon(self->world, 20, 400), job_run, self,
                     STORAGE_WORKERS * self->life + which);
     }
+}
+
+/* After a turn. If storage waited for its last sync in that turn, this is a new one. */
+static void sync_plan(process_t *self) {
+    disk_t *disk = self->machine->disk;
+    if (!worker_waiting(self->storage->syncer)) {
+        disk_log_sync_cancel(disk);
+        return;
+    }
+    if (!disk_log_sync_end_us(disk))
+        disk_log_sync_begin(disk, self->busy_us);
+    if (disk_log_sync_end_us(disk) < self->deadline_us)
+        self->deadline_us = disk_log_sync_end_us(disk);
+}
+
+/* Before a turn: ends a sync whose time is over, and chooses the thread of the next one. */
+static void sync_advance(process_t *self) {
+    world_t *world = self->world;
+    if (!world->schedule->sync_thread)
+        return;
+    self->storage->options.slow_disk = stream_chance(&world->random, world->schedule->sync_thread);
+    if (disk_log_sync_advance(self->machine->disk, world->now_us) == 0)
+        worker_wait(self->storage->syncer);
 }
 
 /* ---- a turn ---- */
@@ -194,6 +222,8 @@ void process_turn(process_t *self) {
     world_mix(world, world->now_us << 8 | self->machine->slot << 4 | (unsigned) self->actor);
     (void) disk_took_us(self->machine->disk);
     self->took_us = 0;
+    if (self->actor == ACTOR_STORAGE)
+        sync_advance(self);
     letters_drain(self, now_ms);
     local_turn(self, now_ms);
     int rc = self->ops->turn(self->self, now_ms);
@@ -225,6 +255,8 @@ void process_turn(process_t *self) {
     turn_count(self);
     self->busy_us = world_soon(world, PROCESS_TURN_MIN_US, PROCESS_TURN_MAX_US) + self->took_us;
     deadline_set(self, now_ms);
+    if (self->actor == ACTOR_STORAGE)
+        sync_plan(self);
     process_plan(self);
 }
 
@@ -424,6 +456,11 @@ void process_end(process_t *self, const char *why) {
     if (!self->world->ending)
         world_trace(self->world, "n%u %s ends: %s", self->machine->slot, actor_name(self->actor),
                     why);
+    if (self->storage && disk_log_sync_end_us(self->machine->disk)) {
+        if (!self->world->ending)
+            world_trace(self->world, "n%u storage's sync is cut short", self->machine->slot);
+        disk_log_sync_cancel(self->machine->disk);
+    }
     disk_detach(self->machine->disk);
     storage_actor_destroy(&self->storage);
     disk_attach(self->machine->disk);

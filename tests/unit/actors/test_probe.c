@@ -193,6 +193,17 @@ static void a_stall_of_all_disks_closes_no_member(void **unused) {
     assert_never(&node, STORAGE_SILENT, STORAGE_DOWN);
 }
 
+/* The sync begins just before a probe, and storage answers other reads until it is overdue. */
+static void a_hang_on_the_sync_thread_counts_as_a_wait_before_the_node_stalls(void **unused) {
+    (void) unused;
+    node_t node = serving();
+    probe_answered(&node.probe, node.now_ms, node.now_ms);
+    run(&node, READS_FAIL, AVAILABILITY_END, 1000 - STEP_MS + SYNC_OVERDUE_MS);
+    probe_storage_heard(&node.probe);
+    assert_after(&node, STORAGE_SILENT, STALLED, 13000);
+    assert_string_equal(probe_storage_state(&node.probe), "waiting");
+}
+
 static void storage_that_responds_but_cannot_apply_is_not_waiting(void **unused) {
     (void) unused;
     node_t node = waiting();
@@ -245,6 +256,7 @@ int main(void) {
         cmocka_unit_test(it_returns_without_a_leader_only_if_its_storage_runs),
         cmocka_unit_test(a_failed_disk_closes_a_member_at_once),
         cmocka_unit_test(a_stall_of_all_disks_closes_no_member),
+        cmocka_unit_test(a_hang_on_the_sync_thread_counts_as_a_wait_before_the_node_stalls),
         cmocka_unit_test(storage_that_responds_but_cannot_apply_is_not_waiting),
         cmocka_unit_test(silent_storage_is_down_if_the_others_commit),
         cmocka_unit_test(silent_storage_is_down_if_restarts_do_not_help),

@@ -27,10 +27,9 @@ static int open_unless_full(void *self, const char *path, bool create, fs_file_t
 
 static unsigned appends;
 static uint64_t append_ms; /* how long each takes */
-static uint64_t disk_start_ms;
 
 static uint64_t disk_clock_ms(void) {
-    return disk_start_ms + appends * append_ms;
+    return appends * append_ms;
 }
 
 static int append_counted(fs_file_t *file, struct iovec *parts, int count, uint64_t offset) {
@@ -49,8 +48,8 @@ static int kv_open(void *hint, kv_t **out, const char *directory, bool create) {
 static void node_start(fixture_t *f, worker_mode_t workers) {
     fs = *fs_posix();
     fs.open = open_unless_full;
-    fs.append = append_counted;
-    append_ms = disk_start_ms = 0;
+    fs.append = fs.append_cached = append_counted;
+    append_ms = 0;
     disk_full = false;
     kv_calls_left = -1;
     fixture_init(f, (storage_options_t){.fs = &fs,
@@ -853,58 +852,6 @@ static void a_conditional_commit_is_dropped_with_its_write(void **state) {
     turns_until(f, f->now_ms + 600);
     acknowledgement_expected(f, 2, synced + 1);
     assert_int_equal(state_applied(f->storage->state), synced);
-}
-
-static void after_many_slow_syncs_the_next_one_waits_briefly_for_the_commit(void **state) {
-    fixture_t *f = *state;
-    format(f);
-    disk_start_ms = f->now_ms;
-    append_ms = 10;
-    for (uint64_t i = 1; i < STORAGE_LINGER_SYNCS; i++) {
-        write_comes(f, NULL, 1, 0);
-        turn(f);
-        assert_int_equal(f->storage->writes.linger_ms, 0);
-    }
-    put_comes(f, 1, 1, "v", 0);
-    turn(f);
-    for (uint64_t index = 2; index <= 3; index++) {
-        f->now_ms = disk_clock_ms();
-        put_to_acknowledge(f, index, 1, 0);
-        turn(f);
-        assert_int_equal(journal_last_index(f->storage->journal), index - 1);
-        assert_int_equal(storage_write_deadline(f->storage), f->now_ms + STORAGE_LINGER_MS);
-        if (index == 2)
-            commit_comes(f, 1);
-        else
-            f->now_ms += STORAGE_LINGER_MS;
-        turn(f);
-        assert_int_equal(journal_last_index(f->storage->journal), index);
-    }
-    append_ms = 0;
-    commit_comes(f, 3);
-    put_comes(f, 4, 4, "v", 0);
-    turn(f);
-    assert_int_equal(f->storage->writes.long_syncs, 0);
-}
-
-static void one_very_slow_sync_makes_the_next_one_wait_longer(void **state) {
-    fixture_t *f = *state;
-    format(f);
-    disk_start_ms = f->now_ms;
-    append_ms = STORAGE_SLOW_SYNC_MS;
-    put_comes(f, 1, 1, "v", 0);
-    turn(f);
-    put_to_acknowledge(f, 2, 1, 0);
-    f->now_ms = disk_clock_ms() + STORAGE_SLOW_LINGER_MS - 1;
-    turn(f);
-    assert_int_equal(journal_last_index(f->storage->journal), 1);
-    f->now_ms++;
-    turn(f);
-    assert_int_equal(journal_last_index(f->storage->journal), 2);
-    f->now_ms = disk_clock_ms();
-    put_to_acknowledge(f, 3, 2, 0); /* a new leader commits nothing before its own entry */
-    turn(f);
-    assert_int_equal(journal_last_index(f->storage->journal), 3);
 }
 
 static void slow_syncs_count(void *hint, log_level_t level, const char *actor, const char *text) {
@@ -1869,8 +1816,6 @@ int main(void) {
         T(entries_of_an_earlier_term_wait_for_the_sync),
         T(a_replaced_entry_is_not_answered_before_the_sync),
         T(a_conditional_commit_is_dropped_with_its_write),
-        T(after_many_slow_syncs_the_next_one_waits_briefly_for_the_commit),
-        T(one_very_slow_sync_makes_the_next_one_wait_longer),
         T(slow_syncs_are_logged_at_a_limited_rate),
         T(timestamps_leave_a_slow_disk_idle),
         T(timestamps_leave_slow_followers_idle),

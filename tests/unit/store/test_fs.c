@@ -188,7 +188,8 @@ static void test_appends_in_place(void **state) {
             model[i] = (uint8_t) rand_r(&seed);
         struct iovec parts[] = {{model + end, (size_t) size / 2},
                                 {model + end + size / 2, (size_t) (size - size / 2)}};
-        assert_int_equal(fs->append(file, parts, 2, end), 0);
+        bool cached = rand_r(&seed) % 2 && fs->append_cached;
+        assert_int_equal((cached ? fs->append_cached : fs->append)(file, parts, 2, end), 0);
         end += size;
         size_t got;
         assert_int_equal(fs->pread(file, found, SIZE, 0, &got), 0);
