@@ -204,8 +204,8 @@ void storage_members_keep(storage_actor_t *self, uint64_t dropped) {
 
 int storage_log_drop(storage_actor_t *self, uint64_t upto) {
     storage_members_keep(self, upto);
-    int rc = storage_sync_wait(self);
-    return rc ? rc : journal_compact(self->journal, upto);
+    worker_wait(self->syncer);
+    return journal_compact(self->journal, upto);
 }
 
 /* Keeps a number of revisions or of bytes of the log, whichever is less, and all entries that the

@@ -66,7 +66,8 @@ static void storage_receive(void *hint, message_t *message, uint64_t now_ms) {
     case MESSAGE_CLOCK:
         storage_clock_set(self, message->clock.time_ms);
         self->leader = message->clock.leader;
-        storage_doubt_set(self, message->clock.doubt);
+        if (message->clock.doubt != loss_doubt(&self->loss) && storage_sync_wait(self) == 0)
+            storage_doubt_set(self, message->clock.doubt);
         break;
     case MESSAGE_QUERY:
         self->asked_ms = now_ms;
@@ -369,11 +370,11 @@ void storage_actor_destroy(storage_actor_t **self_p) {
     if (!self)
         return;
     storage_writes_close(self);
-    worker_destroy(&self->syncer);
     worker_destroy(&self->flusher); /* early, because the end of a job can begin a long read */
     long_reads_end_all(&self->long_reads);
     worker_destroy(&self->scanner);
     worker_destroy(&self->reserver);
+    worker_destroy(&self->syncer);
     storage_staging_drop(self);
     storage_queries_clear(self);
     storage_scans_clear(self);

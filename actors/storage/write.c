@@ -247,12 +247,13 @@ static void sync_run(worker_job_t *job) {
 }
 
 static void sync_done(worker_job_t *job) {
-    WORKER_JOB_OWNER(job, log_sync_t, job)->stage = SYNC_ENDED;
+    storage_actor_t *self = WORKER_JOB_OWNER(job, storage_actor_t, writes.sync.job);
+    journal_sync_end(self->journal, self->writes.sync.code);
+    self->writes.sync.stage = SYNC_ENDED;
 }
 
 static void sync_finish(storage_actor_t *self) {
     log_sync_t *sync = &self->writes.sync;
-    journal_sync_end(self->journal, sync->code);
     if (sync->code) {
         log_error(self->log, "journal sync failed: %s", error_text(sync->code));
         sync->stage = SYNC_FAILED;
@@ -366,6 +367,8 @@ void storage_written_turn(storage_actor_t *self, uint64_t now_ms) {
 }
 
 uint64_t storage_write_deadline(const storage_actor_t *self) {
+    if (self->writes.sync.stage == SYNC_ENDED)
+        return 0;
     uint64_t at = UINT64_MAX;
     if (writes_unsynced(&self->writes))
         at = self->writes.sync.overdue_ms;

@@ -24,7 +24,7 @@ typedef struct write_item {
 typedef enum {
     SYNC_IDLE,    /* all that was appended is durable */
     SYNC_RUNNING, /* the job owns `code` and `ended_ms` */
-    SYNC_ENDED,   /* the disk has responded, and the next turn takes the result */
+    SYNC_ENDED,   /* the journal may be compacted, and the next turn takes the result */
     SYNC_FAILED   /* for good */
 } sync_stage_t;
 
@@ -85,7 +85,7 @@ int storage_write_turn(storage_actor_t *self, uint64_t now_ms);
 void storage_commit_synced(storage_actor_t *self);
 /* Takes the result of a sync that has ended. Returns `fatal`. */
 int storage_sync_turn(storage_actor_t *self);
-/* Waits for a running sync, and takes its result. Call this before changing the journal or
+/* Waits for a running sync, and takes its result. Call this before resetting the journal or
  * recording its end. DRAX_EIO: the sync has failed, the journal is dead, and `fatal` is set. */
 int storage_sync_wait(storage_actor_t *self);
 /* The same, but only for a sync that has run for SYNC_OVERDUE_MS. */

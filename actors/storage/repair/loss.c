@@ -79,9 +79,7 @@ void storage_doubt_record(storage_actor_t *self) {
 }
 
 void storage_doubt_set(storage_actor_t *self, raft_doubt_t doubt) {
-    if (self->loss.doubt == doubt || !storage_has_log(self))
-        return;
-    if (storage_sync_wait(self) != 0) /* the note also has the end of the log */
+    if (!storage_has_log(self))
         return;
     self->loss.doubt = doubt;
     if (doubt < RAFT_DOUBT_COPY) { /* any older note is cautious enough */

@@ -20,6 +20,10 @@ static inline bool loss_unrecorded(const disk_loss_t *self) {
     return self->unrecorded;
 }
 
+static inline raft_doubt_t loss_doubt(const disk_loss_t *self) {
+    return self->doubt;
+}
+
 /* Opens the note of what was synced, and compares the journal with it, before anything is written
  * to it. `used`: the home is not just being made. Errors of the journal and of the note. */
 int storage_loss_find(storage_actor_t *self, bool used);
@@ -31,7 +35,7 @@ void storage_loss_conclude(storage_actor_t *self);
 void storage_synced(storage_actor_t *self);
 /* Closes the notes; after a clean stop, with a mark that says so. */
 void storage_loss_close(storage_actor_t *self);
-/* As raft sees it by now. */
+/* When raft's doubt has changed. The log must be synced, because the note also has its end. */
 void storage_doubt_set(storage_actor_t *self, raft_doubt_t doubt);
 /* Tries to make an unrecorded doubt durable. May set `fatal`. */
 void storage_doubt_record(storage_actor_t *self);

@@ -255,6 +255,7 @@ static void a_compaction_waits(void **state) {
         worker_wait(f->storage->flusher);
     }
     assert_false(syncing(f));
+    assert_true(storage_write_deadline(f->storage) <= f->now_ms); /* to report that sync */
 }
 
 static void a_snapshot_waits(void **state) {
