@@ -35,6 +35,8 @@
 /* The first segment has at most this size, so that an empty node is small. The spare has the full
  * size at once: under load, a larger segment could not be prepared before a small one is full. */
 #define JOURNAL_FIRST_BYTES (4u << 20)
+/* Until the log has this size, its spare is only allocated, because it may never be needed. */
+#define JOURNAL_YOUNG_BYTES (64u << 10)
 /* A segment for a full disk, which fits into the space of the first one (batch.c). */
 #define JOURNAL_RESCUE_BYTES (JOURNAL_FIRST_BYTES / 2)
 /* Smaller segments are not made. */
@@ -99,6 +101,7 @@ struct journal {
     uint64_t last_index;
 
     bool spare;     /* a prepared file waits under its own name */
+    bool unfilled;  /* that file may only be allocated */
     unsigned used;  /* so many earlier segments wait to be written over */
     bool reserving; /* a job is out */
     bool full;      /* the last attempt to make a segment found no space */
@@ -169,6 +172,10 @@ int journal_recover(journal_t *self, char *detail, size_t detail_size);
 
 /* Removes the segments before first_sequence, files and all. A failure leaves the journal dead. */
 int journal_drop(journal_t *self);
+
+static inline bool journal_defers_filling(const journal_t *self) {
+    return self->fs.allocate && self->durable < JOURNAL_YOUNG_BYTES;
+}
 
 static inline segment_t *journal_current(const journal_t *self) {
     return self->segments[self->segment_count - 1];

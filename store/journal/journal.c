@@ -241,6 +241,7 @@ int journal_open(journal_t **out, const fs_t *fs, const char *directory,
     if (rc == 0)
         rc = journal_recover(self, detail, detail_size);
     if (rc == 0) {
+        self->unfilled = journal_defers_filling(self);
         *out = self;
         return 0;
     }

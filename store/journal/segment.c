@@ -4,9 +4,9 @@
  * `used.N` one that is not needed any more, `*.tmp` one being filled. Must not know: records.
  *
  * Invariants
- *  1. A file under a segment's name or under `spare` was zero-filled to its whole size and synced
- * before it got that name, or was a segment before; and a segment's name is durable before a byte
- * is written to it.
+ *  1. A file under a segment's name or under `spare` was zero-filled or allocated to its whole size
+ * and synced before it got that name, or was a segment before; and a segment's name is durable
+ * before a byte is written to it.
  *  2. Segments are made in ascending order and removed from either end one by one, each step
  * durable, so a gap in the sequence is never the trace of a crash.
  */
@@ -26,15 +26,24 @@
 /* Longer names are nobody's here. */
 #define NAME_BYTES 64u
 
+typedef enum {
+    FILL_AT_ONCE,
+    FILL_PACED, /* nobody waits for the file (pace.h) */
+    FILL_LATER  /* the file gets its disk space, but nothing is written */
+} fill_t;
+
 struct journal_reserve {
     fs_t fs;
     char directory[LIMIT_PATH_BYTES];
     uint64_t size;
+    fill_t fill;
+    bool exists; /* the spare is allocated already */
     int code;
 };
 
 static int file_zero(const fs_t *fs, fs_file_t *file, uint64_t from, uint64_t to);
-static int file_prepare(const fs_t *fs, const char *path, uint64_t size, bool paced);
+static int file_prepare(const fs_t *fs, const char *path, uint64_t size, fill_t fill);
+static int file_fill(const fs_t *fs, fs_file_t *file, uint64_t size, fill_t fill);
 
 bool segment_directory_fits(const char *directory) {
     return strlen(directory) + 1 + NAME_BYTES <= LIMIT_PATH_BYTES;
@@ -76,7 +85,7 @@ static int segment_place(journal_t *self, uint64_t sequence, uint64_t capacity, 
         (void) snprintf(name, sizeof name, "%016llx" TEMPORARY_SUFFIX,
                         (unsigned long long) sequence);
         path_join(self->directory, name, from);
-        rc = file_prepare(fs, from, capacity, false);
+        rc = file_prepare(fs, from, capacity, FILL_AT_ONCE);
         if (rc == 0 || rc == DRAX_ENOSPC)
             self->full = rc != 0;
     }
@@ -236,17 +245,42 @@ int segments_tidy(journal_t *self) {
 
 /* ---- reservation ---- */
 
-journal_reserve_t *journal_reserve_begin(journal_t *self) {
-    if (self->spare || self->used > 0 || self->reserving || self->dead)
-        return NULL;
+static journal_reserve_t *reserve_new(journal_t *self) {
     journal_reserve_t *job = calloc(1, sizeof *job);
     if (!job)
         return NULL;
     job->fs = self->fs;
     job->size = self->segment_bytes;
     memcpy(job->directory, self->directory, strlen(self->directory) + 1);
+    self->unfilled = journal_defers_filling(self);
+    job->fill = self->unfilled ? FILL_LATER : FILL_PACED;
+    job->exists = self->spare;
+    self->spare = false; /* no append may take it while the job writes to it */
     self->reserving = true;
     return job;
+}
+
+journal_reserve_t *journal_reserve_begin(journal_t *self) {
+    if (self->spare || self->used > 0 || self->reserving || self->dead)
+        return NULL;
+    return reserve_new(self);
+}
+
+journal_reserve_t *journal_reserve_fill_begin(journal_t *self) {
+    if (!self->spare || !self->unfilled || journal_defers_filling(self))
+        return NULL;
+    return reserve_new(self);
+}
+
+/* The spare reads as zeros throughout, so it stays usable after a crash or a lack of space. */
+static int spare_fill(const journal_reserve_t *job, const char *path) {
+    fs_file_t *file = NULL;
+    int rc = job->fs.open(job->fs.self, path, false, &file);
+    if (rc != 0)
+        return rc;
+    rc = file_fill(&job->fs, file, job->size, job->fill);
+    job->fs.close(&file);
+    return rc == DRAX_ENOSPC ? 0 : rc;
 }
 
 void journal_reserve_run(journal_reserve_t *job) {
@@ -254,7 +288,11 @@ void journal_reserve_run(journal_reserve_t *job) {
     char to[LIMIT_PATH_BYTES];
     path_join(job->directory, SPARE_NAME TEMPORARY_SUFFIX, from);
     path_join(job->directory, SPARE_NAME, to);
-    job->code = file_prepare(&job->fs, from, job->size, true);
+    if (job->exists) {
+        job->code = spare_fill(job, to);
+        return;
+    }
+    job->code = file_prepare(&job->fs, from, job->size, job->fill);
     if (job->code == 0)
         job->code = job->fs.rename(job->fs.self, from, to);
     if (job->code == 0)
@@ -279,9 +317,25 @@ bool journal_no_space(const journal_t *self) {
 
 /* ---- files ---- */
 
+static int file_fill(const fs_t *fs, fs_file_t *file, uint64_t size, fill_t fill) {
+    int rc = 0;
+    if (fill == FILL_LATER) {
+        rc = fs->allocate(file, size);
+        return rc ? rc : fs->sync(file);
+    }
+    for (uint64_t at = 0, sync_us = 0; rc == 0 && at < size;) {
+        uint64_t end = fill == FILL_PACED ? at + pace_piece_bytes(sync_us) : size;
+        rc = file_zero(fs, file, at, end < size ? end : size);
+        if (rc == 0)
+            rc = fs_sync_timed(fs, file, &sync_us);
+        at = end;
+    }
+    return rc;
+}
+
 /* A new file of `size` zeros at `path`, synced; nothing is left behind after a failure, if the file
- * system lets us. `paced`: nobody waits for it (pace.h). */
-static int file_prepare(const fs_t *fs, const char *path, uint64_t size, bool paced) {
+ * system lets us. */
+static int file_prepare(const fs_t *fs, const char *path, uint64_t size, fill_t fill) {
     fs_file_t *file = NULL;
     int rc = fs->remove(fs->self, path);
     if (rc != 0 && rc != DRAX_ENOTFOUND)
@@ -289,13 +343,7 @@ static int file_prepare(const fs_t *fs, const char *path, uint64_t size, bool pa
     rc = fs->open(fs->self, path, true, &file);
     if (rc != 0)
         return rc;
-    for (uint64_t at = 0, sync_us = 0; rc == 0 && at < size;) {
-        uint64_t end = paced ? at + pace_piece_bytes(sync_us) : size;
-        rc = file_zero(fs, file, at, end < size ? end : size);
-        if (rc == 0)
-            rc = fs_sync_timed(fs, file, &sync_us);
-        at = end;
-    }
+    rc = file_fill(fs, file, size, fill);
     fs->close(&file);
     if (rc != 0)
         (void) fs->remove(fs->self, path);

@@ -102,11 +102,11 @@ class Reserve(DraxTestCase):
         self.write(node, batches=10)
         self.restarts_check(arena, node.crash, node.stop, node.crash)
 
-    def young_start(self) -> Arena:
+    def young_start(self, keys: int = 20) -> Arena:
         """One node whose reserve is still small when another program fills the disk."""
         arena = self.arena_start(1, 512 << 20)  # large enough for segments of the full size
         node = arena.nodes[0]
-        for batch, key in itertools.product(range(5), range(20)):
+        for batch, key in itertools.product(range(5), range(keys)):
             node.call("put", f"data/{batch}/{key}", VALUE)
         wait_until(lambda: os.path.exists(f"{node.home}/journal/spare"), RESUMED_S, "the spare")
         self.assertLess(os.path.getsize(f"{node.home}/reserve"), 4 << 20)
@@ -115,7 +115,12 @@ class Reserve(DraxTestCase):
         return arena
 
     def test_the_log_of_a_young_node_goes_on_in_its_own_space(self) -> None:
-        node = self.young_start().nodes[0]
+        self.log_check(self.young_start().nodes[0])
+
+    def test_the_log_goes_on_in_a_spare_that_is_only_allocated(self) -> None:
+        self.log_check(self.young_start(keys=2).nodes[0])
+
+    def log_check(self, node: Node) -> None:
         deletes = [["delete_range", [f"{key:02000}", f"{key + 1:02000}"]] for key in range(100)]
         for _ in range(110):  # more than twice the size of its segments
             node.call("txn", [], deletes, [])

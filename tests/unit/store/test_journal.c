@@ -303,6 +303,53 @@ static void test_reserve(void **state) {
     bench_reopen(self);
 }
 
+static uint64_t zeroed_bytes;
+static const fs_t *uncounted;
+
+static int zeros_counted(fs_file_t *file, struct iovec *parts, int count, uint64_t offset) {
+    zeroed_bytes += parts->iov_len;
+    return uncounted->pwritev(file, parts, count, offset);
+}
+
+static int allocate_uncounted(fs_file_t *file, uint64_t size) {
+    return fs_allocate(uncounted, file, 0, size);
+}
+
+static void log_grow(journal_t *journal, uint64_t position) {
+    while (journal_synced(journal) < position) {
+        assert_int_equal(journal_append(journal, true, 1, 1, NULL, 0), 0);
+        assert_int_equal(journal_sync(journal), 0);
+    }
+}
+
+static void test_spare_of_a_young_log(void **state) {
+    bench_t *self = *state;
+    const journal_options_t options = {.segment_bytes = JOURNAL_YOUNG_BYTES + SEGMENT};
+    uncounted = fs_faulty_fs(self->disk);
+    fs_t fs = *uncounted;
+    fs.pwritev = zeros_counted;
+    fs.allocate = allocate_uncounted;
+    journal_close(&self->journal);
+    assert_int_equal(fs.mkdir(fs.self, "y"), 0);
+    assert_int_equal(journal_open(&self->journal, &fs, "y", &options, NULL, 0), 0);
+    zeroed_bytes = 0;
+    reserve(self, 0);
+    assert_int_equal(zeroed_bytes, 0);
+    assert_int_equal(fs_faulty_size(self->disk, "y/spare"), options.segment_bytes);
+    journal_close(&self->journal);
+    assert_int_equal(journal_open(&self->journal, &fs, "y", &options, NULL, 0), 0);
+    assert_null(journal_reserve_fill_begin(self->journal));
+    log_grow(self->journal, JOURNAL_YOUNG_BYTES);
+    journal_reserve_t *job = journal_reserve_fill_begin(self->journal);
+    assert_non_null(job);
+    log_grow(self->journal, options.segment_bytes); /* into a segment that is not the spare */
+    zeroed_bytes = 0;
+    journal_reserve_run(job);
+    assert_int_equal(journal_reserve_end(self->journal, &job), 0);
+    assert_int_equal(zeroed_bytes, options.segment_bytes);
+    assert_null(journal_reserve_fill_begin(self->journal));
+}
+
 static void test_leftovers(void **state) {
     bench_t *self = *state;
     const fs_t *fs = fs_faulty_fs(self->disk);
@@ -601,6 +648,7 @@ int main(void) {
         CASE(test_reserve),
         CASE(test_leftovers),
         CASE(test_full_with_a_spare),
+        CASE(test_spare_of_a_young_log),
         CASE(test_used),
         CASE(test_one_file_stays_ready_at_rest),
         CASE(test_used_are_removed_at_the_start),

@@ -102,8 +102,9 @@ static unsigned spare_syncs(uint64_t sync_us) {
     temp_dir_t dir;
     journal_t *journal;
     temp_dir_make(&dir);
-    assert_int_equal(journal_open(&journal, fs_posix(), dir.path, &options, detail, sizeof detail),
-                     0);
+    fs_t fs = *fs_posix();
+    fs.allocate = NULL; /* so that even a young log fills its spare */
+    assert_int_equal(journal_open(&journal, &fs, dir.path, &options, detail, sizeof detail), 0);
     assert_in_range(syncs_take(sync_us), 1, 4); /* the first segment is not paced */
     journal_reserve_t *job = journal_reserve_begin(journal);
     journal_reserve_run(job);
