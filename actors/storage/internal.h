@@ -4,6 +4,7 @@
  * of its fields (tests/parts.py checks that). The files without a state of their own are:
  *
  *   open.c      opening and making what the home holds, and telling raft of it
+ *   phase.c     the transitions between the phases
  *   convert.c   the state of an earlier release, copied into the current layout
  *   repair/     recover.c: the state that a start goes on from;  log_repair.c: a damaged journal;
  *               rebuild.c: the readable part of a damaged state;  lost_keys.c: what it lacks
@@ -160,6 +161,10 @@ static inline void storage_watchdog_feed(const storage_options_t *options) {
     if (options->busy)
         options->busy(options->hint);
 }
+
+/* phase.c */
+/* The only function that changes `phase`. It asserts that the transition exists. */
+void storage_phase_set(storage_actor_t *self, storage_phase_t next);
 
 /* rebuild.c */
 /* Puts a copy of the state, which is closed, in its place. DRAX_EAGAIN: that is not possible, and

@@ -112,7 +112,7 @@ static int names_load(storage_actor_t *self, const char **repair, char *detail,
     if (rc)
         return storage_detail_set(detail, detail_size, "cannot read the file identity", rc);
     if (!self->identity.cluster) {
-        self->phase = STORAGE_VACANT;
+        storage_phase_set(self, STORAGE_VACANT);
         return 0;
     }
     rc = home_current_load(fs, self->home, &self->current);
@@ -228,7 +228,7 @@ static uint64_t gateway_boot_floor(storage_actor_t *self) {
 
 int storage_home_vacate(storage_actor_t *self, const config_t *callers) {
     log_info(self->log, "discarding this single-node cluster, to which no client has written");
-    self->phase = STORAGE_VACANT;
+    storage_phase_set(self, STORAGE_VACANT);
     const home_identity_t vacant = {.hint = *callers, .level = self->identity.level};
     int rc = home_identity_save(self->options.fs, self->home, &vacant);
     return rc ? rc : DRAX_EVACATED;
@@ -279,7 +279,7 @@ static int node_keep(storage_actor_t *self, uint64_t node, const config_t *calle
     if (rc == 0)
         rc = home_identity_save(self->options.fs, self->home, &self->identity);
     if (rc == 0)
-        self->phase = STORAGE_VACANT;
+        storage_phase_set(self, STORAGE_VACANT);
     return rc;
 }
 
@@ -323,7 +323,7 @@ int storage_format(storage_actor_t *self, const message_t *message) {
         return rc;
     }
     state_cluster_set(self->state, format->cluster);
-    self->phase = STORAGE_SERVING;
+    storage_phase_set(self, STORAGE_SERVING);
     log_info(self->log, "data directory initialized cluster=%llu node=%llu",
              (unsigned long long) format->cluster, (unsigned long long) format->node);
     return 0;

@@ -175,7 +175,7 @@ static int install(storage_actor_t *self) {
     bool repairs = storage_state_wanted(self);
     long_reads_end_all(&self->long_reads);
     state_close(&self->state);
-    self->phase = STORAGE_STATE_LOST;
+    storage_phase_set(self, STORAGE_STATE_LOST);
     rc = state_open(&self->state, &staging->kv);
     if (rc)
         return rc;
@@ -186,7 +186,7 @@ static int install(storage_actor_t *self) {
         return rc;
     if (repairs && !home_state_discarded(self->options.fs, self->home, old_number))
         storage_state_repaired(self, "the state was replaced by the leader's");
-    self->phase = STORAGE_SERVING;
+    storage_phase_set(self, STORAGE_SERVING);
     storage_state_remove(&self->options, old_number);
     log_info(self->log, "snapshot installed index=%llu term=%llu keys=%llu",
              (unsigned long long) meta->index, (unsigned long long) meta->snapshot_term,

@@ -114,7 +114,7 @@ int storage_turn_failed(storage_actor_t *self) {
  * gone. */
 void storage_stall(storage_actor_t *self) {
     damage_t *damage = &self->damage;
-    self->phase = STORAGE_STALLED;
+    storage_phase_set(self, STORAGE_STALLED);
     damage->stall_index = damage->note.index;
     if (damage->note.step == HOME_STEP_STALL) /* even an undamaged state may fail at that entry */
         damage->snapshot_least = damage->stall_index + 1;

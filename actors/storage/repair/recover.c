@@ -207,7 +207,7 @@ static int state_renew(storage_actor_t *self, sentence_t detail) {
 /* Works without a state until a snapshot arrives. The files on disk stay until then. */
 static int state_await(storage_actor_t *self, const char *reason) {
     state_close(&self->state);
-    self->phase = STORAGE_STATE_LOST;
+    storage_phase_set(self, STORAGE_STATE_LOST);
     if (discarded(self)) {
         log_warning(self->log,
                     "the state was deleted to make room: waiting for a snapshot from the leader");
@@ -342,7 +342,7 @@ static int unopened_rebuild(storage_actor_t *self, int rc, sentence_t detail) {
 
 int storage_state_recover(storage_actor_t *self, char *text, size_t size) {
     sentence_t detail = {text, size};
-    self->phase = STORAGE_SERVING; /* unless a step below loses the state, or stalls */
+    storage_phase_set(self, STORAGE_SERVING); /* unless a step below loses the state, or stalls */
     if (home_differs(self->options.fs, self->home, self->current.number)) {
         (void) snprintf(text, size, "it differed from that of the other nodes");
         return state_replace(self, DRAX_ECORRUPT, detail);
