@@ -23,6 +23,8 @@
  * separately. That is slower, but returns the memory to the kernel as soon as it is freed. */
 #define TIGHT_BYTES (512u << 20)
 #define MAPPED_BYTES (256 << 10)
+/* With a higher limit, it reuses the memory of allocations up to at least this size. */
+#define REUSED_BYTES (4 * (size_t) LIMIT_PAGE_BYTES)
 /* The etcd port gets about as much as the gateway, because both buffer requests and responses. */
 #define ETCD_SIXTEENTHS 3u
 /* Its connections may take a quarter of the node's memory on top of that. The maximum is enough for
@@ -62,9 +64,19 @@ static uint64_t resident_bytes(memory_t *self) {
     return resident > shared ? (resident - shared) * page_bytes : 0;
 }
 
+/* glibc maps an allocation separately unless it has freed one of that size before. The buffer for a
+ * page of a list shrinks before it is freed, so each page would fault in new memory. Setting the
+ * threshold with mallopt instead would keep it from rising for larger allocations. */
+static void mmap_threshold_raise(void) {
+    void *volatile block = malloc(REUSED_BYTES);
+    free(block);
+}
+
 memory_t memory_allow(uint64_t bytes, const log_t *log) {
     if (bytes < TIGHT_BYTES)
         (void) mallopt(M_MMAP_THRESHOLD, MAPPED_BYTES);
+    else
+        mmap_threshold_raise();
     memory_t self = {.log = log};
     uint64_t present = resident_bytes(&self);
     self.most = present ? present + bytes : UINT64_MAX;

@@ -1,6 +1,7 @@
 /* test_memory.c: an actor's share of its node's memory limit, and its exit when it exceeds it. */
 #include "actors/draxd/memory.h"
 
+#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -160,6 +161,16 @@ static void test_freed_memory_does_not_count(void **state) {
     assert_int_equal(status, 0);
 }
 
+static void test_the_buffer_of_a_page_is_not_mapped_anew(void **state) {
+    (void) state;
+    (void) memory_allow(LIMIT_ACTOR_BYTES, &log_none);
+    size_t mappings = mallinfo2().hblks;
+    buffer_t page = {0};
+    assert_non_null(buffer_extend(&page, LIMIT_PAGE_BYTES + 1));
+    assert_int_equal(mallinfo2().hblks, mappings);
+    buffer_free(&page);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_group_limits),
@@ -170,6 +181,7 @@ int main(void) {
         cmocka_unit_test(test_the_least_limit_grows_with_the_largest_request),
         cmocka_unit_test(test_only_touched_memory_counts),
         cmocka_unit_test(test_freed_memory_does_not_count),
+        cmocka_unit_test(test_the_buffer_of_a_page_is_not_mapped_anew),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
