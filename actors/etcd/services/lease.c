@@ -9,8 +9,10 @@
 
 #define TTL_MIN_S 2          /* etcd's with its default settings; a shorter TTL is raised to it */
 #define TTL_MAX_S 9000000000 /* etcd's */
-#define RENEWALS_MAX 128u    /* in flight for one stream */
-#define RENEWAL_BYTES 512u   /* with its native request */
+/* In flight for one stream, and so able to share a sync. Several times as many take so many syncs
+ * of a slow disk that the last ones time out. */
+#define RENEWALS_MAX 1024u
+#define RENEWAL_BYTES 768u /* with the body of its native request, and that request's slot */
 
 static void lease_request_encode(encoder_t *out, method_t method, int64_t lease) {
     encode_method(out, method, 1);

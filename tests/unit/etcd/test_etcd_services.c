@@ -21,6 +21,7 @@ typedef struct fixture {
     bool endless;         /* each measured page says that more follow */
     unsigned read_pages, measured_pages;
     int renewals_to_ignore;
+    unsigned renewals;
     const char *storage; /* if set, the node has a leader, but is stalled */
     rpc_code_t failure;  /* of all requests but `status` */
 } fixture_t;
@@ -68,6 +69,7 @@ static bool outcome_write(fixture_t *self, const request_t *request, buffer_t *o
     map_uint(&result, "revision", 5);
     if (request->method == METHOD_LEASE_KEEPALIVE) {
         map_uint(&result, "ttl_ms", 10000);
+        self->renewals++;
         return self->renewals_to_ignore-- <= 0;
     }
     if (request->method != METHOD_RANGE) { /* the status */
@@ -201,6 +203,29 @@ static void time_pass(fixture_t *self, unsigned ms) {
     }
 }
 
+/* Sends 2,000 renewals on a new stream. Returns how many of them reach the gateway. */
+static unsigned renewals_flood(fixture_t *self, client_t *client) {
+    exchange_t *call = exchange_new(client, "/etcdserverpb.Lease/LeaseKeepAlive", NULL, NULL);
+    self->renewals = 0;
+    for (unsigned i = 0; i < 2000; i++)
+        renewal_send(call, 'a');
+    time_pass(self, 1000);
+    assert_false(call->closed);
+    return self->renewals;
+}
+
+static void renewals_overlap_as_far_as_the_memory_allows(void **state) {
+    fixture_t *self = *state;
+    client_t *client = client_new(self->port);
+    self->renewals_to_ignore = INT32_MAX;
+    assert_int_equal(renewals_flood(self, client), 1024);
+    assert_int_equal(renewals_flood(self, client), 1024);
+    assert_in_range(renewals_flood(self, client), 1, 1023);
+    assert_in_range(renewals_flood(self, client), 1, 8);
+    self->renewals_to_ignore = 0; /* a stream without memory is slower, but is served */
+    assert_int_equal(renewals_flood(self, client), 2000);
+}
+
 static void streams_end_after_three_seconds_without_a_leader(void **state) {
     fixture_t *self = *state;
     exchange_t *call = exchange_new(client_new(self->port), "/etcdserverpb.Lease/LeaseKeepAlive",
@@ -275,6 +300,7 @@ int main(void) {
         TEST(the_largest_response_is_sent_and_one_byte_more_is_refused),
         TEST(measuring_stops_at_the_limit),
         TEST(a_renewal_answers_the_earlier_ones_of_its_own_lease),
+        TEST(renewals_overlap_as_far_as_the_memory_allows),
         TEST(streams_end_after_three_seconds_without_a_leader),
         TEST(only_a_call_that_was_not_applied_gets_no_response),
         TEST(livez_passes_unless_storage_has_failed),
