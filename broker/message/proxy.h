@@ -14,6 +14,8 @@
  *   pin        if more pages follow, the history keeps the revision for at least 30 s
  *   pinned     likewise in any case, and `compact` does not hide the revision. The result has
  *              `room`, the bytes that the history can keep.
+ *
+ * With `revision` and either of the last two, a page may end after any pair, to bound its work.
  */
 #ifndef DRAX_BROKER_PROXY_H
 #define DRAX_BROKER_PROXY_H

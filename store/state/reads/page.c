@@ -5,11 +5,21 @@
 
 #include "broker/error.h"
 
+/* The etcd port reads on at the same revision, however short a page is. So such a page ends after
+ * half of the attempt's effort, instead of being interrupted and waiting for a flush as a long
+ * read. The other half is for the last pair, and for counting the range. */
+static uint64_t effort_end(const budget_t *budget, const request_t *request) {
+    bool continues = request->revision && (request->pin || request->pinned);
+    return continues ? budget->effort / 2 + budget->effort_limit / 2 : UINT64_MAX;
+}
+
 page_t page_begin(state_t *self, const request_t *request) {
     buffer_reset(&self->pairs);
     return (page_t){.pairs = &self->pairs,
                     .limit = request->limit,
                     .max_bytes = request->max_bytes,
+                    .budget = &self->budget,
+                    .effort_end = effort_end(&self->budget, request),
                     .keys_only = request->keys_only,
                     .full_pairs = request->full,
                     .whole = request->whole,
@@ -53,8 +63,9 @@ static size_t pair_bytes(const page_t *self, slice_t key, size_t value_size) {
 }
 
 static bool page_has_room(page_t *self, size_t size) {
+    bool spent = self->budget && self->budget->effort > self->effort_end;
     self->full = self->full || (self->limit && self->count == self->limit) ||
-                 (self->count && self->pairs->size + size > page_most_bytes(self));
+                 (self->count && (spent || self->pairs->size + size > page_most_bytes(self)));
     return !self->full;
 }
 

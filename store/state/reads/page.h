@@ -28,6 +28,8 @@ typedef struct page {
     buffer_t *pairs; /* packed */
     size_t count;
     uint64_t limit, max_bytes; /* 0: none */
+    const budget_t *budget;    /* if not NULL, the page takes no further pair */
+    uint64_t effort_end;       /* once the budget's effort is beyond this */
     bool keys_only;
     bool full_pairs, whole, sizes; /* the options `full`, `whole` and `sizes` */
     state_t *ttl_state;            /* if not NULL, pairs get their remaining TTL from it, */

@@ -1,5 +1,6 @@
 /* test_state_reads.c: what reads cost: counts, large values, and transactions without writes. */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "broker/error.h"
 #include "store/state/internal.h"
@@ -248,6 +249,41 @@ static void a_transaction_without_writes_checks_its_seq_and_fence(void **state) 
     QUERY(READ_TXN("\"client\": \"c\", \"seq\": 2"), FOUND("3")); /* no answer was stored */
 }
 
+/* ---- pages of the etcd port ---- */
+
+#define KEYS_PAGE CALL("range", "\"k/%06u\", \"l\", {\"revision\": 3000, \"keys_only\": true, %s}")
+
+/* Reads the 3,000 keys in attempts with the least effort that storage ever allows. */
+static void short_pages_read(world_t *world, const char *options) {
+    unsigned next = 0;
+    for (unsigned attempts = 0; next < 3000; attempts++) {
+        char text[160];
+        (void) snprintf(text, sizeof text, KEYS_PAGE, next, options);
+        assert_true(attempts < 100);
+        int rc = slice_try(world, text, 512U << 10);
+        if (rc == DRAX_EAGAIN)
+            continue; /* it is counting */
+        assert_int_equal(rc, 0);
+        const char *page = (const char *) world->text.data;
+        for (const char *at = page; (at = strstr(at, "k/")); at++)
+            assert_int_equal(strtoul(at + 2, NULL, 10), next++);
+        assert_non_null(strstr(page, next < 3000 ? "more: true" : "more: false"));
+    }
+}
+
+static void a_later_page_ends_early_instead_of_waiting_for_a_flush(void **state) {
+    world_t *world = *state;
+    char native[160];
+    (void) snprintf(native, sizeof native, KEYS_PAGE, 0U, "\"count\": false");
+    world_fill(world, "k/", 3000, "\"v\"");
+    for (unsigned round = 0; round < 2; round++) { /* in the present, and in the past */
+        short_pages_read(world, "\"pinned\": true, \"count\": false");
+        short_pages_read(world, "\"pin\": true");
+        assert_int_equal(slice_try(world, native, 512U << 10), DRAX_EBUDGET);
+        world_apply(world, CALL("delete", "\"k/001000\""));
+    }
+}
+
 int main(void) {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, world_bounded_setup, world_teardown)
     const struct CMUnitTest tests[] = {
@@ -259,6 +295,8 @@ int main(void) {
         cmocka_unit_test(only_what_is_asked_for_reads_a_large_value),
         cmocka_unit_test(crossing_tombstones_counts_as_effort),
         TEST(a_transaction_without_writes_checks_its_seq_and_fence),
+        cmocka_unit_test_setup_teardown(a_later_page_ends_early_instead_of_waiting_for_a_flush,
+                                        world_past_setup, world_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
