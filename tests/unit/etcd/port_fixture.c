@@ -80,6 +80,7 @@ port_t *port_new(void) {
     port_t *self = calloc(1, sizeof *self);
     assert(self);
     self->now_ms = 1000;
+    self->memory_bytes = PORT_MEMORY_BYTES;
     self->settings.max_request_bytes = PORT_REQUEST_BYTES;
     snprintf(self->settings.etcd_version, sizeof self->settings.etcd_version,
              SETTINGS_ETCD_VERSION_DEFAULT);
@@ -95,7 +96,7 @@ int port_start(port_t *self, call_handler_t handler) {
         .log = &self->log,
         .stats = &self->stats,
         .certificates = self->certificates,
-        .memory_bytes = PORT_MEMORY_BYTES,
+        .memory_bytes = self->memory_bytes,
         .connections_bytes = PORT_MEMORY_BYTES,
         .max_connections = PORT_MAX_CONNECTIONS,
     });

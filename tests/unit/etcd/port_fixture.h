@@ -20,6 +20,7 @@
 
 typedef struct port {
     server_t *server;
+    size_t memory_bytes; /* for port_start */
     settings_t settings;
     stats_etcd_t stats;
     log_t log;

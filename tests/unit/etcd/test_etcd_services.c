@@ -19,6 +19,7 @@ typedef struct fixture {
     /* The script, for one call. Its first page has one empty value. */
     uint64_t value_bytes; /* of the one pair of each measured page */
     bool endless;         /* each measured page says that more follow */
+    bool large_pages;     /* instead, each page congests the call, and the client does not read */
     unsigned read_pages, measured_pages;
     int renewals_to_ignore;
     unsigned renewals;
@@ -50,12 +51,13 @@ static int fixture_close(void **state) {
     return 0;
 }
 
-static void page_write(map_t *result, const char *key, uint64_t value_bytes, bool more) {
+static map_t page_write(map_t *result, const char *key, uint64_t value_bytes, bool more) {
     map_bool(result, "more", more);
     pack_array(map_entry(result, "pairs"), 1);
     map_t pair = map_begin(result->out);
     map_str(&pair, "key", key);
     map_uint(&pair, "size", value_bytes);
+    return pair;
 }
 
 /* Returns false to send no response. The page after the measuring would have to be large. */
@@ -86,8 +88,10 @@ static bool outcome_write(fixture_t *self, const request_t *request, buffer_t *o
         page_write(&result, "b", self->value_bytes, self->endless);
         return true;
     }
-    page_write(&result, "a", 0, true);
-    return self->read_pages++ == 0;
+    static const uint8_t value[CALL_CONGESTED_BYTES];
+    map_t pair = page_write(&result, "a", 0, true);
+    pack_bin(map_entry(&pair, "value"), value, self->large_pages ? sizeof value : 0);
+    return self->read_pages++ == 0 || self->large_pages;
 }
 
 static void gateway_serve(void *hint, const requester_t *requester, const buffer_t *message) {
@@ -122,6 +126,7 @@ static exchange_t *range_run(fixture_t *self, uint64_t value_bytes) {
     self->value_bytes = value_bytes;
     self->read_pages = self->measured_pages = 0;
     exchange_t *call = exchange_new(client_new(self->port), "/etcdserverpb.KV/Range", NULL, NULL);
+    call->stalled = self->large_pages;
     exchange_write(call, from_a_to_z, sizeof from_a_to_z - 1, true);
     for (int steps = 0; !call->closed && self->read_pages < 2; steps++) {
         assert_true(steps < WAIT_STEPS && self->measured_pages < 10);
@@ -201,6 +206,18 @@ static void time_pass(fixture_t *self, unsigned ms) {
         self->port->now_ms++;
         step(self);
     }
+}
+
+static void a_range_reads_one_page_ahead_of_its_client(void **state) {
+    fixture_t *self = *state;
+    server_destroy(&self->port->server);
+    self->port->memory_bytes *= 8; /* so that only the client holds the range back */
+    assert_int_equal(port_start(self->port, services_handler(self->services)), 0);
+    self->large_pages = true;
+    const exchange_t *call = range_run(self, 1u << 30);
+    time_pass(self, 100);
+    assert_false(call->closed);
+    assert_int_equal(self->read_pages, 2);
 }
 
 /* Sends 2,000 renewals on a new stream. Returns how many of them reach the gateway. */
@@ -300,6 +317,7 @@ int main(void) {
         TEST(the_largest_response_is_sent_and_one_byte_more_is_refused),
         TEST(measuring_stops_at_the_limit),
         TEST(a_renewal_answers_the_earlier_ones_of_its_own_lease),
+        TEST(a_range_reads_one_page_ahead_of_its_client),
         TEST(renewals_overlap_as_far_as_the_memory_allows),
         TEST(streams_end_after_three_seconds_without_a_leader),
         TEST(only_a_call_that_was_not_applied_gets_no_response),

@@ -169,11 +169,13 @@ static void page_ask(pager_t *self) {
     task_ask(task_of(self), NATIVE_REPEATABLE, page_answered);
 }
 
-/* The memory is reserved first, so that a page is not read in vain. */
+/* If the client keeps up, storage reads the next page while this one is being sent. The memory is
+ * reserved first, so that a page is not read in vain. */
 static void pages_continue(pager_t *self) {
     call_t *call = task_of(self)->call;
-    self->awaits_drain =
-        call_congested(call) || !call_reserve(call, reader_page_bytes(&self->reader) / 16 * 17);
+    bool reads_ahead = self->client_keeps_up && !call_memory_is_short(call);
+    self->awaits_drain = (call_congested(call) && !reads_ahead) ||
+                         !call_reserve(call, reader_page_bytes(&self->reader) / 16 * 17);
     if (!self->awaits_drain)
         page_ask(self);
 }
@@ -191,6 +193,7 @@ static void page_answered(void *hint, const native_answer_t *answer) {
     if (!answer_accept(self, selection, answer, page_ask))
         return;
     bool last = selection->complete;
+    self->client_keeps_up = !call_congested(task_of(self)->call);
     part_send(self, selection_response(selection), last);
     if (last)
         return;

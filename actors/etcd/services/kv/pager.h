@@ -1,5 +1,5 @@
 /* pager.h: sends the pairs of a range while it reads them, so that any range takes the memory of
- * about one page.
+ * about two pages.
  *
  *   first page --> for gRPC, measure the rest --> send the other pages as the client takes them
  *
@@ -24,6 +24,8 @@ struct pager {
     size_t parts;      /* that have been sent */
     size_t sorted;     /* how many of the sorted pairs have been sent */
     bool awaits_drain; /* it continues in pager_drained */
+    /* The earlier pages had been sent when the latest one arrived. */
+    bool client_keeps_up;
     selection_t measure;
     uint64_t measured_bytes;
     pager_fn *measured;
