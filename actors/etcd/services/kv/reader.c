@@ -6,9 +6,12 @@ int64_t reader_revision(const reader_t *self, const selection_t *selection) {
     return requested > 0 ? requested : (int64_t) self->revision;
 }
 
-/* A slow client holds a page for long, so small pages let more clients share the memory. */
+/* A slow client holds a page for long, so small pages let more clients share the memory. Other
+ * requests wait behind a page, so only the first has the full size: most ranges need no second. */
 size_t reader_page_bytes(const reader_t *self) {
-    return call_memory_is_short(self->task.call) ? LIMIT_PAGE_BYTES / 8 : LIMIT_PAGE_BYTES;
+    if (call_memory_is_short(self->task.call))
+        return LIMIT_PAGE_BYTES / 8;
+    return self->revision ? LIMIT_PAGE_BYTES / 2 : LIMIT_PAGE_BYTES;
 }
 
 void reader_page_encode(reader_t *self, const selection_t *selection) {
