@@ -143,8 +143,7 @@ void storage_reserve_turn(storage_actor_t *self, uint64_t now_ms) {
     if (self->reserve.segment || now_ms < self->reserve.retry_ms)
         return;
     self->reserve.segment = journal_reserve_begin(self->journal);
-    /* On a full disk, an append could not make another segment while the spare is being filled. */
-    if (!self->reserve.segment && !storage_no_space(self))
+    if (!self->reserve.segment && !space_tight(&self->space) && !storage_no_space(self))
         self->reserve.segment = journal_reserve_fill_begin(self->journal);
     if (!self->reserve.segment)
         return;

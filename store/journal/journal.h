@@ -85,7 +85,7 @@ int journal_reset(journal_t *self, uint64_t index, uint64_t term);
 typedef struct journal_reserve journal_reserve_t;
 journal_reserve_t *journal_reserve_begin(journal_t *self);
 /* The spare of a young log is only allocated, which would make its syncs slower. Once the log has
- * begun to fill, this begins a job that writes the zeros. It returns NULL otherwise. */
+ * begun to fill, this begins a job that replaces it by a filled one. Otherwise NULL. */
 journal_reserve_t *journal_reserve_fill_begin(journal_t *self);
 void journal_reserve_run(journal_reserve_t *job);
 int journal_reserve_end(journal_t *self, journal_reserve_t **job);

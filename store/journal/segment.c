@@ -37,13 +37,12 @@ struct journal_reserve {
     char directory[LIMIT_PATH_BYTES];
     uint64_t size;
     fill_t fill;
-    bool exists; /* the spare is allocated already */
+    bool replaces; /* a spare that is only allocated, and that an append may take meanwhile */
     int code;
 };
 
 static int file_zero(const fs_t *fs, fs_file_t *file, uint64_t from, uint64_t to);
 static int file_prepare(const fs_t *fs, const char *path, uint64_t size, fill_t fill);
-static int file_fill(const fs_t *fs, fs_file_t *file, uint64_t size, fill_t fill);
 
 bool segment_directory_fits(const char *directory) {
     return strlen(directory) + 1 + NAME_BYTES <= LIMIT_PATH_BYTES;
@@ -254,8 +253,7 @@ static journal_reserve_t *reserve_new(journal_t *self) {
     memcpy(job->directory, self->directory, strlen(self->directory) + 1);
     self->unfilled = journal_defers_filling(self);
     job->fill = self->unfilled ? FILL_LATER : FILL_PACED;
-    job->exists = self->spare;
-    self->spare = false; /* no append may take it while the job writes to it */
+    job->replaces = self->spare;
     self->reserving = true;
     return job;
 }
@@ -267,40 +265,37 @@ journal_reserve_t *journal_reserve_begin(journal_t *self) {
 }
 
 journal_reserve_t *journal_reserve_fill_begin(journal_t *self) {
-    if (!self->spare || !self->unfilled || journal_defers_filling(self))
+    if (!self->spare || !self->unfilled || self->dead || journal_defers_filling(self))
         return NULL;
     return reserve_new(self);
 }
 
-/* The spare reads as zeros throughout, so it stays usable after a crash or a lack of space. */
-static int spare_fill(const journal_reserve_t *job, const char *path) {
-    fs_file_t *file = NULL;
-    int rc = job->fs.open(job->fs.self, path, false, &file);
-    if (rc != 0)
-        return rc;
-    rc = file_fill(&job->fs, file, job->size, job->fill);
-    job->fs.close(&file);
-    return rc == DRAX_ENOSPC ? 0 : rc;
-}
-
-void journal_reserve_run(journal_reserve_t *job) {
+static int spare_name(const journal_reserve_t *job) {
     char from[LIMIT_PATH_BYTES];
     char to[LIMIT_PATH_BYTES];
     path_join(job->directory, SPARE_NAME TEMPORARY_SUFFIX, from);
     path_join(job->directory, SPARE_NAME, to);
-    if (job->exists) {
-        job->code = spare_fill(job, to);
-        return;
-    }
+    return job->fs.rename(job->fs.self, from, to);
+}
+
+void journal_reserve_run(journal_reserve_t *job) {
+    char from[LIMIT_PATH_BYTES];
+    path_join(job->directory, SPARE_NAME TEMPORARY_SUFFIX, from);
     job->code = file_prepare(&job->fs, from, job->size, job->fill);
+    if (job->replaces)
+        return; /* only the journal's thread knows whether the name is in use */
     if (job->code == 0)
-        job->code = job->fs.rename(job->fs.self, from, to);
+        job->code = spare_name(job);
     if (job->code == 0)
         job->code = job->fs.sync_dir(job->fs.self, job->directory);
 }
 
 int journal_reserve_end(journal_t *self, journal_reserve_t **job) {
     int code = (*job)->code;
+    if (code == 0 && (*job)->replaces)
+        code = spare_name(*job); /* it needs no sync, because either file will do */
+    if (code == DRAX_ENOSPC && self->spare)
+        code = 0;
     free(*job);
     *job = NULL;
     self->reserving = false;

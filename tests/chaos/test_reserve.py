@@ -108,7 +108,8 @@ class Reserve(DraxTestCase):
         node = arena.nodes[0]
         for batch, key in itertools.product(range(5), range(keys)):
             node.call("put", f"data/{batch}/{key}", VALUE)
-        wait_until(lambda: os.path.exists(f"{node.home}/journal/spare"), RESUMED_S, "the spare")
+        wait_until(lambda: {"spare", "spare.tmp"} & {*os.listdir(f"{node.home}/journal")}
+                   == {"spare"}, RESUMED_S, "the spare")
         self.assertLess(os.path.getsize(f"{node.home}/reserve"), 4 << 20)
         arena.disk(node).fill()
         wait_until(lambda: node.status()["no_space"], RESUMED_S, "a full disk")

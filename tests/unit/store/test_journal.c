@@ -342,11 +342,14 @@ static void test_spare_of_a_young_log(void **state) {
     log_grow(self->journal, JOURNAL_YOUNG_BYTES);
     journal_reserve_t *job = journal_reserve_fill_begin(self->journal);
     assert_non_null(job);
-    log_grow(self->journal, options.segment_bytes); /* into a segment that is not the spare */
+    log_grow(self->journal, options.segment_bytes);
+    fs_file_t *taken = NULL;
+    assert_int_equal(fs.open(fs.self, "y/spare", false, &taken), DRAX_ENOTFOUND);
     zeroed_bytes = 0;
     journal_reserve_run(job);
     assert_int_equal(journal_reserve_end(self->journal, &job), 0);
     assert_int_equal(zeroed_bytes, options.segment_bytes);
+    assert_int_equal(fs_faulty_size(self->disk, "y/spare"), options.segment_bytes);
     assert_null(journal_reserve_fill_begin(self->journal));
 }
 
