@@ -204,6 +204,8 @@ void storage_members_keep(storage_actor_t *self, uint64_t dropped) {
 
 int storage_log_drop(storage_actor_t *self, uint64_t upto) {
     storage_members_keep(self, upto);
+    if (!journal_droppable(self->journal, upto))
+        return 0;
     worker_wait(self->syncer);
     return journal_compact(self->journal, upto);
 }

@@ -243,7 +243,8 @@ static void sync_run(worker_job_t *job) {
     uint64_t began_us = stats_now_us(self->options.stats);
     self->writes.sync.code = journal_sync_run(self->journal);
     self->writes.sync.ended_ms = clock_read(self);
-    stats_synced(self->options.stats, began_us);
+    if (!self->writes.sync.code)
+        stats_synced(self->options.stats, began_us);
 }
 
 static void sync_done(worker_job_t *job) {
@@ -300,7 +301,7 @@ int storage_sync_wait(storage_actor_t *self) {
         sync_finish(self);
         self->busy = true; /* its entries may be applied now */
     }
-    return self->writes.sync.code;
+    return self->fatal;
 }
 
 void storage_sync_overdue_wait(storage_actor_t *self, uint64_t now_ms) {

@@ -92,7 +92,7 @@ int storage_sync_wait(storage_actor_t *self);
 void storage_sync_overdue_wait(storage_actor_t *self, uint64_t now_ms);
 /* Waits for a running sync, and drops the writes that are not appended yet. */
 void storage_writes_clear(storage_actor_t *self);
-/* The same for an actor that ends, which acknowledges nothing more. */
+/* The same for an actor that ends. It still waits and notes the sync, but acknowledges nothing. */
 void storage_writes_close(storage_actor_t *self);
 /* Sends WRITTEN, if it is due. */
 void storage_written_turn(storage_actor_t *self, uint64_t now_ms);

@@ -170,14 +170,19 @@ static int mark_write(journal_t *self, const record_t *record) {
     return rc == 0 ? journal_drop(self) : rc;
 }
 
-int journal_compact(journal_t *self, uint64_t index) {
-    if (self->dead)
-        return DRAX_EIO;
+size_t journal_droppable(const journal_t *self, uint64_t index) {
     size_t count = 0;
     while (count + 1 < self->segment_count &&
            (self->segments[count]->first > self->segments[count]->last ||
             self->segments[count]->last <= index))
         count++;
+    return count;
+}
+
+int journal_compact(journal_t *self, uint64_t index) {
+    if (self->dead)
+        return DRAX_EIO;
+    size_t count = journal_droppable(self, index);
     if (count == 0)
         return 0;
     return mark_write(

@@ -72,6 +72,8 @@ int journal_read(journal_t *self, uint64_t from, uint64_t max_bytes, entries_t *
 /* Drops whole segments at the beginning whose entries are all <= `index`. Never the newest. Syncs
  * when there is something to drop. Errors as for journal_append. */
 int journal_compact(journal_t *self, uint64_t index);
+/* How many segments that would drop. */
+size_t journal_droppable(const journal_t *self, uint64_t index);
 
 /* Forgets all entries: the log now begins after (index, term), as a snapshot says. Durable on
  * return. Hard state stays. */

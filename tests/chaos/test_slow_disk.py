@@ -6,6 +6,7 @@ A shim (slow_disk.c) makes the syncs of a node slow or fail, while clients write
 import os
 import time
 import unittest
+from collections.abc import Callable
 
 import slow_syncs
 from harness import PATIENCE_S, Node, wait_until
@@ -60,10 +61,16 @@ class SlowDisk(LoadTestCase):
         self.load_end()
 
     def test_a_leader_whose_sync_thread_hangs_steps_down_and_aside(self) -> None:
+        self.hang_check(self.arena.leader)
+
+    def test_a_follower_whose_sync_thread_hangs_steps_aside(self) -> None:
+        self.hang_check(lambda: self.arena.followers()[0])
+
+    def hang_check(self, choose: Callable[[], Node]) -> None:
         for node in self.nodes:
             self.slow(node, slow_syncs.THREADED_MS)
         self.progress_wait(50)
-        sick = self.arena.leader()
+        sick = choose()
         self.slow(sick, HANGING_MS)
         sick.log_wait("stepping aside")
         self.assertNotEqual(sick.status()["role"], "leader")

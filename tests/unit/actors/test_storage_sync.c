@@ -253,8 +253,8 @@ static void a_compaction_waits(void **state) {
         turn(f);
         assert_true(syncing(f));
         worker_wait(f->storage->flusher);
+        assert_int_equal(syncing(f), journal_first_index(f->storage->journal) == 1);
     }
-    assert_false(syncing(f));
     assert_true(storage_write_deadline(f->storage) <= f->now_ms); /* to report that sync */
 }
 
