@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* `items` with room for `count` items of `size` bytes; the room doubles. */
 static inline void *array_room(void *items, size_t *capacity, size_t count, size_t size) {
@@ -17,6 +18,7 @@ static inline void *array_room(void *items, size_t *capacity, size_t count, size
         fprintf(stderr, "out of memory\n");
         abort();
     }
+    memset((char *) items + *capacity * size, 0, (room - *capacity) * size);
     *capacity = room;
     return items;
 }
