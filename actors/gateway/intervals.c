@@ -13,10 +13,10 @@ static bool ends_after(const interval_t *self, slice_t key) {
     return !self->end.size || slice_compare(self->end, key) > 0;
 }
 
-/* The child of `node` below which `interval` belongs. Addresses order ranges with equal starts. */
+/* The child of `node` below which `interval` belongs. Numbers order ranges with equal starts. */
 static int side_of(const interval_t *node, const interval_t *interval) {
     int order = slice_compare(interval->start, node->start);
-    return order ? order > 0 : (uintptr_t) interval > (uintptr_t) node;
+    return order ? order > 0 : interval->number > node->number;
 }
 
 static int height_of(const interval_t *node) {
@@ -96,6 +96,7 @@ static interval_t *node_remove(interval_t *node, const interval_t *interval) {
 
 void intervals_add(intervals_t *self, interval_t *interval) {
     interval->children[0] = interval->children[1] = NULL;
+    interval->number = self->added++;
     self->root = node_add(self->root, interval);
 }
 

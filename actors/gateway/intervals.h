@@ -17,11 +17,13 @@ typedef struct interval {
     struct interval *children[2];
     const struct interval *furthest; /* the range with the greatest end in this subtree */
     int height;
+    uint64_t number; /* in the order of adding; an address would differ from run to run */
 } interval_t;
 
 /* A zeroed struct is an empty set. */
 typedef struct intervals {
     interval_t *root;
+    uint64_t added;
 } intervals_t;
 
 /* The set may have several equal ranges. `interval` must stay in place until it is removed. */

@@ -80,10 +80,27 @@ static void ranges_that_come_in_order_make_a_flat_tree(void **state) {
     free(ranges);
 }
 
+static void descent_check(void *hint, interval_t *interval) {
+    const interval_t **last = hint;
+    assert_ptr_equal(interval, --*last);
+}
+
+static void equal_ranges_are_found_in_the_order_of_adding(void **state) {
+    interval_t equal[5] = {0};
+    const interval_t *last = equal + 5;
+    intervals_t set = {0};
+    (void) state;
+    for (size_t i = 5; i > 0; i--)
+        intervals_add(&set, &equal[i - 1]);
+    intervals_find(&set, slice_of_text("k"), descent_check, &last);
+    assert_ptr_equal(last, equal);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_finds_what_a_linear_search_finds),
         cmocka_unit_test(ranges_that_come_in_order_make_a_flat_tree),
+        cmocka_unit_test(equal_ranges_are_found_in_the_order_of_adding),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
