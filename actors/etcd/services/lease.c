@@ -115,7 +115,9 @@ static void keeper_continue(keeper_t *self) {
         return;
     }
     bool fits = task_keep(&self->task, &self->kept_bytes, self->count * RENEWAL_BYTES);
-    call_pause(self->task.call, self->count >= RENEWALS_MAX || !fits);
+    /* Watches and locks are refused without this memory, while renewals can wait. */
+    size_t most = call_kept_is_short(self->task.call) ? RENEWALS_MAX / 16 : RENEWALS_MAX;
+    call_pause(self->task.call, self->count >= most || !fits);
 }
 
 /* A renewal also answers the earlier ones of its lease that are still open. On a slow disk, one

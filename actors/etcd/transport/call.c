@@ -218,6 +218,11 @@ bool call_hold(call_t *self, size_t bytes) {
     return true;
 }
 
+bool call_kept_is_short(const call_t *self) {
+    const budget_t *budget = &((const stream_t *) self)->server->budget;
+    return budget->used.bytes[BUDGET_KEPT] > budget_size(budget, BUDGET_KEPT) / 4;
+}
+
 bool call_keep(call_t *self, size_t bytes) {
     stream_t *stream = stream_of(self);
     budget_t *budget = &stream->server->budget;

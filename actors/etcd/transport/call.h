@@ -123,6 +123,8 @@ bool call_hold(call_t *self, size_t bytes);
  * watches. Unless the shape is STREAMS, the request is counted with them from now on. Returns
  * false, and changes nothing, if a larger number exceeds the limit or the user's share of it. */
 bool call_keep(call_t *self, size_t bytes);
+/* Whether that memory is getting short, so that a call that can wait should keep less. */
+bool call_kept_is_short(const call_t *self);
 
 /* Claims a place for the call's connection, in the name of the logged-in user `id`, or of nobody if
  * that is 0. If there is none, it fails the call as call_fail does, and returns false. */

@@ -5,7 +5,7 @@
 
 #include "broker/error.h"
 
-/* The etcd port reads on at the same revision, however short a page is. So such a page ends after
+/* The etcd port continues at the same revision, however short a page is. So such a page ends after
  * half of the attempt's effort, instead of being interrupted and waiting for a flush as a long
  * read. The other half is for the last pair, and for counting the range. */
 static uint64_t effort_end(const budget_t *budget, const request_t *request) {

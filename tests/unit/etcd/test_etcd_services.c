@@ -208,11 +208,15 @@ static void time_pass(fixture_t *self, unsigned ms) {
     }
 }
 
+static void memory_set(fixture_t *self, size_t bytes) {
+    server_destroy(&self->port->server);
+    self->port->memory_bytes = bytes;
+    assert_int_equal(port_start(self->port, services_handler(self->services)), 0);
+}
+
 static void a_range_reads_one_page_ahead_of_its_client(void **state) {
     fixture_t *self = *state;
-    server_destroy(&self->port->server);
-    self->port->memory_bytes *= 8; /* so that only the client holds the range back */
-    assert_int_equal(port_start(self->port, services_handler(self->services)), 0);
+    memory_set(self, 8 * PORT_MEMORY_BYTES); /* so that only the client holds the range back */
     self->large_pages = true;
     const exchange_t *call = range_run(self, 1u << 30);
     time_pass(self, 100);
@@ -231,13 +235,24 @@ static unsigned renewals_flood(fixture_t *self, client_t *client) {
     return self->renewals;
 }
 
-static void renewals_overlap_as_far_as_the_memory_allows(void **state) {
+static void renewals_leave_memory_for_watches(void **state) {
     fixture_t *self = *state;
+    memory_set(self, 2 * PORT_MEMORY_BYTES);
     client_t *client = client_new(self->port);
     self->renewals_to_ignore = INT32_MAX;
     assert_int_equal(renewals_flood(self, client), 1024);
-    assert_int_equal(renewals_flood(self, client), 1024);
-    assert_in_range(renewals_flood(self, client), 1, 1023);
+    assert_in_range(renewals_flood(self, client), 65, 512);
+    assert_int_equal(renewals_flood(self, client), 64);
+}
+
+static void renewals_overlap_as_far_as_the_memory_allows(void **state) {
+    fixture_t *self = *state;
+    memory_set(self, PORT_MEMORY_BYTES / 16);
+    client_t *client = client_new(self->port);
+    self->renewals_to_ignore = INT32_MAX;
+    assert_int_equal(renewals_flood(self, client), 64);
+    assert_int_equal(renewals_flood(self, client), 64);
+    assert_in_range(renewals_flood(self, client), 1, 63);
     assert_in_range(renewals_flood(self, client), 1, 8);
     self->renewals_to_ignore = 0; /* a stream without memory is slower, but is served */
     assert_int_equal(renewals_flood(self, client), 2000);
@@ -318,6 +333,7 @@ int main(void) {
         TEST(measuring_stops_at_the_limit),
         TEST(a_renewal_answers_the_earlier_ones_of_its_own_lease),
         TEST(a_range_reads_one_page_ahead_of_its_client),
+        TEST(renewals_leave_memory_for_watches),
         TEST(renewals_overlap_as_far_as_the_memory_allows),
         TEST(streams_end_after_three_seconds_without_a_leader),
         TEST(only_a_call_that_was_not_applied_gets_no_response),
