@@ -184,7 +184,9 @@ class Grants(EtcdTestCase):
         source = PROTO.with_name("methods.h").read_text()
         served = re.findall(r'"/\w+\.\w+/(\w+)"', source)
         self.assertEqual(len(served), len(re.findall(r"\bROW\([A-Z]", source)))
-        self.assertEqual({method for method, _, _ in TABLE}, set(served))
+        # Only a node that runs as etcd serves these, so test_members.Rights checks their rights.
+        of_members = {"MemberAdd", "MemberPromote", "MemberRemove", "MemberUpdate"}
+        self.assertEqual({method for method, _, _ in TABLE} | of_members, set(served))
 
     def test_with_passwords(self) -> None:
         for name, user in self.users.items():

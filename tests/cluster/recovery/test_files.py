@@ -33,7 +33,8 @@ def names_in_source() -> set[str]:
     for path, text in texts.items():
         text = re.sub(r"\b[A-Z]+_\w+", lambda word: macros.get(word[0], word[0]), text)
         text = text.replace('" "', "")
-        home = "directory" if path == TOP / "store/home/home.c" else r"[\w.>-]*home"
+        in_home = path.parent.name == "home" and path.stem.startswith(("home", "members"))
+        home = "directory" if in_home else r"[\w.>-]*home"
         for prefix, folder in ("", home), ("state/", "states"):
             for use in USES:
                 names |= {prefix + name for name in re.findall(use.replace("FOLDER", folder), text)}
