@@ -172,7 +172,7 @@ void codec_body_encode(encoder_t *out, const message_layout_t *layout, const mes
     const message_field_t *field, *end = layout->fields + layout->count;
     size_t length = layout->count;
     for (field = layout->fields; field < end; field++) {
-        if (field->encoding == ENCODE_PAYLOAD)
+        if (field->encoding == ENCODE_PAYLOAD || field->header_bits)
             length--;
         else if (left_out(field, message))
             length -= field->optional;
@@ -182,6 +182,8 @@ void codec_body_encode(encoder_t *out, const message_layout_t *layout, const mes
     for (field = layout->fields; field < end;) {
         if (left_out(field, message))
             field += field->optional;
+        else if (field->header_bits)
+            field++;
         else
             field_encode(out, field++, message);
     }
@@ -191,6 +193,10 @@ void codec_body_decode(decoder_t *in, const message_layout_t *layout, message_t 
     const message_field_t *field = layout->fields, *end = field + layout->count;
     size_t length = layout->bytes ? unpack_array(&in->in, layout->count) : 1, read = 0;
     while (field < end) {
+        if (field->header_bits) {
+            field++;
+            continue;
+        }
         if (field->optional && ((length - read) & field->optional) == 0) {
             field += field->optional;
             continue;

@@ -35,6 +35,17 @@
     MESSAGE_FIELD(learner_wait_t name[LIMIT_MEMBERS];,                                             \
                   FIELD_DESCRIBE(learner_wait_t *, name, ENCODE_WAITS))
 
+/* ---- fields that travel in the header ----
+ *
+ * Release 0.1.0 drops a message whose body has an additional field, but it ignores `to_boot`
+ * between nodes. So the codec puts these fields into the given bits of `to_boot`. They are 0 from a
+ * release that does not know them, and they are not sent within a node. */
+
+#define FIELD_BITS(low, high) ((UINT64_MAX << (low)) & (UINT64_MAX >> (63 - (high))))
+#define FIELD_HEADER_U64(name, bits) FIELD_U64(name, .header_bits = (bits))
+/* It is true only if its bits hold the number 1. */
+#define FIELD_HEADER_BOOL(name, bits) FIELD_OF(bool, name, ENCODE_BOOL, .header_bits = (bits))
+
 /* ---- fields that own memory, which message_clear frees ---- */
 
 #define FIELD_PAYLOAD(name, ...) FIELD_OF(payload_t *, name, ENCODE_PAYLOAD, __VA_ARGS__)

@@ -34,7 +34,8 @@ typedef struct message_field {
     /* If this number is 0, it begins a group of so many fields that is left out. Such groups come
      * last in the array, and their sizes share no bit, so the length tells which are present. */
     size_t optional;
-    size_t count_offset; /* of a list's length */
+    uint64_t header_bits; /* not 0: it travels in these bits of `to_boot`, and not in the array */
+    size_t count_offset;  /* of a list's length */
     struct {
         bool fixed;
         size_t offset;
@@ -54,6 +55,11 @@ const message_layout_t *message_layout(message_kind_t kind);
 /* The member at `offset` in the body. Write to it only if the message is not const. */
 static inline void *message_at(const message_t *self, size_t offset) {
     return (char *) self + offsetof(message_t, stamp) + offset;
+}
+
+/* The lowest of a field's `header_bits`, which must not be 0. */
+static inline int message_header_shift(const message_field_t *field) {
+    return __builtin_ctzll(field->header_bits);
 }
 
 /* The index at which the entries in `field` must begin, or 0 if any will do. */

@@ -383,6 +383,8 @@ static void fields_build(fuzz_input_t *in, const fuzz_near_t *near, message_t *o
     const message_layout_t *layout = message_layout(out->kind);
     for (size_t i = 0; layout && i < layout->count && !layout->fields[i].optional; i++) {
         const message_field_t *field = &layout->fields[i];
+        if (field->header_bits)
+            continue; /* the corpora have no input for it */
         void *value = message_at(out, field->offset);
         if (field->encoding == ENCODE_U64)
             *(uint64_t *) value = fuzz_number(in, field_near(field, near));

@@ -173,11 +173,25 @@ static void field_random(message_t *out, const message_field_t *field, uint64_t 
     }
 }
 
+/* Such a field is sent only between nodes, where it takes the place of `to_boot`. */
+static void header_field_random(message_t *out, const message_field_t *field, uint64_t *seed) {
+    if (out->actor != ACTOR_NONE)
+        return;
+    out->to_boot = 0;
+    field_random(out, field, seed);
+    if (field->encoding == ENCODE_U64) {
+        uint64_t *value = message_at(out, field->offset);
+        *value &= field->header_bits >> message_header_shift(field);
+    }
+}
+
 static void body_random(message_t *out, uint64_t *seed) {
     const message_layout_t *layout = message_layout(out->kind);
     for (size_t i = 0; layout && i < layout->count;) {
         if (layout->fields[i].optional && flag(seed))
             i += layout->fields[i].optional;
+        else if (layout->fields[i].header_bits)
+            header_field_random(out, &layout->fields[i++], seed);
         else
             field_random(out, &layout->fields[i++], seed);
     }
