@@ -117,7 +117,7 @@ void raft_pull_chunk(raft_actor_t *self, message_t *message, uint64_t now_ms) {
     pull->next++;
     assert(pull->next - pull->chunk <= SNAPSHOT_WINDOW);
     bool leads = message->from == raft_leader(self->core) && message->term == raft_term(self->core);
-    message->snapshot.state_bytes = leads ? message->to_boot : 0;
+    message->snapshot.state_bytes = leads ? chunk->may_free_bytes : 0;
     raft_actor_local(self, ACTOR_STORAGE, message);
     ask(self, now_ms);
 }

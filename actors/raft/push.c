@@ -79,7 +79,8 @@ static const message_t *chunk_kept(const push_t *self, uint64_t chunk) {
 static void chunk_send(raft_actor_t *self, uint64_t peer, const message_t *chunk, uint64_t now_ms) {
     message_t out = *chunk;
     out.config = NULL;
-    out.to_boot = raft_sound_without(self, peer, now_ms) ? chunk->snapshot.state_bytes : 0;
+    out.snapshot.may_free_bytes =
+        raft_sound_without(self, peer, now_ms) ? chunk->snapshot.state_bytes : 0;
     out.snapshot.state_bytes = 0; /* earlier releases would drop a message with this field */
     out.snapshot.payload = payload_ref(chunk->snapshot.payload);
     if (message_config_set(&out, message_config(chunk)) == 0)

@@ -95,8 +95,8 @@ void raft_quorum_rtt_tick(raft_actor_t *self, uint64_t now_ms) {
     pings->number++;
     voters_update(pings, raft_config(self->core), self->node);
     for (size_t i = 0; i < pings->count; i++) {
-        message_t ping = {
-            .kind = MESSAGE_PING, .to_boot = pings->sound, .ping = {.number = pings->number}};
+        message_t ping = {.kind = MESSAGE_PING,
+                          .ping = {.number = pings->number, .sound = pings->sound}};
         rtt_begin(&pings->voters[i].rtt, pings->number, now_ms);
         (void) raft_actor_peer(self, pings->voters[i].id, &ping);
     }
@@ -113,7 +113,7 @@ void raft_ping_receive(raft_actor_t *self, const message_t *message, uint64_t no
     if (!message->ping.back) {
         message_t pong = {.kind = MESSAGE_PING, .ping = {.number = number, .back = true}};
         (void) raft_actor_peer(self, from, &pong);
-        raft_sound_heard(self, from, message->to_boot == 1, now_ms);
+        raft_sound_heard(self, from, message->ping.sound, now_ms);
     } else if (at < pings->count && number <= pings->number) {
         rtt_end(&pings->voters[at].rtt, number, now_ms);
     }

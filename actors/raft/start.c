@@ -173,7 +173,7 @@ void raft_actor_keys_set(raft_actor_t *self, const curve_key_t *node_key, bool o
     uint64_t bits = 0;
     for (size_t i = 0; i < sizeof bits; i++)
         bits = bits << 8 | node_key->bytes[i];
-    self->key_mark = 1 + bits % (LEVELS_REFUSED_END - 1);
+    self->key_mark = 1 + bits % (MESSAGE_FINGERPRINT_END - 1);
     self->keys_on = on;
     if (self->core)
         raft_key_mark_set(self->core, self->key_mark);

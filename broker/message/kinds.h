@@ -34,9 +34,11 @@ MESSAGE_ROW(3, VOTE, vote,
     FIELD_BOOL(transfer)) /* the leader asked for this election, so leases do not forbid it */
 MESSAGE_SAME(1, PRE_VOTE, VOTE)
 
-/* A refusal with a number in `to_boot` is a weak vote (actors/raft/core/loss.h). A pre-vote that is
- * granted has the candidate's term, and one that is refused has the voter's. */
-MESSAGE_ROW(4, VOTE_RESULT, vote_result, FIELD_BOOL(granted))
+/* A pre-vote that is granted has the candidate's term, and one that is refused has the voter's. */
+MESSAGE_ROW(4, VOTE_RESULT, vote_result,
+    FIELD_BOOL(granted)
+    /* Not 0: this refusal is a weak vote (vote_t in actors/raft/core/loss.h). */
+    FIELD_HEADER_U64(weak_vote, FIELD_BITS(0, 63)))
 MESSAGE_SAME(2, PRE_VOTE_RESULT, VOTE_RESULT)
 
 /* Dissertation 3.5. */
@@ -55,6 +57,8 @@ MESSAGE_ROW(6, APPEND_RESULT, append_result,
     FIELD_INDEX(hint_index)
     FIELD_INDEX(hint_term))
 
+/* Bit 30 of the header fields is not free, here or in the result: releases before 0.5.0 ask for a
+ * pause with it. */
 MESSAGE_ROW(7, HEARTBEAT, heartbeat,
     FIELD_INDEX(commit) /* capped at what the peer is known to hold */
     FIELD_U64(round)    /* numbers the leader's rounds for ReadIndex (dissertation 6.4) */
@@ -62,13 +66,24 @@ MESSAGE_ROW(7, HEARTBEAT, heartbeat,
     FIELD_INDEX(digest_of, .optional = 3) /* the index whose digest the leader asks for */
     /* The digest that a majority of the voters has. If there is none, `index` is 0, and `digest` is
      * the index at which they differ, or 0. */
-    FIELD_DIGEST(agreed))
+    FIELD_DIGEST(agreed)
+    FIELD_HEADER_U64(levels, FIELD_BITS(0, 29) | FIELD_BITS(31, 39)) /* see LEVELS_SPOKEN */
+    /* How many blocks of the receiver the leader has refused, modulo MESSAGE_REFUSED_END. */
+    FIELD_HEADER_U64(refused_blocks, FIELD_BITS(40, 62))
+    FIELD_HEADER_BOOL(cluster_full, FIELD_BITS(63, 63))) /* no quorum has disk space */
 
 MESSAGE_ROW(8, HEARTBEAT_RESULT, heartbeat_result,
     FIELD_U64(round)
     FIELD_BOOL(watched)                  /* a client of this node waits for committed entries */
     FIELD_INDEX(rtt_ms, .optional = 1)   /* to a majority and back */
-    FIELD_DIGEST(digest, .optional = 2)) /* as asked for */
+    FIELD_DIGEST(digest, .optional = 2)  /* as asked for */
+    FIELD_HEADER_U64(levels, FIELD_BITS(0, 29) | FIELD_BITS(32, 39)) /* see LEVELS_SPOKEN */
+    /* The sender has no write in progress. Release 0.2.0 never sets this, and reads it as part of
+     * the highest level, which only has to be high enough. */
+    FIELD_HEADER_BOOL(idle, FIELD_BITS(31, 31))
+    /* Of the sender's `node` key pair, below MESSAGE_FINGERPRINT_END; 0: it has none. */
+    FIELD_HEADER_U64(key_fingerprint, FIELD_BITS(40, 62))
+    FIELD_HEADER_BOOL(disk_full, FIELD_BITS(63, 63)))
 
 MESSAGE_BARE(9, TIMEOUT_NOW, FIELD_NIL)
 
@@ -100,10 +115,10 @@ MESSAGE_ROW(15, SNAPSHOT_CHUNK, snapshot,
     FIELD_INDEX(snapshot_term)
     FIELD_INDEX(time_ms)
     FIELD_MEMBERSHIP   /* at `index` */
-    /* Within a node: the disk space that the snapshot needs. Between nodes it travels in `to_boot`,
-     * and is 0 unless the receiver may delete its own state to get that space. */
-    FIELD_U64(state_bytes, .optional = 1)
-    FIELD_PAYLOAD(payload, .may_be_empty = true))
+    FIELD_U64(state_bytes, .optional = 1) /* within a node: the disk space that it needs */
+    FIELD_PAYLOAD(payload, .may_be_empty = true)
+    /* The receiver may delete its own state to get this much disk space; 0: it may not. */
+    FIELD_HEADER_U64(may_free_bytes, FIELD_BITS(0, 63)))
 MESSAGE_SAME(13, SNAPSHOT_OFFER, SNAPSHOT_CHUNK) /* the log that the follower needs is gone */
 MESSAGE_SAME(14, SNAPSHOT_FETCH, SNAPSHOT_CHUNK)
 
@@ -127,11 +142,12 @@ MESSAGE_SAME(17, ADMIN_RESULT, ADMIN)
  * a member (actors/raft/not_member.c). */
 MESSAGE_BARE(18, MEMBERS, FIELD_MEMBERSHIP)
 
-/* Measures a round trip. On the way there, `to_boot` is 1 if the sender is sound
- * (actors/raft/sound.c). */
+/* Measures a round trip. */
 MESSAGE_ROW(19, PING, ping,
     FIELD_INDEX(number) /* counts from 1 */
-    FIELD_BOOL(back))
+    FIELD_BOOL(back)
+    /* On the way there: the sender is sound (actors/raft/sound.c). */
+    FIELD_HEADER_BOOL(sound, FIELD_BITS(0, 63)))
 
 /* ---- between any two actors of a node ---- */
 

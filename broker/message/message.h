@@ -43,37 +43,18 @@
 
 /* The levels that a node speaks, lowest in the upper half. Release 0.1.0 sends 0. */
 #define LEVELS_SPOKEN ((uint64_t) LEVEL_LAST)
-/* Said beside them: in a HEARTBEAT that the leader refuses writes for want of space, in its RESULT
- * that the sender's disk has none. Release 0.1.0 neither says nor reads it. */
-#define LEVELS_NO_SPACE (UINT64_C(1) << 63)
-/* Likewise, in a HEARTBEAT: how many blocks of the receiver the leader has not taken, modulo
- * LEVELS_REFUSED_END. The same bits of a RESULT are the mark of the sender's key file. */
-#define LEVELS_REFUSED_SHIFT 40u
-#define LEVELS_REFUSED_END (UINT64_C(1) << 23)
 
 static inline uint64_t levels_highest(uint64_t levels) {
     return levels & UINT32_MAX;
 }
 
-static inline uint64_t levels_with(uint64_t levels, bool no_space) {
-    return levels && no_space ? levels | LEVELS_NO_SPACE : levels;
-}
-
-static inline uint64_t levels_alone(uint64_t said) {
-    return said & ((UINT64_C(1) << LEVELS_REFUSED_SHIFT) - 1);
-}
-
-static inline uint64_t levels_refused(uint64_t said) {
-    return (said >> LEVELS_REFUSED_SHIFT) % LEVELS_REFUSED_END;
-}
-
-static inline uint64_t levels_key_mark(uint64_t said) {
-    return levels_refused(said);
-}
-
 static inline bool levels_hold(uint64_t levels, uint64_t level) {
     return level >= levels >> 32 && level <= levels_highest(levels);
 }
+
+/* The ranges of heartbeat.refused_blocks and heartbeat_result.key_fingerprint. */
+#define MESSAGE_REFUSED_END (UINT64_C(1) << 23)
+#define MESSAGE_FINGERPRINT_END (UINT64_C(1) << 23)
 
 /* ---- members and entries ---- */
 
@@ -275,8 +256,7 @@ typedef struct {
 
 typedef struct message {
     message_kind_t kind;
-    /* Local: see above. Peer: the sender's boot, and in a HEARTBEAT or its RESULT the levels that
-     * the sender speaks, and what is said beside them. */
+    /* Local: see above. Peer: the sender's boot and, only in MEMBERS, the boot that is refused. */
     uint64_t from_boot, to_boot;
     actor_t actor;    /* local: the sender */
     uint64_t cluster; /* peer messages only, these four */

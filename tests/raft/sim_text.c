@@ -55,9 +55,9 @@ void sim_message_text(const message_t *message, char *out, size_t size) {
     case MESSAGE_PRE_VOTE_RESULT:
     case MESSAGE_VOTE_RESULT:
         snprintf(to, left,
-                 message->vote_result.granted ? " granted"
-                 : message->to_boot           ? " weak"
-                                              : " refused");
+                 message->vote_result.granted     ? " granted"
+                 : message->vote_result.weak_vote ? " weak"
+                                                  : " refused");
         break;
     case MESSAGE_APPEND:
         n = snprintf(to, left, " prev %llu/%llu commit %llu", U(message->append.prev_index),

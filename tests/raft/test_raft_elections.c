@@ -304,7 +304,7 @@ static void vote_comes(raft_t *core, message_kind_t kind, uint64_t from, vote_t 
     if (full && kind == MESSAGE_PRE_VOTE_RESULT)
         answer.term++;
     answer.vote_result.granted = full;
-    answer.to_boot = full ? 0 : vote;
+    answer.vote_result.weak_vote = full ? 0 : vote;
     core_step(core, answer);
     core_write(core);
 }

@@ -158,8 +158,8 @@ static void does_not_come_back_while_its_entries_are_lost(void **state) {
 
 /* ---- a narrow link is not a lossy one ---- */
 
-/* Returns how long a leader waits while its followers, with these flags, acknowledge nothing. */
-static uint64_t patience_ms(size_t entry_bytes, uint64_t flags, uint64_t limit_ms) {
+/* Returns how long a leader waits while its followers, idle or not, acknowledge nothing. */
+static uint64_t patience_ms(size_t entry_bytes, bool idle, uint64_t limit_ms) {
     raft_t *core = core_leader(3);
     core_acknowledge(core, 2, CORE_LAST + 1);
     core_acknowledge(core, 3, CORE_LAST + 1);
@@ -171,7 +171,8 @@ static uint64_t patience_ms(size_t entry_bytes, uint64_t flags, uint64_t limit_m
         core_write(core);
         for (uint64_t id = 2; id <= 3; id++) {
             message_t result = core_message(MESSAGE_HEARTBEAT_RESULT, id, 2);
-            result.to_boot = LEVELS_SPOKEN | flags;
+            result.heartbeat_result.levels = LEVELS_SPOKEN;
+            result.heartbeat_result.idle = idle;
             core_step(core, result);
         }
         raft_tick(core, core->now_ms + RAFT_HEARTBEAT_MS);
@@ -183,9 +184,9 @@ static uint64_t patience_ms(size_t entry_bytes, uint64_t flags, uint64_t limit_m
 
 static void waits_longer_for_a_large_entry(void **state) {
     (void) state;
-    assert_in_range(patience_ms(100, LEVELS_IDLE, 60000), 3200, 3400);
-    assert_in_range(patience_ms(1000000, LEVELS_IDLE, 60000), 11200, 11400);
-    assert_int_equal(patience_ms(100, 0, 60000), 60000);
+    assert_in_range(patience_ms(100, true, 60000), 3200, 3400);
+    assert_in_range(patience_ms(1000000, true, 60000), 11200, 11400);
+    assert_int_equal(patience_ms(100, false, 60000), 60000);
 }
 
 /* ---- the transfer target ---- */

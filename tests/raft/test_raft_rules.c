@@ -448,7 +448,7 @@ static void test_changes_follow_at_once(void **state) {
 
 static void levels_told(raft_t *core, uint64_t peer, uint64_t levels) {
     message_t result = core_message(MESSAGE_HEARTBEAT_RESULT, peer, 2);
-    result.to_boot = levels;
+    result.heartbeat_result.levels = levels;
     core_step(core, result);
 }
 
@@ -468,8 +468,8 @@ static void test_upgrade(void **state) {
     assert_int_equal(raft_upgrade(core, 0, &index), DRAX_EINVAL); /* it is of the release before */
     levels_told(core, 3, (uint64_t) (LEVEL_LAST + 1) << 32 | (LEVEL_LAST + 2));
     assert_int_equal(raft_upgrade(core, 0, &index), DRAX_EINVAL); /* of one that is too late */
-    levels_told(core, 3, (LEVEL_LAST - 1) | UINT64_C(1) << 30);
-    assert_int_equal(raft_upgrade(core, 0, &index), DRAX_EINVAL); /* bit 30 is not a version */
+    levels_told(core, 3, LEVEL_LAST - 1);
+    assert_int_equal(raft_upgrade(core, 0, &index), DRAX_EINVAL); /* of one that is too early */
     levels_told(core, 3, (uint64_t) LEVEL_LAST << 32 | (LEVEL_LAST + 2));
     assert_int_equal(raft_config(core)->level, 0);
     assert_int_equal(raft_upgrade(core, 0, &index), 0);
@@ -707,7 +707,7 @@ static void test_one_field_wrong(void **state) {
 
 static void alive(raft_t *core, uint64_t peer) {
     message_t message = core_message(MESSAGE_HEARTBEAT_RESULT, peer, raft_term(core));
-    message.to_boot = LEVELS_SPOKEN;
+    message.heartbeat_result.levels = LEVELS_SPOKEN;
     core_step(core, message);
 }
 

@@ -349,7 +349,7 @@ static message_t vote_answer(const raft_t *self, message_kind_t kind, const mess
     vote_t vote = granted ? loss_vote(self, end) : VOTE_REFUSED;
     message_t answer = message_make(self, kind, request->from);
     answer.vote_result.granted = vote == VOTE_FULL;
-    answer.to_boot = vote == VOTE_FULL ? 0 : vote;
+    answer.vote_result.weak_vote = vote == VOTE_FULL ? 0 : vote;
     return answer;
 }
 

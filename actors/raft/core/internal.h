@@ -52,11 +52,6 @@
 #define RAFT_LEND_BYTES (64u << 10)
 /* Timed heartbeats in a row by whose answer a learner must have kept up before it is promoted. */
 #define RAFT_PROMOTE_ROUNDS 2u
-/* Set beside the levels in a HEARTBEAT_RESULT if the sender has no write in progress. Release 0.2.0
- * never sets it, and reads it as part of the highest level, which only has to be high enough. */
-#define LEVELS_IDLE (UINT64_C(1) << 31)
-/* Likewise, in a HEARTBEAT too: releases before 0.5.0 ask for a pause with it. It is ignored. */
-#define LEVELS_LATE (UINT64_C(1) << 30)
 
 /* ---- log.c ---- */
 
@@ -118,7 +113,7 @@ typedef struct progress {
     bool no_space;    /* likewise: its disk is full */
     uint64_t busy_ms; /* when its log last grew, or it last reported a write in progress */
     uint64_t missed;  /* transfers to it that came to nothing */
-    uint64_t refused; /* blocks of it that were not taken, modulo LEVELS_REFUSED_END */
+    uint64_t refused; /* blocks of it that were not taken, modulo MESSAGE_REFUSED_END */
     uint64_t leaving; /* not 0: removed by the configuration of this index */
     progress_state_t state;
     uint64_t match, next;

@@ -53,7 +53,8 @@ void loss_open(raft_t *self, const raft_boot_t *boot) {
 vote_t vote_of(const message_t *answer) {
     if (answer->vote_result.granted)
         return VOTE_FULL;
-    return answer->to_boot < VOTE_FULL ? (vote_t) answer->to_boot : VOTE_REFUSED;
+    uint64_t weak = answer->vote_result.weak_vote;
+    return weak < VOTE_FULL ? (vote_t) weak : VOTE_REFUSED;
 }
 
 void loss_vote_state_note(raft_t *self, const message_t *message) {

@@ -10,8 +10,8 @@
 
 #include "actors/raft/core/raft.h"
 
-/* An answer to a candidate. The weak ones travel as refusals, with this number in `to_boot`, which
- * older releases ignore. */
+/* An answer to a candidate. The weak ones travel as refusals, with this number in `weak_vote`,
+ * which older releases ignore. */
 typedef enum {
     VOTE_REFUSED = 0,
     VOTE_UNSURE = 1,  /* weak: the voter may have lost entries or votes */

@@ -296,7 +296,7 @@ int raft_upgrade(raft_t *self, uint64_t since_ms, uint64_t *index) {
 }
 
 void raft_key_mark_set(raft_t *self, uint64_t mark) {
-    assert(mark < LEVELS_REFUSED_END);
+    assert(mark < MESSAGE_FINGERPRINT_END);
     self->key_mark = mark;
 }
 

@@ -182,7 +182,7 @@ raft_clone_t raft_clone_check(raft_t *self, uint64_t id, uint64_t boot);
 /* The boot of the node that runs on a copy of the member's home, as the leader found; 0: none. */
 uint64_t raft_clone_boot(const raft_t *self, uint64_t id);
 
-/* What tells this node's key file from others: below LEVELS_REFUSED_END; 0: it has none. */
+/* What tells this node's key file from others: below MESSAGE_FINGERPRINT_END; 0: it has none. */
 void raft_key_mark_set(raft_t *self, uint64_t mark);
 /* Switches keys on; 0 also when they are. Errors as above; DRAX_EVERSION: the cluster's level is too
  * low; DRAX_EINVAL: member `*lacks` has not answered after `since_ms`, or has another key file. */

@@ -66,7 +66,7 @@ int raft_propose(raft_t *self, uint64_t boot, uint64_t seq, payload_t *payload) 
 void handle_forward(raft_t *self, progress_t *peer, const message_t *message) {
     payload_t *payload = message->propose.payload;
     if (leader_refuses(self, payload) || leader_append(self, ENTRY_BLOCK, payload, NULL)) {
-        peer->refused = (peer->refused + 1) % LEVELS_REFUSED_END;
+        peer->refused = (peer->refused + 1) % MESSAGE_REFUSED_END;
         return;
     }
     peer_commit_want(peer, self->log.last);
@@ -307,9 +307,11 @@ void raft_fetched(raft_t *self, uint64_t peer_id, int code, entries_t *entries) 
 
 void heartbeat_send(raft_t *self, progress_t *peer) {
     message_t message = message_make(self, MESSAGE_HEARTBEAT, peer->id);
-    message.to_boot = levels_with(self->options.levels, space_lacks(self));
-    if (message.to_boot)
-        message.to_boot |= peer->refused << LEVELS_REFUSED_SHIFT;
+    message.heartbeat.levels = self->options.levels;
+    if (self->options.levels) { /* 0: this node acts as release 0.1.0 */
+        message.heartbeat.cluster_full = space_lacks(self);
+        message.heartbeat.refused_blocks = peer->refused;
+    }
     uint64_t commit = self->commit < peer->held ? self->commit : peer->held;
     message.heartbeat.commit = commit;
     message.heartbeat.round = self->round;
@@ -369,11 +371,11 @@ void handle_heartbeat_result(raft_t *self, progress_t *peer, const message_t *me
     }
     rtt_end(&peer->rtt, peer->round, self->now_ms);
     peer->watched = message->heartbeat_result.watched;
-    peer->levels = levels_alone(message->to_boot) & ~(LEVELS_IDLE | LEVELS_LATE);
-    peer->key_mark = levels_key_mark(message->to_boot);
-    if (!(message->to_boot & LEVELS_IDLE))
+    peer->levels = message->heartbeat_result.levels;
+    peer->key_mark = message->heartbeat_result.key_fingerprint;
+    if (!message->heartbeat_result.idle)
         peer->busy_ms = self->now_ms;
-    peer->no_space = message->to_boot & LEVELS_NO_SPACE;
+    peer->no_space = message->heartbeat_result.disk_full;
     reads_release(self);
     uint64_t heartbeats_ms = 2 * (uint64_t) self->options.heartbeat_ms;
     uint64_t patience_ms = heartbeats_ms + rtt_shortest_ms(&peer->rtt);

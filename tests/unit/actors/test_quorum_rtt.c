@@ -94,7 +94,7 @@ static void a_leader_times_its_heartbeats(void **state) {
                            .actor = ACTOR_STORAGE,
                            .written = {.seq = write->write.seq, .first_index = 1}});
     peer_sends(f, OTHER,
-               (message_t){.kind = MESSAGE_VOTE_RESULT, .term = 2, .vote_result = {true}});
+               (message_t){.kind = MESSAGE_VOTE_RESULT, .term = 2, .vote_result.granted = true});
     f->now_ms += RAFT_HEARTBEAT_MS;
     assert_int_equal(raft_actor_ops.turn(f->raft, f->now_ms), 0);
     const message_t *heartbeat = fake_post_find(&f->post, MESSAGE_HEARTBEAT);

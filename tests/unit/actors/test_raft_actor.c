@@ -453,9 +453,10 @@ static void upgrade_asked(fixture_t *f) {
 }
 
 /* The learner answers a heartbeat, a moment later. */
-static void levels_come(fixture_t *f, uint64_t levels) {
+static void levels_come(fixture_t *f, uint64_t levels, uint64_t fingerprint) {
     f->now_ms++;
-    peer_comes(f, 44, &(message_t){.kind = MESSAGE_HEARTBEAT_RESULT, .to_boot = levels});
+    message_heartbeat_result_t result = {.levels = levels, .key_fingerprint = fingerprint};
+    peer_comes(f, 44, &(message_t){.kind = MESSAGE_HEARTBEAT_RESULT, .heartbeat_result = result});
     writes_carried_out(f);
     writes_carried_out(f);
 }
@@ -463,7 +464,7 @@ static void levels_come(fixture_t *f, uint64_t levels) {
 static void an_upgrade_waits_for_who_has_just_come_back(void **state) {
     fixture_t *f = *state;
     upgrade_asked(f);
-    levels_come(f, LEVELS_SPOKEN);
+    levels_come(f, LEVELS_SPOKEN, 0);
     assert_int_equal(members_now(f)->level, LEVEL_LAST);
 }
 
@@ -473,9 +474,9 @@ static void an_upgrade_ignores_answers_from_before_the_request(void **state) {
     leads(f);
     learner_added(f);
     f->raft->core->options.levels = LEVELS_SPOKEN;
-    levels_come(f, LEVELS_SPOKEN);
+    levels_come(f, LEVELS_SPOKEN, 0);
     admin_comes(f, ADMIN_UPGRADE, 0, "", "");
-    levels_come(f, 0);
+    levels_come(f, 0, 0);
     assert_int_equal(members_now(f)->level, 0);
 }
 
@@ -483,13 +484,13 @@ static void an_upgrade_ignores_answers_from_before_the_request(void **state) {
 static void key_on_ignores_answers_from_before_the_request(void **state) {
     fixture_t *f = *state;
     upgrade_asked(f);
-    levels_come(f, LEVELS_SPOKEN);
+    levels_come(f, LEVELS_SPOKEN, 0);
     raft_key_mark_set(f->raft->core, 5);
-    levels_come(f, LEVELS_SPOKEN | UINT64_C(5) << LEVELS_REFUSED_SHIFT);
+    levels_come(f, LEVELS_SPOKEN, 5);
     admin_comes(f, ADMIN_KEY_ON, 0, "", "");
-    levels_come(f, LEVELS_SPOKEN);
+    levels_come(f, LEVELS_SPOKEN, 0);
     assert_false(members_now(f)->keyed);
-    levels_come(f, LEVELS_SPOKEN | UINT64_C(5) << LEVELS_REFUSED_SHIFT);
+    levels_come(f, LEVELS_SPOKEN, 5);
     assert_true(members_now(f)->keyed);
 }
 
@@ -1481,7 +1482,7 @@ static void chunk_staged(fixture_t *f, uint64_t chunk) {
 static void several_chunks_are_under_way(void **state) {
     fixture_t *f = *state;
     joined(f);
-    message_t heartbeat = {.kind = MESSAGE_HEARTBEAT, .to_boot = LEVELS_SPOKEN};
+    message_t heartbeat = {.kind = MESSAGE_HEARTBEAT, .heartbeat.levels = LEVELS_SPOKEN};
     peer_comes(f, LEADER, &heartbeat);
     turn(f);
     fake_post_skip(&f->post);
@@ -1762,7 +1763,7 @@ static void a_leader_names_only_the_digest_of_a_majority(void **state) {
 /* ---- the permission to delete a state ---- */
 
 static void sound_comes(fixture_t *f, uint64_t peer, bool sound) {
-    peer_comes(f, peer, &(message_t){.kind = MESSAGE_PING, .to_boot = sound, .ping = {.number = 1}});
+    peer_comes(f, peer, &(message_t){.kind = MESSAGE_PING, .ping = {.number = 1, .sound = sound}});
 }
 
 static void match_comes(fixture_t *f, uint64_t peer, uint64_t index) {
@@ -1785,7 +1786,9 @@ static void leads_five(fixture_t *f) {
     peer_comes(f, LEADER, &(message_t){.kind = MESSAGE_TIMEOUT_NOW});
     writes_carried_out(f);
     for (uint64_t peer = 3; peer <= 4; peer++)
-        peer_comes(f, peer, &(message_t){.kind = MESSAGE_VOTE_RESULT, .term = 2, .vote_result = {true}});
+        peer_comes(
+            f, peer,
+            &(message_t){.kind = MESSAGE_VOTE_RESULT, .term = 2, .vote_result.granted = true});
     writes_carried_out(f);
     match_comes(f, 3, 2);
     match_comes(f, 4, 2);
@@ -1798,7 +1801,7 @@ static bool may_delete(fixture_t *f, uint64_t peer) {
     const message_t *sent = fake_post_find(&f->post, MESSAGE_SNAPSHOT_CHUNK);
     assert_int_equal(raft_role(f->raft->core), RAFT_LEADER);
     assert_int_equal(sent->snapshot.state_bytes, 0); /* release 0.4.0 could not read it */
-    return sent->to_boot == 700;
+    return sent->snapshot.may_free_bytes == 700;
 }
 
 static void a_state_may_go_only_beside_a_sound_quorum(void **state) {
@@ -1846,11 +1849,11 @@ static void a_voter_reports_damage_at_once(void **state) {
     opened_log_comes(f, (message_opened_t){.last_index = 1, .commit = 1}, &config);
     peer_comes(f, LEADER, &(message_t){.kind = MESSAGE_HEARTBEAT});
     turn(f);
-    assert_int_equal(fake_post_find(&f->post, MESSAGE_PING)->to_boot, 1);
+    assert_int_equal(fake_post_find(&f->post, MESSAGE_PING)->ping.sound, 1);
     fake_post_skip(&f->post);
     unreadable_comes(f);
     turn(f);
-    assert_int_equal(fake_post_find(&f->post, MESSAGE_PING)->to_boot, 0);
+    assert_int_equal(fake_post_find(&f->post, MESSAGE_PING)->ping.sound, 0);
 }
 
 static void the_permission_of_a_former_leader_is_void(void **state) {
@@ -1859,8 +1862,7 @@ static void the_permission_of_a_former_leader_is_void(void **state) {
     offer_comes(f);
     for (uint64_t chunk = 0; chunk < 2; chunk++) {
         message_t message = {.kind = MESSAGE_SNAPSHOT_CHUNK,
-                             .to_boot = 700,
-                             .snapshot = {.session = 4, .chunk = chunk}};
+                             .snapshot = {.session = 4, .chunk = chunk, .may_free_bytes = 700}};
         peer_comes(f, LEADER, &message);
         const message_t *passed = fake_post_find(&f->post, MESSAGE_SNAPSHOT_CHUNK);
         assert_int_equal(passed->snapshot.state_bytes, chunk ? 0 : 700);

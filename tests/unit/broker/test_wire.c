@@ -18,6 +18,7 @@
 #include "broker/message/block.h"
 #include "broker/message/codec.h"
 #include "broker/rpc/rpc.h"
+#include "tests/support/message_random.h"
 #include "tests/support/text_msgpack.h"
 
 #define CLIENTS_PAGE DRAX_SOURCE_DIR "/docs/reference/PROTOCOL.md"
@@ -136,9 +137,9 @@ static void kinds_are_listed(void **unused) {
 #define MEMBERS "[6, [[7, 1, \"a:1\", \"a:2\"]]]"
 #define INDEX_TOO_HIGH "4611686018427387905"
 
-static void peer_header_pack(buffer_t *out, int number, const char *body) {
+static void peer_header_pack(buffer_t *out, int number, int to_boot, const char *body) {
     char text[256];
-    snprintf(text, sizeof text, "[1, %d, 0, 21, 22, 23, 24, 25, 26, %s]", number, body);
+    snprintf(text, sizeof text, "[1, %d, 0, 21, %d, 23, 24, 25, 26, %s]", number, to_boot, body);
     text_msgpack(out, text);
 }
 
@@ -146,7 +147,6 @@ static void peer_bytes_check(int number, const char *body, size_t payloads, mess
     static config_t members = {
         .index = 6, .count = 1, .members = {{.id = 7, MEMBER_VOTER, "a:1", "a:2"}}};
     message.from_boot = 21;
-    message.to_boot = 22;
     message.cluster = 23;
     message.from = 24;
     message.to = 25;
@@ -154,7 +154,7 @@ static void peer_bytes_check(int number, const char *body, size_t payloads, mess
     message.config = strstr(body, MEMBERS) ? &members : NULL;
     buffer_t want = {0};
     frames_t frames = {0};
-    peer_header_pack(&want, number, body);
+    peer_header_pack(&want, number, (int) message.to_boot, body);
     assert_int_equal(codec_encode(&frames, &message), 0);
     if (frames.header.size != want.size || memcmp(frames.header.data, want.data, want.size) != 0)
         fail_msg("kind %d is not encoded as %s", number, body);
@@ -205,9 +205,81 @@ static void peer_messages_keep_their_bytes(void **unused) {
          .admin = {.op = ADMIN_REMOVE, .force = 1});
     PEER(17, ADMIN_RESULT, "[0, 3, 0, \"\", \"\", -4, 5, " MEMBERS "]", 0,
          .admin = {.op = ADMIN_PROMOTE, .code = -4, .leader = 5});
-    PEER(18, MEMBERS, MEMBERS, 0);
+    PEER(18, MEMBERS, MEMBERS, 0, .to_boot = 22);
     PEER(19, PING, "[1, true]", 0, .ping = {.number = 1, .back = true});
     payload_unref(&block);
+}
+
+static void hex_decode(message_t *out, const char *hex, const frames_t *frames) {
+    buffer_t bytes = {0};
+    hex_parse(&bytes, hex, hex + strlen(hex));
+    assert_int_equal(codec_decode(out, content(&bytes), frames->payloads, frames->count), 0);
+    buffer_free(&bytes);
+}
+
+static void header_fields_keep_their_bytes(void **unused) {
+    (void) unused;
+    static const struct {
+        const char *hex;
+        message_t message;
+    } cases[] = {
+        {"9a01020000 01 00000000 91c2", {MESSAGE_PRE_VOTE_RESULT, .vote_result.weak_vote = 1}},
+        {"9a01040000 02 00000000 91c2", {MESSAGE_VOTE_RESULT, .vote_result.weak_vote = 2}},
+        {"9a01070000 cf8000008100000005 00000000 93000000",
+         {MESSAGE_HEARTBEAT, .heartbeat = {.levels = 0x8100000005, .cluster_full = true}}},
+        {"9a01070000 cf7fffff0000000000 00000000 93000000",
+         {MESSAGE_HEARTBEAT, .heartbeat.refused_blocks = MESSAGE_REFUSED_END - 1}},
+        {"9a01080000 cf8000008100000005 00000000 9200c2",
+         {MESSAGE_HEARTBEAT_RESULT,
+          .heartbeat_result = {.levels = 0x8100000005, .disk_full = true}}},
+        {"9a01080000 ce80000005 00000000 9200c2",
+         {MESSAGE_HEARTBEAT_RESULT, .heartbeat_result = {.levels = 5, .idle = true}}},
+        {"9a01080000 cf7fffff0000000000 00000000 9200c2",
+         {MESSAGE_HEARTBEAT_RESULT,
+          .heartbeat_result.key_fingerprint = MESSAGE_FINGERPRINT_END - 1}},
+        {"9a010f0000 cf000000123456789a 00000000 99000000c200000000920090",
+         {MESSAGE_SNAPSHOT_CHUNK, .snapshot.may_free_bytes = 0x123456789a}},
+        {"9a010f0300 16 00000000 9a000000c20000000092009007",
+         {MESSAGE_SNAPSHOT_CHUNK, .actor = ACTOR_RAFT, .to_boot = 22, .snapshot.state_bytes = 7}},
+        {"9a01130000 01 00000000 9200c2", {MESSAGE_PING, .ping.sound = true}},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const char *hex = cases[i].hex;
+        buffer_t want = {0};
+        frames_t frames = {0};
+        message_t decoded;
+        hex_parse(&want, hex, hex + strlen(hex));
+        assert_int_equal(codec_encode(&frames, &cases[i].message), 0);
+        assert_int_equal(frames.header.size, want.size);
+        assert_memory_equal(frames.header.data, want.data, want.size);
+        hex_decode(&decoded, hex, &frames);
+        if (!message_equal(&decoded, &cases[i].message))
+            fail_msg("%s is decoded as another message", hex);
+        message_clear(&decoded);
+        frames_clear(&frames);
+        buffer_free(&want);
+    }
+}
+
+/* Releases before 0.5.0 set bit 30 of a heartbeat and of its result. It is not a version. */
+static void other_header_bits_are_ignored(void **unused) {
+    (void) unused;
+    const frames_t none = {0};
+    message_t message;
+    hex_decode(&message, "9a01070000 ce40000003 00000000 93000000", &none);
+    assert_int_equal(message.heartbeat.levels, 3);
+    hex_decode(&message, "9a01080000 ce40000003 00000000 9200c2", &none);
+    assert_int_equal(message.heartbeat_result.levels, 3);
+    hex_decode(&message, "9a01130000 03 00000000 9200c2", &none);
+    assert_false(message.ping.sound);
+}
+
+static void a_header_field_must_fit_its_bits(void **unused) {
+    (void) unused;
+    frames_t frames = {0};
+    message_t message = {MESSAGE_HEARTBEAT, .heartbeat.refused_blocks = MESSAGE_REFUSED_END};
+    assert_int_equal(codec_encode(&frames, &message), DRAX_EINVAL);
+    frames_clear(&frames);
 }
 
 static void malformed_bodies_are_refused(void **unused) {
@@ -232,7 +304,7 @@ static void malformed_bodies_are_refused(void **unused) {
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         buffer_t header = {0};
         message_t message;
-        peer_header_pack(&header, cases[i].kind, cases[i].body);
+        peer_header_pack(&header, cases[i].kind, 22, cases[i].body);
         if (codec_decode(&message, content(&header), NULL, 0) != DRAX_EPROTO)
             fail_msg("kind %d accepts %s", cases[i].kind, cases[i].body);
         buffer_free(&header);
@@ -246,6 +318,9 @@ int main(void) {
         cmocka_unit_test(methods_and_codes_are_listed),
         cmocka_unit_test(kinds_are_listed),
         cmocka_unit_test(peer_messages_keep_their_bytes),
+        cmocka_unit_test(header_fields_keep_their_bytes),
+        cmocka_unit_test(other_header_bits_are_ignored),
+        cmocka_unit_test(a_header_field_must_fit_its_bits),
         cmocka_unit_test(malformed_bodies_are_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
