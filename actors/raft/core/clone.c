@@ -14,7 +14,7 @@
 static void clone_probe(raft_t *self, progress_t *peer, uint64_t boot) {
     assert(boot && boot != peer->boot);
     peer->rival = boot;
-    peer->rival_round = ++self->round;
+    peer->rival_round = ++self->leading.round;
 }
 
 static bool clone_proved(const progress_t *peer) {
@@ -44,7 +44,7 @@ void clone_note_live(raft_t *self, progress_t *peer, uint64_t boot) {
         return;
     }
     peer->former = peer->boot;
-    peer->former_round = ++self->round;
+    peer->former_round = ++self->leading.round;
     progress_reborn(peer, boot);
 }
 
@@ -54,7 +54,7 @@ static bool former_lives(const raft_t *self, const progress_t *peer, const messa
     return peer->former && message->from_boot == peer->former &&
            message->kind == MESSAGE_HEARTBEAT_RESULT &&
            message->heartbeat_result.round >= peer->former_round &&
-           message->heartbeat_result.round <= self->round;
+           message->heartbeat_result.round <= self->leading.round;
 }
 
 bool clone_is_sender(raft_t *self, progress_t *peer, const message_t *message) {

@@ -8,7 +8,6 @@
  */
 #include <assert.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "actors/raft/core/internal.h"
 
@@ -84,22 +83,19 @@ void leader_commit_advance(raft_t *self) {
         return;
     uint64_t before = self->commit;
     raft_commit_to(self, index);
-    backlog_commit(&self->backlog, index);
+    backlog_commit(&self->leading.backlog, index);
     const config_t *config = log_config(&self->log);
     bool membership = config->index > before && config->index <= index;
-    bool busy = group_writes_overlap(&self->group); /* then watches hear of several at a time */
-    for (size_t i = 0; i < self->peer_count; i++)
-        if (membership || (self->peers[i].watched && !busy))
-            peer_commit_want(&self->peers[i], index);
+    bool busy =
+        group_writes_overlap(&self->leading.group); /* then watches hear of several at a time */
+    for (size_t i = 0; i < self->leading.peer_count; i++)
+        if (membership || (self->leading.peers[i].watched && !busy))
+            peer_commit_want(&self->leading.peers[i], index);
 }
 
 /* ---- what is proposed and not committed ---- */
 
 #define BACKLOG_MARK_BYTES (1u << 20)
-
-void backlog_reset(backlog_t *self) {
-    memset(self, 0, sizeof *self);
-}
 
 /* What the newest mark covers begins where the one before it ends. */
 static uint64_t backlog_begin(const backlog_t *self) {

@@ -18,6 +18,7 @@
  *  3. A pre-vote changes nothing durable, at either end.
  */
 #include <assert.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "actors/raft/core/internal.h"
@@ -55,7 +56,8 @@ static bool led_without_recovering(const raft_t *self) {
 void election_tick(raft_t *self) {
     if (self->now_ms < self->deadline_ms)
         return;
-    if (self->role == RAFT_CANDIDATE && !self->pre_vote && self->now_ms < self->round_ms) {
+    if (self->role == RAFT_CANDIDATE && !self->standing.pre_vote &&
+        self->now_ms < self->standing.round_ms) {
         if (raft_hard_durable(self))
             votes_request(self);
         election_timer_reset(self);
@@ -99,21 +101,24 @@ static void candidate_begin(raft_t *self, bool pre_vote, bool transfer) {
     self->role = RAFT_CANDIDATE;
     self->leader = 0;
     self->leader_no_space = false;
-    self->pre_vote = pre_vote;
-    self->transfer_vote = transfer;
-    self->stood_ms = self->now_ms;
-    self->vote_count = 0;
+    self->standing = (candidate_state_t){
+        .pre_vote = pre_vote,
+        .transfer = transfer,
+        .since_ms = self->now_ms,
+        .round_ms = UINT64_MAX, /* the round begins when the requests leave */
+    };
     self->snapshot_given = false;
     self->snapshot_from = 0;
     election_timer_reset(self);
 }
 
 static void vote_request(raft_t *self, uint64_t voter) {
-    message_t message = message_make(self, self->pre_vote ? MESSAGE_PRE_VOTE : MESSAGE_VOTE, voter);
+    message_t message =
+        message_make(self, self->standing.pre_vote ? MESSAGE_PRE_VOTE : MESSAGE_VOTE, voter);
     message.vote.last_index = self->log.last;
     message.vote.last_term = log_term(&self->log, self->log.last);
-    message.vote.transfer = self->transfer_vote;
-    if (self->pre_vote) {
+    message.vote.transfer = self->standing.transfer;
+    if (self->standing.pre_vote) {
         message.term = self->term + 1;
         message_send(self, &message);
     } else {
@@ -122,8 +127,9 @@ static void vote_request(raft_t *self, uint64_t voter) {
 }
 
 static bool votes_weak(const raft_t *self) {
-    for (size_t i = 0; i < self->vote_count; i++)
-        if (self->votes[i].vote == VOTE_UNSURE || self->votes[i].vote == VOTE_LACKING)
+    for (size_t i = 0; i < self->standing.vote_count; i++)
+        if (self->standing.votes[i].vote == VOTE_UNSURE ||
+            self->standing.votes[i].vote == VOTE_LACKING)
             return true;
     return false;
 }
@@ -178,7 +184,6 @@ static void term_begin(raft_t *self, uint64_t term, uint64_t vote) {
 
 static void campaign(raft_t *self, bool transfer) {
     term_begin(self, self->term + 1, self->options.id);
-    self->round_ms = UINT64_MAX; /* the round begins when the requests leave */
     candidate_begin(self, false, transfer);
     votes_request(self);
 }
@@ -190,38 +195,42 @@ static uint64_t round_length_ms(const raft_t *self) {
     uint64_t length_ms = self->options.election_timeout_ms, most_ms = RAFT_BACKOFF_MAX * length_ms;
     for (uint64_t term = raft_last_term(self) + 1; term < self->term && length_ms < most_ms; term++)
         length_ms *= 2;
-    length_ms += self->now_ms - self->stood_ms;
+    length_ms += self->now_ms - self->standing.since_ms;
     return length_ms < most_ms ? length_ms : most_ms;
 }
 
 void election_written(raft_t *self) {
-    if (self->role != RAFT_CANDIDATE || self->pre_vote || !raft_hard_durable(self))
+    if (self->role != RAFT_CANDIDATE || self->standing.pre_vote || !raft_hard_durable(self))
         return;
-    self->round_ms = self->now_ms + round_length_ms(self);
+    self->standing.round_ms = self->now_ms + round_length_ms(self);
     vote_record(self, self->options.id, loss_own_vote(self));
 }
 
+/* Leaves the state of a candidate or a leader all zeros. */
+static void role_end(raft_t *self) {
+    if (self->role == RAFT_CANDIDATE) {
+        self->standing = (candidate_state_t){0};
+    } else if (self->role == RAFT_LEADER) {
+        reads_fail(self);
+        free(self->leading.reads);
+        self->leading = (leader_state_t){0};
+        self->fetch_count = 0;
+    }
+}
+
 static void become_leader(raft_t *self) {
+    role_end(self);
+    self->leading = (leader_state_t){
+        .since_ms = self->now_ms,
+        .heartbeat_due_ms = self->now_ms + self->options.heartbeat_ms,
+        .beat_commit = self->commit,
+        .commit_ms = self->now_ms,
+        .group = {.wait_ms = self->options.group_commit_ms},
+    };
     raft_time_lead(self);
     self->role = RAFT_LEADER;
     self->leader = self->options.id;
-    self->pre_vote = false;
     self->term_start = self->log.last + 1;
-    self->peer_count = 0;
-    self->led_ms = self->now_ms;
-    self->space_told = false;
-    self->round = 0;
-    self->beat_commit = self->commit;
-    self->commit_lent = 0;
-    self->read_count = 0;
-    self->transfer_to = 0;
-    self->fetch_count = 0;
-    self->heartbeat_due_ms = self->now_ms + self->options.heartbeat_ms;
-    backlog_reset(&self->backlog);
-    self->thrifty = (thrifty_t){0};
-    self->group = (group_t){.wait_ms = self->options.group_commit_ms};
-    self->sample = (sample_t){0};
-    self->commit_ms = self->now_ms;
     peers_sync(self);
     if (leader_append(self, ENTRY_NOOP, NULL, NULL))
         become_follower(self, self->term, 0);
@@ -229,12 +238,7 @@ static void become_leader(raft_t *self) {
 
 void become_follower(raft_t *self, uint64_t term, uint64_t leader) {
     assert(term >= self->term);
-    if (self->role == RAFT_LEADER) {
-        reads_fail(self);
-        self->peer_count = 0;
-        self->transfer_to = 0;
-        self->fetch_count = 0;
-    }
+    role_end(self);
     if (leader != self->leader) {
         self->snapshot_given = false;
         self->snapshot_from = 0;
@@ -243,7 +247,6 @@ void become_follower(raft_t *self, uint64_t term, uint64_t leader) {
     if (term > self->term)
         term_begin(self, term, 0);
     self->role = RAFT_FOLLOWER;
-    self->pre_vote = false;
     self->leader = leader;
     election_timer_reset(self);
 }
@@ -253,13 +256,13 @@ void become_follower(raft_t *self, uint64_t term, uint64_t leader) {
 static void votes_tally(raft_t *self) {
     size_t voters = config_voters(log_config(&self->log));
     size_t full = 0, refused = 0;
-    for (size_t i = 0; i < self->vote_count; i++) {
-        bool voter = raft_voter(self, self->votes[i].id);
-        full += voter && self->votes[i].vote == VOTE_FULL;
-        refused += voter && self->votes[i].vote == VOTE_REFUSED;
+    for (size_t i = 0; i < self->standing.vote_count; i++) {
+        bool voter = raft_voter(self, self->standing.votes[i].id);
+        full += voter && self->standing.votes[i].vote == VOTE_FULL;
+        refused += voter && self->standing.votes[i].vote == VOTE_REFUSED;
     }
     if (full > voters / 2 || loss_unanimous(self)) {
-        if (self->pre_vote)
+        if (self->standing.pre_vote)
             campaign(self, false);
         else
             become_leader(self);
@@ -272,27 +275,28 @@ static void vote_record(raft_t *self, uint64_t id, vote_t vote) {
     if (self->role != RAFT_CANDIDATE || !config_member(log_electorate(&self->log), id))
         return;
     size_t at = 0;
-    while (at < self->vote_count && self->votes[at].id != id)
+    while (at < self->standing.vote_count && self->standing.votes[at].id != id)
         at++;
     /* A refused pre-vote is not final: it may answer an earlier round, or a copy of this node. */
-    if (at < self->vote_count && !(self->pre_vote && self->votes[at].vote == VOTE_REFUSED))
+    if (at < self->standing.vote_count &&
+        !(self->standing.pre_vote && self->standing.votes[at].vote == VOTE_REFUSED))
         return;
     bool were_weak = votes_weak(self);
-    self->vote_count += at == self->vote_count;
-    self->votes[at].id = id;
-    self->votes[at].vote = vote;
+    self->standing.vote_count += at == self->standing.vote_count;
+    self->standing.votes[at].id = id;
+    self->standing.votes[at].vote = vote;
     if (!were_weak && votes_weak(self))
         electorate_ask(self, false);
     votes_tally(self);
 }
 
 void handle_pre_vote_result(raft_t *self, const message_t *message) {
-    if (self->pre_vote && message->term == self->term + message->vote_result.granted)
+    if (self->standing.pre_vote && message->term == self->term + message->vote_result.granted)
         vote_record(self, message->from, vote_of(message));
 }
 
 void handle_vote_result(raft_t *self, const message_t *message) {
-    if (!self->pre_vote)
+    if (!self->standing.pre_vote)
         vote_record(self, message->from, vote_of(message));
 }
 
@@ -307,7 +311,8 @@ bool election_log_fresh(const raft_t *self, const message_vote_t *vote) {
 /* Two followers that lost their leader at the same moment would split the vote. While this node
  * stands itself, it lets only a longer log or, with equal ones, a greater id go before it. */
 static bool pre_vote_rival(const raft_t *self, const message_t *message) {
-    return self->pre_vote && self->now_ms - self->stood_ms < 2 * self->options.heartbeat_ms &&
+    return self->standing.pre_vote &&
+           self->now_ms - self->standing.since_ms < 2 * self->options.heartbeat_ms &&
            message->from < self->options.id && message->vote.last_index == self->log.last &&
            message->vote.last_term == log_term(&self->log, self->log.last);
 }

@@ -225,6 +225,43 @@ typedef struct raft_seen {
     bool any;
 } raft_seen_t;
 
+/* Made for each round of pre-votes or votes. It is all zeros in the other roles. */
+typedef struct candidate_state {
+    bool pre_vote;     /* it gathers pre-votes */
+    bool transfer;     /* the old leader asked it to stand */
+    uint64_t since_ms; /* when the candidacy began */
+    uint64_t round_ms; /* until when it waits for the votes of its term */
+    struct {
+        uint64_t id;
+        vote_t vote;
+    } votes[LIMIT_MEMBERS];
+    size_t vote_count;
+} candidate_state_t;
+
+/* Made when this node is elected. It is all zeros in the other roles. */
+typedef struct leader_state {
+    uint64_t since_ms; /* when it began to lead */
+    bool space_told;   /* that writes are refused for want of space */
+    progress_t peers[RAFT_PROGRESS_MAX];
+    size_t peer_count;
+    uint64_t heartbeat_due_ms;
+    uint64_t beat_commit; /* the commit index at the last heartbeat */
+    uint64_t commit_ms;   /* when the commit index last rose, or no entry waited */
+    uint64_t commit_lent; /* the greatest that commit_for gave in this term */
+    uint64_t round;
+    pending_read_t *reads;
+    size_t read_count, read_capacity;
+    uint64_t transfer_to; /* 0: none */
+    uint64_t transfer_deadline_ms;
+    bool transfer_sent;
+    backlog_t backlog;
+    thrifty_t thrifty;
+    group_t group;
+    sample_t sample;
+    uint64_t time_limit_ms; /* the cluster time stops there */
+    uint64_t time_commit;   /* the commit index at the last tick */
+} leader_state_t;
+
 struct raft {
     raft_options_t options;
     uint64_t random;
@@ -233,8 +270,6 @@ struct raft {
     uint64_t time_term;                /* whose leader told it; 0: none did */
     uint64_t time_led_ms, time_led_at_ms; /* the latest time that a leader had, and when */
     bool time_lost;                       /* as in raft_boot_t */
-    uint64_t time_limit_ms;               /* a leader's time stops there */
-    uint64_t time_commit;                 /* its commit index at the last tick */
 
     uint64_t term, vote;
     raft_role_t role; /* follower, candidate or leader; a learner is a follower here */
@@ -251,10 +286,6 @@ struct raft {
     bool no_space;
 
     /* elections */
-    bool pre_vote;        /* a candidate that gathers pre-votes */
-    bool transfer_vote;   /* a candidate that the old leader asked to stand */
-    uint64_t stood_ms;    /* when the candidacy began */
-    uint64_t round_ms;    /* until when a candidate waits for the votes of its term */
     uint64_t deadline_ms; /* election timeout */
     uint64_t contact_ms;  /* when the leader was last heard of */
     uint64_t called_ms;   /* when somebody with an older log last asked for a vote; 0: nobody did */
@@ -264,11 +295,6 @@ struct raft {
     bool reserve_left;    /* as raft_reserve says */
     bool leader_no_space; /* the leader refuses writes */
     bool yielded;         /* this node, which could not serve, let its turn to stand pass */
-    struct {
-        uint64_t id;
-        vote_t vote;
-    } votes[LIMIT_MEMBERS];
-    size_t vote_count;
     raft_refusal_t refusals[LIMIT_MEMBERS]; /* the last one for each candidate */
     uint32_t refusals_new;                  /* a bit for each that was not reported yet */
 
@@ -287,26 +313,12 @@ struct raft {
     uint64_t snapshot_given_ms;
     bool snapshot_given;
 
-    /* leader */
-    uint64_t term_start; /* index of the own-term no-op */
-    uint64_t led_ms;     /* when it began to lead */
-    bool space_told;     /* that writes are refused for want of space */
-    progress_t peers[RAFT_PROGRESS_MAX];
-    size_t peer_count;
-    uint64_t heartbeat_due_ms;
-    uint64_t beat_commit; /* the commit index at the last heartbeat */
-    uint64_t commit_ms;   /* when the commit index last rose, or no entry waited */
-    uint64_t commit_lent; /* the greatest that commit_for gave in this term */
-    uint64_t round;
-    pending_read_t *reads;
-    size_t read_count, read_capacity;
-    uint64_t transfer_to; /* 0: none */
-    uint64_t transfer_deadline_ms;
-    bool transfer_sent;
-    backlog_t backlog;
-    thrifty_t thrifty;
-    group_t group;
-    sample_t sample;
+    /* The roles. These are no union, because any message may arrive in any role. */
+    candidate_state_t standing;
+    leader_state_t leading;
+    /* The index of the no-op of the last term that this node led; 0: it has not led. It outlives
+     * the role, because a former leader lets others stand first. */
+    uint64_t term_start;
 
     /* gathered for the next ready */
     messages_t outbox;
@@ -330,8 +342,8 @@ struct raft {
 
 /* The last entry that may be written and sent now. Any later ones wait for a group commit. */
 static inline uint64_t raft_released(const raft_t *self) {
-    return self->role == RAFT_LEADER && group_waits(&self->group) ? self->log.offered
-                                                                  : self->log.last;
+    bool waits = self->role == RAFT_LEADER && group_waits(&self->leading.group);
+    return waits ? self->log.offered : self->log.last;
 }
 
 /* raft.c */
@@ -410,7 +422,6 @@ uint64_t commit_for(const raft_t *self, const progress_t *peer);
 uint64_t quorum_value(const raft_t *self, uint64_t own, uint64_t (*value)(const progress_t *),
                       uint64_t sure);
 uint64_t round_of(const progress_t *peer); /* such a value */
-void backlog_reset(backlog_t *self);
 void backlog_add(backlog_t *self, uint64_t index, uint64_t bytes);
 void backlog_commit(backlog_t *self, uint64_t index);
 uint64_t backlog_bytes(const backlog_t *self);

@@ -45,15 +45,16 @@ typedef bool peer_test_fn(const raft_t *self, const progress_t *peer);
 /* Whether the active voters that pass `test` are a quorum without this node. */
 static bool others_are_quorum(const raft_t *self, peer_test_fn *test) {
     size_t count = 0;
-    for (size_t i = 0; i < self->peer_count; i++)
-        count += peer_active(self, &self->peers[i]) && test(self, &self->peers[i]);
+    for (size_t i = 0; i < self->leading.peer_count; i++)
+        count += peer_active(self, &self->leading.peers[i]) && test(self, &self->leading.peers[i]);
     return count > config_voters(log_config(&self->log)) / 2;
 }
 
 /* A peer that waits for entries from this node's disk is not to blame for lacking the sample, as
  * long as some other voter has it. */
 static bool keeps_up(const raft_t *self, const progress_t *peer) {
-    return peer->match >= self->sample.index || peer->fetching || peer->state == PROGRESS_SNAPSHOT;
+    return peer->match >= self->leading.sample.index || peer->fetching ||
+           peer->state == PROGRESS_SNAPSHOT;
 }
 
 static uint64_t undelivered_ms(const raft_t *self) {
@@ -65,7 +66,7 @@ static uint64_t undelivered_ms(const raft_t *self) {
 static bool waits_for_leader(const raft_t *self, const progress_t *peer) {
     if (peer->match > self->commit && peer->match >= self->term_start)
         return true;
-    uint64_t since_ms = MAX_OF(peer->busy_ms, self->commit_ms);
+    uint64_t since_ms = MAX_OF(peer->busy_ms, self->leading.commit_ms);
     uint64_t bytes = peer->inflight_count ? peer->inflight[peer->inflight_head].bytes : 0;
     return peer->state != PROGRESS_SNAPSHOT &&
            self->now_ms - since_ms > undelivered_ms(self) + bytes / LINK_MIN_BYTES_PER_MS;
@@ -89,8 +90,8 @@ static bool better(const raft_t *self, const progress_t *a, const progress_t *b,
 
 const progress_t *leadership_target(const raft_t *self, uint64_t index, bool rotate) {
     const progress_t *best = NULL;
-    for (size_t i = 0; i < self->peer_count; i++) {
-        const progress_t *peer = &self->peers[i];
+    for (size_t i = 0; i < self->leading.peer_count; i++) {
+        const progress_t *peer = &self->leading.peers[i];
         if (peer_active(self, peer) && peer->match >= index &&
             (!best || better(self, peer, best, rotate)))
             best = peer;
@@ -106,13 +107,13 @@ static uint64_t disk_wait_ms(const raft_t *self) {
 }
 
 static bool disk_lags_others(const raft_t *self) {
-    uint64_t others_ms = self->sample.others_ms;
+    uint64_t others_ms = self->leading.sample.others_ms;
     return disk_wait_ms(self) >= SLOW_FACTOR * MAX_OF(others_ms, OTHERS_MIN_MS);
 }
 
 /* The interval is short enough to reach SLOW_SCORE within one election timeout. */
 static bool stall_needs_sample(const raft_t *self) {
-    const sample_t *sample = &self->sample;
+    const sample_t *sample = &self->leading.sample;
     uint64_t timeout_ms = self->options.election_timeout_ms;
     return disk_wait_ms(self) >= timeout_ms / 2 && disk_lags_others(self) &&
            sample->state != SAMPLE_SENT && sample->score < SLOW_SCORE &&
@@ -124,17 +125,18 @@ static bool has_new_entry(const raft_t *self) {
 }
 
 bool leadership_wants_sample(const raft_t *self) {
-    return stall_needs_sample(self) && !has_new_entry(self) && !self->transfer_to &&
+    return stall_needs_sample(self) && !has_new_entry(self) && !self->leading.transfer_to &&
            others_are_active(self);
 }
 
 static bool sample_is_due(const raft_t *self) {
-    return has_new_entry(self) && self->sample.state != SAMPLE_SENT &&
-           (self->now_ms - self->sample.begun_ms >= RAFT_RACE_MS || stall_needs_sample(self));
+    return has_new_entry(self) && self->leading.sample.state != SAMPLE_SENT &&
+           (self->now_ms - self->leading.sample.begun_ms >= RAFT_RACE_MS ||
+            stall_needs_sample(self));
 }
 
 void leadership_measure(raft_t *self) {
-    sample_t *sample = &self->sample;
+    sample_t *sample = &self->leading.sample;
     if (sample->state == SAMPLE_SENT) {
         sample->others_ms = self->now_ms - sample->begun_ms;
         if (others_are_quorum(self, keeps_up) && leadership_target(self, sample->index, false))
@@ -152,7 +154,7 @@ void leadership_measure(raft_t *self) {
 
 /* Ends the sample if the others have won it. */
 static bool sample_lose(raft_t *self) {
-    sample_t *sample = &self->sample;
+    sample_t *sample = &self->leading.sample;
     if (sample->state != SAMPLE_ACKNOWLEDGED || self->log.durable >= sample->index ||
         !disk_lags_others(self))
         return false;
@@ -172,14 +174,14 @@ static bool has_quorum(const raft_t *self) {
  * their clients, so they must not find this node leading. Other voters replace it long before. */
 static bool was_paused(const raft_t *self) {
     return log_config(&self->log)->count > 1 &&
-           self->now_ms > self->heartbeat_due_ms + RAFT_STILL_MS;
+           self->now_ms > self->leading.heartbeat_due_ms + RAFT_STILL_MS;
 }
 
 /* Sending a snapshot slows a disk down, and each new leader would start it again. */
 static bool sends_snapshot(const raft_t *self) {
-    for (size_t i = 0; i < self->peer_count; i++)
-        if (self->peers[i].state == PROGRESS_SNAPSHOT &&
-            self->now_ms - self->peers[i].heard_ms < self->options.election_timeout_ms)
+    for (size_t i = 0; i < self->leading.peer_count; i++)
+        if (self->leading.peers[i].state == PROGRESS_SNAPSHOT &&
+            self->now_ms - self->leading.peers[i].heard_ms < self->options.election_timeout_ms)
             return true;
     return false;
 }
@@ -188,9 +190,9 @@ static bool sends_snapshot(const raft_t *self) {
  * it has space, which release 0.1.0 does not. */
 static step_down_t transfer_for(raft_t *self, raft_step_down_t reason, uint64_t index) {
     const progress_t *target = leadership_target(self, index, false);
-    if (self->transfer_to || !target || !target->levels || target->no_space)
+    if (self->leading.transfer_to || !target || !target->levels || target->no_space)
         return (step_down_t){0};
-    self->sample.score = 0; /* if the transfer fails, writes are not held up again soon */
+    self->leading.sample.score = 0; /* if the transfer fails, writes are not held up again soon */
     return (step_down_t){reason, target->id};
 }
 
@@ -202,20 +204,21 @@ step_down_t leadership_judge(raft_t *self) {
         return (step_down_t){RAFT_STEP_DOWN_NO_QUORUM, 0};
 
     bool stalled = disk_wait_ms(self) > timeout_ms;
-    if (self->commit == self->log.last || self->commit != self->beat_commit)
-        self->commit_ms = self->now_ms;
-    if (self->now_ms - self->commit_ms > undelivered_ms(self) &&
+    if (self->commit == self->log.last || self->commit != self->leading.beat_commit)
+        self->leading.commit_ms = self->now_ms;
+    if (self->now_ms - self->leading.commit_ms > undelivered_ms(self) &&
         others_are_quorum(self, waits_for_leader))
         return (step_down_t){stalled ? RAFT_STEP_DOWN_SLOW_DISK : RAFT_STEP_DOWN_UNDELIVERED, 0};
 
-    bool lost = sample_lose(self), slow = self->sample.score == SLOW_SCORE;
+    bool lost = sample_lose(self), slow = self->leading.sample.score == SLOW_SCORE;
     if (slow && stalled)
         return (step_down_t){RAFT_STEP_DOWN_SLOW_DISK, 0};
     if (slow && lost && !sends_snapshot(self))
-        return transfer_for(self, RAFT_STEP_DOWN_SLOW_DISK, self->sample.index);
+        return transfer_for(self, RAFT_STEP_DOWN_SLOW_DISK, self->leading.sample.index);
 
     /* The delay keeps nodes whose space comes and goes from passing leadership around. */
-    if (self->no_space && !space_lacks(self) && self->now_ms - self->led_ms >= timeout_ms / 2)
+    if (self->no_space && !space_lacks(self) &&
+        self->now_ms - self->leading.since_ms >= timeout_ms / 2)
         return transfer_for(self, RAFT_STEP_DOWN_FULL_DISK, 0);
     return (step_down_t){0};
 }

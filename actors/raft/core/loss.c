@@ -148,9 +148,10 @@ bool loss_unanimous(const raft_t *self) {
     assert(self->role == RAFT_CANDIDATE);
     size_t voters = config_voters(log_config(&self->log));
     size_t not_refused = 0, lacking = 0;
-    for (size_t i = 0; i < self->vote_count; i++) {
-        not_refused += self->votes[i].vote != VOTE_REFUSED;
-        lacking += self->votes[i].vote == VOTE_LACKING && raft_voter(self, self->votes[i].id);
+    for (size_t i = 0; i < self->standing.vote_count; i++) {
+        not_refused += self->standing.votes[i].vote != VOTE_REFUSED;
+        lacking += self->standing.votes[i].vote == VOTE_LACKING &&
+                   raft_voter(self, self->standing.votes[i].id);
     }
     return not_refused == log_electorate(&self->log)->count && lacking <= voters / 2;
 }

@@ -20,7 +20,7 @@
 
 static int change_allowed(const raft_t *self) {
     if (self->commit < self->term_start || log_config(&self->log)->index > self->commit ||
-        self->transfer_to)
+        self->leading.transfer_to)
         return DRAX_EPENDING;
     return 0;
 }
@@ -416,13 +416,13 @@ void membership_tick(raft_t *self) {
     if (!raft_voter(self, self->options.id) && self->commit >= self->term_start)
         (void) raft_transfer(self, 0);
     uint64_t ready = 0;
-    for (size_t i = 0; i < self->peer_count; i++) {
-        progress_t *peer = &self->peers[i];
+    for (size_t i = 0; i < self->leading.peer_count; i++) {
+        progress_t *peer = &self->leading.peers[i];
         const member_t *member = config_member(config, peer->id);
         if (!member || member->role != MEMBER_LEARNER || peer->rtt.number)
             continue;
         peer->caught_rounds = keeps_up(self, peer) ? peer->caught_rounds + 1 : 0;
-        peer->caught_target = self->beat_commit;
+        peer->caught_target = self->leading.beat_commit;
         if (peer->caught_rounds >= RAFT_PROMOTE_ROUNDS && ready == 0)
             ready = peer->id;
     }

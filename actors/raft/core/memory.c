@@ -20,7 +20,7 @@ uint64_t memory_cache_bytes(const raft_t *self) {
 }
 
 uint64_t memory_inflight_bytes(const raft_t *self) {
-    return share(self, 4 * MAX_OF(self->peer_count, 1u), LIMIT_INFLIGHT_BYTES);
+    return share(self, 4 * MAX_OF(self->leading.peer_count, 1u), LIMIT_INFLIGHT_BYTES);
 }
 
 /* Followers can commit entries that the leader's own disk has not written yet, so the uncommitted

@@ -99,7 +99,7 @@ bool peer_active(const raft_t *self, const progress_t *peer) {
 
 size_t peers_active(const raft_t *self) {
     size_t count = 0;
-    for (size_t i = 0; i < self->peer_count; i++)
-        count += peer_active(self, &self->peers[i]);
+    for (size_t i = 0; i < self->leading.peer_count; i++)
+        count += peer_active(self, &self->leading.peers[i]);
     return count;
 }

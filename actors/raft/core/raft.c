@@ -125,7 +125,7 @@ void raft_destroy(raft_t **self_p) {
     free(self->ready_messages.items);
     free(self->held);
     free(self->writes);
-    free(self->reads);
+    free(self->leading.reads);
     free(self->reads_safe.items);
     free(self->reads_failed.items);
     free(self->ready_reads.items);
@@ -176,14 +176,14 @@ uint64_t raft_deadline_ms(const raft_t *self) {
         return self->now_ms; /* the next ready has more to write */
     if (self->role != RAFT_LEADER)
         return self->deadline_ms;
-    uint64_t at = MIN_OF(thrifty_deadline_ms(self), self->heartbeat_due_ms);
-    return group_waits(&self->group) ? MIN_OF(at, self->group.until_ms) : at;
+    uint64_t at = MIN_OF(thrifty_deadline_ms(self), self->leading.heartbeat_due_ms);
+    return group_waits(&self->leading.group) ? MIN_OF(at, self->leading.group.until_ms) : at;
 }
 
 uint64_t raft_time_ms(const raft_t *self) {
     uint64_t time_ms = self->time_base_ms + (self->now_ms - self->time_at_ms);
-    if (self->role == RAFT_LEADER && time_ms > self->time_limit_ms)
-        time_ms = self->time_limit_ms;
+    if (self->role == RAFT_LEADER && time_ms > self->leading.time_limit_ms)
+        time_ms = self->leading.time_limit_ms;
     if (time_ms > RAFT_NUMBER_MAX) /* learned from who told a time near it */
         time_ms = RAFT_NUMBER_MAX;
     return time_ms > self->log.last_time_ms ? time_ms : self->log.last_time_ms;
@@ -222,8 +222,8 @@ void raft_time_lead(raft_t *self) {
         self->time_led_ms = self->log.last_time_ms;
         self->time_led_at_ms = self->now_ms;
     }
-    self->time_limit_ms = self->time_led_ms + RAFT_TIME_GAP_MS;
-    self->time_commit = UINT64_MAX; /* an election counts as progress */
+    self->leading.time_limit_ms = self->time_led_ms + RAFT_TIME_GAP_MS;
+    self->leading.time_commit = UINT64_MAX; /* an election counts as progress */
     raft_time_advance(self);
 }
 
@@ -232,12 +232,13 @@ void raft_time_lead(raft_t *self) {
  * stops RAFT_TIME_GAP_MS after the last tick at which the cluster made progress. */
 void raft_time_advance(raft_t *self) {
     uint64_t time_ms = self->time_led_ms + (self->now_ms - self->time_led_at_ms);
-    self->time_base_ms = time_ms < self->time_limit_ms ? time_ms : self->time_limit_ms;
+    self->time_base_ms =
+        time_ms < self->leading.time_limit_ms ? time_ms : self->leading.time_limit_ms;
     self->time_at_ms = self->time_led_at_ms = self->now_ms;
     self->time_base_ms = self->time_led_ms = raft_time_ms(self); /* not before the last entry */
-    if (self->commit == self->log.last || self->commit != self->time_commit)
-        self->time_limit_ms = self->time_led_ms + RAFT_TIME_GAP_MS;
-    self->time_commit = self->commit;
+    if (self->commit == self->log.last || self->commit != self->leading.time_commit)
+        self->leading.time_limit_ms = self->time_led_ms + RAFT_TIME_GAP_MS;
+    self->leading.time_commit = self->commit;
 }
 
 /* splitmix64: small, and every seed is a good one. */

@@ -21,20 +21,21 @@
 #include "actors/raft/core/internal.h"
 
 static int read_add(raft_t *self, uint64_t from, uint64_t boot, uint64_t read_id) {
-    for (size_t i = self->read_count; i-- > 0 && self->reads[i].round == 0;) {
-        pending_read_t *read = &self->reads[i];
+    for (size_t i = self->leading.read_count; i-- > 0 && self->leading.reads[i].round == 0;) {
+        pending_read_t *read = &self->leading.reads[i];
         if (read->from != from || read->boot != boot)
             continue;
         if (read_id > read->read_id)
             read->read_id = read_id; /* a later read stands for those before it */
         return 0;
     }
-    if (self->read_count == LIMIT_READS_PENDING)
+    if (self->leading.read_count == LIMIT_READS_PENDING)
         return DRAX_EAGAIN;
-    int rc = array_reserve((void **) &self->reads, &self->read_capacity, self->read_count + 1,
-                           sizeof *self->reads);
+    int rc = array_reserve((void **) &self->leading.reads, &self->leading.read_capacity,
+                           self->leading.read_count + 1, sizeof *self->leading.reads);
     if (rc == 0)
-        self->reads[self->read_count++] = (pending_read_t){from, boot, read_id, 0, 0};
+        self->leading.reads[self->leading.read_count++] =
+            (pending_read_t){from, boot, read_id, 0, 0};
     return rc;
 }
 
@@ -62,27 +63,29 @@ static bool question_suffices(const raft_t *self, uint64_t from) {
 
 static void round_send(raft_t *self) {
     bool few = thrifty_round_begin(self);
-    for (size_t i = 0; i < self->peer_count; i++) {
-        progress_t *peer = &self->peers[i];
+    for (size_t i = 0; i < self->leading.peer_count; i++) {
+        progress_t *peer = &self->leading.peers[i];
         if (!few || (peer->prompt && raft_voter(self, peer->id)))
             heartbeat_send(self, peer);
     }
 }
 
 void reads_flush(raft_t *self) {
-    bool waiting = self->read_count && self->reads[self->read_count - 1].round == 0;
+    bool waiting =
+        self->leading.read_count && self->leading.reads[self->leading.read_count - 1].round == 0;
     if (waiting && self->commit >= self->term_start) {
         uint64_t index = commit_reportable(self);
         bool asks = false;
-        index = index > self->commit_lent ? index : self->commit_lent;
-        self->round++;
-        for (size_t i = self->read_count; i-- > 0 && self->reads[i].round == 0;) {
-            self->reads[i].round = self->round;
-            self->reads[i].index = index;
-            progress_t *peer = self->reads[i].from ? peer_find(self, self->reads[i].from) : NULL;
+        index = index > self->leading.commit_lent ? index : self->leading.commit_lent;
+        self->leading.round++;
+        for (size_t i = self->leading.read_count; i-- > 0 && self->leading.reads[i].round == 0;) {
+            self->leading.reads[i].round = self->leading.round;
+            self->leading.reads[i].index = index;
+            progress_t *peer =
+                self->leading.reads[i].from ? peer_find(self, self->leading.reads[i].from) : NULL;
             if (peer && peer->next <= index)
                 peer_commit_want(peer, index); /* it answers only once it has applied so far */
-            asks = asks || !question_suffices(self, self->reads[i].from);
+            asks = asks || !question_suffices(self, self->leading.reads[i].from);
         }
         if (asks)
             round_send(self);
@@ -108,32 +111,33 @@ static void read_answer(raft_t *self, const pending_read_t *read) {
 static bool read_safe(const raft_t *self, const pending_read_t *read, uint64_t round) {
     if (read->from == 0)
         return read->round <= round && read->index <= commit_reportable(self);
-    return read->round <= quorum_value(self, self->round, round_of, read->from) &&
+    return read->round <= quorum_value(self, self->leading.round, round_of, read->from) &&
            read->index <= self->commit;
 }
 
 void reads_release(raft_t *self) {
-    if (self->read_count == 0)
+    if (self->leading.read_count == 0)
         return;
-    uint64_t round = quorum_value(self, self->round, round_of, 0);
+    uint64_t round = quorum_value(self, self->leading.round, round_of, 0);
     size_t at = 0, kept = 0;
-    for (; at < self->read_count && self->reads[at].round; at++)
-        if (read_safe(self, &self->reads[at], round))
-            read_answer(self, &self->reads[at]);
+    for (; at < self->leading.read_count && self->leading.reads[at].round; at++)
+        if (read_safe(self, &self->leading.reads[at], round))
+            read_answer(self, &self->leading.reads[at]);
         else
-            self->reads[kept++] = self->reads[at];
+            self->leading.reads[kept++] = self->leading.reads[at];
     if (kept == at)
         return;
-    memmove(self->reads + kept, self->reads + at, (self->read_count - at) * sizeof *self->reads);
-    self->read_count -= at - kept;
+    memmove(self->leading.reads + kept, self->leading.reads + at,
+            (self->leading.read_count - at) * sizeof *self->leading.reads);
+    self->leading.read_count -= at - kept;
 }
 
 void reads_fail(raft_t *self) {
-    for (size_t i = 0; i < self->read_count; i++)
-        if (self->reads[i].from == 0)
-            (void) read_states_push(&self->reads_failed, self->reads[i].boot,
-                                    self->reads[i].read_id, 0);
-    self->read_count = 0;
+    for (size_t i = 0; i < self->leading.read_count; i++)
+        if (self->leading.reads[i].from == 0)
+            (void) read_states_push(&self->reads_failed, self->leading.reads[i].boot,
+                                    self->leading.reads[i].read_id, 0);
+    self->leading.read_count = 0;
 }
 
 void handle_read_index_result(raft_t *self, const message_t *message) {

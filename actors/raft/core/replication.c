@@ -22,13 +22,13 @@ static void leaving_drop(raft_t *self);
 static void offer_send(raft_t *self, progress_t *peer);
 
 void leader_flush(raft_t *self) {
-    if (self->transfer_to)
-        group_hurry(&self->group);
-    group_turn(&self->group, commit_reportable(self), self->now_ms);
+    if (self->leading.transfer_to)
+        group_hurry(&self->leading.group);
+    group_turn(&self->leading.group, commit_reportable(self), self->now_ms);
     leadership_measure(self);
     thrifty_turn(self);
-    for (size_t i = 0; i < self->peer_count; i++)
-        peer_flush(self, &self->peers[i]);
+    for (size_t i = 0; i < self->leading.peer_count; i++)
+        peer_flush(self, &self->leading.peers[i]);
     leaving_drop(self);
 }
 
@@ -40,8 +40,8 @@ int leader_refuses(const raft_t *self, const payload_t *payload) {
     bool lacks = space_lacks(self);
     if (lacks && !self->reserve_left)
         return DRAX_ENOSPC;
-    if ((self->no_space && !lacks) || self->transfer_to ||
-        memory_full(self, backlog_bytes(&self->backlog)))
+    if ((self->no_space && !lacks) || self->leading.transfer_to ||
+        memory_full(self, backlog_bytes(&self->leading.backlog)))
         return DRAX_EAGAIN;
     return 0;
 }
@@ -86,8 +86,8 @@ int leader_append(raft_t *self, entry_kind_t kind, payload_t *payload, config_t 
                      payload_ref(payload), config};
     if (config)
         config->index = entry.index;
-    backlog_add(&self->backlog, entry.index, entry_size(&entry));
-    group_add(&self->group, entry.index, entry_writes(self, &entry));
+    backlog_add(&self->leading.backlog, entry.index, entry_size(&entry));
+    group_add(&self->leading.group, entry.index, entry_writes(self, &entry));
     log_append(&self->log, &entry);
     if (config)
         peers_sync(self);
@@ -97,15 +97,15 @@ int leader_append(raft_t *self, entry_kind_t kind, payload_t *payload, config_t 
 /* ---- peers ---- */
 
 const progress_t *peer_get(const raft_t *self, uint64_t id) {
-    for (size_t i = 0; i < self->peer_count; i++)
-        if (self->peers[i].id == id)
-            return &self->peers[i];
+    for (size_t i = 0; i < self->leading.peer_count; i++)
+        if (self->leading.peers[i].id == id)
+            return &self->leading.peers[i];
     return NULL;
 }
 
 progress_t *peer_find(raft_t *self, uint64_t id) {
     const progress_t *peer = peer_get(self, id);
-    return peer ? &self->peers[peer - self->peers] : NULL;
+    return peer ? &self->leading.peers[peer - self->leading.peers] : NULL;
 }
 
 void peer_commit_want(progress_t *peer, uint64_t index) {
@@ -125,8 +125,8 @@ bool peer_lacks_commit(const raft_t *self, const progress_t *peer) {
 
 void peers_sync(raft_t *self) {
     const config_t *config = log_config(&self->log);
-    for (size_t i = 0; i < self->peer_count; i++) {
-        progress_t *peer = &self->peers[i];
+    for (size_t i = 0; i < self->leading.peer_count; i++) {
+        progress_t *peer = &self->leading.peers[i];
         if (config_member(config, peer->id))
             peer->leaving = 0;
         else if (peer->leaving == 0)
@@ -136,23 +136,24 @@ void peers_sync(raft_t *self) {
         uint64_t id = config->members[i].id;
         if (id == self->options.id || peer_find(self, id))
             continue;
-        assert(self->peer_count < RAFT_PROGRESS_MAX);
-        progress_init(&self->peers[self->peer_count++], id, self->log.last + 1, self->now_ms);
+        assert(self->leading.peer_count < RAFT_PROGRESS_MAX);
+        progress_init(&self->leading.peers[self->leading.peer_count++], id, self->log.last + 1,
+                      self->now_ms);
     }
 }
 
 /* A removed peer is kept until it was told that its removal is committed, once. */
 static void leaving_drop(raft_t *self) {
     size_t kept = 0;
-    for (size_t i = 0; i < self->peer_count; i++) {
-        progress_t *peer = &self->peers[i];
+    for (size_t i = 0; i < self->leading.peer_count; i++) {
+        progress_t *peer = &self->leading.peers[i];
         if (peer->leaving && peer->leaving <= self->commit)
             continue;
         if (kept != i)
-            self->peers[kept] = *peer;
+            self->leading.peers[kept] = *peer;
         kept++;
     }
-    self->peer_count = kept;
+    self->leading.peer_count = kept;
 }
 
 /* ---- sending ---- */
@@ -164,8 +165,8 @@ static void append_send(raft_t *self, progress_t *peer, entries_t *entries) {
         bytes += entry_size(&entries->items[i]);
     uint64_t prev = peer->next - 1, last = prev + entries->count;
     uint64_t commit = entries->count ? self->commit : commit_to_send(self, peer);
-    if (commit > self->commit_lent)
-        self->commit_lent = commit;
+    if (commit > self->leading.commit_lent)
+        self->leading.commit_lent = commit;
     message_t message = message_make(self, MESSAGE_APPEND, peer->id);
     message.append.prev_index = prev;
     message.append.prev_term = log_term(&self->log, prev);
@@ -204,7 +205,7 @@ static void probe_send(raft_t *self, progress_t *peer) {
  * catches up under load only if a fetch brings more than that. */
 static uint64_t fetch_bytes(const raft_t *self, const progress_t *peer) {
     uint64_t room = memory_inflight_bytes(self) - peer->inflight_bytes;
-    return MAX_OF(MIN_OF(2 * backlog_bytes(&self->backlog), room), LIMIT_APPEND_BYTES);
+    return MAX_OF(MIN_OF(2 * backlog_bytes(&self->leading.backlog), room), LIMIT_APPEND_BYTES);
 }
 
 static void fetch_ask(raft_t *self, progress_t *peer) {
@@ -314,7 +315,7 @@ void heartbeat_send(raft_t *self, progress_t *peer) {
     }
     uint64_t commit = self->commit < peer->held ? self->commit : peer->held;
     message.heartbeat.commit = commit;
-    message.heartbeat.round = self->round;
+    message.heartbeat.round = self->leading.round;
     message.heartbeat.time_ms = raft_time_ms(self);
     message_send(self, &message);
     if (commit > peer->commit_sent)
@@ -322,8 +323,8 @@ void heartbeat_send(raft_t *self, progress_t *peer) {
 }
 
 void heartbeats_send(raft_t *self) {
-    for (size_t i = 0; i < self->peer_count; i++)
-        heartbeat_send(self, &self->peers[i]);
+    for (size_t i = 0; i < self->leading.peer_count; i++)
+        heartbeat_send(self, &self->leading.peers[i]);
 }
 
 void leader_tick(raft_t *self) {
@@ -333,23 +334,23 @@ void leader_tick(raft_t *self) {
     raft_time_advance(self);
     if (leadership_wants_sample(self))
         (void) leader_append(self, ENTRY_NOOP, NULL, NULL); /* without memory: at the next tick */
-    if (space_lacks(self) != self->space_told) {
-        self->space_told = !self->space_told;
+    if (space_lacks(self) != self->leading.space_told) {
+        self->leading.space_told = !self->leading.space_told;
         heartbeats_send(self);
     }
-    if (self->now_ms < self->heartbeat_due_ms)
+    if (self->now_ms < self->leading.heartbeat_due_ms)
         return;
-    self->heartbeat_due_ms = self->now_ms + self->options.heartbeat_ms;
-    self->transfer_sent = false; /* it may have been lost */
-    for (size_t i = 0; i < self->peer_count; i++)
-        if (self->peers[i].state == PROGRESS_SNAPSHOT)
-            self->peers[i].offered_ms = 0;
-    self->round++;
+    self->leading.heartbeat_due_ms = self->now_ms + self->options.heartbeat_ms;
+    self->leading.transfer_sent = false; /* it may have been lost */
+    for (size_t i = 0; i < self->leading.peer_count; i++)
+        if (self->leading.peers[i].state == PROGRESS_SNAPSHOT)
+            self->leading.peers[i].offered_ms = 0;
+    self->leading.round++;
     heartbeats_send(self);
     membership_tick(self);
-    for (size_t i = 0; i < self->peer_count; i++)
-        rtt_begin(&self->peers[i].rtt, self->round, self->now_ms);
-    self->beat_commit = self->commit;
+    for (size_t i = 0; i < self->leading.peer_count; i++)
+        rtt_begin(&self->leading.peers[i].rtt, self->leading.round, self->now_ms);
+    self->leading.beat_commit = self->commit;
 }
 
 /* Behind all that was sent: what has come by then is acknowledged, and what has not is refused. The
@@ -365,7 +366,7 @@ static void arrival_ask(raft_t *self, progress_t *peer) {
 
 void handle_heartbeat_result(raft_t *self, progress_t *peer, const message_t *message) {
     uint64_t round = message->heartbeat_result.round;
-    if (round > peer->round && round <= self->round) {
+    if (round > peer->round && round <= self->leading.round) {
         thrifty_round_answered(self, peer, round);
         peer->round = round;
     }

@@ -23,15 +23,16 @@ bool space_left(const raft_t *self, const progress_t *peer) {
 
 static bool majority_has_room(const raft_t *self) {
     size_t count = raft_voter(self, self->options.id) && !self->no_space;
-    for (size_t i = 0; i < self->peer_count; i++)
-        count += peer_active(self, &self->peers[i]) && space_left(self, &self->peers[i]);
+    for (size_t i = 0; i < self->leading.peer_count; i++)
+        count +=
+            peer_active(self, &self->leading.peers[i]) && space_left(self, &self->leading.peers[i]);
     return count > config_voters(log_config(&self->log)) / 2;
 }
 
 bool space_lacks(const raft_t *self) {
     bool full = self->no_space;
-    for (size_t i = 0; i < self->peer_count; i++)
-        full |= self->peers[i].no_space;
+    for (size_t i = 0; i < self->leading.peer_count; i++)
+        full |= self->leading.peers[i].no_space;
     return full && !majority_has_room(self);
 }
 

@@ -131,7 +131,7 @@ static bool term_accept(raft_t *self, const message_t *message) {
     }
     /* A refused candidate learns the term it should have stood in, and nothing of who leads there.
      * Terms grow by real votes alone, so two of them do not make each other ask again and again. */
-    bool outdated = self->pre_vote && message->kind == MESSAGE_PRE_VOTE_RESULT;
+    bool outdated = self->standing.pre_vote && message->kind == MESSAGE_PRE_VOTE_RESULT;
     become_follower(self, message->term, message_from_leader(message) ? message->from : 0);
     if (outdated)
         raft_election_hasten(self);

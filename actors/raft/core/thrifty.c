@@ -30,16 +30,16 @@
 #include "actors/raft/core/internal.h"
 
 static void race_begin(raft_t *self) {
-    thrifty_t *thrifty = &self->thrifty;
+    thrifty_t *thrifty = &self->leading.thrifty;
     thrifty->race = raft_released(self);
     thrifty->race_ms = self->now_ms + RAFT_RACE_MS;
     thrifty->arrived = 0;
-    for (size_t i = 0; i < self->peer_count; i++)
-        self->peers[i].place = 0;
+    for (size_t i = 0; i < self->leading.peer_count; i++)
+        self->leading.peers[i].place = 0;
 }
 
 void thrifty_turn(raft_t *self) {
-    thrifty_t *thrifty = &self->thrifty;
+    thrifty_t *thrifty = &self->leading.thrifty;
     uint64_t held = commit_reportable(self);
     bool late = thrifty->awaited > held && self->now_ms >= thrifty->hedge_ms;
     bool paused = self->now_ms < thrifty->paused_ms;
@@ -54,8 +54,8 @@ void thrifty_turn(raft_t *self) {
 }
 
 void thrifty_acknowledged(raft_t *self, progress_t *peer) {
-    if (self->thrifty.race && peer->place == 0 && peer->match >= self->thrifty.race)
-        peer->place = ++self->thrifty.arrived;
+    if (self->leading.thrifty.race && peer->place == 0 && peer->match >= self->leading.thrifty.race)
+        peer->place = ++self->leading.thrifty.arrived;
 }
 
 /* A peer that waits for an entry, because it has forwarded it, gets the entries in any case. */
@@ -77,8 +77,8 @@ static bool spare(const raft_t *self, const progress_t *peer) {
     if (self->commit >= raft_released(self))
         return true;
     size_t count = 0;
-    for (size_t i = 0; i < self->peer_count; i++) {
-        const progress_t *other = &self->peers[i];
+    for (size_t i = 0; i < self->leading.peer_count; i++) {
+        const progress_t *other = &self->leading.peers[i];
         count += other->state == PROGRESS_REPLICATE && raft_voter(self, other->id) &&
                  before(self, other, peer);
     }
@@ -86,10 +86,11 @@ static bool spare(const raft_t *self, const progress_t *peer) {
 }
 
 static bool entries_wait(const raft_t *self, const progress_t *peer) {
-    return self->options.thrifty && self->now_ms >= self->thrifty.paused_ms &&
-           peer->next > self->thrifty.race && peer->next > self->sample.index &&
-           self->transfer_to == 0 && peer->next + RAFT_THRIFTY_ENTRIES > raft_released(self) &&
-           raft_voter(self, peer->id) && raft_voter(self, self->options.id) && spare(self, peer);
+    return self->options.thrifty && self->now_ms >= self->leading.thrifty.paused_ms &&
+           peer->next > self->leading.thrifty.race && peer->next > self->leading.sample.index &&
+           self->leading.transfer_to == 0 &&
+           peer->next + RAFT_THRIFTY_ENTRIES > raft_released(self) && raft_voter(self, peer->id) &&
+           raft_voter(self, self->options.id) && spare(self, peer);
 }
 
 bool thrifty_waits(raft_t *self, progress_t *peer) {
@@ -113,21 +114,21 @@ static uint64_t prompt_of(const progress_t *peer) {
 }
 
 bool thrifty_round_begin(raft_t *self) {
-    thrifty_t *thrifty = &self->thrifty;
+    thrifty_t *thrifty = &self->leading.thrifty;
     if (!self->options.thrifty || self->now_ms < thrifty->round_paused_ms ||
         !quorum_value(self, true, prompt_of, 0))
         return false;
-    thrifty->spared_round = self->round;
+    thrifty->spared_round = self->leading.round;
     return true;
 }
 
 void thrifty_round_answered(raft_t *self, progress_t *peer, uint64_t round) {
-    peer->prompt = round > quorum_value(self, self->round, round_of, 0);
+    peer->prompt = round > quorum_value(self, self->leading.round, round_of, 0);
 }
 
 bool thrifty_round_late(raft_t *self) {
-    thrifty_t *thrifty = &self->thrifty;
-    uint64_t answered = quorum_value(self, self->round, round_of, 0);
+    thrifty_t *thrifty = &self->leading.thrifty;
+    uint64_t answered = quorum_value(self, self->leading.round, round_of, 0);
     if (thrifty->awaited_round <= answered) {
         thrifty->awaited_round = thrifty->spared_round > answered ? thrifty->spared_round : 0;
         thrifty->round_hedge_ms = self->now_ms + RAFT_HEDGE_MS;
@@ -142,16 +143,17 @@ bool thrifty_round_late(raft_t *self) {
 /* ---- both ---- */
 
 uint64_t thrifty_deadline_ms(const raft_t *self) {
-    uint64_t at = self->thrifty.awaited_round ? self->thrifty.round_hedge_ms : UINT64_MAX;
+    uint64_t at =
+        self->leading.thrifty.awaited_round ? self->leading.thrifty.round_hedge_ms : UINT64_MAX;
     bool entries = false;
-    for (size_t i = 0; i < self->peer_count; i++) {
-        const progress_t *peer = &self->peers[i];
+    for (size_t i = 0; i < self->leading.peer_count; i++) {
+        const progress_t *peer = &self->leading.peers[i];
         if (peer->due_ms == 0)
             continue;
         at = peer->due_ms < at ? peer->due_ms : at;
         entries |= peer->next <= raft_released(self);
     }
-    if (entries && self->thrifty.awaited && self->thrifty.hedge_ms < at)
-        at = self->thrifty.hedge_ms;
+    if (entries && self->leading.thrifty.awaited && self->leading.thrifty.hedge_ms < at)
+        at = self->leading.thrifty.hedge_ms;
     return at;
 }

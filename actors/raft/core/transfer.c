@@ -8,7 +8,7 @@
 
 /* The target has been told to start an election. A second target would split the vote. */
 static bool transfer_announced(const raft_t *self) {
-    return self->transfer_to && self->transfer_sent;
+    return self->leading.transfer_to && self->leading.transfer_sent;
 }
 
 int raft_transfer(raft_t *self, uint64_t id) {
@@ -19,11 +19,11 @@ int raft_transfer(raft_t *self, uint64_t id) {
     const progress_t *heir = id ? peer_get(self, id) : leadership_target(self, 0, false);
     if (!heir || !raft_voter(self, heir->id))
         return DRAX_ENOTFOUND;
-    if (self->transfer_to == heir->id)
+    if (self->leading.transfer_to == heir->id)
         return 0;
-    self->transfer_to = heir->id;
-    self->transfer_deadline_ms = self->now_ms + self->options.election_timeout_ms;
-    self->transfer_sent = false;
+    self->leading.transfer_to = heir->id;
+    self->leading.transfer_deadline_ms = self->now_ms + self->options.election_timeout_ms;
+    self->leading.transfer_sent = false;
     return 0;
 }
 
@@ -45,12 +45,12 @@ void raft_abdicate(raft_t *self) {
 }
 
 static void transfer_expire(raft_t *self) {
-    if (!self->transfer_to || self->now_ms < self->transfer_deadline_ms)
+    if (!self->leading.transfer_to || self->now_ms < self->leading.transfer_deadline_ms)
         return;
-    progress_t *heir = peer_find(self, self->transfer_to);
+    progress_t *heir = peer_find(self, self->leading.transfer_to);
     if (heir)
         heir->missed++;
-    self->transfer_to = 0;
+    self->leading.transfer_to = 0;
 }
 
 void transfer_tick(raft_t *self) {
@@ -68,12 +68,13 @@ void transfer_tick(raft_t *self) {
 }
 
 void transfer_flush(raft_t *self) {
-    progress_t *heir = self->transfer_to ? peer_find(self, self->transfer_to) : NULL;
-    if (!heir || heir->match != self->log.last || self->transfer_sent)
+    progress_t *heir =
+        self->leading.transfer_to ? peer_find(self, self->leading.transfer_to) : NULL;
+    if (!heir || heir->match != self->log.last || self->leading.transfer_sent)
         return;
     message_t message = message_make(self, MESSAGE_TIMEOUT_NOW, heir->id);
     message_send(self, &message);
-    self->transfer_sent = true;
+    self->leading.transfer_sent = true;
 }
 
 void handle_timeout_now(raft_t *self, const message_t *message) {
