@@ -17,7 +17,7 @@ static int entries_take(raft_t *self, message_append_t *append);
 void leader_heard(raft_t *self, uint64_t from) {
     if (self->role != RAFT_FOLLOWER || self->leader != from)
         become_follower(self, self->term, from);
-    self->contact_ms = self->now_ms;
+    self->following.contact_ms = self->now_ms;
     loss_leader_hear(self, 0);
     election_timer_reset(self);
 }
@@ -45,13 +45,13 @@ int handle_append(raft_t *self, message_t *message) {
     if (rc)
         return rc;
     last = known_equal(self, last);
-    if (last > self->verified)
-        self->verified = last;
-    self->ack_due = true;
+    if (last > self->replica.verified)
+        self->replica.verified = last;
+    self->replica.ack_due = true;
     if (carries) {
         follower_commit_learn(self, append->commit);
-    } else if (append->commit > self->lent) {
-        self->lent = append->commit < last ? append->commit : last;
+    } else if (append->commit > self->replica.lent) {
+        self->replica.lent = append->commit < last ? append->commit : last;
         follower_lent_settle(self);
     }
     return 0;
@@ -101,8 +101,9 @@ static void append_reject(raft_t *self, const message_t *message) {
 }
 
 message_ack_t follower_ack(const raft_t *self, uint64_t durable) {
-    uint64_t index = durable < self->verified ? durable : self->verified;
-    if (!self->ack_due || !self->leader || (index < self->verified && index <= self->acked))
+    uint64_t index = durable < self->replica.verified ? durable : self->replica.verified;
+    if (!self->replica.ack_due || !self->leader ||
+        (index < self->replica.verified && index <= self->replica.acked))
         return (message_ack_t){0};
     return (message_ack_t){self->leader, self->options.boot, self->term, index};
 }
@@ -114,21 +115,23 @@ void follower_flush(raft_t *self) {
     message_t answer = message_make(self, MESSAGE_APPEND_RESULT, ack.to);
     answer.append_result.index = ack.index;
     message_send(self, &answer);
-    self->acked = ack.index;
-    self->ack_due = ack.index < self->verified;
+    self->replica.acked = ack.index;
+    self->replica.ack_due = ack.index < self->replica.verified;
 }
 
 void follower_commit_learn(raft_t *self, uint64_t leader_commit) {
-    if (leader_commit > self->leader_commit)
-        self->leader_commit = leader_commit;
-    uint64_t commit = self->leader_commit < self->verified ? self->leader_commit : self->verified;
+    if (leader_commit > self->replica.leader_commit)
+        self->replica.leader_commit = leader_commit;
+    uint64_t commit = self->replica.leader_commit < self->replica.verified
+                          ? self->replica.leader_commit
+                          : self->replica.verified;
     if (commit > self->commit)
         raft_commit_to(self, commit);
 }
 
 void follower_lent_settle(raft_t *self) {
-    if (self->lent <= self->log.durable)
-        follower_commit_learn(self, self->lent);
+    if (self->replica.lent <= self->log.durable)
+        follower_commit_learn(self, self->replica.lent);
 }
 
 static void heartbeat_answer(raft_t *self, uint64_t to, uint64_t round) {
@@ -147,7 +150,7 @@ static void heartbeat_answer(raft_t *self, uint64_t to, uint64_t round) {
 void handle_heartbeat(raft_t *self, const message_t *message) {
     self->leader_levels = message->heartbeat.levels;
     self->leader_refused = message->heartbeat.refused_blocks;
-    self->leader_no_space = message->heartbeat.cluster_full;
+    self->following.cluster_full = message->heartbeat.cluster_full;
     raft_time_learn(self, message->heartbeat.time_ms);
     loss_leader_hear(self, message->heartbeat.commit);
     follower_commit_learn(self, message->heartbeat.commit);
@@ -185,15 +188,16 @@ void handle_snapshot_offer(raft_t *self, const message_t *message) {
         /* Not behind at all, only its answers were lost: say so, and entries will come. What a
          * snapshot includes is committed, and this log is the same up to there. */
         uint64_t verified = known_equal(self, index);
-        if (self->verified < verified)
-            self->verified = verified;
-        self->ack_due = true;
+        if (self->replica.verified < verified)
+            self->replica.verified = verified;
+        self->replica.ack_due = true;
         follower_commit_learn(self, verified);
         return;
     }
-    if (self->snapshot_given && self->now_ms - self->snapshot_given_ms < RAFT_SNAPSHOT_RETRY_MS)
+    if (self->following.snapshot_given &&
+        self->now_ms - self->following.snapshot_given_ms < RAFT_SNAPSHOT_RETRY_MS)
         return;
-    self->snapshot_given = true;
-    self->snapshot_given_ms = self->now_ms;
+    self->following.snapshot_given = true;
+    self->following.snapshot_given_ms = self->now_ms;
     self->snapshot_from = message->from;
 }

@@ -64,8 +64,9 @@ static uint64_t counted(const raft_t *self, uint64_t index) {
  * new membership counts otherwise. */
 uint64_t commit_reportable(const raft_t *self) {
     if (self->role != RAFT_LEADER)
-        return self->lent > self->commit && self->lent <= self->log.offered ? self->lent
-                                                                            : self->commit;
+        return self->replica.lent > self->commit && self->replica.lent <= self->log.offered
+                   ? self->replica.lent
+                   : self->commit;
     uint64_t index = counted(self, quorum_value(self, self->log.offered, match_of, 0));
     return index > self->commit_reported ? index : self->commit_reported;
 }

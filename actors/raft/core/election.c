@@ -91,24 +91,29 @@ bool election_eligible(const raft_t *self) {
 }
 
 bool election_in_lease(const raft_t *self) {
+    uint64_t silent_ms = self->now_ms - self->following.contact_ms;
     return self->role == RAFT_LEADER ||
-           (self->leader && self->now_ms - self->contact_ms < self->options.election_timeout_ms);
+           (self->leader && silent_ms < self->options.election_timeout_ms);
+}
+
+/* Begins to follow `leader`, or nobody if that is 0. */
+static void leader_follow(raft_t *self, uint64_t leader) {
+    self->leader = leader;
+    self->following = (follower_state_t){0};
+    self->snapshot_from = 0;
 }
 
 /* ---- standing ---- */
 
 static void candidate_begin(raft_t *self, bool pre_vote, bool transfer) {
     self->role = RAFT_CANDIDATE;
-    self->leader = 0;
-    self->leader_no_space = false;
+    leader_follow(self, 0);
     self->standing = (candidate_state_t){
         .pre_vote = pre_vote,
         .transfer = transfer,
         .since_ms = self->now_ms,
         .round_ms = UINT64_MAX, /* the round begins when the requests leave */
     };
-    self->snapshot_given = false;
-    self->snapshot_from = 0;
     election_timer_reset(self);
 }
 
@@ -175,11 +180,7 @@ static void term_begin(raft_t *self, uint64_t term, uint64_t vote) {
     self->term = term;
     self->vote = vote;
     self->hard_dirty = true;
-    self->verified = 0;
-    self->leader_commit = 0;
-    self->lent = 0;
-    self->acked = 0;
-    self->ack_due = false;
+    self->replica = (replica_state_t){0};
 }
 
 static void campaign(raft_t *self, bool transfer) {
@@ -239,15 +240,11 @@ static void become_leader(raft_t *self) {
 void become_follower(raft_t *self, uint64_t term, uint64_t leader) {
     assert(term >= self->term);
     role_end(self);
-    if (leader != self->leader) {
-        self->snapshot_given = false;
-        self->snapshot_from = 0;
-        self->leader_no_space = false;
-    }
+    if (leader != self->leader)
+        leader_follow(self, leader);
     if (term > self->term)
         term_begin(self, term, 0);
     self->role = RAFT_FOLLOWER;
-    self->leader = leader;
     election_timer_reset(self);
 }
 
@@ -440,7 +437,8 @@ void raft_peer_down(raft_t *self, uint64_t peer) {
     if (peer == 0 || peer != self->leader)
         return;
     /* Either end may close a silent connection, which must not cut a longer timeout short. */
-    if (election_in_lease(self) && self->now_ms - self->contact_ms >= RAFT_ELECTION_TIMEOUT_MS)
+    if (election_in_lease(self) &&
+        self->now_ms - self->following.contact_ms >= RAFT_ELECTION_TIMEOUT_MS)
         return;
     become_follower(self, self->term, 0);
     raft_election_hasten(self);

@@ -45,5 +45,5 @@ bool raft_refuses_leader(const raft_t *self, uint64_t leader, uint64_t term) {
 }
 
 bool raft_log_compared(const raft_t *self, uint64_t term) {
-    return term == self->term && self->verified;
+    return term == self->term && self->replica.verified;
 }

@@ -225,6 +225,24 @@ typedef struct raft_seen {
     bool any;
 } raft_seen_t;
 
+/* Made for each leader that this node follows. It is all zeros while it follows none. */
+typedef struct follower_state {
+    uint64_t contact_ms; /* when the leader was last heard of */
+    bool cluster_full;   /* the leader refuses writes */
+    bool snapshot_given;
+    uint64_t snapshot_given_ms;
+} follower_state_t;
+
+/* What a follower knows of the leader's log. It is made for each term, and outlives the role,
+ * because a node may return to the same leader after a failed pre-vote. */
+typedef struct replica_state {
+    uint64_t verified;      /* equal to the leader's log up to here */
+    uint64_t leader_commit; /* the greatest commit index the leader spoke of */
+    uint64_t lent; /* committed once this node has it durably; only an empty APPEND says so */
+    bool ack_due;
+    uint64_t acked;
+} replica_state_t;
+
 /* Made for each round of pre-votes or votes. It is all zeros in the other roles. */
 typedef struct candidate_state {
     bool pre_vote;     /* it gathers pre-votes */
@@ -283,17 +301,16 @@ struct raft {
     uint64_t write_seq, written_seq;
     pending_write_t *writes;
     size_t write_count, write_capacity;
+
+    /* what the actor has said about this node */
     bool no_space;
+    bool reserve_left; /* as raft_reserve says */
+    bool watched;      /* the leader is to tell of every commit at once */
+    uint64_t key_mark;
 
     /* elections */
     uint64_t deadline_ms; /* election timeout */
-    uint64_t contact_ms;  /* when the leader was last heard of */
     uint64_t called_ms;   /* when somebody with an older log last asked for a vote; 0: nobody did */
-    uint64_t leader_levels;
-    uint64_t key_mark;
-    uint64_t leader_refused; /* blocks of this node, as its last heartbeat said */
-    bool reserve_left;    /* as raft_reserve says */
-    bool leader_no_space; /* the leader refuses writes */
     bool yielded;         /* this node, which could not serve, let its turn to stand pass */
     raft_refusal_t refusals[LIMIT_MEMBERS]; /* the last one for each candidate */
     uint32_t refusals_new;                  /* a bit for each that was not reported yet */
@@ -303,22 +320,17 @@ struct raft {
         uint64_t leader, term;
     } fork; /* the last leader that contradicted this node; 0: none has */
 
-    /* follower */
-    uint64_t verified;      /* equal to the leader's log up to here */
-    uint64_t leader_commit; /* the greatest commit index the leader spoke of */
-    uint64_t lent; /* committed once this node has it durably; only an empty APPEND says so */
-    bool ack_due;
-    bool watched; /* the leader is to tell of every commit at once */
-    uint64_t acked;
-    uint64_t snapshot_given_ms;
-    bool snapshot_given;
-
     /* The roles. These are no union, because any message may arrive in any role. */
+    follower_state_t following;
+    replica_state_t replica;
     candidate_state_t standing;
     leader_state_t leading;
     /* The index of the no-op of the last term that this node led; 0: it has not led. It outlives
      * the role, because a former leader lets others stand first. */
     uint64_t term_start;
+    /* From the last heartbeat. They outlive its sender, until the next leader's first heartbeat. */
+    uint64_t leader_levels;
+    uint64_t leader_refused; /* blocks of this node */
 
     /* gathered for the next ready */
     messages_t outbox;

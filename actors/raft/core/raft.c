@@ -307,10 +307,10 @@ void raft_truncate(raft_t *self, uint64_t from) {
     for (size_t i = 0; i < self->write_count; i++)
         if (self->writes[i].last >= from)
             self->writes[i].last = from - 1;
-    if (self->verified >= from)
-        self->verified = from - 1;
-    if (self->acked >= from)
-        self->acked = from - 1;
+    if (self->replica.verified >= from)
+        self->replica.verified = from - 1;
+    if (self->replica.acked >= from)
+        self->replica.acked = from - 1;
 }
 
 void raft_commit_to(raft_t *self, uint64_t index) {
@@ -394,7 +394,7 @@ static void raft_check(const raft_t *self) {
     assert(log->runs[0].index == log->first - 1);
     assert(log->runs[log->run_count - 1].index <= log->last);
     assert(log->runs[log->run_count - 1].term <= self->term);
-    assert(self->verified <= log->last);
+    assert(self->replica.verified <= log->last);
     assert(self->role != RAFT_LEADER || self->leader == self->options.id);
     assert(self->written_seq <= self->write_seq);
 }
@@ -430,7 +430,7 @@ uint64_t raft_leader_levels(const raft_t *self) {
 }
 
 uint64_t raft_leader_commit(const raft_t *self) {
-    return self->leader_commit;
+    return self->replica.leader_commit;
 }
 
 uint64_t raft_commit_stored(const raft_t *self) {

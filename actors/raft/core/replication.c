@@ -53,7 +53,7 @@ int raft_propose(raft_t *self, uint64_t boot, uint64_t seq, payload_t *payload) 
     }
     if (self->leader == 0)
         return DRAX_ENOTLEADER;
-    if (!self->reserve_left && (self->leader_no_space || space_stuck(self)))
+    if (!self->reserve_left && (self->following.cluster_full || space_stuck(self)))
         return DRAX_ENOSPC;
     message_t message = message_make(self, MESSAGE_FORWARD, self->leader);
     message.propose.boot = boot;

@@ -43,7 +43,7 @@ void raft_reserve(raft_t *self, bool reserve_left) {
 bool raft_cluster_full(const raft_t *self) {
     if (self->role == RAFT_LEADER)
         return space_lacks(self);
-    return self->leader ? self->leader_no_space : self->no_space;
+    return self->leader ? self->following.cluster_full : self->no_space;
 }
 
 bool space_stuck(const raft_t *self) {

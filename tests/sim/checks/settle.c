@@ -71,7 +71,7 @@ static const char *node_missing(const world_t *self, unsigned slot, unsigned lea
         return "commits";
     if (raft_loss(raft->core) != RAFT_LOSS_NONE)
         return "what its disk lost";
-    if (raft->no_space || raft->core->leader_no_space || space_lacks(raft->core))
+    if (raft->no_space || raft->core->following.cluster_full || space_lacks(raft->core))
         return "the news that there is room";
     if (state_applied(storage->state) != raft_last_index(other->core))
         return "applied entries";
