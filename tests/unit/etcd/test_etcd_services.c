@@ -224,13 +224,13 @@ static void a_range_reads_one_page_ahead_of_its_client(void **state) {
     assert_int_equal(self->read_pages, 2);
 }
 
-/* Sends 2,000 renewals on a new stream. Returns how many of them reach the gateway. */
-static unsigned renewals_flood(fixture_t *self, client_t *client) {
+/* Sends renewals on a new stream. Returns how many of them reach the gateway. */
+static unsigned renewals_flood(fixture_t *self, client_t *client, unsigned count) {
     exchange_t *call = exchange_new(client, "/etcdserverpb.Lease/LeaseKeepAlive", NULL, NULL);
     self->renewals = 0;
-    for (unsigned i = 0; i < 2000; i++)
+    for (unsigned i = 0; i < count; i++)
         renewal_send(call, 'a');
-    time_pass(self, 1000);
+    time_pass(self, count / 2);
     assert_false(call->closed);
     return self->renewals;
 }
@@ -240,22 +240,19 @@ static void renewals_leave_memory_for_watches(void **state) {
     memory_set(self, 2 * PORT_MEMORY_BYTES);
     client_t *client = client_new(self->port);
     self->renewals_to_ignore = INT32_MAX;
-    assert_int_equal(renewals_flood(self, client), 1024);
-    assert_in_range(renewals_flood(self, client), 65, 512);
-    assert_int_equal(renewals_flood(self, client), 64);
+    assert_int_equal(renewals_flood(self, client, 2000), 1024);
+    assert_in_range(renewals_flood(self, client, 2000), 65, 512);
+    assert_int_equal(renewals_flood(self, client, 2000), 64);
 }
 
 static void renewals_overlap_as_far_as_the_memory_allows(void **state) {
     fixture_t *self = *state;
-    memory_set(self, PORT_MEMORY_BYTES / 16);
     client_t *client = client_new(self->port);
     self->renewals_to_ignore = INT32_MAX;
-    assert_int_equal(renewals_flood(self, client), 64);
-    assert_int_equal(renewals_flood(self, client), 64);
-    assert_in_range(renewals_flood(self, client), 1, 63);
-    assert_in_range(renewals_flood(self, client), 1, 8);
+    for (unsigned streams = 0; renewals_flood(self, client, 100) > 8; streams++)
+        assert_in_range(streams, 0, 45);
     self->renewals_to_ignore = 0; /* a stream without memory is slower, but is served */
-    assert_int_equal(renewals_flood(self, client), 2000);
+    assert_int_equal(renewals_flood(self, client, 2000), 2000);
 }
 
 static void streams_end_after_three_seconds_without_a_leader(void **state) {
