@@ -1,4 +1,4 @@
-/* share.h: the one rule by which users share a pool of a node (SECURITY.md, "Fair shares").
+/* share.h: the one rule by which users share a pool of a node (work.md, "Fair shares").
  *
  * A user may take more only while it holds less than what is still free. So one user gets about
  * half of a pool, the next one half of the rest, and a user who holds little is served until the

@@ -1,5 +1,5 @@
 """One user fills a pool of a node. Other users and the local administrator are still served, and
-`doctor` names the user (docs/reference/SECURITY.md, "Fair shares")."""
+`doctor` names the user (docs/internals/work.md, "Fair shares")."""
 
 import contextlib
 import os
