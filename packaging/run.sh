@@ -19,7 +19,7 @@ wheel)
     ./run package
     ./run dist # the archive is tried on the same emulated machines
     DRAX_PACKAGES=$PWD/build/packages DRAX_DIST=$PWD/build/dist \
-        PYTHONPATH=$PWD/tests/cluster:$PWD/tests/docs "${tests[@]}" tests/package
+        PYTHONPATH=$PWD/tests/support:$PWD/tests/cluster "${tests[@]}" tests/package
     ;;
 "dist test")
     ./run dist
@@ -29,7 +29,7 @@ wheel)
     ;;
 "wheel test")
     ./run wheel
-    DRAX_BIN=$PWD/build/bin PYTHONPATH=$PWD/tests/cluster \
+    DRAX_BIN=$PWD/build/bin PYTHONPATH=$PWD/tests/support:$PWD/tests/cluster \
         "${tests[@]}" tests/bindings -p check_wheel.py
     ;;
 *) ./run help all >&2 && exit 64 ;;

@@ -54,10 +54,10 @@ function(drax_helpers library)
 endfunction()
 
 # drax_python_test(NAME ARGUMENT... [IMPORTS folder...] [ENVIRONMENT name=value...]): runs Python in
-# the current source folder. It can import from tests/cluster, and from these folders of tests/.
+# the current source folder. It can import from support/, cluster/ and these folders of tests/.
 function(drax_python_test name)
   cmake_parse_arguments(ARG "" "" "IMPORTS;ENVIRONMENT" ${ARGN})
-  set(path cluster ${ARG_IMPORTS})
+  set(path support cluster ${ARG_IMPORTS})
   list(TRANSFORM path PREPEND ${CMAKE_SOURCE_DIR}/tests/)
   list(JOIN path : path)
   set(environment DRAX_BIN=${CMAKE_BINARY_DIR}/bin PYTHONPATH=${path} ${ARG_ENVIRONMENT})

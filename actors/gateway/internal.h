@@ -5,7 +5,7 @@
  *   local.c          ping, status and the membership methods
  *   readiness.c      when the node is ready, and what it logs until then
  *
- * They call the parts. Only a part's own files use its fields (tests/parts.py):
+ * They call the parts. Only a part's own files use its fields (tests/lint/parts.py):
  *
  *   writes.h   order.c, count_ahead.c, unknown_users.c: when a write may enter a block
  *              blocks.c: blocks, proposed in order until their results come
@@ -16,7 +16,7 @@
  *   answers.h  answers.c: how a request ends
  *
  * The parts share the table of requests (pending.h), and read what is known of the node (node.h).
- * The struct of each begins with what it may call. No calls form a circle (tests/circles.py).
+ * The struct of each begins with what it may call. No calls form a circle (tests/lint/circles.py).
  */
 #ifndef DRAX_ACTORS_GATEWAY_INTERNAL_H
 #define DRAX_ACTORS_GATEWAY_INTERNAL_H

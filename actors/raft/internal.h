@@ -20,7 +20,7 @@
  *   sound.c          whether the cluster can do without one node's state
  *   post.c           sending messages, `problem`, random numbers
  *
- * A file calls only files below it in this list; tests/circles.py checks that.
+ * A file calls only files below it in this list; tests/lint/circles.py checks that.
  */
 #ifndef DRAX_ACTORS_RAFT_ACTOR_INTERNAL_H
 #define DRAX_ACTORS_RAFT_ACTOR_INTERNAL_H

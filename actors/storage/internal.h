@@ -1,7 +1,7 @@
 /* internal.h: the storage actor's insides. storage_actor.c has its phases and its turn.
  *
  * Each part has its own state and its own header. Other parts use that header's functions, and none
- * of its fields (tests/parts.py checks that). The files without a state of their own are:
+ * of its fields (tests/lint/parts.py checks that). The files without a state of their own are:
  *
  *   open.c      opening and making what the home holds, and telling raft of it
  *   phase.c     the transitions between the phases

@@ -8,7 +8,7 @@ out=$(realpath -m "$1")
 [ ! -x "$out/usr/bin/etcd" ] || exit 0
 
 mkdir -p "$out"
-# shellcheck source=tests/programs/apt_unstable.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../programs/apt_unstable.sh"
+# shellcheck source=tests/support/apt_unstable.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../support/apt_unstable.sh"
 "${apt[@]}" download etcd-server
 dpkg-deb --extract etcd-server_*.deb "$out"

@@ -8,7 +8,7 @@ foreach(shim memory_limit names slow_disk)
 endforeach()
 
 # Two modules need the optimized build and the whole machine: see `./run expensive`.
-drax_python_tests(chaos test_*.py EXCEPT test_expensive.py test_etcd_expensive.py IMPORTS etcd
+drax_python_tests(chaos test_*.py EXCEPT test_expensive.py test_etcd_expensive.py
   ENVIRONMENT DRAX_MEMORY_LIMIT_SHIM=$<TARGET_FILE:drax_memory_limit>
               DRAX_NAMES_SHIM=$<TARGET_FILE:drax_names>
               DRAX_SLOW_DISK_SHIM=$<TARGET_FILE:drax_slow_disk>

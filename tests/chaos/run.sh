@@ -21,6 +21,6 @@ else
     export DRAX_MEMORY_LIMIT_SHIM=$PWD/build/libdrax_memory_limit.so
     cc -shared -fPIC -D_GNU_SOURCE tests/chaos/memory_limit.c -o "$DRAX_MEMORY_LIMIT_SHIM"
 fi
-export PYTHONPATH=$PWD/tests/cluster:$PWD/tests/etcd
+export PYTHONPATH=$PWD/tests/support:$PWD/tests/cluster
 cd tests/chaos
 exec /usr/bin/python3 -B -m unittest -v "${tests[@]}"

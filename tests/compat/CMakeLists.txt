@@ -5,7 +5,7 @@ set(built ${CMAKE_CURRENT_BINARY_DIR}/released)
 # drax_compat_test(RELEASE NAME TESTS...): modules or classes that run the release's programs.
 function(drax_compat_test release name)
   drax_python_test(compat_${release}_${name} -m unittest -v ${ARGN}
-                   IMPORTS docs chaos etcd monitor
+                   IMPORTS chaos monitor
                    ENVIRONMENT DRAX_RELEASED=${built}/${release}/build/bin)
   drax_tests_set(compat_${release}_${name} TIER check COST 30 TIMEOUT 900
                  FIXTURES_REQUIRED released_${release})
@@ -18,7 +18,7 @@ foreach(release ${releases})
   # The tests of release 0.1.0 choose ports from 10000 to 32000 without reserving them, and the old
   # data directories have fixed ports in that range. So only one of these tests runs at a time.
   drax_python_test(compat_${release} -m unittest -v checker.test_data checker.test_interface
-                   IMPORTS docs ENVIRONMENT DRAX_COMPAT_RELEASE=${release}
+                   ENVIRONMENT DRAX_COMPAT_RELEASE=${release}
                    DRAX_CFLAGS=${DRAX_TEST_CFLAGS})
   drax_tests_set(compat_${release} TIER check COST 60 TIMEOUT 900 RESOURCE_LOCK released_ports)
 

@@ -1,5 +1,6 @@
 drax_python_test(docs_links links.py ${CMAKE_SOURCE_DIR})
-drax_python_test(docs_folders ../folders.py ${CMAKE_SOURCE_DIR}/docs/internals/architecture.md)
+drax_python_test(docs_folders ../lint/folders.py
+                 ${CMAKE_SOURCE_DIR}/docs/internals/architecture.md)
 drax_tests_set("docs_(links|folders)" TIER test)
 
 drax_python_test(docs_contributing

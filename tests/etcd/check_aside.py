@@ -1,5 +1,5 @@
 """A member that cannot serve sends its clients away, says why, and returns. test_probe.c has the
-timers, and tests/programs/test_sick_member.py has real disks and kube-apiserver."""
+timers, and tests/interop/test_sick_member.py has real disks and kube-apiserver."""
 
 import contextlib
 import json

@@ -1,6 +1,6 @@
 """Drax writes snapshot files that a real etcd restores, and that are complete backups too.
 
-tests/programs/test_snapshot_moves.py compares what both stores serve after random requests."""
+tests/interop/test_snapshot_moves.py compares what both stores serve after random requests."""
 
 import fcntl
 import os

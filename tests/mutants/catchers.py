@@ -91,7 +91,7 @@ def start(installation, catcher, seeds, first, scratch):
     if in_python(catcher):
         folder, _, name = catcher.rpartition("/")
         command, cwd = [sys.executable, "-B", "-m", "unittest", "--failfast", name], TOP / "tests" / folder
-        env.update(DRAX_BIN=str(installation.bin), PYTHONPATH=f"{TOP}/tests/cluster:{TOP}/tests/monitor",
+        env.update(DRAX_BIN=str(installation.bin), PYTHONPATH=f"{TOP}/tests/support:{TOP}/tests/cluster",
                    DRAX_MEMORY_LIMIT_SHIM=str(build.folder / build.find("libdrax_memory_limit.so")))
     else:
         program, _, case = catcher.partition(".")

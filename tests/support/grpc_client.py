@@ -1,6 +1,6 @@
 """A gRPC client for every method that drax-etcd serves, made from its own etcd.proto.
 
-tests/programs checks that file against etcd's own clients."""
+tests/interop checks that file against etcd's own clients."""
 
 import queue
 import subprocess

@@ -8,14 +8,14 @@ import re
 import sys
 from pathlib import Path
 
-TESTS = Path(__file__).resolve().parent
+TESTS = Path(__file__).resolve().parents[1]
 # No ctest names these files.
 RUN_OTHERWISE = (
     "bindings/test_*.py",  # the ctest `bindings` discovers them
     "chaos/test_expensive.py",  # ./run expensive
     "chaos/test_etcd_expensive.py",
+    "interop/test_*.py",  # ./run interop
     "package/test_*.py",  # ./run package test
-    "programs/test_*.py",  # ./run interop
 )
 
 

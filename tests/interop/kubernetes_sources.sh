@@ -11,8 +11,8 @@ mkdir -p "$out/root"
     micromamba create -y -q -p "$out/go" --override-channels -c conda-forge 'go-nocgo>=1.26'
 [ ! -s "$out/version" ] || exit 0
 
-# shellcheck source=tests/programs/apt_unstable.sh
-. "$(dirname "${BASH_SOURCE[0]}")/apt_unstable.sh"
+# shellcheck source=tests/support/apt_unstable.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../support/apt_unstable.sh"
 "${apt[@]}" install --download-only --no-install-recommends golang-k8s-apiserver-dev
 for package in archives/golang-*-dev_*.deb; do
     dpkg-deb --extract "$package" "$out/root"

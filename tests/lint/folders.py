@@ -6,7 +6,7 @@ import re
 import sys
 from pathlib import Path
 
-TOP = Path(__file__).resolve().parents[1]
+TOP = Path(__file__).resolve().parents[2]
 PARTS = ("actors", "broker", "cli", "include", "store")
 # These have hardly more than subfolders, and need no row.
 CONTAINERS = {"actors/", "cli/", "store/"}

@@ -34,7 +34,7 @@ export DRAX_MEMORY_LIMIT_SHIM=$build/libdrax_memory_limit.so
 cc -shared -fPIC -D_GNU_SOURCE "$here/../chaos/memory_limit.c" -o "$DRAX_MEMORY_LIMIT_SHIM"
 
 export PATH=$programs/conda/bin:$PATH NODE_PATH=$programs/node_modules
-export PYTHONPATH=$here/../cluster:$here/../etcd:$here/../chaos DRAX_BIN=$build/bin
+export PYTHONPATH=$here/../support:$here/../cluster:$here/../chaos DRAX_BIN=$build/bin
 export DRAX_TEST_BUILT=$programs/etcd-suite DRAX_TEST_TIMED=1
 export DRAX_TEST_KUBERNETES=$programs/kubernetes
 # ./run check compares with Debian 12's etcd 3.4. This one is of 3.5, the series that Drax reports.

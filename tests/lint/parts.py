@@ -4,7 +4,7 @@ import pathlib
 import re
 import sys
 
-ACTORS = pathlib.Path(__file__).resolve().parents[1] / "actors"
+ACTORS = pathlib.Path(__file__).resolve().parents[2] / "actors"
 
 # The files, or folders, of the parts that do not belong to the one file of their own name.
 Owners = dict[str, tuple[str, ...]]
