@@ -14,7 +14,7 @@ TLS = HTTPS + "client-transport-security:\n  cert-file: /c\n  key-file: /k\n"
 
 
 class ConfigFile(MembersTestCase):
-    def said(self, content, *flags, **variables):
+    def said(self, content: str | bytes, *flags: str, **variables: str) -> str:
         path = Path(self.secrets.folder, "etcd.yml")
         path.write_bytes(content if isinstance(content, bytes) else (NO_HOME + content).encode())
         done = subprocess.run([LINK, *flags, "--config-file", path], env=environment(variables),
@@ -22,7 +22,7 @@ class ConfigFile(MembersTestCase):
         self.assertEqual(done.returncode, 73 if TRANSLATED in done.stderr else 78, done.stderr)
         return done.stderr
 
-    def test_values(self):
+    def test_values(self) -> None:
         for content, wanted in {
             "max-txn-ops: 5\nmax-txn-ops: 0x10": "--max-txn-ops=16",
             "max-txn-ops: 5\nmax-txn-ops:\nauth-token: ~": "--max-txn-ops=128",
@@ -46,7 +46,7 @@ class ConfigFile(MembersTestCase):
                 words = re.split(r"[;\s]", self.said(content))
                 self.assertEqual([word for word in wanted.split() if word not in words], [], words)
 
-    def test_as_people_save_it(self):
+    def test_as_people_save_it(self) -> None:
         text = f"---\n# für uns\n{NO_HOME}\nmax-txn-ops: 7  # few \n"
         as_json = json.dumps({"data-dir": "/dev/null/data", "max-txn-ops": 7}, indent="\t")
         for content in (text.replace("\n", "\r\n").encode(), text.encode("utf-8-sig"),
@@ -54,8 +54,8 @@ class ConfigFile(MembersTestCase):
             with self.subTest(content):
                 self.assertIn("--max-txn-ops=7 ", self.said(content))
 
-    def test_refusals(self):
-        for content, reason in {
+    def test_refusals(self) -> None:
+        reasons: dict[str | bytes, str] = {
             TLS + "  allowed-cn: [a]": "client-transport-security.allowed-cn is not supported",
             TLS + "  auto-tls: on": "is not supported",
             "peer-transport-security: {allowed-hostname: a}": "is not supported",
@@ -76,19 +76,20 @@ class ConfigFile(MembersTestCase):
             "a: &a {<<: *a}": "8 levels deep",
             "a: &a 1\nb: [" + "*a," * 17 + "]": "16 aliases",
             "".join(f"k{number}: 1\n" for number in range(512)): "512 keys",
-        }.items():
+        }
+        for content, reason in reasons.items():
             with self.subTest(content[-60:]):
                 said = self.said(content)
                 self.assertIn(reason, said)
                 self.assertNotIn(TRANSLATED, said)
 
-    def test_it_replaces_etcds_flags_and_variables_but_not_those_of_drax(self):
+    def test_it_replaces_etcds_flags_and_variables_but_not_those_of_drax(self) -> None:
         said = self.said('"a\\nb": 1', "--max-txn-ops=7", "--auto-tls", ETCD_MAX_TXN_OPS="8",
                          DRAX_KEY=self.secrets.key_file)
         self.assertRegex(said, r"ignored: --max-txn-ops --auto-tls ETCD_MAX_TXN_OPS a\\.*b;")
         self.assertRegex(said, f"--key={self.secrets.key_file} .*--max-txn-ops=128 ")
 
-    def test_a_member_runs_from_the_file_that_a_variable_names(self):
+    def test_a_member_runs_from_the_file_that_a_variable_names(self) -> None:
         member = self.member()
         path = Path(member.base, "etcd.yml")
         member.env["ETCD_CONFIG_FILE"] = str(path)

@@ -29,9 +29,9 @@ class Broken(Exception):
     """The project would not get past this step."""
 
 
-def run(*argv: str, **options: Any) -> subprocess.CompletedProcess[str]:
+def run(*argv: str, check: bool = False, **options: Any) -> subprocess.CompletedProcess[str]:
     return subprocess.run(argv, env=ETCDCTL_ENV, capture_output=True, text=True, timeout=60,
-                          **{"check": False, **options})
+                          check=check, **options)
 
 
 def yaml_text(settings: dict[str, str]) -> str:
