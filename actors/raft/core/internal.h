@@ -320,7 +320,7 @@ struct raft {
         uint64_t leader, term;
     } fork; /* the last leader that contradicted this node; 0: none has */
 
-    /* The roles. These are no union, because any message may arrive in any role. */
+    /* The roles. They are not a union, because any message may arrive in any role. */
     follower_state_t following;
     replica_state_t replica;
     candidate_state_t standing;

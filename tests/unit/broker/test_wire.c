@@ -311,6 +311,18 @@ static void malformed_bodies_are_refused(void **unused) {
     }
 }
 
+/* Raft forwards storage's chunks, and a boot id would read as permission to delete the state. */
+static void a_boot_id_does_not_become_a_header_field(void **unused) {
+    message_t chunk = {.kind = MESSAGE_SNAPSHOT_CHUNK, .to_boot = 22}, got;
+    frames_t frames = {0};
+    (void) unused;
+    assert_int_equal(codec_encode(&frames, &chunk), 0);
+    assert_int_equal(codec_decode(&got, content(&frames.header), frames.payloads, frames.count), 0);
+    assert_int_equal(got.snapshot.may_free_bytes, 0);
+    message_clear(&got);
+    frames_clear(&frames);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(examples_of_clients_are_true),
@@ -318,6 +330,7 @@ int main(void) {
         cmocka_unit_test(methods_and_codes_are_listed),
         cmocka_unit_test(kinds_are_listed),
         cmocka_unit_test(peer_messages_keep_their_bytes),
+        cmocka_unit_test(a_boot_id_does_not_become_a_header_field),
         cmocka_unit_test(header_fields_keep_their_bytes),
         cmocka_unit_test(other_header_bits_are_ignored),
         cmocka_unit_test(a_header_field_must_fit_its_bits),
