@@ -34,6 +34,12 @@ def left_out() -> list[str]:
     return re.findall(r"`(Test[\w*]+)`", (DOCS / "reference/ETCD.md").read_text(encoding="utf-8"))
 
 
+def own_version() -> str:
+    """The release of these tests, which those of cipher suites expect among the metrics."""
+    text = (SOURCES / "../../version/version.go").read_text(encoding="utf-8")
+    return str(re.findall(r'\bVersion += "(.*)"', text)[0])
+
+
 class EndToEnd(DraxTestCase):
     def setUp(self) -> None:
         super().setUp()
@@ -61,6 +67,7 @@ class EndToEnd(DraxTestCase):
             ["unshare", "--pid", "--kill-child", "sh", "-c", '"$@" >&2', "sh", str(self.program),
              "-test.v", f"-test.run=^{name}$", "-test.timeout=120s"],
             {"TMPDIR": folder, "XDG_STATE_HOME": folder, "no_proxy": "*",
+             **({"DRAX_ETCD_VERSION": own_version()} if "CipherSuites" in name else {}),
              "DRAX_KEY": self.secrets.key_file}, cwd=self.top / "tests/e2e")
         self.addCleanup(process.close)
         process.wait(150)
