@@ -117,6 +117,20 @@ static void the_state_stays_if_dropping_the_history_is_enough(void **state) {
     node_clear(&leader);
 }
 
+static void trimming_holds_up_no_snapshot_that_surely_fits(void **state) {
+    (void) state;
+    fixture_t node = {.options.keep_bytes = 1}, leader = {.options.keep_bytes = 1};
+    node_init(&node, 10, 1);
+    node_init(&leader, 20, 1);
+    assert_int_equal(attempt(&node, &leader, FITS_ALONE), DRAX_ENOSPC);
+    assert_int_equal(attempt(&node, &leader, FITS_ALONE), DRAX_EAGAIN);
+    disk_room(disk_of(&node));
+    assert_int_equal(attempt(&node, &leader, 0), DRAX_EAGAIN); /* its size is unknown */
+    assert_int_equal(attempt(&node, &leader, FREE_BYTES / 2), 0);
+    node_clear(&node);
+    node_clear(&leader);
+}
+
 static void the_state_stays_unless_all_conditions_hold(void **state) {
     (void) state;
     fixture_t node = {.options.keep_bytes = 1}, leader = {.options.keep_bytes = 1};
@@ -189,6 +203,7 @@ static void the_power_fails_at_every_step(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_state_stays_if_dropping_the_history_is_enough),
+        cmocka_unit_test(trimming_holds_up_no_snapshot_that_surely_fits),
         cmocka_unit_test(the_state_stays_unless_all_conditions_hold),
         cmocka_unit_test(the_state_goes_if_the_snapshot_fits_only_by_the_estimate),
         cmocka_unit_test(the_power_fails_at_every_step),
