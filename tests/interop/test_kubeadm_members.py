@@ -30,7 +30,7 @@ SHARED_FILES = ("ca.crt", "ca.key", "etcd/ca.crt", "etcd/ca.key", "etcd/drax.key
 def settings() -> str:
     """The manual's lines for the ClusterConfiguration."""
     page = (DOCS / "reference/ETCD.md").read_text(encoding="utf-8")
-    (lines,) = re.findall(r"```yaml\n(etcd:\n.*?)```", page, re.S)
+    (lines,) = re.findall(r"```text\n(etcd:\n.*?)```", page, re.S)
     return f"controlPlaneEndpoint: m1\n{lines}"
 
 
