@@ -22,9 +22,8 @@ void growth_prepare(settings_t *settings, etcd_input_t input, const log_t *log) 
     etcd_start_t start;
     input.grows = true;
     if (access(settings->key, F_OK) != 0)
-        log_warning(
-            log,
-            "DRAX_KEY names no file. If this member has had others, it cannot rejoin them without their cluster secret file");
+        log_warning(log, "DRAX_KEY names no file. If this member has had others, it cannot "
+                         "rejoin them without their cluster secret file");
     bool secured = home_keyed(settings->home) || home_takes_key(settings->home);
     if (secured && settings_load_etcd(&growing, &start, &input, why, sizeof why) == 0 &&
         is_free(&growing, growing.addr, why, sizeof why) &&

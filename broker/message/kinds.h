@@ -115,7 +115,7 @@ MESSAGE_ROW(15, SNAPSHOT_CHUNK, snapshot,
     FIELD_INDEX(snapshot_term)
     FIELD_INDEX(time_ms)
     FIELD_MEMBERSHIP   /* at `index` */
-    FIELD_U64(state_bytes, .optional = 1) /* within a node: the disk space that the snapshot needs */
+    FIELD_U64(state_bytes, .optional = 1) /* within a node: the snapshot's disk space */
     FIELD_PAYLOAD(payload, .may_be_empty = true)
     /* The receiver may delete its own state to get this much disk space; 0: it may not. */
     FIELD_HEADER_U64(may_free_bytes, FIELD_BITS(0, 63)))
