@@ -140,7 +140,7 @@ static bool listeners_translate(translation_t *self) {
     if (tls && plain_exposed)
         refuse(self, flags[0], "http:// only on loopback, because other client URLs have https://");
     store(self, flags[0], SETTING_ETCD, all);
-    internal_store(self, flags[0], SETTING_ETCD_PLAIN, tls ? plain : "");
+    internal_store(self, flags[0], SETTING_ETCD_NO_TLS, tls ? plain : "");
     internal_store(self, flags[1], SETTING_ETCD_HTTP_ONLY, http_only);
     return tls;
 }
@@ -259,7 +259,7 @@ static void peer_url_translate(translation_t *self, const urls_t *own) {
         snprintf(url, sizeof url, "%s://%s", own->tls ? "https" : "http", own->best);
     else
         (void) address_next(&advertised, url);
-    store(self, "--initial-advertise-peer-urls", SETTING_ETCD_PEER_URL, url);
+    store(self, "--initial-advertise-peer-urls", SETTING_ETCD_MEMBER_URL, url);
 }
 
 /* The peer port becomes --addr, because that is where nodes find each other. */

@@ -103,7 +103,7 @@
   ROW(AS_ETCD, "as-etcd", choice, as_etcd,                                                         \
       "Internal. draxd etcd passes it to its processes, and it is refused otherwise.",             \
       .needs = {OTHER(ETCD)}, .what = "which only draxd etcd sets")                                \
-  ROW(ETCD_PLAIN, "etcd-plain", listeners, etcd_plain,                                             \
+  ROW(ETCD_NO_TLS, "etcd-no-tls", listeners, etcd_plain,                                           \
       "Internal. The addresses of --etcd that have no TLS, although others do.",                   \
       .needs = {OTHER(AS_ETCD)})                                                                   \
   ROW(ETCD_HTTP_ONLY, "etcd-http-only", listeners, etcd_http_only,                                 \
@@ -114,7 +114,7 @@
       .needs = {OTHER(AS_ETCD)})                                                                   \
   ROW(ETCD_NAME, "etcd-name", label, etcd_name,                                                    \
       "Internal. The member's name in the place of etcd.", .needs = {OTHER(AS_ETCD)})              \
-  ROW(ETCD_PEER_URL, "etcd-peer-url", label, etcd_peer_url,                                        \
+  ROW(ETCD_MEMBER_URL, "etcd-member-url", label, etcd_peer_url,                                    \
       "Internal. The member's peer URL in the place of etcd.", .needs = {OTHER(AS_ETCD)})          \
   ROW(ETCD_GROWS, "etcd-grows", choice, etcd_grows,                                                \
       "Internal. A single member in the place of etcd opens its peer ports.",                      \

@@ -39,7 +39,7 @@ class ClientUrls(MembersTestCase):
         member = self.member(tls=True, flags=tls_flags(self.secrets))
         plain = f"http://127.0.0.1:{ports_find(1)[0]}"
         member.flags.append(f"--listen-client-urls={member.url},{plain}")
-        member.env["DRAX_ETCD_PLAIN"] = member.addr  # only the URLs count
+        member.env["DRAX_ETCD_NO_TLS"] = member.addr  # only the URLs count
         member.start()
         self.assertEqual(fetch(member.addr, "/version").status, 400)
         with self.assertRaises(ssl.SSLError):
