@@ -158,7 +158,7 @@ static void advertised_translate(translation_t *self, const char *flag) {
         if (!address_valid(url.address))
             refuse(self, flag, "HOST:PORT in each URL");
         if (!best[0] || address_loopback(best))
-            strcpy(best, url.address);
+            memcpy(best, url.address, sizeof best);
     }
     char advertised[LIMIT_ADDR_BYTES];
     address_local(advertised, best);

@@ -82,7 +82,7 @@ static uint64_t joined_id(fixture_t *f, uint32_t ticket) {
 static const message_admin_t *reserve(fixture_t *f, const char *addr) {
     message_t message = {.kind = MESSAGE_ADMIN,
                          .admin = {.op = ADMIN_RESERVE, .scheme = PEER_SCHEME_HTTPS}};
-    strcpy(message.admin.addr, addr);
+    snprintf(message.admin.addr, sizeof message.admin.addr, "%s", addr);
     comes(f, ACTOR_GATEWAY, &message);
     return settle(f);
 }
