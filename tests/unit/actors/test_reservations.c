@@ -1,4 +1,5 @@
 /* test_reservations.c: reserved ids and members' names, at a leader whose peers the test plays. */
+#include <stdio.h>
 #include <string.h>
 
 #include "actors/raft/core/internal.h"
