@@ -153,7 +153,7 @@ def contenders_of(row: Row, options: Namespace) -> dict[str, Contender]:
     too_large = options.suite == "storage" and options.scale > 1  # etcd's time grows quadratically
     if row.etcd and "etcd" in options.beside and not too_large:
         found["etcd"] = Contender(plan, options.etcd or etcd_unpacked())
-    if row.etcd and "threads" in options.beside:
+    if (row.threads and "etcd" in found) or (row.etcd and "threads" in options.beside):
         found["threads"] = Contender(plan, flags=("--actors", "threads"))
     return found
 

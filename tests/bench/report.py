@@ -16,6 +16,7 @@ from rows import ROWS
 from sections import HEADLINES, PUBLISHED, SECTIONS
 
 PAGE, README = TOP / "docs/PERFORMANCE.md", TOP / "README.md"
+STORES = ("drax", "threads", "base", "recorded", "etcd")  # in the order of their columns
 TOLERATED = 0.03  # when two builds are compared
 THOUSANDS = {"us": (1000, "ms"), "/s": (10_000, "k/s")}  # the larger unit, and where it begins
 
@@ -46,6 +47,10 @@ class Entry(NamedTuple):
         least, median, most = self.stores["base"]
         return self.loss() > 1 and abs(self.own - median) > max(TOLERATED * median, most - least)
 
+    def without_threads(self) -> "Entry":
+        stores = {store: values for store, values in self.stores.items() if store != "threads"}
+        return self._replace(stores=stores)
+
     def cell(self, store: str) -> str:
         if store not in self.stores:
             return "-"
@@ -56,10 +61,10 @@ class Entry(NamedTuple):
         text = median + unit if unit.endswith("/s") else f"{median} {unit}".strip()
         return text if least == most else f"{text} ({least} to {most})"
 
-    def ratio_text(self) -> str:
-        if not self.other:
+    def ratio_text(self, store: str = "drax") -> str:
+        if not self.other or store not in self.stores:
             return "-"
-        ratio = self.own / self.other
+        ratio = self.stores[store][1] / self.other
         return "<0.01x" if 0 < ratio < 0.005 else f"{ratio:.2f}x"
 
     def goal(self, value: float) -> str:
@@ -68,7 +73,10 @@ class Entry(NamedTuple):
 
 
 Columns = dict[str, Callable[[Entry], str]]
-RATIO: Columns = {"ratio": Entry.ratio_text}
+RATIO: Columns = {
+    "ratio": Entry.ratio_text,
+    "ratio with threads": lambda entry: entry.ratio_text("threads"),
+}
 GOALS: Columns = {
     "must": lambda entry: entry.goal(entry.line.must),
     "aim": lambda entry: entry.goal(entry.line.aim),
@@ -105,7 +113,7 @@ def entries(results: Results) -> list[Entry]:
 
 def table(shown: list[Entry], columns: Columns) -> str:
     """`columns` follow those of the stores. An empty one is left out."""
-    stores = list(dict.fromkeys(store for entry in shown for store in entry.stores))
+    stores = [store for store in STORES if any(store in entry.stores for entry in shown)]
     columns = {head: cell for head, cell in columns.items() if set(map(cell, shown)) != {"-"}}
     rows = [["work", *stores, *columns]]
     rows += [[entry.title, *map(entry.cell, stores), *(cell(entry) for cell in columns.values())]
@@ -129,9 +137,13 @@ def caption(results: Results) -> str:
     return paragraph(" ".join(sentences + remarks))
 
 
+def defaults(results: Results) -> list[Entry]:
+    """The published figures for default settings."""
+    return [entry.without_threads() for entry in entries(chosen(results, PUBLISHED))]
+
+
 def losses(results: Results) -> list[Entry]:
-    published = entries(chosen(results, PUBLISHED))
-    return [entry for entry in published if "etcd" in entry.stores and entry.loss() > 1]
+    return [entry for entry in defaults(results) if "etcd" in entry.stores and entry.loss() > 1]
 
 
 def replaced(text: str, pattern: str, parts: list[str]) -> str:
@@ -148,15 +160,14 @@ def page(results: Results) -> str:
             text = paragraph(section.text.format(**next(iter(own.values()))["plan"]))
             parts += [f"## {section.heading}", text, table(entries(own), RATIO), caption(own)]
     if slower := losses(results):
-        text = "These are all the rows above in which etcd does better."
+        text = "These are all the rows above in which etcd does better than Drax's defaults."
         parts += ["## Where Drax is slower", text, table(slower, RATIO)]
     return replaced(PAGE.read_text(encoding="utf-8"), r"^## .*?(?=^## Method)", parts)
 
 
 def readme(results: Results) -> str:
     """README.md, with a new table and a new paragraph under it."""
-    published = entries(chosen(results, PUBLISHED))
-    shown = [entry for entry in published if (entry.row, entry.line.figure) in HEADLINES]
+    shown = [entry for entry in defaults(results) if (entry.row, entry.line.figure) in HEADLINES]
     behind = [entry for entry in losses(results) if entry.loss() < math.inf and entry not in shown]
     shown += sorted(behind, key=Entry.loss)[-1:]
     versions = " or ".join(sorted({results[entry.row]["etcd"] for entry in shown}))

@@ -51,6 +51,7 @@ class Row(NamedTuple):
     plan: Plan
     lines: list[Line]
     etcd: bool = True  # whether it also runs on etcd
+    threads: bool = False  # whether Drax with `--actors threads` is compared with etcd too
     base: Plan | None = None  # if set, it also runs on Drax with these changes, for comparison
     rounds: int = 3
     limit_s: int = 900  # for one round on one store, in addition to the durations in the plan

@@ -27,7 +27,8 @@ def request_row(work: str, clients: int, must: float = 0, aim: float = 0) -> Row
     title = f"native {WORKS[work]}, {{clients[0]:,}} client{'s' * (clients > 1)}"
     first = ("rate", title) if clients > 1 else ("p50_us", f"{title}: p50")
     return Row(f"{work}{clients}", native.requests, loads(work, clients),
-               [Line(*first, must, aim), Line("cpu_us", f"{title}: CPU time per request")])
+               [Line(*first, must, aim), Line("cpu_us", f"{title}: CPU time per request")],
+               threads=clients == 1)
 
 
 def large_row(name: str, work: str, keys: int, *goals: Any) -> Row:
@@ -70,7 +71,11 @@ KUBERNETES = [
         Line("put64_written_kb", "etcd API: put of 256 bytes, 64 clients: written to disk"),
         Line("get64_rate", "etcd API: linearizable get, 64 clients", aim=3),
         Line("put1_p50_us", "etcd API: a single put, p50", aim=0.7),
-        Line("get1_p50_us", "etcd API: a single linearizable get, p50", aim=0.7)]),
+        Line("get1_p50_us", "etcd API: a single linearizable get, p50", aim=0.7)], threads=True),
+    Row("one_node", kubernetes.one_node, {"count": 20_000, "seconds": 2}, [
+        Line("put1_p50_us", "etcd API, one server: a single put, p50", 1.6, 0.7),
+        Line("get1_p50_us", "etcd API, one server: a single linearizable get, p50", 1.6, 0.7),
+    ], threads=True),
     Row("one_cpu", kubernetes.one_cpu, {"count": 20_000, "seconds": 2}, [
         Line("put1_p50_us", "etcd API, all on one CPU: a single put, p50", aim=0.7),
         Line("get1_p50_us", "etcd API, all on one CPU: a single linearizable get, p50", aim=0.7)]),
@@ -98,12 +103,20 @@ CONDITIONS = [
         Line("write_p50_us", "volumes with 500 IOPS, 500 writes a second: p50", 0.3, 0.15)]),
     Row("stall", conditions.stall, TIMED, [
         Line("p50_us", "one follower's disk hangs, 500 writes of 8 kB a second: p50", 1, 0.5)]),
+    *(Row(f"sick_{role}", conditions.sick, {"role": role, "rate": 100, "run_s": 30}, [
+        Line("failed_calls", "failed puts while a {role}'s disk hangs"),
+    ], threads=True) for role in ("follower", "leader")),
     Row("distant", conditions.distant, {"rtt_ms": 30, **TIMED}, [
         Line("p50_us", "30 ms apart, on volumes of 5 ms, 400 puts a second: p50", 0.7, 0.5)]),
     Row("regions", conditions.regions, {"rtt_ms": 30, "count": 2000, "seconds": 3}, [
         Line("write_p50_us", "30 ms apart, 300 writes a second: write, p50"),
         Line("renewal_p50_us", "30 ms apart, 300 writes a second: lease renewal, p50"),
         Line("save_s", "30 ms apart: `etcdctl snapshot save` of {count:,} Pods and leases", 4, 1)]),
+    Row("list", conditions.lists, {"count": 10_000, **FLUSHED}, [
+        Line(f"page{page}_{figure}", f"list {{count:,}} Pods in pages of {page:,}: {title}", must)
+        for page in conditions.PAGE_SIZES
+        for figure, title, must in (("p50_us", "time", 1), ("cpu_us", "CPU time", 1.2))
+    ], threads=True),
     Row("watchers", conditions.watchers, {"count": 10_000}, [
         Line("create_cpu_us", "create {count:,} watches: CPU time for each", 1.5, 0.7),
         Line("small_cpu_us", "an event of 100 bytes for {count:,} watchers: CPU time", 1, 0.3),
@@ -200,6 +213,8 @@ STORAGE = [
     ], etcd=False, rounds=1),
 ]
 
+EMBEDDED_FIGURES = {"memory": "memory", "state": "data on disk", "journal": "Raft log",
+                    "reserve": "reserve"}
 EMBEDDED_DATA = {"one": "one key", "few": "{few:,} keys", "many": "{count:,} keys",
                  "limited": "{count:,} keys, with a limit of 128 MiB"}
 SOAK_FIGURES = {"mixed_p50_us": "puts and gets, p50", "mixed_p99_us": "puts and gets, p99",
@@ -212,9 +227,9 @@ GUARD_COUNTS += ["syncs", "wake-ups", "threads: system calls", "threads: wake-up
 GUARD_FIGURES = [f"{work}, window {window}: {name}"
                  for work, window in guard.WORKLOADS for name in GUARD_COUNTS]
 SINGLE = [
-    Row("embedded", footprint.embedded, {"few": 10_000, "count": 1_000_000}, [
+    Row("embedded", footprint.embedded, {"few": 10_000, "count": 1_000_000, **FLUSHED}, [
         *(Line(f"{name}_{figure}_mib", f"{title} with {data}")
-          for figure, title in (("memory", "memory"), ("disk", "disk space"))
+          for figure, title in EMBEDDED_FIGURES.items()
           for name, data in EMBEDDED_DATA.items()),
         Line("many_threads", "threads with {count:,} keys"),
         Line("many_files", "open files with {count:,} keys")], etcd=False),

@@ -21,14 +21,19 @@ SECTIONS = [
         up with that rate while it compacts."""),
     Section("Under kube-apiserver", ["apiserver"], """
         32 clients of kube-apiserver 1.34 create ConfigMaps of 4 kB, and then replace each one."""),
-    Section("Requests through the etcd API", ["requests", "one_cpu"], """
+    Section("Requests through the etcd API", ["requests", "one_node"], """
         Both stores get their requests from a load generator in C, which needs less CPU time than
         etcd's Go client. The Kubernetes writes are transactions with values of 4 kB that go to all
         three servers and have a watcher. The rows do not show that
         [group commit](reference/DRAXD.md#group-commit) can delay a watch on a follower by
         10 ms."""),
-    Section("Slow disks, distance and a sick member",
-            ["sync10", "volume", "stall", "distant", "regions"], """
+    Section("Lists", ["list"], """
+        etcd's Go client lists Pods of 8 kB five times. The time is the median of these lists, and
+        the CPU time is their mean."""),
+    Section("A sick member", ["sick_follower", "sick_leader"], """
+        Every sync of one server hangs. For {run_s:g} s, etcd's Go client spreads {rate} puts a
+        second over all three servers. It gives each put 5 s, and repeats none."""),
+    Section("Slow disks and distance", ["sync10", "volume", "stall", "distant", "regions"], """
         Both stores get their requests from etcd's Go client. The hardware is simulated. A volume is
         ext4 on a block device that delays every transfer, as in a cloud. A distance is the
         round-trip time between the servers, and clients have no delay. Loads at a fixed rate go to
@@ -43,16 +48,15 @@ SECTIONS = [
         which needs several times as much CPU time. A program that uses the etcd API does not get
         these figures. The store has {keys:,} keys. The time to the next write includes the start of
         a command-line client, and up to 100 ms between the attempts of etcd's client."""),
-    Section("One process", ["threads"], """
-        With `draxd --actors threads`, a node's three actors are threads of one process. The column
-        `base` is the default, in which they are separate processes."""),
     Section("An idle server", ["idle"], """
         Each store runs as a single server that offers the etcd API."""),
     Section("An embedded node", ["embedded"], """
         A C program embeds one node without ports, starts it in an empty directory, and stores
         values of 256 bytes with 256 puts in flight. Memory is the peak resident size of the whole
-        process, including its libraries, and the other figures are read after the last response.
-        The limit is that of a control group."""),
+        process, including its libraries, and the other figures are read after the last flush.
+        The limit is that of a control group. The node's disk space is the sum of three parts: its
+        data with the history for watches, its Raft log with the segments that are prepared for it,
+        and the reserve, a file without data that it releases when the disk is full."""),
 ]
 PUBLISHED = [name for section in SECTIONS for name in section.rows]
 
@@ -60,7 +64,7 @@ PUBLISHED = [name for section in SECTIONS for name in section.rows]
 HEADLINES = [
     ("pods", "load_s"),
     ("pods", "with_cache_mb"),
-    ("apiserver", "cpu_s"),
+    ("requests", "put1_p50_us"),
     ("requests", "put64_rate"),
     ("sync10", "write_p50_us"),
     ("put256", "rate"),

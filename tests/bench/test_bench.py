@@ -126,10 +126,10 @@ class Publishing(Copy):
         self.assertFalse(results.RECORDED.exists())
 
     def test_another_setup_replaces_no_figure(self) -> None:
-        self.measure("--rows put1 --rounds 1 --write", 1, 4)
+        self.measure("--rows put64 --rounds 1 --write", 1, 4)
         page = self.page()
         for flag in ("--beside nothing", "--keys 9", "--seconds 1", "--scale 2"):
-            self.measure(f"--rows put1 --rounds 1 --write {flag}", 9, 9)
+            self.measure(f"--rows put64 --rounds 1 --write {flag}", 9, 9)
             self.assertEqual(self.page(), page, flag)
 
     def test_failures_and_losses_are_shown_and_goals_are_not(self) -> None:
@@ -138,8 +138,15 @@ class Publishing(Copy):
         self.assertRegex(self.page(), r"is slower .* to disk \| 1.00 GB \| 0.00 GB \|")
         self.assertNotIn("| must |", self.page())
 
+    def test_threads_have_their_own_columns_and_hide_no_loss(self) -> None:
+        self.measure("--rows one_node --rounds 1 --write", 8, 4, 1)
+        figures, losses = self.page().split("## Where Drax is slower")
+        self.assertIn("| drax | threads | etcd | ratio | ratio with threads |", figures)
+        self.assertIn("p50 | 8.00 us | 1.00 us | 4.00 us | 2.00x | 0.25x |", figures)
+        self.assertIn("p50 | 8.00 us | 4.00 us | 2.00x |", losses)
+
     def test_the_readme_has_eight_rows_with_the_worst_loss(self) -> None:
-        self.measure("published --rounds 1 --write", *[1] * 2 * len(PUBLISHED))
+        self.measure("published --rounds 1 --write", *[1] * 3 * len(PUBLISHED))
         self.measure("--rows volume,stall --rounds 1 --write", 3, 1, 2, 1)
         table = report.README.read_text(encoding="utf-8").split("| work |")[1].split("\n\n")[0]
         self.assertEqual(len(table.splitlines()[2:]), 8)
@@ -172,8 +179,9 @@ class Rows(Copy):
         if SANITIZED:  # the sanitizer's own memory would exceed the limit
             self.enterContext(patch("workloads.footprint.memory_limited", return_value=[]))
         self.rows_try("conditions")
-        self.rows_try("--steady 100 --rows pods,requests,one_cpu,idle,embedded,get1m,api,secure,"
-                      "watch,failover,freeze,watches,five,tree,steady,line10,catch_up,million")
+        self.rows_try("--steady 100 --rows pods,requests,one_node,one_cpu,idle,embedded,get1m,api,"
+                      "secure,watch,failover,freeze,watches,five,tree,steady,line10,catch_up,"
+                      "million")
 
 
 if __name__ == "__main__":

@@ -45,12 +45,12 @@ class Host:
     def peak_bytes(self) -> int:
         return self.figure("status", "VmHWM") << 10
 
-    def disk_bytes(self) -> int:
+    def disk_bytes(self, part: str = "") -> int:
         """Waits until the next segment of the log is ready, because that counts too."""
         ready = ("journal/spare", "journal/used.1")
         wait_until(lambda: any((self.home / name).exists() for name in ready), PATIENCE_S)
         # du also fails if a compaction removes a file meanwhile.
-        done = subprocess.run(["du", "-sB1", self.home], capture_output=True, check=False)
+        done = subprocess.run(["du", "-sB1", self.home / part], capture_output=True, check=False)
         return int(done.stdout.split()[0])
 
     def stop(self) -> None:

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	v3 "go.etcd.io/etcd/clientv3"
+	"go.uber.org/zap"
 	"google.golang.org/grpc"
 )
 
@@ -27,7 +28,7 @@ var (
 	clients     = flag.Int("clients", 1, "clients, each of which waits for its response")
 	connections = flag.Int("connections", 1, "connections, to one endpoint after the other")
 	count       = flag.Int("count", 1, "keys, leases or watchers")
-	batch       = flag.Int("batch", 1, "puts in one transaction of the work fill")
+	batch       = flag.Int("batch", 1, "puts in a transaction of fill, or keys in a page of list")
 	size        = flag.Int("size", 256, "bytes of a value, at least 8")
 	rate        = flag.Int("rate", 1, "writes a second")
 	seconds     = flag.Float64("seconds", 1, "duration")
@@ -58,7 +59,11 @@ func conn(i int) *v3.Client { return conns[i%len(conns)] }
 
 func dial(to ...string) (*v3.Client, error) {
 	blocking := []grpc.DialOption{grpc.WithBlock()}
-	return v3.New(v3.Config{Endpoints: to, DialTimeout: 10 * time.Second, DialOptions: blocking})
+	quiet := zap.NewProductionConfig() // or the client would log every failed request
+	quiet.Level.SetLevel(zap.ErrorLevel)
+	return v3.New(v3.Config{
+		Endpoints: to, DialTimeout: 10 * time.Second, DialOptions: blocking, LogConfig: &quiet,
+	})
 }
 
 func must[T any](result T, err error) T {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -25,6 +26,8 @@ var works = map[string]func(){
 	"creates":   func() { phase("", func() int { return arrive("", *rate, create) }) },
 	"puts":      func() { phase("", func() int { return arrive("", *rate, put) }) },
 	"fill":      fill,
+	"list":      list,
+	"balanced":  balanced,
 	"flood":     flood,
 	"busy":      busy,
 	"renew":     renew,
@@ -84,6 +87,40 @@ func fill() {
 			puts = append(puts, v3.OpPut(key(n), value(*size)))
 		}
 		must(conn(i).Txn(ctx).Then(puts...).Commit())
+	})
+}
+
+// list reads the keys of fill five times, each time in pages at one revision.
+func list() {
+	end, limit := v3.WithRange(v3.GetPrefixRangeEnd("/bench")), v3.WithLimit(int64(*batch))
+	once := func(int) {
+		defer record("", time.Now())
+		from, revision := "/bench", int64(0)
+		for left := *count; left > 0; {
+			page := must(conn(0).Get(ctx, from, end, limit, v3.WithRev(revision)))
+			if len(page.Kvs) == 0 {
+				log.Fatal("keys are missing")
+			}
+			if revision == 0 {
+				revision = page.Header.Revision
+			}
+			from = string(page.Kvs[len(page.Kvs)-1].Key) + "\x00"
+			left -= len(page.Kvs)
+		}
+	}
+	phase("", func() int { return share(1, 5, once) })
+}
+
+// balanced puts at a rate through one client with all endpoints, as kube-apiserver has. It gives
+// each put 5 s, and repeats none.
+func balanced() {
+	client := must(dial(endpoints()...))
+	phase("", func() int {
+		return arrive("", *rate, func(i int) {
+			limited, cancel := context.WithTimeout(ctx, 5*time.Second)
+			defer cancel()
+			try(client.Put(limited, key(i), value(*size)))
+		})
 	})
 }
 

@@ -1,4 +1,4 @@
-"""Slow disks, distance, a sick member, watches and snapshots, with etcd's Go client."""
+"""Slow disks, distance, a sick member, lists, watches and snapshots, with etcd's Go client."""
 
 import os
 import tempfile
@@ -11,6 +11,7 @@ from store import Store, Trial
 from tools import Figures, merge, program
 
 POD_BYTES = 8000
+PAGE_SIZES = (10_000, 500)  # those of kube-apiserver and of kubectl
 
 
 def slow_start(trial: Trial, kind: str, *speed: int,
@@ -47,6 +48,15 @@ def stall(trial: Trial, seconds: float) -> Figures:
     return store.etcdload("creates", [leader], rate=500, size=POD_BYTES, seconds=seconds)
 
 
+def sick(trial: Trial, role: str, rate: int, run_s: float) -> Figures:
+    """One server's disk hangs under a client that uses all servers. Failures are expected."""
+    store, disks = slow_start(trial, "sync", 1)
+    leader, follower, _ = store.ranked()
+    disks[leader if role == "leader" else follower].set(round(run_s + 10) * 1000)
+    found = store.etcdload("balanced", store.nodes, connections=0, rate=rate, seconds=run_s)
+    return {"failed_calls": found["failed"]}
+
+
 def distant(trial: Trial, rtt_ms: int, seconds: float) -> Figures:
     store, _ = slow_start(trial, "volume", 5, rtt_ms=rtt_ms)
     time.sleep(min(seconds, 3))  # the nodes measure their disks
@@ -74,6 +84,18 @@ def regions(trial: Trial, rtt_ms: int, count: int, seconds: float) -> Figures:
     merge(found, store.etcdload("renew", nodes, count=count))
     merge(found, store.etcdload("flood", nodes[1:2], clients=200, size=POD_BYTES, count=count))
     return found | snapshot_save(store)
+
+
+def lists(trial: Trial, count: int, rest_s: float) -> Figures:
+    store = trial.start()
+    store.fill(count, POD_BYTES)
+    time.sleep(rest_s)
+    store.usage.quiet_wait()
+    found: Figures = {}
+    for page in PAGE_SIZES:
+        listed = store.etcdload("list", [store.leader()], count=count, batch=page)
+        merge(found, listed, f"page{page}_")
+    return found
 
 
 def watchers(trial: Trial, count: int) -> Figures:

@@ -52,7 +52,7 @@ def idle(trial: Trial, phase_s: float, lease_s: float) -> Figures:
     return found
 
 
-def embedded(trial: Trial, few: int, count: int) -> Figures:
+def embedded(trial: Trial, few: int, count: int, rest_s: float) -> Figures:
     """The run under a memory limit needs root."""
     folder = trial.enter_context(tempfile.TemporaryDirectory(prefix="drax-bench-"))
     program, group_owner = embedded_host.build(folder), unittest.TestCase()
@@ -63,7 +63,9 @@ def embedded(trial: Trial, few: int, count: int) -> Figures:
         host = embedded_host.Host([*prefix, program], f"{folder}/{name}", keys)
         with contextlib.closing(host):
             host.line("stored")
-            found[f"{name}_disk_mib"] = host.disk_bytes() / 2**20
+            time.sleep(rest_s)
+            for part in ("state", "journal", "reserve"):
+                found[f"{name}_{part}_mib"] = host.disk_bytes(part) / 2**20
             found[f"{name}_memory_mib"] = host.peak_bytes() / 2**20
             found[f"{name}_threads"] = host.figure("status", "Threads")
             found[f"{name}_files"] = len(os.listdir(f"/proc/{host.process.pid}/fd"))
