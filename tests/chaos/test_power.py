@@ -23,7 +23,7 @@ import kernel
 import slow_syncs
 from arena import Arena
 from harness import DraxTestCase, wait_until
-from recovery.value_log import CLEANING, segments
+from value_log import CLEANING, segments
 from wire import Client, NoAnswer, RpcError
 from workload import SEED, LoadTestCase
 

@@ -11,7 +11,7 @@ import shutil
 
 from harness import START_TIMEOUT_S, Node, cli_run, put_until_done, wait_until
 from recovery.test_salvage import SalvageTestCase
-from recovery.value_log import SEGMENTS
+from value_log import SEGMENTS
 from wire import NoAnswer, RpcError
 
 KEYS = 2000

@@ -18,7 +18,7 @@ import subprocess
 from typing import Any
 
 from harness import START_TIMEOUT_S, DraxTestCase, Node, pid_signal, put_until_done, wait_until
-from recovery.value_log import segments
+from value_log import segments
 from wire import NoAnswer, RpcError, key_bytes
 
 DIRECTORIES = int(os.environ.get("DRAX_MIXED_DIRECTORIES", "12"))

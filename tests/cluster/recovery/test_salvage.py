@@ -9,7 +9,7 @@ import shutil
 import threading
 
 from harness import START_TIMEOUT_S, DraxTestCase, Node, cli_run, wait_until
-from recovery.value_log import CLEANING, SEGMENTS, moved_values_write
+from value_log import CLEANING, SEGMENTS, moved_values_write
 from wire import NoAnswer, RpcError, key_bytes
 
 WRITERS = 4

@@ -7,7 +7,7 @@ import threading
 from pathlib import Path
 
 from harness import CLI, DraxTestCase, Node, cli_run, put_until_done, wait_until
-from recovery.value_log import CLEANING, moved_values_write
+from value_log import CLEANING, moved_values_write
 from wire import Client, NoAnswer, RpcError
 
 SKIP = 1_000_000_000

@@ -11,7 +11,7 @@ import time
 from harness import START_TIMEOUT_S, DraxTestCase, Node, cli_run, wait_until
 from recovery.test_damage import LARGE, DamageTestCase, files, flip, value
 from recovery.test_salvage import Writer
-from recovery.value_log import CLEANING, SEGMENTS, moved_values_write
+from value_log import CLEANING, SEGMENTS, moved_values_write
 
 
 def verify(node: Node) -> tuple[int, dict[str, str]]:
