@@ -53,10 +53,13 @@ class EtcdFaults(EtcdLoadTestCase):
         self.response_lose()
         self.recovery_wait()
         self.hasleader_check(self.fault(Isolation, node=self.arena.cluster.leader()), NO_LEADER)
-        # This node still hears the leader but applies nothing, so it steps aside.
+        # This node still hears the leader but applies nothing, so it steps aside. With threads, the
+        # pause stops the gateway too, and the supervisor ends their process.
         follower = self.arena.cluster.followers()[0]
+        actors = follower.actors()
+        threads = actors["storage"] == actors["gateway"]
         self.hasleader_check(self.fault(Pause, node=follower, kind="storage"),
-                             "etcdserver: server stopped")
+                             "Socket closed" if threads else "etcdserver: server stopped")
         self.load_end()
 
     def fault(self, fault_type: type[Fault], **target: Any) -> Fault:
