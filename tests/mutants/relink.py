@@ -3,15 +3,17 @@
 A variant's files are compiled with the commands of that build. Only the programs and the shared
 libraries that contain those files are linked again, into a folder of the variant's own:
 
-    FOLDER/bin/   the programs; an unchanged one is a hard link, because draxd finds its helper
-                  programs beside itself
-    FOLDER/lib/   the changed shared libraries, for LD_LIBRARY_PATH
+    FOLDER/bin/       the programs; an unchanged one is a hard link, because draxd finds its helper
+                      programs beside itself
+    FOLDER/lib/       the changed shared libraries, for LD_LIBRARY_PATH
+    FOLDER/as-etcd/   the link that runs this draxd in the place of etcd
 
 Invariant: neither the sources nor the build change, so variants can be made at the same time."""
 
 import json
 import os
 import shlex
+import shutil
 import subprocess
 from collections.abc import Iterable
 from pathlib import Path
@@ -91,6 +93,7 @@ class Installation:
         self.compiled: dict[str, str] = {}  # the replacement for each object file of the build
         self.bin.mkdir()
         self.lib.mkdir()
+        shutil.copytree(build.folder / "as-etcd", folder / "as-etcd", symlinks=True)
 
     def add(self, programs: Iterable[str]) -> None:
         """Installs the programs with these file names. Together they must have all the changes."""
