@@ -62,11 +62,11 @@ class Archive(ContainerTestCase):
         node.start("draxd", "--http", f"{node.address}:2382", "--etcd", f"{node.address}:2379")
         node.ready_wait()
         first = children(node.pid())
-        self.assertEqual(len(first), 5)
+        self.assertEqual(len(first), 4)  # the three actors and drax-web
         self.assertEqual(Path(f"/proc/{node.pid()}/comm").read_text(), "draxd\n")
         for pid in first:
             os.kill(pid, signal.SIGKILL)
-        wait_for(lambda: len(set(children(node.pid())) - set(first)) == 5, "new processes")
+        wait_for(lambda: len(set(children(node.pid())) - set(first)) == 4, "new processes")
         node.exec("drax-cli", "--timeout", "30s", "put", "color", "red")
 
         def answers(url: str) -> bool:
@@ -77,7 +77,7 @@ class Archive(ContainerTestCase):
                 return False
 
         wait_for(lambda: answers(f"http://{node.address}:2382/readyz"), "drax-web")
-        wait_for(lambda: answers(f"http://{node.address}:2379/health"), "drax-etcd")
+        wait_for(lambda: answers(f"http://{node.address}:2379/health"), "the etcd port")
 
         other = self.machine("m2")
         other.start("draxd", "--actors", "threads")
