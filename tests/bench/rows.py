@@ -104,7 +104,7 @@ CONDITIONS = [
     Row("stall", conditions.stall, TIMED, [
         Line("p50_us", "one follower's disk hangs, 500 writes of 8 kB a second: p50", 1, 0.5)]),
     *(Row(f"sick_{role}", conditions.sick, {"role": role, "rate": 100, "run_s": 30}, [
-        Line("failed_calls", "failed puts while a {role}'s disk hangs"),
+        Line("failed_calls", "a {role}'s disk hangs for {run_s:g} s: failed puts"),
     ], threads=True) for role in ("follower", "leader")),
     Row("distant", conditions.distant, {"rtt_ms": 30, **TIMED}, [
         Line("p50_us", "30 ms apart, on volumes of 5 ms, 400 puts a second: p50", 0.7, 0.5)]),

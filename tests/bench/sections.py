@@ -29,10 +29,13 @@ SECTIONS = [
         10 ms."""),
     Section("Lists", ["list"], """
         etcd's Go client lists Pods of 8 kB five times. The time is the median of these lists, and
-        the CPU time is their mean."""),
-    Section("A sick member", ["sick_follower", "sick_leader"], """
+        the CPU time is their mean. Neither store is restarted after the writes."""),
+    Section("Failed calls with a sick member", ["sick_follower", "sick_leader"], """
         Every sync of one server hangs. For {run_s:g} s, etcd's Go client spreads {rate} puts a
-        second over all three servers. It gives each put 5 s, and repeats none."""),
+        second over all three servers. It repeats none, and a put without a response in 5 s counts
+        as failed, although it may be applied. Drax's failures end when the member
+        [steps aside](reference/CLUSTER.md#a-member-that-cannot-serve), so the ratio depends on how
+        long the disk hangs."""),
     Section("Slow disks and distance", ["sync10", "volume", "stall", "distant", "regions"], """
         Both stores get their requests from etcd's Go client. The hardware is simulated. A volume is
         ext4 on a block device that delays every transfer, as in a cloud. A distance is the
@@ -55,8 +58,8 @@ SECTIONS = [
         values of 256 bytes with 256 puts in flight. Memory is the peak resident size of the whole
         process, including its libraries, and the other figures are read after the last flush.
         The limit is that of a control group. The node's disk space is the sum of three parts: its
-        data with the history for watches, its Raft log with the segments that are prepared for it,
-        and the reserve, a file without data that it releases when the disk is full."""),
+        data, its Raft log with the history for watches and the prepared segments, and the reserve,
+        a file without data that it releases when the disk is full."""),
 ]
 PUBLISHED = [name for section in SECTIONS for name in section.rows]
 

@@ -54,6 +54,7 @@ def sick(trial: Trial, role: str, rate: int, run_s: float) -> Figures:
     leader, follower, _ = store.ranked()
     disks[leader if role == "leader" else follower].set(round(run_s + 10) * 1000)
     found = store.etcdload("balanced", store.nodes, connections=0, rate=rate, seconds=run_s)
+    assert found["failed"] or not trial.is_etcd, "the disk did not hang"
     return {"failed_calls": found["failed"]}
 
 
@@ -93,7 +94,7 @@ def lists(trial: Trial, count: int, rest_s: float) -> Figures:
     store.usage.quiet_wait()
     found: Figures = {}
     for page in PAGE_SIZES:
-        listed = store.etcdload("list", [store.leader()], count=count, batch=page)
+        listed = store.etcdload("list", [store.leader()], settle=True, count=count, batch=page)
         merge(found, listed, f"page{page}_")
     return found
 
