@@ -16,7 +16,7 @@ from rows import ROWS
 from sections import HEADLINES, PUBLISHED, SECTIONS
 
 PAGE, README = TOP / "docs/PERFORMANCE.md", TOP / "README.md"
-STORES = ("drax", "threads", "base", "recorded", "etcd")  # in the order of their columns
+STORES = ("drax", "base", "recorded", "etcd", "threads")  # in the order of their columns
 TOLERATED = 0.03  # when two builds are compared
 THOUSANDS = {"us": (1000, "ms"), "/s": (10_000, "k/s")}  # the larger unit, and where it begins
 

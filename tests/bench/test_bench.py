@@ -141,8 +141,8 @@ class Publishing(Copy):
     def test_threads_have_their_own_columns_and_hide_no_loss(self) -> None:
         self.measure("--rows one_node --rounds 1 --write", 8, 4, 1)
         figures, losses = self.page().split("## Where Drax is slower")
-        self.assertIn("| drax | threads | etcd | ratio | ratio with threads |", figures)
-        self.assertIn("p50 | 8.00 us | 1.00 us | 4.00 us | 2.00x | 0.25x |", figures)
+        self.assertIn("| drax | etcd | threads | ratio | ratio with threads |", figures)
+        self.assertIn("p50 | 8.00 us | 4.00 us | 1.00 us | 2.00x | 0.25x |", figures)
         self.assertIn("p50 | 8.00 us | 4.00 us | 2.00x |", losses)
 
     def test_the_readme_has_eight_rows_with_the_worst_loss(self) -> None:
