@@ -16,7 +16,6 @@ from rows import ROWS
 from sections import HEADLINES, PUBLISHED, SECTIONS
 
 PAGE, README = TOP / "docs/PERFORMANCE.md", TOP / "README.md"
-STORES = ("drax", "base", "recorded", "etcd", "threads")  # in the order of their columns
 TOLERATED = 0.03  # when two builds are compared
 THOUSANDS = {"us": (1000, "ms"), "/s": (10_000, "k/s")}  # the larger unit, and where it begins
 
@@ -113,7 +112,7 @@ def entries(results: Results) -> list[Entry]:
 
 def table(shown: list[Entry], columns: Columns) -> str:
     """`columns` follow those of the stores. An empty one is left out."""
-    stores = [store for store in STORES if any(store in entry.stores for entry in shown)]
+    stores = list(dict.fromkeys(store for entry in shown for store in entry.stores))
     columns = {head: cell for head, cell in columns.items() if set(map(cell, shown)) != {"-"}}
     rows = [["work", *stores, *columns]]
     rows += [[entry.title, *map(entry.cell, stores), *(cell(entry) for cell in columns.values())]
