@@ -2,7 +2,7 @@
 # loop devices and ext4; one that is missing fails by its name, or is skipped by name where the user
 # said that it is missing, and never passes (kernel.py). One module, one ctest. Their bounds are times: one of them at a
 # time, beside others that wait, or that are nice.
-foreach(shim memory_limit names slow_disk)
+foreach(shim names slow_disk)
   add_library(drax_${shim} SHARED ${shim}.c)
   target_link_libraries(drax_${shim} PRIVATE drax_options ${CMAKE_DL_LIBS})
 endforeach()

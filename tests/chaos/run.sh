@@ -19,7 +19,7 @@ else
     ./run build # optimized, because sanitizers would distort both memory and latency
     export DRAX_EXPENSIVE_SECONDS=${2:-60} DRAX_BIN=$PWD/build/bin
     export DRAX_MEMORY_LIMIT_SHIM=$PWD/build/libdrax_memory_limit.so
-    cc -shared -fPIC -D_GNU_SOURCE tests/chaos/memory_limit.c -o "$DRAX_MEMORY_LIMIT_SHIM"
+    cc -shared -fPIC -D_GNU_SOURCE tests/support/memory_limit.c -o "$DRAX_MEMORY_LIMIT_SHIM"
 fi
 export PYTHONPATH=$PWD/tests/support:$PWD/tests/cluster
 cd tests/chaos

@@ -1,5 +1,5 @@
 """Under a memory limit, one user's largest loads do not end the gateway, and a second user's small
-puts succeed. The node is only told the limit (memory_limit.c)."""
+puts succeed. The node is only told the limit (support/memory_limit.c)."""
 
 import contextlib
 import functools

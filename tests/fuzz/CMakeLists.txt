@@ -71,8 +71,7 @@ drax_fuzz(answer SOURCES ${CMAKE_SOURCE_DIR}/cli/libdrax/result.c ${CMAKE_SOURCE
   ${CMAKE_SOURCE_DIR}/cli/libdrax/error.c LIBS drax_cli_text drax_broker)
 drax_fuzz(import LIBS drax_cli_text)
 drax_fuzz(etcd_request LIBS drax_etcd_transport PkgConfig::DRAX_ZLIB)
-drax_fuzz(etcd_port SOURCES ${CMAKE_SOURCE_DIR}/tests/unit/etcd/tls_client.c
-  LIBS drax_etcd_transport)
+drax_fuzz(etcd_port LIBS drax_etcd_transport drax_support_tls)
 if(DRAX_FUZZ)
   drax_tests_set(fuzz_etcd_port COST 30) # the longest, so it begins first
 endif()

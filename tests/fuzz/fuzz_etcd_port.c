@@ -16,7 +16,7 @@
 
 #include "actors/etcd/transport/server.h"
 #include "tests/fuzz/fuzz.h"
-#include "tests/unit/etcd/tls_client.h"
+#include "tests/support/tls_client.h"
 
 #define CLIENTS 4u
 #define TLS_CLIENTS 3u

@@ -31,7 +31,7 @@ programs_install() {
 programs_install
 "$here/../bench/etcd.sh" "$build/etcd"
 export DRAX_MEMORY_LIMIT_SHIM=$build/libdrax_memory_limit.so
-cc -shared -fPIC -D_GNU_SOURCE "$here/../chaos/memory_limit.c" -o "$DRAX_MEMORY_LIMIT_SHIM"
+cc -shared -fPIC -D_GNU_SOURCE "$here/../support/memory_limit.c" -o "$DRAX_MEMORY_LIMIT_SHIM"
 
 export PATH=$programs/conda/bin:$PATH NODE_PATH=$programs/node_modules
 export PYTHONPATH=$here/../support:$here/../cluster:$here/../chaos DRAX_BIN=$build/bin

@@ -4,7 +4,8 @@ drax_helpers(unit_store store/*.c LIBS drax_support drax_support_broker PkgConfi
 drax_helpers(unit_actors actors/*.c
   LIBS drax_actors drax_support drax_support_broker PkgConfig::CMOCKA)
 drax_helpers(unit_etcd etcd/*.c
-  LIBS drax_etcd_services PkgConfig::DRAX_NGHTTP2 PkgConfig::DRAX_ZLIB PkgConfig::CMOCKA)
+  LIBS drax_etcd_services drax_support_tls
+       PkgConfig::DRAX_NGHTTP2 PkgConfig::DRAX_ZLIB PkgConfig::CMOCKA)
 
 drax_c_tests(broker/test_*.c LIBS drax_support_broker)
 drax_c_tests(store/test_*.c LIBS unit_store)

@@ -10,7 +10,7 @@
 #include "actors/etcd/transport/server.h"
 #include "broker/pack/pack.h"
 #include "tests/support/test.h"
-#include "tests/unit/etcd/tls_client.h"
+#include "tests/support/tls_client.h"
 
 #define PORT_MEMORY_BYTES ((size_t) 4 << 20)
 #define PORT_MAX_CONNECTIONS 8u

@@ -1,5 +1,5 @@
 /* tls_client.c: see tls_client.h. */
-#include "tests/unit/etcd/tls_client.h"
+#include "tests/support/tls_client.h"
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
