@@ -21,6 +21,7 @@ LEADER_LOSS_S = 3      # the next write, with a majority connected
 MINORITY_ANSWER_S = 5  # UNAVAILABLE or TIMEOUT without a majority
 LOCAL_ANSWER_S = 1     # stale reads and status, which ask nobody
 HEALED_S = 5           # a write through every node, after the network is whole again
+TEN_WRITES_S = 10      # under load, with a majority connected
 FLAPS = 12
 SLOW_WRITES = 200
 
@@ -56,6 +57,14 @@ class PartitionTest(LoadTestCase):
 
 
 class UnderLoad(PartitionTest):
+    def majority_write(self, cuts):
+        """Makes ten writes in time, through the node that has lost the fewest paths. The workers
+        cannot show this, because they choose nodes at random and wait for one that is cut off."""
+        best = min(range(self.COUNT), key=lambda number: sum(number in path for path in cuts))
+        took = sum(put_until_done(self.arena.nodes[best], "probe", "cut", TEN_WRITES_S)
+                   for _ in range(10))
+        self.assertLess(took, TEN_WRITES_S)
+
     def test_partitions(self):
         self.load_start(self.arena.nodes)
         self.progress_wait(20)
@@ -65,7 +74,8 @@ class UnderLoad(PartitionTest):
         for number, kind in enumerate(kinds):
             cuts = self.cut(kind, self.centre(of_leader=number % 2 == 0))
             if 2 * len(partitions.reachable(self.COUNT, cuts)) > self.COUNT:
-                self.progress_wait(10, 10)
+                self.majority_write(cuts)
+                self.progress_wait(10)
             self.record.ending.wait(self.random.uniform(0.3, 2.0))
             longest[kind] = max(longest.get(kind, 0), self.heal())
             self.progress_wait(10)

@@ -249,10 +249,10 @@ class LoadTestCase(DraxTestCase):
     def whole(self):
         return all(set(node.actors()) == set(ACTORS) for node in self.loaded)
 
-    def progress_wait(self, writes, timeout=PROGRESS_S):
+    def progress_wait(self, writes):
         """Until clients had so many more writes acknowledged."""
         mark = len(self.record.writes) + writes
-        wait_until(lambda: len(self.record.writes) >= mark or self.record.problems, timeout,
+        wait_until(lambda: len(self.record.writes) >= mark or self.record.problems, PROGRESS_S,
                    "any progress of the clients", 0.01)
         self.assertEqual(self.record.problems, [])
 
