@@ -16,12 +16,12 @@ from slow import SlowPaths
 from workload import LoadTestCase
 
 PARTITIONS = int(os.environ.get("DRAX_CHAOS_PARTITIONS", "9"))
+TEN_WRITES_S = 10      # under load, with a majority connected
 # docs/internals/testing.md, "Real faults"
 LEADER_LOSS_S = 3      # the next write, with a majority connected
 MINORITY_ANSWER_S = 5  # UNAVAILABLE or TIMEOUT without a majority
 LOCAL_ANSWER_S = 1     # stale reads and status, which ask nobody
 HEALED_S = 5           # a write through every node, after the network is whole again
-TEN_WRITES_S = 10      # under load, with a majority connected
 FLAPS = 12
 SLOW_WRITES = 200
 
@@ -75,7 +75,7 @@ class UnderLoad(PartitionTest):
             cuts = self.cut(kind, self.centre(of_leader=number % 2 == 0))
             if 2 * len(partitions.reachable(self.COUNT, cuts)) > self.COUNT:
                 self.majority_write(cuts)
-                self.progress_wait(10)
+                self.progress_wait(10)  # so that the histories include the partition
             self.record.ending.wait(self.random.uniform(0.3, 2.0))
             longest[kind] = max(longest.get(kind, 0), self.heal())
             self.progress_wait(10)
