@@ -1,0 +1,4 @@
+# What a start, a restore and set-aside do with a data directory (docs/internals/start.md). These
+# tests need a real etcd, so they belong to ./run check.
+drax_python_tests(start test_*.py ENVIRONMENT DRAX_SANITIZED=$<BOOL:${DRAX_SANITIZE}>)
+drax_tests_set(".*" TIER check COST 100)
