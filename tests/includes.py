@@ -33,7 +33,8 @@ SHOWS = {
     "store/record": "history meta principal record role version",
     "store/state": "snapshot state sum users",
     "store/etcd": "conversion reader wal writer",
-    "store/home": "accept claim contents etcd_data home keyed restore saved shadow takeover",
+    "store/home": "accept claim contents etcd_data home keyed plan prepare restore saved shadow"
+                  " survey takeover",
     "actors": "actor",
     "actors/raft/core": "group raft rtt",
     "actors/raft": "raft_actor",

@@ -1,22 +1,14 @@
 /* as_etcd.c: see as_etcd.h. */
 #include "actors/draxd/as_etcd.h"
 
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include "actors/draxd/check.h"
 #include "actors/draxd/etcd_config.h"
-#include "actors/draxd/growth.h"
-#include "actors/draxd/notify.h"
 #include "actors/draxd/process.h"
 #include "broker/address.h"
 #include "broker/error.h"
-#include "store/home/etcd_data.h"
-#include "store/home/keyed.h"
-#include "store/home/takeover.h"
 
 /* The container image sets DRAX_KEY to this, and it is not on etcd's volume. */
 #define IMAGE_KEY "/var/lib/drax/drax.key"
@@ -31,58 +23,128 @@ char *const *as_etcd_words(char *const *argv) {
     return NULL;
 }
 
-/* Kubernetes' fsGroup widens the mode of every file at each mount, and the node would refuse the
- * file that it has created itself. A link of either kind may lead to a file of the user's. */
-static void own_key_mode_reset(const char *path, const log_t *log) {
-    const mode_t wanted = S_IRUSR | S_IWUSR;
-    struct stat status;
-    if (lstat(path, &status) != 0 || !S_ISREG(status.st_mode) || status.st_nlink != 1)
-        return;
-    mode_t mode = status.st_mode & ALLPERMS;
-    if (mode != wanted && fchmodat(AT_FDCWD, path, wanted, AT_SYMLINK_NOFOLLOW) == 0)
-        log_warning(log, "reset the mode of the cluster secret file %s from %04o to %04o", path,
-                    mode, wanted);
+log_t as_etcd_log(const settings_t *settings) {
+    log_t log = settings_log(settings, actor_name(ACTOR_SUPERVISOR));
+    log.level = LOG_LEVEL_INFO;
+    return log;
 }
 
-static bool has_etcd_data(const settings_t *settings) {
-    char detail[LIMIT_LOG_LINE_BYTES];
-    return home_etcd_data_check(settings->home, detail, sizeof detail) != 0;
+/* ---- loading ---- */
+
+/* Returns what is wrong with the flags, or NULL. */
+static const char *members_load(as_etcd_t *self, settings_t *out, etcd_input_t input) {
+    if (out->peer_count)
+        return address_overlaps(out->http, out->raft_addr)
+                   ? "DRAX_RAFT_ADDR overlaps --listen-metrics-urls"
+                   : NULL;
+    if (out->key[0]) {
+        input.grows = true;
+        (void) settings_load_etcd(&self->growing, &(etcd_start_t){0}, &input, self->growth_problem,
+                                  sizeof self->growth_problem);
+        return NULL;
+    }
+    self->own_secret = true;
+    int size = snprintf(out->key, sizeof out->key, "%s/drax.key", out->home);
+    return size >= (int) sizeof out->key ? "--data-dir is too long" : NULL;
 }
 
-/* Each of these two returns why the member must not start, or NULL. */
-static const char *single_prepare(settings_t *settings, const etcd_start_t *start,
-                                  const log_t *log) {
-    if (start->existing && home_is_new(settings->home) && !has_etcd_data(settings))
+static int input_load(as_etcd_t *self, settings_t *out, etcd_input_t input, char *detail,
+                      size_t detail_size) {
+    *self = (as_etcd_t){0};
+    int rc = settings_load_etcd(out, &self->start, &input, detail, detail_size);
+    if (rc || out->command != SETTINGS_RUN)
+        return rc;
+    if (strcmp(out->key, IMAGE_KEY) == 0 && access(IMAGE_KEY, F_OK) != 0) {
+        const log_t log = as_etcd_log(out);
+        log_info(&log, "ignoring the image's DRAX_KEY, because " IMAGE_KEY " does not exist");
+        out->key[0] = '\0';
+    }
+    const char *problem = members_load(self, out, input);
+    if (problem)
+        snprintf(detail, detail_size, "%s", problem);
+    return problem ? DRAX_ECONFIG : 0;
+}
+
+int as_etcd_load(as_etcd_t *self, settings_t *out, char *const *words, char *detail,
+                 size_t detail_size) {
+    const char *path = settings_etcd_config_path(words);
+    if (!path)
+        return input_load(self, out, (etcd_input_t){.words = words}, detail, detail_size);
+    etcd_config_t config;
+    *out = (settings_t){.as_etcd = true}; /* for printing an error */
+    int rc = etcd_config_read(&config, path, detail, detail_size);
+    if (!rc)
+        rc = input_load(self, out, (etcd_input_t){.words = words, .config = &config}, detail,
+                        detail_size);
+    etcd_config_free(&config);
+    return rc ? DRAX_ECONFIG : 0;
+}
+
+void as_etcd_facts_add(const as_etcd_t *self, const settings_t *settings, start_facts_t *facts) {
+    char address[LIMIT_ADDR_BYTES];
+    bool peers_local = address_loopback(settings->addr) && address_loopback(settings->raft_addr);
+    facts->own_secret = self->own_secret;
+    facts->existing = self->start.existing;
+    facts->tls = self->start.tls;
+    facts->peer_ports_wider = !peers_local && !settings_etcd_exposed(settings, address);
+}
+
+/* ---- the peer ports ---- */
+
+#define CANNOT_GROW "this member leaves its peer ports closed, and cannot grow: "
+
+static bool is_free(const settings_t *settings, const char *address, const log_t *log) {
+    const char *why = "another flag has that address";
+    int fd = settings_address_taken(settings, address) ? -1 : address_listen(address, &why);
+    if (fd < 0)
+        log_warning(log, CANNOT_GROW "cannot listen on %s: %s", address, why);
+    else
+        (void) close(fd);
+    return fd >= 0;
+}
+
+static void growth_try(const as_etcd_t *self, settings_t *settings, ports_step_t step,
+                       const log_t *log) {
+    const settings_t *growing = &self->growing;
+    if (access(settings->key, F_OK) != 0)
+        log_warning(log, "DRAX_KEY names no file. If this member has had others, it cannot "
+                         "rejoin them without their cluster secret file");
+    if (step == PORTS_CLOSED_UNSECURED)
+        log_warning(log, CANNOT_GROW "its cluster needs drax-cli key on first");
+    else if (self->growth_problem[0])
+        log_warning(log, CANNOT_GROW "%s", self->growth_problem);
+    else if (is_free(growing, growing->addr, log) && is_free(growing, growing->raft_addr, log))
+        *settings = *growing;
+}
+
+/* Returns why the member must not start, or NULL. */
+static const char *step_follow(const as_etcd_t *self, settings_t *settings, ports_step_t step,
+                               const log_t *log) {
+    switch (step) {
+    case PORTS_OPEN:
+    case PORTS_CLOSED:
+        break;
+    case PORTS_OPEN_TO_ALL:
+        log_warning(log, "the peer ports %s and %s serve all keys to anyone who reaches them. %s",
+                    settings->addr, settings->raft_addr, KEY_ADVICE);
+        break;
+    case PORTS_OPEN_IF_FREE:
+    case PORTS_CLOSED_UNSECURED:
+        growth_try(self, settings, step, log);
+        break;
+    case PORTS_REFUSE_NO_CLUSTER:
         return "--initial-cluster-state is existing, but the data directory has no cluster, and "
                "--initial-cluster names no other member";
-    if (settings->key[0])
-        return NULL;
-    if (snprintf(settings->key, sizeof settings->key, "%s/drax.key", settings->home) >=
-        (int) sizeof settings->key)
-        return "--data-dir is too long";
-    own_key_mode_reset(settings->key, log);
-    return NULL;
-}
-
-static const char *several_check(const settings_t *settings, const etcd_start_t *start,
-                                 const log_t *log) {
-    char address[LIMIT_ADDR_BYTES];
-    if (address_overlaps(settings->http, settings->raft_addr))
-        return "DRAX_RAFT_ADDR overlaps --listen-metrics-urls";
-    if (settings->key[0] && (home_keyed(settings->home) || home_takes_key(settings->home)))
-        return NULL;
-    if (home_keyed(settings->home) && !home_is_new(settings->home))
+    case PORTS_REFUSE_NO_SECRET:
         return "this cluster has authentication enabled, so all members need its secret file in "
                "DRAX_KEY. A single member keeps that file as drax.key in its data directory";
-    if (start->tls)
+    case PORTS_REFUSE_TLS:
         return "several members that use TLS need DRAX_KEY, because Drax has no peer certificates, "
                "and its peer ports would serve all keys to anyone. " KEY_ADVICE;
-    if (!settings_etcd_exposed(settings, address) &&
-        !(address_loopback(settings->addr) && address_loopback(settings->raft_addr)))
+    case PORTS_REFUSE_WIDER:
         return "the client URLs are on loopback, but the peer ports would serve all keys to other "
                "machines. " KEY_ADVICE;
-    log_warning(log, "the peer ports %s and %s serve all keys to anyone who reaches them. %s",
-                settings->addr, settings->raft_addr, KEY_ADVICE);
+    }
     return NULL;
 }
 
@@ -91,67 +153,18 @@ static void setting_append(void *line, const char *name, const char *value) {
     snprintf((char *) line + used, LIMIT_LOG_LINE_BYTES - used, " --%s=%s", name, value);
 }
 
-static int input_load(settings_t *out, etcd_input_t input, char *detail, size_t detail_size) {
-    etcd_start_t start;
-    int rc = settings_load_etcd(out, &start, &input, detail, detail_size);
-    if (rc || out->command != SETTINGS_RUN)
-        return rc;
-    log_t log = settings_log(out, actor_name(ACTOR_SUPERVISOR));
-    log.level = LOG_LEVEL_INFO; /* whoever expects etcd must learn that this is Drax */
-    if (strcmp(out->key, IMAGE_KEY) == 0 && access(IMAGE_KEY, F_OK) != 0) {
-        log_info(&log, "ignoring the image's DRAX_KEY, because " IMAGE_KEY " does not exist");
-        out->key[0] = '\0';
-    }
-    bool may_grow = settings_portless(out) && out->key[0];
-    const char *refusal = settings_portless(out) ? single_prepare(out, &start, &log)
-                                                 : several_check(out, &start, &log);
+int as_etcd_ports_choose(const as_etcd_t *self, settings_t *settings, ports_step_t step) {
+    const log_t log = as_etcd_log(settings);
+    const char *refusal = step_follow(self, settings, step, &log);
     if (refusal) {
-        snprintf(detail, detail_size, "%s", refusal);
-        return DRAX_ECONFIG;
+        log_error(&log, "%s", refusal);
+        return EXIT_CONFIG;
     }
-    if (may_grow)
-        growth_prepare(out, input, &log);
     char line[LIMIT_LOG_LINE_BYTES] = "";
-    settings_flags(out, setting_append, line);
+    settings_flags(settings, setting_append, line);
     log_info(&log, "Drax " DRAX_VERSION " runs in the place of etcd; ignored:%s; settings:%s%s",
-             start.ignored[0] ? start.ignored : " nothing", line,
-             settings_portless(out) ? "; a single member leaves addr and raft-addr closed" : "");
+             self->start.ignored[0] ? self->start.ignored : " nothing", line,
+             settings_portless(settings) ? "; a single member leaves addr and raft-addr closed"
+                                         : "");
     return 0;
-}
-
-int as_etcd_load(settings_t *out, char *const *words, char *detail, size_t detail_size) {
-    const char *path = settings_etcd_config_path(words);
-    if (!path)
-        return input_load(out, (etcd_input_t){.words = words}, detail, detail_size);
-    etcd_config_t config;
-    *out = (settings_t){.as_etcd = true}; /* for printing an error */
-    int rc = etcd_config_read(&config, path, detail, detail_size);
-    if (!rc)
-        rc =
-            input_load(out, (etcd_input_t){.words = words, .config = &config}, detail, detail_size);
-    etcd_config_free(&config);
-    return rc ? DRAX_ECONFIG : 0;
-}
-
-/* Converting a large database can take longer than systemd allows for a start. */
-static void start_extend(void *notify) {
-    notify_starting(notify);
-}
-
-int as_etcd_take_over(const settings_t *settings) {
-    char detail[LIMIT_LOG_LINE_BYTES];
-    log_t log = settings_log(settings, actor_name(ACTOR_SUPERVISOR));
-    log.level = LOG_LEVEL_INFO;
-    if (!has_etcd_data(settings))
-        return 0;
-    int code = check_files(settings, &log); /* a start that must fail leaves the data to etcd */
-    if (code)
-        return code;
-    notify_t notify = notify_open();
-    int rc = home_take_over(settings, &log, start_extend, &notify, detail, sizeof detail);
-    if (notify.fd >= 0)
-        (void) close(notify.fd);
-    if (rc)
-        log_error(&log, "%s", detail);
-    return rc ? EXIT_CONFIG : 0;
 }

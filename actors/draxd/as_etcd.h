@@ -1,22 +1,38 @@
-/* as_etcd.h: draxd in the place of etcd. broker/config translates the flags, and this file makes
- * the decisions that also depend on the data directory.
+/* as_etcd.h: draxd in the place of etcd. broker/config translates the flags. This file adds what
+ * they say to a start's facts, and follows the plan for the peer ports (store/home/plan.h).
  *
- * Invariant: where etcd's flags would keep a client out by TLS or by a loopback address, Drax's own
- * ports are closed or need the cluster secrets.
+ * Invariant: nothing here changes a file.
  */
 #ifndef DRAX_ACTORS_AS_ETCD_H
 #define DRAX_ACTORS_AS_ETCD_H
 
 #include "broker/config/config.h"
+#include "store/home/plan.h"
+
+/* What etcd's flags say beyond the settings. */
+typedef struct as_etcd {
+    etcd_start_t start;
+    bool own_secret; /* as in start_facts_t */
+    /* For a single member with DRAX_KEY: its settings with open peer ports, unless `growth_problem`
+     * says what is wrong with its peer URLs. */
+    settings_t growing;
+    char growth_problem[SETTINGS_ADVICE_BYTES];
+} as_etcd_t;
 
 /* etcd's part of argv, if the program or its first argument is named etcd. Otherwise NULL. */
 char *const *as_etcd_words(char *const *argv);
 
-/* As settings_load, for those words. Logs the result. For a single member, it also resets the
- * mode of the member's own cluster secret file. */
-int as_etcd_load(settings_t *out, char *const *words, char *detail, size_t detail_size);
+/* As settings_load, for those words. It does not look at the data directory. */
+int as_etcd_load(as_etcd_t *self, settings_t *out, char *const *words, char *detail,
+                 size_t detail_size);
 
-/* Takes over any data of etcd in the data directory (takeover.h). Returns 0 or an exit code. */
-int as_etcd_take_over(const settings_t *settings);
+/* A log that ignores the configured level, because whoever expects etcd must learn that this is
+ * Drax. */
+log_t as_etcd_log(const settings_t *settings);
+
+void as_etcd_facts_add(const as_etcd_t *self, const settings_t *settings, start_facts_t *facts);
+
+/* Makes `settings` final, and logs them. Returns 0, or logs a refusal and returns an exit code. */
+int as_etcd_ports_choose(const as_etcd_t *self, settings_t *settings, ports_step_t step);
 
 #endif

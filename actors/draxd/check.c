@@ -2,8 +2,9 @@
 #include "actors/draxd/check.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <libgen.h>
-#include <spawn.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -12,8 +13,7 @@
 
 #include "actors/draxd/child_exec.h"
 #include "actors/draxd/process.h"
-#include "store/home/etcd_data.h"
-#include "store/home/keyed.h"
+#include "store/home/prepare.h"
 
 /* Whether `path` is a directory that this user can write to or create. Sets errno if not. */
 static bool directory_usable(const char *path) {
@@ -24,39 +24,30 @@ static bool directory_usable(const char *path) {
         if (errno != ENOENT)
             return false;
     errno = ENOTDIR;
-    return S_ISDIR(status.st_mode) && access(at, R_OK | W_OK | X_OK) == 0;
+    return S_ISDIR(status.st_mode) && faccessat(AT_FDCWD, at, R_OK | W_OK | X_OK, AT_EACCESS) == 0;
 }
 
-static int home_check(const settings_t *settings, const log_t *log) {
+static bool is_start(const check_t *self) {
+    return self->settings->command == SETTINGS_RUN;
+}
+
+static int home_check(const check_t *self) {
     char detail[LIMIT_LOG_LINE_BYTES];
-    if (home_etcd_data_check(settings->home, detail, sizeof detail) != 0) {
-        log_error(log, "%s", detail);
-        return EXIT_CONFIG;
-    }
-    if (directory_usable(settings->home))
+    const char *home = self->settings->home;
+    if (self->plan.directory == DIRECTORY_REFUSE)
+        return process_refusal(home_survey_check(self->survey, home, detail, sizeof detail), detail,
+                               self->log);
+    /* A member has all its files, so it can start even if it cannot create another one. */
+    if ((is_start(self) && self->survey->kind == HOME_MEMBER) || directory_usable(home))
         return 0;
-    log_error(log, "cannot use the data directory %s: %s", settings->home, strerror(errno));
+    log_error(self->log, "cannot use the data directory %s: %s", home, strerror(errno));
     return EXIT_CANTCREAT;
 }
 
-/* Whether the node could create its cluster secret file. Sets errno if not. */
-static bool key_creatable(const settings_t *settings) {
-    char copy[LIMIT_PATH_BYTES];
-    snprintf(copy, sizeof copy, "%s", settings->key);
-    const char *directory = dirname(copy);
-    return strcmp(directory, settings->home) == 0 || access(directory, W_OK | X_OK) == 0;
-}
-
-static int key_check(const settings_t *settings, const log_t *log) {
+static int secret_check(const check_t *self) {
     char detail[LIMIT_LOG_LINE_BYTES];
-    bool creates = false;
-    if (home_keys_check(settings, &creates, detail, sizeof detail) != 0)
-        log_error(log, "%s", detail);
-    else if (creates && !key_creatable(settings))
-        log_error(log, "cannot create %s: %s", settings->key, strerror(errno));
-    else
-        return 0;
-    return EXIT_CONFIG;
+    int rc = home_secret_check(self->settings, self->plan.secret, detail, sizeof detail);
+    return process_refusal(rc, detail, self->log);
 }
 
 static int program_check(actor_t child, char path[PATH_MAX], const log_t *log) {
@@ -67,35 +58,54 @@ static int program_check(actor_t child, char path[PATH_MAX], const log_t *log) {
     return EXIT_CONFIG;
 }
 
-/* Only drax-etcd can read certificates. It gets the same command line, and logs what is wrong. */
-static int etcd_check(const settings_t *settings, char *const *argv, const log_t *log) {
+static int web_check(const check_t *self) {
     char path[PATH_MAX];
-    int code = program_check(ACTOR_GATEWAY, path, log), status = 0;
-    if (code || !settings->etcd_cert[0])
-        return code;
-    pid_t pid;
-    int error = posix_spawn(&pid, path, NULL, NULL, argv, environ);
-    if (error == 0 && waitpid(pid, &status, 0) != pid)
-        error = errno;
-    if (error)
-        log_error(log, "cannot run %s: %s", path, strerror(error));
-    return error || !WIFEXITED(status) ? EXIT_SOFTWARE : WEXITSTATUS(status);
+    return self->settings->http[0] ? program_check(CHILD_WEB, path, self->log) : 0;
 }
 
-int check_files(const settings_t *settings, const log_t *log) {
-    char path[PATH_MAX];
-    const char *const files[] = {settings->etcd_cert, settings->etcd_key, settings->etcd_ca};
-    for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
-        if (files[i][0] && access(files[i], R_OK) != 0) {
-            log_error(log, "cannot read %s: %s", files[i], strerror(errno));
-            return EXIT_CONFIG;
-        }
-    }
-    int code = settings->http[0] ? program_check(CHILD_WEB, path, log) : 0;
-    if (!code && settings->etcd[0])
-        code = program_check(ACTOR_GATEWAY, path, log);
-    return code ? code : key_check(settings, log);
+/* Only drax-etcd, at `path`, can read certificates. It logs what is wrong with them. */
+static int certificates_check(const check_t *self, const char *path) {
+    settings_t settings = *self->settings;
+    if (is_start(self))
+        settings.log_level = LOG_LEVEL_ERROR; /* the gateway will log the warnings */
+    (void) signal(SIGCHLD, SIG_DFL);          /* if it is ignored, waitpid gets no status */
+    const pid_t parent = getpid(), pid = fork();
+    if (pid == 0)
+        child_exec(&(child_exec_t){.settings = &settings,
+                                   .log = self->log,
+                                   .actor = ACTOR_GATEWAY,
+                                   .only_checks = true,
+                                   .program_fd = -1,
+                                   .path = path,
+                                   .parent = parent});
+    int status;
+    if (pid < 0 || waitpid(pid, &status, 0) != pid)
+        log_error(self->log, "cannot run %s: %s", path, strerror(errno));
+    else if (WIFSIGNALED(status))
+        log_error(self->log, "%s was ended by signal %d", path, WTERMSIG(status));
+    else
+        return WEXITSTATUS(status);
+    return EXIT_SOFTWARE;
 }
+
+static int etcd_check(const check_t *self) {
+    char path[PATH_MAX];
+    if (!self->settings->etcd[0])
+        return 0;
+    int code = program_check(ACTOR_GATEWAY, path, self->log);
+    return code || !self->settings->etcd_cert[0] ? code : certificates_check(self, path);
+}
+
+static int (*const checks[])(const check_t *) = {web_check, home_check, secret_check, etcd_check};
+
+int check_start(const check_t *self) {
+    int code = 0;
+    for (size_t i = 0; code == 0 && i < sizeof checks / sizeof *checks; i++)
+        code = checks[i](self);
+    return code;
+}
+
+/* ---- check-config ---- */
 
 static int summary_print(const settings_t *settings) {
     char peers[LIMIT_PEERS_BYTES];
@@ -125,16 +135,14 @@ static void reach_check(const settings_t *settings, const log_t *log) {
         log_warning(log, "%s", advice);
 }
 
-int check_run(const settings_t *settings, char *const *argv, const log_t *log) {
-    char path[PATH_MAX];
-    int codes[4];
+int check_run(const settings_t *settings, const log_t *log) {
+    const start_facts_t facts = start_facts(settings);
+    const check_t self = {settings, &facts.home, start_plan(&facts), log};
+    int first = 0;
     reach_check(settings, log);
-    codes[0] = settings->http[0] ? program_check(CHILD_WEB, path, log) : 0;
-    codes[1] = home_check(settings, log);
-    codes[2] = key_check(settings, log);
-    codes[3] = settings->etcd[0] ? etcd_check(settings, argv, log) : 0;
-    for (size_t i = 0; i < sizeof codes / sizeof *codes; i++)
-        if (codes[i])
-            return codes[i];
-    return summary_print(settings);
+    for (size_t i = 0; i < sizeof checks / sizeof *checks; i++) {
+        int code = checks[i](&self);
+        first = first ? first : code;
+    }
+    return first ? first : summary_print(settings);
 }

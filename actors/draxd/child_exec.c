@@ -77,9 +77,11 @@ void child_exec(const child_exec_t *self) {
     snprintf(ready, sizeof ready, "%d", self->ready_fd);
     snprintf(parent, sizeof parent, "%lld", (long long) self->parent);
     /* Flags are the child's only source of settings, so it cannot arrive at other values. */
-    const char *argv[ARGV_WORDS] = {"draxd", child_name(self->actor)};
+    const char *argv[ARGV_WORDS] = {"draxd",
+                                    self->only_checks ? "check-config" : child_name(self->actor)};
     settings_flags(self->settings, flag_add, argv);
-    flag_add(argv, "ready-fd", ready);
+    if (!self->only_checks)
+        flag_add(argv, "ready-fd", ready);
     for (setting_t setting = 0; setting < SETTING_COUNT; setting++)
         unsetenv(setting_environment(setting));
     static const char *const variables[] = {"DRAX_CONFIG", "NOTIFY_SOCKET", "WATCHDOG_USEC",

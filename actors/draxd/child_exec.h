@@ -27,6 +27,7 @@ typedef struct child_exec {
     const settings_t *settings;
     const log_t *log;
     actor_t actor;
+    bool only_checks;  /* it runs check-config, and has no `ready_fd` */
     int program_fd;    /* the actor's program, whatever has become of its file */
     const char *path;  /* from child_program_find, if the child is a program of its own */
     int ready_fd;      /* inherited; the child tells there that it is ready */

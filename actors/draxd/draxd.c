@@ -13,7 +13,7 @@
 #include "actors/draxd/memory.h"
 #include "actors/draxd/process.h"
 #include "actors/draxd/run.h"
-#include "actors/draxd/supervisor.h"
+#include "actors/draxd/start.h"
 #include "broker/base/clock.h"
 #include "broker/error.h"
 #include "broker/keys/keys.h"
@@ -83,7 +83,7 @@ static int gateway_run(actor_t actor, settings_t *settings, char **argv, const l
     return EXIT_CONFIG;
 }
 
-static int command_run(settings_t *settings, char **argv) {
+static int command_run(settings_t *settings, const as_etcd_t *etcd, char **argv) {
     log_t log = settings_log(settings, actor_name(ACTOR_SUPERVISOR));
     switch (settings->command) {
     case SETTINGS_HELP:
@@ -108,12 +108,11 @@ static int command_run(settings_t *settings, char **argv) {
     case SETTINGS_ENDPOINT:
         return accept_loss_run(settings);
     case SETTINGS_CHECK:
-        return check_run(settings, argv, &log);
+        return check_run(settings, &log);
     case SETTINGS_RUN:
         break;
     }
-    int code = settings->as_etcd ? as_etcd_take_over(settings) : 0;
-    return code ? code : supervisor_run(settings, &log);
+    return start_run(settings, etcd, &log);
 }
 
 /* For warnings about the settings, which appear at every log level. */
@@ -162,9 +161,10 @@ static bool names_wait(const settings_t *settings) {
 
 int main(int argc, char **argv) {
     settings_t settings;
+    as_etcd_t etcd;
     char detail[LIMIT_LOG_LINE_BYTES] = "";
     char *const *etcd_words = as_etcd_words(argv);
-    int rc = etcd_words ? as_etcd_load(&settings, etcd_words, detail, sizeof detail)
+    int rc = etcd_words ? as_etcd_load(&etcd, &settings, etcd_words, detail, sizeof detail)
                         : settings_load(&settings, argc, argv, detail, sizeof detail);
     settings_warn(&settings);
     unsigned tries = settings.command == SETTINGS_CHECK ? 1 : NAMES_RETRIES;
@@ -188,5 +188,7 @@ int main(int argc, char **argv) {
     }
     if (settings.key[0])
         keys_core_files_disable();
-    return memory_refuse(&settings) ? EXIT_CONFIG : command_run(&settings, argv);
+    if (memory_refuse(&settings))
+        return EXIT_CONFIG;
+    return command_run(&settings, etcd_words ? &etcd : NULL, argv);
 }

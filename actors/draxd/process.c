@@ -26,13 +26,14 @@ static void owner_check(const char *home, const log_t *log) {
                 status.st_uid, status.st_uid, status.st_gid, home);
 }
 
+int process_refusal(int rc, const char *detail, const log_t *log) {
+    if (rc == 0)
+        return 0;
+    log_error(log, "%s", detail);
+    return rc == DRAX_EIO ? EXIT_CANTCREAT : process_exit_code(rc);
+}
+
 int process_home(const settings_t *settings, const log_t *log) {
-    char detail[LIMIT_PATH_BYTES + 128];
-    int rc = home_make(settings->home, detail, sizeof detail);
-    if (rc) {
-        log_error(log, "%s", detail);
-        return rc == DRAX_ECONFIG ? EXIT_CONFIG : EXIT_CANTCREAT;
-    }
     if (chdir(settings->home) != 0) {
         log_error(log, "cannot use the data directory %s: %s", settings->home, strerror(errno));
         return EXIT_CANTCREAT;
@@ -45,9 +46,7 @@ int process_lock(const char *name, const settings_t *settings, const log_t *log)
     char detail[LIMIT_PATH_BYTES + 128];
     int fd; /* held until the process ends */
     int rc = home_lock(&fd, settings->home, name, detail, sizeof detail);
-    if (rc)
-        log_error(log, "%s", detail);
-    return rc == 0 ? 0 : rc == DRAX_EINUSE ? EXIT_UNAVAILABLE : EXIT_CANTCREAT;
+    return process_refusal(rc, detail, log);
 }
 
 int process_lock_actor(actor_t actor, const settings_t *settings, const log_t *log) {

@@ -17,8 +17,11 @@
 #define EXIT_CANTCREAT 73
 #define EXIT_CONFIG 78
 
-/* Makes the home (mode 0700) and run/ in it, and makes it the working directory. 0, or an exit code
- * after a line in the log that names the path. */
+/* For the result of a function of store/home: 0, or an exit code after logging `detail`. */
+int process_refusal(int rc, const char *detail, const log_t *log);
+
+/* Makes the home the working directory. 0, or an exit code after a line in the log that names the
+ * path. */
 int process_home(const settings_t *settings, const log_t *log);
 
 /* Takes the lock file `name` in the home for as long as the process lives. 0, or EXIT_UNAVAILABLE

@@ -17,6 +17,8 @@
 #include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "broker/thread.h"
+#include "store/home/claim.h"
+#include "store/home/prepare.h"
 
 #define GUESTS_MAX 3
 
@@ -315,13 +317,22 @@ static int single_run(guest_t *guest) {
     return rc;
 }
 
+/* An actor checks for itself, because an operator's own supervisor may have started it. */
+static int home_enter(const settings_t *settings, const log_t *log) {
+    char detail[LIMIT_LOG_LINE_BYTES];
+    int rc = home_prepare_check(settings, detail, sizeof detail);
+    if (rc == 0)
+        rc = home_make(settings->home, detail, sizeof detail);
+    return rc ? process_refusal(rc, detail, log) : process_home(settings, log);
+}
+
 /* Takes the memory, the locks and the ZeroMQ context for `wanted`. 0 or an exit code. */
 static int host_open(host_t *self, actor_t wanted) {
     uint64_t bytes = self->etcd_port ? memory_etcd_limit(memory_group_limit("")) : 0;
     if (self->etcd_port && !self->threaded)
         self->least_loan = memory_etcd_least_loan(memory_group_limit(""));
     self->heartbeat_ms = (self->watchdog.interval_ms + 3) / 4;
-    int code = process_home(self->settings, &self->log);
+    int code = home_enter(self->settings, &self->log);
     for (size_t i = 0; code == 0 && i < GUESTS_MAX; i++) {
         actor_t actor = stopping_order[i];
         if (wanted != RUN_ALL && wanted != actor)

@@ -16,8 +16,6 @@
 #include "broker/base/clock.h"
 #include "broker/error.h"
 #include "broker/stats/stats.h"
-#include "store/home/etcd_data.h"
-#include "store/home/keyed.h"
 
 #define CHILDREN 4
 /* How often a node that is still starting asks its service manager for more time. */
@@ -283,20 +281,6 @@ static bool stop_step(supervisor_t *self, uint64_t now_ms) {
 
 /* ---- keys ---- */
 
-/* So that what is wrong with them is said once. */
-static int keys_check(const settings_t *settings, const log_t *log) {
-    char detail[LIMIT_LOG_LINE_BYTES];
-    keys_t keys;
-    bool missing = settings->key[0] && access(settings->key, F_OK) != 0;
-    int rc = home_keys_open(settings, &keys, detail, sizeof detail);
-    if (rc)
-        log_error(log, "%s", detail);
-    else if (missing)
-        log_info(log, "created the cluster secret file %s, because it did not exist",
-                 settings->key);
-    return rc == 0 ? 0 : rc == DRAX_ECONFIG ? EXIT_CONFIG : EXIT_CANTCREAT;
-}
-
 static void keys_reload(const supervisor_t *self) {
     for (int i = 0; i < self->count; i++)
         if (self->children[i].pid)
@@ -356,57 +340,44 @@ static int supervise(supervisor_t *self) {
     }
 }
 
-/* False: the child's program is missing. */
-static bool child_add(supervisor_t *self, actor_t actor) {
+static void child_add(supervisor_t *self, actor_t actor) {
     child_t *child = &self->children[self->count++];
     bool etcd = child_serves_etcd(self->settings, actor);
     *child = (child_t){.actor = actor, .ready_fd = -1, .program_fd = self->program_fd};
     child->names.addresses = child_addresses(self->settings, actor);
     child->etcd_names.addresses = etcd ? self->settings->etcd : "";
-    if ((etcd || actor == CHILD_WEB) && !child_program_find(actor, child->path)) {
-        log_error(self->log, "%s needs %s: %s", etcd ? "--etcd" : "--http", child->path,
-                  strerror(errno));
-        return false;
-    }
+    if (etcd || actor == CHILD_WEB)
+        (void) child_program_find(actor, child->path); /* check_start has found it */
     if (etcd)
         child->program_fd = open(child->path, O_PATH | O_CLOEXEC);
-    return true;
 }
 
-static bool children_add(supervisor_t *self) {
-    if (self->settings->http[0] && !child_add(self, CHILD_WEB))
-        return false;
-    if (self->settings->threads)
-        return child_add(self, CHILD_ACTORS);
-    return child_add(self, ACTOR_STORAGE) && child_add(self, ACTOR_RAFT) &&
-           child_add(self, ACTOR_GATEWAY);
+static void children_add(supervisor_t *self) {
+    if (self->settings->http[0])
+        child_add(self, CHILD_WEB);
+    if (self->settings->threads) {
+        child_add(self, CHILD_ACTORS);
+        return;
+    }
+    child_add(self, ACTOR_STORAGE);
+    child_add(self, ACTOR_RAFT);
+    child_add(self, ACTOR_GATEWAY);
 }
 
-int supervisor_run(settings_t *settings, const log_t *log) {
+int supervisor_run(settings_t *settings, int signal_fd, const log_t *log) {
     supervisor_t self = {.settings = settings,
                          .log = log,
                          .program_fd = child_program_open(),
+                         .signal_fd = signal_fd,
                          .notify = notify_open(),
                          .watchdog = watchdog_asked(),
                          .extend_ms = clock_now_ms() + STARTING_NOTIFY_MS};
-    if (!children_add(&self))
-        return EXIT_CONFIG;
-    self.signal_fd = process_signals(SIGCHLD);
-    if (self.signal_fd < 0)
-        return EXIT_SOFTWARE;
+    children_add(&self);
     if (settings->ready_fd >= 0)
         (void) fcntl(settings->ready_fd, F_SETFD, FD_CLOEXEC);
     int code = process_home(settings, log);
-    if (code == 0)
-        code = process_lock("lock", settings, log);
-    if (code == 0)
-        code = keys_check(settings, log);
     if (code)
         return code;
-    int rc = settings->as_etcd ? home_etcd_guard(settings->home) : 0;
-    if (rc) /* a node must start on a full disk, too */
-        log_warning(log, "cannot create the file %s/member, which keeps etcd out: %s",
-                    settings->home, error_text(rc));
     self.beat_fd = watchdog_listen(self.beat_name);
     if (self.beat_fd < 0)
         log_warning(log, "cannot start the watchdog for hung actors: %s", strerror(errno));

@@ -1,8 +1,7 @@
 /* supervisor.h: starts a node's three actors as processes, or as one (run.h), and drax-web,
  * and keeps them alive.
  *
- * Owns: the children and the lock on the home. Carries no data and uses no ZeroMQ: it forks before
- * any context exists.
+ * Owns: the children. Carries no data and uses no ZeroMQ: it forks before any context exists.
  *
  *   starting --ready--> up --exit--> waiting --backoff--> starting
  *
@@ -20,7 +19,8 @@
 #include "broker/config/config.h"
 #include "broker/log.h"
 
-/* Runs in the foreground until a signal or a final failure. Returns the process's exit code. */
-int supervisor_run(settings_t *settings, const log_t *log);
+/* Runs in the foreground until a signal or a final failure. Returns the process's exit code.
+ * The caller holds the lock on the home, and `signal_fd` is from process_signals(SIGCHLD). */
+int supervisor_run(settings_t *settings, int signal_fd, const log_t *log);
 
 #endif

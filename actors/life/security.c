@@ -6,6 +6,7 @@
 
 #include "broker/error.h"
 #include "store/home/keyed.h"
+#include "store/home/prepare.h"
 
 #define SECURITY_POLL_MS 50u
 #define SECURITY_DUE_MS (RAFT_HEARTBEAT_MS + SECURITY_POLL_MS)
@@ -13,7 +14,8 @@
 int security_open(security_t *out, const settings_t *settings, const log_t *log, char *detail,
                   size_t detail_size) {
     *out = (security_t){.settings = settings, .log = log};
-    int rc = home_keys_open(settings, &out->keys, detail, detail_size);
+    const start_facts_t facts = start_facts(settings);
+    int rc = home_prepare(settings, &facts, log, &out->keys, detail, detail_size);
     if (rc == 0 && out->keys.node.count && keys_world_readable(settings->key))
         log_warning(log,
                     "every user who can reach %s can read the cluster secrets: mount the file "

@@ -27,7 +27,7 @@ typedef struct security {
     unsigned node_changes, server_changes;
 } security_t;
 
-/* Loads the cluster secrets. Returns the same errors as home_keys_open. */
+/* Loads the cluster secrets. Returns the same errors as home_prepare. */
 int security_open(security_t *out, const settings_t *settings, const log_t *log, char *detail,
                   size_t detail_size);
 /* Reads the cluster secret file again. If it is invalid, logs an error and changes nothing. */

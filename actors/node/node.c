@@ -29,7 +29,7 @@
 #include "broker/limits.h"
 #include "broker/thread.h"
 #include "store/home/claim.h"
-#include "store/home/keyed.h"
+#include "store/home/prepare.h"
 
 static int node_new(drax_node_t **out, const drax_node_options_t *options, char *detail,
                     size_t detail_size);
@@ -315,11 +315,16 @@ static int node_claim(drax_node_t *self, char *detail, size_t detail_size) {
                  LIMIT_HOME_BYTES);
         return DRAX_ERR_USAGE;
     }
-    int rc = home_make(home, detail, detail_size);
+    int rc = home_prepare_check(&self->settings, detail, detail_size);
+    if (rc == 0)
+        rc = home_make(home, detail, detail_size);
     for (size_t i = 0; rc == 0 && i < NODE_LOCKS; i++)
         rc = home_lock(&self->locks[i], home, names[i], detail, detail_size);
-    if (rc == 0)
-        rc = home_keys_open(&self->settings, &(keys_t){0}, detail, detail_size);
+    if (rc == 0) {
+        const start_facts_t facts = start_facts(&self->settings);
+        rc = home_prepare(&self->settings, &facts, &self->parts[0].log, &(keys_t){0}, detail,
+                          detail_size);
+    }
     if (rc == 0 && self->ports.route)
         rc = ports_open(&self->ports, home, detail, detail_size);
     if (rc)

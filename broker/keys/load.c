@@ -161,6 +161,13 @@ int keys_load(keys_t *out, const char *path, char *detail, size_t detail_size) {
     return rc;
 }
 
+int keys_content_check(const char *path, char *detail, size_t detail_size) {
+    content_t content = {0};
+    int rc = content_load(&content, path, detail, detail_size);
+    content.exposed = false;
+    return rc ? rc : problem_report(keys_problem(&content), path, detail, detail_size);
+}
+
 bool keys_world_readable(const char *path) {
     struct stat status;
     return stat(path, &status) == 0 && (status.st_mode & S_IROTH);

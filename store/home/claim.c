@@ -16,7 +16,6 @@
 #include "broker/error.h"
 #include "broker/limits.h"
 #include "store/hash.h"
-#include "store/home/etcd_data.h"
 #include "store/journal/sync_note.h"
 
 #define LOCK_STEP_MS 10u
@@ -45,9 +44,6 @@ static int path_join(char out[LIMIT_PATH_BYTES], const char *home, const char *n
 
 int home_make(const char *home, char *detail, size_t detail_size) {
     char run[LIMIT_PATH_BYTES];
-    int rc = home_etcd_data_check(home, detail, detail_size);
-    if (rc)
-        return rc;
     if (path_join(run, home, "run") == 0 && directories_make(run) == 0)
         return 0;
     snprintf(detail, detail_size, "cannot use the data directory %s: %s", home, strerror(errno));

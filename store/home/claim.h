@@ -17,8 +17,7 @@
 #include "broker/limits.h"
 
 /* Makes `home`, with what leads to it, and run/ in it; each directory made has mode 0700. `detail`
- * gets a sentence that names the path. DRAX_EIO. DRAX_ECONFIG: it has etcd's data (etcd_data.h),
- * and nothing was made. */
+ * gets a sentence that names the path. DRAX_EIO. */
 int home_make(const char *home, char *detail, size_t detail_size);
 
 /* Takes the lock `name` of `home`: it is held until *fd is closed. `detail` gets a sentence that

@@ -26,8 +26,6 @@
 #define HEX_DIGITS "0123456789abcdef"
 #define NUMBER_DIGITS 16u
 
-typedef enum { FOUND_NOTHING, FOUND_DATA, FOUND_UNREADABLE } finding_t;
-
 static bool exists(const char *directory, const char *name) {
     char path[LIMIT_PATH_BYTES + 2 * NAME_MAX];
     struct stat status;
@@ -61,23 +59,23 @@ static bool is_unreadable_etcd(const char *path) {
 }
 
 /* Whether `path` is DATA or DATA/member. */
-static finding_t directory_examine(const char *path) {
+static etcd_data_t directory_examine(const char *path) {
     if (exists(path, "member/snap") || exists(path, "member/wal") || exists(path, "snap/db"))
-        return FOUND_DATA;
-    return is_unreadable_etcd(path) ? FOUND_UNREADABLE : FOUND_NOTHING;
+        return ETCD_DATA_NEAR;
+    return is_unreadable_etcd(path) ? ETCD_DATA_SUSPECTED : ETCD_DATA_NONE;
 }
 
 /* `path` gets the entry that was found. */
-static finding_t entries_examine(const char *home, char *path, size_t path_size) {
+static etcd_data_t entries_examine(const char *home, char *path, size_t path_size) {
     DIR *directory = opendir(home);
     if (!directory)
-        return FOUND_NOTHING;
-    finding_t found = FOUND_NOTHING;
-    for (const struct dirent *entry; found == FOUND_NOTHING && (entry = readdir(directory));) {
+        return ETCD_DATA_NONE;
+    etcd_data_t found = ETCD_DATA_NONE;
+    for (const struct dirent *entry; found == ETCD_DATA_NONE && (entry = readdir(directory));) {
         if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
             continue;
         snprintf(path, path_size, "%s/%s", home, entry->d_name);
-        found = is_etcd_file(entry->d_name) ? FOUND_DATA : directory_examine(path);
+        found = is_etcd_file(entry->d_name) ? ETCD_DATA_NEAR : directory_examine(path);
     }
     (void) closedir(directory);
     return found;
@@ -90,14 +88,39 @@ static bool has_member_directory(const char *home) {
     return exists(path, "snap") || exists(path, "wal") || is_unreadable_etcd(path);
 }
 
-static int new_home_check(const char *home, char *detail, size_t detail_size) {
+/* A takeover moves member/, so that must not be a link. */
+static bool has_database(const char *home) {
     char path[LIMIT_PATH_BYTES + NAME_MAX + 1];
-    snprintf(path, sizeof path, "%s", home);
-    finding_t found = directory_examine(home);
-    if (found == FOUND_NOTHING)
-        found = entries_examine(home, path, sizeof path);
-    if (found == FOUND_NOTHING)
-        return 0;
+    struct stat status;
+    snprintf(path, sizeof path, "%s/" ETCD_MEMBER_NAME, home);
+    return lstat(path, &status) == 0 && S_ISDIR(status.st_mode) && exists(home, ETCD_DATABASE);
+}
+
+static etcd_data_t data_find(const char *home, bool has_node, char *path, size_t path_size) {
+    if (exists(home, TAKEOVER_MARK "/"))
+        return ETCD_DATA_HALF_TAKEN;
+    bool had_node = exists(home, "old-1/identity"); /* where the first set-aside has moved it */
+    if ((has_node || had_node) && !has_member_directory(home))
+        return ETCD_DATA_NONE;
+    if (has_node)
+        return ETCD_DATA_BESIDE_NODE;
+    if (has_database(home))
+        return ETCD_DATA_ALONE;
+    etcd_data_t found = directory_examine(home);
+    return found == ETCD_DATA_NONE ? entries_examine(home, path, path_size) : found;
+}
+
+etcd_finding_t home_etcd_data_find(const char *home, bool has_node) {
+    etcd_finding_t found;
+    snprintf(found.path, sizeof found.path, "%s", home);
+    found.data = data_find(home, has_node, found.path, sizeof found.path);
+    return found;
+}
+
+/* ---- refusals ---- */
+
+static int new_node_refuse(const etcd_finding_t *found, const char *home, char *detail,
+                           size_t detail_size) {
     snprintf(
         detail, detail_size,
         "%s %s Drax cannot read etcd's files, and would serve an empty store. Choose another "
@@ -105,17 +128,16 @@ static int new_home_check(const char *home, char *detail, size_t detail_size) {
         "etcd runs, and then drax-cli snapshot restore FILE NEW_DIRECTORY HOST:2380 on one member "
         "only. The other members join it with empty data directories. Or copy "
         "the keys with drax-cli import --from-etcd (see MIGRATING.md)",
-        path,
-        found == FOUND_DATA ? "contains etcd's data."
-                            : "cannot be read. If it is a Drax node's, correct its owner and "
-                              "mode. But its name suggests that it is etcd's.",
+        found->path,
+        found->data != ETCD_DATA_SUSPECTED
+            ? "contains etcd's data."
+            : "cannot be read. If it is a Drax node's, correct its owner and "
+              "mode. But its name suggests that it is etcd's.",
         home);
     return DRAX_ECONFIG;
 }
 
-int home_takeover_check(const char *home, char *detail, size_t detail_size) {
-    if (!exists(home, TAKEOVER_MARK "/"))
-        return 0;
+static int half_taken_refuse(const char *home, char *detail, size_t detail_size) {
     snprintf(detail, detail_size,
              "the takeover of etcd's data in %s is unfinished. To finish it, start Drax in the "
              "place of etcd again, as a single member",
@@ -123,15 +145,18 @@ int home_takeover_check(const char *home, char *detail, size_t detail_size) {
     return DRAX_ECONFIG;
 }
 
-int home_etcd_data_check(const char *home, char *detail, size_t detail_size) {
-    if (home_takeover_check(home, detail, detail_size) != 0)
-        return DRAX_ECONFIG;
-    bool has_node = exists(home, "identity") || exists(home, "journal");
-    bool had_node = exists(home, "old-1/identity"); /* where the first set-aside has moved it */
-    if ((has_node || had_node) && !has_member_directory(home))
+int home_takeover_check(const char *home, char *detail, size_t detail_size) {
+    return exists(home, TAKEOVER_MARK "/") ? half_taken_refuse(home, detail, detail_size) : 0;
+}
+
+int home_etcd_data_check(const etcd_finding_t *found, const char *home, char *detail,
+                         size_t detail_size) {
+    if (found->data == ETCD_DATA_NONE)
         return 0;
-    if (!has_node)
-        return new_home_check(home, detail, detail_size);
+    if (found->data == ETCD_DATA_HALF_TAKEN)
+        return half_taken_refuse(home, detail, detail_size);
+    if (found->data != ETCD_DATA_BESIDE_NODE)
+        return new_node_refuse(found, home, detail, detail_size);
     snprintf(detail, detail_size,
              "%s has both Drax's data and etcd's directory member/, and either may be the one "
              "that you want. To keep Drax's data, move member/ elsewhere. To keep etcd's, move "
@@ -140,6 +165,8 @@ int home_etcd_data_check(const char *home, char *detail, size_t detail_size) {
              home, home);
     return DRAX_ECONFIG;
 }
+
+/* ---- the file that keeps etcd out ---- */
 
 int home_etcd_guard(const char *home) {
     static const char text[] =

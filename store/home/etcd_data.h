@@ -6,10 +6,15 @@
 #ifndef DRAX_STORE_HOME_ETCD_DATA_H
 #define DRAX_STORE_HOME_ETCD_DATA_H
 
+#include <limits.h>
+#include <stdbool.h>
 #include <stddef.h>
+
+#include "broker/limits.h"
 
 /* etcd keeps all its data in a subdirectory of this name. */
 #define ETCD_MEMBER_NAME "member"
+#define ETCD_DATABASE ETCD_MEMBER_NAME "/snap/db"
 /* The subdirectory in which draxd converts etcd's data (takeover.h). */
 #define TAKEOVER_NAME "drax-takeover"
 #define TAKEOVER_MARK TAKEOVER_NAME "/" ETCD_MEMBER_NAME
@@ -18,11 +23,28 @@
  * may then have only a part of its files. Returns 0 otherwise. */
 int home_takeover_check(const char *home, char *detail, size_t detail_size);
 
-/* Returns DRAX_ECONFIG, with advice in `detail`, if `home` is etcd's data directory. Unless a node
- * has had its data there, the same goes for a part of such a directory, and for its parent. A
- * directory that cannot be read is judged by its name. Also fails as home_takeover_check does.
- * Returns 0 otherwise. Changes nothing. */
-int home_etcd_data_check(const char *home, char *detail, size_t detail_size);
+typedef enum {
+    ETCD_DATA_NONE,
+    ETCD_DATA_ALONE,       /* etcd's data directory, which a takeover can try to convert */
+    ETCD_DATA_HALF_TAKEN,  /* see home_takeover_check */
+    ETCD_DATA_BESIDE_NODE, /* both etcd's member/ and a node's data */
+    ETCD_DATA_NEAR,        /* a part of etcd's data directory, or its parent */
+    ETCD_DATA_SUSPECTED,   /* a directory that cannot be read, with a name that etcd's has */
+    ETCD_DATA_END
+} etcd_data_t;
+
+typedef struct etcd_finding {
+    etcd_data_t data;
+    char path[LIMIT_PATH_BYTES + NAME_MAX + 1]; /* where it was found */
+} etcd_finding_t;
+
+/* Looks for etcd's data in `home`, and changes nothing. If a node has its data there (`has_node`),
+ * or once had, only the directory member/ counts. */
+etcd_finding_t home_etcd_data_find(const char *home, bool has_node);
+
+/* Returns DRAX_ECONFIG, with advice in `detail`, if anything was found. Returns 0 otherwise. */
+int home_etcd_data_check(const etcd_finding_t *found, const char *home, char *detail,
+                         size_t detail_size);
 
 /* Durably creates the plain file ETCD_MEMBER_NAME, on which etcd fails to start, unless it exists.
  * The caller holds the lock of `home`. DRAX_EEXIST: something else has that name. */

@@ -20,6 +20,7 @@
 #include "store/home/home.h"
 #include "store/home/keyed.h"
 #include "store/home/saved.h"
+#include "store/home/survey.h"
 #include "store/journal/journal.h"
 #include "store/record/record.h"
 #include "store/state/state.h"
@@ -51,22 +52,17 @@ static int fail(restore_t *self, int rc, const char *path, const char *what) {
 
 static int home_free(restore_t *self) {
     const char *home = self->settings->home;
-    char path[LIMIT_PATH_BYTES];
-    home_identity_t identity;
     if (strlen(home) > LIMIT_HOME_BYTES)
         return fail(self, DRAX_EINVAL, "home", "the path is too long");
-    int rc = home_make(home, self->detail, self->detail_size);
+    const home_survey_t survey = home_survey(home);
+    int rc = home_survey_check(&survey, home, self->detail, self->detail_size);
+    if (rc == 0)
+        rc = home_make(home, self->detail, self->detail_size);
     if (rc == 0)
         rc = home_lock(&self->lock, home, "lock", self->detail, self->detail_size);
     if (rc)
         return rc;
-    rc = home_identity_load(self->fs, home, &identity);
-    bool used = rc == 0 ? identity.cluster != 0 : rc != DRAX_ENOTFOUND;
-    home_journal_path(path, home);
-    used = used || access(path, F_OK) == 0;
-    home_states_path(path, home);
-    used = used || access(path, F_OK) == 0;
-    if (!used)
+    if (home_survey(home).kind == HOME_EMPTY)
         return 0;
     return fail(self, DRAX_EINUSE, home,
                 "there is a node's data already; draxd set-aside moves it out of the way");

@@ -17,8 +17,8 @@
 #include "store/home/contents.h"
 #include "store/home/etcd_data.h"
 #include "store/home/restore.h"
+#include "store/home/survey.h"
 
-#define DATABASE ETCD_MEMBER_NAME "/snap/db"
 #define SEVERAL_ADVICE                                                                             \
     "A restore on every member would give several stores, so restore on one member only, and "     \
     "empty the data directories of the others. If a member's --initial-cluster lists only "        \
@@ -54,12 +54,18 @@ static int conditions_check(takeover_t *self) {
     if (self->settings->peer_count)
         return refuse(self, "--initial-cluster names several members. " SEVERAL_ADVICE);
     /* NFS gives an exclusive lock only to a writer. */
-    self->database = openat(self->home, DATABASE, O_RDWR | O_CLOEXEC);
+    self->database = openat(self->home, ETCD_DATABASE, O_RDWR | O_CLOEXEC);
     if (self->database < 0)
-        return system_fail(self, "open " DATABASE);
+        return system_fail(self, "open " ETCD_DATABASE);
     if (flock(self->database, LOCK_EX | LOCK_NB) != 0)
         return errno == EWOULDBLOCK ? refuse(self, "etcd or another program is still using it")
-                                    : system_fail(self, "lock " DATABASE);
+                                    : system_fail(self, "lock " ETCD_DATABASE);
+    if (home_survey(self->settings->home).etcd.data != ETCD_DATA_ALONE)
+        return refuse(self, "another program has just changed the directory");
+    self->member =
+        openat(self->home, ETCD_MEMBER_NAME, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (self->member < 0)
+        return system_fail(self, "open " ETCD_MEMBER_NAME "/");
     etcd_wal_t wal;
     int rc = etcd_wal_read(self->member, &self->conversion, &wal);
     if (rc == 0 && wal.has_others)
@@ -101,7 +107,7 @@ static int database_restore(takeover_t *self) {
     settings_t settings = *self->settings;
     char path[LIMIT_PATH_BYTES];
     uint64_t revision;
-    (void) snprintf(path, sizeof path, "%.4000s/" DATABASE, settings.home);
+    (void) snprintf(path, sizeof path, "%.4000s/" ETCD_DATABASE, settings.home);
     memcpy(settings.home, self->work, sizeof self->work);
     log_info(self->log, "converting etcd's database %s", path);
     int rc = home_restore(&settings, path, (revision_jump_t){0}, &self->conversion, &revision,
@@ -168,14 +174,11 @@ static int finish(takeover_t *self) {
 }
 
 static int steps_run(takeover_t *self) {
-    if (is_marked(self))
-        return self->settings->peer_count ? 0 : finish(self);
-    self->member =
-        openat(self->home, ETCD_MEMBER_NAME, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (self->member < 0 || faccessat(self->home, DATABASE, F_OK, 0) != 0 ||
-        home_data_exists(self->home))
-        return 0;
-    int rc = begin(self);
+    if (self->home < 0)
+        return system_fail(self, "open the directory");
+    if (strlen(self->settings->home) > LIMIT_HOME_BYTES)
+        return refuse(self, "the path is too long");
+    int rc = is_marked(self) ? 0 : begin(self);
     return rc ? rc : finish(self);
 }
 
@@ -193,12 +196,12 @@ int home_take_over(const settings_t *settings, const log_t *log, void (*progress
                        .progress = progress,
                        .hint = hint};
     (void) snprintf(self.work, sizeof self.work, "%.4000s/" TAKEOVER_NAME, settings->home);
-    int rc = self.home < 0 || strlen(settings->home) > LIMIT_HOME_BYTES ? 0 : steps_run(&self);
+    int rc = steps_run(&self);
     if (rc)
         (void) snprintf(
             detail, detail_size, "cannot take over etcd's data in %s: %s. %s", settings->home,
             self.conversion.problem[0] ? self.conversion.problem : error_text(rc),
-            faccessat(self.home, DATABASE, F_OK, 0) != 0
+            faccessat(self.home, ETCD_DATABASE, F_OK, 0) != 0
                 ? "The next start resumes the takeover"
                 : "etcd's files are unchanged. To move the data by hand, run etcdctl snapshot save "
                   "FILE while etcd runs, and then drax-cli snapshot restore FILE NEW_DIRECTORY "

@@ -19,10 +19,9 @@
 
 #include "broker/config/config.h"
 
-/* Does nothing unless the data directory has etcd's member/ and no data of Drax, or an unfinished
- * takeover. On failure, `detail` gets the reason and advice, and the data directory is either
- * unchanged or marked. `progress` is called for each percent of the conversion. It leaves some
- * directories for home_etcd_data_check to refuse, so that must follow. */
+/* For a plan with DIRECTORY_TAKE_OVER. On failure, `detail` gets the reason and advice, and the
+ * data directory is either unchanged or marked. `progress` is called for each percent of the
+ * conversion. */
 int home_take_over(const settings_t *settings, const log_t *log, void (*progress)(void *hint),
                    void *hint, char *detail, size_t detail_size);
 

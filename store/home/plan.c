@@ -1,0 +1,83 @@
+/* plan.c: see plan.h. */
+#include "store/home/plan.h"
+
+/* If no node has served from the directory, its start decides whether the cluster is secured. */
+static bool never_ran(const home_survey_t *home) {
+    return home_survey_is_new(home) || home->kind == HOME_RESTORED;
+}
+
+/* A node that has never joined a cluster may be started again without a secret file. */
+static bool needs_secret(const home_survey_t *home) {
+    return home->keyed && !home_survey_is_new(home);
+}
+
+static directory_step_t directory_step(const start_facts_t *facts) {
+    const etcd_data_t etcd = facts->home.etcd.data;
+    if (etcd == ETCD_DATA_NONE)
+        return DIRECTORY_USE;
+    /* The takeover itself tells one of several members what to do instead. */
+    bool begins = etcd == ETCD_DATA_ALONE;
+    bool resumes = etcd == ETCD_DATA_HALF_TAKEN && !facts->has_peers;
+    return facts->as_etcd && (begins || resumes) ? DIRECTORY_TAKE_OVER : DIRECTORY_REFUSE;
+}
+
+/* Only if nothing depends on an earlier secret. */
+static bool may_create_secret(const start_facts_t *facts) {
+    const home_survey_t *home = &facts->home;
+    if (facts->has_peers)
+        return false;
+    return facts->as_etcd ? never_ran(home) || !home->keyed : home_survey_is_new(home);
+}
+
+static secret_step_t secret_step(const start_facts_t *facts) {
+    if (facts->secret == SECRET_FILE_NOT_GIVEN)
+        return needs_secret(&facts->home) ? SECRET_REFUSE_NOT_GIVEN : SECRET_UNUSED;
+    if (facts->secret == SECRET_FILE_MISSING)
+        return may_create_secret(facts) ? SECRET_CREATE : SECRET_REFUSE_MISSING;
+    /* Kubernetes' fsGroup widens the mode of every file at each mount, and the node would refuse
+     * the file that it has created itself. */
+    if (facts->own_secret && facts->secret == SECRET_FILE_OTHER_MODE)
+        return SECRET_RESET_MODE;
+    return SECRET_LOAD;
+}
+
+static keyed_step_t keyed_step(const start_facts_t *facts) {
+    const home_survey_t *home = &facts->home;
+    if (facts->secret != SECRET_FILE_NOT_GIVEN)
+        return never_ran(home) ? KEYED_SET : KEYED_KEEP;
+    return home->keyed && !needs_secret(home) ? KEYED_CLEAR : KEYED_KEEP;
+}
+
+static bool will_be_secured(const start_facts_t *facts) {
+    return facts->secret != SECRET_FILE_NOT_GIVEN && (facts->home.keyed || never_ran(&facts->home));
+}
+
+static ports_step_t single_member_ports(const start_facts_t *facts) {
+    const home_survey_t *home = &facts->home;
+    if (facts->existing && home_survey_is_new(home) && home->etcd.data == ETCD_DATA_NONE)
+        return PORTS_REFUSE_NO_CLUSTER;
+    if (facts->own_secret)
+        return PORTS_CLOSED;
+    return will_be_secured(facts) ? PORTS_OPEN_IF_FREE : PORTS_CLOSED_UNSECURED;
+}
+
+static ports_step_t ports_step(const start_facts_t *facts) {
+    if (!facts->as_etcd)
+        return PORTS_OPEN;
+    if (!facts->has_peers)
+        return single_member_ports(facts);
+    if (will_be_secured(facts))
+        return PORTS_OPEN;
+    if (needs_secret(&facts->home))
+        return PORTS_REFUSE_NO_SECRET;
+    if (facts->tls)
+        return PORTS_REFUSE_TLS;
+    return facts->peer_ports_wider ? PORTS_REFUSE_WIDER : PORTS_OPEN_TO_ALL;
+}
+
+start_plan_t start_plan(const start_facts_t *facts) {
+    return (start_plan_t){.directory = directory_step(facts),
+                          .secret = secret_step(facts),
+                          .keyed = keyed_step(facts),
+                          .ports = ports_step(facts)};
+}

@@ -1,0 +1,134 @@
+/* prepare.c: see prepare.h. */
+#include "store/home/prepare.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "broker/error.h"
+#include "store/home/keyed.h"
+
+#define SECRET_MODE (S_IRUSR | S_IWUSR)
+
+static secret_file_t secret_examine(const char *path) {
+    struct stat status;
+    if (!path[0])
+        return SECRET_FILE_NOT_GIVEN;
+    if (stat(path, &status) != 0 && errno == ENOENT)
+        return SECRET_FILE_MISSING;
+    /* A link of either kind may lead to a file of the user's. */
+    bool plain = lstat(path, &status) == 0 && S_ISREG(status.st_mode) && status.st_nlink == 1;
+    return plain && (status.st_mode & ALLPERMS) != SECRET_MODE ? SECRET_FILE_OTHER_MODE
+                                                               : SECRET_FILE_PRESENT;
+}
+
+start_facts_t start_facts(const settings_t *settings) {
+    start_facts_t facts = {.has_peers = settings->peer_count > 0, .as_etcd = settings->as_etcd};
+    /* In this order, because other actors may create the secret file and then the cluster. */
+    facts.home = home_survey(settings->home);
+    facts.secret = secret_examine(settings->key);
+    return facts;
+}
+
+/* ---- checks ---- */
+
+/* Sets errno if not. A missing folder may be one that home_make will create. Only its last name is
+ * compared, because two paths can spell one folder differently. */
+static bool secret_creatable(const settings_t *settings) {
+    char copy[LIMIT_PATH_BYTES], run[LIMIT_PATH_BYTES + sizeof "/run"];
+    snprintf(copy, sizeof copy, "%s", settings->key);
+    snprintf(run, sizeof run, "%s/run", settings->home);
+    const char *directory = dirname(copy);
+    if (faccessat(AT_FDCWD, directory, W_OK | X_OK, AT_EACCESS) == 0)
+        return true;
+    return errno == ENOENT && strstr(run, strrchr(directory, '/'));
+}
+
+int home_secret_check(const settings_t *settings, secret_step_t step, char *detail,
+                      size_t detail_size) {
+    switch (step) {
+    case SECRET_UNUSED:
+        return 0;
+    case SECRET_LOAD:
+        return keys_load(&(keys_t){0}, settings->key, detail, detail_size);
+    case SECRET_RESET_MODE:
+        return keys_content_check(settings->key, detail, detail_size);
+    case SECRET_CREATE:
+        if (secret_creatable(settings))
+            return 0;
+        snprintf(detail, detail_size, "cannot create %s: %s", settings->key, strerror(errno));
+        break;
+    case SECRET_REFUSE_NOT_GIVEN:
+        snprintf(detail, detail_size,
+                 "the cluster in %s has authentication enabled: start the node with --key FILE",
+                 settings->home);
+        break;
+    case SECRET_REFUSE_MISSING:
+        snprintf(detail, detail_size,
+                 "%s: no such cluster secret file: copy it from another node, or create one for "
+                 "all nodes with drax-cli key new",
+                 settings->key);
+        break;
+    }
+    return DRAX_ECONFIG;
+}
+
+static int facts_check(const settings_t *settings, const start_facts_t *facts, char *detail,
+                       size_t detail_size) {
+    int rc = home_survey_check(&facts->home, settings->home, detail, detail_size);
+    return rc ? rc : home_secret_check(settings, start_plan(facts).secret, detail, detail_size);
+}
+
+int home_prepare_check(const settings_t *settings, char *detail, size_t detail_size) {
+    const start_facts_t facts = start_facts(settings);
+    return facts_check(settings, &facts, detail, detail_size);
+}
+
+/* ---- changes ---- */
+
+/* If this fails, loading the file says what is wrong with its mode. */
+static void secret_mode_reset(const char *path, const log_t *log) {
+    struct stat status;
+    if (lstat(path, &status) == 0 &&
+        fchmodat(AT_FDCWD, path, SECRET_MODE, AT_SYMLINK_NOFOLLOW) == 0)
+        log_warning(log, "reset the mode of the cluster secret file %s from %04o to %04o", path,
+                    status.st_mode & ALLPERMS, SECRET_MODE);
+}
+
+static int secret_create(const char *path, const log_t *log, char *detail, size_t detail_size) {
+    int rc = keys_make(path, detail, detail_size);
+    if (rc == DRAX_EIO)
+        return DRAX_ECONFIG;
+    if (rc == 0)
+        log_info(log, "created the cluster secret file %s, because it did not exist", path);
+    detail[0] = '\0'; /* another actor may have been first */
+    return 0;
+}
+
+static int keyed_apply(const char *home, keyed_step_t step, char *detail, size_t detail_size) {
+    if (step == KEYED_CLEAR)
+        home_keyed_remove(home);
+    if (step != KEYED_SET || home_keyed_save(home) == 0)
+        return 0;
+    snprintf(detail, detail_size, "cannot use the data directory %s: %s", home, strerror(errno));
+    return DRAX_EIO;
+}
+
+int home_prepare(const settings_t *settings, const start_facts_t *facts, const log_t *log,
+                 keys_t *out, char *detail, size_t detail_size) {
+    const start_plan_t plan = start_plan(facts);
+    int rc = facts_check(settings, facts, detail, detail_size);
+    if (rc)
+        return rc;
+    if (plan.secret == SECRET_RESET_MODE)
+        secret_mode_reset(settings->key, log);
+    if (plan.secret == SECRET_CREATE)
+        rc = secret_create(settings->key, log, detail, detail_size);
+    if (rc == 0 && plan.secret != SECRET_UNUSED)
+        rc = keys_load(out, settings->key, detail, detail_size);
+    return rc ? rc : keyed_apply(settings->home, plan.keyed, detail, detail_size);
+}
