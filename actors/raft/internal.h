@@ -26,6 +26,7 @@
 #define DRAX_ACTORS_RAFT_ACTOR_INTERNAL_H
 
 #include "actors/raft/core/raft.h"
+#include "actors/raft/phase.h"
 #include "actors/raft/raft_actor.h"
 #include "broker/error.h"
 
@@ -50,14 +51,6 @@
 #else
 #define RAFT_ADMIN_MAX 64u
 #endif
-
-typedef enum {
-    RAFT_WAITING,
-    RAFT_JOINING,
-    RAFT_FORMATTING,
-    RAFT_RUNNING,
-    RAFT_EXCLUDED
-} raft_phase_t;
 
 /* A membership or transfer request that this node, as leader, has taken on. */
 typedef struct admin_request {
@@ -327,8 +320,10 @@ void raft_storage_ask(raft_actor_t *self);
 void raft_home_vacate(raft_actor_t *self, const config_t *callers);
 /* The node stops for good, because its history is not the cluster's. */
 void raft_forked(raft_actor_t *self);
-/* Drops the core, if there is one, and continues in `phase`. */
-void raft_core_end(raft_actor_t *self, raft_phase_t phase);
+/* Drops the core, if there is one, and stops taking part. The caller then sets `problem`. */
+void raft_exclude(raft_actor_t *self);
+/* Ends RAFT_PROBLEM_SECOND, which the node must have, and starts again from the stored log. */
+void raft_exclusion_end(raft_actor_t *self);
 void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 
 /* receive.c; the caller clears the message. */

@@ -15,7 +15,7 @@ void raft_not_member_receive(raft_actor_t *self, const message_t *message) {
         return;
     const member_t *member = config_member(message_config(message), self->node);
     if (member) {
-        raft_core_end(self, RAFT_EXCLUDED);
+        raft_exclude(self);
         raft_actor_problem(
             self, RAFT_PROBLEM_COPY,
             "this node's data directory is a copy: member %llu runs at %s. Stop this node, and "

@@ -55,7 +55,7 @@ const config_t *raft_actor_callers(const raft_actor_t *self) {
 
 static void serving_stop(raft_actor_t *self, const message_t *message, const member_t *leader) {
     assert(raft_only_voter(self->core) && !self->confirmed);
-    raft_core_end(self, RAFT_EXCLUDED);
+    raft_exclude(self);
     raft_actor_problem(self, RAFT_PROBLEM_SECOND,
                        "this node %s cluster %llu, but cluster %llu expects a member at its "
                        "address, so it does not serve. Start it with an empty data directory and "
@@ -115,7 +115,7 @@ static void other_restore_met(raft_actor_t *self, const char *addr, uint64_t now
     self->other_cluster_ms = now_ms;
     if (!self->core)
         return;
-    raft_core_end(self, RAFT_EXCLUDED);
+    raft_exclude(self);
     raft_actor_problem(self, RAFT_PROBLEM_SECOND,
                        "this node and its peer %s were restored as separate clusters, so this "
                        "node does not serve. Keep the node that clients have written to, which is "
@@ -149,7 +149,5 @@ void raft_other_cluster_turn(raft_actor_t *self, uint64_t now_ms) {
     if (self->problem != RAFT_PROBLEM_SECOND)
         return;
     log_info(self->log, "the conflict with the other cluster has ended: serving again");
-    raft_actor_problem_end(self, RAFT_PROBLEM_SECOND);
-    self->phase = RAFT_WAITING;
-    raft_storage_ask(self);
+    raft_exclusion_end(self);
 }

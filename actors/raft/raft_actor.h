@@ -4,12 +4,7 @@
  * membership requests until they are decided, the pull of a snapshot. Must not know: disks,
  * clients, what blocks contain.
  *
- * States
- *   waiting     for storage's OPENED
- *   joining     an empty home, and --peer or a cluster that has called this node: until
- *               raft_actor_joined or raft_actor_found
- *   formatting  FORMAT and OPEN are with storage: the node's id, or that and its cluster
- *   running     there is a core
+ * Its phases are in phase.h.
  * A new life of storage, or a snapshot installed there, leads back to waiting: the core is made
  * anew from what is durable, which is what a crash of this process would do as well.
  */

@@ -1,6 +1,6 @@
 /* start.c: how a node gets its identity, and a core: from nothing, or from what storage holds.
  *
- * Owns: the phases (raft_actor.h). Must not know: what a core does, or how a new node finds its
+ * Owns: the phases (phase.h). Must not know: what a core does, or how a new node finds its
  * cluster (formation.h).
  *
  * Invariants
@@ -11,10 +11,19 @@
  *  4. Others hear of an id or a cluster once it is durable, and that a node is new only until it has
  *     chosen its cluster.
  */
+#include <assert.h>
 #include <string.h>
 
 #include "actors/raft/internal.h"
 #include "broker/message/block.h"
+
+static void phase_set(raft_actor_t *self, raft_phase_t phase) {
+    assert(raft_phase_may_change(self->phase, phase));
+    assert(self->phase != RAFT_EXCLUDED || self->problem == RAFT_PROBLEM_SECOND);
+    assert((phase == RAFT_RUNNING) == (self->core != NULL));
+    assert(phase != RAFT_JOINING || (self->node && !self->cluster));
+    self->phase = phase;
+}
 
 static void core_drop(raft_actor_t *self) {
     if (!self->core)
@@ -32,13 +41,19 @@ static void core_drop(raft_actor_t *self) {
     self->status_role = RAFT_FOLLOWER;
 }
 
-void raft_core_end(raft_actor_t *self, raft_phase_t phase) {
+void raft_exclude(raft_actor_t *self) {
     core_drop(self);
-    self->phase = phase;
+    phase_set(self, RAFT_EXCLUDED);
+}
+
+void raft_exclusion_end(raft_actor_t *self) {
+    phase_set(self, RAFT_WAITING);
+    raft_actor_problem_end(self, RAFT_PROBLEM_SECOND);
+    raft_storage_ask(self);
 }
 
 void raft_forked(raft_actor_t *self) {
-    raft_core_end(self, RAFT_EXCLUDED);
+    raft_exclude(self);
     raft_actor_problem(self, RAFT_PROBLEM_FORKED,
                        "this node's history differs from its cluster's, because a data directory "
                        "was restored or lost writes were given up. It has stopped serving, and "
@@ -50,13 +65,13 @@ void raft_storage_ask(raft_actor_t *self) {
     if (self->phase == RAFT_EXCLUDED)
         return;
     core_drop(self);
-    self->phase = RAFT_WAITING;
+    phase_set(self, RAFT_WAITING);
     message_t out = {.kind = MESSAGE_OPEN};
     raft_actor_local(self, ACTOR_STORAGE, &out);
 }
 
 static void format_send(raft_actor_t *self) {
-    self->phase = RAFT_FORMATTING;
+    phase_set(self, RAFT_FORMATTING);
     raft_status_send(self); /* before it is so: whoever asks must not take the node for a new one */
     message_t out = {.kind = MESSAGE_FORMAT,
                      .format = {.cluster = self->cluster, .node = self->node}};
@@ -109,7 +124,7 @@ static void home_is_empty(raft_actor_t *self, uint64_t node, const config_t *cal
     if (founds) {
         cluster_draw(self, &self->hint);
     } else if (node) {
-        self->phase = RAFT_JOINING;
+        phase_set(self, RAFT_JOINING);
         raft_status_send(self);
     } else {
         format_send(self);
@@ -206,7 +221,7 @@ static int core_bootstrap(raft_actor_t *self) {
 void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms) {
     const message_opened_t *opened = &message->opened;
     bool joins = self->phase == RAFT_JOINING && opened->node == self->node;
-    if (self->phase >= RAFT_RUNNING || joins)
+    if (!raft_phase_is_starting(self->phase) || joins)
         return;
     if (!opened->formatted) {
         /* Others were asked for before the last FORMAT, and say less. */
@@ -264,7 +279,7 @@ void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t 
     if (rc) {
         log_error(self->log, "cannot start from the stored log: %s", error_text(rc));
         raft_destroy(&self->core);
-        self->phase = RAFT_WAITING;
+        phase_set(self, RAFT_WAITING);
         self->fatal = rc;
         return;
     }
@@ -272,7 +287,7 @@ void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t 
         self->latest = *raft_config_committed(self->core);
     raft_watched(self->core, self->watched);
     raft_key_mark_set(self->core, self->key_mark);
-    self->phase = RAFT_RUNNING;
+    phase_set(self, RAFT_RUNNING);
     log_info(self->log, "running node=%llu term=%llu first=%llu last=%llu commit=%llu",
              (unsigned long long) opened->node, (unsigned long long) opened->term,
              (unsigned long long) opened->first_index, (unsigned long long) opened->last_index,
