@@ -50,7 +50,7 @@ static void callers_join(raft_actor_t *self, const config_t *config, const membe
 }
 
 const config_t *raft_actor_callers(const raft_actor_t *self) {
-    return self->phase == RAFT_JOINING ? &self->hint : &config_none;
+    return self->phase == RAFT_JOINING ? &self->callers : &config_none;
 }
 
 static void serving_stop(raft_actor_t *self, const message_t *message, const member_t *leader) {

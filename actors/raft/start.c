@@ -17,6 +17,29 @@
 #include "actors/raft/internal.h"
 #include "broker/message/block.h"
 
+/* How a node came into its cluster. That decides where its first log entry comes from. */
+typedef enum {
+    ORIGIN_ALONE,   /* without a list of members: it writes an entry that names only itself */
+    ORIGIN_FOUNDER, /* as one of the first members, each of which writes the same entry */
+    ORIGIN_JOINER   /* later: it gets the entry from the leader */
+} origin_t;
+
+/* Messages and the file `identity` have no field for the origin. They have a membership, which has
+ * the index of the first log entry if the node is a founder. */
+#define FOUNDERS_INDEX 1u
+
+static origin_t origin_decode(const config_t *members) {
+    if (members->count == 0)
+        return ORIGIN_ALONE;
+    return members->index == FOUNDERS_INDEX ? ORIGIN_FOUNDER : ORIGIN_JOINER;
+}
+
+static config_t origin_encode(origin_t origin, const config_t *members) {
+    config_t encoded = *members;
+    encoded.index = origin == ORIGIN_FOUNDER ? FOUNDERS_INDEX : 0;
+    return encoded;
+}
+
 static void phase_set(raft_actor_t *self, raft_phase_t phase) {
     assert(raft_phase_may_change(self->phase, phase));
     assert(self->phase != RAFT_EXCLUDED || self->problem == RAFT_PROBLEM_SECOND);
@@ -70,12 +93,14 @@ void raft_storage_ask(raft_actor_t *self) {
     raft_actor_local(self, ACTOR_STORAGE, &out);
 }
 
-static void format_send(raft_actor_t *self) {
+/* Storage keeps `members` in the identity, and returns them in each OPENED. They are the callers
+ * while the node has no cluster. */
+static void format_send(raft_actor_t *self, const config_t *members) {
     phase_set(self, RAFT_FORMATTING);
     raft_status_send(self); /* before it is so: whoever asks must not take the node for a new one */
     message_t out = {.kind = MESSAGE_FORMAT,
                      .format = {.cluster = self->cluster, .node = self->node}};
-    self->fatal = message_config_set(&out, &self->hint);
+    self->fatal = message_config_set(&out, members);
     if (self->fatal)
         return;
     raft_actor_local(self, ACTOR_STORAGE, &out);
@@ -83,24 +108,27 @@ static void format_send(raft_actor_t *self) {
     raft_actor_local(self, ACTOR_STORAGE, &out);
 }
 
+static void cluster_store(raft_actor_t *self, origin_t origin, const config_t *members) {
+    const config_t encoded = origin_encode(origin, members);
+    format_send(self, &encoded);
+}
+
 /* The members of a cluster that is founded: none when this node is alone. */
-static void cluster_draw(raft_actor_t *self, const config_t *members) {
+static void cluster_draw(raft_actor_t *self, origin_t origin, const config_t *members) {
     do
         self->cluster = raft_actor_random(self) & ((1ull << 53) - 1);
     while (self->cluster == 0);
-    self->hint = *members;
     log_info(self->log, "bootstrapping a cluster cluster=%llu node=%llu",
              (unsigned long long) self->cluster, (unsigned long long) self->node);
-    format_send(self);
+    cluster_store(self, origin, members);
 }
 
 void raft_home_vacate(raft_actor_t *self, const config_t *callers) {
     core_drop(self);
     self->vacated = true;
     self->cluster = self->node = self->gateway_boot = 0;
-    self->hint = *callers;
     self->latest = self->previous = self->told = self->moved = (config_t){0};
-    format_send(self);
+    format_send(self, callers);
 }
 
 static void node_draw(raft_actor_t *self) {
@@ -117,17 +145,17 @@ static void node_draw(raft_actor_t *self) {
 static void home_is_empty(raft_actor_t *self, uint64_t node, const config_t *callers) {
     bool founds = !self->options.join && !callers->count;
     self->cluster = self->awaits = 0;
-    self->hint = *callers;
+    self->callers = *callers;
     self->node = node;
     if (!node || founds)
         node_draw(self);
     if (founds) {
-        cluster_draw(self, &self->hint);
+        cluster_draw(self, ORIGIN_ALONE, &config_none);
     } else if (node) {
         phase_set(self, RAFT_JOINING);
         raft_status_send(self);
     } else {
-        format_send(self);
+        format_send(self, &self->callers);
     }
 }
 
@@ -140,7 +168,7 @@ void raft_actor_rename(raft_actor_t *self) {
     if (self->phase != RAFT_JOINING)
         return;
     node_draw(self);
-    format_send(self);
+    format_send(self, &self->callers);
 }
 
 void raft_actor_await(raft_actor_t *self, uint64_t id) {
@@ -154,23 +182,20 @@ void raft_actor_found(raft_actor_t *self, const config_t *members) {
     if (self->phase != RAFT_JOINING)
         return;
     config_t first = *members;
-    first.index = 1;
     if (first.count == 1) { /* a founder like any other, see home_is_empty */
         node_draw(self);
         first.members[0].id = self->node;
     }
-    cluster_draw(self, &first);
+    cluster_draw(self, ORIGIN_FOUNDER, &first);
 }
 
 void raft_actor_joined(raft_actor_t *self, uint64_t cluster, const config_t *members) {
     if (self->phase != RAFT_JOINING)
         return;
     self->cluster = cluster;
-    self->hint = *members;
-    self->hint.index = members->index == 1;
     log_info(self->log, "joined a cluster cluster=%llu node=%llu", (unsigned long long) cluster,
              (unsigned long long) self->node);
-    format_send(self);
+    cluster_store(self, origin_decode(members), members);
 }
 
 void raft_actor_joined_as(raft_actor_t *self, uint64_t id, uint64_t cluster,
@@ -206,8 +231,8 @@ static size_t block_writes(const payload_t *payload) {
 
 /* Those who found a cluster together have talked to each other: all have keys on, or none, and
  * all have the same `etcd_open` (formation.h). */
-static int core_bootstrap(raft_actor_t *self) {
-    config_t first = self->hint.count ? self->hint : raft_config_alone(self);
+static int core_bootstrap(raft_actor_t *self, origin_t origin, const config_t *members) {
+    config_t first = origin == ORIGIN_FOUNDER ? *members : raft_config_alone(self);
     first.keyed = self->keys_on;
     first.etcd_open = first.keyed && self->options.etcd_open && first.level >= CLUSTER_VERSION_4;
     int rc = raft_bootstrap(self->core, &first);
@@ -229,9 +254,11 @@ void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t 
             home_is_empty(self, opened->node, message_config(message));
         return;
     }
+    const config_t *members = message_config(message);
+    const origin_t origin = origin_decode(members);
     self->cluster = opened->cluster;
     self->node = opened->node;
-    self->hint = *message_config(message);
+    self->hint = *members;
     self->restored = opened->restored;
     self->confirmed = opened->confirmed;
     self->digests = (digests_t){0}; /* it may be another state */
@@ -274,8 +301,8 @@ void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t 
                         .configs = opened->configs,
                         .config_count = opened->config_count};
     int rc = raft_new(&self->core, &options, &boot, now_ms);
-    if (rc == 0 && opened->last_index == 0 && (self->hint.count == 0 || self->hint.index == 1))
-        rc = core_bootstrap(self);
+    if (rc == 0 && opened->last_index == 0 && origin != ORIGIN_JOINER)
+        rc = core_bootstrap(self, origin, members);
     if (rc) {
         log_error(self->log, "cannot start from the stored log: %s", error_text(rc));
         raft_destroy(&self->core);
