@@ -10,7 +10,7 @@
 #include "store/home/accept.h"
 #include "store/home/claim.h"
 #include "store/home/contents.h"
-#include "store/home/etcd_data.h"
+#include "store/home/survey.h"
 
 #define DETAIL_BYTES (LIMIT_PATH_BYTES + 256)
 
@@ -38,7 +38,9 @@ static int locks_take(const char *home, bool create, char detail[DETAIL_BYTES]) 
 }
 
 static int decision_record(const settings_t *settings, char detail[DETAIL_BYTES]) {
-    int rc = locks_take(settings->home, true, detail);
+    const home_survey_t survey = home_survey(settings->home);
+    const bool has_data = home_survey_has_data(&survey); /* if not, nothing is written */
+    int rc = locks_take(settings->home, has_data, detail);
     const home_acceptance_t acceptance = {.index = settings->lost_index,
                                           .machine = home_machine(settings->home),
                                           .random = arc4random()};
@@ -46,7 +48,7 @@ static int decision_record(const settings_t *settings, char detail[DETAIL_BYTES]
         rc = home_restore_confirm(fs_posix(), settings->home, detail, DETAIL_BYTES);
     else if (rc == 0)
         rc = home_loss_accept(fs_posix(), settings->home, &acceptance, detail, DETAIL_BYTES);
-    if (rc == DRAX_EINUSE)
+    if (rc == DRAX_EINUSE || !has_data)
         return rc;
     int owner_rc = home_owner_apply(settings->home, detail, DETAIL_BYTES);
     return rc ? rc : owner_rc;
@@ -55,8 +57,6 @@ static int decision_record(const settings_t *settings, char detail[DETAIL_BYTES]
 static int set_aside(const char *home, char detail[DETAIL_BYTES]) {
     char old[LIMIT_PATH_BYTES];
     int rc = locks_take(home, false, detail);
-    if (rc == 0)
-        rc = home_takeover_check(home, detail, DETAIL_BYTES);
     if (rc == 0)
         rc = home_set_aside(home, old, detail, DETAIL_BYTES);
     if (rc == 0 && old[0])

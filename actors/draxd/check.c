@@ -46,6 +46,8 @@ static int home_check(const check_t *self) {
 
 static int secret_check(const check_t *self) {
     char detail[LIMIT_LOG_LINE_BYTES];
+    if (self->plan.directory == DIRECTORY_REFUSE && self->plan.secret != SECRET_LOAD)
+        return 0; /* what the node needs depends on its directory */
     int rc = home_secret_check(self->settings, self->plan.secret, detail, sizeof detail);
     return process_refusal(rc, detail, self->log);
 }

@@ -30,6 +30,8 @@ int process_refusal(int rc, const char *detail, const log_t *log) {
     if (rc == 0)
         return 0;
     log_error(log, "%s", detail);
+    if (rc == DRAX_ECORRUPT) /* the identity, which no restart repairs */
+        return EXIT_CONFIG;
     return rc == DRAX_EIO ? EXIT_CANTCREAT : process_exit_code(rc);
 }
 

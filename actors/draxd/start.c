@@ -13,6 +13,11 @@
 #include "store/home/prepare.h"
 #include "store/home/takeover.h"
 
+static int idle_wait(const settings_t *settings, const log_t *log) {
+    char detail[LIMIT_LOG_LINE_BYTES];
+    return process_refusal(home_idle_wait(settings->home, detail, sizeof detail), detail, log);
+}
+
 static start_facts_t facts_gather(const settings_t *settings, const as_etcd_t *etcd) {
     start_facts_t facts = start_facts(settings);
     if (etcd)
@@ -70,9 +75,13 @@ int start_run(settings_t *settings, const as_etcd_t *etcd, const log_t *log) {
     int signal_fd = process_signals(SIGCHLD);
     if (signal_fd < 0)
         return EXIT_SOFTWARE;
+    int code = idle_wait(settings, log);
+    if (code)
+        return code;
     const start_facts_t facts = facts_gather(settings, etcd);
     const start_plan_t plan = start_plan(&facts);
-    int code = etcd ? as_etcd_ports_choose(etcd, settings, plan.ports) : 0;
+    if (etcd && plan.directory != DIRECTORY_REFUSE) /* the directory's problem comes first */
+        code = as_etcd_ports_choose(etcd, settings, plan.ports);
     if (code == 0)
         code = check_start(&(check_t){settings, &facts.home, plan, log});
     if (code)

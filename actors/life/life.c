@@ -21,6 +21,7 @@
 #include "broker/error.h"
 #include "broker/link/endpoint.h"
 #include "store/home/claim.h"
+#include "store/home/survey.h"
 
 /* More than three actors and their links to LIMIT_MEMBERS peers can need. */
 #define LIFE_SOCKETS_MAX 4096
@@ -233,6 +234,7 @@ static int storage_make(life_t *self, char *detail, size_t detail_size) {
                                  .keep_ms = self->options.settings->history_age_ms,
                                  .keep_previous = self->options.settings->history_previous,
                                  .fs = fs_posix(),
+                                 .leftovers_check = home_leftovers_check,
                                  .post = mail_post(self->mail),
                                  .log = self->options.log,
                                  .stats = self->options.stats,

@@ -315,7 +315,9 @@ static int node_claim(drax_node_t *self, char *detail, size_t detail_size) {
                  LIMIT_HOME_BYTES);
         return DRAX_ERR_USAGE;
     }
-    int rc = home_prepare_check(&self->settings, detail, detail_size);
+    int rc = home_idle_wait(home, detail, detail_size);
+    if (rc == 0)
+        rc = home_prepare_check(&self->settings, detail, detail_size);
     if (rc == 0)
         rc = home_make(home, detail, detail_size);
     for (size_t i = 0; rc == 0 && i < NODE_LOCKS; i++)

@@ -5,8 +5,8 @@
  *
  * Invariants
  *  1. A home counts once its file `identity` names a cluster, the last thing that is made: before
- * that, all of it is made anew. A journal that was used is never thrown away, unless that file says
- * so (storage_home_vacate).
+ * that, all of it is made anew. Neither foreign files nor a used journal or state are thrown away,
+ * unless that file has given the data up (storage_home_vacate).
  *  2. State and journal that do not fit each other are refused, but for what an installed snapshot
  *     or a state that can be made again explains (recover.c).
  *  3. OPENED tells nothing that is not durable, and tells it whole or not at all.
@@ -236,37 +236,20 @@ int storage_home_vacate(storage_actor_t *self, const config_t *callers) {
 
 /* ---- FORMAT: a new node ---- */
 
-/* Nothing counts until `identity` is there, so a crash on the way is begun again. What is there
- * without an identity must be an unused beginning: a log with entries is never thrown away. */
-static int journal_check_unused(storage_actor_t *self) {
-    const fs_t *fs = self->options.fs;
-    char path[LIMIT_PATH_BYTES], detail[256] = "";
-    home_journal_path(path, self->home);
-    int rc = fs->mkdir(fs->self, path);
-    journal_t *journal = NULL;
-    /* An empty one is made, only to be removed again. */
-    const journal_options_t small = {.segment_bytes = 1};
-    if (rc == 0)
-        rc = journal_open(&journal, fs, path, &small, detail, sizeof detail);
-    if (rc)
-        return rc;
-    bool used = journal_last_index(journal) != 0 || journal_term(journal) != 0;
-    journal_close(&journal);
-    if (used) {
-        log_error(self->log, "the data directory has a write-ahead log, but no file identity; if a "
-                             "restore was interrupted, run draxd set-aside and restore again");
-        return DRAX_ECORRUPT;
-    }
-    return 0;
-}
-
+/* Nothing counts until `identity` is there, so a crash on the way is begun again. The start has
+ * checked what is there, but the node may have waited for its peers ever since. */
 static int leftovers_remove(storage_actor_t *self) {
     const fs_t *fs = self->options.fs;
-    char path[LIMIT_PATH_BYTES];
-    int rc = self->phase == STORAGE_VACANT ? 0 : journal_check_unused(self);
+    char path[LIMIT_PATH_BYTES], detail[LIMIT_LOG_LINE_BYTES];
+    int rc = self->options.leftovers_check
+                 ? self->options.leftovers_check(self->home, detail, sizeof detail)
+                 : 0;
+    if (rc) {
+        log_error(self->log, "cannot initialize the data directory: %s", detail);
+        return rc;
+    }
     home_journal_path(path, self->home);
-    if (rc == 0)
-        rc = fs->remove_tree(fs->self, path);
+    rc = fs->remove_tree(fs->self, path);
     home_states_path(path, self->home);
     return rc ? rc : fs->remove_tree(fs->self, path);
 }
@@ -290,9 +273,10 @@ int storage_format(storage_actor_t *self, const message_t *message) {
     if (!format->cluster)
         return node_keep(self, format->node, message_config(message));
     int rc = leftovers_remove(self);
+    if (rc)
+        return rc;
     home_journal_path(path, self->home);
-    if (rc == 0)
-        rc = fs->mkdir(fs->self, path);
+    rc = fs->mkdir(fs->self, path);
     journal_options_t options = {.segment_bytes = self->options.segment_bytes,
                                  .salt = self->options.seed};
     if (rc == 0)

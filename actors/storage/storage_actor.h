@@ -70,6 +70,8 @@ typedef struct storage_options {
     uint64_t (*wall_s)(void); /* seconds since 1970, for people; may be NULL */
     uint64_t (*clock_ms)(void); /* that of the turns, to time the disk within one; may be NULL */
     bool slow_disk;             /* use the sync thread however fast the syncs are; for tests */
+    /* home_leftovers_check, which reads the real file system. NULL if `fs` is a simulated one. */
+    int (*leftovers_check)(const char *home, char *detail, size_t detail_size);
 } storage_options_t;
 
 /* Opens what the home holds; an empty home is fine. `detail` gets a sentence on failure:

@@ -68,7 +68,7 @@ static int lock_open(int *fd, const char *home, const char *name, int flags, cha
     if (*fd >= 0)
         return 0;
     snprintf(detail, detail_size, "cannot open the lock %s/%s: %s", home, name, strerror(errno));
-    return errno == ENOENT ? DRAX_ENOTFOUND : DRAX_EIO;
+    return errno == ENOENT || errno == ENOTDIR ? DRAX_ENOTFOUND : DRAX_EIO;
 }
 
 static int lock_take(int *fd, const char *home, const char *name, int kind, char *detail,
@@ -125,9 +125,19 @@ bool home_witness(char out[LIMIT_PATH_BYTES], const char *home, const char *dire
 }
 
 int home_lock_read(int *fd, const char *home, const char *name, char *detail, size_t detail_size) {
-    int rc = lock_open(fd, home, name, O_RDONLY, detail, detail_size);
+    int rc = lock_open(fd, home, name, O_RDONLY | O_NONBLOCK, detail, detail_size);
     if (rc != DRAX_ENOTFOUND)
         return rc ? rc : lock_take(fd, home, name, LOCK_SH, detail, detail_size);
+    detail[0] = '\0';
+    return 0;
+}
+
+int home_idle_wait(const char *home, char *detail, size_t detail_size) {
+    int fd;
+    if (home_lock_read(&fd, home, "lock", detail, detail_size) == DRAX_EINUSE)
+        return DRAX_EINUSE;
+    if (fd >= 0)
+        close(fd);
     detail[0] = '\0';
     return 0;
 }

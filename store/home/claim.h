@@ -29,6 +29,10 @@ int home_lock(int *fd, const char *home, const char *name, char *detail, size_t 
  * *fd is -1 when the home has no such lock: then no node was ever started there. */
 int home_lock_read(int *fd, const char *home, const char *name, char *detail, size_t detail_size);
 
+/* Waits as home_lock does for the lock of the whole node, but neither creates nor keeps it. Call it
+ * before a survey, so that a home in use is reported as such. Fails only with DRAX_EINUSE. */
+int home_idle_wait(const char *home, char *detail, size_t detail_size);
+
 /* Tells a home from each copy of it, also from one that is put in its place: the file
  * run/storage.lock, which must be there, was made at another time. 0: the system does not tell. */
 uint32_t home_place(const char *home);

@@ -6,6 +6,7 @@
  */
 #include "store/home/contents.h"
 
+#include <assert.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -16,11 +17,12 @@
 #include <unistd.h>
 
 #include "broker/error.h"
-#include "store/home/etcd_data.h"
 #include "store/home/files.h"
+#include "store/home/survey.h"
 
 /* The deepest files are state/N/values/N.vlog. */
 #define DEPTH_MAX 4u
+#define ROWS_MAX 32u
 
 static int fail(const char *what, const char *home, char *detail, size_t detail_size) {
     if (!detail[0])
@@ -38,15 +40,37 @@ static void close_quietly(int fd) {
     errno = error;
 }
 
-/* Whether `name` is etcd's directory, and not the node's plain file. */
-static bool belongs_to_etcd(int home, const char *name) {
+/* ---- which entries are the node's ---- */
+
+typedef struct selection {
+    bool rows[ROWS_MAX]; /* for each row of home_files */
+    bool has_files;      /* and not only empty folders */
+} selection_t;
+
+/* For an entry that is foreign, or has foreign files, in a directory with a node's data. */
+static bool belongs_to_data(int home, const char *name, const entries_found_t *found) {
     struct stat status;
-    return strcmp(name, ETCD_MEMBER_NAME) == 0 &&
-           fstatat(home, name, &status, AT_SYMLINK_NOFOLLOW) == 0 && !S_ISREG(status.st_mode);
+    if (strcmp(name, "run") == 0 || strcmp(name, ETCD_MEMBER_NAME) == 0)
+        return false; /* a node runs beside foreign ones, and they have no data */
+    if (fstatat(home, name, &status, AT_SYMLINK_NOFOLLOW) != 0 || S_ISREG(status.st_mode))
+        return true; /* it is damaged */
+    if (S_ISDIR(status.st_mode))
+        return found->own || found->obstacle.error;
+    return strcmp(name, "journal") == 0 || strcmp(name, "state") == 0; /* a link to another disk */
 }
 
-static bool is_data(int home, const home_file_t *file) {
-    return file->set_aside == SET_ASIDE_MOVES && !belongs_to_etcd(home, file->name);
+static selection_t data_select(int home, bool has_data) {
+    selection_t data = {.has_files = has_data};
+    assert(home_file_count <= ROWS_MAX);
+    for (size_t i = 0; i < home_file_count; i++) {
+        const char *name = home_files[i].name;
+        if (home_files[i].set_aside != SET_ASIDE_MOVES)
+            continue;
+        const entries_found_t found = home_entry_examine(home, name);
+        data.rows[i] = !found.foreign || (has_data && belongs_to_data(home, name, &found));
+        data.has_files |= data.rows[i] && found.own;
+    }
+    return data;
 }
 
 /* ---- the owner ---- */
@@ -95,25 +119,20 @@ int home_owner_apply(const char *home, char *detail, size_t detail_size) {
     if (geteuid() != 0 || stat(home, &status) != 0 || status.st_uid == 0)
         return 0;
     int fd = directory_open(AT_FDCWD, home, 0);
-    bool ok = fd >= 0 && fstat(fd, &status) == 0 && entry_give(fd, "lock", &status, 1);
+    if (fd < 0)
+        return fail("open", home, detail, detail_size);
+    const home_survey_t survey = home_survey(home);
+    const selection_t data = data_select(fd, home_survey_has_data(&survey));
+    bool ok = fstat(fd, &status) == 0 &&
+              (home_entry_examine(fd, "lock").foreign || entry_give(fd, "lock", &status, 1));
     for (size_t i = 0; ok && i < home_file_count; i++)
-        ok = !is_data(fd, &home_files[i]) || entry_give(fd, home_files[i].name, &status, DEPTH_MAX);
+        ok = !data.rows[i] || entry_give(fd, home_files[i].name, &status, DEPTH_MAX);
     ok = ok && syncfs(fd) == 0;
     close_quietly(fd);
     return ok ? 0 : fail("change the owner of the files in", home, detail, detail_size);
 }
 
 /* ---- setting data aside ---- */
-
-bool home_data_exists(int home) {
-    struct stat status;
-    for (size_t i = 0; i < home_file_count; i++)
-        if (is_data(home, &home_files[i]) &&
-            (fstatat(home, home_files[i].name, &status, AT_SYMLINK_NOFOLLOW) == 0 ||
-             errno != ENOENT))
-            return true;
-    return false;
-}
 
 /* Creates the first free old-N, and returns its descriptor, or -1. */
 static int old_create(int home, char *name, size_t name_size) {
@@ -126,49 +145,59 @@ static int old_create(int home, char *name, size_t name_size) {
     }
 }
 
-static bool entry_move(int from, int to, const home_file_t *file) {
-    return !is_data(from, file) || renameat(from, file->name, to, file->name) == 0 ||
-           errno == ENOENT;
+static bool entry_move(int from, int to, const selection_t *data, size_t row) {
+    const char *name = home_files[row].name;
+    return !data->rows[row] || renameat(from, name, to, name) == 0 || errno == ENOENT;
 }
 
 /* Moves all of the data, or moves back what it has moved. */
-static bool data_move(int from, int to) {
+static bool data_move(int from, int to, const selection_t *data) {
     size_t moved = 0;
-    while (moved < home_file_count && entry_move(from, to, &home_files[moved]))
+    while (moved < home_file_count && entry_move(from, to, data, moved))
         moved++;
     if (moved == home_file_count && fsync(to) == 0 && fsync(from) == 0)
         return true;
     int error = errno;
     while (moved-- > 0)
-        (void) entry_move(to, from, &home_files[moved]);
+        (void) entry_move(to, from, data, moved);
     errno = error;
     return false;
 }
 
 int home_data_move_up(int home, const char *name) {
     int below = directory_open(home, name, O_NOFOLLOW);
-    bool ok = below >= 0 && fsync(below) == 0 && fsync(home) == 0 && data_move(below, home);
+    if (below < 0)
+        return DRAX_EIO;
+    const selection_t data = data_select(below, true);
+    bool ok = fsync(below) == 0 && fsync(home) == 0 && data_move(below, home, &data);
     close_quietly(below);
     return ok ? 0 : DRAX_EIO;
 }
 
 /* `name` gets the name of the new subdirectory. */
-static bool data_set_aside(int home, char *name, size_t name_size) {
+static bool data_set_aside(int home, const selection_t *data, char *name, size_t name_size) {
     struct stat owner;
     int old = old_create(home, name, name_size);
     if (old < 0)
         return false;
-    bool ok = fstat(home, &owner) == 0 && entry_give(home, name, &owner, 1) && data_move(home, old);
+    bool ok =
+        fstat(home, &owner) == 0 && entry_give(home, name, &owner, 1) && data_move(home, old, data);
     close_quietly(old);
     return ok;
 }
 
 int home_set_aside(const char *home, char out[LIMIT_PATH_BYTES], char *detail, size_t detail_size) {
     char name[32] = "";
-    int fd = directory_open(AT_FDCWD, home, 0);
-    bool ok = fd >= 0 && (!home_data_exists(fd) || data_set_aside(fd, name, sizeof name));
-    int rc = ok ? 0 : fail("move the data in", home, detail, detail_size);
     out[0] = '\0';
+    const home_survey_t survey = home_survey(home);
+    if (survey.etcd.data == ETCD_DATA_HALF_TAKEN || survey.kind == HOME_FOREIGN)
+        return home_survey_check(&survey, home, detail, detail_size);
+    int fd = directory_open(AT_FDCWD, home, 0);
+    if (fd < 0)
+        return fail("move the data in", home, detail, detail_size);
+    const selection_t data = data_select(fd, home_survey_has_data(&survey));
+    bool ok = !data.has_files || data_set_aside(fd, &data, name, sizeof name);
+    int rc = ok ? 0 : fail("move the data in", home, detail, detail_size);
     if (ok && name[0])
         (void) snprintf(out, LIMIT_PATH_BYTES, "%.4000s/%s", home, name);
     if (!ok && name[0])

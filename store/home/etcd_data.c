@@ -96,8 +96,12 @@ static bool has_database(const char *home) {
     return lstat(path, &status) == 0 && S_ISDIR(status.st_mode) && exists(home, ETCD_DATABASE);
 }
 
+bool home_half_taken(const char *home) {
+    return exists(home, TAKEOVER_MARK "/");
+}
+
 static etcd_data_t data_find(const char *home, bool has_node, char *path, size_t path_size) {
-    if (exists(home, TAKEOVER_MARK "/"))
+    if (home_half_taken(home))
         return ETCD_DATA_HALF_TAKEN;
     bool had_node = exists(home, "old-1/identity"); /* where the first set-aside has moved it */
     if ((has_node || had_node) && !has_member_directory(home))
@@ -145,10 +149,6 @@ static int half_taken_refuse(const char *home, char *detail, size_t detail_size)
     return DRAX_ECONFIG;
 }
 
-int home_takeover_check(const char *home, char *detail, size_t detail_size) {
-    return exists(home, TAKEOVER_MARK "/") ? half_taken_refuse(home, detail, detail_size) : 0;
-}
-
 int home_etcd_data_check(const etcd_finding_t *found, const char *home, char *detail,
                          size_t detail_size) {
     if (found->data == ETCD_DATA_NONE)
@@ -169,8 +169,8 @@ int home_etcd_data_check(const etcd_finding_t *found, const char *home, char *de
 /* ---- the file that keeps etcd out ---- */
 
 int home_etcd_guard(const char *home) {
-    static const char text[] =
-        "This directory has the data of Drax, which has run here in the place of etcd.\n"
+    static const char text[] = ETCD_GUARD_START
+        ", which has run here in the place of etcd.\n"
         "etcd cannot read that data. This file keeps it from serving an empty store.\n"
         "\n"
         "To go back to etcd with your data, stop Drax, and run:\n"

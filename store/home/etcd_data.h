@@ -15,18 +15,19 @@
 /* etcd keeps all its data in a subdirectory of this name. */
 #define ETCD_MEMBER_NAME "member"
 #define ETCD_DATABASE ETCD_MEMBER_NAME "/snap/db"
+/* How the file of home_etcd_guard begins, in every release. */
+#define ETCD_GUARD_START "This directory has the data of Drax"
 /* The subdirectory in which draxd converts etcd's data (takeover.h). */
 #define TAKEOVER_NAME "drax-takeover"
 #define TAKEOVER_MARK TAKEOVER_NAME "/" ETCD_MEMBER_NAME
 
-/* Returns DRAX_ECONFIG, with advice in `detail`, if TAKEOVER_MARK is a directory, because `home`
- * may then have only a part of its files. Returns 0 otherwise. */
-int home_takeover_check(const char *home, char *detail, size_t detail_size);
+/* Whether TAKEOVER_MARK is a directory. `home` may then have only a part of its files. */
+bool home_half_taken(const char *home);
 
 typedef enum {
     ETCD_DATA_NONE,
     ETCD_DATA_ALONE,       /* etcd's data directory, which a takeover can try to convert */
-    ETCD_DATA_HALF_TAKEN,  /* see home_takeover_check */
+    ETCD_DATA_HALF_TAKEN,  /* see home_half_taken */
     ETCD_DATA_BESIDE_NODE, /* both etcd's member/ and a node's data */
     ETCD_DATA_NEAR,        /* a part of etcd's data directory, or its parent */
     ETCD_DATA_SUSPECTED,   /* a directory that cannot be read, with a name that etcd's has */

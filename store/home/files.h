@@ -1,7 +1,7 @@
 /* files.h: the one table of a data directory's small files and folders. Each needs a row, which
- * tests/cluster/recovery/test_files.py checks. The modules that own journal/, run/ and the numbered
- * folders in state/ describe what is inside those. old-N and the folders of a takeover are data
- * directories of their own, and have no row.
+ * tests/cluster/recovery/test_files.py checks. entries.c describes what they look like, and what is
+ * inside the folders. old-N and the folders of a takeover are data directories of their own, and
+ * have no row.
  */
 #ifndef DRAX_STORE_HOME_FILES_H
 #define DRAX_STORE_HOME_FILES_H

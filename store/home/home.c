@@ -35,20 +35,25 @@ static char *sum_find(char *text, size_t size) {
     return strcmp(line + 1, expected) == 0 ? line + 1 : NULL;
 }
 
+/* Reads the file without checking it, and appends a NUL. */
+static int text_read(const fs_t *fs, const char *directory, const char *name, char *text,
+                     size_t capacity, size_t *size) {
+    char path[LIMIT_PATH_BYTES + 16];
+    snprintf(path, sizeof path, "%s/%s", directory, name);
+    int rc = fs_load(fs, path, text, capacity - 1, size);
+    text[*size] = '\0';
+    return rc == DRAX_ETOOLARGE ? DRAX_ECORRUPT : rc;
+}
+
 /* Loads and checks; `text` is then NUL-terminated and ends before the sum line. What was read is
  * durable on return: it may be what a save left behind whose last sync failed, and the next crash
  * would take it back from under all that is built on it. */
 static int text_load(const fs_t *fs, const char *directory, const char *name, char *text,
                      size_t capacity) {
-    char path[LIMIT_PATH_BYTES + 16];
-    snprintf(path, sizeof path, "%s/%s", directory, name);
     size_t size;
-    int rc = fs_load(fs, path, text, capacity - 1, &size);
-    if (rc == DRAX_ETOOLARGE)
-        return DRAX_ECORRUPT;
+    int rc = text_read(fs, directory, name, text, capacity, &size);
     if (rc)
         return rc;
-    text[size] = '\0';
     char *line = sum_find(text, size);
     if (!line)
         return DRAX_ECORRUPT;
@@ -121,12 +126,7 @@ static bool member_parse(const char *line, member_t *out) {
            address_valid(out->addr) && address_valid(out->raft_addr);
 }
 
-int home_identity_load(const fs_t *fs, const char *directory, home_identity_t *out) {
-    char text[HOME_FILE_BYTES];
-    memset(out, 0, sizeof *out);
-    int rc = text_load(fs, directory, "identity", text, sizeof text);
-    if (rc)
-        return rc;
+static int identity_parse(const char *text, home_identity_t *out) {
     uint64_t version = 0;
     int fields = sscanf(text, "drax-identity %" SCNu64 "\ncluster %" SCNu64 "\nnode %" SCNu64 "\n",
                         &version, &out->cluster, &out->node);
@@ -151,6 +151,24 @@ int home_identity_load(const fs_t *fs, const char *directory, home_identity_t *o
         out->hint.count++;
     }
     return out->node || !out->cluster ? 0 : DRAX_ECORRUPT;
+}
+
+int home_identity_load(const fs_t *fs, const char *directory, home_identity_t *out) {
+    char text[HOME_FILE_BYTES];
+    memset(out, 0, sizeof *out);
+    int rc = text_load(fs, directory, "identity", text, sizeof text);
+    return rc ? rc : identity_parse(text, out);
+}
+
+int home_identity_peek(const fs_t *fs, const char *directory, home_identity_t *out) {
+    char text[HOME_FILE_BYTES];
+    size_t size;
+    memset(out, 0, sizeof *out);
+    int rc = text_read(fs, directory, "identity", text, sizeof text, &size);
+    if (rc)
+        return rc;
+    return sum_find(text, size) || bit_correct(text, size) ? identity_parse(text, out)
+                                                           : DRAX_ECORRUPT;
 }
 
 /* ---- confirming a restore ---- */

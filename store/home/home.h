@@ -66,6 +66,9 @@ int home_identity_save(const fs_t *fs, const char *directory, const home_identit
 int home_current_load(const fs_t *fs, const char *directory, home_current_t *out);
 int home_current_save(const fs_t *fs, const char *directory, const home_current_t *current);
 
+/* What home_identity_load would give after home_file_correct. It neither writes nor syncs. */
+int home_identity_peek(const fs_t *fs, const char *directory, home_identity_t *out);
+
 /* Whether `identity` lets the data directory hold this cluster version. If not, save it with
  * that `level` first. A release that does not know the version then loads it with DRAX_EVERSION. */
 bool home_identity_covers(const home_identity_t *identity, uint64_t level);

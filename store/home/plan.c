@@ -13,10 +13,12 @@ static bool needs_secret(const home_survey_t *home) {
 
 static directory_step_t directory_step(const start_facts_t *facts) {
     const etcd_data_t etcd = facts->home.etcd.data;
+    const home_kind_t kind = facts->home.kind;
+    bool usable = never_ran(&facts->home) || kind == HOME_MEMBER || kind == HOME_UNREADABLE;
     if (etcd == ETCD_DATA_NONE)
-        return DIRECTORY_USE;
+        return usable ? DIRECTORY_USE : DIRECTORY_REFUSE;
     /* The takeover itself tells one of several members what to do instead. */
-    bool begins = etcd == ETCD_DATA_ALONE;
+    bool begins = etcd == ETCD_DATA_ALONE && kind == HOME_EMPTY;
     bool resumes = etcd == ETCD_DATA_HALF_TAKEN && !facts->has_peers;
     return facts->as_etcd && (begins || resumes) ? DIRECTORY_TAKE_OVER : DIRECTORY_REFUSE;
 }

@@ -50,22 +50,32 @@ static int fail(restore_t *self, int rc, const char *path, const char *what) {
 
 /* ---- the home ---- */
 
-static int home_free(restore_t *self) {
+static int empty_check(restore_t *self) {
+    const char *home = self->settings->home;
+    const home_survey_t survey = home_survey(home);
+    int rc = home_etcd_data_check(&survey.etcd, home, self->detail, self->detail_size);
+    if (rc || survey.kind == HOME_EMPTY)
+        return rc;
+    if (survey.kind == HOME_FOREIGN || survey.obstacle.error) {
+        rc = home_obstacle_refuse(&survey.obstacle, home, self->detail, self->detail_size);
+        return rc == DRAX_ECONFIG ? DRAX_EINUSE : rc;
+    }
+    return fail(self, DRAX_EINUSE, home,
+                "there is a node's data already; draxd set-aside moves it out of the way");
+}
+
+static int home_claim(restore_t *self) {
     const char *home = self->settings->home;
     if (strlen(home) > LIMIT_HOME_BYTES)
         return fail(self, DRAX_EINVAL, "home", "the path is too long");
-    const home_survey_t survey = home_survey(home);
-    int rc = home_survey_check(&survey, home, self->detail, self->detail_size);
+    int rc = home_idle_wait(home, self->detail, self->detail_size);
+    if (rc == 0)
+        rc = empty_check(self);
     if (rc == 0)
         rc = home_make(home, self->detail, self->detail_size);
     if (rc == 0)
         rc = home_lock(&self->lock, home, "lock", self->detail, self->detail_size);
-    if (rc)
-        return rc;
-    if (home_survey(home).kind == HOME_EMPTY)
-        return 0;
-    return fail(self, DRAX_EINUSE, home,
-                "there is a node's data already; draxd set-aside moves it out of the way");
+    return rc ? rc : empty_check(self);
 }
 
 static config_t config_single(const restore_t *self) {
@@ -226,7 +236,7 @@ int home_restore(const settings_t *settings, const char *file, revision_jump_t j
     const found_t found = home_look(settings->home);
     int rc = saved_open(&self.file);
     if (rc == 0)
-        rc = home_free(&self);
+        rc = home_claim(&self);
     if (rc == 0)
         rc = home_fill(&self);
     if (self.lock >= 0) { /* also after a failure, which may leave the lock and run/ behind */

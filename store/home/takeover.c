@@ -43,10 +43,6 @@ static int system_fail(takeover_t *self, const char *what) {
     return conversion_fail(&self->conversion, DRAX_EIO, "cannot %s: %s", what, strerror(errno));
 }
 
-static bool is_marked(const takeover_t *self) {
-    return home_takeover_check(self->settings->home, NULL, 0) != 0;
-}
-
 /* ---- the conditions ---- */
 
 /* Keeps the database's lock, which excludes both etcd and another takeover. */
@@ -97,8 +93,12 @@ static void on_progress(void *hint, unsigned percent) {
 
 static int work_remove(takeover_t *self) {
     const fs_t *fs = fs_posix();
-    if (is_marked(self))
+    if (home_half_taken(self->settings->home))
         return refuse(self, "etcd's files have moved to " TAKEOVER_NAME);
+    if (home_entry_examine(self->home, TAKEOVER_NAME).foreign)
+        return refuse(
+            self, TAKEOVER_NAME
+            " has something that Drax has not created or cannot read, so move it elsewhere");
     return fs->remove_tree(fs->self, self->work) ? system_fail(self, "remove " TAKEOVER_NAME) : 0;
 }
 
@@ -112,7 +112,9 @@ static int database_restore(takeover_t *self) {
     log_info(self->log, "converting etcd's database %s", path);
     int rc = home_restore(&settings, path, (revision_jump_t){0}, &self->conversion, &revision,
                           self->conversion.problem, sizeof self->conversion.problem);
+    /* These two must not move up, because the data directory may have its own. */
     if (rc == 0 && (unlinkat(self->home, TAKEOVER_NAME "/lock", 0) != 0 ||
+                    unlinkat(self->home, TAKEOVER_NAME "/run", AT_REMOVEDIR) != 0 ||
                     home_etcd_guard(self->work) != 0 || fsync(self->home) != 0))
         return system_fail(self, "write to " TAKEOVER_NAME);
     return rc;
@@ -178,7 +180,7 @@ static int steps_run(takeover_t *self) {
         return system_fail(self, "open the directory");
     if (strlen(self->settings->home) > LIMIT_HOME_BYTES)
         return refuse(self, "the path is too long");
-    int rc = is_marked(self) ? 0 : begin(self);
+    int rc = home_half_taken(self->settings->home) ? 0 : begin(self);
     return rc ? rc : finish(self);
 }
 

@@ -12,7 +12,7 @@
  *  1. Each step is durable before the next begins, and none changes a file of etcd.
  *  2. Until step 2, etcd may run again, so each attempt discards what an earlier one has restored.
  *  3. From step 2 until step 4, member/ in the subdirectory marks the unfinished takeover
- *     (home_takeover_check). Nothing else uses the data directory, and a start resumes at step 3.
+ *     (home_half_taken). Nothing else uses the data directory, and a start resumes at step 3.
  */
 #ifndef DRAX_STORE_HOME_TAKEOVER_H
 #define DRAX_STORE_HOME_TAKEOVER_H

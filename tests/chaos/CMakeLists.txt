@@ -28,5 +28,5 @@ drax_tests_set(chaos_test_sizing LONGER)
 drax_tests_set("chaos_test_(etcd_)?mixed" TIER release LONGER COST 540)
 
 # These check no time limits, so they need not wait for the others.
-set_property(TEST chaos_test_embedded chaos_test_names chaos_test_revisions chaos_test_takeover
-  PROPERTY RESOURCE_LOCK)
+set_property(TEST chaos_test_embedded chaos_test_first_start chaos_test_names chaos_test_revisions
+  chaos_test_takeover PROPERTY RESOURCE_LOCK)

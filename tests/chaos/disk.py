@@ -67,6 +67,12 @@ class Disk:
                     raise
                 time.sleep(0.02)
 
+    def names_commit(self) -> None:
+        """On ext4, the sync of any changed file makes all names durable, but no other contents."""
+        with pathlib.Path(self.path, "other").open("ab", buffering=0) as other:
+            other.write(b"x")
+            os.fsync(other.fileno())
+
     def cut(self):
         """From here on nothing more reaches the device, not even what the file system's journal
         holds in memory."""

@@ -3,7 +3,6 @@
 strace lists those calls, and then kills draxd at one of them, or makes it fail."""
 
 import collections
-import os
 import re
 import shutil
 import subprocess
@@ -67,10 +66,8 @@ class Interruptions(TakeoverTestCase):
 
     def power_cut(self, keeps_names: bool) -> None:
         """All that was not synced is lost, or else only the contents of the files."""
-        if keeps_names:  # on ext4, the sync of any changed file commits all names
-            with Path(self.disk.path, "other").open("ab", buffering=0) as other:
-                other.write(b"x")
-                os.fsync(other.fileno())
+        if keeps_names:
+            self.disk.names_commit()
         self.disk.cut()
         self.disk.repower()
 

@@ -6,10 +6,10 @@ beginning of the first error. With DRAX_TEST_RECORD=1, the test writes that file
 import os
 from pathlib import Path
 
-from starts import KINDS, Starts
+from starts import KINDS, Starts, fingerprints
 
 EXPECTED = Path(__file__).with_name("matrix.txt")
-ONLY_FOR_KINDS = {"draxd, joins", "real etcd", "etcd, bad TLS"}
+ONLY_FOR_KINDS = {"draxd, joins", "real etcd"}
 LATE = {"reserve", "members", "commit", "synced"}  # a node may write these after it is ready
 
 
@@ -18,8 +18,11 @@ class Matrix(Starts):
 
     def cell(self, kind: str, command: str) -> str:
         self.reset(kind)
-        before = set(os.listdir(self.home))
+        before, contents = set(os.listdir(self.home)), fingerprints(self.home)
         outcome = self.attempt(command, serving=self.served)
+        if outcome.refused or command.startswith("check"):
+            self.assertEqual(fingerprints(self.home), contents, (kind, command))
+            self.assertLessEqual(len(outcome.errors), 1, (kind, command, outcome))
         changed = sorted((before ^ set(os.listdir(self.home))) - LATE)
         changes = " ".join(("-" if name in before else "+") + name for name in changed)
         error = " ".join(outcome.errors[0].split()[:12]) if outcome.errors else ""

@@ -8,6 +8,7 @@
 
 #include "broker/error.h"
 #include "broker/rpc/rpc.h"
+#include "store/home/survey.h"
 #include "store/state/internal.h"
 #include "tests/unit/actors/storage_fixture.h"
 
@@ -53,6 +54,7 @@ static void node_start(fixture_t *f, worker_mode_t workers) {
     disk_full = false;
     kv_calls_left = -1;
     fixture_init(f, (storage_options_t){.fs = &fs,
+                                        .leftovers_check = home_leftovers_check,
                                         .kv_open = kv_open,
                                         .clock_ms = disk_clock_ms,
                                         .machine = 1,
