@@ -56,8 +56,7 @@
 
 /* The transitions are drawn at the head of storage_actor.c. */
 typedef enum {
-    STORAGE_EMPTY,      /* there is no file `identity` */
-    STORAGE_VACANT,     /* that file names no cluster, so all other files may be discarded */
+    STORAGE_EMPTY,      /* no file `identity` names a cluster */
     STORAGE_STATE_LOST, /* there is a journal, but `state` is NULL */
     STORAGE_STALLED,    /* the state is damaged: it is read, but not flushed (damage.h) */
     STORAGE_SERVING
@@ -137,7 +136,7 @@ static inline uint64_t deadline_ahead(uint64_t time_ms, uint64_t now_ms) {
 }
 
 static inline bool storage_has_log(const storage_actor_t *self) {
-    return self->phase != STORAGE_EMPTY && self->phase != STORAGE_VACANT;
+    return self->phase != STORAGE_EMPTY;
 }
 
 static inline bool storage_has_state(const storage_actor_t *self) {

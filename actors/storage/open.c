@@ -111,10 +111,8 @@ static int names_load(storage_actor_t *self, const char **repair, char *detail,
                                   "the data directory needs a newer release of Drax", rc);
     if (rc)
         return storage_detail_set(detail, detail_size, "cannot read the file identity", rc);
-    if (!self->identity.cluster) {
-        storage_phase_set(self, STORAGE_VACANT);
+    if (!self->identity.cluster)
         return 0;
-    }
     rc = home_current_load(fs, self->home, &self->current);
     if (rc == DRAX_ENOTFOUND) {
         rc = current_renew(self);
@@ -228,7 +226,7 @@ static uint64_t gateway_boot_floor(storage_actor_t *self) {
 
 int storage_home_vacate(storage_actor_t *self, const config_t *callers) {
     log_info(self->log, "discarding this single-node cluster, to which no client has written");
-    storage_phase_set(self, STORAGE_VACANT);
+    storage_phase_set(self, STORAGE_EMPTY);
     const home_identity_t vacant = {.hint = *callers, .level = self->identity.level};
     int rc = home_identity_save(self->options.fs, self->home, &vacant);
     return rc ? rc : DRAX_EVACATED;
@@ -259,11 +257,7 @@ static int node_keep(storage_actor_t *self, uint64_t node, const config_t *calle
     int rc = leftovers_remove(self);
     self->identity =
         (home_identity_t){.node = node, .hint = *callers, .machine = self->options.machine};
-    if (rc == 0)
-        rc = home_identity_save(self->options.fs, self->home, &self->identity);
-    if (rc == 0)
-        storage_phase_set(self, STORAGE_VACANT);
-    return rc;
+    return rc ? rc : home_identity_save(self->options.fs, self->home, &self->identity);
 }
 
 int storage_format(storage_actor_t *self, const message_t *message) {

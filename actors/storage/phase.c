@@ -7,9 +7,7 @@
  * SERVING on its way to STATE_LOST or STALLED, and installing a snapshot through STATE_LOST. */
 static bool phase_may_follow(const storage_actor_t *self, storage_phase_t next) {
     switch (next) {
-    case STORAGE_EMPTY:
-        return false;
-    case STORAGE_VACANT: /* only a state can show that a log is unused */
+    case STORAGE_EMPTY: /* only a state can show that a log is unused */
         return self->phase != STORAGE_STATE_LOST;
     case STORAGE_STATE_LOST:
         return storage_has_log(self);

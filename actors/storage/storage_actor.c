@@ -3,10 +3,10 @@
  * A start enters the phase that fits the data directory (open.c, repair/recover.c). "Restart" means
  * that the actor is destroyed and created again in the same process.
  *
- *     EMPTY --- FORMAT without a cluster ---> VACANT
- *       |                                      |  ^
- *     FORMAT                              FORMAT  restart: an unused cluster of one is discarded
- *       v                                      v  |
+ *     +---------------------- EMPTY ----------------------+
+ *       |                            ^
+ *     FORMAT with a cluster          restart: an unused cluster of one is discarded
+ *       v                            |
  *     +--------------------- SERVING ---------------------+
  *       |                     ^      |                    ^
  *     restart: the      a snapshot   restart: a rebuild   a snapshot is installed,
