@@ -4,7 +4,7 @@
 drax_proto_library(drax_etcd_messages actors/etcd/transport/etcd)
 
 file(GLOB_RECURSE DRAX_ETCD_TRANSPORT_SOURCES CONFIGURE_DEPENDS transport/*.c)
-add_library(drax_etcd_transport STATIC ${DRAX_ETCD_TRANSPORT_SOURCES})
+add_library(drax_etcd_transport STATIC ${DRAX_ETCD_TRANSPORT_SOURCES} listener.c sockets.c)
 target_include_directories(drax_etcd_transport PRIVATE ${DRAX_HTTP_PARSER_INCLUDE})
 target_link_libraries(drax_etcd_transport PUBLIC drax_broker drax_etcd_messages OpenSSL::SSL
   PRIVATE drax_x509 PkgConfig::DRAX_XXHASH
@@ -15,7 +15,7 @@ add_library(drax_etcd_services STATIC ${DRAX_ETCD_SERVICES_SOURCES})
 target_link_libraries(drax_etcd_services PUBLIC drax_etcd_transport
   PRIVATE drax_password drax_actors OpenSSL::Crypto PkgConfig::DRAX_XXHASH)
 
-add_executable(drax_etcd listener.c main.c port.c sockets.c)
+add_executable(drax_etcd main.c port.c)
 set_target_properties(drax_etcd PROPERTIES
   OUTPUT_NAME drax-etcd
   RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin

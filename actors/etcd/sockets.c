@@ -2,7 +2,10 @@
  * that has more to read or write than a turn allows is simply reported again.
  *
  * Connections in their TLS handshake are in a second set, which is one member of the first. So a
- * request never queues behind them, however many they are. */
+ * request never queues behind them, however many they are.
+ *
+ * A socket leaves its set before it is closed. `close` alone does not remove it while anyone else
+ * holds it, as another thread or a reader of /proc may, and epoll would report a freed client. */
 #include "actors/etcd/sockets.h"
 
 #include <arpa/inet.h>
@@ -89,8 +92,10 @@ static bool client_register(const sockets_t *self, client_t *client) {
 }
 
 static void client_close(client_t *client) {
-    if (client->connection)
+    if (client->connection) { /* without one, it was never registered */
+        (void) events_set(client->epoll, EPOLL_CTL_DEL, client->fd, 0, NULL);
         connection_close(&client->connection);
+    }
     (void) close(client->fd);
     free(client);
 }
@@ -294,6 +299,7 @@ sockets_t *sockets_new(server_t *server, const etcd_listener_t *listeners, size_
 }
 
 void sockets_stop_accepting(sockets_t *self) {
+    (void) listeners_set(self, EPOLL_CTL_DEL, 0);
     while (self->listener_count)
         etcd_listener_close(&self->listeners[--self->listener_count]);
 }
