@@ -7,6 +7,7 @@
 #include "actors/draxd/process.h"
 #include "actors/draxd/watchdog.h"
 #include "actors/etcd/port.h"
+#include "actors/etcd/service_tls.h"
 #include "actors/etcd/transport/tls/certificates.h"
 #include "broker/base/clock.h"
 #include "broker/base/minmax.h"
@@ -16,7 +17,8 @@
 static const char help[] =
     "drax-etcd is the gateway of a Drax node that serves the etcd v3 API, over gRPC and JSON.\n"
     "draxd, draxd gateway and draxd actors start it when you give --etcd HOST:PORT.\n"
-    "It needs no service of its own. If it has one, that service only waits to be stopped.\n";
+    "It needs no service of its own. If it has one, that service passes its TLS settings to the\n"
+    "gateway, and waits to be stopped.\n";
 
 static int certificates_verify(const settings_t *settings, const log_t *log) {
     stats_etcd_t stats = {0};
@@ -26,6 +28,16 @@ static int certificates_verify(const settings_t *settings, const log_t *log) {
     int code = certificates ? 0 : EXIT_CONFIG;
     certificates_destroy(&certificates);
     return code;
+}
+
+/* Returns 0 or an exit code, so that a rolling restart stops at a mistake. A broken certificate is
+ * passed on too, because the port must then be closed. */
+static int tls_pass(const settings_t *settings, const log_t *log) {
+    if ((!settings->etcd_cert[0] || process_home(settings, log) == 0) && service_tls_save(settings))
+        return certificates_verify(settings, log);
+    log_error(log, "cannot write " SERVICE_TLS_FILE " in the data directory, so the etcd port may "
+                   "have no TLS: give the gateway the TLS settings, and remove this service");
+    return EXIT_CANTCREAT;
 }
 
 /* Up to 0.5.0, drax-etcd was a process beside the gateway. An operator's supervisor may still start
@@ -40,18 +52,18 @@ static int placeholder_run(settings_t *settings, const log_t *log) {
     if (old_supervisor || access(old_socket, F_OK) == 0)
         log_error(log, PROCESS_UPGRADED_TEXT);
     else
-        log_info(log,
-                 "the gateway is serving the etcd API with its own --etcd settings, also for TLS. "
-                 "If it has them all, this service can be removed");
+        log_info(log, "the gateway is serving the etcd API, and takes only TLS settings from here. "
+                      "If it has all --etcd settings, this service can be removed");
     if (old_supervisor || signals.fd < 0)
         return EXIT_SOFTWARE;
-    int code = certificates_verify(settings, log); /* so that a rolling restart stops here */
+    int code = tls_pass(settings, log);
     if (code)
         return code;
     process_ready_fd(settings);
     notify_state(&notify, "READY=1");
     uint64_t wait_ms = watchdog.interval_ms ? watchdog.interval_ms : UINT64_MAX;
     do {
+        (void) service_tls_save(settings); /* the data directory may have been emptied */
         notify_turn(&notify);
         watchdog_turn(&watchdog, &notify, clock_now_ms());
     } while (poll(&signals, 1, (int) MIN_OF(wait_ms, SUPERVISOR_WAIT_MS)) <= 0);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "actors/draxd/memory.h"
+#include "actors/etcd/service_tls.h"
 #include "actors/etcd/services/services.h"
 #include "actors/etcd/sockets.h"
 #include "actors/storage/worker.h"
@@ -21,12 +22,14 @@
 /* Counting the open files delays the clients, so it is rarer the more there are. */
 #define COUNT_MS 1000u
 #define COUNT_MS_PER_FILE 10u
+#define SERVICE_TLS_MS 500u /* between two looks at SERVICE_TLS_FILE */
 
 typedef enum { PORT_CLOSED, PORT_OPENING, PORT_OPEN, PORT_STOPPED } port_state_t;
 
 typedef struct port {
     worker_job_t attempt; /* first, so that it can be cast to the port */
-    const settings_t *settings;
+    const settings_t *own_settings;
+    settings_t *settings; /* a copy, with what service_tls_take has added */
     const log_t *log;
     uint64_t node_bytes;       /* the node's memory limit */
     const stats_t *node_stats; /* NULL without a supervisor */
@@ -35,7 +38,7 @@ typedef struct port {
     gateway_actor_t *gateway;
     worker_t *opener;
 
-    /* While the port is opening, these three belong to the opener's thread. */
+    /* While the port is opening, these and the TLS settings belong to the opener's thread. */
     certificates_t *certificates; /* NULL without TLS */
     etcd_listener_t listeners[SETTINGS_ETCD_MAX];
     size_t listener_count;
@@ -47,7 +50,7 @@ typedef struct port {
     server_t *server;
     sockets_t *sockets;
     server_phase_t phase;
-    uint64_t now_ms, count_ms;
+    uint64_t now_ms, count_ms, service_tls_ms;
     bool turn_owed; /* the gateway has got a request since its turn, or has a response to repeat */
     int fatal;
 } port_t;
@@ -61,7 +64,7 @@ static uint64_t wall_s(void) {
 /* Once a stop has ended the calls, the services must not undo anything for them. A client may be
  * repeating its Lock on another node already, where it takes over the same key. */
 static bool services_run(const port_t *self) {
-    return self->state == PORT_OPEN &&
+    return self->state != PORT_STOPPED &&
            (self->phase == SERVER_RUNNING || self->phase == SERVER_DRAINING);
 }
 
@@ -117,8 +120,19 @@ static int listeners_open(port_t *self) {
     return 0;
 }
 
+/* Under draxd's supervisor, drax-etcd has never had a service of its own. */
+static service_tls_t tls_update(port_t *self) {
+    return self->node_stats ? SERVICE_TLS_SAME
+                            : service_tls_take(self->settings, self->own_settings, self->log);
+}
+
 static void attempt_run(worker_job_t *job) {
     port_t *self = (port_t *) job;
+    if (tls_update(self) == SERVICE_TLS_UNREADABLE) {
+        log_error(self->log, "cannot read " SERVICE_TLS_FILE ", so the etcd port stays closed");
+        self->attempt_rc = DRAX_ECONFIG;
+        return;
+    }
     bool tls = self->settings->etcd_cert[0];
     certificates_destroy(&self->certificates);
     if (tls)
@@ -217,8 +231,8 @@ static int port_open(void *hint, loop_t *loop, gateway_actor_t *gateway, stats_t
     return self->attempt_rc;
 }
 
-static void serving_end(port_t *self) {
-    self->state = PORT_STOPPED;
+static void serving_end(port_t *self, port_state_t next) {
+    self->state = next;
     if (self->sockets) {
         server_end_calls(self->server, self->now_ms);
         loop_remove(self->loop, NULL, sockets_fd(self->sockets));
@@ -234,12 +248,12 @@ static void stop_continue(port_t *self, uint64_t now_ms) {
         self->phase = server_stop(self->server, now_ms);
     }
     if (self->state != PORT_OPEN || self->phase == SERVER_STOPPED)
-        serving_end(self);
+        serving_end(self, PORT_STOPPED);
 }
 
 static void port_close(void *hint) {
     port_t *self = hint;
-    serving_end(self);
+    serving_end(self, PORT_STOPPED);
     worker_destroy(&self->opener);
     services_destroy(&self->services);
     certificates_destroy(&self->certificates);
@@ -260,6 +274,11 @@ static void calls_advance(port_t *self, uint64_t now_ms) {
 static int port_before_turn(void *hint, bool stopping, uint64_t now_ms) {
     port_t *self = hint;
     self->now_ms = now_ms;
+    if (self->state == PORT_OPEN && !stopping && now_ms >= self->service_tls_ms) {
+        self->service_tls_ms = now_ms + SERVICE_TLS_MS;
+        if (tls_update(self) == SERVICE_TLS_CHANGED)
+            serving_end(self, PORT_CLOSED);
+    }
     if (self->state == PORT_CLOSED && now_ms >= self->retry_ms)
         attempt_begin(self);
     if (self->state == PORT_OPENING)
@@ -328,8 +347,10 @@ static void port_reload(void *hint) {
 
 int etcd_port_run(actor_t actor, settings_t *settings, const log_t *log) {
     stats_etcd_t unshared = {0};
+    settings_t used = *settings;
     port_t self = {.attempt = {.run = attempt_run, .done = attempt_done},
-                   .settings = settings,
+                   .own_settings = settings,
+                   .settings = &used,
                    .log = log,
                    .node_bytes = memory_group_limit(""),
                    .stats = &unshared};

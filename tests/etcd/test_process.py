@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from control_group import memory_reported
-from etcd_harness import EtcdNode, EtcdTestCase, EtcdUser, b64, call, unb64
+from etcd_harness import EtcdNode, EtcdTestCase, EtcdUser, b64, call, http_connection, unb64
 from harness import (
     ACTORS,
     BIN,
@@ -108,9 +108,67 @@ class OwnSupervisor(EtcdTestCase):
                 service.signal(signal.SIGHUP)
             self.assertEqual(read(node, "k"), b"v")
             for service in services:
-                service.signal(signal.SIGTERM)
-                self.assertEqual(service.wait(30), 0)
-                sanitizer_check("a service", service.lines())
+                self.stop(service)
+
+    def stop(self, service: Process) -> None:
+        service.signal(signal.SIGTERM)
+        self.assertEqual(service.wait(30), 0)
+        sanitizer_check("a service", service.lines())
+
+    def tls_check(self, node: EtcdNode, gateway: Process, openings: int) -> None:
+        """The port has been opened so many times, and now demands a certificate."""
+        def opened() -> bool:
+            return sum("serving the etcd API" in line for line in gateway.lines()) == openings
+
+        wait_until(opened, 30, "the port")
+        put_until_done(node, "ready", "", 60)
+        for node.tls in False, True:
+            with self.assertRaises((OSError, ValueError)):
+                read(node, "k")
+        call(node, "kv/put", cert_of=EtcdUser(node.secrets, "anyone"), key=b64("k"))
+
+    def test_tls_settings_that_only_the_service_for_drax_etcd_has(self) -> None:
+        node = self.etcd_node(start=False)
+        plain, record = node.argv("actors"), Path(node.home, "run/etcd.tls")
+        gateway = self.service(plain, node.env)
+        gateway.line_wait(lambda line: "serving the etcd API" in line, 60)
+        put_until_done(node, "k", "v", 60)
+        watch = http_connection(node)
+        self.addCleanup(watch.close)
+        watch.request("POST", "/v3/watch", json.dumps({"create_request": {"key": b64("k")}}))
+        events = watch.getresponse()
+        self.assertIn(b"created", events.readline())
+
+        node.tls = True
+        service = self.service([DRAX_ETCD, *node.argv()[1:]], {})
+        self.tls_check(node, gateway, openings=2)
+        self.assertNotIn(b"events", events.read())
+        record.unlink()
+        wait_until(record.exists, 30, "the service writes its settings again")
+        self.stop(service)
+        self.stop(gateway)
+
+        node.ca = False
+        for argv in plain, node.argv("actors"):  # later starts do not depend on the service
+            gateway = self.service(argv, node.env)
+            self.tls_check(node, gateway, openings=1)
+            self.stop(gateway)
+
+        record.write_text("damaged")
+        gateway = self.service(plain, node.env)
+        gateway.line_wait(lambda line: "the etcd port stays closed" in line, 60)
+        node.tls = False
+        self.assertRaises(ConnectionRefusedError, read, node, "k")
+        self.service([DRAX_ETCD, *node.argv()[1:]], {})  # the operator gives up TLS
+        gateway.line_wait(lambda line: "serving the etcd API" in line, 60)
+        put_until_done(node, "k", "v", 60)
+        self.assertEqual(read(node, "k"), b"v")
+        self.stop(gateway)
+
+    def test_the_service_for_drax_etcd_fails_if_it_cannot_pass_its_settings_on(self) -> None:
+        node = self.etcd_node(start=False, tls=True)
+        os.makedirs(f"{node.home}/run/etcd.tls")
+        self.assertEqual(self.service([DRAX_ETCD, *node.argv()[1:]], {}).wait(60), 73)
 
     def test_the_service_for_drax_etcd_fails_on_a_broken_certificate(self) -> None:
         node = self.etcd_node(start=False, tls=True)
