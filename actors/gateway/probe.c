@@ -14,6 +14,8 @@
 #define KEPT_UP_MS 3000U
 #define SOUND_MS 10000U
 #define UNLED_MS 60000U
+/* Enough for a leader to connect, and less than the etcd port repeats a refused request. */
+#define CUT_OFF_MS 2000U
 /* Storage is also silent during a sync, so this is far longer than a request may take. */
 #define STORAGE_DOWN_MS 10000U
 
@@ -92,7 +94,8 @@ static void silence_advance(probe_t *self, uint64_t commit, uint64_t passed_ms) 
     self->commit = commit;
 }
 
-static void timers_advance(probe_t *self, const message_raft_status_t *raft, uint64_t now_ms) {
+static void timers_advance(probe_t *self, const message_raft_status_t *raft,
+                           const config_t *members, uint64_t now_ms) {
     uint64_t passed_ms = self->turn_ms ? MIN_OF(now_ms - self->turn_ms, OPEN_INTERVAL_MS) : 0;
     self->turn_ms = now_ms;
     self->unserved_ms += passed_ms;
@@ -100,6 +103,7 @@ static void timers_advance(probe_t *self, const message_raft_status_t *raft, uin
     self->sound_ms += passed_ms;
     self->current_ms = is_current(self) ? self->current_ms + passed_ms : 0;
     self->unled_ms = is_led(raft) ? 0 : self->unled_ms + passed_ms;
+    self->cut_off_ms = raft->leader || !members->count ? 0 : self->cut_off_ms + passed_ms;
     if (raft->missing != self->missing)
         self->behind_ms = 0;
     else if (leader_commits_without_it(raft)) /* a short election only suspends this timer */
@@ -109,7 +113,7 @@ static void timers_advance(probe_t *self, const message_raft_status_t *raft, uin
 
 bool probe_turn(probe_t *self, const message_raft_status_t *raft, const config_t *members,
                 uint64_t now_ms) {
-    timers_advance(self, raft, now_ms);
+    timers_advance(self, raft, members, now_ms);
     availability_t fault = fault_find(self, raft, members);
     if (availability_is_aside(fault))
         self->sound_ms = 0;
@@ -166,4 +170,11 @@ bool probe_doubts_storage(const probe_t *self) {
 
 bool probe_refuses(const probe_t *self) {
     return availability_is_aside(self->availability) && !is_current(self);
+}
+
+bool probe_awaits_log(const probe_t *self, const message_raft_status_t *raft,
+                      const config_t *members) {
+    if (self->served_ms || self->has_opened || members->count == 1 || raft->no_space)
+        return false;
+    return raft->leader ? is_led(raft) : self->cut_off_ms < CUT_OFF_MS;
 }

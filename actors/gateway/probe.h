@@ -9,7 +9,7 @@
  *   starting or open --a fault of this node--> aside
  *   aside --it keeps up, or the fault has been gone for 10 s--> open, or starting if it never was
  *
- * Owns: that decision and its timers. It sends nothing, and no timer here affects safety.
+ * Owns: that decision and its timers. It sends nothing, and no timer here affects consistency.
  */
 #ifndef DRAX_ACTORS_GATEWAY_PROBE_H
 #define DRAX_ACTORS_GATEWAY_PROBE_H
@@ -39,6 +39,7 @@ typedef struct probe {
     uint64_t current_ms;  /* probes succeed promptly */
     uint64_t sound_ms;    /* there is no reason to step aside */
     uint64_t unled_ms;    /* no other node leads */
+    uint64_t cut_off_ms;  /* raft runs, and knows no leader */
 } probe_t;
 
 /* Updates `availability`. Returns true if a probe is to be sent now. */
@@ -60,5 +61,9 @@ const char *probe_storage_state(const probe_t *self);
 bool probe_doubts_storage(const probe_t *self);
 /* Whether requests that need a quorum are to fail at once. */
 bool probe_refuses(const probe_t *self);
+/* Whether the node has just started, and can expect to learn what it has missed. That ends when it
+ * has caught up or opened, and does not hold while it has no space or finds no leader. */
+bool probe_awaits_log(const probe_t *self, const message_raft_status_t *raft,
+                      const config_t *members);
 
 #endif

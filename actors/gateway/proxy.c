@@ -9,6 +9,8 @@
  *     only reports what a client has proved, and may refuse it early.
  *  2. The policy comes from the latest membership, which may be uncommitted or out of date. So the
  *     state checks again that a sender without a login is allowed (rights.c).
+ *  3. That check is current only with a read index. So a starting node, which may have missed that
+ *     logins were turned on, lets no guest read without one while it catches up.
  */
 #include "broker/message/proxy.h"
 #include "actors/gateway/node.h"
@@ -18,9 +20,10 @@ etcd_policy_t gateway_policy(const gateway_node_t *self) {
         return self->options.keys->on ? self->last_policy : ETCD_POLICY_NONE;
     if (config_etcd_logins(&self->members))
         return ETCD_POLICY_LOGINS;
-    /* A joining node first copies old memberships, from times when logins may have been off. */
-    bool joined = config_member(&self->members, self->raft.node) != NULL;
-    return joined ? ETCD_POLICY_GUESTS : ETCD_POLICY_UNKNOWN;
+    /* A joining node first copies old memberships, from times when logins may have been off.
+     * They may have a reservation of its id. */
+    const member_t *own = config_member(&self->members, self->raft.node);
+    return own && !member_is_reserved(own) ? ETCD_POLICY_GUESTS : ETCD_POLICY_UNKNOWN;
 }
 
 /* Returns whether the client gets in. If so, turns its login into the sender that it acts as. */
@@ -59,6 +62,13 @@ bool gateway_proxy_excludes(const gateway_node_t *self, const envelope_t *envelo
             sender_compare(&sender, &envelope->sender) != 0);
 }
 
+/* Invariant 3. A snapshot, and a watch without a start revision, begin with a read index. */
+static bool guest_must_wait(const gateway_node_t *self, const request_t *request) {
+    bool unindexed = method_watches(request->method) ? request->from != 0 : request->stale;
+    return request->sender.guest && unindexed && self->options.probes &&
+           probe_awaits_log(&self->probe, &self->raft, &self->members);
+}
+
 const rpc_error_t *gateway_proxy_refusal(const gateway_node_t *self, const envelope_t *envelope,
                                          const request_t *request) {
     static const rpc_error_t no_login = {RPC_PERMISSION_DENIED, SENDER_NO_LOGIN_TEXT,
@@ -73,6 +83,8 @@ const rpc_error_t *gateway_proxy_refusal(const gateway_node_t *self, const envel
         return request->max_bytes || request->pin || request->pinned ? &reserved : NULL;
     if (gateway_proxy_excludes(self, envelope))
         return gateway_policy(self) == ETCD_POLICY_UNKNOWN ? &starting : &no_login;
+    if (guest_must_wait(self, request))
+        return &starting;
     bool bad = envelope->sender.name_size && !rpc_name_valid(sender_identity(&envelope->sender));
     return bad && !envelope->sender.guest ? &bad_name : NULL;
 }

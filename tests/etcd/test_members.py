@@ -1,13 +1,15 @@
 """Members in the place of etcd: their names, and how etcd's calls add and remove them."""
 
 import json
+import os
 import socket
+import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import keyed
 from as_etcd import MembersTestCase, ctl, logins_enable
-from etcd_harness import EtcdError, call
+from etcd_harness import EtcdError, b64, call
 from etcd_member import EtcdMember, members_start
 from harness import cli_run, ports_find, wait_until
 from watched import fetch
@@ -15,6 +17,10 @@ from watched import fetch
 
 def change(member: Any, verb: str, **fields: Any) -> Any:
     return call(member, f"cluster/member/{verb}", **fields)
+
+
+def put(member: Any, key: str, value: bytes) -> None:
+    call(member, "kv/put", key=b64(key), value=b64(value))
 
 
 def listed(member: EtcdMember) -> dict[str, Any]:
@@ -151,6 +157,43 @@ class Rights(ChangesTestCase):
             self.assertIn("user name is empty", ctl(first, command))
             self.assertIn("permission denied", ctl(first, command, "--user=app:pw"))
             self.assertIn(done, ctl(first, command, "--user=root:pw"))
+
+    def answers_until(self, member: Any, text: str) -> str:
+        """Starts the member, and reads from it without a login until an answer has the text."""
+        answers, deadline = [""], time.monotonic() + 60
+        member.start(wait=False)
+        while text not in answers[-1]:
+            self.assertLess(time.monotonic(), deadline, answers[-1])
+            try:
+                answers.append(str(call(member, "kv/range", key=b64("k"), serializable=True)))
+            except (EtcdError, OSError) as error:
+                answers.append(str(error))
+            time.sleep(0.002)
+        return " ".join(set(answers))
+
+    def test_a_member_that_has_missed_auth_enable_reveals_nothing_that_it_copies(self) -> None:
+        first, second, restarted, added = self.secured(4)
+        first.start()
+        for member in second, restarted, added:
+            change(first, "add", peerURLs=[member.peer_url])
+            if member is not added:
+                member.start()
+        restarted.stop()
+        put(first, "k", b"private")
+        for _ in range(20):  # so that the log is copied in several steps
+            put(first, "filler", os.urandom(1 << 20))
+        logins_enable(first)
+        for member in restarted, added:
+            with self.subTest(member.name):
+                self.assertNotIn(b64("private"), self.answers_until(member, "user name is empty"))
+
+    def test_a_member_that_starts_without_a_quorum_serves_what_it_has(self) -> None:
+        first, second = self.secured(2)
+        put(first.start(), "k", b"kept")
+        change(first, "add", peerURLs=[second.peer_url])
+        second.start().stop()
+        first.stop()
+        self.assertIn("kvs", self.answers_until(second, b64("kept")))
 
     def test_only_a_node_that_runs_as_etcd_changes_members(self) -> None:
         node = self.etcd_node()

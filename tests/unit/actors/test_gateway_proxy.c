@@ -127,7 +127,15 @@ static void only_a_trusted_caller_becomes_a_guest(void **state) {
     fixture->gateway->node.members.members[0].id =
         GATEWAY_NODE + 1; /* from before this node joined */
     assert_int_equal(gateway_etcd_policy(fixture->gateway), ETCD_POLICY_UNKNOWN);
-    fixture->gateway->node.members.members[0].id = GATEWAY_NODE;
+    member_t *own = &fixture->gateway->node.members.members[0];
+    *own = (member_t){.id = GATEWAY_NODE,
+                      .role = MEMBER_LEARNER,
+                      .addr = "a:1",
+                      .raft_addr = "a:1",
+                      .scheme = PEER_SCHEME_HTTP};
+    assert_true(member_is_reserved(own));
+    assert_int_equal(gateway_etcd_policy(fixture->gateway), ETCD_POLICY_UNKNOWN);
+    *own = (member_t){.id = GATEWAY_NODE};
     sends(fixture, ANYBODY, PUT);
     refused_with(fixture, "PERMISSION_DENIED");
     sends(fixture, KEY_OF_A, PUT);
@@ -394,6 +402,56 @@ static void only_what_continues_needs_no_read_index(void **state) {
     }
 }
 
+static void a_guest_waits_only_while_a_starting_node_can_catch_up(void **state) {
+    static const char stale[] = "[0, 1, \"get\", [\"k\", {\"stale\": true}]]";
+    enum { OTHER = GATEWAY_NODE + 1 };
+    static const struct {
+        const char *request;
+        uint64_t leader;
+        probe_t probe;
+        bool alone, no_space, waits;
+    } rows[] = {
+        {stale, OTHER, .waits = true},
+        {RESUME, OTHER, .waits = true},
+        {stale, .probe.cut_off_ms = 1999, .waits = true},
+        {stale, OTHER, .probe.cut_off_ms = 2000, .waits = true},
+        {stale, .probe.cut_off_ms = 2000},
+        {stale, .leader = GATEWAY_NODE},
+        {stale, OTHER, .probe.served_ms = 1},
+        {stale, OTHER, .probe.has_opened = true},
+        {stale, OTHER, .no_space = true},
+        {stale, .alone = true},
+        {"[0, 1, \"get\", [\"k\"]]", .leader = OTHER},
+        {"[0, 1, \"status\", []]", .leader = OTHER},
+    };
+    fixture_t *fixture = *state;
+    gateway_node_t *node = &fixture->gateway->node;
+    cluster_becomes(fixture, CLUSTER_VERSION_4, true);
+    node->options.probes = node->members.etcd_open = true;
+    node->members.members[0].id = GATEWAY_NODE;
+    node->members.members[1].id = OTHER;
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        node->raft.leader = rows[i].leader;
+        node->raft.no_space = rows[i].no_space;
+        node->members.count = rows[i].alone ? 1 : 2;
+        node->probe = rows[i].probe;
+        caller_sends(fixture, (call_info_t){.trusted = true}, ANYBODY, rows[i].request);
+        if (rows[i].waits)
+            error_expected(fixture, CLIENT, 1, "UNAVAILABLE");
+        no_answer_expected(fixture);
+    }
+
+    node->raft.leader = 0;
+    for (size_t members = 0; members <= 2; members += 2) { /* the time counts once raft runs */
+        node->members.count = members;
+        for (unsigned seconds = 0; seconds < 3; seconds++) {
+            fixture->now_ms += 1000;
+            (void) probe_turn(&node->probe, &node->raft, &node->members, fixture->now_ms);
+        }
+        assert_int_equal(probe_awaits_log(&node->probe, &node->raft, &node->members), !members);
+    }
+}
+
 static void answered_after_a_read_index(fixture_t *fixture, uint64_t revision,
                                         const char *outcome) {
     fixture->gateway->node.revision = revision;
@@ -595,6 +653,7 @@ int main(void) {
         TEST(a_read_that_expires_is_busy_only_if_it_has_waited),
         TEST(a_read_that_expires_is_busy_if_others_of_its_kind_waited_too),
         TEST(only_what_continues_needs_no_read_index),
+        TEST(a_guest_waits_only_while_a_starting_node_can_catch_up),
         TEST(a_watch_is_refused_only_after_a_read_index),
         TEST(a_watch_ahead_of_the_node_takes_a_read_index),
         TEST(a_repeated_stale_refusal_does_not_deny_a_new_user),
