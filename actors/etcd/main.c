@@ -13,6 +13,8 @@
 #include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "broker/keys/local.h"
+#include "store/home/claim.h"
+#include "store/home/survey.h"
 
 static const char help[] =
     "drax-etcd is the gateway of a Drax node that serves the etcd v3 API, over gRPC and JSON.\n"
@@ -30,10 +32,21 @@ static int certificates_verify(const settings_t *settings, const log_t *log) {
     return code;
 }
 
+/* The service may start before all actors. */
+static bool home_provide(const char *home, const log_t *log) {
+    char detail[LIMIT_LOG_LINE_BYTES];
+    const home_survey_t survey = home_survey(home);
+    int rc = home_survey_check(&survey, home, detail, sizeof detail);
+    if (rc == 0)
+        rc = home_make(home, detail, sizeof detail);
+    return process_refusal(rc, detail, log) == 0;
+}
+
 /* Returns 0 or an exit code, so that a rolling restart stops at a mistake. A broken certificate is
  * passed on too, because the port must then be closed. */
 static int tls_pass(const settings_t *settings, const log_t *log) {
-    if ((!settings->etcd_cert[0] || process_home(settings, log) == 0) && service_tls_save(settings))
+    if ((!settings->etcd_cert[0] || home_provide(settings->home, log)) &&
+        service_tls_save(settings))
         return certificates_verify(settings, log);
     log_error(log, "cannot write " SERVICE_TLS_FILE " in the data directory, so the etcd port may "
                    "have no TLS: give the gateway the TLS settings, and remove this service");

@@ -56,6 +56,7 @@ static const shape_t shapes[] = {
     {"run/@(" ACTORS ").lock", .form = FORM_LOCK},
     {"run/@(" ACTORS "|admin|local|proxy|peers|clients).ipc?(.shut)", .form = FORM_SOCKET},
     {"run/etcd.advertised", .form = FORM_BLANK},
+    {"run/etcd.tls?(*.part)", FORM_TEXT, .text = "/"},
 
     {"journal", .form = FORM_FOLDER},
     {SEGMENT ".@(seg|seg.damaged?(.tmp)|tmp)", FORM_DATA, .header_bytes = 128},
