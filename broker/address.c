@@ -5,16 +5,20 @@
  *   name    = labels of letters, digits, "-" and "_", joined by "."; not digits and dots alone
  *   port    = 1 to 65535, decimal, without sign or leading zero
  *
- * Only endpoint_tcp_bind and address_listen ask the resolver.
+ * Only endpoint_tcp_bind, address_listen and address_probe ask the resolver.
  */
 #include "broker/address.h"
 
 #include <arpa/inet.h>
 #include <assert.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "broker/error.h"
@@ -105,13 +109,14 @@ void address_local(char out[LIMIT_ADDR_BYTES], const char *address) {
         snprintf(out, LIMIT_ADDR_BYTES, "%s", address);
 }
 
-static int listener_bind(const struct addrinfo *address) {
+static int listener_bind(const struct addrinfo *address, bool listens) {
     const int on = 1;
     int fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0)
         return -1;
     if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
-        bind(fd, address->ai_addr, address->ai_addrlen) == 0 && listen(fd, SOMAXCONN) == 0)
+        bind(fd, address->ai_addr, address->ai_addrlen) == 0 &&
+        (!listens || listen(fd, SOMAXCONN) == 0))
         return fd;
     int why = errno;
     (void) close(fd);
@@ -119,7 +124,7 @@ static int listener_bind(const struct addrinfo *address) {
     return -1;
 }
 
-int address_listen(const char *address, const char **why) {
+static int address_bind(const char *address, bool listens, const char **why) {
     char host[LIMIT_ADDR_BYTES];
     const char *colon = strrchr(address, ':');
     assert(colon);
@@ -130,11 +135,52 @@ int address_listen(const char *address, const char **why) {
                                    .ai_flags = AI_PASSIVE};
     struct addrinfo *found;
     int rc = getaddrinfo(host[0] == '*' ? NULL : host, colon + 1, &hints, &found);
-    int fd = rc ? -1 : listener_bind(found);
+    int fd = rc ? -1 : listener_bind(found, listens);
     *why = rc ? gai_strerror(rc) : strerror(errno);
     if (rc == 0)
         freeaddrinfo(found);
     return fd;
+}
+
+int address_listen(const char *address, const char **why) {
+    return address_bind(address, true, why);
+}
+
+const char *address_probe(const char *address) {
+    const char *why;
+    int fd = address_bind(address, false, &why);
+    if (fd < 0)
+        return why;
+    (void) close(fd);
+    return NULL;
+}
+
+#define ETCD_PEER_PORT 2380u
+
+const char *address_bind_advice(const char *address, int error) {
+    if (error == EADDRINUSE && address_port(address) == ETCD_PEER_PORT)
+        return "; etcd also uses this port by default";
+    if (error == EADDRNOTAVAIL)
+        return "; use an address of this machine, and --advertise if others reach it at another";
+    return "";
+}
+
+const char *address_path_probe(const char *path) {
+    struct sockaddr_un name = {.sun_family = AF_UNIX};
+    struct stat status;
+    if (snprintf(name.sun_path, sizeof name.sun_path, "%s", path) >= (int) sizeof name.sun_path)
+        return "the path of a socket can have at most 107 bytes";
+    if (lstat(path, &status) != 0) {
+        bool creatable = faccessat(AT_FDCWD, dirname(name.sun_path), W_OK | X_OK, AT_EACCESS) == 0;
+        return creatable ? NULL : strerror(errno);
+    }
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0)
+        return strerror(errno);
+    bool stale = S_ISSOCK(status.st_mode) &&
+                 connect(fd, (struct sockaddr *) &name, sizeof name) != 0 && errno == ECONNREFUSED;
+    (void) close(fd);
+    return stale ? NULL : strerror(EADDRINUSE);
 }
 
 void endpoint_tcp(char out[ENDPOINT_BYTES], const char *address) {

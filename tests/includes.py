@@ -92,7 +92,7 @@ MAY_SEE = {
     "actors/storage": f"actors store/state store/journal store/home store/kv store/fs {BROKER}",
     "actors/gateway": f"actors {BROKER}",
     "actors/life": f"actors actors/raft actors/storage actors/gateway store/home {BROKER} broker/link",
-    "actors/draxd": f"actors/life store/home store/fs {BROKER} broker/link",
+    "actors/draxd": f"actors/life actors/storage store/home store/fs {BROKER} broker/link",
     "actors/etcd/transport": "broker broker/x509 broker/pack broker/config broker/stats",
     "actors/etcd/services": f"actors/etcd/transport actors/gateway actors/storage store/etcd {BROKER} broker/password",
     "actors/etcd": "store/home actors/draxd actors/etcd/transport actors/etcd/services actors/storage broker broker/config broker/keys",

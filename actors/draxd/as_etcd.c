@@ -94,13 +94,11 @@ void as_etcd_facts_add(const as_etcd_t *self, const settings_t *settings, start_
 #define CANNOT_GROW "this member leaves its peer ports closed, and cannot grow: "
 
 static bool is_free(const settings_t *settings, const char *address, const log_t *log) {
-    const char *why = "another flag has that address";
-    int fd = settings_address_taken(settings, address) ? -1 : address_listen(address, &why);
-    if (fd < 0)
+    const char *why = settings_address_taken(settings, address) ? "another flag has that address"
+                                                                : address_probe(address);
+    if (why)
         log_warning(log, CANNOT_GROW "cannot listen on %s: %s", address, why);
-    else
-        (void) close(fd);
-    return fd >= 0;
+    return !why;
 }
 
 static void growth_try(const as_etcd_t *self, settings_t *settings, ports_step_t step,

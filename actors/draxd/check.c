@@ -13,7 +13,11 @@
 
 #include "actors/draxd/child_exec.h"
 #include "actors/draxd/process.h"
+#include "broker/address.h"
+#include "broker/error.h"
+#include "store/home/claim.h"
 #include "store/home/prepare.h"
+#include "store/home/takeover.h"
 
 /* Whether `path` is a directory that this user can write to or create. Sets errno if not. */
 static bool directory_usable(const char *path) {
@@ -98,7 +102,51 @@ static int etcd_check(const check_t *self) {
     return code || !self->settings->etcd_cert[0] ? code : certificates_check(self, path);
 }
 
-static int (*const checks[])(const check_t *) = {web_check, home_check, secret_check, etcd_check};
+static bool takes_over(const check_t *self) {
+    return self->plan.directory == DIRECTORY_TAKE_OVER;
+}
+
+static int takeover_check(const check_t *self) {
+    char detail[LIMIT_LOG_LINE_BYTES];
+    if (!takes_over(self) || home_takeover_check(self->settings, detail, sizeof detail) == 0)
+        return 0;
+    return process_refusal(DRAX_ECONFIG, detail, self->log);
+}
+
+static bool can_listen(const check_t *self, const char *flag, const char *address) {
+    /* A new node may have a socket in its data directory, which does not exist yet. */
+    if (address_is_path(address) && !takes_over(self))
+        return true;
+    const char *why =
+        address_is_path(address) ? address_path_probe(address) : address_probe(address);
+    const char *advice = address == self->settings->addr ? address_bind_advice(address, errno) : "";
+    if (why)
+        log_error(self->log, "cannot listen on %s (%s): %s%s", address, flag, why, advice);
+    return !why;
+}
+
+/* ZeroMQ binds the names of interfaces too, so only it can judge a name. */
+static bool can_bind(const check_t *self, const char *flag, const char *address) {
+    return settings_portless(self->settings) || !address_numeric(address) ||
+           can_listen(self, flag, address);
+}
+
+/* Only for a takeover and a first start. At a restart, the last actors may still have the ports. */
+static int ports_check(const check_t *self) {
+    const settings_t *settings = self->settings;
+    if (!is_start(self) || (home_has_run(settings->home) && !takes_over(self)))
+        return 0;
+    bool usable = can_bind(self, "--addr", settings->addr) &&
+                  can_bind(self, "--raft-addr", settings->raft_addr) &&
+                  (!settings->http[0] || can_listen(self, "--http", settings->http));
+    char address[LIMIT_ADDR_BYTES];
+    for (const char *rest = settings->etcd; usable && address_next(&rest, address);)
+        usable = can_listen(self, "--etcd", address);
+    return usable ? 0 : EXIT_UNAVAILABLE;
+}
+
+static int (*const checks[])(const check_t *) = {web_check,  home_check,     secret_check,
+                                                 etcd_check, takeover_check, ports_check};
 
 int check_start(const check_t *self) {
     int code = 0;

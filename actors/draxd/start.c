@@ -8,6 +8,7 @@
 #include "actors/draxd/notify.h"
 #include "actors/draxd/process.h"
 #include "actors/draxd/supervisor.h"
+#include "actors/storage/storage_actor.h"
 #include "broker/error.h"
 #include "store/home/claim.h"
 #include "store/home/prepare.h"
@@ -35,10 +36,11 @@ static int take_over(const settings_t *settings) {
     char detail[LIMIT_LOG_LINE_BYTES];
     const log_t log = as_etcd_log(settings);
     notify_t notify = notify_open();
+    const takeover_options_t options = {&log, start_extend, &notify, storage_first_start_bytes};
     sigset_t none, blocked;
     sigemptyset(&none);
     (void) sigprocmask(SIG_SETMASK, &none, &blocked);
-    int rc = home_take_over(settings, &log, start_extend, &notify, detail, sizeof detail);
+    int rc = home_take_over(settings, &options, detail, sizeof detail);
     (void) sigprocmask(SIG_SETMASK, &blocked, NULL);
     if (notify.fd >= 0)
         (void) close(notify.fd);

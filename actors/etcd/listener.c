@@ -3,33 +3,24 @@
 
 #include <errno.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 #include "broker/address.h"
 
-/* Whether the file is a socket that a crashed process has left behind. */
-static bool is_stale(int fd, const struct sockaddr_un *name) {
-    struct stat status;
-    return lstat(name->sun_path, &status) == 0 && S_ISSOCK(status.st_mode) &&
-           connect(fd, (const struct sockaddr *) name, sizeof *name) != 0 && errno == ECONNREFUSED;
-}
-
 /* As in etcd, the umask decides who may connect. */
 static int path_listen(const char *path, const char **why) {
     struct sockaddr_un name = {.sun_family = AF_UNIX};
-    if (snprintf(name.sun_path, sizeof name.sun_path, "%s", path) >= (int) sizeof name.sun_path) {
-        *why = "the path of a socket can have at most 107 bytes";
+    *why = address_path_probe(path);
+    if (*why)
         return -1;
-    }
+    (void) snprintf(name.sun_path, sizeof name.sun_path, "%s", path);
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0) {
         *why = strerror(errno);
         return -1;
     }
-    if (is_stale(fd, &name))
-        (void) unlink(path);
+    (void) unlink(path); /* only a stale socket can be there */
     if (bind(fd, (struct sockaddr *) &name, sizeof name) == 0 && listen(fd, SOMAXCONN) == 0)
         return fd;
     *why = strerror(errno);

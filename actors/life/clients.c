@@ -76,16 +76,6 @@ static int options_set(void *context, void *socket, const char *address) {
     return rc ? DRAX_EIO : 0;
 }
 
-#define ETCD_PEER_PORT 2380u
-
-static const char *bind_advice(const char *address, int error) {
-    if (error == EADDRINUSE && address_port(address) == ETCD_PEER_PORT)
-        return "; etcd also uses this port by default";
-    if (error == EADDRNOTAVAIL)
-        return "; use an address of this machine, and --advertise if others reach it at another";
-    return "";
-}
-
 static int port_bind(void *socket, const char *address, char *detail, size_t detail_size) {
     char endpoint[ENDPOINT_BYTES];
     transport_bind_endpoint(endpoint, address);
@@ -94,7 +84,7 @@ static int port_bind(void *socket, const char *address, char *detail, size_t det
     int error = errno;
     snprintf(detail, detail_size, "cannot listen on %s%s: %s%s", address,
              address_valid(address) ? " (--addr)" : "", zmq_strerror(error),
-             bind_advice(address, error));
+             address_bind_advice(address, error));
     return error == EADDRINUSE ? DRAX_EINUSE : DRAX_EINVAL;
 }
 

@@ -70,6 +70,13 @@ static uint64_t target_bytes(const space_t *self, uint64_t available) {
            MIN_OF(beyond(available, restart + working), working);
 }
 
+/* The reserve, the journal's spare segment, and one unit for the first writes. */
+uint64_t storage_first_start_bytes(uint64_t volume_bytes, uint64_t state_bytes) {
+    const space_t space = {.options = &(storage_options_t){.volume_bytes = volume_bytes},
+                           .state_bytes = state_bytes};
+    return whole_bytes(&space) + JOURNAL_SEGMENT_BYTES + unit_bytes(&space);
+}
+
 uint64_t space_limit(const storage_options_t *options) {
     uint64_t volume = options->volume_bytes, quota = options->quota_bytes;
     return volume && quota ? MIN_OF(volume, quota) : volume + quota;

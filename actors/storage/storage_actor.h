@@ -85,6 +85,9 @@ void storage_actor_destroy(storage_actor_t **self);
  * next check. Returns true if the attempt should be repeated. Keeps errno otherwise. */
 bool storage_socket_room(const char *home, unsigned *attempts);
 
+/* The free space with which a node takes writes at its first start on a restored state. */
+uint64_t storage_first_start_bytes(uint64_t volume_bytes, uint64_t state_bytes);
+
 /* For the loop: workers to watch, by a number below STORAGE_WORKERS (worker_fd, worker_collect). */
 #define STORAGE_WORKERS 4u
 worker_t *storage_actor_worker(storage_actor_t *self, unsigned number);

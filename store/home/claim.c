@@ -88,6 +88,11 @@ int home_lock(int *fd, const char *home, const char *name, char *detail, size_t 
     return rc ? DRAX_EIO : lock_take(fd, home, name, LOCK_EX, detail, detail_size);
 }
 
+bool home_has_run(const char *home) {
+    char path[LIMIT_PATH_BYTES];
+    return path_join(path, home, "run/storage.lock") == 0 && access(path, F_OK) == 0;
+}
+
 /* No program can choose the time at which a file was made; numbers of files are given again. */
 uint32_t home_place(const char *home) {
     char path[LIMIT_PATH_BYTES];

@@ -33,6 +33,9 @@ int home_lock_read(int *fd, const char *home, const char *name, char *detail, si
  * before a survey, so that a home in use is reported as such. Fails only with DRAX_EINUSE. */
 int home_idle_wait(const char *home, char *detail, size_t detail_size);
 
+/* Whether a storage actor has ever taken its lock there. */
+bool home_has_run(const char *home);
+
 /* Tells a home from each copy of it, also from one that is put in its place: the file
  * run/storage.lock, which must be there, was made at another time. 0: the system does not tell. */
 uint32_t home_place(const char *home);

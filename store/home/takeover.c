@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "broker/error.h"
@@ -26,12 +27,10 @@
 
 typedef struct takeover {
     const settings_t *settings;
-    const log_t *log;
+    takeover_options_t options;
     char work[LIMIT_PATH_BYTES]; /* the path of TAKEOVER_NAME */
     conversion_t conversion;     /* has the reason for a failure */
     int home, member, database, lock;
-    void (*progress)(void *hint);
-    void *hint;
     unsigned percent;
 } takeover_t;
 
@@ -49,6 +48,8 @@ static int system_fail(takeover_t *self, const char *what) {
 static int conditions_check(takeover_t *self) {
     if (self->settings->peer_count)
         return refuse(self, "--initial-cluster names several members. " SEVERAL_ADVICE);
+    if (strlen(self->settings->home) > LIMIT_HOME_BYTES)
+        return refuse(self, "the path is too long");
     /* NFS gives an exclusive lock only to a writer. */
     self->database = openat(self->home, ETCD_DATABASE, O_RDWR | O_CLOEXEC);
     if (self->database < 0)
@@ -81,13 +82,13 @@ static int conditions_check(takeover_t *self) {
 
 static void on_warning(void *hint, const char *text) {
     const takeover_t *self = hint;
-    log_warning(self->log, "%s", text);
+    log_warning(self->options.log, "%s", text);
 }
 
 static void on_progress(void *hint, unsigned percent) {
     takeover_t *self = hint;
     if (percent != self->percent)
-        self->progress(self->hint);
+        self->options.progress(self->options.hint);
     self->percent = percent;
 }
 
@@ -109,7 +110,7 @@ static int database_restore(takeover_t *self) {
     uint64_t revision;
     (void) snprintf(path, sizeof path, "%.4000s/" ETCD_DATABASE, settings.home);
     memcpy(settings.home, self->work, sizeof self->work);
-    log_info(self->log, "converting etcd's database %s", path);
+    log_info(self->options.log, "converting etcd's database %s", path);
     int rc = home_restore(&settings, path, (revision_jump_t){0}, &self->conversion, &revision,
                           self->conversion.problem, sizeof self->conversion.problem);
     /* These two must not move up, because the data directory may have its own. */
@@ -118,6 +119,35 @@ static int database_restore(takeover_t *self) {
                     home_etcd_guard(self->work) != 0 || fsync(self->home) != 0))
         return system_fail(self, "write to " TAKEOVER_NAME);
     return rc;
+}
+
+static uint64_t mebibytes(uint64_t bytes) {
+    return (bytes + (1U << 20) - 1) >> 20;
+}
+
+/* Only the converted data shows how much room the node needs. */
+static int room_check(takeover_t *self) {
+    const uint64_t state = home_entry_examine(self->home, TAKEOVER_NAME "/state").data_bytes;
+    if (self->settings->quota_bytes && state >= self->settings->quota_bytes)
+        return conversion_fail(&self->conversion, DRAX_ECONFIG,
+                               "its data takes %" PRIu64 " MiB in Drax, which would refuse all "
+                               "writes. Raise --quota-backend-bytes to twice that size",
+                               mebibytes(state));
+    struct statvfs volume;
+    if (fstatvfs(self->home, &volume) != 0 || !volume.f_blocks)
+        return 0; /* the node keeps no reserve on such a volume */
+    uint64_t available = (uint64_t) volume.f_bavail * volume.f_frsize;
+    struct stat reserve; /* set-aside leaves that of an earlier node */
+    if (fstatat(self->home, "reserve", &reserve, 0) == 0)
+        available += (uint64_t) reserve.st_size;
+    uint64_t needed =
+        self->options.room_needed((uint64_t) volume.f_blocks * volume.f_frsize, state);
+    if (available >= needed)
+        return 0;
+    return conversion_fail(&self->conversion, DRAX_ENOSPC,
+                           "the volume would have no room for writes. Free at least %" PRIu64
+                           " MiB more",
+                           mebibytes(needed - available));
 }
 
 /* Some file systems, such as NFS, cannot exchange names. There, nothing keeps etcd out until the
@@ -140,6 +170,8 @@ static int begin(takeover_t *self) {
     if (rc == 0)
         rc = database_restore(self);
     if (rc == 0)
+        rc = room_check(self);
+    if (rc == 0)
         rc = member_move(self);
     if (rc)
         (void) work_remove(self);
@@ -154,7 +186,7 @@ static int stale_keep(takeover_t *self) {
         (void) snprintf(name, sizeof name, "before-drax-%u", ++number);
     while (fstatat(self->home, name, &status, AT_SYMLINK_NOFOLLOW) == 0);
     /* Before the rename, because no later start would say it. */
-    log_warning(self->log,
+    log_warning(self->options.log,
                 "Drax has taken over etcd's data, and keeps etcd's files in %s/%s. They are now "
                 "stale, because they get no more writes. The history and any data of the v2 API "
                 "were not converted. MIGRATION-DETAILS.md gives the way back to these files",
@@ -176,29 +208,24 @@ static int finish(takeover_t *self) {
 }
 
 static int steps_run(takeover_t *self) {
-    if (self->home < 0)
-        return system_fail(self, "open the directory");
-    if (strlen(self->settings->home) > LIMIT_HOME_BYTES)
-        return refuse(self, "the path is too long");
     int rc = home_half_taken(self->settings->home) ? 0 : begin(self);
     return rc ? rc : finish(self);
 }
 
-int home_take_over(const settings_t *settings, const log_t *log, void (*progress)(void *hint),
-                   void *hint, char *detail, size_t detail_size) {
+/* Opens the data directory, calls `work`, explains any failure, and closes all files. */
+static int attempt(int (*work)(takeover_t *), const settings_t *settings,
+                   const takeover_options_t *options, char *detail, size_t detail_size) {
     takeover_t self = {.settings = settings,
-                       .log = log,
+                       .options = *options,
                        .conversion = {.directory = settings->home,
                                       .taken_over = true,
                                       .observer = {on_warning, &self, on_progress, &self}},
                        .home = open(settings->home, O_RDONLY | O_DIRECTORY | O_CLOEXEC),
                        .member = -1,
                        .database = -1,
-                       .lock = -1,
-                       .progress = progress,
-                       .hint = hint};
+                       .lock = -1};
     (void) snprintf(self.work, sizeof self.work, "%.4000s/" TAKEOVER_NAME, settings->home);
-    int rc = steps_run(&self);
+    int rc = self.home < 0 ? system_fail(&self, "open the directory") : work(&self);
     if (rc)
         (void) snprintf(
             detail, detail_size, "cannot take over etcd's data in %s: %s. %s", settings->home,
@@ -213,4 +240,15 @@ int home_take_over(const settings_t *settings, const log_t *log, void (*progress
         if (opened[i] >= 0)
             (void) close(opened[i]);
     return rc;
+}
+
+int home_take_over(const settings_t *settings, const takeover_options_t *options, char *detail,
+                   size_t detail_size) {
+    return attempt(steps_run, settings, options, detail, detail_size);
+}
+
+int home_takeover_check(const settings_t *settings, char *detail, size_t detail_size) {
+    if (home_half_taken(settings->home))
+        return 0;
+    return attempt(conditions_check, settings, &(takeover_options_t){0}, detail, detail_size);
 }

@@ -3,7 +3,7 @@
  * A converted member could not talk to other members, and Drax cannot replay etcd's log. So etcd
  * must have been alone, and its database must have the log's last entry.
  *
- *   1. The database is restored in the subdirectory TAKEOVER_NAME.
+ *   1. The database is restored in the subdirectory TAKEOVER_NAME, and must leave room for writes.
  *   2. etcd's member/ moves in there, in exchange for the plain file that keeps etcd out.
  *   3. Drax's files move up into the data directory.
  *   4. The subdirectory, which is now a data directory of etcd, gets the name before-drax-N.
@@ -19,10 +19,20 @@
 
 #include "broker/config/config.h"
 
+typedef struct takeover_options {
+    const log_t *log;
+    void (*progress)(void *hint); /* is called for each percent of the conversion */
+    void *hint;
+    /* storage_first_start_bytes, which this layer cannot call. */
+    uint64_t (*room_needed)(uint64_t volume_bytes, uint64_t state_bytes);
+} takeover_options_t;
+
 /* For a plan with DIRECTORY_TAKE_OVER. On failure, `detail` gets the reason and advice, and the
- * data directory is either unchanged or marked. `progress` is called for each percent of the
- * conversion. */
-int home_take_over(const settings_t *settings, const log_t *log, void (*progress)(void *hint),
-                   void *hint, char *detail, size_t detail_size);
+ * data directory is either unchanged or marked. */
+int home_take_over(const settings_t *settings, const takeover_options_t *options, char *detail,
+                   size_t detail_size);
+
+/* Fails as home_take_over would before its first step, but changes nothing. */
+int home_takeover_check(const settings_t *settings, char *detail, size_t detail_size);
 
 #endif

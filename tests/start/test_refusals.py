@@ -1,0 +1,70 @@
+"""A start that cannot succeed finds that out before it changes the data directory."""
+
+import os
+import re
+import socket
+
+import kernel
+from etcd_harness import b64, call
+from starts import Starts, fingerprints
+
+MIB = 1 << 20
+
+
+def setUpModule() -> None:
+    kernel.require("mount-namespaces", kernel.mounts_enter)
+
+
+class Refusals(Starts):
+    def refused(self, code: int, why: str, *command: str) -> str:
+        before = fingerprints(self.home)
+        how, errors = self.attempt(*command)
+        self.assertEqual((how, len(errors)), (f"exit {code}", 1), errors)
+        self.assertIn(why, errors[0])
+        self.assertEqual(fingerprints(self.home), before)
+        return errors[0]
+
+    def puts(self, mebibytes: int = 1) -> str:
+        for number in range(mebibytes):
+            call(self, "kv/put", key=b64(f"k{number}"), value=b64(os.urandom(MIB)))
+        return " and writes"
+
+    def test_a_port_is_taken(self) -> None:
+        metrics = f"--listen-metrics-urls=http://{self.absent}"
+        for kind, address, *command in (
+                ("etcd's", self.etcd, "etcd"), ("etcd's", self.absent, "etcd", metrics),
+                ("empty", self.addr, "draxd, key"), ("restored", self.raft_addr, "draxd, key")):
+            self.reset(kind)
+            with socket.create_server(("127.0.0.1", int(address.split(":")[1]))):
+                self.refused(69, f"cannot listen on {address}", *command)
+
+    def test_a_socket_cannot_be_created(self) -> None:
+        self.reset("etcd's")
+        for name, why in ("no/socket", "No such file"), ("saved", "in use"), ("x" * 108, "107"):
+            self.refused(69, why, "etcd", f"--listen-client-urls=unix://{self.top}/{name}")
+
+    def test_the_secret_file_keeps_its_mode(self) -> None:
+        self.reset("as etcd")
+        (self.home / "drax.key").chmod(0o660)
+        self.refused(78, "bad.crt", "etcd, bad TLS")
+
+    def test_a_takeover_needs_room_for_writes(self) -> None:
+        self.reset("etcd's")
+        original = self.home.rename(self.top / "original")
+        self.home.mkdir()
+        kernel.command("mount", "-t", "tmpfs", "-o", "size=256m", "tmpfs", str(self.home))
+        self.addCleanup(kernel.command, "umount", str(self.home))
+        kernel.command("cp", "-a", f"{original}/member", str(self.home))
+        with (self.home / "filler").open("wb") as filler:
+            os.unlink(filler.name)
+            os.posix_fallocate(filler.fileno(), 0, 200 * MIB)
+            [missing] = re.findall(r"(\d+) MiB more", self.refused(78, "no room", "etcd"))
+            filler.truncate((200 - int(missing)) * MIB)
+            self.assertEqual(self.attempt("etcd", serving=self.puts), ("serves and writes", []))
+
+    def test_a_takeover_needs_a_quota_above_its_data(self) -> None:
+        self.reset("empty")
+        self.attempt("real etcd", serving=lambda: self.puts(17))
+        self.refused(78, "Raise --quota", "etcd", f"--quota-backend-bytes={16 * MIB}")
+        outcome = self.attempt("etcd", f"--quota-backend-bytes={36 * MIB}", serving=self.puts)
+        self.assertEqual(outcome, ("serves and writes", []))
