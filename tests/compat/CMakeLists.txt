@@ -14,6 +14,8 @@ endfunction()
 file(GLOB releases CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/releases releases/*)
 list(SORT releases COMPARE NATURAL)
 list(GET releases -1 latest)
+# The last release with an older cluster version. With later ones, `upgrade finish` does nothing.
+set(last_to_upgrade 0.5.0)
 foreach(release ${releases})
   # The tests of release 0.1.0 choose ports from 10000 to 32000 without reserving them, and the old
   # data directories have fixed ports in that range. So only one of these tests runs at a time.
@@ -35,11 +37,15 @@ foreach(release ${releases})
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS releases/${release}/mixed.txt)
   file(STRINGS releases/${release}/mixed.txt tests)
   drax_compat_test(${release} mixed ${tests})
-  drax_compat_test(${release} refusal test_refusal)
+  if(release VERSION_LESS_EQUAL last_to_upgrade)
+    drax_compat_test(${release} refusal test_refusal)
+  endif()
   if(NOT release STREQUAL latest)
     drax_tests_set("compat_${release}_(mixed|refusal|rolling)" TIER release)
   endif()
 endforeach()
+
+drax_tests_set("compat_${last_to_upgrade}_(mixed|refusal)" TIER check)
 
 # The tier `check` builds these two releases anyway, for the tests below.
 drax_tests_set("compat_0.[13].0_refusal" TIER check)

@@ -103,7 +103,10 @@ class SameFormats(Upgrade):
             self.large_values_read(member)
             self.states_agree()
         self.assertFalse(first.logged("snapshot installed"))
-        self.assertNotEqual(self.finish()[1], FINISHED)
+        if before == {NEWEST}:
+            self.assertEqual(self.finish(), (0, FINISHED))
+        else:
+            self.assertNotEqual(self.finish()[1], FINISHED)
         self.change(first, BIN)
         self.assertEqual(self.finish(), (0, FINISHED))
         self.ids_continue(first)

@@ -4,22 +4,15 @@ import functools
 import json
 import re
 import subprocess
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 
 from checker.files import text
+from checker.project import library, python_run
 from checker.release import ReleaseTestCase, items
-from harness import environment
-from installed import BUILD, SOURCE
+from installed import SOURCE
 
 C_KINDS = "c", "ctype", "cconst", "cmacro"
-
-
-@functools.cache
-def library(name: str) -> Path:
-    """The earlier releases are built deeper in the same tree."""
-    return min(BUILD.rglob(f"{name}.so.0"), key=lambda path: len(path.parts))
 
 
 def struct_claim(name: str, body: str) -> str:
@@ -61,13 +54,7 @@ def c_errors(*claimed: tuple[str, str, str]) -> str:
 
 @functools.cache
 def python_names() -> dict[str, str]:
-    variables = {"PYTHONPATH": str(SOURCE / "bindings/python"),
-                 "LD_LIBRARY_PATH": str(library("libdrax").parent)}
-    loaded = subprocess.check_output(["ldd", library("libdrax")], text=True)
-    if asan := re.search(r"libasan\S* => (\S+)", loaded):
-        variables.update(LD_PRELOAD=asan[1], ASAN_OPTIONS="detect_leaks=0")
-    command = [sys.executable, "-B", str(Path(__file__).with_name("python_names.py"))]
-    return json.loads(subprocess.check_output(command, env=environment(variables)))
+    return json.loads(python_run("python_names.py"))
 
 
 def python_parameters(signature: str) -> list[list[str]]:

@@ -1,9 +1,39 @@
-"""Installs the present build in the working directory, and builds the project in host/ there."""
+"""Programs that use the present build's libraries: Python scripts, and the project in host/, which
+is built against an installation in the working directory."""
 
+import functools
+import re
 import subprocess
+import sys
 from pathlib import Path
 
+from harness import environment
 from installed import BUILD, SANITIZERS, SOURCE
+
+
+@functools.cache
+def library(name: str) -> Path:
+    """The earlier releases are built deeper in the same tree."""
+    return min(BUILD.rglob(f"{name}.so.0"), key=lambda path: len(path.parts))
+
+
+def python_variables() -> dict[str, str]:
+    folders = [str(library(name).parent) for name in ("libdrax", "libdrax_node")]
+    variables = {"PYTHONPATH": str(SOURCE / "bindings/python"),
+                 "LD_LIBRARY_PATH": ":".join(folders)}
+    loaded = subprocess.check_output(["ldd", library("libdrax")], text=True)
+    if asan := re.search(r"libasan\S* => (\S+)", loaded):
+        variables.update(LD_PRELOAD=f"{asan[1]}:libstdc++.so.6", ASAN_OPTIONS="detect_leaks=0")
+    return variables
+
+
+def python_command(script: str, *words: str) -> list[str]:
+    return [sys.executable, "-B", str(Path(__file__).with_name(script)), *words]
+
+
+def python_run(script: str, *words: str) -> bytes:
+    return subprocess.check_output(python_command(script, *words), timeout=300,
+                                   env=environment(python_variables()))
 
 
 def cmake(*words: str | Path) -> str:

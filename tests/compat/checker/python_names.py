@@ -24,7 +24,9 @@ def signature(function: Any) -> str:
 
 
 def public_names(module: Any) -> list[str]:
-    return getattr(module, "__all__", None) or [
+    if hasattr(module, "__all__"):
+        return [*module.__all__, "open"]  # in __all__, it would hide the built-in
+    return [
         name
         for name, thing in vars(module).items()
         if name[0] != "_" and getattr(thing, "__module__", "") == module.__name__

@@ -24,7 +24,7 @@ Facts = dict[str, Any]
 FOLDER = Path(__file__).resolve().parents[1] / "releases" / os.environ["DRAX_COMPAT_RELEASE"]
 EXPECTED: Facts = ast.literal_eval((FOLDER / "expected.txt").read_text(encoding="utf-8"))
 HOST = "127.0.0.1"
-RAFT_OFFSET, HTTP_OFFSET, ETCD_OFFSET = 1, 2, 5  # from a node's first port
+RAFT_OFFSET, HTTP_OFFSET, GRPC_OFFSET, ETCD_OFFSET = 1, 2, 4, 5  # from a node's first port
 TURN_TIMEOUT_S = 600
 
 
@@ -162,7 +162,58 @@ class AsEtcdNode(LocalNode):
                 "--listen-metrics-urls", f"http://{self.address(HTTP_OFFSET)}"]
 
 
-KINDS = {None: OldNode, "local": LocalNode, "embedded": EmbeddedNode, "as etcd": AsEtcdNode}
+class PythonNode(EmbeddedNode):
+    def __init__(self, name: str, etcd: bool) -> None:
+        super().__init__(name, etcd)
+        self.env.update(project.python_variables())
+
+    def argv(self, *_: str) -> list[str]:
+        return project.python_command("python_node.py", self.home)
+
+
+class TakenOverNode(LocalNode):
+    """Starts with the configuration file of the etcd that wrote the directory."""
+
+    def __init__(self, name: str, etcd: bool) -> None:
+        super().__init__(name, etcd)
+        self.client_socket = Path(f"{name}.sock:0")
+        peer_url, grpc_url = f"http://{self.addr}", f"http://{self.address(GRPC_OFFSET)}"
+        Path(f"{name}.yml").write_text(
+            "name: taken\n"
+            f"data-dir: {name}\n"
+            f"listen-client-urls: {grpc_url},unix://{self.client_socket}\n"
+            f"listen-client-http-urls: http://{self.address(ETCD_OFFSET)}\n"
+            f"advertise-client-urls: {grpc_url}\n"
+            f"listen-peer-urls: {peer_url}\n"
+            f"initial-advertise-peer-urls: {peer_url}\n"
+            f"initial-cluster: taken={peer_url}\n"
+            "max-txn-ops: 2\n")
+
+    def argv(self, *_: str) -> list[str]:
+        return [DRAXD, "etcd", "--config-file", f"{self.name}.yml"]
+
+
+class MemberNode(LocalNode):
+    """Starts with kubeadm's flags: each member lists the earlier ones and itself."""
+
+    def __init__(self, name: str, etcd: bool) -> None:
+        super().__init__(name, etcd)
+        self.env.update(DRAX_KEY=os.path.abspath("drax.key"))
+
+    def argv(self, *_: str) -> list[str]:
+        peers = EXPECTED["peers"]
+        listed = list(peers.values())[: list(peers).index(self.name) + 1]
+        name, peer_url = listed[-1].split("=")
+        url = f"http://{self.address(ETCD_OFFSET)}"
+        return [DRAXD, "etcd", "--name", name, "--data-dir", self.home,
+                "--listen-client-urls", url, "--advertise-client-urls", url,
+                "--listen-peer-urls", peer_url, "--initial-advertise-peer-urls", peer_url,
+                "--initial-cluster", ",".join(listed),
+                "--initial-cluster-state", "existing" if len(listed) > 1 else "new"]
+
+
+KINDS = {None: OldNode, "local": LocalNode, "embedded": EmbeddedNode, "as etcd": AsEtcdNode,
+         "python": PythonNode, "taken over": TakenOverNode, "member": MemberNode}
 
 
 class EtcdClient:

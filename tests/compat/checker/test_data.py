@@ -9,12 +9,16 @@ import ssl
 from pathlib import Path
 
 import keyed
+from checker import project
 from checker.answers import DAY_MS, differences, fits
-from checker.release import ETCD_OFFSET, EXPECTED, FOLDER, HOST, Facts, OldNode, ReleaseTestCase
-from checker.release import HTTP_OFFSET, draxd_run, facts_of, listens, recorded, start
+from checker.members import Members
+from checker.release import ETCD_OFFSET, EXPECTED, FOLDER, HOST, HTTP_OFFSET, Facts
+from checker.release import MemberNode, OldNode, PythonNode, TakenOverNode
+from checker.release import draxd_run, facts_of, listens, recorded, start
 from harness import BIN, PATIENCE_S, cli_run, wait_until
 
 VERIFY_LEVEL = 3  # the first cluster version that has all methods of `intact_check`
+MARKED_LEVEL = 5  # the first cluster version that the first line of `identity` has
 
 
 def digests_at_one_index(nodes: list[OldNode]) -> set[int]:
@@ -35,9 +39,11 @@ def certificates_backdate() -> None:
     Path("packed").write_text(packed)
 
 
-class Data(ReleaseTestCase):
+class Data(Members):
     def calls_check(self, node: OldNode, facts: Facts, phase: str) -> None:
         calls = [call for part in facts[phase] for call in facts[part]]
+        if phase == "answers":
+            calls = calls[: facts.get("first_answers")]
         if wrong := list(differences(node, calls)):
             self.fail("\n".join([f"{node.name} answers differently:", *wrong]))
 
@@ -91,6 +97,19 @@ class Data(ReleaseTestCase):
         lease = node.call("lease_grant", DAY_MS)["lease"]
         self.assertIn(lease, range(facts.get("lease", 0) + 1, 2**53))
 
+    def takeover_check(self, node: TakenOverNode, facts: Facts) -> None:
+        kept = Path(node.home, "before-drax-1/member/snap/db").read_bytes()
+        self.assertEqual(hashlib.sha256(kept).hexdigest(), facts["etcd_database"])
+        wait_until(node.client_socket.is_socket, PATIENCE_S, "the Unix socket for clients")
+
+    def marks_check(self, node: OldNode, facts: Facts) -> None:
+        """What keeps earlier releases and etcd out of the directory must stay."""
+        if facts["level"] >= MARKED_LEVEL:
+            version = Path(node.home, "identity").read_text(encoding="utf-8").split()[1]
+            self.assertGreaterEqual(int(version), facts["level"], node.name)
+        if isinstance(node, (TakenOverNode, MemberNode)):
+            self.assertTrue(Path(node.home, "member").is_file(), node.name)
+
     def stop(self, nodes: list[OldNode]) -> None:
         for node in nodes:
             self.assertEqual(node.stop()[0], 0)
@@ -105,14 +124,21 @@ class Data(ReleaseTestCase):
         self.content_check(nodes[0], facts)
         self.routes_check(nodes[0], facts)
         self.calls_check(nodes[-1], facts, "changes")
-        self.intact_check(nodes[0], facts)
+        if "joins" in facts:  # `verify` needs every member
+            nodes = [*nodes, self.reserved_start(nodes[0], facts)]
+        for node in nodes:
+            self.intact_check(node, facts)
         digests = wait_until(lambda: digests_at_one_index(nodes), PATIENCE_S, "one applied index")
         self.assertEqual(len(digests), 1)
         exported = nodes[0].cli("export")[:2]
         self.stop(nodes)
         start(nodes)
         self.assertTrue(nodes[-1].cli("export")[:2] == (0, exported[1]), "the export has changed")
+        if "joins" in facts:
+            self.member_calls_check(nodes[0], facts)
         self.stop(nodes)
+        for node in nodes:
+            self.marks_check(node, facts)
 
     def save(self, home: str, revision: int) -> str:
         """Makes a snapshot of a data directory whose node does not run."""
@@ -127,6 +153,10 @@ class Data(ReleaseTestCase):
         """Returns the revision of the new cluster."""
         file = facts.get("file") or self.save(facts["home"], facts["revision"])
         self.assertEqual(keyed.cli("snapshot", "check", file), "ok\n")
+        if isinstance(node, PythonNode):
+            revision = int(project.python_run("python_node.py", node.home, file))
+            self.assertGreater(revision, 2**32)
+            return revision
         flags = ["--skip", str(facts["skip"])] if "skip" in facts else []
         code, out, err = cli_run("snapshot", "restore", file, node.home, node.addr, *flags)
         self.assertEqual(code, 0, err)
@@ -143,9 +173,15 @@ class Data(ReleaseTestCase):
             code, said = draxd_run("--home", "node1", "--addr", self.old_node("node1", three).addr)
             self.assertEqual(code, os.EX_CONFIG, f"without --key: {said}")
         for facts in map(facts_of, EXPECTED["clusters"]):
-            nodes = self.old_cluster(facts)
+            nodes = [self.old_node(name, facts) for name in facts["homes"]]
+            if "joins" in facts:
+                self.members_file_check(facts)
+                self.losses_accept(nodes)
+            start(nodes)
             for node in nodes:
                 self.identity_check(node, facts)
+                if isinstance(node, TakenOverNode):
+                    self.takeover_check(node, facts)
             self.cluster_check(nodes, facts)
 
     def test_upgrade_finish(self) -> None:
@@ -166,6 +202,8 @@ class Data(ReleaseTestCase):
                 node = self.old_node(f"restored{number}", facts)
                 facts["revision"] = self.restore(node, facts)
                 start([node])
+                if "restored_alone" in facts:
+                    self.assertEqual(node.status()["restored_alone"], facts["restored_alone"])
                 self.cluster_check([node], facts)
                 if "bundle" in facts:
                     self.bundle_install(node)

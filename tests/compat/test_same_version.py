@@ -1,0 +1,53 @@
+"""The release in DRAX_RELEASED has the newest cluster version, so a node can always go back to it.
+
+Earlier releases run test_refusal.py instead."""
+
+import os
+
+import keyed
+from as_etcd import LINK, MembersTestCase, ctl
+from etcd_member import members_start
+from harness import BIN, PATIENCE_S, wait_until
+from test_rolling import RELEASED, Member, RollingTestCase
+
+
+class Directories(RollingTestCase):
+    def opened_by_both(self, member: Member) -> None:
+        for folder in RELEASED, BIN:
+            member.bin = folder
+            self.assertEqual(member.restart().call("get", "key")["value"], b"kept")
+            self.assertFalse(member.logged("snapshot installed"))
+
+    def test_founded_restored_and_joined_by_the_present_build(self) -> None:
+        first, second, _ = self.members
+        first.start().call("put", "key", "kept")
+        first.crash()
+        self.opened_by_both(first)
+
+        first.stop()
+        saved = os.path.join(self.directory(), "saved")
+        keyed.cli("snapshot", "save", saved, "--home", first.home)
+        first.set_aside()
+        keyed.cli("snapshot", "restore", saved, first.home, first.addr, first.raft_addr)
+        self.opened_by_both(first)
+
+        second.start()
+        self.rolling.voters_wait(2)
+        self.opened_by_both(second)
+
+
+class AsEtcd(MembersTestCase):
+    def test_both_releases_bootstrap_one_cluster_and_change_places(self) -> None:
+        old = os.path.join(self.directory(), "etcd")
+        os.symlink(os.path.join(RELEASED, "draxd"), old)
+        members = self.several(3, env={"DRAX_KEY": self.secrets.key_file})
+        first, second, _ = members
+        first.program = old
+        members_start(members)
+        for member, program in (first, LINK), (second, old):
+            self.assertEqual(ctl(member, f"put k {member.name}"), "OK\n")
+            member.program = program
+            self.assertEqual(ctl(member.restart(), "get k"), f"k\n{member.name}\n")
+            for each in members:
+                wait_until(lambda: f"{each.name}, {each.peer_url}" in ctl(member, "member list"),
+                           PATIENCE_S, "the member has its name")
