@@ -24,8 +24,7 @@
  *     directory, the umask or limits. An expected failure is returned or told.
  *  3. A node does not survive fork(): in the child its functions give DRAX_ERR_CLOSED and
  *     drax_node_stop does nothing. The home stays locked until the child calls exec or ends.
- *  4. The first node of a process starts LevelDB's thread, which stays until the process ends.
- *     So dlclose leaves this library, and libdrax, loaded.
+ *  4. dlclose leaves this library, and libdrax, loaded.
  */
 #ifndef DRAX_NODE_H
 #define DRAX_NODE_H

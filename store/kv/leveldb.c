@@ -200,7 +200,6 @@ static int log_open(kv_leveldb_t *self, const char *parent) {
 static void options_make(kv_leveldb_t *self) {
     self->cache = leveldb_cache_create_lru(CACHE_BYTES);
     self->bloom = leveldb_filterpolicy_create_bloom(BLOOM_BITS);
-    self->env = leveldb_env_new(kv_leveldb_may_grow, self);
     self->options = leveldb_options_create();
     leveldb_options_set_env(self->options, self->env);
     leveldb_options_set_paranoid_checks(self->options, 1);
@@ -230,8 +229,12 @@ int kv_leveldb_new(kv_leveldb_t **out, const char *directory, const char *log_pa
     kv_leveldb_sizes_set(self, sizes);
     self->directory = strdup(directory);
     self->values = value_cache_new(self->sizes.cache);
-    int rc = self->directory && self->values ? log_open(self, log_parent) : DRAX_ENOMEM;
+    self->env = leveldb_env_new(kv_leveldb_may_grow, self);
+    bool made = self->directory && self->values && self->env;
+    int rc = made ? log_open(self, log_parent) : DRAX_ENOMEM;
     if (rc) {
+        if (self->env)
+            leveldb_env_destroy(self->env);
         value_cache_destroy(&self->values);
         free((void *) self->log_options.parent);
         free(self->directory);

@@ -37,15 +37,17 @@
 #include <atomic>
 #include <cerrno>
 #include <chrono>
-#include <csignal>
+#include <condition_variable>
 #include <cstdlib>
 #include <cstring>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <vector>
 
 extern "C" {
 #include "broker/base/varint.h"
+#include "broker/thread.h"
 #include "store/fs/fs.h"
 #include "store/kv/space/leveldb_manifest.h"
 }
@@ -399,6 +401,63 @@ void file_shrink(int fd) {
     }
 }
 
+/* The thread for the background work of one database. LevelDB's own thread is started once in a
+ * process, so a forked child would wait for it forever. */
+class Background final {
+  public:
+    Background() {
+        started_ = thread_start(&thread_, Run, this);
+    }
+
+    /* The database is closed, so it has no job left. */
+    ~Background() {
+        if (!started_)
+            return;
+        Schedule(nullptr, nullptr);
+        pthread_join(thread_, nullptr);
+    }
+
+    bool started() const {
+        return started_;
+    }
+
+    /* A database schedules a job only after the previous one has begun. A job without a function
+     * ends the thread. */
+    void Schedule(void (*function)(void *), void *argument) {
+        const std::lock_guard<std::mutex> guard(mutex_);
+        assert(!next_.scheduled);
+        next_ = Job{true, function, argument};
+        changed_.notify_one();
+    }
+
+  private:
+    struct Job {
+        bool scheduled;
+        void (*function)(void *);
+        void *argument;
+    };
+
+    Job Take() {
+        std::unique_lock<std::mutex> guard(mutex_);
+        changed_.wait(guard, [this] { return next_.scheduled; });
+        next_.scheduled = false;
+        return next_;
+    }
+
+    static void *Run(void *hint) {
+        auto *self = static_cast<Background *>(hint);
+        for (Job job = self->Take(); job.function; job = self->Take())
+            job.function(job.argument);
+        return nullptr;
+    }
+
+    std::mutex mutex_;
+    std::condition_variable changed_;
+    Job next_{};
+    pthread_t thread_{};
+    bool started_;
+};
+
 class Environment final : public leveldb::EnvWrapper {
   public:
     Environment(int descriptors, bool (*may_grow)(void *hint), void *hint)
@@ -411,14 +470,12 @@ class Environment final : public leveldb::EnvWrapper {
         return &shared_;
     }
 
-    /* The first call starts LevelDB's thread, which inherits the caller's signal mask. In a
-     * restore, the caller is a thread of the host program, whose signals must not go there. */
+    bool started() const {
+        return background_.started();
+    }
+
     void Schedule(void (*function)(void *), void *argument) override {
-        sigset_t all, before;
-        sigfillset(&all);
-        pthread_sigmask(SIG_SETMASK, &all, &before);
-        target()->Schedule(function, argument);
-        pthread_sigmask(SIG_SETMASK, &before, nullptr);
+        background_.Schedule(function, argument);
     }
 
     void Count(const std::string &directory) {
@@ -511,6 +568,7 @@ class Environment final : public leveldb::EnvWrapper {
 
     std::atomic<int> left_;
     Shared shared_;
+    Background background_;
 };
 
 Shared *shared_of(const leveldb_env_t *env) {
@@ -527,7 +585,11 @@ leveldb_env_t *leveldb_env_new(bool (*may_grow)(void *hint), void *hint) {
     struct rlimit limit = {0, 0};
     (void) getrlimit(RLIMIT_NOFILE, &limit);
     rlim_t descriptors = std::min(limit.rlim_cur / kDescriptorsShare, kDescriptorsMax);
-    return new leveldb_env_t{new Environment(static_cast<int>(descriptors), may_grow, hint), false};
+    auto *env = new Environment(static_cast<int>(descriptors), may_grow, hint);
+    if (env->started())
+        return new leveldb_env_t{env, false};
+    delete env;
+    return nullptr;
 }
 
 void leveldb_env_pace(leveldb_env_t *self, bool paced) {

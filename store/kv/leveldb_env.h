@@ -12,7 +12,8 @@ extern "C" {
 
 /* Creates an environment that reads tables instead of mapping them. The caller destroys it with
  * leveldb_env_destroy, after closing the database. `may_grow` is called on LevelDB's threads before
- * each piece of a table is written. If it returns false, the write fails as on a full disk. */
+ * each piece of a table is written. If it returns false, the write fails as on a full disk.
+ * It serves one database at a time. Returns NULL if its thread cannot be started. */
 leveldb_env_t *leveldb_env_new(bool (*may_grow)(void *hint), void *hint);
 
 /* Makes all further reads and writes of tables fail, so that a running compaction ends quickly and

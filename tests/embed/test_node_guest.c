@@ -16,6 +16,7 @@
 #include <unistd.h>
 #include <zmq.h>
 
+#include "broker/error.h"
 #include "store/home/claim.h"
 #include "store/kv/kv.h"
 #include "tests/embed/node_helper.h"
@@ -49,20 +50,18 @@ int zmq_bind(void *s_, const char *addr_) {
     return real(s_, addr_);
 }
 
-/* The host's thread opens LevelDB in a restore. This must be the process's first use of LevelDB. */
+/* The host's thread opens LevelDB in a restore. */
 static void leveldbs_thread_blocks_signals(void **state) {
     node_folder_t *folder = *state;
-    const size_t before = threads_count();
-    for (int opened = 0; threads_count() == before || opened < 10; opened++) {
-        kv_t *kv;
-        assert_in_range(opened, 0, 100);
+    kv_t *kv = NULL;
+    for (int opened = 0; opened < 10; opened++) {
+        kv_close(&kv); /* the next open makes a table, and four tables start a compaction */
         assert_int_equal(kv_leveldb_open(&kv, folder->top, opened == 0), 0);
         kv_batch_t *batch = kv_batch_new(kv);
         const slice_t key = {(const uint8_t *) "k", 1};
         kv_batch_put(batch, key, key);
         assert_int_equal(kv_write(kv, batch, true), 0);
         kv_batch_destroy(&batch);
-        kv_close(&kv); /* the next open makes a table, and four tables start a compaction */
     }
     glob_t threads;
     unsigned receivers = 0;
@@ -81,7 +80,22 @@ static void leveldbs_thread_blocks_signals(void **state) {
             (void) fclose(status);
     }
     globfree(&threads);
+    kv_close(&kv);
     assert_int_equal(receivers, 1);
+}
+
+static void a_store_without_its_thread_is_an_error(void **state) {
+    node_folder_t *folder = *state;
+    pthread_attr_t usual, impossible;
+    kv_t *kv;
+    assert_int_equal(pthread_getattr_default_np(&usual), 0);
+    assert_int_equal(pthread_attr_init(&impossible), 0);
+    assert_int_equal(pthread_attr_setstacksize(&impossible, SIZE_MAX / 8 * 7), 0);
+    assert_int_equal(pthread_setattr_default_np(&impossible), 0);
+    int rc = kv_leveldb_open_sized(&kv, folder->top, true, fs_posix(),
+                                   &(kv_leveldb_sizes_t){.no_upkeep = true});
+    assert_int_equal(pthread_setattr_default_np(&usual), 0);
+    assert_int_equal(rc, DRAX_ENOMEM);
 }
 
 static void the_heap_is_left_alone(void **state) {
@@ -130,8 +144,9 @@ static void signals_do_not_shorten_the_wait_for_a_directory(void **state) {
 
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, node_folder_setup, node_folder_teardown)
-    const struct CMUnitTest tests[] = {T(leveldbs_thread_blocks_signals), T(the_heap_is_left_alone),
-                                       T(an_interrupted_bind_is_repeated),
-                                       T(signals_do_not_shorten_the_wait_for_a_directory)};
+    const struct CMUnitTest tests[] = {
+        T(leveldbs_thread_blocks_signals), T(a_store_without_its_thread_is_an_error),
+        T(the_heap_is_left_alone), T(an_interrupted_bind_is_repeated),
+        T(signals_do_not_shorten_the_wait_for_a_directory)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

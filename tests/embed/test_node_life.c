@@ -162,7 +162,7 @@ static void test_nothing_is_left(void **state) {
         assert_true(threads_count() > threads);
         drax_destroy(&store);
         drax_node_stop(&node);
-        if (round == 0) { /* LevelDB's thread is there now, and stays */
+        if (round == 0) { /* a sanitizer may have started a thread of its own */
             descriptors = descriptors_count();
             threads = threads_count();
         }

@@ -74,7 +74,7 @@ def tcp_sockets() -> set[str]:
     return own & {f"socket:[{row[9]}]" for row in rows if row[3] == "0A"}
 
 
-class Open(unittest.TestCase):
+class OpenCase(unittest.TestCase):
     def setUp(self) -> None:
         self.top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.home = self.top / "data"
@@ -96,6 +96,8 @@ class Open(unittest.TestCase):
         self.assertEqual((done.returncode, done.stderr), (0, ""))
         return done.stdout
 
+
+class Open(OpenCase):
     def test_it_lasts_logs_and_binds_no_port(self) -> None:
         sockets, threads = tcp_sockets(), set(threading.enumerate())
         with self.assertLogs("drax") as log, self.open(history_previous=True, quota=None) as db:

@@ -1,7 +1,10 @@
 /* test_kv_backlog.c: neither writes nor rounds of compaction let LevelDB's backlog grow. */
+#include <limits.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "broker/base/minmax.h"
@@ -19,8 +22,6 @@
 #define BATCHES_MOST 200u
 
 static struct {
-    temp_dir_t blocker_dir;
-    kv_t *blocker; /* a second store, which can block the compaction thread that all stores share */
     atomic_bool blocking, blocked, round_over, written;
     atomic_uint level_0_mib;
     _Atomic uint64_t room; /* free bytes on the disk */
@@ -56,7 +57,6 @@ static void keys_write(kv_t *kv, unsigned step, size_t size) {
 
 static int bench_setup(void **unused) {
     (void) unused;
-    temp_dir_make(&bench.blocker_dir);
     bench.room = UINT64_MAX;
     store_open(0);
     return 0;
@@ -65,34 +65,20 @@ static int bench_setup(void **unused) {
 static int bench_teardown(void **unused) {
     bench.blocking = bench.blocked = false;
     tested_teardown(unused);
-    kv_close(&bench.blocker);
-    temp_dir_remove(&bench.blocker_dir);
     return 0;
 }
 
 /* ---- a backlog that lasts until `blocking` is cleared ---- */
 
-static int blocker_space(void *self, const char *path, uint64_t *bytes) {
-    (void) self;
-    (void) path;
-    for (bench.blocked = bench.blocking; bench.blocking;)
-        (void) usleep(1000);
-    *bytes = UINT64_MAX;
-    return 0;
-}
-
-/* The second batch makes LevelDB write a table, which asks for the free space. */
-static void compaction_block(void) {
-    fs_t fs = *fs_posix();
-    fs.space = blocker_space;
-    kv_leveldb_sizes_t sizes = {.buffer = 256 * KIB, .many_buffer = 256 * KIB, .no_upkeep = true};
-    assert_int_equal(
-        kv_leveldb_open_sized(&bench.blocker, bench.blocker_dir.path, true, &fs, &sizes), 0);
-    ((kv_leveldb_t *) bench.blocker)->growth = GROWTH_WHILE_ROOM;
-    bench.blocking = true;
-    keys_write(bench.blocker, 10, VALUE_BYTES);
-    keys_write(bench.blocker, KEYS, VALUE_BYTES);
-    AWAIT(bench.blocked)
+/* Replaces libc's, so that LevelDB's thread cannot finish a table. */
+__attribute__((visibility("default"))) int fdatasync(int fildes) {
+    char link[32], path[PATH_MAX] = "";
+    (void) snprintf(link, sizeof link, "/proc/self/fd/%d", fildes);
+    bool table = readlink(link, path, sizeof path - 1) > 0 && strstr(path, ".ldb");
+    if (table && gettid() != getpid())
+        for (bench.blocked = bench.blocking; bench.blocking;)
+            (void) usleep(1000);
+    return (int) syscall(SYS_fdatasync, fildes);
 }
 
 static unsigned long level_0_tables(void) {
@@ -106,8 +92,9 @@ static unsigned long level_0_tables(void) {
 static void backlog_make(unsigned tables) {
     for (unsigned i = 0; i < tables; i++)
         keys_write(tested.kv, 10, VALUE_BYTES);
-    compaction_block();
+    bench.blocking = true;
     store_open(1024 * KIB);
+    AWAIT(bench.blocked)
     assert_int_equal(level_0_tables(), tables);
 }
 
@@ -264,9 +251,9 @@ static bool write_passes_a_flush(uint64_t room) {
     bench.written = false;
     store_open(256 * KIB);
     keys_write(tested.kv, 10, VALUE_BYTES);
-    compaction_block();
+    bench.blocking = true;
     assert_true(thread_start(&flush, flush_main, NULL));
-    AWAIT(flush_runs())
+    AWAIT(flush_runs() && bench.blocked)
     assert_true(thread_start(&writer, writer_main, NULL));
     AWAIT(bench.written || store()->waiting_writers)
     bool written = bench.written;
