@@ -23,7 +23,8 @@
  *     connection raises none), exits, prints, reads the environment, or changes the working
  *     directory, the umask or limits. An expected failure is returned or told.
  *  3. A node does not survive fork(): in the child its functions give DRAX_ERR_CLOSED and
- *     drax_node_stop does nothing. The home stays locked until the child calls exec or ends.
+ *     drax_node_stop does nothing. The child keeps neither the locks nor the ports, and may
+ *     start nodes of its own. EMBEDDED-NODES.md has the exceptions.
  *  4. dlclose leaves this library, and libdrax, loaded.
  */
 #ifndef DRAX_NODE_H

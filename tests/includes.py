@@ -13,7 +13,7 @@ SHOWS = {
     "include": "drax drax_node",
     "broker/base": "array availability base64 clock etcd_signature grpc minmax outfile protobuf root_role slice utf8 varint"
                    " web_user",
-    "broker": "address curve error limits location log lookup memory thread",
+    "broker": "address curve error limits location log lookup memory parent_only thread",
     "broker/text": "flag nearest text zpl",
     "broker/x509": "chain",
     "broker/password": "bcrypt",

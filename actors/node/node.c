@@ -27,6 +27,7 @@
 #include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "broker/limits.h"
+#include "broker/parent_only.h"
 #include "broker/thread.h"
 #include "store/home/claim.h"
 #include "store/home/prepare.h"
@@ -234,11 +235,8 @@ void node_stop_next(drax_node_t *self) {
 }
 
 void node_close(drax_node_t *self) {
-    for (size_t i = 0; i < NODE_LOCKS; i++) {
-        if (self->locks[i] >= 0)
-            close(self->locks[i]);
-        self->locks[i] = -1;
-    }
+    for (size_t i = 0; i < NODE_LOCKS; i++)
+        home_unlock(&self->locks[i]);
     (void) zmq_ctx_shutdown(self->context);
 }
 
@@ -363,8 +361,7 @@ static void threads_join(drax_node_t *self) {
         self->parts[i].stop_fd = -1;
     }
     for (size_t i = 0; i < NODE_LOCKS; i++) /* where no part was there to do it */
-        if (self->locks[i] >= 0)
-            close(self->locks[i]);
+        home_unlock(&self->locks[i]);
 }
 
 /* Also what the clients call at their end. */
@@ -379,6 +376,7 @@ static void node_unref(void *node) {
     while (self->context && zmq_ctx_term(self->context) != 0 && errno == EINTR)
         ;
     zap_destroy(&self->zap);
+    parent_only_prune();
     (void) pthread_cond_destroy(&self->changed);
     (void) pthread_mutex_destroy(&self->lock);
     free(self);

@@ -147,8 +147,7 @@ int drax_node_save(const drax_node_options_t *options, const char *file, drax_no
     int rc = save_run(self, file, out);
     int error = error_report(rc, self->detail, self->detail_size);
     for (size_t i = 0; i < LOCKS; i++)
-        if (self->locks[i] >= 0)
-            (void) close(self->locks[i]);
+        home_unlock(&self->locks[i]);
     free(self);
     return error;
 }

@@ -15,6 +15,7 @@
 #include "broker/base/clock.h"
 #include "broker/error.h"
 #include "broker/limits.h"
+#include "broker/parent_only.h"
 #include "store/hash.h"
 #include "store/journal/sync_note.h"
 
@@ -64,7 +65,7 @@ static bool lock_wait(int fd, int kind) {
 static int lock_open(int *fd, const char *home, const char *name, int flags, char *detail,
                      size_t detail_size) {
     char path[LIMIT_PATH_BYTES];
-    *fd = path_join(path, home, name) == 0 ? open(path, flags | O_CLOEXEC, 0600) : -1;
+    *fd = path_join(path, home, name) == 0 ? parent_only_open(path, flags) : -1;
     if (*fd >= 0)
         return 0;
     snprintf(detail, detail_size, "cannot open the lock %s/%s: %s", home, name, strerror(errno));
@@ -78,8 +79,7 @@ static int lock_take(int *fd, const char *home, const char *name, int kind, char
     snprintf(detail, detail_size, "the data directory %s is in use: another node or process "
                                   "holds its lock file (%s)", home,
              name);
-    close(*fd);
-    *fd = -1;
+    home_unlock(fd);
     return DRAX_EINUSE;
 }
 
@@ -91,6 +91,10 @@ int home_lock(int *fd, const char *home, const char *name, char *detail, size_t 
 bool home_has_run(const char *home) {
     char path[LIMIT_PATH_BYTES];
     return path_join(path, home, "run/storage.lock") == 0 && access(path, F_OK) == 0;
+}
+
+void home_unlock(int *fd) {
+    parent_only_close(fd);
 }
 
 /* No program can choose the time at which a file was made; numbers of files are given again. */
@@ -141,8 +145,7 @@ int home_idle_wait(const char *home, char *detail, size_t detail_size) {
     int fd;
     if (home_lock_read(&fd, home, "lock", detail, detail_size) == DRAX_EINUSE)
         return DRAX_EINUSE;
-    if (fd >= 0)
-        close(fd);
+    home_unlock(&fd);
     detail[0] = '\0';
     return 0;
 }

@@ -20,7 +20,7 @@
  * gets a sentence that names the path. DRAX_EIO. */
 int home_make(const char *home, char *detail, size_t detail_size);
 
-/* Takes the lock `name` of `home`: it is held until *fd is closed. `detail` gets a sentence that
+/* Takes the lock `name` of `home`: it is held until home_unlock. `detail` gets a sentence that
  * names the home. DRAX_EINUSE: somebody has it, in this process or another, and kept it for
  * HOME_LOCK_WAIT_MS. DRAX_EIO. */
 int home_lock(int *fd, const char *home, const char *name, char *detail, size_t detail_size);
@@ -35,6 +35,10 @@ int home_idle_wait(const char *home, char *detail, size_t detail_size);
 
 /* Whether a storage actor has ever taken its lock there. */
 bool home_has_run(const char *home);
+
+/* Releases a lock and sets *fd to -1, which it may be already. Never use close() instead, because
+ * the descriptor is listed so that a forked child does not keep it (parent_only.h). */
+void home_unlock(int *fd);
 
 /* Tells a home from each copy of it, also from one that is put in its place: the file
  * run/storage.lock, which must be there, was made at another time. 0: the system does not tell. */

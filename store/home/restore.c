@@ -252,7 +252,6 @@ int home_restore(const settings_t *settings, const char *file, revision_jump_t j
             "have no cluster secret file, create one with drax-cli key new");
     *revision = self.revision;
     saved_close(&self.file);
-    if (self.lock >= 0)
-        (void) close(self.lock);
+    home_unlock(&self.lock);
     return rc;
 }

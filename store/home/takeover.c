@@ -235,7 +235,8 @@ static int attempt(int (*work)(takeover_t *), const settings_t *settings,
                 : "etcd's files are unchanged. To move the data by hand, run etcdctl snapshot save "
                   "FILE while etcd runs, and then drax-cli snapshot restore FILE NEW_DIRECTORY "
                   "HOST:2380 (see MIGRATION-DETAILS.md)");
-    const int opened[] = {self.lock, self.database, self.member, self.home};
+    home_unlock(&self.lock);
+    const int opened[] = {self.database, self.member, self.home};
     for (size_t i = 0; i < sizeof opened / sizeof *opened; i++)
         if (opened[i] >= 0)
             (void) close(opened[i]);

@@ -47,6 +47,7 @@
 
 extern "C" {
 #include "broker/base/varint.h"
+#include "broker/parent_only.h"
 #include "broker/thread.h"
 #include "store/fs/fs.h"
 #include "store/kv/space/leveldb_manifest.h"
@@ -401,6 +402,31 @@ void file_shrink(int fd) {
     }
 }
 
+/* The lock of a database. LevelDB's own keeps a table of the files that the process has locked,
+ * where a forked child would find its parent's forever. This kind needs no table to exclude a
+ * second open in the same process, and it also excludes LevelDB's kind. */
+class Lock final : public leveldb::FileLock {
+  public:
+    static leveldb::Status Take(const std::string &path, leveldb::FileLock **out) {
+        std::unique_ptr<Lock> lock(new Lock);
+        struct flock whole = {};
+        whole.l_type = F_WRLCK;
+        *out = nullptr;
+        lock->fd_ = parent_only_open(path.c_str(), O_RDWR | O_CREAT);
+        if (lock->fd_ < 0 || fcntl(lock->fd_, F_OFD_SETLK, &whole) != 0)
+            return error_status(path, errno);
+        *out = lock.release();
+        return leveldb::Status::OK();
+    }
+
+    ~Lock() override {
+        parent_only_close(&fd_);
+    }
+
+  private:
+    int fd_ = -1;
+};
+
 /* The thread for the background work of one database. LevelDB's own thread is started once in a
  * process, so a forked child would wait for it forever. */
 class Background final {
@@ -537,7 +563,12 @@ class Environment final : public leveldb::EnvWrapper {
     }
 
     leveldb::Status LockFile(const std::string &path, leveldb::FileLock **lock) override {
-        return with_descriptor([&] { return target()->LockFile(path, lock); });
+        return with_descriptor([&] { return Lock::Take(path, lock); });
+    }
+
+    leveldb::Status UnlockFile(leveldb::FileLock *lock) override {
+        delete lock;
+        return leveldb::Status::OK();
     }
 
     /* This may be slow, because LevelDB does not hold its mutex while it removes files. */

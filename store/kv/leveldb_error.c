@@ -22,8 +22,7 @@ int kv_leveldb_error(char *text) {
         code = DRAX_EMFILE;
     else if (strncmp(text, "Corruption", 10) == 0 || strncmp(text, "NotFound", 8) == 0)
         code = DRAX_ECORRUPT; /* the C API never reports an absent key as an error */
-    else if (strstr(text, "/LOCK: ") &&
-             (text_has(text, EAGAIN) || strstr(text, "already held by process")))
+    else if (strstr(text, "/LOCK: ") && text_has(text, EAGAIN))
         code = DRAX_EINUSE;
     else if (strstr(text, "does not exist (create_if_missing is false)"))
         code = DRAX_ENOTFOUND;

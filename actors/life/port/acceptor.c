@@ -26,6 +26,7 @@
 #include "actors/life/port/connection_table.h"
 #include "broker/address.h"
 #include "broker/base/minmax.h"
+#include "broker/parent_only.h"
 #include "broker/thread.h"
 
 #define PEER_MARGIN_PARTS 4u
@@ -68,6 +69,7 @@ void acceptor_open(acceptor_t *self, void *socket, const log_t *log) {
         if (listens_at(fd, endpoint) && fcntl(fd, F_SETFL, O_NONBLOCK) == 0) {
             self->listener = fd;
             self->spare = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+            parent_only_port(fd);
             return;
         }
 }

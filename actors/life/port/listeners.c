@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "actors/life/clients.h"
@@ -17,6 +18,7 @@
 #include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "broker/keys/local.h"
+#include "broker/parent_only.h"
 
 #define ZAP_POLL_MS 1000u
 /* A turn stops reading requests after this time. Their size says little, because a txn takes a
@@ -348,6 +350,8 @@ static int local_listen(listeners_t *self, const char *name, char *detail, size_
     if (rc)
         snprintf(detail, detail_size, "cannot listen on %s: %s", listener->path,
                  zmq_strerror(errno));
+    else
+        parent_only_socket(endpoint + strlen("ipc://"));
     if (home_fd >= 0)
         (void) close(home_fd);
     return rc ? rc : listener_register(self, listener);

@@ -15,8 +15,67 @@ if os.fork() == 0:
     os._exit(0)
 assert os.wait()[1] == 0
 """
+IDLE_CHILD = """
+import socket
+db = drax.open(sys.argv[1], timeout=60, **settings)
+local = socket.socket(socket.AF_UNIX)
+local.settimeout(30)
+local.connect(sys.argv[1] + "/run/local.ipc")
+assert local.recv(1)  # the node has accepted it
+parent, child = socket.socketpair()
+if os.fork() == 0:
+    parent.close()
+    child.send(b".")
+    child.recv(1)
+    os._exit(0)
+parent.recv(1)
+drax.connect(settings["addr"], timeout=60).put("k", "v")
+db.close()
+with drax.open(sys.argv[1], timeout=60, **settings) as db:
+    assert db.get("k") == b"v"
+while local.recv(100):
+    pass
+parent.close()
+os.wait()
+"""
+ORPHAN = """
+import itertools, signal, threading, time
+if os.fork():
+    sys.exit(os.wait()[1] != signal.SIGKILL)
+db, parent = drax.open(sys.argv[1], timeout=60, **settings), os.getpid()
+reader, writer = os.pipe()
+def write():
+    for count in itertools.count(1):
+        db.put("count", str(count))
+        os.write(writer, b".")
+        time.sleep(0.002)
+threading.Thread(target=write).start()
+os.read(reader, 1)
+if os.fork():
+    time.sleep(60)
+signal.alarm(50)
+os.close(writer)
+with open(reader, "rb") as pipe:
+    acknowledged = 1 + len(pipe.read(20))
+    os.kill(parent, signal.SIGKILL)
+    acknowledged += len(pipe.read())
+while os.getppid() == parent:
+    time.sleep(0.01)
+with drax.open(sys.argv[1], timeout=60, **settings) as db:
+    print(int(db.get("count")) - acknowledged in (0, 1), db.put("k", "v") > 0)
+"""
 
 
 class Fork(OpenCase):
     def test_a_child_uses_a_store_after_its_parent_did(self) -> None:
         self.program(USED_BEFORE)
+
+    def with_ports(self, text: str) -> str:
+        settings = {"addr": self.address(), "raft_addr": self.address()}
+        return self.program(f"\nsettings = {settings}{text}")
+
+    def test_an_idle_child_keeps_no_lock_port_or_local_connection(self) -> None:
+        self.with_ports(IDLE_CHILD)
+
+    def test_a_child_forked_under_writes_succeeds_its_killed_parent(self) -> None:
+        self.assertEqual(self.with_ports(ORPHAN), "True True\n")

@@ -89,10 +89,10 @@ static void a_lock_is_held_once(void **state) {
     assert_int_equal(second, -1);
     assert_non_null(strstr(f->detail, f->home));
     assert_int_equal(home_lock(&other, f->home, "run/raft.lock", f->detail, sizeof f->detail), 0);
-    close(first);
+    home_unlock(&first);
     assert_int_equal(home_lock(&second, f->home, "lock", f->detail, sizeof f->detail), 0);
-    close(second);
-    close(other);
+    home_unlock(&second);
+    home_unlock(&other);
 }
 
 /* A process that takes the lock, says so, and dies `held_ms` later. */
@@ -121,7 +121,7 @@ static void whoever_is_about_to_die_is_waited_for(void **state) {
     assert_int_equal(home_make(f->home, f->detail, sizeof f->detail), 0);
     pid_t pid = holder_start(f, HOME_LOCK_WAIT_MS / 5);
     assert_int_equal(home_lock(&fd, f->home, "lock", f->detail, sizeof f->detail), 0);
-    close(fd);
+    home_unlock(&fd);
     assert_int_equal(waitpid(pid, &status, 0), pid);
     assert_true(WIFSIGNALED(status));
 }
@@ -131,7 +131,7 @@ static uint32_t place_locked(fixture_t *f, const char *home) {
     assert_int_equal(home_make(home, f->detail, sizeof f->detail), 0);
     assert_int_equal(home_lock(&fd, home, "run/storage.lock", f->detail, sizeof f->detail), 0);
     uint32_t place = home_place(home);
-    close(fd);
+    home_unlock(&fd);
     return place;
 }
 
