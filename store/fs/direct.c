@@ -12,11 +12,13 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 /* The largest that disks ask for. */
 #define BLOCK_BYTES ((size_t) 4096)
+#define MEMORY_BYTES (FS_DIRECT_BYTES + 3 * BLOCK_BYTES)
 
 struct fs_direct {
     char *path; /* NULL: it was tried to open it */
@@ -44,7 +46,8 @@ static void direct_end(fs_direct_t *self) {
     if (self->fd >= 0)
         (void) close(self->fd);
     self->fd = -1;
-    free(self->last);
+    if (self->last)
+        (void) munmap(self->last, MEMORY_BYTES);
     self->last = self->blocks = NULL;
     self->known = false;
 }
@@ -66,6 +69,18 @@ static bool same_file(const fs_direct_t *self) {
            own.st_dev == other.st_dev && own.st_ino == other.st_ino;
 }
 
+/* A host program may fork at any time, and open(2) forbids that during a direct write from memory
+ * that the child would inherit. */
+static bool memory_map(void **out) {
+    *out = mmap(NULL, MEMORY_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (*out == MAP_FAILED)
+        return false;
+    if (madvise(*out, MEMORY_BYTES, MADV_DONTFORK) == 0)
+        return true;
+    (void) munmap(*out, MEMORY_BYTES);
+    return false;
+}
+
 /* Once. */
 static void direct_begin(fs_direct_t *self) {
     void *memory = NULL;
@@ -74,8 +89,7 @@ static void direct_begin(fs_direct_t *self) {
     while (self->fd < 0 && errno == EINTR);
     free(self->path);
     self->path = NULL;
-    if (self->fd >= 0 && same_file(self) &&
-        posix_memalign(&memory, BLOCK_BYTES, FS_DIRECT_BYTES + 3 * BLOCK_BYTES) == 0) {
+    if (self->fd >= 0 && same_file(self) && memory_map(&memory)) {
         self->last = memory;
         self->blocks = self->last + BLOCK_BYTES;
     } else {

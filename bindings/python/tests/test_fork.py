@@ -1,5 +1,11 @@
 """What a forked child inherits from a node."""
 
+import contextlib
+import fcntl
+import os
+import pathlib
+import re
+
 from test_open import OpenCase
 
 USED_BEFORE = """
@@ -79,3 +85,12 @@ class Fork(OpenCase):
 
     def test_a_child_forked_under_writes_succeeds_its_killed_parent(self) -> None:
         self.assertEqual(self.with_ports(ORPHAN), "True True\n")
+
+    def test_no_memory_of_direct_writes_is_inherited(self) -> None:
+        self.open().put("k", "v")
+        direct = False  # not every file system has such writes
+        for fd in os.listdir("/proc/self/fd"):
+            with contextlib.suppress(OSError):
+                direct |= bool(fcntl.fcntl(int(fd), fcntl.F_GETFL) & os.O_DIRECT)
+        mappings = pathlib.Path("/proc/self/smaps").read_text()
+        self.assertTrue(not direct or re.search(r"VmFlags:.* dc ", mappings))
