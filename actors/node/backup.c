@@ -92,6 +92,8 @@ int drax_node_snapshot_save(drax_t *store, const char *file, uint64_t *revision,
     outfile_t output;
     if (!outfile_open(&output, file, OUTFILE_STAGED))
         return write_fail(file, detail, detail_size);
+    /* A child that is forked meanwhile would append the buffer to the backup when it exits. */
+    (void) setvbuf(output.file, NULL, _IONBF, 0);
     int error = drax_node_snapshot_download(store, output.file, output.temporary, NULL, NULL,
                                             revision, detail, detail_size);
     if (error == 0)

@@ -102,6 +102,7 @@ static int output_fill(save_t *self, drax_node_saved_t *out) {
     if ((size_t) size > LIMIT_HOME_BYTES)
         return DRAX_EINVAL;
     self->file.file = self->output.file;
+    (void) setvbuf(self->file.file, NULL, _IONBF, 0); /* a forked child would flush it too */
     int rc = file_make(self, out);
     (void) fs->remove_tree(fs->self, self->home); /* if this fails, the next save removes it */
     return rc;

@@ -9,6 +9,7 @@
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <stdio_ext.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
@@ -25,6 +26,7 @@
 #define LARGE_BYTES (5u << 20)
 
 static atomic_uint trims, huge_pages;
+static atomic_size_t buffered_bytes;
 static _Thread_local bool interrupting;
 static _Thread_local unsigned attempts;
 
@@ -37,6 +39,12 @@ DRAX_API int malloc_trim(size_t pad) {
 DRAX_API int madvise(void *addr, size_t len, int advice) {
     huge_pages += advice == MADV_HUGEPAGE && len >= LARGE_BYTES - 2 * (size_t) getpagesize();
     return (int) syscall(SYS_madvise, addr, len, advice);
+}
+
+DRAX_API int fflush(FILE *stream) {
+    if (stream && fileno(stream) > STDERR_FILENO)
+        buffered_bytes += __fpending(stream);
+    return fflush_unlocked(stream);
 }
 
 /* Fails every other call of a thread that is `interrupting`. */
@@ -113,6 +121,21 @@ static void the_heap_is_left_alone(void **state) {
     assert_int_equal(huge_pages, 0);
 }
 
+static void a_snapshot_leaves_nothing_for_a_child_to_flush(void **state) {
+    node_folder_t *folder = *state;
+    char file[sizeof folder->top + sizeof "/backup"];
+    snprintf(file, sizeof file, "%s/backup", folder->top);
+    drax_node_options_t *options = node_options(folder, "a", NULL, NULL);
+    drax_node_t *node = node_up(folder, options);
+    drax_t *store = node_store(node);
+    assert_int_equal(drax_node_snapshot_save(store, file, NULL, NULL, 0), 0);
+    drax_destroy(&store);
+    drax_node_stop(&node);
+    assert_int_equal(drax_node_save(options, file, &(drax_node_saved_t){0}, NULL, 0), 0);
+    drax_node_options_destroy(&options);
+    assert_int_equal(buffered_bytes, 0);
+}
+
 static void an_interrupted_bind_is_repeated(void **state) {
     drax_node_options_t *options = node_options(*state, "a", NULL, NULL);
     drax_node_t *node;
@@ -145,8 +168,8 @@ static void signals_do_not_shorten_the_wait_for_a_directory(void **state) {
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, node_folder_setup, node_folder_teardown)
     const struct CMUnitTest tests[] = {
-        T(leveldbs_thread_blocks_signals), T(a_store_without_its_thread_is_an_error),
-        T(the_heap_is_left_alone), T(an_interrupted_bind_is_repeated),
-        T(signals_do_not_shorten_the_wait_for_a_directory)};
+        T(leveldbs_thread_blocks_signals),  T(a_store_without_its_thread_is_an_error),
+        T(the_heap_is_left_alone),          T(a_snapshot_leaves_nothing_for_a_child_to_flush),
+        T(an_interrupted_bind_is_repeated), T(signals_do_not_shorten_the_wait_for_a_directory)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
