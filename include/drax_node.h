@@ -324,6 +324,35 @@ DRAX_API int drax_node_connect(drax_node_t *self, drax_node_port_t port);
  * is as for drax_node_start. */
 DRAX_API int drax_node_key_reload(drax_node_t *self, char *detail, size_t detail_size);
 
+/* ---- one node for several processes ---- */
+
+/* The base of Python's drax.open(shared=True), which EMBEDDED-NODES.md describes. Each process has
+ * a standby, whose thread runs the node whenever no other process does, and a client from drax_new
+ * with the path of the home. */
+typedef struct drax_node_standby drax_node_standby_t;
+
+/* Starts the node unless an embedded one runs in the home, and then stands by. It waits up to
+ * `timeout_ms`, but at least 2 s, for the home's lock and for the creation of a new store. It fails
+ * like drax_node_start, and with DRAX_ERR_USAGE if the running node has another addr, peer or key.
+ *
+ * A standby does not survive fork(). The child passes the inherited one as `parent`, which is
+ * otherwise NULL. The new one then stands by for the same store, with the parent's settings. */
+DRAX_API int drax_node_standby_start(drax_node_standby_t **out, const drax_node_options_t *options,
+                                     const drax_node_standby_t *parent, uint64_t timeout_ms,
+                                     char *detail, size_t detail_size);
+
+/* Returns 0 while a node runs or is about to, and otherwise the reason, with a sentence. */
+DRAX_API int drax_node_standby_check(drax_node_standby_t *self, char *detail, size_t detail_size);
+
+/* Asks once through the client `store`, for up to a second, whether drax_node_voters_wait would
+ * succeed, or drax_node_ready_wait if `voters` is 0. `out` is as for drax_node_explain. */
+DRAX_API bool drax_node_standby_ready(drax_node_standby_t *self, drax_t *store, size_t voters,
+                                      char *out, size_t size);
+
+/* Also stops the node if it runs here, and sets *self to NULL; a NULL *self is allowed. No other
+ * call of the standby may be in progress. */
+DRAX_API void drax_node_standby_stop(drax_node_standby_t **self);
+
 #ifdef __cplusplus
 }
 #endif

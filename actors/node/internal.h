@@ -49,6 +49,7 @@ struct drax_node {
     void *context;
     zap_t *zap;
     int locks[NODE_LOCKS];
+    int notice; /* notice.h; -1: none */
     stats_t stats;
     part_t parts[NODE_PARTS]; /* in the order of their dependence: storage, raft, gateway */
 
@@ -62,6 +63,23 @@ struct drax_node {
     char detail[DRAX_NODE_DETAIL_BYTES];
     char obstacle[DRAX_NODE_DETAIL_BYTES]; /* why the node has not joined yet, or "" */
 };
+
+/* What a standby gives to the node that it starts. */
+typedef struct node_shared {
+    const settings_t *settings; /* replace those of the options */
+    int lock;                   /* the home's "lock", or -1; a node that takes it leaves -1 */
+} node_shared_t;
+
+/* As drax_node_start. `shared` may be NULL. */
+int node_start(drax_node_t **out, const drax_node_options_t *options, node_shared_t *shared,
+               char *detail, size_t detail_size);
+
+/* Asks the node behind `store` once whether it is ready, as in drax_node_voters_wait, and explains
+ * its state in `out`. If `voters` is 0, it may be a learner. */
+bool node_status_ready(const settings_t *settings, drax_t *store, size_t voters, char *out,
+                       size_t size);
+/* Returns false if neither a failure nor an attempt to join explains the node's state. */
+bool node_obstacle_explain(drax_node_t *self, char *out, size_t size);
 
 /* The code of drax.h for one of broker/error.h. */
 int node_error(int rc);

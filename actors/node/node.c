@@ -22,6 +22,7 @@
 #include <zmq.h>
 
 #include "actors/node/internal.h"
+#include "actors/node/notice.h"
 #include "broker/address.h"
 #include "broker/base/clock.h"
 #include "broker/base/minmax.h"
@@ -32,8 +33,8 @@
 #include "store/home/claim.h"
 #include "store/home/prepare.h"
 
-static int node_new(drax_node_t **out, const drax_node_options_t *options, char *detail,
-                    size_t detail_size);
+static int node_new(drax_node_t **out, const drax_node_options_t *options, node_shared_t *shared,
+                    char *detail, size_t detail_size);
 static int node_claim(drax_node_t *self, char *detail, size_t detail_size);
 static void threads_start(drax_node_t *self);
 static void threads_join(drax_node_t *self);
@@ -43,6 +44,21 @@ static void node_unref(void *node);
 
 int drax_node_start(drax_node_t **out, const drax_node_options_t *options, char *detail,
                     size_t detail_size) {
+    return node_start(out, options, NULL, detail, detail_size);
+}
+
+/* Only a shared node cannot do without its notice. */
+static int notice_begin(drax_node_t *self, bool shared, char *detail, size_t detail_size) {
+    self->notice = notice_open(&self->settings, self->unbound);
+    if (self->notice >= 0 || !shared)
+        return 0;
+    snprintf(detail, detail_size, "cannot write %s/run/notice: %s", self->settings.home,
+             strerror(errno));
+    return errno == EMFILE || errno == ENFILE ? DRAX_ERR_SYSTEM : DRAX_ERR_STORAGE;
+}
+
+int node_start(drax_node_t **out, const drax_node_options_t *options, node_shared_t *shared,
+               char *detail, size_t detail_size) {
     char scratch[DRAX_NODE_DETAIL_BYTES];
     drax_node_t *self;
     *out = NULL;
@@ -51,9 +67,11 @@ int drax_node_start(drax_node_t **out, const drax_node_options_t *options, char 
         detail_size = sizeof scratch;
     }
     detail[0] = '\0';
-    int error = node_new(&self, options, detail, detail_size);
+    int error = node_new(&self, options, shared, detail, detail_size);
     if (error == 0) {
         error = node_claim(self, detail, detail_size);
+        if (error == 0)
+            error = notice_begin(self, shared != NULL, detail, detail_size);
         if (error == 0) {
             threads_start(self);
             pthread_mutex_lock(&self->lock);
@@ -62,6 +80,8 @@ int drax_node_start(drax_node_t **out, const drax_node_options_t *options, char 
                     pthread_cond_wait(&self->changed, &self->lock);
             error = self->error;
             self->started = error == 0;
+            if (self->started)
+                notice_publish(self->notice);
             snprintf(detail, detail_size, "%s", self->detail);
             pthread_mutex_unlock(&self->lock);
         }
@@ -235,6 +255,7 @@ void node_stop_next(drax_node_t *self) {
 }
 
 void node_close(drax_node_t *self) {
+    notice_close(&self->notice, self->error == DRAX_ERR_STORAGE ? self->detail : NULL);
     for (size_t i = 0; i < NODE_LOCKS; i++)
         home_unlock(&self->locks[i]);
     (void) zmq_ctx_shutdown(self->context);
@@ -253,15 +274,14 @@ _Static_assert((int) LOG_LEVEL_ERROR == (int) DRAX_LOG_ERROR &&
                "levels are passed on by number");
 
 /* A node with one reference, whose parts count as ended until their threads start. */
-static int node_new(drax_node_t **out, const drax_node_options_t *options, char *detail,
-                    size_t detail_size) {
+static int node_new(drax_node_t **out, const drax_node_options_t *options, node_shared_t *shared,
+                    char *detail, size_t detail_size) {
     static const actor_t actors[NODE_PARTS] = {ACTOR_STORAGE, ACTOR_RAFT, ACTOR_GATEWAY};
     *out = NULL;
     drax_node_t *self = calloc(1, sizeof *self);
     if (!self)
         return DRAX_ERR_NO_MEMORY;
-    int error = node_error(
-        settings_from_pairs(&self->settings, options->pairs, options->count, detail, detail_size));
+    int error = shared ? 0 : node_options_settings(options, &self->settings, detail, detail_size);
     if (error) {
         free(self);
         return error;
@@ -277,9 +297,15 @@ static int node_new(drax_node_t **out, const drax_node_options_t *options, char 
     self->log_hint = options->log_hint;
     self->ended = options->ended;
     self->ended_hint = options->ended_hint;
-    node_metrics_open(self);
+    self->notice = -1;
     for (size_t i = 0; i < NODE_LOCKS; i++)
         self->locks[i] = -1;
+    if (shared) {
+        self->settings = *shared->settings;
+        self->locks[0] = shared->lock;
+        shared->lock = -1;
+    }
+    node_metrics_open(self);
     for (size_t i = 0; i < NODE_PARTS; i++) {
         self->parts[i] =
             (part_t){.node = self, .actor = actors[i], .state = PART_ENDED, .stop_fd = -1};
@@ -313,12 +339,13 @@ static int node_claim(drax_node_t *self, char *detail, size_t detail_size) {
                  LIMIT_HOME_BYTES);
         return DRAX_ERR_USAGE;
     }
-    int rc = home_idle_wait(home, detail, detail_size);
+    size_t taken = self->locks[0] >= 0; /* by a standby */
+    int rc = taken ? 0 : home_idle_wait(home, detail, detail_size);
     if (rc == 0)
         rc = home_prepare_check(&self->settings, detail, detail_size);
     if (rc == 0)
         rc = home_make(home, detail, detail_size);
-    for (size_t i = 0; rc == 0 && i < NODE_LOCKS; i++)
+    for (size_t i = taken; rc == 0 && i < NODE_LOCKS; i++)
         rc = home_lock(&self->locks[i], home, names[i], detail, detail_size);
     if (rc == 0) {
         const start_facts_t facts = start_facts(&self->settings);
@@ -360,6 +387,7 @@ static void threads_join(drax_node_t *self) {
             close(self->parts[i].stop_fd);
         self->parts[i].stop_fd = -1;
     }
+    notice_close(&self->notice, NULL);
     for (size_t i = 0; i < NODE_LOCKS; i++) /* where no part was there to do it */
         home_unlock(&self->locks[i]);
 }

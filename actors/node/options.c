@@ -6,6 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "actors/node/internal.h"
+
 drax_node_options_t *drax_node_options_new(void) {
     return calloc(1, sizeof(drax_node_options_t));
 }
@@ -93,4 +95,9 @@ conversion_t node_options_conversion(const drax_node_options_t *self, const char
         .directory = directory,
         .hash_optional = self->hash_optional,
         .observer = {warning_pass, (void *) self, self->progress, self->progress_hint}};
+}
+
+int node_options_settings(const drax_node_options_t *self, settings_t *out, char *detail,
+                          size_t detail_size) {
+    return node_error(settings_from_pairs(out, self->pairs, self->count, detail, detail_size));
 }

@@ -14,6 +14,7 @@
 /* The interval between two looks at the members. */
 #define STATUS_POLL_MS 20u
 #define STATUS_TIMEOUT_MS 1000u
+#define NO_STATUS "cannot read the node's status: %s"
 #define UPGRADE_ADVICE                                                                             \
     "; an upgrade is unfinished: when all nodes run this release, finish it from the "             \
     "program or with drax-cli upgrade finish"
@@ -76,13 +77,9 @@ static bool is_ready(const membership_t *membership) {
 }
 
 /* If `voters` is 0, the node may be a learner. */
-static bool membership_reached(drax_t *store, size_t voters) {
-    drax_result_t *status;
+static bool membership_reached(const drax_field_t *status, size_t voters) {
     membership_t membership;
-    if (drax_status(store, NULL, &status) != 0)
-        return false;
-    membership_read(&membership, drax_result_map(status));
-    drax_result_destroy(&status);
+    membership_read(&membership, status);
     bool votes = membership.voter && membership.voters >= voters && membership.committed;
     return is_ready(&membership) && (voters == 0 || votes);
 }
@@ -92,9 +89,10 @@ static int membership_poll(drax_node_t *self, drax_t *store, size_t voters, uint
     int error = node_started_wait(self, timeout_ms);
     if (error != 0)
         return error;
-    (void) drax_timeout_set(store, STATUS_TIMEOUT_MS);
     do
-        error = membership_reached(store, voters) ? 0 : drax_node_end_wait(self, pause_ms, NULL, 0);
+        error = node_status_ready(&self->settings, store, voters, NULL, 0)
+                    ? 0
+                    : drax_node_end_wait(self, pause_ms, NULL, 0);
     while (error == DRAX_ERR_TIMEOUT && clock_now_ms() - begin_ms < timeout_ms);
     return error;
 }
@@ -118,10 +116,10 @@ int drax_node_voters_wait(drax_node_t *self, size_t count, uint64_t timeout_ms) 
 
 /* ---- explaining ---- */
 
-static void status_explain(const drax_node_t *self, const drax_field_t *status, char *out,
+static void status_explain(const settings_t *settings, const drax_field_t *status, char *out,
                            size_t size) {
     char peers[LIMIT_PEERS_BYTES];
-    settings_peers(&self->settings, peers);
+    settings_peers(settings, peers);
     membership_t membership;
     membership_read(&membership, status);
     int problem_size;
@@ -134,7 +132,7 @@ static void status_explain(const drax_node_t *self, const drax_field_t *status, 
         snprintf(out, size,
                  "the node is a learner that no leader has contacted: check that the voters are up "
                  "and can connect to %s",
-                 self->settings.raft_advertise);
+                 settings->raft_advertise);
     else if (!membership.member)
         snprintf(out, size, "the node is not a member of a cluster yet (peers: %s)",
                  peers[0] ? peers : "none");
@@ -149,8 +147,25 @@ static void status_explain(const drax_node_t *self, const drax_field_t *status, 
                  membership.voters, others, upgrade_due ? UPGRADE_ADVICE : "");
 }
 
-/* Returns false if neither a failure nor an attempt to join explains the node's state. */
-static bool obstacle_explain(drax_node_t *self, char *out, size_t size) {
+bool node_status_ready(const settings_t *settings, drax_t *store, size_t voters, char *out,
+                       size_t size) {
+    drax_result_t *status = NULL;
+    drax_options_t *options = drax_options_new();
+    if (options)
+        drax_options_timeout_set(options, STATUS_TIMEOUT_MS);
+    int error = options ? drax_status(store, options, &status) : DRAX_ERR_NO_MEMORY;
+    drax_options_destroy(&options);
+    if (error) {
+        snprintf(out, size, NO_STATUS, drax_error_text(error));
+        return false;
+    }
+    status_explain(settings, drax_result_map(status), out, size);
+    bool ready = membership_reached(drax_result_map(status), voters);
+    drax_result_destroy(&status);
+    return ready;
+}
+
+bool node_obstacle_explain(drax_node_t *self, char *out, size_t size) {
     pthread_mutex_lock(&self->lock);
     const char *text = self->error ? self->detail : self->obstacle;
     bool explains = text[0] != '\0';
@@ -161,16 +176,10 @@ static bool obstacle_explain(drax_node_t *self, char *out, size_t size) {
 
 void drax_node_explain(drax_node_t *self, char *out, size_t size) {
     drax_t *store;
-    drax_result_t *status = NULL;
     int error = drax_node_store(self, &store);
-    if (error == 0 && !obstacle_explain(self, out, size)) {
-        (void) drax_timeout_set(store, STATUS_TIMEOUT_MS);
-        error = drax_status(store, NULL, &status);
-    }
-    if (status)
-        status_explain(self, drax_result_map(status), out, size);
     if (error)
-        snprintf(out, size, "cannot read the node's status: %s", drax_error_text(error));
-    drax_result_destroy(&status);
+        snprintf(out, size, NO_STATUS, drax_error_text(error));
+    else if (!node_obstacle_explain(self, out, size))
+        (void) node_status_ready(&self->settings, store, 0, out, size);
     drax_destroy(&store);
 }

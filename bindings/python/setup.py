@@ -24,6 +24,7 @@ from setuptools.command.build_py import build_py
 
 SOURCE = pathlib.Path(__file__).resolve().parent.parent.parent
 LIBRARIES = ("cli/libdrax.so.0", "actors/libdrax_node.so.0")
+OLDEST = (0, 7)  # the first release with all functions of drax/libdrax.cdef
 PREFIX = "drax-"  # drax/_native.py looks for it
 # Every manylinux system has these. A sanitizer's runtime must be preloaded, and so is not copied.
 SYSTEM = re.compile(r"(ld-.*|lib(c|m|dl|rt|pthread|resolv|gcc_s|stdc\+\+|[a-z]+san))\.so")
@@ -40,9 +41,11 @@ def is_installed() -> bool:
         places.append(str(pathlib.Path(draxd).resolve().parent.parent / "lib/libdrax.so.0"))
     for place in places:
         try:
-            return hasattr(ctypes.CDLL(place), "drax_future_new")
-        except OSError:
+            version = ctypes.CDLL(place).drax_version
+        except (OSError, AttributeError):
             continue
+        version.restype = ctypes.c_char_p
+        return tuple(map(int, version().split(b".")[:2])) >= OLDEST
     return False
 
 

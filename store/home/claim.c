@@ -55,7 +55,7 @@ static bool lock_wait(int fd, int kind) {
     const struct timespec step = {.tv_nsec = LOCK_STEP_MS * 1000000};
     const uint64_t until_ms = clock_now_ms() + HOME_LOCK_WAIT_MS; /* signals cut the steps short */
     while (flock(fd, kind | LOCK_NB) != 0) {
-        if (clock_now_ms() >= until_ms)
+        if ((kind & LOCK_NB) || clock_now_ms() >= until_ms)
             return false;
         (void) nanosleep(&step, NULL);
     }
@@ -91,6 +91,11 @@ int home_lock(int *fd, const char *home, const char *name, char *detail, size_t 
 bool home_has_run(const char *home) {
     char path[LIMIT_PATH_BYTES];
     return path_join(path, home, "run/storage.lock") == 0 && access(path, F_OK) == 0;
+}
+
+int home_lock_try(int *fd, const char *home, const char *name, char *detail, size_t detail_size) {
+    int rc = lock_open(fd, home, name, O_RDWR, detail, detail_size);
+    return rc ? rc : lock_take(fd, home, name, LOCK_EX | LOCK_NB, detail, detail_size);
 }
 
 void home_unlock(int *fd) {

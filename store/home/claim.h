@@ -36,6 +36,9 @@ int home_idle_wait(const char *home, char *detail, size_t detail_size);
 /* Whether a storage actor has ever taken its lock there. */
 bool home_has_run(const char *home);
 
+/* As home_lock, but it neither waits nor creates the file. DRAX_ENOTFOUND: there is none. */
+int home_lock_try(int *fd, const char *home, const char *name, char *detail, size_t detail_size);
+
 /* Releases a lock and sets *fd to -1, which it may be already. Never use close() instead, because
  * the descriptor is listed so that a forked child does not keep it (parent_only.h). */
 void home_unlock(int *fd);

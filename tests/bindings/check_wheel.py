@@ -9,6 +9,7 @@ import sys
 from harness import BIN, DraxTestCase
 from replicas import Replicas
 from stranger import SOURCE, Word, run, top
+from web_counter import SERVERS, Counter
 
 PROGRAM = """
 import zmq  # loads the system's libzmq first
@@ -45,6 +46,11 @@ class Wheel(DraxTestCase):
         replicas.replacement_check(replicas.failover_check())
         replicas.lone_start_check("blue")
         replicas.restore_check("white")
+
+    def test_web_workers_share_a_counter(self) -> None:
+        for server in SERVERS:
+            with self.subTest(server):
+                Counter(self, server, python(), {"LD_LIBRARY_PATH": ""}).check(rounds=20)
 
     def test_pip_install_is_enough(self) -> None:
         node = self.node()

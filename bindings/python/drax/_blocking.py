@@ -354,10 +354,13 @@ class Node(_store.Embedding, Client):
     wait_ready = _method(_store.wait_ready)
 
 
-def open(home: Path, *, timeout: float = 5, **settings: object) -> Node:
+def open(home: Path, *, timeout: float = 5, shared: bool = False, **settings: object) -> Node:
     """Starts a node with the data directory `home`. It does not wait for a quorum.
 
     `settings` are those of EMBEDDED-NODES.md, with underscores. For a cluster, give each node its
     own address in `addr`, and all addresses in `peer`. Without either, the node binds no port.
+
+    With `shared`, any number of processes may open `home`, and forked children may use the client.
+    One of them at a time runs the node, and another takes over when it closes or dies.
     """
-    return Node(home, timeout=timeout, **settings)
+    return Node(home, timeout=timeout, shared=shared, **settings)

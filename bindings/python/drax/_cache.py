@@ -175,7 +175,7 @@ def _reach(self: Caching, revision: int, timeout: float) -> Steps[bool]:
     def reached() -> bool | None:
         return self._refresh().revision >= revision or None
 
-    return bool((yield from self._engine.until(self._subject, reached, timeout)))
+    return bool((yield from self._engine.answer(self._subject, reached, timeout)))
 
 
 def begin(self: Caching) -> Steps[None]:

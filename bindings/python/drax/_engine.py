@@ -18,7 +18,7 @@ from typing import Any, ClassVar, NamedTuple, Protocol, Self, TypeVar
 from . import _native
 from ._handle import Handle
 from ._native import Kind, ffi, lib, text_of
-from ._node import EmbeddedNode
+from ._node import AnyNode, SharedNode
 from ._values import Result, milliseconds
 from .errors import Closed, Error, Usage
 
@@ -27,6 +27,7 @@ T = TypeVar("T")
 _CLOSED = "the client is closed"
 _PENDING = 1  # DRAX_FUTURE_PENDING
 _OVERDUE_S = 0.01  # the pause between polls of a future whose time is up
+_FAILURE_POLL_S = 0.25  # nothing wakes a waiting call when a shared node fails
 _FUTURE_CALLBACK = lib.drax_future_callback()
 
 
@@ -53,15 +54,15 @@ class Engine:
     exiting_thread: ClassVar[int | None] = None  # the thread that closes the clients at exit
 
     def __init__(
-        self, target: EmbeddedNode | str | None, timeout: float, discovery: bool | None
+        self, target: AnyNode | str | None, timeout: float, discovery: bool | None
     ) -> None:
         timeout_ms = milliseconds(timeout, "timeout")
-        self._node: EmbeddedNode | None = None
-        if isinstance(target, EmbeddedNode):
-            self._node, self.client, self.endpoints = target, target.client, target.home
-        else:
+        self._node: AnyNode | None = None
+        if target is None or isinstance(target, str):
             self.client = _client_new(target)
             self.endpoints = text_of(self.client.call(lib.drax_endpoints))
+        else:
+            self._node, self.client, self.endpoints = target, target.client, target.home
         self.client.call(lib.drax_timeout_set, timeout_ms)
         if discovery is not None:
             self.client.call(lib.drax_discovery_set, bool(discovery))
@@ -78,7 +79,7 @@ class Engine:
             raise Closed(_CLOSED)
         if self._process != os.getpid():
             if self._node:
-                self._node.check_process()
+                self._node.enter()
             self.client.close_inherited("it belongs to the parent process")
             self.check(self.client.call(lib.drax_thread_start, lib.DRAX_THREAD_DRIVES))
             self.started, self._process = time.monotonic(), os.getpid()
@@ -122,6 +123,13 @@ class Engine:
                 return result
             yield Wait(self, subject.address, left)
 
+    def answer(
+        self, subject: Subject, found: Callable[[], T | None], timeout: float | None
+    ) -> Steps[T | None]:
+        """As `until`, for something that a node must send. Raises a shared node's failure."""
+        steps = self.until(subject, found, timeout)
+        return _unless_failed(steps, self._node) if isinstance(self._node, SharedNode) else steps
+
     def seconds(self, timeout: float | None) -> float:
         """Validates the timeout of a call, which defaults to that of the client."""
         return self.timeout if timeout is None else milliseconds(timeout, "timeout") / 1000
@@ -136,10 +144,12 @@ class Engine:
     ) -> Steps[Result]:
         seconds = self.seconds(timeout)
         self.enter()
+        if isinstance(self._node, SharedNode):
+            self._node.check_failure()  # another store may be listening in its directory
         with Future(self) as future:
             options["timeout"] = seconds
             future.handle.call(_native.request_send, method, kind, params, options)
-            result = yield from self.until(future.handle, future.poll, seconds)
+            result = yield from self.answer(future.handle, future.poll, seconds)
             while result is None:  # the clocks differ by rounding: libdrax is about to end the call
                 result = yield from self.until(future.handle, future.poll, _OVERDUE_S)
             return result
@@ -186,7 +196,7 @@ class Future:
 
     def result(self, timeout: float | None = None) -> Steps[Result | None]:
         """Without `timeout`, waits until libdrax ends the call by the call's own deadline."""
-        return self._engine.until(self.handle, self.poll, timeout)
+        return self._engine.answer(self.handle, self.poll, timeout)
 
     def _read(self, future: Any) -> Result | None:
         out = ffi.new(_native.RESULT_POINTER)
@@ -195,6 +205,16 @@ class Future:
             return None
         self._engine.check(code)
         return _native.field_value(lib.drax_result_map(out[0])) or {}
+
+
+def _unless_failed(steps: Steps[T], node: SharedNode) -> Steps[T]:
+    while True:
+        try:
+            wait = next(steps)
+        except StopIteration as end:
+            return end.value
+        node.check_failure()
+        yield wait._replace(seconds=min(wait.seconds, _FAILURE_POLL_S))
 
 
 def _client_new(endpoints: str | None) -> Handle:

@@ -10,11 +10,12 @@ from typing import Any
 from ._handle import Handle
 from ._native import CLIENT, Kind, Owned, check, detail_new, ffi, symbols, text_of
 from ._sleep import LONGEST_S, sleep
-from .errors import Closed, Timeout, Usage
+from .errors import Closed, InUse, Timeout, Usage
 
 Path = str | os.PathLike[str]
 
 _NODE = ffi.typeof("drax_node_t **")
+_STANDBY = ffi.typeof("drax_node_standby_t **")
 _OPTIONS = ffi.typeof("drax_node_options_t **")
 _REVISION = ffi.typeof("uint64_t *")
 _PIPE_BYTES = 1 << 20  # all that a pipe can hold, so that no read ends within a line
@@ -72,6 +73,8 @@ def _options(home: Path, settings: dict[str, object], log: _Log) -> Iterator[Any
             if value is not None:
                 flag = _text(name.replace("_", "-"))
                 check(lib.drax_node_options_set(out[0], flag, _text(value)))
+        unbound = not (settings.get("addr") or settings.get("peer"))
+        lib.drax_node_options_unbound_set(out[0], unbound)
         lib.drax_node_options_log_pipe_set(out[0], log.fd)
         yield out[0]
 
@@ -83,20 +86,22 @@ class EmbeddedNode:
         self.home = os.path.abspath(home)
         self._lib, self._process, self._log = symbols(node=True), os.getpid(), _Log()
         self._node, self.client = Handle(Kind(_NODE, self._stop)), Handle(CLIENT)
-        unbound, detail = not (settings.get("addr") or settings.get("peer")), detail_new()
+        detail = detail_new()
         try:
             with _options(home, settings, self._log) as options:
-                self._lib.drax_node_options_unbound_set(options, unbound)
                 code = self._lib.drax_node_start(self._node.out, options, detail, len(detail))
+            if code == InUse.code and "lock file" in text_of(detail):
+                advice = "to use it from several processes, pass shared=True to drax.open"
+                raise InUse(f"{text_of(detail)}; {advice}")
             check(code, text_of(detail))
             check(self._node.call(self._lib.drax_node_store, self.client.out))
         except BaseException:
             self.close()
             raise
 
-    def check_process(self) -> None:
+    def enter(self) -> None:
         if self._process != os.getpid():
-            advice = f"a worker reaches it with drax.connect({self.home!r})"
+            advice = f"open it with shared=True, or use drax.connect({self.home!r}) in a worker"
             raise Closed(f"the node runs only in the process that opened it; {advice}")
 
     def check_failure(self) -> None:
@@ -113,7 +118,7 @@ class EmbeddedNode:
         return self._node.call(self._lib.drax_node_ready_wait, 0) == 0
 
     def explain(self) -> str:
-        self.check_process()
+        self.enter()
         text = detail_new()
         self._node.call(self._lib.drax_node_explain, text, len(text))
         return text_of(text)
@@ -125,6 +130,88 @@ class EmbeddedNode:
         if self._process == os.getpid():
             self._lib.drax_node_stop(node)
             self._log.close()
+
+
+class _Standby:
+    """The standby of one process, with its log."""
+
+    def __init__(
+        self, parent: Any, home: Path, settings: dict[str, object], timeout_ms: int
+    ) -> None:
+        self._lib, self._process, self._log = symbols(node=True), os.getpid(), _Log()
+        self.handle, detail = Handle(Kind(_STANDBY, self._stop)), detail_new()
+        try:
+            with _options(home, settings, self._log) as options:
+                code = self._lib.drax_node_standby_start(
+                    self.handle.out, options, parent, timeout_ms, detail, len(detail)
+                )
+            check(code, text_of(detail))
+        except BaseException:
+            self.handle.close()
+            raise
+
+    def _stop(self, standby: Any) -> None:
+        if self._process == os.getpid():
+            self._lib.drax_node_standby_stop(standby)
+            self._log.close()
+
+
+class SharedNode:
+    """As EmbeddedNode, but it runs in any one of the processes that have opened it.
+
+    A thread of libdrax_node takes over, because Python's threads may be greenlets or not run.
+    """
+
+    def __init__(self, home: Path, settings: dict[str, object], timeout_ms: int) -> None:
+        self._lib, self.client = symbols(node=True), Handle(CLIENT)
+        self._newest = _Standby(ffi.NULL, home, settings, timeout_ms).handle
+        self._standbys = {os.getpid(): self._newest}
+        self._closed = False
+        try:
+            self.home = os.path.realpath(home)
+            # The ending keeps a comma in the path from beginning a list of addresses.
+            check(symbols(node=False).drax_new(self.client.out, _text(self.home) + b"/."))
+        except BaseException:
+            self.close()
+            raise
+
+    def enter(self) -> Handle:
+        """Returns the standby of this process. A forked child gets one at its first call."""
+        process = os.getpid()
+        if process not in self._standbys:
+            new = self._newest.call(_Standby, self.home, {}, 0).handle
+            self._newest = self._standbys.setdefault(process, new)
+            if self._newest is not new or self._closed:  # another thread was faster
+                new.close()
+        return self._standbys[process]
+
+    def check_failure(self) -> None:
+        """Raises the reason why no process runs the node, unless one is taking over."""
+        standby = self._standbys.get(os.getpid())
+        if standby and standby.call(self._lib.drax_node_standby_check, ffi.NULL, 0):
+            detail = detail_new()
+            code = standby.call(self._lib.drax_node_standby_check, detail, len(detail))
+            check(code, text_of(detail))
+
+    def _ask(self, voters: int) -> tuple[bool, str]:
+        standby, ask, text = self.enter(), self._lib.drax_node_standby_ready, detail_new()
+        ready = self.client.call(lambda store: standby.call(ask, store, voters, text, len(text)))
+        return ready, text_of(text)
+
+    def is_ready(self, voters: int) -> bool:
+        ready, _ = self._ask(voters)
+        self.check_failure()
+        return ready
+
+    def explain(self) -> str:
+        return self._ask(0)[1]
+
+    def close(self) -> None:
+        self._closed = True
+        self._newest.close_all("the node is closed")
+
+
+AnyNode = EmbeddedNode | SharedNode
 
 
 def _file_call(source: Any, function: Any, file: Path) -> int:

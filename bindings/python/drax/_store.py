@@ -58,9 +58,15 @@ class Store:
 class Embedding(Store):
     """The base of the blocking and the asyncio node."""
 
-    def __init__(self, home: _node.Path, *, timeout: float = 5, **settings: object) -> None:
-        milliseconds(timeout, "timeout")  # an invalid one must not leave a node running
-        self._node = _node.EmbeddedNode(home, settings)
+    def __init__(
+        self, home: _node.Path, *, timeout: float = 5, shared: bool = False, **settings: object
+    ) -> None:
+        timeout_ms = milliseconds(timeout, "timeout")  # an invalid one must leave no node running
+        self._node: _node.AnyNode
+        if shared:
+            self._node = _node.SharedNode(home, settings, timeout_ms)
+        else:
+            self._node = _node.EmbeddedNode(home, settings)
         self._engine = Engine(self._node, timeout, None)
 
     def explain(self) -> str:

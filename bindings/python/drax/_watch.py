@@ -139,7 +139,9 @@ class Watching:
 
 def _read(self: Watching, take: Callable[[], T | None], timeout: float | None) -> Steps[T | None]:
     stream = self._stream
-    return self._engine.until(stream.handle, lambda: stream.alone(take), timeout)
+    if stream.begun:
+        return self._engine.until(stream.handle, lambda: stream.alone(take), timeout)
+    return self._engine.answer(stream.handle, lambda: stream.alone(take), timeout)
 
 
 def begin(self: Watching) -> Steps[None]:

@@ -337,6 +337,6 @@ class Node(_store.Embedding, Client):
             await asyncio.sleep(_store.READY_POLL_S)
 
 
-def open(home: Path, *, timeout: float = 5, **settings: object) -> Node:
+def open(home: Path, *, timeout: float = 5, shared: bool = False, **settings: object) -> Node:
     """As `drax.open`. It does not wait for the cluster, so it needs no `await`."""
-    return Node(home, timeout=timeout, **settings)
+    return Node(home, timeout=timeout, shared=shared, **settings)

@@ -1,0 +1,135 @@
+/* notice.c: see notice.h. */
+#include "actors/node/notice.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "broker/parent_only.h"
+#include "drax.h"
+
+#define SOUND "drax-sound"
+#define FAILED "drax-failed"
+#define NOTICE_BYTES                                                                               \
+    (sizeof SOUND + LIMIT_ADDR_BYTES + (size_t) LIMIT_PEERS_BYTES + LIMIT_PATH_BYTES)
+
+typedef enum { FIELD_STATE, FIELD_ADDR, FIELD_PEER, FIELD_KEY, FIELDS, FIELD_REASON = 1 } field_t;
+
+typedef struct notice {
+    char bytes[NOTICE_BYTES + FIELDS]; /* ends in zeros, so that a missing field is empty */
+} notice_t;
+
+static const char *field_of(const notice_t *self, field_t field) {
+    const char *text = self->bytes;
+    for (field_t before = FIELD_STATE; before < field; before++)
+        text += strlen(text) + 1;
+    return text;
+}
+
+static int file_open(const char *home, int flags) {
+    char path[LIMIT_PATH_BYTES + sizeof "/run/notice"];
+    snprintf(path, sizeof path, "%s/run/notice", home);
+    return parent_only_open(path, flags | O_NOFOLLOW);
+}
+
+static void notice_read(notice_t *out, const char *home) {
+    memset(out, 0, sizeof *out);
+    int fd = file_open(home, O_RDONLY);
+    if (fd >= 0)
+        (void) !read(fd, out->bytes, NOTICE_BYTES);
+    parent_only_close(&fd);
+}
+
+/* Returns the size. */
+static size_t notice_compose(notice_t *out, const settings_t *settings, bool unbound) {
+    char peers[LIMIT_PEERS_BYTES];
+    settings_peers(settings, peers);
+    return 1 + (size_t) snprintf(out->bytes, sizeof out->bytes, SOUND "%c%s%c%s%c%s", 0,
+                                 unbound ? "" : settings->addr, 0, peers, 0, settings->key);
+}
+
+/* ---- the node's side ---- */
+
+/* An unchanged notice is not written again, so that a restart needs no free space. */
+int notice_open(const settings_t *settings, bool unbound) {
+    notice_t wanted, found;
+    size_t size = notice_compose(&wanted, settings, unbound);
+    notice_read(&found, settings->home);
+    int fd = file_open(settings->home, O_RDWR | O_CREAT);
+    if (fd < 0 || memcmp(wanted.bytes, found.bytes, size) == 0)
+        return fd;
+    ssize_t written = pwrite(fd, wanted.bytes, size, 0);
+    if (written != (ssize_t) size) {
+        int error = written < 0 ? errno : ENOSPC;
+        parent_only_close(&fd);
+        errno = error;
+    }
+    return fd;
+}
+
+void notice_publish(int fd) {
+    if (fd >= 0)
+        (void) fcntl(fd, F_OFD_SETLK, &(struct flock){.l_type = F_WRLCK});
+}
+
+void notice_close(int *fd, const char *failure) {
+    if (*fd >= 0 && failure) {
+        notice_t notice;
+        int size = 1 + snprintf(notice.bytes, sizeof notice.bytes, FAILED "%c%.1000s", 0, failure);
+        (void) fcntl(*fd, F_OFD_SETLK, &(struct flock){.l_type = F_UNLCK});
+        if (pwrite(*fd, notice.bytes, (size_t) size, 0) != size)
+            (void) !ftruncate(*fd, 0);
+    }
+    parent_only_close(fd);
+}
+
+/* ---- a standby's side ---- */
+
+bool notice_live(const char *home) {
+    struct flock lock = {.l_type = F_RDLCK};
+    int fd = file_open(home, O_RDONLY);
+    bool live = fd >= 0 && fcntl(fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+    parent_only_close(&fd);
+    return live;
+}
+
+static bool same_file(const char *path, const char *other_path) {
+    struct stat one, other;
+    return stat(path, &one) == 0 && stat(other_path, &other) == 0 && one.st_dev == other.st_dev &&
+           one.st_ino == other.st_ino;
+}
+
+int notice_settings_check(const settings_t *settings, bool unbound, char *detail,
+                          size_t detail_size) {
+    static const char *const names[FIELDS] = {[FIELD_ADDR] = "addr", "peer", "key"};
+    notice_t wanted, found;
+    (void) notice_compose(&wanted, settings, unbound);
+    notice_read(&found, settings->home);
+    if (strcmp(field_of(&found, FIELD_STATE), SOUND) != 0)
+        return 0; /* the node has just failed */
+    for (field_t field = FIELD_ADDR; field < FIELDS; field++) {
+        const char *ours = field_of(&wanted, field), *theirs = field_of(&found, field);
+        if (strcmp(ours, theirs) == 0 || (field == FIELD_KEY && same_file(ours, theirs)))
+            continue;
+        snprintf(detail, detail_size, "%s: the node that runs in %s has %s, but this open has %s",
+                 names[field], settings->home, theirs[0] ? theirs : "none",
+                 ours[0] ? ours : "none");
+        return DRAX_ERR_USAGE;
+    }
+    return 0;
+}
+
+int notice_failure_check(const char *home, char *detail, size_t detail_size) {
+    notice_t found;
+    notice_read(&found, home);
+    const char *state = field_of(&found, FIELD_STATE);
+    if (strcmp(state, SOUND) == 0)
+        return 0;
+    snprintf(detail, detail_size, "%s; no process takes over until %s is opened again",
+             strcmp(state, FAILED) == 0 ? field_of(&found, FIELD_REASON) : "the node's disk failed",
+             home);
+    return DRAX_ERR_STORAGE;
+}

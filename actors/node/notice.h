@@ -1,0 +1,32 @@
+/* notice.h: the file run/notice, in which an embedded node tells standbys (standby.c) about itself.
+ *
+ *   notice = "drax-sound\0" ADDR "\0" PEERS "\0" KEY_FILE "\0"  |  "drax-failed\0" REASON "\0"
+ *
+ * Any bytes may follow. A missing file or other contents mean "failed" too, because a failed disk
+ * may take no write. The file is never synced, because it matters only to running processes.
+ *
+ * Invariants
+ *  1. It is written only under the lock of the data directory, and while it is not live.
+ *  2. It is live, which an F_OFD_SETLK lock shows, from a successful start until the node ends.
+ *     That lock does not decide who runs the node.
+ */
+#ifndef DRAX_ACTORS_NODE_NOTICE_H
+#define DRAX_ACTORS_NODE_NOTICE_H
+
+#include "broker/config/config.h"
+
+/* Writes "sound". Returns a descriptor for the next two functions, or -1 with errno. */
+int notice_open(const settings_t *settings, bool unbound);
+/* Makes the notice live. `fd` may be -1. */
+void notice_publish(int fd);
+/* Writes "failed" unless `failure` is NULL. Sets *fd to -1, which it may be already. */
+void notice_close(int *fd, const char *failure);
+
+bool notice_live(const char *home);
+/* Returns DRAX_ERR_USAGE, with a sentence, if the notice has another addr, peer or key. */
+int notice_settings_check(const settings_t *settings, bool unbound, char *detail,
+                          size_t detail_size);
+/* Returns DRAX_ERR_STORAGE, with a sentence, if the notice means "failed". */
+int notice_failure_check(const char *home, char *detail, size_t detail_size);
+
+#endif

@@ -1,0 +1,311 @@
+/* standby.c: runs the node of a data directory whenever no other process does.
+ *
+ * Owns: a thread that looks at the directory at intervals, and the node while it runs here. Must
+ * not know: the program's calls. They use the node's local socket in every process, so libdrax
+ * repeats them after a takeover, and the store applies each write once.
+ *
+ * Invariants
+ *  1. The lock of the data directory decides who runs the node.
+ *  2. Only an open creates a store, or starts one whose disk has failed. A takeover checks both
+ *     under the lock, and passes that lock on to its node.
+ */
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "actors/node/internal.h"
+#include "actors/node/notice.h"
+#include "broker/base/clock.h"
+#include "broker/base/minmax.h"
+#include "broker/error.h"
+#include "broker/thread.h"
+#include "store/home/claim.h"
+#include "store/home/home.h"
+
+#define LOOK_MS 100u
+#define OPEN_LOOK_MS 10u
+#define RETRY_MS 1000u /* after a node has failed, or could not start */
+/* A node that ends frees its ports shortly after its locks. */
+#define PORT_WAIT_MS 2000u
+#define DETAIL_BYTES DRAX_NODE_DETAIL_BYTES
+/* An outcome beside 0 and the errors: nothing is known yet, so look again. */
+#define UNDECIDED 1
+
+/* What a process has seen of its store. A forked child inherits it. */
+typedef struct seen {
+    uint32_t place;   /* home_place */
+    uint64_t cluster; /* 0 until the node has one */
+    bool failure;     /* of the disk, which the notice does not show */
+} seen_t;
+
+struct drax_node_standby {
+    pid_t process; /* that has the thread */
+    settings_t settings;
+    drax_node_options_t options; /* without the settings */
+    bool has_thread;
+    pthread_t thread;
+    seen_t seen;
+    uint64_t retry_ms;    /* the earliest time for the next start */
+    uint64_t port_end_ms; /* until when a port in use is no error; 0 if none is in use */
+
+    pthread_mutex_t lock; /* guards changes of what follows, and other threads' reads */
+    pthread_cond_t changed;
+    bool stopping;
+    drax_node_t *node; /* NULL unless it runs here */
+    int error;         /* why no node runs */
+    char detail[DETAIL_BYTES];
+};
+
+/* ---- which store the directory holds ---- */
+
+static int sync_skip(void *self, const char *path) {
+    (void) self;
+    (void) path;
+    return 0;
+}
+
+/* Returns 0 if the directory has no store. Nothing durable depends on it, so it skips the sync. */
+static uint64_t cluster_read(const char *home) {
+    home_identity_t identity;
+    char journal[LIMIT_PATH_BYTES];
+    fs_t fs = *fs_posix();
+    fs.sync_dir = sync_skip;
+    home_journal_path(journal, home);
+    bool found = home_identity_load(&fs, home, &identity) == 0 && access(journal, F_OK) == 0;
+    return found ? identity.cluster : 0;
+}
+
+/* A node with peers has no cluster until they answer, and a successor goes on waiting for them. */
+static bool store_known(const drax_node_standby_t *self) {
+    return self->seen.cluster != 0 || self->settings.peer_count > 0;
+}
+
+static int store_gone(const drax_node_standby_t *self, char *detail) {
+    snprintf(detail, DETAIL_BYTES, "%s no longer holds the store that this process opened",
+             self->settings.home);
+    return DRAX_ERR_STORAGE;
+}
+
+/* ---- the node of this process ---- */
+
+static void node_set(drax_node_standby_t *self, drax_node_t *node) {
+    pthread_mutex_lock(&self->lock);
+    drax_node_t *before = self->node;
+    self->node = node;
+    pthread_mutex_unlock(&self->lock);
+    drax_node_stop(&before);
+}
+
+static int failure_note(drax_node_standby_t *self, int error) {
+    self->retry_ms = clock_now_ms() + RETRY_MS;
+    self->seen.failure =
+        error == DRAX_ERR_STORAGE && notice_failure_check(self->settings.home, NULL, 0) == 0;
+    return error;
+}
+
+/* Takes ownership of `lock`, which may be -1. */
+static int node_begin(drax_node_standby_t *self, int lock, char *detail) {
+    drax_node_t *node;
+    node_shared_t shared = {.settings = &self->settings, .lock = lock};
+    int error = node_start(&node, &self->options, &shared, detail, DETAIL_BYTES);
+    home_unlock(&shared.lock);
+    node_set(self, node);
+    uint64_t now_ms = clock_now_ms();
+    if (error != DRAX_ERR_IN_USE)
+        self->port_end_ms = 0;
+    else if (self->port_end_ms == 0)
+        self->port_end_ms = now_ms + PORT_WAIT_MS;
+    if (now_ms < self->port_end_ms)
+        return UNDECIDED;
+    return error ? failure_note(self, error) : 0;
+}
+
+/* Returns the failure of the node that runs here, once. */
+static int node_check(drax_node_standby_t *self, char *detail) {
+    int error = self->node ? drax_node_end_wait(self->node, 0, detail, DETAIL_BYTES) : 0;
+    if (!self->node || error == DRAX_ERR_TIMEOUT)
+        return 0;
+    node_set(self, NULL);
+    return failure_note(self, error);
+}
+
+/* ---- opening ---- */
+
+/* Returns 0 if a node with our settings runs, here or elsewhere. */
+static int open_try(drax_node_standby_t *self, char *detail) {
+    int lock;
+    if (self->node)
+        return node_check(self, detail);
+    if (notice_live(self->settings.home))
+        return notice_settings_check(&self->settings, self->options.unbound, detail, DETAIL_BYTES);
+    int rc = home_lock_try(&lock, self->settings.home, "lock", detail, DETAIL_BYTES);
+    if (rc == DRAX_EINUSE)
+        return UNDECIDED;
+    int outcome = node_begin(self, lock, detail); /* it creates a missing lock, or says why not */
+    if (outcome >= 0 || rc != DRAX_ENOTFOUND)
+        return outcome;
+    /* The start may have refused a store that another process was just creating. */
+    rc = home_lock_try(&lock, self->settings.home, "lock", NULL, 0);
+    home_unlock(&lock);
+    return rc == DRAX_EINUSE ? UNDECIDED : outcome;
+}
+
+static int store_open(drax_node_standby_t *self, uint64_t timeout_ms, char *detail) {
+    for (uint64_t begin_ms = clock_now_ms();;) {
+        bool late = clock_now_ms() - begin_ms >= MAX_OF(timeout_ms, HOME_LOCK_WAIT_MS);
+        int outcome = open_try(self, detail);
+        if (outcome < 0)
+            return outcome;
+        const char *home = self->settings.home;
+        self->seen = (seen_t){.place = home_place(home), .cluster = cluster_read(home)};
+        if (outcome == 0 && (store_known(self) || late))
+            return 0;
+        if (late)
+            return DRAX_ERR_IN_USE;
+        (void) usleep((self->port_end_ms ? LOOK_MS : OPEN_LOOK_MS) * 1000);
+    }
+}
+
+/* ---- standing by ---- */
+
+/* Needs the lock of the data directory. */
+static int takeover_check(const drax_node_standby_t *self, char *detail) {
+    const char *home = self->settings.home;
+    int error = notice_failure_check(home, detail, DETAIL_BYTES);
+    bool same = store_known(self) && cluster_read(home) == self->seen.cluster;
+    return error || same ? error : store_gone(self, detail);
+}
+
+static int take_over(drax_node_standby_t *self, char *detail) {
+    int lock;
+    int rc = home_lock_try(&lock, self->settings.home, "lock", detail, DETAIL_BYTES);
+    if (rc)
+        return rc == DRAX_EINUSE ? UNDECIDED : DRAX_ERR_STORAGE;
+    int error = takeover_check(self, detail);
+    if (error == 0)
+        return node_begin(self, lock, detail);
+    home_unlock(&lock);
+    return error;
+}
+
+/* Returns 0 if the node runs, here or elsewhere. */
+static int look(drax_node_standby_t *self, char *detail) {
+    const char *home = self->settings.home;
+    int error = node_check(self, detail);
+    if (error)
+        return error;
+    if (home_place(home) != self->seen.place)
+        return store_gone(self, detail);
+    if (self->seen.cluster == 0)
+        self->seen.cluster = cluster_read(home);
+    if (self->node || notice_live(home)) {
+        self->seen.failure = false;
+        self->port_end_ms = 0;
+        return 0;
+    }
+    if (self->seen.failure || clock_now_ms() < self->retry_ms)
+        return UNDECIDED;
+    return take_over(self, detail);
+}
+
+static void *standby_main(void *hint) {
+    drax_node_standby_t *self = hint;
+    char detail[DETAIL_BYTES] = "";
+    pthread_mutex_lock(&self->lock);
+    while (!self->stopping) {
+        pthread_mutex_unlock(&self->lock);
+        int outcome = look(self, detail);
+        pthread_mutex_lock(&self->lock);
+        if (outcome != UNDECIDED) {
+            self->error = outcome;
+            snprintf(self->detail, sizeof self->detail, "%s", detail);
+        }
+        if (!self->stopping)
+            (void) condition_wait(&self->changed, &self->lock, clock_now_ms() + LOOK_MS);
+    }
+    pthread_mutex_unlock(&self->lock);
+    return NULL;
+}
+
+/* ---- the host's calls ---- */
+
+/* The parent's thread does not exist here, so its lock is neither needed nor usable. */
+static void parent_follow(drax_node_standby_t *self, const drax_node_standby_t *parent) {
+    self->settings = parent->settings;
+    self->options.unbound = parent->options.unbound;
+    self->seen = parent->seen;
+    if (self->seen.failure) {
+        self->error = DRAX_ERR_STORAGE;
+        memcpy(self->detail, parent->detail, sizeof self->detail - 1);
+    }
+}
+
+int drax_node_standby_start(drax_node_standby_t **out, const drax_node_options_t *options,
+                            const drax_node_standby_t *parent, uint64_t timeout_ms, char *detail,
+                            size_t detail_size) {
+    drax_node_standby_t *self = *out = calloc(1, sizeof *self);
+    snprintf(detail, detail_size, "%s", "");
+    if (!self)
+        return DRAX_ERR_NO_MEMORY;
+    self->process = getpid();
+    self->options = *options;
+    self->options.pairs = NULL;
+    self->options.count = 0;
+    pthread_mutex_init(&self->lock, NULL);
+    condition_init(&self->changed);
+    int error = 0;
+    if (parent)
+        parent_follow(self, parent);
+    else
+        error = node_options_settings(options, &self->settings, self->detail, DETAIL_BYTES);
+    if (error == 0 && !parent)
+        error = store_open(self, timeout_ms, self->detail);
+    self->has_thread = error == 0 && thread_start(&self->thread, standby_main, self);
+    if (self->has_thread)
+        return 0;
+    snprintf(detail, detail_size, "%s", error ? self->detail : "cannot create a thread");
+    drax_node_standby_stop(out);
+    return error ? error : DRAX_ERR_SYSTEM;
+}
+
+int drax_node_standby_check(drax_node_standby_t *self, char *detail, size_t detail_size) {
+    const char *home = self->settings.home;
+    snprintf(detail, detail_size, "%s", "");
+    if (self->process != getpid())
+        return DRAX_ERR_CLOSED;
+    pthread_mutex_lock(&self->lock);
+    int error = self->error;
+    if (error && notice_live(home) && home_place(home) == self->seen.place)
+        error = 0; /* a node has started since the thread's last look */
+    if (error)
+        snprintf(detail, detail_size, "%s", self->detail);
+    pthread_mutex_unlock(&self->lock);
+    return error;
+}
+
+bool drax_node_standby_ready(drax_node_standby_t *self, drax_t *store, size_t voters, char *out,
+                             size_t size) {
+    if (drax_node_standby_check(self, out, size) != 0)
+        return false;
+    pthread_mutex_lock(&self->lock);
+    bool hindered = self->node && node_obstacle_explain(self->node, out, size);
+    pthread_mutex_unlock(&self->lock);
+    return node_status_ready(&self->settings, store, voters, out, hindered ? 0 : size);
+}
+
+void drax_node_standby_stop(drax_node_standby_t **self_p) {
+    drax_node_standby_t *self = *self_p;
+    *self_p = NULL;
+    if (!self || self->process != getpid())
+        return;
+    pthread_mutex_lock(&self->lock);
+    self->stopping = true;
+    pthread_cond_signal(&self->changed);
+    pthread_mutex_unlock(&self->lock);
+    if (self->has_thread)
+        pthread_join(self->thread, NULL);
+    drax_node_stop(&self->node);
+    (void) pthread_cond_destroy(&self->changed);
+    (void) pthread_mutex_destroy(&self->lock);
+    free(self);
+}

@@ -1,0 +1,198 @@
+"""One node for several processes. Two opens in one process behave like two processes."""
+
+import asyncio
+import concurrent.futures
+import contextlib
+import fcntl
+import os
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from typing import Any
+
+import drax
+from test_open import PATIENCE_S, OpenCase
+
+PROCESS = """
+import drax, logging, os, resource, sys
+logging.disable()
+db = drax.open(sys.argv[1], shared=True, timeout=60, **eval(sys.argv[2]))
+for line in sys.stdin:
+    try:
+        print(eval(line), flush=True)
+    except drax.Error as error:
+        print(type(error).__name__, flush=True)
+"""
+FORK = """
+import socket
+os.chdir(os.path.dirname(sys.argv[1]))
+db = drax.open("data", shared=True, timeout=60)
+os.chdir("data")
+parent, child = socket.socketpair()
+if os.fork() == 0:
+    parent.close()
+    child.recv(1)
+    print(len(os.listdir("/proc/self/task")), db.get("k"))
+    sys.exit()
+db.close()
+with drax.open(sys.argv[1], timeout=60) as alone:
+    alone.put("k", "v")
+parent.close()
+assert os.wait()[1] == 0
+"""
+
+
+class Process(subprocess.Popen[str]):
+    """Another process that has opened the store as `db`."""
+
+    def ask(self, expression: str) -> str:
+        assert self.stdout
+        print(expression, file=self.stdin, flush=True)
+        return self.stdout.readline().strip()
+
+    @contextlib.contextmanager
+    def frozen(self) -> Iterator[None]:
+        self.send_signal(signal.SIGSTOP)
+        os.waitpid(self.pid, os.WUNTRACED)
+        yield
+        self.send_signal(signal.SIGCONT)
+
+
+class Shared(OpenCase):
+    def share(self, **settings: Any) -> drax.Node:
+        return self.open(shared=True, log_level="error", **settings)
+
+    def process(self, **settings: Any) -> Process:
+        command = [sys.executable, "-c", PROCESS, str(self.home), repr(settings)]
+        process = Process(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self.addCleanup(self.enterContext(process).kill)
+        self.assertEqual(process.ask("1"), "1")
+        return process
+
+    def test_writes_watches_and_locks_survive_a_killed_process(self) -> None:
+        first, db = self.process(), self.share()
+        grant, watch = db.acquire("lock", ttl=3600), db.watch("k")
+        start = db.put("k", "")
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            puts = [pool.submit(db.put, "k", "", fence=grant) for _ in range(100)]
+            puts[20].result()
+            first.kill()
+        self.assertEqual(sorted(put.result() - start for put in puts), list(range(1, 101)))
+        seen = [watch.get(PATIENCE_S).index - start for _ in range(101)]
+        self.assertEqual((seen, db.put("k", "") - start), (list(range(101)), 101))
+        grant.release()
+
+    def test_many_create_it_at_once_and_close_in_turn(self) -> None:
+        self.home = self.top / ("long" * 30) / "a,localhost:1"
+        with concurrent.futures.ThreadPoolExecutor(3) as pool:
+            clients = list(pool.map(lambda _: self.share(), range(3)))
+        for count, db in enumerate(clients, 1):
+            self.assertEqual(db.put("k", "v"), count)
+            db.close()
+            self.assertRaises(drax.Closed, db.get, "k")
+        self.assertEqual(self.open().get("k"), b"v")
+
+    def test_asyncio_succeeds_a_node_that_is_not_shared(self) -> None:
+        first = self.open()
+        self.assertRaisesRegex(drax.InUse, "shared=True", self.open)
+
+        async def use() -> None:
+            async with drax.aio.open(self.home, shared=True, timeout=PATIENCE_S) as db:
+                await db.wait_ready(voters=1)
+                self.assertIn("is a voter", db.explain())
+                index = await db.put("k", "v")
+                first.close()
+                self.assertEqual(await db.put("k", "w"), index + 1)
+
+        asyncio.run(use())
+
+    def test_a_child_stands_by_from_its_first_call(self) -> None:
+        self.assertEqual(self.program(FORK), "1 b'v'\n")
+
+    def test_a_member_is_taken_over_without_a_call(self) -> None:
+        peers = [self.address(), self.address()]
+        settings = {"addr": peers[0], "raft_addr": self.address(), "peer": peers}
+        first, second = self.share(**settings), self.process(**settings)
+        first.close()  # before the cluster has formed
+        with drax.open(self.top / "b", addr=peers[1], raft_addr=self.address(), peer=peers) as b:
+            b.wait_ready(voters=2, timeout=PATIENCE_S)
+            third = self.share(**dict(settings, peer=peers[::-1]))
+            second.kill()
+            second.wait()
+            b.put("k", "v", timeout=PATIENCE_S)
+            self.assertEqual(third.get("k"), b"v")
+
+    def test_other_settings_are_refused(self) -> None:
+        key = self.top / "key"
+        settings = {"addr": self.address(), "raft_addr": self.address(), "key": key}
+        self.share(**settings).put("k", "v")
+        others = [("addr", None), ("addr", self.address()), ("peer", self.address()), ("key", None)]
+        for name, value in others:
+            with self.assertRaisesRegex(drax.Usage, f"{name}: the node that runs"):
+                self.share(**(settings | {name: value}))
+        self.assertRaisesRegex(drax.Usage, "no-such", self.share, no_such=1, **settings)
+        same = {**settings, "key": self.home / "../key", "quota": "1GiB"}
+        self.assertEqual(self.share(**same).get("k"), b"v")
+
+    def test_another_holder_of_the_lock_is_reported(self) -> None:
+        self.share().close()
+        with open(self.home / "lock", "rb") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            self.assertRaisesRegex(drax.InUse, "lock", drax.open, self.home, shared=True, timeout=1)
+
+    def test_callers_get_the_error_of_a_failed_start(self) -> None:
+        settings = {"addr": self.address(), "raft_addr": self.address()}
+        first, second = self.share(**settings), self.process(**settings)
+        with second.frozen():
+            first.close()
+            rival = socket.create_server(("127.0.0.1", int(settings["addr"].split(":")[1])))
+        with rival:
+            self.assertRaisesRegex(drax.InUse, "cannot listen", self.share, **settings)
+            for call in "get('k')", "acquire('k')", "watch('k')", "cache('k')", "wait_ready()":
+                self.assertEqual(second.ask(f"db.{call}"), "InUse")
+        deadline = time.monotonic() + PATIENCE_S
+        while second.ask("db.get('k')") != "None":
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(0.05)
+
+    def test_a_successor_neither_creates_a_store_nor_opens_another(self) -> None:
+        def empty() -> None:
+            for path in self.home.iterdir():
+                if path.is_dir() and path.name != "run":
+                    shutil.rmtree(path)
+                elif path.is_file() and path.name != "lock":
+                    path.unlink()
+
+        def replace() -> None:
+            empty()
+            self.share().close()
+
+        def copy() -> None:
+            shutil.copytree(self.home.rename(self.top / "original"), self.home)
+
+        for number, change in enumerate([lambda: shutil.rmtree(self.home), empty, replace, copy]):
+            self.home = self.top / str(number)
+            first, second = self.share(), self.process()
+            with second.frozen():
+                first.close()
+                change()
+                files = set(self.top.rglob("*"))
+            self.assertEqual(second.ask("db.put('k', 'v')"), "Storage")
+            self.assertEqual(set(self.top.rglob("*")), files)
+
+    def test_nobody_takes_over_after_a_disk_failure(self) -> None:
+        for limit, reason in (0, "disk failed"), (100, "cannot go on"):
+            self.home = self.top / str(limit)
+            first, db = self.process(), self.share()
+            db.put("k", "v")
+            first.ask(f"resource.setrlimit(resource.RLIMIT_FSIZE, ({limit}, {limit}))")
+            self.assertEqual(first.ask("db.put('other', 'v')"), "Storage")
+            first.kill()
+            first.wait()
+            self.assertRaisesRegex(drax.Storage, reason, db.get, "k")
+            with self.share():
+                self.assertEqual(db.get("k"), b"v")
