@@ -9,7 +9,9 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
+	"drax/bindings/go/client"
 	"drax/bindings/go/node"
 )
 
@@ -49,6 +51,35 @@ func TestClusterIsRestoredFromABackup(t *testing.T) {
 	last := start(t, network.config("c", "a,b,c"))
 	check(t, last.WaitVoters(patient(t), 3))
 	_, err = last.KVStore().Get("saved")
+	check(t, err)
+}
+
+func TestNodeWithANewSecretIsSavedWhenStopped(t *testing.T) {
+	top := t.TempDir()
+	key, file, old, restored := top+"/key", top+"/file", top+"/old", top+"/restored"
+	check(t, node.NewKey(key))
+	mentions(t, node.NewKey(key), key)
+	open := func(home string) (*node.Node, *client.Client) {
+		n, err := node.Start(map[string]string{"home": home, "key": key})
+		check(t, err)
+		t.Cleanup(n.Stop)
+		store := n.KVStore(time.Minute)
+		t.Cleanup(store.Close)
+		return n, store
+	}
+	survivor, store := open(old)
+	check(t, store.Put("saved", []byte("value"), nil))
+	survivor.Stop()
+	_, err := node.SaveStopped(file+"/below", old, nil)
+	mentions(t, err, "cannot write")
+	saved, err := node.SaveStopped(file, old, node.LogTo(os.Stderr))
+	check(t, err)
+	if saved.Revision != 1 || saved.Term == 0 || saved.Index == 0 {
+		t.Fatalf("saved %+v", saved)
+	}
+	check(t, node.Restore(file, restored))
+	_, store = open(restored)
+	_, err = store.Get("saved")
 	check(t, err)
 }
 

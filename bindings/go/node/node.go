@@ -249,6 +249,46 @@ func Restore(file, home string) error {
 	return libdrax.Failure(int(code), C.GoString(&detail[0]))
 }
 
+// Saved describes the snapshot of a stopped node. Of several, the one with the highest Term, and
+// then the highest Index, has the newest data.
+type Saved struct {
+	Revision, Term, Index uint64
+}
+
+// SaveStopped saves the data of the stopped node in home to file, for Restore. It needs no quorum,
+// and does not change home. Damaged data is left out, with a warning to log, which may be nil.
+func SaveStopped(file, home string, log LogFunc) (Saved, error) {
+	options := C.drax_node_options_new()
+	if options == nil {
+		return Saved{}, libdrax.Failure(C.DRAX_ERR_NO_MEMORY, "")
+	}
+	defer C.drax_node_options_destroy(&options)
+	if err := set(options, "home", home); err != nil {
+		return Saved{}, err
+	}
+	receiver := &Node{log: newLogger(log)} // only for draxGoLog
+	defer receiver.log.close()
+	handle := libdrax.NewHandle(receiver)
+	defer libdrax.FreeHandle(handle)
+	C.drax_node_options_log_set(options, (*C.drax_node_log_fn)(C.draxGoLog), handle)
+	path := C.CString(file)
+	defer C.free(unsafe.Pointer(path))
+	var saved C.drax_node_saved_t
+	var detail [C.DRAX_NODE_DETAIL_BYTES]C.char
+	code := C.drax_node_save(options, path, &saved, &detail[0], C.size_t(len(detail)))
+	return Saved{uint64(saved.revision), uint64(saved.term), uint64(saved.index)},
+		libdrax.Failure(int(code), C.GoString(&detail[0]))
+}
+
+// NewKey creates a cluster secret file, for the setting "key". It fails if the file exists.
+func NewKey(file string) error {
+	path := C.CString(file)
+	defer C.free(unsafe.Pointer(path))
+	var detail [C.DRAX_NODE_DETAIL_BYTES]C.char
+	code := C.drax_key_new(path, &detail[0], C.size_t(len(detail)))
+	return libdrax.Failure(int(code), C.GoString(&detail[0]))
+}
+
 // ReloadKey makes the node read its cluster secret file again, as SIGHUP does for draxd.
 func (n *Node) ReloadKey() error {
 	var detail [C.DRAX_NODE_DETAIL_BYTES]C.char

@@ -12,7 +12,7 @@ from . import aio, txn
 from ._blocking import Cache, Client, Election, Grant, Lease, Lock, Node, Watch, connect
 from ._blocking import open as open  # noqa: F401 (in __all__, it would hide the built-in)
 from ._local import local
-from ._node import restore
+from ._node import Saved, new_key, restore, save_stopped
 from ._values import Change, Fence, Pair
 from .errors import (
     CannotLock,
@@ -69,6 +69,7 @@ __all__ = [
     "PermissionDenied",
     "PreviousNotSpecified",
     "Protocol",
+    "Saved",
     "Storage",
     "System",
     "Timeout",
@@ -80,6 +81,8 @@ __all__ = [
     "aio",
     "connect",
     "local",
+    "new_key",
     "restore",
+    "save_stopped",
     "txn",
 ]

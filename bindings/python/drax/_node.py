@@ -5,7 +5,7 @@ import logging
 import os
 import threading
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, NamedTuple
 
 from ._handle import Handle
 from ._native import CLIENT, Kind, Owned, check, detail_new, ffi, symbols, text_of
@@ -18,6 +18,7 @@ _NODE = ffi.typeof("drax_node_t **")
 _STANDBY = ffi.typeof("drax_node_standby_t **")
 _OPTIONS = ffi.typeof("drax_node_options_t **")
 _REVISION = ffi.typeof("uint64_t *")
+_SAVED = ffi.typeof("drax_node_saved_t *")
 _PIPE_BYTES = 1 << 20  # all that a pipe can hold, so that no read ends within a line
 _LAST_LINES_S = 2  # limited, because a signal handler may close a node from within `logging`
 
@@ -234,3 +235,28 @@ def restore(file: Path, home: Path) -> int:
     """
     with contextlib.closing(_Log()) as log, _options(home, {}, log) as options:
         return _file_call(options, symbols(node=True).drax_node_restore_by_clock, file)
+
+
+class Saved(NamedTuple):
+    """The end of a stopped node's log. Of several, `max` gives the one with the newest data."""
+
+    term: int
+    log_index: int
+    revision: int
+
+
+def save_stopped(file: Path, home: Path) -> Saved:
+    """Saves the data of the stopped node in `home` to `file`, for `restore`. It needs no quorum,
+    and does not change `home`. Damaged data is left out, with a warning to the logger `drax`."""
+    saved, detail, name = ffi.new(_SAVED), detail_new(), _text(os.fspath(file))
+    with contextlib.closing(_Log()) as log, _options(home, {}, log) as options:
+        code = symbols(node=True).drax_node_save(options, name, saved, detail, len(detail))
+    check(code, text_of(detail))
+    return Saved(saved.term, saved.index, saved.revision)
+
+
+def new_key(file: Path) -> None:
+    """Creates a cluster secret file, for the setting `key`. Raises InUse if the file exists."""
+    detail = detail_new()
+    code = symbols(node=False).drax_key_new(_text(os.fspath(file)), detail, len(detail))
+    check(code, text_of(detail))

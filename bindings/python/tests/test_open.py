@@ -157,3 +157,20 @@ class Open(OpenCase):
 
     def test_a_forked_child_is_told_how_to_connect(self) -> None:
         self.assertEqual(self.program(FORK).count(f"drax.connect('{self.home}')"), 4)
+
+    def test_a_secret_is_created_and_the_last_survivor_is_saved(self) -> None:
+        key, file, peers = self.top / "key", self.top / "file", [self.address(), self.address()]
+        drax.new_key(key)
+        self.assertRaises(drax.InUse, drax.new_key, key)
+        common: dict[str, Any] = {"peer": peers, "key": key, "log_level": "error"}
+        with self.open(addr=peers[0], raft_addr=self.address(), **common) as db:
+            with drax.open(self.top / "lost", addr=peers[1], raft_addr=self.address(), **common):
+                db.wait_ready(voters=2)
+                revision = db.put("k", "v")
+        self.assertRaises(drax.Storage, drax.save_stopped, file, self.top / "none")
+        saved = drax.save_stopped(file, self.home)
+        self.assertEqual(saved.revision, revision)
+        self.assertTrue(saved.term and saved.log_index)
+        self.home = self.top / "restored"
+        drax.restore(file, self.home)
+        self.assertEqual(self.open(key=key).get("k"), b"v")
