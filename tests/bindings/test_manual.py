@@ -6,10 +6,19 @@ import tomllib
 
 from harness import DraxTestCase
 from replicas import Replicas
-from stranger import SOURCE, Program, go, libraries, python, run, top, variables
+from stranger import SOURCE, Program, go, libraries, python, repository, run, top, variables
 
 PYTHON, GO = SOURCE / "bindings/python", SOURCE / "bindings/go"
 SHORT = ("watch", "lock", "elect")
+NO_LIBRARY = """
+import cffi
+dlopen = cffi.FFI.dlopen
+cffi.FFI.dlopen = lambda self, name: dlopen(self, f"{name}.missing")  # Drax may be installed
+try:
+    import drax
+except ImportError as error:
+    print(error)
+"""
 
 
 def squeezed(source: str) -> str:
@@ -57,6 +66,14 @@ class Manual(DraxTestCase):
         run(*python(), "-c", program, env=variables())
         read = "import drax; print(drax.open('data', timeout=60).get('color'))"
         self.assertEqual(run(*python(), "-c", read, env=variables()), "b'blue'\n")
+
+    def test_an_import_without_the_library_says_what_to_do(self) -> None:
+        *_, apt, pip = run(*python(), "-c", NO_LIBRARY, env=variables()).splitlines()
+        page = (SOURCE / "docs/EMBEDDING.md").read_text()
+        needed = {"patchelf", "cmake", *re.findall(r" (lib\w+-dev)", page)}
+        self.assertLessEqual(needed, set(apt.split()))
+        url = re.escape(f"git+{repository()}") + r"@\w+#subdirectory=bindings/python"
+        self.assertRegex(pip, f"pip install --force-reinstall .* '{url}'")
 
     def test_replica_in_python(self) -> None:
         example = *python(), PYTHON / "examples/replica.py"

@@ -5,9 +5,12 @@ handler. So all functions and types are looked up at import. No Python function 
 because that needs executable memory, which MemoryDenyWriteExecute forbids.
 """
 
+import contextlib
 import functools
+import json
 import os
 import pathlib
+import shlex
 import shutil
 import types
 from collections.abc import Sequence
@@ -31,6 +34,34 @@ CHANGES = ffi.typeof("drax_changes_t **")
 EVENT = ffi.typeof("drax_event_t *")
 RESULT_POINTER = ffi.typeof("const drax_result_t **")
 ADDRESS = ffi.typeof("void *")
+_BUILD_PACKAGES = (
+    "patchelf cmake make g++ pkgconf libzmq3-dev libczmq-dev libmsgpack-dev libleveldb-dev "
+    "libxxhash-dev libbsd-dev libmd-dev"
+)
+
+
+def _source() -> str:
+    """What pip installed this package from, according to its record (PEP 610)."""
+    with contextlib.suppress(OSError, ValueError, KeyError):
+        (path,) = _HERE.parent.glob("drax-*.dist-info/direct_url.json")
+        record = json.loads(path.read_bytes())
+        url = record["url"]
+        if vcs := record.get("vcs_info"):
+            url = f"{vcs['vcs']}+{url}@{vcs['commit_id']}"
+        if "subdirectory" in record:
+            url += f"#subdirectory={record['subdirectory']}"
+        if not url.endswith(".whl"):
+            return url
+    return "CHECKOUT/bindings/python"
+
+
+def _install_advice() -> str:
+    return (
+        "install Drax, or name the library's directory in LD_LIBRARY_PATH. Or install the build "
+        "tools and repeat the installation, so that pip bundles the library. On Debian:\n"
+        f"  apt install {_BUILD_PACKAGES}\n"
+        f"  pip install --force-reinstall --no-deps --no-cache-dir {shlex.quote(_source())}"
+    )
 
 
 @functools.cache
@@ -47,9 +78,7 @@ def load(name: str) -> Any:
             return ffi.dlopen(path)
         except OSError as error:
             failures.append(error)
-    advice = "install Drax, or name the library's directory in LD_LIBRARY_PATH"
-    if bundled.exists():
-        advice = "this wheel was built for another system"
+    advice = "this wheel was built for another system" if bundled.exists() else _install_advice()
     raise ImportError(f"{name} cannot be loaded: {advice}") from failures[0]
 
 
