@@ -97,7 +97,28 @@ conversion_t node_options_conversion(const drax_node_options_t *self, const char
         .observer = {warning_pass, (void *) self, self->progress, self->progress_hint}};
 }
 
+/* Such a setting is accepted, because a program may pass the same list to draxd. */
+static void ignored_warn(const drax_node_options_t *self, const settings_t *settings,
+                         setting_t setting) {
+    char text[LIMIT_LOG_LINE_BYTES];
+    snprintf(text, sizeof text, "an embedded node ignores the setting %s, which is for draxd",
+             setting_name(setting));
+    if (self->log && settings->log_level >= LOG_LEVEL_WARNING)
+        self->log(self->log_hint, DRAX_LOG_WARNING, "gateway", text);
+}
+
 int node_options_settings(const drax_node_options_t *self, settings_t *out, char *detail,
                           size_t detail_size) {
-    return node_error(settings_from_pairs(out, self->pairs, self->count, detail, detail_size));
+    int rc = settings_from_pairs(out, self->pairs, self->count, detail, detail_size);
+    if (rc)
+        return node_error(rc);
+    for (size_t i = 0; i < self->count; i++) /* its value cannot tell, because it has a default */
+        if (strcasecmp(self->pairs[i].name, setting_name(SETTING_ACTORS)) == 0)
+            ignored_warn(self, out, SETTING_ACTORS);
+    if (out->http_host[0])
+        ignored_warn(self, out, SETTING_HTTP_HOST);
+    if (out->http[0])
+        ignored_warn(self, out, SETTING_HTTP);
+    out->http[0] = '\0'; /* or the gateway would warn of a web UI that does not exist */
+    return 0;
 }

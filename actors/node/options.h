@@ -25,7 +25,8 @@ struct drax_node_options {
  * borrows both arguments. `directory` is for temporary files, and may be NULL. */
 conversion_t node_options_conversion(const drax_node_options_t *self, const char *directory);
 
-/* Reads the settings for a start. Returns 0, or DRAX_ERR_USAGE with a sentence in `detail`. */
+/* Reads the settings for a start, and logs those that it ignores. Returns 0, or DRAX_ERR_USAGE
+ * with a sentence in `detail`. */
 int node_options_settings(const drax_node_options_t *self, settings_t *out, char *detail,
                           size_t detail_size);
 

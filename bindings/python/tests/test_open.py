@@ -174,3 +174,11 @@ class Open(OpenCase):
         self.home = self.top / "restored"
         drax.restore(file, self.home)
         self.assertEqual(self.open(key=key).get("k"), b"v")
+
+    def test_ignored_settings_are_logged(self) -> None:
+        ignored = {"http": "0.0.0.0:1", "http_host": "web", "actors": "processes"}
+        with self.assertLogs("drax", "WARNING") as log:
+            self.open(addr=self.address(), raft_addr=self.address(), **ignored).close()
+        text = "".join(log.output)
+        self.assertEqual(text.count("ignores the setting"), len(ignored))
+        self.assertNotIn("web UI", text)
