@@ -283,6 +283,13 @@ DRAX_API void drax_options_pairs_set(drax_options_t *self, bool pairs);
 DRAX_API int drax_get(drax_t *self, const void *key, size_t key_size, const drax_options_t *options,
                       drax_result_t **out);
 
+#define DRAX_WOULD_WAIT 1
+
+/* As drax_get, for a caller that must not block, such as an event loop. Unless the answer is there
+ * at once, it sends nothing and returns DRAX_WOULD_WAIT. Only an embedded node answers at once. */
+DRAX_API int drax_get_try(drax_t *self, const void *key, size_t key_size,
+                          const drax_options_t *options, drax_result_t **out);
+
 /* index, revision. Options: ttl. */
 DRAX_API int drax_put(drax_t *self, const void *key, size_t key_size, const void *value,
                       size_t value_size, const drax_options_t *options, drax_result_t **out);

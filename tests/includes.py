@@ -13,7 +13,7 @@ SHOWS = {
     "include": "drax drax_node",
     "broker/base": "array availability base64 clock etcd_signature grpc minmax outfile protobuf root_role slice utf8 varint"
                    " web_user",
-    "broker": "address curve error limits location log lookup memory parent_only thread",
+    "broker": "address curve direct_hook error limits location log lookup memory parent_only thread",
     "broker/text": "flag nearest text zpl",
     "broker/x509": "chain",
     "broker/password": "bcrypt",
@@ -40,7 +40,7 @@ SHOWS = {
     "actors/raft": "raft_actor",
     "actors/storage": "salvage storage_actor worker",
     "actors/gateway": "envelope gateway_actor",
-    "actors/life": "extra_port life loop",
+    "actors/life": "direct extra_port life loop",
     "actors/draxd": "memory process run watchdog",
     "actors/etcd/transport": "call certificates etcd.pb-c methods server",
     "actors/etcd/services": "services",

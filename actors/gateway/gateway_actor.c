@@ -451,6 +451,16 @@ gateway_facts_t gateway_actor_facts(const gateway_actor_t *self) {
     };
 }
 
+gateway_gets_t gateway_actor_gets(const gateway_actor_t *self) {
+    const message_raft_status_t *raft = &self->node.raft;
+    if (self->node.stopping)
+        return GATEWAY_GETS_NONE;
+    /* Storage is not told when raft stops serving, for example until a restore is confirmed. */
+    if (!raft->leader || raft->role != RAFT_LEADER)
+        return GATEWAY_GETS_STALE;
+    return probe_refuses(&self->node.probe) ? GATEWAY_GETS_STALE : GATEWAY_GETS_ALL;
+}
+
 uint64_t gateway_actor_user(gateway_actor_t *self, const sender_t *sender) {
     return shares_find(self->shares, sender)->id;
 }

@@ -102,6 +102,11 @@ bool gateway_actor_unused(const gateway_actor_t *self);
 etcd_policy_t gateway_etcd_policy(const gateway_actor_t *self);
 gateway_facts_t gateway_actor_facts(const gateway_actor_t *self);
 
+/* Which gets may bypass the gateway (actors/life/direct.h), because it and raft would let them
+ * through at once. */
+typedef enum { GATEWAY_GETS_NONE, GATEWAY_GETS_STALE, GATEWAY_GETS_ALL } gateway_gets_t;
+gateway_gets_t gateway_actor_gets(const gateway_actor_t *self);
+
 extern const actor_ops_t gateway_actor_ops;
 
 #endif

@@ -13,6 +13,7 @@
 #include "actors/life/clients.h"
 #include "actors/life/port/listeners.h"
 #include "actors/life/membership/join.h"
+#include "actors/life/direct.h"
 #include "actors/life/mail.h"
 #include "actors/raft/raft_actor.h"
 #include "actors/storage/storage_actor.h"
@@ -187,6 +188,16 @@ static uint64_t life_deadline(const void *hint, uint64_t now_ms) {
     if (port)
         at_ms = MIN_OF(at_ms, port->deadline(port->self, now_ms));
     return at_ms < security_deadline(&self->security) ? at_ms : security_deadline(&self->security);
+}
+
+static void direct_update(void *hint, bool waits) {
+    const life_t *self = hint;
+    if (self->storage && waits)
+        direct_lend(self->options.direct, self->storage);
+    else if (self->storage)
+        direct_reclaim(self->options.direct);
+    else if (self->gateway && waits)
+        direct_allow(self->options.direct, gateway_actor_gets(self->gateway));
 }
 
 /* ---- making the actor ---- */
@@ -468,7 +479,11 @@ loop_t *life_loop(life_t *self) {
 }
 
 int life_run(life_t *self) {
+    if (self->options.direct)
+        loop_around_wait(self->loop, direct_update, self);
     int rc = loop_run(self->loop);
+    if (self->options.direct && self->gateway)
+        direct_allow(self->options.direct, GATEWAY_GETS_NONE);
     obstacle_report(self); /* it may be what ended the loop */
     return rc == LOOP_DONE ? 0 : rc;
 }

@@ -33,6 +33,7 @@ typedef struct life_options {
     uint64_t memory_bytes; /* as in gateway_options_t */
     bool memory_advisory;  /* as in storage_options_t */
     const extra_port_t *extra_port; /* only for the gateway; may be NULL */
+    struct direct *direct;          /* of an embedded node (direct.h); else NULL */
     /* Carries the node's connections instead of TCP; may be NULL. */
     const transport_t *transport;
     /* Of each actor, where all three are threads of a draxd; else NULL. */

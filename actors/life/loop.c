@@ -47,6 +47,8 @@ typedef struct {
 
 struct loop {
     int epoll_fd;
+    loop_wait_fn *around_wait; /* may be NULL */
+    void *around_wait_hint;
     loop_source_t *sources;
     size_t count, capacity;
     loop_turn_t turns[8];
@@ -161,11 +163,21 @@ static void news_note(loop_t *self, int fd) {
             self->sources[i].news = true;
 }
 
+void loop_around_wait(loop_t *self, loop_wait_fn *call, void *hint) {
+    self->around_wait = call;
+    self->around_wait_hint = hint;
+}
+
 static int loop_wait(loop_t *self) {
     struct epoll_event events[LOOP_EVENTS_MAX];
     int wait_ms = loop_has_news(self) ? 0 : (int) loop_wait_ms(self);
+    if (self->around_wait)
+        self->around_wait(self->around_wait_hint, true);
     int ready = epoll_wait(self->epoll_fd, events, LOOP_EVENTS_MAX, wait_ms);
-    if (ready < 0 && errno != EINTR)
+    bool failed = ready < 0 && errno != EINTR;
+    if (self->around_wait)
+        self->around_wait(self->around_wait_hint, false);
+    if (failed)
         return DRAX_EIO;
     for (int i = 0; i < ready; i++)
         news_note(self, events[i].data.fd);

@@ -34,6 +34,11 @@ void loop_used(loop_t *self, const void *socket);
 typedef uint64_t loop_deadline_fn(const void *hint, uint64_t now_ms);
 int loop_each_turn(loop_t *self, loop_fn *turn, loop_deadline_fn *deadline, void *hint);
 
+/* `call` is called right before each wait, with `waits`, and right after it, without. In between,
+ * the loop calls nothing else. */
+typedef void loop_wait_fn(void *hint, bool waits);
+void loop_around_wait(loop_t *self, loop_wait_fn *call, void *hint);
+
 /* Runs until a handler or turn returns not 0 (that code is returned; LOOP_DONE means a good end).
  */
 #define LOOP_DONE 1

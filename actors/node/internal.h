@@ -11,6 +11,7 @@
 
 #include <pthread.h>
 
+#include "actors/life/direct.h"
 #include "actors/life/life.h"
 #include "actors/node/options.h"
 #include "actors/node/ports.h"
@@ -51,6 +52,7 @@ struct drax_node {
     int locks[NODE_LOCKS];
     int notice; /* notice.h; -1: none */
     stats_t stats;
+    direct_t direct;
     part_t parts[NODE_PARTS]; /* in the order of their dependence: storage, raft, gateway */
 
     pthread_mutex_t lock; /* guards what follows */

@@ -27,6 +27,9 @@ int drax_node_metrics(drax_node_t *self, char **out) {
     if (!writer.out)
         return DRAX_ERR_NO_MEMORY;
     exposition_write_node(&writer, &self->stats);
+    metric_single(&writer, METRIC_COUNTER, "drax_direct_gets",
+                  timing_count(&self->stats.gateway.direct_gets.took),
+                  "Number of gets that were answered from memory on the caller's thread.");
     bool whole = !ferror(writer.out);
     if (fclose(writer.out) != 0 || !whole || !text) {
         free(text);

@@ -26,6 +26,7 @@
 #include "broker/address.h"
 #include "broker/base/clock.h"
 #include "broker/base/minmax.h"
+#include "broker/direct_hook.h"
 #include "broker/error.h"
 #include "broker/limits.h"
 #include "broker/parent_only.h"
@@ -168,6 +169,10 @@ void drax_node_stop(drax_node_t **self_p) {
     node_unref(self);
 }
 
+static bool direct_hook(void *node, const void *request, size_t size, zmq_msg_t *response) {
+    return direct_get(&((drax_node_t *) node)->direct, (slice_t){request, size}, response);
+}
+
 int drax_node_store(drax_node_t *self, drax_t **out) {
     *out = NULL;
     if (self->process != getpid())
@@ -180,6 +185,8 @@ int drax_node_store(drax_node_t *self, drax_t **out) {
     int error = drax_new_in(out, self->context, endpoint, node_unref, self);
     if (error)
         node_unref(self);
+    else
+        drax_private_direct_set(*out, direct_hook);
     return error;
 }
 
@@ -298,6 +305,7 @@ static int node_new(drax_node_t **out, const drax_node_options_t *options, node_
     self->ended = options->ended;
     self->ended_hint = options->ended_hint;
     self->notice = -1;
+    direct_open(&self->direct, &self->stats);
     for (size_t i = 0; i < NODE_LOCKS; i++)
         self->locks[i] = -1;
     if (shared) {
@@ -405,6 +413,7 @@ static void node_unref(void *node) {
         ;
     zap_destroy(&self->zap);
     parent_only_prune();
+    direct_close(&self->direct);
     (void) pthread_cond_destroy(&self->changed);
     (void) pthread_mutex_destroy(&self->lock);
     free(self);

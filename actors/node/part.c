@@ -54,6 +54,7 @@ static int part_make(part_t *self, char *detail, size_t detail_size) {
                               .zap = node->zap,
                               .home = node->settings.home,
                               .inproc = NODE_INPROC,
+                              .direct = &node->direct,
                               .unbound = node->unbound,
                               .memory_bytes = part_memory_bytes(self),
                               .memory_advisory = !node->settings.memory_bytes,

@@ -5,6 +5,7 @@
  *
  *   open.c      opening and making what the home holds, and telling raft of it
  *   phase.c     the transitions between the phases
+ *   direct_get.c  a get on the thread of a host program
  *   convert.c   the state of an earlier release, copied into the current layout
  *   repair/     recover.c: the state that a start goes on from;  log_repair.c: a damaged journal;
  *               rebuild.c: the readable part of a damaged state;  lost_keys.c: what it lacks

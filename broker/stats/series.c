@@ -118,19 +118,22 @@ static void requests_write(exposition_t *self, const stats_gateway_t *gateway) {
     char labels[METRIC_LABELS_BYTES];
     metric_family(self, METRIC_COUNTER, "drax_requests",
                   "Number of requests that this node has answered.");
-    for (method_t method = 0; method < METHOD_END; method++)
+    for (method_t method = 0; method < METHOD_END; method++) {
+        const stats_method_t total = stats_method_total(gateway, method);
         for (rpc_code_t code = 0; code < RPC_CODE_END; code++) {
-            uint64_t count = metric_get(&gateway->methods[method].answers[code]);
+            uint64_t count = metric_get(&total.answers[code]);
             if (!count && (code != RPC_OK || (method != METHOD_GET && method != METHOD_PUT)))
                 continue;
             snprintf(labels, sizeof labels, "method=\"%s\",code=\"%s\"", method_name(method),
                      rpc_code_name(code));
             metric_sample(self, labels, count);
         }
+    }
     metric_family(self, METRIC_HISTOGRAM, "drax_request_duration_seconds",
                   "Time from receiving a request to answering it.");
     for (method_t method = 0; method < METHOD_END; method++) {
-        const timing_t *took = &gateway->methods[method].took;
+        const stats_method_t total = stats_method_total(gateway, method);
+        const timing_t *took = &total.took;
         snprintf(labels, sizeof labels, "method=\"%s\"", method_name(method));
         if (timing_count(took) || method == METHOD_GET || method == METHOD_PUT)
             metric_histogram(self, labels, took);

@@ -75,12 +75,32 @@ void stats_flushed(stats_t *self, uint64_t began_us) {
         timing_add(&self->storage.flushes, stats_now_us(self) - began_us);
 }
 
+void stats_method_add(stats_method_t *self, slice_t outcome, uint64_t began_us) {
+    metric_add(&self->answers[rpc_outcome_code(outcome)], 1);
+    timing_add(&self->took, clock_now_us() - began_us);
+}
+
+static void method_merge(stats_method_t *sum, const stats_method_t *more) {
+    for (rpc_code_t code = 0; code < RPC_CODE_END; code++)
+        metric_add(&sum->answers[code], metric_get(&more->answers[code]));
+    for (size_t i = 0; i < TIMING_BUCKETS; i++)
+        metric_add(&sum->took.buckets[i], metric_get(&more->took.buckets[i]));
+    metric_add(&sum->took.sum_us, metric_get(&more->took.sum_us));
+}
+
+stats_method_t stats_method_total(const stats_gateway_t *self, method_t method) {
+    stats_method_t sum = {0};
+    method_merge(&sum, &self->methods[method]);
+    if (method == METHOD_GET)
+        method_merge(&sum, &self->direct_gets);
+    return sum;
+}
+
 void stats_answered(stats_t *self, method_t method, slice_t outcome, uint64_t began_us) {
     if (!self)
         return;
     assert(method < METHOD_END);
-    metric_add(&self->gateway.methods[method].answers[rpc_outcome_code(outcome)], 1);
-    timing_add(&self->gateway.methods[method].took, stats_now_us(self) - began_us);
+    stats_method_add(&self->gateway.methods[method], outcome, began_us);
 }
 
 static stats_peer_t *peer_find(stats_t *self, uint64_t peer) {

@@ -95,15 +95,23 @@ typedef struct stats_raft {
     metric_t quorum_rtt_ms; /* the shortest recent round-trip time to a quorum; 0: unknown */
 } stats_raft_t;
 
+typedef struct stats_method {
+    metric_t answers[RPC_CODE_END];
+    timing_t took;
+} stats_method_t;
+
 typedef struct stats_gateway {
     metric_t availability; /* an availability_t */
     metric_t writes_pending, watches, locks_waiting;
     metric_t refused[RPC_CODE_END]; /* requests that the gateway refused at once */
-    struct {
-        metric_t answers[RPC_CODE_END];
-        timing_t took;
-    } methods[METHOD_END];
+    stats_method_t methods[METHOD_END];
+    stats_method_t direct_gets; /* by the callers of an embedded node, one at a time */
 } stats_gateway_t;
+
+/* Records an answer to a request that came at `began_us`. */
+void stats_method_add(stats_method_t *self, slice_t outcome, uint64_t began_us);
+/* A copy of a method's metrics, which for a get includes the direct gets. */
+stats_method_t stats_method_total(const stats_gateway_t *self, method_t method);
 
 #define STATS_ETCD_CODES 17u /* gRPC's status codes */
 

@@ -17,8 +17,9 @@ static served_t served_sum(const stats_gateway_t *gateway, method_kind_t kind) {
         bool waits = method == METHOD_LOCK || method_watches(method);
         if (method_kind(method) != kind || waits)
             continue;
-        sum.count += timing_count(&gateway->methods[method].took);
-        sum.took_us += metric_get(&gateway->methods[method].took.sum_us);
+        const stats_method_t total = stats_method_total(gateway, method);
+        sum.count += timing_count(&total.took);
+        sum.took_us += metric_get(&total.took.sum_us);
     }
     return sum;
 }

@@ -134,6 +134,7 @@ static void parent_forget(drax_t *self) {
     self->failover = (failover_t){0};
     self->context = NULL;
     self->released = NULL;
+    self->direct = NULL;
     self->own_context = self->inherited = false;
 }
 

@@ -28,6 +28,7 @@
 #include <stdatomic.h>
 #include <sys/queue.h>
 
+#include "broker/direct_hook.h"
 #include "cli/libdrax/call.h"
 #include "cli/libdrax/async/callbacks.h"
 #include "cli/libdrax/connection.h"
@@ -172,6 +173,7 @@ struct drax {
                                         */
     char detail[CLIENT_DETAIL_BYTES];  /* of the last call that failed */
     pid_t detail_thread;               /* whose call that was */
+    direct_hook_fn *_Atomic direct;    /* NULL unless its node is in this process */
 };
 
 /* Take and give back the lock. In the child of a fork the first makes the client the child's

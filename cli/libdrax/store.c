@@ -46,6 +46,9 @@ static int call2(drax_t *self, const char *method, call_kind_t kind, param_t fir
 
 int drax_get(drax_t *self, const void *key, size_t key_size, const drax_options_t *options,
              drax_result_t **out) {
+    int error = drax_get_try(self, key, key_size, options, out);
+    if (error != DRAX_WOULD_WAIT)
+        return error;
     return call1(self, "get", CALL_READ, key_param(key, key_size), options, out);
 }
 

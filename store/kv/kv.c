@@ -11,6 +11,10 @@ int kv_get(kv_t *self, slice_t key, buffer_t *value) {
     return self->backend->get(self, key, value);
 }
 
+int kv_get_cached(kv_t *self, slice_t key, buffer_t *value) {
+    return self->backend->get_cached ? self->backend->get_cached(self, key, value) : DRAX_EAGAIN;
+}
+
 int kv_write(kv_t *self, kv_batch_t *batch, bool sync) {
     return self->backend->write(self, batch, sync);
 }

@@ -86,7 +86,9 @@ void kv_close(kv_t **self);
 /* The value of `key`, appended to `value` after it was emptied. Thread-safe; until a kv_write has
  * returned, each of its keys may be found as it was or as it becomes. */
 int kv_get(kv_t *self, slice_t key, buffer_t *value);
-/* The same, of a key that is about to be written. LevelDB takes gets that had to look into several
+/* The same from memory alone. DRAX_EAGAIN: it would have to read a file, or wait. */
+int kv_get_cached(kv_t *self, slice_t key, buffer_t *value);
+/* As kv_get, of a key that is about to be written. LevelDB takes gets that had to look into several
  * tables as a reason to merge these, though who writes makes that worth nothing; a peek is none. It
  * takes longer itself, most of all when there is no such key. Of a large value it may give only the
  * first `bytes`; `*size`, unless NULL, is the size of the whole value. */

@@ -132,6 +132,16 @@ static int store_get(kv_t *kv, slice_t key, buffer_t *value) {
     return rc == 0 && value->failed ? DRAX_ENOMEM : rc;
 }
 
+static int store_get_cached(kv_t *kv, slice_t key, buffer_t *value) {
+    kv_leveldb_t *self = (kv_leveldb_t *) kv;
+    buffer_reset(value);
+    if (pthread_rwlock_tryrdlock(&self->lock) != 0) /* the database is being reopened */
+        return DRAX_EAGAIN;
+    bool found = !self->open_error && value_cache_get(self->values, key, value);
+    pthread_rwlock_unlock(&self->lock);
+    return found && !value->failed ? 0 : DRAX_EAGAIN;
+}
+
 static void store_detail(kv_t *kv, char *out, size_t size) {
     kv_leveldb_t *self = (kv_leveldb_t *) kv;
     pthread_mutex_lock(&self->detail_lock);
@@ -166,6 +176,7 @@ static uint64_t store_lost_ns(kv_t *kv) {
 static const kv_backend_t leveldb_backend = {
     .close = store_close,
     .get = store_get,
+    .get_cached = store_get_cached,
     .batch_new = kv_leveldb_batch_new,
     .write = kv_leveldb_write,
     .load_begin = kv_leveldb_load_begin,

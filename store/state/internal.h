@@ -106,6 +106,7 @@ struct state {
     void *audit_hint;
 
     bool applying;        /* within state_apply */
+    bool memory_only;     /* within state_get_cached */
     kv_iterator_t *spare; /* for the next walk of this entry; NULL: none */
 
     range_tombstones_t tombstones;    /* what lies in them does not exist */

@@ -88,6 +88,10 @@ int state_query(state_t *self, const request_t *request, uint64_t time_ms, buffe
  * DRAX_EAGAIN: the next call continues its work. DRAX_EBUDGET: the next call would start over. */
 int state_query_slice(state_t *self, const request_t *request, uint64_t time_ms, uint64_t effort,
                       buffer_t *out);
+
+/* As state_query, for a get of a current value. DRAX_EAGAIN: it needs a file. After any failure,
+ * `out` may have a part of an outcome. */
+int state_get_cached(state_t *self, const request_t *get, uint64_t time_ms, buffer_t *out);
 /* The effort of all entries and reads since the state was opened. */
 uint64_t state_effort(const state_t *self);
 /* What is flushed now, as kv_snapshot_open gives it. state_open makes a second state of that, which

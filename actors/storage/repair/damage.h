@@ -44,6 +44,10 @@ typedef struct damage {
     buffer_t lost_keys;      /* the key ranges that were left out (lost_keys.c) */
 } damage_t;
 
+static inline bool damage_has_lost_data(const damage_t *self) {
+    return self->data_lost;
+}
+
 /* Loads the note at startup, once the current state directory is known. */
 void storage_damage_open(storage_actor_t *self);
 void storage_damage_close(storage_actor_t *self);

@@ -25,7 +25,7 @@ int state_lookup(state_t *self, slice_t key, found_t *out) {
     int rc = state_lookup_unflushed(self, key, out);
     if (rc != DRAX_EAGAIN)
         return rc;
-    rc = kv_get(self->kv, key, &self->scratch);
+    rc = (self->memory_only ? kv_get_cached : kv_get)(self->kv, key, &self->scratch);
     (void) budget_effort(&self->budget, EFFORT_LOOKUP_BYTES + self->scratch.size);
     if (rc == 0)
         out->value = slice_of_buffer(&self->scratch);

@@ -34,6 +34,14 @@ int state_query_slice(state_t *self, const request_t *request, uint64_t time_ms,
     return self->counts.learned + self->past_counts.learned > learned ? DRAX_EAGAIN : DRAX_EBUDGET;
 }
 
+int state_get_cached(state_t *self, const request_t *get, uint64_t time_ms, buffer_t *out) {
+    assert(get->method == METHOD_GET && !get->revision); /* so it reads only with state_lookup */
+    self->memory_only = true;
+    int rc = state_query_slice(self, get, time_ms, UINT64_MAX, out);
+    self->memory_only = false;
+    return rc;
+}
+
 uint64_t state_effort(const state_t *self) {
     return self->budget.effort + kv_lost_ns(self->kv); /* a byte of effort is about 1 ns */
 }

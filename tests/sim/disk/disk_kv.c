@@ -109,6 +109,7 @@ static void handle_close(kv_t *kv) {
 static const kv_backend_t handle_backend = {
     .close = handle_close,
     .get = handle_get,
+    .get_cached = handle_get, /* as with a cache that has everything */
     .batch_new = handle_batch_new,
     .write = handle_write,
     .iterator_new = handle_iterator_new,

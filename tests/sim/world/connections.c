@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "actors/life/direct.h"
 #include "tests/sim/world/world_internal.h"
 
 #define CONNECTION_MIN_US 30u
@@ -61,9 +62,48 @@ void world_disconnect(world_t *self, uint64_t id) {
 
 /* ---- to the gateway ---- */
 
+/* The routing id is the connection's number, as a ROUTER would have drawn one. */
+static envelope_t *envelope_make(uint64_t id) {
+    envelope_t *envelope = calloc(1, sizeof *envelope + 2 + sizeof id);
+    if (!envelope)
+        abort();
+    envelope->size = 2 + sizeof id;
+    envelope->id_size = sizeof id;
+    envelope->bytes[0] = sizeof id;
+    envelope->bytes[1] = 0;
+    memcpy(envelope->bytes + 2, &id, sizeof id);
+    return envelope;
+}
+
+/* Every second connection of an administrator is like that of an embedded node's host. Its gets are
+ * answered between storage's turns if they can be, and are judged like all others. */
+static bool direct_try(world_t *self, const connection_t *connection, slice_t payload) {
+    const uint64_t id = connection_id(self, connection);
+    const sender_t *sender = connection->listener.sender;
+    process_t *gateway = world_process(self, connection->slot, ACTOR_GATEWAY);
+    const process_t *storage = world_process(self, connection->slot, ACTOR_STORAGE);
+    if (id % 2 || (self->schedule->keyed && sender && sender->kind == SENDER_USER))
+        return false;
+    if (!gateway->alive || gateway->life != connection->life || !storage->alive ||
+        self->now_us < storage->busy_us)
+        return false;
+    buffer_t response = {0};
+    const slice_t outcome =
+        direct_answer(storage->storage, gateway_actor_gets(gateway->gateway), payload,
+                      machine_clock_ms(storage->machine, self->now_us), &response);
+    if (outcome.size) {
+        envelope_t *envelope = envelope_make(id);
+        (void) connection_respond(gateway, envelope, (slice_t){response.data, response.size}, NULL);
+        free(envelope);
+        self->counts.direct_gets++;
+    }
+    buffer_free(&response);
+    return outcome.size != 0;
+}
+
 void world_send(world_t *self, uint64_t id, slice_t payload) {
     connection_t *connection = connection_find(self, id);
-    if (!connection || !connection->open)
+    if (!connection || !connection->open || direct_try(self, connection, payload))
         return;
     letter_t *letter = letter_new(LETTER_CLIENT, NULL);
     letter->life = connection->life;
@@ -88,19 +128,6 @@ void connection_ask(world_t *self, uint64_t id, uint32_t msgid, const char *meth
         pack_str(&request, value);
     world_send(self, id, (slice_t){request.data, request.size});
     buffer_free(&request);
-}
-
-/* The routing id is the connection's number, as a ROUTER would have drawn one. */
-static envelope_t *envelope_make(uint64_t id) {
-    envelope_t *envelope = calloc(1, sizeof *envelope + 2 + sizeof id);
-    if (!envelope)
-        abort();
-    envelope->size = 2 + sizeof id;
-    envelope->id_size = sizeof id;
-    envelope->bytes[0] = sizeof id;
-    envelope->bytes[1] = 0;
-    memcpy(envelope->bytes + 2, &id, sizeof id);
-    return envelope;
 }
 
 void connection_receive(process_t *gateway, letter_t *letter, uint64_t now_ms) {

@@ -55,6 +55,7 @@ void counts_print(const counts_t *self, double cpu_s, FILE *out) {
             " processes ended badly, %" PRIu64 " power losses, %" PRIu64 " restarts\n",
             self->elections, self->snapshots, self->process_crashes, self->power_losses,
             self->restarts);
+    fprintf(out, "%" PRIu64 " direct gets\n", self->direct_gets);
     fprintf(out, "%" PRIu64 " states deleted for a snapshot\n", self->discards);
     fprintf(out, "%" PRIu64 " joins with a reserved id, %" PRIu64 " such answers lost\n",
             self->reserved_joins, self->reserved_answers_lost);

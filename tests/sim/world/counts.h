@@ -9,7 +9,7 @@
 
 /* Nothing but uint64_t. */
 typedef struct counts {
-    uint64_t runs, steps, simulated_us, operations;
+    uint64_t runs, steps, simulated_us, operations, direct_gets;
     uint64_t messages, turns, syncs;
     uint64_t elections, snapshots, process_crashes, power_losses, restarts, refusals, wipes, moves;
     uint64_t joins, removals, transfers, upgrades;

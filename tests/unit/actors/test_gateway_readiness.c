@@ -58,6 +58,19 @@ static void a_returning_voter_waits_until_it_has_caught_up(void **state) {
     assert_true(ready_with(f, status, PROMOTION));
 }
 
+static void direct_gets_stop_where_the_gateway_would_not_serve(void **state) {
+    fixture_t *f = *state;
+    const message_raft_status_t leads = {.leader = GATEWAY_NODE, .role = RAFT_LEADER};
+    (void) ready_with(f, (message_raft_status_t){.excluded = true}, PROMOTION);
+    assert_int_equal(gateway_actor_gets(f->gateway), GATEWAY_GETS_STALE);
+    (void) ready_with(f, leads, PROMOTION);
+    assert_int_equal(gateway_actor_gets(f->gateway), GATEWAY_GETS_ALL);
+    f->gateway->node.probe.availability = AVAILABILITY_NOT_MEMBER;
+    assert_int_equal(gateway_actor_gets(f->gateway), GATEWAY_GETS_STALE);
+    gateway_actor_ops.stop(f->gateway, f->now_ms);
+    assert_int_equal(gateway_actor_gets(f->gateway), GATEWAY_GETS_NONE);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_new, fixture_destroy)
 
 int main(void) {
@@ -67,6 +80,7 @@ int main(void) {
         TEST(a_voter_that_recovers_from_data_loss_is_not_ready),
         TEST(only_an_embedded_node_is_ready_as_a_learner),
         TEST(a_returning_voter_waits_until_it_has_caught_up),
+        TEST(direct_gets_stop_where_the_gateway_would_not_serve),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

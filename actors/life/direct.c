@@ -1,0 +1,81 @@
+/* direct.c: see direct.h. */
+#include "actors/life/direct.h"
+
+#include <string.h>
+
+#include "broker/base/clock.h"
+
+/* The buffer of a larger response is not kept for the next one. */
+#define KEPT_BYTES (64u << 10)
+
+void direct_open(direct_t *self, stats_t *stats) {
+    *self = (direct_t){.lock = PTHREAD_MUTEX_INITIALIZER, .metrics = &stats->gateway.direct_gets};
+}
+
+void direct_close(direct_t *self) {
+    (void) pthread_mutex_destroy(&self->lock);
+    buffer_free(&self->response);
+}
+
+void direct_lend(direct_t *self, storage_actor_t *storage) {
+    self->storage = storage;
+}
+
+void direct_reclaim(direct_t *self) {
+    self->storage = NULL;
+    pthread_mutex_lock(&self->lock); /* a get may be in progress */
+    pthread_mutex_unlock(&self->lock);
+}
+
+void direct_allow(direct_t *self, gateway_gets_t allowed) {
+    self->allowed = allowed;
+}
+
+/* Whether every gateway would pass the request on, whatever its limit and its cluster version. */
+static bool plain_get_decode(slice_t bytes, request_t *out) {
+    rpc_error_t error;
+    if (bytes.size > LIMIT_REQUEST_MIN_BYTES || request_decode(bytes, out, &error) != 0)
+        return false;
+    return out->method == METHOD_GET && !out->full && !out->revision && !out->as.size;
+}
+
+slice_t direct_answer(storage_actor_t *storage, gateway_gets_t allowed, slice_t request,
+                      uint64_t now_ms, buffer_t *out) {
+    const slice_t none = {NULL, 0};
+    request_t get;
+    if (allowed == GATEWAY_GETS_NONE || !plain_get_decode(request, &get))
+        return none;
+    if (!get.stale && allowed != GATEWAY_GETS_ALL)
+        return none;
+    rpc_response(out, get.msgid, none);
+    const size_t head = out->size;
+    if (!storage_actor_get(storage, &get, now_ms, out))
+        return none;
+    return (slice_t){out->data + head, out->size - head};
+}
+
+static bool locked_get(direct_t *self, slice_t request, zmq_msg_t *response) {
+    storage_actor_t *storage = self->storage;
+    if (!storage)
+        return false;
+    const uint64_t began_us = clock_now_us(); /* only now is it later than storage's last turn */
+    buffer_t *out = &self->response;
+    buffer_reset(out);
+    const slice_t outcome = direct_answer(storage, self->allowed, request, began_us / 1000, out);
+    if (!outcome.size || zmq_msg_init_size(response, out->size) != 0)
+        return false;
+    memcpy(zmq_msg_data(response), out->data, out->size);
+    stats_method_add(self->metrics, outcome, began_us);
+    return true;
+}
+
+bool direct_get(direct_t *self, slice_t request, zmq_msg_t *response) {
+    if (!self->storage) /* invariant 3 */
+        return false;
+    pthread_mutex_lock(&self->lock);
+    bool answered = locked_get(self, request, response);
+    if (self->response.capacity > KEPT_BYTES)
+        buffer_free(&self->response);
+    pthread_mutex_unlock(&self->lock);
+    return answered;
+}

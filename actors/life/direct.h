@@ -1,0 +1,49 @@
+/* direct.h: direct gets, which a host program's thread answers from its embedded node's memory.
+ *
+ * This is the one exception to the rule that an actor's state belongs to one thread: while storage
+ * waits for its next turn, one caller at a time may use it for a get. That saves the four or more
+ * thread switches of a request through the gateway.
+ *
+ * Invariants
+ *  1. The response is one that the gateway could give at that moment. In any doubt there is none,
+ *     and the caller sends its request as usual.
+ *  2. A caller reads no file, sends no message, and never waits for an actor.
+ *  3. Storage waits for at most one get, because it shuts new callers out before it takes the lock.
+ */
+#ifndef DRAX_ACTORS_LIFE_DIRECT_H
+#define DRAX_ACTORS_LIFE_DIRECT_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <zmq.h>
+
+#include "actors/gateway/gateway_actor.h"
+#include "actors/storage/storage_actor.h"
+
+/* It must outlast the node's actors and clients. */
+typedef struct direct {
+    storage_actor_t *_Atomic storage; /* NULL unless it waits */
+    _Atomic gateway_gets_t allowed;   /* as of the gateway's last turn */
+    pthread_mutex_t lock;             /* for the use of `storage`, and for the fields below */
+    stats_method_t *metrics;
+    buffer_t response;
+} direct_t;
+
+void direct_open(direct_t *self, stats_t *stats);
+void direct_close(direct_t *self);
+
+/* Storage's thread calls the first before it waits, and the second before it goes on. */
+void direct_lend(direct_t *self, storage_actor_t *storage);
+void direct_reclaim(direct_t *self);
+/* The gateway's thread calls this after each turn, and at its end. */
+void direct_allow(direct_t *self, gateway_gets_t allowed);
+
+/* For any thread. If it returns true, it has initialized `response`. */
+bool direct_get(direct_t *self, slice_t request, zmq_msg_t *response);
+
+/* The same without threads or a clock, for the simulator. It appends the response to `out`, and
+ * returns the outcome within that. The outcome is empty if there is no response. */
+slice_t direct_answer(storage_actor_t *storage, gateway_gets_t allowed, slice_t request,
+                      uint64_t now_ms, buffer_t *out);
+
+#endif

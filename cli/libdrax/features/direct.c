@@ -1,0 +1,53 @@
+/* direct.c: offers a get to the node in this process, which may answer it on the calling thread. */
+#include "broker/base/clock.h"
+#include "cli/libdrax/client.h"
+#include "cli/libdrax/result.h"
+
+void drax_private_direct_set(drax_t *self, direct_hook_fn *hook) {
+    self->direct = hook;
+}
+
+static bool node_ask(drax_t *self, slice_t key, const drax_options_t *options, answer_t *out) {
+    const call_spec_t spec = {.method = "get",
+                              .kind = CALL_READ,
+                              .options = options,
+                              .param_count = 1,
+                              .params = {{PARAM_KEY, key, 0}}};
+    call_t *call;
+    zmq_msg_t response;
+    if (call_new(&call, &spec, CALL_MSGID_NONE, &self->id, 0) != 0)
+        return false;
+    bool answered =
+        self->direct(self->released_hint, call->request.data, call->request.size, &response);
+    call_destroy(&call);
+    return answered && answer_decode(out, &response) == ANSWER_OK;
+}
+
+/* Unless a thread drives the client, it is the calls that renew leases and send what was submitted. */
+static void upkeep(drax_t *self) {
+    if (!self->driven && (self->unsent || clock_now_ms() != self->turned_ms))
+        client_flush(self);
+}
+
+int drax_get_try(drax_t *self, const void *key, size_t key_size, const drax_options_t *options,
+                 drax_result_t **out) {
+    if (out)
+        *out = NULL;
+    if (!self->direct)
+        return DRAX_WOULD_WAIT;
+    answer_t answer;
+    client_enter(self); /* which clears `direct` in a forked child */
+    bool usable = self->direct && !self->interrupted && client_refusal(self) == 0;
+    if (!usable || !node_ask(self, (slice_t){key, key_size}, options, &answer)) {
+        client_exit(self);
+        return DRAX_WOULD_WAIT;
+    }
+    upkeep(self);
+    int error = detail_set(self, answer.error, answer.detail);
+    client_exit(self);
+    if (out)
+        *out = answer.result;
+    else
+        drax_result_destroy(&answer.result);
+    return error;
+}
