@@ -47,27 +47,32 @@ typedef struct selection {
     bool has_files;      /* and not only empty folders */
 } selection_t;
 
-/* For an entry that is foreign, or has foreign files, in a directory with a node's data. */
-static bool belongs_to_data(int home, const char *name, const entries_found_t *found) {
-    struct stat status;
+/* Whether an entry that looks foreign, or has foreign files, is a damaged part of a node's data. */
+static bool belongs_to_data(int home, const home_survey_t *survey, const char *name,
+                            const entries_found_t *found) {
+    if (!home_survey_has_data(survey))
+        return false;
     if (strcmp(name, "run") == 0 || strcmp(name, ETCD_MEMBER_NAME) == 0)
         return false; /* a node runs beside foreign ones, and they have no data */
-    if (fstatat(home, name, &status, AT_SYMLINK_NOFOLLOW) != 0 || S_ISREG(status.st_mode))
-        return true; /* it is damaged */
-    if (S_ISDIR(status.st_mode))
-        return found->own || found->obstacle.error;
-    return strcmp(name, "journal") == 0 || strcmp(name, "state") == 0; /* a link to another disk */
+    const bool identified = survey->kind != HOME_NO_IDENTITY && survey->kind != HOME_BAD_IDENTITY;
+    if (strcmp(name, "journal") == 0 || strcmp(name, "state") == 0)
+        return identified || found->own;
+    struct stat status;
+    if (fstatat(home, name, &status, AT_SYMLINK_NOFOLLOW) == 0 && !S_ISREG(status.st_mode))
+        return false;
+    /* The other small files describe the journal. */
+    return identified || strcmp(name, "identity") == 0 || home_entry_examine(home, "journal").own;
 }
 
-static selection_t data_select(int home, bool has_data) {
-    selection_t data = {.has_files = has_data};
+static selection_t data_select(int home, const home_survey_t *survey) {
+    selection_t data = {.has_files = home_survey_has_data(survey)};
     assert(home_file_count <= ROWS_MAX);
     for (size_t i = 0; i < home_file_count; i++) {
         const char *name = home_files[i].name;
         if (home_files[i].set_aside != SET_ASIDE_MOVES)
             continue;
         const entries_found_t found = home_entry_examine(home, name);
-        data.rows[i] = !found.foreign || (has_data && belongs_to_data(home, name, &found));
+        data.rows[i] = !found.foreign || belongs_to_data(home, survey, name, &found);
         data.has_files |= data.rows[i] && found.own;
     }
     return data;
@@ -114,6 +119,19 @@ static bool entry_give(int parent, const char *name, const struct stat *home, un
     return ok;
 }
 
+/* Root's commands create these two, also in a run/ that has foreign files. */
+static bool locks_give(int home, const struct stat *owner) {
+    if (home_entry_examine(home, "lock").own && !entry_give(home, "lock", owner, 1))
+        return false;
+    int run = directory_open(home, "run", O_NOFOLLOW);
+    if (run < 0)
+        return true;
+    bool ok = !home_entry_examine(home, "run/storage.lock").own ||
+              entry_give(run, "storage.lock", owner, 1);
+    close_quietly(run);
+    return ok;
+}
+
 int home_owner_apply(const char *home, char *detail, size_t detail_size) {
     struct stat status;
     if (geteuid() != 0 || stat(home, &status) != 0 || status.st_uid == 0)
@@ -122,9 +140,8 @@ int home_owner_apply(const char *home, char *detail, size_t detail_size) {
     if (fd < 0)
         return fail("open", home, detail, detail_size);
     const home_survey_t survey = home_survey(home);
-    const selection_t data = data_select(fd, home_survey_has_data(&survey));
-    bool ok = fstat(fd, &status) == 0 &&
-              (home_entry_examine(fd, "lock").foreign || entry_give(fd, "lock", &status, 1));
+    const selection_t data = data_select(fd, &survey);
+    bool ok = fstat(fd, &status) == 0 && locks_give(fd, &status);
     for (size_t i = 0; ok && i < home_file_count; i++)
         ok = !data.rows[i] || entry_give(fd, home_files[i].name, &status, DEPTH_MAX);
     ok = ok && syncfs(fd) == 0;
@@ -168,7 +185,7 @@ int home_data_move_up(int home, const char *name) {
     int below = directory_open(home, name, O_NOFOLLOW);
     if (below < 0)
         return DRAX_EIO;
-    const selection_t data = data_select(below, true);
+    const selection_t data = data_select(below, &(home_survey_t){.kind = HOME_RESTORED});
     bool ok = fsync(below) == 0 && fsync(home) == 0 && data_move(below, home, &data);
     close_quietly(below);
     return ok ? 0 : DRAX_EIO;
@@ -195,7 +212,7 @@ int home_set_aside(const char *home, char out[LIMIT_PATH_BYTES], char *detail, s
     int fd = directory_open(AT_FDCWD, home, 0);
     if (fd < 0)
         return fail("move the data in", home, detail, detail_size);
-    const selection_t data = data_select(fd, home_survey_has_data(&survey));
+    const selection_t data = data_select(fd, &survey);
     bool ok = !data.has_files || data_set_aside(fd, &data, name, sizeof name);
     int rc = ok ? 0 : fail("move the data in", home, detail, detail_size);
     if (ok && name[0])

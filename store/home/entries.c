@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "broker/base/minmax.h"
+#include "broker/keys/local.h"
 #include "store/fs/fs.h"
 #include "store/home/etcd_data.h"
 
@@ -34,9 +35,11 @@ typedef struct shape {
     off_t sizes[2], header_bytes;
 } shape_t;
 
-#define NUMBER "+([0-9])"
-#define SEGMENT "journal/00000000+([0-9a-f])"
-#define STATE "state/0[0-9][0-9][0-9][0-9][0-9][0-9][0-9]"
+#define DIGITS_5 "[0-9][0-9][0-9][0-9][0-9]"
+#define HEX_4 "[0-9a-f][0-9a-f][0-9a-f][0-9a-f]"
+#define NUMBER DIGITS_5 "+([0-9])"
+#define SEGMENT "journal/00000000" HEX_4 HEX_4
+#define STATE "state/000" DIGITS_5 /* the zeros tell it from a date */
 #define ACTORS "storage|raft|gateway"
 
 /* What the releases since 0.1.0 write. files.c says what each file is for. */
@@ -56,6 +59,7 @@ static const shape_t shapes[] = {
     {"run/@(" ACTORS ").lock", .form = FORM_LOCK},
     {"run/@(" ACTORS "|admin|local|proxy|peers|clients).ipc?(.shut)", .form = FORM_SOCKET},
     {"run/etcd.advertised", .form = FORM_BLANK},
+    {"run/notice", FORM_TEXT, .text = "drax-"},
     {"run/etcd.tls?(*.part)", FORM_TEXT, .text = "/"},
 
     {"journal", .form = FORM_FOLDER},
@@ -223,16 +227,24 @@ static const shape_t *shape_find(walk_t *self, const char *path) {
     return NULL;
 }
 
-/* Some foreign entries are not in the way. A node only adds its files to run/, which may be a link,
- * and it locks a file without changing it. */
-static void foreign_examine(walk_t *self, const char *path, const shape_t *shape) {
-    struct stat target;
-    mode_t mode = fstatat(self->home, path, &target, 0) == 0 ? target.st_mode : 0;
-    bool leads_to_run = strcmp(path, "run") == 0 && S_ISDIR(mode);
-    bool harmless = shape ? shape->form == FORM_LOCK && S_ISREG(mode) : begins(path, "run/");
-    foreign_note(self, path, !harmless && !leads_to_run, 0);
-    if (leads_to_run)
-        folder_examine(self, path);
+/* Whether a node can run beside a foreign entry without changing it. `target` is the mode of what
+ * the entry leads to. */
+static bool is_harmless(const char *path, const shape_t *shape, mode_t mode, mode_t target) {
+    if (!shape)
+        return begins(path, "run/"); /* a node only adds its own files there */
+    if (shape->form == FORM_LOCK)
+        return S_ISREG(target);
+    if (strcmp(path, LOCAL_KEYLESS_SOCKET) == 0)
+        return S_ISDIR(mode); /* which is not unlinked, and a node can do without this socket */
+    return strcmp(path, "run") == 0 && S_ISDIR(target);
+}
+
+static void foreign_examine(walk_t *self, const char *path, const shape_t *shape, mode_t mode) {
+    struct stat status;
+    mode_t target = fstatat(self->home, path, &status, 0) == 0 ? status.st_mode : 0;
+    foreign_note(self, path, !is_harmless(path, shape, mode, target), 0);
+    if (shape && shape->form == FORM_FOLDER && S_ISDIR(target))
+        folder_examine(self, path); /* an operator may have moved it to another disk */
 }
 
 static void entry_examine(walk_t *self, const char *path) {
@@ -248,7 +260,7 @@ static void entry_examine(walk_t *self, const char *path) {
         self->found.own = true;
         self->found.store |= begins(path, "journal/") || begins(path, "state/");
     } else {
-        foreign_examine(self, path, shape);
+        foreign_examine(self, path, shape, entry.st_mode);
     }
 }
 

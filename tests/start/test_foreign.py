@@ -108,6 +108,33 @@ class Foreign(Starts):
             (self.home / name).chmod(0o644)
             self.assertIn(f"{name} was not created", self.checked("draxd", {}).errors[0])
 
+    def test_names_that_resemble_those_of_a_store(self) -> None:
+        for name in "state/01022027/LOG", "state/00000001/1.log", "journal/000000001.seg":
+            self.begin("empty")
+            self.plant(self.home / name, "file")
+            for command in "draxd", "set-aside":
+                self.assertIn("was not created", self.checked(command, self.everything()).errors[0])
+
+    def test_the_names_that_only_etcd_needs(self) -> None:
+        for name, kind in ((name, kind) for name in ("drax.key", "member") for kind in TYPES[:5]):
+            self.begin("empty")
+            self.plant(self.home / name, kind)
+            self.assertEqual(self.checked("etcd", self.everything()).refused, name == "drax.key")
+
+    def test_set_aside_tells_damage_from_foreign_files(self) -> None:
+        self.begin("only state")
+        own = self.everything()
+        self.plant(self.home / "commit", "file")
+        self.plant(self.home / "journal", "folder")
+        self.checked("set-aside", {name: its for name, its in self.everything().items()
+                                   if name not in own})
+        self.assertEqual(os.listdir(self.home / "old-1"), ["state"])
+        self.begin("plain")
+        shutil.rmtree(self.home / "state")
+        self.plant(self.home / "state/CURRENT", "file")
+        self.attempt("set-aside")
+        self.assertEqual(self.attempt("draxd"), ("serves", []))
+
     def test_a_takeover_needs_its_names_too(self) -> None:
         for name in "drax-takeover", "state", "lock", "reserve":
             self.begin("etcd's")
@@ -139,7 +166,7 @@ class Foreign(Starts):
         for script in ("rm identity", ": >identity", "rm -r identity state",
                        "rm -r identity journal state/CURRENT", "mkdir old-1; mv identity old-1",
                        "cp '../kind waiting/identity' .",
-                       "mv journal ../outside; ln -s ../outside/journal; rm identity",
+                       "mv journal state ../outside; ln -s ../outside/* .; rm identity",
                        "for file in $(find . -type f -size +0 ! -name reserve ! -name member "
                        "! -name drax.key); do echo damaged >$file; done"):
             with self.subTest(script):

@@ -75,14 +75,16 @@ class ServiceUser(DraxTestCase):
 
     def test_root_gives_away_only_the_files_of_the_node(self) -> None:
         self.service.start().stop()
-        (self.home / "lock").unlink()
+        locks = self.home / "lock", self.home / "run/storage.lock"
+        for lock in locks:
+            lock.unlink()
         kept = [self.home / "drax.key", self.home / "linked", self.top / "target"]
         for path in kept:
             path.touch()
         (self.home / "run/hard").hardlink_to(kept[1])
         (self.home / "run/soft").symlink_to(self.top)
         self.assertEqual(draxd("confirm-restore", "--home", self.home), (0, ""))
-        self.assertEqual((self.home / "lock").stat().st_uid, UID)
+        self.assertEqual([lock.stat().st_uid for lock in locks], [UID, UID])
         self.assertEqual([path.stat().st_uid for path in kept], [0, 0, 0])
 
     def test_set_aside_moves_all_of_the_data_or_none(self) -> None:
