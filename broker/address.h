@@ -46,13 +46,14 @@ void address_local(char out[LIMIT_ADDR_BYTES], const char *address);
 /* A non-blocking TCP socket that listens on a valid address. Looks a name up, which may block.
  * Returns -1 on failure, with the reason in `*why` (static storage). */
 int address_listen(const char *address, const char **why);
-/* Why address_listen would fail just now, or NULL. For a numeric address, errno says it too. It
+/* Why address_listen would fail just now, or NULL. If the host resolves, errno says it too. It
  * does not listen, so a script that waits for the port notices nothing. */
 const char *address_probe(const char *address);
 /* The same for a Unix socket, which may replace one that a crashed process has left behind. */
 const char *address_path_probe(const char *path);
 /* What to append to the text of the errno with which binding `addr` has failed. May be "". */
 const char *address_bind_advice(const char *address, int error);
+#define ADDRESS_RAFT_ADVICE "; this is --raft-addr, which by default is --addr with the next port"
 
 /* tcp://ADDRESS, to connect to. Of an address that is not numeric, lookup.h makes one: ZeroMQ would
  * look the name up on the thread that moves its messages. */

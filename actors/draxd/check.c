@@ -35,6 +35,16 @@ static bool is_start(const check_t *self) {
     return self->settings->command == SETTINGS_RUN;
 }
 
+/* For a name that the node uses even if somebody else has created it. */
+static bool entry_usable(const check_t *self, const char *name) {
+    char path[LIMIT_PATH_BYTES + NAME_MAX];
+    snprintf(path, sizeof path, "%s/%s", self->settings->home, name);
+    if (faccessat(AT_FDCWD, path, R_OK | W_OK, AT_EACCESS) == 0 || errno == ENOENT)
+        return true;
+    log_error(self->log, "cannot use %s: %s", path, strerror(errno));
+    return false;
+}
+
 static int home_check(const check_t *self) {
     char detail[LIMIT_LOG_LINE_BYTES];
     const char *home = self->settings->home;
@@ -42,8 +52,10 @@ static int home_check(const check_t *self) {
         return process_refusal(home_survey_check(self->survey, home, detail, sizeof detail), detail,
                                self->log);
     /* A member has all its files, so it can start even if it cannot create another one. */
-    if ((is_start(self) && self->survey->kind == HOME_MEMBER) || directory_usable(home))
+    if (is_start(self) && self->survey->kind == HOME_MEMBER)
         return 0;
+    if (directory_usable(home))
+        return entry_usable(self, "lock") && entry_usable(self, "run") ? 0 : EXIT_CANTCREAT;
     log_error(self->log, "cannot use the data directory %s: %s", home, strerror(errno));
     return EXIT_CANTCREAT;
 }
@@ -119,16 +131,24 @@ static bool can_listen(const check_t *self, const char *flag, const char *addres
         return true;
     const char *why =
         address_is_path(address) ? address_path_probe(address) : address_probe(address);
-    const char *advice = address == self->settings->addr ? address_bind_advice(address, errno) : "";
     if (why)
-        log_error(self->log, "cannot listen on %s (%s): %s%s", address, flag, why, advice);
+        log_error(self->log, "cannot listen on %s (%s): %s", address, flag, why);
     return !why;
 }
 
-/* ZeroMQ binds the names of interfaces too, so only it can judge a name. */
-static bool can_bind(const check_t *self, const char *flag, const char *address) {
-    return settings_portless(self->settings) || !address_numeric(address) ||
-           can_listen(self, flag, address);
+/* For `addr` or `raft_addr`. ZeroMQ binds the names of interfaces too, so a name need not resolve. */
+static bool can_bind(const check_t *self, const char *address) {
+    errno = 0;
+    const char *why = settings_portless(self->settings) ? NULL : address_probe(address);
+    const int error = errno;
+    if (!why || (!address_numeric(address) && error != EADDRINUSE))
+        return true;
+    if (address == self->settings->addr)
+        log_error(self->log, "cannot listen on %s (--addr): %s%s", address, why,
+                  address_bind_advice(address, error));
+    else
+        log_error(self->log, "cannot listen on %s: %s" ADDRESS_RAFT_ADVICE, address, why);
+    return false;
 }
 
 /* Only for a takeover and a first start. At a restart, the last actors may still have the ports. */
@@ -136,8 +156,7 @@ static int ports_check(const check_t *self) {
     const settings_t *settings = self->settings;
     if (!is_start(self) || (home_has_run(settings->home) && !takes_over(self)))
         return 0;
-    bool usable = can_bind(self, "--addr", settings->addr) &&
-                  can_bind(self, "--raft-addr", settings->raft_addr) &&
+    bool usable = can_bind(self, settings->addr) && can_bind(self, settings->raft_addr) &&
                   (!settings->http[0] || can_listen(self, "--http", settings->http));
     char address[LIMIT_ADDR_BYTES];
     for (const char *rest = settings->etcd; usable && address_next(&rest, address);)

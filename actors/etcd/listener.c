@@ -11,6 +11,7 @@
 /* As in etcd, the umask decides who may connect. */
 static int path_listen(const char *path, const char **why) {
     struct sockaddr_un name = {.sun_family = AF_UNIX};
+    const bool exists = access(path, F_OK) == 0;
     *why = address_path_probe(path);
     if (*why)
         return -1;
@@ -20,7 +21,8 @@ static int path_listen(const char *path, const char **why) {
         *why = strerror(errno);
         return -1;
     }
-    (void) unlink(path); /* only a stale socket can be there */
+    if (exists)
+        (void) unlink(path); /* the probe has found it stale */
     if (bind(fd, (struct sockaddr *) &name, sizeof name) == 0 && listen(fd, SOMAXCONN) == 0)
         return fd;
     *why = strerror(errno);

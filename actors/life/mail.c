@@ -340,8 +340,7 @@ static int peer_inbox_open(mail_t *self, char *detail, size_t detail_size) {
                                   self->options.election_ms, detail, detail_size);
     if (rc && !self->options.transport) {
         size_t used = strlen(detail);
-        snprintf(detail + used, detail_size - used,
-                 "; this is --raft-addr, which by default is --addr with the next port");
+        snprintf(detail + used, detail_size - used, ADDRESS_RAFT_ADVICE);
     }
     return rc;
 }

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <libgen.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -12,16 +13,17 @@
 #include "broker/error.h"
 #include "store/home/keyed.h"
 
+#define FOLDER_BYTES (LIMIT_PATH_BYTES + sizeof "/run/")
 #define SECRET_MODE (S_IRUSR | S_IWUSR)
 
 static secret_file_t secret_examine(const char *path) {
     struct stat status;
     if (!path[0])
         return SECRET_FILE_NOT_GIVEN;
-    if (stat(path, &status) != 0 && errno == ENOENT)
-        return SECRET_FILE_MISSING;
+    if (lstat(path, &status) != 0)
+        return errno == ENOENT ? SECRET_FILE_MISSING : SECRET_FILE_PRESENT;
     /* A link of either kind may lead to a file of the user's. */
-    bool plain = lstat(path, &status) == 0 && S_ISREG(status.st_mode) && status.st_nlink == 1;
+    bool plain = S_ISREG(status.st_mode) && status.st_nlink == 1;
     return plain && (status.st_mode & ALLPERMS) != SECRET_MODE ? SECRET_FILE_OTHER_MODE
                                                                : SECRET_FILE_PRESENT;
 }
@@ -36,16 +38,32 @@ start_facts_t start_facts(const settings_t *settings) {
 
 /* ---- checks ---- */
 
-/* Sets errno if not. A missing folder may be one that home_make will create. Only its last name is
- * compared, because two paths can spell one folder differently. */
+/* As realpath, for an absolute path whose last folders may not exist yet. `out` ends with a slash. */
+static void folder_resolve(const char *path, char out[FOLDER_BYTES]) {
+    char copy[FOLDER_BYTES], real[PATH_MAX], *rest = copy;
+    snprintf(copy, sizeof copy, "%s", path);
+    snprintf(out, FOLDER_BYTES, "/");
+    for (const char *name; (name = strsep(&rest, "/"));) {
+        size_t size = strlen(out);
+        if (strcmp(name, "..") == 0 && size > 1)
+            ((char *) memrchr(out, '/', size - 1))[1] = '\0';
+        else if (name[0] && strcmp(name, ".") != 0)
+            snprintf(out + size, FOLDER_BYTES - size, "%s/", name);
+        if (realpath(out, real))
+            snprintf(out, FOLDER_BYTES, "%s/", real[1] ? real : "");
+    }
+}
+
+/* Sets errno if not. The folder may be one that home_make will create on its way to run/. */
 static bool secret_creatable(const settings_t *settings) {
-    char copy[LIMIT_PATH_BYTES], run[LIMIT_PATH_BYTES + sizeof "/run"];
-    snprintf(copy, sizeof copy, "%s", settings->key);
-    snprintf(run, sizeof run, "%s/run", settings->home);
-    const char *directory = dirname(copy);
-    if (faccessat(AT_FDCWD, directory, W_OK | X_OK, AT_EACCESS) == 0)
+    char path[FOLDER_BYTES], folder[FOLDER_BYTES], run[FOLDER_BYTES];
+    snprintf(path, sizeof path, "%s", settings->key);
+    folder_resolve(dirname(path), folder);
+    snprintf(path, sizeof path, "%s/run", settings->home);
+    folder_resolve(path, run);
+    if (faccessat(AT_FDCWD, folder, W_OK | X_OK, AT_EACCESS) == 0)
         return true;
-    return errno == ENOENT && strstr(run, strrchr(directory, '/'));
+    return errno == ENOENT && strncmp(run, folder, strlen(folder)) == 0;
 }
 
 int home_secret_check(const settings_t *settings, secret_step_t step, char *detail,

@@ -3,6 +3,7 @@
 import os
 import re
 import socket
+from pathlib import Path
 
 import kernel
 from etcd_harness import b64, call
@@ -31,9 +32,11 @@ class Refusals(Starts):
 
     def test_a_port_is_taken(self) -> None:
         metrics = f"--listen-metrics-urls=http://{self.absent}"
+        named = self.addr.replace("127.0.0.1", "localhost")
         for kind, address, *command in (
                 ("etcd's", self.etcd, "etcd"), ("etcd's", self.absent, "etcd", metrics),
-                ("empty", self.addr, "draxd, key"), ("restored", self.raft_addr, "draxd, key")):
+                ("empty", self.addr, "draxd, key"), ("restored", self.raft_addr, "draxd, key"),
+                ("restored", named, "draxd, key", f"--addr={named}")):
             self.reset(kind)
             with socket.create_server(("127.0.0.1", int(address.split(":")[1]))):
                 self.refused(69, f"cannot listen on {address}", *command)
@@ -42,6 +45,22 @@ class Refusals(Starts):
         self.reset("etcd's")
         for name, why in ("no/socket", "No such file"), ("saved", "in use"), ("x" * 108, "107"):
             self.refused(69, why, "etcd", f"--listen-client-urls=unix://{self.top}/{name}")
+
+    def test_the_folder_of_a_new_secret_file(self) -> None:
+        self.reset("empty")
+        self.home.rmdir()
+        for key in "etc/home/key", "ho/key":
+            self.refused(78, "cannot create", "draxd", f"--key={self.top}/{key}")
+        (self.top / "link").symlink_to(self.top)
+        for key in "home/../key", ".//home/run/key", "link/home/key":
+            self.assertEqual(self.attempt("check", f"--key={self.top}/{key}"), ("exit 0", []))
+
+    def test_a_takeover_needs_to_write_to_the_lock_and_to_run(self) -> None:
+        self.commands["etcd"][:0] = ["setpriv", "--bounding-set=-dac_override", "--inh-caps=-all"]
+        for name, create in ("lock", Path.touch), ("run", Path.mkdir):
+            self.reset("etcd's")
+            create(self.home / name, 0o555)
+            self.refused(73, f"{name}: Permission denied", "etcd")
 
     def test_the_secret_file_keeps_its_mode(self) -> None:
         self.reset("as etcd")
