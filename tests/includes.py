@@ -95,7 +95,7 @@ MAY_SEE = {
     "actors/draxd": f"actors/life actors/storage store/home store/fs {BROKER} broker/link",
     "actors/etcd/transport": "broker broker/x509 broker/pack broker/config broker/stats",
     "actors/etcd/services": f"actors/etcd/transport actors/gateway actors/storage store/etcd {BROKER} broker/password",
-    "actors/etcd": "store/home actors/draxd actors/etcd/transport actors/etcd/services actors/storage broker broker/config broker/keys",
+    "actors/etcd": "actors/draxd actors/etcd/transport actors/etcd/services actors/storage broker broker/config broker/keys",
     "actors/node": f"include actors/life actors/storage store/etcd store/home store/fs {BROKER} broker/link broker/text",
     "cli/libdrax": "include broker broker/keys broker/pack broker/text",
     "cli/drax-cli": "include broker/text cli/drax-cli/text",

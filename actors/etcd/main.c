@@ -13,8 +13,6 @@
 #include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "broker/keys/local.h"
-#include "store/home/claim.h"
-#include "store/home/survey.h"
 
 static const char help[] =
     "drax-etcd is the gateway of a Drax node that serves the etcd v3 API, over gRPC and JSON.\n"
@@ -32,25 +30,17 @@ static int certificates_verify(const settings_t *settings, const log_t *log) {
     return code;
 }
 
-/* The service may start before all actors. */
-static bool home_provide(const char *home, const log_t *log) {
-    char detail[LIMIT_LOG_LINE_BYTES];
-    const home_survey_t survey = home_survey(home);
-    int rc = home_survey_check(&survey, home, detail, sizeof detail);
-    if (rc == 0)
-        rc = home_make(home, detail, sizeof detail);
-    return process_refusal(rc, detail, log) == 0;
-}
-
-/* Returns 0 or an exit code, so that a rolling restart stops at a mistake. A broken certificate is
- * passed on too, because the port must then be closed. */
-static int tls_pass(const settings_t *settings, const log_t *log) {
-    if ((!settings->etcd_cert[0] || home_provide(settings->home, log)) &&
-        service_tls_save(settings))
-        return certificates_verify(settings, log);
-    log_error(log, "cannot write " SERVICE_TLS_FILE " in the data directory, so the etcd port may "
-                   "have no TLS: give the gateway the TLS settings, and remove this service");
-    return EXIT_CANTCREAT;
+/* Returns whether that has failed, which is logged unless it had `failed` before. Exiting would not
+ * close the port, and the gateway may have the settings itself. */
+static bool tls_pass(const settings_t *settings, bool failed, const log_t *log) {
+    if (service_tls_save(settings))
+        return false;
+    if (!failed)
+        log_error(log,
+                  "cannot write %s in the data directory, so the etcd port may have no TLS: "
+                  "give the gateway the TLS settings, and remove this service",
+                  SERVICE_TLS_FILE);
+    return true;
 }
 
 /* Up to 0.5.0, drax-etcd was a process beside the gateway. An operator's supervisor may still start
@@ -69,14 +59,16 @@ static int placeholder_run(settings_t *settings, const log_t *log) {
                       "If it has all --etcd settings, this service can be removed");
     if (old_supervisor || signals.fd < 0)
         return EXIT_SOFTWARE;
-    int code = tls_pass(settings, log);
+    /* A broken certificate is passed on too, because the port must then be closed. */
+    bool failed = tls_pass(settings, false, log);
+    int code = certificates_verify(settings, log); /* so that a rolling restart stops here */
     if (code)
         return code;
     process_ready_fd(settings);
     notify_state(&notify, "READY=1");
     uint64_t wait_ms = watchdog.interval_ms ? watchdog.interval_ms : UINT64_MAX;
     do {
-        (void) service_tls_save(settings); /* the data directory may have been emptied */
+        failed = tls_pass(settings, failed, log); /* the data directory may be new, or emptied */
         notify_turn(&notify);
         watchdog_turn(&watchdog, &notify, clock_now_ms());
     } while (poll(&signals, 1, (int) MIN_OF(wait_ms, SUPERVISOR_WAIT_MS)) <= 0);

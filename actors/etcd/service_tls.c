@@ -33,7 +33,7 @@ static int record_load(record_t *out, const char *path) {
     FILE *file = fopen(path, "re");
     if (!file)
         return errno == ENOENT ? DRAX_ENOTFOUND : DRAX_EIO;
-    bool valid = fread(out, sizeof *out, 1, file) == 1 && out->cert[0] && out->key[0];
+    bool valid = fread(out, sizeof *out, 1, file) == 1 && out->cert[0] == '/' && out->key[0] == '/';
     (void) fclose(file);
     return valid ? 0 : DRAX_EIO;
 }
@@ -41,16 +41,20 @@ static int record_load(record_t *out, const char *path) {
 bool service_tls_save(const settings_t *settings) {
     char path[LIMIT_PATH_BYTES + sizeof SERVICE_TLS_FILE];
     (void) snprintf(path, sizeof path, "%s/" SERVICE_TLS_FILE, settings->home);
+    record_t wanted = record_of(settings), saved;
+    int rc = record_load(&saved, path);
     if (!settings->etcd_cert[0]) {
-        (void) unlink(path); /* if that fails, the port merely keeps TLS */
+        if (rc == 0)
+            (void) unlink(path); /* if that fails, the port merely keeps TLS */
         return true;
     }
-    record_t wanted = record_of(settings), saved;
-    if (record_load(&saved, path) == 0 && memcmp(&saved, &wanted, sizeof saved) == 0)
+    if (rc == DRAX_EIO)
+        return false; /* it may not be Drax's */
+    if (rc == 0 && memcmp(&saved, &wanted, sizeof saved) == 0)
         return true;
     outfile_t out;
     if (!outfile_open(&out, path, OUTFILE_PUBLIC))
-        return false;
+        return errno == ENOENT;
     (void) fwrite(&wanted, sizeof wanted, 1, out.file); /* the commit reports a failure */
     return outfile_commit(&out);
 }

@@ -154,21 +154,31 @@ class OwnSupervisor(EtcdTestCase):
             self.tls_check(node, gateway, openings=1)
             self.stop(gateway)
 
+        intact = record.read_bytes()
         record.write_text("damaged")
         gateway = self.service(plain, node.env)
         gateway.line_wait(lambda line: "the etcd port stays closed" in line, 60)
         node.tls = False
         self.assertRaises(ConnectionRefusedError, read, node, "k")
+        record.write_bytes(intact)
+        self.stop(gateway)
         self.service([DRAX_ETCD, *node.argv()[1:]], {})  # the operator gives up TLS
+        wait_until(lambda: not record.exists(), 30, "the service removes its settings")
+        gateway = self.service(plain, node.env)
         gateway.line_wait(lambda line: "serving the etcd API" in line, 60)
         put_until_done(node, "k", "v", 60)
         self.assertEqual(read(node, "k"), b"v")
         self.stop(gateway)
 
-    def test_the_service_for_drax_etcd_fails_if_it_cannot_pass_its_settings_on(self) -> None:
+    def test_the_service_for_drax_etcd_says_if_it_cannot_pass_its_settings_on(self) -> None:
         node = self.etcd_node(start=False, tls=True)
-        os.makedirs(f"{node.home}/run/etcd.tls")
-        self.assertEqual(self.service([DRAX_ETCD, *node.argv()[1:]], {}).wait(60), 73)
+        foreign = Path(node.home, "run/etcd.tls")
+        foreign.parent.mkdir(parents=True)
+        foreign.write_text("the user's")
+        service = self.service([DRAX_ETCD, *node.argv()[1:]], {})
+        service.line_wait(lambda line: "may have no TLS" in line, 60)
+        self.stop(service)
+        self.assertEqual(foreign.read_text(), "the user's")
 
     def test_the_service_for_drax_etcd_fails_on_a_broken_certificate(self) -> None:
         node = self.etcd_node(start=False, tls=True)
