@@ -286,7 +286,7 @@ DRAX_API int drax_get(drax_t *self, const void *key, size_t key_size, const drax
 #define DRAX_WOULD_WAIT 1
 
 /* As drax_get, for a caller that must not block, such as an event loop. Unless the answer is there
- * at once, it sends nothing and returns DRAX_WOULD_WAIT. Only an embedded node answers at once. */
+ * at once, it sends no get and returns DRAX_WOULD_WAIT. Only an embedded node answers at once. */
 DRAX_API int drax_get_try(drax_t *self, const void *key, size_t key_size,
                           const drax_options_t *options, drax_result_t **out);
 

@@ -9,11 +9,14 @@
 #define KEPT_BYTES (64u << 10)
 
 void direct_open(direct_t *self, stats_t *stats) {
-    *self = (direct_t){.lock = PTHREAD_MUTEX_INITIALIZER, .metrics = &stats->gateway.direct_gets};
+    *self = (direct_t){.queue = PTHREAD_MUTEX_INITIALIZER,
+                       .lock = PTHREAD_MUTEX_INITIALIZER,
+                       .metrics = &stats->gateway.direct_gets};
 }
 
 void direct_close(direct_t *self) {
     (void) pthread_mutex_destroy(&self->lock);
+    (void) pthread_mutex_destroy(&self->queue);
     buffer_free(&self->response);
 }
 
@@ -72,10 +75,12 @@ static bool locked_get(direct_t *self, slice_t request, zmq_msg_t *response) {
 bool direct_get(direct_t *self, slice_t request, zmq_msg_t *response) {
     if (!self->storage) /* invariant 3 */
         return false;
+    pthread_mutex_lock(&self->queue);
     pthread_mutex_lock(&self->lock);
     bool answered = locked_get(self, request, response);
     if (self->response.capacity > KEPT_BYTES)
         buffer_free(&self->response);
     pthread_mutex_unlock(&self->lock);
+    pthread_mutex_unlock(&self->queue);
     return answered;
 }

@@ -24,7 +24,8 @@
 typedef struct direct {
     storage_actor_t *_Atomic storage; /* NULL unless it waits */
     _Atomic gateway_gets_t allowed;   /* as of the gateway's last turn */
-    pthread_mutex_t lock;             /* for the use of `storage`, and for the fields below */
+    pthread_mutex_t queue; /* callers wait here, so that only one of them is ahead of storage */
+    pthread_mutex_t lock;  /* for the use of `storage`, and for the fields below */
     stats_method_t *metrics;
     buffer_t response;
 } direct_t;

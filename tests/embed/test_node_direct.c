@@ -125,6 +125,13 @@ static void writes_make(node_folder_t *folder, drax_t *store, unsigned count) {
     }
 }
 
+/* Waits until a reader has made another direct get. */
+static void direct_get_wait(drax_node_t *node) {
+    const uint64_t before = direct_gets(node), until_ms = clock_ms() + NODE_WAIT_MS;
+    while (direct_gets(node) == before)
+        assert_true(clock_ms() < until_ms);
+}
+
 static void readers_beside_writes_a_join_and_a_stop(void **state) {
     node_folder_t *folder = *state;
     char addr[32];
@@ -136,14 +143,13 @@ static void readers_beside_writes_a_join_and_a_stop(void **state) {
     for (size_t i = 0; i < READERS; i++) /* one shares the writer's client */
         assert_int_equal(pthread_create(&readers[i], NULL, reader_run, stores[i > 0]), 0);
     writes_make(folder, stores[0], 200);
-    assert_true(direct_gets(nodes[0]) > 0);
+    direct_get_wait(nodes[0]);
 
     options[1] = node_options(folder, "b", addr, NULL);
     nodes[1] = node_up(folder, options[1]);
     stores[2] = node_store(nodes[1]);
-    const uint64_t before = direct_gets(nodes[0]);
     writes_make(folder, stores[2], 100);
-    assert_true(direct_gets(nodes[0]) > before); /* the stale ones */
+    direct_get_wait(nodes[0]); /* a stale one */
 
     stopping = true;
     for (size_t i = 0; i < 2; i++) {

@@ -16,7 +16,7 @@ TABLE = Path(__file__).resolve().parents[2] / "store/home/files.c"
 ROWS = [name.replace("*", "7") for name in re.findall(r'\{"(.*)", SET_ASIDE_', TABLE.read_text())]
 NAMES = [*ROWS, "identity.tmp", "member.tmp", "run/raft.ipc", "run/storage.lock", "run/app.pid",
          "journal/spare", "journal/notes.tmp", "state/00000001/notes", "state/20260101/1.log",
-         "drax-takeover", "before-drax-1", "old-1", "lost+found", "cities.csv"]
+         "drax-takeover", "before-drax-1", "old-1", "lost+found", "cities.csv", "run/notice"]
 TYPES = ["file", "folder", "link to a file", "link to a folder", "dangling link", "pipe"]
 SERVICE_UID = 61001
 

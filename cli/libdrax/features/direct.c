@@ -23,31 +23,34 @@ static bool node_ask(drax_t *self, slice_t key, const drax_options_t *options, a
     return answered && answer_decode(out, &response) == ANSWER_OK;
 }
 
-/* Unless a thread drives the client, it is the calls that renew leases and send what was submitted. */
-static void upkeep(drax_t *self) {
-    if (!self->driven && (self->unsent || clock_now_ms() != self->turned_ms))
+/* Returns whether the node may be asked. That happens without the client's lock, because busy
+ * readers would keep the lock from the client's other calls. */
+static bool client_prepare(drax_t *self) {
+    client_enter(self); /* which clears `direct` in a forked child */
+    bool usable = self->direct && !self->interrupted && client_refusal(self) == 0;
+    /* Unless a thread drives the client, the calls renew leases and send what was submitted. */
+    if (usable && !self->driven && (self->unsent || clock_now_ms() != self->turned_ms))
         client_flush(self);
+    client_exit(self);
+    return usable;
 }
 
 int drax_get_try(drax_t *self, const void *key, size_t key_size, const drax_options_t *options,
                  drax_result_t **out) {
     if (out)
         *out = NULL;
-    if (!self->direct)
-        return DRAX_WOULD_WAIT;
     answer_t answer;
-    client_enter(self); /* which clears `direct` in a forked child */
-    bool usable = self->direct && !self->interrupted && client_refusal(self) == 0;
-    if (!usable || !node_ask(self, (slice_t){key, key_size}, options, &answer)) {
-        client_exit(self);
+    if (!self->direct || !client_prepare(self) ||
+        !node_ask(self, (slice_t){key, key_size}, options, &answer))
         return DRAX_WOULD_WAIT;
+    if (answer.error) {
+        client_enter(self);
+        (void) detail_set(self, answer.error, answer.detail);
+        client_exit(self);
     }
-    upkeep(self);
-    int error = detail_set(self, answer.error, answer.detail);
-    client_exit(self);
     if (out)
         *out = answer.result;
     else
         drax_result_destroy(&answer.result);
-    return error;
+    return answer.error;
 }

@@ -134,6 +134,7 @@ static void a_restart_waits_for_the_rest_of_the_log(void **state) {
     command_comes(f, PUT, false);
     restart(f);
     open_now(f);
+    commit_comes(f, f->last - 1);
     turn(f);
     assert_int_equal(storage_applied(f->storage), f->last - 1);
     assert_false(answers(f, STALE));
