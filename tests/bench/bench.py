@@ -8,6 +8,7 @@ A suite is a selection of the rows in tests/bench/rows.py:
                /dev/fuse and Linux 5.19
   storage      deleted keys, long reads and mass expiry; above --scale 1, Drax runs alone
   embedded     the memory and disk space of an embedded node; needs root
+  calls        the calls of an embedded node in C, Python and Go, beside SQLite and dqlite
   published    all rows of docs/PERFORMANCE.md; needs root
   soak         two hours of mixed load: do latency, memory and disk space level off?
   guard        instructions, system calls and syncs per request, beside the recorded counts
@@ -45,6 +46,7 @@ from results import TOP, Record, Results
 from row import Plan, Row, is_duration, scaled
 from sections import PUBLISHED
 from store import Trial
+from workloads import calls
 
 SUITES = rows.SUITES | {"published": [rows.ROWS[name] for name in PUBLISHED]}
 # flag: the row that it resizes, the part of the plan, and the flag's unit
@@ -150,6 +152,8 @@ def contenders_of(row: Row, options: Namespace) -> dict[str, Contender]:
     found = {"drax": Contender(plan)}
     if row.base:
         found["base"] = Contender(plan | scaled(row.base, options.scale))
+    if row.rival and "nothing" not in options.beside:
+        found[row.rival] = Contender(plan | {"store": row.rival})
     too_large = options.suite == "storage" and options.scale > 1  # etcd's time grows quadratically
     if row.etcd and "etcd" in options.beside and not too_large:
         found["etcd"] = Contender(plan, options.etcd or etcd_unpacked())
@@ -191,6 +195,8 @@ def row_run(row: Row, contenders: dict[str, Contender], options: Namespace) -> R
         version = load.program([contenders["etcd"].program, "--version"])[0].decode().split()[2]
     origin = {"commit": results.commit(), "machine": results.machine(), "etcd": version,
               "plan": contenders["drax"].plan}
+    if row.rival in contenders:
+        origin["rival"] = f"{row.rival} {calls.version(row.rival)}"
     record = results.read(options.results).get(key, {}) if options.resume else {}
     if record and (record | origin != record or record["figures"].keys() != contenders.keys()):
         raise RuntimeError("its saved rounds have another commit or setup; run it without --resume")

@@ -16,6 +16,7 @@ from rows import ROWS
 from sections import HEADLINES, PUBLISHED, SECTIONS
 
 PAGE, README = TOP / "docs/PERFORMANCE.md", TOP / "README.md"
+COMPARED = ("base", "recorded", "etcd", "SQLite", "dqlite")  # a ratio is to the first in a row
 TOLERATED = 0.03  # when two builds are compared
 THOUSANDS = {"us": (1000, "ms"), "/s": (10_000, "k/s")}  # the larger unit, and where it begins
 
@@ -35,7 +36,7 @@ class Entry(NamedTuple):
     @property
     def other(self) -> float | None:
         """The median that Drax is compared with."""
-        names = [name for name in ("base", "recorded", "etcd") if name in self.stores]
+        names = [name for name in COMPARED if name in self.stores]
         return self.stores[names[0]][1] if names else None
 
     def loss(self) -> float:
@@ -126,7 +127,8 @@ def caption(results: Results) -> str:
     origins, remarks = defaultdict(list), []
     for name, record in results.items():
         rounds = "one round" if record["rounds"] == 1 else f"{record['rounds']} rounds"
-        against = f"against etcd {record['etcd']}" if record["etcd"] else ""
+        other = f"etcd {record['etcd']}" if record["etcd"] else record.get("rival")
+        against = f"against {other}" if other else ""
         where = f"on {record['date']} on {record['machine']}"
         origins[f"in {rounds} with Drax commit {record['commit']} {against} {where}."].append(name)
         remarks.append(record.get("note", ""))
@@ -157,11 +159,12 @@ def page(results: Results) -> str:
     for section in SECTIONS:
         if own := chosen(results, section.rows):
             text = paragraph(section.text.format(**next(iter(own.values()))["plan"]))
-            parts += [f"## {section.heading}", text, table(entries(own), RATIO), caption(own)]
+            heading = f"{'#' * section.level} {section.heading}"
+            parts += [heading, text, table(entries(own), RATIO), caption(own)]
     if slower := losses(results):
         text = "These are all the rows above in which etcd does better than Drax's defaults."
         parts += ["## Where Drax is slower", text, table(slower, RATIO)]
-    return replaced(PAGE.read_text(encoding="utf-8"), r"^## .*?(?=^## Method)", parts)
+    return replaced(PAGE.read_text(encoding="utf-8"), r"^##+ .*?(?=^## Method)", parts)
 
 
 def readme(results: Results) -> str:

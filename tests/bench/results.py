@@ -3,6 +3,7 @@
 A file maps the name of a row to a record:
 
     commit, date, machine, etcd    where the figures come from; `etcd` is a version or ""
+    rival                          optional: the name and version of an embedded database
     plan, rounds                   the arguments of the row's function, and how often it ran
     figures                        {store: {figure: [least, median, most]}}
     failed                         {store: the number of requests that failed}

@@ -53,6 +53,7 @@ class Row(NamedTuple):
     etcd: bool = True  # whether it also runs on etcd
     threads: bool = False  # whether Drax with `--actors threads` is compared with etcd too
     base: Plan | None = None  # if set, it also runs on Drax with these changes, for comparison
+    rival: str = ""  # if set, it also runs on this embedded database, which it gets as `store`
     rounds: int = 3
     limit_s: int = 900  # for one round on one store, in addition to the durations in the plan
 

@@ -8,7 +8,7 @@ from typing import Any
 import guard
 from harness import ACTORS
 from row import Line, Plan, Row
-from workloads import apiserver, conditions, footprint, kubernetes, native, soak, storage
+from workloads import apiserver, calls, conditions, footprint, kubernetes, native, soak, storage
 
 KEYS = 100_000
 TIMED: Plan = {"seconds": 5}
@@ -42,6 +42,12 @@ def line_row(name: str, rtt_ms: int, mbit: int) -> Row:
     return Row(name, native.line, {"rtt_ms": rtt_ms, "mbit": mbit, "count": 1000, **TIMED}, [
         Line(f"{work}_rate", f"{rtt_ms} ms, {mbit:,} Mbit/s: native {title}", 0.97)
         for work, title in works.items()])
+
+
+def calls_row(name: str, language: str, works: str, lines: list[Line], **more: Any) -> Row:
+    plan = {"language": language, "works": works.split(), "count": 1000, "seconds": 1, **more}
+    rival = "dqlite" if language == "Go" else "SQLite"
+    return Row(name, calls.timed, plan, lines, etcd=False, rival=rival)
 
 
 KUBERNETES = [
@@ -213,6 +219,32 @@ STORAGE = [
     ], etcd=False, rounds=1),
 ]
 
+# A put must be no slower than in 0.6.0. Its must is that release's ratio, which varies by machine.
+CALLS = [
+    calls_row("calls_c", "C", "get list put", [
+        Line("get_p50_us", "C: linearizable get, p50", 1, 0.3),
+        Line("list_p50_us", "C: list of {count:,} keys, p50", 4, 1),
+        Line("put_p50_us", "C: put, p50", 3.2, 1.2)]),
+    calls_row("calls_cluster", "C", "sget", [
+        Line("sget_p50_us", "C, three nodes: stale get, p50", 1, 0.3)], nodes=3),
+    calls_row("calls_readers", "C", "readers", [
+        Line("readers_rate", "C, eight readers beside a writer: linearizable gets"),
+        Line("writer_p50_us", "C, eight readers beside a writer: put, p50"),
+        Line("writer_p99_us", "C, eight readers beside a writer: put, p99")], seconds=2),
+    calls_row("calls_million", "C", "get", [
+        Line("get_p50_us", "C, {count:,} keys: linearizable get, p50"),
+        Line("get_p99_us", "C, {count:,} keys: linearizable get, p99"),
+    ], count=1_000_000, seconds=2),
+    calls_row("calls_python", "Python", "get list put", [
+        Line("get_p50_us", "Python: linearizable get, p50", 5, 1),
+        Line("list_p50_us", "Python: list of {count:,} keys, p50", 10, 2),
+        Line("put_p50_us", "Python: put, p50", 5.9, 1.5)]),
+    calls_row("calls_go", "Go", "sget list put", [
+        Line("sget_p50_us", "Go: stale get, p50", 0.5, 0.1),
+        Line("list_p50_us", "Go: list of {count:,} keys, p50", 1, 0.3),
+        Line("put_p50_us", "Go: put, p50", 0.9, 0.4)]),
+]
+
 EMBEDDED_FIGURES = {"memory": "memory", "state": "data on disk", "journal": "Raft log",
                     "reserve": "reserve"}
 EMBEDDED_DATA = {"one": "one key", "few": "{few:,} keys", "many": "{count:,} keys",
@@ -241,9 +273,9 @@ SINGLE = [
         etcd=False, rounds=1, limit_s=3600),
 ]
 
-ROWS = {row.name: row for row in KUBERNETES + CONDITIONS + NATIVE + LONG + STORAGE + SINGLE}
+ROWS = {row.name: row for row in KUBERNETES + CONDITIONS + NATIVE + LONG + STORAGE + CALLS + SINGLE}
 ALIASES = {"kubernetes": "apiserver"}
-OWN_BUILD_ONLY = ("embedded", "guard")
+OWN_BUILD_ONLY = ("embedded", "guard", *(row.name for row in CALLS))
 
 # What the suite `tenfold` changes in a row's plan. A node accepts at most 65,536 watches.
 MORE_KEYS: Plan = {"keys": 10 * KEYS}
@@ -261,6 +293,7 @@ SUITES = {
     "kubernetes": KUBERNETES,
     "conditions": CONDITIONS,
     "storage": STORAGE,
+    "calls": CALLS,
     "tenfold": [ROWS[name] for name in TENFOLD],
     **{row.name: [row] for row in SINGLE},
 }

@@ -10,6 +10,7 @@ class Section(NamedTuple):
     heading: str
     rows: list[str]
     text: str  # may name parts of the plan of the first row
+    level: int = 2  # of the heading
 
 
 SECTIONS = [
@@ -60,6 +61,20 @@ SECTIONS = [
         The limit is that of a control group. The node's disk space is the sum of three parts: its
         data, its Raft log with the history for watches and the prepared segments, and the reserve,
         a file without data that it releases when the disk is full."""),
+    Section("Calls in C and Python, beside SQLite",
+            ["calls_c", "calls_cluster", "calls_readers", "calls_million", "calls_python"], """
+        Unless a row says otherwise, a program embeds one node with {count:,} values of 256 random
+        bytes, which it has flushed and read once. One thread then makes one call at a time, for
+        random keys. These gets are [direct](reference/EMBEDDED-NODES.md#direct-gets), but among a
+        million keys, most gets miss the node's cache and read its files from the page cache. Three
+        nodes share one process, and the caller uses the leader. The eight readers and the writer
+        are threads that never pause, each with its own client or connection. SQLite is never
+        replicated. It has a table `WITHOUT ROWID`, prepared statements and its default cache, and
+        runs in WAL mode with `synchronous=FULL`, so both stores sync every put.""", level=3),
+    Section("Calls in Go, beside dqlite", ["calls_go"], """
+        The method is the same, and each store has one node. dqlite is called through
+        `database/sql` and a Unix socket, with prepared statements. Its reads ask no other node, so
+        they are compared with stale gets.""", level=3),
 ]
 PUBLISHED = [name for section in SECTIONS for name in section.rows]
 

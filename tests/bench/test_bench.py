@@ -91,6 +91,7 @@ class Publishing(Copy):
         self.commit = self.enterContext(patch("results.commit", return_value="abc"))
         self.enterContext(patch("tools.program"))
         self.enterContext(patch("hardware.network_enter"))
+        self.enterContext(patch("workloads.calls.version", return_value="1.2"))
 
     def measure(self, words: str, *trials: Any, failed: int = 0) -> int:
         """Each of `trials` is an exception, or the value of all figures of a trial."""
@@ -145,6 +146,17 @@ class Publishing(Copy):
         self.assertIn("p50 | 8.00 us | 4.00 us | 1.00 us | 2.00x | 0.25x |", figures)
         self.assertIn("p50 | 8.00 us | 4.00 us | 2.00x |", losses)
 
+    def test_calls_are_published_beside_the_figures_of_another_machine(self) -> None:
+        with patch("results.machine", return_value="another machine"):
+            self.measure("--rows pods,embedded --rounds 1 --write", 1, 4, 1)
+        before, readme = self.page().split("## Method")[0], report.README.read_bytes()
+        self.assertEqual(self.measure("calls --rounds 1 --write", *[8, 4] * 6), 0)
+        self.assertIn(before + "### Calls in C", self.page())
+        self.assertEqual(report.README.read_bytes(), readme)
+        for language, rival in (("C", "SQLite"), ("Go", "dqlite")):
+            self.assertIn(f"{language}: put, p50 | 8.00 us | 4.00 us | 2.00x |", self.page())
+            self.assertIn(f"commit abc against {rival} 1.2 on", self.page())
+
     def test_the_readme_has_eight_rows_with_the_worst_loss(self) -> None:
         self.measure("published --rounds 1 --write", *[1] * 3 * len(PUBLISHED))
         self.measure("--rows volume,stall --rounds 1 --write", 3, 1, 2, 1)
@@ -170,6 +182,9 @@ class Trials(Copy):
         with patch.dict(ROWS["soak"].plan, rate=100):
             self.rows_try("soak --minutes 2")
 
+    def test_calls_in_c(self) -> None:
+        self.rows_try("--rows calls_c,calls_readers --seconds 4")
+
 
 class Rows(Copy):
     """Needs a process of its own, because it enters a network namespace."""
@@ -179,6 +194,7 @@ class Rows(Copy):
         if SANITIZED:  # the sanitizer's own memory would exceed the limit
             self.enterContext(patch("workloads.footprint.memory_limited", return_value=[]))
         self.rows_try("conditions")
+        self.rows_try("calls")
         self.rows_try("--steady 100 --rows pods,requests,one_node,one_cpu,idle,embedded,get1m,api,"
                       "secure,watch,failover,freeze,watches,five,tree,steady,line10,catch_up,"
                       "million")

@@ -13,5 +13,6 @@ if gofmt -l "$@" | grep .; then
     exit 1
 fi
 export GOGC=400 # the compiler needs a quarter less time
+export CGO_LDFLAGS_ALLOW=-Wl,-z,now # go-dqlite has this flag
 GO111MODULE=off GOPATH=$folder:/usr/share/gocode GOCACHE=$folder/cache PKG_CONFIG=true \
     CGO_CFLAGS="'-I$PWD/include'" CGO_LDFLAGS=-Wl,--unresolved-symbols=ignore-all go vet drax/...
