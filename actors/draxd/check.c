@@ -136,7 +136,7 @@ static bool can_listen(const check_t *self, const char *flag, const char *addres
     return !why;
 }
 
-/* For `addr` or `raft_addr`. ZeroMQ binds the names of interfaces too, so a name need not resolve. */
+/* For `addr` or `raft_addr`. ZeroMQ also binds interfaces by name, so a name need not resolve. */
 static bool can_bind(const check_t *self, const char *address) {
     errno = 0;
     const char *why = settings_portless(self->settings) ? NULL : address_probe(address);

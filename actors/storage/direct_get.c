@@ -1,4 +1,4 @@
-/* direct_get.c: decides whether storage can answer a get between two turns (actors/life/direct.h). */
+/* direct_get.c: answers a get between two turns, if that is safe (actors/life/direct.h). */
 #include "actors/storage/internal.h"
 
 /* A sole member commits nothing, not even a second member, before it is in this journal. A learner

@@ -1,8 +1,8 @@
 /* contents.h: operations on all the files that a node keeps in its data directory.
  *
  * The directory itself is never renamed or changed, because it is often a mount point. Entries that
- * are not the node's are left alone, even if they have one of its names (entries.h). The caller holds
- * the locks of `home` (claim.h). On failure, `detail` gets a message unless it already has one.
+ * are not the node's are left alone, even if they have one of its names (entries.h). The caller
+ * holds the locks of `home` (claim.h). On failure, `detail` gets a message unless it has one.
  */
 #ifndef DRAX_STORE_HOME_CONTENTS_H
 #define DRAX_STORE_HOME_CONTENTS_H

@@ -38,7 +38,7 @@ start_facts_t start_facts(const settings_t *settings) {
 
 /* ---- checks ---- */
 
-/* As realpath, for an absolute path whose last folders may not exist yet. `out` ends with a slash. */
+/* As realpath, for an absolute path whose last folders may be missing. `out` ends with a slash. */
 static void folder_resolve(const char *path, char out[FOLDER_BYTES]) {
     char copy[FOLDER_BYTES], real[PATH_MAX], *rest = copy;
     snprintf(copy, sizeof copy, "%s", path);

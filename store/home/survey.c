@@ -13,7 +13,7 @@
 #include "store/home/home.h"
 #include "store/home/keyed.h"
 
-/* One start writes the identity at most three times: without an id, with one, and with a cluster. */
+/* A start writes the identity up to three times: without an id, with one, and with a cluster. */
 #define LOOKS_MAX 4u
 
 #define RESCUE_ADVICE                                                                              \

@@ -27,8 +27,9 @@ class FirstStart(DraxTestCase):
     def interrupt(self, node: Node, call: str, number: int) -> bool:
         """Kills storage at this call. Returns False if the node has its cluster by then."""
         strace = ["strace", "-o/dev/null", f"--inject={call}:signal=KILL:when={number}"]
+        prefixes: dict[str, list[str]] = {"storage": strace, "raft": [], "gateway": []}
         actors = [Process([*prefix, FIRST, *node.argv(actor)[1:]], node.env, node.log)
-                  for prefix, actor in ((strace, "storage"), ([], "raft"), ([], "gateway"))]
+                  for actor, prefix in prefixes.items()]
         try:
             wait_until(lambda: actors[0].eof or has_cluster(node), PATIENCE_S, "the call")
         finally:

@@ -11,6 +11,7 @@ import subprocess
 import zlib
 from collections.abc import Callable
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any, NamedTuple
 
 import embedded_host
@@ -70,8 +71,6 @@ def fingerprints(top: Path) -> dict[str, tuple[Any, ...]]:
 class Starts(DraxTestCase):
     """All commands use the directory `home`, and the same ports."""
 
-    tls = False  # with `etcd`, this is all that etcd_harness.call needs of a node
-
     def setUp(self) -> None:
         super().setUp()
         self.top = Path(self.directory())
@@ -81,6 +80,7 @@ class Starts(DraxTestCase):
         [first] = ports_find(1, adjacent=4)
         self.etcd, self.addr, self.raft_addr, self.absent = (
             f"127.0.0.1:{first + offset}" for offset in range(4))
+        self.port: Any = SimpleNamespace(etcd=self.etcd, tls=False)  # as a node, for `call`
         self.commands = self.native_commands() | self.etcd_commands()
         self.reset("plain")  # which also saves the snapshot
 
@@ -148,7 +148,7 @@ class Starts(DraxTestCase):
     def served(self) -> str:
         """What a client without a login finds, and whether Raft's port is open."""
         try:
-            found = "the key" if "kvs" in call(self, "kv/range", key=b64("k")) else "nothing"
+            found = "the key" if "kvs" in call(self.port, "kv/range", key=b64("k")) else "nothing"
         except EtcdError as error:
             self.assertIn("user name is empty", str(error))
             found = "logins"
@@ -158,7 +158,7 @@ class Starts(DraxTestCase):
 
     def fill(self) -> str:
         if "logins" not in self.served():
-            call(self, "kv/put", key=b64("k"), value=b64("v"))
+            call(self.port, "kv/put", key=b64("k"), value=b64("v"))
         if not (self.top / "saved").exists():
             subprocess.run([CLI, "--endpoints", self.addr, "snapshot", "save", self.top / "saved"],
                            stdout=subprocess.DEVNULL, check=True, timeout=PATIENCE_S)

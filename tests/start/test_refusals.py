@@ -3,7 +3,6 @@
 import os
 import re
 import socket
-from pathlib import Path
 
 import kernel
 from etcd_harness import b64, call
@@ -27,7 +26,7 @@ class Refusals(Starts):
 
     def puts(self, mebibytes: int = 1) -> str:
         for number in range(mebibytes):
-            call(self, "kv/put", key=b64(f"k{number}"), value=b64(os.urandom(MIB)))
+            call(self.port, "kv/put", key=b64(f"k{number}"), value=b64(os.urandom(MIB)))
         return " and writes"
 
     def test_a_port_is_taken(self) -> None:
@@ -57,9 +56,9 @@ class Refusals(Starts):
 
     def test_a_takeover_needs_to_write_to_the_lock_and_to_run(self) -> None:
         self.commands["etcd"][:0] = ["setpriv", "--bounding-set=-dac_override", "--inh-caps=-all"]
-        for name, create in ("lock", Path.touch), ("run", Path.mkdir):
+        for name, create in ("lock", "touch"), ("run", "mkdir"):
             self.reset("etcd's")
-            create(self.home / name, 0o555)
+            getattr(self.home / name, create)(0o555)
             self.refused(73, f"{name}: Permission denied", "etcd")
 
     def test_the_secret_file_keeps_its_mode(self) -> None:
