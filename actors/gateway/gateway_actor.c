@@ -451,7 +451,7 @@ gateway_facts_t gateway_actor_facts(const gateway_actor_t *self) {
     };
 }
 
-gateway_gets_t gateway_actor_gets(const gateway_actor_t *self) {
+static gateway_gets_t gets_allowed(const gateway_actor_t *self) {
     const message_raft_status_t *raft = &self->node.raft;
     if (self->node.stopping)
         return GATEWAY_GETS_NONE;
@@ -459,6 +459,10 @@ gateway_gets_t gateway_actor_gets(const gateway_actor_t *self) {
     if (!raft->leader || raft->role != RAFT_LEADER)
         return GATEWAY_GETS_STALE;
     return probe_refuses(&self->node.probe) ? GATEWAY_GETS_STALE : GATEWAY_GETS_ALL;
+}
+
+gateway_bypass_t gateway_actor_bypass(const gateway_actor_t *self) {
+    return (gateway_bypass_t){.gets = gets_allowed(self), .revision = self->node.revision};
 }
 
 uint64_t gateway_actor_user(gateway_actor_t *self, const sender_t *sender) {

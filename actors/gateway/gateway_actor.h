@@ -105,7 +105,13 @@ gateway_facts_t gateway_actor_facts(const gateway_actor_t *self);
 /* Which gets may bypass the gateway (actors/life/direct.h), because it and raft would let them
  * through at once. */
 typedef enum { GATEWAY_GETS_NONE, GATEWAY_GETS_STALE, GATEWAY_GETS_ALL } gateway_gets_t;
-gateway_gets_t gateway_actor_gets(const gateway_actor_t *self);
+
+typedef struct gateway_bypass {
+    gateway_gets_t gets;
+    uint64_t revision; /* a get must show no later one, or a `status` after it would go back */
+} gateway_bypass_t;
+
+gateway_bypass_t gateway_actor_bypass(const gateway_actor_t *self);
 
 extern const actor_ops_t gateway_actor_ops;
 

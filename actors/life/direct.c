@@ -30,8 +30,9 @@ void direct_reclaim(direct_t *self) {
     pthread_mutex_unlock(&self->lock);
 }
 
-void direct_allow(direct_t *self, gateway_gets_t allowed) {
-    self->allowed = allowed;
+void direct_allow(direct_t *self, gateway_bypass_t allowed) {
+    self->gets = allowed.gets;
+    self->revision = allowed.revision;
 }
 
 /* Whether every gateway would pass the request on, whatever its limit and its cluster version. */
@@ -42,17 +43,17 @@ static bool plain_get_decode(slice_t bytes, request_t *out) {
     return out->method == METHOD_GET && !out->full && !out->revision && !out->as.size;
 }
 
-slice_t direct_answer(storage_actor_t *storage, gateway_gets_t allowed, slice_t request,
+slice_t direct_answer(storage_actor_t *storage, gateway_bypass_t allowed, slice_t request,
                       uint64_t now_ms, buffer_t *out) {
     const slice_t none = {NULL, 0};
     request_t get;
-    if (allowed == GATEWAY_GETS_NONE || !plain_get_decode(request, &get))
+    if (allowed.gets == GATEWAY_GETS_NONE || !plain_get_decode(request, &get))
         return none;
-    if (!get.stale && allowed != GATEWAY_GETS_ALL)
+    if (!get.stale && allowed.gets != GATEWAY_GETS_ALL)
         return none;
     rpc_response(out, get.msgid, none);
     const size_t head = out->size;
-    if (!storage_actor_get(storage, &get, now_ms, out))
+    if (!storage_actor_get(storage, &get, allowed.revision, now_ms, out))
         return none;
     return (slice_t){out->data + head, out->size - head};
 }
@@ -64,7 +65,8 @@ static bool locked_get(direct_t *self, slice_t request, zmq_msg_t *response) {
     const uint64_t began_us = clock_now_us(); /* only now is it later than storage's last turn */
     buffer_t *out = &self->response;
     buffer_reset(out);
-    const slice_t outcome = direct_answer(storage, self->allowed, request, began_us / 1000, out);
+    const gateway_bypass_t allowed = {self->gets, self->revision};
+    const slice_t outcome = direct_answer(storage, allowed, request, began_us / 1000, out);
     if (!outcome.size || zmq_msg_init_size(response, out->size) != 0)
         return false;
     memcpy(zmq_msg_data(response), out->data, out->size);

@@ -23,7 +23,9 @@
 /* It must outlast the node's actors and clients. */
 typedef struct direct {
     storage_actor_t *_Atomic storage; /* NULL unless it waits */
-    _Atomic gateway_gets_t allowed;   /* as of the gateway's last turn */
+    /* The gateway_bypass_t of the gateway's last turn. Each of the two is valid by itself. */
+    _Atomic gateway_gets_t gets;
+    _Atomic uint64_t revision;
     pthread_mutex_t queue; /* callers wait here, so that only one of them is ahead of storage */
     pthread_mutex_t lock;  /* for the use of `storage`, and for the fields below */
     stats_method_t *metrics;
@@ -37,14 +39,14 @@ void direct_close(direct_t *self);
 void direct_lend(direct_t *self, storage_actor_t *storage);
 void direct_reclaim(direct_t *self);
 /* The gateway's thread calls this after each turn, and at its end. */
-void direct_allow(direct_t *self, gateway_gets_t allowed);
+void direct_allow(direct_t *self, gateway_bypass_t allowed);
 
 /* For any thread. If it returns true, it has initialized `response`. */
 bool direct_get(direct_t *self, slice_t request, zmq_msg_t *response);
 
 /* The same without threads or a clock, for the simulator. It appends the response to `out`, and
  * returns the outcome within that. The outcome is empty if there is no response. */
-slice_t direct_answer(storage_actor_t *storage, gateway_gets_t allowed, slice_t request,
+slice_t direct_answer(storage_actor_t *storage, gateway_bypass_t allowed, slice_t request,
                       uint64_t now_ms, buffer_t *out);
 
 #endif

@@ -197,7 +197,7 @@ static void direct_update(void *hint, bool waits) {
     else if (self->storage)
         direct_reclaim(self->options.direct);
     else if (self->gateway && waits)
-        direct_allow(self->options.direct, gateway_actor_gets(self->gateway));
+        direct_allow(self->options.direct, gateway_actor_bypass(self->gateway));
 }
 
 /* ---- making the actor ---- */
@@ -483,7 +483,7 @@ int life_run(life_t *self) {
         loop_around_wait(self->loop, direct_update, self);
     int rc = loop_run(self->loop);
     if (self->options.direct && self->gateway)
-        direct_allow(self->options.direct, GATEWAY_GETS_NONE);
+        direct_allow(self->options.direct, (gateway_bypass_t){.gets = GATEWAY_GETS_NONE});
     obstacle_report(self); /* it may be what ended the loop */
     return rc == LOOP_DONE ? 0 : rc;
 }

@@ -12,11 +12,13 @@ static bool knows_all_writes(const storage_actor_t *self) {
     return state_applied(self->state) == journal_last_index(self->journal);
 }
 
-bool storage_actor_get(storage_actor_t *self, const request_t *get, uint64_t now_ms,
-                       buffer_t *out) {
+bool storage_actor_get(storage_actor_t *self, const request_t *get, uint64_t max_revision,
+                       uint64_t now_ms, buffer_t *out) {
     if (self->phase != STORAGE_SERVING || self->fatal)
         return false;
     if (!apply_settled(&self->apply)) /* it has shown newer values before its restart */
+        return false;
+    if (state_revision(self->state) > max_revision)
         return false;
     if (!get->stale && !knows_all_writes(self))
         return false;

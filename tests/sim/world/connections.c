@@ -89,7 +89,7 @@ static bool direct_try(world_t *self, const connection_t *connection, slice_t pa
         return false;
     buffer_t response = {0};
     const slice_t outcome =
-        direct_answer(storage->storage, gateway_actor_gets(gateway->gateway), payload,
+        direct_answer(storage->storage, gateway_actor_bypass(gateway->gateway), payload,
                       machine_clock_ms(storage->machine, self->now_us), &response);
     if (outcome.size) {
         envelope_t *envelope = envelope_make(id);

@@ -62,13 +62,13 @@ static void direct_gets_stop_where_the_gateway_would_not_serve(void **state) {
     fixture_t *f = *state;
     const message_raft_status_t leads = {.leader = GATEWAY_NODE, .role = RAFT_LEADER};
     (void) ready_with(f, (message_raft_status_t){.excluded = true}, PROMOTION);
-    assert_int_equal(gateway_actor_gets(f->gateway), GATEWAY_GETS_STALE);
+    assert_int_equal(gateway_actor_bypass(f->gateway).gets, GATEWAY_GETS_STALE);
     (void) ready_with(f, leads, PROMOTION);
-    assert_int_equal(gateway_actor_gets(f->gateway), GATEWAY_GETS_ALL);
+    assert_int_equal(gateway_actor_bypass(f->gateway).gets, GATEWAY_GETS_ALL);
     f->gateway->node.probe.availability = AVAILABILITY_NOT_MEMBER;
-    assert_int_equal(gateway_actor_gets(f->gateway), GATEWAY_GETS_STALE);
+    assert_int_equal(gateway_actor_bypass(f->gateway).gets, GATEWAY_GETS_STALE);
     gateway_actor_ops.stop(f->gateway, f->now_ms);
-    assert_int_equal(gateway_actor_gets(f->gateway), GATEWAY_GETS_NONE);
+    assert_int_equal(gateway_actor_bypass(f->gateway).gets, GATEWAY_GETS_NONE);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_new, fixture_destroy)

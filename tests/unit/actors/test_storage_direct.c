@@ -10,7 +10,8 @@
 #define PUT "[0, 1, \"put\", [\"k\", \"v\"]]"
 
 /* Returns whether there is a direct answer, which must equal the answer to a query. */
-static bool answers_if(fixture_t *f, gateway_gets_t allowed, const char *text) {
+static bool answers_if(fixture_t *f, gateway_gets_t gets, uint64_t revision, const char *text) {
+    const gateway_bypass_t allowed = {gets, revision};
     buffer_t request = {0}, response = {0};
     text_msgpack(&request, text);
     const slice_t direct = direct_answer(f->storage, allowed, (slice_t){request.data, request.size},
@@ -31,7 +32,7 @@ static bool answers_if(fixture_t *f, gateway_gets_t allowed, const char *text) {
 }
 
 static bool answers(fixture_t *f, const char *text) {
-    return answers_if(f, GATEWAY_GETS_ALL, text);
+    return answers_if(f, GATEWAY_GETS_ALL, UINT64_MAX, text);
 }
 
 static void only_stale_gets_are_answered(fixture_t *f) {
@@ -90,9 +91,10 @@ static int teardown(void **state) {
 }
 
 static void the_gateway_must_allow_it(void **state) {
-    assert_false(answers_if(*state, GATEWAY_GETS_NONE, STALE));
-    assert_false(answers_if(*state, GATEWAY_GETS_STALE, GET));
-    assert_true(answers_if(*state, GATEWAY_GETS_STALE, STALE));
+    assert_false(answers_if(*state, GATEWAY_GETS_NONE, 1, STALE));
+    assert_false(answers_if(*state, GATEWAY_GETS_STALE, 1, GET));
+    assert_false(answers_if(*state, GATEWAY_GETS_ALL, 0, STALE));
+    assert_true(answers_if(*state, GATEWAY_GETS_STALE, 1, STALE));
 }
 
 static void it_must_be_a_plain_get(void **state) {
