@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "actors/node/internal.h"
+#include "broker/log.h"
 
 drax_node_options_t *drax_node_options_new(void) {
     return calloc(1, sizeof(drax_node_options_t));
@@ -109,9 +109,8 @@ static void ignored_warn(const drax_node_options_t *self, const settings_t *sett
 
 int node_options_settings(const drax_node_options_t *self, settings_t *out, char *detail,
                           size_t detail_size) {
-    int rc = settings_from_pairs(out, self->pairs, self->count, detail, detail_size);
-    if (rc)
-        return node_error(rc);
+    if (settings_from_pairs(out, self->pairs, self->count, detail, detail_size) != 0)
+        return DRAX_ERR_USAGE;
     for (size_t i = 0; i < self->count; i++) /* its value cannot tell, because it has a default */
         if (strcasecmp(self->pairs[i].name, setting_name(SETTING_ACTORS)) == 0)
             ignored_warn(self, out, SETTING_ACTORS);
