@@ -32,7 +32,10 @@
 #include "broker/parent_only.h"
 #include "broker/thread.h"
 #include "store/home/claim.h"
+#include "store/home/home.h"
 #include "store/home/prepare.h"
+
+#define STORAGE_LOCK "run/storage.lock"
 
 static int node_new(drax_node_t **out, const drax_node_options_t *options, node_shared_t *shared,
                     char *detail, size_t detail_size);
@@ -337,9 +340,23 @@ static bool context_start(drax_node_t *self) {
     return started;
 }
 
+/* A new store in an emptied home gets a new storage lock, and so a new home_place. That tells the
+ * standbys of the old store that it is gone. */
+static int place_renew(int *lock, const char *home, char *detail, size_t detail_size) {
+    char path[LIMIT_PATH_BYTES + sizeof STORAGE_LOCK];
+    if (home_identity_peek(fs_posix(), home, &(home_identity_t){0}) != DRAX_ENOTFOUND)
+        return 0;
+    snprintf(path, sizeof path, "%s/" STORAGE_LOCK, home);
+    (void) unlink(path);
+    int old = *lock; /* stays open, so that the new file gets another inode */
+    int rc = home_lock(lock, home, STORAGE_LOCK, detail, detail_size);
+    home_unlock(&old);
+    return rc;
+}
+
 /* Makes the home this node's own, and gets what the threads need from the system. */
 static int node_claim(drax_node_t *self, char *detail, size_t detail_size) {
-    static const char *const names[NODE_LOCKS] = {"lock", "run/storage.lock", "run/raft.lock",
+    static const char *const names[NODE_LOCKS] = {"lock", STORAGE_LOCK, "run/raft.lock",
                                                   "run/gateway.lock"};
     const char *home = self->settings.home;
     if (strlen(home) > LIMIT_HOME_BYTES) {
@@ -347,6 +364,7 @@ static int node_claim(drax_node_t *self, char *detail, size_t detail_size) {
                  LIMIT_HOME_BYTES);
         return DRAX_ERR_USAGE;
     }
+    bool has_run = home_has_run(home);
     size_t taken = self->locks[0] >= 0; /* by a standby */
     int rc = taken ? 0 : home_idle_wait(home, detail, detail_size);
     if (rc == 0)
@@ -355,6 +373,8 @@ static int node_claim(drax_node_t *self, char *detail, size_t detail_size) {
         rc = home_make(home, detail, detail_size);
     for (size_t i = taken; rc == 0 && i < NODE_LOCKS; i++)
         rc = home_lock(&self->locks[i], home, names[i], detail, detail_size);
+    if (rc == 0 && has_run)
+        rc = place_renew(&self->locks[1], home, detail, detail_size);
     if (rc == 0) {
         const start_facts_t facts = start_facts(&self->settings);
         rc = home_prepare(&self->settings, &facts, &self->parts[0].log, &(keys_t){0}, detail,

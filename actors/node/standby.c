@@ -8,6 +8,8 @@
  *  1. The lock of the data directory decides who runs the node.
  *  2. Only an open creates a store, or starts one whose disk has failed. A takeover checks both
  *     under the lock, and passes that lock on to its node.
+ *  3. A store is known by its place, which is new for each store that an open creates (node.c), and
+ *     by its cluster. A node's id would not do, because it changes while the cluster forms.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -34,7 +36,7 @@
 /* What a process has seen of its store. A forked child inherits it. */
 typedef struct seen {
     uint32_t place;   /* home_place */
-    uint64_t cluster; /* 0 until the node has one */
+    uint64_t cluster; /* 0 while the node has none, or may still discard it */
     bool failure;     /* of the disk, which the notice does not show */
 } seen_t;
 
@@ -58,26 +60,30 @@ struct drax_node_standby {
 
 /* ---- which store the directory holds ---- */
 
-static int sync_skip(void *self, const char *path) {
-    (void) self;
-    (void) path;
-    return 0;
-}
-
-/* Returns 0 if the directory has no store. Nothing durable depends on it, so it skips the sync. */
-static uint64_t cluster_read(const char *home) {
-    home_identity_t identity;
+/* Returns false if the directory has no store. One that waits for its peers has no journal yet. */
+static bool identity_read(const char *home, home_identity_t *out) {
     char journal[LIMIT_PATH_BYTES];
-    fs_t fs = *fs_posix();
-    fs.sync_dir = sync_skip;
     home_journal_path(journal, home);
-    bool found = home_identity_load(&fs, home, &identity) == 0 && access(journal, F_OK) == 0;
-    return found ? identity.cluster : 0;
+    return home_identity_peek(fs_posix(), home, out) == 0 &&
+           (out->cluster == 0 || access(journal, F_OK) == 0);
 }
 
-/* A node with peers has no cluster until they answer, and a successor goes on waiting for them. */
-static bool store_known(const drax_node_standby_t *self) {
-    return self->seen.cluster != 0 || self->settings.peer_count > 0;
+/* A start with peers discards an unused cluster that the node has founded alone. */
+static void cluster_note(drax_node_standby_t *self, const home_identity_t *identity) {
+    if (self->settings.peer_count == 0 || identity->hint.count > 1 || identity->restored)
+        self->seen.cluster = identity->cluster;
+}
+
+/* Returns whether the directory still holds the store, and notes a cluster that has formed. */
+static bool store_follow(drax_node_standby_t *self) {
+    const char *home = self->settings.home;
+    home_identity_t identity;
+    if (!identity_read(home, &identity) || home_place(home) != self->seen.place)
+        return false;
+    if (self->seen.cluster != 0 || identity.restored)
+        return identity.cluster == self->seen.cluster;
+    cluster_note(self, &identity);
+    return true;
 }
 
 static int store_gone(const drax_node_standby_t *self, char *detail) {
@@ -157,31 +163,28 @@ static int store_open(drax_node_standby_t *self, uint64_t timeout_ms, char *deta
         if (outcome < 0)
             return outcome;
         const char *home = self->settings.home;
-        self->seen = (seen_t){.place = home_place(home), .cluster = cluster_read(home)};
-        if (outcome == 0 && (store_known(self) || late))
+        home_identity_t identity;
+        self->seen = (seen_t){.place = home_place(home)};
+        if (outcome == 0 && identity_read(home, &identity)) {
+            cluster_note(self, &identity);
             return 0;
+        }
         if (late)
-            return DRAX_ERR_IN_USE;
+            return outcome == 0 ? 0 : DRAX_ERR_IN_USE;
         (void) usleep((self->port_end_ms ? LOOK_MS : OPEN_LOOK_MS) * 1000);
     }
 }
 
 /* ---- standing by ---- */
 
-/* Needs the lock of the data directory. */
-static int takeover_check(const drax_node_standby_t *self, char *detail) {
-    const char *home = self->settings.home;
-    int error = notice_failure_check(home, detail, DETAIL_BYTES);
-    bool same = store_known(self) && cluster_read(home) == self->seen.cluster;
-    return error || same ? error : store_gone(self, detail);
-}
-
 static int take_over(drax_node_standby_t *self, char *detail) {
     int lock;
     int rc = home_lock_try(&lock, self->settings.home, "lock", detail, DETAIL_BYTES);
     if (rc)
         return rc == DRAX_EINUSE ? UNDECIDED : DRAX_ERR_STORAGE;
-    int error = takeover_check(self, detail);
+    int error = notice_failure_check(self->settings.home, detail, DETAIL_BYTES);
+    if (error == 0 && !store_follow(self))
+        error = store_gone(self, detail);
     if (error == 0)
         return node_begin(self, lock, detail);
     home_unlock(&lock);
@@ -197,7 +200,7 @@ static int look(drax_node_standby_t *self, char *detail) {
     if (home_place(home) != self->seen.place)
         return store_gone(self, detail);
     if (self->seen.cluster == 0)
-        self->seen.cluster = cluster_read(home);
+        (void) store_follow(self);
     if (self->node || notice_live(home)) {
         self->seen.failure = false;
         self->port_end_ms = 0;

@@ -5,6 +5,7 @@ import concurrent.futures
 import contextlib
 import fcntl
 import os
+import select
 import shutil
 import signal
 import socket
@@ -52,6 +53,7 @@ class Process(subprocess.Popen[str]):
     def ask(self, expression: str) -> str:
         assert self.stdout
         print(expression, file=self.stdin, flush=True)
+        assert select.select([self.stdout], [], [], 2 * PATIENCE_S)[0], f"{expression} hangs"
         return self.stdout.readline().strip()
 
     @contextlib.contextmanager
@@ -174,9 +176,15 @@ class Shared(OpenCase):
         def copy() -> None:
             shutil.copytree(self.home.rename(self.top / "original"), self.home)
 
-        for number, change in enumerate([lambda: shutil.rmtree(self.home), empty, replace, copy]):
+        def remove() -> None:
+            shutil.rmtree(self.home)
+
+        waiting = {"addr": self.address(), "raft_addr": self.address(), "peer": self.address()}
+        cases = [(change, False) for change in (remove, empty, replace, copy)]
+        for number, (change, waits) in enumerate(cases + [(empty, True), (replace, True)]):
             self.home = self.top / str(number)
-            first, second = self.share(), self.process()
+            settings = waiting if waits else {}
+            first, second = self.share(**settings), self.process(**settings)
             with second.frozen():
                 first.close()
                 change()
@@ -196,3 +204,15 @@ class Shared(OpenCase):
             self.assertRaisesRegex(drax.Storage, reason, db.get, "k")
             with self.share():
                 self.assertEqual(db.get("k"), b"v")
+
+    def test_a_successor_follows_a_node_that_discards_its_unused_cluster(self) -> None:
+        addr = self.address()
+        settings = {"addr": addr, "raft_addr": self.address(), "peer": addr}
+        first = self.share(**settings)
+        first.wait_ready()
+        second = self.process(**settings)
+        with second.frozen():
+            first.close()
+            with self.share(**settings) as db:
+                db.put("k", "v")
+        self.assertEqual(second.ask("db.get('k')"), "b'v'")
