@@ -474,6 +474,10 @@ void *life_context_new(bool gateway) {
     return context;
 }
 
+bool life_descriptors_left(unsigned count) {
+    return acceptor_descriptors_left(count);
+}
+
 loop_t *life_loop(life_t *self) {
     return self->loop;
 }

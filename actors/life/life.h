@@ -62,6 +62,8 @@ void life_destroy(life_t **self);
 /* A ZeroMQ context with room for the sockets of a node's lives; NULL: no descriptor or memory.
  * One for a `gateway` has a second I/O thread, which serves the clients' TCP connections. */
 void *life_context_new(bool gateway);
+/* Whether the process can still open `count` descriptors. */
+bool life_descriptors_left(unsigned count);
 
 loop_t *life_loop(life_t *self);
 

@@ -9,6 +9,7 @@
 #ifndef DRAX_ACTORS_NODE_INTERNAL_H
 #define DRAX_ACTORS_NODE_INTERNAL_H
 
+#include <errno.h>
 #include <pthread.h>
 
 #include "actors/life/direct.h"
@@ -59,6 +60,7 @@ struct drax_node {
     pthread_cond_t changed;
     size_t references; /* the host's, waits', clients' */
     bool started;
+    bool disk_failed; /* under the storage actor */
     bool stopping;
     bool forced; /* to end without good order */
     int error;   /* DRAX_ERR_…, of the first failure */
@@ -70,6 +72,7 @@ struct drax_node {
 typedef struct node_shared {
     const settings_t *settings; /* replace those of the options */
     int lock;                   /* the home's "lock", or -1; a node that takes it leaves -1 */
+    bool disk_failed;           /* set by a start that fails for that reason */
 } node_shared_t;
 
 /* As drax_node_start. `shared` may be NULL. */
@@ -82,6 +85,11 @@ bool node_status_ready(const settings_t *settings, drax_t *store, size_t voters,
                        size_t size);
 /* Returns false if neither a failure nor an attempt to join explains the node's state. */
 bool node_obstacle_explain(drax_node_t *self, char *out, size_t size);
+
+/* Whether errno says that a descriptor was lacking, which many modules report as DRAX_EIO. */
+static inline bool descriptor_lacked(void) {
+    return errno == EMFILE || errno == ENFILE;
+}
 
 /* The code of drax.h for one of broker/error.h. */
 int node_error(int rc);

@@ -36,6 +36,8 @@
 #include "store/home/prepare.h"
 
 #define STORAGE_LOCK "run/storage.lock"
+/* ZeroMQ aborts if a context cannot get the descriptors for its threads. */
+#define CONTEXT_DESCRIPTORS 16u
 
 static int node_new(drax_node_t **out, const drax_node_options_t *options, node_shared_t *shared,
                     char *detail, size_t detail_size);
@@ -58,7 +60,7 @@ static int notice_begin(drax_node_t *self, bool shared, char *detail, size_t det
         return 0;
     snprintf(detail, detail_size, "cannot write %s/run/notice: %s", self->settings.home,
              strerror(errno));
-    return errno == EMFILE || errno == ENFILE ? DRAX_ERR_SYSTEM : DRAX_ERR_STORAGE;
+    return descriptor_lacked() ? DRAX_ERR_SYSTEM : DRAX_ERR_STORAGE;
 }
 
 int node_start(drax_node_t **out, const drax_node_options_t *options, node_shared_t *shared,
@@ -83,6 +85,8 @@ int node_start(drax_node_t **out, const drax_node_options_t *options, node_share
                 while (self->parts[i].state == PART_MAKING)
                     pthread_cond_wait(&self->changed, &self->lock);
             error = self->error;
+            if (shared)
+                shared->disk_failed = self->disk_failed;
             self->started = error == 0;
             if (self->started)
                 notice_publish(self->notice);
@@ -265,7 +269,7 @@ void node_stop_next(drax_node_t *self) {
 }
 
 void node_close(drax_node_t *self) {
-    notice_close(&self->notice, self->error == DRAX_ERR_STORAGE ? self->detail : NULL);
+    notice_close(&self->notice, self->disk_failed ? self->detail : NULL);
     for (size_t i = 0; i < NODE_LOCKS; i++)
         home_unlock(&self->locks[i]);
     (void) zmq_ctx_shutdown(self->context);
@@ -364,6 +368,11 @@ static int node_claim(drax_node_t *self, char *detail, size_t detail_size) {
                  LIMIT_HOME_BYTES);
         return DRAX_ERR_USAGE;
     }
+    if (!life_descriptors_left(NODE_LOCKS + CONTEXT_DESCRIPTORS)) {
+        snprintf(detail, detail_size, "cannot start a node: %s", strerror(EMFILE));
+        return DRAX_ERR_SYSTEM;
+    }
+    errno = 0;
     bool has_run = home_has_run(home);
     size_t taken = self->locks[0] >= 0; /* by a standby */
     int rc = taken ? 0 : home_idle_wait(home, detail, detail_size);
@@ -383,8 +392,9 @@ static int node_claim(drax_node_t *self, char *detail, size_t detail_size) {
     if (rc == 0 && self->ports.route)
         rc = ports_open(&self->ports, home, detail, detail_size);
     if (rc)
-        return node_error(rc);
-    bool made = context_start(self);
+        return rc == DRAX_EIO && descriptor_lacked() ? DRAX_ERR_SYSTEM : node_error(rc);
+    /* The host may have taken descriptors during the wait for the locks. */
+    bool made = life_descriptors_left(CONTEXT_DESCRIPTORS) && context_start(self);
     for (size_t i = 0; i < NODE_PARTS; i++) {
         self->parts[i].stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
         made = made && self->parts[i].stop_fd >= 0;

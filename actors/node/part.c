@@ -69,6 +69,8 @@ static int part_make(part_t *self, char *detail, size_t detail_size) {
 static void part_fail(part_t *self, int rc, const char *what) {
     char detail[DRAX_NODE_DETAIL_BYTES];
     snprintf(detail, sizeof detail, "%s: %.4500s", actor_name(self->actor), what);
+    if (self->actor == ACTOR_STORAGE && node_error(rc) == DRAX_ERR_STORAGE)
+        self->node->disk_failed = true;
     node_fail(self->node, node_error(rc), detail);
 }
 
@@ -110,6 +112,8 @@ void *part_main(void *hint) {
     part_t *self = hint;
     char detail[sizeof self->node->obstacle] = "";
     int rc = part_make(self, detail, sizeof detail);
+    if (rc == DRAX_EIO && descriptor_lacked())
+        rc = DRAX_EMFILE;
     if (rc == 0 && parts_made(self)) {
         rc = life_run(self->life);
         /* Only the raft actor's thread writes the obstacle. */

@@ -29,6 +29,8 @@
 #define RETRY_MS 1000u /* after a node has failed, or could not start */
 /* A node that ends frees its ports shortly after its locks. */
 #define PORT_WAIT_MS 2000u
+/* A process with fewer free descriptors leaves the node to the others. */
+#define TAKEOVER_DESCRIPTORS 64u
 #define DETAIL_BYTES DRAX_NODE_DETAIL_BYTES
 /* An outcome beside 0 and the errors: nothing is known yet, so look again. */
 #define UNDECIDED 1
@@ -102,10 +104,9 @@ static void node_set(drax_node_standby_t *self, drax_node_t *node) {
     drax_node_stop(&before);
 }
 
-static int failure_note(drax_node_standby_t *self, int error) {
+static int failure_note(drax_node_standby_t *self, int error, bool of_disk) {
     self->retry_ms = clock_now_ms() + RETRY_MS;
-    self->seen.failure =
-        error == DRAX_ERR_STORAGE && notice_failure_check(self->settings.home, NULL, 0) == 0;
+    self->seen.failure = of_disk && notice_failure_check(self->settings.home, NULL, 0) == 0;
     return error;
 }
 
@@ -123,7 +124,7 @@ static int node_begin(drax_node_standby_t *self, int lock, char *detail) {
         self->port_end_ms = now_ms + PORT_WAIT_MS;
     if (now_ms < self->port_end_ms)
         return UNDECIDED;
-    return error ? failure_note(self, error) : 0;
+    return error ? failure_note(self, error, shared.disk_failed) : 0;
 }
 
 /* Returns the failure of the node that runs here, once. */
@@ -131,8 +132,9 @@ static int node_check(drax_node_standby_t *self, char *detail) {
     int error = self->node ? drax_node_end_wait(self->node, 0, detail, DETAIL_BYTES) : 0;
     if (!self->node || error == DRAX_ERR_TIMEOUT)
         return 0;
+    bool of_disk = self->node->disk_failed;
     node_set(self, NULL);
-    return failure_note(self, error);
+    return failure_note(self, error, of_disk);
 }
 
 /* ---- opening ---- */
@@ -181,14 +183,16 @@ static int take_over(drax_node_standby_t *self, char *detail) {
     int lock;
     int rc = home_lock_try(&lock, self->settings.home, "lock", detail, DETAIL_BYTES);
     if (rc)
-        return rc == DRAX_EINUSE ? UNDECIDED : DRAX_ERR_STORAGE;
+        return rc == DRAX_EINUSE || descriptor_lacked() ? UNDECIDED : DRAX_ERR_STORAGE;
+    errno = 0;
     int error = notice_failure_check(self->settings.home, detail, DETAIL_BYTES);
     if (error == 0 && !store_follow(self))
         error = store_gone(self, detail);
     if (error == 0)
         return node_begin(self, lock, detail);
+    int outcome = descriptor_lacked() ? UNDECIDED : error;
     home_unlock(&lock);
-    return error;
+    return outcome;
 }
 
 /* Returns 0 if the node runs, here or elsewhere. */
@@ -199,14 +203,15 @@ static int look(drax_node_standby_t *self, char *detail) {
         return error;
     if (home_place(home) != self->seen.place)
         return store_gone(self, detail);
-    if (self->seen.cluster == 0)
+    bool has_room = life_descriptors_left(TAKEOVER_DESCRIPTORS);
+    if (has_room && self->seen.cluster == 0)
         (void) store_follow(self);
     if (self->node || notice_live(home)) {
         self->seen.failure = false;
         self->port_end_ms = 0;
         return 0;
     }
-    if (self->seen.failure || clock_now_ms() < self->retry_ms)
+    if (!has_room || self->seen.failure || clock_now_ms() < self->retry_ms)
         return UNDECIDED;
     return take_over(self, detail);
 }

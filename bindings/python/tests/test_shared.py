@@ -5,6 +5,7 @@ import concurrent.futures
 import contextlib
 import fcntl
 import os
+import resource
 import select
 import shutil
 import signal
@@ -44,6 +45,28 @@ with drax.open(sys.argv[1], timeout=60) as alone:
     alone.put("k", "v")
 parent.close()
 assert os.wait()[1] == 0
+"""
+SHORTAGE = """
+import contextlib, resource, time
+resource.setrlimit(resource.RLIMIT_NOFILE, (256, 256))
+first, db = [drax.open(sys.argv[1], shared=True, timeout=60) for _ in range(2)]
+db.put("k", "v")
+
+@contextlib.contextmanager
+def only(free):
+    unused = [fd for fd in range(256) if not os.path.lexists(f"/proc/self/fd/{fd}")]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (unused[free], 256))
+    yield
+    resource.setrlimit(resource.RLIMIT_NOFILE, (256, 256))
+
+with only(0):
+    time.sleep(0.25)  # for the standby to look
+    print(db.get("k"))
+db.close()
+first.close()
+for free in range(6, 20):
+    with only(free), contextlib.suppress(drax.System):
+        print(drax.open(sys.argv[1]))
 """
 
 
@@ -216,3 +239,17 @@ class Shared(OpenCase):
             with self.share(**settings) as db:
                 db.put("k", "v")
         self.assertEqual(second.ask("db.get('k')"), "b'v'")
+
+    def test_a_lack_of_descriptors_fails_only_a_start(self) -> None:
+        self.assertEqual(self.program(SHORTAGE), "b'v'\n")
+
+    def test_a_takeover_waits_for_descriptors(self) -> None:
+        first, second = self.share(), self.process()
+        limits = resource.prlimit(second.pid, resource.RLIMIT_NOFILE)
+        for free in 3, 10, 25:
+            used = len(os.listdir(f"/proc/{second.pid}/fd"))
+            resource.prlimit(second.pid, resource.RLIMIT_NOFILE, (used + free, limits[1]))
+            first.close()
+            time.sleep(0.2)  # for the standby to look
+        resource.prlimit(second.pid, resource.RLIMIT_NOFILE, limits)
+        self.assertEqual(second.ask("db.get('k')"), "None")
