@@ -30,6 +30,7 @@ typedef struct life_options {
     const char *home;      /* "." for a process that made it its working directory, else its path */
     const char *inproc;    /* the name of an embedded node, for inproc; NULL: neighbours over ipc */
     bool unbound;          /* no port for clients or peers */
+    bool local_required;   /* the host calls through the local socket */
     uint64_t memory_bytes; /* as in gateway_options_t */
     bool memory_advisory;  /* as in storage_options_t */
     const extra_port_t *extra_port; /* only for the gateway; may be NULL */

@@ -43,6 +43,7 @@ struct drax_node {
     pid_t process; /* that has the threads: not the child of a fork */
     settings_t settings;
     bool unbound;
+    bool shared; /* started by a standby */
     ports_t ports;
     drax_node_log_fn *log; /* NULL: none */
     void *log_hint;

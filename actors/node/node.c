@@ -316,6 +316,7 @@ static int node_new(drax_node_t **out, const drax_node_options_t *options, node_
     for (size_t i = 0; i < NODE_LOCKS; i++)
         self->locks[i] = -1;
     if (shared) {
+        self->shared = true;
         self->settings = *shared->settings;
         self->locks[0] = shared->lock;
         shared->lock = -1;

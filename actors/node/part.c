@@ -56,6 +56,7 @@ static int part_make(part_t *self, char *detail, size_t detail_size) {
                               .inproc = NODE_INPROC,
                               .direct = &node->direct,
                               .unbound = node->unbound,
+                              .local_required = node->shared,
                               .memory_bytes = part_memory_bytes(self),
                               .memory_advisory = !node->settings.memory_bytes,
                               .transport = node->ports.route ? &node->ports.transport : NULL,

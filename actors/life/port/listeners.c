@@ -361,6 +361,8 @@ static int local_listen(listeners_t *self, const char *name, char *detail, size_
 static int administrator_listen(listeners_t *self, char *detail, size_t detail_size) {
     if (has_secrets(self))
         return local_listen(self, LOCAL_SOCKET, detail, detail_size);
+    if (self->options->local_required)
+        return local_listen(self, LOCAL_KEYLESS_SOCKET, detail, detail_size);
     char reason[LIMIT_LOG_LINE_BYTES] = "";
     int rc = local_listen(self, LOCAL_KEYLESS_SOCKET, reason, sizeof reason);
     if (rc) {

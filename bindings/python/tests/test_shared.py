@@ -253,3 +253,12 @@ class Shared(OpenCase):
             time.sleep(0.2)  # for the standby to look
         resource.prlimit(second.pid, resource.RLIMIT_NOFILE, limits)
         self.assertEqual(second.ask("db.get('k')"), "None")
+
+    def test_a_start_needs_its_socket(self) -> None:
+        first, second = self.share(), self.process()
+        with second.frozen():
+            first.close()
+            (self.home / "run/local.ipc").mkdir()
+            self.assertRaisesRegex(drax.Storage, "cannot listen on .*local.ipc", self.share)
+            (self.home / "run/local.ipc").rmdir()
+        self.assertEqual(second.ask("db.get('k')"), "None")
