@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "actors/life/clients.h"
@@ -45,6 +46,7 @@ typedef struct listener {
     listeners_t *owner;
     clients_t *clients; /* NULL if this listener is not open */
     char path[LIMIT_PATH_BYTES + sizeof LOCAL_SOCKET + sizeof PROXY_SOCKET]; /* of a Unix socket */
+    struct stat file; /* that it has bound there */
 } listener_t;
 
 struct listeners {
@@ -352,6 +354,8 @@ static int local_listen(listeners_t *self, const char *name, char *detail, size_
                  zmq_strerror(errno));
     else
         parent_only_socket(endpoint + strlen("ipc://"));
+    if (rc == 0)
+        (void) lstat(listener->path, &listener->file);
     if (home_fd >= 0)
         (void) close(home_fd);
     return rc ? rc : listener_register(self, listener);
@@ -373,10 +377,17 @@ static int administrator_listen(listeners_t *self, char *detail, size_t detail_s
     return 0;
 }
 
+/* If the data directory has been replaced, the path may lead to another node's socket. */
+static bool listener_is_at(const listener_t *listener, const char *path) {
+    struct stat found;
+    return listener->clients && lstat(path, &found) == 0 && found.st_dev == listener->file.st_dev &&
+           found.st_ino == listener->file.st_ino;
+}
+
 static void listener_hide(const listener_t *listener, bool hide) {
     char hidden[sizeof listener->path + 8];
     snprintf(hidden, sizeof hidden, "%s.shut", listener->path);
-    if (listener->clients)
+    if (listener_is_at(listener, hide ? listener->path : hidden))
         (void) (hide ? rename(listener->path, hidden) : rename(hidden, listener->path));
 }
 
@@ -476,7 +487,8 @@ void listeners_destroy(listeners_t **self_p) {
     *self_p = NULL;
     if (!self)
         return;
-    sockets_unlink(self);
+    if (listener_is_at(&self->local, self->local.path))
+        (void) unlink(self->local.path);
     acceptor_unregister(self);
     listener_close(self, &self->port);
     listener_close(self, &self->local);

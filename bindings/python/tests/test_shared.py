@@ -262,3 +262,11 @@ class Shared(OpenCase):
             self.assertRaisesRegex(drax.Storage, "cannot listen on .*local.ipc", self.share)
             (self.home / "run/local.ipc").rmdir()
         self.assertEqual(second.ask("db.get('k')"), "None")
+
+    def test_a_node_removes_only_its_own_socket(self) -> None:
+        old = self.share()
+        old.put("k", "v")
+        self.home.rename(self.top / "old")
+        with self.process().frozen():
+            old.close()
+            self.assertTrue((self.home / "run/local.ipc").exists())
