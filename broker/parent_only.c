@@ -22,6 +22,9 @@
 #define UNUSED_RUN 1024
 /* A program may fork faster than its disk opens a file. The last attempt accepts a child's copy. */
 #define OPEN_ATTEMPTS 100u
+/* A fork waits no longer for a bind, which may need a name server, or a lock of the allocator that
+ * the fork already holds. */
+#define BIND_WAIT_MS 1000u
 
 /* Tells one file or socket from all others. A Unix socket has only its address, which the accepted
  * connections share. A TCP socket has both parts, and a file has no address. */
@@ -48,6 +51,7 @@ static bool handlers_installed;
 static pthread_mutex_t entries_lock = PTHREAD_MUTEX_INITIALIZER; /* guards what follows */
 static entry_t *entries;
 static uint64_t forks;
+static unsigned binds; /* that are under way */
 
 /* ---- recognizing descriptors ---- */
 
@@ -103,6 +107,11 @@ static void sockets_visit(void (*visit)(entry_t *entry, int fd)) {
 
 static void fork_begin(void) {
     (void) pthread_mutex_lock(&entries_lock);
+    for (unsigned waited_ms = 0; binds > 0 && waited_ms < BIND_WAIT_MS; waited_ms++) {
+        (void) pthread_mutex_unlock(&entries_lock);
+        (void) usleep(1000);
+        (void) pthread_mutex_lock(&entries_lock);
+    }
     forks++;
 }
 
@@ -127,6 +136,7 @@ static void child_begin(void) {
             (void) close(entry->fd);
         entry->open = false;
     }
+    binds = 0;
     errno = error;
     fork_end();
 }
@@ -222,6 +232,18 @@ void parent_only_close(int *fd) {
 }
 
 /* ---- sockets ---- */
+
+void parent_only_bind_begin(void) {
+    list_enter();
+    binds++;
+    list_leave();
+}
+
+void parent_only_bind_end(void) {
+    list_enter();
+    binds--;
+    list_leave();
+}
 
 void parent_only_port(int listener) {
     identity_t identity;

@@ -22,6 +22,10 @@ int parent_only_open(const char *path, int flags);
  * already. */
 void parent_only_close(int *fd);
 
+/* Call these before a port is bound and after it has been added, because the handler does not know
+ * its socket in between. A fork waits for up to a second meanwhile. */
+void parent_only_bind_begin(void);
+void parent_only_bind_end(void);
 /* Adds a TCP listener, with its duplicates, for as long as it is open. It stays the caller's or
  * ZeroMQ's. Without memory, this does nothing. */
 void parent_only_port(int listener);

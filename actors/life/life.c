@@ -21,6 +21,7 @@
 #include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "broker/link/endpoint.h"
+#include "broker/parent_only.h"
 #include "store/home/claim.h"
 #include "store/home/survey.h"
 
@@ -69,8 +70,10 @@ static void peers_accept(life_t *self) {
 
 static int peers_listen(life_t *self, char *detail, size_t detail_size) {
     acceptor_close(&self->acceptor);
+    parent_only_bind_begin();
     int rc = mail_keys_change(self->mail, self->loop, detail, detail_size);
     peers_accept(self);
+    parent_only_bind_end();
     return rc;
 }
 
@@ -414,17 +417,19 @@ static int life_open(life_t *self, char *detail, size_t detail_size) {
     if (rc)
         return rc;
     unsigned attempts = 0;
+    parent_only_bind_begin();
     do {
         detail[0] = '\0';
         rc = mail_new(&self->mail, &options, detail, detail_size);
     } while (rc == DRAX_ENOSPC && storage_socket_room(own->home, &attempts));
+    if (rc == 0 && listens)
+        peers_accept(self);
+    parent_only_bind_end();
     if (rc == 0)
         rc = actor_make(self, detail, detail_size);
     if (rc)
         return rc;
     mail_attach(self->mail, self->actor);
-    if (listens)
-        peers_accept(self);
     rc = mail_join(self->mail, self->loop);
     return rc ? rc : loop_each_turn(self->loop, life_turn, life_deadline, self);
 }

@@ -325,14 +325,15 @@ int listeners_port_open(listeners_t *self, char *detail, size_t detail_size) {
     acceptor_unregister(self);
     listener_close(self, &self->port);
     keys_status_update(self);
+    parent_only_bind_begin();
     int rc = address && self->security->on
                  ? clients_new_keyed(&self->port.clients, options->context, address, options->zap,
                                      &self->security->keys, detail, detail_size)
                  : clients_new(&self->port.clients, options->context, address, detail, detail_size);
-    if (rc)
-        return rc;
-    rc = acceptor_register(self,
-                           life_binds_tcp(options) ? clients_socket(self->port.clients) : NULL);
+    if (rc == 0)
+        rc = acceptor_register(self,
+                               life_binds_tcp(options) ? clients_socket(self->port.clients) : NULL);
+    parent_only_bind_end();
     return rc ? rc : listener_register(self, &self->port);
 }
 
