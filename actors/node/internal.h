@@ -61,7 +61,7 @@ struct drax_node {
     pthread_cond_t changed;
     size_t references; /* the host's, waits', clients' */
     bool started;
-    bool disk_failed; /* under the storage actor */
+    _Atomic bool disk_failed; /* as the storage actor has found; also read without the lock */
     bool stopping;
     bool forced; /* to end without good order */
     int error;   /* DRAX_ERR_…, of the first failure */

@@ -54,13 +54,32 @@ int drax_node_start(drax_node_t **out, const drax_node_options_t *options, char 
 }
 
 /* Only a shared node cannot do without its notice. */
-static int notice_begin(drax_node_t *self, bool shared, char *detail, size_t detail_size) {
-    self->notice = notice_open(&self->settings, self->unbound);
-    if (self->notice >= 0 || !shared)
+static int notice_error(const drax_node_t *self, char *detail, size_t detail_size) {
+    if (!self->shared)
         return 0;
     snprintf(detail, detail_size, "cannot write %s/run/notice: %s", self->settings.home,
              strerror(errno));
     return descriptor_lacked() ? DRAX_ERR_SYSTEM : DRAX_ERR_STORAGE;
+}
+
+/* Starts the threads, and waits until each part has been made or has failed. */
+static int parts_start(drax_node_t *self, char *detail, size_t detail_size) {
+    self->notice = notice_open(self->settings.home);
+    int error = self->notice < 0 ? notice_error(self, detail, detail_size) : 0;
+    if (error)
+        return error;
+    threads_start(self);
+    pthread_mutex_lock(&self->lock);
+    for (size_t i = 0; i < NODE_PARTS; i++)
+        while (self->parts[i].state == PART_MAKING)
+            pthread_cond_wait(&self->changed, &self->lock);
+    error = self->error;
+    snprintf(detail, detail_size, "%s", self->detail);
+    if (error == 0 && !notice_publish(self->notice, &self->settings, self->unbound))
+        error = notice_error(self, detail, detail_size);
+    self->started = error == 0;
+    pthread_mutex_unlock(&self->lock);
+    return error;
 }
 
 int node_start(drax_node_t **out, const drax_node_options_t *options, node_shared_t *shared,
@@ -77,22 +96,9 @@ int node_start(drax_node_t **out, const drax_node_options_t *options, node_share
     if (error == 0) {
         error = node_claim(self, detail, detail_size);
         if (error == 0)
-            error = notice_begin(self, shared != NULL, detail, detail_size);
-        if (error == 0) {
-            threads_start(self);
-            pthread_mutex_lock(&self->lock);
-            for (size_t i = 0; i < NODE_PARTS; i++)
-                while (self->parts[i].state == PART_MAKING)
-                    pthread_cond_wait(&self->changed, &self->lock);
-            error = self->error;
-            if (shared)
-                shared->disk_failed = self->disk_failed;
-            self->started = error == 0;
-            if (self->started)
-                notice_publish(self->notice);
-            snprintf(detail, detail_size, "%s", self->detail);
-            pthread_mutex_unlock(&self->lock);
-        }
+            error = parts_start(self, detail, detail_size);
+        if (error && shared)
+            shared->disk_failed = self->disk_failed;
         if (error)
             drax_node_stop(&self);
         *out = self;

@@ -32,15 +32,18 @@ static const char *field_of(const notice_t *self, field_t field) {
 static int file_open(const char *home, int flags) {
     char path[LIMIT_PATH_BYTES + sizeof "/run/notice"];
     snprintf(path, sizeof path, "%s/run/notice", home);
-    return parent_only_open(path, flags | O_NOFOLLOW);
+    return parent_only_open(path, flags | O_NOFOLLOW | O_NONBLOCK);
 }
 
-static void notice_read(notice_t *out, const char *home) {
+/* Returns false, with errno, if the file cannot be opened. */
+static bool notice_read(notice_t *out, const char *home) {
     memset(out, 0, sizeof *out);
     int fd = file_open(home, O_RDONLY);
-    if (fd >= 0)
-        (void) !read(fd, out->bytes, NOTICE_BYTES);
+    if (fd < 0)
+        return false;
+    (void) !read(fd, out->bytes, NOTICE_BYTES);
     parent_only_close(&fd);
+    return true;
 }
 
 /* Returns the size. */
@@ -53,26 +56,18 @@ static size_t notice_compose(notice_t *out, const settings_t *settings, bool unb
 
 /* ---- the node's side ---- */
 
-/* An unchanged notice is not written again, so that a restart needs no free space. */
-int notice_open(const settings_t *settings, bool unbound) {
-    notice_t wanted, found;
-    size_t size = notice_compose(&wanted, settings, unbound);
-    notice_read(&found, settings->home);
-    int fd = file_open(settings->home, O_RDWR | O_CREAT);
-    if (fd < 0 || memcmp(wanted.bytes, found.bytes, size) == 0)
-        return fd;
-    ssize_t written = pwrite(fd, wanted.bytes, size, 0);
-    if (written != (ssize_t) size) {
-        int error = written < 0 ? errno : ENOSPC;
-        parent_only_close(&fd);
-        errno = error;
-    }
-    return fd;
+int notice_open(const char *home) {
+    return file_open(home, O_RDWR | O_CREAT);
 }
 
-void notice_publish(int fd) {
-    if (fd >= 0)
-        (void) fcntl(fd, F_OFD_SETLK, &(struct flock){.l_type = F_WRLCK});
+/* An unchanged notice is not written again, so that a restart needs no free space. */
+bool notice_publish(int fd, const settings_t *settings, bool unbound) {
+    notice_t wanted, found;
+    size_t size = notice_compose(&wanted, settings, unbound);
+    bool same = notice_read(&found, settings->home) && memcmp(wanted.bytes, found.bytes, size) == 0;
+    errno = ENOSPC; /* for a short write */
+    return (same || pwrite(fd, wanted.bytes, size, 0) == (ssize_t) size) &&
+           fcntl(fd, F_OFD_SETLK, &(struct flock){.l_type = F_WRLCK}) == 0;
 }
 
 void notice_close(int *fd, const char *failure) {
@@ -107,7 +102,7 @@ int notice_settings_check(const settings_t *settings, bool unbound, char *detail
     static const char *const names[FIELDS] = {[FIELD_ADDR] = "addr", "peer", "key"};
     notice_t wanted, found;
     (void) notice_compose(&wanted, settings, unbound);
-    notice_read(&found, settings->home);
+    (void) notice_read(&found, settings->home);
     if (strcmp(field_of(&found, FIELD_STATE), SOUND) != 0)
         return 0; /* the node has just failed */
     for (field_t field = FIELD_ADDR; field < FIELDS; field++) {
@@ -124,7 +119,11 @@ int notice_settings_check(const settings_t *settings, bool unbound, char *detail
 
 int notice_failure_check(const char *home, char *detail, size_t detail_size) {
     notice_t found;
-    notice_read(&found, home);
+    if (!notice_read(&found, home)) {
+        snprintf(detail, detail_size, "cannot take over without %s/run/notice: %s", home,
+                 strerror(errno));
+        return DRAX_ERR_STORAGE;
+    }
     const char *state = field_of(&found, FIELD_STATE);
     if (strcmp(state, SOUND) == 0)
         return 0;

@@ -2,7 +2,7 @@
  *
  *   notice = "drax-sound\0" ADDR "\0" PEERS "\0" KEY_FILE "\0"  |  "drax-failed\0" REASON "\0"
  *
- * Any bytes may follow. A missing file or other contents mean "failed" too, because a failed disk
+ * Any bytes may follow. Other contents mean "failed" too, because a failed disk
  * may take no write. The file is never synced, because it matters only to running processes.
  *
  * Invariants
@@ -15,10 +15,10 @@
 
 #include "broker/config/config.h"
 
-/* Writes "sound". Returns a descriptor for the next two functions, or -1 with errno. */
-int notice_open(const settings_t *settings, bool unbound);
-/* Makes the notice live. `fd` may be -1. */
-void notice_publish(int fd);
+/* Returns a descriptor for the next two functions, or -1 with errno. */
+int notice_open(const char *home);
+/* Writes "sound", and makes the notice live. Returns false with errno. */
+bool notice_publish(int fd, const settings_t *settings, bool unbound);
 /* Writes "failed" unless `failure` is NULL. Sets *fd to -1, which it may be already. */
 void notice_close(int *fd, const char *failure);
 
@@ -26,7 +26,7 @@ bool notice_live(const char *home);
 /* Returns DRAX_ERR_USAGE, with a sentence, if the notice has another addr, peer or key. */
 int notice_settings_check(const settings_t *settings, bool unbound, char *detail,
                           size_t detail_size);
-/* Returns DRAX_ERR_STORAGE, with a sentence, if the notice means "failed". */
+/* Returns DRAX_ERR_STORAGE, with a sentence, if the notice means "failed" or cannot be read. */
 int notice_failure_check(const char *home, char *detail, size_t detail_size);
 
 #endif

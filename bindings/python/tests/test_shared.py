@@ -225,6 +225,11 @@ class Shared(OpenCase):
             first.kill()
             first.wait()
             self.assertRaisesRegex(drax.Storage, reason, db.get, "k")
+            notice = (self.home / "run/notice").read_bytes()
+            with socket.create_server(("127.0.0.1", 0)) as rival:
+                addr = f"127.0.0.1:{rival.getsockname()[1]}"
+                self.assertRaises(drax.InUse, self.open, addr=addr, raft_addr=self.address())
+            self.assertEqual((self.home / "run/notice").read_bytes(), notice)
             with self.share():
                 self.assertEqual(db.get("k"), b"v")
 
@@ -270,3 +275,11 @@ class Shared(OpenCase):
         with self.process().frozen():
             old.close()
             self.assertTrue((self.home / "run/local.ipc").exists())
+
+    def test_an_unusable_notice_is_named(self) -> None:
+        first, db = self.share(), self.share()
+        (self.home / "run/notice").unlink()
+        first.close()
+        self.assertRaisesRegex(drax.Storage, "without .*run/notice", db.get, "k")
+        os.mkfifo(self.home / "run/notice")
+        self.assertRaisesRegex(drax.Error, "run/notice", self.share)
