@@ -413,7 +413,12 @@ class Lock final : public leveldb::FileLock {
         whole.l_type = F_WRLCK;
         *out = nullptr;
         lock->fd_ = parent_only_open(path.c_str(), O_RDWR | O_CREAT);
-        if (lock->fd_ < 0 || fcntl(lock->fd_, F_OFD_SETLK, &whole) != 0)
+        if (lock->fd_ < 0)
+            return error_status(path, errno);
+        int rc = fcntl(lock->fd_, F_OFD_SETLK, &whole);
+        if (rc != 0 && errno == EINVAL) /* some sandboxes have only LevelDB's kind */
+            rc = fcntl(lock->fd_, F_SETLK, &whole);
+        if (rc != 0)
             return error_status(path, errno);
         *out = lock.release();
         return leveldb::Status::OK();
