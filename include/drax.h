@@ -1157,6 +1157,12 @@ DRAX_API const drax_field_t *drax_field_at(const drax_field_t *self, size_t at);
 DRAX_API const drax_field_t *drax_field_name(const drax_field_t *self, size_t at);
 /* The value of the item with this name (ended by NUL) of a map; NULL when it is not there. */
 DRAX_API const drax_field_t *drax_field_find(const drax_field_t *self, const char *name);
+/* Reads the field `name` of every map in an array, such as "pairs", for languages in which a call
+ * into C is expensive. `numbers` and `bytes` need room for drax_field_count items. An integer goes
+ * into `numbers`. Bytes go into `bytes`, which may be NULL, and their size into `numbers`. All
+ * other items become 0 or NULL. Returns the number of maps that have the field. */
+DRAX_API size_t drax_field_column(const drax_field_t *self, const char *name, uint64_t *numbers,
+                                  const char **bytes);
 
 #ifdef __cplusplus
 }

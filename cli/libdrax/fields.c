@@ -80,3 +80,18 @@ const void *drax_result_pair_value(const drax_result_t *self, size_t at, size_t 
 uint64_t drax_result_pair_index(const drax_result_t *self, size_t at) {
     return drax_field_uint(pair_field(self, at, "index"));
 }
+
+size_t drax_field_column(const drax_field_t *self, const char *name, uint64_t *numbers,
+                         const char **bytes) {
+    size_t found = 0;
+    for (size_t at = 0, count = drax_field_count(self); at < count; at++) {
+        const drax_field_t *item = drax_field_find(drax_field_at(self, at), name);
+        size_t size;
+        const char *data = drax_field_bytes(item, &size);
+        numbers[at] = data ? size : drax_field_uint(item);
+        if (bytes)
+            bytes[at] = data;
+        found += item != NULL;
+    }
+    return found;
+}

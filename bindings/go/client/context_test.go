@@ -119,7 +119,7 @@ func TestClientRanges(t *testing.T) {
 	pairs, err := kv.ListContext(ctx, "r", client.KeysOnly(), client.Limit(2))
 	check(t, err)
 	expect(t, keysOf(pairs), "r/a r/b")
-	expect(t, len(pairs[0].Value), 0)
+	expect(t, pairs[0].Value == nil, true)
 	deleted, err := kv.DeleteRange(ctx, "r/b", "")
 	check(t, err)
 	expect(t, deleted, 5)

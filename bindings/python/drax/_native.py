@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 
 import cffi
 
-from ._values import decode, milliseconds
+from ._values import Pair, decode, milliseconds, pairs_from_columns
 from .errors import Error, NoMemory
 
 _HERE = pathlib.Path(__file__).parent
@@ -30,6 +30,8 @@ FOREVER = 2**64 - 1
 ONE_KEY = ffi.NULL, 256 ** ffi.sizeof("size_t") - 1  # DRAX_ONE_KEY
 _DETAIL = ffi.typeof("char[4608]")
 _SIZE = ffi.typeof("size_t *")
+_NUMBERS = ffi.typeof("uint64_t[]")
+_POINTERS = ffi.typeof("const char *[]")
 CHANGES = ffi.typeof("drax_changes_t **")
 EVENT = ffi.typeof("drax_event_t *")
 RESULT_POINTER = ffi.typeof("const drax_result_t **")
@@ -240,8 +242,33 @@ def _field_bytes(field: Any) -> bytes:
     return bytes_of(lib.drax_field_bytes(field, size), size[0])
 
 
+def _pairs(field: Any) -> list[Pair]:
+    """Copies a page of any length with seven calls into C."""
+    count, unpack = lib.drax_field_count(field), ffi.unpack
+    numbers, pointers = ffi.new(_NUMBERS, count), ffi.new(_POINTERS, count)
+
+    def integers(name: bytes) -> list[Any]:
+        found = lib.drax_field_column(field, name, numbers, ffi.NULL)
+        return unpack(numbers, count) if found else [None] * count
+
+    def strings(name: bytes) -> list[bytes]:
+        lib.drax_field_column(field, name, numbers, pointers)
+        return [unpack(data, size) if size else b"" for data, size in zip(pointers, numbers)]
+
+    return pairs_from_columns(
+        count,
+        key=map(decode, strings(b"key")),
+        value=strings(b"value"),
+        index=integers(b"index"),
+        created=integers(b"created"),
+        version=integers(b"version"),
+        lease=[lease or None for lease in integers(b"lease")],
+    )
+
+
 def field_value(field: Any, name: str = "") -> Any:
-    """Copies a field into Python's types. Bytes become str, except in a field named "value"."""
+    """Copies a field into Python's types. Bytes become str, except in a field named "value". An
+    array named "pairs" becomes a list of Pair."""
     kind = lib.drax_field_kind(field)
     if kind == lib.DRAX_FIELD_BYTES:
         data = _field_bytes(field)
@@ -250,6 +277,8 @@ def field_value(field: Any, name: str = "") -> Any:
         return lib.drax_field_uint(field)
     if kind == lib.DRAX_FIELD_BOOL:
         return lib.drax_field_bool(field)
+    if kind == lib.DRAX_FIELD_ARRAY and name == "pairs":
+        return _pairs(field)
     items = [lib.drax_field_at(field, at) for at in range(lib.drax_field_count(field))]
     if kind == lib.DRAX_FIELD_MAP:
         names = [decode(_field_bytes(lib.drax_field_name(field, at))) for at in range(len(items))]

@@ -162,19 +162,19 @@ def _entries(
     limit: int | None,
     timeout: float | None,
     **flags: bool,
-) -> Steps[list[Result]]:
-    entries: list[Result] = []
+) -> Steps[list[Pair]]:
+    entries: list[Pair] = []
     timeouts = page_timeouts(self._engine, timeout)
     options: dict[str, Any] = {name: bool(flag) for name, flag in flags.items()}
     more = limit is None or number(limit, "limit", 0) > 0
     while more:
-        options["after"] = encode(entries[-1]["key"] if entries else after)
+        options["after"] = encode(entries[-1].key if entries else after)
         options["limit"] = limit and limit - len(entries)
         try:
             result = yield from _read(self, "list", directory, timeout=next(timeouts), **options)
         except KeyNotFound:
             break
-        entries += result["pairs"]
+        entries += pairs_of(result)
         more = result["more"] and len(entries) != limit
     return entries
 
@@ -192,8 +192,7 @@ def listing(
 ) -> Steps[list[Pair]]:
     """Returns all keys under a directory, in order. Each page of 1 MiB is from one revision."""
     flags = {"keys_only": keys_only, "stale": stale, "full": full}
-    entries = yield from _entries(self, directory, after, limit, timeout, **flags)
-    return [pair_of(entry) for entry in entries]
+    return _entries(self, directory, after, limit, timeout, **flags)
 
 
 def children(
@@ -202,7 +201,7 @@ def children(
     """Returns the keys directly in a directory, and its subdirectories, which end in a slash."""
     flags = {"keys_only": True, "shallow": True, "stale": stale}
     entries = yield from _entries(self, directory, "", None, timeout, **flags)
-    return [entry["key"] for entry in entries]
+    return [entry.key for entry in entries]
 
 
 def get_range(

@@ -147,4 +147,13 @@ def change_of(kind: ChangeType, event: Result, last: bool) -> Change:
 
 
 def pairs_of(result: Result) -> list[Pair]:
-    return [pair_of(pair) for pair in result["pairs"]]
+    return result["pairs"]
+
+
+def pairs_from_columns(count: int, **columns: Iterable[object]) -> list[Pair]:
+    """Takes a column for each field. It fills the slots itself, because the constructor of a frozen
+    class is slow."""
+    pairs = [object.__new__(Pair) for _ in range(count)]
+    for name, column in columns.items():
+        list(map(getattr(Pair, name).__set__, pairs, column))
+    return pairs

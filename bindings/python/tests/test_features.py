@@ -2,6 +2,7 @@
 
 import asyncio
 import concurrent.futures
+import dataclasses
 import queue
 import threading
 import unittest
@@ -56,6 +57,18 @@ class Ranges(unittest.TestCase):
         self.assertEqual([db.pop("w/a"), db.pop("w/a")], [second, None])
         self.assertEqual(keys(db.pop_range("w/", "w/d")), ["w/b", "w/c"])
         self.assertEqual((db.delete_range("w/", "w0"), db.pop_range("w/", "w0")), (1, []))
+
+    def test_listed_pairs_are_like_single_ones(self) -> None:
+        with db.lease(LONG_S) as lease:
+            db.put("like/\0", b"\0\xff", lease=lease)
+            db.put(b"like/\xff", "")
+            single = [db.pair(key, full=True) for key in ("like/\0", "like/\udcff")]
+            plain = [drax.Pair(pair.key, pair.value, pair.index) for pair in single]
+            listed = db.list("like", full=True) + db.list("like")
+        for pair, expected in zip(listed, single + plain, strict=True):
+            self.assertEqual({pair}, {expected})
+            self.assertEqual(dataclasses.astuple(pair), dataclasses.astuple(expected))
+            self.assertRaises(dataclasses.FrozenInstanceError, setattr, pair, "index", 0)
 
     def test_revisions(self) -> None:
         first, second = db.put("v/a", "1"), put_all("2", "v/a", "v/b")

@@ -36,12 +36,43 @@ func fieldOf(field *C.drax_field_t) any {
 	case C.DRAX_FIELD_MAP:
 		result := Result{}
 		for at, count := C.size_t(0), C.drax_field_count(field); at < count; at++ {
-			name := bytesOfField(C.drax_field_name(field, at))
-			result[string(name)] = fieldOf(C.drax_field_at(field, at))
+			name, item := string(bytesOfField(C.drax_field_name(field, at))), C.drax_field_at(field, at)
+			if name == "pairs" {
+				result[name] = pairsOf(item)
+			} else {
+				result[name] = fieldOf(item)
+			}
 		}
 		return result
 	}
 	return nil
+}
+
+var keyName, valueName, indexName = C.CString("key"), C.CString("value"), C.CString("index")
+
+// pairsOf copies a page of any length with four calls into C. The pairs share no memory, so that a
+// program that keeps one does not keep the page.
+func pairsOf(field *C.drax_field_t) []*store.KVPair {
+	pairs := make([]*store.KVPair, C.drax_field_count(field))
+	if len(pairs) == 0 {
+		return pairs
+	}
+	numbers, data := make([]C.uint64_t, len(pairs)), make([]*C.char, len(pairs))
+	C.drax_field_column(field, keyName, &numbers[0], &data[0])
+	for at := range pairs {
+		pairs[at] = &store.KVPair{Key: C.GoStringN(data[at], C.int(numbers[at]))}
+	}
+	C.drax_field_column(field, valueName, &numbers[0], &data[0])
+	for at, pair := range pairs {
+		if data[at] != nil {
+			pair.Value = C.GoBytes(unsafe.Pointer(data[at]), C.int(numbers[at]))
+		}
+	}
+	C.drax_field_column(field, indexName, &numbers[0], nil)
+	for at, pair := range pairs {
+		pair.LastIndex = uint64(numbers[at])
+	}
+	return pairs
 }
 
 func bytesOfField(field *C.drax_field_t) []byte {
@@ -94,10 +125,8 @@ func (r Result) Pair() *store.KVPair {
 
 // Pairs returns the field pairs.
 func (r Result) Pairs() []*store.KVPair {
-	maps := r.Maps("pairs")
-	pairs := make([]*store.KVPair, len(maps))
-	for i, pair := range maps {
-		pairs[i] = pair.Pair()
+	if pairs, ok := r["pairs"].([]*store.KVPair); ok {
+		return pairs
 	}
-	return pairs
+	return []*store.KVPair{}
 }
