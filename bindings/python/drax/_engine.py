@@ -18,14 +18,15 @@ from typing import Any, ClassVar, NamedTuple, Protocol, Self, TypeVar
 from . import _native
 from ._handle import Handle
 from ._native import Kind, ffi, lib, text_of
-from ._node import AnyNode, SharedNode
-from ._values import Result, milliseconds
+from ._node import AnyNode, EmbeddedNode, SharedNode
+from ._values import Result, Text, encode, milliseconds
 from .errors import Closed, Error, Usage
 
 T = TypeVar("T")
 
 _CLOSED = "the client is closed"
 _PENDING = 1  # DRAX_FUTURE_PENDING
+_WOULD_WAIT = 1  # DRAX_WOULD_WAIT
 _OVERDUE_S = 0.01  # the pause between polls of a future whose time is up
 _FAILURE_POLL_S = 0.25  # nothing wakes a waiting call when a shared node fails
 _FUTURE_CALLBACK = lib.drax_future_callback()
@@ -47,7 +48,7 @@ class Wait(NamedTuple):
     seconds: float
 
 
-Steps = Generator[Wait, None, T]
+Steps = Generator[Wait | None, None, T]  # None lets other tasks or greenlets run
 
 
 class Engine:
@@ -67,6 +68,7 @@ class Engine:
         if discovery is not None:
             self.client.call(lib.drax_discovery_set, bool(discovery))
         self.timeout = timeout_ms / 1000
+        self.has_direct_gets = isinstance(target, EmbeddedNode)
         self.at_close: set[Callable[[], object]] = set()
         self.closed = False
         self._process = 0  # where libdrax's thread has been started
@@ -154,6 +156,25 @@ class Engine:
                 result = yield from self.until(future.handle, future.poll, _OVERDUE_S)
             return result
 
+    def get_direct(
+        self, key: Text, stale: bool, timeout: float | None, read: Callable[[Any], T]
+    ) -> Steps[T | None]:
+        """Returns `read` of the result of a get, or None unless the node answers at once."""
+        name, options = encode(key), _native.STALE if stale else ffi.NULL
+        self.seconds(timeout)  # an invalid timeout raises on either path
+        self.enter()
+        out = ffi.new(_native.RESULT_POINTER)
+        try:
+            code = self.client.call(lib.drax_get_try, name, len(name), options, out)
+            if code == _WOULD_WAIT:
+                return None
+            self.check(code)
+            found = read(out[0])
+        finally:
+            lib.drax_result_destroy(out)
+        yield None  # or a loop of gets would starve the other tasks, and could not be cancelled
+        return found
+
     def close(self) -> None:
         """Ends all operations. Waits up to 2 s for the release of the locks."""
         if self.closed:
@@ -214,7 +235,7 @@ def _unless_failed(steps: Steps[T], node: SharedNode) -> Steps[T]:
         except StopIteration as end:
             return end.value
         node.check_failure()
-        yield wait._replace(seconds=min(wait.seconds, _FAILURE_POLL_S))
+        yield wait and wait._replace(seconds=min(wait.seconds, _FAILURE_POLL_S))
 
 
 def _client_new(endpoints: str | None) -> Handle:

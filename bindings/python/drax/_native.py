@@ -237,6 +237,21 @@ def options(given: dict[str, Any]) -> Owned:
     return owned
 
 
+STALE = options({"stale": True}).__enter__()[0]  # shared by all direct gets, and never destroyed
+
+
+def result_value(result: Any) -> bytes:
+    size = ffi.new(_SIZE)
+    return bytes_of(lib.drax_result_value(result, size), size[0])
+
+
+def result_pair(result: Any) -> Pair:
+    size = ffi.new(_SIZE)
+    key = decode(bytes_of(lib.drax_result_key(result, size), size[0]))
+    lease = lib.drax_result_lease(result) or None
+    return Pair(key, result_value(result), lib.drax_result_index(result), lease=lease)
+
+
 def _field_bytes(field: Any) -> bytes:
     size = ffi.new(_SIZE)
     return bytes_of(lib.drax_field_bytes(field, size), size[0])

@@ -59,6 +59,11 @@ def sleep(fd: int, seconds: float) -> None:
             thread_sleep(fd, seconds)
 
 
+def yield_to_greenlets() -> None:
+    if module := _gevent() or _eventlet():
+        module.sleep(0)
+
+
 # Each of the next two returns its module if the current greenlet should yield to the module's event
 # loop. The greenlet of the loop itself cannot yield, and that is where signal handlers usually run.
 

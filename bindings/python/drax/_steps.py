@@ -2,7 +2,8 @@
 
 An operation is a generator that yields a `Wait` whenever it cannot go on. A thread runs it with
 `block`, and a task with `suspend`. Both sleep on the descriptor of a libdrax notifier. A signal or
-a cancellation ends the sleep; the generator is then closed, and cleans up.
+a cancellation ends the sleep; the generator is then closed, and cleans up. An operation that did
+not have to wait can yield None, which gives other tasks or greenlets a turn.
 
 Invariant: the first Wait for an address only subscribes to it, and does not sleep. The operation
 then checks its condition again, so no change is missed.
@@ -17,7 +18,7 @@ from . import _native
 from ._engine import Engine, Steps, Wait
 from ._handle import Handle
 from ._native import ffi, lib
-from ._sleep import LONGEST_S, eventfd, sleep
+from ._sleep import LONGEST_S, eventfd, sleep, yield_to_greenlets
 from .errors import Closed
 
 T = TypeVar("T")
@@ -91,6 +92,9 @@ def block(steps: Steps[T]) -> T:
     try:
         while True:
             wait = next(steps)
+            if wait is None:
+                yield_to_greenlets()
+                continue
             if not notifier:
                 notifier = _Notifier(wait.engine)
                 notifier.open()
@@ -168,6 +172,9 @@ async def suspend(steps: Steps[T]) -> T:
     try:
         while True:
             wait = next(steps)
+            if wait is None:
+                await asyncio.sleep(0)
+                continue
             if inbox and wait.address == address:
                 await _gate_wait(gate, inbox.notifier.seconds(wait))
                 continue

@@ -8,7 +8,7 @@ from typing import Any, SupportsIndex
 from . import _node
 from . import txn as parts
 from ._engine import Engine, Steps, Wait
-from ._native import lib
+from ._native import lib, result_pair, result_value
 from ._values import (
     Change,
     Fencing,
@@ -129,7 +129,11 @@ def get(
     `revision`: reads the key as it was then. Raises Compacted if the node no longer knows that.
     """
     try:
-        return (yield from pair(self, key, stale=stale, revision=revision, timeout=timeout)).value
+        if self._engine.has_direct_gets and revision is None:
+            value = yield from self._engine.get_direct(key, stale, timeout, result_value)
+            if value is not None:
+                return value
+        return (yield from _pair_request(self, key, stale, False, revision, timeout)).value
     except KeyNotFound:
         return default
 
@@ -144,6 +148,15 @@ def pair(
     timeout: float | None = None,
 ) -> Steps[Pair]:
     """The value with its index. Raises KeyNotFound. For `full`, see Pair."""
+    if self._engine.has_direct_gets and revision is None and not full:
+        if found := (yield from self._engine.get_direct(key, stale, timeout, result_pair)):
+            return found
+    return (yield from _pair_request(self, key, stale, full, revision, timeout))
+
+
+def _pair_request(
+    self: Store, key: Text, stale: bool, full: bool, revision: int | None, timeout: float | None
+) -> Steps[Pair]:
     options = {"stale": bool(stale), "full": bool(full), "revision": optional(revision, "revision")}
     return pair_of((yield from _read(self, "get", key, timeout=timeout, **options)))
 

@@ -49,6 +49,7 @@ with drax.open(sys.argv[1], timeout=60) as db:
 """
 FORK = """
 db = drax.open(sys.argv[1], timeout=60)
+db.put("k", "in the memory that the child inherits")
 grant = db.acquire("lock", ttl=3600)
 if os.fork() == 0:
     for call in (lambda: db.get("k"), lambda: db.watch("k"), db.wait_ready, db.explain):
