@@ -330,6 +330,35 @@ func TestNodeNamesASilentPeer(t *testing.T) {
 	fails(t, err, context.DeadlineExceeded)
 }
 
+func TestNodeAnswersAGetDirectly(t *testing.T) {
+	embedded, err := node.Start(map[string]string{"home": t.TempDir()})
+	check(t, err)
+	defer embedded.Stop()
+	kv := embedded.KVStore(patience)
+	ctx, cancel := context.WithCancel(patient(t))
+	index, err := kv.PutContext(ctx, "k", []byte("v"))
+	check(t, err)
+	for _, options := range [][]client.Option{nil, {client.Stale()}} {
+		eventually(t, "a get with few calls into C", func() bool {
+			before := runtime.NumCgoCall()
+			pair, err := kv.GetContext(ctx, "k", options...)
+			check(t, err)
+			if pair.Key != "k" || string(pair.Value) != "v" || pair.LastIndex != index {
+				t.Fatal(pair)
+			}
+			return runtime.NumCgoCall()-before < 10
+		})
+	}
+	cancel()
+	_, err = kv.GetContext(ctx, "k")
+	fails(t, err, context.Canceled)
+	go kv.Close()
+	for err = nil; err == nil; {
+		_, err = kv.Get("k")
+	}
+	fails(t, err, client.ErrClosed)
+}
+
 func TestNodeOutlivesABlockedLog(t *testing.T) {
 	var network memoryNetwork
 	config := network.config("a", "")

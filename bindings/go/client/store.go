@@ -49,11 +49,14 @@ func (c *Client) Get(key string) (*store.KVPair, error) {
 func (c *Client) GetContext(
 	ctx context.Context, key string, options ...Option,
 ) (*store.KVPair, error) {
-	result, err := c.call(ctx, read("get", key), options...)
+	if c.err != nil {
+		return nil, c.err
+	}
+	combined, err := combine(options)
 	if err != nil {
 		return nil, err
 	}
-	return result.Pair(), nil
+	return c.conn.Get(ctx, key, combined)
 }
 
 // Exists reports whether the key exists.

@@ -44,6 +44,7 @@ type Conn struct {
 type client struct {
 	mutex     sync.Mutex
 	drax      *C.drax_t // nil: closed
+	embedded  bool      // its node is in this process
 	timeout   time.Duration
 	slots     chan struct{}
 	progress  chan struct{} // closed when calls may have ended; nil if nobody waits for that
@@ -76,7 +77,7 @@ func Open(endpoints string, timeout time.Duration, dialer tunnel.Dialer) (*Conn,
 	if code != 0 {
 		return nil, failure(code)
 	}
-	c, err := Adopt(unsafe.Pointer(drax), timeout)
+	c, err := newConn(drax, timeout, false)
 	if err == nil && dialer != nil {
 		c.mutex.Lock()
 		defer c.mutex.Unlock()
@@ -93,9 +94,12 @@ func draxGoRoute(hint unsafe.Pointer, address, path *C.char, size C.size_t) C.bo
 	return C.bool(err == nil && CopyText(unsafe.Pointer(path), int(size), name))
 }
 
-// Adopt takes ownership of a drax_t, even if it fails.
+// Adopt takes ownership of the drax_t of an embedded node, even if it fails.
 func Adopt(pointer unsafe.Pointer, timeout time.Duration) (*Conn, error) {
-	drax := (*C.drax_t)(pointer)
+	return newConn((*C.drax_t)(pointer), timeout, true)
+}
+
+func newConn(drax *C.drax_t, timeout time.Duration, embedded bool) (*Conn, error) {
 	fd := C.drax_fd(drax)
 	if fd < 0 {
 		C.drax_destroy(&drax)
@@ -103,11 +107,12 @@ func Adopt(pointer unsafe.Pointer, timeout time.Duration) (*Conn, error) {
 	}
 	C.drax_timeout_set(drax, C.uint64_t(Milliseconds(timeout)))
 	c := &client{
-		drax:    drax,
-		timeout: timeout,
-		slots:   make(chan struct{}, callsMax),
-		parts:   map[part]*Conn{},
-		pumped:  make(chan struct{}),
+		drax:     drax,
+		embedded: embedded,
+		timeout:  timeout,
+		slots:    make(chan struct{}, callsMax),
+		parts:    map[part]*Conn{},
+		pumped:   make(chan struct{}),
 	}
 	go c.pump(fd)
 	return &Conn{client: c}, nil
