@@ -17,6 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 #include <zmq.h>
@@ -358,7 +359,9 @@ static int place_renew(int *lock, const char *home, char *detail, size_t detail_
     if (home_identity_peek(fs_posix(), home, &(home_identity_t){0}) != DRAX_ENOTFOUND)
         return 0;
     snprintf(path, sizeof path, "%s/" STORAGE_LOCK, home);
-    (void) unlink(path);
+    struct stat status;
+    if (lstat(path, &status) != 0 || status.st_size != 0 || unlink(path) != 0)
+        return 0; /* a link, or a file with content, is not Drax's */
     int old = *lock; /* stays open, so that the new file gets another inode */
     int rc = home_lock(lock, home, STORAGE_LOCK, detail, detail_size);
     home_unlock(&old);

@@ -121,6 +121,12 @@ class Foreign(Starts):
             self.plant(self.home / name, kind)
             self.assertEqual(self.checked("etcd", self.everything()).refused, name == "drax.key")
 
+    def test_an_embedded_node_only_locks_a_foreign_lock(self) -> None:
+        for kind in "file", "link to a file":
+            self.begin("empty")
+            self.plant(self.home / "run/storage.lock", kind)
+            self.assertEqual(self.checked("embedded", self.everything()), ("opens", []))
+
     def test_set_aside_tells_damage_from_foreign_files(self) -> None:
         self.begin("only state")
         own = self.everything()
