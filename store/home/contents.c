@@ -54,18 +54,21 @@ static bool belongs_to_data(int home, const home_survey_t *survey, const char *n
         return false;
     if (strcmp(name, "run") == 0 || strcmp(name, ETCD_MEMBER_NAME) == 0)
         return false; /* a node runs beside foreign ones, and they have no data */
-    const bool identified = survey->kind != HOME_NO_IDENTITY && survey->kind != HOME_BAD_IDENTITY;
+    const home_kind_t kind = survey->kind;
+    const bool identified = kind == HOME_MEMBER || kind == HOME_RESTORED || kind == HOME_NEWER;
     if (strcmp(name, "journal") == 0 || strcmp(name, "state") == 0)
         return identified || found->own;
     struct stat status;
     if (fstatat(home, name, &status, AT_SYMLINK_NOFOLLOW) == 0 && !S_ISREG(status.st_mode))
         return false;
-    /* The other small files describe the journal. */
-    return identified || strcmp(name, "identity") == 0 || home_entry_examine(home, "journal").own;
+    if (kind == HOME_BAD_IDENTITY && strcmp(name, "identity") == 0)
+        return true;
+    /* The small files describe the journal. */
+    return identified || home_entry_examine(home, "journal").own;
 }
 
 static selection_t data_select(int home, const home_survey_t *survey) {
-    selection_t data = {.has_files = home_survey_has_data(survey)};
+    selection_t data = {0};
     assert(home_file_count <= ROWS_MAX);
     for (size_t i = 0; i < home_file_count; i++) {
         const char *name = home_files[i].name;
@@ -73,7 +76,7 @@ static selection_t data_select(int home, const home_survey_t *survey) {
             continue;
         const entries_found_t found = home_entry_examine(home, name);
         data.rows[i] = !found.foreign || belongs_to_data(home, survey, name, &found);
-        data.has_files |= data.rows[i] && found.own;
+        data.has_files |= data.rows[i] && (found.own || found.foreign);
     }
     return data;
 }

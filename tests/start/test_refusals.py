@@ -9,6 +9,7 @@ from etcd_harness import b64, call
 from starts import Starts, fingerprints
 
 MIB = 1 << 20
+ORDINARY_USER = ["setpriv", "--bounding-set=-dac_override,-dac_read_search", "--inh-caps=-all"]
 
 
 def setUpModule() -> None:
@@ -55,11 +56,18 @@ class Refusals(Starts):
             self.assertEqual(self.attempt("check", f"--key={self.top}/{key}"), ("exit 0", []))
 
     def test_a_takeover_needs_to_write_to_the_lock_and_to_run(self) -> None:
-        self.commands["etcd"][:0] = ["setpriv", "--bounding-set=-dac_override", "--inh-caps=-all"]
+        self.commands["etcd"][:0] = ORDINARY_USER
         for name, create in ("lock", "touch"), ("run", "mkdir"):
             self.reset("etcd's")
             getattr(self.home / name, create)(0o555)
             self.refused(73, f"{name}: Permission denied", "etcd")
+
+    def test_an_unreadable_file_named_identity_proves_nothing(self) -> None:
+        self.commands["set-aside"][:0] = ORDINARY_USER
+        self.reset("a project's")
+        (self.home / "identity").touch(0)
+        self.attempt("set-aside")
+        self.assertEqual(sorted(os.listdir(self.home)), ["identity", "state"])
 
     def test_the_secret_file_keeps_its_mode(self) -> None:
         self.reset("as etcd")
