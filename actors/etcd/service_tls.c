@@ -54,7 +54,7 @@ bool service_tls_save(const settings_t *settings) {
         return true;
     outfile_t out;
     if (!outfile_open(&out, path, OUTFILE_PUBLIC))
-        return errno == ENOENT;
+        return false;
     (void) fwrite(&wanted, sizeof wanted, 1, out.file); /* the commit reports a failure */
     return outfile_commit(&out);
 }

@@ -16,8 +16,8 @@
 #define SERVICE_TLS_FILE "run/etcd.tls"
 
 /* Writes the file unless it is up to date, or removes it if `settings` have no TLS. Returns false
- * if it cannot be written. It does nothing until an actor has created run/, because this process
- * may be another user's. */
+ * if it cannot be written, also until an actor has created run/. This process leaves that to them,
+ * because it may be another user's. */
 bool service_tls_save(const settings_t *settings);
 
 typedef enum { SERVICE_TLS_SAME, SERVICE_TLS_CHANGED, SERVICE_TLS_UNREADABLE } service_tls_t;

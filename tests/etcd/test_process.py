@@ -173,11 +173,13 @@ class OwnSupervisor(EtcdTestCase):
     def test_the_service_for_drax_etcd_says_if_it_cannot_pass_its_settings_on(self) -> None:
         node = self.etcd_node(start=False, tls=True)
         foreign = Path(node.home, "run/etcd.tls")
-        foreign.parent.mkdir(parents=True)
-        foreign.write_text("the user's")
-        service = self.service([DRAX_ETCD, *node.argv()[1:]], {})
-        service.line_wait(lambda line: "may have no TLS" in line, 60)
-        self.stop(service)
+        for has_home in False, True:
+            if has_home:
+                foreign.parent.mkdir(parents=True)
+                foreign.write_text("the user's")
+            service = self.service([DRAX_ETCD, *node.argv()[1:]], {})
+            service.line_wait(lambda line: "may have no TLS" in line, 60)
+            self.stop(service)
         self.assertEqual(foreign.read_text(), "the user's")
 
     def test_the_service_for_drax_etcd_fails_on_a_broken_certificate(self) -> None:
