@@ -70,9 +70,9 @@ static bool identity_read(const char *home, home_identity_t *out) {
            (out->cluster == 0 || access(journal, F_OK) == 0);
 }
 
-/* A start with peers discards an unused cluster that the node has founded alone. */
+/* A node discards an unused cluster of its own, if it has peers or a leader calls. */
 static void cluster_note(drax_node_standby_t *self, const home_identity_t *identity) {
-    if (self->settings.peer_count == 0 || identity->hint.count > 1 || identity->restored)
+    if (self->options.unbound || identity->hint.count > 1 || identity->restored)
         self->seen.cluster = identity->cluster;
 }
 
