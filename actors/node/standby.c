@@ -149,6 +149,11 @@ static int open_try(drax_node_standby_t *self, char *detail) {
     int rc = home_lock_try(&lock, self->settings.home, "lock", detail, DETAIL_BYTES);
     if (rc == DRAX_EINUSE)
         return UNDECIDED;
+    if (!life_descriptors_left(TAKEOVER_DESCRIPTORS)) {
+        home_unlock(&lock);
+        snprintf(detail, DETAIL_BYTES, "cannot start a node: %s", strerror(EMFILE));
+        return DRAX_ERR_SYSTEM;
+    }
     int outcome = node_begin(self, lock, detail); /* it creates a missing lock, or says why not */
     if (outcome >= 0 || rc != DRAX_ENOTFOUND)
         return outcome;

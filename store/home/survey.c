@@ -95,6 +95,8 @@ int home_obstacle_refuse(const obstacle_t *obstacle, const char *home, char *det
     if (obstacle->error) {
         snprintf(detail, detail_size, "cannot read %s/%s: %s", home, shown,
                  strerror(obstacle->error));
+        if (obstacle->error == EMFILE || obstacle->error == ENFILE)
+            return DRAX_EMFILE;
         return obstacle->error == ENOMEM ? DRAX_ENOMEM : DRAX_EIO;
     }
     snprintf(detail, detail_size,

@@ -46,7 +46,7 @@ static inline bool home_survey_has_data(const home_survey_t *self) {
 
 /* Returns 0 if a node may run on the surveyed directory `home` as it is. Otherwise `detail` gets
  * the reason and advice. DRAX_ECONFIG: it has etcd's data or foreign files. DRAX_ECORRUPT: the
- * identity is missing or damaged. DRAX_EVERSION. DRAX_EIO, DRAX_ENOMEM: an entry cannot be read. */
+ * identity is missing or damaged. DRAX_EVERSION. Other errors: an entry cannot be read. */
 int home_survey_check(const home_survey_t *self, const char *home, char *detail,
                       size_t detail_size);
 

@@ -67,6 +67,9 @@ first.close()
 for free in range(6, 20):
     with only(free), contextlib.suppress(drax.System):
         print(drax.open(sys.argv[1]))
+for free in range(20, 64, 6):
+    with only(free), contextlib.suppress(drax.System):
+        print(drax.open(sys.argv[1] + "/new", shared=True))
 """
 
 
