@@ -34,6 +34,8 @@ while not woken:
 CTRL_C = """
 import signal
 signal.signal(signal.SIGALRM, signal.default_int_handler)
+while db.get("k") != b"v":  # until one is direct
+    pass
 for _ in range(50):
     try:
         signal.setitimer(signal.ITIMER_REAL, 0.001)
