@@ -101,6 +101,11 @@ background_wait() { # PID
     return "$status"
 }
 
+forks_run() {
+    DRAX_BIN=$PWD/build/bin PYTHONPATH=$PWD/tests/support:$PWD/tests/cluster:$PWD/tests/bindings \
+        /usr/bin/python3 -B -m unittest -v forks
+}
+
 tier_check() {
     ./run build address
     export DRAX_WERROR=ON # for the optimized build, which users get without it
@@ -113,6 +118,7 @@ tier_check() {
     step_run background background_wait "$background"
     trap - EXIT
     step_run expensive ./run expensive 20 native
+    step_run forks forks_run
 }
 
 # Both by the optimized build of `./run mutants`.

@@ -8,7 +8,6 @@ import sys
 from harness import DraxTestCase, Process, ports_find, wait_until
 from stranger import HERE, PATIENCE_S, SOURCE, Program, python, run, variables
 from test_faults import Cable
-from web_counter import SERVERS, Counter
 
 EXAMPLES = SOURCE / "bindings/python/examples"
 CASES = (
@@ -105,11 +104,6 @@ class Servers(DraxTestCase):
     def greeting_await(self, ports: list[int], greeting: str) -> None:
         for port in ports:
             wait_until(lambda: page(port)[:1] == [greeting], PATIENCE_S, f"{greeting} at {port}")
-
-    def test_workers_share_a_counter(self) -> None:
-        for server in SERVERS:
-            with self.subTest(server):
-                Counter(self, server, python(), variables()).check(rounds=1)
 
     def test_a_service_survives_a_killed_leader_and_stops_on_sigterm(self) -> None:
         cluster = self.cluster(3)

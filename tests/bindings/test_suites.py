@@ -27,7 +27,10 @@ def libkv_timed(endpoints: str = "") -> None:
 class Suites(DraxTestCase):
     def test_python(self) -> None:
         tests = SOURCE / "bindings/python/tests"
-        run(*python(), "-m", "unittest", "discover", "-s", tests, env=variables())
+        modules = {path.stem for path in tests.glob("test_*.py")} - {"test_fork"}  # see forks.py
+        env = variables()
+        env["PYTHONPATH"] += f":{tests}"
+        run(*python(), "-m", "unittest", *sorted(modules), env=env)
 
     def test_python_with_revisions_beyond_32_bits(self) -> None:
         node = self.node()

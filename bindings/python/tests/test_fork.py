@@ -44,6 +44,23 @@ while local.recv(100):
 parent.close()
 os.wait()
 """
+STANDBY = """
+import socket
+os.chdir(os.path.dirname(sys.argv[1]))
+db = drax.open("data", shared=True, timeout=60)
+os.chdir("data")
+parent, child = socket.socketpair()
+if os.fork() == 0:
+    parent.close()
+    child.recv(1)
+    print(len(os.listdir("/proc/self/task")), db.get("k"))
+    sys.exit()
+db.close()
+with drax.open(sys.argv[1], timeout=60) as alone:
+    alone.put("k", "v")
+parent.close()
+assert os.wait()[1] == 0
+"""
 ORPHAN = """
 import itertools, signal, threading, time
 if os.fork():
@@ -85,6 +102,9 @@ class Fork(OpenCase):
 
     def test_a_child_forked_under_writes_succeeds_its_killed_parent(self) -> None:
         self.assertEqual(self.with_ports(ORPHAN), "True True\n")
+
+    def test_a_child_stands_by_from_its_first_call(self) -> None:
+        self.assertEqual(self.program(STANDBY), "1 b'v'\n")
 
     def test_no_memory_of_direct_writes_is_inherited(self) -> None:
         self.open().put("k", "v")

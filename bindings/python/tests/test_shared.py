@@ -29,23 +29,6 @@ for line in sys.stdin:
     except drax.Error as error:
         print(type(error).__name__, flush=True)
 """
-FORK = """
-import socket
-os.chdir(os.path.dirname(sys.argv[1]))
-db = drax.open("data", shared=True, timeout=60)
-os.chdir("data")
-parent, child = socket.socketpair()
-if os.fork() == 0:
-    parent.close()
-    child.recv(1)
-    print(len(os.listdir("/proc/self/task")), db.get("k"))
-    sys.exit()
-db.close()
-with drax.open(sys.argv[1], timeout=60) as alone:
-    alone.put("k", "v")
-parent.close()
-assert os.wait()[1] == 0
-"""
 SHORTAGE = """
 import contextlib, resource, time
 resource.setrlimit(resource.RLIMIT_NOFILE, (256, 256))
@@ -137,9 +120,6 @@ class Shared(OpenCase):
                 self.assertEqual(await db.put("k", "w"), index + 1)
 
         asyncio.run(use())
-
-    def test_a_child_stands_by_from_its_first_call(self) -> None:
-        self.assertEqual(self.program(FORK), "1 b'v'\n")
 
     def test_a_member_is_taken_over_without_a_call(self) -> None:
         peers = [self.address(), self.address()]
