@@ -19,7 +19,7 @@ target_link_libraries(drax_sim PRIVATE drax_sim_world)
 
 # The same seed is the same run.
 drax_command_test(sim_same nice $<TARGET_FILE:drax_sim> --seeds 1 12 --twice --no-shrink)
-drax_tests_set(sim_same TIMEOUT 300 FAIL_REGULAR_EXPRESSION "\n0 direct gets")
+drax_tests_set(sim_same TIMEOUT 300 FAIL_REGULAR_EXPRESSION "[^0-9]0 direct gets")
 
 # Schedules that reach a rare state, or once showed a bug. They drift as the code changes, so a fix
 # in the product needs a unit test or a scenario, and a mutant.
