@@ -74,6 +74,13 @@ bool address_next(const char **list, char out[LIMIT_ADDR_BYTES]) {
     return text[0] != '\0';
 }
 
+bool address_listed(const char *list, const char *address) {
+    for (char entry[LIMIT_ADDR_BYTES]; address_next(&list, entry);)
+        if (strcmp(entry, address) == 0)
+            return true;
+    return false;
+}
+
 unsigned address_port(const char *address) {
     address_t parts;
     return address_split(&parts, address) ? parts.port : 0;

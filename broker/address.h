@@ -37,6 +37,8 @@ bool address_overlaps(const char *a, const char *b);
 /* Takes the first address off `*list`, which is HOST:PORT[,HOST:PORT...] or "". Returns false if
  * none is left. An address that does not fit comes out as "". */
 bool address_next(const char **list, char out[LIMIT_ADDR_BYTES]);
+/* Whether such a list has `address`, in the same spelling. */
+bool address_listed(const char *list, const char *address);
 /* The same host with another port into `out`. DRAX_EINVAL. */
 int address_with_port(char out[LIMIT_ADDR_BYTES], const char *address, unsigned port);
 unsigned address_port(const char *address); /* 0 when invalid */
@@ -53,7 +55,8 @@ const char *address_probe(const char *address);
 const char *address_path_probe(const char *path);
 /* What to append to the text of the errno with which binding `addr` has failed. May be "". */
 const char *address_bind_advice(const char *address, int error);
-#define ADDRESS_RAFT_ADVICE "; this is --raft-addr, which by default is --addr with the next port"
+#define ADDRESS_RAFT_ADVICE                                                                        \
+    "; this is --raft-addr (DRAX_RAFT_ADDR), which by default is --addr with the next port"
 
 /* tcp://ADDRESS, to connect to. Of an address that is not numeric, lookup.h makes one: ZeroMQ would
  * look the name up on the thread that moves its messages. */

@@ -33,10 +33,13 @@ log_t as_etcd_log(const settings_t *settings) {
 
 /* Returns what is wrong with the flags, or NULL. */
 static const char *members_load(as_etcd_t *self, settings_t *out, etcd_input_t input) {
-    if (out->peer_count)
-        return address_overlaps(out->http, out->raft_addr)
-                   ? "DRAX_RAFT_ADDR overlaps --listen-metrics-urls"
-                   : NULL;
+    if (out->peer_count) {
+        char address[LIMIT_ADDR_BYTES];
+        for (const char *rest = out->http; address_next(&rest, address);)
+            if (address_overlaps(address, out->raft_addr))
+                return "DRAX_RAFT_ADDR overlaps --listen-metrics-urls";
+        return NULL;
+    }
     if (out->key[0]) {
         input.grows = true;
         (void) settings_load_etcd(&self->growing, &(etcd_start_t){0}, &input, self->growth_problem,
@@ -93,11 +96,12 @@ void as_etcd_facts_add(const as_etcd_t *self, const settings_t *settings, start_
 
 #define CANNOT_GROW "this member leaves its peer ports closed, and cannot grow: "
 
-static bool is_free(const settings_t *settings, const char *address, const log_t *log) {
+static bool is_free(const settings_t *settings, const char *source, const char *address,
+                    const log_t *log) {
     const char *why = settings_address_taken(settings, address) ? "another flag has that address"
                                                                 : address_probe(address);
     if (why)
-        log_warning(log, CANNOT_GROW "cannot listen on %s: %s", address, why);
+        log_warning(log, CANNOT_GROW "cannot listen on %s (%s): %s", address, source, why);
     return !why;
 }
 
@@ -111,7 +115,8 @@ static void growth_try(const as_etcd_t *self, settings_t *settings, ports_step_t
         log_warning(log, CANNOT_GROW "its cluster needs drax-cli key on first");
     else if (self->growth_problem[0])
         log_warning(log, CANNOT_GROW "%s", self->growth_problem);
-    else if (is_free(growing, growing->addr, log) && is_free(growing, growing->raft_addr, log))
+    else if (is_free(growing, "--listen-peer-urls", growing->addr, log) &&
+             is_free(growing, "DRAX_RAFT_ADDR", growing->raft_addr, log))
         *settings = *growing;
 }
 

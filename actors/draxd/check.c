@@ -156,9 +156,10 @@ static int ports_check(const check_t *self) {
     const settings_t *settings = self->settings;
     if (!is_start(self) || (home_has_run(settings->home) && !takes_over(self)))
         return 0;
-    bool usable = can_bind(self, settings->addr) && can_bind(self, settings->raft_addr) &&
-                  (!settings->http[0] || can_listen(self, "--http", settings->http));
+    bool usable = can_bind(self, settings->addr) && can_bind(self, settings->raft_addr);
     char address[LIMIT_ADDR_BYTES];
+    for (const char *rest = settings->http; usable && address_next(&rest, address);)
+        usable = can_listen(self, "--http", address);
     for (const char *rest = settings->etcd; usable && address_next(&rest, address);)
         usable = can_listen(self, "--etcd", address);
     return usable ? 0 : EXIT_UNAVAILABLE;

@@ -36,6 +36,7 @@ static void witness_default(loading_t *self);
 static int path_make_absolute(loading_t *self, setting_t setting, char *given);
 static int advertise_default(loading_t *self);
 static int needs_check(loading_t *self);
+static int listeners_check(loading_t *self, setting_t setting, bool takes_paths);
 static int etcd_complete(loading_t *self);
 static int loading_code(const loading_t *self, setting_t setting);
 
@@ -157,11 +158,12 @@ static bool addresses_collide(const char *a, const char *b) {
 }
 
 bool settings_address_taken(const settings_t *self, const char *address) {
-    char other[LIMIT_ADDR_BYTES];
-    for (const char *rest = self->etcd; address_next(&rest, other);)
-        if (addresses_collide(address, other))
-            return true;
-    return addresses_collide(address, self->http);
+    const char *lists[] = {self->etcd, self->http};
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
+        for (char other[LIMIT_ADDR_BYTES]; address_next(&lists[i], other);)
+            if (addresses_collide(address, other))
+                return true;
+    return false;
 }
 
 /* The port after that of `addr`. etcd's flags know nothing of it, so it gives way to them. */
@@ -205,6 +207,8 @@ static int defaults_fill(loading_t *self) {
     rc = advertise_default(self);
     if (!rc)
         rc = needs_check(self);
+    if (!rc)
+        rc = listeners_check(self, SETTING_HTTP, false);
     return rc || !settings->etcd[0] ? rc : etcd_complete(self);
 }
 
@@ -360,31 +364,40 @@ static int advertise_default(loading_t *self) {
 
 /* The setting that has the same address as one of `etcd`, or NULL. */
 static const char *etcd_rival(const settings_t *settings, const char *address) {
-    return strcmp(address, settings->http) == 0        ? "http"
+    return address_listed(settings->http, address)     ? "http"
            : settings_portless(settings)               ? NULL
            : strcmp(address, settings->addr) == 0      ? "addr"
            : strcmp(address, settings->raft_addr) == 0 ? "raft-addr"
                                                        : NULL;
 }
 
-static int etcd_addresses_check(loading_t *self) {
-    const settings_t *settings = self->settings;
-    int code = loading_code(self, SETTING_ETCD);
+static int listeners_check(loading_t *self, setting_t setting, bool takes_paths) {
+    const setting_row_t *row = setting_row(setting);
+    int code = loading_code(self, setting);
     char address[LIMIT_ADDR_BYTES], other[LIMIT_ADDR_BYTES];
-    for (const char *rest = settings->etcd; address_next(&rest, address);) {
-        if (address_is_path(address) && !settings->as_etcd)
-            return loading_fail(self, code, "etcd: expected HOST:PORT, not the path %s", address);
-        if (etcd_rival(settings, address))
-            return loading_fail(self, code, "%s and etcd are both %s: they must differ",
-                                etcd_rival(settings, address), address);
+    for (const char *rest = setting_field(row, self->settings); address_next(&rest, address);) {
+        if (address_is_path(address) && !takes_paths)
+            return loading_fail(self, code, "%s: expected HOST:PORT, not the path %s", row->name,
+                                address);
         for (const char *later = rest; address_next(&later, other);)
             if (address_overlaps(address, other))
                 return loading_fail(self, code,
-                                    "etcd: %s and %s overlap, so give only one of them. 0.0.0.0 "
+                                    "%s: %s and %s overlap, so give only one of them. 0.0.0.0 "
                                     "includes all IPv4 addresses, and [::] includes all addresses",
-                                    address, other);
+                                    row->name, address, other);
     }
     return 0;
+}
+
+static int etcd_addresses_check(loading_t *self) {
+    const settings_t *settings = self->settings;
+    char address[LIMIT_ADDR_BYTES];
+    for (const char *rest = settings->etcd; address_next(&rest, address);)
+        if (etcd_rival(settings, address))
+            return loading_fail(self, loading_code(self, SETTING_ETCD),
+                                "%s and etcd are both %s: they must differ",
+                                etcd_rival(settings, address), address);
+    return listeners_check(self, SETTING_ETCD, settings->as_etcd);
 }
 
 bool settings_etcd_exposed(const settings_t *self, char out[LIMIT_ADDR_BYTES]) {
@@ -450,16 +463,10 @@ static int etcd_tls_check(loading_t *self) {
     return 0;
 }
 
-static bool is_listed(const char *list, const char *address) {
-    for (char entry[LIMIT_ADDR_BYTES]; address_next(&list, entry);)
-        if (strcmp(entry, address) == 0)
-            return true;
-    return false;
-}
-
 etcd_protocols_t settings_etcd_protocols(const settings_t *self, const char *address) {
-    bool http_only = is_listed(self->etcd_http_only, address);
-    return (etcd_protocols_t){.tls = self->etcd_cert[0] && !is_listed(self->etcd_plain, address),
+    bool http_only = address_listed(self->etcd_http_only, address);
+    return (etcd_protocols_t){.tls =
+                                  self->etcd_cert[0] && !address_listed(self->etcd_plain, address),
                               .grpc = !http_only,
                               .http = http_only || !self->etcd_http_only[0]};
 }

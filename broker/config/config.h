@@ -45,6 +45,7 @@ typedef struct settings {
     uint64_t lost_index; /* accept-loss: its word */
     SETTINGS_ALL(SETTING_ROW_FIELD)
     size_t peer_count;
+    char etcd_wal_dir[LIMIT_PATH_BYTES]; /* etcd's --wal-dir as given, or ""; only for a takeover */
     bool tunnel; /* the operator has set `advertise` or `raft_advertise` to a loopback address */
     bool history_size_given; /* `history_bytes` is no default, so it also limits young history */
     int ready_fd;            /* -1: none */

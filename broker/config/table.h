@@ -23,7 +23,7 @@
 #include "broker/limits.h"
 
 #define SETTINGS_PEERS_MAX 16
-#define SETTINGS_ETCD_MAX 8 /* addresses */
+#define SETTINGS_ETCD_MAX 8 /* addresses of --etcd, and also of --http */
 /* kubeadm needs 3.5.24. The only feature that kube-apiserver enables by the number is the progress
  * request of a watch, from 3.5.13 on. A client may expect calls of 3.6 that Drax lacks. */
 #define SETTINGS_ETCD_VERSION_DEFAULT "3.5.30"
@@ -119,8 +119,8 @@
   ROW(ETCD_GROWS, "etcd-grows", choice, etcd_grows,                                                \
       "Internal. A single member in the place of etcd opens its peer ports.",                      \
       .needs = {OTHER(AS_ETCD)})                                                                   \
-  ROW(HTTP, "http", listener, http,                                                                \
-      "The address for metrics, health checks and the web UI. Default: off.")                      \
+  ROW(HTTP, "http", listeners, http,                                                               \
+      "The addresses for metrics, health checks and the web UI. Default: off.")                    \
   ROW(HTTP_HOST, "http-host", names, http_host,                                                    \
       "The host names that clients may use for the web UI, besides localhost and the names in "    \
       "the node's own addresses.")                                                                 \

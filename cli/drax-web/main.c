@@ -29,28 +29,46 @@ static int node_connect(web_t *self) {
     return error || self->collector ? error : DRAX_ERR_NO_MEMORY;
 }
 
-static int serve(web_t *self, const sigset_t *ends) {
-    const log_t log = settings_log(&self->settings, "web");
+static int start_fail(const log_t *log, int error) {
+    log_error(log, "cannot start: %s", drax_error_text(error));
+    return EX_SOFTWARE;
+}
+
+static int address_serve(web_t *self, const char *address, const log_t *log,
+                         struct MHD_Daemon **out) {
     const char *why;
-    int listener = address_listen(self->settings.http, &why), number;
+    int listener = address_listen(address, &why);
     if (listener < 0) {
-        log_error(&log, "cannot listen on %s (--http): %s", self->settings.http, why);
+        log_error(log, "cannot listen on %s (--http): %s", address, why);
         return EX_UNAVAILABLE;
     }
-    int error = node_connect(self);
-    struct MHD_Daemon *server = error ? NULL : server_start(self, listener);
-    if (!server) {
-        log_error(&log, "cannot start: %s", drax_error_text(error ? error : DRAX_ERR_SYSTEM));
-        return EX_SOFTWARE;
-    }
-    log_info(&log, "serving http://%s/", self->settings.http);
-    if (!self->settings.key[0] && !self->settings.as_etcd && !address_loopback(self->settings.http))
-        log_warning(&log, "the node has no --key, so anyone who can reach %s can read all keys",
-                    self->settings.http);
-    if (write(self->settings.ready_fd, "\n", 1) == 1)
-        (void) sigwait(ends, &number);
-    MHD_stop_daemon(server);
+    *out = server_start(self, listener);
+    if (!*out)
+        return start_fail(log, DRAX_ERR_SYSTEM);
+    log_info(log, "serving http://%s/", address);
+    if (!self->settings.key[0] && !self->settings.as_etcd && !address_loopback(address))
+        log_warning(log, "the node has no --key, so anyone who can reach %s can read all keys",
+                    address);
     return EX_OK;
+}
+
+/* Each address has its own server and limits, so remote clients cannot crowd out local probes. */
+static int serve(web_t *self, const sigset_t *ends) {
+    const log_t log = settings_log(&self->settings, "web");
+    int error = node_connect(self);
+    if (error)
+        return start_fail(&log, error);
+    struct MHD_Daemon *servers[SETTINGS_ETCD_MAX] = {0};
+    char address[LIMIT_ADDR_BYTES];
+    size_t count = 0;
+    int code = EX_OK, number;
+    for (const char *rest = self->settings.http; code == EX_OK && address_next(&rest, address);)
+        code = address_serve(self, address, &log, &servers[count++]);
+    if (code == EX_OK && write(self->settings.ready_fd, "\n", 1) == 1)
+        (void) sigwait(ends, &number);
+    for (size_t i = 0; i < count && servers[i]; i++)
+        MHD_stop_daemon(servers[i]);
+    return code;
 }
 
 int main(int argc, char **argv) {

@@ -146,11 +146,13 @@ static void keys_status_update(listeners_t *self) {
 /* drax-web logs this itself. In the place of etcd, the port has no web UI. */
 static void http_warn(listeners_t *self) {
     const settings_t *settings = self->options->settings;
-    if (settings->http[0] && !address_loopback(settings->http) && !settings->as_etcd)
-        snprintf(self->warning, sizeof self->warning,
-                 "the web UI at %s shows all keys to anyone who can reach it. Keep --http on "
-                 "loopback, or enable authentication with --key (see reference/SECURITY.md)",
-                 settings->http);
+    char address[LIMIT_ADDR_BYTES];
+    for (const char *rest = settings->http; address_next(&rest, address);)
+        if (!address_loopback(address) && !settings->as_etcd)
+            snprintf(self->warning, sizeof self->warning,
+                     "the web UI at %s shows all keys to anyone who can reach it. Keep --http on "
+                     "loopback, or enable authentication with --key (see reference/SECURITY.md)",
+                     address);
 }
 
 static void plain_warn(listeners_t *self) {
