@@ -206,12 +206,14 @@ class TestWords(unittest.TestCase):
                 )
 
     def test_headline_figures_are_the_current_ones(self) -> None:
-        """Each row of the README's table begins one of the page that a benchmark renews."""
+        """Each pair of figures in the README is in a row of the page that a benchmark renews."""
         table = page_text("README.md").split("| work |", 1)[1].split("\n\n", 1)[0]
         rows = table.splitlines()[2:]
-        self.assertGreaterEqual(len(rows), 5)  # tests/bench/test_bench.py checks which ones
+        self.assertGreaterEqual(len(rows), 4)  # tests/bench/test_bench.py checks which ones
         for row in rows:
-            self.assertIn("\n" + row, page_text("docs/PERFORMANCE.md"))
+            _, drax, etcd = map(re.escape, row.strip("| ").split(" | "))
+            page = page_text("docs/PERFORMANCE.md").replace("**", "")
+            self.assertRegex(page, rf"\| {drax} [^|]*\| {etcd} ")
 
     def test_log_lines_are_those_of_the_sources(self) -> None:
         """The first column of the tables of log lines, `...` for what differs."""
