@@ -211,7 +211,7 @@ class TestWords(unittest.TestCase):
         rows = table.splitlines()[2:]
         self.assertGreaterEqual(len(rows), 4)  # tests/bench/test_bench.py checks which ones
         for row in rows:
-            _, drax, etcd = map(re.escape, row.strip("| ").split(" | "))
+            _, drax, etcd = (re.escape(cell) for cell in row.strip("| ").split(" | "))
             page = page_text("docs/PERFORMANCE.md").replace("**", "")
             self.assertRegex(page, rf"\| {drax} [^|]*\| {etcd} ")
 
