@@ -51,6 +51,7 @@ class Machine:
             "ETCDCTL_CACERT": self.moved(f"{PKI}/etcd/ca.crt"),
             "ETCDCTL_CERT": self.moved(f"{PKI}/etcd/healthcheck-client.crt"),
             "ETCDCTL_KEY": self.moved(f"{PKI}/etcd/healthcheck-client.key"),
+            "DATA": self.moved("/var/lib/etcd"),
             "NAME": self.name, "PEER_URL": f"https://{self.host}:2380",
             "CLUSTER": ",".join(f"member{each}=https://{network.host(each)}:2380"
                                 for each in range(COUNT))}

@@ -1,7 +1,7 @@
 """Runs etcd's end-to-end tests of the v3 API, from Debian's golang-etcd-server-dev, with draxd as
 the program `etcd`. They use fixed ports, so the process enters a network namespace.
 
-All of them run, except those that ETCD.md names beside a difference. Two lines of their helpers are
+All of them run, except those that LEFT_OUT names with a difference. Two lines of their helpers are
 changed. One waits for log lines of etcd's internals, and the other forgets that etcdctl pads a
 cluster id to 16 digits. DRAX_TEST_E2E chooses tests by a regular expression.
 """
@@ -17,7 +17,6 @@ import go_suites
 import kernel
 from etcd_harness import Secrets
 from harness import DRAXD, DraxTestCase, Process
-from manual import DOCS
 
 GOPATH = Path("/usr/share/gocode")
 PACKAGE = "go.etcd.io/etcd/tests/e2e"
@@ -27,11 +26,19 @@ PATCHES = {
                         '"ready to serve client requests"'),
     "ctl_v3_member_test.go": ("removed from cluster %s", "removed from cluster %16s"),
 }
-
-
-def left_out() -> list[str]:
-    """The patterns of test names in the manual."""
-    return re.findall(r"`(Test[\w*]+)`", (DOCS / "reference/ETCD.md").read_text(encoding="utf-8"))
+LEFT_OUT = (
+    "TestCtlV3*MemberUpdate*",  # MemberUpdate accepts only the current URL.
+    "TestCtlV3*ClientAutoTLS",  # --auto-tls is refused.
+    "TestCtlV3Auth*JWT*",  # JWT is refused.
+    "TestCtlV3GetRevokedCRL",  # Revocation lists are refused.
+    "TestCtlV3Migrate",  # There is no v2 API.
+    "TestV3Curl_MaxStreams_ReachLimit*",  # --max-concurrent-streams is ignored.
+    "TestCtlV3Alarm",  # A quota is at least 16 MiB, and its alarm ends by itself.
+    "TestCtlV3AuthDefrag",  # Defragment does nothing, so every user may call it.
+    "TestCtlV3GetFormat",  # The cluster id is random, and not a hash of the flags.
+    "TestV3Curl*MissiongLeaderKeyNoTLS",  # A JSON error has another field order and escaping.
+    "TestV3Metrics*",  # Drax lacks the metric etcd_mvcc_put_total.
+)
 
 
 def own_version() -> str:
@@ -78,7 +85,7 @@ class EndToEnd(DraxTestCase):
     def test_suite(self) -> None:
         listed = subprocess.check_output([self.program, "-test.list=^Test(Ctl)?V3"], text=True)
         names = set(listed.split())
-        for pattern in left_out():
+        for pattern in LEFT_OUT:
             found = matching(listed.split(), pattern)
             self.assertTrue(found, f"no test is named {pattern}")
             names -= set(found)
