@@ -15,6 +15,29 @@ from wire import key_bytes
 
 PAGE = (SOURCE / "docs/reference/MIGRATION-DETAILS.md").read_text(encoding="utf-8")
 ROWS = re.findall(r"^\| (.+?) \| `(.+)` \| `(.+)` \|$", PAGE.replace(r"\|", "|"), re.M)
+# The tasks in the order of the test. The page leaves out those with one command for both programs.
+TASKS = {
+    "write a key": "put app/color blue",
+    "read a key": None,
+    "read a key as JSON": None,
+    "create a key if it is absent": None,
+    "list keys and values": None,
+    "list keys only": None,
+    "count keys": None,
+    "watch a prefix": None,
+    "grant a lease": None,
+    "attach a key to the lease": "put app/up yes --lease $LEASE",
+    "renew the lease": None,
+    "revoke the lease": "lease revoke $LEASE",
+    "run a command under a lock": "lock job echo mine",
+    "campaign in an election": "elect boss m1",
+    "make a backup": "snapshot save backup",
+    "delete a key": "del app/id",
+    "delete a prefix": None,
+    "list the members": "member list",
+    "show the status of all members": None,
+    "check health": None,
+}
 ENDLESS = ("watch a prefix", "campaign in an election")
 # What both print. The other rows show in what the stores hold.
 PRINTED = {
@@ -81,10 +104,12 @@ class Coming(DraxTestCase):
         )
 
     def test_twenty_things(self) -> None:
-        self.assertEqual(len(ROWS), 20)
-        self.assertLessEqual(set(PRINTED), {row[0] for row in ROWS})
+        table = {what: (theirs, ours) for what, theirs, ours in ROWS}
+        self.assertEqual(list(table), [what for what, same in TASKS.items() if not same])
+        self.assertLessEqual(set(PRINTED), set(TASKS))
         leases: dict[str, str] = {}
-        for what, theirs, ours in ROWS:
+        for what, same in TASKS.items():
+            theirs, ours = (same, same) if same else table[what]
             with self.subTest(what):
                 self.assertLessEqual(len(ours), len(theirs))
                 for program, rest in ("etcdctl", theirs), ("drax-cli", ours):
