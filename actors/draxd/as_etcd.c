@@ -12,9 +12,10 @@
 
 /* The container image sets DRAX_KEY to this, and it is not on etcd's volume. */
 #define IMAGE_KEY "/var/lib/drax/drax.key"
+#define KEY_ON "drax-cli key on --keep-logins, with --endpoints DATA_DIR"
 #define KEY_ADVICE                                                                                 \
     "Create a cluster secret file with drax-cli key new FILE, and give all members "               \
-    "DRAX_KEY=FILE. A cluster that has run without it also needs drax-cli key on"
+    "DRAX_KEY=FILE. A cluster that has run without it also needs " KEY_ON
 
 char *const *as_etcd_words(char *const *argv) {
     for (size_t i = 0; i < 2 && argv[i]; i++)
@@ -112,7 +113,7 @@ static void growth_try(const as_etcd_t *self, settings_t *settings, ports_step_t
         log_warning(log, "DRAX_KEY names no file. If this member has had others, it cannot "
                          "rejoin them without their cluster secret file");
     if (step == PORTS_CLOSED_UNSECURED)
-        log_warning(log, CANNOT_GROW "its cluster needs drax-cli key on first");
+        log_warning(log, CANNOT_GROW "its cluster needs " KEY_ON ". Then restart the member");
     else if (self->growth_problem[0])
         log_warning(log, CANNOT_GROW "%s", self->growth_problem);
     else if (is_free(growing, "--listen-peer-urls", growing->addr, log) &&

@@ -231,7 +231,7 @@ void gateway_admin(gateway_actor_t *self, pending_t *pending, const request_t *r
     gateway_audit(&self->node, request, user);
     message_t message = {.kind = MESSAGE_ADMIN};
     message.admin.token = token;
-    message.admin.op = admin_op(request->method);
+    message.admin.op = request->keep_logins ? ADMIN_KEY_ON_KEEP_LOGINS : admin_op(request->method);
     message.admin.id = member_id(request);
     if (message.admin.op == ADMIN_RESERVE)
         message.admin.scheme = request->https ? PEER_SCHEME_HTTPS : PEER_SCHEME_HTTP;
@@ -274,7 +274,7 @@ static const char *admin_refusal(const message_t *result, char text[LIMIT_PROBLE
                  (unsigned long long) admin->id);
         return text;
     }
-    if (admin->op == ADMIN_KEY_ON) {
+    if (admin_is_key_on(admin->op)) {
         snprintf(text, LIMIT_PROBLEM_BYTES,
                  "not possible: member %llu is unreachable, has no --key, or has a different "
                  "cluster secret file than the leader",
@@ -319,13 +319,14 @@ static void admin_fail(gateway_actor_t *self, uint64_t token, const message_t *r
 void gateway_admin_result(gateway_actor_t *self, const message_t *message) {
     const message_admin_t *admin = &message->admin;
     pending_t *pending = pendings_find(self->pendings, admin->token);
-    if (!pending || pending->stage != STAGE_WITH_RAFT || admin->op != admin_op(pending->method))
+    admin_op_t op = admin_is_key_on(admin->op) ? ADMIN_KEY_ON : admin->op;
+    if (!pending || pending->stage != STAGE_WITH_RAFT || op != admin_op(pending->method))
         return;
     if (admin->code) {
         admin_fail(self, admin->token, message);
         return;
     }
-    if (admin->op == ADMIN_KEY_ON) {
+    if (op == ADMIN_KEY_ON) {
         self->key_on_done = true;
         pendings_stage_set(self->pendings, pending, STAGE_AWAITING_NODE);
         return;

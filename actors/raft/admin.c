@@ -67,7 +67,9 @@ static int request_begin(raft_actor_t *self, admin_request_t *request) {
     case ADMIN_UPGRADE:
         return raft_upgrade(self->core, request->asked_ms, &request->index);
     case ADMIN_KEY_ON:
-        return raft_key_on(self->core, request->asked_ms, &request->index, &admin->id);
+    case ADMIN_KEY_ON_KEEP_LOGINS:
+        return raft_key_on(self->core, admin->op == ADMIN_KEY_ON_KEEP_LOGINS, request->asked_ms,
+                           &request->index, &admin->id);
     case ADMIN_ETCD_OPEN:
         return raft_etcd_open(self->core, &request->index);
     case ADMIN_MOVE:
@@ -92,6 +94,8 @@ static bool request_done(const raft_actor_t *self, const admin_request_t *reques
         return raft_config(self->core)->level >= levels_highest(self->options.levels);
     if (request->admin.op == ADMIN_KEY_ON)
         return config_etcd_logins(raft_config_committed(self->core));
+    if (request->admin.op == ADMIN_KEY_ON_KEEP_LOGINS)
+        return raft_config_committed(self->core)->keyed;
     if (request->admin.op == ADMIN_ETCD_OPEN)
         return !config_etcd_logins(raft_config_committed(self->core));
     if (request->admin.op == ADMIN_REMOVE)
@@ -102,8 +106,8 @@ static bool request_done(const raft_actor_t *self, const admin_request_t *reques
 /* A node is ready as soon as it hears the leader, which may hear of it only a little later. */
 static bool member_awaited(const admin_request_t *request, int code, uint64_t now_ms) {
     admin_op_t op = request->admin.op;
-    return (op == ADMIN_UPGRADE || op == ADMIN_KEY_ON || request->lacking) && code == DRAX_EINVAL &&
-           now_ms < request->asked_ms + RAFT_ADMIN_HEAR_MS;
+    return (op == ADMIN_UPGRADE || admin_is_key_on(op) || request->lacking) &&
+           code == DRAX_EINVAL && now_ms < request->asked_ms + RAFT_ADMIN_HEAR_MS;
 }
 
 /* 1: not decided yet; else the request's code. */
@@ -129,6 +133,7 @@ static void request_log(const raft_actor_t *self, const message_admin_t *admin, 
         [ADMIN_MOVE] = "move a member",        [ADMIN_UPGRADE] = "finish the upgrade",
         [ADMIN_RESERVE] = "reserve a member",
         [ADMIN_KEY_ON] = "enable authentication",
+        [ADMIN_KEY_ON_KEEP_LOGINS] = "enable authentication without changing logins",
         [ADMIN_ETCD_OPEN] = "turn the etcd port's logins off"};
     char id[32] = "";
     if (admin->id)

@@ -217,8 +217,15 @@ typedef enum {
     ADMIN_ETCD_OPEN, /* etcd's logins off */
     ADMIN_RESERVE,   /* addr, scheme: a reservation, whose id the leader chooses */
     ADMIN_NAME,      /* name, scheme: of the member that sends it. Has no result */
+    /* As KEY_ON, but etcd's logins stay as they are. A leader before 0.7.0 drops this message,
+     * whereas it would ignore a flag in KEY_ON, and lock the etcd clients out. */
+    ADMIN_KEY_ON_KEEP_LOGINS,
     ADMIN_END
 } admin_op_t;
+
+static inline bool admin_is_key_on(admin_op_t op) {
+    return op == ADMIN_KEY_ON || op == ADMIN_KEY_ON_KEEP_LOGINS;
+}
 
 /* What is wrong with a node's state. */
 typedef enum {

@@ -98,6 +98,7 @@
   ROW(FORCE, "force", FLAG(force))                                                                 \
   ROW(TICKET, "ticket", INTEGER(ticket, 1, UINT32_MAX))                                            \
   ROW(HTTPS, "https", FLAG(https))                                                                 \
+  ROW(KEEP_LOGINS, "keep_logins", FLAG(keep_logins), .version = 4)                                 \
   /* Users and roles */                                                                            \
   ROW(ADMIN, "admin", FLAG(admin))                                                                 \
   ROW(KEYS, "keys", SLICE(public_keys, rpc_public_keys_decode),                                    \

@@ -150,7 +150,8 @@
       (PARAM_ID_OR_NIL), OPTIONS_ONCE)                                                             \
   ROW(26, UPGRADE_FINISH, "upgrade_finish", ADMIN_UPGRADE, 0, ADMIN, NO_TXN, POINT,                \
       (PARAM_NONE), OPTIONS_ONCE)                                                                  \
-  ROW(33, KEY_ON, "key_on", ADMIN_KEY_ON, 1, ADMIN, NO_TXN, POINT, (PARAM_NONE), OPTIONS_ONCE)    \
+  ROW(33, KEY_ON, "key_on", ADMIN_KEY_ON, 1, ADMIN, NO_TXN, POINT,                                 \
+      (PARAM_NONE), OPTIONS_ONCE | OPTION_KEEP_LOGINS)                                             \
   ROW(56, ETCD_LOGINS_OFF, "etcd_logins_off", ADMIN_ETCD_OPEN, 4, ADMIN, NO_TXN, POINT,            \
       (PARAM_NONE), OPTIONS_ONCE)
 

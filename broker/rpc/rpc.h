@@ -139,6 +139,7 @@ typedef struct request {
     uint64_t id; /* member id; 0: none */
     bool force;  /* member_remove */
     bool https;  /* member_reserve */
+    bool keep_logins; /* key_on */
     uint64_t ticket; /* member_add; 0: none */
     slice_t addr, raft_addr;
     bool has_value; /* lock */

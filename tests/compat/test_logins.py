@@ -1,10 +1,13 @@
 """The etcd port's logins after an upgrade from release 0.4.0, and an earlier drax-cli's backups."""
 
+import json
 import os
 
 import keyed
+from as_etcd import MembersTestCase, ctl
 from etcd_harness import EtcdError, EtcdTestCase, call, login
-from harness import DRAXD
+from etcd_member import members_start
+from harness import DRAXD, cli_run
 from test_rolling import NEWEST, RELEASED, released_run, released_version
 
 
@@ -22,6 +25,27 @@ class Logins(EtcdTestCase):
         self.assertEqual(node.status()["etcd_logins"], "off")
         released_run("drax-cli", "--endpoints", node.home, "key", "on")
         self.assertEqual(node.status()["etcd_logins"], "on")
+
+
+class KeepLogins(MembersTestCase):
+    """Needs release 0.6.0, which has the cluster version for the option, but not the option."""
+
+    def test_an_older_node_or_leader_does_not_ignore_the_option(self) -> None:
+        old, new = members = self.several(2)
+        old.program = os.path.join(self.directory(), "etcd")
+        os.symlink(os.path.join(RELEASED, "draxd"), old.program)
+        members_start(members)
+        for member in members:
+            member.env["DRAX_KEY"] = self.secrets.key_file
+            member.restart()
+        for leader, asked, keys in (old, old, "off"), (old, new, "off"), (new, new, "on"):
+            keyed.cli("leader", "transfer", leader.peer_url, endpoints=new.home)
+            code, _, said = cli_run("key", "on", "--keep-logins", endpoints=asked.home)
+            self.assertEqual((code != 0, "release 0.7.0" in said), (keys == "off",) * 2, said)
+            status = json.loads(keyed.cli("-o", "json", "status", endpoints=leader.home))
+            self.assertEqual((status["keys"], status["etcd_logins"]), (keys, "off"))
+            for member in members:
+                self.assertEqual(ctl(member, "put k v"), "OK\n")
 
 
 class Backups(EtcdTestCase):

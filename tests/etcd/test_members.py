@@ -107,7 +107,10 @@ class Growth(ChangesTestCase):
         plain.stop()
         first.flags = [f"--data-dir={plain.home}"]
         self.refused("no peer ports", first.start(), "add", peerURLs=[second.peer_url])
-        self.assertTrue(first.log_has("needs drax-cli key on"))
+        self.assertTrue(first.log_has("needs drax-cli key on --keep-logins"))
+        keyed.cli("key", "on", "--keep-logins", endpoints=plain.home)
+        added = change(first.restart(), "add", peerURLs=[second.peer_url])
+        self.assertEqual(len(added["members"]), 2)
 
 
 class Names(ChangesTestCase):

@@ -155,6 +155,16 @@ static void http_warn(listeners_t *self) {
                      address);
 }
 
+/* In etcd, securing the peers does not turn logins on, so its clients may have no users. */
+static const char *plain_advice(const settings_t *settings, bool has_secret) {
+    if (settings->as_etcd)
+        return "Start all members with the same DRAX_KEY=FILE, from drax-cli key new FILE. Then "
+               "run drax-cli key on --keep-logins, with --endpoints DATA_DIR";
+    return has_secret ? "When all nodes have --key, run drax-cli key on"
+                      : "Run drax-cli key new FILE, start all nodes with --key FILE, then run "
+                        "drax-cli key on";
+}
+
 static void plain_warn(listeners_t *self) {
     const settings_t *settings = self->options->settings;
     const char *open = address_loopback(settings->addr) ? settings->raft_addr : settings->addr;
@@ -176,9 +186,7 @@ static void plain_warn(listeners_t *self) {
              address_loopback(open) ? settings->addr : open,
              etcd && settings->etcd_cert[0] ? " has no authentication: "
                                             : " is unencrypted and has no authentication: ",
-             off ? "When all nodes have --key, run drax-cli key on"
-                 : "Run drax-cli key new FILE, start all nodes with --key FILE, then run "
-                   "drax-cli key on");
+             plain_advice(settings, off));
     log_warning(self->options->log, "%s", self->warning);
 }
 

@@ -311,15 +311,16 @@ static uint64_t key_lacker(const raft_t *self, const config_t *config, uint64_t 
     return self->key_mark ? 0 : self->options.id;
 }
 
-int raft_key_on(raft_t *self, uint64_t since_ms, uint64_t *index, uint64_t *lacks) {
+int raft_key_on(raft_t *self, bool keep_logins, uint64_t since_ms, uint64_t *index,
+                uint64_t *lacks) {
     if (self->role != RAFT_LEADER)
         return DRAX_ENOTLEADER;
     const config_t *current = log_config(&self->log);
-    if (config_etcd_logins(current)) {
+    if (keep_logins ? current->keyed : config_etcd_logins(current)) {
         *index = current->index;
         return 0;
     }
-    if (current->level < LEVEL_USERS)
+    if (current->level < (keep_logins ? CLUSTER_VERSION_4 : LEVEL_USERS))
         return DRAX_EVERSION;
     *lacks = current->keyed ? 0 : key_lacker(self, current, since_ms);
     config_t *config;
@@ -327,7 +328,7 @@ int raft_key_on(raft_t *self, uint64_t since_ms, uint64_t *index, uint64_t *lack
     if (rc)
         return rc;
     config->keyed = true;
-    config->etcd_open = false;
+    config->etcd_open = keep_logins; /* logins are always off without authentication */
     return change_append(self, config, index);
 }
 

@@ -185,8 +185,10 @@ uint64_t raft_clone_boot(const raft_t *self, uint64_t id);
 /* What tells this node's key file from others: below MESSAGE_FINGERPRINT_END; 0: it has none. */
 void raft_key_mark_set(raft_t *self, uint64_t mark);
 /* Switches keys on; 0 also when they are. Errors as above; DRAX_EVERSION: the cluster's level is too
- * low; DRAX_EINVAL: member `*lacks` has not answered after `since_ms`, or has another key file. */
-int raft_key_on(raft_t *self, uint64_t since_ms, uint64_t *index, uint64_t *lacks);
+ * low; DRAX_EINVAL: member `*lacks` has not answered after `since_ms`, or has another key file.
+ * Also turns the etcd port's logins on, unless `keep_logins`. */
+int raft_key_on(raft_t *self, bool keep_logins, uint64_t since_ms, uint64_t *index,
+                uint64_t *lacks);
 /* Turns the etcd port's logins off, until the next raft_key_on; 0 also if they are off. Errors as
  * for a change of the members; DRAX_EVERSION: the cluster's level is too low. */
 int raft_etcd_open(raft_t *self, uint64_t *index);

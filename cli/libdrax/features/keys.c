@@ -81,6 +81,7 @@ static int cluster_ask(drax_t *self, const char *endpoints, credentials_t *out, 
     addresses_add_list(&addresses, endpoints);
     addresses_add_members(&addresses, drax_field_find(drax_result_map(members), "members"));
     addresses_join(&addresses, out->endpoints);
+    bool as_etcd = drax_field_bool(drax_field_find(drax_result_map(status), "as_etcd"));
     drax_result_destroy(&status);
     drax_result_destroy(&members);
     if (error != 0)
@@ -89,7 +90,8 @@ static int cluster_ask(drax_t *self, const char *endpoints, credentials_t *out, 
         return error;
     snprintf(detail, detail_size,
              "the node has no cluster secret file: create one with drax-cli key new FILE, and "
-             "start all nodes with --key FILE");
+             "start all nodes with %s",
+             as_etcd ? "DRAX_KEY=FILE" : "--key FILE");
     return DRAX_ERR_INVALID_ARGUMENT;
 }
 
@@ -130,7 +132,9 @@ int drax_credentials_refresh(drax_t *self, const char *file, char *detail, size_
     if (error != 0)
         return error;
     if (received.keys.plain) /* the response is unauthenticated, so it could be forged */
-        return refuse(file, "authentication is not enabled in the cluster yet; run drax-cli key on",
+        return refuse(file,
+                      "authentication is not enabled in the cluster yet; run drax-cli key on, with "
+                      "--keep-logins if its etcd clients have no users",
                       detail, detail_size);
     received.keys.own = credentials.keys.own;
     return file_error(credentials_save(&received, file, true, detail, detail_size));

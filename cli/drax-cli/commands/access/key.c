@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "cli/drax-cli/cli.h"
+#include "cli/drax-cli/text/request_options.h"
 
 #define DETAIL_BYTES 1024
 #define STEPS_HELP                                                                                 \
@@ -9,6 +10,8 @@
     "key add, key swap, key drop. After each step, copy FILE to all nodes and send\n"              \
     "them SIGHUP. Before you swap the server pair, update all credentials files with\n"            \
     "key refresh.\n"
+
+enum { ON_KEEP_LOGINS };
 
 static int new_run(cli_t *cli);
 static int on_run(cli_t *cli);
@@ -22,22 +25,26 @@ const command_t commands_key[] = {
      "FILE",
      "Creates a cluster secret file",
      "Copy the file to every node and start each node with --key FILE. Anyone who can\n"
-     "read the file has full access to the cluster. A FILE of - means standard output.\n",
+     "read the file has full access to the cluster. A FILE of - means standard output.\n"
+     "In the place of etcd, a member takes DRAX_KEY=FILE instead of --key.\n",
      1,
      1,
      {{0}},
      new_run},
     {"key on",
-     "",
+     "[--keep-logins]",
      "Enables encryption and authentication",
      "Use this for a cluster that has run unencrypted so far. First start all nodes\n"
      "with the same --key, and give all clients their credentials (see user add).\n"
      "This cannot be undone. The command also turns on the logins of the etcd port,\n"
      "which locks out every etcd client that has no user. An administrator can turn\n"
-     "them off again with etcdctl auth disable.\n",
+     "them off again with etcdctl auth disable.\n"
+     "\n"
+     "  --keep-logins   secure only Drax's own ports, and leave the logins of the etcd\n"
+     "                  port as they are. Upgrade all members to 0.7.0 or later first\n",
      0,
      0,
-     {{0}},
+     {{"keep-logins", FLAG_SWITCH}},
      on_run},
     {"key add",
      "node|server FILE",
@@ -81,7 +88,30 @@ static int new_run(cli_t *cli) {
     return cli_file_fail(drax_key_new(cli->arguments[0], detail, sizeof detail), detail);
 }
 
+/* An older node refuses the option. An older leader drops the request, which then times out. */
+static int keep_logins_run(cli_t *cli) {
+    char detail[DETAIL_BYTES];
+    /* It may be repeated like a read, because authentication stays on. */
+    drax_request_t *request = drax_request_new("key_on", DRAX_READ);
+    if (!request)
+        return cli_fail(EXIT_SYSTEM, "out of memory");
+    request_options_add(request, (request_option_t[]){{"keep_logins", .on = true}, {0}});
+    int error = drax_request_call(cli->drax, request, NULL, NULL);
+    drax_request_destroy(&request);
+    if (error == 0)
+        return EXIT_OK;
+    drax_error_detail(cli->drax, detail, sizeof detail);
+    if (!strstr(detail, "unknown option") && !strstr(detail, "no result in time"))
+        return cli_call_fail(cli, error);
+    return cli_fail(cli_error_exit(error),
+                    "%s: %s; --keep-logins needs release 0.7.0 or later on this node and on the "
+                    "leader",
+                    drax_error_name(error), detail);
+}
+
 static int on_run(cli_t *cli) {
+    if (cli->given[ON_KEEP_LOGINS])
+        return keep_logins_run(cli);
     int error = drax_key_on(cli->drax, NULL, NULL);
     return error ? cli_call_fail(cli, error) : EXIT_OK;
 }
