@@ -47,7 +47,7 @@ SHOWS = {
     "actors/etcd": "",
     "actors/node": "",
     "cli/libdrax": "",
-    "cli/drax-cli": "cli interrupt",
+    "cli/drax-cli": "cli default_node interrupt",
     "cli/drax-cli/text": "format json keylist records request_options words",
     "cli/drax-cli/bench": "bench",
     "cli/drax-cli/commands": "",

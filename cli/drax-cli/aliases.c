@@ -131,7 +131,8 @@ static const advice_t flag_advice[] = {
     {"ignore-value", "lease attach LEASE KEY, expire and persist leave the value as it is"},
     {"data-dir", "type snapshot restore FILE HOME"},
     {"peer-urls|learner",
-     "start the new node with draxd --peer HOST:PORT, and it joins automatically"},
+     "start the new node with draxd --peer HOST:PORT, and it joins automatically; in the place of "
+     "etcd, use etcdctl member add"},
     {"type", "type watch KEY, or watch --prefix PREFIX"},
     {"flags", "a key has a value and no flags"},
     {"separator", "ls DIR --shallow lists one level of a directory"},

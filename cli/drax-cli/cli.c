@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "broker/base/minmax.h"
+#include "cli/drax-cli/default_node.h"
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"
 
@@ -93,8 +94,9 @@ static const char *detail_reworded(const cli_t *cli, const char *detail) {
 int cli_call_fail(cli_t *cli, int error) {
     char detail[256];
     drax_error_detail(cli->drax, detail, sizeof detail);
-    return cli_fail(cli_error_exit(error), "%s: %s", drax_error_name(error),
-                    detail[0] ? detail_reworded(cli, detail) : drax_error_text(error));
+    return cli_fail(cli_error_exit(error), "%s: %s%s", drax_error_name(error),
+                    detail[0] ? detail_reworded(cli, detail) : drax_error_text(error),
+                    default_node_advice(cli, detail));
 }
 
 int cli_key_fail(cli_t *cli, int error, const char *key) {

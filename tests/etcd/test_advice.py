@@ -1,14 +1,16 @@
 """Members in the place of etcd follow the advice that involves drax-cli."""
 
 import json
+import os
 import re
+import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import keyed
 from as_etcd import MembersTestCase, ctl, logins_enable
 from etcd_member import EtcdMember, members_start
-from harness import cli_run, wait_until
+from harness import BIN, cli_run, environment, wait_until
 from user_client import UserClient
 
 
@@ -62,3 +64,23 @@ class KeepLogins(MembersTestCase):
         logins_enable(member)
         keyed.cli("key", "on", "--keep-logins", endpoints=member.home)
         self.assertIn("user name is empty", ctl(member, "get k"))
+
+
+class Doctor(MembersTestCase):
+    def test_the_rescue_after_a_loss_of_quorum(self) -> None:
+        left, other = members = self.several(2, env={"DRAX_KEY": self.secrets.key_file})
+        members_start(members)
+        ctl(left, "put k kept")
+        other.stop()
+        wait_until(lambda: not status(left)["leader"], 60, "no leader")
+        said = cli_run("--timeout=1s", "doctor", endpoints=left.home)[1].decode()
+        self.assertIn("the whole --initial-cluster and --initial-cluster-state existing", said)
+        self.assertNotIn("--peer", said)
+        left.stop()
+        commands = "\n".join(line for line in said.splitlines() if line.startswith(" "))
+        subprocess.run(["sh", "-c", f"{commands} && draxd set-aside --home {other.home}"],
+                       env=environment({"PATH": f"{BIN}:{os.environ['PATH']}"}),
+                       stdout=subprocess.DEVNULL, check=True, timeout=120)
+        other.joins = True
+        for member in members:
+            self.assertEqual(ctl(member.start(), "get k"), "k\nkept\n")

@@ -38,7 +38,9 @@ const command_t commands_cluster[] = {
      "Adds a member and prints its id",
      "ADDR and RAFT_ADDR are the HOST:PORT addresses that the new node advertises to\n"
      "clients and to peers. A node that is started with --peer joins automatically and\n"
-     "does not need this command.\n",
+     "does not need this command. In the place of etcd, use etcdctl member add, and\n"
+     "start the new member with the whole --initial-cluster and\n"
+     "--initial-cluster-state existing.\n",
      2,
      2,
      {{0}},

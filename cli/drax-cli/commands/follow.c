@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "broker/base/clock.h"
+#include "cli/drax-cli/default_node.h"
 #include "cli/drax-cli/interrupt.h"
 
 bool follow_open(follow_t *self, cli_t *cli) {
@@ -40,7 +41,8 @@ static void round_run(follow_t *self, uint64_t deadline_ms) {
     if (count < 0 && errno != EINTR)
         follow_end(self, cli_fail(EXIT_SYSTEM, "%s", strerror(errno)));
     else if (count == 0 && !self->answered)
-        follow_end(self, cli_fail(EXIT_UNAVAILABLE, "UNAVAILABLE: no endpoint answers"));
+        follow_end(self, cli_fail(EXIT_UNAVAILABLE, "UNAVAILABLE: no endpoint answers%s",
+                                  default_node_advice(self->cli, NULL)));
     else if (items[0].revents)
         follow_end(self, self->code); /* as asked */
     else if (drax_process(self->cli->drax) < 0)

@@ -12,6 +12,7 @@
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/io/output.h"
 #include "cli/drax-cli/commands/progress.h"
+#include "cli/drax-cli/default_node.h"
 #include "cli/drax-cli/text/json.h"
 #include "drax_node.h"
 
@@ -92,6 +93,10 @@ const command_t commands_snapshot[] = {
      "and RAFT-ADDR are draxd's --addr and --raft-addr, with the same defaults.\n"
      "If root restores into an existing directory of another user, the new files\n"
      "belong to that user. If FILE is -, reads standard input.\n"
+     "\n"
+     "In the place of etcd, HOME is the --data-dir. Give each emptied member the whole\n"
+     "--initial-cluster and --initial-cluster-state existing, because a member that\n"
+     "lists only itself starts a new, empty cluster.\n"
      "\n"
      "FILE may also come from `etcdctl snapshot save`. Its keys keep their revisions\n"
      "and leases, and its users their roles and passwords.\n"
@@ -201,6 +206,16 @@ static int crowded_fail(const save_t *self, const char *part) {
                     part, self->spared_percent);
 }
 
+/* An etcd client raises the revision to 1 just by making a call. */
+static bool never_written(const char *file, uint64_t revision) {
+    char detail[DRAX_NODE_DETAIL_BYTES];
+    drax_node_snapshot_t info;
+    uint64_t cluster;
+    return revision <= 1 &&
+           drax_node_snapshot_info(file, &info, &cluster, detail, sizeof detail) == 0 &&
+           info.keys == 0;
+}
+
 static int file_save(save_t *self, const char *part) {
     char detail[DRAX_NODE_DETAIL_BYTES];
     progress_begin(&self->progress, "saved", 0, false);
@@ -213,6 +228,8 @@ static int file_save(save_t *self, const char *part) {
         return cli_fail(EXIT_IO, "%s", detail);
     if (error != 0)
         return cli_call_fail(self->cli, error);
+    if (never_written(part, self->revision))
+        unwritten_store_warn(self->cli, NULL);
     if (self->for_etcd)
         return file_convert(part, part);
     if (drax_node_snapshot_check(part, detail, sizeof detail) != 0)
@@ -333,7 +350,8 @@ static int restore_run(cli_t *cli) {
         return code;
     if (isatty(STDERR_FILENO)) /* programs read the new node's log, which says it as well */
         fputs("drax-cli: restored a new single-node cluster; let the other nodes join it with "
-              "empty data directories\n",
+              "empty data directories. In the place of etcd, give them the whole "
+              "--initial-cluster and --initial-cluster-state existing\n",
               stderr);
     return revision_print(cli, stdout, revision);
 }

@@ -14,6 +14,7 @@
 #include "cli/drax-cli/commands/import/import_etcd.h"
 #include "cli/drax-cli/commands/import/import_input.h"
 #include "cli/drax-cli/commands/progress.h"
+#include "cli/drax-cli/default_node.h"
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"
 
@@ -218,13 +219,13 @@ static int import_lines(import_t *self, import_input_t *input) {
     return code;
 }
 
-static int import_tell(import_t *self, const import_input_t *input) {
+static int import_tell(const cli_t *cli, import_t *self, const import_input_t *input) {
     char place[200];
     progress_wipe(&self->progress);
     if (self->failed_line != 0) {
         import_input_place(input, self->failed_line, place, sizeof place);
-        return cli_fail(self->failed_code, "%s: %s (%" PRIu64 " keys imported)", place,
-                        self->failure, self->acknowledged);
+        return cli_fail(self->failed_code, "%s: %s (%" PRIu64 " keys imported)%s", place,
+                        self->failure, self->acknowledged, default_node_advice(cli, self->failure));
     }
     progress_end(&self->progress, self->acknowledged);
     import_input_warn(input);
@@ -239,7 +240,7 @@ static int keys_write(cli_t *cli, import_input_t *input) {
                    cli->given[PROGRESS]);
     int code = import_lines(&self, input);
     if (code == EXIT_OK)
-        code = import_tell(&self, input);
+        code = import_tell(cli, &self, input);
     if (drax_pending(cli->drax) > 0) /* the client is broken, and its calls refer to the records */
         exit(code);
     return code;

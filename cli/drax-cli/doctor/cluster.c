@@ -96,8 +96,9 @@ static void rescue_add(doctor_t *self, const json_t *member) {
                     "do this only if the data of the other nodes is permanently lost. Of the nodes "
                     "that respond, this one has the newest log. Stop all nodes and run the "
                     "following commands on this node, as root or as the node's user. Then start it "
-                    "as before. On the other nodes, run draxd set-aside and start them with "
-                    "--peer");
+                    "as before. On the other nodes, run draxd set-aside --home DATA_DIR and start "
+                    "them with %s",
+                    doctor_join_flags(self));
     if (json_object_set_new(finding, "commands", rescue_commands(json_at(member, "status"))))
         self->incomplete = true;
 }

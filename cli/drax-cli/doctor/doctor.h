@@ -23,6 +23,7 @@ typedef struct doctor {
     const json_t *before, *report; /* two reports from collector.h */
     long long now_s;
     bool anonymous;
+    bool as_etcd;     /* the node that was asked runs in the place of etcd */
     json_t *findings; /* an array */
     bool has_leader;  /* set by doctor_judge */
     bool incomplete;  /* memory ran out */
@@ -48,6 +49,8 @@ json_t *doctor_find(doctor_t *self, const char *kind, const json_t *member, cons
  * to an anonymous finding, or if the cluster has no leader, because the advice would fail. */
 void doctor_advise_change(doctor_t *self, json_t *finding, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* The flags with which an empty node joins the cluster, instead of starting a new one. */
+const char *doctor_join_flags(const doctor_t *self);
 /* The member at index `at` of a report, or NULL after the last one. */
 const json_t *doctor_member(const json_t *report, size_t at);
 bool doctor_answers(const json_t *member);

@@ -41,6 +41,11 @@ void doctor_advise_change(doctor_t *self, json_t *finding, const char *format, .
     json_decref(advice);
 }
 
+const char *doctor_join_flags(const doctor_t *self) {
+    return self->as_etcd ? "the whole --initial-cluster and --initial-cluster-state existing"
+                         : "--peer";
+}
+
 const json_t *doctor_member(const json_t *report, size_t at) {
     return json_array_get(json_at(report, "members"), at);
 }

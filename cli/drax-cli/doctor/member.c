@@ -46,8 +46,8 @@ static void silence_judge(doctor_t *self, const json_t *member) {
                                       "a different node responds at this address, so member %lld "
                                       "has lost its data directory. Mount its disk",
                                       id);
-        doctor_advise_change(self, finding,
-                             "If the disk is lost, let the new node join with --peer");
+        doctor_advise_change(self, finding, "If the disk is lost, let the new node join with %s",
+                             doctor_join_flags(self));
     } else if (reached_by_any(self, member)) {
         doctor_find(self, "port", member,
                     "the node is running but does not respond on this port. Open the port and "
@@ -57,9 +57,9 @@ static void silence_judge(doctor_t *self, const json_t *member) {
             doctor_find(self, "down", member,
                         "the node does not respond. Start it, and open its client and raft ports");
         doctor_advise_change(self, finding,
-                             "If it is permanently lost, start a new node at its address, or run "
-                             "drax-cli member remove %lld",
-                             id);
+                             "If it is permanently lost, start a new node at its address with %s, "
+                             "or run drax-cli member remove %lld",
+                             doctor_join_flags(self), id);
     }
 }
 

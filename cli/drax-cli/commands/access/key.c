@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "cli/drax-cli/cli.h"
+#include "cli/drax-cli/default_node.h"
 #include "cli/drax-cli/text/request_options.h"
 
 #define DETAIL_BYTES 1024
@@ -98,8 +99,10 @@ static int keep_logins_run(cli_t *cli) {
     request_options_add(request, (request_option_t[]){{"keep_logins", .on = true}, {0}});
     int error = drax_request_call(cli->drax, request, NULL, NULL);
     drax_request_destroy(&request);
-    if (error == 0)
+    if (error == 0) {
+        default_node_unused_warn(cli);
         return EXIT_OK;
+    }
     drax_error_detail(cli->drax, detail, sizeof detail);
     if (!strstr(detail, "unknown option") && !strstr(detail, "no result in time"))
         return cli_call_fail(cli, error);

@@ -16,6 +16,7 @@
 #include "broker/text/zpl.h"
 #include "cli/drax-cli/commands/access/password.h"
 #include "cli/drax-cli/commands/io/rows.h"
+#include "cli/drax-cli/default_node.h"
 #include "cli/drax-cli/text/json.h"
 #include "cli/status/collector.h"
 
@@ -376,6 +377,8 @@ static bool is_cluster_secret(const char *path) {
 static int credentials_give(cli_t *cli, user_call_fn *call, const char *file) {
     char public_key[DRAX_PUBLIC_KEY_BYTES], detail[1024];
     int error = drax_credentials_new(cli->drax, file, public_key, detail, sizeof detail);
+    if (error == DRAX_ERR_UNAVAILABLE || error == DRAX_ERR_PERMISSION_DENIED)
+        return cli_fail(cli_error_exit(error), "%s%s", detail, default_node_advice(cli, detail));
     if (error != 0)
         return cli_file_fail(error, detail);
     int code = change(cli, call, public_key);

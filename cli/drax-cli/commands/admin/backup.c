@@ -32,6 +32,7 @@
 #include "broker/base/minmax.h"
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/admin/backup_copy.h"
+#include "cli/drax-cli/default_node.h"
 #include "cli/drax-cli/text/json.h"
 #include "cli/status/backups.h"
 #include "cli/status/collector.h"
@@ -463,7 +464,8 @@ static int cluster_find(backup_t *self) {
      * another cluster only if nothing has been written to it. */
     if (empty)
         return cli_fail(EXIT_OK,
-                        "there is nothing to back up, because no key has been written yet");
+                        "there is nothing to back up, because no key has been written yet%s",
+                        default_node_advice(self->cli, NULL));
     self->cluster = cluster;
     return EXIT_OK;
 }

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "cli/drax-cli/cli.h"
+#include "cli/drax-cli/default_node.h"
 #include "cli/drax-cli/doctor/doctor.h"
 #include "cli/drax-cli/text/format.h"
 #include "cli/drax-cli/text/json.h"
@@ -45,8 +46,8 @@ static int examine(const cli_t *cli, drax_t *drax, doctor_t *doctor) {
     if (error == 0 && collector_split(collector, timeout_ms, split, sizeof split))
         doctor_find(doctor, "clusters", NULL,
                     "%s. Clients that use both see different data. Stop the node that is in the "
-                    "wrong cluster, and let it join with an empty data directory",
-                    split);
+                    "wrong cluster, and let it join with an empty data directory and %s",
+                    split, doctor_join_flags(doctor));
     if (error == 0) {
         (void) poll(NULL, 0, DOCTOR_PAUSE_MS);
         error = collector_report(collector, timeout_ms, &report);
@@ -83,9 +84,9 @@ static int joining_node_examine(const cli_t *cli, const json_t *status, doctor_t
     char *peers = strdup(json_text_at(status, "peers"));
     drax_t *member = NULL;
     doctor_find(doctor, "joining", status,
-                "the node has not joined a cluster yet. Start all of %s with the same --peer list "
+                "the node has not joined a cluster yet. Start all of %s with the same %s list "
                 "and cluster secret file. The node's log shows what it is waiting for",
-                json_text_at(status, "peers"));
+                json_text_at(status, "peers"), doctor->as_etcd ? "--initial-cluster" : "--peer");
     for (char *rest = peers; rest && !member;)
         member = peer_open(status_credentials(cli->drax, status), strsep(&rest, ","));
     int error = member ? examine(cli, member, doctor) : 0;
@@ -97,13 +98,14 @@ static int joining_node_examine(const cli_t *cli, const json_t *status, doctor_t
 static void failure_find(const cli_t *cli, int error, doctor_t *doctor) {
     char detail[512];
     drax_error_detail(cli->drax, detail, sizeof detail);
+    const char *advice = default_node_advice(cli, detail);
     if (error == DRAX_ERR_PERMISSION_DENIED)
-        doctor_find(doctor, "key", NULL, "%s", detail);
+        doctor_find(doctor, "key", NULL, "%s%s", detail, advice);
     else
         doctor_find(doctor, "down", NULL,
-                    "%s. Start every node that still has its data directory, or try another node "
+                    "%s%s. Start every node that still has its data directory, or try another node "
                     "with --endpoints",
-                    detail[0] ? detail : drax_error_text(error));
+                    detail[0] ? detail : drax_error_text(error), advice);
 }
 
 static void text_print(const char *before, const json_t *text) {
@@ -134,11 +136,14 @@ static int doctor_run(cli_t *cli) {
     doctor_t doctor = {.now_s = time(NULL), .findings = json_array()};
     json_t *status;
     int error = status_read(cli->drax, &status);
+    doctor.as_etcd = json_is_true(json_at(status, "as_etcd"));
     if (error == 0)
         error = json_number_at(status, "cluster") ? examine(cli, cli->drax, &doctor)
                                                   : joining_node_examine(cli, status, &doctor);
     if (error != 0)
         failure_find(cli, error, &doctor);
+    else
+        default_node_unused_warn(cli);
     size_t count = json_array_size(doctor.findings);
     for (size_t i = 0; i < count; i++) {
         json_t *finding = json_array_get(doctor.findings, i);

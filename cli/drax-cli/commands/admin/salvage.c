@@ -4,6 +4,7 @@
 
 #include "broker/base/outfile.h"
 #include "cli/drax-cli/cli.h"
+#include "cli/drax-cli/default_node.h"
 #include "cli/drax-cli/text/json.h"
 #include "drax_node.h"
 
@@ -51,5 +52,7 @@ int cli_salvage(const cli_t *cli, const char *file, const char *home) {
     drax_node_options_destroy(&options);
     if (error != 0)
         return cli_fail(salvage_exit(error), "%s", detail[0] ? detail : drax_error_text(error));
+    if (saved.revision == 0)
+        unwritten_store_warn(cli, home);
     return saved_print(cli, &saved, outfile_is_standard_output(file) ? stderr : stdout);
 }
