@@ -13,7 +13,7 @@ SHOWS = {
     "include": "drax drax_node",
     "broker/base": "array availability base64 clock etcd_signature grpc minmax outfile protobuf root_role slice utf8 varint"
                    " web_user",
-    "broker": "address curve direct_hook error limits location log lookup memory parent_only thread",
+    "broker": "address curve direct_hook error layout limits location log lookup memory parent_only thread",
     "broker/text": "flag nearest text zpl",
     "broker/x509": "chain",
     "broker/password": "bcrypt",
@@ -32,9 +32,9 @@ SHOWS = {
     "store/overlay": "merge",
     "store/record": "history meta principal record role version",
     "store/state": "snapshot state sum users",
-    "store/etcd": "conversion reader wal writer",
-    "store/home": "accept claim contents etcd_data home keyed plan prepare restore saved shadow"
-                  " survey takeover",
+    "store/etcd": "bolt conversion reader wal writer",
+    "store/home": "accept claim contents etcd_data home keyed member_folder nest plan prepare"
+                  " restore saved shadow survey takeover",
     "actors": "actor",
     "actors/raft/core": "group raft rtt",
     "actors/raft": "raft_actor",

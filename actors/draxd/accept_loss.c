@@ -67,7 +67,8 @@ static int set_aside(const char *home, char detail[DETAIL_BYTES]) {
 /* Only a node with a cluster secret file has a local socket in its data directory. */
 static int endpoint_print(const settings_t *settings) {
     const char *address = address_wildcard(settings->addr) ? settings->advertise : settings->addr;
-    const char *endpoint = settings->key[0] ? settings->home : address;
+    const layout_path_t data = layout_data_directory(settings->home);
+    const char *endpoint = settings->key[0] ? data.text : address;
     return puts(endpoint) < 0 || fflush(stdout) != 0 ? EXIT_SOFTWARE : 0;
 }
 

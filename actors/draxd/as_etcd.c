@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "actors/draxd/etcd_config.h"
@@ -32,6 +33,18 @@ log_t as_etcd_log(const settings_t *settings) {
 
 /* ---- loading ---- */
 
+void as_etcd_home_find(const as_etcd_t *self, settings_t *settings) {
+    const layout_path_t home = layout_home(settings->home);
+    struct stat status;
+    memcpy(settings->home, home.text, sizeof settings->home);
+    if (!self->own_secret)
+        return;
+    snprintf(settings->key, sizeof settings->key, "%.4000s/drax.key",
+             layout_data_directory(home.text).text);
+    if (lstat(settings->key, &status) != 0)
+        snprintf(settings->key, sizeof settings->key, "%.4000s/drax.key", home.text);
+}
+
 /* Returns what is wrong with the flags, or NULL. */
 static const char *members_load(as_etcd_t *self, settings_t *out, etcd_input_t input) {
     if (out->peer_count) {
@@ -48,8 +61,8 @@ static const char *members_load(as_etcd_t *self, settings_t *out, etcd_input_t i
         return NULL;
     }
     self->own_secret = true;
-    int size = snprintf(out->key, sizeof out->key, "%s/drax.key", out->home);
-    return size >= (int) sizeof out->key ? "--data-dir is too long" : NULL;
+    as_etcd_home_find(self, out);
+    return strlen(out->home) > LIMIT_HOME_BYTES ? "--data-dir is too long" : NULL;
 }
 
 static int input_load(as_etcd_t *self, settings_t *out, etcd_input_t input, char *detail,
@@ -141,7 +154,7 @@ static const char *step_follow(const as_etcd_t *self, settings_t *settings, port
                "--initial-cluster names no other member";
     case PORTS_REFUSE_NO_SECRET:
         return "this cluster has authentication enabled, so all members need its secret file in "
-               "DRAX_KEY. A single member keeps that file as drax.key in its data directory";
+               "DRAX_KEY. A single member keeps that file as drax.key, in its data directory or in " LAYOUT_NESTED_HOME;
     case PORTS_REFUSE_TLS:
         return "several members that use TLS need DRAX_KEY, because Drax has no peer certificates, "
                "and its peer ports would serve all keys to anyone. " KEY_ADVICE;
@@ -165,7 +178,11 @@ int as_etcd_ports_choose(const as_etcd_t *self, settings_t *settings, ports_step
         return EXIT_CONFIG;
     }
     char line[LIMIT_LOG_LINE_BYTES] = "";
-    settings_flags(settings, setting_append, line);
+    settings_t shown = *settings;
+    memcpy(shown.home, layout_data_directory(settings->home).text, sizeof shown.home);
+    if (self->own_secret)
+        shown.key[0] = '\0'; /* its place depends on the layout, which may not exist yet */
+    settings_flags(&shown, setting_append, line);
     log_info(&log, "Drax " DRAX_VERSION " runs in the place of etcd; ignored:%s; settings:%s%s",
              self->start.ignored[0] ? self->start.ignored : " nothing", line,
              settings_portless(settings) ? "; a single member leaves addr and raft-addr closed"

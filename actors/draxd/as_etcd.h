@@ -22,9 +22,12 @@ typedef struct as_etcd {
 /* etcd's part of argv, if the program or its first argument is named etcd. Otherwise NULL. */
 char *const *as_etcd_words(char *const *argv);
 
-/* As settings_load, for those words. It does not look at the data directory. */
+/* As settings_load, for those words. */
 int as_etcd_load(as_etcd_t *self, settings_t *out, char *const *words, char *detail,
                  size_t detail_size);
+
+/* Finds the home and a single member's own secret file. Call it again after a change of layout. */
+void as_etcd_home_find(const as_etcd_t *self, settings_t *settings);
 
 /* A log that ignores the configured level, because whoever expects etcd must learn that this is
  * Drax. */

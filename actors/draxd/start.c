@@ -1,7 +1,9 @@
 /* start.c: see start.h. Each step returns 0 or an exit code. */
 #include "actors/draxd/start.h"
 
+#include <errno.h>
 #include <signal.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "actors/draxd/check.h"
@@ -11,6 +13,8 @@
 #include "actors/storage/storage_actor.h"
 #include "broker/error.h"
 #include "store/home/claim.h"
+#include "store/home/member_folder.h"
+#include "store/home/nest.h"
 #include "store/home/prepare.h"
 #include "store/home/takeover.h"
 
@@ -47,6 +51,31 @@ static int take_over(const settings_t *settings) {
     return rc ? process_refusal(DRAX_ECONFIG, detail, &log) : 0;
 }
 
+static int layout_make(settings_t *settings, const as_etcd_t *etcd, directory_step_t step,
+                       const log_t *log) {
+    char detail[LIMIT_LOG_LINE_BYTES];
+    if (step == DIRECTORY_USE)
+        return 0;
+    int code = step == DIRECTORY_TAKE_OVER
+                   ? take_over(settings)
+                   : process_refusal(home_nest(settings->home, detail, sizeof detail), detail, log);
+    as_etcd_home_find(etcd, settings);
+    return code;
+}
+
+static void note_leave(const settings_t *settings) {
+    const log_t log = as_etcd_log(settings);
+    int rc = member_note_write(settings->home);
+    if (rc) /* a node must start on a full disk, too */
+        log_warning(&log, "cannot create the note for etcd's operators in %s/member: %s",
+                    layout_data_directory(settings->home).text, error_text(rc));
+    if (!layout_is_nested(settings->home))
+        log_warning(&log,
+                    "%s/member is not the data: a copy of it is no backup, and deleting it resets "
+                    "nothing. UPGRADING.md says how to move the data in there",
+                    settings->home);
+}
+
 static int lock_take(const settings_t *settings, const log_t *log) {
     char detail[LIMIT_LOG_LINE_BYTES];
     int rc = home_make(settings->home, detail, sizeof detail);
@@ -59,18 +88,24 @@ static int files_prepare(const settings_t *settings, const as_etcd_t *etcd, port
     char detail[LIMIT_LOG_LINE_BYTES];
     const start_facts_t facts = facts_gather(settings, etcd);
     if (start_plan(&facts).ports != chosen) {
-        log_error(log, "another program has just changed the data directory %s: start again",
-                  settings->home);
+        log_error(log, HOME_CHANGED_FORMAT, settings->home);
         return EXIT_UNAVAILABLE;
     }
     int rc = home_prepare(settings, &facts, log, &(keys_t){0}, detail, sizeof detail);
-    if (rc)
-        return process_refusal(rc, detail, log);
-    rc = etcd ? home_etcd_guard(settings->home) : 0;
-    if (rc) /* a node must start on a full disk, too */
-        log_warning(log, "cannot create the file %s/member, which keeps etcd out: %s",
-                    settings->home, error_text(rc));
-    return 0;
+    if (rc == 0 && etcd)
+        note_leave(settings);
+    return process_refusal(rc, detail, log);
+}
+
+/* The link goes with the node, because scripts expect an empty directory once member/ is gone. */
+static int supervise(settings_t *settings, int signal_fd, const log_t *log) {
+    const layout_path_t data = layout_data_directory(settings->home);
+    if (layout_is_nested(settings->home) && !layout_link_create(data.text))
+        log_warning(log, "cannot create the link %s/run, which drax-cli needs before 0.7.0: %s",
+                    data.text, strerror(errno));
+    int code = supervisor_run(settings, signal_fd, log);
+    layout_link_remove(data.text);
+    return code;
 }
 
 int start_run(settings_t *settings, const as_etcd_t *etcd, const log_t *log) {
@@ -89,11 +124,10 @@ int start_run(settings_t *settings, const as_etcd_t *etcd, const log_t *log) {
     if (code)
         return code;
 
-    if (plan.directory == DIRECTORY_TAKE_OVER)
-        code = take_over(settings);
+    code = layout_make(settings, etcd, plan.directory, log);
     if (code == 0)
         code = lock_take(settings, log);
     if (code == 0)
         code = files_prepare(settings, etcd, plan.ports, log);
-    return code ? code : supervisor_run(settings, signal_fd, log);
+    return code ? code : supervise(settings, signal_fd, log);
 }

@@ -9,6 +9,7 @@
  *   2. advertise, raft_advertise, etcd_advertise and peers can be connected to: none is a wildcard.
  *   3. addr and raft_addr differ.
  *   4. If etcd and key are both set, etcd has TLS or only loopback addresses, or as_etcd is set.
+ *   5. home is the folder with the node's files, which may be inside the given one (layout.h).
  */
 #include "broker/config/config.h"
 
@@ -23,6 +24,7 @@
 #include "broker/config/internal.h"
 #include "broker/error.h"
 #include "broker/keys/local.h"
+#include "broker/layout.h"
 #include "broker/location.h"
 #include "broker/log.h"
 
@@ -192,6 +194,7 @@ static int defaults_fill(loading_t *self) {
     }
     if (rc)
         return rc;
+    strcpy(settings->home, layout_home(settings->home).text);
     settings->history_size_given = self->origins[SETTING_HISTORY_SIZE] != ORIGIN_DEFAULT;
     self->advertise_auto = strcmp(settings->advertise, "auto") == 0;
     if (self->advertise_auto)

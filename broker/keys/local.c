@@ -8,6 +8,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "broker/layout.h"
+
 int local_endpoint(char out[ENDPOINT_BYTES], const char *home, const char *name) {
     if (strlen(home) + strlen("/") + strlen(name) < sizeof((struct sockaddr_un){0}).sun_path) {
         snprintf(out, ENDPOINT_BYTES, "ipc://%s/%s", home, name);
@@ -19,8 +21,8 @@ int local_endpoint(char out[ENDPOINT_BYTES], const char *home, const char *name)
 }
 
 static bool home_has(const char *home, const char *name) {
-    char path[PATH_MAX];
-    snprintf(path, sizeof path, "%s/%s", home, name);
+    char path[PATH_MAX + NAME_MAX];
+    snprintf(path, sizeof path, "%s/%s", layout_home(home).text, name);
     return access(path, F_OK) == 0;
 }
 

@@ -14,6 +14,7 @@
 
 #include "broker/base/clock.h"
 #include "broker/error.h"
+#include "broker/layout.h"
 #include "broker/limits.h"
 #include "broker/parent_only.h"
 #include "store/hash.h"
@@ -45,6 +46,7 @@ static int path_join(char out[LIMIT_PATH_BYTES], const char *home, const char *n
 
 int home_make(const char *home, char *detail, size_t detail_size) {
     char run[LIMIT_PATH_BYTES];
+    layout_link_remove(home); /* of a nested home that was deleted after a crash */
     if (path_join(run, home, "run") == 0 && directories_make(run) == 0)
         return 0;
     snprintf(detail, detail_size, "cannot use the data directory %s: %s", home, strerror(errno));
@@ -131,10 +133,11 @@ bool home_witness(char out[LIMIT_PATH_BYTES], const char *home, const char *dire
     char real[PATH_MAX], name[32];
     if (!realpath(home, real))
         return false;
-    size_t size = strlen(real);
-    if (strncmp(directory, real, size) == 0 && (directory[size] == '/' || !directory[size]))
+    const layout_path_t data = layout_data_directory(real); /* one witness for both layouts */
+    size_t size = strlen(data.text);
+    if (strncmp(directory, data.text, size) == 0 && (directory[size] == '/' || !directory[size]))
         return false;
-    snprintf(name, sizeof name, "%016llx", (unsigned long long) XXH3_64bits(real, size));
+    snprintf(name, sizeof name, "%016llx", (unsigned long long) XXH3_64bits(data.text, size));
     return path_join(out, directory, name) == 0;
 }
 

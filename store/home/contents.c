@@ -18,7 +18,7 @@
 
 #include "broker/error.h"
 #include "store/home/files.h"
-#include "store/home/survey.h"
+#include "store/home/member_folder.h"
 
 /* The deepest files are state/N/values/N.vlog. */
 #define DEPTH_MAX 4u
@@ -194,6 +194,51 @@ int home_data_move_up(int home, const char *name) {
     return ok ? 0 : DRAX_EIO;
 }
 
+int home_data_move_down(int data, const home_survey_t *survey) {
+    int below = directory_open(data, LAYOUT_NESTED_HOME, 0);
+    if (below < 0)
+        return DRAX_EIO;
+    (void) unlinkat(data, "run", AT_REMOVEDIR); /* if it is empty; an earlier one may have moved */
+    selection_t rest = data_select(data, survey), identity = {0};
+    for (size_t i = 0; i < home_file_count; i++) {
+        identity.rows[i] = strcmp(home_files[i].name, "identity") == 0;
+        rest.rows[i] &= !identity.rows[i];
+    }
+    bool ok = data_move(data, below, &rest) && data_move(data, below, &identity);
+    close_quietly(below);
+    return ok ? 0 : DRAX_EIO;
+}
+
+void home_spares_remove(int folder) {
+    static const char *const names[] = {"reserve", "lock"};
+    struct stat status;
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (home_entry_examine(folder, names[i]).own &&
+            fstatat(folder, names[i], &status, 0) == 0 && !(status.st_mode & S_IRWXO))
+            (void) unlinkat(folder, names[i], 0);
+}
+
+/* Renames the open nested home of `data` to old-N, so that etcd can start there too. */
+static bool nested_set_aside(const char *data, int home, char out[LIMIT_PATH_BYTES]) {
+    char name[32];
+    int top = directory_open(AT_FDCWD, data, 0);
+    if (top < 0)
+        return false;
+    int old = old_create(top, name, sizeof name);
+    bool moved = old >= 0 && renameat(top, LAYOUT_NESTED_HOME, top, name) == 0;
+    if (moved) {
+        home_spares_remove(home);
+        member_folder_remove(data);
+        (void) syncfs(top);
+        (void) snprintf(out, LIMIT_PATH_BYTES, "%.4000s/%s", data, name);
+    } else if (old >= 0) {
+        (void) unlinkat(top, name, AT_REMOVEDIR);
+    }
+    close_quietly(old);
+    close_quietly(top);
+    return moved;
+}
+
 /* `name` gets the name of the new subdirectory. */
 static bool data_set_aside(int home, const selection_t *data, char *name, size_t name_size) {
     struct stat owner;
@@ -210,13 +255,18 @@ int home_set_aside(const char *home, char out[LIMIT_PATH_BYTES], char *detail, s
     char name[32] = "";
     out[0] = '\0';
     const home_survey_t survey = home_survey(home);
-    if (survey.etcd.data == ETCD_DATA_HALF_TAKEN || survey.kind == HOME_FOREIGN)
+    const etcd_data_t etcd = survey.etcd.data;
+    if (etcd == ETCD_DATA_HALF_TAKEN || etcd == ETCD_DATA_HALF_NESTED ||
+        survey.kind == HOME_FOREIGN)
         return home_survey_check(&survey, home, detail, detail_size);
     int fd = directory_open(AT_FDCWD, home, 0);
     if (fd < 0)
         return fail("move the data in", home, detail, detail_size);
     const selection_t data = data_select(fd, &survey);
-    bool ok = !data.has_files || data_set_aside(fd, &data, name, sizeof name);
+    /* If member/ is on a volume of its own, the rename fails, and old-N is created in the home. */
+    bool renamed =
+        layout_is_nested(home) && nested_set_aside(layout_data_directory(home).text, fd, out);
+    bool ok = renamed || !data.has_files || data_set_aside(fd, &data, name, sizeof name);
     int rc = ok ? 0 : fail("move the data in", home, detail, detail_size);
     if (ok && name[0])
         (void) snprintf(out, LIMIT_PATH_BYTES, "%.4000s/%s", home, name);

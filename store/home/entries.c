@@ -14,6 +14,7 @@
 #include "broker/keys/local.h"
 #include "store/fs/fs.h"
 #include "store/home/etcd_data.h"
+#include "store/home/member_folder.h"
 
 #define PIECE_BYTES 16384u
 
@@ -52,8 +53,8 @@ static const shape_t shapes[] = {
     {"keyed", .form = FORM_BLANK},
     {"reserve", .form = FORM_BLANK},
     {"lock", .form = FORM_LOCK},
-    {ETCD_MEMBER_NAME, FORM_TEXT, .text = ETCD_GUARD_START},
-    {ETCD_MEMBER_NAME ".tmp", FORM_TEXT, .text = ETCD_GUARD_START},
+    {ETCD_MEMBER_NAME, FORM_TEXT, .text = NOTE_START},
+    {ETCD_MEMBER_NAME ".tmp", FORM_TEXT, .text = NOTE_START},
 
     {"run", .form = FORM_FOLDER},
     {"run/@(" ACTORS ").lock", .form = FORM_LOCK},
@@ -77,7 +78,13 @@ static const shape_t shapes[] = {
     {STATE "/@(values/" NUMBER ".vlog|large/+([0-9a-f]).val)", .form = FORM_DATA},
 };
 
-static const shape_t takeover_shape = {TAKEOVER_NAME, .form = FORM_FOLDER};
+/* The subdirectory of a takeover, until etcd's files move there (takeover.h). */
+#define CONVERTED CONVERSION_NAME "/@(" ETCD_MEMBER_NAME "|" PARKED_MEMBER_NAME ")"
+static const shape_t conversion_shapes[] = {
+    {"@(" CONVERSION_NAME "|" FLAT_CONVERSION_NAME ")", .form = FORM_FOLDER},
+    {CONVERTED "?(/wal|/snap?(/db))", .form = FORM_FOLDER},
+    {CONVERTED "/wal/" NESTED_NOTE_NAME "?(.tmp)", .form = FORM_FILE},
+};
 
 typedef struct walk {
     int home;
@@ -86,6 +93,17 @@ typedef struct walk {
 
 static bool begins(const char *path, const char *start) {
     return strncmp(path, start, strlen(start)) == 0;
+}
+
+/* If `path` is inside the home that a takeover fills, returns the rest. Otherwise NULL. */
+static const char *converted_path(const char *path) {
+    static const char *const homes[] = {CONVERSION_NAME "/" LAYOUT_NESTED_HOME "/",
+                                        CONVERSION_NAME "/" PARKED_MEMBER_NAME "/snap/db/",
+                                        FLAT_CONVERSION_NAME "/"};
+    for (size_t i = 0; i < sizeof homes / sizeof *homes; i++)
+        if (begins(path, homes[i]))
+            return path + strlen(homes[i]);
+    return NULL;
 }
 
 static void foreign_note(walk_t *self, const char *path, bool in_the_way, int error) {
@@ -141,7 +159,7 @@ static bool blank_is_own(const walk_t *self, const char *path, mode_t mode) {
     for (size_t i = 0; i < sizeof locks / sizeof *locks; i++)
         if (fstatat(self->home, locks[i], &lock, 0) == 0 && lock.st_size == 0)
             return true;
-    return !(mode & S_IRWXO) || begins(path, TAKEOVER_NAME "/");
+    return !(mode & S_IRWXO) || converted_path(path);
 }
 
 static bool content_matches(walk_t *self, const char *path, int fd, const shape_t *shape) {
@@ -212,19 +230,25 @@ static bool is_own_file(walk_t *self, const char *path, const struct stat *entry
     return matches;
 }
 
-/* The folder of a takeover is a data directory of its own. */
-static const shape_t *shape_find(walk_t *self, const char *path) {
-    if (strcmp(path, TAKEOVER_NAME) == 0)
-        return &takeover_shape;
-    const char *inner = begins(path, TAKEOVER_NAME "/") ? path + strlen(TAKEOVER_NAME "/") : path;
-    for (size_t i = 0; i < sizeof shapes / sizeof *shapes; i++) {
-        int result = fnmatch(shapes[i].pattern, inner, FNM_EXTMATCH);
+static const shape_t *shape_match(walk_t *self, const char *path, const shape_t *table,
+                                  size_t count) {
+    for (size_t i = 0; i < count; i++) {
+        int result = fnmatch(table[i].pattern, path, FNM_EXTMATCH);
         if (result == 0)
-            return &shapes[i];
+            return &table[i];
         if (result != FNM_NOMATCH)
             foreign_note(self, path, true, ENOMEM);
     }
     return NULL;
+}
+
+static const shape_t *shape_find(walk_t *self, const char *path) {
+    const char *inner = converted_path(path);
+    const shape_t *shape =
+        shape_match(self, inner ? inner : path, shapes, sizeof shapes / sizeof *shapes);
+    return shape ? shape
+                 : shape_match(self, path, conversion_shapes,
+                               sizeof conversion_shapes / sizeof *conversion_shapes);
 }
 
 /* Whether a node can run beside a foreign entry without changing it. `target` is the mode of what
@@ -253,6 +277,8 @@ static void entry_examine(walk_t *self, const char *path) {
         failure_note(self, path);
         return;
     }
+    if (strcmp(path, "run") == 0 && layout_is_link(self->home, path))
+        return;
     const shape_t *shape = shape_find(self, path);
     if (shape && shape->form == FORM_FOLDER && S_ISDIR(entry.st_mode)) {
         folder_examine(self, path);

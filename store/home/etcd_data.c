@@ -10,6 +10,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <fnmatch.h>
 #include <libgen.h>
 #include <limits.h>
@@ -21,16 +22,29 @@
 
 #include "broker/error.h"
 #include "broker/limits.h"
-#include "store/fs/fs.h"
+#include "store/bytes.h"
+#include "store/etcd/bolt.h"
+#include "store/home/member_folder.h"
 
 #define HEX_DIGITS "0123456789abcdef"
 #define NUMBER_DIGITS 16u
 
+#define PATH_BYTES sizeof((etcd_finding_t){0}).path
+
+typedef struct path {
+    char text[PATH_BYTES];
+} path_t;
+
+static path_t path_in(const char *directory, const char *name) {
+    path_t path;
+    snprintf(path.text, sizeof path.text, "%.4095s/%.255s", directory, name);
+    return path;
+}
+
+/* A `name` that ends with a slash must be a folder. */
 static bool exists(const char *directory, const char *name) {
-    char path[LIMIT_PATH_BYTES + 2 * NAME_MAX];
     struct stat status;
-    snprintf(path, sizeof path, "%s/%s", directory, name);
-    return stat(path, &status) == 0;
+    return stat(path_in(directory, name).text, &status) == 0;
 }
 
 static bool is_etcd_file(const char *name) {
@@ -58,66 +72,133 @@ static bool is_unreadable_etcd(const char *path) {
     return false;
 }
 
-/* Whether `path` is DATA or DATA/member. */
-static etcd_data_t directory_examine(const char *path) {
-    if (exists(path, "member/snap") || exists(path, "member/wal") || exists(path, "snap/db"))
-        return ETCD_DATA_NEAR;
-    return is_unreadable_etcd(path) ? ETCD_DATA_SUSPECTED : ETCD_DATA_NONE;
-}
+typedef etcd_data_t entry_judge_fn(const char *path, const char *name);
 
-/* `path` gets the entry that was found. */
-static etcd_data_t entries_examine(const char *home, char *path, size_t path_size) {
-    DIR *directory = opendir(home);
+/* Returns the first finding among the entries of `folder`, and writes that entry to `path`. */
+static etcd_data_t entries_examine(const char *folder, entry_judge_fn *judge,
+                                   char path[PATH_BYTES]) {
+    DIR *directory = opendir(folder);
     if (!directory)
         return ETCD_DATA_NONE;
     etcd_data_t found = ETCD_DATA_NONE;
     for (const struct dirent *entry; found == ETCD_DATA_NONE && (entry = readdir(directory));) {
         if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
             continue;
-        snprintf(path, path_size, "%s/%s", home, entry->d_name);
-        found = is_etcd_file(entry->d_name) ? ETCD_DATA_NEAR : directory_examine(path);
+        memcpy(path, path_in(folder, entry->d_name).text, PATH_BYTES);
+        found = judge(path, entry->d_name);
     }
     (void) closedir(directory);
     return found;
 }
 
-/* Whether an etcd with the data directory `home` would find data there. */
-static bool has_member_directory(const char *home) {
-    char path[LIMIT_PATH_BYTES + NAME_MAX + 1];
-    snprintf(path, sizeof path, "%s/" ETCD_MEMBER_NAME, home);
-    return exists(path, "snap") || exists(path, "wal") || is_unreadable_etcd(path);
+/* ---- a flat home, or a directory without a node ---- */
+
+static etcd_data_t content_judge(const char *path, const char *name) {
+    (void) path;
+    return strcmp(name, NESTED_NOTE_NAME) == 0 ? ETCD_DATA_NONE : ETCD_DATA_NEAR;
+}
+
+/* Scripts and an interrupted first start leave empty folders, which are no data. */
+static bool may_have_content(const char *data, const char *name) {
+    const path_t folder = path_in(data, name);
+    char entry[PATH_BYTES];
+    return exists(data, name) &&
+           (eaccess(folder.text, R_OK | X_OK) != 0 ||
+            entries_examine(folder.text, content_judge, entry) != ETCD_DATA_NONE);
+}
+
+static bool has_member_data(const char *data) {
+    return may_have_content(data, ETCD_MEMBER_NAME "/snap") ||
+           may_have_content(data, ETCD_LOG_FOLDER);
+}
+
+/* Another Drax store does not count, nor does what a takeover keeps, nor a renamed member/. */
+static etcd_data_t neighbour_judge(const char *path, const char *name) {
+    if (exists(path, LAYOUT_NESTED_HOME "/") || fnmatch("before-drax-[1-9]*", name, 0) == 0)
+        return ETCD_DATA_NONE;
+    if (is_etcd_file(name) || has_member_data(path))
+        return ETCD_DATA_NEAR;
+    return is_unreadable_etcd(path) ? ETCD_DATA_SUSPECTED : ETCD_DATA_NONE;
 }
 
 /* A takeover moves member/, so that must not be a link. */
 static bool has_database(const char *home) {
-    char path[LIMIT_PATH_BYTES + NAME_MAX + 1];
     struct stat status;
-    snprintf(path, sizeof path, "%s/" ETCD_MEMBER_NAME, home);
-    return lstat(path, &status) == 0 && S_ISDIR(status.st_mode) && exists(home, ETCD_DATABASE);
+    return lstat(path_in(home, ETCD_MEMBER_NAME).text, &status) == 0 && S_ISDIR(status.st_mode) &&
+           exists(home, ETCD_DATABASE);
 }
 
-bool home_half_taken(const char *home) {
-    return exists(home, TAKEOVER_MARK "/");
+const char *home_half_taken(const char *home) {
+    if (exists(home, FLAT_CONVERSION_NAME "/" ETCD_MEMBER_NAME "/"))
+        return FLAT_CONVERSION_NAME;
+    bool moved = exists(home, CONVERSION_NAME "/" ETCD_DATABASE) &&
+                 !exists(home, CONVERSION_NAME "/" LAYOUT_NESTED_HOME "/");
+    return moved ? CONVERSION_NAME : NULL;
 }
 
-static etcd_data_t data_find(const char *home, bool has_node, char *path, size_t path_size) {
+static etcd_data_t flat_examine(const char *home, bool has_node, char path[PATH_BYTES]) {
     if (home_half_taken(home))
         return ETCD_DATA_HALF_TAKEN;
+    if (exists(home, LAYOUT_NESTED_HOME "/"))
+        return ETCD_DATA_TWO_STORES;
     bool had_node = exists(home, "old-1/identity"); /* where the first set-aside has moved it */
-    if ((has_node || had_node) && !has_member_directory(home))
+    bool has_data = has_member_data(home);
+    if ((has_node || had_node) && !has_data &&
+        !is_unreadable_etcd(path_in(home, ETCD_MEMBER_NAME).text))
         return ETCD_DATA_NONE;
     if (has_node)
         return ETCD_DATA_BESIDE_NODE;
     if (has_database(home))
         return ETCD_DATA_ALONE;
-    etcd_data_t found = directory_examine(home);
-    return found == ETCD_DATA_NONE ? entries_examine(home, path, path_size) : found;
+    if (has_data || exists(home, "snap/db"))
+        return ETCD_DATA_NEAR;
+    return is_unreadable_etcd(home) ? ETCD_DATA_SUSPECTED
+                                    : entries_examine(home, neighbour_judge, path);
+}
+
+/* ---- a nested home ---- */
+
+static bool is_database(const char *path) {
+    uint8_t magic[4];
+    struct stat status;
+    bool plain = lstat(path, &status) == 0 && S_ISREG(status.st_mode);
+    int fd = plain ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+    if (fd < 0)
+        return false;
+    bool same = pread(fd, magic, sizeof magic, BOLT_MAGIC_AT) == sizeof magic &&
+                le_read(magic, sizeof magic) == BOLT_MAGIC;
+    (void) close(fd);
+    return same;
+}
+
+static etcd_data_t intruder_judge(const char *path, const char *name) {
+    return is_etcd_file(name) || is_database(path) ? ETCD_DATA_IN_STORE : ETCD_DATA_NONE;
+}
+
+/* `cp backup.db member/snap/db` succeeds, but puts the file inside the folder. The operator must
+ * learn that nothing was restored. */
+static etcd_data_t nested_examine(const char *home, const char *data, char path[PATH_BYTES]) {
+    etcd_data_t found = entries_examine(home, intruder_judge, path);
+    return found != ETCD_DATA_NONE
+               ? found
+               : entries_examine(path_in(data, ETCD_LOG_FOLDER).text, intruder_judge, path);
 }
 
 etcd_finding_t home_etcd_data_find(const char *home, bool has_node) {
+    const layout_path_t data = layout_data_directory(home);
     etcd_finding_t found;
     snprintf(found.path, sizeof found.path, "%s", home);
-    found.data = data_find(home, has_node, found.path, sizeof found.path);
+    found.data = layout_is_nested(home) ? nested_examine(home, data.text, found.path)
+                                        : flat_examine(home, has_node, found.path);
+    const char *note =
+        has_node || found.data != ETCD_DATA_NONE ? NULL : member_note_find(data.text);
+    if (!note)
+        return found;
+    const char *lock = strcmp(note, NESTED_NOTE) == 0 ? LAYOUT_NESTED_HOME "/lock" : "lock";
+    if (!exists(data.text, lock)) {
+        found.data = ETCD_DATA_ONLY_NOTE;
+        memcpy(found.path, path_in(data.text, note).text, sizeof found.path);
+    }
     return found;
 }
 
@@ -141,53 +222,58 @@ static int new_node_refuse(const etcd_finding_t *found, const char *home, char *
     return DRAX_ECONFIG;
 }
 
-static int half_taken_refuse(const char *home, char *detail, size_t detail_size) {
-    snprintf(detail, detail_size,
-             "the takeover of etcd's data in %s is unfinished. To finish it, start Drax in the "
-             "place of etcd again, as a single member",
-             home);
-    return DRAX_ECONFIG;
-}
-
 int home_etcd_data_check(const etcd_finding_t *found, const char *home, char *detail,
                          size_t detail_size) {
-    if (found->data == ETCD_DATA_NONE)
+    switch (found->data) {
+    case ETCD_DATA_NONE:
+    case ETCD_DATA_END:
         return 0;
-    if (found->data == ETCD_DATA_HALF_TAKEN)
-        return half_taken_refuse(home, detail, detail_size);
-    if (found->data != ETCD_DATA_BESIDE_NODE)
+    case ETCD_DATA_ALONE:
+    case ETCD_DATA_NEAR:
+    case ETCD_DATA_SUSPECTED:
         return new_node_refuse(found, home, detail, detail_size);
-    snprintf(detail, detail_size,
-             "%s has both Drax's data and etcd's directory member/, and either may be the one "
-             "that you want. To keep Drax's data, move member/ elsewhere. To keep etcd's, move "
-             "Drax's files away with draxd set-aside --home %s, and then start etcd or Drax in "
-             "its place, or restore etcd's snapshot in a new directory (see MIGRATING.md)",
-             home, home);
+    case ETCD_DATA_HALF_TAKEN:
+        snprintf(detail, detail_size,
+                 "the takeover of etcd's data in %s is unfinished. To finish it, start Drax in the "
+                 "place of etcd again, as a single member",
+                 home);
+        break;
+    case ETCD_DATA_HALF_NESTED:
+        snprintf(detail, detail_size,
+                 "the move of the restored data in %s into member/ is unfinished. To finish it, "
+                 "start Drax in the place of etcd again",
+                 home);
+        break;
+    case ETCD_DATA_BESIDE_NODE:
+        snprintf(detail, detail_size,
+                 "%s has both Drax's data and etcd's directory member/, and either may be the one "
+                 "that you want. To keep Drax's data, move member/ elsewhere. To keep etcd's, move "
+                 "Drax's files away with draxd set-aside --home %s, and then start etcd or Drax in "
+                 "its place, or restore etcd's snapshot in a new directory (see MIGRATING.md)",
+                 home, home);
+        break;
+    case ETCD_DATA_TWO_STORES:
+        snprintf(detail, detail_size,
+                 "%s has two stores of Drax, one inside member/ and one beside it. To keep the one "
+                 "inside, run draxd set-aside --home %s once. To keep the other, move member/ "
+                 "elsewhere",
+                 home, home);
+        break;
+    case ETCD_DATA_IN_STORE:
+        snprintf(
+            detail, detail_size,
+            "%s is a file of etcd among Drax's data, which it has not replaced. To keep Drax's "
+            "data, move etcd's files elsewhere. To restore a snapshot, move all of member/ "
+            "elsewhere first (see AS-ETCD.md)",
+            found->path);
+        break;
+    case ETCD_DATA_ONLY_NOTE:
+        snprintf(detail, detail_size,
+                 "%s is Drax's note, but the data is missing. It was removed, or this is a copy "
+                 "that never had it. Put the data back, or delete the note to restore a snapshot "
+                 "or to start with an empty data directory",
+                 found->path);
+        break;
+    }
     return DRAX_ECONFIG;
-}
-
-/* ---- the file that keeps etcd out ---- */
-
-int home_etcd_guard(const char *home) {
-    static const char text[] = ETCD_GUARD_START
-        ", which has run here in the place of etcd.\n"
-        "etcd cannot read that data. This file keeps it from serving an empty store.\n"
-        "\n"
-        "To go back to etcd with your data, stop Drax, and run:\n"
-        "\n"
-        "    drax-cli snapshot save drax.snapshot --home THIS_DIRECTORY\n"
-        "    drax-cli snapshot convert drax.snapshot drax.db\n"
-        "    etcdutl snapshot restore drax.db --data-dir NEW_DIRECTORY\n"
-        "\n"
-        "Give the new directory to etcd's user, and start etcd on it. With several members\n"
-        "or with logins, follow \"Go back to etcd\" in Drax's MIGRATING.md instead.\n"
-        "\n"
-        "To start an empty etcd here, run draxd set-aside --home THIS_DIRECTORY.\n";
-    char path[LIMIT_PATH_BYTES + NAME_MAX + 1];
-    struct stat status;
-    snprintf(path, sizeof path, "%s/" ETCD_MEMBER_NAME, home);
-    (void) rmdir(path); /* only if it is empty, as after rm -r member/snap member/wal */
-    if (lstat(path, &status) == 0)
-        return S_ISREG(status.st_mode) ? 0 : DRAX_EEXIST;
-    return fs_replace(fs_posix(), home, ETCD_MEMBER_NAME, text, sizeof text - 1);
 }

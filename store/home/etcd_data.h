@@ -10,19 +10,15 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "broker/limits.h"
+#include "broker/layout.h"
 
-/* etcd keeps all its data in a subdirectory of this name. */
-#define ETCD_MEMBER_NAME "member"
-#define ETCD_DATABASE ETCD_MEMBER_NAME "/snap/db"
-/* How the file of home_etcd_guard begins, in every release. */
-#define ETCD_GUARD_START "This directory has the data of Drax"
-/* The subdirectory in which draxd converts etcd's data (takeover.h). */
-#define TAKEOVER_NAME "drax-takeover"
-#define TAKEOVER_MARK TAKEOVER_NAME "/" ETCD_MEMBER_NAME
+/* Drax's member/ in CONVERSION_NAME, while a file system exchanges two names in three steps. */
+#define PARKED_MEMBER_NAME "converted"
+/* What release 0.6.0 has instead of CONVERSION_NAME. Its result is a flat store. */
+#define FLAT_CONVERSION_NAME "drax-takeover"
 
-/* Whether TAKEOVER_MARK is a directory. `home` may then have only a part of its files. */
-bool home_half_taken(const char *home);
+/* The subdirectory to which an unfinished takeover has moved etcd's member/, or NULL. */
+const char *home_half_taken(const char *home);
 
 typedef enum {
     ETCD_DATA_NONE,
@@ -31,6 +27,10 @@ typedef enum {
     ETCD_DATA_BESIDE_NODE, /* both etcd's member/ and a node's data */
     ETCD_DATA_NEAR,        /* a part of etcd's data directory, or its parent */
     ETCD_DATA_SUSPECTED,   /* a directory that cannot be read, with a name that etcd's has */
+    ETCD_DATA_HALF_NESTED, /* see nest.h */
+    ETCD_DATA_TWO_STORES,  /* a flat store beside a nested one */
+    ETCD_DATA_IN_STORE,    /* a file of etcd was copied into Drax's member/ */
+    ETCD_DATA_ONLY_NOTE,   /* see member_folder.h */
     ETCD_DATA_END
 } etcd_data_t;
 
@@ -46,9 +46,5 @@ etcd_finding_t home_etcd_data_find(const char *home, bool has_node);
 /* Returns DRAX_ECONFIG, with advice in `detail`, if anything was found. Returns 0 otherwise. */
 int home_etcd_data_check(const etcd_finding_t *found, const char *home, char *detail,
                          size_t detail_size);
-
-/* Durably creates the plain file ETCD_MEMBER_NAME, on which etcd fails to start, unless it exists.
- * The caller holds the lock of `home`. DRAX_EEXIST: something else has that name. */
-int home_etcd_guard(const char *home);
 
 #endif

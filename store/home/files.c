@@ -28,7 +28,7 @@ const home_file_t home_files[] = {
     {"keyed", SET_ASIDE_MOVES, SALVAGE_COPIES},
     /* The segments of the write-ahead log (journal.h). */
     {"journal", SET_ASIDE_MOVES, SALVAGE_PICKS},
-    /* Keeps etcd out (etcd_data.h). etcd's own folder of this name never moves. */
+    /* Keeps etcd out of a flat home (member_folder.h). A folder of this name never moves. */
     {"member", SET_ASIDE_MOVES, SALVAGE_OMITS},
     /* The operator wants the cluster with this id, although another one calls this node. */
     {"confirmed-*", SET_ASIDE_LEAVES, SALVAGE_OMITS},

@@ -173,11 +173,9 @@ int home_identity_peek(const fs_t *fs, const char *directory, home_identity_t *o
 
 /* ---- confirming a restore ---- */
 
-#define CONFIRMED_FORMAT "confirmed-%" PRIu64
-
 int home_confirmed_save(const fs_t *fs, const char *directory, uint64_t cluster) {
     char name[40];
-    snprintf(name, sizeof name, CONFIRMED_FORMAT, cluster);
+    snprintf(name, sizeof name, HOME_CONFIRMED_FORMAT, cluster);
     return fs_replace(fs, directory, name, "", 0);
 }
 
@@ -187,7 +185,7 @@ static int name_visit(void *wanted, const char *name) {
 
 bool home_confirmed(const fs_t *fs, const char *directory, uint64_t cluster) {
     char name[40];
-    snprintf(name, sizeof name, CONFIRMED_FORMAT, cluster);
+    snprintf(name, sizeof name, HOME_CONFIRMED_FORMAT, cluster);
     return fs->list(fs->self, directory, name_visit, name) == DRAX_EEXIST;
 }
 

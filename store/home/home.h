@@ -91,6 +91,7 @@ int home_members_load(const fs_t *fs, const char *directory, uint64_t salt, uint
                       config_t *config);
 
 /* The name alone counts, so the file may belong to whoever ran the command. */
+#define HOME_CONFIRMED_FORMAT "confirmed-%" PRIu64
 int home_confirmed_save(const fs_t *fs, const char *directory, uint64_t cluster);
 bool home_confirmed(const fs_t *fs, const char *directory, uint64_t cluster);
 

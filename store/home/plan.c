@@ -15,6 +15,10 @@ static directory_step_t directory_step(const start_facts_t *facts) {
     const etcd_data_t etcd = facts->home.etcd.data;
     const home_kind_t kind = facts->home.kind;
     bool usable = never_ran(&facts->home) || kind == HOME_MEMBER || kind == HOME_UNREADABLE;
+    /* etcd's own repair of a member removes only member/snap. A join gets the data back. */
+    bool lacks_data = etcd == ETCD_DATA_ONLY_NOTE && !(facts->existing && facts->has_peers);
+    if (facts->as_etcd && facts->home.may_nest && !lacks_data)
+        return DIRECTORY_NEST;
     if (etcd == ETCD_DATA_NONE)
         return usable ? DIRECTORY_USE : DIRECTORY_REFUSE;
     /* The takeover itself tells one of several members what to do instead. */

@@ -32,6 +32,7 @@ typedef struct start_facts {
 
 typedef enum {
     DIRECTORY_USE,
+    DIRECTORY_NEST,      /* nest.h */
     DIRECTORY_TAKE_OVER, /* takeover.h */
     DIRECTORY_REFUSE     /* home_survey_check gives the reason */
 } directory_step_t;

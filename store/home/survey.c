@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "broker/error.h"
@@ -68,6 +69,29 @@ static home_kind_t kind_find(const char *home, const identity_look_t *identity,
     return found.store ? HOME_REMAINS : HOME_EMPTY;
 }
 
+/* Whether member is a folder or missing, and no node has its home in there. */
+static bool nested_home_is_free(const char *data) {
+    char path[LIMIT_PATH_BYTES + sizeof LAYOUT_NESTED_HOME "/identity"];
+    struct stat status;
+    snprintf(path, sizeof path, "%s/" ETCD_MEMBER_NAME, data);
+    if (lstat(path, &status) == 0 && stat(path, &status) != 0)
+        return false; /* a link that leads nowhere */
+    snprintf(path, sizeof path, "%s/" LAYOUT_NESTED_HOME "/identity", data);
+    return lstat(path, &status) != 0 && errno == ENOENT;
+}
+
+static void nesting_judge(home_survey_t *self, const char *home, bool has_node) {
+    const bool restored = self->kind == HOME_RESTORED;
+    const bool unused = restored || (self->kind == HOME_EMPTY && !has_node);
+    if (!unused || layout_is_nested(home) || !nested_home_is_free(home))
+        return;
+    if (restored && self->etcd.data == ETCD_DATA_TWO_STORES)
+        self->etcd.data = ETCD_DATA_HALF_NESTED;
+    const etcd_data_t etcd = self->etcd.data;
+    self->may_nest =
+        etcd == ETCD_DATA_NONE || etcd == ETCD_DATA_HALF_NESTED || etcd == ETCD_DATA_ONLY_NOTE;
+}
+
 /* The actors start together, so one may see no identity, and then the data that storage has
  * written after creating it. A look counts if the identity is the same before and after it. */
 home_survey_t home_survey(const char *home) {
@@ -83,6 +107,7 @@ home_survey_t home_survey(const char *home) {
     bool has_node = before.rc == 0 || (self.kind != HOME_EMPTY && self.kind != HOME_FOREIGN);
     /* A directory that cannot be entered may be etcd's. */
     self.etcd = home_etcd_data_find(home, has_node && eaccess(home, X_OK) == 0);
+    nesting_judge(&self, home, has_node);
     return self;
 }
 
@@ -137,8 +162,10 @@ static int kind_check(const home_survey_t *self, const char *home, char *detail,
 
 int home_survey_check(const home_survey_t *self, const char *home, char *detail,
                       size_t detail_size) {
-    bool blocks_takeover = self->kind == HOME_FOREIGN && self->etcd.data == ETCD_DATA_ALONE;
-    int rc = blocks_takeover ? 0 : home_etcd_data_check(&self->etcd, home, detail, detail_size);
+    const etcd_data_t etcd = self->etcd.data;
+    bool only_obstacle =
+        self->kind == HOME_FOREIGN && (etcd == ETCD_DATA_ALONE || etcd == ETCD_DATA_TWO_STORES);
+    int rc = only_obstacle ? 0 : home_etcd_data_check(&self->etcd, home, detail, detail_size);
     return rc ? rc : kind_check(self, home, detail, detail_size);
 }
 

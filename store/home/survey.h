@@ -26,10 +26,14 @@ typedef enum {
 
 typedef struct home_survey {
     home_kind_t kind;
-    bool keyed; /* keyed.h */
+    bool keyed;    /* keyed.h */
+    bool may_nest; /* no node has run here, and the nested home is free (nest.h) */
     etcd_finding_t etcd;
     obstacle_t obstacle; /* for HOME_FOREIGN */
 } home_survey_t;
+
+/* For a command that finds something else under its lock. */
+#define HOME_CHANGED_FORMAT "another program has just changed the data directory %s: start again"
 
 /* A directory that does not exist is empty. */
 home_survey_t home_survey(const char *home);

@@ -17,19 +17,22 @@
 #include "store/home/claim.h"
 #include "store/home/contents.h"
 #include "store/home/etcd_data.h"
+#include "store/home/member_folder.h"
 #include "store/home/restore.h"
 #include "store/home/survey.h"
 
+#define CONVERTED_MEMBER CONVERSION_NAME "/" ETCD_MEMBER_NAME
+#define CONVERTED_HOME CONVERSION_NAME "/" LAYOUT_NESTED_HOME
+#define PARKED_MEMBER CONVERSION_NAME "/" PARKED_MEMBER_NAME
+
 #define SEVERAL_ADVICE                                                                             \
-    "A restore on every member would give several stores, so restore on one member only, and "     \
-    "empty the data directories of the others. If a member's --initial-cluster lists only "        \
-    "itself, it must be that one"
+    "A restore on every member would give several stores, so restore on one member only. The "     \
+    "others join it with empty data directories"
 
 typedef struct takeover {
     const settings_t *settings;
     takeover_options_t options;
-    char work[LIMIT_PATH_BYTES]; /* the path of TAKEOVER_NAME */
-    conversion_t conversion;     /* has the reason for a failure */
+    conversion_t conversion; /* has the reason for a failure */
     int home, member, database, lock;
     unsigned percent;
 } takeover_t;
@@ -92,15 +95,17 @@ static void on_progress(void *hint, unsigned percent) {
     self->percent = percent;
 }
 
-static int work_remove(takeover_t *self) {
+static int work_remove(takeover_t *self, const char *name) {
     const fs_t *fs = fs_posix();
-    if (home_half_taken(self->settings->home))
-        return refuse(self, "etcd's files have moved to " TAKEOVER_NAME);
-    if (home_entry_examine(self->home, TAKEOVER_NAME).foreign)
-        return refuse(
-            self, TAKEOVER_NAME
-            " has something that Drax has not created or cannot read, so move it elsewhere");
-    return fs->remove_tree(fs->self, self->work) ? system_fail(self, "remove " TAKEOVER_NAME) : 0;
+    char path[LIMIT_PATH_BYTES];
+    /* That includes etcd's files, once they have moved there. */
+    if (home_entry_examine(self->home, name).foreign)
+        return conversion_fail(
+            &self->conversion, DRAX_ECONFIG,
+            "%s has something that Drax has not created or cannot read, so move it elsewhere",
+            name);
+    (void) snprintf(path, sizeof path, "%.4000s/%s", self->settings->home, name);
+    return fs->remove_tree(fs->self, path) ? system_fail(self, "remove an earlier attempt") : 0;
 }
 
 /* The revision goes on without a jump, as it would if etcd were started here. */
@@ -109,15 +114,13 @@ static int database_restore(takeover_t *self) {
     char path[LIMIT_PATH_BYTES];
     uint64_t revision;
     (void) snprintf(path, sizeof path, "%.4000s/" ETCD_DATABASE, settings.home);
-    memcpy(settings.home, self->work, sizeof self->work);
+    (void) snprintf(settings.home, sizeof settings.home, "%.4000s/" CONVERTED_HOME,
+                    self->settings->home);
     log_info(self->options.log, "converting etcd's database %s", path);
     int rc = home_restore(&settings, path, (revision_jump_t){0}, &self->conversion, &revision,
                           self->conversion.problem, sizeof self->conversion.problem);
-    /* These two must not move up, because the data directory may have its own. */
-    if (rc == 0 && (unlinkat(self->home, TAKEOVER_NAME "/lock", 0) != 0 ||
-                    unlinkat(self->home, TAKEOVER_NAME "/run", AT_REMOVEDIR) != 0 ||
-                    home_etcd_guard(self->work) != 0 || fsync(self->home) != 0))
-        return system_fail(self, "write to " TAKEOVER_NAME);
+    if (rc == 0 && (member_note_write(settings.home) != 0 || fsync(self->home) != 0))
+        return system_fail(self, "write to " CONVERSION_NAME);
     return rc;
 }
 
@@ -127,7 +130,7 @@ static uint64_t mebibytes(uint64_t bytes) {
 
 /* Only the converted data shows how much room the node needs. */
 static int room_check(takeover_t *self) {
-    const uint64_t state = home_entry_examine(self->home, TAKEOVER_NAME "/state").data_bytes;
+    const uint64_t state = home_entry_examine(self->home, CONVERTED_HOME "/state").data_bytes;
     if (self->settings->quota_bytes && state >= self->settings->quota_bytes)
         return conversion_fail(&self->conversion, DRAX_ECONFIG,
                                "its data takes %" PRIu64 " MiB in Drax, which would refuse all "
@@ -150,14 +153,14 @@ static int room_check(takeover_t *self) {
                            mebibytes(needed - available));
 }
 
-/* Some file systems, such as NFS, cannot exchange names. There, nothing keeps etcd out until the
- * supervisor has created the plain file. */
+/* Some file systems, such as NFS, cannot exchange names. There, nothing keeps etcd out until
+ * nested_finish has moved Drax's member/ up. */
 static int member_move(takeover_t *self) {
     const int home = self->home;
-    if (renameat2(home, ETCD_MEMBER_NAME, home, TAKEOVER_MARK, RENAME_EXCHANGE) == 0)
+    if (renameat2(home, ETCD_MEMBER_NAME, home, CONVERTED_MEMBER, RENAME_EXCHANGE) == 0)
         return 0;
-    bool moved = errno == EINVAL && unlinkat(home, TAKEOVER_MARK, 0) == 0 &&
-                 renameat(home, ETCD_MEMBER_NAME, home, TAKEOVER_MARK) == 0;
+    bool moved = errno == EINVAL && renameat(home, CONVERTED_MEMBER, home, PARKED_MEMBER) == 0 &&
+                 renameat(home, ETCD_MEMBER_NAME, home, CONVERTED_MEMBER) == 0;
     return moved ? 0 : system_fail(self, "move " ETCD_MEMBER_NAME "/");
 }
 
@@ -166,7 +169,9 @@ static int begin(takeover_t *self) {
     int rc = conditions_check(self);
     if (rc)
         return rc;
-    rc = work_remove(self);
+    rc = work_remove(self, FLAT_CONVERSION_NAME);
+    if (rc == 0)
+        rc = work_remove(self, CONVERSION_NAME);
     if (rc == 0)
         rc = database_restore(self);
     if (rc == 0)
@@ -174,11 +179,12 @@ static int begin(takeover_t *self) {
     if (rc == 0)
         rc = member_move(self);
     if (rc)
-        (void) work_remove(self);
+        (void) work_remove(self, CONVERSION_NAME);
     return rc;
 }
 
-static int stale_keep(takeover_t *self) {
+/* Step 3. */
+static int stale_keep(takeover_t *self, const char *work) {
     char name[32];
     struct stat status;
     unsigned number = 0;
@@ -189,27 +195,42 @@ static int stale_keep(takeover_t *self) {
     log_warning(self->options.log,
                 "Drax has taken over etcd's data, and keeps etcd's files in %s/%s. They are now "
                 "stale, because they get no more writes. The history and any data of the v2 API "
-                "were not converted. MIGRATION-DETAILS.md gives the way back to these files",
+                "were not converted. AS-ETCD.md gives the way back to these files",
                 self->settings->home, name);
-    bool kept =
-        renameat(self->home, TAKEOVER_NAME, self->home, name) == 0 && fsync(self->home) == 0;
-    return kept ? 0 : system_fail(self, "rename " TAKEOVER_NAME);
+    bool kept = renameat(self->home, work, self->home, name) == 0 && fsync(self->home) == 0;
+    return kept ? 0 : system_fail(self, "rename the folder with etcd's files");
 }
 
-/* Steps 3 and 4. */
-static int finish(takeover_t *self) {
+static int nested_finish(takeover_t *self) {
+    if (renameat(self->home, PARKED_MEMBER, self->home, ETCD_MEMBER_NAME) != 0 && errno != ENOENT)
+        return system_fail(self, "move " PARKED_MEMBER);
+    home_spares_remove(self->home);
+    if (fsync(self->home) != 0)
+        return system_fail(self, "sync the directory");
+    return stale_keep(self, CONVERSION_NAME);
+}
+
+static int flat_finish(takeover_t *self) {
     int rc = home_lock(&self->lock, self->settings->home, "lock", self->conversion.problem,
                        sizeof self->conversion.problem);
     if (rc)
         return rc;
-    if (home_data_move_up(self->home, TAKEOVER_NAME) != 0)
-        return system_fail(self, "move the files in " TAKEOVER_NAME);
-    return stale_keep(self);
+    if (home_data_move_up(self->home, FLAT_CONVERSION_NAME) != 0)
+        return system_fail(self, "move the files in " FLAT_CONVERSION_NAME);
+    return stale_keep(self, FLAT_CONVERSION_NAME);
 }
 
 static int steps_run(takeover_t *self) {
-    int rc = home_half_taken(self->settings->home) ? 0 : begin(self);
-    return rc ? rc : finish(self);
+    const char *marked = home_half_taken(self->settings->home);
+    if (marked && strcmp(marked, FLAT_CONVERSION_NAME) == 0)
+        return flat_finish(self);
+    int rc = marked ? 0 : begin(self);
+    return rc ? rc : nested_finish(self);
+}
+
+static bool etcd_is_in_place(const takeover_t *self) {
+    struct stat status;
+    return fstatat(self->home, ETCD_DATABASE, &status, 0) == 0 && !S_ISDIR(status.st_mode);
 }
 
 /* Opens the data directory, calls `work`, explains any failure, and closes all files. */
@@ -224,17 +245,16 @@ static int attempt(int (*work)(takeover_t *), const settings_t *settings,
                        .member = -1,
                        .database = -1,
                        .lock = -1};
-    (void) snprintf(self.work, sizeof self.work, "%.4000s/" TAKEOVER_NAME, settings->home);
     int rc = self.home < 0 ? system_fail(&self, "open the directory") : work(&self);
     if (rc)
         (void) snprintf(
             detail, detail_size, "cannot take over etcd's data in %s: %s. %s", settings->home,
             self.conversion.problem[0] ? self.conversion.problem : error_text(rc),
-            faccessat(self.home, ETCD_DATABASE, F_OK, 0) != 0
+            !etcd_is_in_place(&self)
                 ? "The next start resumes the takeover"
                 : "etcd's files are unchanged. To move the data by hand, run etcdctl snapshot save "
                   "FILE while etcd runs, and then drax-cli snapshot restore FILE NEW_DIRECTORY "
-                  "HOST:2380 (see MIGRATION-DETAILS.md)");
+                  "HOST:2380 (see AS-ETCD.md)");
     home_unlock(&self.lock);
     const int opened[] = {self.database, self.member, self.home};
     for (size_t i = 0; i < sizeof opened / sizeof *opened; i++)

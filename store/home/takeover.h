@@ -3,16 +3,18 @@
  * A converted member could not talk to other members, and Drax cannot replay etcd's log. So etcd
  * must have been alone, and its database must have the log's last entry.
  *
- *   1. The database is restored in the subdirectory TAKEOVER_NAME, and must leave room for writes.
- *   2. etcd's member/ moves in there, in exchange for the plain file that keeps etcd out.
- *   3. Drax's files move up into the data directory.
- *   4. The subdirectory, which is now a data directory of etcd, gets the name before-drax-N.
+ *   1. The database is restored as a nested store in the subdirectory CONVERSION_NAME, and must
+ *      leave room for writes.
+ *   2. etcd's member/ and Drax's member/ change places.
+ *   3. The subdirectory, which is now a data directory of etcd, gets the name before-drax-N.
+ *
+ * Release 0.6.0 has restored a flat store instead. If it has passed step 2, that store moves up.
  *
  * Invariants
  *  1. Each step is durable before the next begins, and none changes a file of etcd.
  *  2. Until step 2, etcd may run again, so each attempt discards what an earlier one has restored.
- *  3. From step 2 until step 4, member/ in the subdirectory marks the unfinished takeover
- *     (home_half_taken). Nothing else uses the data directory, and a start resumes at step 3.
+ *  3. From then on, etcd's files in the subdirectory mark the unfinished takeover
+ *     (home_half_taken). Nothing else uses the data directory, and a start resumes the takeover.
  */
 #ifndef DRAX_STORE_HOME_TAKEOVER_H
 #define DRAX_STORE_HOME_TAKEOVER_H

@@ -1,4 +1,4 @@
-"""The takeover of etcd's data directory is interrupted at each call that changes the disk.
+"""A takeover, or another first start as etcd, is interrupted at each call that changes the disk.
 
 strace lists those calls, and then kills draxd at one of them, or makes it fail."""
 
@@ -9,12 +9,13 @@ import subprocess
 from pathlib import Path
 
 import disk
-from as_etcd import LINK
-from etcd_member import ETCD
+import keyed
+from as_etcd import LINK, NOTE, STORE, ctl
+from etcd_member import ETCD, EtcdMember
 from harness import DRAXD, environment
 from takeover import KEPT, TakeoverTestCase, contents
 
-CALLS = "/^(open|mkdir|rename|unlink|rmdir|p?write|fallocate|ftruncate|f.*sync|chdir)"
+CALLS = "/^(open|mkdir|rename|unlink|symlink|rmdir|p?write|fallocate|ftruncate|f.*sync|chdir)"
 HARMLESS = r"^open(?!.*O_CREAT)|^write\(2<|= -1"
 STOP = "chdir:signal=KILL"  # the supervisor's first step after the takeover
 NO_EXCHANGE = "renameat2:error=EINVAL:when=1"
@@ -24,15 +25,20 @@ def setUpModule() -> None:
     disk.enter()
 
 
-class Interruptions(TakeoverTestCase):
+class Interrupted(TakeoverTestCase):
+    least_steps = 40
+
     def setUp(self) -> None:
         self.disk = disk.Disk(512 << 20)
         self.addCleanup(self.disk.close)
         super().setUp()
-        self.single = self.switch(self.etcd().start())
+        self.single = self.original_make()
         self.original = self.single.home
         self.home = Path(self.disk.path, "data")
         self.single.home = str(self.home)
+
+    def original_make(self) -> EtcdMember:
+        return self.switch(self.etcd().start())
 
     def reset(self) -> None:
         if self.single.alive():
@@ -61,7 +67,7 @@ class Interruptions(TakeoverTestCase):
             counts[call] += 1
             if str(self.home) in line and not re.search(HARMLESS, line):
                 found.append((f"{call}:when={counts[call]}", line))
-        self.assertGreater(len(found), 40)
+        self.assertGreater(len(found), self.least_steps)
         return found
 
     def power_cut(self, keeps_names: bool) -> None:
@@ -71,11 +77,36 @@ class Interruptions(TakeoverTestCase):
         self.disk.cut()
         self.disk.repower()
 
+
+class Restored(Interrupted):
+    least_steps = 20
+
+    def original_make(self) -> EtcdMember:
+        source, member = self.member().start(), self.member()
+        for command in "put k last", f"snapshot save {source.base}/saved":
+            ctl(source, command)
+        source.stop()
+        keyed.cli("snapshot", "restore", f"{source.base}/saved", member.home)
+        return member
+
+    def test_the_power_fails_at_every_step(self) -> None:
+        for step, line in self.steps():
+            with self.subTest(line):
+                self.reset()
+                self.traced(f"{step}:signal=KILL")
+                self.power_cut(keeps_names="sync" not in step)
+                self.serves(self.single)
+                self.assertLessEqual({path.name for path in self.home.iterdir()},
+                                     {"member", "run", "lock"})
+                self.assertTrue((self.home / "run/admin.ipc").is_socket())
+
+
+class Interruptions(Interrupted):
     def resumes(self) -> None:
         self.serves(self.single)
         self.assertEqual([path.name for path in self.home.glob("*drax-*")], [KEPT])
         self.assertEqual(contents(self.home / KEPT), contents(self.original))
-        self.assertIn("To go back to etcd", (self.home / "member").read_text())
+        self.assertIn("To go back to etcd", (self.home / NOTE).read_text())
 
     def test_the_power_fails_at_every_step(self) -> None:
         for step, line in self.steps():
@@ -94,15 +125,16 @@ class Interruptions(TakeoverTestCase):
             with self.subTest(line):
                 self.reset()
                 self.assertIn("INJECTED", "".join(self.traced(f"{step}:error=ENOSPC")))
-                if (self.home / "member").is_dir():
+                if (self.home / STORE).is_file():
                     self.assertEqual(contents(self.home), contents(self.original))
                 else:
                     self.resumes()
 
     def test_a_file_system_that_cannot_exchange_names(self) -> None:
         steps = self.steps(NO_EXCHANGE)
-        [at] = [at for at, (_, line) in enumerate(steps) if re.match('rename.*"member"', line)]
-        for step, _ in steps[at:at + 2]:
+        first, _, last = [at for at, (_, line) in enumerate(steps)
+                          if re.match('rename.*member"', line)]
+        for step, _ in steps[first:last + 2]:
             self.reset()
             self.traced(NO_EXCHANGE, f"{step}:signal=KILL")
             self.power_cut(keeps_names=True)
@@ -119,7 +151,7 @@ class Interruptions(TakeoverTestCase):
         self.serves(self.switch(self.single.start(), "newer"), "newer")
 
     def test_nothing_else_uses_a_marked_directory(self) -> None:
-        self.kill_at('^rename.*"state"')
+        self.kill_at(f'^rename.*"{KEPT}"')
         before = contents(self.home)
         several = self.several(2)[0]
         several.home = str(self.home)

@@ -3,11 +3,13 @@
 Earlier releases run test_refusal.py instead."""
 
 import os
+import subprocess
 
 import keyed
 from as_etcd import LINK, MembersTestCase, ctl
 from etcd_member import members_start
-from harness import BIN, PATIENCE_S, wait_until
+from harness import BIN, PATIENCE_S, environment, wait_until
+from takeover import contents
 from test_rolling import RELEASED, Member, RollingTestCase
 
 
@@ -37,17 +39,33 @@ class Directories(RollingTestCase):
 
 
 class AsEtcd(MembersTestCase):
-    def test_both_releases_bootstrap_one_cluster_and_change_places(self) -> None:
-        old = os.path.join(self.directory(), "etcd")
-        os.symlink(os.path.join(RELEASED, "draxd"), old)
+    def setUp(self) -> None:
+        super().setUp()
+        self.old = os.path.join(self.directory(), "etcd")
+        os.symlink(os.path.join(RELEASED, "draxd"), self.old)
+
+    def test_the_release_reaches_a_new_directory_but_does_not_open_it(self) -> None:
+        member = self.member().start()
+        subprocess.run([f"{RELEASED}/drax-cli", "--endpoints", member.home, "put", "k", "v"],
+                       env=environment(), check=True, timeout=PATIENCE_S)
+        self.assertEqual(ctl(member, "get k"), "k\nv\n")
+        for end in member.crash, member.stop:
+            end()
+            member.program, before = self.old, contents(member.home)
+            self.refusal(member)
+            self.assertEqual(contents(member.home), before)
+            member.program = LINK
+            member.start()
+
+    def test_both_releases_bootstrap_one_cluster_and_a_member_goes_back(self) -> None:
         members = self.several(3, env={"DRAX_KEY": self.secrets.key_file})
-        first, second, _ = members
-        first.program = old
+        first = members[0]
+        first.program = self.old
         members_start(members)
-        for member, program in (first, LINK), (second, old):
-            self.assertEqual(ctl(member, f"put k {member.name}"), "OK\n")
+        for member, program in (first, LINK), (first, self.old):
+            self.assertEqual(ctl(member, f"put k {program}"), "OK\n")
             member.program = program
-            self.assertEqual(ctl(member.restart(), "get k"), f"k\n{member.name}\n")
+            self.assertEqual(ctl(member.restart(), "get k"), f"k\n{program}\n")
             for each in members:
                 wait_until(lambda: f"{each.name}, {each.peer_url}" in ctl(member, "member list"),
                            PATIENCE_S, "the member has its name")

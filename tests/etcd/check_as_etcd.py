@@ -6,10 +6,11 @@ import subprocess
 from pathlib import Path
 
 import keyed
-from as_etcd import LINK, MembersTestCase, attempt, ctl, logins_enable
+from as_etcd import LINK, NOTE, MembersTestCase, attempt, ctl, logins_enable
 from etcd_member import ETCD
 from harness import BIN, DRAXD, environment
 from real_etcd import ETCDUTL, RealEtcd, tls_flags
+from takeover import contents
 
 
 class BesideEtcd(MembersTestCase):
@@ -59,22 +60,22 @@ class BesideEtcd(MembersTestCase):
         keyed.cli("snapshot", "restore", f"{etcd.base}/closed", member.home, member.peer_url)
         self.assertIn("has authentication enabled", self.refusal(member))
 
-    def test_etcd_does_not_start_empty_and_the_file_member_gives_the_way_back(self) -> None:
+    def test_etcd_does_not_start_empty_and_the_note_gives_the_way_back(self) -> None:
         member = self.member()
-        guard = Path(member.home, "member")
-        guard.mkdir(parents=True)  # an empty directory does not stop etcd
+        Path(member.home, "member").mkdir(parents=True)  # an empty directory does not stop etcd
         self.assertEqual(ctl(member.start(), "put k kept"), "OK\n")
         member.stop()
-        member.program = ETCD
+        member.program, before = ETCD, contents(member.home)
         self.assertNotEqual(member.start(wait=False).process.wait(60), 0)
         member.process.close()
+        self.assertEqual(contents(member.home), before)
 
-        words = {"drax-cli": f"{BIN}/drax-cli", "etcdutl": ETCDUTL, "THIS_DIRECTORY": member.home}
-        for line in re.findall(r"(?m)^    (.*)", guard.read_text()):
+        words = {"drax-cli": f"{BIN}/drax-cli", "etcdutl": ETCDUTL, "DATA_DIR": member.home}
+        for line in re.findall(r"(?m)^    (.*)", Path(member.home, NOTE).read_text()):
             subprocess.run([words.get(word, word) for word in line.split()], cwd=member.base,
                            env=environment(), timeout=60, check=True)
         self.assertIn("kept", RealEtcd(self, data=f"{member.base}/NEW_DIRECTORY").ctl("get", "k"))
 
         subprocess.run([DRAXD, "set-aside", "--home", member.home], env=environment(), check=True)
-        self.assertTrue(Path(member.home, "old-1/member").is_file())
+        self.assertTrue(Path(member.home, "old-1/identity").is_file())
         self.assertEqual(ctl(member.start(), "get k"), "")

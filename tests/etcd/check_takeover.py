@@ -13,7 +13,7 @@ from real_etcd import RealEtcd, etcdutl
 from takeover import KEPT, TakeoverTestCase, contents
 
 ROOT = "--user=root:pw"
-SEVERAL = "several members.* one member only.* lists only itself.* drax-cli snapshot restore"
+SEVERAL = "several members.* one member only.* empty data directories.* drax-cli snapshot restore"
 ADD, REMOVE = 0, 1
 
 
@@ -77,13 +77,21 @@ class Takeover(TakeoverTestCase):
         for command in "put k saved", f"snapshot save {member.base}/saved", "put k ruined":
             ctl(member if member.alive() else member.start(), command)
         member.stop()
-        (home / "member").unlink()
+        subprocess.run("mv member/snap/db/* . && rm -r member", shell=True, cwd=home, check=True)
         shutil.move(f"{restore(self.member(), f'{member.base}/saved').home}/member", home)
         self.refused(member, "has both")
         subprocess.run([DRAXD, "set-aside", "--home", home], env=environment(), check=True)
         self.serves(member, "saved")
         self.assertEqual(contents(home / KEPT), before)
         self.assertTrue((home / "before-drax-2/member/snap/db").exists())
+
+    def test_a_converted_member_is_reset_as_etcd_is(self) -> None:
+        member = self.switch(self.etcd().start())
+        self.serves(member)
+        member.stop()
+        shutil.rmtree(Path(member.home, "member"))
+        self.assertEqual([path.name for path in Path(member.home).iterdir()], [KEPT])
+        self.assertEqual(ctl(member.start(), "get k"), "")
 
     def test_the_flags_and_the_directory_must_both_say_one_member(self) -> None:
         for count in 10000, 1:  # the members are in the log, or in a snapshot

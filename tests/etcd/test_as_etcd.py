@@ -153,11 +153,12 @@ class Members(MembersTestCase):
         process = Process([LINK], {"ETCD_NAME": "a", "ETCD_LISTEN_CLIENT_URLS": url}, cwd=folder)
         self.addCleanup(process.close)
         process.line_wait(lambda line: "ready to serve client requests" in line, 60)
-        self.assertEqual(Path(folder, "a.etcd/drax.key").stat().st_mode & 0o777, 0o600)
+        key = Path(folder, "a.etcd/member/snap/db/drax.key")
+        self.assertEqual(key.stat().st_mode & 0o777, 0o600)
 
     def test_only_the_mode_of_its_own_secret_file_is_reset(self) -> None:
         member = self.member().start()
-        key = Path(member.home, "drax.key")
+        key = Path(member.home, "member/snap/db/drax.key")
         for mode in 0o660, 0o777:
             key.chmod(mode)
             member.restart()

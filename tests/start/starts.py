@@ -27,6 +27,9 @@ SIGNS = {"serves": "ready addr=|ready to serve", "opens": "(?m)^stored",
          "waits": "waiting for 127|waiting: no"}
 ERROR = re.compile(r"(?:(?i:error)\W+\w+:|^draxd:|^drax-cli:|^failed:) (.*)", re.M)
 
+# Gives a store in the place of etcd the layout of release 0.6.0.
+FLATTEN = "mv member nested; mv nested/snap/db/* .; mv nested/wal/* member; rm -r nested"
+
 # Each kind is made of another, by a command of Starts.commands and then a shell script.
 KINDS = {
     "empty": ("", "", ""),
@@ -34,6 +37,7 @@ KINDS = {
     "plain": ("", "draxd", ""),
     "secured": ("", "draxd, key", ""),
     "as etcd": ("", "etcd", ""),
+    "as etcd, flat": ("as etcd", "", FLATTEN),
     "restored": ("", "restore", ""),
     "no identity": ("secured", "", "rm identity"),
     "bad identity": ("plain", "", ": >identity"),
@@ -43,7 +47,10 @@ KINDS = {
     "etcd's and run": ("etcd's", "", "mkdir run"),
     "etcd's parent": ("etcd's", "", "mkdir default; mv member default"),
     "both": ("plain", "", "mkdir -p member/snap; echo etcd >member/snap/db"),
-    "half taken": ("etcd's", "etcd", "mv before-drax-1 drax-takeover; mv journal drax-takeover"),
+    "half taken": ("etcd's", "etcd", "mv before-drax-1 drax-conversion"),
+    "half taken by 0.6.0": ("half taken", "", f"{FLATTEN}; mv drax-conversion drax-takeover; "
+                                              "mv journal drax-takeover"),
+    "half nested": ("restored", "", "mkdir -p member/snap/db; mv state member/snap/db"),
 }
 
 

@@ -16,7 +16,8 @@ TABLE = Path(__file__).resolve().parents[2] / "store/home/files.c"
 ROWS = [name.replace("*", "7") for name in re.findall(r'\{"(.*)", SET_ASIDE_', TABLE.read_text())]
 NAMES = [*ROWS, "identity.tmp", "member.tmp", "run/raft.ipc", "run/storage.lock", "run/app.pid",
          "journal/spare", "journal/notes.tmp", "state/00000001/notes", "state/20260101/1.log",
-         "drax-takeover", "before-drax-1", "old-1", "lost+found", "cities.csv", "run/notice"]
+         "drax-takeover", "before-drax-1", "old-1", "lost+found", "cities.csv", "run/notice",
+         "drax-conversion"]
 TYPES = ["file", "folder", "link to a file", "link to a folder", "dangling link", "pipe"]
 SERVICE_UID = 61001
 
@@ -142,7 +143,7 @@ class Foreign(Starts):
         self.assertEqual(self.attempt("draxd"), ("serves", []))
 
     def test_a_takeover_needs_its_names_too(self) -> None:
-        for name in "drax-takeover", "state", "lock", "reserve":
+        for name in "drax-conversion", "drax-takeover", "state", "lock", "reserve":
             self.begin("etcd's")
             self.plant(self.home / name, "folder")
             [error] = self.checked("etcd", self.everything()).errors
@@ -177,7 +178,7 @@ class Foreign(Starts):
                        "! -name drax.key); do echo damaged >$file; done"):
             with self.subTest(script):
                 self.reset("waiting")
-                self.begin("as etcd")
+                self.begin("as etcd, flat")
                 subprocess.run(["sh", "-ec", script], cwd=self.home, check=True)
                 for command in "draxd, processes", "etcd", "embedded":
                     [error] = self.checked(command, self.everything()).errors

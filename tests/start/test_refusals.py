@@ -71,7 +71,7 @@ class Refusals(Starts):
 
     def test_the_secret_file_keeps_its_mode(self) -> None:
         self.reset("as etcd")
-        (self.home / "drax.key").chmod(0o660)
+        (self.home / "member/snap/db/drax.key").chmod(0o660)
         self.refused(78, "bad.crt", "etcd, bad TLS")
 
     def test_a_takeover_needs_room_for_writes(self) -> None:

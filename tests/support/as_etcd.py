@@ -9,6 +9,8 @@ from etcd_member import EtcdMember
 from harness import BIN, DRAXD, environment, ports_find
 
 LINK = os.path.join(BIN, "../as-etcd/etcd")
+STORE = "member/snap/db"  # in the data directory
+NOTE = "member/wal/README.drax"
 TRANSLATED = "runs in the place of etcd"
 
 

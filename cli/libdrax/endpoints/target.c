@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "broker/keys/local.h"
+#include "broker/layout.h"
 #include "broker/text/text.h"
 #include "cli/libdrax/connection.h"
 #include "drax.h"
@@ -131,10 +132,11 @@ static int path_open(target_t *self, const char *path, const char *addresses, ch
                      size_t detail_size) {
     struct stat status;
     credentials_t credentials;
-    self->path = strdup(path);
+    bool directory = !addresses && stat(path, &status) == 0 && S_ISDIR(status.st_mode);
+    self->path = strdup(directory ? layout_home(path).text : path);
     if (!self->path)
         return DRAX_ERR_NO_MEMORY;
-    if (!addresses && stat(path, &status) == 0 && S_ISDIR(status.st_mode))
+    if (directory)
         return home_open(self, detail, detail_size);
     if (credentials_load(&credentials, path, detail, detail_size) != 0)
         return DRAX_ERR_USAGE;

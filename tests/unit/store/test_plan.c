@@ -79,11 +79,24 @@ static void a_refused_directory_has_a_reason(void **state) {
     always(directory_rule);
 }
 
+static void only_a_join_replaces_the_data_that_a_note_lacks(void **state) {
+    (void) state;
+    for (unsigned bits = 0; bits < 8; bits++) {
+        const start_facts_t facts = {.home = {.may_nest = true, .etcd.data = ETCD_DATA_ONLY_NOTE},
+                                     .as_etcd = bits & 1,
+                                     .has_peers = bits & 2,
+                                     .existing = bits & 4};
+        assert_int_equal(start_plan(&facts).directory,
+                         bits == 7 ? DIRECTORY_NEST : DIRECTORY_REFUSE);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_secured_cluster_keeps_its_secret),
         cmocka_unit_test(peer_ports_admit_nobody_whom_etcd_keeps_out),
         cmocka_unit_test(a_refused_directory_has_a_reason),
+        cmocka_unit_test(only_a_join_replaces_the_data_that_a_note_lacks),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

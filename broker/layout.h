@@ -1,0 +1,44 @@
+/* layout.h: where in a data directory a node keeps its files. That folder is the node's `home`.
+ *
+ *   flat     DATA
+ *   nested   DATA/member/snap/db, for a store whose first start was in the place of etcd
+ *
+ * Scripts take member/ for etcd's data, and member/snap/db for a backup of it. In the nested layout,
+ * they copy, move or delete the whole store, or fail because db is a folder. etcd and the releases
+ * before 0.7.0 fail for the same reason.
+ */
+#ifndef DRAX_BROKER_LAYOUT_H
+#define DRAX_BROKER_LAYOUT_H
+
+#include <stdbool.h>
+
+#include "broker/limits.h"
+
+#define ETCD_MEMBER_NAME "member"
+#define ETCD_DATABASE ETCD_MEMBER_NAME "/snap/db"
+#define LAYOUT_NESTED_HOME ETCD_DATABASE
+/* The subdirectory in which draxd converts etcd's data (store/home/takeover.h). */
+#define CONVERSION_NAME "drax-conversion"
+
+typedef struct layout_path {
+    char text[LIMIT_PATH_BYTES];
+} layout_path_t;
+
+/* The home in the data directory `data`, which need not exist. If a nested home is not alone there,
+ * the result is `data`, whose survey says what is wrong (store/home/survey.h). */
+layout_path_t layout_home(const char *data);
+
+/* These two look only at the path. */
+bool layout_is_nested(const char *home);
+layout_path_t layout_data_directory(const char *home);
+
+/* Clients before 0.7.0 look for a node's sockets in DATA/run. So that is a link into a nested home
+ * while draxd runs, and after it was killed. */
+
+/* Whether `path`, relative to the open `directory` or AT_FDCWD, is such a link. */
+bool layout_is_link(int directory, const char *path);
+/* Replaces only an empty folder. Sets errno on failure. */
+bool layout_link_create(const char *data);
+void layout_link_remove(const char *data);
+
+#endif

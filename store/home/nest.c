@@ -1,0 +1,63 @@
+/* nest.c: see nest.h. */
+#include "store/home/nest.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "broker/error.h"
+#include "store/home/claim.h"
+#include "store/home/contents.h"
+#include "store/home/home.h"
+#include "store/home/member_folder.h"
+#include "store/home/survey.h"
+
+/* Moves what draxd confirm-restore may have written. */
+static bool confirmation_move(const char *data, int directory) {
+    home_identity_t identity;
+    char from[64], to[sizeof LAYOUT_NESTED_HOME + sizeof from];
+    if (home_identity_peek(fs_posix(), data, &identity) != 0)
+        return true;
+    snprintf(from, sizeof from, HOME_CONFIRMED_FORMAT, identity.cluster);
+    snprintf(to, sizeof to, LAYOUT_NESTED_HOME "/%s", from);
+    return renameat(directory, from, directory, to) == 0 || errno == ENOENT;
+}
+
+static int files_move(const char *data, int directory, char *detail, size_t detail_size) {
+    const home_survey_t survey = home_survey(data);
+    if (!survey.may_nest) {
+        snprintf(detail, detail_size, HOME_CHANGED_FORMAT, data);
+        return DRAX_EINUSE;
+    }
+    if (member_folder_make(data) && confirmation_move(data, directory) &&
+        home_data_move_down(directory, &survey) == 0) {
+        home_spares_remove(directory);
+        return 0;
+    }
+    snprintf(detail, detail_size, "cannot put the store into %s/" LAYOUT_NESTED_HOME ": %s%s", data,
+             strerror(errno),
+             errno == EXDEV ? ". Run draxd set-aside, and restore into that folder instead" : "");
+    (void) unlinkat(directory, LAYOUT_NESTED_HOME, AT_REMOVEDIR); /* only if it is empty */
+    return DRAX_EIO;
+}
+
+int home_nest(const char *data, char *detail, size_t detail_size) {
+    int lock, rc = home_make(data, detail, detail_size);
+    if (rc == 0)
+        rc = home_lock(&lock, data, "lock", detail, detail_size);
+    if (rc)
+        return rc;
+    int directory = open(data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (directory >= 0) {
+        rc = files_move(data, directory, detail, detail_size);
+        (void) close(directory);
+    } else {
+        snprintf(detail, detail_size, "cannot open %s: %s", data, strerror(errno));
+        rc = DRAX_EIO;
+    }
+    home_unlock(&lock);
+    return rc;
+}
