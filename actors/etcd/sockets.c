@@ -4,6 +4,11 @@
  * Connections in their TLS handshake are in a second set, which is one member of the first. So a
  * request never queues behind them, however many they are.
  *
+ * The TLS listeners are in the second set too, and epoll reports its members in rotation. So a few
+ * clients are accepted each time that every handshake with input has had one step. The rest of a
+ * wave waits in the kernel, where its time for a handshake does not run. A silent client takes no
+ * part in the rotation, and a trickling client delays it by only one step.
+ *
  * A socket leaves its set before it is closed. `close` alone does not remove it while anyone else
  * holds it, as another thread or a reader of /proc may, and epoll would report a freed client. */
 #include "actors/etcd/sockets.h"
@@ -25,6 +30,7 @@
 
 #define EVENTS_PER_TURN 128
 #define ACCEPTS_PER_TURN 32u
+#define TLS_ACCEPTS_PER_TURN 4u /* about as many as a turn has time for */
 /* A step of a TLS handshake signs or verifies, which takes milliseconds with a large RSA key. A
  * turn begins no further step after they have taken this long. */
 #define HANDSHAKES_US 2000u
@@ -172,14 +178,6 @@ static bool handshake_serve(sockets_t *self, client_t *client, uint32_t events, 
            client_register(self, client);
 }
 
-static void handshakes_serve(sockets_t *self, uint64_t now_ms) {
-    struct epoll_event event; /* one at a time, so that they are served in their order */
-    uint64_t end_us = clock_now_us() + HANDSHAKES_US;
-    while (clock_now_us() < end_us && epoll_wait(self->handshakes, &event, 1, 0) == 1)
-        if (!handshake_serve(self, event.data.ptr, event.events, now_ms))
-            client_close(event.data.ptr);
-}
-
 /* ---- accepting ---- */
 
 static void options_set(int fd) {
@@ -225,7 +223,8 @@ static void client_open(sockets_t *self, int fd, const peer_t *peer, etcd_protoc
         (void) close(fd);
         return;
     }
-    *client = (client_t){.fd = fd, .events = EPOLLIN};
+    /* No handshake begins for a client that has given up while it waited to be accepted. */
+    *client = (client_t){.fd = fd, .events = protocols.tls ? EPOLLIN | EPOLLRDHUP : EPOLLIN};
     client->connection =
         connection_open(self->server, client, peer_text(peer, text), protocols, now_ms);
     if (client->connection && client_register(self, client))
@@ -236,8 +235,10 @@ static void client_open(sockets_t *self, int fd, const peer_t *peer, etcd_protoc
 
 static bool listeners_set(sockets_t *self, int operation, uint32_t events) {
     bool done = true;
-    for (size_t i = 0; i < self->listener_count; i++)
-        done = done && events_set(self->epoll, operation, self->listeners[i].fd, events, NULL);
+    for (size_t i = 0; i < self->listener_count; i++) {
+        int epoll = self->listeners[i].protocols.tls ? self->handshakes : self->epoll;
+        done = done && events_set(epoll, operation, self->listeners[i].fd, events, NULL);
+    }
     return done;
 }
 
@@ -252,7 +253,8 @@ static bool files_are_taken(const sockets_t *self, size_t end) {
 
 static void listener_serve(sockets_t *self, const etcd_listener_t *listener, uint64_t now_ms) {
     size_t files = max_files(), first_spare = files - MIN_OF(files / 16, SPARE_FILES);
-    for (unsigned i = 0; i < ACCEPTS_PER_TURN; i++) {
+    unsigned accepts = listener->protocols.tls ? TLS_ACCEPTS_PER_TURN : ACCEPTS_PER_TURN;
+    for (unsigned i = 0; i < accepts; i++) {
         peer_t peer = {.v6 = {0}};
         socklen_t size = sizeof peer;
         int fd = accept4(listener->fd, &peer.any, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
@@ -274,6 +276,12 @@ static void listener_serve(sockets_t *self, const etcd_listener_t *listener, uin
         }
         return;
     }
+}
+
+static void listeners_serve(sockets_t *self, bool tls, uint64_t now_ms) {
+    for (size_t i = 0; i < self->listener_count; i++)
+        if (self->listeners[i].protocols.tls == tls)
+            listener_serve(self, &self->listeners[i], now_ms);
 }
 
 /* ---- all connections ---- */
@@ -332,22 +340,39 @@ int sockets_fd(const sockets_t *self) {
     return self->epoll;
 }
 
+/* Stops early, and returns true, if a listener is next in the rotation. */
+static bool handshakes_serve(sockets_t *self, uint64_t now_ms) {
+    struct epoll_event event; /* one at a time, so that they are served in their order */
+    uint64_t end_us = clock_now_us() + HANDSHAKES_US;
+    do {
+        if (epoll_wait(self->handshakes, &event, 1, 0) != 1)
+            return false;
+        if (!event.data.ptr)
+            return true;
+        if (!handshake_serve(self, event.data.ptr, event.events, now_ms))
+            client_close(event.data.ptr);
+    } while (clock_now_us() < end_us);
+    return false;
+}
+
 void sockets_serve(sockets_t *self, uint64_t now_ms) {
     struct epoll_event events[EVENTS_PER_TURN];
     int count = epoll_wait(self->epoll, events, EVENTS_PER_TURN, 0);
-    bool listener_ready = false;
+    bool plain_listener_ready = false, tls_listener_ready = false;
     /* Serving one client frees no other, so the rest of the events stay valid. */
     for (int i = 0; i < count; i++) {
         void *tag = events[i].data.ptr;
         if (!tag)
-            listener_ready = true;
+            plain_listener_ready = true;
         else if (tag == self)
-            handshakes_serve(self, now_ms);
+            tls_listener_ready = handshakes_serve(self, now_ms);
         else if (!client_serve(self, tag, events[i].events, now_ms))
             client_close(tag);
     }
-    for (size_t i = 0; listener_ready && i < self->listener_count; i++)
-        listener_serve(self, &self->listeners[i], now_ms);
+    if (plain_listener_ready)
+        listeners_serve(self, false, now_ms);
+    if (tls_listener_ready)
+        listeners_serve(self, true, now_ms);
 }
 
 void sockets_flush(sockets_t *self, uint64_t now_ms) {
