@@ -169,6 +169,17 @@ class SmallNode(LargeTestCase):
 
 
 class LargeNode(LargeTestCase):
+    def test_a_range_ends_within_or_beyond_what_is_held_back(self) -> None:
+        """Each pair is a page. The sixth is read, but exceeds the 8 MiB, and is read again."""
+        etcd = GrpcClient(self, self.etcd_node())
+        pairs = [(b"h/%d" % number, bytes([number]) * 1_450_000) for number in range(7)]
+        for key, value in pairs:
+            etcd.put(key, value)
+        for limit in (5, 6, 7):
+            response = etcd.call("Range", **prefix(b"h/"), limit=limit)
+            self.same(pairs_of(response.kvs), pairs[:limit])
+            self.assertEqual((response.count, response.more), (7, limit < 7))
+
     def test_a_deletion_that_just_does_not_fit_into_one_native_message(self) -> None:
         """A native pair has two ids for a lease whose id the client chose."""
         etcd = GrpcClient(self, self.etcd_node())

@@ -41,6 +41,11 @@
 #define BOUND_STREAM_WINDOW_BYTES (16 << 10)
 #define BOUND_CONNECTION_WINDOW_BYTES (16 << 20)
 
+/* The most that a gRPC response may hold back, in the hope that it ends before it is measured. All
+ * responses together must then fit into one of so many parts of their memory. */
+#define BOUND_HELD_BACK_BYTES ((size_t) 8 << 20)
+#define BOUND_HELD_BACK_PARTS 8u
+
 /* ---- TLS ---- */
 
 /* What a session adds to the estimated cost of its connection, and what its handshake adds to that.

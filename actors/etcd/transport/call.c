@@ -55,13 +55,13 @@ static void grpc_part_send(stream_t *self, const ProtobufCMessage *part) {
         grpc_send(self, part);
         return;
     }
-    assert(self->parts == PARTS_FLOWING);
     size_t size = protobuf_c_message_get_packed_size(part);
-    if (size > self->parts_left) {
+    if (self->parts == PARTS_FLOWING && size > self->parts_left) {
         stream_end(self, &missized);
         return;
     }
-    self->parts_left -= size;
+    if (self->parts == PARTS_FLOWING)
+        self->parts_left -= size;
     uint8_t *data = size ? stream_output(self, size) : NULL;
     if (data)
         (void) protobuf_c_message_pack(part, data);
@@ -92,6 +92,14 @@ bool call_needs_size(const call_t *self) {
     return ((const stream_t *) self)->parts == PARTS_UNSIZED;
 }
 
+bool call_may_hold_back(const call_t *self, size_t bytes) {
+    const stream_t *stream = (const stream_t *) self;
+    const budget_t *budget = &stream->server->budget;
+    return stream->out_bytes + bytes <= BOUND_HELD_BACK_BYTES &&
+           budget->used.bytes[BUDGET_RESPONSES] + bytes <=
+               budget_size(budget, BUDGET_RESPONSES) / BOUND_HELD_BACK_PARTS;
+}
+
 uint64_t call_max_response(const call_t *self) {
     return ((const stream_t *) self)->format == FORMAT_GRPC ? INT32_MAX : UINT64_MAX;
 }
@@ -113,6 +121,8 @@ bool call_set_size(call_t *self, uint64_t rest_bytes) {
 }
 
 static void parts_end(stream_t *self) {
+    if (self->parts == PARTS_UNSIZED)
+        (void) call_set_size(&self->call, 0); /* what is held back is far below gRPC's limit */
     assert(self->parts == PARTS_FLOWING);
     if (self->format != FORMAT_GRPC)
         json_part_send(self, NULL);

@@ -82,6 +82,9 @@ void call_send(call_t *self, const ProtobufCMessage *response);
 void call_send_part(call_t *self, const ProtobufCMessage *part);
 /* Whether the parts are held back, because gRPC must begin with their size. */
 bool call_needs_size(const call_t *self);
+/* Whether `bytes` more may be held back, without a reservation. That is so only while the response
+ * is small and memory is plentiful, because no client can free this memory by reading. */
+bool call_may_hold_back(const call_t *self, size_t bytes);
 /* Declares the packed size of all parts that will follow. Returns false if gRPC cannot carry the
  * whole response. */
 bool call_set_size(call_t *self, uint64_t rest_bytes);

@@ -20,7 +20,9 @@ typedef struct fixture {
     uint64_t value_bytes; /* of the one pair of each measured page */
     bool endless;         /* each measured page says that more follow */
     bool large_pages;     /* instead, each page congests the call, and the client does not read */
+    unsigned last_page;   /* if not 0, the range ends with this one */
     unsigned read_pages, measured_pages;
+    unsigned held_pages; /* the pages that were read before the measuring */
     int renewals_to_ignore;
     unsigned renewals;
     const char *storage; /* if set, the node has a leader, but is stalled */
@@ -85,11 +87,12 @@ static bool outcome_write(fixture_t *self, const request_t *request, buffer_t *o
     }
     if (request->keys_only) {
         self->measured_pages++;
+        self->held_pages = self->read_pages;
         page_write(&result, "b", self->value_bytes, self->endless);
         return true;
     }
     static const uint8_t value[CALL_CONGESTED_BYTES];
-    map_t pair = page_write(&result, "a", 0, true);
+    map_t pair = page_write(&result, "a", 0, self->read_pages + 1 != self->last_page);
     pack_bin(map_entry(&pair, "value"), value, self->large_pages ? sizeof value : 0);
     return self->read_pages++ == 0 || self->large_pages;
 }
@@ -216,12 +219,50 @@ static void memory_set(fixture_t *self, size_t bytes) {
 
 static void a_range_reads_one_page_ahead_of_its_client(void **state) {
     fixture_t *self = *state;
-    memory_set(self, 8 * PORT_MEMORY_BYTES); /* so that only the client holds the range back */
+    memory_set(self, 2 * PORT_MEMORY_BYTES); /* enough to read ahead, but not to hold pages back */
     self->large_pages = true;
     const exchange_t *call = range_run(self, 1u << 30);
     time_pass(self, 100);
     assert_false(call->closed);
     assert_int_equal(self->read_pages, 2);
+}
+
+static void a_range_that_can_be_held_back_is_not_measured(void **state) {
+    fixture_t *self = *state;
+    memory_set(self, 8 * PORT_MEMORY_BYTES);
+    self->large_pages = true;
+    self->last_page = 4;
+    exchange_t *call = range_run(self, 0);
+    time_pass(self, 100);
+    exchange_resume(call);
+    assert_contains(call->headers, "grpc-status: 0\n");
+    assert_int_equal(call->body.size / CALL_CONGESTED_BYTES, 4);
+    assert_int_equal(grpc_prefix_size(call->body.data), call->body.size - GRPC_PREFIX_BYTES);
+    assert_int_equal(self->measured_pages, 0);
+}
+
+/* Makes a Range call whose pages never end, and returns what it holds when it starts to measure. */
+static size_t held_back_bytes(fixture_t *self) {
+    self->large_pages = true;
+    const exchange_t *call = range_run(self, 1u << 30);
+    time_pass(self, 1000);
+    assert_true(!call->closed && self->measured_pages == 1);
+    return self->held_pages * CALL_CONGESTED_BYTES;
+}
+
+static void holding_back_is_limited_for_one_range(void **state) {
+    fixture_t *self = *state;
+    memory_set(self, 64 * PORT_MEMORY_BYTES);
+    assert_in_range(held_back_bytes(self), BOUND_HELD_BACK_BYTES - LIMIT_PAGE_BYTES,
+                    BOUND_HELD_BACK_BYTES);
+}
+
+static void holding_back_is_limited_for_all_ranges(void **state) {
+    fixture_t *self = *state;
+    memory_set(self, 8 * PORT_MEMORY_BYTES);
+    assert_in_range(held_back_bytes(self), LIMIT_PAGE_BYTES,
+                    8 * PORT_MEMORY_BYTES / BOUND_HELD_BACK_PARTS);
+    assert_int_equal(held_back_bytes(self), CALL_CONGESTED_BYTES); /* beside the previous one */
 }
 
 /* Sends renewals on a new stream. Returns how many of them reach the gateway. */
@@ -330,6 +371,9 @@ int main(void) {
         TEST(measuring_stops_at_the_limit),
         TEST(a_renewal_answers_the_earlier_ones_of_its_own_lease),
         TEST(a_range_reads_one_page_ahead_of_its_client),
+        TEST(a_range_that_can_be_held_back_is_not_measured),
+        TEST(holding_back_is_limited_for_one_range),
+        TEST(holding_back_is_limited_for_all_ranges),
         TEST(renewals_leave_memory_for_watches),
         TEST(renewals_overlap_as_far_as_the_memory_allows),
         TEST(streams_end_after_three_seconds_without_a_leader),

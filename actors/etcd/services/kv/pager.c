@@ -164,9 +164,14 @@ void pager_measure(pager_t *self, const Etcd__RangeRequest *request, pager_fn *m
 
 static void page_answered(void *hint, const native_answer_t *answer);
 
+/* A call that holds its parts back never drains, so it must not wait for a reservation. */
 static void page_ask(pager_t *self) {
+    task_t *task = task_of(self);
     reader_page_encode(&self->reader, &self->reader.selection);
-    task_ask(task_of(self), NATIVE_REPEATABLE, page_answered);
+    if (call_needs_size(task->call))
+        task_send(task, &task->request, NATIVE_REPEATABLE, page_answered, self);
+    else
+        task_ask(task, NATIVE_REPEATABLE, page_answered);
 }
 
 /* If the client keeps up, storage reads the next page while this one is being sent. The memory is
@@ -190,6 +195,12 @@ static void size_measured(pager_t *self) {
 static void page_answered(void *hint, const native_answer_t *answer) {
     pager_t *self = hint;
     selection_t *selection = &self->reader.selection;
+    call_t *call = task_of(self)->call;
+    if (call_needs_size(call) &&
+        !call_may_hold_back(call, field_value(&answer->fields, "pairs").size)) {
+        rest_measure(self, size_measured); /* this page is read again afterwards */
+        return;
+    }
     if (!answer_accept(self, selection, answer, page_ask))
         return;
     bool last = selection->complete;
@@ -198,10 +209,12 @@ static void page_answered(void *hint, const native_answer_t *answer) {
     if (last)
         return;
     selection_pass(selection);
-    if (call_needs_size(task_of(self)->call))
-        rest_measure(self, size_measured);
-    else
+    if (!call_needs_size(call))
         pages_continue(self);
+    else if (call_may_hold_back(call, reader_page_bytes(&self->reader)))
+        page_ask(self);
+    else
+        rest_measure(self, size_measured);
 }
 
 /* ---- in another order ---- */

@@ -1,7 +1,10 @@
-/* pager.h: sends the pairs of a range while it reads them, so that any range takes the memory of
- * about two pages.
+/* pager.h: sends the pairs of a range while it reads them, so that any range needs the memory of
+ * only about two pages.
  *
- *   first page --> for gRPC, measure the rest --> send the other pages as the client takes them
+ *   first pages --> for gRPC, measure the rest --> send the other pages as the client takes them
+ *
+ * gRPC holds the first pages back until the size is known: one page, or as many as
+ * call_may_hold_back allows. A range that ends within them is walked only once.
  *
  * Measuring reads only keys and the sizes of values. A range that is not in the order of its keys
  * has to be collected and sorted first, and is then sent in the same way.
