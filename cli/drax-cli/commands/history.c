@@ -105,6 +105,15 @@ static int page_ask(history_t *self) {
     return error ? cli_call_fail(cli, error) : page_print(self, drax_result_map(cli->result));
 }
 
+static int no_changes_fail(const history_t *self) {
+    size_t size;
+    const char *key = cli_argument(self->cli, 0, &size);
+    bool directory = !self->cli->given[TREE] && size && key[size - 1] == '/';
+    return cli_fail(EXIT_NOT,
+                    "no changes were found; the retained history starts at revision %" PRIu64 "%s",
+                    self->first, directory ? "; use --tree for all keys in this directory" : "");
+}
+
 static int history_run(cli_t *cli) {
     static const char *const head[] = {"TIME", "USER", "TYPE", "INDEX", "KEY", "VALUE", NULL};
     history_t self = {.cli = cli, .next = cli->number[FROM]};
@@ -114,9 +123,7 @@ static int history_run(cli_t *cli) {
         code = page_ask(&self);
     while (code == EXIT_OK && self.next && self.next <= self.last);
     if (code == EXIT_OK && !self.count)
-        code = cli_fail(EXIT_NOT,
-                        "no changes were found; the retained history starts at revision %" PRIu64,
-                        self.first);
+        code = no_changes_fail(&self);
     return rows_end(&self.rows, code);
 }
 

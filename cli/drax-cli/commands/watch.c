@@ -258,6 +258,16 @@ static int watch_begin(const cli_t *cli, drax_watch_t **out) {
                : drax_watch(cli->drax, key, size, cli->number[FROM], out);
 }
 
+/* A key may end in a slash, so the watch goes on. */
+static void directory_warn(const cli_t *cli) {
+    size_t size;
+    const char *key = cli_argument(cli, 0, &size);
+    bool single = !cli->given[TREE] && !cli->given[PREFIX] && !cli->given[BEFORE];
+    if (single && size && key[size - 1] == '/')
+        cli_fail(EXIT_OK, "watching only the key %s: use --prefix for all keys in this directory",
+                 key);
+}
+
 static int watch_run(cli_t *cli) {
     if (cli->given[BEFORE] && (cli->given[TREE] || cli->given[PREFIX]))
         return cli_fail(EXIT_USAGE, "--before cannot be used with --tree or --prefix");
@@ -267,6 +277,7 @@ static int watch_run(cli_t *cli) {
     follow_t self;
     if (!follow_open(&self, cli))
         return self.code;
+    directory_warn(cli);
     drax_watch_t *watch = NULL;
     int error = watch_begin(cli, &watch);
     if (error == 0)
