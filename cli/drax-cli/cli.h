@@ -43,6 +43,13 @@ typedef struct flag {
     flag_kind_t kind;
 } flag_t;
 
+/* If a command has this flag and it is given, cli->options has the fence when the command runs. */
+#define FENCE_FLAG {"fence", FLAG_SWITCH}
+#define FENCE_HELP                                                                                 \
+    "\n"                                                                                           \
+    "With --fence, the command writes only while the lock DRAX_LOCK_KEY is held with\n"            \
+    "DRAX_LOCK_TOKEN. The commands lock and elect set these environment variables.\n"
+
 typedef struct cli cli_t;
 
 typedef struct command {
@@ -66,7 +73,7 @@ struct cli {
     FILE *script; /* the rest of standard input, where a shell reads that; else NULL */
     const command_t *command;
     /* Of the command: */
-    drax_options_t *options; /* for its calls; empty at first, and never reset */
+    drax_options_t *options; /* for its calls; empty at first except for a fence, and never reset */
     drax_result_t *result;   /* see cli_result */
     const char **arguments;
     size_t argument_count;

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "cli/drax-cli/internal.h"
+#include "cli/drax-cli/text/format.h"
 
 static int client_open(cli_t *cli);
 static void descriptors_hold(void);
@@ -55,9 +56,34 @@ static int nameless_run(const cli_t *cli, char **words) {
     return command_unknown(words[0], second);
 }
 
+static bool fence_given(const cli_t *cli) {
+    for (size_t i = 0; i < CLI_FLAGS; i++)
+        if (cli->given[i] && strcmp(cli->command->flags[i].name, "fence") == 0)
+            return true;
+    return false;
+}
+
+/* The variables alone are no fence, because a lock's command may also write to another cluster, or
+ * leave processes behind that outlive the lock. */
+static int fence_set(cli_t *cli) {
+    const char *key = getenv("DRAX_LOCK_KEY"), *text = getenv("DRAX_LOCK_TOKEN");
+    uint64_t token;
+    if (!fence_given(cli))
+        return EXIT_OK;
+    /* To the client library, the token 0 means no fence. */
+    if (!key || !key[0] || !text || !format_number_parse(text, &token) || token == 0)
+        return cli_fail(EXIT_USAGE, "--fence needs a lock's key in DRAX_LOCK_KEY and its token in "
+                                    "DRAX_LOCK_TOKEN; use drax-cli lock KEY -- COMMAND");
+    if (drax_options_fence_set(cli->options, DRAX_TEXT(key), token) != 0)
+        return cli_fail(EXIT_SYSTEM, "out of memory");
+    return EXIT_OK;
+}
+
 static int command_run(cli_t *cli) {
     cli->options = drax_options_new();
-    int code = cli->options ? cli->command->run(cli) : cli_fail(EXIT_SYSTEM, "out of memory");
+    int code = cli->options ? fence_set(cli) : cli_fail(EXIT_SYSTEM, "out of memory");
+    if (code == EXIT_OK)
+        code = cli->command->run(cli);
     drax_options_destroy(&cli->options);
     drax_result_destroy(&cli->result);
     return code;

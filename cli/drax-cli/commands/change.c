@@ -22,22 +22,37 @@ static int ttl_run(cli_t *cli);
 
 #define STEP_HELP                                                                                  \
     "Prints the new number. A missing key counts as 0. The key keeps its TTL or\n"                 \
-    "lease. Concurrent updates are safe: none of them is lost.\n"
-#define TTL_HELP "The key is rewritten with the same value, and is detached from its lease.\n"
+    "lease. Concurrent updates are safe: none of them is lost.\n" FENCE_HELP
+#define TTL_HELP                                                                                   \
+    "The key is rewritten with the same value, and is detached from its lease.\n" FENCE_HELP
 
 const command_t commands_change[] = {
-    {"incr", "KEY [N]", "Increments a number by 1, or by N", STEP_HELP, 1, 2, {{0}}, incr_run},
-    {"decr", "KEY [N]", "Decrements a number by 1, or by N", STEP_HELP, 1, 2, {{0}}, incr_run},
+    {"incr",
+     "KEY [N] [--fence]",
+     "Increments a number by 1, or by N",
+     STEP_HELP,
+     1,
+     2,
+     {FENCE_FLAG},
+     incr_run},
+    {"decr",
+     "KEY [N] [--fence]",
+     "Decrements a number by 1, or by N",
+     STEP_HELP,
+     1,
+     2,
+     {FENCE_FLAG},
+     incr_run},
     {"ttl", "KEY", "Prints a key's remaining TTL in seconds, or -1", "", 1, 1, {{0}}, ttl_run},
     {"expire",
-     "KEY DURATION",
+     "KEY DURATION [--fence]",
      "Sets a key's time to live (TTL)",
      TTL_HELP,
      2,
      2,
-     {{0}},
+     {FENCE_FLAG},
      expire_run},
-    {"persist", "KEY", "Removes a key's TTL", TTL_HELP, 1, 1, {{0}}, expire_run},
+    {"persist", "KEY [--fence]", "Removes a key's TTL", TTL_HELP, 1, 1, {FENCE_FLAG}, expire_run},
     {0}};
 
 typedef struct change {

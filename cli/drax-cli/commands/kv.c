@@ -19,6 +19,7 @@
 
 enum { PUT_TTL, PUT_LEASE, PUT_KEEP_LEASE, PUT_PREVIOUS };
 enum { DEL_PREFIX, DEL_BEFORE, DEL_PREVIOUS };
+enum { CAS_INDEX, CAS_CREATE, CAS_TTL };
 
 static int put_run(cli_t *cli);
 static int del_run(cli_t *cli);
@@ -28,23 +29,24 @@ static int cad_run(cli_t *cli);
 
 const command_t commands_kv[] = {
     {"put",
-     "KEY VALUE [--ttl DURATION] [--lease LEASE] [--keep-lease] [--previous]",
+     "KEY VALUE [--ttl DURATION] [--lease LEASE] [--keep-lease] [--previous] [--fence]",
      "Writes a key and prints its new index",
      "With - as VALUE, the value is read from standard input.\n"
      "\n"
      "  --ttl DURATION   delete the key after this time\n"
      "  --lease LEASE    delete the key when this lease ends (see lease grant)\n"
      "  --keep-lease     keep the lease or TTL of the key, which must exist\n"
-     "  --previous       also print the key and its previous value, if it had one\n",
+     "  --previous       also print the key and its previous value, if it had one\n" FENCE_HELP,
      2,
      2,
      {{"ttl", FLAG_DURATION},
       {"lease", FLAG_NUMBER},
       {"keep-lease", FLAG_SWITCH},
-      {"previous", FLAG_SWITCH}},
+      {"previous", FLAG_SWITCH},
+      FENCE_FLAG},
      put_run},
     {"del",
-     "KEY [KEY...] [--prefix] [--before END] [--previous]",
+     "KEY [KEY...] [--prefix] [--before END] [--previous] [--fence]",
      "Deletes keys",
      "If a key is missing, the command reports it, deletes the other keys, and exits\n"
      "with code 1.\n"
@@ -52,39 +54,40 @@ const command_t commands_kv[] = {
      "  --prefix       delete all keys that begin with KEY, and print how many\n"
      "  --before END   delete all keys from KEY up to, but not including, END, and\n"
      "                 print how many\n"
-     "  --previous     print the deleted keys and their values instead, as ls does\n",
+     "  --previous     print the deleted keys and their values instead, as ls does\n" FENCE_HELP,
      1,
      SIZE_MAX,
-     {{"prefix", FLAG_SWITCH}, {"before", FLAG_TEXT}, {"previous", FLAG_SWITCH}},
+     {{"prefix", FLAG_SWITCH}, {"before", FLAG_TEXT}, {"previous", FLAG_SWITCH}, FENCE_FLAG},
      del_run},
     {"rmtree",
-     "DIR",
+     "DIR [--fence]",
      "Deletes every key under a directory",
      "Prints the number of deleted keys. The key DIR itself is not deleted.\n"
-     "The directory / is the whole store.\n",
+     "The directory / is the whole store.\n" FENCE_HELP,
      1,
      1,
-     {{0}},
+     {FENCE_FLAG},
      rmtree_run},
     {"cas",
-     "KEY VALUE --index N | --create",
+     "KEY VALUE --index N | --create [--ttl DURATION] [--fence]",
      "Writes a key if its index is N, or if it is new",
      "Compare-and-swap. Prints the new index. With - as VALUE, the value is read from\n"
      "standard input.\n"
      "\n"
-     "  --index N   the index that the key must have\n"
-     "  --create    the key must not exist\n",
+     "  --index N        the index that the key must have\n"
+     "  --create         the key must not exist\n"
+     "  --ttl DURATION   delete the key after this time\n" FENCE_HELP,
      2,
      2,
-     {{"index", FLAG_NUMBER}, {"create", FLAG_SWITCH}},
+     {{"index", FLAG_NUMBER}, {"create", FLAG_SWITCH}, {"ttl", FLAG_DURATION}, FENCE_FLAG},
      cas_run},
     {"cad",
-     "KEY --index N",
+     "KEY --index N [--fence]",
      "Deletes a key if its index is N",
-     "  --index N   the index that the key must have\n",
+     "  --index N   the index that the key must have\n" FENCE_HELP,
      1,
      1,
-     {{"index", FLAG_NUMBER}},
+     {{"index", FLAG_NUMBER}, FENCE_FLAG},
      cad_run},
     {0}};
 
@@ -165,16 +168,17 @@ static int cas_run(cli_t *cli) {
     size_t key_size, value_size;
     char *input;
     const char *key = cli_argument(cli, 0, &key_size);
-    if (cli->given[0] == cli->given[1])
+    if (cli->given[CAS_INDEX] == cli->given[CAS_CREATE])
         return cli_fail(EXIT_USAGE, "cas needs either --index N or --create");
-    if (cli->given[0] && cli->number[0] == 0)
+    if (cli->given[CAS_INDEX] && cli->number[CAS_INDEX] == 0)
         return cli_fail(EXIT_USAGE,
                         "--index must be at least 1; use --create for a key that does not exist");
     const char *value = value_argument(cli, 1, &value_size, &input);
     if (!value)
         return EXIT_IO;
-    int error = drax_atomic_put(cli->drax, key, key_size, value, value_size, cli->number[0], NULL,
-                                cli_result(cli));
+    drax_options_ttl_set(cli->options, cli->number[CAS_TTL]);
+    int error = drax_atomic_put(cli->drax, key, key_size, value, value_size, cli->number[CAS_INDEX],
+                                cli->options, cli_result(cli));
     free(input);
     return cli_report(cli, error, index_print);
 }
@@ -184,7 +188,8 @@ static int cad_run(cli_t *cli) {
     const char *key = cli_argument(cli, 0, &size);
     if (!cli->given[0] || cli->number[0] == 0)
         return cli_fail(EXIT_USAGE, "cad needs --index N, where N is at least 1");
-    int error = drax_atomic_delete(cli->drax, key, size, cli->number[0], NULL, cli_result(cli));
+    int error =
+        drax_atomic_delete(cli->drax, key, size, cli->number[0], cli->options, cli_result(cli));
     return cli_report(cli, error, NULL);
 }
 
@@ -220,17 +225,17 @@ static int key_take(cli_t *cli, const char *key) {
 }
 
 static int key_delete(cli_t *cli, const char *key) {
-    int error = drax_delete(cli->drax, key, strlen(key), NULL, cli_result(cli));
+    int error = drax_delete(cli->drax, key, strlen(key), cli->options, cli_result(cli));
     return error ? cli_key_fail(cli, error, key) : cli_report(cli, 0, NULL);
 }
 
 static int tree_delete(cli_t *cli, const char *directory) {
-    int error = drax_delete_tree(cli->drax, directory, strlen(directory), NULL, cli_result(cli));
+    int error = drax_delete_tree(cli->drax, DRAX_TEXT(directory), cli->options, cli_result(cli));
     return cli_report(cli, error, deleted_print);
 }
 
 /* DRAX_ERR_KEY_MODIFIED: one of them has gone meanwhile, and the others are still there. */
-static int page_delete(const pages_t *pages) {
+static int page_delete(const cli_t *cli, const pages_t *pages) {
     drax_txn_t *txn = drax_txn_new();
     if (!txn)
         return DRAX_ERR_NO_MEMORY;
@@ -238,16 +243,18 @@ static int page_delete(const pages_t *pages) {
         const void *key = drax_result_pair_key(pages->page, i, &size);
         drax_txn_delete(txn, DRAX_THEN, key, size);
     }
-    int error = drax_txn_call(pages->drax, txn, NULL, NULL);
+    int error = drax_txn_call(pages->drax, txn, cli->options, NULL);
     drax_txn_destroy(&txn);
     return error == DRAX_ERR_KEY_NOT_FOUND ? DRAX_ERR_KEY_MODIFIED : error;
 }
 
-static int pages_delete(drax_t *drax, const char *prefix, long long *deleted) {
-    pages_t pages = {.drax = drax, .prefix = prefix, .keys_only = true, .page_limit = DELETE_KEYS};
+static int pages_delete(const cli_t *cli, const char *prefix, long long *deleted) {
+    pages_t pages = {
+        .drax = cli->drax, .prefix = prefix, .keys_only = true, .page_limit = DELETE_KEYS};
     const drax_result_t *page;
     int error;
-    while ((error = pages_next(&pages, &page)) == 0 && page && (error = page_delete(&pages)) == 0)
+    while ((error = pages_next(&pages, &page)) == 0 && page &&
+           (error = page_delete(cli, &pages)) == 0)
         *deleted += (long long) pages.count;
     pages_end(&pages);
     return error == DRAX_ERR_KEY_NOT_FOUND ? 0 : error;
@@ -258,7 +265,7 @@ static int prefix_delete_in_pages(cli_t *cli, const char *prefix) {
     long long deleted = 0;
     int error = DRAX_ERR_KEY_MODIFIED;
     for (unsigned i = 0; i < DELETE_TRIES && error == DRAX_ERR_KEY_MODIFIED; i++)
-        error = pages_delete(cli->drax, prefix, &deleted);
+        error = pages_delete(cli, prefix, &deleted);
     if (deleted > 0)
         (void) cli_number_print(cli, "deleted", deleted);
     if (error != 0)

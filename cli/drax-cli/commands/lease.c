@@ -63,15 +63,22 @@ const command_t commands_lease[] = {
      {{"keys", FLAG_SWITCH}},
      get_run},
     {"lease attach",
-     "LEASE KEY",
+     "LEASE KEY [--fence]",
      "Attaches an existing key to a lease",
      "The key keeps its value, and loses its previous lease or TTL. Prints its new\n"
-     "index.\n",
+     "index.\n" FENCE_HELP,
      2,
      2,
-     {{0}},
+     {FENCE_FLAG},
      attach_run},
-    {"lease revoke", "LEASE", "Revokes a lease and deletes its keys", "", 1, 1, {{0}}, revoke_run},
+    {"lease revoke",
+     "LEASE [--fence]",
+     "Revokes a lease and deletes its keys",
+     "All keys are deleted at the same revision.\n" FENCE_HELP,
+     1,
+     1,
+     {FENCE_FLAG},
+     revoke_run},
     {0}};
 
 static void lease_print(const drax_result_t *result) {
@@ -130,7 +137,7 @@ static int lease_call(cli_t *cli, lease_call_fn *call, cli_plain_fn *print) {
     int code = lease_parse(cli, &lease);
     if (code != EXIT_OK)
         return code;
-    int error = call(cli->drax, lease, NULL, cli_result(cli));
+    int error = call(cli->drax, lease, cli->options, cli_result(cli));
     return cli_report(cli, error, print);
 }
 

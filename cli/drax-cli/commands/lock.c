@@ -38,6 +38,7 @@ const command_t commands_lock[] = {
      "gets the lock's key and fencing token in DRAX_LOCK_KEY and DRAX_LOCK_TOKEN. If\n"
      "the lock is lost, COMMAND is terminated and the exit code is 1. Without COMMAND,\n"
      "prints the token and holds the lock until SIGINT.\n"
+     "In COMMAND, give each write --fence, so that it fails once the lock is lost.\n"
      "\n"
      "  --ttl DURATION    release the lock if its holder does not renew it within\n"
      "                    this time (default 10s)\n" WAIT_HELP,

@@ -31,6 +31,7 @@ enum {
     FORMAT,
     INTO,
     DRY_RUN,
+    FENCE,
     FROM_ETCD, /* the following flags need this one */
     PREFIX,
     ETCD_CA,
@@ -46,7 +47,7 @@ static int import_run(cli_t *cli);
 
 const command_t commands_transfer[] = {
     {"import",
-     "[FILE] [--format FORMAT] [--into DIR] [--dry-run] [--from-etcd URL] [--progress]",
+     "[FILE] [--format FORMAT] [--into DIR] [--dry-run] [--from-etcd URL] [--progress] [--fence]",
      "Imports keys from files or a running etcd",
      "Without FILE, or with -, reads standard input. If a key occurs several times,\n"
      "the last value wins. The format is recognized, and an ambiguous file gets a\n"
@@ -82,13 +83,14 @@ const command_t commands_transfer[] = {
      "  --etcd-user NAME   log in, with NAME:PASSWORD or $ETCDCTL_PASSWORD\n"
      "  --observe TIME     fail if a client uses etcd during the import, which takes\n"
      "                     at least this long (default 12s)\n"
-     "  --allow-writes     do not check that, and copy one revision of a busy etcd\n",
+     "  --allow-writes     do not check that, and copy one revision of a busy etcd\n" FENCE_HELP,
      0,
      1,
      {{"progress", FLAG_SWITCH},
       {"format", FLAG_TEXT},
       {"into", FLAG_TEXT},
       {"dry-run", FLAG_SWITCH},
+      FENCE_FLAG,
       {"from-etcd", FLAG_TEXT},
       {"prefix", FLAG_TEXT},
       {"etcd-ca", FLAG_TEXT},
@@ -308,6 +310,8 @@ static const char *etcd_flags_problem(const cli_t *cli) {
                                   : "these flags need --from-etcd URL";
     if (cli->given[FORMAT] || cli->given[INTO] || cli->given[DRY_RUN])
         return "--format, --into and --dry-run cannot be used with --from-etcd";
+    if (cli->given[FENCE])
+        return "--fence cannot be used with --from-etcd";
     if (cli->argument_count)
         return "import reads either a file or --from-etcd, not both";
     if (!cli->text[FROM_ETCD][0] || strchr(cli->text[FROM_ETCD], ','))

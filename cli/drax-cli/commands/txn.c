@@ -20,7 +20,7 @@ static int txn_run(cli_t *cli);
 
 const command_t commands_txn[] = {
     {"txn",
-     "[FILE]",
+     "[FILE] [--fence]",
      "Runs an atomic transaction",
      "FILE, or standard input, contains one JSON object:\n"
      "  {\"compares\": [[\"k\", \"exists\", \"=\", false]],\n"
@@ -33,10 +33,10 @@ const command_t commands_txn[] = {
      "false.\n"
      "A comparison [start, end, target, operator, operand] must be true for every key\n"
      "in that range. The operation [\"txn\", [compares, then, else]] is a nested\n"
-     "transaction. All comparisons see the keys as they were before any operation.\n",
+     "transaction. All comparisons see the keys as they were before any operation.\n" FENCE_HELP,
      0,
      1,
-     {{0}},
+     {FENCE_FLAG},
      txn_run},
     {0}};
 
@@ -139,7 +139,7 @@ static json_t *txn_load(const cli_t *cli, int *code) {
 
 /* The store does not tell which one it was. */
 static int txn_fail(cli_t *cli, int error) {
-    if (cli_error_exit(error) != EXIT_NOT)
+    if (cli_error_exit(error) != EXIT_NOT || error == DRAX_ERR_LOCK_LOST)
         return cli_call_fail(cli, error);
     return cli_fail(
         EXIT_NOT, "%s: an operation failed, so the transaction changed nothing%s",
@@ -155,7 +155,7 @@ static int txn_run(cli_t *cli) {
     drax_request_t *request = drax_request_new("txn", DRAX_WRITE);
     code = request ? request_fill(request, txn) : cli_fail(EXIT_SYSTEM, "out of memory");
     if (code == EXIT_OK) {
-        int error = drax_request_call(cli->drax, request, NULL, cli_result(cli));
+        int error = drax_request_call(cli->drax, request, cli->options, cli_result(cli));
         code = error != 0 ? txn_fail(cli, error) : cli_field_print(drax_result_map(cli->result));
         if (code == EXIT_OK && !drax_result_succeeded(cli->result))
             code = EXIT_NOT;
