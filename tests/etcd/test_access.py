@@ -96,6 +96,7 @@ class Table(EtcdTestCase):
     def test_every_row_on_every_port(self) -> None:
         rows = [line.strip("| ").split(" | ") for line in MANUAL.read_text().splitlines()
                 if line.startswith(("| on |", "| off |"))]
+        rows = [[*row[:2], setting, *row[3:]] for row in rows for setting in row[2].split(" or ")]
         self.assertEqual(len({tuple(row[:3]) for row in rows}), 9)
         for row in rows:
             with self.subTest(row=row[:3]):
