@@ -152,7 +152,7 @@ class Snapshots(EtcdTestCase):
         node.user_add("kube", compact=True)
         cli("user", "passwd", "boss", endpoints=node.home, stdin=b"chosen\n")
         err = cli("snapshot", "save", "--for-etcd", self.file, endpoints=node.home)[1]
-        self.assertRegex(err, "^.*'kube' loses the right to compact.*\n"
+        self.assertRegex(err, "^.*never had a key\n.*'kube' loses the right to compact.*\n"
                               ".*'root'.*certificate with that common name is an administrator")
         etcd: Any = RealEtcd(self, snapshot=self.file)
         self.assertRaises(EtcdError, token_of, etcd, "root", "")

@@ -47,11 +47,12 @@ class Writer(threading.Thread):
 
 
 class Snapshot(DraxTestCase):
-    def save(self, *nodes):
+    def save(self, *nodes, unwritten=False):
         """(path, revision)"""
         path = os.path.join(self.directory(), "saved")
         code, out, err = cli_run("snapshot", "save", path, endpoints=",".join(node.addr for node in nodes))
-        self.assertEqual((code, err), (0, ""))
+        warning = f"drax-cli: warning: the store at {nodes[0].addr} is empty, and has never had a key\n"
+        self.assertEqual((code, err), (0, warning if unwritten else ""))
         self.assertEqual(os.listdir(os.path.dirname(path)), ["saved"])
         return path, int(out)
 
@@ -102,7 +103,7 @@ class Snapshot(DraxTestCase):
 
     def test_numbers_given_after_the_save_are_not_given_again(self):
         server = self.node()
-        path, _ = self.save(server)
+        path, _ = self.save(server, unwritten=True)
         lock = server.call("lock", "job", ttl_ms=60000)
         lease = server.call("lease_grant", 60000)["lease"]
         server.stop()
@@ -120,7 +121,7 @@ class Snapshot(DraxTestCase):
 
         server = self.node()
         original = server.call("lease_grant", 60000)["lease"]
-        path, _ = self.save(server)
+        path, _ = self.save(server, unwritten=True)
         (_, first), (node, second) = (lease_after_restore(path, name) for name in "ab")
         self.assertTrue(original + 10**9 < first < second)
         path, _ = self.save(node)  # its numbers are ahead of the clock
@@ -147,7 +148,7 @@ class Snapshot(DraxTestCase):
     def test_a_large_skip_keeps_lease_ids_below_the_limit(self):
         server = self.node()
         lease = server.call("lease_grant", 60000)["lease"]
-        path, _ = self.save(server)
+        path, _ = self.save(server, unwritten=True)
         node, _ = self.restored(path, "--skip", str(2**53 - 1000))
         self.assertTrue(lease < node.call("lease_grant", 60000)["lease"] < 2**53)
 
@@ -205,7 +206,7 @@ class Snapshot(DraxTestCase):
 
     def test_a_lost_state_comes_from_the_leader(self):
         """Of nodes whose logs begin with a snapshot: no journal makes the state up."""
-        path, _ = self.save(self.node("server"))
+        path, _ = self.save(self.node("server"), unwritten=True)
         nodes = [self.restored(path, name="first")[0]]
         for name in ("second", "third"):
             nodes.append(self.node(name, peers=[nodes[0].addr]))
