@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "actors/etcd/services/task.h"
+#include "broker/base/minmax.h"
 
 /* ---- Status ---- */
 
@@ -21,8 +22,9 @@ static void status_answered(void *hint, const native_answer_t *answer) {
     char alarm[64], *errors[2];
     response.header = &header;
     response.version = (char *) task->context->settings->etcd_version;
-    response.dbsize = (int64_t) field_number(&vitals, "quota_used_bytes");
-    response.dbsizeinuse = response.dbsize; /* Defragment would free nothing */
+    const uint64_t size = field_number(&vitals, "quota_used_bytes");
+    response.dbsize = (int64_t) MAX_OF(size, 1U); /* etcdctl 3.6 and later divide by it */
+    response.dbsizeinuse = response.dbsize;       /* Defragment would free nothing */
     response.leader = field_number(status, "leader");
     response.raftindex = field_number(status, "commit");
     response.raftappliedindex = field_number(status, "applied");
