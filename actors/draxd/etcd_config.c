@@ -54,10 +54,8 @@ static bool is_null(const yaml_node_t *node) {
     return is_unquoted(node) && is_among("||~|null|Null|NULL|", text_of(node));
 }
 
-/* Returns a scalar as its flag takes it, which may be in `room`. etcd reads YAML 1.1, in which yes
- * and no are booleans. */
-static const char *scalar_convert(const char *key, const yaml_node_t *node,
-                                  char room[VALUE_BYTES]) {
+/* Returns a scalar as its flag takes it. etcd reads YAML 1.1, in which yes and no are booleans. */
+static const char *scalar_convert(const yaml_node_t *node) {
     const char *text = text_of(node);
     if (!is_unquoted(node))
         return text;
@@ -65,15 +63,7 @@ static const char *scalar_convert(const char *key, const yaml_node_t *node,
         return "true";
     if (is_among("|n|N|no|No|NO|off|Off|OFF|", text))
         return "false";
-    char *end;
-    double number = strtod(text, &end);
-    if (!*end && strcasestr(key, "notify-interval")) /* the file counts nanoseconds */
-        snprintf(room, VALUE_BYTES, "%.0fms", number / 1e6);
-    else if (!*end && strstr(text, "e+")) /* as Helm writes large numbers */
-        snprintf(room, VALUE_BYTES, "%.17g", number);
-    else
-        return text;
-    return room;
+    return text;
 }
 
 /* Returns the items with commas between them, or NULL if they are not a short list of scalars. */
@@ -93,8 +83,8 @@ static const char *list_join(reader_t *self, const yaml_node_t *node, char room[
 static bool entry_add(reader_t *self, const char *section, const char *key,
                       const yaml_node_t *node) {
     char room[VALUE_BYTES];
-    const char *value = node->type == YAML_SEQUENCE_NODE ? list_join(self, node, room)
-                                                         : scalar_convert(key, node, room);
+    const char *value =
+        node->type == YAML_SEQUENCE_NODE ? list_join(self, node, room) : scalar_convert(node);
     if (self->out->count == ETCD_CONFIG_KEYS_MAX)
         return fail(self, &node->start_mark, "it has more than 512 keys");
     etcd_config_entry_t *entry = &self->out->entries[self->out->count++];

@@ -13,24 +13,38 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "broker/address.h"
 #include "broker/error.h"
 
 #define NAME_BYTES 96
 #define EXPERIMENTAL "experimental-"
 #define NOT_NEEDED "Drax does not need it"
+#define NO_REVOCATION "Drax reads no revocation lists, and accepts revoked certificates"
+#define NO_NAMES "Drax cannot restrict the names in certificates"
 #define NONE SETTING_COUNT
 
 typedef struct etcd_row {
-    enum { TRANSLATED, IGNORED, REFUSED } treatment;
+    struct {
+        enum { IS_TRANSLATED, IS_IGNORED, IS_REFUSED } treatment;
+        etcd_condition_t condition; /* of a refusal; otherwise the flag is ignored */
+    };
     setting_t setting;  /* that draxd advises */
     const char *names;  /* separated by spaces; a switch, which needs no value, ends with ? */
     const char *usual;  /* TRANSLATED: the default. REFUSED: the values that are ignored instead */
     const char *remark; /* NULL only if there is a setting; REFUSED: the reason */
 } etcd_row_t;
 
+/* clang-format off */
+#define TRANSLATED {IS_TRANSLATED, ETCD_ANY_URLS}
+#define IGNORED {IS_IGNORED, ETCD_ANY_URLS}
+#define REFUSED {IS_REFUSED, ETCD_ANY_URLS}
+#define REFUSED_WITH(condition) {IS_REFUSED, ETCD_##condition}
+/* clang-format on */
+
 static const etcd_row_t table[] = {
     {TRANSLATED, NONE, "name", "default", NOT_NEEDED ", because a member is known by its address"},
     {TRANSLATED, SETTING_HOME, "data-dir", "", "with a new directory"},
+    {TRANSLATED, NONE, "wal-dir", "", "Drax keeps its write-ahead log in --home"},
     {TRANSLATED, SETTING_ETCD, "listen-client-urls", "http://localhost:2379", NULL},
     {TRANSLATED, SETTING_ETCD_ADVERTISE, "advertise-client-urls", "", NULL},
     {TRANSLATED, SETTING_RAFT_ADDR, "listen-peer-urls", "http://localhost:2380", NULL},
@@ -63,30 +77,27 @@ static const etcd_row_t table[] = {
     {TRANSLATED, SETTING_LOG_LEVEL, "log-level", "", NULL},
     {TRANSLATED, SETTING_LOG_FORMAT, "log-format", "", NULL},
 
-    {REFUSED, NONE, "client-crl-file peer-crl-file", "",
-     "Drax reads no revocation lists, and accepts revoked certificates"},
-    {REFUSED, NONE, "client-cert-allowed-hostname peer-cert-allowed-cn peer-cert-allowed-hostname",
-     "", "Drax cannot restrict the names in certificates"},
-    {REFUSED, NONE, "tlsinfo", "", /* the file can also set the fields of etcd's Go structs */
+    {REFUSED_WITH(CLIENT_TLS), NONE, "client-crl-file", "", NO_REVOCATION},
+    {REFUSED_WITH(PEER_TLS), NONE, "peer-crl-file", "", NO_REVOCATION},
+    {REFUSED_WITH(CLIENT_TLS), NONE, "client-cert-allowed-hostname", "", NO_NAMES},
+    {REFUSED_WITH(PEER_TLS), NONE, "peer-cert-allowed-cn peer-cert-allowed-hostname", "", NO_NAMES},
+    {REFUSED_WITH(ANY_TLS), NONE, "tlsinfo", "", /* the file can set fields of etcd's Go structs */
      "Drax takes TLS settings only from client-transport-security, and reads no revocation lists"},
-    {REFUSED, NONE, "host-whitelist hostwhitelist", "*",
+    {REFUSED_WITH(CLIENT_PLAIN), NONE, "host-whitelist hostwhitelist", "*",
      "Drax serves the etcd API under every host name"},
     {REFUSED, NONE, "enable-grpc-gateway?", "true", "Drax always serves JSON beside gRPC"},
-    {REFUSED, NONE, "tls-max-version", "TLS1.3", "Drax always accepts TLS 1.3"},
-    {REFUSED, SETTING_ETCD_CERT, "auto-tls?", "false", "drax-cli cert new creates a certificate"},
+    {REFUSED_WITH(ANY_TLS), NONE, "tls-max-version", "TLS1.3", "Drax always accepts TLS 1.3"},
+    {REFUSED_WITH(CLIENT_TLS_WITHOUT_FILES), SETTING_ETCD_CERT, "auto-tls?", "false",
+     "drax-cli cert new creates a certificate"},
     {REFUSED, NONE, "auth-token", "simple",
      "Drax always issues simple tokens, which each use extends"},
-    {REFUSED, NONE, "bcrypt-cost", "4 5 6 7 8 9 10", "Drax hashes passwords with a cost of 10"},
+    {REFUSED, NONE, "bcrypt-cost", "10", "Drax hashes passwords with a cost of 10"},
     {REFUSED, NONE, "root-password root-password-file", "", /* variables of Bitnami's image */
      "Drax adds no user by itself, so run etcdctl user add root and etcdctl auth enable"},
     {REFUSED, NONE, "force-new-cluster?", "false",
      "run drax-cli doctor to recover from a loss of quorum"},
-    {REFUSED, SETTING_PEER,
-     "discovery discovery-srv discovery-srv-name discovery-proxy discovery-endpoints "
-     "discovery-token discovery-dial-timeout discovery-request-timeout discovery-keepalive-time "
-     "discovery-keepalive-timeout discovery-insecure-transport? discovery-cert discovery-key "
-     "discovery-insecure-skip-tls-verify? discovery-cacert discovery-user discovery-password",
-     "", "Drax needs a fixed list of members"},
+    {REFUSED, SETTING_PEER, "discovery discovery-srv discovery-endpoints discovery-token", "",
+     "Drax needs a fixed list of members"},
     {REFUSED, NONE, EXPERIMENTAL "enable-v2v3 proxy", "false off",
      "Drax has no v2 API and no proxy"},
 
@@ -95,11 +106,16 @@ static const etcd_row_t table[] = {
      "peer-cert-file peer-key-file peer-client-cert-file peer-client-key-file peer-auto-tls? "
      "peer-trusted-ca-file peer-client-cert-auth? peer-skip-client-san-verification?",
      "", "with a cluster secret file from drax-cli key new"},
+    {IGNORED, SETTING_PEER, /* these only modify a discovery */
+     "discovery-srv-name discovery-proxy discovery-dial-timeout discovery-request-timeout "
+     "discovery-keepalive-time discovery-keepalive-timeout discovery-insecure-transport? "
+     "discovery-insecure-skip-tls-verify? discovery-cert discovery-key discovery-cacert "
+     "discovery-user discovery-password",
+     "", "because Drax needs a fixed list of members"},
     {IGNORED, SETTING_ELECTION_TIMEOUT, "heartbeat-interval", "", "with a unit, as in 1000ms"},
     {IGNORED, SETTING_LOG_LEVEL, "debug? log-package-levels", "", NULL},
     {IGNORED, SETTING_LOG_FORMAT, "logger", "", NULL},
     {IGNORED, NONE, "enable-v2?", "", "Drax has no v2 API"},
-    {IGNORED, NONE, "wal-dir", "", "Drax keeps its write-ahead log in --home"},
     {IGNORED, NONE, "cors", "", "Drax refuses all requests from browsers"},
     {IGNORED, NONE, "log-output log-outputs enable-log-rotation? log-rotation-config-json", "",
      "Drax always logs to standard error"},
@@ -148,7 +164,8 @@ typedef struct etcd_flag {
 static etcd_flag_t flag_find(const char *name) {
     size_t prefix = strncmp(name, EXPERIMENTAL, strlen(EXPERIMENTAL)) ? 0 : strlen(EXPERIMENTAL);
     for (const etcd_row_t *row = table; row < table + ROWS; row++) {
-        const char *end = word_find(row->names, row->treatment == IGNORED ? name + prefix : name);
+        const char *end =
+            word_find(row->names, row->treatment == IS_IGNORED ? name + prefix : name);
         if (end)
             return (etcd_flag_t){row, *end == '?'};
     }
@@ -172,6 +189,36 @@ void etcd_flag_ignore(etcd_flags_t *self, const char *word) {
              (int) strcspn(word, "="), word);
 }
 
+bool etcd_number_read(const char *text, double *out) {
+    char plain[NAME_BYTES] = "", *end;
+    for (size_t size = 0; *text && size < sizeof plain - 1; text++)
+        if (*text != '_' || !size)
+            plain[size++] = (char) tolower((unsigned char) *text);
+    int base = strncmp(plain, "0b", 2) == 0 ? 2 : strncmp(plain, "0o", 2) == 0 ? 8 : 0;
+    const char *digits = base ? plain + 2 : plain;
+    *out = (double) strtoll(digits, &end, base);
+    if (*end && !plain[strspn(plain, "0123456789+-.e")]) /* strtod alone would also take nan */
+        *out = strtod(plain, &end);
+    return !*text && !*end && end != digits;
+}
+
+/* Whether the value of a refused flag would make etcd differ from Drax. */
+static bool value_asks(const etcd_row_t *row, const char *value) {
+    double cost;
+    if (!value[0])
+        return word_find(row->names, "auth-token"); /* which then turns passwords off */
+    if (word_find(row->names, "bcrypt-cost") && etcd_number_read(value, &cost))
+        return cost > 10 && cost <= 31; /* etcd replaces an impossible cost with 10 */
+    if (word_find(row->names, "auth-token") || word_find(row->names, "host-whitelist"))
+        return !address_listed(value, row->usual); /* etcd then ignores the rest of the list */
+    return !word_find(row->usual, value);
+}
+
+int etcd_flags_check(etcd_flags_t *self, etcd_condition_t condition) {
+    int code = self->refusals[condition].code;
+    return code ? loading_fail(self->loading, code, "%s", self->refusals[condition].text) : 0;
+}
+
 /* Messages have only the name in `word`, because a value may be a secret. */
 static int value_take(etcd_flags_t *self, etcd_flag_t flag, const char *word, const char *value) {
     const etcd_row_t *row = flag.row;
@@ -184,19 +231,19 @@ static int value_take(etcd_flags_t *self, etcd_flag_t flag, const char *word, co
     if (!value)
         return loading_fail(self->loading, code, "%.*s: expected %s", size, word,
                             flag.is_switch ? "true or false" : "a value");
-    /* An empty value asks for nothing, except that an empty --auth-token turns passwords off. */
-    bool asks = value[0] || word_find(row->names, "auth-token");
-    if (row->treatment == REFUSED && asks && !word_find(row->usual, value))
-        return loading_fail(self->loading, code, "%.*s is not supported: %s", size, word,
-                            row->remark);
+    if (row->treatment == IS_REFUSED && value_asks(row, value)) {
+        self->refusals[row->condition].code = code;
+        snprintf(self->refusals[row->condition].text, sizeof self->refusals->text,
+                 "%.*s is not supported: %s", size, word, row->remark);
+    }
     if (variable && self->values[row - table])
         return loading_fail(self->loading, code, "%.*s conflicts with its flag: set only one", size,
                             word);
-    if (row->treatment == TRANSLATED)
+    if (row->treatment == IS_TRANSLATED)
         self->values[row - table] = value;
     else
         etcd_flag_ignore(self, word);
-    return 0;
+    return etcd_flags_check(self, ETCD_ANY_URLS);
 }
 
 /* As in etcd, no flag or variable counts beside a file. */
@@ -231,7 +278,7 @@ static etcd_flag_t key_find(const char *section, const char *key) {
     bool client = strcasecmp(section, "client-transport-security") == 0;
     bool peer = strcasecmp(section, "peer-transport-security") == 0;
     if ((client || peer) && word_find("allowed-cn allowed-hostname", name))
-        return flag_find("peer-cert-allowed-cn");
+        return flag_find(client ? "client-cert-allowed-hostname" : "peer-cert-allowed-cn");
     if (strcasestr(section, "TLSInfo"))
         return flag_find("tlsinfo");
     if (strcasecmp(section, "discovery-config") == 0 && word_find("discovery-token", name))
@@ -247,9 +294,10 @@ static int entry_take(etcd_flags_t *self, const etcd_config_entry_t *entry) {
         return value_take(self, as_section, entry->section, NULL);
     snprintf(path, sizeof path, "%s%s%s", entry->section, entry->section[0] ? "." : "", entry->key);
     const etcd_flag_t flag = key_find(entry->section, entry->key);
+    log_escape(shown, sizeof shown, path, strlen(path));
     if (flag.row)
-        return value_take(self, flag, path, entry->value);
-    etcd_flag_ignore(self, log_escape(shown, sizeof shown, path, strlen(path)));
+        return value_take(self, flag, shown, entry->value);
+    etcd_flag_ignore(self, shown);
     return 0;
 }
 
@@ -317,7 +365,7 @@ int etcd_flags_read(etcd_flags_t *self, char *const *words) {
 
 const char *etcd_flag(const etcd_flags_t *self, const char *name) {
     const etcd_row_t *row = flag_find(name + strlen("--")).row;
-    assert(row && row->treatment == TRANSLATED);
+    assert(row && row->treatment == IS_TRANSLATED);
     const char *value = self->values[row - table];
     return value && value[0] ? value : row->usual;
 }
@@ -330,7 +378,7 @@ bool etcd_advice(const char *word, char out[ETCD_ADVICE_BYTES]) {
     const etcd_row_t *row = flag_find(name).row;
     if (!row)
         return false;
-    const char *separator = !row->remark ? "" : row->treatment == REFUSED ? "; " : ", ";
+    const char *separator = !row->remark ? "" : row->treatment == IS_REFUSED ? "; " : ", ";
     if (row->setting == NONE)
         snprintf(out, ETCD_ADVICE_BYTES, "%s", row->remark);
     else

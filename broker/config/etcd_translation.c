@@ -11,6 +11,7 @@
 #include "broker/error.h"
 
 #define HOUR_MS 3600000u
+#define NANOSECOND_MS 1e-6
 
 typedef struct translation {
     etcd_flags_t flags;
@@ -25,6 +26,12 @@ static bool flag_is(const translation_t *self, const char *flag, const char *val
 static void refuse(translation_t *self, const char *flag, const char *expected) {
     if (!self->rc)
         self->rc = loading_fail(&self->loading, DRAX_EUSAGE, "%s: expected %s", flag, expected);
+}
+
+/* Refuses the flags that Drax lacks, and that etcd would obey under `condition`. */
+static void condition_holds(translation_t *self, etcd_condition_t condition) {
+    if (!self->rc)
+        self->rc = etcd_flags_check(&self->flags, condition);
 }
 
 static void store(translation_t *self, const char *flag, setting_t setting, const char *value) {
@@ -59,6 +66,14 @@ typedef struct urls {
     bool tls;                    /* whether some have https:// */
     char best[LIMIT_ADDR_BYTES]; /* the first that is not on loopback, or else the last; or "" */
 } urls_t;
+
+/* As address_next, but a repeated URL counts once, as in etcd. */
+static bool url_next(const char **list, char out[LIMIT_ADDR_BYTES]) {
+    while (address_next(list, out))
+        if (!address_listed(*list, out))
+            return true;
+    return false;
+}
 
 static urls_t urls_parse(translation_t *self, const char *flag, const char *list) {
     urls_t urls = {0};
@@ -123,7 +138,7 @@ static bool listeners_translate(translation_t *self) {
     bool tls = false, plain_exposed = false;
     for (size_t i = 0; i < 2; i++) {
         const char *list = etcd_flag(&self->flags, flags[i]);
-        for (char entry[LIMIT_ADDR_BYTES]; address_next(&list, entry);) {
+        for (char entry[LIMIT_ADDR_BYTES]; url_next(&list, entry);) {
             const client_url_t url = client_url_parse(self, flags[i], entry);
             if (!address_valid(url.address) && !address_is_path(url.address))
                 refuse(self, flags[i], "HOST:PORT in each URL, with a port from 1 to 65535");
@@ -133,6 +148,7 @@ static bool listeners_translate(translation_t *self) {
             tls |= url.tls;
             if (url.tls)
                 continue;
+            condition_holds(self, ETCD_CLIENT_PLAIN);
             list_append(plain, url.address);
             plain_exposed |= !address_loopback(url.address) && !address_is_path(url.address);
         }
@@ -191,13 +207,21 @@ static void ciphers_translate(translation_t *self, const char *flag) {
     internal_store(self, flag, SETTING_ETCD_CIPHERS, none ? "none" : kept);
 }
 
+static void metrics_translate(translation_t *self, const char *flag) {
+    char all[LIMIT_PEERS_BYTES] = "";
+    const char *list = etcd_flag(&self->flags, flag);
+    if (urls_parse(self, flag, list).tls)
+        refuse(self, flag, "http://, because only the client URLs can have TLS");
+    for (char url[LIMIT_ADDR_BYTES]; url_next(&list, url);)
+        list_append(all, url);
+    store(self, flag, SETTING_HTTP, all);
+}
+
 static void clients_translate(translation_t *self) {
     bool tls = listeners_translate(self);
     advertised_translate(self, "--advertise-client-urls");
     ciphers_translate(self, "--cipher-suites");
-    if (urls_of(self, "--listen-metrics-urls").tls)
-        refuse(self, "--listen-metrics-urls", "http://, because only the client URLs can have TLS");
-    copy(self, "--listen-metrics-urls", SETTING_HTTP);
+    metrics_translate(self, "--listen-metrics-urls");
     if (!tls) { /* etcd ignores these too */
         ignore(self, "--cert-file");
         ignore(self, "--key-file");
@@ -205,6 +229,10 @@ static void clients_translate(translation_t *self) {
         ignore(self, "--client-cert-auth");
         return;
     }
+    condition_holds(self, ETCD_ANY_TLS);
+    condition_holds(self, ETCD_CLIENT_TLS);
+    if (flag_is(self, "--cert-file", "") && flag_is(self, "--key-file", ""))
+        condition_holds(self, ETCD_CLIENT_TLS_WITHOUT_FILES);
     if (flag_is(self, "--cert-file", "") || flag_is(self, "--key-file", ""))
         refuse(self, "--listen-client-urls", "--cert-file and --key-file with https://");
     copy(self, "--cert-file", SETTING_ETCD_CERT);
@@ -218,6 +246,21 @@ static void clients_translate(translation_t *self) {
 
 /* ---- members ---- */
 
+/* A member with several URLs has an entry NAME=URL for each. */
+static urls_t member_urls(translation_t *self, const char *flag, const char *name) {
+    char urls[LIMIT_PEERS_BYTES] = "";
+    const char *list = etcd_flag(&self->flags, flag);
+    for (char entry[LIMIT_ADDR_BYTES]; address_next(&list, entry);) {
+        char *url = entry;
+        bool matches = strcmp(strsep(&url, "="), name) == 0;
+        if (!url || !url[0])
+            refuse(self, flag, "NAME=URL for each member");
+        else if (matches)
+            list_append(urls, url);
+    }
+    return urls_parse(self, flag, urls);
+}
+
 /* Makes the other members of NAME=URL,... the peers, and returns this member's URL. */
 static urls_t peers_translate(translation_t *self, const char *flag) {
     const char *list = etcd_flag(&self->flags, flag);
@@ -225,13 +268,14 @@ static urls_t peers_translate(translation_t *self, const char *flag) {
     self->loading.origins[SETTING_PEER] = ORIGIN_FLAG; /* so that DRAX_PEER adds none */
     if (!list[0] || flag_is(self, flag, "default=http://localhost:2380"))
         return own;
-    for (char entry[LIMIT_ADDR_BYTES]; address_next(&list, entry);) {
-        char *url = entry;
-        bool is_own = flag_is(self, "--name", strsep(&url, "="));
-        const urls_t member = urls_parse(self, flag, url ? url : "");
-        if (!member.best[0] || (is_own && own.best[0]))
-            refuse(self, flag, "NAME=URL once for each member");
-        if (is_own)
+    char seen[LIMIT_PEERS_BYTES] = "";
+    for (char name[LIMIT_ADDR_BYTES]; !self->rc && address_next(&list, name);) {
+        name[strcspn(name, "=")] = '\0';
+        if (address_listed(seen, name))
+            continue;
+        list_append(seen, name);
+        const urls_t member = member_urls(self, flag, name);
+        if (flag_is(self, "--name", name))
             own = member;
         else
             store(self, flag, SETTING_PEER, member.best);
@@ -262,12 +306,34 @@ static void peer_url_translate(translation_t *self, const urls_t *own) {
     store(self, "--initial-advertise-peer-urls", SETTING_ETCD_MEMBER_URL, url);
 }
 
+/* Drax listens on one peer URL, which should be the one at which the others look for it. */
+static void peer_listener_translate(translation_t *self, const char *flag, const urls_t *own) {
+    const char *list = etcd_flag(&self->flags, flag);
+    urls_t chosen = urls_parse(self, flag, list);
+    for (char url[LIMIT_ADDR_BYTES]; address_next(&list, url);) {
+        const urls_t one = urls_parse(self, flag, url);
+        if (address_overlaps(one.best, own->best) && !address_overlaps(chosen.best, own->best))
+            chosen = one;
+    }
+    store(self, flag, SETTING_ADDR, chosen.best);
+}
+
+/* It looks only for https:// and unixs://, because a single member's URLs need not be valid. */
+static bool peers_have_tls(const translation_t *self) {
+    return strcasestr(etcd_flag(&self->flags, "--listen-peer-urls"), "s://") ||
+           strcasestr(etcd_flag(&self->flags, "--initial-cluster"), "s://");
+}
+
 /* The peer port becomes --addr, because that is where nodes find each other. */
 static void members_translate(translation_t *self) {
     bool founds = flag_is(self, "--initial-cluster-state", "new");
     if (!founds && !flag_is(self, "--initial-cluster-state", "existing"))
         refuse(self, "--initial-cluster-state", "new or existing");
     self->flags.start->existing = !founds;
+    if (peers_have_tls(self)) {
+        condition_holds(self, ETCD_ANY_TLS);
+        condition_holds(self, ETCD_PEER_TLS);
+    }
     const settings_t *settings = self->loading.settings;
     urls_t own = peers_translate(self, "--initial-cluster");
     if (settings->etcd_grows && !own.best[0])
@@ -280,7 +346,7 @@ static void members_translate(translation_t *self) {
         default_store(self, SETTING_WITNESS_DIR, "none"); /* a test leaves no file behind */
         return;
     }
-    store(self, "--listen-peer-urls", SETTING_ADDR, urls_of(self, "--listen-peer-urls").best);
+    peer_listener_translate(self, "--listen-peer-urls", &own);
     store(self, "--initial-cluster", SETTING_ADVERTISE, own.best);
     if (founds && settings->peer_count) /* a node that is not among its own peers can only join */
         store(self, "--initial-cluster", SETTING_PEER, own.best);
@@ -291,13 +357,14 @@ static void members_translate(translation_t *self) {
 /* Stores the nearest value in the setting's range. A plain number counts `unit` bytes or
  * milliseconds, and 0 leaves the default. */
 static void number_translate(translation_t *self, const char *flag, setting_t setting,
-                             uint64_t unit) {
+                             double unit) {
     const setting_row_t *row = setting_row(setting);
     const char *text = etcd_flag(&self->flags, flag);
-    char *end;
-    uint64_t number = strtoull(text, &end, 0);
-    number = MIN_OF(number, LIMIT_INTEGER / unit) * unit;
-    if (text[0] == '-' || (*end && !row->type->read(text, &number)))
+    uint64_t number = 0;
+    double plain;
+    if (etcd_number_read(text, &plain) && plain >= 0)
+        number = (uint64_t) MIN_OF(plain * unit + 0.5, (double) LIMIT_INTEGER);
+    else if (text[0] && !row->type->read(text, &number))
         refuse(self, flag, "a number or a duration that is not negative");
     if (!number)
         return;
@@ -316,7 +383,8 @@ static void limits_translate(translation_t *self) {
     else
         number_translate(self, "--quota-backend-bytes", SETTING_QUOTA, 1);
     number_translate(self, "--auth-token-ttl", SETTING_ETCD_TOKEN_TTL, 1000);
-    number_translate(self, "--watch-progress-notify-interval", SETTING_ETCD_PROGRESS_INTERVAL, 1);
+    number_translate(self, "--watch-progress-notify-interval", SETTING_ETCD_PROGRESS_INTERVAL,
+                     self->flags.config ? NANOSECOND_MS : 1);
     number_translate(self, "--election-timeout", SETTING_ELECTION_TIMEOUT, 1);
     number_translate(self, "--max-request-bytes", SETTING_MAX_REQUEST, 1);
     number_translate(self, "--max-txn-ops", SETTING_MAX_TXN_OPS, 1);
@@ -348,6 +416,15 @@ static void log_translate(translation_t *self) {
         copy(self, "--log-format", SETTING_LOG_FORMAT);
 }
 
+/* The log calls it ignored, because only a takeover reads there, and Drax never writes there. */
+static void wal_dir_translate(translation_t *self, const char *flag) {
+    char *out = self->loading.settings->etcd_wal_dir;
+    if (snprintf(out, LIMIT_PATH_BYTES, "%s", etcd_flag(&self->flags, flag)) >=
+        (int) LIMIT_PATH_BYTES)
+        refuse(self, flag, "a shorter path");
+    ignore(self, flag);
+}
+
 int settings_load_etcd(settings_t *out, etcd_start_t *start, const etcd_input_t *input,
                        char *detail, size_t detail_size) {
     translation_t self = {
@@ -362,6 +439,7 @@ int settings_load_etcd(settings_t *out, etcd_start_t *start, const etcd_input_t 
     if (flag_is(&self, "--data-dir", ""))
         store(&self, "--name", SETTING_HOME, home);
     copy(&self, "--data-dir", SETTING_HOME);
+    wal_dir_translate(&self, "--wal-dir");
     log_translate(&self);
     clients_translate(&self);
     members_translate(&self);

@@ -56,9 +56,8 @@ class Flags(EtcdTestCase):
 
     def test_refusals(self) -> None:
         tls = "--listen-client-urls=https://localhost:5 --cert-file=c --key-file=k"
-        unsupported = """--client-crl-file=f --peer-crl-file=f --client-cert-allowed-hostname=h
-            --peer-cert-allowed-cn=n --host-whitelist=h --tls-max-version=TLS1.2
-            --auto-tls --auth-token=jwt --bcrypt-cost=12 --enable-grpc-gateway=0
+        unsupported = """--host-whitelist=h --auth-token=jwt --bcrypt-cost=12
+            --enable-grpc-gateway=0
             --force-new-cluster --discovery=u --discovery-srv=d --proxy=readonly --auth-token="""
         for flags, reason in {
             **dict.fromkeys(unsupported.split(), "is not supported: "),

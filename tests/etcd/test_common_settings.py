@@ -1,10 +1,59 @@
-"""In the place of etcd: lists of addresses, and ports that are taken."""
+"""In the place of etcd: lists, flags that etcd would ignore, ports that are taken, and Status."""
 
+import json
 import socket
 
-from as_etcd import MembersTestCase, attempt
+from as_etcd import TRANSLATED, MembersTestCase, attempt, ctl
 from harness import ports_find
 from watched import fetch
+
+HTTPS = "--listen-client-urls=https://localhost:5"
+CLIENT_TLS = f"{HTTPS} --cert-file=c --key-file=k"
+MIXED = CLIENT_TLS.replace(":5", ":5,http://localhost:6")
+PEER_TLS = "--listen-peer-urls=https://localhost:7"
+
+
+class Flags(MembersTestCase):
+    def test_a_flag_is_refused_only_where_etcd_would_obey_it(self) -> None:
+        flags: dict[str, list[str]] = {
+            "--client-crl-file=f": [CLIENT_TLS, MIXED],
+            "--client-cert-allowed-hostname=h": [CLIENT_TLS, MIXED],
+            "--peer-crl-file=f": [PEER_TLS],
+            "--peer-cert-allowed-cn=n": [PEER_TLS],
+            "--tls-max-version=TLS1.2": [CLIENT_TLS, MIXED, PEER_TLS],
+            "--host-whitelist=h": ["", MIXED, PEER_TLS],
+            "--host-whitelist=h,*": [],
+            "--auto-tls": [],
+            "--auth-token=simple,ttl=5m": [],
+            "--bcrypt-cost=0": [],
+            "--bcrypt-cost=32": [],
+            "--discovery-srv-name=n": [],
+        }
+        for flag, refused_with in flags.items():
+            name = flag.split("=")[0]
+            for urls in "", CLIENT_TLS, MIXED, PEER_TLS:
+                with self.subTest(flag=flag, urls=urls):
+                    wanted = (f"{name} is not supported: " if urls in refused_with
+                              else f"{TRANSLATED}; ignored: {name};")
+                    self.assertIn(wanted, attempt(flag, *urls.split()))
+        self.assertIn("--auto-tls is not supported: ", attempt("--auto-tls", HTTPS))
+
+    def test_a_repeated_url_counts_once(self) -> None:
+        said = attempt("--listen-client-urls=http://127.0.0.1:5,http://127.0.0.1:5",
+                       "--listen-metrics-urls=http://127.0.0.1:6,http://127.0.0.1:6")
+        self.assertRegex(said, "--etcd=127.0.0.1:5 .*--http=127.0.0.1:6 ")
+
+    def test_a_member_with_two_peer_urls_is_one_member(self) -> None:
+        a1, a2, b1, b2 = (f"http://127.0.0.1:{port}" for port in (1, 3, 5, 7))
+        said = attempt("--name=a", f"--listen-peer-urls={a2},{a1}",
+                       f"--initial-cluster=a={a1},b={b1},a={a2},b={b2}")
+        self.assertRegex(said, "--addr=127.0.0.1:3 .*--peer=127.0.0.1:3,127.0.0.1:7 ")
+
+
+class Status(MembersTestCase):
+    def test_a_new_store_has_a_size(self) -> None:
+        [answer] = json.loads(ctl(self.member().start(), "endpoint status -wjson"))
+        self.assertGreater(answer["Status"].get("dbSize", 0), 0)
 
 
 class Ports(MembersTestCase):

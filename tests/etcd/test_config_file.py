@@ -31,6 +31,13 @@ class ConfigFile(MembersTestCase):
             "quota-backend-bytes: 8.589934592e+09": "--quota=8192MiB",
             "experimental-watch-progress-notify-interval: 5000000000":
                 "--etcd-progress-interval=5s",
+            "quota-backend-bytes: 8e9\nelection-timeout: 1000.0\nmax-txn-ops: 1_000":
+                "--quota=8000000000 --election-timeout=1s --max-txn-ops=1000",
+            "max-txn-ops: 0o17\nauth-token-ttl: 0b11\nelection-timeout: +.2E4\nbcrypt-cost: 1e1":
+                "--max-txn-ops=15 --etcd-token-ttl=3s --election-timeout=2s",
+            "watch-progress-notify-interval: 5_000_000_000\nmax-txn-ops: 010\nname: 0_7":
+                "--etcd-progress-interval=5s --max-txn-ops=8 --etcd-name=0_7",
+            TLS + "  auto-tls: true": "--etcd-cert=/c client-transport-security.auto-tls",
             "auto-compaction-retention: '1'\nproxy: off": "--history-age=3600s",
             "cipher-suites:\n- TLS_AES_128_GCM_SHA256\n- TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305":
                 "--etcd-ciphers=ECDHE-RSA-CHACHA20-POLY1305",
@@ -57,11 +64,14 @@ class ConfigFile(MembersTestCase):
     def test_refusals(self) -> None:
         reasons: dict[str | bytes, str] = {
             TLS + "  allowed-cn: [a]": "client-transport-security.allowed-cn is not supported",
-            TLS + "  auto-tls: on": "is not supported",
+            HTTPS + "client-transport-security: {auto-tls: on}": "is not supported",
+            "listen-peer-urls: https://localhost:6\n"
             "peer-transport-security: {allowed-hostname: a}": "is not supported",
             "discovery-config: {discovery-token: a}": "is not supported",
-            "ClientTLSInfo: {CRLFile: /l}": "is not supported",
+            TLS + "ClientTLSInfo: {CRLFile: /l}": "is not supported",
             "HostWhitelist: {a: {}}": "expected a value",
+            "max-txn-ops: nan": "expected a number",
+            "election-timeout: -1e3": "not negative",
             "auth-token: ''": "is not supported",
             HTTPS + "cert-file: /c\nkey-file: /k": "expected --cert-file",
             TLS + "  trusted-ca-file: {a: b}": "expected a value",
