@@ -24,7 +24,7 @@ SHOWS = {
     "broker/stats": "exposition stats",
     "broker/link": "endpoint link monitor queue zap",
     "broker/config": "config memory_limit",
-    "store": "bytes hash",
+    "store": "bytes crc32c hash",
     "store/fs": "fs pace",
     "store/journal": "commit_note journal sync_note",
     "store/values": "old_file value_log",

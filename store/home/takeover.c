@@ -67,13 +67,13 @@ static int conditions_check(takeover_t *self) {
     if (self->member < 0)
         return system_fail(self, "open " ETCD_MEMBER_NAME "/");
     etcd_wal_t wal;
-    int rc = etcd_wal_read(self->member, &self->conversion, &wal);
+    int rc = etcd_wal_read(self->member, self->settings->etcd_wal_dir, &self->conversion, &wal);
     if (rc == 0 && wal.has_others)
         return refuse(self, "it belongs to a cluster of several members. " SEVERAL_ADVICE);
     if (rc || wal.applied_index == wal.last_index)
         return rc;
     if (wal.applied_index > wal.last_index)
-        return refuse(self, "its log in member/wal is older than its database, as with --wal-dir");
+        return refuse(self, "its log is older than its database, as with a wrong --wal-dir");
     return conversion_fail(&self->conversion, DRAX_ECONFIG,
                            "its log ends at entry %" PRIu64 " and its database at entry %" PRIu64
                            ", so writes could be lost. Start etcd without clients, put any key, "

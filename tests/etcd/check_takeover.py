@@ -7,6 +7,7 @@ from pathlib import Path
 
 from as_etcd import LINK, ctl, logins_enable
 from etcd_harness import ETCDCTL_ENV
+from etcd_log import ENTRY, METADATA, Record, segment_of, varint
 from etcd_member import ETCD, EtcdMember
 from harness import DRAXD, environment, ports_find
 from real_etcd import RealEtcd, etcdutl
@@ -28,15 +29,9 @@ def restore(member: EtcdMember, file: str, *others: str) -> EtcdMember:
     return member
 
 
-def frame(kind: int, data: bytes) -> bytes:
-    record = bytes([0x08, kind, 0x1a, len(data)]) + data
-    return len(record).to_bytes(8, "little") + record + bytes(-len(record) % 8)
-
-
-def change(index: int, kind: int, member: int) -> bytes:
+def change(index: int, kind: int, member: int) -> Record:
     """An entry of etcd's log that changes the members."""
-    return frame(2, bytes([0x08, 1, 0x18, index & 0x7f | 0x80, index >> 7,
-                           0x22, 4, 0x10, kind, 0x18, member]))
+    return ENTRY, b"\x08\x01\x18" + varint(index) + bytes([0x22, 4, 0x10, kind, 0x18, member])
 
 
 class Takeover(TakeoverTestCase):
@@ -171,14 +166,15 @@ class Takeover(TakeoverTestCase):
     def test_unusual_logs(self) -> None:
         member = self.switch(self.etcd().start())
         [segment] = Path(member.home).glob("member/wal/*.wal")
-        alone = frame(1, b"\x08\x01") + change(1, ADD, 1)
-        two = alone + change(2, ADD, 2)
+        alone = (METADATA, b"\x08\x01"), change(1, ADD, 1)
+        two = *alone, change(2, ADD, 2)
         for log, why in (
-                (b"", "damaged"), (two[:-9], "damaged"), (alone + b"\xff" * 64, "damaged"),
-                (alone + change(3, ADD, 1), "damaged"),
-                (alone, "older than its database"),
-                (two + change(3, REMOVE, 1), SEVERAL),  # this member was removed
-                (two + change(3, REMOVE, 2) + change(3, ADD, 1), SEVERAL),  # an entry is replaced
-                (two + b"".join(change(index, ADD, 1) for index in range(3, 258)), "too often")):
+                (b"", "damaged"), (segment_of(*two)[:-9], "damaged"),
+                (segment_of(*alone) + b"\xff" * 64, "damaged"),
+                (segment_of(*alone, change(3, ADD, 1)), "damaged"),
+                (segment_of(*alone), "older than its database"),
+                (segment_of(*two, change(3, REMOVE, 1)), SEVERAL),  # this member was removed
+                (segment_of(*two, change(3, REMOVE, 2), change(3, ADD, 1)), SEVERAL),  # replaced
+                (segment_of(*two, *(change(at, ADD, 1) for at in range(3, 258))), "too often")):
             segment.write_bytes(log)
             self.refused(member, why)

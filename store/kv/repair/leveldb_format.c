@@ -19,20 +19,8 @@ enum { PART_FULL = 1, PART_FIRST, PART_MIDDLE, PART_LAST };
 
 /* ---- records ---- */
 
-void crc_prepare(uint32_t table[256]) {
-    for (uint32_t i = 0; i < 256; i++) {
-        uint32_t crc = i;
-        for (int bit = 0; bit < 8; bit++)
-            crc = crc >> 1 ^ (crc & 1 ? CRC_POLYNOMIAL : 0);
-        table[i] = crc;
-    }
-}
-
 static uint32_t crc_compute(const walk_t *self, const uint8_t *part, size_t size) {
-    uint32_t crc = UINT32_MAX;
-    for (size_t i = 6; i < PART_HEAD_BYTES + size; i++)
-        crc = self->crc_table[(crc ^ part[i]) & 0xff] ^ crc >> 8;
-    return ~crc;
+    return crc_extend(self->crc_table, 0, (slice_t){part + 6, PART_HEAD_BYTES - 6 + size});
 }
 
 uint32_t crc_difference(const walk_t *self, const uint8_t *part, size_t size) {

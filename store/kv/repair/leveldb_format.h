@@ -17,12 +17,12 @@
 #define DRAX_STORE_KV_REPAIR_LEVELDB_FORMAT_H
 
 #include "broker/limits.h"
+#include "store/crc32c.h"
 #include "store/kv/kv.h"
 
 #define BLOCK_BYTES 32768U
 #define PART_HEAD_BYTES 7U
 #define PATH_BYTES (LIMIT_PATH_BYTES + 64)
-#define CRC_POLYNOMIAL 0x82f63b78U /* CRC-32C, lowest bit first */
 
 typedef struct walk {
     fs_file_t *file;
@@ -39,7 +39,6 @@ typedef struct walk {
 /* A nonzero result ends the walk, which returns that result. DRAX_ECORRUPT counts as damage. */
 typedef int record_fn(void *hint, slice_t record);
 
-void crc_prepare(uint32_t table[256]);
 /* Returns the bits in which the computed CRC of a part differs from the CRC in its header. */
 uint32_t crc_difference(const walk_t *self, const uint8_t *part, size_t size);
 /* Reads the file at `path` up to its end or the first damage. `visit` may be NULL. */
