@@ -25,7 +25,7 @@ function(drax_fuzz name)
     target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
     add_dependencies(fuzzers fuzz_${name})
     set(runs 20000)
-    if(name MATCHES "^(apply|cut|raft|etcd_port)$") # these would take as long as all the others
+    if(name MATCHES "^(apply|cut|raft|etcd_port|etcd_wal)$") # these would take as long as all the others
       set(runs 6000)
     endif()
     drax_command_test(fuzz_${name}
@@ -61,6 +61,9 @@ endif()
 drax_fuzz(apply LIBS fuzz_forge drax_support)
 drax_fuzz(snapshot LIBS fuzz_forge drax_support)
 drax_fuzz(etcd_file LIBS drax_store OpenSSL::Crypto)
+drax_fuzz(etcd_wal LIBS drax_store)
+drax_fuzz(etcd_config SOURCES ${CMAKE_SOURCE_DIR}/actors/draxd/etcd_config.c
+  LIBS drax_broker PkgConfig::DRAX_YAML)
 drax_fuzz(home LIBS fuzz_fs drax_actors)
 drax_fuzz(settings LIBS drax_broker)
 drax_fuzz(keys LIBS drax_broker)

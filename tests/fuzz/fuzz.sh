@@ -12,7 +12,7 @@ found=$build/found/$name
 mkdir -p "$found"
 
 case $name in
-snapshot | settings) max_len=1024 ;;
+snapshot | settings | etcd_config) max_len=1024 ;;
 etcd_file) max_len=12288 ;; # 24 of the smallest pages
 raft_actor | storage) max_len=192 ;; # the slow ones: short inputs, more of them
 *) max_len=384 ;;
