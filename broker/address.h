@@ -55,8 +55,7 @@ const char *address_probe(const char *address);
 const char *address_path_probe(const char *path);
 /* What to append to the text of the errno with which binding `addr` has failed. May be "". */
 const char *address_bind_advice(const char *address, int error);
-#define ADDRESS_RAFT_ADVICE                                                                        \
-    "; this is --raft-addr (DRAX_RAFT_ADDR), which by default is --addr with the next port"
+#define ADDRESS_RAFT_ADVICE "; this is --raft-addr, which by default is --addr with the next port"
 
 /* tcp://ADDRESS, to connect to. Of an address that is not numeric, lookup.h makes one: ZeroMQ would
  * look the name up on the thread that moves its messages. */

@@ -14,7 +14,7 @@ SHOWS = {
     "broker/base": "array availability base64 clock etcd_signature grpc minmax outfile protobuf root_role slice utf8 varint"
                    " web_user",
     "broker": "address curve direct_hook error layout limits location log lookup memory parent_only thread",
-    "broker/text": "flag nearest text zpl",
+    "broker/text": "etcd_terms flag nearest text zpl",
     "broker/x509": "chain",
     "broker/password": "bcrypt",
     "broker/keys": "handshake keys local",
@@ -90,9 +90,10 @@ MAY_SEE = {
     "actors/raft/core": "broker broker/message",
     "actors/raft": f"actors actors/raft/core {BROKER}",
     "actors/storage": f"actors store/state store/journal store/home store/kv store/fs {BROKER}",
-    "actors/gateway": f"actors {BROKER}",
+    "actors/gateway": f"actors {BROKER} broker/text",
     "actors/life": f"actors actors/raft actors/storage actors/gateway store/home {BROKER} broker/link",
-    "actors/draxd": f"actors/life actors/storage store/home store/fs {BROKER} broker/link",
+    "actors/draxd": f"actors/life actors/storage store/home store/fs {BROKER} broker/link"
+                    " broker/text",
     "actors/etcd/transport": "broker broker/x509 broker/pack broker/config broker/stats",
     "actors/etcd/services": f"actors/etcd/transport actors/gateway actors/storage store/etcd {BROKER} broker/password",
     "actors/etcd": "actors/draxd actors/etcd/transport actors/etcd/services actors/storage broker broker/config broker/keys",

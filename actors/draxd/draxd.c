@@ -17,6 +17,7 @@
 #include "broker/base/clock.h"
 #include "broker/error.h"
 #include "broker/keys/keys.h"
+#include "broker/text/etcd_terms.h"
 
 #define NAMES_RETRY_MS 1000
 #define NAMES_RETRIES 30u /* then it goes on without: they may be gone for good */
@@ -30,10 +31,12 @@ static int printed_code(void) {
 /* Says why draxd cannot start. A reader of JSON logs must get that as JSON too. */
 static void refusal_print(const settings_t *settings, const char *text) {
     const log_t log = settings_log(settings, actor_name(ACTOR_SUPERVISOR));
+    char reworded[LIMIT_LOG_LINE_BYTES];
     if (settings->log_json)
         log_error(&log, "%s", text);
     else
-        fprintf(stderr, "draxd: %s\n", text);
+        fprintf(stderr, "draxd: %s\n",
+                settings->as_etcd ? etcd_terms(reworded, sizeof reworded, text) : text);
 }
 
 /* Loading stops at the first bad flag, which `detail` names. A command line that was written for
@@ -87,7 +90,10 @@ static int command_run(settings_t *settings, const as_etcd_t *etcd, char **argv)
     log_t log = settings_log(settings, actor_name(ACTOR_SUPERVISOR));
     switch (settings->command) {
     case SETTINGS_HELP:
-        settings_help(stdout);
+        if (settings->as_etcd)
+            settings_etcd_help(stdout);
+        else
+            settings_help(stdout);
         return printed_code();
     case SETTINGS_VERSION:
         if (settings->as_etcd)

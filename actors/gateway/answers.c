@@ -125,7 +125,8 @@ static void failure_answer(gateway_answers_t *self, uint64_t token, rpc_code_t c
                            rpc_reason_t reason, const char *text) {
     buffer_t outcome = {0};
     assert(code != RPC_OK);
-    rpc_failure_because(&outcome, code, reason, text);
+    char reworded[LIMIT_LOG_LINE_BYTES];
+    rpc_failure_because(&outcome, code, reason, gateway_advice(self->node, reworded, text));
     gateway_answer(self, token, (slice_t){outcome.data, outcome.size});
     buffer_free(&outcome);
 }

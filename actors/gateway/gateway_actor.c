@@ -45,7 +45,8 @@ static void refuse(gateway_actor_t *self, envelope_t **envelope, uint32_t msgid,
     buffer_t outcome = {0};
     if (self->node.options.stats)
         metric_add(&self->node.options.stats->gateway.refused[code], 1);
-    rpc_failure_because(&outcome, code, reason, text);
+    char reworded[LIMIT_LOG_LINE_BYTES];
+    rpc_failure_because(&outcome, code, reason, gateway_advice(&self->node, reworded, text));
     answer_at_once(self, envelope, msgid, &outcome);
     buffer_free(&outcome);
 }

@@ -43,7 +43,6 @@ static void keys_pack(const gateway_keys_t *keys, sender_kind_t asker, map_t *ma
     pack_array(out, keys->server_count);
     for (size_t i = 0; i < keys->server_count; i++)
         pack_str(out, curve_hex(&keys->servers[i]).text);
-    pack_text(map, "warning", keys->warning);
 }
 
 /* A restored node has had no write of its own, and a node that joins may know only the founder. */
@@ -85,9 +84,10 @@ static void status_pack(const gateway_actor_t *self, const sender_t *sender, buf
     map_str(&map, "loss", raft_loss_name(raft->loss));
     pack_text(&map, "availability", availability_name(self->node.probe.availability));
     pack_text(&map, "storage", probe_storage_state(&self->node.probe));
+    char reworded[LIMIT_LOG_LINE_BYTES];
     (void) map_entry(&map, "problem");
     if (raft->problem[0])
-        pack_str(out, raft->problem);
+        pack_str(out, gateway_advice(&self->node, reworded, raft->problem));
     else
         pack_nil(out);
     char digest[17]; /* of the state at `applied`; all 64 bits, so as text */
@@ -99,6 +99,8 @@ static void status_pack(const gateway_actor_t *self, const sender_t *sender, buf
     /* does something wait for upgrade_finish? */
     map_bool(&map, "upgrade_due", self->node.members.level < LEVEL_LAST);
     keys_pack(self->node.options.keys, asker, &map);
+    pack_text(&map, "warning",
+              gateway_advice(&self->node, reworded, self->node.options.keys->warning));
     pack_text(&map, "etcd_logins", logins[gateway_policy(&self->node)]);
     pack_text(&map, "home", asker == SENDER_USER ? NULL : self->node.options.home);
     stats_vitals_pack(self->node.options.stats, map_entry(&map, "vitals"));

@@ -10,6 +10,7 @@
 #include "broker/error.h"
 #include "broker/message/block.h"
 #include "broker/pack/unpack.h"
+#include "broker/text/etcd_terms.h"
 
 typedef struct gateway_node {
     gateway_options_t options;
@@ -33,6 +34,12 @@ static inline void gateway_post(const gateway_node_t *self, actor_t to, message_
 
 static inline bool gateway_reaches(const gateway_node_t *self, actor_t actor) {
     return self->options.post->boot(self->options.post->self, actor) != 0;
+}
+
+/* `text`, which may be NULL, in the terms of this node's operator. May borrow from `room`. */
+static inline const char *gateway_advice(const gateway_node_t *self,
+                                         char room[LIMIT_LOG_LINE_BYTES], const char *text) {
+    return text && self->options.as_etcd ? etcd_terms(room, LIMIT_LOG_LINE_BYTES, text) : text;
 }
 
 /* senders.c */

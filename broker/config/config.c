@@ -27,6 +27,7 @@
 #include "broker/layout.h"
 #include "broker/location.h"
 #include "broker/log.h"
+#include "broker/text/etcd_terms.h"
 
 static int environment_read(loading_t *self);
 static int config_read(loading_t *self);
@@ -229,10 +230,20 @@ static void peers_sort(settings_t *settings) {
     settings->peer_count = count;
 }
 
+/* Rewords each line, and passes it to the sink of the log `hint`. */
+static void etcd_terms_sink(void *hint, log_level_t level, const char *actor, const char *text) {
+    char reworded[LIMIT_LOG_LINE_BYTES];
+    const log_t next = {.level = level, .actor = actor, .sink = ((const log_t *) hint)->sink};
+    log_write(&next, level, "%s", etcd_terms(reworded, sizeof reworded, text));
+}
+
 log_t settings_log(const settings_t *self, const char *actor) {
+    static const log_t text = {0}, json = {.sink = log_json_sink};
+    const log_t *format = self->log_json ? &json : &text;
     return (log_t){.level = (log_level_t) self->log_level,
                    .actor = actor,
-                   .sink = self->log_json ? log_json_sink : NULL};
+                   .sink = self->as_etcd ? etcd_terms_sink : format->sink,
+                   .hint = (void *) format};
 }
 
 /* Whether a node that is not in its list may listen on the address that leads to its peers. Nobody

@@ -116,7 +116,7 @@ int settings_from_pairs(settings_t *out, const settings_pair_t *pairs, size_t co
                         size_t detail_size);
 
 /* A log for `actor` (static storage) that writes to standard error, with the configured level and
- * format. */
+ * format. In the place of etcd, it rewords the messages (etcd_terms.h). */
 log_t settings_log(const settings_t *self, const char *actor);
 
 /* Logs a warning for each DRAX_ variable of the environment that is neither a setting, nor used by
@@ -193,6 +193,7 @@ bool http_host_allowed(const char *host_header, const settings_t *settings);
 
 /* Texts for --help and --version, as GNU programs print them. */
 void settings_help(FILE *out);
+void settings_etcd_help(FILE *out);
 const char *settings_version(void); /* static storage */
 
 #endif

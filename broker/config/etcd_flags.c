@@ -370,6 +370,18 @@ const char *etcd_flag(const etcd_flags_t *self, const char *name) {
     return value && value[0] ? value : row->usual;
 }
 
+void etcd_flags_list(bool refused, char *out, size_t size) {
+    out[0] = '\0';
+    for (const etcd_row_t *row = table; row < table + ROWS; row++) {
+        const char *name = row->treatment == (refused ? REFUSED : TRANSLATED) ? row->names : "";
+        for (size_t length; *(name += strspn(name, "? ")); name += length) {
+            const size_t used = strlen(out);
+            length = strcspn(name, "? ");
+            snprintf(out + used, size - used, "%s--%.*s", used ? " " : "", (int) length, name);
+        }
+    }
+}
+
 /* ---- advice, for draxd ---- */
 
 bool etcd_advice(const char *word, char out[ETCD_ADVICE_BYTES]) {

@@ -45,4 +45,7 @@ const char *etcd_flag(const etcd_flags_t *self, const char *name);
 /* Adds a flag or a variable, without its value, to those that the log calls ignored. */
 void etcd_flag_ignore(etcd_flags_t *self, const char *word);
 
+/* Writes the refused flags, or else the translated ones, separated by spaces and cut to fit. */
+void etcd_flags_list(bool refused, char *out, size_t size);
+
 #endif

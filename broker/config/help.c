@@ -2,6 +2,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "broker/config/etcd_flags.h"
 #include "broker/config/internal.h"
 
 #define WIDTH 80
@@ -62,6 +63,24 @@ static const char after_settings[] =
     "      certificate; etcd's data in the data directory; a loopback address in a\n"
     "      cluster on several machines; or too small a memory limit\n";
 
+static const char as_etcd[] =
+    "Usage: etcd [FLAG]...\n"
+    "       draxd etcd [FLAG]...\n"
+    "This is Drax in the place of etcd. It takes the flags, the ETCD_ variables and\n"
+    "the configuration file of etcd 3.4 to 3.6. AS-ETCD.md is the manual.\n"
+    "\n"
+    "The store is the folder DATA_DIR/member/snap/db, which etcd cannot read. The\n"
+    "first start converts the data of a single etcd.\n"
+    "\n"
+    "Drax's own settings are variables, all of which draxd --help lists:\n"
+    "  DRAX_KEY=FILE\n"
+    "      The cluster secret file, from drax-cli key new FILE. It replaces the peer\n"
+    "      certificates, so give the same file to all members.\n"
+    "  DRAX_RAFT_ADDR=HOST:PORT\n"
+    "      The second peer port. Default: the one after etcd's peer port.\n"
+    "\n"
+    "drax-cli --endpoints DATA_DIR doctor checks a running member.\n";
+
 /* Prints `text` indented, and breaks its lines at spaces. */
 static void paragraph_print(FILE *out, const char *text) {
     while (*text) {
@@ -106,6 +125,18 @@ void settings_help(FILE *out) {
     for (setting_t setting = 0; setting < SETTING_COUNT; setting++)
         setting_print(out, setting_row(setting));
     fputs(after_settings, out);
+}
+
+void settings_etcd_help(FILE *out) {
+    char flags[2048];
+    fputs(as_etcd, out);
+    fputs("\nFlags that Drax reads:\n", out);
+    etcd_flags_list(false, flags, sizeof flags);
+    paragraph_print(out, flags);
+    fputs("\nFlags that are refused if they ask for something that Drax lacks:\n", out);
+    etcd_flags_list(true, flags, sizeof flags);
+    paragraph_print(out, flags);
+    fputs("\netcd's other flags are ignored, and the log names them at each start.\n", out);
 }
 
 const char *settings_version(void) {

@@ -269,10 +269,10 @@ int home_etcd_data_check(const etcd_finding_t *found, const char *home, char *de
         break;
     case ETCD_DATA_ONLY_NOTE:
         snprintf(detail, detail_size,
-                 "%s is Drax's note, but the data is missing. It was removed, or this is a copy "
+                 "%s is Drax's note, but the data is missing%s. It was removed, or this is a copy "
                  "that never had it. Put the data back, or delete the note to restore a snapshot "
                  "or to start with an empty data directory",
-                 found->path);
+                 found->path, strstr(found->path, NESTED_NOTE) ? " from " LAYOUT_NESTED_HOME : "");
         break;
     }
     return DRAX_ECONFIG;

@@ -14,7 +14,7 @@ from real_etcd import RealEtcd, etcdutl
 from takeover import KEPT, TakeoverTestCase, contents
 
 ROOT = "--user=root:pw"
-SEVERAL = "several members.* one member only.* empty data directories.* drax-cli snapshot restore"
+SEVERAL = "several members.* one member only.* drax-cli snapshot restore.*-state existing"
 ADD, REMOVE = 0, 1
 
 

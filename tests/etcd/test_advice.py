@@ -1,86 +1,80 @@
-"""Members in the place of etcd follow the advice that involves drax-cli."""
+"""What a node advises in the place of etcd works there (broker/text/etcd_terms.h)."""
 
-import json
-import os
 import re
+import shlex
 import subprocess
-from concurrent.futures import ThreadPoolExecutor
-from typing import Any
+from collections.abc import Iterator
+from pathlib import Path
 
 import keyed
-from as_etcd import MembersTestCase, ctl, logins_enable
+from as_etcd import LINK, STORE, MembersTestCase, attempt, ctl
 from etcd_member import EtcdMember, members_start
-from harness import BIN, cli_run, environment, wait_until
-from user_client import UserClient
+from harness import BIN, DRAXD, PATIENCE_S, environment, wait_until
+
+TOP = Path(__file__).resolve().parents[2]
+TERMS = dict(re.findall(r'\{"(--[\w-]+)", "(.*)"\}', (TOP / "broker/text/etcd_terms.c").read_text()))
+FLAG = r"(?<![\w-])--[a-z][a-z0-9-]*"
+# These describe draxd's own command line, or belong to an embedded node.
+NOT_AS_ETCD = r"config/(help|table|flags|etcd_flags)\.|actors/node/"
+# --home is a flag of the advised commands. `etcd` cannot cause the messages that name the others.
+NOT_REWORDED = {"--home", "--help", "--actors", "--as-etcd"}
 
 
-def status(member: EtcdMember) -> Any:
-    return json.loads(keyed.cli("-o", "json", "status", endpoints=member.home))
+def messages() -> Iterator[str]:
+    """All string literals of a node's source code."""
+    for part in "actors", "broker", "store":
+        for path in (TOP / part).rglob("*.[ch]"):
+            if not re.search(NOT_AS_ETCD, str(path)):
+                code = re.sub(r"""(?s)/\*.*?\*/|'"'""", "", path.read_text())
+                yield from re.findall(r'"((?:[^"\\\n]|\\.)*)"', code)
 
 
-class KeepLogins(MembersTestCase):
-    def test_clients_are_served_while_the_peer_ports_are_secured(self) -> None:
-        members: list[Any] = self.several(2)
+def help_text(program: str) -> str:
+    return subprocess.check_output([program, "--help"], env=environment(), text=True)
+
+
+class Advice(MembersTestCase):
+    def test_each_flag_in_a_message_is_one_that_etcd_takes(self) -> None:
+        draxd = help_text(DRAXD)
+        named = {flag for message in messages() for flag in re.findall(FLAG, message)}
+        flags = named & set(re.findall(rf"(?m)^  ({FLAG})", draxd)) - NOT_REWORDED
+        self.assertGreater(len(flags), 15)
+        for flag in flags | set(TERMS):
+            for word in re.findall(rf"{FLAG}|DRAX_\w+", TERMS.get(flag, flag)):
+                if word.startswith("DRAX_"):
+                    self.assertRegex(draxd, f"{flag} .*{word}\n")
+                else:
+                    self.assertNotIn("is not a flag", attempt(word))
+
+    def test_the_help_describes_this_mode(self) -> None:
+        text = help_text(LINK)
+        self.assertRegex(text, "(?s)^Usage: etcd .*DRAX_KEY.* --data-dir .* --force-new-cluster")
+        self.assertFalse(set(re.findall(FLAG, text)) & set(TERMS))
+
+    def test_errors_in_the_settings(self) -> None:
+        self.assertIn("'--key' is not a flag", attempt("--log-format=json", "--key=x"))
+        self.assertIn("--cert-file needs --key-file", attempt(DRAX_ETCD_CERT="/c"))
+
+    def follow(self, member: EtcdMember, command: str, text: str) -> None:
+        [line] = re.findall(rf"draxd ({command} --home DATA_DIR(?: \d+)?)", text)[-1:]
+        words = shlex.split(line.replace("DATA_DIR", member.home))
+        subprocess.run([f"{BIN}/draxd", *words], env=environment(), check=True, timeout=PATIENCE_S)
+
+    def test_a_repair_command_acts_on_the_members_directory(self) -> None:
+        member = self.member(flags=["--log-format=json"]).start()
+        member.stop()
+        Path(member.home, STORE, "identity").write_text("")
+        self.follow(member, "set-aside", self.refusal(member))
+        self.assertEqual(ctl(member.start(), "put k v"), "OK\n")
+
+    def test_a_member_that_is_to_be_emptied_is_told_how_to_join(self) -> None:
+        members = self.several(3)
         members_start(members)
-        first, second = members
-        advice = set(re.findall(r"drax-cli (key on[ a-z-]*)", "\n".join(first.log)))
-        self.assertEqual(advice, {"key on --keep-logins"})
-        command = advice.pop().split()
-
-        first.env["DRAX_KEY"] = self.secrets.key_file
-        code, _, said = cli_run(*command, endpoints=first.restart().home)
-        self.assertEqual((code, "not possible: member" in said), (64, True), said)
-        second.env["DRAX_KEY"] = self.secrets.key_file
-        second.restart()
-
-        def secure() -> None:
-            follower = second if status(first)["role"] == "leader" else first
-            keyed.cli(*command, endpoints=follower.home)
-            wait_until(lambda: all(status(each)["keys"] == "on" for each in members),
-                       60, "the ports are secured")
-
-        clients = [UserClient(self, member) for member in members]
-        watches = [each.first_response("Watch", create_request={"key": b"k"})[0]
-                   for each in clients]
-        lease = clients[0].grant()
-
-        def use() -> None:
-            for client in clients:
-                revision = client.put(b"k", lease=lease)
-                self.assertEqual(len(client.keys(key=b"k", serializable=True)), 1)
-                for watch in watches:
-                    self.assertEqual(watch.events(1)[0].kv.mod_revision, revision)
-
-        with ThreadPoolExecutor(1) as pool:
-            securing = pool.submit(secure)
-            while not securing.done():
-                use()
-        securing.result()
-        use()
-        self.assertEqual(cli_run("get", "k", endpoints=first.peer_url)[0], 77)
-
-    def test_logins_that_are_on_stay_on(self) -> None:
-        member = self.member().start()
-        logins_enable(member)
-        keyed.cli("key", "on", "--keep-logins", endpoints=member.home)
-        self.assertIn("user name is empty", ctl(member, "get k"))
-
-
-class Doctor(MembersTestCase):
-    def test_the_rescue_after_a_loss_of_quorum(self) -> None:
-        left, other = members = self.several(2, env={"DRAX_KEY": self.secrets.key_file})
-        members_start(members)
-        ctl(left, "put k kept")
-        other.stop()
-        wait_until(lambda: not status(left)["leader"], 60, "no leader")
-        said = cli_run("--timeout=1s", "doctor", endpoints=left.home)[1].decode()
-        self.assertIn("the whole --initial-cluster and --initial-cluster-state existing", said)
-        self.assertNotIn("--peer", said)
-        left.stop()
-        commands = "\n".join(line for line in said.splitlines() if line.startswith(" "))
-        subprocess.run(["sh", "-c", f"{commands} && draxd set-aside --home {other.home}"],
-                       env=environment({"PATH": f"{BIN}:{os.environ['PATH']}"}),
-                       stdout=subprocess.DEVNULL, check=True, timeout=120)
-        other.joins = True
-        for member in members:
-            self.assertEqual(ctl(member.start(), "get k"), "k\nkept\n")
+        first, _, last = members
+        number = ctl(last, "endpoint status").split(", ")[1]
+        wait_until(lambda: "removed" in ctl(first, f"member remove {number}"), PATIENCE_S,
+                   "the removal")
+        advice = "all members in --initial-cluster, and --initial-cluster-state existing"
+        last.log_wait("empty data directory", advice)
+        wait_until(lambda: advice in keyed.cli("-o", "json", "status", endpoints=last.home),
+                   PATIENCE_S, "the same advice in its status")

@@ -106,4 +106,4 @@ class ConfigFile(MembersTestCase):
         self.assertIn("No such file", self.refusal(member))
         path.write_text(f"data-dir: {member.base}/other\nlisten-client-urls: {member.url}\n")
         self.assertEqual(ctl(member.start(), "put k v"), "OK\n")
-        self.assertTrue(Path(member.base, "other/identity").exists())
+        self.assertTrue(Path(member.base, "other/member/snap/db/identity").exists())

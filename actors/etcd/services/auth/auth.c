@@ -222,7 +222,7 @@ static void auth_enable(task_t *task) {
     static const failure_t unsecured = {
         GRPC_FAILED_PRECONDITION,
         "drax: logins would protect nothing while Drax's own ports are open; "
-        "start the nodes with --key FILE, and run drax-cli key on"};
+        "start the nodes with DRAX_KEY=FILE, run drax-cli key on --keep-logins, and try again"};
     const admin_task_t *self = (admin_task_t *) task;
     if (self->logged_in) {
         switch_confirm(task);
