@@ -374,6 +374,7 @@ static void number_translate(translation_t *self, const char *flag, setting_t se
 }
 
 static void limits_translate(translation_t *self) {
+    default_store(self, SETTING_ACTORS, "threads"); /* etcd is one process too */
     default_store(self, SETTING_QUOTA, "2GiB");
     default_store(self, SETTING_ETCD_TOKEN_TTL, "5m");
     default_store(self, SETTING_ETCD_PROGRESS_INTERVAL, "10m");

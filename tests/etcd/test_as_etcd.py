@@ -108,6 +108,10 @@ class Flags(EtcdTestCase):
         done = subprocess.run(argv, env=environment(), capture_output=True, check=False)
         self.assertEqual((done.returncode, b"is internal" in done.stderr), (64, True))
 
+    def test_the_actors_are_threads_unless_a_variable_says_otherwise(self) -> None:
+        self.assertIn(f"--actors={os.environ.get('DRAX_TEST_ACTORS', 'threads')}", attempt())
+        self.assertIn("--actors=processes", attempt(DRAX_ACTORS="processes"))
+
     def test_version_and_help(self) -> None:
         for argv in [LINK], [DRAXD, "etcd"], [DRAXD, "/usr/local/bin/etcd"]:
             printed = subprocess.check_output([*argv, "-version"], env=environment(), text=True)
