@@ -373,7 +373,8 @@ const char *etcd_flag(const etcd_flags_t *self, const char *name) {
 void etcd_flags_list(bool refused, char *out, size_t size) {
     out[0] = '\0';
     for (const etcd_row_t *row = table; row < table + ROWS; row++) {
-        const char *name = row->treatment == (refused ? REFUSED : TRANSLATED) ? row->names : "";
+        const char *name =
+            row->treatment == (refused ? IS_REFUSED : IS_TRANSLATED) ? row->names : "";
         for (size_t length; *(name += strspn(name, "? ")); name += length) {
             const size_t used = strlen(out);
             length = strcspn(name, "? ");
