@@ -1,5 +1,8 @@
 # The raft core against a simulated network and disk: scenarios as readable traces, and random runs.
-drax_helpers(raft_sim *.c LIBS drax_raft PkgConfig::CMOCKA)
+drax_helpers(raft_sim *.c EXCEPT failovers.c LIBS drax_raft PkgConfig::CMOCKA)
+
+add_executable(raft_failovers failovers.c) # a measurement, not a test
+target_link_libraries(raft_failovers PRIVATE raft_sim)
 
 add_executable(test_raft_scenarios test_raft_scenarios.c)
 target_link_libraries(test_raft_scenarios PRIVATE raft_sim)

@@ -321,6 +321,32 @@ static void a_granted_pre_vote_replaces_a_refusal(void **state) {
     raft_destroy(&core);
 }
 
+/* Node 3 stands first, and node 2 follows at once. Returns whether node 2 gets the pre-vote. */
+static bool second_candidate_is_granted(bool has_refused) {
+    timed_t *cluster = timed_new(3, 1, 0);
+    sim_t *sim = &cluster->sim;
+    raft_t *core = sim->nodes[3].core;
+    raft_tick(core, raft_deadline_ms(core));
+    message_t request = *core_sent(raft_ready(core), MESSAGE_PRE_VOTE, 2); /* the logs are equal */
+    request.from = 2;
+    request.to = 3;
+    message_t refusal = core_message(MESSAGE_PRE_VOTE_RESULT, 2, raft_term(core));
+    refusal.to = 3;
+    refusal.cluster = SIM_CLUSTER;
+    if (has_refused)
+        core_step(core, refusal);
+    core_step(core, request);
+    bool granted = core_sent(raft_ready(core), MESSAGE_PRE_VOTE_RESULT, 2)->vote_result.granted;
+    timed_destroy(&cluster);
+    return granted;
+}
+
+static void a_node_that_has_refused_is_no_rival(void **state) {
+    (void) state;
+    assert_false(second_candidate_is_granted(false));
+    assert_true(second_candidate_is_granted(true));
+}
+
 /* Node 1 is the only voter, and has lost power. It hears that node `leader` leads in term 2, but
  * gets no entry of that term. Node 2 is its learner. */
 static raft_t *only_voter_that_heard(uint64_t leader) {
@@ -422,6 +448,7 @@ int main(void) {
         cmocka_unit_test(a_node_that_led_without_recovering_lets_others_go_first),
         cmocka_unit_test(an_only_voter_elects_no_leader_that_it_would_refuse),
         cmocka_unit_test(a_granted_pre_vote_replaces_a_refusal),
+        cmocka_unit_test(a_node_that_has_refused_is_no_rival),
         cmocka_unit_test(all_members_elect_a_leader_after_the_short_term_of_a_learner),
         cmocka_unit_test(an_only_voter_gives_up_only_for_a_longer_log),
         cmocka_unit_test(a_node_without_its_membership_waits_before_it_votes),

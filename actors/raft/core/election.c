@@ -305,10 +305,18 @@ bool election_log_fresh(const raft_t *self, const message_vote_t *vote) {
            (vote->last_term == last_term && vote->last_index >= self->log.last);
 }
 
+static bool has_refused(const raft_t *self, uint64_t id) {
+    for (size_t i = 0; i < self->standing.vote_count; i++)
+        if (self->standing.votes[i].id == id)
+            return self->standing.votes[i].vote == VOTE_REFUSED;
+    return false;
+}
+
 /* Two followers that lost their leader at the same moment would split the vote. While this node
- * stands itself, it lets only a longer log or, with equal ones, a greater id go before it. */
+ * stands itself, it lets only a longer log or, with equal ones, a greater id go before it. A node
+ * that has refused is no rival: it is not asked again in this round, so both would lose. */
 static bool pre_vote_rival(const raft_t *self, const message_t *message) {
-    return self->standing.pre_vote &&
+    return self->standing.pre_vote && !has_refused(self, message->from) &&
            self->now_ms - self->standing.since_ms < 2 * self->options.heartbeat_ms &&
            message->from < self->options.id && message->vote.last_index == self->log.last &&
            message->vote.last_term == log_term(&self->log, self->log.last);
