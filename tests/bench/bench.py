@@ -6,6 +6,7 @@ A suite is a selection of the rows in tests/bench/rows.py:
   kubernetes   150,000 Pods (15 GB of disk), kube-apiserver, the etcd API and an idle server
   conditions   slow disks, distance, a sick member, watches and snapshots; needs root,
                /dev/fuse and Linux 5.19
+  written      the bytes that reach the device; nothing else may write to it meanwhile
   storage      deleted keys, long reads and mass expiry; above --scale 1, Drax runs alone
   embedded     the memory and disk space of an embedded node; needs root
   calls        the calls of an embedded node in C, Python and Go, beside SQLite and dqlite
@@ -24,6 +25,7 @@ by more than 3%, and by more than the rounds of the other build differ.
 
 import argparse
 import functools
+import math
 import os
 import shutil
 import signal
@@ -185,7 +187,9 @@ def trial_run(row: Row, store: str, contender: Contender, scale: float) -> tools
             figures = row.function(trial, **plan)
         finally:
             signal.alarm(0)
-    return figures
+    if unknown := [name for name, value in figures.items() if math.isnan(value)]:
+        say(f"{row.name}: for {', '.join(unknown)}, set TMPDIR to a folder on ext4 or XFS")
+    return {name: value for name, value in figures.items() if name not in unknown}
 
 
 def row_run(row: Row, contenders: dict[str, Contender], options: Namespace) -> Record:

@@ -22,6 +22,12 @@ class KvClient:
         deletions = [{"request_delete_range": {"key": key}} for key in old]
         self.kv.Txn(rpc.TxnRequest(success=puts + deletions), TIMEOUT_S)
 
+    def put_in_vain(self, value: bytes) -> None:
+        """The value goes into the log, but the data stays as it is, because a compare fails."""
+        never = {"key": b"absent", "target": "VERSION", "result": "EQUAL", "version": 1}
+        put = {"request_put": {"key": b"absent", "value": value}}
+        assert not self.kv.Txn(rpc.TxnRequest(compare=[never], success=[put]), TIMEOUT_S).succeeded
+
     def compact(self, revision: int, physical: bool) -> None:
         self.kv.Compact(rpc.CompactionRequest(revision=revision, physical=physical), TIMEOUT_S)
 

@@ -8,7 +8,17 @@ from typing import Any
 import guard
 from harness import ACTORS
 from row import Line, Plan, Row
-from workloads import apiserver, calls, conditions, footprint, kubernetes, native, soak, storage
+from workloads import (
+    apiserver,
+    calls,
+    conditions,
+    footprint,
+    kubernetes,
+    native,
+    soak,
+    storage,
+    written,
+)
 
 KEYS = 100_000
 TIMED: Plan = {"seconds": 5}
@@ -74,7 +84,6 @@ KUBERNETES = [
         Line("kube_cpu_us", "550 Kubernetes writes a second: CPU time per write", aim=0.4),
         Line("kube_p50_us", "550 Kubernetes writes a second: p50", aim=0.5),
         Line("put64_rate", "etcd API: put, 64 clients", aim=4),
-        Line("put64_written_kb", "etcd API: put of 256 bytes, 64 clients: written to disk"),
         Line("get64_rate", "etcd API: linearizable get, 64 clients", aim=3),
         Line("put1_p50_us", "etcd API: a single put, p50", aim=0.7),
         Line("get1_p50_us", "etcd API: a single linearizable get, p50", aim=0.7)], threads=True),
@@ -85,16 +94,14 @@ KUBERNETES = [
     Row("one_cpu", kubernetes.one_cpu, {"count": 20_000, "seconds": 2}, [
         Line("put1_p50_us", "etcd API, all on one CPU: a single put, p50", aim=0.7),
         Line("get1_p50_us", "etcd API, all on one CPU: a single linearizable get, p50", aim=0.7)]),
-    Row("idle", footprint.idle, {"phase_s": 10, "lease_s": 36}, [
+    Row("idle", footprint.idle, {"phase_s": 10}, [
         Line("start_s", "first start of a server, until its first write"),
         Line("restart_s", "restart of a server, until its first write"),
         Line("memory_mb", "idle: memory, without the page cache"),
         Line("disk_mb", "idle: disk space"),
         Line("idle_cpu_percent", "idle: share of one CPU"),
         Line("idle_wake_ups", "idle: wake-ups"),
-        Line("lease_mb_per_hour", "idle with a lease of an hour: written to disk"),
-        Line("puts_cpu_percent", "10 puts a second: share of one CPU"),
-        Line("puts_mb_per_hour", "10 puts a second: written to disk")]),
+        Line("puts_cpu_percent", "10 puts a second: share of one CPU")]),
 ]
 
 CONDITIONS = [
@@ -127,13 +134,22 @@ CONDITIONS = [
         Line("create_cpu_us", "create {count:,} watches: CPU time for each", 1.5, 0.7),
         Line("small_cpu_us", "an event of 100 bytes for {count:,} watchers: CPU time", 1, 0.3),
         Line("large_cpu_us", "an event of 8 kB for {count:,} watchers: CPU time", 1, 0.3)]),
-    Row("small_values", conditions.small_values, {"count": 500_000, **FLUSHED}, [
-        Line("written_kb", "{count:,} values of 256 bytes, 100 a txn: written to disk for each")]),
     Row("replay", conditions.replay, {"count": 100_000, **FLUSHED}, [
         Line("replay_cpu_us", "watch {count:,} keys from the first revision: CPU time", 2, 1),
         Line("save_cpu_s", "`etcdctl snapshot save` of {count:,} keys: CPU time", 2.5, 1)]),
     Row("snapshot", conditions.snapshot, {"count": 10_000, **FLUSHED}, [
         Line("save_cpu_s", "`etcdctl snapshot save` of {count:,} Pods: CPU time", 2.5, 1)]),
+]
+
+WRITTEN = [
+    Row("written", written.busy, {"count": 20_000, **FLUSHED}, [
+        Line("put_kb", "a put of 256 bytes, with 64 clients"),
+        Line("pod_kb", "a Kubernetes write of 8 kB, with 32 clients")]),
+    Row("small_values", written.small_values, {"count": 500_000, **FLUSHED}, [
+        Line("written_kb", "each of {count:,} values of 256 bytes, 100 a txn")]),
+    Row("written_idle", written.light, {"puts_s": 10, "lease_s": 36, **FLUSHED}, [
+        Line("puts_mb_per_hour", "one server: 10 puts a second"),
+        Line("lease_mb_per_hour", "one server: idle with a lease of an hour")]),
 ]
 
 NATIVE = [
@@ -273,7 +289,8 @@ SINGLE = [
         etcd=False, rounds=1, limit_s=3600),
 ]
 
-ROWS = {row.name: row for row in KUBERNETES + CONDITIONS + NATIVE + LONG + STORAGE + CALLS + SINGLE}
+ROWS = {row.name: row
+        for row in KUBERNETES + CONDITIONS + WRITTEN + NATIVE + LONG + STORAGE + CALLS + SINGLE}
 ALIASES = {"kubernetes": "apiserver"}
 OWN_BUILD_ONLY = ("embedded", "guard", *(row.name for row in CALLS))
 
@@ -292,6 +309,7 @@ SUITES = {
     "against": NATIVE,
     "kubernetes": KUBERNETES,
     "conditions": CONDITIONS,
+    "written": WRITTEN,
     "storage": STORAGE,
     "calls": CALLS,
     "tenfold": [ROWS[name] for name in TENFOLD],

@@ -42,10 +42,12 @@ SECTIONS = [
         ext4 on a block device that delays every transfer, as in a cloud. A distance is the
         round-trip time between the servers, and clients have no delay. Loads at a fixed rate go to
         all servers, except that only the leader has clients while a follower's disk hangs."""),
-    Section("Watches, snapshots and bulk writes",
-            ["watchers", "replay", "snapshot", "small_values"], """
+    Section("Watches and snapshots", ["watchers", "replay", "snapshot"], """
         Both stores get their requests from etcd's Go client. The watchers all watch one key, and
         share 30 connections to the three servers."""),
+    Section("Bytes written", ["written", "small_values", "written_idle"], """
+        Both stores get the same requests through the etcd API. The figures include the background
+        work that follows."""),
     Section("The native protocol",
             ["put1", "put64", "put256", "get1", "get64", "get256", "failover", "freeze"], """
         **These rows compare different clients:** Drax's native client in C, and etcd's Go client,

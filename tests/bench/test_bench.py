@@ -2,6 +2,8 @@
 
 import contextlib
 import io
+import math
+import os
 import shutil
 import tempfile
 import unittest
@@ -17,6 +19,7 @@ from harness import BIN
 from row import Line
 from rows import ROWS, TENFOLD
 from sections import PUBLISHED
+from usage import Usage
 from workloads import soak
 
 
@@ -48,6 +51,18 @@ class Verdicts(unittest.TestCase):
         works: Any = {"bad": Mock(side_effect=OSError), "good": lambda _: {"p50_us": 7}}
         self.assertEqual(soak.window_run(works, 1), {"failed": 1, "good_p50_us": 7})
 
+    def test_bytes_are_counted_at_the_device_or_left_out(self) -> None:
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.enterContext(patch("usage.BLOCK_DEVICES", folder))
+        self.enterContext(patch("os.sync"))
+        usage, device = Usage([Mock(home=folder)]), folder.stat().st_dev
+        row = ROWS["written"]._replace(function=lambda _: {"bytes": usage.written_bytes()})
+        self.assertEqual(bench.trial_run(row, "drax", bench.Contender({}), 1), {})
+        counters = folder / f"{os.major(device)}:{os.minor(device)}/stat"
+        counters.parent.mkdir()
+        counters.write_text("   1 2 3 4 5 6 7 8 9 10 11\n", encoding="ascii")
+        self.assertEqual(bench.trial_run(row, "drax", bench.Contender({}), 1), {"bytes": 7 * 512})
+
     def test_the_manual_shows_the_recorded_figures(self) -> None:
         recorded = results.read(results.RECORDED)
         self.assertEqual(report.PAGE.read_text(encoding="utf-8"), report.page(recorded))
@@ -77,11 +92,13 @@ class Copy(unittest.TestCase):
     def rows_try(self, words: str) -> None:
         with patch("usage.QUIET_TIMEOUT_S", 0), patch("workloads.native.FAILURES", 1):
             self.assertEqual(self.main(f"--rounds 1 --scale 0.005 --seconds 40 {words}"), 0)
+        counts_writes = not math.isnan(Usage([Mock(home=self.saved)]).written_bytes())
         for key, record in results.read(self.saved).items():
             for line in ROWS[key.split()[0]].lines:
+                if line.unit in ("kB", "GB", "MB/h") and not counts_writes:
+                    continue
                 least = min(figures[line.figure][0] for figures in record["figures"].values())
-                # An idle server may do nothing, and some file systems do not count bytes written.
-                if (line.must or line.aim) and line.unit != "GB":
+                if line.must or line.aim or line.unit == "kB":  # an idle server may do nothing
                     self.assertGreater(least, 0, line.title)
 
 
@@ -194,6 +211,7 @@ class Rows(Copy):
         if SANITIZED:  # the sanitizer's own memory would exceed the limit
             self.enterContext(patch("workloads.footprint.memory_limited", return_value=[]))
         self.rows_try("conditions")
+        self.rows_try("written")
         self.rows_try("calls")
         self.rows_try("--steady 100 --rows pods,requests,one_node,one_cpu,idle,embedded,get1m,api,"
                       "secure,watch,failover,freeze,watches,five,tree,steady,line10,catch_up,"

@@ -1,6 +1,7 @@
 """What the servers of a store use. Sizes are means of the servers, and other figures are totals."""
 
 import contextlib
+import math
 import os
 import subprocess
 import time
@@ -11,6 +12,9 @@ from typing import Any
 QUIET_WINDOW_S = 0.2
 QUIET_SHARE = 0.1  # of one CPU, for all servers together
 QUIET_TIMEOUT_S = 60
+BLOCK_DEVICES = Path("/sys/dev/block")
+WRITTEN_SECTORS = 6  # the column in a device's file `stat`
+SECTOR_BYTES = 512
 
 
 def proc_read(pid: int, pattern: str) -> Iterator[str]:
@@ -42,8 +46,17 @@ class Usage:
         # The clock of clock_getcpuclockid(3). The ticks in /proc are too coarse for an idle server.
         return sum(time.clock_gettime(~pid << 3 | 2) for pid in self.pids())
 
-    def written_bytes(self) -> int:
-        return self.counted("io", "write_bytes:")
+    def written_bytes(self) -> float:
+        """What all programs have written to the device of the data directories. The result is NaN
+        if the file system names no device, for example btrfs, tmpfs or overlayfs.
+
+        /proc/PID/io counts pages when they become dirty, which can be several times as much."""
+        device = os.stat(self.nodes[0].home).st_dev
+        counters = BLOCK_DEVICES / f"{os.major(device)}:{os.minor(device)}/stat"
+        if not counters.exists():
+            return math.nan
+        os.sync()
+        return SECTOR_BYTES * int(counters.read_text(encoding="ascii").split()[WRITTEN_SECTORS])
 
     def memory_mb(self, file: str = "smaps_rollup", label: str = "Pss:") -> float:
         """By default the proportional set size, in which shared pages count once."""

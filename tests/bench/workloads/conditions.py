@@ -106,17 +106,6 @@ def watchers(trial: Trial, count: int) -> Figures:
                           connections=30)
 
 
-def small_values(trial: Trial, count: int, rest_s: float) -> Figures:
-    """With many puts in one sync, the bytes are mostly those of the storage engine."""
-    store = trial.start()
-    store.usage.quiet_wait()
-    written = store.usage.written_bytes()
-    store.fill(count, batch=100)
-    time.sleep(rest_s)
-    store.usage.quiet_wait()
-    return {"written_kb": (store.usage.written_bytes() - written) / 1e3 / count}
-
-
 def replay(trial: Trial, count: int, rest_s: float) -> Figures:
     store = trial.start()
     store.fill(count, batch=125)

@@ -24,7 +24,6 @@ def costs(usage: Usage, found: Figures, prefix: str) -> Iterator[None]:
         return {
             "cpu_percent": usage.cpu_s() * 100,
             "wake_ups": usage.counted("task/*/status", "voluntary_ctxt_switches:"),
-            "mb_per_hour": usage.written_bytes() * 3600 / 1e6,
         }
 
     begin, before = time.monotonic(), totals()
@@ -33,8 +32,7 @@ def costs(usage: Usage, found: Figures, prefix: str) -> Iterator[None]:
     merge(found, {name: (now - before[name]) / took_s for name, now in totals().items()}, prefix)
 
 
-def idle(trial: Trial, phase_s: float, lease_s: float) -> Figures:
-    """For a lease of an hour, Drax records the time every 36 s. `lease_s` should be a multiple."""
+def idle(trial: Trial, phase_s: float) -> Figures:
     store = trial.start(1)
     node, usage = store.nodes[0], store.usage
     found = {"start_s": time.monotonic() - node.process.started, "restart_s": store.restart_s(node)}
@@ -45,10 +43,6 @@ def idle(trial: Trial, phase_s: float, lease_s: float) -> Figures:
     with costs(usage, found, "puts_"):
         flags = f"-w put -c 4 -r 10 -s 256 -k 100 -n {math.ceil(10 * phase_s)}"
         merge(found, kubeload([node.etcd], flags))
-    store.post(node, "lease/grant", TTL=3600)
-    time.sleep(phase_s / 2)
-    with costs(usage, found, "lease_"):
-        time.sleep(lease_s)
     return found
 
 

@@ -63,7 +63,7 @@ def pods(trial: Trial, count: int, churn_s: float) -> Figures:
     usage.quiet_wait()
     found: Figures = {}
     with memory_sampled(store, found):
-        begin, cpu_s, written = time.monotonic(), usage.cpu_s(), usage.written_bytes()
+        written, begin, cpu_s = usage.written_bytes(), time.monotonic(), usage.cpu_s()
         flags = f"-c 32 -s 8000 -k {count} -n {2 * count} -p /registry/pods/"
         merge(found, kubeload(store.endpoints(), flags))
         found["load_s"] = time.monotonic() - begin
@@ -76,14 +76,13 @@ def pods(trial: Trial, count: int, churn_s: float) -> Figures:
 
 
 def costed(store: Store, endpoints: list[str], flags: str) -> Figures:
-    """A load with the costs of one request, which include the background work that follows."""
+    """A load with the CPU time of one request, which includes the background work that follows."""
     usage = store.usage
     usage.quiet_wait()
-    cpu_s, written = usage.cpu_s(), usage.written_bytes()
+    cpu_s = usage.cpu_s()
     found = kubeload(endpoints, flags)
     usage.quiet_wait()
     found["cpu_us"] = (usage.cpu_s() - cpu_s) * 1e6 / found["count"]
-    found["written_kb"] = (usage.written_bytes() - written) / 1e3 / found["count"]
     return found
 
 
