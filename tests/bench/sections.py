@@ -22,7 +22,7 @@ SECTIONS = [
         up with that rate while it compacts."""),
     Section("Under kube-apiserver", ["apiserver"], """
         32 clients of kube-apiserver 1.34 create ConfigMaps of 4 kB, and then replace each one."""),
-    Section("Requests through the etcd API", ["requests", "one_node"], """
+    Section("Requests through the etcd API", ["requests", "one_node", "as_etcd"], """
         Both stores get their requests from a load generator in C, which needs less CPU time than
         etcd's Go client. The Kubernetes writes are transactions with values of 4 kB that go to all
         three servers and have a watcher. The rows do not show that

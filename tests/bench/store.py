@@ -9,6 +9,7 @@ import json
 import os
 import ssl
 import subprocess
+import tempfile
 import time
 import unittest.mock
 import urllib.request
@@ -41,9 +42,11 @@ class Trial(contextlib.ExitStack):
         return thing
 
     def start(self, places: int | list[Place] = 3, native: bool = False,
-              secure: bool = False) -> "Store":
-        """With `native`, Drax has no etcd API, and gets its load from drax-cli."""
-        kind = Etcd if self.is_etcd else NativeDrax if native else Drax
+              secure: bool = False, as_etcd: bool = False) -> "Store":
+        """With `native`, Drax has no etcd API, and gets its load from drax-cli. With `as_etcd`,
+        it is started under etcd's name and with etcd's flags."""
+        drax = DraxAsEtcd if as_etcd else NativeDrax if native else Drax
+        kind = Etcd if self.is_etcd else drax
         store = kind(self, self.own(Secrets()) if secure else None)
         for place in [{}] * places if isinstance(places, int) else places:
             store.nodes.append(self.own(store.node_make(place)))
@@ -193,6 +196,22 @@ class Etcd(Store):
         for node in reversed(self.ranked()):
             node.crash()
         self.start()
+
+
+class DraxAsEtcd(Etcd):
+    """What a user gets who changes only the program's path."""
+
+    def node_make(self, place: Place) -> Any:
+        node = super().node_make(place)
+        folder = self.trial.enter_context(tempfile.TemporaryDirectory(prefix="drax-bench-"))
+        node.program = f"{folder}/etcd"
+        os.symlink(f"{self.trial.program}/draxd", node.program)
+        node.flags = [flag for flag in node.flags if flag not in self.trial.flags]  # draxd's own
+        node.peer_url = f"http://127.0.0.1:{ports_find(1, adjacent=2)[0]}"
+        return node
+
+    def reads_prepare(self) -> None:
+        """Drax needs no restart."""
 
 
 class Drax(Store):

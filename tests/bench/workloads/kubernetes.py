@@ -114,6 +114,12 @@ def one_node(trial: Trial, count: int, seconds: float) -> Figures:
     return small_requests(trial.start(1), [1], count, seconds)
 
 
+def as_etcd(trial: Trial, count: int, seconds: float) -> Figures:
+    store = trial.start(as_etcd=True)
+    store.usage.quiet_wait()
+    return small_requests(store, [1], count, seconds)
+
+
 def one_cpu(trial: Trial, count: int, seconds: float) -> Figures:
     """The servers and the client share one CPU, so no request has to wake an idle CPU."""
     cpus = os.sched_getaffinity(0)
