@@ -3,11 +3,10 @@
 A figure that was not measured is left out, and so is a section without figures.
 """
 
-import math
 import re
 import textwrap
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 from results import TOP, Results
@@ -47,9 +46,10 @@ class Entry(NamedTuple):
         least, median, most = self.stores["base"]
         return self.loss() > 1 and abs(self.own - median) > max(TOLERATED * median, most - least)
 
-    def without_threads(self) -> "Entry":
-        stores = {store: values for store, values in self.stores.items() if store != "threads"}
-        return self._replace(stores=stores)
+    def headline(self) -> "Entry":
+        """Only the medians, and only for default settings."""
+        medians = {store: [self.stores[store][1]] * 3 for store in ("drax", "etcd")}
+        return self._replace(stores=medians)
 
     def cell(self, store: str) -> str:
         if store not in self.stores:
@@ -62,10 +62,15 @@ class Entry(NamedTuple):
         return text if least == most else f"{text} ({least} to {most})"
 
     def ratio_text(self, store: str = "drax") -> str:
-        if not self.other or store not in self.stores:
+        """In bold if the other store does better."""
+        if self.other is None or store not in self.stores:
             return "-"
-        ratio = self.stores[store][1] / self.other
-        return "<0.01x" if 0 < ratio < 0.005 else f"{ratio:.2f}x"
+        own = self.stores[store][1]
+        if self.other:
+            text = "<0.01x" if 0 < own / self.other < 0.005 else f"{own / self.other:.2f}x"
+        else:
+            text = "more" if own else "-"
+        return f"**{text}**" if self.line.loss(own, self.other) > 1 else text
 
     def goal(self, value: float) -> str:
         unit = f" {self.line.unit}" if self.line.absolute else "x"
@@ -89,10 +94,11 @@ def digits(value: float) -> str:
     return f"{value:.{0 if value >= 100 else 1 if value >= 10 else 2}f}"
 
 
-def paragraph(text: str) -> str:
+def paragraph(text: str, indent: str = "") -> str:
     """Never breaks a line inside a link."""
     text = re.sub(r"\[.*?\]", lambda link: link[0].replace(" ", "\0"), " ".join(text.split()))
-    text = textwrap.fill(text, 100, break_long_words=False, break_on_hyphens=False)
+    text = textwrap.fill(text, 100, subsequent_indent=indent, break_long_words=False,
+                         break_on_hyphens=False)
     return text.replace("\0", " ")
 
 
@@ -111,15 +117,43 @@ def entries(results: Results) -> list[Entry]:
     return found
 
 
-def table(shown: list[Entry], columns: Columns) -> str:
+def markdown(rows: list[list[str]]) -> str:
+    head, *body = (f"| {' | '.join(cells)} |" for cells in rows)
+    return "\n".join([head, "|---" * len(rows[0]) + "|", *body])
+
+
+def table(shown: list[Entry], columns: Columns, corner: str = "work") -> str:
     """`columns` follow those of the stores. An empty one is left out."""
     stores = list(dict.fromkeys(store for entry in shown for store in entry.stores))
     columns = {head: cell for head, cell in columns.items() if set(map(cell, shown)) != {"-"}}
-    rows = [["work", *stores, *columns]]
+    rows = [[corner, *stores, *columns]]
     rows += [[entry.title, *map(entry.cell, stores), *(cell(entry) for cell in columns.values())]
              for entry in shown]
-    head, *body = (f"| {' | '.join(cells)} |" for cells in rows)
-    return "\n".join([head, "|---" * len(rows[0]) + "|", *body])
+    return markdown(rows)
+
+
+def grid(shown: list[Entry], corner: str) -> str:
+    """A table of Drax's figures, whose titles have the form "ROW with COLUMN"."""
+    cells: dict[str, dict[str, str]] = defaultdict(dict)
+    for entry in shown:
+        row, _, column = entry.title.partition(" with ")
+        cells[row][column] = entry.cell("drax")
+    columns = list(dict.fromkeys(column for own in cells.values() for column in own))
+    body = [[row, *(own.get(column, "-") for column in columns)] for row, own in cells.items()]
+    return markdown([[corner, *columns], *body])
+
+
+def abridged(shown: list[Entry]) -> Iterator[Entry]:
+    """Of adjacent titles "WORKLOAD: FIGURE", only the first names the workload."""
+    previous = ""
+    for entry in shown:
+        workload, _, figure = entry.title.partition(": ")
+        yield entry._replace(title=f"... {figure}") if figure and workload == previous else entry
+        previous = workload
+
+
+def listed(names: list[str]) -> str:
+    return ", ".join(f"`{name}`" for name in names)
 
 
 def caption(results: Results) -> str:
@@ -134,17 +168,12 @@ def caption(results: Results) -> str:
         remarks.append(record.get("note", ""))
         remarks += [f"In `{name}`, {count} requests to {store} failed."
                     for store, count in record["failed"].items() if count]
-    sentences = [f"Measured (`{','.join(names)}`) {origin}" for origin, names in origins.items()]
-    return paragraph(" ".join(sentences + remarks))
-
-
-def defaults(results: Results) -> list[Entry]:
-    """The published figures for default settings."""
-    return [entry.without_threads() for entry in entries(chosen(results, PUBLISHED))]
-
-
-def losses(results: Results) -> list[Entry]:
-    return [entry for entry in defaults(results) if "etcd" in entry.stores and entry.loss() > 1]
+    usual, *others = sorted(origins, key=lambda origin: -len(origins[origin]))
+    parts = [paragraph(" ".join([f"Measured {usual}", *remarks]))]
+    if others:
+        items = (paragraph(f"- {listed(origins[origin])}: {origin}", "  ") for origin in others)
+        parts += ["The exceptions are:", "\n".join(items)]
+    return "\n\n".join(parts)
 
 
 def replaced(text: str, pattern: str, parts: list[str]) -> str:
@@ -160,18 +189,19 @@ def page(results: Results) -> str:
         if own := chosen(results, section.rows):
             text = paragraph(section.text.format(**next(iter(own.values()))["plan"]))
             heading = f"{'#' * section.level} {section.heading}"
-            parts += [heading, text, table(entries(own), RATIO), caption(own)]
-    if slower := losses(results):
-        text = "These are all the rows above in which etcd does better than Drax's defaults."
-        parts += ["## Where Drax is slower", text, table(slower, RATIO)]
+            shown, corner = entries(own), f"work ({listed(list(own))})"
+            figures = (grid(shown, corner) if section.grid
+                       else table(list(abridged(shown)), RATIO, corner))
+            parts += [heading, text, figures]
+    if published := chosen(results, PUBLISHED):
+        parts += ["## Versions and machines", caption(published)]
     return replaced(PAGE.read_text(encoding="utf-8"), r"^##+ .*?(?=^## Method)", parts)
 
 
 def readme(results: Results) -> str:
     """README.md, with a new table and a new paragraph under it."""
-    shown = [entry for entry in defaults(results) if (entry.row, entry.line.figure) in HEADLINES]
-    behind = [entry for entry in losses(results) if entry.loss() < math.inf and entry not in shown]
-    shown += sorted(behind, key=Entry.loss)[-1:]
+    shown = [entry.headline() for entry in entries(chosen(results, PUBLISHED))
+             if (entry.row, entry.line.figure) in HEADLINES]
     versions = " or ".join(sorted({results[entry.row]["etcd"] for entry in shown}))
     parts = [table(shown, {}), f"etcd's version was {versions}. Newer releases were not measured."]
     return replaced(README.read_text(encoding="utf-8"), r"^\| work \|.*?\n\n.*?\n\n", parts)

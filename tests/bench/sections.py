@@ -11,6 +11,7 @@ class Section(NamedTuple):
     rows: list[str]
     text: str  # may name parts of the plan of the first row
     level: int = 2  # of the heading
+    grid: bool = False  # whether its table is a report.grid
 
 
 SECTIONS = [
@@ -53,7 +54,11 @@ SECTIONS = [
         **These rows compare different clients:** Drax's native client in C, and etcd's Go client,
         which needs several times as much CPU time. A program that uses the etcd API does not get
         these figures. The store has {keys:,} keys. The time to the next write includes the start of
-        a command-line client, and up to 100 ms between the attempts of etcd's client."""),
+        a command-line client, and up to 100 ms between the attempts of etcd's client. Failover is
+        fastest when the leader's process dies, because the other nodes then see its connections
+        close. If its machine goes silent, as after a power failure or in a network partition,
+        failover takes 0.8 to 1.2 s with the default election timeout, and about twice as long if
+        the first round of voting fails."""),
     Section("An idle server", ["idle"], """
         Each store runs as a single server that offers the etcd API."""),
     Section("An embedded node", ["embedded"], """
@@ -62,7 +67,7 @@ SECTIONS = [
         process, including its libraries, and the other figures are read after the last flush.
         The limit is that of a control group. The node's disk space is the sum of three parts: its
         data, its Raft log with the history for watches and the prepared segments, and the reserve,
-        a file without data that it releases when the disk is full."""),
+        a file without data that it releases when the disk is full.""", grid=True),
     Section("Calls in C and Python, beside SQLite",
             ["calls_c", "calls_cluster", "calls_readers", "calls_million", "calls_python"], """
         Unless a row says otherwise, a program embeds one node with {count:,} values of 256 random
@@ -80,13 +85,10 @@ SECTIONS = [
 ]
 PUBLISHED = [name for section in SECTIONS for name in section.rows]
 
-# The README has these figures, and the one in which Drax is furthest behind.
+# The README has these figures. The last is the one in which Drax is furthest behind etcd.
 HEADLINES = [
     ("pods", "load_s"),
     ("pods", "with_cache_mb"),
-    ("requests", "put1_p50_us"),
     ("requests", "put64_rate"),
-    ("sync10", "write_p50_us"),
-    ("put256", "rate"),
-    ("failover", "took_s"),
+    ("sync10", "renewal_p50_us"),
 ]

@@ -18,7 +18,7 @@ from embedded_host import SANITIZED
 from harness import BIN
 from row import Line
 from rows import ROWS, TENFOLD
-from sections import PUBLISHED
+from sections import HEADLINES, PUBLISHED
 from usage import Usage
 from workloads import soak
 
@@ -62,6 +62,12 @@ class Verdicts(unittest.TestCase):
         counters.parent.mkdir()
         counters.write_text("   1 2 3 4 5 6 7 8 9 10 11\n", encoding="ascii")
         self.assertEqual(bench.trial_run(row, "drax", bench.Contender({}), 1), {"bytes": 7 * 512})
+
+    def test_the_readme_shows_the_worst_loss(self) -> None:
+        shown = report.entries(report.chosen(results.read(results.RECORDED), PUBLISHED))
+        compared = [entry for entry in shown if "etcd" in entry.stores and entry.other]
+        worst = max(compared, key=report.Entry.loss)
+        self.assertEqual((worst.row, worst.line.figure), HEADLINES[-1])
 
     def test_the_manual_shows_the_recorded_figures(self) -> None:
         recorded = results.read(results.RECORDED)
@@ -153,33 +159,33 @@ class Publishing(Copy):
     def test_failures_and_losses_are_shown_and_goals_are_not(self) -> None:
         self.assertEqual(self.measure("--rows pods --rounds 1 --write", 1, 0, failed=7), 1)
         self.assertIn("In `pods`, 7 requests to drax failed.", self.page())
-        self.assertRegex(self.page(), r"is slower .* to disk \| 1.00 GB \| 0.00 GB \|")
+        self.assertIn("| ... written to disk | 1.00 GB | 0.00 GB | **more** |", self.page())
         self.assertNotIn("| must |", self.page())
 
     def test_threads_have_their_own_columns_and_hide_no_loss(self) -> None:
         self.measure("--rows one_node --rounds 1 --write", 8, 4, 1)
-        figures, losses = self.page().split("## Where Drax is slower")
-        self.assertIn("| drax | etcd | threads | ratio | ratio with threads |", figures)
-        self.assertIn("p50 | 8.00 us | 4.00 us | 1.00 us | 2.00x | 0.25x |", figures)
-        self.assertIn("p50 | 8.00 us | 4.00 us | 2.00x |", losses)
+        self.assertIn("| drax | etcd | threads | ratio | ratio with threads |", self.page())
+        self.assertIn("p50 | 8.00 us | 4.00 us | 1.00 us | **2.00x** | 0.25x |", self.page())
 
     def test_calls_are_published_beside_the_figures_of_another_machine(self) -> None:
         with patch("results.machine", return_value="another machine"):
             self.measure("--rows pods,embedded --rounds 1 --write", 1, 4, 1)
-        before, readme = self.page().split("## Method")[0], report.README.read_bytes()
+        before, readme = self.page().split("## Versions")[0], report.README.read_bytes()
         self.assertEqual(self.measure("calls --rounds 1 --write", *[8, 4] * 6), 0)
         self.assertIn(before + "### Calls in C", self.page())
         self.assertEqual(report.README.read_bytes(), readme)
+        self.assertRegex(self.page(), r"- `pods`: [^`]* on another machine\.")
         for language, rival in (("C", "SQLite"), ("Go", "dqlite")):
-            self.assertIn(f"{language}: put, p50 | 8.00 us | 4.00 us | 2.00x |", self.page())
+            section = self.page().split(f"### Calls in {language}")[1].split("##")[0]
+            self.assertIn("| ... put, p50 | 8.00 us | 4.00 us | **2.00x** |", section)
             self.assertIn(f"commit abc against {rival} 1.2 on", self.page())
 
-    def test_the_readme_has_eight_rows_with_the_worst_loss(self) -> None:
+    def test_the_readme_has_four_rows_of_medians(self) -> None:
         self.measure("published --rounds 1 --write", *[1] * 3 * len(PUBLISHED))
-        self.measure("--rows volume,stall --rounds 1 --write", 3, 1, 2, 1)
+        self.measure("--rows sync10 --write", 2, 1, 3, 1, 9, 1)
         table = report.README.read_text(encoding="utf-8").split("| work |")[1].split("\n\n")[0]
-        self.assertEqual(len(table.splitlines()[2:]), 8)
-        self.assertIn("500 IOPS", table.splitlines()[-1])
+        self.assertEqual(len(table.splitlines()[2:]), 4)
+        self.assertIn("lease renewal, p50 | 3.00 us | 1.00 us |", table.splitlines()[-1])
 
     def test_the_released_commands_work(self) -> None:
         for words in ("--install --peers x --beside threads,zookeeper --rows all --million 9",
