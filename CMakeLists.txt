@@ -32,12 +32,18 @@ option(DRAX_INSTALL_RULES "Let cmake --install install Drax" ${PROJECT_IS_TOP_LE
 set(DRAX_SANITIZE OFF CACHE STRING "ON: build with the address and undefined-behaviour sanitizers; thread: with the thread sanitizer")
 option(DRAX_COVERAGE "Build for the measurement of branch coverage (gcc)" OFF)
 option(DRAX_TESTS "Build the tests" OFF)
+option(DRAX_QUICK "Build sooner: no link-time optimization, and less debug information" OFF)
 option(DRAX_FUZZ "Build the fuzzing programs (clang only)" OFF)
 if(DRAX_TESTS AND (DRAX_LIBRARIES_ONLY OR DRAX_IS_SUBPROJECT))
   message(FATAL_ERROR "DRAX_TESTS needs a top-level build without DRAX_LIBRARIES_ONLY")
 endif()
 if(DRAX_IS_SUBPROJECT AND DRAX_LIBRARIES_ONLY AND NOT DRAX_INSTALL_RULES)
   set_property(DIRECTORY PROPERTY EXCLUDE_FROM_ALL ON) # build only what the host links
+endif()
+
+if(DRAX_QUICK)
+  set(CMAKE_INTERPROCEDURAL_OPTIMIZATION OFF)
+  add_compile_options(-g1)
 endif()
 
 # Small functions of other files are inlined too. Not with the tests, which link a hundred programs.

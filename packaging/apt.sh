@@ -7,7 +7,7 @@ set -euo pipefail
 exec >&2 </dev/null
 export DEBIAN_FRONTEND=noninteractive
 
-echo "installing: $*"
+echo "run: installing these packages, for which apt may upgrade others: $*"
 apt-get update -q
 offered=$(apt-cache madison "$@" | awk '/Packages$/ {print $1}')
 packages=()

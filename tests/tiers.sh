@@ -37,9 +37,9 @@ usage() {
 # Most tests wait most of the time, so more of them run than there are processors. Sanitizers
 # double the processor time of a test.
 tests_run() { # BUILD REPORT CTEST-OPTION...
-    local jobs=$((5 * $(nproc)))
-    [ "$1" = build-test ] || jobs=$((jobs / 2))
-    ctest --test-dir "$1" --output-on-failure --no-tests=error --output-junit "$2" \
+    local jobs=$((5 * $(nproc))) ctest=(packaging/progress.sh testing ctest)
+    [ "$1" = build-test ] || jobs=$((jobs / 2)) ctest=(ctest)
+    "${ctest[@]}" --test-dir "$1" --output-on-failure --no-tests=error --output-junit "$2" \
         -j "$jobs" "${@:3}" || true
 }
 

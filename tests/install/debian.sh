@@ -48,7 +48,7 @@ root_enter() { # COMMAND...
         PATH=/usr/local/bin:/usr/sbin:/usr/bin "$@"
 }
 
-# The README's first command, with a write and a read while it runs.
+# The README's first command, with the commands and the address that it prints.
 cluster_check() {
     local log=/tmp/run.log pid
     ./run >$log &
@@ -58,8 +58,9 @@ cluster_check() {
         sleep 1
     done
     cat $log
-    build/bin/drax-cli --endpoints 127.0.0.1:2380 put config/color blue
-    [ "$(etcdctl --endpoints 127.0.0.1:2399 get config/color --print-value-only)" = blue ]
+    [ "$(bash -ec "$(grep '^    ' $log)" | tail -n 1)" = green ]
+    [ "$(etcdctl --endpoints 127.0.0.1:2399 get config/color --print-value-only)" = green ]
+    curl -fsS -o /dev/null "$(grep -o 'http://.*' $log)"
     kill $pid
     wait $pid
 }

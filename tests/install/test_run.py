@@ -102,6 +102,16 @@ class Run(unittest.TestCase):
             (self.tools / name).unlink()
         self.assertIn("  cmake\n  c++\n", self.build("ID=fedora\n", code=1)[0])
 
+    def test_a_build_shows_its_progress_and_only_a_failure_shows_details(self) -> None:
+        steps = '[ "$1" = --build ] || exit 0; printf "[%d/500] Building\\n" {1..500}; echo detail'
+        self.tool("cmake", steps)
+        messages, _ = self.build(DEBIAN_13)
+        self.assertIn("building: 50%", messages)
+        self.assertNotRegex(messages, "Building|detail")
+        self.assertLess(len(messages.splitlines()), 20)
+        self.tool("cmake", f"{steps}; exit 3")
+        self.assertIn("detail\nbuilding has failed", self.build(DEBIAN_13, code=3)[0])
+
     def test_warnings_do_not_stop_a_users_build(self) -> None:
         presets = json.loads((TOP / "CMakePresets.json").read_text())["configurePresets"]
         (release,) = (preset["cacheVariables"] for preset in presets if preset["name"] == "release")

@@ -1,6 +1,7 @@
 """reconfigure.py SOURCE: checks that configuring a build tree again changes no compiler command.
 
-./run configures before every build, and a changed command would rebuild the whole tree."""
+./run configures before every build, and a changed command would rebuild the whole tree. Only
+./run build after a plain ./run must change them, to add link-time optimization."""
 
 import subprocess
 import sys
@@ -8,18 +9,20 @@ import tempfile
 from pathlib import Path
 
 
-def commands(source: str, build: str) -> str:
+def commands(source: str, build: str, preset: str) -> str:
     """Configures the tree and returns its compiler commands."""
-    quick = "-DCMAKE_INTERPROCEDURAL_OPTIMIZATION=OFF"
-    subprocess.run(["cmake", "-G", "Ninja", "-S", source, "-B", build, quick], check=True)
+    subprocess.run(["cmake", "-G", "Ninja", "-S", source, "-B", build, "--preset", preset],
+                   check=True)
     return Path(build, "compile_commands.json").read_text(encoding="utf-8")
 
 
 def main(source: str) -> None:
     with tempfile.TemporaryDirectory(prefix="drax-test-") as build:
-        first = commands(source, build)
-        if commands(source, build) != first:
+        first = commands(source, build, "try")
+        if commands(source, build, "try") != first:
             sys.exit("the second configuration changed the compiler commands")
+        if "-flto" in first or "-flto" not in commands(source, build, "release"):
+            sys.exit("only the preset release must have link-time optimization")
 
 
 if __name__ == "__main__":
