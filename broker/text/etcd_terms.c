@@ -22,6 +22,10 @@ static const term_t terms[] = {
     {"--etcd-cert", "--cert-file"},
     {"--etcd-client-cert-auth", "--client-cert-auth"},
     {"--etcd-key", "--key-file"},
+    {"--etcd-progress-interval", "--watch-progress-notify-interval"},
+    {"--etcd-token-ttl", "--auth-token-ttl"},
+    {"--etcd-version", "DRAX_ETCD_VERSION"},
+    {"--group-commit", "DRAX_GROUP_COMMIT"},
     {"--history-age", "--auto-compaction-retention"},
     {"--history-previous", "DRAX_HISTORY_PREVIOUS"},
     {"--history-size", "DRAX_HISTORY_SIZE"},
@@ -31,6 +35,7 @@ static const term_t terms[] = {
     {"--max-request", "--max-request-bytes"},
     {"--peer list", "--initial-cluster"},
     {"--peer", "the --initial-cluster entry"},
+    {"--power-loss-wait", "DRAX_POWER_LOSS_WAIT"},
     {"--quota", "--quota-backend-bytes"},
     {"--raft-addr", "DRAX_RAFT_ADDR"},
     {"--raft-advertise", "DRAX_RAFT_ADVERTISE"},
@@ -44,13 +49,14 @@ static const term_t terms[] = {
 
 /* A message with one of the `causes` gets the sentence, unless it has `given` already. */
 static const struct remark {
-    const char *causes[4], *given, *sentence;
+    const char *causes[7], *given, *sentence;
 } remarks[] = {
     {{"empty data director", "draxd set-aside"},
      "--initial-cluster-state",
      "To join others, an emptied member needs all members in --initial-cluster, and "
      "--initial-cluster-state existing"},
-    {{"drax-cli key on", "drax-cli user", "drax-cli upgrade", "drax-cli doctor"},
+    {{"drax-cli key on", "drax-cli user", "drax-cli upgrade", "drax-cli doctor", "drax-cli member",
+      "drax-cli leader", "drax-cli backup"},
      "--endpoints",
      "drax-cli reaches the member with --endpoints DATA_DIR"},
 };

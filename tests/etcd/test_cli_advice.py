@@ -67,10 +67,20 @@ class KeepLogins(MembersTestCase):
 
 
 class Doctor(MembersTestCase):
-    def test_the_rescue_after_a_loss_of_quorum(self) -> None:
+    def test_its_flags_and_its_rescue_after_a_loss_of_quorum(self) -> None:
         left, other = members = self.several(2, env={"DRAX_KEY": self.secrets.key_file})
+        other.flags = ["--quota-backend-bytes=100000000", "--auth-token-ttl=77",
+                       "--watch-progress-notify-interval=7s"]
+        variables = {"DRAX_ETCD_VERSION": "3.5.7", "DRAX_GROUP_COMMIT": "0",
+                     "DRAX_POWER_LOSS_WAIT": "7s"}
+        other.env = other.env | variables
         members_start(members)
         ctl(left, "put k kept")
+        said = cli_run("doctor", endpoints=left.home)[1].decode()
+        for setting in *other.flags, *variables:
+            self.assertIn(f"its {setting.split('=')[0]} is", said)
+        self.assertRegex(said, "drax-cli member remove.*--endpoints DATA_DIR")
+
         other.stop()
         wait_until(lambda: not status(left)["leader"], 60, "no leader")
         said = cli_run("--timeout=1s", "doctor", endpoints=left.home)[1].decode()

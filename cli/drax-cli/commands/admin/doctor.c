@@ -5,6 +5,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "broker/text/etcd_terms.h"
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/default_node.h"
 #include "cli/drax-cli/doctor/doctor.h"
@@ -12,6 +13,7 @@
 #include "cli/drax-cli/text/json.h"
 
 #define MEMBER_TIMEOUT_MS 2000u
+#define FINDING_BYTES 8192u
 
 static int doctor_run(cli_t *cli);
 
@@ -84,9 +86,9 @@ static int joining_node_examine(const cli_t *cli, const json_t *status, doctor_t
     char *peers = strdup(json_text_at(status, "peers"));
     drax_t *member = NULL;
     doctor_find(doctor, "joining", status,
-                "the node has not joined a cluster yet. Start all of %s with the same %s list "
+                "the node has not joined a cluster yet. Start all of %s with the same --peer list "
                 "and cluster secret file. The node's log shows what it is waiting for",
-                json_text_at(status, "peers"), doctor->as_etcd ? "--initial-cluster" : "--peer");
+                json_text_at(status, "peers"));
     for (char *rest = peers; rest && !member;)
         member = peer_open(status_credentials(cli->drax, status), strsep(&rest, ","));
     int error = member ? examine(cli, member, doctor) : 0;
@@ -132,6 +134,13 @@ static void finding_print(const json_t *finding) {
     putchar('\n');
 }
 
+/* The findings name draxd's flags, which `etcd` refuses. */
+static void finding_reword(doctor_t *doctor, json_t *finding) {
+    char text[FINDING_BYTES];
+    etcd_terms(text, sizeof text, json_text_at(finding, "text"));
+    doctor->incomplete |= json_object_set_new(finding, "text", json_string(text)) != 0;
+}
+
 static int doctor_run(cli_t *cli) {
     doctor_t doctor = {.now_s = time(NULL), .findings = json_array()};
     json_t *status;
@@ -147,6 +156,8 @@ static int doctor_run(cli_t *cli) {
     size_t count = json_array_size(doctor.findings);
     for (size_t i = 0; i < count; i++) {
         json_t *finding = json_array_get(doctor.findings, i);
+        if (doctor.as_etcd)
+            finding_reword(&doctor, finding);
         if (cli->output == OUTPUT_JSON)
             doctor.incomplete |= !json_line_print(stdout, json_incref(finding));
         else
