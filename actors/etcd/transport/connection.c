@@ -196,7 +196,7 @@ static void protocol_choose(connection_t *self, slice_t first) {
     if (http2 && (size < needed || availability == AVAILABILITY_STARTING))
         return;
     if (!self->tls && first.data[0] == TLS_HANDSHAKE_RECORD)
-        handshake_report(self, "this node has no --etcd-cert, so its URL must begin with http://");
+        handshake_report(self, "this address has no TLS, so its URL must begin with http://");
     const protocol_t *protocol = http2 ? &protocol_http2 : &protocol_http1;
     bool refused = http2 && availability_is_aside(availability);
     if (!refused && protocol->open(self))

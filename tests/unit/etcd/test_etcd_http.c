@@ -138,7 +138,7 @@ static void a_refusal_does_not_wait_for_the_rest(void **state) {
     memset(long_header + strlen(long_header), 'x', BOUND_HEAD_BYTES);
     refused_check(port, long_header, "431 Request Header");
     refused_check(port, "\x16\x03\x01", "400 Bad Request");
-    assert_contains(port->logged, "this node has no --etcd-cert");
+    assert_contains(port->logged, "this address has no TLS");
     refused_check(port, "POST " PUT " HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\nx",
                   "malformed");
     refused_check(port,
