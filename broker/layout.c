@@ -10,40 +10,51 @@
 #define NESTED_SUFFIX "/" LAYOUT_NESTED_HOME
 #define LINK_TARGET LAYOUT_NESTED_HOME "/run"
 
-/* A path that does not fit becomes "", which names no file. */
-static layout_path_t path_join(const char *start, const char *end) {
+layout_path_t layout_path(const char *folder, const char *name) {
     layout_path_t path;
-    if (snprintf(path.text, sizeof path.text, "%s%s", start, end) >= (int) sizeof path.text)
+    if (snprintf(path.text, sizeof path.text, "%s/%s", folder, name) >= (int) sizeof path.text)
         path.text[0] = '\0';
     return path;
 }
 
 static bool has(const char *data, const char *name, mode_t type) {
     struct stat status;
-    return stat(path_join(data, name).text, &status) == 0 && (status.st_mode & S_IFMT) == type;
+    return stat(layout_path(data, name).text, &status) == 0 && (status.st_mode & S_IFMT) == type;
 }
 
 /* Whether there is a flat store, or a takeover that has not ended. */
 static bool has_other_data(const char *data) {
-    return has(data, "/identity", S_IFREG) || has(data, "/state/CURRENT", S_IFREG) ||
-           has(data, "/" CONVERSION_NAME "/" ETCD_DATABASE, S_IFREG);
+    return has(data, "identity", S_IFREG) || has(data, "state/CURRENT", S_IFREG) ||
+           has(data, CONVERSION_NAME "/" ETCD_DATABASE, S_IFREG);
+}
+
+static layout_path_t path_cut(const char *text, size_t size) {
+    layout_path_t path;
+    snprintf(path.text, sizeof path.text, "%.*s", (int) size, text);
+    return path;
 }
 
 layout_path_t layout_home(const char *data) {
-    bool nested = has(data, NESTED_SUFFIX, S_IFDIR) && !has_other_data(data);
-    return path_join(data, nested ? NESTED_SUFFIX : "");
+    bool nested = has(data, LAYOUT_NESTED_HOME, S_IFDIR) && !has_other_data(data);
+    return nested ? layout_path(data, LAYOUT_NESTED_HOME) : path_cut(data, strlen(data));
+}
+
+/* How much of `home` names its data directory. */
+static size_t data_size(const char *home) {
+    const size_t suffix = strlen(NESTED_SUFFIX);
+    size_t size = strlen(home);
+    while (size > 0 && home[size - 1] == '/')
+        size--;
+    bool nested = size > suffix && strncmp(home + size - suffix, NESTED_SUFFIX, suffix) == 0;
+    return nested ? size - suffix : strlen(home);
 }
 
 bool layout_is_nested(const char *home) {
-    const size_t size = strlen(home), suffix = strlen(NESTED_SUFFIX);
-    return size > suffix && strcmp(home + size - suffix, NESTED_SUFFIX) == 0;
+    return data_size(home) < strlen(home);
 }
 
 layout_path_t layout_data_directory(const char *home) {
-    layout_path_t data = path_join(home, "");
-    if (layout_is_nested(data.text))
-        data.text[strlen(data.text) - strlen(NESTED_SUFFIX)] = '\0';
-    return data;
+    return path_cut(home, data_size(home));
 }
 
 /* ---- the link ---- */
@@ -55,7 +66,7 @@ bool layout_is_link(int directory, const char *path) {
 }
 
 bool layout_link_create(const char *data) {
-    const layout_path_t link = path_join(data, "/run");
+    const layout_path_t link = layout_path(data, "run");
     if (layout_is_link(AT_FDCWD, link.text))
         return true;
     (void) rmdir(link.text);
@@ -63,7 +74,7 @@ bool layout_link_create(const char *data) {
 }
 
 void layout_link_remove(const char *data) {
-    const layout_path_t link = path_join(data, "/run");
+    const layout_path_t link = layout_path(data, "run");
     if (layout_is_link(AT_FDCWD, link.text))
         (void) unlink(link.text);
 }

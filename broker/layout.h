@@ -24,6 +24,9 @@ typedef struct layout_path {
     char text[LIMIT_PATH_BYTES];
 } layout_path_t;
 
+/* FOLDER/NAME. If that does not fit, the result is "", which names no file. */
+layout_path_t layout_path(const char *folder, const char *name);
+
 /* The home in the data directory `data`, which need not exist. If a nested home is not alone there,
  * the result is `data`, whose survey says what is wrong (store/home/survey.h). */
 layout_path_t layout_home(const char *data);

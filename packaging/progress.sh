@@ -40,6 +40,7 @@ output_read() {
     done
 }
 
+trap : INT # Ctrl-C ends the command, and the failures so far still appear
 progress_show 0 1
 shopt -s lastpipe # so that `details` outlives the pipeline
 "$@" 2>&1 | output_read

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "actors/draxd/process.h"
 #include "broker/address.h"
@@ -61,6 +62,10 @@ static int set_aside(const char *home, char detail[DETAIL_BYTES]) {
         rc = home_set_aside(home, old, detail, DETAIL_BYTES);
     if (rc == 0 && old[0])
         (void) puts(old);
+    const layout_path_t member = layout_path(layout_data_directory(home).text, ETCD_MEMBER_NAME);
+    if (rc == 0 && layout_is_nested(home) && access(member.text, F_OK) == 0)
+        fprintf(stderr, "draxd: %s stays, because it is a link or a volume, or has other files\n",
+                member.text);
     return rc;
 }
 

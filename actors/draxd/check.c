@@ -45,6 +45,16 @@ static bool entry_usable(const check_t *self, const char *name) {
     return false;
 }
 
+/* member may be a link to a volume that is not mounted, and that has the store. */
+static bool member_reachable(const check_t *self) {
+    const layout_path_t path = layout_path(self->settings->home, ETCD_MEMBER_NAME);
+    struct stat status;
+    if (lstat(path.text, &status) != 0 || stat(path.text, &status) == 0)
+        return entry_usable(self, ETCD_MEMBER_NAME);
+    log_error(self->log, "cannot follow the link %s: %s", path.text, strerror(errno));
+    return false;
+}
+
 static int home_check(const check_t *self) {
     char detail[LIMIT_LOG_LINE_BYTES];
     const char *home = self->settings->home;
@@ -54,6 +64,8 @@ static int home_check(const check_t *self) {
     /* A member has all its files, so it can start even if it cannot create another one. */
     if (is_start(self) && self->survey->kind == HOME_MEMBER)
         return 0;
+    if (self->plan.directory == DIRECTORY_NEST && !member_reachable(self))
+        return EXIT_CANTCREAT;
     if (directory_usable(home))
         return entry_usable(self, "lock") && entry_usable(self, "run") ? 0 : EXIT_CANTCREAT;
     log_error(self->log, "cannot use the data directory %s: %s", home, strerror(errno));

@@ -63,7 +63,8 @@ static int layout_make(settings_t *settings, const as_etcd_t *etcd, directory_st
     return code;
 }
 
-static void note_leave(const settings_t *settings) {
+/* Also warns if member/ is not the whole store. */
+static void note_leave(const settings_t *settings, const as_etcd_t *etcd) {
     const log_t log = as_etcd_log(settings);
     int rc = member_note_write(settings->home);
     if (rc) /* a node must start on a full disk, too */
@@ -74,6 +75,11 @@ static void note_leave(const settings_t *settings) {
                     "%s/member is not the data: a copy of it is no backup, and deleting it resets "
                     "nothing. UPGRADING.md says how to move the data in there",
                     settings->home);
+    else if (etcd->own_secret && !strstr(settings->key, settings->home))
+        log_warning(
+            &log,
+            "a copy of member/ lacks the cluster secret file %s, and cannot start without it. Stop the member, and move that file into %s",
+            settings->key, settings->home);
 }
 
 static int lock_take(const settings_t *settings, const log_t *log) {
@@ -93,7 +99,7 @@ static int files_prepare(const settings_t *settings, const as_etcd_t *etcd, port
     }
     int rc = home_prepare(settings, &facts, log, &(keys_t){0}, detail, sizeof detail);
     if (rc == 0 && etcd)
-        note_leave(settings);
+        note_leave(settings, etcd);
     return process_refusal(rc, detail, log);
 }
 

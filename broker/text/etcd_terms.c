@@ -44,6 +44,8 @@ static const term_t terms[] = {
     {"draxd accept-loss", "draxd accept-loss --home DATA_DIR"},
     {"draxd confirm-restore", "draxd confirm-restore --home DATA_DIR"},
     {"draxd set-aside", "draxd set-aside --home DATA_DIR"},
+    {"join with an empty data directory and --peer", "join with an empty data directory"},
+    {"raft-addr", "DRAX_RAFT_ADDR"},
     {"key on there", "key on --keep-logins there"},
 };
 

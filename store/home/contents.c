@@ -2,7 +2,7 @@
  *
  * Root works here in a directory that another user can change at any time. So files are opened
  * relative to their directory, symbolic links are not followed, and a file with a second hard link
- * keeps its owner.
+ * keeps its owner. Only the path to the home may have links, such as a member/ on another volume.
  */
 #include "store/home/contents.h"
 
@@ -198,7 +198,8 @@ int home_data_move_down(int data, const home_survey_t *survey) {
     int below = directory_open(data, LAYOUT_NESTED_HOME, 0);
     if (below < 0)
         return DRAX_EIO;
-    (void) unlinkat(data, "run", AT_REMOVEDIR); /* if it is empty; an earlier one may have moved */
+    /* Each attempt creates an empty run/, which could not replace one that has moved already. */
+    (void) unlinkat(data, "run", AT_REMOVEDIR);
     selection_t rest = data_select(data, survey), identity = {0};
     for (size_t i = 0; i < home_file_count; i++) {
         identity.rows[i] = strcmp(home_files[i].name, "identity") == 0;
@@ -264,8 +265,8 @@ int home_set_aside(const char *home, char out[LIMIT_PATH_BYTES], char *detail, s
         return fail("move the data in", home, detail, detail_size);
     const selection_t data = data_select(fd, &survey);
     /* If member/ is on a volume of its own, the rename fails, and old-N is created in the home. */
-    bool renamed =
-        layout_is_nested(home) && nested_set_aside(layout_data_directory(home).text, fd, out);
+    bool renamed = data.has_files && layout_is_nested(home) &&
+                   nested_set_aside(layout_data_directory(home).text, fd, out);
     bool ok = renamed || !data.has_files || data_set_aside(fd, &data, name, sizeof name);
     int rc = ok ? 0 : fail("move the data in", home, detail, detail_size);
     if (ok && name[0])

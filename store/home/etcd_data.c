@@ -29,22 +29,10 @@
 #define HEX_DIGITS "0123456789abcdef"
 #define NUMBER_DIGITS 16u
 
-#define PATH_BYTES sizeof((etcd_finding_t){0}).path
-
-typedef struct path {
-    char text[PATH_BYTES];
-} path_t;
-
-static path_t path_in(const char *directory, const char *name) {
-    path_t path;
-    snprintf(path.text, sizeof path.text, "%.4095s/%.255s", directory, name);
-    return path;
-}
-
 /* A `name` that ends with a slash must be a folder. */
 static bool exists(const char *directory, const char *name) {
     struct stat status;
-    return stat(path_in(directory, name).text, &status) == 0;
+    return stat(layout_path(directory, name).text, &status) == 0;
 }
 
 static bool is_etcd_file(const char *name) {
@@ -76,7 +64,7 @@ typedef etcd_data_t entry_judge_fn(const char *path, const char *name);
 
 /* Returns the first finding among the entries of `folder`, and writes that entry to `path`. */
 static etcd_data_t entries_examine(const char *folder, entry_judge_fn *judge,
-                                   char path[PATH_BYTES]) {
+                                   char path[LIMIT_PATH_BYTES]) {
     DIR *directory = opendir(folder);
     if (!directory)
         return ETCD_DATA_NONE;
@@ -84,7 +72,7 @@ static etcd_data_t entries_examine(const char *folder, entry_judge_fn *judge,
     for (const struct dirent *entry; found == ETCD_DATA_NONE && (entry = readdir(directory));) {
         if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
             continue;
-        memcpy(path, path_in(folder, entry->d_name).text, PATH_BYTES);
+        memcpy(path, layout_path(folder, entry->d_name).text, LIMIT_PATH_BYTES);
         found = judge(path, entry->d_name);
     }
     (void) closedir(directory);
@@ -100,8 +88,8 @@ static etcd_data_t content_judge(const char *path, const char *name) {
 
 /* Scripts and an interrupted first start leave empty folders, which are no data. */
 static bool may_have_content(const char *data, const char *name) {
-    const path_t folder = path_in(data, name);
-    char entry[PATH_BYTES];
+    const layout_path_t folder = layout_path(data, name);
+    char entry[LIMIT_PATH_BYTES];
     return exists(data, name) &&
            (eaccess(folder.text, R_OK | X_OK) != 0 ||
             entries_examine(folder.text, content_judge, entry) != ETCD_DATA_NONE);
@@ -124,8 +112,8 @@ static etcd_data_t neighbour_judge(const char *path, const char *name) {
 /* A takeover moves member/, so that must not be a link. */
 static bool has_database(const char *home) {
     struct stat status;
-    return lstat(path_in(home, ETCD_MEMBER_NAME).text, &status) == 0 && S_ISDIR(status.st_mode) &&
-           exists(home, ETCD_DATABASE);
+    return lstat(layout_path(home, ETCD_MEMBER_NAME).text, &status) == 0 &&
+           S_ISDIR(status.st_mode) && exists(home, ETCD_DATABASE);
 }
 
 const char *home_half_taken(const char *home) {
@@ -136,15 +124,20 @@ const char *home_half_taken(const char *home) {
     return moved ? CONVERSION_NAME : NULL;
 }
 
-static etcd_data_t flat_examine(const char *home, bool has_node, char path[PATH_BYTES]) {
+static etcd_data_t flat_examine(const char *home, bool has_node, char path[LIMIT_PATH_BYTES]) {
     if (home_half_taken(home))
         return ETCD_DATA_HALF_TAKEN;
     if (exists(home, LAYOUT_NESTED_HOME "/"))
         return ETCD_DATA_TWO_STORES;
+    if (!has_node && (exists(home, ETCD_MEMBER_NAME "/identity") ||
+                      exists(home, ETCD_MEMBER_NAME "/" LAYOUT_NESTED_HOME "/"))) {
+        memcpy(path, layout_path(home, ETCD_MEMBER_NAME).text, LIMIT_PATH_BYTES);
+        return ETCD_DATA_MISPLACED;
+    }
     bool had_node = exists(home, "old-1/identity"); /* where the first set-aside has moved it */
     bool has_data = has_member_data(home);
     if ((has_node || had_node) && !has_data &&
-        !is_unreadable_etcd(path_in(home, ETCD_MEMBER_NAME).text))
+        !is_unreadable_etcd(layout_path(home, ETCD_MEMBER_NAME).text))
         return ETCD_DATA_NONE;
     if (has_node)
         return ETCD_DATA_BESIDE_NODE;
@@ -172,16 +165,18 @@ static bool is_database(const char *path) {
 }
 
 static etcd_data_t intruder_judge(const char *path, const char *name) {
+    if (exists(path, "identity") && fnmatch("old-[1-9]*", name, 0) != 0)
+        return ETCD_DATA_MISPLACED;
     return is_etcd_file(name) || is_database(path) ? ETCD_DATA_IN_STORE : ETCD_DATA_NONE;
 }
 
-/* `cp backup.db member/snap/db` succeeds, but puts the file inside the folder. The operator must
+/* `cp -a backup member/snap/db` succeeds, but puts the copy inside the folder. The operator must
  * learn that nothing was restored. */
-static etcd_data_t nested_examine(const char *home, const char *data, char path[PATH_BYTES]) {
+static etcd_data_t nested_examine(const char *home, const char *data, char path[LIMIT_PATH_BYTES]) {
     etcd_data_t found = entries_examine(home, intruder_judge, path);
     return found != ETCD_DATA_NONE
                ? found
-               : entries_examine(path_in(data, ETCD_LOG_FOLDER).text, intruder_judge, path);
+               : entries_examine(layout_path(data, ETCD_LOG_FOLDER).text, intruder_judge, path);
 }
 
 etcd_finding_t home_etcd_data_find(const char *home, bool has_node) {
@@ -197,7 +192,7 @@ etcd_finding_t home_etcd_data_find(const char *home, bool has_node) {
     const char *lock = strcmp(note, NESTED_NOTE) == 0 ? LAYOUT_NESTED_HOME "/lock" : "lock";
     if (!exists(data.text, lock)) {
         found.data = ETCD_DATA_ONLY_NOTE;
-        memcpy(found.path, path_in(data.text, note).text, sizeof found.path);
+        memcpy(found.path, layout_path(data.text, note).text, sizeof found.path);
     }
     return found;
 }
@@ -265,6 +260,13 @@ int home_etcd_data_check(const etcd_finding_t *found, const char *home, char *de
             "%s is a file of etcd among Drax's data, which it has not replaced. To keep Drax's "
             "data, move etcd's files elsewhere. To restore a snapshot, move all of member/ "
             "elsewhere first (see AS-ETCD.md)",
+            found->path);
+        break;
+    case ETCD_DATA_MISPLACED:
+        snprintf(
+            detail, detail_size,
+            "%s has a store that would be ignored, as after a copy into an existing folder. "
+            "Move it elsewhere. To use it, its folder with the file identity must then become " LAYOUT_NESTED_HOME,
             found->path);
         break;
     case ETCD_DATA_ONLY_NOTE:

@@ -27,16 +27,18 @@ typedef enum {
     ETCD_DATA_BESIDE_NODE, /* both etcd's member/ and a node's data */
     ETCD_DATA_NEAR,        /* a part of etcd's data directory, or its parent */
     ETCD_DATA_SUSPECTED,   /* a directory that cannot be read, with a name that etcd's has */
+    /* The rest concern the member/ that Drax keeps in the place of etcd's. */
     ETCD_DATA_HALF_NESTED, /* see nest.h */
     ETCD_DATA_TWO_STORES,  /* a flat store beside a nested one */
     ETCD_DATA_IN_STORE,    /* a file of etcd was copied into Drax's member/ */
+    ETCD_DATA_MISPLACED,   /* a copy of a store has landed on the wrong level of member/ */
     ETCD_DATA_ONLY_NOTE,   /* see member_folder.h */
     ETCD_DATA_END
 } etcd_data_t;
 
 typedef struct etcd_finding {
     etcd_data_t data;
-    char path[LIMIT_PATH_BYTES + NAME_MAX + 1]; /* where it was found */
+    char path[LIMIT_PATH_BYTES]; /* where it was found */
 } etcd_finding_t;
 
 /* Looks for etcd's data in `home`, and changes nothing. If a node has its data there (`has_node`),

@@ -8,7 +8,7 @@
 
 #include <stddef.h>
 
-/* What home_set_aside does with it (contents.h). */
+/* What home_set_aside does with it in a flat home. A nested home moves whole (contents.h). */
 typedef enum {
     SET_ASIDE_MOVES,  /* it is the node's data, so home_owner_apply covers it too */
     SET_ASIDE_FOLDER, /* it moves with its folder */

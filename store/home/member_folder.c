@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -31,20 +30,10 @@ static const char note[] = NOTE_START
 static const char *const folders[] = {ETCD_MEMBER_NAME, ETCD_MEMBER_NAME "/snap",
                                       LAYOUT_NESTED_HOME, ETCD_LOG_FOLDER};
 
-typedef struct path {
-    char text[LIMIT_PATH_BYTES + sizeof NESTED_NOTE];
-} path_t;
-
-static path_t path_in(const char *data, const char *name) {
-    path_t path;
-    snprintf(path.text, sizeof path.text, "%s/%s", data, name);
-    return path;
-}
-
 bool member_folder_make(const char *data) {
     const fs_t *fs = fs_posix();
     for (size_t i = 0; i < sizeof folders / sizeof *folders; i++) {
-        path_t folder = path_in(data, folders[i]);
+        layout_path_t folder = layout_path(data, folders[i]);
         if (mkdir(folder.text, 0700) != 0 && errno != EEXIST)
             return false;
         if (fs->sync_dir(fs->self, dirname(folder.text)) != 0)
@@ -54,7 +43,7 @@ bool member_folder_make(const char *data) {
 }
 
 static bool is_note(const char *data, const char *name) {
-    const path_t path = path_in(data, name);
+    const layout_path_t path = layout_path(data, name);
     char start[sizeof NOTE_START] = "";
     struct stat status;
     if (lstat(path.text, &status) != 0 || !S_ISREG(status.st_mode))
@@ -70,16 +59,16 @@ static bool is_note(const char *data, const char *name) {
 void member_folder_remove(const char *data) {
     layout_link_remove(data);
     if (is_note(data, NESTED_NOTE))
-        (void) unlink(path_in(data, NESTED_NOTE).text);
+        (void) unlink(layout_path(data, NESTED_NOTE).text);
     for (size_t i = sizeof folders / sizeof *folders; i-- > 0;)
-        (void) rmdir(path_in(data, folders[i]).text);
+        (void) rmdir(layout_path(data, folders[i]).text);
 }
 
 int member_note_write(const char *home) {
     const fs_t *fs = fs_posix();
     const bool nested = layout_is_nested(home);
     const layout_path_t data = layout_data_directory(home);
-    path_t path = path_in(data.text, nested ? NESTED_NOTE : ETCD_MEMBER_NAME);
+    layout_path_t path = layout_path(data.text, nested ? NESTED_NOTE : ETCD_MEMBER_NAME);
     struct stat status;
     if (!nested)
         (void) rmdir(path.text); /* only if it is empty, as after rm -r member/snap member/wal */

@@ -249,7 +249,8 @@ int home_restore(const settings_t *settings, const char *file, revision_jump_t j
         conversion_warn(
             &self.file.conversion,
             "authentication is enabled, so the node starts only with --key FILE; if you "
-            "have no cluster secret file, create one with drax-cli key new");
+            "have no cluster secret file, create one with drax-cli key new. In the place of etcd, "
+            "several members take it from DRAX_KEY, and a single one creates its own");
     *revision = self.revision;
     saved_close(&self.file);
     home_unlock(&self.lock);

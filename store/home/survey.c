@@ -71,13 +71,9 @@ static home_kind_t kind_find(const char *home, const identity_look_t *identity,
 
 /* Whether member is a folder or missing, and no node has its home in there. */
 static bool nested_home_is_free(const char *data) {
-    char path[LIMIT_PATH_BYTES + sizeof LAYOUT_NESTED_HOME "/identity"];
     struct stat status;
-    snprintf(path, sizeof path, "%s/" ETCD_MEMBER_NAME, data);
-    if (lstat(path, &status) == 0 && stat(path, &status) != 0)
-        return false; /* a link that leads nowhere */
-    snprintf(path, sizeof path, "%s/" LAYOUT_NESTED_HOME "/identity", data);
-    return lstat(path, &status) != 0 && errno == ENOENT;
+    return lstat(layout_path(data, LAYOUT_NESTED_HOME "/identity").text, &status) != 0 &&
+           errno == ENOENT;
 }
 
 static void nesting_judge(home_survey_t *self, const char *home, bool has_node) {

@@ -36,6 +36,7 @@ def help_text(program: str) -> str:
 class Advice(MembersTestCase):
     def test_each_flag_in_a_message_is_one_that_etcd_takes(self) -> None:
         draxd = help_text(DRAXD)
+        read = re.findall(FLAG, help_text(LINK).split("Flags that")[1])  # not ignored or refused
         named = {flag for message in messages() for flag in re.findall(FLAG, message)}
         flags = named & set(re.findall(rf"(?m)^  ({FLAG})", draxd)) - NOT_REWORDED
         self.assertGreater(len(flags), 15)
@@ -44,7 +45,7 @@ class Advice(MembersTestCase):
                 if word.startswith("DRAX_"):
                     self.assertRegex(draxd, f"{flag} .*{word}\n")
                 else:
-                    self.assertNotIn("is not a flag", attempt(word))
+                    self.assertIn(word, read)
 
     def test_the_help_describes_this_mode(self) -> None:
         text = help_text(LINK)
@@ -66,6 +67,23 @@ class Advice(MembersTestCase):
         Path(member.home, STORE, "identity").write_text("")
         self.follow(member, "set-aside", self.refusal(member))
         self.assertEqual(ctl(member.start(), "put k v"), "OK\n")
+
+    def test_a_loss_is_accepted_as_advised(self) -> None:
+        members = self.several(3)
+        members_start(members)
+        self.assertEqual(ctl(members[0], "put k v"), "OK\n")
+        for member in members:
+            self.assertEqual(ctl(member, "get k"), "k\nv\n")
+        for member in members:
+            member.stop()
+        for member in members[:2]:
+            subprocess.run("mv member old && cp -a old member", shell=True, cwd=member.home,
+                           check=True)
+            member.start(wait=False).log_wait("draxd accept-loss")
+            member.stop()
+            self.follow(member, "accept-loss", "\n".join(member.process.lines()))
+        members[0].start(wait=False)
+        self.assertEqual(ctl(members[1].start(), "get k"), "k\nv\n")
 
     def test_a_member_that_is_to_be_emptied_is_told_how_to_join(self) -> None:
         members = self.several(3)

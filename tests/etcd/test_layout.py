@@ -79,6 +79,7 @@ class Layout(MembersTestCase):
             self.assertEqual(sorted(os.listdir(member.home)),
                              ["drax.key"] * flat + ["member", "old-1"])
             self.assertEqual(Path(member.home, STORE, "drax.key").exists(), not flat)
+            self.assertEqual("lacks the cluster secret" in "".join(member.process.lines()), flat)
             self.assertTrue(list(Path(member.home, STORE).glob("confirmed-*")))
 
     def test_the_operator_chooses_between_two_layouts(self) -> None:
@@ -104,6 +105,26 @@ class Layout(MembersTestCase):
             shell(member, f"cp {member.base}/backup {copy}")
             self.refused(member, f"{copy} is a file of etcd")
             Path(member.home, copy).unlink()
+
+    def test_a_copy_on_the_wrong_level_is_not_ignored(self) -> None:
+        member = self.filled()
+        shell(member, "cp -a member ../backup")
+        for script in (f"cp -a ../backup/snap/db {STORE}",
+                       "rm -r member/*; cp -a ../backup member/member",
+                       "rm -r member; cp -a ../backup/snap/db member"):
+            shell(member, script)
+            self.refused(member, "a store that would be ignored")
+        shell(member, f"mv member ../away; mkdir -p member/snap; mv ../away {STORE}")
+        self.assertEqual(ctl(member.start(), "get k"), "k\nkept\n")
+
+    def test_set_aside_leaves_other_files_and_says_so(self) -> None:
+        member = self.filled()
+        Path(member.home, "member/notes").write_text("the user's")
+        done = subprocess.run([DRAXD, "set-aside", "--home", f"{member.home}/{STORE}/"], text=True,
+                              env=environment(), capture_output=True, timeout=60, check=True)
+        self.assertEqual(done.stdout, f"{member.home}/old-1\n")
+        self.assertIn("member stays", done.stderr)
+        self.assertEqual(os.listdir(Path(member.home, "member")), ["notes"])
 
     def test_a_member_without_its_data_joins_under_a_new_id(self) -> None:
         members = self.several(3)

@@ -120,7 +120,8 @@ class Foreign(Starts):
         for name, kind in ((name, kind) for name in ("drax.key", "member") for kind in TYPES[:5]):
             self.begin("empty")
             self.plant(self.home / name, kind)
-            self.assertEqual(self.checked("etcd", self.everything()).refused, name == "drax.key")
+            refused = name == "drax.key" or kind == "dangling link"  # to an unmounted store
+            self.assertEqual(self.checked("etcd", self.everything()).refused, refused)
 
     def test_an_embedded_node_only_locks_a_foreign_lock(self) -> None:
         for kind in "file", "link to a file":
