@@ -208,8 +208,10 @@ static bool value_asks(const etcd_row_t *row, const char *value) {
     if (!value[0])
         return word_find(row->names, "auth-token"); /* which then turns passwords off */
     if (word_find(row->names, "bcrypt-cost") && etcd_number_read(value, &cost))
-        return cost > 10 && cost <= 31; /* etcd replaces an impossible cost with 10 */
-    if (word_find(row->names, "auth-token") || word_find(row->names, "host-whitelist"))
+        return cost > 10 && cost <= 31;      /* etcd replaces an impossible cost with 10 */
+    if (word_find(row->names, "auth-token")) /* the type comes before its options */
+        return strcmp(value, "simple") != 0 && strncmp(value, "simple,", strlen("simple,")) != 0;
+    if (word_find(row->names, "host-whitelist"))
         return !address_listed(value, row->usual); /* etcd then ignores the rest of the list */
     return !word_find(row->usual, value);
 }

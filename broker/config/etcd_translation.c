@@ -246,19 +246,35 @@ static void clients_translate(translation_t *self) {
 
 /* ---- members ---- */
 
-/* A member with several URLs has an entry NAME=URL for each. */
+/* All members must choose the same address for a member, whatever the order of their lists. */
+static bool is_better(const char *address, const char *best) {
+    if (!best[0] || address_loopback(address) == address_loopback(best))
+        return strcmp(address, best) > 0;
+    return address_loopback(best);
+}
+
+/* A member with several URLs has an entry NAME=URL for each. As in etcd, it must advertise them
+ * all, because otherwise several members have one name, and each would found its own cluster. */
 static urls_t member_urls(translation_t *self, const char *flag, const char *name) {
-    char urls[LIMIT_PEERS_BYTES] = "";
+    urls_t chosen = {0};
+    bool several = false, all_advertised = true;
     const char *list = etcd_flag(&self->flags, flag);
-    for (char entry[LIMIT_ADDR_BYTES]; address_next(&list, entry);) {
+    const char *advertised = etcd_flag(&self->flags, "--initial-advertise-peer-urls");
+    for (char entry[LIMIT_ADDR_BYTES]; url_next(&list, entry);) {
         char *url = entry;
         bool matches = strcmp(strsep(&url, "="), name) == 0;
-        if (!url || !url[0])
+        if (!url || !url[0]) {
             refuse(self, flag, "NAME=URL for each member");
-        else if (matches)
-            list_append(urls, url);
+        } else if (matches) {
+            const urls_t one = urls_parse(self, flag, url);
+            several = chosen.best[0];
+            all_advertised &= address_listed(advertised, url);
+            chosen = is_better(one.best, chosen.best) ? one : chosen;
+        }
     }
-    return urls_parse(self, flag, urls);
+    if (several && !all_advertised && flag_is(self, "--name", name))
+        refuse(self, flag, "this member's --name only with its --initial-advertise-peer-urls");
+    return chosen;
 }
 
 /* Makes the other members of NAME=URL,... the peers, and returns this member's URL. */

@@ -57,6 +57,7 @@ class Flags(EtcdTestCase):
     def test_refusals(self) -> None:
         tls = "--listen-client-urls=https://localhost:5 --cert-file=c --key-file=k"
         unsupported = """--host-whitelist=h --auth-token=jwt --bcrypt-cost=12
+            --auth-token=jwt,simple
             --enable-grpc-gateway=0
             --force-new-cluster --discovery=u --discovery-srv=d --proxy=readonly --auth-token="""
         for flags, reason in {
