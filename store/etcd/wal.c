@@ -86,7 +86,9 @@ static bool has_others(const reading_t *self) {
 /* ---- the messages ---- */
 
 static int damaged(const reading_t *self) {
-    return conversion_fail(self->conversion, DRAX_ECORRUPT, "its log is damaged or incomplete");
+    return conversion_fail(
+        self->conversion, DRAX_ECORRUPT,
+        "its log is damaged or incomplete. After a power failure, etcd can repair it. " ETCD_WAL_ADVICE);
 }
 
 static int message_read(reading_t *self, uint64_t at, uint64_t size, slice_t *out) {
@@ -96,11 +98,16 @@ static int message_read(reading_t *self, uint64_t at, uint64_t size, slice_t *ou
     return rc || protobuf_valid(*out) ? rc : damaged(self);
 }
 
-/* Each snapshot replaces the one before it. As in etcd, one with a wrong checksum is left out,
+/* Each snapshot replaces the one before it. As in etcd, a damaged one is left out,
  * and the log must then reach back to an earlier one. */
 static int snapshot_parse(reading_t *self) {
     slice_t file = {0};
-    int rc = message_read(self, 0, spool_size(&self->file), &file);
+    const uint64_t size = spool_size(&self->file);
+    if (size > MESSAGE_MOST_BYTES)
+        return damaged(self);
+    int rc = spool_read(&self->file, &self->window, 0, (size_t) size, AHEAD_BYTES, &file);
+    if (rc || !protobuf_valid(file))
+        return rc;
     const slice_t snapshot = protobuf_bytes(file, FILE_SNAPSHOT);
     if (!snapshot.size ||
         crc_extend(self->crc_table, 0, snapshot) != protobuf_number(file, FILE_CRC))

@@ -9,7 +9,8 @@
  *
  * A damaged log must not pass for a shorter one, which might end just where the database does. Each
  * record has the CRC-32C of all data up to its own, across files, and the log must reach its commit
- * index. Like etcd, this cannot notice that whole frames at the very end are missing or zeroed.
+ * index. Like etcd, this takes a frame with a zeroed size in the last file for the end, and cannot
+ * notice that whole frames are missing there.
  *
  * The database lists members too, but a restore by etcd 3.4 leaves those of the old cluster there.
  */
@@ -17,6 +18,10 @@
 #define DRAX_STORE_ETCD_WAL_H
 
 #include "store/etcd/conversion.h"
+
+/* For a log that does not end where the database does. */
+#define ETCD_WAL_ADVICE                                                                            \
+    "Start etcd without clients, put any key, stop etcd with SIGTERM, and try again"
 
 typedef struct etcd_wal {
     uint64_t last_index;

@@ -76,8 +76,7 @@ static int conditions_check(takeover_t *self) {
         return refuse(self, "its log is older than its database, as with a wrong --wal-dir");
     return conversion_fail(&self->conversion, DRAX_ECONFIG,
                            "its log ends at entry %" PRIu64 " and its database at entry %" PRIu64
-                           ", so writes could be lost. Start etcd without clients, put any key, "
-                           "stop etcd with SIGTERM, and try again",
+                           ", so writes could be lost. " ETCD_WAL_ADVICE,
                            wal.last_index, wal.applied_index);
 }
 

@@ -73,10 +73,11 @@ class Log(TakeoverTestCase):
         later.unlink()
         self.serves(member)
 
-    def test_a_snapshot_with_a_wrong_checksum_is_left_out(self) -> None:
+    def test_a_damaged_snapshot_is_left_out(self) -> None:
         member = self.switch(self.etcd().start())
         members_2_at_index_99 = bytes.fromhex("0801 1208 1206 0a020802 1063")
         Path(member.home, f"member/snap/{2:016x}-{99:016x}.snap").write_bytes(members_2_at_index_99)
+        Path(member.home, f"member/snap/{1:016x}-{1:016x}.snap").write_bytes(b"\x12\x08cut")
         self.serves(member)
 
 
