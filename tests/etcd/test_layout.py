@@ -7,7 +7,7 @@ from pathlib import Path
 import keyed
 from as_etcd import NOTE, STORE, MembersTestCase, ctl, logins_enable
 from etcd_member import EtcdMember, members_start
-from harness import DRAXD, environment
+from harness import DRAXD, cli_run, environment
 from takeover import contents
 
 OLD_LAYOUT = "member is not the data"
@@ -88,6 +88,13 @@ class Layout(MembersTestCase):
         self.refused(member, "two stores")
         draxd(member, "set-aside")
         self.assertEqual(ctl(member.start(), "get k"), "k\nkept\n")
+
+    def test_saving_a_store_that_was_only_read_warns(self) -> None:
+        member = self.member().start()
+        self.assertEqual(ctl(member, "get k"), "")
+        member.stop()
+        code, _, said = cli_run("snapshot", "save", f"{member.base}/saved", "--home", member.home)
+        self.assertEqual((code, "has never had a key" in said), (0, True))
 
     def test_a_note_is_no_backup(self) -> None:
         for flat, note in (True, "member"), (False, NOTE):

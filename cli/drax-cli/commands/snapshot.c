@@ -206,16 +206,6 @@ static int crowded_fail(const save_t *self, const char *part) {
                     part, self->spared_percent);
 }
 
-/* An etcd client raises the revision to 1 just by making a call. */
-static bool never_written(const char *file, uint64_t revision) {
-    char detail[DRAX_NODE_DETAIL_BYTES];
-    drax_node_snapshot_t info;
-    uint64_t cluster;
-    return revision <= 1 &&
-           drax_node_snapshot_info(file, &info, &cluster, detail, sizeof detail) == 0 &&
-           info.keys == 0;
-}
-
 static int file_save(save_t *self, const char *part) {
     char detail[DRAX_NODE_DETAIL_BYTES];
     progress_begin(&self->progress, "saved", 0, false);
@@ -228,7 +218,7 @@ static int file_save(save_t *self, const char *part) {
         return cli_fail(EXIT_IO, "%s", detail);
     if (error != 0)
         return cli_call_fail(self->cli, error);
-    if (never_written(part, self->revision))
+    if (snapshot_is_unwritten(part, self->revision))
         unwritten_store_warn(self->cli, NULL);
     if (self->for_etcd)
         return file_convert(part, part);

@@ -52,7 +52,7 @@ int cli_salvage(const cli_t *cli, const char *file, const char *home) {
     drax_node_options_destroy(&options);
     if (error != 0)
         return cli_fail(salvage_exit(error), "%s", detail[0] ? detail : drax_error_text(error));
-    if (saved.revision == 0)
+    if (snapshot_is_unwritten(file, saved.revision))
         unwritten_store_warn(cli, home);
     return saved_print(cli, &saved, outfile_is_standard_output(file) ? stderr : stdout);
 }
