@@ -3,9 +3,9 @@
  *   flat     DATA
  *   nested   DATA/member/snap/db, for a store whose first start was in the place of etcd
  *
- * Scripts take member/ for etcd's data, and member/snap/db for a backup of it. In the nested layout,
- * they copy, move or delete the whole store, or fail because db is a folder. etcd and the releases
- * before 0.7.0 fail for the same reason.
+ * Scripts take member/ for etcd's data, and a copy of member/snap/db for a backup. In the nested
+ * layout, they copy, move or delete the whole store, or fail because db is a folder. etcd and the
+ * releases before 0.7.0 fail for the same reason.
  */
 #ifndef DRAX_BROKER_LAYOUT_H
 #define DRAX_BROKER_LAYOUT_H

@@ -154,7 +154,8 @@ static const char *step_follow(const as_etcd_t *self, settings_t *settings, port
                "--initial-cluster names no other member";
     case PORTS_REFUSE_NO_SECRET:
         return "this cluster has authentication enabled, so all members need its secret file in "
-               "DRAX_KEY. A single member keeps that file as drax.key, in its data directory or in " LAYOUT_NESTED_HOME;
+               "DRAX_KEY. A single member keeps that file as drax.key, in its data directory or "
+               "in " LAYOUT_NESTED_HOME;
     case PORTS_REFUSE_TLS:
         return "several members that use TLS need DRAX_KEY, because Drax has no peer certificates, "
                "and its peer ports would serve all keys to anyone. " KEY_ADVICE;

@@ -76,10 +76,10 @@ static void note_leave(const settings_t *settings, const as_etcd_t *etcd) {
                     "nothing. UPGRADING.md says how to move the data in there",
                     settings->home);
     else if (etcd->own_secret && !strstr(settings->key, settings->home))
-        log_warning(
-            &log,
-            "a copy of member/ lacks the cluster secret file %s, and cannot start without it. Stop the member, and move that file into %s",
-            settings->key, settings->home);
+        log_warning(&log,
+                    "a copy of member/ lacks the cluster secret file %s, and cannot start "
+                    "without it. Stop the member, and move that file into %s",
+                    settings->key, settings->home);
 }
 
 static int lock_take(const settings_t *settings, const log_t *log) {

@@ -86,9 +86,9 @@ static bool has_others(const reading_t *self) {
 /* ---- the messages ---- */
 
 static int damaged(const reading_t *self) {
-    return conversion_fail(
-        self->conversion, DRAX_ECORRUPT,
-        "its log is damaged or incomplete. After a power failure, etcd can repair it. " ETCD_WAL_ADVICE);
+    return conversion_fail(self->conversion, DRAX_ECORRUPT,
+                           "its log is damaged or incomplete. After a power failure, etcd can "
+                           "repair it. " ETCD_WAL_ADVICE);
 }
 
 static int message_read(reading_t *self, uint64_t at, uint64_t size, slice_t *out) {

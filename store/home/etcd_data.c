@@ -263,11 +263,11 @@ int home_etcd_data_check(const etcd_finding_t *found, const char *home, char *de
             found->path);
         break;
     case ETCD_DATA_MISPLACED:
-        snprintf(
-            detail, detail_size,
-            "%s has a store that would be ignored, as after a copy into an existing folder. "
-            "Move it elsewhere. To use it, its folder with the file identity must then become " LAYOUT_NESTED_HOME,
-            found->path);
+        snprintf(detail, detail_size,
+                 "%s has a store that would be ignored, as after a copy into an existing folder. "
+                 "Move it elsewhere. To use it, its folder with the file identity must then "
+                 "become " LAYOUT_NESTED_HOME,
+                 found->path);
         break;
     case ETCD_DATA_ONLY_NOTE:
         snprintf(detail, detail_size,

@@ -12,7 +12,8 @@ from etcd_member import EtcdMember, members_start
 from harness import BIN, DRAXD, PATIENCE_S, environment, wait_until
 
 TOP = Path(__file__).resolve().parents[2]
-TERMS = dict(re.findall(r'\{"(--[\w-]+)", "(.*)"\}', (TOP / "broker/text/etcd_terms.c").read_text()))
+TABLE = TOP / "broker/text/etcd_terms.c"
+TERMS = dict(re.findall(r'\{"(--[\w-]+)", "(.*)"\}', TABLE.read_text()))
 FLAG = r"(?<![\w-])--[a-z][a-z0-9-]*"
 # These describe draxd's own command line, or belong to an embedded node.
 NOT_AS_ETCD = r"config/(help|table|flags|etcd_flags)\.|actors/node/"
