@@ -39,6 +39,7 @@
 typedef struct seen {
     uint32_t place;   /* home_place */
     uint64_t cluster; /* 0 while the node has none, or may still discard it */
+    uint64_t founded; /* a cluster that it discards only to join another one, or 0 */
     bool failure;     /* of the disk, which the notice does not show */
 } seen_t;
 
@@ -74,6 +75,8 @@ static bool identity_read(const char *home, home_identity_t *out) {
 static void cluster_note(drax_node_standby_t *self, const home_identity_t *identity) {
     if (self->options.unbound || identity->hint.count > 1 || identity->restored)
         self->seen.cluster = identity->cluster;
+    else if (self->settings.peer_count == 0)
+        self->seen.founded = identity->cluster;
 }
 
 /* Returns whether the directory still holds the store, and notes a cluster that has formed. */
@@ -84,6 +87,8 @@ static bool store_follow(drax_node_standby_t *self) {
         return false;
     if (self->seen.cluster != 0 || identity.restored)
         return identity.cluster == self->seen.cluster;
+    if (self->seen.founded != 0 && identity.cluster != 0 && identity.hint.count <= 1)
+        return identity.cluster == self->seen.founded;
     cluster_note(self, &identity);
     return true;
 }

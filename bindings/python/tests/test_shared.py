@@ -228,6 +228,41 @@ class Shared(OpenCase):
                 db.put("k", "v")
         self.assertEqual(second.ask("db.get('k')"), "b'v'")
 
+    def test_a_successor_follows_a_founder_that_returns_to_its_cluster(self) -> None:
+        a, b, c = [{"addr": self.address(), "raft_addr": self.address()} for _ in range(3)]
+
+        def member(name: str, settings: dict[str, Any]) -> drax.Node:
+            return drax.open(self.top / name, peer=a["addr"], log_level="error", **settings)
+
+        with self.share(**a) as db, member("b", b) as node_b, member("c", c) as node_c:
+            db.put("k", "v")
+            for node in node_b, node_c:
+                node.wait_ready(voters=3, timeout=PATIENCE_S)
+        shutil.rmtree(self.home)
+        first = self.share(**a)
+        first.wait_ready()
+        second = self.share(**a)  # sees the cluster that the node will discard
+        with member("b", b), member("c", c):
+            first.wait_ready(voters=3)
+            first.close()
+            self.assertEqual(second.get("k"), b"v")
+
+    def test_a_successor_does_not_take_another_founder_for_its_own(self) -> None:
+        settings: dict[str, Any] = {"addr": self.address(), "raft_addr": self.address()}
+        other = self.top / "other"
+        with drax.open(other, timeout=PATIENCE_S, **settings) as db:
+            db.put("k", "other")
+        first = self.share(**settings)
+        first.put("k", "v")
+        second = self.process(**settings)
+        with second.frozen():
+            first.close()
+            for name in "journal", "state":
+                shutil.rmtree(self.home / name)
+            locks = shutil.ignore_patterns("run", "lock")
+            shutil.copytree(other, self.home, ignore=locks, dirs_exist_ok=True)
+        self.assertEqual(second.ask("db.get('k')"), "Storage")
+
     def test_a_lack_of_descriptors_fails_only_a_start(self) -> None:
         self.assertEqual(self.program(SHORTAGE), "b'v'\n")
 
@@ -238,7 +273,7 @@ class Shared(OpenCase):
             used = len(os.listdir(f"/proc/{second.pid}/fd"))
             resource.prlimit(second.pid, resource.RLIMIT_NOFILE, (used + free, limits[1]))
             first.close()
-            time.sleep(0.2)  # for the standby to look
+            self.assertIn(second.ask("db.get('k', timeout=0.2)"), ("Timeout", "Unavailable"))
         resource.prlimit(second.pid, resource.RLIMIT_NOFILE, limits)
         self.assertEqual(second.ask("db.get('k')"), "None")
 
