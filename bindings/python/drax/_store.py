@@ -22,7 +22,6 @@ from ._values import (
     number,
     optional,
     pair_of,
-    pairs_of,
     prefix_end,
     prefix_range,
 )
@@ -187,7 +186,7 @@ def _entries(
             result = yield from _read(self, "list", directory, timeout=next(timeouts), **options)
         except KeyNotFound:
             break
-        entries += pairs_of(result)
+        entries += result["pairs"]
         more = result["more"] and len(entries) != limit
     return entries
 
@@ -243,7 +242,7 @@ def get_range(
     while more:
         options["limit"] = limit and limit - len(pairs)
         result = yield from _read(self, "range", start, end, timeout=next(timeouts), **options)
-        pairs += pairs_of(result)
+        pairs += result["pairs"]
         more = result["more"] and len(pairs) != limit
         if more and reverse:
             end = pairs[-1].key

@@ -146,10 +146,6 @@ def change_of(kind: ChangeType, event: Result, last: bool) -> Change:
     return Change(kind, key, value, event["index"], last, previous, **_full_of(event))
 
 
-def pairs_of(result: Result) -> list[Pair]:
-    return result["pairs"]
-
-
 def pairs_from_columns(count: int, **columns: Iterable[object]) -> list[Pair]:
     """Takes a column for each field. It fills the slots itself, because the constructor of a frozen
     class is slow."""

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from typing import Any, Literal, SupportsIndex
 
 from . import _values
-from ._values import Result, Text, all_of, encode, milliseconds, number, pair_of, pairs_of
+from ._values import Result, Text, all_of, encode, milliseconds, number, pair_of
 from .errors import Usage
 
 Relation = Literal["=", "!=", "<", ">"]
@@ -115,7 +115,7 @@ def get_range(
     flags = {"reverse": reverse, "keys_only": keys_only, "full": full, "whole": True}
     options: dict[str, Any] = {name: True for name, chosen in flags.items() if chosen}
     options.update(limit=_values.optional(limit, "limit"), count=False)
-    return Operation("range", [encode(start), encode(end)], options, pairs_of)
+    return Operation("range", [encode(start), encode(end)], options, operator.itemgetter("pairs"))
 
 
 def get_prefix(

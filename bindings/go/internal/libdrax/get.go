@@ -19,8 +19,8 @@ var directOptions = map[Options]*C.drax_options_t{
 
 // Get is Call for the method "get".
 func (c *Conn) Get(ctx context.Context, key string, options Options) (*store.KVPair, error) {
-	if c.embedded && ctx.Err() == nil {
-		if pair, err := c.getDirect(key, options); pair != nil || err != nil {
+	if cOptions, allowed := directOptions[options]; allowed && c.embedded && ctx.Err() == nil {
+		if pair, err := c.getDirect(key, cOptions); pair != nil || err != nil {
 			return pair, err
 		}
 	}
@@ -32,11 +32,10 @@ func (c *Conn) Get(ctx context.Context, key string, options Options) (*store.KVP
 }
 
 // getDirect returns neither a pair nor an error if the get would have to wait.
-func (c *Conn) getDirect(key string, options Options) (*store.KVPair, error) {
-	cOptions, allowed := directOptions[options]
+func (c *Conn) getDirect(key string, cOptions *C.drax_options_t) (*store.KVPair, error) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
-	if !allowed || c.drax == nil {
+	if c.drax == nil {
 		return nil, nil
 	}
 	var result *C.drax_result_t
