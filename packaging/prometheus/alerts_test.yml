@@ -37,6 +37,20 @@ tests:
           - {labels: '{alertname="DraxNodeDown", instance="a"}', value: 1}
           - {labels: '{alertname="DraxNodeDown", instance="b"}', value: 1}
           - {labels: '{alertname="DraxNoMajority"}', value: 1}
+  - name: one of two is
+    interval: 1m
+    input_series:
+      - series: up{job="drax", instance="a"}
+        values: 1+0x20 0+0x30
+      - series: up{job="drax", instance="b"}
+        values: 1+0x50
+    promql_expr_test:
+      - {expr: *firing, eval_time: 19m, exp_samples: []}
+      - expr: *firing
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="DraxNodeDown", instance="a"}', value: 1}
+          - {labels: '{alertname="DraxNoMajority"}', value: 1}
   - name: an election, then no leader
     interval: 1m
     input_series:

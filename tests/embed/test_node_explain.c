@@ -59,6 +59,22 @@ static void a_missing_secret_is_named(void **state) {
     drax_node_options_destroy(&second);
 }
 
+static void the_quorum_of_two_voters_is_named(void **state) {
+    node_folder_t *folder = *state;
+    char peer[32];
+    drax_node_options_t *first = node_options(folder, "a", NULL, peer);
+    drax_node_options_t *second = node_options(folder, "b", peer, NULL);
+    drax_node_t *founder = node_up(folder, first);
+    drax_node_t *node = node_up(folder, second);
+    assert_int_equal(drax_node_voters_wait(node, 2, NODE_WAIT_MS), 0);
+    drax_node_stop(&founder);
+    explanation_await(folder, node, "an election needs");
+    assert_non_null(strstr(folder->detail, "needs 2 of 2 voters"));
+    drax_node_stop(&node);
+    drax_node_options_destroy(&first);
+    drax_node_options_destroy(&second);
+}
+
 static void etcds_data_directory_is_refused(void **state) {
     node_folder_t *folder = *state;
     const char *const names[] = {"a", "a/member", "a/member/snap"};
@@ -80,6 +96,7 @@ static void etcds_data_directory_is_refused(void **state) {
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, node_folder_setup, node_folder_teardown)
     const struct CMUnitTest tests[] = {T(a_silent_peer_is_named), T(a_missing_secret_is_named),
+                                       T(the_quorum_of_two_voters_is_named),
                                        T(etcds_data_directory_is_refused)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,7 +9,7 @@ from pathlib import Path
 from root import TOP
 
 # This node has committed entry 900. m3 reports the roles and indexes in the file `m3`, one line
-# for each request.
+# for each request. The file `more` has the rows of further members.
 CLI = r"""
 case "$*" in
 "-o table status")
@@ -17,7 +17,8 @@ case "$*" in
     echo "ID ADDR ROLE MEMBER LEADER TERM REVISION COMMIT APPLIED VERSION"
     echo "1 m1:2380 leader voter * 2 800 900 900 0.3.0"
     echo "2 m2:2380 follower voter 2 800 900 900 0.3.0"
-    echo "3 m3:2380 $role voter 2 5 $applied $applied 0.3.0" ;;
+    echo "3 m3:2380 $role voter 2 5 $applied $applied 0.3.0"
+    cat more ;;
 *status) printf 'commit\t900\n' ;;
 esac
 """
@@ -25,12 +26,20 @@ PROGRAMS = {"drax-cli": CLI, "draxd": "echo /var/lib/drax", "systemctl": "cp m3 
 
 
 class Restart(unittest.TestCase):
-    def test_it_waits_until_the_previous_node_has_caught_up(self) -> None:
+    def check_waits_for_last(self, reports: str, more: str = "") -> None:
         top = Path(self.enterContext(tempfile.TemporaryDirectory()))
         for name, script in PROGRAMS.items():
             (top / name).write_text(f"#!/bin/sh\n{script}\n")
             (top / name).chmod(0o755)
-        (top / "m3").write_text("follower 7\nfollower 899\nfollower 900\n")
+        (top / "m3").write_text(reports)
+        (top / "more").write_text(more)
         variables = {"PATH": f"{top}:{os.environ['PATH']}"}
         subprocess.run([TOP / "packaging/restart", "locked"], cwd=top, env=variables, check=True)
         self.assertEqual((top / "m3.at-restart").read_text(), "")
+
+    def test_it_waits_until_the_previous_node_has_caught_up(self) -> None:
+        self.check_waits_for_last("follower 7\nfollower 899\nfollower 900\n")
+
+    def test_two_of_four_voters_are_no_quorum(self) -> None:
+        fourth = "4 m4:2380 follower voter 2 800 900 900 0.3.0\n"
+        self.check_waits_for_last("follower 7\nfollower 900\n", fourth)

@@ -96,6 +96,26 @@ static void stays_if_a_quorum_needs_its_stalled_disk(void **state) {
     stays_check(&cluster);
 }
 
+/* The third follower is active, but its disk stalls too. */
+static void stays_if_only_half_of_the_voters_are_faster(void **state) {
+    (void) state;
+    timed_t *cluster = cluster_led(4, 1);
+    disk_pause(cluster, 1, 20000);
+    disk_pause(cluster, 4, 20000);
+    work(cluster, 19000, 100);
+    stays_check(&cluster);
+}
+
+static void takes_no_sample_against_half_of_the_voters(void **state) {
+    (void) state;
+    timed_t *cluster = cluster_led(4, 1);
+    sim_crash(&cluster->sim, 4, 0);
+    disk_pause(cluster, 1, 20000);
+    work(cluster, 5000, 5000);
+    assert_int_equal(core_of(cluster, 1)->leading.sample.state, SAMPLE_NONE);
+    stays_check(&cluster);
+}
+
 /* ---- the others would do better ---- */
 
 static void steps_down_if_only_its_disk_stalls(void **state) {
@@ -209,6 +229,8 @@ int main(void) {
         cmocka_unit_test(stays_if_all_disks_are_slow),
         cmocka_unit_test(stays_if_all_nodes_are_overloaded),
         cmocka_unit_test(stays_if_a_quorum_needs_its_stalled_disk),
+        cmocka_unit_test(stays_if_only_half_of_the_voters_are_faster),
+        cmocka_unit_test(takes_no_sample_against_half_of_the_voters),
         cmocka_unit_test(steps_down_if_only_its_disk_stalls),
         cmocka_unit_test(steps_down_if_its_stall_outlasts_a_shared_one),
         cmocka_unit_test(steps_down_if_a_follower_needs_entries_from_its_stalled_disk),

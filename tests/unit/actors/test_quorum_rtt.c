@@ -83,6 +83,21 @@ static void a_follower_times_the_other_voters(void **state) {
     times_check(f, 0, 0);
 }
 
+static void a_quorum_of_two_voters_needs_the_other_one(void **state) {
+    fixture_t *f = *state;
+    const config_t config = {.index = 1,
+                             .level = LEVEL_PINGS,
+                             .count = 2,
+                             .members = {{.id = NODE, MEMBER_VOTER, "a:1", "a:2"},
+                                         {.id = LEADER, MEMBER_VOTER, "b:1", "b:2"}}};
+    storage_is_there(f);
+    opened_log_comes(f, (message_opened_t){.last_index = 1, .commit = 1}, &config);
+    turn(f);
+    heartbeat_after(f, 0);
+    pong_after(f, 20, LEADER, 1);
+    times_check(f, 20, 20);
+}
+
 static void a_leader_times_its_heartbeats(void **state) {
     fixture_t *f = *state;
     start(f, LEVEL_PINGS);
@@ -131,6 +146,8 @@ static void release_0_1_0_gets_no_ping(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_follower_times_the_other_voters, setup,
+                                        raft_fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_quorum_of_two_voters_needs_the_other_one, setup,
                                         raft_fixture_teardown),
         cmocka_unit_test_setup_teardown(a_leader_times_its_heartbeats, setup,
                                         raft_fixture_teardown),

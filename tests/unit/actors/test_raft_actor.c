@@ -1871,6 +1871,51 @@ static void the_permission_of_a_former_leader_is_void(void **state) {
     }
 }
 
+/* ---- half of the voters are no majority ---- */
+
+/* It leads OTHER and itself, and has committed index 2. */
+static void leads_two(fixture_t *f, uint64_t level) {
+    const config_t config = {.index = 1,
+                             .level = level,
+                             .count = 2,
+                             .members = {{.id = OTHER, MEMBER_VOTER, "other:1", "other:2"},
+                                         {.id = NODE, MEMBER_VOTER, "own:1", "own:2"}}};
+    storage_is_there(f);
+    opened_log_comes(f, (message_opened_t){.last_index = 1, .commit = 1}, &config);
+    peer_comes(f, OTHER, &(message_t){.kind = MESSAGE_HEARTBEAT});
+    peer_comes(f, OTHER, &(message_t){.kind = MESSAGE_TIMEOUT_NOW});
+    writes_carried_out(f);
+    message_t vote = {.kind = MESSAGE_VOTE_RESULT, .term = 2, .vote_result = {.granted = true}};
+    peer_comes(f, OTHER, &vote);
+    writes_carried_out(f);
+    match_comes(f, OTHER, 2);
+}
+
+static void two_voters_must_both_have_a_digest(void **state) {
+    fixture_t *f = *state;
+    leads_two(f, LEVEL_DIGESTS);
+    digest_told(f, 64, 5);
+    assert_int_equal(round_ends(f, 6).index, 0);
+    assert_int_equal(round_ends(f, 5).index, 64);
+}
+
+static void one_of_two_voters_keeps_its_state(void **state) {
+    fixture_t *f = *state;
+    leads_two(f, LEVEL_PINGS);
+    sound_comes(f, OTHER, true);
+    assert_false(may_delete(f, OTHER));
+}
+
+static void the_second_voter_gets_an_entry_before_the_own_disk(void **state) {
+    fixture_t *f = *state;
+    leads_two(f, 0);
+    writes_carried_out(f);
+    propose_comes(f, ACTOR_GATEWAY, f->post.boots[ACTOR_GATEWAY], 1);
+    turn(f);
+    assert_non_null(fake_post_find(&f->post, MESSAGE_APPEND));
+    assert_non_null(fake_post_find(&f->post, MESSAGE_WRITE));
+}
+
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, raft_fixture_teardown)
 #define J(name) cmocka_unit_test_setup_teardown(name, setup_join, raft_fixture_teardown)
@@ -1950,6 +1995,9 @@ int main(void) {
         J(only_failed_repairs_delay_the_next_one),
         J(a_follower_says_that_no_state_has_a_majority),
         J(a_leader_names_only_the_digest_of_a_majority),
+        T(two_voters_must_both_have_a_digest),
+        T(one_of_two_voters_keeps_its_state),
+        T(the_second_voter_gets_an_entry_before_the_own_disk),
         T(a_state_may_go_only_beside_a_sound_quorum),
         T(a_silent_voter_or_an_old_report_does_not_count),
         T(a_voter_reports_damage_at_once),

@@ -108,6 +108,17 @@ static void quorum_loss_comes_without_the_rescue_commands(void **state) {
     texts_check(report, &no_backups, (const char *[]){lost, down, down, NULL});
 }
 
+static void half_of_the_voters_are_no_quorum(void **state) {
+    (void) state;
+    json_t *report = report_new();
+    status_set(report, "leader", json_null());
+    json_array_append_new(json_object_get(report, "members"),
+                          json_pack("{s:i,s:s}", "id", 2, "role", "voter"));
+    assert_int_equal(verdict_of_cluster(report).quorum, 2);
+    assert_int_equal(verdict_of_cluster(report).kind, VERDICT_NO_QUORUM);
+    json_decref(report);
+}
+
 /* A report of three healthy voters. The last `count` of them get `fields` in their status. */
 static json_t *report_of_three(int count, const char *fields) {
     json_t *members = json_array(), *changes = json_loads(fields, 0, NULL);
@@ -161,6 +172,20 @@ static void the_verdict_and_the_findings_agree(void **state) {
     }
 }
 
+/* Member 1 reports no time. So member 2 differs from half of the other clocks: from that of
+ * member 3, but not from this machine's. */
+static void a_clock_is_wrong_only_against_a_majority(void **state) {
+    (void) state;
+    json_t *report = report_of_three(2, "{\"vitals\": {\"time_ms\": 9000}}");
+    json_object_set_new(json_object_get(doctor_member(report, 2), "status"), "vitals",
+                        json_pack("{s:i}", "time_ms", 3600000));
+    checkup_t checkup = {0};
+    assert_int_equal(count_at(&checkup, report, 0), -1);
+    assert_int_equal(count_at(&checkup, report, DOCTOR_PAUSE_MS), 1);
+    checkup_reset(&checkup);
+    json_decref(report);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(findings_are_kept_for_30_s_and_dropped_when_old),
@@ -168,7 +193,9 @@ int main(void) {
         cmocka_unit_test(a_members_findings_name_no_user_path_or_command),
         cmocka_unit_test(backups_name_no_host_file_or_key),
         cmocka_unit_test(quorum_loss_comes_without_the_rescue_commands),
+        cmocka_unit_test(half_of_the_voters_are_no_quorum),
         cmocka_unit_test(the_verdict_and_the_findings_agree),
+        cmocka_unit_test(a_clock_is_wrong_only_against_a_majority),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
