@@ -83,6 +83,8 @@ static void etcds_data_directory_is_refused(void **state) {
         (void) snprintf(path, sizeof path, "%s/%s", folder->top, names[i]);
         assert_int_equal(mkdir(path, 0700), 0);
     }
+    (void) snprintf(path, sizeof path, "%s/a/member/snap/db", folder->top);
+    assert_int_equal(mknod(path, S_IFREG | 0600, 0), 0);
     drax_node_options_t *options = node_options(folder, "a", NULL, NULL);
     drax_node_t *node;
     assert_int_equal(drax_node_start(&node, options, folder->detail, sizeof folder->detail),
