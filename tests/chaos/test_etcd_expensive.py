@@ -1,4 +1,5 @@
-"""etcd clients send expensive but legal calls to three nodes that have 512 MiB of memory each.
+"""etcd clients send expensive but legal calls to three nodes that have 512 MiB of memory each,
+and then to three members and to a single member in the place of etcd.
 
 No process may end, no client that reads its responses may be refused, and all results must be
 right. A small put may be retried at each other node. The calls are in etcd_expensive.py.
@@ -14,11 +15,13 @@ import random
 import sys
 import time
 from collections.abc import Iterator
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import etcd_expensive
+from as_etcd import MembersTestCase
 from etcd_bystander import Bystander
 from etcd_harness import EtcdCluster, EtcdTestCase
+from etcd_member import members_start
 from grpc_client import GrpcClient
 from harness import Process, log_tail
 from meter import LIMIT_BYTES, MIB, Meter, memory_limit
@@ -46,16 +49,20 @@ def schedule(deadline: float) -> Iterator[tuple[str, str]]:
 
 
 class EtcdExpensive(EtcdTestCase):
+    def nodes_start(self) -> list[Any]:
+        cluster = self.own(EtcdCluster(3))
+        memory_limit(self, cluster.nodes)
+        return list(cluster.start().nodes)
+
     def setUp(self) -> None:
         super().setUp()
         self.assertEqual(set(KINDS) - set(etcd_expensive.KINDS), set(), "unknown kinds")
-        cluster = self.own(EtcdCluster(3))
-        memory_limit(self, cluster.nodes)
-        self.meter = Meter(cluster.start().nodes)
-        self.grpc = GrpcClient(self, cluster.nodes[0])
+        nodes = self.nodes_start()
+        self.meter = Meter(nodes)
+        self.grpc = GrpcClient(self, nodes[0])
         for directory in etcd_expensive.STOCK:
             directory.fill(self.grpc)
-        self.bystander = Bystander(self, cluster.nodes, retries=2)
+        self.bystander = Bystander(self, nodes, retries=len(nodes) - 1)
         self.running: list[Running] = []
         self.seconds: dict[str, list[float]] = collections.defaultdict(list)  # of each burst
         self.failures: list[str] = []
@@ -113,3 +120,17 @@ class EtcdExpensive(EtcdTestCase):
         self.meter.check(self)
         self.bystander.check()
         self.assertEqual(self.failures, [], "bursts failed")
+
+
+class ThreeAsEtcd(EtcdExpensive, MembersTestCase):
+    COUNT = 3
+
+    def nodes_start(self) -> list[Any]:
+        members = self.several(self.COUNT)
+        memory_limit(self, members)
+        members_start(members)
+        return members
+
+
+class OneAsEtcd(ThreeAsEtcd):
+    COUNT = 1

@@ -1,4 +1,4 @@
-"""Starts draxd in the place of etcd, for test_as_etcd.py and check_as_etcd.py."""
+"""Starts draxd in the place of etcd."""
 
 import os
 import subprocess

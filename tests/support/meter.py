@@ -52,6 +52,7 @@ class Meter:
 
     def __init__(self, nodes: list[Any]) -> None:
         self.pids = {node.name: node.actors() for node in nodes}
+        assert all(self.pids.values()), f"a node has no actors: {self.pids}"
         self.peaks: dict[str, dict[str, Peak]] = {name: {} for name in self.pids}
         self.ended: dict[str, float] = {}
 
