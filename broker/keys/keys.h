@@ -95,6 +95,7 @@ void keys_core_files_disable(void);
  * replaced keeps its owner, group and mode. The path "-" means standard output.
  */
 
+/* After DRAX_EIO, errno has the cause. */
 int keys_make(const char *path, char *detail, size_t detail_size);
 int keys_replace(const keys_t *self, const char *path, char *detail, size_t detail_size);
 int credentials_save(const credentials_t *self, const char *path, bool replace, char *detail,

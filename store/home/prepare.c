@@ -119,8 +119,8 @@ static void secret_mode_reset(const char *path, const log_t *log) {
 
 static int secret_create(const char *path, const log_t *log, char *detail, size_t detail_size) {
     int rc = keys_make(path, detail, detail_size);
-    if (rc == DRAX_EIO)
-        return DRAX_ECONFIG;
+    if (rc == DRAX_EIO) /* a full disk is no wrong setting, and a later start may succeed */
+        return errno == ENOSPC || errno == EDQUOT ? DRAX_EIO : DRAX_ECONFIG;
     if (rc == 0)
         log_info(log, "created the cluster secret file %s, because it did not exist", path);
     detail[0] = '\0'; /* another actor may have been first */
