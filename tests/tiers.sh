@@ -13,7 +13,8 @@ declare -A RELEASE=(
     [partitions]=200
     [power]=500         # losses of power
     [chaos]=3600        # seconds of all faults at once
-    [expensive]=1800    # seconds of expensive but legal requests, for each of the two APIs
+    [expensive]=1800    # seconds of expensive but legal requests, for each of four setups
+    [soak]=600          # seconds of calls, resets and exhausted descriptors in the place of etcd
     [inputs]=10000000   # hostile ones, to a node
     [increments]=100000 # of a counter, over kills of the leader
     [events]=100000     # past watchers, over kills
@@ -144,7 +145,8 @@ tier_release() {
         DRAX_CHAOS_SECONDS=${RELEASE[chaos]} DRAX_HOSTILE_INPUTS=${RELEASE[inputs]} \
         DRAX_COUNTER=${RELEASE[increments]} DRAX_WATCH_EVENTS=${RELEASE[events]} \
         DRAX_SWEEP_NTH=${RELEASE[allocations]} DRAX_COMPAT_ROUNDS=${RELEASE[upgrades]} \
-        DRAX_TEST_FLIPS=${RELEASE[flips]} DRAX_MIXED_DIRECTORIES=${RELEASE[mixed]}
+        DRAX_TEST_FLIPS=${RELEASE[flips]} DRAX_MIXED_DIRECTORIES=${RELEASE[mixed]} \
+        DRAX_SOAK_SECONDS=${RELEASE[soak]}
     REPORTS+=(build-asan/release.xml)
     tests_run build-asan release.xml -L '^release$'
     step_run expensive ./run expensive "${RELEASE[expensive]}"

@@ -9,6 +9,7 @@ endforeach()
 
 # Two modules need the optimized build and the whole machine: see `./run expensive`.
 drax_python_tests(chaos test_*.py EXCEPT test_expensive.py test_etcd_expensive.py
+  APART test_etcd_full_disk.OneOnExt4
   ENVIRONMENT DRAX_MEMORY_LIMIT_SHIM=$<TARGET_FILE:drax_memory_limit>
               DRAX_NAMES_SHIM=$<TARGET_FILE:drax_names>
               DRAX_SLOW_DISK_SHIM=$<TARGET_FILE:drax_slow_disk>
@@ -26,7 +27,8 @@ drax_tests_set(chaos_test_hang COST 540)
 drax_tests_set(chaos_test_etcd_faults COST 535)
 drax_tests_set(chaos_test_sizing LONGER)
 drax_tests_set("chaos_test_(etcd_)?mixed" TIER release LONGER COST 540)
+drax_tests_set("chaos_test_etcd_(full_disk|soak)" TIER release LONGER)
 
 # These check no time limits, so they need not wait for the others.
 set_property(TEST chaos_test_embedded chaos_test_first_start chaos_test_names chaos_test_revisions
-  chaos_test_takeover PROPERTY RESOURCE_LOCK)
+  chaos_test_takeover chaos_test_etcd_full_disk_OneOnExt4 PROPERTY RESOURCE_LOCK)

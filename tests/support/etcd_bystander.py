@@ -22,8 +22,10 @@ class Bystander:
     A put is retried up to `retries` times, each time at the next node."""
 
     def __init__(self, test: unittest.TestCase, nodes: list[EtcdNode],
-                 cert_of: EtcdUser | None = None, retries: int = 0) -> None:
+                 cert_of: EtcdUser | None = None, retries: int = 0,
+                 interval_s: float = INTERVAL_S) -> None:
         self.test = test
+        self.interval_s = interval_s
         self.failures: list[str] = []
         self.retried: list[grpc.RpcError] = []  # each of these attempts may have been applied
         self.seconds: list[float] = []  # of each put
@@ -59,7 +61,7 @@ class Bystander:
             began = time.monotonic()
             self.put(f"{DIRECTORY}/{number % 1000}".encode(), route)
             self.seconds.append(time.monotonic() - began)
-            if self.stopping.wait(INTERVAL_S):
+            if self.stopping.wait(self.interval_s):
                 return
 
     def watch_start(self, name: str, client: GrpcClient) -> None:

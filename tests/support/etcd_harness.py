@@ -86,6 +86,13 @@ class Secrets:
         cert = self.file(f"user-{name}.crt", "cert", "new", self.folder, "--user", name)
         return cert, cert.removesuffix("crt") + "key"
 
+    def tls_context(self, user: "EtcdUser | None") -> ssl.SSLContext:
+        """Trusts the cluster's certificate authority, and presents the user's certificate."""
+        context = ssl.create_default_context(cafile=self.ca)
+        if user:
+            context.load_cert_chain(user.cert, user.key)
+        return context
+
     def close(self) -> None:
         if self in UNCLOSED:
             UNCLOSED.remove(self)
@@ -153,11 +160,7 @@ class EtcdNode(Node):
         return user
 
     def tls_context(self, user: EtcdUser | None = None) -> ssl.SSLContext:
-        """Trusts the cluster's certificate authority, and presents the user's certificate."""
-        context = ssl.create_default_context(cafile=self.secrets.ca)
-        if user:
-            context.load_cert_chain(user.cert, user.key)
-        return context
+        return self.secrets.tls_context(user)
 
     def certificates_reload(self) -> str:
         """Sends SIGHUP, and returns the log line that says whether the reload succeeded."""
@@ -231,7 +234,8 @@ def unb64(text: str) -> bytes:
 
 def http_connection(node: EtcdNode, cert_of: EtcdUser | None = None) -> http.client.HTTPConnection:
     if node.tls:
-        return http.client.HTTPSConnection(node.etcd, timeout=30, context=node.tls_context(cert_of))
+        context = node.secrets.tls_context(cert_of)
+        return http.client.HTTPSConnection(node.etcd, timeout=30, context=context)
     return http.client.HTTPConnection(node.etcd, timeout=30)
 
 
