@@ -77,8 +77,8 @@ SETUPS = [
           "heartbeat-interval=500 log-outputs=[stderr] logger=zap "
           "experimental-watch-progress-notify-interval=5000000000",
           "GET http://127.0.0.1:2381/health?serializable=true",
-          "start; ctl defrag; finds both; add learner; reads member/wal",
-          outcome="reads: .*member/wal"),
+          "start; ctl defrag; finds both; add learner; reads member/snap/db",
+          outcome="reads: .*member/snap/db"),
     Setup("the-hard-way", 1, "flags", urls("http").replace("{ip}", "127.0.0.1") + NEW,
           "notify, etcdctl member list"),
     Setup("karmada", 1, "flags",

@@ -272,5 +272,5 @@ class Site(ExitStack):
         self.start()
 
     def reads(self, path: str) -> None:
-        if not (self.home(0) / path).exists():
-            raise Broken(f"the project looks for {path} in the data directory")
+        if not (self.home(0) / path).is_file():
+            raise Broken(f"the project opens the file {path} in the data directory")
