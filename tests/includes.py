@@ -19,7 +19,7 @@ SHOWS = {
     "broker/password": "bcrypt",
     "broker/keys": "handshake keys local",
     "broker/pack": "map pack payload unpack",
-    "broker/message": "block codec message past proxy roster sender share",
+    "broker/message": "block codec etcd_request message past roster sender share",
     "broker/rpc": "client members rpc",
     "broker/stats": "exposition stats",
     "broker/link": "endpoint link monitor queue zap",

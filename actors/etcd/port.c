@@ -80,7 +80,7 @@ static void request_pass(void *hint, const requester_t *requester, const buffer_
         self->fatal = DRAX_ENOMEM; /* a watch whose credit is lost would be silent for good */
         return;
     }
-    *envelope = (envelope_t){.connection = CONNECTION_PROXY,
+    *envelope = (envelope_t){.connection = CONNECTION_ETCD,
                              .sender = requester->sender,
                              .caller = requester->caller,
                              .size = size,

@@ -11,7 +11,7 @@ static_assert(PENDING_OWED_BYTES >= GATEWAY_SMALL_BYTES, "a dropped response get
 
 /* Other clients get their errors as earlier releases sent them. */
 static void reason_remove(gateway_answers_t *self, const envelope_t *envelope, slice_t outcome) {
-    if (envelope->connection != CONNECTION_PROXY && !self->response.failed)
+    if (envelope->connection != CONNECTION_ETCD && !self->response.failed)
         rpc_reason_remove(&self->response, self->response.size - outcome.size);
 }
 
@@ -65,7 +65,7 @@ static void dropped_error_send(gateway_answers_t *self, account_t *account, enve
     self->response.failed |= outcome.failed;
     reason_remove(self, envelope, (slice_t){outcome.data, outcome.size});
     /* Only the etcd port has a queue that is sure to take it. */
-    (void) gateway_send(self, account && account_is_proxied(account) ? account : NULL, envelope,
+    (void) gateway_send(self, account && account_is_etcd(account) ? account : NULL, envelope,
                         &self->response);
     buffer_free(&outcome);
 }
@@ -74,8 +74,8 @@ static bool response_send(gateway_answers_t *self, account_t *account, envelope_
                           uint32_t msgid) {
     size_t size = self->response.size;
     int rc = gateway_send(self, account, envelope, &self->response);
-    bool proxied = envelope->connection == CONNECTION_PROXY; /* the port reads, and asks again */
-    if (rc == DRAX_ETOOLARGE && !proxied && self->node->now_ms >= self->dropped_ms) {
+    bool from_etcd = envelope->connection == CONNECTION_ETCD; /* the port reads, and asks again */
+    if (rc == DRAX_ETOOLARGE && !from_etcd && self->node->now_ms >= self->dropped_ms) {
         self->dropped_ms = self->node->now_ms + GATEWAY_WARN_MS;
         const char *user = shares_find(pendings_shares(self->pendings), &envelope->sender)->name;
         log_warning(self->node->options.log,

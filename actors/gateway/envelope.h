@@ -5,13 +5,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "broker/message/proxy.h"
+#include "broker/message/etcd_request.h"
 #include "broker/rpc/rpc.h"
 
 /* The `connection` of all messages on the local socket, and of those from the etcd port
- * (message/proxy.h). */
+ * (message/etcd_request.h). */
 #define CONNECTION_LOCAL UINT64_C(1)
-#define CONNECTION_PROXY UINT64_MAX
+#define CONNECTION_ETCD UINT64_MAX
 
 /* The frames before a payload, the routing id first:  envelope = { u16 size, bytes } */
 typedef struct envelope {

@@ -159,7 +159,7 @@ static void denied_tell(gateway_watches_t *self, watch_t *watch, slice_t why) {
  * with them and resumes its watch. The etcd port keeps its connections. */
 static void anonymous_watch_end(gateway_watches_t *self, watch_t *watch) {
     static const char why[] = SENDER_NO_LOGIN_TEXT;
-    if (watch->envelope->connection == CONNECTION_PROXY) {
+    if (watch->envelope->connection == CONNECTION_ETCD) {
         denied_tell(self, watch, (slice_t){(const uint8_t *) why, sizeof why - 1});
         return;
     }
@@ -179,7 +179,7 @@ static void anonymous_watches_end(gateway_watches_t *self) {
     watch_t *next;
     for (watch_t *watch = watches_first(self->table); watch; watch = next) {
         next = watches_next(self->table, watch);
-        if (!gateway_proxy_excludes(self->node, watch->envelope))
+        if (!gateway_etcd_excludes(self->node, watch->envelope))
             continue;
         watch->next = gateway_watch_next(self, watch);
         anonymous_watch_end(self, watch);
@@ -222,16 +222,16 @@ static void live_tell(gateway_watches_t *self, watch_t *watch, uint64_t next) {
         watch_fall_behind(self, watch, group->event_first);
 }
 
-/* Watches of one group that share a notification to the etcd port (message/proxy.h). */
+/* Watches of one group that share a notification to the etcd port (message/etcd_request.h). */
 typedef struct audience {
-    watch_t *watches[PROXY_SHARED_WATCHES];
+    watch_t *watches[ETCD_SHARED_WATCHES];
     size_t count;
 } audience_t;
 
 /* Not if something is queued for its origin, because the notification would overtake that. */
 static bool may_share(const watch_t *watch) {
     return !watch->poll && watch->credit && !watch->account->unsent && !watch->account->gone &&
-           account_is_proxied(watch->account);
+           account_is_etcd(watch->account);
 }
 
 /* Returns false if it cannot be sent at once. It is never queued, because later messages for its
@@ -281,8 +281,8 @@ static void group_tell(gateway_watches_t *self, watch_group_t *group, uint64_t n
             audience.watches[audience.count++] = watch;
         else
             live_tell(self, watch, next);
-        if (audience.count == PROXY_SHARED_WATCHES ||
-            (audience.count + 1) * group->events.size > PROXY_SHARED_BYTES)
+        if (audience.count == ETCD_SHARED_WATCHES ||
+            (audience.count + 1) * group->events.size > ETCD_SHARED_BYTES)
             audience_tell(self, &audience, next);
     }
     audience_tell(self, &audience, next);

@@ -157,7 +157,7 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
     request_t request;
     rpc_error_t error;
     error.reason = REASON_NONE;
-    gateway_proxy_admit(&self->node, *envelope);
+    gateway_etcd_admit(&self->node, *envelope);
     buffer_t copy = {0};
     int rc = request_decode_floats(&payload, &copy, &request, &error);
     request.sender = (*envelope)->sender;
@@ -165,7 +165,7 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
     (*envelope)->irreplaceable = false;
     (*envelope)->came_us = stats_now_us(self->node.options.stats);
     const rpc_error_t *objection =
-        rc ? &error : gateway_proxy_refusal(&self->node, *envelope, &request);
+        rc ? &error : gateway_etcd_refusal(&self->node, *envelope, &request);
     if (!objection)
         objection = gateway_refusal(&self->node, &request);
     if (!objection) /* so the request was decoded */

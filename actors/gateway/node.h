@@ -51,14 +51,14 @@ slice_t gateway_command(const gateway_node_t *self, const sender_t *sender, slic
 /* A line for the log. `name`: of a user. */
 void gateway_audit(const gateway_node_t *self, const request_t *request, slice_t name);
 
-/* proxy.c */
+/* etcd_access.c */
 etcd_policy_t gateway_policy(const gateway_node_t *self);
 /* For a request of the etcd port, turns its login into the sender that it acts as. */
-void gateway_proxy_admit(const gateway_node_t *self, envelope_t *envelope);
+void gateway_etcd_admit(const gateway_node_t *self, envelope_t *envelope);
 /* Is it a message of the etcd port whose sender the present policy does not admit? */
-bool gateway_proxy_excludes(const gateway_node_t *self, const envelope_t *envelope);
+bool gateway_etcd_excludes(const gateway_node_t *self, const envelope_t *envelope);
 /* Why the sender or the options are not acceptable on the envelope's socket; NULL if they are. */
-const rpc_error_t *gateway_proxy_refusal(const gateway_node_t *self, const envelope_t *envelope,
-                                         const request_t *request);
+const rpc_error_t *gateway_etcd_refusal(const gateway_node_t *self, const envelope_t *envelope,
+                                        const request_t *request);
 
 #endif

@@ -31,7 +31,7 @@ static size_t account_hash(const void *key) {
     const account_t *account = key;
     slice_t user = sender_identity(&account->sender); /* a proxy's connection has many users */
     return routing_id_hash(account->id, account->id_size) ^
-           (account->connection == CONNECTION_PROXY ? routing_id_hash(user.data, user.size) : 0);
+           (account->connection == CONNECTION_ETCD ? routing_id_hash(user.data, user.size) : 0);
 }
 
 static int account_compare(const void *a, const void *b) {
@@ -39,7 +39,7 @@ static int account_compare(const void *a, const void *b) {
     if (one->connection != other->connection)
         return one->connection < other->connection ? -1 : 1;
     int order = routing_id_compare(one->id, one->id_size, other->id, other->id_size);
-    if (order || one->connection != CONNECTION_PROXY)
+    if (order || one->connection != CONNECTION_ETCD)
         return order;
     return sender_compare(&one->sender, &other->sender);
 }
@@ -114,7 +114,7 @@ int account_keep(pendings_t *self, account_t *account, envelope_t **envelope,
     unsent_t *item = NULL;
     /* The etcd port bounds its open requests, and must learn the outcome of each. It sends a write
      * without a session only if it has reserved memory for the response. */
-    bool owed = account_is_proxied(account) &&
+    bool owed = account_is_etcd(account) &&
                 (payload_size(*response) <= PENDING_OWED_BYTES || (*envelope)->irreplaceable);
     if (owed || (account->unsent_bytes + size <= LIMIT_CLIENT_UNSENT_BYTES &&
                  shares_allow(self->shares, account->share, POOL_UNSENT_BYTES, size)))

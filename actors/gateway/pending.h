@@ -56,8 +56,8 @@ typedef struct account {
     uint8_t id[];
 } account_t;
 
-static inline bool account_is_proxied(const account_t *self) {
-    return self->connection == CONNECTION_PROXY;
+static inline bool account_is_etcd(const account_t *self) {
+    return self->connection == CONNECTION_ETCD;
 }
 
 /* What storage last said of a deletion: that it holds nobody up, or is to be counted first. */

@@ -9,7 +9,7 @@
  * rely on its failure to leave a node that has no quorum. */
 static bool continues(const envelope_t *envelope, const request_t *request) {
     if (method_watches(request->method))
-        return request->from && envelope->connection == CONNECTION_PROXY;
+        return request->from && envelope->connection == CONNECTION_ETCD;
     return request->method == METHOD_SNAPSHOT && request->snapshot;
 }
 
@@ -31,7 +31,7 @@ int gateway_request_open(gateway_actor_t *self, envelope_t **envelope, const req
     bool check = needs_check(self, *envelope, request);
     bool queries = check || kind == METHOD_KIND_READ;
     (*envelope)->irreplaceable = kind == METHOD_KIND_WRITE && !request->client.size &&
-                                 (*envelope)->connection == CONNECTION_PROXY;
+                                 (*envelope)->connection == CONNECTION_ETCD;
     slice_t command = gateway_command(&self->node, &request->sender, payload, &self->command);
     payload_t *kept = queries && command.size ? payload_copy(command.data, command.size) : NULL;
     if (!command.size || (queries && !kept))

@@ -29,7 +29,7 @@ static bool is_exempt(const pending_t *pending) {
     return pending->method == METHOD_LOCK || method_watches(pending->method) ||
            pending->method == METHOD_VERIFY || pending->stage == STAGE_WITH_RAFT ||
            pending->stage == STAGE_AWAITING_NODE ||
-           (account_is_proxied(pending->account) && !pending->envelope->caller.address[0]);
+           (account_is_etcd(pending->account) && !pending->envelope->caller.address[0]);
 }
 
 /* The key is escaped and comes last, so it cannot forge a line or hide a field. */
@@ -49,9 +49,8 @@ void slow_log_answered(slow_log_t *self, const log_t *log, const pending_t *pend
     log_warning(log,
                 "slow request: method=%s api=%s took_ms=%" PRIu64 " result=%s user=%s address=%s "
                 "unlogged=%" PRIu64 " key=%s%s",
-                method_name(pending->method),
-                account_is_proxied(pending->account) ? "etcd" : "native", now_ms - began_ms,
-                rpc_code_name(rpc_outcome_code(outcome)),
+                method_name(pending->method), account_is_etcd(pending->account) ? "etcd" : "native",
+                now_ms - began_ms, rpc_code_name(rpc_outcome_code(outcome)),
                 rpc_name_shown(slice_of_text(pending->account->share->name)).text,
                 caller->address[0] ? caller->address : "local", self->unlogged, shown,
                 key.size > SLOW_KEY_BYTES ? "..." : "");

@@ -127,7 +127,7 @@ void gateway_watch_answer(gateway_watches_t *self, uint64_t token, slice_t outco
         gateway_answer(self->answers, token, outcome);
         return;
     }
-    if (gateway_proxy_excludes(self->node, pending->envelope)) { /* the policy has changed since */
+    if (gateway_etcd_excludes(self->node, pending->envelope)) { /* the policy has changed since */
         gateway_watch_orphan(self, outcome);
         gateway_fail(self->answers, token, RPC_UNAVAILABLE, RPC_KEYS_ON_TEXT);
         return;

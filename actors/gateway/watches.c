@@ -189,7 +189,7 @@ watch_t *watches_open(watches_t *self, const watch_spec_t *spec, account_t *acco
                       envelope_t **envelope) {
     size_t bytes = sizeof(watch_t) + sizeof(watch_group_t) + spec->filter.key.size +
                    spec->filter.end.size + (*envelope)->size;
-    if ((account->watch_count >= LIMIT_CLIENT_WATCHES && !account_is_proxied(account)) ||
+    if ((account->watch_count >= LIMIT_CLIENT_WATCHES && !account_is_etcd(account)) ||
         !shares_allow(self->shares, account->share, POOL_WATCHES, 1) ||
         !shares_allow(self->shares, account->share, POOL_WATCH_BYTES, bytes))
         return NULL;

@@ -18,8 +18,8 @@
      OPTION_WRITE_PREFIX | OPTION_COMPACT | OPTION_BACKUP | OPTION_ROLES)
 #define OPTIONS_WRITE (OPTIONS_ONCE | OPTION_FENCE)
 #define OPTIONS_PUT (OPTIONS_WRITE | OPTION_TTL_MS | OPTION_LEASE)
-/* The options of a range from the etcd port (message/proxy.h). */
-#define OPTIONS_PROXY (OPTION_PIN | OPTION_PINNED | OPTION_MAX_BYTES)
+/* The options of a range from the etcd port (message/etcd_request.h). */
+#define OPTIONS_ETCD (OPTION_PIN | OPTION_PINNED | OPTION_MAX_BYTES)
 
 typedef struct method_spec {
     const char *name;

@@ -100,7 +100,7 @@
   ROW(7, RANGE, "range", range_answer, 0, READ_RANGE, IN_TXN, SCAN,                                \
       (PARAM_START, PARAM_END), OPTION_LIMIT | OPTION_REVERSE | OPTION_KEYS_ONLY |                 \
       OPTION_COUNT_ONLY | OPTION_STALE | OPTION_COUNT | OPTION_FULL | OPTION_WHOLE |               \
-      OPTION_REVISION | OPTION_SIZES | OPTIONS_PROXY)                                              \
+      OPTION_REVISION | OPTION_SIZES | OPTIONS_ETCD)                                               \
   ROW(14, LEASE_GET, "lease_get", lease_answer, 0, OWN_LEASE, NO_TXN, POINT,                       \
       (PARAM_LEASE), OPTION_WITH_KEYS | OPTION_AFTER | OPTION_LIMIT)                               \
   ROW(20, MEMBER_LIST, "member_list", members_answer, 0, ANY_USER, NO_TXN, POINT,                  \

@@ -116,7 +116,7 @@ typedef struct request {
     bool stale, keys_only, count_only, reverse, lives;
     bool full, whole, shallow, keep_value, keep_lease, with_keys;
     bool with_previous; /* the option previous */
-    bool pin, pinned, sizes; /* pin, pinned: range, from the etcd port (message/proxy.h) */
+    bool pin, pinned, sizes; /* pin, pinned: range, from the etcd port (message/etcd_request.h) */
     uint64_t max_bytes;      /* range and txn, likewise; 0: not given */
     bool uncounted; /* range: `count` is false */
     bool txn_writes; /* txn: one of its branches has a write, possibly in a nested txn */

@@ -22,7 +22,7 @@
 #include "actors/etcd/services/encode.h"
 #include "actors/etcd/services/fields.h"
 #include "actors/etcd/services/timeout.h"
-#include "broker/message/proxy.h"
+#include "broker/message/etcd_request.h"
 #include "broker/message/sender.h"
 
 #define NATIVE_GIVE_UP_MS 7000u /* as long as etcd waits, with its default settings */

@@ -12,7 +12,7 @@
  * A txn without writes is a read, but it keeps its position among the writes of its connection: it
  * starts when the earlier writes have their results, and the later writes wait for its response.
  *
- * The requests of an etcd connection have no order (message/proxy.h). They queue only with
+ * The requests of an etcd connection have no order (message/etcd_request.h). They queue only with
  * others that wait for room, and one of up to GATEWAY_SMALL_BYTES is never a bulk write, so that
  * leases are renewed in time.
  *
@@ -53,7 +53,7 @@ typedef struct write_queue {
 static bool is_bulk(const pending_t *pending) {
     const account_t *account = pending->account;
     return account->bytes > LIGHT_BYTES &&
-           (!account_is_proxied(account) || pending->bytes > GATEWAY_SMALL_BYTES);
+           (!account_is_etcd(account) || pending->bytes > GATEWAY_SMALL_BYTES);
 }
 
 static bool needs_room(const pending_t *pending) {
@@ -68,7 +68,7 @@ static bool has_room(const gateway_order_t *self, const pending_t *pending) {
 /* Have the earlier requests of its connection that it must wait for been answered? */
 static bool in_order(const gateway_order_t *self, const pending_t *pending) {
     const account_t *account = pending->account;
-    if (account_is_proxied(account))
+    if (account_is_etcd(account))
         return true;
     return pending->kind == METHOD_KIND_WRITE
                ? account->txn_reads == 0
@@ -114,7 +114,7 @@ void gateway_order(gateway_order_t *self, pending_t *pending, slice_t command) {
     bool write = pending->kind == METHOD_KIND_WRITE;
     bool deletion = pending->stage == STAGE_COUNTING;
     bool lacks_room = needs_room(pending) && (self->crowded || !has_room(self, pending));
-    bool behind = pending->account->write_queue && !account_is_proxied(pending->account);
+    bool behind = pending->account->write_queue && !account_is_etcd(pending->account);
     if (!behind && !deletion && !lacks_room && in_order(self, pending)) {
         request_release(self, pending, command);
         return;
@@ -191,8 +191,8 @@ static bool is_counting(const gateway_order_t *self, const waiting_t *item) {
 /* The item that may go although `item` waits, or NULL. */
 static waiting_t *item_overtaking(const gateway_order_t *self, const write_queue_t *queue,
                                   const waiting_t *item) {
-    return account_is_proxied(queue->account) && is_counting(self, item) ? STAILQ_NEXT(item, link)
-                                                                         : NULL;
+    return account_is_etcd(queue->account) && is_counting(self, item) ? STAILQ_NEXT(item, link)
+                                                                      : NULL;
 }
 
 /* Returns an item that was passed on or has ended, or NULL if all must wait. */

@@ -1,7 +1,7 @@
 /* extra_port.h: a further port for clients, which the gateway's thread serves. That is the etcd
  * port. It is reached through these pointers, so that only drax-etcd links its libraries.
  *
- * Its requests have the connection CONNECTION_PROXY. It never calls the gateway from `respond`,
+ * Its requests have the connection CONNECTION_ETCD. It never calls the gateway from `respond`,
  * so neither side has to be reentrant.
  */
 #ifndef DRAX_ACTORS_EXTRA_PORT_H

@@ -104,7 +104,7 @@ static clients_t *clients_of(const listeners_t *self, const envelope_t *envelope
 int listeners_respond(void *hint, const envelope_t *envelope, slice_t response, payload_t *holder) {
     listeners_t *self = hint;
     const extra_port_t *extra = self->options->extra_port;
-    if (envelope->connection == CONNECTION_PROXY)
+    if (envelope->connection == CONNECTION_ETCD)
         return extra->respond(extra->self, response, holder);
     if (advertiser_receive(&self->advertiser, envelope, response))
         return 0;

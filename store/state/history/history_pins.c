@@ -1,4 +1,4 @@
-/* history_pins.c: the revisions that ranges in progress still need (broker/message/proxy.h).
+/* history_pins.c: the revisions that ranges in progress still need (message/etcd_request.h).
  *
  * Only the lowest one matters, so that is all that is remembered, for this period and the last.
  */

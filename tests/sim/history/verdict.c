@@ -24,7 +24,7 @@ static void order_check(history_t *self) {
         size_t at = (size_t) reply_mix(0, connection) & (slots - 1);
         while (last[at].connection && last[at].connection != connection)
             at = (at + 1) & (slots - 1);
-        bool proxied = operation->station.sender.name_size != 0; /* see message/proxy.h */
+        bool proxied = operation->station.sender.name_size != 0; /* see message/etcd_request.h */
         if (!proxied && replayed->place < last[at].place)
             history_violated(self, "order", operation,
                              "applied before what its connection sent earlier");

@@ -136,7 +136,7 @@ void connection_receive(process_t *gateway, letter_t *letter, uint64_t now_ms) {
     if (gateway->world->schedule->keyed)
         envelope->sender = sender ? *sender : (sender_t){.kind = SENDER_NODE};
     if (envelope->sender.name_size) /* only the etcd port identifies a user by name */
-        envelope->connection = CONNECTION_PROXY;
+        envelope->connection = CONNECTION_ETCD;
     gateway_actor_request(gateway->gateway, &envelope, payload_slice(letter->payload), now_ms);
 }
 

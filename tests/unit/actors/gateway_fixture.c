@@ -22,7 +22,7 @@ static int respond(void *hint, const envelope_t *envelope, slice_t response, pay
     assert_true(f->answer_count < sizeof f->answers / sizeof f->answers[0]);
     given_answer_t *answer = &f->answers[f->answer_count++];
     answer->client = client;
-    f->proxied = envelope->connection == CONNECTION_PROXY;
+    f->proxied = envelope->connection == CONNECTION_ETCD;
     buffer_append(&answer->bytes, response.data, response.size);
     return 0;
 }

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "actors/etcd/services/services.h"
-#include "broker/message/proxy.h"
+#include "broker/message/etcd_request.h"
 #include "broker/message/sender.h"
 #include "broker/pack/map.h"
 #include "broker/rpc/rpc.h"

@@ -2,8 +2,8 @@
  *
  * It checks only that a token is authentic and has not expired, and extends a token that is used.
  * Whether the user exists, and what it may do, is checked by the state for every native request. So
- * nothing about a user is cached here. The gateway decides who gets in (gateway/proxy.c), so it is
- * harmless that logins may be turned on or off during a call.
+ * nothing about a user is cached here. The gateway decides who gets in (gateway/etcd_access.c), so
+ * it is harmless that logins may be turned on or off during a call.
  *
  * The limits on failed logins protect the node and its log. They delay only the responses to wrong
  * passwords, because behind a proxy, all clients have the same address and the same connection. As

@@ -1,5 +1,5 @@
 /* reader.h: reads a range page by page. Every page is read at the revision of the first one, which
- * the node keeps readable meanwhile (broker/message/proxy.h). */
+ * the node keeps readable meanwhile (broker/message/etcd_request.h). */
 #ifndef DRAX_ACTORS_ETCD_READER_H
 #define DRAX_ACTORS_ETCD_READER_H
 

@@ -1,4 +1,4 @@
-/* proxy.c: the requests that the etcd port makes on behalf of its clients.
+/* etcd_access.c: the requests that the etcd port makes on behalf of its clients.
  *
  * The port puts its client's login into the envelope. From there on, the request is treated like
  * one that the user has sent: the state checks its grants, and each pair of a connection and a
@@ -12,8 +12,8 @@
  *  3. That check is current only with a read index. So a starting node, which may have missed that
  *     logins were turned on, lets no guest read without one while it catches up.
  */
-#include "broker/message/proxy.h"
 #include "actors/gateway/node.h"
+#include "broker/message/etcd_request.h"
 
 etcd_policy_t gateway_policy(const gateway_node_t *self) {
     if (!self->members.keyed)
@@ -49,15 +49,15 @@ static bool sender_admit(etcd_policy_t policy, const call_info_t *caller, sender
     return false;
 }
 
-/* gateway_proxy_refusal reports a failure, once the request's msgid is known. */
-void gateway_proxy_admit(const gateway_node_t *self, envelope_t *envelope) {
-    if (envelope->connection == CONNECTION_PROXY)
+/* gateway_etcd_refusal reports a failure, once the request's msgid is known. */
+void gateway_etcd_admit(const gateway_node_t *self, envelope_t *envelope) {
+    if (envelope->connection == CONNECTION_ETCD)
         (void) sender_admit(gateway_policy(self), &envelope->caller, &envelope->sender);
 }
 
-bool gateway_proxy_excludes(const gateway_node_t *self, const envelope_t *envelope) {
+bool gateway_etcd_excludes(const gateway_node_t *self, const envelope_t *envelope) {
     sender_t sender = envelope->sender;
-    return envelope->connection == CONNECTION_PROXY &&
+    return envelope->connection == CONNECTION_ETCD &&
            (!sender_admit(gateway_policy(self), &envelope->caller, &sender) ||
             sender_compare(&sender, &envelope->sender) != 0);
 }
@@ -69,8 +69,8 @@ static bool guest_must_wait(const gateway_node_t *self, const request_t *request
            probe_awaits_log(&self->probe, &self->raft, &self->members);
 }
 
-const rpc_error_t *gateway_proxy_refusal(const gateway_node_t *self, const envelope_t *envelope,
-                                         const request_t *request) {
+const rpc_error_t *gateway_etcd_refusal(const gateway_node_t *self, const envelope_t *envelope,
+                                        const request_t *request) {
     static const rpc_error_t no_login = {RPC_PERMISSION_DENIED, SENDER_NO_LOGIN_TEXT,
                                          REASON_NO_LOGIN};
     static const rpc_error_t starting = {RPC_UNAVAILABLE, "the node is starting", REASON_NONE};
@@ -79,9 +79,9 @@ const rpc_error_t *gateway_proxy_refusal(const gateway_node_t *self, const envel
     static const rpc_error_t reserved = {
         RPC_INVALID_ARGUMENT, "the options max_bytes, pin and pinned are only for drax-etcd",
         REASON_NONE};
-    if (envelope->connection != CONNECTION_PROXY)
+    if (envelope->connection != CONNECTION_ETCD)
         return request->max_bytes || request->pin || request->pinned ? &reserved : NULL;
-    if (gateway_proxy_excludes(self, envelope))
+    if (gateway_etcd_excludes(self, envelope))
         return gateway_policy(self) == ETCD_POLICY_UNKNOWN ? &starting : &no_login;
     if (guest_must_wait(self, request))
         return &starting;

@@ -1,4 +1,4 @@
-/* proxy.h: the requests that the etcd port makes of the gateway, on the gateway's own thread.
+/* etcd_request.h: the requests that the etcd port makes of the gateway, on the gateway's thread.
  *
  * They are those of the native protocol. The routing id names the etcd connection that a request
  * comes from. The gateway does not apply its requests in order, because gRPC does not order calls
@@ -17,14 +17,14 @@
  *
  * With `revision` and either of the last two, a page may end after any pair, to bound its work.
  */
-#ifndef DRAX_BROKER_PROXY_H
-#define DRAX_BROKER_PROXY_H
+#ifndef DRAX_BROKER_ETCD_REQUEST_H
+#define DRAX_BROKER_ETCD_REQUEST_H
 
 #include <stdint.h>
 
 /* These limit the work that a notification with `also` causes in the port. */
-#define PROXY_SHARED_WATCHES 64u
-#define PROXY_SHARED_BYTES (256u << 10) /* of its events, counted once for each watch */
+#define ETCD_SHARED_WATCHES 64u
+#define ETCD_SHARED_BYTES (256u << 10) /* of its events, counted once for each watch */
 
 /* The client behind a request. */
 typedef struct call_info {

@@ -1,9 +1,9 @@
-/* test_gateway_proxy.c: the senders, shares and order of the etcd port's requests. */
+/* test_gateway_etcd.c: the senders, shares and order of the etcd port's requests. */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "actors/gateway/internal.h"
-#include "broker/message/proxy.h"
+#include "broker/message/etcd_request.h"
 #include "broker/message/roster.h"
 #include "tests/support/test.h"
 #include "tests/support/text_msgpack.h"
@@ -41,7 +41,7 @@ static void bytes_send(fixture_t *fixture, const envelope_t *from, slice_t bytes
 
 static void caller_sends(fixture_t *fixture, call_info_t caller, sender_t sender,
                          const char *call) {
-    const envelope_t from = {.connection = CONNECTION_PROXY, .sender = sender, .caller = caller};
+    const envelope_t from = {.connection = CONNECTION_ETCD, .sender = sender, .caller = caller};
     buffer_t bytes = {0};
     text_msgpack(&bytes, call);
     bytes_send(fixture, &from, (slice_t){bytes.data, bytes.size});
@@ -215,7 +215,7 @@ static void a_watch_that_is_overtaken_by_key_on_does_not_begin(void **state) {
     assert_int_equal(watches_count(fixture->gateway->watch.table), 0);
 }
 
-static void no_other_socket_takes_the_options_of_the_proxy(void **state) {
+static void no_other_socket_takes_the_options_of_the_port(void **state) {
     sends_on(*state, CONNECTION_LOCAL, ANYBODY,
              "[0, 1, \"range\", [\"a\", \"b\", {\"pinned\": true}]]");
     refused_with(*state, "INVALID_ARGUMENT");
@@ -382,10 +382,10 @@ static void only_what_continues_needs_no_read_index(void **state) {
         uint64_t connection, leader;
         bool indexed;
     } rows[] = {
-        {RESUME, CONNECTION_PROXY, GATEWAY_NODE, false},
-        {RESUME, CONNECTION_PROXY, 0, false},
+        {RESUME, CONNECTION_ETCD, GATEWAY_NODE, false},
+        {RESUME, CONNECTION_ETCD, 0, false},
         {RESUME, CONNECTION_LOCAL, GATEWAY_NODE, true},
-        {"[0, 1, \"watch\", [\"k\"]]", CONNECTION_PROXY, GATEWAY_NODE, true},
+        {"[0, 1, \"watch\", [\"k\"]]", CONNECTION_ETCD, GATEWAY_NODE, true},
         {"[0, 1, \"snapshot\", [0, 0]]", CONNECTION_LOCAL, GATEWAY_NODE, true},
         {"[0, 1, \"snapshot\", [5, 1]]", CONNECTION_LOCAL, GATEWAY_NODE, false},
     };
@@ -556,12 +556,12 @@ static size_t audience_next(fixture_t *fixture) {
 
 static void watches_share_notifications_within_the_limits_and_their_credit(void **state) {
     watches_begin(*state, "a", 2);
-    watches_begin(*state, "b", PROXY_SHARED_WATCHES);
+    watches_begin(*state, "b", ETCD_SHARED_WATCHES);
     change_comes(*state, 1);
-    assert_int_equal(audience_next(*state), PROXY_SHARED_WATCHES);
+    assert_int_equal(audience_next(*state), ETCD_SHARED_WATCHES);
     assert_int_equal(audience_next(*state), 2);
-    change_comes(*state, PROXY_SHARED_BYTES / 3); /* with its key, an event is more than a third */
-    for (size_t told = 0; told < PROXY_SHARED_WATCHES + 2; told += 2)
+    change_comes(*state, ETCD_SHARED_BYTES / 3); /* with its key, an event is more than a third */
+    for (size_t told = 0; told < ETCD_SHARED_WATCHES + 2; told += 2)
         assert_int_equal(audience_next(*state), 2);
     change_comes(*state, 1);
     no_answer_expected(*state);
@@ -609,7 +609,7 @@ static void slow_requests_are_logged_at_a_limited_rate(void **state) {
                                            "result=OK user=a address=192.0.2.1 unlogged=2 key=");
 }
 
-static void watches_locks_and_the_proxy_itself_are_not_slow(void **state) {
+static void watches_locks_and_the_port_itself_are_not_slow(void **state) {
     fixture_t *fixture = *state;
     read_of_a_call(fixture, SLOW_REQUEST_MS, "[0, 1, \"watch\", [\"k\"]]");
     sends(fixture, KEY_OF_A, PUT);
@@ -643,7 +643,7 @@ int main(void) {
         TEST(nothing_new_is_proposed_before_cluster_version_2),
         TEST(each_user_of_a_connection_has_its_own_share),
         TEST(a_watch_that_is_overtaken_by_key_on_does_not_begin),
-        TEST(no_other_socket_takes_the_options_of_the_proxy),
+        TEST(no_other_socket_takes_the_options_of_the_port),
         TEST(a_write_waits_neither_for_a_read_nor_for_a_deletion),
         TEST(one_full_disk_is_not_a_full_cluster),
         TEST(large_responses_wait_for_the_port),
@@ -663,7 +663,7 @@ int main(void) {
         TEST(a_shared_notification_overtakes_nothing),
         TEST(notifications_that_must_wait_are_not_shared),
         TEST(slow_requests_are_logged_at_a_limited_rate),
-        TEST(watches_locks_and_the_proxy_itself_are_not_slow),
+        TEST(watches_locks_and_the_port_itself_are_not_slow),
         TEST(verify_and_changes_of_the_cluster_are_not_slow),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
