@@ -62,6 +62,14 @@ class Page(OperatedTestCase):
         self.backup_restore(member)
         self.keys_are("old new", member)
 
+    def test_set_aside_is_undone(self) -> None:
+        (member,) = self.found(LINK)
+        self.stop(member)
+        (undo,) = steps("## The data directory")
+        self.sh(member, f'OLD=$(draxd set-aside --home "$DATA")\n{undo}')
+        self.start(member)
+        self.keys_are("old", member)
+
     def test_one_member_returns_to_etcds_files(self) -> None:
         member = self.one_move()
         self.stop(member)
