@@ -2,43 +2,15 @@
 #include "cli/drax-cli/default_node.h"
 
 #include <string.h>
-#include <sys/stat.h>
-
-#include "drax_node.h"
 
 #define ADVICE "; to reach a member that runs in the place of etcd, use --endpoints DATA_DIR"
 
-static bool is_default(const cli_t *cli) {
+bool default_node_chosen(const cli_t *cli) {
     return !cli->endpoints && !drax_credentials(cli->drax);
 }
 
 const char *default_node_advice(const cli_t *cli, const char *detail) {
     /* The client library names the endpoint when it cannot talk to it. */
     bool unreached = !detail || strstr(detail, drax_endpoints(cli->drax));
-    return unreached && is_default(cli) ? ADVICE : "";
-}
-
-void default_node_unused_warn(const cli_t *cli) {
-    drax_result_t *status = NULL;
-    if (is_default(cli) && drax_status(cli->drax, NULL, &status) == 0 &&
-        drax_field_bool(drax_field_find(drax_result_map(status), "unused")))
-        unwritten_store_warn(cli, NULL);
-    drax_result_destroy(&status);
-}
-
-/* An etcd client raises the revision to 1 just by making a call. */
-bool snapshot_is_unwritten(const char *file, uint64_t revision) {
-    char detail[DRAX_NODE_DETAIL_BYTES];
-    drax_node_snapshot_t info;
-    uint64_t cluster;
-    struct stat status;
-    if (revision != 1 || stat(file, &status) != 0 || !S_ISREG(status.st_mode))
-        return revision == 0; /* a pipe cannot be read again */
-    return drax_node_snapshot_info(file, &info, &cluster, detail, sizeof detail) == 0 &&
-           info.keys == 0;
-}
-
-void unwritten_store_warn(const cli_t *cli, const char *home) {
-    cli_fail(EXIT_OK, "warning: the store at %s is empty, and has never had a key%s",
-             home ? home : drax_endpoints(cli->drax), !home && is_default(cli) ? ADVICE : "");
+    return unreached && default_node_chosen(cli) ? ADVICE : "";
 }

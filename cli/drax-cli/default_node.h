@@ -8,18 +8,11 @@
 
 #include "cli/drax-cli/cli.h"
 
+/* Whether the user has given neither endpoints nor credentials. */
+bool default_node_chosen(const cli_t *cli);
+
 /* What to append to an error message. It is "" if the user has chosen the endpoints, or if the
  * call's `detail` is not about the connection. A `detail` of NULL means that no node responded. */
 const char *default_node_advice(const cli_t *cli, const char *detail);
-
-/* Warns if the command has reached the default node, and that node has never been used. */
-void default_node_unused_warn(const cli_t *cli);
-
-/* Whether the saved `file`, which has this revision, is of a store that has never had a key. */
-bool snapshot_is_unwritten(const char *file, uint64_t revision);
-
-/* Warns that no key was ever written to the store in `home`, or, if that is NULL, to the store that
- * the client has reached. */
-void unwritten_store_warn(const cli_t *cli, const char *home);
 
 #endif

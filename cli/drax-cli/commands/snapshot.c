@@ -12,7 +12,7 @@
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/io/output.h"
 #include "cli/drax-cli/commands/progress.h"
-#include "cli/drax-cli/default_node.h"
+#include "cli/drax-cli/commands/unwritten.h"
 #include "cli/drax-cli/text/json.h"
 #include "drax_node.h"
 

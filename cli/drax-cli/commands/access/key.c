@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "cli/drax-cli/cli.h"
-#include "cli/drax-cli/default_node.h"
+#include "cli/drax-cli/commands/unwritten.h"
 #include "cli/drax-cli/text/request_options.h"
 
 #define DETAIL_BYTES 1024

@@ -7,6 +7,7 @@
 
 #include "broker/text/etcd_terms.h"
 #include "cli/drax-cli/cli.h"
+#include "cli/drax-cli/commands/unwritten.h"
 #include "cli/drax-cli/default_node.h"
 #include "cli/drax-cli/doctor/doctor.h"
 #include "cli/drax-cli/text/format.h"

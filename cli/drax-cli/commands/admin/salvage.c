@@ -4,7 +4,7 @@
 
 #include "broker/base/outfile.h"
 #include "cli/drax-cli/cli.h"
-#include "cli/drax-cli/default_node.h"
+#include "cli/drax-cli/commands/unwritten.h"
 #include "cli/drax-cli/text/json.h"
 #include "drax_node.h"
 
