@@ -45,10 +45,8 @@ typedef struct flag {
 
 /* If a command has this flag and it is given, cli->options has the fence when the command runs. */
 #define FENCE_FLAG {"fence", FLAG_SWITCH}
-#define FENCE_HELP                                                                                 \
-    "\n"                                                                                           \
-    "With --fence, the command writes only while the lock DRAX_LOCK_KEY is held with\n"            \
-    "DRAX_LOCK_TOKEN. The commands lock and elect set these environment variables.\n"
+/* Its line of the help. `gap` has the spaces that align it with the other flags. */
+#define FENCE_HELP(gap) "  --fence" gap "write only while DRAX_LOCK_TOKEN holds DRAX_LOCK_KEY\n"
 
 typedef struct cli cli_t;
 

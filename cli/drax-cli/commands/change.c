@@ -22,9 +22,11 @@ static int ttl_run(cli_t *cli);
 
 #define STEP_HELP                                                                                  \
     "Prints the new number. A missing key counts as 0. The key keeps its TTL or\n"                 \
-    "lease. Concurrent updates are safe: none of them is lost.\n" FENCE_HELP
+    "lease. Concurrent updates are safe: none of them is lost.\n"                                  \
+    "\n" FENCE_HELP("   ")
 #define TTL_HELP                                                                                   \
-    "The key is rewritten with the same value, and is detached from its lease.\n" FENCE_HELP
+    "The key is rewritten with the same value, and is detached from its lease.\n"                  \
+    "\n" FENCE_HELP("   ")
 
 const command_t commands_change[] = {
     {"incr",

@@ -36,7 +36,8 @@ const command_t commands_kv[] = {
      "  --ttl DURATION   delete the key after this time\n"
      "  --lease LEASE    delete the key when this lease ends (see lease grant)\n"
      "  --keep-lease     keep the lease or TTL of the key, which must exist\n"
-     "  --previous       also print the key and its previous value, if it had one\n" FENCE_HELP,
+     "  --previous       also print the key and its previous value, if it had one\n"
+     FENCE_HELP("          "),
      2,
      2,
      {{"ttl", FLAG_DURATION},
@@ -54,7 +55,8 @@ const command_t commands_kv[] = {
      "  --prefix       delete all keys that begin with KEY, and print how many\n"
      "  --before END   delete all keys from KEY up to, but not including, END, and\n"
      "                 print how many\n"
-     "  --previous     print the deleted keys and their values instead, as ls does\n" FENCE_HELP,
+     "  --previous     print the deleted keys and their values instead, as ls does\n"
+     FENCE_HELP("        "),
      1,
      SIZE_MAX,
      {{"prefix", FLAG_SWITCH}, {"before", FLAG_TEXT}, {"previous", FLAG_SWITCH}, FENCE_FLAG},
@@ -63,7 +65,8 @@ const command_t commands_kv[] = {
      "DIR [--fence]",
      "Deletes every key under a directory",
      "Prints the number of deleted keys. The key DIR itself is not deleted.\n"
-     "The directory / is the whole store.\n" FENCE_HELP,
+     "The directory / is the whole store.\n"
+     "\n" FENCE_HELP("   "),
      1,
      1,
      {FENCE_FLAG},
@@ -76,7 +79,8 @@ const command_t commands_kv[] = {
      "\n"
      "  --index N        the index that the key must have\n"
      "  --create         the key must not exist\n"
-     "  --ttl DURATION   delete the key after this time\n" FENCE_HELP,
+     "  --ttl DURATION   delete the key after this time\n"
+     FENCE_HELP("          "),
      2,
      2,
      {{"index", FLAG_NUMBER}, {"create", FLAG_SWITCH}, {"ttl", FLAG_DURATION}, FENCE_FLAG},
@@ -84,7 +88,8 @@ const command_t commands_kv[] = {
     {"cad",
      "KEY --index N [--fence]",
      "Deletes a key if its index is N",
-     "  --index N   the index that the key must have\n" FENCE_HELP,
+     "  --index N   the index that the key must have\n"
+     FENCE_HELP("     "),
      1,
      1,
      {{"index", FLAG_NUMBER}, FENCE_FLAG},

@@ -66,7 +66,8 @@ const command_t commands_lease[] = {
      "LEASE KEY [--fence]",
      "Attaches an existing key to a lease",
      "The key keeps its value, and loses its previous lease or TTL. Prints its new\n"
-     "index.\n" FENCE_HELP,
+     "index.\n"
+     "\n" FENCE_HELP("   "),
      2,
      2,
      {FENCE_FLAG},
@@ -74,7 +75,8 @@ const command_t commands_lease[] = {
     {"lease revoke",
      "LEASE [--fence]",
      "Revokes a lease and deletes its keys",
-     "All keys are deleted at the same revision.\n" FENCE_HELP,
+     "All keys are deleted at the same revision.\n"
+     "\n" FENCE_HELP("   "),
      1,
      1,
      {FENCE_FLAG},

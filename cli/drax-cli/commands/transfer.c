@@ -83,7 +83,8 @@ const command_t commands_transfer[] = {
      "  --etcd-user NAME   log in, with NAME:PASSWORD or $ETCDCTL_PASSWORD\n"
      "  --observe TIME     fail if a client uses etcd during the import, which takes\n"
      "                     at least this long (default 12s)\n"
-     "  --allow-writes     do not check that, and copy one revision of a busy etcd\n" FENCE_HELP,
+     "  --allow-writes     do not check that, and copy one revision of a busy etcd\n"
+     FENCE_HELP("            "),
      0,
      1,
      {{"progress", FLAG_SWITCH},

@@ -33,7 +33,8 @@ const command_t commands_txn[] = {
      "false.\n"
      "A comparison [start, end, target, operator, operand] must be true for every key\n"
      "in that range. The operation [\"txn\", [compares, then, else]] is a nested\n"
-     "transaction. All comparisons see the keys as they were before any operation.\n" FENCE_HELP,
+     "transaction. All comparisons see the keys as they were before any operation.\n"
+     "\n" FENCE_HELP("   "),
      0,
      1,
      {FENCE_FLAG},
