@@ -63,7 +63,7 @@ static int set_aside(const char *home, char detail[DETAIL_BYTES]) {
     if (rc == 0 && old[0])
         (void) puts(old);
     const layout_path_t member = layout_path(layout_data_directory(home).text, ETCD_MEMBER_NAME);
-    if (rc == 0 && layout_is_nested(home) && access(member.text, F_OK) == 0)
+    if (rc == 0 && old[0] && layout_is_nested(home) && access(member.text, F_OK) == 0)
         fprintf(stderr, "draxd: %s stays, because it is a link or a volume, or has other files\n",
                 member.text);
     return rc;

@@ -13,7 +13,8 @@ ROWS = dict(re.findall(r'\{"(.*)", SET_ASIDE_(\w+),', (TOP / "store/home/files.c
 
 # How the source code names a file in the folder FOLDER: in a path, or as the next argument.
 USES = (r'"%[.\d]*s/([\w.-]+)[^"]*",\s+FOLDER\b',
-        r'(?:text_save|fs_replace|home_lock|path_join)\([^,;]+,\s+FOLDER,\s+"([\w.-]+)')
+        r'(?:text_save|fs_replace|home_lock|path_join)\([^,;]+,\s+FOLDER,\s+"([\w.-]+)',
+        r'layout_path\(FOLDER,\s+"([\w.-]+)')
 
 
 def without_row(names: Iterable[str]) -> set[str]:
@@ -44,7 +45,7 @@ def names_in_source() -> set[str]:
 class Files(DraxTestCase):
     def test_the_files_in_the_source_code(self) -> None:
         """This also finds those that a node writes only after a fault."""
-        names = names_in_source() - {"drax-takeover"}  # a data directory of its own
+        names = names_in_source() - {"drax-conversion"}  # a data directory of its own
         self.assertEqual(without_row(names), set())
         self.assertEqual(set(ROWS) - names, {"confirmed-*"})  # whose name is computed
 
