@@ -248,8 +248,10 @@ static void clients_translate(translation_t *self) {
 
 /* All members must choose the same address for a member, whatever the order of their lists. */
 static bool is_better(const char *address, const char *best) {
-    if (!best[0] || address_loopback(address) == address_loopback(best))
-        return strcmp(address, best) > 0;
+    if (!best[0])
+        return true;
+    if (address_loopback(address) == address_loopback(best))
+        return strcmp(address, best) < 0;
     return address_loopback(best);
 }
 

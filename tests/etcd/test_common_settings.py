@@ -46,10 +46,10 @@ class Flags(MembersTestCase):
     def test_a_member_with_two_peer_urls_is_one_member(self) -> None:
         a1, a2, b1, b2 = (f"http://127.0.0.1:{port}" for port in (1, 3, 5, 7))
         for members in f"a={a1},b={b1},a={a2},b={b2}", f"b={b2},a={a2},b={b1},a={a1}":
-            said = attempt("--name=a", f"--listen-peer-urls={a2},{a1}",
+            said = attempt("--name=a", f"--listen-peer-urls={a1},{a2}",
                            f"--initial-advertise-peer-urls={a1},{a2}",
                            f"--initial-cluster={members}")
-            self.assertRegex(said, "--addr=127.0.0.1:3 .*--peer=127.0.0.1:3,127.0.0.1:7 ")
+            self.assertRegex(said, "--addr=127.0.0.1:1 .*--peer=127.0.0.1:1,127.0.0.1:5 ")
 
     def test_two_members_cannot_have_one_name(self) -> None:
         said = attempt("--name=a", "--initial-advertise-peer-urls=http://127.0.0.1:1",
