@@ -25,7 +25,7 @@ mkdir -p /etc/initramfs-tools/conf.d /usr/share/initramfs-tools/modules.d
 echo MODULES=list >/etc/initramfs-tools/conf.d/few
 printf '%s\\n' virtio_pci virtio_blk >/usr/share/initramfs-tools/modules.d/disks
 {INSTALL} systemd-sysv dbus udev iproute2 curl linux-image-cloud-amd64
-{INSTALL} openssh-server openssh-client etcd-client
+{INSTALL} openssh-server openssh-client etcd-client jq
 : >/etc/machine-id
 rm /etc/hostname
 printf '%s\\n' '[Service]' 'ExecStart=/bin/sh -c "stty -echo -onlcr; echo @0@; cat | sh"' \\

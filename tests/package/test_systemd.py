@@ -77,6 +77,7 @@ VOTERS_WAIT = "until [ $(command drax-cli member list | grep -c voter) = 3 ]; do
 BUNDLE_FROM_M1 = """
 drax-cli bundle new cluster m1 m2 m3 --key /etc/drax/drax.key
 sed -i /^etcd/d cluster/drax.conf
+echo 'history-previous = on' >>cluster/drax.conf
 """
 INSTALL_ON = "drax-cli bundle pack cluster {0} | ssh {0} drax-cli bundle install -"
 # /mnt/backups stands for a network file system. The timer must not make the day's backup before the
