@@ -134,15 +134,12 @@ class Soak(MembersTestCase):
         deadline = time.monotonic() + SECONDS
         rounds = list(itertools.product([False, True, False], self.clusters))
         for number, (shortage, (members, client, bystander)) in enumerate(itertools.cycle(rounds)):
-            began = time.monotonic()
-            if number >= len(rounds) and began > deadline:
+            if number >= len(rounds) and time.monotonic() > deadline:
                 break
             self.round_run(self.random.choice(members), number, shortage)
             client.call("DeleteRange", **prefix(b"visits/"))
             if shortage:
                 client.call("Compact", revision=bystander.revision())
-            else:
-                time.sleep(time.monotonic() - began)  # leaves processor time for other tests
         print(*(f"{count:6} {what}" for what, count in sorted(self.counts.items())), sep="\n")
         for _, _, bystander in self.clusters:
             bystander.stop()

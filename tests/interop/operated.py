@@ -36,8 +36,10 @@ class OperatedTestCase(MembersTestCase):
         variables.pop("DRAX_KEY", None)  # it is in the service's settings, and not in the shell
         script = commands.replace("etcdutl", shlex.quote(ETCDUTL))
         script = script.replace("/usr/libexec/drax/as-etcd", os.path.dirname(LINK))
+        own = {name: value for name, value in environment(variables).items()
+               if name in variables or not name.startswith("ETCDCTL_")}
         return subprocess.run(["bash", "-euo", "pipefail", "-c", script], cwd=self.folder,
-                              env=environment(variables), timeout=PATIENCE_S, text=True,
+                              env=own, timeout=PATIENCE_S, text=True,
                               capture_output=True, check=False)
 
     def sh(self, member: EtcdMember, commands: str, through: EtcdMember | None = None) -> str:
