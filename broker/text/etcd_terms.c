@@ -41,13 +41,15 @@ static const term_t terms[] = {
     {"--raft-advertise", "DRAX_RAFT_ADVERTISE"},
     {"--witness-dir", "DRAX_WITNESS_DIR"},
     {"draxd --max-request", "--max-request-bytes"},
-    {"draxd accept-loss", "draxd accept-loss --home DATA_DIR"},
-    {"draxd confirm-restore", "draxd confirm-restore --home DATA_DIR"},
-    {"draxd set-aside", "draxd set-aside --home DATA_DIR"},
     {"join with an empty data directory and --peer", "join with an empty data directory"},
     {"raft-addr", "DRAX_RAFT_ADDR"},
     {"key on there", "key on --keep-logins there"},
 };
+
+/* These get the flag at their end, because scripts read the number after accept-loss. */
+static const char *const commands[] = {"draxd accept-loss", "draxd confirm-restore",
+                                       "draxd set-aside"};
+static const char home_flag[] = " --home DATA_DIR";
 
 /* A message with one of the `causes` gets the sentence, unless it has `given` already. */
 static const struct remark {
@@ -82,15 +84,31 @@ static bool field_follows(const char *at) {
     return at[0] == ' ' && at[1 + strspn(at + 1, LOWER_CASE "_-")] == '=';
 }
 
-/* Writes the term, quotation, word or separator at `at`, and returns its size. */
-static size_t piece_reword(output_t *out, const char *at) {
-    for (const term_t *term = terms; term < terms + sizeof terms / sizeof *terms; term++) {
-        const size_t size = strlen(term->draxd);
-        if (begins_with_words(at, term->draxd) && !begins_with_words(at + size, " --home")) {
-            append(out, term->etcd, strlen(term->etcd));
-            return size;
-        }
+/* The size of the command at `at` with any number, or 0. */
+static size_t command_size(const char *at) {
+    for (size_t i = 0; i < sizeof commands / sizeof *commands; i++) {
+        if (!begins_with_words(at, commands[i]))
+            continue;
+        const size_t size = strlen(commands[i]);
+        const size_t digits = at[size] == ' ' ? strspn(at + size + 1, "0123456789") : 0;
+        return digits ? size + 1 + digits : size;
     }
+    return 0;
+}
+
+/* Writes the command, term, quotation, word or separator at `at`, and returns its size. */
+static size_t piece_reword(output_t *out, const char *at) {
+    const size_t command = command_size(at);
+    if (command && !begins_with_words(at + command, " --home")) {
+        append(out, at, command);
+        append(out, home_flag, strlen(home_flag));
+        return command;
+    }
+    for (const term_t *term = terms; term < terms + sizeof terms / sizeof *terms; term++)
+        if (begins_with_words(at, term->draxd)) {
+            append(out, term->etcd, strlen(term->etcd));
+            return strlen(term->draxd);
+        }
     size_t size = strcspn(at, " (");
     if (at[0] == '\'' && strchr(at + 1, '\''))
         size = strcspn(at + 1, "'") + 2;

@@ -58,7 +58,7 @@ class Advice(MembersTestCase):
         self.assertIn("--cert-file needs --key-file", attempt(DRAX_ETCD_CERT="/c"))
 
     def follow(self, member: EtcdMember, command: str, text: str) -> None:
-        [line] = re.findall(rf"draxd ({command} --home DATA_DIR(?: \d+)?)", text)[-1:]
+        [line] = re.findall(rf"draxd ({command}(?: \d+)? --home DATA_DIR)", text)[-1:]
         words = shlex.split(line.replace("DATA_DIR", member.home))
         subprocess.run([f"{BIN}/draxd", *words], env=environment(), check=True, timeout=PATIENCE_S)
 

@@ -13,7 +13,7 @@ static void flags_and_commands(void **state) {
     reworded("the node's --key FILE (--etcd-ca), or its peer's --etcd",
              "the node's DRAX_KEY=FILE (--trusted-ca-file), or its peer's --listen-client-urls");
     reworded("raise --quota quota_bytes=1", "raise --quota-backend-bytes quota_bytes=1");
-    reworded("run draxd accept-loss 7", "run draxd accept-loss --home DATA_DIR 7");
+    reworded("run draxd accept-loss 7", "run draxd accept-loss 7 --home DATA_DIR");
     reworded("run drax-cli doctor id=1",
              "run drax-cli doctor. drax-cli reaches the member with --endpoints DATA_DIR id=1");
 }
