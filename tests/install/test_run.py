@@ -24,7 +24,7 @@ class Run(unittest.TestCase):
             (self.tools / name).symlink_to(str(shutil.which(name)))
         for name in RECORDED:
             self.tool(name, f'echo "{name} $*" >>{self.tools}/calls')
-        self.tool("sudo", f'echo sudo >>{self.tools}/calls; exec "$@"')
+        self.tool("sudo", f'echo "sudo $*" >>{self.tools}/calls; exec "$@"')
         self.tool("apt-cache", 'printf " %s | 1.0 | mirror Packages\\n" "${@:2}"')
         (self.tools / "usr/sbin").mkdir(parents=True)
         release = f'"${{@/\\/etc\\/os-release/{self.tools}/os-release}}"'
@@ -63,7 +63,7 @@ class Run(unittest.TestCase):
     def test_it_asks_before_sudo_on_a_terminal(self) -> None:
         messages, calls = self.build(DEBIAN_13, "y\n")
         self.assertIn("Install them with sudo", messages)
-        self.assertRegex(calls, "(?s)sudo.*apt-get install")
+        self.assertRegex(calls, "(?s)sudo packaging/apt.sh.*apt-get install")
         for answer in ("n\n", "\n"):
             messages, calls = self.build(DEBIAN_13, answer)
             self.assertIn("apt-get install --no-install-recommends libzmq3-dev", messages)
