@@ -46,7 +46,7 @@ typedef struct flag {
 /* If a command has this flag and it is given, cli->options has the fence when the command runs. */
 #define FENCE_FLAG {"fence", FLAG_SWITCH}
 /* Its line of the help. `gap` has the spaces that align it with the other flags. */
-#define FENCE_HELP(gap) "  --fence" gap "write only while DRAX_LOCK_TOKEN holds DRAX_LOCK_KEY\n"
+#define FENCE_HELP(gap) "  --fence" gap "write only while the enclosing lock or elect holds\n"
 
 typedef struct cli cli_t;
 
