@@ -230,7 +230,6 @@ static bool nested_set_aside(const char *data, int home, char out[LIMIT_PATH_BYT
     if (moved) {
         home_spares_remove(home);
         member_folder_remove(data);
-        (void) syncfs(top);
         (void) snprintf(out, LIMIT_PATH_BYTES, "%.4000s/%s", data, name);
     } else if (old >= 0) {
         (void) unlinkat(top, name, AT_REMOVEDIR);
@@ -269,6 +268,8 @@ int home_set_aside(const char *home, char out[LIMIT_PATH_BYTES], char *detail, s
                    nested_set_aside(layout_data_directory(home).text, fd, out);
     bool ok = renamed || !data.has_files || data_set_aside(fd, &data, name, sizeof name);
     int rc = ok ? 0 : fail("move the data in", home, detail, detail_size);
+    if (renamed && syncfs(fd) != 0)
+        rc = fail("sync the data that was moved to", out, detail, detail_size);
     if (ok && name[0])
         (void) snprintf(out, LIMIT_PATH_BYTES, "%.4000s/%s", home, name);
     if (!ok && name[0])

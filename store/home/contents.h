@@ -13,8 +13,8 @@
 
 /* Moves the node's data into the first free subdirectory old-N of the data directory, and writes
  * that path to `out`. Afterwards the data directory counts as empty. `out` is "" if there was no
- * data. DRAX_EIO: the data is still in its place. It refuses HOME_FOREIGN and an unfinished
- * takeover or move, as a start does. */
+ * data. DRAX_EIO: the data is still in its place, or else it is in `out`, but was not synced. It
+ * refuses HOME_FOREIGN and an unfinished takeover or move, as a start does. */
 int home_set_aside(const char *home, char out[LIMIT_PATH_BYTES], char *detail, size_t detail_size);
 
 /* Durably moves a node's data from the subdirectory `name` into the open directory `home`, after it

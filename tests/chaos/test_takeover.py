@@ -140,6 +140,18 @@ class Interruptions(Interrupted):
             self.power_cut(keeps_names=True)
             self.resumes()
 
+    def test_set_aside_reports_a_failed_sync(self) -> None:
+        self.reset()
+        self.serves(self.single)
+        self.single.stop()
+        done = subprocess.run(
+            ["strace", "-o/dev/null", "--inject=syncfs:error=EIO", DRAXD, "set-aside", "--home",
+             self.home], env=environment({"LSAN_OPTIONS": "detect_leaks=0"}), capture_output=True,
+            text=True, timeout=60, check=False)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn(f"moved to {self.home}/old-1: Input/output error", done.stderr)
+        self.assertTrue((self.home / "old-1/identity").exists())
+
     def kill_at(self, pattern: str) -> None:
         [step] = [step for step, line in self.steps() if re.search(pattern, line)]
         self.reset()
