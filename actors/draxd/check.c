@@ -37,11 +37,10 @@ static bool is_start(const check_t *self) {
 
 /* For a name that the node uses even if somebody else has created it. */
 static bool entry_usable(const check_t *self, const char *name) {
-    char path[LIMIT_PATH_BYTES + NAME_MAX];
-    snprintf(path, sizeof path, "%s/%s", self->settings->home, name);
-    if (faccessat(AT_FDCWD, path, R_OK | W_OK, AT_EACCESS) == 0 || errno == ENOENT)
+    const layout_path_t path = layout_path(self->settings->home, name);
+    if (faccessat(AT_FDCWD, path.text, R_OK | W_OK, AT_EACCESS) == 0 || errno == ENOENT)
         return true;
-    log_error(self->log, "cannot use %s: %s", path, strerror(errno));
+    log_error(self->log, "cannot use %s: %s", path.text, strerror(errno));
     return false;
 }
 
