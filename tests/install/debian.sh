@@ -58,7 +58,9 @@ cluster_check() {
         sleep 1
     done
     cat $log
-    [ "$(bash -ec "$(grep '^    ' $log)" | tail -n 1)" = green ]
+    for _ in 1 2; do # a later ./run prints the same commands, and its cluster still has the key
+        [ "$(bash -ec "$(grep '^    ' $log)" | tail -n 1)" = green ]
+    done
     [ "$(etcdctl --endpoints 127.0.0.1:2399 get config/color --print-value-only)" = green ]
     curl -fsS -o /dev/null "$(grep -o 'http://.*' $log)"
     kill $pid
