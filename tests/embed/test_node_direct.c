@@ -66,7 +66,7 @@ static void call_count(void *count, int error, const char *detail, const drax_re
 static void they_drive_the_client_but_call_nothing_back(void **state) {
     node_single_t *f = *state;
     const uint64_t until_ms = clock_ms() + NODE_WAIT_MS;
-    unsigned callbacks = 0;
+    static unsigned callbacks; /* after a failure, the teardown still calls back */
     f->other = node_store(f->node);
     value_put(f->store, "k", "v");
     assert_int_equal(drax_put_submit(f->store, "new", 3, "v", 1, NULL, call_count, &callbacks), 0);
