@@ -38,6 +38,8 @@ static bool is_start(const check_t *self) {
 /* For a name that the node uses even if somebody else has created it. */
 static bool entry_usable(const check_t *self, const char *name) {
     const layout_path_t path = layout_path(self->settings->home, name);
+    if (layout_is_link(AT_FDCWD, path.text))
+        return true; /* a killed node has left it, and its target may have been replaced since */
     if (faccessat(AT_FDCWD, path.text, R_OK | W_OK, AT_EACCESS) == 0 || errno == ENOENT)
         return true;
     log_error(self->log, "cannot use %s: %s", path.text, strerror(errno));

@@ -88,6 +88,16 @@ class Takeover(TakeoverTestCase):
         self.assertEqual([path.name for path in Path(member.home).iterdir()], [KEPT])
         self.assertEqual(ctl(member.start(), "get k"), "")
 
+    def test_a_restored_folder_replaces_that_of_a_killed_member(self) -> None:
+        member = self.member().start()
+        for command in "put k saved", f"snapshot save {member.base}/saved", "put k ruined":
+            ctl(member, command)
+        member.crash()
+        self.assertTrue(Path(member.home, "run").is_symlink())
+        shutil.rmtree(Path(member.home, "member"))
+        shutil.move(f"{restore(self.member(), f'{member.base}/saved').home}/member", member.home)
+        self.serves(member, "saved")
+
     def test_the_flags_and_the_directory_must_both_say_one_member(self) -> None:
         for count in 10000, 1:  # the members are in the log, or in a snapshot
             member = self.etcd(f"--snapshot-count={count}").start()
