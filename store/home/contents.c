@@ -167,7 +167,13 @@ static int old_create(int home, char *name, size_t name_size) {
 
 static bool entry_move(int from, int to, const selection_t *data, size_t row) {
     const char *name = home_files[row].name;
-    return !data->rows[row] || renameat(from, name, to, name) == 0 || errno == ENOENT;
+    struct stat status;
+    if (!data->rows[row])
+        return true;
+    /* Between two file systems, renameat() fails with EXDEV even if the entry does not exist. */
+    if (fstatat(from, name, &status, AT_SYMLINK_NOFOLLOW) != 0)
+        return errno == ENOENT;
+    return renameat(from, name, to, name) == 0;
 }
 
 /* Moves all of the data, or moves back what it has moved. */

@@ -101,6 +101,34 @@ class Restored(Interrupted):
                 self.assertTrue((self.home / "run/admin.ipc").is_socket())
 
 
+class OwnVolume(TakeoverTestCase):
+    """member/ is on another file system than the data directory, so no file can be moved there."""
+
+    def test_a_member_starts_is_emptied_and_is_restored(self) -> None:
+        volume = disk.Disk(512 << 20)
+        self.addCleanup(volume.close)
+        member = self.member()
+        self.addCleanup(member.stop)
+        Path(member.home).mkdir(exist_ok=True)
+        Path(member.home, "member").symlink_to(volume.path)
+        saved = f"{member.base}/saved"
+        for _ in range(2):
+            self.assertEqual(ctl(member.start(), "get k"), "")
+            for command in "put k last", f"snapshot save {saved}":
+                ctl(member, command)
+            member.crash()
+            for name in "snap", "wal":
+                shutil.rmtree(Path(volume.path, name))
+
+        keyed.cli("snapshot", "restore", saved, member.home)
+        done = subprocess.run(member.argv(), env=environment(), capture_output=True, text=True,
+                              timeout=60, check=False)
+        self.assertRegex(done.stderr, f"draxd set-aside.* restore into DATA_DIR/{STORE}")
+        subprocess.run([DRAXD, "set-aside", "--home", member.home], env=environment(), check=True)
+        keyed.cli("snapshot", "restore", saved, f"{member.home}/{STORE}")
+        self.serves(member)
+
+
 class Interruptions(Interrupted):
     def resumes(self) -> None:
         self.serves(self.single)
