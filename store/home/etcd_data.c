@@ -170,20 +170,22 @@ static etcd_data_t intruder_judge(const char *path, const char *name) {
     return is_etcd_file(name) || is_database(path) ? ETCD_DATA_IN_STORE : ETCD_DATA_NONE;
 }
 
-/* `cp -a backup member/snap/db` succeeds, but puts the copy inside the folder. The operator must
- * learn that nothing was restored. */
-static etcd_data_t nested_examine(const char *home, const char *data, char path[LIMIT_PATH_BYTES]) {
-    etcd_data_t found = entries_examine(home, intruder_judge, path);
-    return found != ETCD_DATA_NONE
-               ? found
-               : entries_examine(layout_path(data, ETCD_LOG_FOLDER).text, intruder_judge, path);
+/* `cp -a` to member, member/snap or member/snap/db succeeds, but puts the copy inside that folder.
+ * The operator must learn that nothing was restored. */
+static etcd_data_t nested_examine(const char *data, char path[LIMIT_PATH_BYTES]) {
+    static const char *const folders[] = {LAYOUT_NESTED_HOME, ETCD_LOG_FOLDER, "member/member/snap",
+                                          "member/snap/snap"};
+    etcd_data_t found = ETCD_DATA_NONE;
+    for (size_t i = 0; found == ETCD_DATA_NONE && i < sizeof folders / sizeof *folders; i++)
+        found = entries_examine(layout_path(data, folders[i]).text, intruder_judge, path);
+    return found;
 }
 
 etcd_finding_t home_etcd_data_find(const char *home, bool has_node) {
     const layout_path_t data = layout_data_directory(home);
     etcd_finding_t found;
     snprintf(found.path, sizeof found.path, "%s", home);
-    found.data = layout_is_nested(home) ? nested_examine(home, data.text, found.path)
+    found.data = layout_is_nested(home) ? nested_examine(data.text, found.path)
                                         : flat_examine(home, has_node, found.path);
     const char *note =
         has_node || found.data != ETCD_DATA_NONE ? NULL : member_note_find(data.text);

@@ -108,15 +108,17 @@ class Layout(MembersTestCase):
         member = self.filled().start()
         ctl(member, f"snapshot save {member.base}/backup")
         member.stop()
-        for copy in f"{STORE}/backup", f"member/wal/{0:016}-{0:016}.wal":
-            shell(member, f"cp {member.base}/backup {copy}")
+        for copy in f"{STORE}/backup", f"member/wal/{0:016}-{0:016}.wal", f"member/{STORE}":
+            shell(member, f"install -D {member.base}/backup {copy}")
             self.refused(member, f"{copy} is a file of etcd")
             Path(member.home, copy).unlink()
 
     def test_a_copy_on_the_wrong_level_is_not_ignored(self) -> None:
         member = self.filled()
         shell(member, "cp -a member ../backup")
-        for script in (f"cp -a ../backup/snap/db {STORE}",
+        for script in ("cp -a ../backup member/member",
+                       "rm -r member/member; cp -a ../backup/snap member/snap",
+                       f"rm -r member/snap/snap; cp -a ../backup/snap/db {STORE}",
                        "rm -r member/*; cp -a ../backup member/member",
                        "rm -r member; cp -a ../backup/snap/db member"):
             shell(member, script)
