@@ -30,8 +30,6 @@ typedef enum {
 #define SENDER_NAME_NODE "@node"
 #define SENDER_NAME_GUEST "@etcd"
 
-/* The size of the longest prefix. */
-#define SENDER_BYTES (3u + LIMIT_USER_NAME_BYTES)
 /* Why the etcd port refuses a request without a sender while authentication is enabled. */
 #define SENDER_NO_LOGIN_TEXT "authentication is enabled, and the request names no user"
 
