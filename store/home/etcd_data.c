@@ -79,6 +79,14 @@ static etcd_data_t entries_examine(const char *folder, entry_judge_fn *judge,
     return found;
 }
 
+/* For an entry of member/: whether it is a copy of a member/ folder, Drax's or etcd's. */
+static etcd_data_t copy_judge(const char *path, const char *name) {
+    (void) name;
+    if (exists(path, "snap/db/"))
+        return ETCD_DATA_MISPLACED;
+    return exists(path, "snap/db") ? ETCD_DATA_IN_STORE : ETCD_DATA_NONE;
+}
+
 /* ---- a flat home, or a directory without a node ---- */
 
 static etcd_data_t content_judge(const char *path, const char *name) {
@@ -129,15 +137,16 @@ static etcd_data_t flat_examine(const char *home, bool has_node, char path[LIMIT
         return ETCD_DATA_HALF_TAKEN;
     if (exists(home, LAYOUT_NESTED_HOME "/"))
         return ETCD_DATA_TWO_STORES;
-    if (!has_node && (exists(home, ETCD_MEMBER_NAME "/identity") ||
-                      exists(home, ETCD_MEMBER_NAME "/" LAYOUT_NESTED_HOME "/"))) {
-        memcpy(path, layout_path(home, ETCD_MEMBER_NAME).text, LIMIT_PATH_BYTES);
+    const layout_path_t member = layout_path(home, ETCD_MEMBER_NAME);
+    char copy[LIMIT_PATH_BYTES];
+    if (!has_node && (exists(member.text, "identity") ||
+                      entries_examine(member.text, copy_judge, copy) == ETCD_DATA_MISPLACED)) {
+        memcpy(path, member.text, LIMIT_PATH_BYTES);
         return ETCD_DATA_MISPLACED;
     }
     bool had_node = exists(home, "old-1/identity"); /* where the first set-aside has moved it */
     bool has_data = has_member_data(home);
-    if ((has_node || had_node) && !has_data &&
-        !is_unreadable_etcd(layout_path(home, ETCD_MEMBER_NAME).text))
+    if ((has_node || had_node) && !has_data && !is_unreadable_etcd(member.text))
         return ETCD_DATA_NONE;
     if (has_node)
         return ETCD_DATA_BESIDE_NODE;
@@ -171,11 +180,11 @@ static etcd_data_t intruder_judge(const char *path, const char *name) {
 }
 
 /* `cp -a` to member, member/snap or member/snap/db succeeds, but puts the copy inside that folder.
- * The operator must learn that nothing was restored. */
+ * The operator must learn that nothing was restored. Other entries of member/snap, such as db.bak,
+ * may be backups that are meant to be there. */
 static etcd_data_t nested_examine(const char *data, char path[LIMIT_PATH_BYTES]) {
-    static const char *const folders[] = {LAYOUT_NESTED_HOME, ETCD_LOG_FOLDER, "member/member/snap",
-                                          "member/snap/snap"};
-    etcd_data_t found = ETCD_DATA_NONE;
+    static const char *const folders[] = {LAYOUT_NESTED_HOME, ETCD_LOG_FOLDER, "member/snap/snap"};
+    etcd_data_t found = entries_examine(layout_path(data, ETCD_MEMBER_NAME).text, copy_judge, path);
     for (size_t i = 0; found == ETCD_DATA_NONE && i < sizeof folders / sizeof *folders; i++)
         found = entries_examine(layout_path(data, folders[i]).text, intruder_judge, path);
     return found;
@@ -257,12 +266,11 @@ int home_etcd_data_check(const etcd_finding_t *found, const char *home, char *de
                  home, home);
         break;
     case ETCD_DATA_IN_STORE:
-        snprintf(
-            detail, detail_size,
-            "%s is a file of etcd among Drax's data, which it has not replaced. To keep Drax's "
-            "data, move etcd's files elsewhere. To restore a snapshot, move all of member/ "
-            "elsewhere first (see AS-ETCD.md)",
-            found->path);
+        snprintf(detail, detail_size,
+                 "%s comes from etcd, and has not replaced Drax's data beside it. To keep Drax's "
+                 "data, move etcd's files elsewhere. To restore a snapshot, move all of member/ "
+                 "elsewhere first (see AS-ETCD.md)",
+                 found->path);
         break;
     case ETCD_DATA_MISPLACED:
         snprintf(detail, detail_size,

@@ -110,16 +110,17 @@ class Layout(MembersTestCase):
         member.stop()
         for copy in f"{STORE}/backup", f"member/wal/{0:016}-{0:016}.wal", f"member/{STORE}":
             shell(member, f"install -D {member.base}/backup {copy}")
-            self.refused(member, f"{copy} is a file of etcd")
+            self.refused(member, f"{copy.removesuffix('/snap/db')} comes from etcd")
             Path(member.home, copy).unlink()
 
     def test_a_copy_on_the_wrong_level_is_not_ignored(self) -> None:
         member = self.filled()
         shell(member, "cp -a member ../backup")
-        for script in ("cp -a ../backup member/member",
-                       "rm -r member/member; cp -a ../backup/snap member/snap",
+        for script in ("cp -a ../backup member",
+                       "rm -r member/backup; cp -a ../backup/snap member/snap",
                        f"rm -r member/snap/snap; cp -a ../backup/snap/db {STORE}",
                        "rm -r member/*; cp -a ../backup member/member",
+                       "rm -r member/*; cp -a ../backup member",
                        "rm -r member; cp -a ../backup/snap/db member"):
             shell(member, script)
             self.refused(member, "a store that would be ignored")
