@@ -40,6 +40,7 @@ static int files_move(const char *data, int directory, char *detail, size_t deta
     snprintf(detail, detail_size, "cannot put the store into %s/" LAYOUT_NESTED_HOME ": %s%s", data,
              strerror(errno),
              errno == EXDEV ? ". Run draxd set-aside, and restore into DATA_DIR/" LAYOUT_NESTED_HOME
+                              " as the user that runs this member"
                             : "");
     (void) unlinkat(directory, LAYOUT_NESTED_HOME, AT_REMOVEDIR); /* only if it is empty */
     return DRAX_EIO;
