@@ -60,7 +60,7 @@ typedef struct serving {
     uint64_t founding_us; /* the time of the last fault or restart */
     uint64_t founding_events;
     unsigned leader;  /* the last leader, in runs with distant nodes; WORLD_SLOTS: none yet */
-    unsigned leaders; /* the number of leaders since the last fault or restart */
+    unsigned leaders; /* how many since the last fault, restart or requested transfer */
     uint64_t events;
     uint32_t requests; /* the number sent so far, which makes each msgid unique */
     uint64_t connections[WORLD_SLOTS];
@@ -318,8 +318,10 @@ static void leader_changes_judge(serving_t *self) {
     unsigned leader = operator_leader(world);
     if (!world->schedule->far_us || leader == WORLD_SLOTS)
         return;
-    if (self->events != self->order.events) {
-        self->events = self->order.events;
+    /* The operator also transfers leadership outside the schedule of faults (joining.c). */
+    const uint64_t events = self->order.events + world->counts.transfers;
+    if (self->events != events) {
+        self->events = events;
         self->leaders = 0;
     }
     self->leaders += leader != self->leader;
