@@ -81,10 +81,9 @@ static etcd_data_t entries_examine(const char *folder, entry_judge_fn *judge,
 
 /* For an entry of member/: whether it is a copy of a member/ folder, Drax's or etcd's. */
 static etcd_data_t copy_judge(const char *path, const char *name) {
-    (void) name;
-    if (exists(path, "snap/db/"))
-        return ETCD_DATA_MISPLACED;
-    return exists(path, "snap/db") ? ETCD_DATA_IN_STORE : ETCD_DATA_NONE;
+    if (strcmp(name, "snap") == 0 || !exists(path, "snap/db"))
+        return ETCD_DATA_NONE;
+    return exists(path, "snap/db/") ? ETCD_DATA_MISPLACED : ETCD_DATA_IN_STORE;
 }
 
 /* ---- a flat home, or a directory without a node ---- */

@@ -112,18 +112,20 @@ class Layout(MembersTestCase):
             shell(member, f"install -D {member.base}/backup {copy}")
             self.refused(member, f"{copy.removesuffix('/snap/db')} comes from etcd")
             Path(member.home, copy).unlink()
+        shell(member, f"rm -r member/*; install -D {member.base}/backup member/member.bak/snap/db")
+        self.assertIn("member.bak comes from etcd", self.refusal(member))
 
     def test_a_copy_on_the_wrong_level_is_not_ignored(self) -> None:
         member = self.filled()
         shell(member, "cp -a member ../backup")
-        for script in ("cp -a ../backup member",
-                       "rm -r member/backup; cp -a ../backup/snap member/snap",
-                       f"rm -r member/snap/snap; cp -a ../backup/snap/db {STORE}",
-                       "rm -r member/*; cp -a ../backup member/member",
-                       "rm -r member/*; cp -a ../backup member",
-                       "rm -r member; cp -a ../backup/snap/db member"):
+        for script, named in (
+                ("cp -a ../backup member", "member/backup"),
+                ("rm -r member/backup; cp -a ../backup/snap member/snap", "member/snap/snap/db"),
+                (f"rm -r member/snap/snap; cp -a ../backup/snap/db {STORE}", f"{STORE}/db"),
+                ("rm -r member/*; cp -a ../backup member", "member"),
+                ("rm -r member; cp -a ../backup/snap/db member", "member")):
             shell(member, script)
-            self.refused(member, "a store that would be ignored")
+            self.refused(member, f"{member.home}/{named} has a store that would be ignored")
         shell(member, f"mv member ../away; mkdir -p member/snap; mv ../away {STORE}")
         self.assertEqual(ctl(member.start(), "get k"), "k\nkept\n")
 
