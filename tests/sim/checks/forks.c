@@ -44,7 +44,7 @@ static void answered(void *hint, uint64_t connection, slice_t payload) {
     if (!answer.ok && strcmp(answer.code, "KEY_NOT_FOUND") != 0)
         return;
     term_served(machine, state_applied(storage->state), state_applied_term(storage->state));
-    if (state_applied(storage->state) > raft_commit(raft->core))
+    if (state_applied(storage->state) > commit_reportable(raft->core))
         return; /* a snapshot has replaced the state and the log, and raft does not know it yet */
     const raft_log_t *log = &raft->core->log;
     for (uint64_t index = log->first - 1; index <= raft_commit(raft->core); index++)
