@@ -114,6 +114,10 @@ class Doctor(KeyedTestCase):
         last = self.made(env=shim("WRONG_CLOCK")).start().nodes[2]
         self.assertRegex(self.finds(("clock", last)), r"3[56]\d\d s ahead")
 
+    def test_a_clock_that_differs_from_half_of_the_others_is_right(self) -> None:
+        last = self.made(2, env=shim("WRONG_CLOCK")).start().nodes[1]
+        self.finds(("clock", last), ("voters", None))
+
     def test_a_wrong_key(self) -> None:
         last = self.made(keys=True).start().nodes[2]
         last.stop()

@@ -59,6 +59,11 @@ static void a_removal_must_leave_more_than_half_alive(void **state) {
     assert_int_equal(raft_quorum_lacks(core, 5, core->now_ms - 1, NOOP), 0);
     assert_int_equal(raft_quorum_lacks(core, 3, core->now_ms - 1, NOOP), 5);
     raft_destroy(&core);
+
+    core = leader_settled(4);
+    only_some_answer(core, 3);
+    assert_int_equal(raft_quorum_lacks(core, 3, core->now_ms - 1, NOOP), 0);
+    raft_destroy(&core);
 }
 
 static void space_lacks_when_half_are_full(void **state) {
