@@ -79,7 +79,8 @@ static etcd_data_t entries_examine(const char *folder, entry_judge_fn *judge,
     return found;
 }
 
-/* For an entry of member/: whether it is a copy of a member/ folder, Drax's or etcd's. */
+/* For an entry of member/: whether it is a copy of a member/ folder, Drax's or etcd's. The
+ * callers look into member/snap themselves, because it may also hold the live store. */
 static etcd_data_t copy_judge(const char *path, const char *name) {
     if (strcmp(name, "snap") == 0 || !exists(path, "snap/db"))
         return ETCD_DATA_NONE;
@@ -138,13 +139,19 @@ static etcd_data_t flat_examine(const char *home, bool has_node, char path[LIMIT
         return ETCD_DATA_TWO_STORES;
     const layout_path_t member = layout_path(home, ETCD_MEMBER_NAME);
     char copy[LIMIT_PATH_BYTES];
-    if (!has_node && (exists(member.text, "identity") ||
-                      entries_examine(member.text, copy_judge, copy) == ETCD_DATA_MISPLACED)) {
+    const etcd_data_t copied =
+        has_node ? ETCD_DATA_NONE : entries_examine(member.text, copy_judge, copy);
+    if (!has_node && (copied == ETCD_DATA_MISPLACED || exists(member.text, "identity") ||
+                      exists(member.text, "snap/snap/db/"))) {
         memcpy(path, member.text, LIMIT_PATH_BYTES);
         return ETCD_DATA_MISPLACED;
     }
     bool had_node = exists(home, "old-1/identity"); /* where the first set-aside has moved it */
     bool has_data = has_member_data(home);
+    if (!has_data && copied == ETCD_DATA_IN_STORE) {
+        memcpy(path, copy, LIMIT_PATH_BYTES);
+        return ETCD_DATA_NEAR;
+    }
     if ((has_node || had_node) && !has_data && !is_unreadable_etcd(member.text))
         return ETCD_DATA_NONE;
     if (has_node)

@@ -113,7 +113,7 @@ class Layout(MembersTestCase):
             self.refused(member, f"{copy.removesuffix('/snap/db')} comes from etcd")
             Path(member.home, copy).unlink()
         shell(member, f"rm -r member/*; install -D {member.base}/backup member/member.bak/snap/db")
-        self.assertIn("member.bak comes from etcd", self.refusal(member))
+        self.refused(member, "member.bak contains etcd's data")
 
     def test_a_copy_on_the_wrong_level_is_not_ignored(self) -> None:
         member = self.filled()
@@ -122,6 +122,7 @@ class Layout(MembersTestCase):
                 ("cp -a ../backup member", "member/backup"),
                 ("rm -r member/backup; cp -a ../backup/snap member/snap", "member/snap/snap/db"),
                 (f"rm -r member/snap/snap; cp -a ../backup/snap/db {STORE}", f"{STORE}/db"),
+                ("rm -r member/snap/*; cp -a ../backup/snap member/snap", "member"),
                 ("rm -r member/*; cp -a ../backup member", "member"),
                 ("rm -r member; cp -a ../backup/snap/db member", "member")):
             shell(member, script)
