@@ -235,12 +235,7 @@ static bool hurries_after_giving_up(raft_t *core, uint64_t *now_ms) {
     return raft_role(core) == RAFT_CANDIDATE;
 }
 
-static void a_node_that_led_without_recovering_lets_others_go_first(void **state) {
-    (void) state;
-    config_t config = core_config(3);
-    raft_t *core = restarted(&core_options, &config, RAFT_DOUBT_POWER);
-    uint64_t now_ms = CORE_BEGIN_MS;
-    assert_true(hurries_after_giving_up(core, &now_ms));
+static void election_win(raft_t *core) {
     message_t grant = core_message(MESSAGE_PRE_VOTE_RESULT, 2, raft_term(core) + 1);
     grant.vote_result.granted = true;
     core_step(core, grant);
@@ -249,6 +244,43 @@ static void a_node_that_led_without_recovering_lets_others_go_first(void **state
     core_step(core, grant);
     core_write(core);
     assert_int_equal(raft_role(core), RAFT_LEADER);
+}
+
+/* Node 3 has given up too, and has skipped more terms, so it deposes the first leader at once. */
+static void a_leader_that_is_deposed_at_once_causes_no_second_wait(void **state) {
+    (void) state;
+    for (uint64_t leader = 1; leader <= 2; leader++) {
+        config_t config = core_config(3);
+        raft_t *core = restarted(&core_options, &config, RAFT_DOUBT_POWER);
+        uint64_t now_ms = CORE_BEGIN_MS;
+        assert_true(hurries_after_giving_up(core, &now_ms));
+        if (leader == 1)
+            election_win(core);
+        else
+            core_step(core, core_message(MESSAGE_HEARTBEAT, leader, raft_term(core) + 1));
+        core_write(core);
+        assert_int_equal(raft_leader(core), leader);
+        const uint64_t term = raft_term(core) + 1000;
+        core_step(core, core_message(MESSAGE_APPEND_RESULT, 3, term));
+        core_write(core);
+        assert_int_equal(raft_leader(core), 0);
+        assert_int_equal(raft_term(core), term);
+        assert_true(loss_may_campaign(core));
+        raft_destroy(&core);
+    }
+}
+
+static void a_node_that_led_without_recovering_lets_others_go_first(void **state) {
+    (void) state;
+    config_t config = core_config(3);
+    raft_t *core = restarted(&core_options, &config, RAFT_DOUBT_POWER);
+    uint64_t now_ms = CORE_BEGIN_MS;
+    assert_true(hurries_after_giving_up(core, &now_ms));
+    election_win(core);
+    now_ms += 4 * TIMEOUT_MS; /* with no election for this long, the wait begins again */
+    raft_tick(core, now_ms);
+    core_write(core);
+    assert_int_equal(raft_loss(core), RAFT_LOSS_POSSIBLE);
     assert_false(hurries_after_giving_up(core, &now_ms));
     raft_tick(core, now_ms + 2 * TIMEOUT_MS);
     assert_int_equal(raft_role(core), RAFT_CANDIDATE);
@@ -444,6 +476,7 @@ int main(void) {
         cmocka_unit_test(a_node_does_not_give_up_while_it_ignores_leaders),
         cmocka_unit_test(refusals_are_reported_once_with_their_reason),
         cmocka_unit_test(a_voter_that_objects_is_awaited_for_a_limited_time),
+        cmocka_unit_test(a_leader_that_is_deposed_at_once_causes_no_second_wait),
         cmocka_unit_test(a_node_without_the_time_campaigns_only_after_hearing_a_leader),
         cmocka_unit_test(a_node_that_led_without_recovering_lets_others_go_first),
         cmocka_unit_test(an_only_voter_elects_no_leader_that_it_would_refuse),

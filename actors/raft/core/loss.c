@@ -169,9 +169,12 @@ static bool quorum_seen(const raft_t *self) {
 }
 
 /* A copy never gives up by itself, unless it is the only voter and waits for learners. A node that
- * still ignores leaders cannot tell that there is none. */
+ * still ignores leaders cannot tell that there is none. A leader does not restart a wait that is
+ * over, because a node that has skipped more terms may depose that leader at once. */
 static bool wait_runs(const raft_t *self) {
-    return (self->loss.doubt == RAFT_DOUBT_POWER || raft_only_voter(self)) && !self->leader &&
+    if (self->leader && !self->loss.given_up)
+        return false;
+    return (self->loss.doubt == RAFT_DOUBT_POWER || raft_only_voter(self)) &&
            self->now_ms >= self->loss.follows_ms && self->options.doubt_ms != RAFT_DOUBT_FOREVER &&
            quorum_seen(self);
 }
@@ -185,7 +188,7 @@ static bool wait_turn(raft_t *self) {
     else if (!loss->quorum_ms)
         loss->quorum_ms = MAX_OF(self->now_ms, 1u);
     loss->given_up = loss->quorum_ms && self->now_ms >= loss->quorum_ms + self->options.doubt_ms;
-    assert(!loss->given_up || !self->leader);
+    assert(given_up || !loss->given_up || !self->leader);
     return loss->given_up && !given_up;
 }
 
