@@ -90,13 +90,15 @@ void gateway_read_served(gateway_reads_t *self, const pending_t *pending) {
             self->node->now_ms;
 }
 
-/* Did the read lose its time to other reads? If it was with storage, the sign of that is that other
- * reads had to wait there too, and were served. Otherwise a retry would fail in the same way. */
+/* Did the read lose its time to other work? If it was with storage, the sign of that is that other
+ * reads had to wait there too, and were served. A scan may be the only one to wait, for a flush, so
+ * a later probe that succeeded is enough. Otherwise a retry would fail in the same way. */
 bool gateway_read_waited(const gateway_reads_t *self, const pending_t *pending) {
     uint64_t received_ms = pending_received_ms(pending);
     bool others_waited = self->served_late_ms[!pending->stale] > received_ms;
+    bool scan_overtaken = pending->scans && self->node->probe.served_ms > received_ms;
     return !stage_is_with_storage(pending->stage) || pending->delayed ||
-           (others_waited && !parks(pending->method));
+           ((others_waited || scan_overtaken) && !parks(pending->method));
 }
 
 /* Do reads wait for more of their kind? As commands do (blocks.c): until they are as many

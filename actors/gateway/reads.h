@@ -60,7 +60,7 @@ void gateway_read_returned(gateway_reads_t *self, pending_t *pending);
 void gateway_read_end(gateway_reads_t *self, const pending_t *pending, size_t outcome_bytes);
 /* Notes that storage has answered, for gateway_read_waited. */
 void gateway_read_served(gateway_reads_t *self, const pending_t *pending);
-/* Whether a query that expires has lost its time to other queries. */
+/* Whether a query that expires has lost its time to other work. */
 bool gateway_read_waited(const gateway_reads_t *self, const pending_t *pending);
 /* `writing`: blocks are in flight. `block_left`: one left in this turn, so reads go along. */
 void gateway_reads_turn(gateway_reads_t *self, bool writing, bool block_left, uint64_t now_ms);

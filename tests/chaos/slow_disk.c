@@ -3,16 +3,28 @@
  *   DRAX_SLOW_DISK = FILE   contains the delay of each sync in milliseconds; no delay if it is
  *                           missing. It is read at every sync, so a test can change the delay.
  *                           If the delay is negative, the sync fails with EIO.
+ *   DRAX_SLOW_FILES = TEXT  limits that to the files that have TEXT in their path.
  */
 #include <dlfcn.h>
 #include <errno.h>
+#include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 #include <unistd.h>
 
 #define EXPORT __attribute__((visibility("default")))
+
+static bool is_slow(int fd) {
+    const char *text = getenv("DRAX_SLOW_FILES");
+    if (!text)
+        return true;
+    char link[32], path[PATH_MAX] = "";
+    (void) snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    return readlink(link, path, sizeof path - 1) > 0 && strstr(path, text);
+}
 
 /* Returns false, and sets errno, if the sync is to fail. */
 static bool wait_longer(void) {
@@ -34,7 +46,7 @@ static bool wait_longer(void) {
 
 EXPORT int fdatasync(int fd) {
     static int (*real)(int);
-    if (!wait_longer())
+    if (is_slow(fd) && !wait_longer())
         return -1;
     if (!real)
         *(void **) &real = dlsym(RTLD_NEXT, "fdatasync");
@@ -43,7 +55,7 @@ EXPORT int fdatasync(int fd) {
 
 EXPORT int fsync(int fd) {
     static int (*real)(int);
-    if (!wait_longer())
+    if (is_slow(fd) && !wait_longer())
         return -1;
     if (!real)
         *(void **) &real = dlsym(RTLD_NEXT, "fsync");

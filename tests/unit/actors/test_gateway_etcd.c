@@ -373,6 +373,28 @@ static void a_read_that_expires_is_busy_if_others_of_its_kind_waited_too(void **
     assert_false(last_error_says_busy(*state));
 }
 
+/* `request` is with storage until it expires, and a probe that is sent after it may succeed. */
+static bool expires_as_busy(fixture_t *fixture, const char *request, bool probe_succeeds) {
+    uint64_t deadline_ms = fixture->now_ms + LIMIT_REQUEST_TIMEOUT_MS;
+    sends(fixture, named("a"), request);
+    assert_non_null(posted(fixture, MESSAGE_QUERY));
+    fixture->now_ms += 1000;
+    if (probe_succeeds)
+        answer_comes(fixture, GATEWAY_PROBE_TOKEN | fixture->now_ms, "nil {}");
+    fixture->now_ms = deadline_ms;
+    (void) posted(fixture, MESSAGE_QUERY);
+    error_expected(fixture, CLIENT, 1, "UNAVAILABLE");
+    return last_error_says_busy(fixture);
+}
+
+static void a_scan_that_expires_alone_is_busy_if_the_node_serves_reads(void **state) {
+    static const char scan[] = "[0, 1, \"list\", [\"k\"]]";
+    assert_true(expires_as_busy(*state, scan, true));
+    assert_false(expires_as_busy(*state, "[0, 1, \"get\", [\"k\"]]", true));
+    assert_false(expires_as_busy(*state, "[0, 1, \"watch_tree\", [\"k\"]]", true));
+    assert_false(expires_as_busy(*state, scan, false));
+}
+
 #define RESUME "[0, 1, \"watch\", [\"k\", {\"from\": 10}]]"
 #define RESUMED "nil {\"next\": 10, \"view\": 0}"
 
@@ -651,6 +673,7 @@ int main(void) {
         TEST(the_response_to_a_write_without_a_session_is_never_dropped),
         TEST(a_write_without_a_session_gets_all_the_time_of_its_block),
         TEST(a_read_that_expires_is_busy_only_if_it_has_waited),
+        TEST(a_scan_that_expires_alone_is_busy_if_the_node_serves_reads),
         TEST(a_read_that_expires_is_busy_if_others_of_its_kind_waited_too),
         TEST(only_what_continues_needs_no_read_index),
         TEST(a_guest_waits_only_while_a_starting_node_can_catch_up),
