@@ -270,6 +270,22 @@ static void a_leader_that_is_deposed_at_once_causes_no_second_wait(void **state)
     }
 }
 
+static void a_lasting_leader_restarts_the_wait(void **state) {
+    (void) state;
+    config_t config = core_config(3);
+    raft_t *core = restarted(&core_options, &config, RAFT_DOUBT_POWER);
+    uint64_t now_ms = CORE_BEGIN_MS;
+    assert_true(hurries_after_giving_up(core, &now_ms));
+    const uint64_t term = raft_term(core) + 1;
+    for (uint64_t ms = 0; ms < 4 * TIMEOUT_MS; ms += RAFT_HEARTBEAT_MS) {
+        raft_tick(core, now_ms + ms);
+        core_step(core, core_message(MESSAGE_HEARTBEAT, 2, term));
+        core_write(core);
+    }
+    assert_int_equal(raft_loss(core), RAFT_LOSS_POSSIBLE);
+    raft_destroy(&core);
+}
+
 static void a_node_that_led_without_recovering_lets_others_go_first(void **state) {
     (void) state;
     config_t config = core_config(3);
@@ -426,6 +442,11 @@ static void an_only_voter_gives_up_only_for_a_longer_log(void **state) {
     raft_t *core = only_voter_that_heard(2);
     assert_in_range(full_vote_wait_ms(core, CORE_LAST + 1), RAFT_DOUBT_MS,
                     RAFT_DOUBT_MS + 2 * TIMEOUT_MS);
+    const log_end_t longer = {1, CORE_LAST + 1};
+    assert_int_equal(loss_vote(core, longer), VOTE_FULL);
+    core_step(core, core_message(MESSAGE_HEARTBEAT, 2, raft_term(core) + 1));
+    core_write(core);
+    assert_int_equal(loss_vote(core, longer), VOTE_UNSURE); /* any leader restarts its wait */
     raft_destroy(&core);
 
     core = only_voter_that_heard(2);
@@ -477,6 +498,7 @@ int main(void) {
         cmocka_unit_test(refusals_are_reported_once_with_their_reason),
         cmocka_unit_test(a_voter_that_objects_is_awaited_for_a_limited_time),
         cmocka_unit_test(a_leader_that_is_deposed_at_once_causes_no_second_wait),
+        cmocka_unit_test(a_lasting_leader_restarts_the_wait),
         cmocka_unit_test(a_node_without_the_time_campaigns_only_after_hearing_a_leader),
         cmocka_unit_test(a_node_that_led_without_recovering_lets_others_go_first),
         cmocka_unit_test(an_only_voter_elects_no_leader_that_it_would_refuse),

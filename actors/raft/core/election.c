@@ -48,7 +48,8 @@ void election_terms_skip(raft_t *self) {
 }
 
 /* A leader that commits an entry has recovered. So this node has led in vain, for example because
- * it has no state to send. It would win again each time, because giving up hastens its election. */
+ * it has no state to send. It would win again each time, because giving up hastens its election.
+ * A leader that was only deposed early also counts, and loses one turn. */
 static bool led_without_recovering(const raft_t *self) {
     return self->loss.given_up && self->term_start;
 }

@@ -169,10 +169,11 @@ static bool quorum_seen(const raft_t *self) {
 }
 
 /* A copy never gives up by itself, unless it is the only voter and waits for learners. A node that
- * still ignores leaders cannot tell that there is none. A leader does not restart a wait that is
- * over, because a node that has skipped more terms may depose that leader at once. */
+ * still ignores leaders cannot tell that there is none. */
 static bool wait_runs(const raft_t *self) {
-    if (self->leader && !self->loss.given_up)
+    /* After giving up, a leader is no reason to wait again, because a node that has skipped more
+     * terms may depose it at once. An only voter does wait again, because it could lead alone. */
+    if (self->leader && (!self->loss.given_up || raft_only_voter(self)))
         return false;
     return (self->loss.doubt == RAFT_DOUBT_POWER || raft_only_voter(self)) &&
            self->now_ms >= self->loss.follows_ms && self->options.doubt_ms != RAFT_DOUBT_FOREVER &&

@@ -35,7 +35,7 @@ typedef struct loss {
     log_end_t lost; /* where the log once ended; index 0: nothing is known to be lost */
     raft_doubt_t doubt;
     uint64_t follows_ms; /* messages of leaders are dropped until then (loss_open) */
-    uint64_t quorum_ms;  /* since when a quorum has been up without a leader, or 0 */
+    uint64_t quorum_ms;  /* when a quorum was first up without a leader, or 0 */
     bool given_up;       /* the wait is over */
     uint64_t asked_ms;   /* when the leader was last asked for its commit index; 0: never */
     uint64_t question;   /* the number of that question */
