@@ -90,15 +90,21 @@ void gateway_read_served(gateway_reads_t *self, const pending_t *pending) {
             self->node->now_ms;
 }
 
+/* A scan may be the only read that waits, for a flush, so a later probe shows that the node is not
+ * stuck. But the scan itself may be too slow ever to finish, so this holds for a limited time. */
+static bool scan_overtaken(const gateway_reads_t *self, const pending_t *pending) {
+    uint64_t began_ms = pending->envelope->caller.began_ms;
+    return pending->scans && self->node->probe.served_ms > pending_received_ms(pending) &&
+           began_ms && self->node->now_ms < began_ms + GATEWAY_SCAN_REPEAT_MS;
+}
+
 /* Did the read lose its time to other work? If it was with storage, the sign of that is that other
- * reads had to wait there too, and were served. A scan may be the only one to wait, for a flush, so
- * a later probe that succeeded is enough. Otherwise a retry would fail in the same way. */
+ * reads had to wait there too, and were served. Otherwise a retry would fail in the same way. */
 bool gateway_read_waited(const gateway_reads_t *self, const pending_t *pending) {
     uint64_t received_ms = pending_received_ms(pending);
     bool others_waited = self->served_late_ms[!pending->stale] > received_ms;
-    bool scan_overtaken = pending->scans && self->node->probe.served_ms > received_ms;
     return !stage_is_with_storage(pending->stage) || pending->delayed ||
-           ((others_waited || scan_overtaken) && !parks(pending->method));
+           ((others_waited || scan_overtaken(self, pending)) && !parks(pending->method));
 }
 
 /* Do reads wait for more of their kind? As commands do (blocks.c): until they are as many

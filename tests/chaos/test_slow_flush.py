@@ -20,7 +20,7 @@ class SlowFlush(EtcdTestCase):
         for key, value in pairs.items():
             etcd.put(key, value)
         txn = etcd.start("Txn", success=[{"request_range": prefix(key)} for key in pairs])
-        node.log_wait("slow request: method=txn")
+        node.log_wait("slow request: method=txn", "result=UNAVAILABLE")
         slow_syncs.delay_set(delay, 0)
         values = [each.response_range.kvs[0].value for each in txn.result().responses]
         self.assertTrue(values == list(pairs.values()), "the values differ")

@@ -374,9 +374,10 @@ static void a_read_that_expires_is_busy_if_others_of_its_kind_waited_too(void **
 }
 
 /* `request` is with storage until it expires, and a probe that is sent after it may succeed. */
-static bool expires_as_busy(fixture_t *fixture, const char *request, bool probe_succeeds) {
+static bool expires_as_busy(fixture_t *fixture, call_info_t call, const char *request,
+                            bool probe_succeeds) {
     uint64_t deadline_ms = fixture->now_ms + LIMIT_REQUEST_TIMEOUT_MS;
-    sends(fixture, named("a"), request);
+    caller_sends(fixture, call, named("a"), request);
     assert_non_null(posted(fixture, MESSAGE_QUERY));
     fixture->now_ms += 1000;
     if (probe_succeeds)
@@ -389,10 +390,15 @@ static bool expires_as_busy(fixture_t *fixture, const char *request, bool probe_
 
 static void a_scan_that_expires_alone_is_busy_if_the_node_serves_reads(void **state) {
     static const char scan[] = "[0, 1, \"list\", [\"k\"]]";
-    assert_true(expires_as_busy(*state, scan, true));
-    assert_false(expires_as_busy(*state, "[0, 1, \"get\", [\"k\"]]", true));
-    assert_false(expires_as_busy(*state, "[0, 1, \"watch_tree\", [\"k\"]]", true));
-    assert_false(expires_as_busy(*state, scan, false));
+    fixture_t *fixture = *state;
+    const call_info_t call = {.began_ms = fixture->now_ms};
+    assert_true(expires_as_busy(fixture, call, scan, true));
+    assert_false(expires_as_busy(fixture, call, "[0, 1, \"get\", [\"k\"]]", true));
+    assert_false(expires_as_busy(fixture, call, "[0, 1, \"watch_tree\", [\"k\"]]", true));
+    assert_false(expires_as_busy(fixture, call, scan, false));
+    assert_false(expires_as_busy(fixture, (call_info_t){0}, scan, true));
+    fixture->now_ms = call.began_ms + GATEWAY_SCAN_REPEAT_MS;
+    assert_false(expires_as_busy(fixture, call, scan, true));
 }
 
 #define RESUME "[0, 1, \"watch\", [\"k\", {\"from\": 10}]]"
