@@ -17,7 +17,7 @@
 #define GATEWAY_HELD_BYTES (4u << 20)
 /* A shorter wait for room does not count. A command then has the deadline of its block. */
 #define GATEWAY_LATE_MS 250u
-/* An etcd call repeats a slow scan for as long as kube-apiserver waits for a request. */
+/* How long a Range or Txn repeats a scan that a probe has overtaken: kube-apiserver's timeout. */
 #define GATEWAY_SCAN_REPEAT_MS 60000u
 /* The token of a probe is this bit and the time when it was sent. */
 #define GATEWAY_PROBE_TOKEN (UINT64_C(1) << 62)
