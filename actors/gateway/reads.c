@@ -99,7 +99,8 @@ static bool scan_overtaken(const gateway_reads_t *self, const pending_t *pending
 }
 
 /* Did the read lose its time to other work? If it was with storage, the sign of that is that other
- * reads had to wait there too, and were served. Otherwise a retry would fail in the same way. */
+ * reads had to wait there too and were served, or that a probe overtook the scan. Otherwise a retry
+ * would fail in the same way. */
 bool gateway_read_waited(const gateway_reads_t *self, const pending_t *pending) {
     uint64_t received_ms = pending_received_ms(pending);
     bool others_waited = self->served_late_ms[!pending->stale] > received_ms;
