@@ -165,12 +165,22 @@ void account_sent(pendings_t *self, account_t *account) {
 
 typedef enum { LEAVE = -1, ENTER = 1 } direction_t;
 
+static void pool_update(pendings_t *self, const pending_t *pending, pool_t pool, size_t amount,
+                        direction_t direction) {
+    if (direction == ENTER)
+        shares_take(self->shares, pending->share, pool, amount);
+    else
+        shares_give(self->shares, pending->share, pool, amount);
+}
+
 /* Counts the request into or out of every sum that depends on its stage. */
 static inline void sums_update(pendings_t *self, const pending_t *pending, direction_t direction) {
     account_t *account = pending->account;
     uint32_t step = (uint32_t) direction;
     if (pending->stage != STAGE_FREE)
         self->stages[pending->stage] += step;
+    if (pending->stage == STAGE_PROPOSED && pending->bytes <= PENDING_LIGHT_BYTES)
+        pool_update(self, pending, POOL_LIGHT_BYTES, pending->bytes, direction);
     if (!stage_has_query(pending->stage))
         return;
     self->queries += step;
@@ -183,10 +193,7 @@ static inline void sums_update(pendings_t *self, const pending_t *pending, direc
     if (!stage_is_with_storage(pending->stage))
         return;
     account->reading += step;
-    if (direction == ENTER)
-        shares_take(self->shares, pending->share, POOL_READ_BYTES, pending->answer_bytes);
-    else
-        shares_give(self->shares, pending->share, POOL_READ_BYTES, pending->answer_bytes);
+    pool_update(self, pending, POOL_READ_BYTES, pending->answer_bytes, direction);
 }
 
 void pendings_stage_set(pendings_t *self, pending_t *pending, stage_t stage) {

@@ -17,6 +17,8 @@
 
 /* For the etcd port, a response of up to this size is never dropped. */
 #define PENDING_OWED_BYTES 512u
+/* A write or a group of requests is light up to this size. See is_bulk in order.c. */
+#define PENDING_LIGHT_BYTES (64u << 10)
 
 typedef struct unsent {
     envelope_t *envelope;

@@ -104,7 +104,7 @@ typedef struct gateway_order {
 /* Adds a command of the gateway's own to the open block, unless its buffer has failed. */
 void gateway_write(gateway_blocks_t *self, const buffer_t *command);
 /* The same for a client's request, which may have waited. `paced`: its cost depends on the data.
- * `bulk`: its connection sends much, so it counts against the window. */
+ * `bulk`: it counts against the window (is_bulk in order.c). */
 void gateway_client_write(gateway_blocks_t *self, pending_t *pending, slice_t command, bool paced,
                           bool bulk);
 /* May another such command of `size` bytes be written now? */

@@ -4,8 +4,8 @@
  *   - Its cost depends on the data (a txn, for example), and GATEWAY_PACED_BLOCKS blocks with such
  *     writes are in flight. The budget limits the work of one entry, and this rule limits how many
  *     expensive entries can be ahead of another client's put.
- *   - It is a bulk write, which means that its connection has more than LIGHT_BYTES of open
- *     requests, and the blocks in flight have reached their size limit (window.h).
+ *   - It is a bulk write (is_bulk), and the blocks in flight have reached their size limit
+ *     (window.h).
  *   - It is a deletion whose keys are being counted (count_ahead.c).
  *   - An earlier request of its connection waits, because requests are applied in the order sent.
  *
@@ -13,8 +13,7 @@
  * starts when the earlier writes have their results, and the later writes wait for its response.
  *
  * The requests of an etcd connection have no order (message/etcd_request.h). They queue only with
- * others that wait for room, and one of up to GATEWAY_SMALL_BYTES is never a bulk write, so that
- * leases are renewed in time.
+ * others that wait for room.
  *
  * Each connection has its own write queue. The queues are served round-robin, and those of users
  * with few open requests go first.
@@ -32,8 +31,6 @@
 
 /* A request is refused after this wait, because too little of its timeout would be left. */
 #define WAIT_MS 3500u
-/* A connection with at most this many bytes of open requests is not held back for their size. */
-#define LIGHT_BYTES (64u << 10)
 /* The connections of a user with at most this many open requests go first. */
 #define LIGHT_REQUESTS 64u
 
@@ -50,10 +47,17 @@ typedef struct write_queue {
     TAILQ_ENTRY(write_queue) link;
 } write_queue_t;
 
+/* Whether the write may be held back because of its size, or that of its connection's backlog. */
 static bool is_bulk(const pending_t *pending) {
     const account_t *account = pending->account;
-    return account->bytes > LIGHT_BYTES &&
-           (!account_is_etcd(account) || pending->bytes > GATEWAY_SMALL_BYTES);
+    if (account->bytes <= PENDING_LIGHT_BYTES)
+        return false;
+    if (account_is_etcd(account) && pending->bytes <= GATEWAY_SMALL_BYTES)
+        return false; /* leases must be renewed in time */
+    /* Without this allowance, the backlog of small puts that a stall leaves would advance by at
+     * most one put for each large write of another client. It is per user, and not per connection,
+     * because a fleet would otherwise bypass the window. */
+    return pending->share->held[POOL_LIGHT_BYTES] + pending->bytes > PENDING_LIGHT_BYTES;
 }
 
 static bool needs_room(const pending_t *pending) {

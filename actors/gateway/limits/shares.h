@@ -24,7 +24,8 @@ typedef enum {
     POOL_ACCOUNTS, /* connections with open requests, watches or unsent responses */
     POOL_REQUESTS,
     POOL_REQUEST_BYTES,
-    POOL_READ_BYTES, /* the expected size of the responses to reads in flight */
+    POOL_LIGHT_BYTES, /* of light writes in flight; only counted here: order.c has the rule */
+    POOL_READ_BYTES,  /* the expected size of the responses to reads in flight */
     POOL_UNSENT_BYTES,
     POOL_WATCHES,
     POOL_WATCH_BYTES,

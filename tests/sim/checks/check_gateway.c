@@ -24,6 +24,8 @@ static void requests_check(audit_t *self) {
         self->stages[at->stage]++;
         self->pools[POOL_REQUESTS]++;
         self->pools[POOL_REQUEST_BYTES] += at->bytes;
+        if (at->stage == STAGE_PROPOSED && at->bytes <= PENDING_LIGHT_BYTES)
+            self->pools[POOL_LIGHT_BYTES] += at->bytes;
         self->pools[POOL_READ_BYTES] += stage_is_with_storage(at->stage) ? at->answer_bytes : 0;
         queries += stage_has_query(at->stage);
         linearizable += stage_has_query(at->stage) && !at->stale;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "actors/gateway/internal.h"
 #include "broker/error.h"
 #include "broker/message/block.h"
 #include "tests/support/test.h"
@@ -121,6 +122,18 @@ void result_comes_simple(fixture_t *f, uint64_t seq) {
     const char *outcomes[] = {outcome};
     snprintf(outcome, sizeof outcome, "nil {\"revision\": %u}", (unsigned) seq);
     result_comes(f, seq, 1, outcomes);
+}
+
+size_t blocks_commit(fixture_t *f, uint64_t took_ms) {
+    const char *outcomes[LIMIT_BLOCK_COMMANDS];
+    for (size_t i = 0; i < LIMIT_BLOCK_COMMANDS; i++)
+        outcomes[i] = "nil {}";
+    turn_at(f, f->now_ms + took_ms);
+    while (f->gateway->blocks.first)
+        result_comes(f, f->gateway->blocks.first->seq, f->gateway->blocks.first->count, outcomes);
+    turn(f);
+    fake_post_skip(&f->post);
+    return f->gateway->blocks.block_bytes;
 }
 
 void skipped_comes(fixture_t *f, uint64_t last_seq, uint64_t seq) {

@@ -43,6 +43,8 @@ void status_comes(fixture_t *f, uint64_t leader, uint64_t term);
 void result_comes(fixture_t *f, uint64_t seq, size_t count, const char *const *outcomes);
 /* One outcome, `nil, {"revision": seq}`. */
 void result_comes_simple(fixture_t *f, uint64_t seq);
+/* All blocks in flight get their results after `took_ms`. Returns the bytes in flight then. */
+size_t blocks_commit(fixture_t *f, uint64_t took_ms);
 /* Block `seq` came out in vain; the last one that counted is `last_seq`. */
 void skipped_comes(fixture_t *f, uint64_t last_seq, uint64_t seq);
 void refused_comes(fixture_t *f, uint64_t seq, int code);

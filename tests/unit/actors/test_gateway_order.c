@@ -142,19 +142,6 @@ static void large_writes_send(fixture_t *f) {
         client_sends(f, 'A', "[0, 1, \"put\", [\"k\", \"v\"*4000]]");
 }
 
-/* All blocks in flight get their results after `took_ms`. Returns the bytes in flight then. */
-static size_t blocks_commit(fixture_t *f, uint64_t took_ms) {
-    const char *outcomes[LIMIT_BLOCK_COMMANDS];
-    for (size_t i = 0; i < LIMIT_BLOCK_COMMANDS; i++)
-        outcomes[i] = "nil {}";
-    turn_at(f, f->now_ms + took_ms);
-    while (f->gateway->blocks.first)
-        result_comes(f, f->gateway->blocks.first->seq, f->gateway->blocks.first->count, outcomes);
-    turn(f);
-    fake_post_skip(&f->post);
-    return f->gateway->blocks.block_bytes;
-}
-
 static void the_window_of_large_writes_follows_the_throughput(void **state) {
     fixture_t *f = *state;
     f->refusing = 'A'; /* with the code 0, so its responses count as sent and are not kept */

@@ -9,6 +9,8 @@
 #include "tests/unit/actors/gateway_fixture.h"
 
 #define POOL_SIZE 64U
+#define BACKLOG 240U
+#define SLOW_COMMIT_MS 1000U
 #define PUT "[0, 1, \"put\", [\"k\", \"v\"]]"
 #define DENIED "[\"PERMISSION_DENIED\", \"no user has the key\"] nil"
 
@@ -105,6 +107,55 @@ static void a_share_outlives_a_change_of_users(void **state) {
     assert_int_equal(fill(fixture, '3', user('d')), POOL_SIZE / 2);
 }
 
+static void limits_raise(fixture_t *fixture) {
+    shares_resize(fixture->gateway->shares, POOL_REQUESTS, LIMIT_GATEWAY_PENDING);
+    fixture->gateway->node.options.max_request_bytes = 1U << 20;
+}
+
+static size_t proposed_count(fixture_t *fixture, char client) {
+    size_t count = 0;
+    for (const pending_t *at = NULL; (at = pendings_next(fixture->gateway->pendings, at)) != NULL;)
+        count += at->stage == STAGE_PROPOSED && at->account->id[0] == (uint8_t) client;
+    return count;
+}
+
+/* A client that sends at a fixed rate has such a backlog after a stall of some seconds. */
+static void backlog_passes(fixture_t *fixture, sender_t sender, sender_t rival,
+                           const char *large_put) {
+    limits_raise(fixture);
+    fixture->refusing = '2'; /* with the code 0, so its responses count as sent and are not kept */
+    for (unsigned i = 0; i < 60; i++)
+        sends(fixture, '1', rival, large_put);
+    for (unsigned i = 0; i < BACKLOG; i++)
+        sends(fixture, '2', sender, "[0, 1, \"put\", [\"k\", \"v\"*1000]]");
+    turn(fixture);
+    size_t proposed = proposed_count(fixture, '2');
+    for (unsigned round = 0; round < 3; round++) { /* a put that waits any longer is refused */
+        (void) blocks_commit(fixture, SLOW_COMMIT_MS);
+        proposed += proposed_count(fixture, '2');
+        assert_true(proposed_count(fixture, '1') >= 2);
+    }
+    assert_int_equal(proposed, BACKLOG);
+}
+
+static void a_backlog_of_puts_passes_the_bulk_writes_of_another_user(void **state) {
+    backlog_passes(*state, user('a'), user('b'), "[0, 1, \"put\", [\"k\", \"v\"*60000]]");
+}
+
+static void a_backlog_of_puts_passes_large_writes_without_users(void **state) {
+    backlog_passes(*state, ANYBODY, ANYBODY, "[0, 1, \"put\", [\"k\", \"v\"*100000]]");
+}
+
+static void a_fleet_with_backlogs_stays_within_the_window(void **state) {
+    fixture_t *fixture = *state;
+    limits_raise(fixture);
+    for (unsigned i = 0; i < 100; i++)
+        sends(fixture, (char) ('a' + i % 20), user('a'), "[0, 1, \"put\", [\"k\", \"v\"*60000]]");
+    turn(fixture);
+    assert_in_range(blocks_commit(fixture, SLOW_COMMIT_MS), WINDOW_LEAST_BYTES,
+                    2 * WINDOW_LEAST_BYTES);
+}
+
 static void a_user_who_reads_much_leaves_room_in_storage(void **state) {
     fixture_t *fixture = *state;
     shares_resize(fixture->gateway->shares, POOL_READ_BYTES, (size_t) 4 * ADMISSION_SMALL_BYTES);
@@ -176,6 +227,9 @@ int main(void) {
         T(keys_without_a_user_have_one_share),
         T(the_local_administrator_gets_into_a_full_pool),
         T(a_share_outlives_a_change_of_users),
+        T(a_backlog_of_puts_passes_the_bulk_writes_of_another_user),
+        T(a_backlog_of_puts_passes_large_writes_without_users),
+        T(a_fleet_with_backlogs_stays_within_the_window),
         T(a_user_who_reads_much_leaves_room_in_storage),
         T(the_write_of_a_removed_user_is_not_proposed),
         T(the_writes_of_a_new_user_keep_their_order),
