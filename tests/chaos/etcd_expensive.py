@@ -14,6 +14,7 @@ import http.client
 import json
 import os
 import random
+import subprocess
 import sys
 import time
 import types
@@ -21,6 +22,7 @@ import unittest
 import zlib
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from typing import Any
 
 import grpc
@@ -34,6 +36,8 @@ NOISE = random.Random(0).randbytes(3_000_000)
 REQUEST_BYTES = 1_450_000  # nearly the default of --max-request
 TXN_OPERATIONS = 128
 DEAF_S = 10
+# Among 100 threads, one can wait over 3 s for Python's interpreter lock, and has then stalled.
+WATCHERS_PER_PROCESS = 10
 
 Pair = tuple[bytes, bytes]
 
@@ -79,6 +83,7 @@ STOCK = [LARGE, Directory("stock/medium", 20_000, 10_000)]
 
 class Burst:
     def __init__(self, seed: str, addrs: list[str]) -> None:
+        self.seed = seed
         self.random = random.Random(seed)
         self.name = f"bursts/{seed}"
         self.cleanups = unittest.TestCase()
@@ -229,22 +234,32 @@ def previous_pairs(stream: Any, count: int) -> Iterator[Pair]:
         yield from pairs_of(event.prev_kv for event in response.events)
 
 
+def watched_directory(burst: Burst) -> Directory:
+    return Directory(burst.name, 1000, 10_000)
+
+
+def watchers_start(burst: Burst) -> subprocess.Popen[bytes]:
+    program = Path(__file__).with_name("etcd_watchers.py")
+    process = burst.cleanups.enterContext(subprocess.Popen(
+        [sys.executable, "-B", program, burst.seed, burst.node.etcd], stdout=subprocess.PIPE))
+    burst.cleanups.addCleanup(process.kill)
+    return process
+
+
 @kind
 def many_watchers(burst: Burst) -> None:
     """100 watchers that read as fast as they can get two revisions with 5 MB of previous values."""
-    directory = Directory(burst.name, 1000, 10_000)
+    directory = watched_directory(burst)
     directory.fill(burst.client)
-    streams = [burst.connect().stream() for _ in range(scaled(100))]
-    for number, stream in enumerate(streams):
-        assert not stream.create(prev_kv=True, fragment=number % 2, **directory.range).canceled
-    with ThreadPoolExecutor(len(streams)) as pool:
-        readers = [pool.submit(directory.check, previous_pairs(stream, len(directory.keys)))
-                   for stream in streams]
-        middle = directory.keys[len(directory.keys) // 2]
-        burst.client.call("DeleteRange", key=directory.keys[0], range_end=middle)
-        burst.client.call("DeleteRange", **directory.range)
-    for reader in readers:
-        reader.result()
+    processes = [watchers_start(burst) for _ in range(scaled(100 // WATCHERS_PER_PROCESS))]
+    for process in processes:
+        assert process.stdout and process.stdout.readline() == b"watching\n"
+    middle = directory.keys[len(directory.keys) // 2]
+    burst.client.call("DeleteRange", key=directory.keys[0], range_end=middle)
+    burst.client.call("DeleteRange", **directory.range)
+    for process in processes:
+        if process.wait():
+            sys.exit("a watcher failed")  # a traceback would hide the watcher's own
 
 
 @kind
