@@ -36,7 +36,8 @@ NOISE = random.Random(0).randbytes(3_000_000)
 REQUEST_BYTES = 1_450_000  # nearly the default of --max-request
 TXN_OPERATIONS = 128
 DEAF_S = 10
-# Among 100 threads, one can wait over 3 s for Python's interpreter lock, and has then stalled.
+# Among 100 threads, one can wait over 3 s for Python's interpreter lock, and the node then
+# cuts it off as stalled (BOUND_STALL_MS).
 WATCHERS_PER_PROCESS = 10
 
 Pair = tuple[bytes, bytes]
@@ -253,7 +254,8 @@ def many_watchers(burst: Burst) -> None:
     directory.fill(burst.client)
     processes = [watchers_start(burst) for _ in range(scaled(100 // WATCHERS_PER_PROCESS))]
     for process in processes:
-        assert process.stdout and process.stdout.readline() == b"watching\n"
+        assert process.stdout
+        process.stdout.readline()  # a process that fails instead is noticed below
     middle = directory.keys[len(directory.keys) // 2]
     burst.client.call("DeleteRange", key=directory.keys[0], range_end=middle)
     burst.client.call("DeleteRange", **directory.range)

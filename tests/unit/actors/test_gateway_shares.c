@@ -133,7 +133,7 @@ static void backlog_passes(fixture_t *fixture, sender_t sender, sender_t rival,
     for (unsigned round = 0; round < 3; round++) { /* a put that waits any longer is refused */
         (void) blocks_commit(fixture, SLOW_COMMIT_MS);
         proposed += proposed_count(fixture, '2');
-        assert_true(proposed_count(fixture, '1') >= 2);
+        assert_true(proposed_count(fixture, '1') >= 2); /* the rival advances too */
     }
     assert_int_equal(proposed, BACKLOG);
 }
@@ -146,6 +146,7 @@ static void a_backlog_of_puts_passes_large_writes_without_users(void **state) {
     backlog_passes(*state, ANYBODY, ANYBODY, "[0, 1, \"put\", [\"k\", \"v\"*100000]]");
 }
 
+/* The first write of each connection passes at once, so the test looks at the next round. */
 static void a_fleet_with_backlogs_stays_within_the_window(void **state) {
     fixture_t *fixture = *state;
     limits_raise(fixture);
