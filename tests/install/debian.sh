@@ -38,6 +38,14 @@ sources_copy() {
     tar -C "$top" --anchored --exclude='./build*' --exclude=./.git -c . | tar -C "$root/drax" -x
 }
 
+# The root has no sysfs, so the C library would set errno when it counts the processors. gRPC 1.51
+# counts them when a mutex is first contended. If that happens just after connect(), it takes the
+# ENOENT for the result of connect(), and the call fails.
+processors_list() {
+    mkdir -p "$root/sys/devices/system/cpu"
+    echo "0-$(($(getconf _NPROCESSORS_ONLN) - 1))" >"$root/sys/devices/system/cpu/online"
+}
+
 # Runs as process 1 of the new namespaces.
 root_enter() { # COMMAND...
     mount -t proc proc "$root/proc"
@@ -93,5 +101,6 @@ if [ ! -d "$root/drax" ]; then
 fi
 grep -qx "VERSION_CODENAME=$codename" "$root/etc/os-release" || die "$root is not Debian $codename"
 sources_copy
+processors_list
 [ $# -gt 0 ] || set -- tests/install/debian.sh --readme
 unshare --mount --pid --fork --kill-child "$self" --enter "$root" "$@"
