@@ -149,7 +149,7 @@ WRITTEN = [
         Line("put_kb", "a put of 256 bytes, with 64 clients"),
         Line("pod_kb", "a Kubernetes write of 8 kB, with 32 clients")]),
     Row("small_values", written.small_values, {"count": 500_000, **FLUSHED}, [
-        Line("written_kb", "each of {count:,} values of 256 bytes, 100 a txn")]),
+        Line("written_kb", "a value of 256 bytes, when {count:,} are written in txns of 100")]),
     Row("written_idle", written.light, {"puts_s": 10, "lease_s": 36, **FLUSHED}, [
         Line("puts_mb_per_hour", "one server: 10 puts a second"),
         Line("lease_mb_per_hour", "one server: idle with a lease of an hour")]),

@@ -48,7 +48,9 @@ SECTIONS = [
         share 30 connections to the three servers."""),
     Section("Bytes written", ["written", "small_values", "written_idle"], """
         Both stores get the same requests through the etcd API. The figures include the background
-        work that follows."""),
+        work that follows. Drax keeps small values in LevelDB, whose compactions rewrite them. While
+        a lease exists, it also [logs the time](internals/consensus.md#cluster-time), so that a
+        restart does not reset the TTL."""),
     Section("The native protocol",
             ["put1", "put64", "put256", "get1", "get64", "get256", "failover", "freeze"], """
         **These rows compare different clients:** Drax's native client in C, and etcd's Go client,
