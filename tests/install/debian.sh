@@ -38,9 +38,9 @@ sources_copy() {
     tar -C "$top" --anchored --exclude='./build*' --exclude=./.git -c . | tar -C "$root/drax" -x
 }
 
-# The root has no sysfs, so the C library would set errno when it counts the processors. gRPC 1.51
-# counts them when a mutex is first contended. If that happens just after connect(), it takes the
-# ENOENT for the result of connect(), and the call fails.
+# The root has no sysfs, so the C library would set errno to ENOENT when it counts the processors.
+# gRPC 1.51 counts them when a mutex is first contended. If that happens just after connect(), it
+# takes errno for the result of connect(), and the call fails.
 processors_list() {
     mkdir -p "$root/sys/devices/system/cpu"
     echo "0-$(($(getconf _NPROCESSORS_ONLN) - 1))" >"$root/sys/devices/system/cpu/online"
