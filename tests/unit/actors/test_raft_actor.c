@@ -267,26 +267,30 @@ static void a_proposal_is_written_and_committed(void **state) {
     assert_int_equal(status_now(f).gateway_boot, 1000);   /* a new gateway must be above it */
 }
 
+static void read_comes(fixture_t *f, uint64_t read_id, bool held) {
+    message_t message = {
+        .kind = MESSAGE_READ,
+        .read_request = {.boot = f->post.boots[ACTOR_GATEWAY], .read_id = read_id, .held = held}};
+    comes(f, ACTOR_GATEWAY, &message);
+}
+
 static void read_ready_expected(fixture_t *f, actor_t to, uint64_t read_id) {
     message_t *ready = fake_post_find(&f->post, MESSAGE_READ_READY);
     assert_non_null(ready);
     assert_int_equal(f->post.to[f->post.at - 1], to);
     assert_int_equal(ready->read.read_id, read_id);
-    assert_int_equal(ready->read.boot, 1000);
+    assert_int_equal(ready->read.boot, f->post.boots[ACTOR_GATEWAY]);
     assert_true(ready->read.index >= 1);
 }
 
 static void a_read_is_safe_on_a_single_node(void **state) {
     fixture_t *f = *state;
     leads(f);
-    message_t message = {.kind = MESSAGE_READ, .read_request = {.boot = 1000, .read_id = 3}};
-    comes(f, ACTOR_GATEWAY, &message);
+    read_comes(f, 3, false);
     turn(f);
     read_ready_expected(f, ACTOR_STORAGE, 3);
     assert_null(fake_post_find(&f->post, MESSAGE_READ_READY));
-    message = (message_t){.kind = MESSAGE_READ,
-                          .read_request = {.boot = 1000, .read_id = 4, .held = true}};
-    comes(f, ACTOR_GATEWAY, &message);
+    read_comes(f, 4, true);
     turn(f);
     read_ready_expected(f, ACTOR_GATEWAY, 4);
     assert_null(fake_post_find(&f->post, MESSAGE_READ_READY));
@@ -296,14 +300,25 @@ static void a_read_is_safe_on_a_single_node(void **state) {
 static void a_read_index_goes_to_all_who_wait(void **state) {
     fixture_t *f = *state;
     leads(f);
-    message_t held = {.kind = MESSAGE_READ,
-                      .read_request = {.boot = 1000, .read_id = 3, .held = true}};
-    message_t parked = {.kind = MESSAGE_READ, .read_request = {.boot = 1000, .read_id = 4}};
-    comes(f, ACTOR_GATEWAY, &held);
-    comes(f, ACTOR_GATEWAY, &parked);
+    read_comes(f, 3, true);
+    read_comes(f, 4, false);
     turn(f);
     read_ready_expected(f, ACTOR_STORAGE, 4);
     read_ready_expected(f, ACTOR_GATEWAY, 4);
+}
+
+/* A restarted gateway counts its reads from 1 again. */
+static void a_new_gateway_gets_its_own_read_index(void **state) {
+    fixture_t *f = *state;
+    leads(f);
+    read_comes(f, 7, true);
+    f->post.boots[ACTOR_GATEWAY]++;
+    raft_actor_ops.neighbour(f->raft, ACTOR_GATEWAY, f->now_ms);
+    read_comes(f, 1, false);
+    read_comes(f, 2, true);
+    turn(f);
+    read_ready_expected(f, ACTOR_STORAGE, 2);
+    read_ready_expected(f, ACTOR_GATEWAY, 2);
 }
 
 static void a_full_disk_refuses_proposals(void **state) {
@@ -1931,6 +1946,7 @@ int main(void) {
         T(a_proposal_is_written_and_committed),
         T(a_read_is_safe_on_a_single_node),
         T(a_read_index_goes_to_all_who_wait),
+        T(a_new_gateway_gets_its_own_read_index),
         T(a_full_disk_refuses_proposals),
         T(many_proposals_of_a_turn_are_several_writes),
         T(a_member_is_added_and_removed),
