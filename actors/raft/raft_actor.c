@@ -40,6 +40,7 @@ static void raft_neighbour(void *hint, actor_t neighbour, uint64_t now_ms) {
     if (neighbour == ACTOR_STORAGE && self->phase != RAFT_JOINING)
         raft_storage_ask(self);
     if (neighbour == ACTOR_GATEWAY) {
+        /* If it is the same gateway, it moves its held reads to storage (gateway_held_park). */
         memset(self->reads_wanted, 0, sizeof self->reads_wanted);
         raft_actor_watched(self, false); /* until it says so */
         raft_status_send(self);

@@ -111,7 +111,7 @@ static void write_send(raft_actor_t *self, raft_ready_t *ready) {
 static void read_ready_send(raft_actor_t *self, const raft_read_state_t *read) {
     static const actor_t to[READS_END] = {
         [READS_PARKED] = ACTOR_STORAGE, [READS_HELD] = ACTOR_GATEWAY};
-    /* Each gateway counts its reads from 1, so an earlier one's read must not end a wait. */
+    /* Each gateway counts from 1, so a read of an earlier gateway must not clear reads_wanted. */
     if (read->boot != self->post->boot(self->post->self, ACTOR_GATEWAY))
         return;
     for (size_t i = 0; i < READS_END; i++) {

@@ -92,8 +92,10 @@ KUBERNETES = [
         Line("get1_p50_us", "etcd API, one server: a single linearizable get, p50", 1.6, 0.7),
     ], threads=True),
     Row("as_etcd", kubernetes.as_etcd, {"count": 20_000, "seconds": 2}, [
-        Line("put1_p50_us", "three servers as `etcd` (threads): a single put, p50", 0.7, 0.4),
-        Line("get1_p50_us", "three servers as `etcd` (threads): a single linearizable get, p50",
+        Line("put1_p50_us", "three servers started as `etcd` (threads): a single put, p50",
+             0.7, 0.4),
+        Line("get1_p50_us",
+             "three servers started as `etcd` (threads): a single linearizable get, p50",
              0.7, 0.4)]),
     Row("one_cpu", kubernetes.one_cpu, {"count": 20_000, "seconds": 2}, [
         Line("put1_p50_us", "etcd API, all on one CPU: a single put, p50", aim=0.7),

@@ -48,11 +48,11 @@ SECTIONS = [
         share 30 connections to the three servers."""),
     Section("Bytes written", ["written", "small_values", "written_idle"], """
         Both stores get the same requests through the etcd API. The figures are totals of the
-        servers, and include the background work that follows. In the txns, Drax writes more because
-        LevelDB's compactions rewrite values of up to 1 KiB. For a lease, Drax
+        servers, and include the background work that follows. Drax writes more for batches of
+        small values, because LevelDB's compactions rewrite values of up to 1 KiB. For a lease, Drax
         [logs the time](internals/consensus.md#cluster-time), so that a restart does not reset the
-        TTL. That row is extrapolated from a few blocks early in the lease, so its ratio is rough.
-        Drax logs more often as the expiry approaches."""),
+        TTL. The last row is extrapolated from a few disk blocks early in the lease, so its ratio is
+        rough. Drax logs more often as the expiry approaches."""),
     Section("The native protocol",
             ["put1", "put64", "put256", "get1", "get64", "get256", "failover", "freeze"], """
         **These rows compare different clients:** Drax's native client in C, and etcd's Go client,
