@@ -50,9 +50,9 @@ SECTIONS = [
         Both stores get the same requests through the etcd API. The figures are totals of the
         servers, and include the background work that follows. Drax writes more for batches of
         small values, because LevelDB's compactions rewrite values of up to 1 KiB. For a lease, Drax
-        [logs the time](internals/consensus.md#cluster-time), so that a restart does not reset the
-        TTL. The last row is extrapolated from a few disk blocks early in the lease, so its ratio is
-        rough. Drax logs more often as the expiry approaches."""),
+        writes [timestamps](internals/consensus.md#cluster-time) to its Raft log, so that a restart
+        does not reset the TTL. It writes them more often as the expiry approaches. The last row is
+        extrapolated from a few disk blocks early in the lease, so its ratio is rough."""),
     Section("The native protocol",
             ["put1", "put64", "put256", "get1", "get64", "get256", "failover", "freeze"], """
         **These rows compare different clients:** Drax's native client in C, and etcd's Go client,
