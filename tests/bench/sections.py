@@ -32,7 +32,7 @@ SECTIONS = [
     Section("Lists", ["list"], """
         etcd's Go client lists Pods of 8 kB five times. The time is the median of these lists, and
         the CPU time is their mean. Neither store is restarted after the writes. Unlike in `pods`,
-        nothing writes during these lists."""),
+        there are no writes and no compaction during these lists."""),
     Section("Failed calls with a sick member", ["sick_follower", "sick_leader"], """
         Every sync of one server hangs. For {run_s:g} s, etcd's Go client spreads {rate} puts a
         second over all three servers. It repeats none, and a put without a response in 5 s counts
