@@ -169,8 +169,11 @@ static int command_set(loading_t *self, const char *word, bool *has_command) {
         *has_command = true;
         return 0;
     }
+    if (strcmp(word, "etcd") == 0) /* as the first argument, it never reaches this parser */
+        return loading_fail(self, DRAX_EUSAGE,
+                            "the command etcd must be the first argument, and takes etcd's flags");
     return loading_fail(self, DRAX_EUSAGE,
-                        "unknown command '%s': expected run, storage, raft, gateway, actors, "
+                        "unknown command '%s': expected run, etcd, storage, raft, gateway, actors, "
                         "accept-loss, confirm-restore, set-aside, endpoint or check-config%s",
                         shown, hint);
 }
