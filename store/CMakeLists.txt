@@ -1,7 +1,7 @@
 file(GLOB_RECURSE DRAX_STORE_SOURCES CONFIGURE_DEPENDS *.c *.cc)
 add_library(drax_store STATIC ${DRAX_STORE_SOURCES})
 # As LevelDB itself is built: what derives from its classes must do without as well.
-set_source_files_properties(kv/leveldb_env.cc kv/value_cache.cc
+set_source_files_properties(kv/leveldb_env.cc kv/leveldb_read_only_env.cc kv/value_cache.cc
   PROPERTIES COMPILE_OPTIONS "-fno-rtti;-fno-exceptions")
 target_include_directories(drax_store PRIVATE ${DRAX_LEVELDB_INCLUDE})
 if(DRAX_XXH_DISPATCH)

@@ -27,6 +27,7 @@
 #include "broker/error.h"
 #include "broker/limits.h"
 #include "store/kv/leveldb_env.h"
+#include "store/kv/leveldb_read_only_env.h"
 
 #define CACHE_BYTES (4u << 20)
 #define TABLE_BYTES (8u << 20)
@@ -70,12 +71,39 @@ int kv_leveldb_database_open(kv_leveldb_t *self) {
     return self->open_error;
 }
 
+static void database_open_read_only(kv_leveldb_t *self) {
+    char *text = NULL;
+    self->read_only_env = leveldb_read_only_env_new(self->env);
+    leveldb_options_set_env(self->options, self->read_only_env);
+    self->db = leveldb_open(self->options, self->directory, &text);
+    leveldb_options_set_env(self->options, self->env);
+    self->open_error = kv_leveldb_failure(self, text);
+}
+
+static void database_close(kv_leveldb_t *self) {
+    if (self->db)
+        leveldb_close(self->db);
+    if (self->read_only_env)
+        leveldb_env_destroy(self->read_only_env);
+    self->db = NULL;
+    self->read_only_env = NULL;
+}
+
+/* Checking the free space first is not enough, because another program may take it meanwhile. */
+int kv_leveldb_database_reopen(kv_leveldb_t *self) {
+    database_close(self);
+    int rc = kv_leveldb_database_open(self);
+    if (rc == DRAX_ENOSPC)
+        database_open_read_only(self);
+    self->write_failed = rc != 0;
+    return rc;
+}
+
 static void store_close(kv_t *kv) {
     kv_leveldb_t *self = (kv_leveldb_t *) kv;
     compaction_thread_stop(self);
     value_log_close(&self->log);
-    if (self->db)
-        leveldb_close(self->db);
+    database_close(self);
     leveldb_options_destroy(self->options);
     leveldb_env_destroy(self->env);
     leveldb_cache_destroy(self->cache);

@@ -63,12 +63,10 @@ void kv_leveldb_buffer_fit(kv_leveldb_t *self) {
         return;
     pthread_rwlock_wrlock(&self->lock);
     if (!views_any(&self->views)) {
-        leveldb_close(self->db);
         self->buffer_bytes = self->sizes.many_buffer;
-        int rc = kv_leveldb_database_open(self);
-        if (rc)
-            rc = kv_leveldb_database_open(self);
-        self->write_failed = rc != 0; /* the next write tries again, if no read ends its actor */
+        /* If both attempts fail, the next write tries again, unless a read ends its actor. */
+        if (kv_leveldb_database_reopen(self))
+            (void) kv_leveldb_database_reopen(self);
     }
     pthread_rwlock_unlock(&self->lock);
 }

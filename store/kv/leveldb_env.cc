@@ -54,13 +54,6 @@ extern "C" {
 }
 #include "store/fs/pace.h"
 
-/* Must match the definition in LevelDB's db/c.cc, whose API creates only the default
- * environment. */
-struct leveldb_env_t {
-    leveldb::Env *rep;
-    bool is_default;
-};
-
 namespace {
 
 /* Tables may keep 1/32 of the process's limit of file descriptors open, */

@@ -7,6 +7,15 @@
 #include <stdint.h>
 
 #ifdef __cplusplus
+#include <leveldb/env.h>
+
+/* Must match the definition in LevelDB's db/c.cc, whose API creates only the default
+ * environment. */
+struct leveldb_env_t {
+    leveldb::Env *rep;
+    bool is_default;
+};
+
 extern "C" {
 #endif
 

@@ -15,6 +15,7 @@
  *   leveldb_manifest.c  how the manifest is kept short
  *   leveldb_open_damaged.c  reading a database that does not open
  *   leveldb_property.c  the text in which LevelDB describes its tables and its memory
+ *   leveldb_read_only_env.cc  reading a database that there is no space to open
  *   leveldb_write.c     batches, and opening the database again after one that failed
  *   compaction_thread.c  the thread that runs the rounds and passes
  *   waste_estimate.c    tells when they are worth it
@@ -62,6 +63,7 @@ typedef struct kv_leveldb {
     kv_leveldb_sizes_t sizes;
     size_t buffer_bytes; /* of these, what LevelDB was opened with; guarded by `write_lock` */
     leveldb_env_t *env;
+    leveldb_env_t *read_only_env; /* NULL unless `db` was opened in it; guarded by `write_lock` */
     leveldb_options_t *options;
     leveldb_cache_t *cache;
     value_cache_t *values;
@@ -133,6 +135,9 @@ int kv_leveldb_new(kv_leveldb_t **out, const char *directory, const char *log_pa
 /* Opens the database, with a write buffer of `buffer_bytes`. `lock` is held for writing, or nobody
  * knows the store yet. */
 int kv_leveldb_database_open(kv_leveldb_t *self);
+/* Closes the database, opens it again, and sets `write_failed` if that fails. After DRAX_ENOSPC it
+ * can still be read. `write_lock` is held, `lock` is held for writing, and no view is open. */
+int kv_leveldb_database_reopen(kv_leveldb_t *self);
 /* Appends at least the first `bytes` of the value for which a marked record stands. The caller
  * holds a view from before it read the record. */
 int kv_leveldb_value_read(const kv_leveldb_t *self, slice_t record, size_t bytes, buffer_t *out);

@@ -282,11 +282,9 @@ static int database_reopen(kv_leveldb_t *self) {
         return DRAX_EAGAIN;
     if (self->db && !kv_leveldb_may_reopen(self))
         return DRAX_ENOSPC;
-    if (self->db)
-        leveldb_close(self->db);
     value_cache_clear(self->values); /* the write that failed may count from now on */
     cursors_forget(&self->cursors);
-    return kv_leveldb_database_open(self);
+    return kv_leveldb_database_reopen(self);
 }
 
 static int write_ready(kv_leveldb_t *self) {
@@ -294,7 +292,6 @@ static int write_ready(kv_leveldb_t *self) {
         return 0;
     pthread_rwlock_wrlock(&self->lock);
     int rc = database_reopen(self);
-    self->write_failed = rc != 0;
     pthread_rwlock_unlock(&self->lock);
     return rc;
 }

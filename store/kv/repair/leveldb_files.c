@@ -181,7 +181,9 @@ static int records_check(const kv_leveldb_t *self) {
 int kv_leveldb_check(kv_t *kv) {
     kv_leveldb_t *self = (kv_leveldb_t *) kv;
     pthread_mutex_lock(&self->write_lock);
-    int rc = self->open_error ? self->open_error : property_tables(self->db, table_check, self);
+    int rc = self->open_error;
+    if (rc == 0 && !self->read_only_env) /* which has tables that are only in memory */
+        rc = property_tables(self->db, table_check, self);
     if (rc == 0)
         rc = value_log_check(self->log);
     if (rc == 0 && !self->write_failed) {

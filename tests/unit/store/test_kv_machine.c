@@ -114,6 +114,36 @@ static void a_full_disk_in_any_language(void **state) {
     temp_dir_remove(&dir);
 }
 
+/* Writes fail although the file system reports free space, as if another program took that space
+ * each time that the store had checked it. */
+static void reads_go_on_if_reopening_finds_no_space(void **state) {
+    temp_dir_t dir;
+    (void) state;
+    temp_dir_make(&dir);
+    kv_t *kv = filled(&dir);
+    assert_int_equal(value_put(kv, KEYS), 0); /* this one is only in LevelDB's log */
+    write_error = ENOSPC;
+    int failed = value_put(kv, KEYS + 1);
+    int reopened = value_put(kv, KEYS + 1), reopened_again = value_put(kv, KEYS + 1);
+    int in_table = value_get(kv, 0), in_log = value_get(kv, KEYS), checked = kv_check(kv);
+    write_error = 0; /* a failed assertion has to write */
+    assert_int_equal(failed, DRAX_ENOSPC);
+    assert_int_equal(reopened, DRAX_ENOSPC);
+    assert_int_equal(reopened_again, DRAX_ENOSPC);
+    assert_int_equal(in_table, 0);
+    assert_int_equal(in_log, 0);
+    assert_int_equal(checked, 0);
+
+    assert_int_equal(value_put(kv, KEYS + 1), 0);
+    assert_int_equal(kv_check(kv), 0);
+    kv_close(&kv);
+    assert_int_equal(kv_leveldb_open(&kv, dir.path, false), 0);
+    for (int i = 0; i <= KEYS + 1; i++)
+        assert_int_equal(value_get(kv, i), 0);
+    kv_close(&kv);
+    temp_dir_remove(&dir);
+}
+
 /* How many tables this process has open. */
 static int tables_open(void) {
     char path[4096];
@@ -200,6 +230,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_table_that_cannot_be_read),
         cmocka_unit_test(a_full_disk_in_any_language),
+        cmocka_unit_test(reads_go_on_if_reopening_finds_no_space),
         cmocka_unit_test(few_descriptors),
         cmocka_unit_test(the_index_of_long_keys_is_mapped),
     };
