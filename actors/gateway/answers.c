@@ -7,6 +7,9 @@
 #include "broker/base/minmax.h"
 #include "broker/limits.h"
 
+/* A change of leader normally takes less than this. */
+#define LEADER_CHANGE_MS 2000U
+
 static_assert(PENDING_OWED_BYTES >= GATEWAY_SMALL_BYTES, "a dropped response gets an error");
 
 /* Other clients get their errors as earlier releases sent them. */
@@ -148,9 +151,16 @@ static const char *timeout_text(const message_raft_status_t *raft, bool exposed)
     return raft->problem[0] ? raft->problem : "no leader with a quorum was reached in time";
 }
 
+/* Heavy load makes requests wait, and may also make the leader hand over. A request that expires
+ * just then is still worth repeating. */
+static bool leader_expected(const gateway_node_t *node) {
+    return node->raft.leader ||
+           (node->leader_lost_ms && node->now_ms < node->leader_lost_ms + LEADER_CHANGE_MS);
+}
+
 void gateway_expire(gateway_answers_t *self, uint64_t token, bool exposed, bool waited) {
     failure_answer(self, token, exposed ? RPC_TIMEOUT : RPC_UNAVAILABLE,
-                   self->node->raft.leader && waited ? REASON_BUSY : REASON_NONE,
+                   waited && leader_expected(self->node) ? REASON_BUSY : REASON_NONE,
                    timeout_text(&self->node->raft, exposed));
 }
 

@@ -230,6 +230,8 @@ static void raft_status(gateway_actor_t *self, const message_t *message) {
     bool changed = status->leader != self->node.raft.leader || status->term != self->node.raft.term;
     if (!changed && blocks_refused(&self->node.raft, status))
         gateway_blocks_again(&self->blocks);
+    if (self->node.raft.leader && !status->leader)
+        self->node.leader_lost_ms = self->node.now_ms;
     /* Raft has no time until it has a core. */
     uint64_t time_ms = status->time_ms ? status->time_ms : cluster_ms(self, self->node.now_ms);
     self->node.raft = *status;

@@ -345,6 +345,30 @@ static void a_read_that_expires_is_busy_only_if_it_has_waited(void **state) {
     assert_true(last_error_says_busy(*state));
 }
 
+/* A txn waits for its turn until it expires, by when the node has had no leader for that long. */
+static bool expires_without_a_leader_as_busy(fixture_t *fixture, uint64_t leaderless_ms) {
+    for (unsigned i = 0; i <= GATEWAY_PACED_BLOCKS; i++) { /* the last one has to wait */
+        turn_at(fixture, fixture->now_ms + GATEWAY_GATHER_MS);
+        sends(fixture, named("a"), "[0, 1, \"txn\", [[], [[\"put\", [\"k\", \"v\"]]], []]]");
+        turn(fixture);
+    }
+    uint64_t expiry_ms = fixture->now_ms + 3500;
+    turn_at(fixture, expiry_ms - leaderless_ms);
+    status_comes(fixture, 0, 2);
+    no_answer_expected(fixture);
+    turn_at(fixture, expiry_ms);
+    error_expected(fixture, CLIENT, 1, "UNAVAILABLE");
+    return last_error_says_busy(fixture);
+}
+
+static void a_write_that_has_waited_is_busy_during_a_change_of_leader(void **state) {
+    assert_true(expires_without_a_leader_as_busy(*state, 30));
+}
+
+static void a_write_that_has_waited_for_a_leader_is_not_busy(void **state) {
+    assert_false(expires_without_a_leader_as_busy(*state, 3000));
+}
+
 /* A read is with storage until it expires, and meanwhile storage answers `other` in `took_ms`. */
 static void read_is_overtaken(fixture_t *fixture, const char *other, uint64_t took_ms) {
     uint64_t deadline_ms = fixture->now_ms + LIMIT_REQUEST_TIMEOUT_MS;
@@ -679,6 +703,8 @@ int main(void) {
         TEST(the_response_to_a_write_without_a_session_is_never_dropped),
         TEST(a_write_without_a_session_gets_all_the_time_of_its_block),
         TEST(a_read_that_expires_is_busy_only_if_it_has_waited),
+        TEST(a_write_that_has_waited_is_busy_during_a_change_of_leader),
+        TEST(a_write_that_has_waited_for_a_leader_is_not_busy),
         TEST(a_scan_that_expires_alone_is_busy_if_the_node_serves_reads),
         TEST(a_read_that_expires_is_busy_if_others_of_its_kind_waited_too),
         TEST(only_what_continues_needs_no_read_index),
