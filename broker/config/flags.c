@@ -169,7 +169,7 @@ static int command_set(loading_t *self, const char *word, bool *has_command) {
         *has_command = true;
         return 0;
     }
-    if (strcmp(word, "etcd") == 0) /* as the first argument, it never reaches this parser */
+    if (strcmp(word, "etcd") == 0) /* draxd handles it earlier if it is the first argument */
         return loading_fail(self, DRAX_EUSAGE,
                             "the command etcd must be the first argument, and takes etcd's flags");
     return loading_fail(self, DRAX_EUSAGE,
