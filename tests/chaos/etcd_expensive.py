@@ -230,7 +230,9 @@ def previous_pairs(stream: Any, count: int) -> Iterator[Pair]:
     """Those of the next `count` events."""
     while count > 0:
         response = stream.next()
-        assert not response.canceled, response
+        assert not response.canceled, (
+            f"{count} events are missing, compact_revision={response.compact_revision} "
+            f"cancel_reason={response.cancel_reason!r}")
         count -= len(response.events)
         yield from pairs_of(event.prev_kv for event in response.events)
 
@@ -257,11 +259,13 @@ def many_watchers(burst: Burst) -> None:
         assert process.stdout
         process.stdout.readline()  # a process that fails instead is noticed below
     middle = directory.keys[len(directory.keys) // 2]
-    burst.client.call("DeleteRange", key=directory.keys[0], range_end=middle)
-    burst.client.call("DeleteRange", **directory.range)
+    deletions = [burst.client.call("DeleteRange", key=directory.keys[0], range_end=middle),
+                 burst.client.call("DeleteRange", **directory.range)]
+    revisions = [deletion.header.revision for deletion in deletions]
     for process in processes:
         if process.wait():
-            sys.exit("a watcher failed")  # a traceback would hide the watcher's own
+            # A traceback would hide the watcher's own.
+            sys.exit(f"a watcher failed; the deletions have the revisions {revisions}")
 
 
 @kind

@@ -31,6 +31,9 @@ SECONDS = float(os.environ.get("DRAX_EXPENSIVE_SECONDS", "20"))
 KINDS = os.environ.get("DRAX_EXPENSIVE_KINDS", ",".join(etcd_expensive.KINDS)).split(",")
 PARALLEL_BURSTS = 3
 SAMPLE_S = 0.05
+# By the manual's sizing rule, for 1 GiB of data and 1 GiB of writes between two compactions. Under
+# etcd's default of 2 GiB, the history gives way before the slowest watchers have read it.
+QUOTA_BYTES = 8 << 30
 
 
 class Running(NamedTuple):
@@ -126,7 +129,7 @@ class ThreeAsEtcd(EtcdExpensive, MembersTestCase):
     COUNT = 3
 
     def nodes_start(self) -> list[Any]:
-        members = self.several(self.COUNT)
+        members = self.several(self.COUNT, flags=[f"--quota-backend-bytes={QUOTA_BYTES}"])
         memory_limit(self, members)
         members_start(members)
         return members
