@@ -71,8 +71,8 @@ typedef struct kv_leveldb {
     leveldb_readoptions_t *get_options;
     leveldb_writeoptions_t *write_options, *sync_options;
     pthread_rwlock_t lock;      /* held for writing only while the database is opened again */
-    leveldb_t *db;              /* NULL when that failed; guarded by `lock` */
-    int open_error;             /* why it failed; guarded by `lock` */
+    leveldb_t *db;              /* NULL if it cannot even be read; guarded by `lock` */
+    int open_error;             /* why not; guarded by `lock` */
     pthread_mutex_t write_lock; /* one writer at a time; held to change `write_failed` */
     atomic_bool write_failed;   /* so the database must be opened again */
     bool loading;               /* during a bulk load; guarded by `write_lock` */

@@ -5,7 +5,8 @@
  * the write buffers that the logs came from.
  *
  * Invariant: nothing that LevelDB writes, renames or removes reaches the disk, so the next open
- * finds the database as it was. Therefore the caller must not write to the database.
+ * finds the database as it was. Therefore the caller must not write to the database. The base
+ * environment may still tidy up: it shortens a long manifest, and removes an old text log.
  */
 #ifndef DRAX_STORE_KV_LEVELDB_READ_ONLY_ENV_H
 #define DRAX_STORE_KV_LEVELDB_READ_ONLY_ENV_H

@@ -10,6 +10,8 @@
 #include <unistd.h>
 
 #include "broker/error.h"
+#include "store/kv/leveldb_internal.h"
+#include "store/kv/leveldb_property.h"
 #include "tests/support/kv_helper.h"
 #include "tests/support/test.h"
 
@@ -114,6 +116,14 @@ static void a_full_disk_in_any_language(void **state) {
     temp_dir_remove(&dir);
 }
 
+/* No thread of its own writes to this store, or keeps it from being reopened. */
+static kv_t *opened_without_upkeep(const temp_dir_t *dir) {
+    kv_t *kv;
+    const kv_leveldb_sizes_t sizes = {.no_upkeep = true};
+    assert_int_equal(kv_leveldb_open_sized(&kv, dir->path, true, fs_posix(), &sizes), 0);
+    return kv;
+}
+
 /* Writes fail although the file system reports free space, as if another program took that space
  * each time that the store had checked it. */
 static void reads_go_on_if_reopening_finds_no_space(void **state) {
@@ -121,6 +131,8 @@ static void reads_go_on_if_reopening_finds_no_space(void **state) {
     (void) state;
     temp_dir_make(&dir);
     kv_t *kv = filled(&dir);
+    kv_close(&kv);
+    kv = opened_without_upkeep(&dir);
     assert_int_equal(value_put(kv, KEYS), 0); /* this one is only in LevelDB's log */
     write_error = ENOSPC;
     int failed = value_put(kv, KEYS + 1);
@@ -140,6 +152,42 @@ static void reads_go_on_if_reopening_finds_no_space(void **state) {
     assert_int_equal(kv_leveldb_open(&kv, dir.path, false), 0);
     for (int i = 0; i <= KEYS + 1; i++)
         assert_int_equal(value_get(kv, i), 0);
+    kv_close(&kv);
+    temp_dir_remove(&dir);
+}
+
+/* Waits for a compaction to fail, which LevelDB reports only as the result of a write. */
+static bool compaction_fails(const kv_leveldb_t *store) {
+    char *text = NULL;
+    leveldb_writebatch_t *empty = leveldb_writebatch_create();
+    for (int i = 0; !text && i < 10000; i++) {
+        leveldb_write(store->db, store->write_options, empty, &text);
+        (void) usleep(1000);
+    }
+    leveldb_writebatch_destroy(empty);
+    return kv_leveldb_error(text) != 0;
+}
+
+static void a_read_only_database_is_not_compacted_into_memory(void **state) {
+    enum { TABLES = 4 }; /* so many in level 0 start a compaction */
+    temp_dir_t dir;
+    kv_t *kv = NULL;
+    (void) state;
+    temp_dir_make(&dir);
+    for (int i = 0; i < TABLES; i++) { /* the next open turns each put into a table */
+        kv_close(&kv);
+        kv = opened_without_upkeep(&dir);
+        assert_int_equal(value_put(kv, 0), 0);
+    }
+    write_error = ENOSPC;
+    int failed = value_put(kv, 0), reopened = value_put(kv, 0);
+    write_error = 0;
+    assert_int_equal(failed, DRAX_ENOSPC);
+    assert_int_equal(reopened, DRAX_ENOSPC);
+    const kv_leveldb_t *store = (const kv_leveldb_t *) kv;
+    assert_true(compaction_fails(store));
+    assert_int_equal(property_level(store->db, 0).tables, TABLES);
+    assert_int_equal(value_get(kv, 0), 0);
     kv_close(&kv);
     temp_dir_remove(&dir);
 }
@@ -231,6 +279,7 @@ int main(void) {
         cmocka_unit_test(a_table_that_cannot_be_read),
         cmocka_unit_test(a_full_disk_in_any_language),
         cmocka_unit_test(reads_go_on_if_reopening_finds_no_space),
+        cmocka_unit_test(a_read_only_database_is_not_compacted_into_memory),
         cmocka_unit_test(few_descriptors),
         cmocka_unit_test(the_index_of_long_keys_is_mapped),
     };
