@@ -31,9 +31,10 @@ SECONDS = float(os.environ.get("DRAX_EXPENSIVE_SECONDS", "20"))
 KINDS = os.environ.get("DRAX_EXPENSIVE_KINDS", ",".join(etcd_expensive.KINDS)).split(",")
 PARALLEL_BURSTS = 3
 SAMPLE_S = 0.05
-# By the manual's sizing rule, for 1 GiB of data and 1 GiB of writes between two compactions. Under
-# etcd's default of 2 GiB, the history gives way before the slowest watchers have read it.
-QUOTA_BYTES = 8 << 30
+# The manual's sizing rule, 2 * (data + 1.5 * writes), for 1 GiB of data and 1 GiB of writes between
+# two compactions. Under etcd's default of 2 GiB, the history gives way before the slowest watchers
+# have read it.
+QUOTA_BYTES = 5 << 30
 
 
 class Running(NamedTuple):
