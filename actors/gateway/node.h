@@ -20,7 +20,7 @@ typedef struct gateway_node {
     bool raft_known; /* raft has reported the next two */
     message_raft_status_t raft;
     config_t members;
-    uint64_t leader_lost_ms;   /* when raft last ceased to know a leader; 0: never */
+    uint64_t leader_lost_ms;   /* when raft last reported the loss of its leader; 0: never */
     unsigned level;            /* the highest cluster version known to be committed */
     bool dated;                /* at that version, blocks tell when they were taken */
     etcd_policy_t last_policy; /* by the last membership with `keyed`, for a restart of raft */
