@@ -116,7 +116,7 @@ static void a_full_disk_in_any_language(void **state) {
     temp_dir_remove(&dir);
 }
 
-/* No thread of its own writes to this store, or keeps it from being reopened. */
+/* Without the compaction thread, whose view could keep the store from being reopened. */
 static kv_t *opened_without_upkeep(const temp_dir_t *dir) {
     kv_t *kv;
     const kv_leveldb_sizes_t sizes = {.no_upkeep = true};
@@ -169,12 +169,11 @@ static bool compaction_fails(const kv_leveldb_t *store) {
 }
 
 static void a_read_only_database_is_not_compacted_into_memory(void **state) {
-    enum { TABLES = 4 }; /* so many in level 0 start a compaction */
     temp_dir_t dir;
     kv_t *kv = NULL;
     (void) state;
     temp_dir_make(&dir);
-    for (int i = 0; i < TABLES; i++) { /* the next open turns each put into a table */
+    for (unsigned i = 0; i < LEVEL_0_TABLES; i++) { /* the next open turns each put into a table */
         kv_close(&kv);
         kv = opened_without_upkeep(&dir);
         assert_int_equal(value_put(kv, 0), 0);
@@ -186,7 +185,7 @@ static void a_read_only_database_is_not_compacted_into_memory(void **state) {
     assert_int_equal(reopened, DRAX_ENOSPC);
     const kv_leveldb_t *store = (const kv_leveldb_t *) kv;
     assert_true(compaction_fails(store));
-    assert_int_equal(property_level(store->db, 0).tables, TABLES);
+    assert_int_equal(property_level(store->db, 0).tables, LEVEL_0_TABLES);
     assert_int_equal(value_get(kv, 0), 0);
     kv_close(&kv);
     temp_dir_remove(&dir);
