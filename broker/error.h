@@ -6,6 +6,8 @@
 #ifndef DRAX_BROKER_ERROR_H
 #define DRAX_BROKER_ERROR_H
 
+#include <stddef.h>
+
 #define DRAX_ERRORS(X)                                                                             \
     X(ENOMEM, -1, "out of memory")                                                                 \
     X(EINVAL, -2, "invalid argument")                                                              \
@@ -32,7 +34,8 @@
     X(EVACATED, -23, "the data directory was abandoned")                                           \
     X(EBUDGET, -24, "the work budget is used up")                                                  \
     X(EMFILE, -25, "too many open files")                                                          \
-    X(ECONVERT, -26, "no space to convert the data directory")
+    X(ECONVERT, -26, "no space to convert the data directory")                                     \
+    X(EACCES, -27, "permission denied")
 
 enum {
 #define X(name, code, text) DRAX_##name = (code),
@@ -43,5 +46,14 @@ enum {
 
 /* The text of one of the codes above; "unknown error" for any other. Static storage. */
 const char *error_text(int code);
+
+/* The code for the errno `error` of a failed system call: DRAX_ENOSPC, DRAX_ENOMEM, DRAX_EMFILE,
+ * DRAX_EACCES, or else DRAX_EIO. */
+int error_of_errno(int error);
+
+/* Returns the same, and writes the formatted text, a colon and strerror(error) to `detail`. */
+__attribute__((format(printf, 4, 5))) int error_describe(int error, char *detail,
+                                                         size_t detail_size, const char *format,
+                                                         ...);
 
 #endif

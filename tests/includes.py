@@ -91,7 +91,8 @@ MAY_SEE = {
     "actors/raft": f"actors actors/raft/core {BROKER}",
     "actors/storage": f"actors store/state store/journal store/home store/kv store/fs {BROKER}",
     "actors/gateway": f"actors {BROKER} broker/text",
-    "actors/life": f"actors actors/raft actors/storage actors/gateway store/home {BROKER} broker/link",
+    "actors/life": f"actors actors/raft actors/storage actors/gateway store/home store/fs {BROKER}"
+                   " broker/link",
     "actors/draxd": f"actors/life actors/storage store/home store/fs {BROKER} broker/link"
                     " broker/text",
     "actors/etcd/transport": "broker broker/x509 broker/pack broker/config broker/stats",

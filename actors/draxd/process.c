@@ -33,7 +33,9 @@ int process_refusal(int rc, const char *detail, const log_t *log) {
     log_error(log, "%s", detail);
     if (rc == DRAX_ECORRUPT) /* the identity, which no restart repairs */
         return EXIT_CONFIG;
-    return rc == DRAX_EIO ? EXIT_CANTCREAT : process_exit_code(rc);
+    if (rc == DRAX_EAGAIN) /* another program is at work in the data directory */
+        return EXIT_UNAVAILABLE;
+    return rc == DRAX_EIO || rc == DRAX_ENOSPC ? EXIT_CANTCREAT : process_exit_code(rc);
 }
 
 int process_home(const settings_t *settings, const log_t *log) {
@@ -63,7 +65,7 @@ int process_exit_code(int rc) {
         return 0;
     if (rc == DRAX_ECONFIG || rc == DRAX_EVERSION)
         return EXIT_CONFIG;
-    if (rc == DRAX_ECONVERT)
+    if (rc == DRAX_ECONVERT || rc == DRAX_EACCES)
         return EXIT_CANTCREAT;
     return rc == DRAX_EINUSE || rc == DRAX_EINVAL ? EXIT_UNAVAILABLE : EXIT_SOFTWARE;
 }

@@ -235,7 +235,7 @@ static int guest_run(guest_t *self) {
                                     .ready = guest_ready,
                                     .busy = guest_busy,
                                     .hint = self};
-    char detail[512] = "";
+    char detail[LIMIT_LOG_LINE_BYTES] = "";
     int rc = life_new(&self->life, &options, detail, sizeof detail);
     if (rc == 0)
         rc = guest_attach(self, life_loop(self->life));

@@ -100,7 +100,7 @@ int clients_new(clients_t **out, void *context, const char *address, char *detai
         return DRAX_ENOMEM;
     }
     self->socket = zmq_socket(context, ZMQ_ROUTER);
-    int rc = self->socket ? options_set(context, self->socket, address) : DRAX_EIO;
+    int rc = self->socket ? options_set(context, self->socket, address) : error_of_errno(errno);
     if (rc)
         snprintf(detail, detail_size, "cannot create a socket for clients: %s",
                  zmq_strerror(errno));
@@ -135,7 +135,8 @@ int clients_new_keyed(clients_t **out, void *context, const char *address, zap_t
 
 int clients_bind_local(clients_t *self, const char *endpoint) {
     self->connection = CONNECTION_LOCAL;
-    return zap_local_secure(self->socket) || zmq_bind(self->socket, endpoint) ? DRAX_EIO : 0;
+    bool bound = zap_local_secure(self->socket) == 0 && zmq_bind(self->socket, endpoint) == 0;
+    return bound ? 0 : error_of_errno(errno);
 }
 
 void clients_polled(clients_t *self) {

@@ -14,6 +14,7 @@
 #include "actors/life/port/listeners.h"
 #include "actors/life/membership/join.h"
 #include "actors/life/direct.h"
+#include "actors/life/guard.h"
 #include "actors/life/mail.h"
 #include "actors/raft/raft_actor.h"
 #include "actors/storage/storage_actor.h"
@@ -47,6 +48,8 @@ struct life {
     loop_t *loop;
     char peers[LIMIT_PEERS_BYTES]; /* gateway */
     char witness[LIMIT_PATH_BYTES]; /* storage */
+    guard_t guard;                  /* storage */
+    char failure[LIMIT_LOG_LINE_BYTES]; /* why a turn has failed, or "" */
     layout_path_t data_directory;   /* gateway */
     bool told_ready, stopping;
     uint64_t figures_ms; /* when they are due */
@@ -171,7 +174,9 @@ static int life_turn(void *hint, uint64_t now_ms) {
     if (rc == DRAX_EVACATED)
         rc = storage_begin_again(self);
     if (rc) {
-        log_error(self->options.log, "cannot go on: %s", error_text(rc));
+        snprintf(self->failure, sizeof self->failure, "%s", error_text(rc));
+        rc = guard_explain(&self->guard, rc, self->failure, sizeof self->failure);
+        log_error(self->options.log, "cannot go on: %s", self->failure);
         return rc;
     }
     figures_turn(self, now_ms);
@@ -249,7 +254,7 @@ static int storage_make(life_t *self, char *detail, size_t detail_size) {
                                  .keep_bytes_firm = self->options.settings->history_size_given,
                                  .keep_ms = self->options.settings->history_age_ms,
                                  .keep_previous = self->options.settings->history_previous,
-                                 .fs = fs_posix(),
+                                 .fs = &self->guard.fs,
                                  .leftovers_check = home_leftovers_check,
                                  .post = mail_post(self->mail),
                                  .log = self->options.log,
@@ -267,7 +272,7 @@ static int storage_make(life_t *self, char *detail, size_t detail_size) {
                                  .hint = self->options.hint};
     int rc = storage_actor_new(&self->storage, &options, detail, detail_size);
     if (rc)
-        return rc;
+        return guard_explain(&self->guard, rc, detail, detail_size);
     self->actor = self->storage;
     for (unsigned i = 0; rc == 0 && i < STORAGE_WORKERS; i++) {
         worker_t *worker = storage_actor_worker(self->storage, i);
@@ -447,6 +452,7 @@ int life_new(life_t **out, const life_options_t *options, char *detail, size_t d
     self->options.unbound = options->unbound || settings_portless(options->settings);
     self->ops = ops_of(options->actor);
     acceptor_open(&self->acceptor, NULL, options->log);
+    guard_open(&self->guard, options->settings->home, options->log);
     self->boot = boot_id();
     int rc = life_open(self, detail, detail_size);
     if (rc)
@@ -498,6 +504,10 @@ int life_run(life_t *self) {
         direct_allow(self->options.direct, (gateway_bypass_t){.gets = GATEWAY_GETS_NONE});
     obstacle_report(self); /* it may be what ended the loop */
     return rc == LOOP_DONE ? 0 : rc;
+}
+
+const char *life_failure(const life_t *self, int rc) {
+    return self->failure[0] ? self->failure : error_text(rc);
 }
 
 void life_stop(life_t *self, uint64_t now_ms) {

@@ -56,7 +56,7 @@ static inline bool life_binds_tcp(const life_options_t *options) {
 
 /* Opens the disk, binds the ports, and looks for the neighbours. `detail` gets a sentence or "".
  * DRAX_EINUSE and DRAX_EINVAL (a port), DRAX_ECONFIG (keys), DRAX_ECORRUPT, DRAX_EIO,
- * DRAX_ENOSPC, DRAX_ENOMEM. */
+ * DRAX_EACCES, DRAX_ENOSPC, DRAX_ENOMEM, DRAX_EMFILE. */
 int life_new(life_t **out, const life_options_t *options, char *detail, size_t detail_size);
 void life_destroy(life_t **self);
 
@@ -70,6 +70,8 @@ loop_t *life_loop(life_t *self);
 
 /* Gives turns until the actor has stopped (0), cannot go on, or a source of the loop ends it. */
 int life_run(life_t *self);
+/* Why life_run has failed with `rc`. */
+const char *life_failure(const life_t *self, int rc);
 
 /* Asks the actor to stop in good order; from a handler of the loop. */
 void life_stop(life_t *self, uint64_t now_ms);

@@ -63,8 +63,9 @@ int loop_new(loop_t **out) {
         return DRAX_ENOMEM;
     self->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
     if (self->epoll_fd < 0) {
+        int rc = error_of_errno(errno);
         free(self);
-        return DRAX_EIO;
+        return rc;
     }
     *out = self;
     return 0;

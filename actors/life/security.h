@@ -33,7 +33,7 @@ int security_open(security_t *out, const settings_t *settings, const log_t *log,
 /* Reads the cluster secret file again. If it is invalid, logs an error and changes nothing. */
 void security_reload(security_t *self);
 /* Records that the cluster has enabled authentication. With `at_once`, it takes effect without the
- * delay. Returns 0, DRAX_EIO, or DRAX_ECONFIG if the node has no cluster secret file. */
+ * delay. Fails like a write, or with DRAX_ECONFIG if the node has no cluster secret file. */
 int security_switch(security_t *self, bool at_once);
 void security_turn(security_t *self, uint64_t now_ms);
 uint64_t security_deadline(const security_t *self);

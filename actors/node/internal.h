@@ -9,7 +9,6 @@
 #ifndef DRAX_ACTORS_NODE_INTERNAL_H
 #define DRAX_ACTORS_NODE_INTERNAL_H
 
-#include <errno.h>
 #include <pthread.h>
 
 #include "actors/life/direct.h"
@@ -86,11 +85,6 @@ bool node_status_ready(const settings_t *settings, drax_t *store, size_t voters,
                        size_t size);
 /* Returns false if neither a failure nor an attempt to join explains the node's state. */
 bool node_obstacle_explain(drax_node_t *self, char *out, size_t size);
-
-/* Whether errno says that a descriptor was lacking, which many modules report as DRAX_EIO. */
-static inline bool descriptor_lacked(void) {
-    return errno == EMFILE || errno == ENFILE;
-}
 
 /* The code of drax.h for one of broker/error.h. */
 int node_error(int rc);

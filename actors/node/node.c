@@ -55,18 +55,17 @@ int drax_node_start(drax_node_t **out, const drax_node_options_t *options, char 
 }
 
 /* Only a shared node cannot do without its notice. */
-static int notice_error(const drax_node_t *self, char *detail, size_t detail_size) {
-    if (!self->shared)
+static int notice_error(const drax_node_t *self, int cause, char *detail, size_t detail_size) {
+    if (cause == 0 || !self->shared)
         return 0;
-    snprintf(detail, detail_size, "cannot write %s/run/notice: %s", self->settings.home,
-             strerror(errno));
-    return descriptor_lacked() ? DRAX_ERR_SYSTEM : DRAX_ERR_STORAGE;
+    return node_error(error_describe(cause, detail, detail_size, "cannot write %s/run/notice",
+                                     self->settings.home));
 }
 
 /* Starts the threads, and waits until each part has been made or has failed. */
 static int parts_start(drax_node_t *self, char *detail, size_t detail_size) {
-    self->notice = notice_open(self->settings.home);
-    int error = self->notice < 0 ? notice_error(self, detail, detail_size) : 0;
+    int error =
+        notice_error(self, notice_open(&self->notice, self->settings.home), detail, detail_size);
     if (error)
         return error;
     threads_start(self);
@@ -76,8 +75,9 @@ static int parts_start(drax_node_t *self, char *detail, size_t detail_size) {
             pthread_cond_wait(&self->changed, &self->lock);
     error = self->error;
     snprintf(detail, detail_size, "%s", self->detail);
-    if (error == 0 && !notice_publish(self->notice, &self->settings, self->unbound))
-        error = notice_error(self, detail, detail_size);
+    if (error == 0)
+        error = notice_error(self, notice_publish(self->notice, &self->settings, self->unbound),
+                             detail, detail_size);
     self->started = error == 0;
     pthread_mutex_unlock(&self->lock);
     return error;
@@ -242,6 +242,7 @@ int node_error(int rc) {
     case DRAX_ENOMEM:
         return DRAX_ERR_NO_MEMORY;
     case DRAX_EIO:
+    case DRAX_EACCES:
     case DRAX_ENOSPC:
     case DRAX_ECORRUPT:
     case DRAX_EVERSION:
@@ -382,7 +383,6 @@ static int node_claim(drax_node_t *self, char *detail, size_t detail_size) {
         snprintf(detail, detail_size, "cannot start a node: %s", strerror(EMFILE));
         return DRAX_ERR_SYSTEM;
     }
-    errno = 0;
     bool has_run = home_has_run(home);
     size_t taken = self->locks[0] >= 0; /* by a standby */
     int rc = taken ? 0 : home_idle_wait(home, detail, detail_size);
@@ -402,7 +402,7 @@ static int node_claim(drax_node_t *self, char *detail, size_t detail_size) {
     if (rc == 0 && self->ports.route)
         rc = ports_open(&self->ports, home, detail, detail_size);
     if (rc)
-        return rc == DRAX_EIO && descriptor_lacked() ? DRAX_ERR_SYSTEM : node_error(rc);
+        return node_error(rc);
     /* The host may have taken descriptors during the wait for the locks. */
     bool made = life_descriptors_left(CONTEXT_DESCRIPTORS) && context_start(self);
     for (size_t i = 0; i < NODE_PARTS; i++) {

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "broker/error.h"
 #include "broker/parent_only.h"
 #include "drax.h"
 
@@ -35,15 +36,15 @@ static int file_open(const char *home, int flags) {
     return parent_only_open(path, flags | O_NOFOLLOW | O_NONBLOCK);
 }
 
-/* Returns false, with errno, if the file cannot be opened. */
-static bool notice_read(notice_t *out, const char *home) {
+/* Returns 0, or an errno if the file cannot be opened. */
+static int notice_read(notice_t *out, const char *home) {
     memset(out, 0, sizeof *out);
     int fd = file_open(home, O_RDONLY);
     if (fd < 0)
-        return false;
+        return errno;
     (void) !read(fd, out->bytes, NOTICE_BYTES);
     parent_only_close(&fd);
-    return true;
+    return 0;
 }
 
 /* Returns the size. */
@@ -56,18 +57,21 @@ static size_t notice_compose(notice_t *out, const settings_t *settings, bool unb
 
 /* ---- the node's side ---- */
 
-int notice_open(const char *home) {
-    return file_open(home, O_RDWR | O_CREAT);
+int notice_open(int *fd, const char *home) {
+    *fd = file_open(home, O_RDWR | O_CREAT);
+    return *fd < 0 ? errno : 0;
 }
 
 /* An unchanged notice is not written again, so that a restart needs no free space. */
-bool notice_publish(int fd, const settings_t *settings, bool unbound) {
+int notice_publish(int fd, const settings_t *settings, bool unbound) {
     notice_t wanted, found;
     size_t size = notice_compose(&wanted, settings, unbound);
-    bool same = notice_read(&found, settings->home) && memcmp(wanted.bytes, found.bytes, size) == 0;
-    errno = ENOSPC; /* for a short write */
-    return (same || pwrite(fd, wanted.bytes, size, 0) == (ssize_t) size) &&
-           fcntl(fd, F_OFD_SETLK, &(struct flock){.l_type = F_WRLCK}) == 0;
+    bool same =
+        notice_read(&found, settings->home) == 0 && memcmp(wanted.bytes, found.bytes, size) == 0;
+    ssize_t written = same ? (ssize_t) size : pwrite(fd, wanted.bytes, size, 0);
+    if (written != (ssize_t) size)
+        return written < 0 ? errno : ENOSPC;
+    return fcntl(fd, F_OFD_SETLK, &(struct flock){.l_type = F_WRLCK}) == 0 ? 0 : errno;
 }
 
 void notice_close(int *fd, const char *failure) {
@@ -119,16 +123,15 @@ int notice_settings_check(const settings_t *settings, bool unbound, char *detail
 
 int notice_failure_check(const char *home, char *detail, size_t detail_size) {
     notice_t found;
-    if (!notice_read(&found, home)) {
-        snprintf(detail, detail_size, "cannot take over without %s/run/notice: %s", home,
-                 strerror(errno));
-        return DRAX_ERR_STORAGE;
-    }
+    const int error = notice_read(&found, home);
+    if (error)
+        return error_describe(error, detail, detail_size, "cannot take over without %s/run/notice",
+                              home);
     const char *state = field_of(&found, FIELD_STATE);
     if (strcmp(state, SOUND) == 0)
         return 0;
     snprintf(detail, detail_size, "%s; no process takes over until %s is opened again",
              strcmp(state, FAILED) == 0 ? field_of(&found, FIELD_REASON) : "the node's disk failed",
              home);
-    return DRAX_ERR_STORAGE;
+    return DRAX_EIO;
 }

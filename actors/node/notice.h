@@ -15,10 +15,10 @@
 
 #include "broker/config/config.h"
 
-/* Returns a descriptor for the next two functions, or -1 with errno. */
-int notice_open(const char *home);
-/* Writes "sound", and makes the notice live. Returns false with errno. */
-bool notice_publish(int fd, const settings_t *settings, bool unbound);
+/* Sets *fd to a descriptor for the next two functions, or to -1. Returns 0 or an errno. */
+int notice_open(int *fd, const char *home);
+/* Writes "sound", and makes the notice live. Returns 0 or an errno. */
+int notice_publish(int fd, const settings_t *settings, bool unbound);
 /* Writes "failed" unless `failure` is NULL. Sets *fd to -1, which it may be already. */
 void notice_close(int *fd, const char *failure);
 
@@ -26,7 +26,8 @@ bool notice_live(const char *home);
 /* Returns DRAX_ERR_USAGE, with a sentence, if the notice has another addr, peer or key. */
 int notice_settings_check(const settings_t *settings, bool unbound, char *detail,
                           size_t detail_size);
-/* Returns DRAX_ERR_STORAGE, with a sentence, if the notice means "failed" or cannot be read. */
+/* Fails, with a sentence, if the notice means "failed" (DRAX_EIO) or cannot be opened. The result
+ * is one of broker/error.h. */
 int notice_failure_check(const char *home, char *detail, size_t detail_size);
 
 #endif

@@ -113,8 +113,6 @@ void *part_main(void *hint) {
     part_t *self = hint;
     char detail[sizeof self->node->obstacle] = "";
     int rc = part_make(self, detail, sizeof detail);
-    if (rc == DRAX_EIO && descriptor_lacked())
-        rc = DRAX_EMFILE;
     if (rc == 0 && parts_made(self)) {
         rc = life_run(self->life);
         /* Only the raft actor's thread writes the obstacle. */
@@ -122,7 +120,7 @@ void *part_main(void *hint) {
         if (rc && node_error(rc) == DRAX_ERR_USAGE && hindered)
             snprintf(detail, sizeof detail, "%s", self->node->obstacle);
         else if (rc)
-            snprintf(detail, sizeof detail, "cannot go on: %s", error_text(rc));
+            snprintf(detail, sizeof detail, "cannot go on: %s", life_failure(self->life, rc));
     }
     life_destroy(&self->life);
     part_end(self, rc, detail[0] ? detail : error_text(rc));

@@ -32,10 +32,8 @@ int ports_open(ports_t *self, const char *home, char *detail, size_t detail_size
     char run[LIMIT_PATH_BYTES + sizeof "/run"];
     snprintf(run, sizeof run, "%s/run", home);
     self->folder = open(run, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (self->folder < 0) {
-        snprintf(detail, detail_size, "cannot open %s: %s", run, strerror(errno));
-        return DRAX_EIO;
-    }
+    if (self->folder < 0)
+        return error_describe(errno, detail, detail_size, "cannot open %s", run);
     self->transport = (transport_t){.route = route_ask, .hint = self};
     for (transport_port_t port = TRANSPORT_CLIENTS; port < TRANSPORT_PORTS; port++)
         snprintf(self->transport.listen[port], ENDPOINT_BYTES,

@@ -22,7 +22,9 @@ static int restore(const drax_node_options_t *options, const char *file, revisio
     if (rc == 0)
         rc = home_restore(settings, file, jump, &conversion, &begins, detail, detail_size);
     free(settings);
-    int error = node_error(rc == DRAX_EVERSION || rc == DRAX_ETOOLARGE ? DRAX_ECORRUPT : rc);
+    /* The public code for a directory that is not empty is the same as for a locked one. */
+    int error = rc == DRAX_EEXIST ? DRAX_ERR_IN_USE
+                                  : node_error(rc == DRAX_ETOOLARGE ? DRAX_ECORRUPT : rc);
     if (error && !detail[0])
         snprintf(detail, detail_size, "%s", drax_error_text(error));
     if (error == 0 && revision)

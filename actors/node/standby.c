@@ -11,6 +11,7 @@
  *  3. A store is known by its place, which is new for each store that an open creates (node.c), and
  *     by its cluster. A node's id would not do, because it changes while the cluster forms.
  */
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -63,12 +64,12 @@ struct drax_node_standby {
 
 /* ---- which store the directory holds ---- */
 
-/* Returns false if the directory has no store. One that waits for its peers has no journal yet. */
-static bool identity_read(const char *home, home_identity_t *out) {
+/* Fails if the directory has no store. One that waits for its peers has no journal yet. */
+static int identity_read(const char *home, home_identity_t *out) {
     char journal[LIMIT_PATH_BYTES];
     home_journal_path(journal, home);
-    return home_identity_peek(fs_posix(), home, out) == 0 &&
-           (out->cluster == 0 || access(journal, F_OK) == 0);
+    int rc = home_identity_peek(fs_posix(), home, out);
+    return rc == 0 && out->cluster && access(journal, F_OK) != 0 ? DRAX_ENOTFOUND : rc;
 }
 
 /* A node discards an unused cluster of its own, if it has peers or a leader calls. */
@@ -79,18 +80,20 @@ static void cluster_note(drax_node_standby_t *self, const home_identity_t *ident
         self->seen.founded = identity->cluster;
 }
 
-/* Returns whether the directory still holds the store, and notes a cluster that has formed. */
-static bool store_follow(drax_node_standby_t *self) {
+/* Returns 0 if the directory still holds the store, and notes a cluster that has formed.
+ * DRAX_EMFILE: that cannot be told now. */
+static int store_follow(drax_node_standby_t *self) {
     const char *home = self->settings.home;
     home_identity_t identity;
-    if (!identity_read(home, &identity) || home_place(home) != self->seen.place)
-        return false;
+    int rc = identity_read(home, &identity);
+    if (rc || home_place(home) != self->seen.place)
+        return rc ? rc : DRAX_ENOTFOUND;
     if (self->seen.cluster != 0 || identity.restored)
-        return identity.cluster == self->seen.cluster;
+        return identity.cluster == self->seen.cluster ? 0 : DRAX_ENOTFOUND;
     if (self->seen.founded != 0 && identity.cluster != 0 && identity.hint.count <= 1)
-        return identity.cluster == self->seen.founded;
+        return identity.cluster == self->seen.founded ? 0 : DRAX_ENOTFOUND;
     cluster_note(self, &identity);
-    return true;
+    return 0;
 }
 
 static int store_gone(const drax_node_standby_t *self, char *detail) {
@@ -177,7 +180,7 @@ static int store_open(drax_node_standby_t *self, uint64_t timeout_ms, char *deta
         const char *home = self->settings.home;
         home_identity_t identity;
         self->seen = (seen_t){.place = home_place(home)};
-        if (outcome == 0 && identity_read(home, &identity)) {
+        if (outcome == 0 && identity_read(home, &identity) == 0) {
             cluster_note(self, &identity);
             return 0;
         }
@@ -192,17 +195,14 @@ static int store_open(drax_node_standby_t *self, uint64_t timeout_ms, char *deta
 static int take_over(drax_node_standby_t *self, char *detail) {
     int lock;
     int rc = home_lock_try(&lock, self->settings.home, "lock", detail, DETAIL_BYTES);
-    if (rc)
-        return rc == DRAX_EINUSE || descriptor_lacked() ? UNDECIDED : DRAX_ERR_STORAGE;
-    errno = 0;
-    int error = notice_failure_check(self->settings.home, detail, DETAIL_BYTES);
-    if (error == 0 && !store_follow(self))
-        error = store_gone(self, detail);
-    if (error == 0)
+    if (rc == 0)
+        rc = notice_failure_check(self->settings.home, detail, DETAIL_BYTES);
+    if (rc == 0 && (rc = store_follow(self)) != 0)
+        (void) store_gone(self, detail);
+    if (rc == 0)
         return node_begin(self, lock, detail);
-    int outcome = descriptor_lacked() ? UNDECIDED : error;
     home_unlock(&lock);
-    return outcome;
+    return rc == DRAX_EINUSE || rc == DRAX_EMFILE ? UNDECIDED : DRAX_ERR_STORAGE;
 }
 
 /* Returns 0 if the node runs, here or elsewhere. */

@@ -204,7 +204,7 @@ static int turn(storage_actor_t *self, uint64_t now_ms) {
 static int storage_turn(void *hint, uint64_t now_ms) {
     storage_actor_t *self = hint;
     int rc = turn(self, now_ms);
-    if (rc == DRAX_EIO) /* the disk has probably failed, so clients should go elsewhere */
+    if (rc == DRAX_EIO || rc == DRAX_EACCES) /* this will last, so clients should go elsewhere */
         self->post->local(self->post->self, ACTOR_GATEWAY,
                           &(message_t){.kind = MESSAGE_DISK_FAILED});
     return rc == DRAX_ECORRUPT && storage_has_log(self) ? storage_turn_failed(self) : rc;
@@ -278,27 +278,28 @@ const actor_ops_t storage_actor_ops = {
 /* ---- life ---- */
 
 static int leveldb_open(void *hint, kv_t **out, const char *directory, bool create) {
-    const storage_sizes_t *own = &((const storage_actor_t *) hint)->sizes;
+    const storage_actor_t *self = hint;
+    const storage_sizes_t *own = &self->sizes;
     kv_leveldb_sizes_t sizes = {
         .buffer = own->buffer, .many_buffer = own->many_buffer, .cache = own->values};
-    return kv_leveldb_open_sized(out, directory, create, fs_posix(), &sizes);
+    return kv_leveldb_open_sized(out, directory, create, self->options.fs, &sizes);
 }
 
 static int leveldb_open_damaged(void *hint, kv_t **out, const char *directory,
                                 const char *scratch) {
-    (void) hint;
-    return kv_leveldb_open_damaged(out, directory, scratch, fs_posix());
+    const storage_actor_t *self = hint;
+    return kv_leveldb_open_damaged(out, directory, scratch, self->options.fs);
 }
 
 static bool leveldb_continuous(void *hint, const char *directory) {
-    (void) hint;
-    return kv_leveldb_continuous(fs_posix(), directory);
+    const storage_actor_t *self = hint;
+    return kv_leveldb_continuous(self->options.fs, directory);
 }
 
 static int leveldb_cut(void *hint, const char *directory) {
-    (void) hint;
-    int rc = kv_leveldb_correct(fs_posix(), directory);
-    return rc ? rc : kv_leveldb_cut(fs_posix(), directory);
+    const storage_actor_t *self = hint;
+    int rc = kv_leveldb_correct(self->options.fs, directory);
+    return rc ? rc : kv_leveldb_cut(self->options.fs, directory);
 }
 
 int storage_actor_new(storage_actor_t **out, const storage_options_t *options, char *detail,

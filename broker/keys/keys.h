@@ -89,13 +89,13 @@ int credentials_parse(credentials_t *out, const char *text, const char *name, ch
  * Call it from main(); a library must not make this decision for its host. */
 void keys_core_files_disable(void);
 
-/* ---- writing (save.c); these functions follow the rules of outfile.h, or return DRAX_EIO ----
+/* ---- writing (save.c); these functions follow the rules of outfile.h ----
  *
  * A new file gets mode 0600, and the result is DRAX_EEXIST if it already exists. A file that is
- * replaced keeps its owner, group and mode. The path "-" means standard output.
+ * replaced keeps its owner, group and mode. The path "-" means standard output. Other failures
+ * are those of error_of_errno.
  */
 
-/* After DRAX_EIO, errno has the cause. */
 int keys_make(const char *path, char *detail, size_t detail_size);
 int keys_replace(const keys_t *self, const char *path, char *detail, size_t detail_size);
 int credentials_save(const credentials_t *self, const char *path, bool replace, char *detail,

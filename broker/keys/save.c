@@ -53,8 +53,7 @@ static int save(const char *path, bool replace, print_fn *print, const void *con
     }
     int error = errno;
     snprintf(detail, detail_size, "%s: cannot be written: %s", path, outfile_problem(error));
-    errno = error;
-    return error == EEXIST ? DRAX_EEXIST : DRAX_EIO;
+    return error == EEXIST ? DRAX_EEXIST : error_of_errno(error);
 }
 
 int keys_make(const char *path, char *detail, size_t detail_size) {
@@ -62,7 +61,6 @@ int keys_make(const char *path, char *detail, size_t detail_size) {
     if (pair_generate(&keys.node.items[0]) && pair_generate(&keys.server.items[0]))
         return save(path, false, keys_print, &keys, detail, detail_size);
     snprintf(detail, detail_size, "%s: this ZeroMQ was built without CURVE", path);
-    errno = ENOTSUP;
     return DRAX_EIO;
 }
 

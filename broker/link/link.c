@@ -459,8 +459,6 @@ static int errno_code(int error) {
     switch (error) {
     case EAGAIN:
         return DRAX_EAGAIN;
-    case ENOMEM:
-        return DRAX_ENOMEM;
     case EADDRINUSE:
         return DRAX_EINUSE;
     case EINVAL:
@@ -472,13 +470,7 @@ static int errno_code(int error) {
     case ENOENT:
     case ENOTDIR:
         return DRAX_EINVAL;
-    case EMFILE:
-    case ENFILE:
-        return DRAX_EMFILE;
-    case ENOSPC:
-    case EDQUOT:
-        return DRAX_ENOSPC;
-    default: /* ETERM, EACCES … */
-        return DRAX_EIO;
+    default:
+        return error_of_errno(error);
     }
 }

@@ -5,6 +5,7 @@
  */
 #include "store/fs/fs.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -12,6 +13,14 @@
 #include "broker/limits.h"
 
 static int file_write(const fs_t *fs, const char *path, const void *data, size_t size);
+
+int fs_guard_report(const fs_guard_t *guard, const char *path, int rc) {
+    const int kept = errno;
+    if (guard && rc == DRAX_EACCES)
+        guard->denied(guard->hint, path);
+    errno = kept;
+    return rc;
+}
 
 int fs_allocate(const fs_t *fs, fs_file_t *file, uint64_t from, uint64_t to) {
     if (fs->allocate)

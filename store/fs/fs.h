@@ -3,7 +3,7 @@
  * Production uses fs_posix(); tests and the simulator give their own, to tear writes, lose what was
  * not synced, fail the n-th call or fill the disk. Paths are plain; every call returns 0 (or a
  * count) or a DRAX_E… (DRAX_EIO, DRAX_ENOSPC, DRAX_ENOTFOUND, DRAX_EEXIST, DRAX_ENOMEM,
- * DRAX_EMFILE) and leaves errno for the log.
+ * DRAX_EMFILE, DRAX_EACCES) and leaves errno for the log.
  */
 #ifndef DRAX_STORE_FS_H
 #define DRAX_STORE_FS_H
@@ -17,8 +17,16 @@
 
 typedef struct fs_file fs_file_t;
 
+/* Follows the calls that take a path, here and in LevelDB, on any thread. */
+typedef struct fs_guard {
+    /* A call has failed with DRAX_EACCES. */
+    void (*denied)(void *hint, const char *path);
+    void *hint;
+} fs_guard_t;
+
 typedef struct fs {
     void *self;
+    const fs_guard_t *guard; /* may be NULL */
     /* `create`: make it, DRAX_EEXIST if there is one; else open for reading and writing. */
     int (*open)(void *self, const char *path, bool create, fs_file_t **out);
     int (*pread)(fs_file_t *file, void *data, size_t size, uint64_t offset, size_t *got);
@@ -53,6 +61,8 @@ typedef struct fs {
 } fs_t;
 
 const fs_t *fs_posix(void);
+/* The same with a guard, which is borrowed. */
+fs_t fs_posix_guarded(fs_guard_t *guard);
 
 /* The same for a directory with borrowed files in it: symbolic links to files that stay as they
  * are. One can be read, and removed, which takes away the link; it is never written or renamed. */
@@ -64,6 +74,9 @@ fs_t fs_posix_shadow(void);
 bool fs_descriptor_await(int error, unsigned *waited_ms);
 /* Like open() with O_CLOEXEC and mode 0600, but it waits in that way for a free descriptor. */
 int fs_descriptor_open(const char *path, int flags);
+
+/* Takes the result `rc` of a call on `path`, and returns it. Keeps errno. `guard` may be NULL. */
+int fs_guard_report(const fs_guard_t *guard, const char *path, int rc);
 
 /* Helpers over any fs. */
 

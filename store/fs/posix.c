@@ -29,23 +29,9 @@ struct fs_file {
 
 /* The code for the present errno. */
 static int errno_code(void) {
-    switch (errno) {
-    case ENOSPC:
-    case EDQUOT:
-        return DRAX_ENOSPC;
-    case ENOENT:
+    if (errno == ENOENT)
         return DRAX_ENOTFOUND;
-    case EEXIST:
-    case ENOTEMPTY:
-        return DRAX_EEXIST;
-    case ENOMEM:
-        return DRAX_ENOMEM;
-    case EMFILE:
-    case ENFILE:
-        return DRAX_EMFILE;
-    default:
-        return DRAX_EIO;
-    }
+    return errno == EEXIST || errno == ENOTEMPTY ? DRAX_EEXIST : error_of_errno(errno);
 }
 
 static int file_open(const char *path, int flags, fs_file_t **out) {
@@ -211,12 +197,11 @@ static int posix_sync_dir(void *self, const char *path) {
 
 static int posix_list(void *self, const char *path, int (*visit)(void *hint, const char *name),
                       void *hint) {
-    (void) self;
     DIR *directory = opendir(path);
     for (unsigned waited_ms = 0; !directory && fs_descriptor_await(errno, &waited_ms);)
         directory = opendir(path);
-    if (!directory)
-        return errno_code();
+    if (!directory) /* `self` is the guard, or NULL */
+        return fs_guard_report(self, path, errno_code());
     int rc = 0;
     while (rc == 0) {
         errno = 0;
@@ -306,6 +291,50 @@ const fs_t *fs_posix(void) {
         .now_us = posix_now_us,
     };
     return &fs;
+}
+
+/* ---- with a guard ---- */
+
+static int guarded_open(void *guard, const char *path, bool create, fs_file_t **out) {
+    return fs_guard_report(guard, path, posix_open(NULL, path, create, out));
+}
+
+static int guarded_rename(void *guard, const char *from, const char *to) {
+    return fs_guard_report(guard, to, posix_rename(NULL, from, to));
+}
+
+static int guarded_call(const fs_guard_t *guard, int (*call)(void *, const char *),
+                        const char *path) {
+    return fs_guard_report(guard, path, call(NULL, path));
+}
+
+static int guarded_remove(void *guard, const char *path) {
+    return guarded_call(guard, posix_remove, path);
+}
+
+static int guarded_mkdir(void *guard, const char *path) {
+    return guarded_call(guard, posix_mkdir, path);
+}
+
+static int guarded_sync_dir(void *guard, const char *path) {
+    return guarded_call(guard, posix_sync_dir, path);
+}
+
+static int guarded_remove_tree(void *guard, const char *path) {
+    return guarded_call(guard, posix_remove_tree, path);
+}
+
+fs_t fs_posix_guarded(fs_guard_t *guard) {
+    fs_t fs = *fs_posix();
+    fs.self = guard;
+    fs.guard = guard;
+    fs.open = guarded_open;
+    fs.rename = guarded_rename;
+    fs.remove = guarded_remove;
+    fs.mkdir = guarded_mkdir;
+    fs.sync_dir = guarded_sync_dir;
+    fs.remove_tree = guarded_remove_tree;
+    return fs;
 }
 
 /* ---- borrowed files ---- */

@@ -49,19 +49,20 @@ int home_make(const char *home, char *detail, size_t detail_size) {
     layout_link_remove(home); /* of a nested home that was deleted after a crash */
     if (path_join(run, home, "run") == 0 && directories_make(run) == 0)
         return 0;
-    snprintf(detail, detail_size, "cannot use the data directory %s: %s", home, strerror(errno));
-    return DRAX_EIO;
+    return error_describe(errno, detail, detail_size, "cannot use the data directory %s", home);
 }
 
-static bool lock_wait(int fd, int kind) {
+/* Returns 0 or an errno, which is EWOULDBLOCK if another holder keeps the lock. */
+static int lock_wait(int fd, int kind) {
     const struct timespec step = {.tv_nsec = LOCK_STEP_MS * 1000000};
     const uint64_t until_ms = clock_now_ms() + HOME_LOCK_WAIT_MS; /* signals cut the steps short */
     while (flock(fd, kind | LOCK_NB) != 0) {
-        if ((kind & LOCK_NB) || clock_now_ms() >= until_ms)
-            return false;
+        const int error = errno == EINTR ? EWOULDBLOCK : errno;
+        if (error != EWOULDBLOCK || (kind & LOCK_NB) || clock_now_ms() >= until_ms)
+            return error;
         (void) nanosleep(&step, NULL);
     }
-    return true;
+    return 0;
 }
 
 static int lock_open(int *fd, const char *home, const char *name, int flags, char *detail,
@@ -70,24 +71,29 @@ static int lock_open(int *fd, const char *home, const char *name, int flags, cha
     *fd = path_join(path, home, name) == 0 ? parent_only_open(path, flags) : -1;
     if (*fd >= 0)
         return 0;
-    snprintf(detail, detail_size, "cannot open the lock %s/%s: %s", home, name, strerror(errno));
-    return errno == ENOENT || errno == ENOTDIR ? DRAX_ENOTFOUND : DRAX_EIO;
+    const bool missing = (errno == ENOENT || errno == ENOTDIR) && !(flags & O_CREAT);
+    int rc = error_describe(errno, detail, detail_size, "cannot open the lock %s/%s", home, name);
+    return missing ? DRAX_ENOTFOUND : rc;
 }
 
 static int lock_take(int *fd, const char *home, const char *name, int kind, char *detail,
                      size_t detail_size) {
-    if (lock_wait(*fd, kind))
+    const int error = lock_wait(*fd, kind);
+    if (error == 0)
         return 0;
+    home_unlock(fd);
+    if (error != EWOULDBLOCK)
+        return error_describe(error, detail, detail_size, "cannot lock %s/%s", home, name);
+    /* The Python binding of 0.7.0 searches for the words "lock file". */
     snprintf(detail, detail_size, "the data directory %s is in use: another node or process "
                                   "holds its lock file (%s)", home,
              name);
-    home_unlock(fd);
     return DRAX_EINUSE;
 }
 
 int home_lock(int *fd, const char *home, const char *name, char *detail, size_t detail_size) {
     int rc = lock_open(fd, home, name, O_RDWR | O_CREAT, detail, detail_size);
-    return rc ? DRAX_EIO : lock_take(fd, home, name, LOCK_EX, detail, detail_size);
+    return rc ? rc : lock_take(fd, home, name, LOCK_EX, detail, detail_size);
 }
 
 bool home_has_run(const char *home) {

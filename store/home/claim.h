@@ -17,12 +17,12 @@
 #include "broker/limits.h"
 
 /* Makes `home`, with what leads to it, and run/ in it; each directory made has mode 0700. `detail`
- * gets a sentence that names the path. DRAX_EIO. */
+ * gets a sentence that names the path. Errors as of error_of_errno. */
 int home_make(const char *home, char *detail, size_t detail_size);
 
 /* Takes the lock `name` of `home`: it is held until home_unlock. `detail` gets a sentence that
  * names the home. DRAX_EINUSE: somebody has it, in this process or another, and kept it for
- * HOME_LOCK_WAIT_MS. DRAX_EIO. */
+ * HOME_LOCK_WAIT_MS. Other errors as of error_of_errno. */
 int home_lock(int *fd, const char *home, const char *name, char *detail, size_t detail_size);
 
 /* The same for who only reads the home: nothing in it is made or changed, and readers may share it.

@@ -25,9 +25,8 @@
 #define ROWS_MAX 32u
 
 static int fail(const char *what, const char *home, char *detail, size_t detail_size) {
-    if (!detail[0])
-        (void) snprintf(detail, detail_size, "cannot %s %.4000s: %s", what, home, strerror(errno));
-    return DRAX_EIO;
+    const size_t room = detail[0] ? 0 : detail_size; /* the first failure is the one to report */
+    return error_describe(errno, detail, room, "cannot %s %s", what, home);
 }
 
 static int directory_open(int parent, const char *name, int flags) {
@@ -193,17 +192,18 @@ static bool data_move(int from, int to, const selection_t *data) {
 int home_data_move_up(int home, const char *name) {
     int below = directory_open(home, name, O_NOFOLLOW);
     if (below < 0)
-        return DRAX_EIO;
+        return errno;
     const selection_t data = data_select(below, &(home_survey_t){.kind = HOME_RESTORED});
     bool ok = fsync(below) == 0 && fsync(home) == 0 && data_move(below, home, &data);
-    close_quietly(below);
-    return ok ? 0 : DRAX_EIO;
+    const int error = ok ? 0 : errno;
+    (void) close(below);
+    return error;
 }
 
 int home_data_move_down(int data, const home_survey_t *survey) {
     int below = directory_open(data, LAYOUT_NESTED_HOME, 0);
     if (below < 0)
-        return DRAX_EIO;
+        return errno;
     /* Each attempt creates an empty run/, which could not replace one that has moved already. */
     (void) unlinkat(data, "run", AT_REMOVEDIR);
     selection_t rest = data_select(data, survey), identity = {0};
@@ -212,8 +212,9 @@ int home_data_move_down(int data, const home_survey_t *survey) {
         rest.rows[i] &= !identity.rows[i];
     }
     bool ok = data_move(data, below, &rest) && data_move(data, below, &identity);
-    close_quietly(below);
-    return ok ? 0 : DRAX_EIO;
+    const int error = ok ? 0 : errno;
+    (void) close(below);
+    return error;
 }
 
 void home_spares_remove(int folder) {

@@ -13,16 +13,16 @@
 
 /* Moves the node's data into the first free subdirectory old-N of the data directory, and writes
  * that path to `out`. Afterwards the data directory counts as empty. `out` is "" if there was no
- * data. DRAX_EIO: the data is still in its place, or else it is in `out`, but was not synced. It
- * refuses HOME_FOREIGN and an unfinished takeover or move, as a start does. */
+ * data. After an error the data is still in its place, or else it is in `out`, but not synced.
+ * It refuses HOME_FOREIGN and an unfinished takeover or move, as a start does. */
 int home_set_aside(const char *home, char out[LIMIT_PATH_BYTES], char *detail, size_t detail_size);
 
 /* Durably moves a node's data from the subdirectory `name` into the open directory `home`, after it
- * has synced both. Repeat the call after an interruption. DRAX_EIO, with errno. */
+ * has synced both. Repeat the call after an interruption. Returns 0 or an errno. */
 int home_data_move_up(int home, const char *name);
 
 /* Durably moves a node's data from the open data directory into its nested home, and the identity
- * last. Repeat the call after an interruption. DRAX_EIO, with errno. */
+ * last. Repeat the call after an interruption. Returns 0 or an errno. */
 int home_data_move_down(int data, const home_survey_t *survey);
 
 /* Removes the lock and the reserve from an open folder that is no node's home any more. */
@@ -30,7 +30,7 @@ void home_spares_remove(int folder);
 
 /* If this process is root and `home` belongs to another user, gives that user the node's files that
  * root has created, so that a node which runs as that user can open them. Does nothing if root is
- * not allowed to, as in some containers. DRAX_EIO. */
+ * not allowed to, as in some containers. Errors as of error_of_errno. */
 int home_owner_apply(const char *home, char *detail, size_t detail_size);
 
 #endif

@@ -1,6 +1,7 @@
 /* keyed.c: see keyed.h. */
 #include "store/home/keyed.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -27,10 +28,10 @@ int home_keyed_save(const char *home) {
     const fs_t *fs = fs_posix();
     int fd = open(mark_path(home).text, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0)
-        return DRAX_EIO;
-    bool synced = fsync(fd) == 0;
+        return error_of_errno(errno);
+    int rc = fsync(fd) == 0 ? 0 : error_of_errno(errno);
     (void) close(fd);
-    return synced && fs->sync_dir(fs->self, home) == 0 ? 0 : DRAX_EIO;
+    return rc ? rc : fs->sync_dir(fs->self, home);
 }
 
 void home_keyed_remove(const char *home) {

@@ -30,16 +30,16 @@ static const char note[] = NOTE_START
 static const char *const folders[] = {ETCD_MEMBER_NAME, ETCD_MEMBER_NAME "/snap",
                                       LAYOUT_NESTED_HOME, ETCD_LOG_FOLDER};
 
-bool member_folder_make(const char *data) {
+int member_folder_make(const char *data) {
     const fs_t *fs = fs_posix();
     for (size_t i = 0; i < sizeof folders / sizeof *folders; i++) {
         layout_path_t folder = layout_path(data, folders[i]);
         if (mkdir(folder.text, 0700) != 0 && errno != EEXIST)
-            return false;
+            return errno;
         if (fs->sync_dir(fs->self, dirname(folder.text)) != 0)
-            return false;
+            return errno;
     }
-    return true;
+    return 0;
 }
 
 static bool is_note(const char *data, const char *name) {
@@ -74,8 +74,10 @@ int member_note_write(const char *home) {
         (void) rmdir(path.text); /* only if it is empty, as after rm -r member/snap member/wal */
     if (lstat(path.text, &status) == 0)
         return S_ISREG(status.st_mode) ? 0 : DRAX_EEXIST;
-    if (fs->sync_dir(fs->self, home) != 0 || (nested && !member_folder_make(data.text)))
-        return DRAX_EIO;
+    int rc = fs->sync_dir(fs->self, home);
+    const int error = rc == 0 && nested ? member_folder_make(data.text) : 0;
+    if (rc || error)
+        return rc ? rc : error_of_errno(error);
     return fs_replace(fs, dirname(path.text), nested ? NESTED_NOTE_NAME : ETCD_MEMBER_NAME, note,
                       sizeof note - 1);
 }

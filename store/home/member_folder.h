@@ -17,8 +17,8 @@
 /* How the note begins, in every release. */
 #define NOTE_START "This directory has the data of Drax"
 
-/* Durably creates the missing folders of a nested home in `data`. Sets errno on failure. */
-bool member_folder_make(const char *data);
+/* Durably creates the missing folders of a nested home in `data`. Returns 0 or an errno. */
+int member_folder_make(const char *data);
 
 /* For a `data` whose nested home is empty or gone: removes the note, the link, and the folders that
  * are then empty. */

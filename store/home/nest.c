@@ -15,35 +15,39 @@
 #include "store/home/member_folder.h"
 #include "store/home/survey.h"
 
-/* Moves what draxd confirm-restore may have written. */
-static bool confirmation_move(const char *data, int directory) {
+/* Moves what draxd confirm-restore may have written. Returns 0 or an errno. */
+static int confirmation_move(const char *data, int directory) {
     home_identity_t identity;
     char from[64], to[sizeof LAYOUT_NESTED_HOME + sizeof from];
     if (home_identity_peek(fs_posix(), data, &identity) != 0)
-        return true;
+        return 0;
     snprintf(from, sizeof from, HOME_CONFIRMED_FORMAT, identity.cluster);
     snprintf(to, sizeof to, LAYOUT_NESTED_HOME "/%s", from);
-    return renameat(directory, from, directory, to) == 0 || errno == ENOENT;
+    return renameat(directory, from, directory, to) == 0 || errno == ENOENT ? 0 : errno;
 }
 
 static int files_move(const char *data, int directory, char *detail, size_t detail_size) {
     const home_survey_t survey = home_survey(data);
     if (!survey.may_nest) {
         snprintf(detail, detail_size, HOME_CHANGED_FORMAT, data);
-        return DRAX_EINUSE;
+        return DRAX_EAGAIN;
     }
-    if (member_folder_make(data) && confirmation_move(data, directory) &&
-        home_data_move_down(directory, &survey) == 0) {
+    int error = member_folder_make(data);
+    if (error == 0)
+        error = confirmation_move(data, directory);
+    if (error == 0)
+        error = home_data_move_down(directory, &survey);
+    if (error == 0) {
         home_spares_remove(directory);
         return 0;
     }
+    (void) unlinkat(directory, LAYOUT_NESTED_HOME, AT_REMOVEDIR); /* only if it is empty */
     snprintf(detail, detail_size, "cannot put the store into %s/" LAYOUT_NESTED_HOME ": %s%s", data,
-             strerror(errno),
-             errno == EXDEV ? ". Run draxd set-aside, and restore into DATA_DIR/" LAYOUT_NESTED_HOME
+             strerror(error),
+             error == EXDEV ? ". Run draxd set-aside, and restore into DATA_DIR/" LAYOUT_NESTED_HOME
                               " as the user that runs this member"
                             : "");
-    (void) unlinkat(directory, LAYOUT_NESTED_HOME, AT_REMOVEDIR); /* only if it is empty */
-    return DRAX_EIO;
+    return error_of_errno(error);
 }
 
 int home_nest(const char *data, char *detail, size_t detail_size) {
@@ -57,8 +61,7 @@ int home_nest(const char *data, char *detail, size_t detail_size) {
         rc = files_move(data, directory, detail, detail_size);
         (void) close(directory);
     } else {
-        snprintf(detail, detail_size, "cannot open %s: %s", data, strerror(errno));
-        rc = DRAX_EIO;
+        rc = error_describe(errno, detail, detail_size, "cannot open %s", data);
     }
     home_unlock(&lock);
     return rc;

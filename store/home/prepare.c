@@ -119,8 +119,10 @@ static void secret_mode_reset(const char *path, const log_t *log) {
 
 static int secret_create(const char *path, const log_t *log, char *detail, size_t detail_size) {
     int rc = keys_make(path, detail, detail_size);
-    if (rc == DRAX_EIO) /* a full disk is no wrong setting, and a later start may succeed */
-        return errno == ENOSPC || errno == EDQUOT ? DRAX_EIO : DRAX_ECONFIG;
+    if (rc == DRAX_EIO || rc == DRAX_EACCES)
+        return DRAX_ECONFIG;
+    if (rc && rc != DRAX_EEXIST) /* a shortage is no wrong setting, and a later start may succeed */
+        return rc;
     if (rc == 0)
         log_info(log, "created the cluster secret file %s, because it did not exist", path);
     detail[0] = '\0'; /* another actor may have been first */
@@ -130,10 +132,10 @@ static int secret_create(const char *path, const log_t *log, char *detail, size_
 static int keyed_apply(const char *home, keyed_step_t step, char *detail, size_t detail_size) {
     if (step == KEYED_CLEAR)
         home_keyed_remove(home);
-    if (step != KEYED_SET || home_keyed_save(home) == 0)
-        return 0;
-    snprintf(detail, detail_size, "cannot use the data directory %s: %s", home, strerror(errno));
-    return DRAX_EIO;
+    int rc = step == KEYED_SET ? home_keyed_save(home) : 0;
+    if (rc)
+        snprintf(detail, detail_size, "cannot write %s/keyed: %s", home, error_text(rc));
+    return rc;
 }
 
 int home_prepare(const settings_t *settings, const start_facts_t *facts, const log_t *log,

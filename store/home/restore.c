@@ -58,9 +58,9 @@ static int empty_check(restore_t *self) {
         return rc;
     if (survey.kind == HOME_FOREIGN || survey.obstacle.error) {
         rc = home_obstacle_refuse(&survey.obstacle, home, self->detail, self->detail_size);
-        return rc == DRAX_ECONFIG ? DRAX_EINUSE : rc;
+        return rc == DRAX_ECONFIG ? DRAX_EEXIST : rc;
     }
-    return fail(self, DRAX_EINUSE, home,
+    return fail(self, DRAX_EEXIST, home,
                 "there is a node's data already; draxd set-aside moves it out of the way");
 }
 

@@ -15,8 +15,9 @@ typedef struct revision_jump {
 /* `settings` names the home, which must hold no node, and where the node will be; `revision` gets
  * the new cluster's revision, which `jump` decides. After an error the home holds no node,
  * and `detail` gets a sentence when it was empty. DRAX_EIO; DRAX_ECORRUPT, DRAX_EVERSION,
- * DRAX_ETOOLARGE: the file. DRAX_EINUSE: the home. DRAX_EINVAL: `skip` is too large. DRAX_ENOSPC,
- * DRAX_ENOMEM. If root calls it, the files belong to the owner of the directory
+ * DRAX_ETOOLARGE: the file. DRAX_EINUSE: the home is locked. DRAX_EEXIST: it is not empty.
+ * DRAX_EINVAL: `skip` is too large. DRAX_ENOSPC, DRAX_ENOMEM, DRAX_EACCES.
+ * If root calls it, the files belong to the owner of the directory
  * (home_owner_apply). */
 int home_restore(const settings_t *settings, const char *file, revision_jump_t jump,
                  const conversion_t *conversion, uint64_t *revision, char *detail,

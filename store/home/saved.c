@@ -39,7 +39,7 @@ static int fail(saved_t *self, int rc, const char *what) {
 }
 
 static int system_fail(saved_t *self) {
-    return fail(self, errno == ENOSPC || errno == EDQUOT ? DRAX_ENOSPC : DRAX_EIO, strerror(errno));
+    return fail(self, error_of_errno(errno), strerror(errno));
 }
 
 /* For a failure of the chunks, or of a conversion. */

@@ -34,13 +34,11 @@ typedef struct shadow {
     const char *folder; /* that is being listed */
     uint64_t state;     /* the greatest number of a state */
     size_t files;
-    char failed[LIMIT_PATH_BYTES]; /* what could not be written */
+    char failed[LIMIT_PATH_BYTES]; /* the path and the cause of a failure */
 } shadow_t;
 
 static int fail(shadow_t *self, const char *path) {
-    int rc = errno == ENOSPC || errno == EDQUOT ? DRAX_ENOSPC : DRAX_EIO;
-    snprintf(self->failed, sizeof self->failed, "%.4000s: %.80s", path, strerror(errno));
-    return rc;
+    return error_describe(errno, self->failed, sizeof self->failed, "%.4000s", path);
 }
 
 /* Sets the paths of `name` in `folder`, in the original and in the shadow. */
@@ -126,6 +124,8 @@ static int name_visit(void *hint, const char *name) {
     self->files++;
     if (rc)
         return rc;
+    if (eaccess(paths.from, R_OK) != 0 && errno == EACCES)
+        return fail(self, paths.from); /* it is not damaged, so it must not be left out */
     if (link)
         return symlink(paths.from, paths.to) == 0 ? 0 : fail(self, paths.to);
     return file_copy(self, paths.from, paths.to);
@@ -151,8 +151,10 @@ static int folder_shadow(shadow_t *self, const char *folder) {
         return rc;
     self->folder = folder;
     rc = fs->list(fs->self, paths.from, name_visit, self);
+    if (rc == DRAX_EACCES && !self->failed[0])
+        return fail(self, paths.from);
     if (rc && rc != DRAX_ENOTFOUND && !self->failed[0])
-        log_warning(self->log, "%s cannot be read: %s", paths.from, strerror(errno));
+        log_warning(self->log, "%s cannot be read: %s", paths.from, error_text(rc));
     return self->failed[0] ? rc : 0;
 }
 

@@ -113,13 +113,9 @@ int home_obstacle_refuse(const obstacle_t *obstacle, const char *home, char *det
                          size_t detail_size) {
     char shown[ENTRY_PATH_BYTES];
     (void) log_escape(shown, sizeof shown, obstacle->path, strlen(obstacle->path));
-    if (obstacle->error) {
-        snprintf(detail, detail_size, "cannot read %s/%s: %s", home, shown,
-                 strerror(obstacle->error));
-        if (obstacle->error == EMFILE || obstacle->error == ENFILE)
-            return DRAX_EMFILE;
-        return obstacle->error == ENOMEM ? DRAX_ENOMEM : DRAX_EIO;
-    }
+    if (obstacle->error)
+        return error_describe(obstacle->error, detail, detail_size, "cannot read %s/%s", home,
+                              shown);
     snprintf(detail, detail_size,
              "%s/%s was not created by Drax, and is where a node keeps its own files. Move it "
              "elsewhere, or choose another data directory, such as a new subdirectory",

@@ -41,8 +41,9 @@ static int refuse(takeover_t *self, const char *why) {
     return conversion_fail(&self->conversion, DRAX_ECONFIG, "%s", why);
 }
 
-static int system_fail(takeover_t *self, const char *what) {
-    return conversion_fail(&self->conversion, DRAX_EIO, "cannot %s: %s", what, strerror(errno));
+static int system_fail(takeover_t *self, int error, const char *what) {
+    return conversion_fail(&self->conversion, error_of_errno(error), "cannot %s: %s", what,
+                           strerror(error));
 }
 
 /* ---- the conditions ---- */
@@ -56,16 +57,16 @@ static int conditions_check(takeover_t *self) {
     /* NFS gives an exclusive lock only to a writer. */
     self->database = openat(self->home, ETCD_DATABASE, O_RDWR | O_CLOEXEC);
     if (self->database < 0)
-        return system_fail(self, "open " ETCD_DATABASE);
+        return system_fail(self, errno, "open " ETCD_DATABASE);
     if (flock(self->database, LOCK_EX | LOCK_NB) != 0)
         return errno == EWOULDBLOCK ? refuse(self, "etcd or another program is still using it")
-                                    : system_fail(self, "lock " ETCD_DATABASE);
+                                    : system_fail(self, errno, "lock " ETCD_DATABASE);
     if (home_survey(self->settings->home).etcd.data != ETCD_DATA_ALONE)
         return refuse(self, "another program has just changed the directory");
     self->member =
         openat(self->home, ETCD_MEMBER_NAME, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (self->member < 0)
-        return system_fail(self, "open " ETCD_MEMBER_NAME "/");
+        return system_fail(self, errno, "open " ETCD_MEMBER_NAME "/");
     etcd_wal_t wal;
     int rc = etcd_wal_read(self->member, self->settings->etcd_wal_dir, &self->conversion, &wal);
     if (rc == 0 && wal.has_others)
@@ -104,7 +105,8 @@ static int work_remove(takeover_t *self, const char *name) {
             "%s has something that Drax has not created or cannot read, so move it elsewhere",
             name);
     (void) snprintf(path, sizeof path, "%.4000s/%s", self->settings->home, name);
-    return fs->remove_tree(fs->self, path) ? system_fail(self, "remove an earlier attempt") : 0;
+    return fs->remove_tree(fs->self, path) ? system_fail(self, errno, "remove an earlier attempt")
+                                           : 0;
 }
 
 /* The revision goes on without a jump, as it would if etcd were started here. */
@@ -118,9 +120,13 @@ static int database_restore(takeover_t *self) {
     log_info(self->options.log, "converting etcd's database %s", path);
     int rc = home_restore(&settings, path, (revision_jump_t){0}, &self->conversion, &revision,
                           self->conversion.problem, sizeof self->conversion.problem);
-    if (rc == 0 && (member_note_write(settings.home) != 0 || fsync(self->home) != 0))
-        return system_fail(self, "write to " CONVERSION_NAME);
-    return rc;
+    if (rc)
+        return rc;
+    rc = member_note_write(settings.home);
+    if (rc)
+        return conversion_fail(&self->conversion, rc, "cannot write to " CONVERSION_NAME ": %s",
+                               error_text(rc));
+    return fsync(self->home) == 0 ? 0 : system_fail(self, errno, "sync the directory");
 }
 
 static uint64_t mebibytes(uint64_t bytes) {
@@ -160,7 +166,7 @@ static int member_move(takeover_t *self) {
         return 0;
     bool moved = errno == EINVAL && renameat(home, CONVERTED_MEMBER, home, PARKED_MEMBER) == 0 &&
                  renameat(home, ETCD_MEMBER_NAME, home, CONVERTED_MEMBER) == 0;
-    return moved ? 0 : system_fail(self, "move " ETCD_MEMBER_NAME "/");
+    return moved ? 0 : system_fail(self, errno, "move " ETCD_MEMBER_NAME "/");
 }
 
 /* Steps 1 and 2. */
@@ -197,15 +203,15 @@ static int stale_keep(takeover_t *self, const char *work) {
                 "were not converted. AS-ETCD.md gives the way back to these files",
                 self->settings->home, name);
     bool kept = renameat(self->home, work, self->home, name) == 0 && fsync(self->home) == 0;
-    return kept ? 0 : system_fail(self, "rename the folder with etcd's files");
+    return kept ? 0 : system_fail(self, errno, "rename the folder with etcd's files");
 }
 
 static int nested_finish(takeover_t *self) {
     if (renameat(self->home, PARKED_MEMBER, self->home, ETCD_MEMBER_NAME) != 0 && errno != ENOENT)
-        return system_fail(self, "move " PARKED_MEMBER);
+        return system_fail(self, errno, "move " PARKED_MEMBER);
     home_spares_remove(self->home);
     if (fsync(self->home) != 0)
-        return system_fail(self, "sync the directory");
+        return system_fail(self, errno, "sync the directory");
     return stale_keep(self, CONVERSION_NAME);
 }
 
@@ -214,8 +220,9 @@ static int flat_finish(takeover_t *self) {
                        sizeof self->conversion.problem);
     if (rc)
         return rc;
-    if (home_data_move_up(self->home, FLAT_CONVERSION_NAME) != 0)
-        return system_fail(self, "move the files in " FLAT_CONVERSION_NAME);
+    const int error = home_data_move_up(self->home, FLAT_CONVERSION_NAME);
+    if (error)
+        return system_fail(self, error, "move the files in " FLAT_CONVERSION_NAME);
     return stale_keep(self, FLAT_CONVERSION_NAME);
 }
 
@@ -244,7 +251,7 @@ static int attempt(int (*work)(takeover_t *), const settings_t *settings,
                        .member = -1,
                        .database = -1,
                        .lock = -1};
-    int rc = self.home < 0 ? system_fail(&self, "open the directory") : work(&self);
+    int rc = self.home < 0 ? system_fail(&self, errno, "open the directory") : work(&self);
     if (rc)
         (void) snprintf(
             detail, detail_size, "cannot take over etcd's data in %s: %s. %s", settings->home,

@@ -3,7 +3,7 @@
  * Production uses LevelDB (leveldb.c); the simulator and tests use kv_memory.c, which is tested
  * against LevelDB with the same random operations. Every call returns 0 or a DRAX_E…
  * (DRAX_ENOTFOUND, DRAX_EIO, DRAX_ECORRUPT, DRAX_ENOSPC, DRAX_ENOMEM, DRAX_EINUSE, DRAX_EMFILE). A
- * missing file is DRAX_ECORRUPT. DRAX_EMFILE is not damage: no descriptor became free in time.
+ * missing file is DRAX_ECORRUPT. DRAX_EMFILE and DRAX_EACCES are not damage.
  */
 #ifndef DRAX_STORE_KV_H
 #define DRAX_STORE_KV_H

@@ -268,7 +268,7 @@ int kv_leveldb_new(kv_leveldb_t **out, const char *directory, const char *log_pa
     kv_leveldb_sizes_set(self, sizes);
     self->directory = strdup(directory);
     self->values = value_cache_new(self->sizes.cache);
-    self->env = leveldb_env_new(kv_leveldb_may_grow, self);
+    self->env = leveldb_env_new(fs->guard, kv_leveldb_may_grow, self);
     bool made = self->directory && self->values && self->env;
     int rc = made ? log_open(self, log_parent) : DRAX_ENOMEM;
     if (rc) {

@@ -47,6 +47,7 @@
 
 extern "C" {
 #include "broker/base/varint.h"
+#include "broker/error.h"
 #include "broker/parent_only.h"
 #include "broker/thread.h"
 #include "store/fs/fs.h"
@@ -85,6 +86,7 @@ bool ends_with(const std::string &text, const std::string &end) {
 struct Shared {
     bool (*may_grow)(void *hint) = nullptr;
     void *hint = nullptr;
+    const fs_guard_t *guard = nullptr;
     std::atomic<bool> paced{false}, aborted{false};
     std::atomic<int64_t> table_bytes{0}, log_bytes{0};
     std::atomic<uint64_t> newest_log{0};
@@ -103,17 +105,23 @@ leveldb::Status error_status(const std::string &path, int error) {
                            : leveldb::Status::IOError(path, std::strerror(error));
 }
 
-int table_open(const std::string &path) {
-    return fs_descriptor_open(path.c_str(), O_RDONLY);
+int table_open(const Shared *shared, const std::string &path) {
+    int fd = fs_descriptor_open(path.c_str(), O_RDONLY);
+    if (fd < 0)
+        (void) fs_guard_report(shared->guard, path.c_str(), error_of_errno(errno));
+    return fd;
 }
 
-/* Repeats a call of LevelDB's own environment while it fails for lack of a descriptor. A status has
- * no error number, only its text. */
+/* A status has no error number, only its text. */
+bool failed_with(const leveldb::Status &status, int error) {
+    return !status.ok() && ends_with(status.ToString(), std::strerror(error));
+}
+
+/* Repeats a call of LevelDB's own environment while it fails for lack of a descriptor. */
 template <typename Call> leveldb::Status with_descriptor(const Call &call) {
     for (unsigned waited_ms = 0;;) {
         leveldb::Status status = call();
-        bool lacking = !status.ok() && (ends_with(status.ToString(), std::strerror(EMFILE)) ||
-                                        ends_with(status.ToString(), std::strerror(ENFILE)));
+        bool lacking = failed_with(status, EMFILE) || failed_with(status, ENFILE);
         if (!lacking || !fs_descriptor_await(EMFILE, &waited_ms))
             return status;
     }
@@ -204,7 +212,7 @@ class Table final : public leveldb::RandomAccessFile {
         *result = leveldb::Slice();
         if (shared_->aborted)
             return error_status(path_, ECANCELED);
-        int fd = fd_ >= 0 ? fd_ : table_open(path_);
+        int fd = fd_ >= 0 ? fd_ : table_open(shared_, path_);
         if (fd < 0)
             return error_status(path_, errno);
         ssize_t got;
@@ -484,8 +492,9 @@ class Background final {
 
 class Environment final : public leveldb::EnvWrapper {
   public:
-    Environment(int descriptors, bool (*may_grow)(void *hint), void *hint)
+    Environment(int descriptors, const fs_guard_t *guard, bool (*may_grow)(void *hint), void *hint)
         : leveldb::EnvWrapper(leveldb::Env::Default()), left_(descriptors) {
+        shared_.guard = guard;
         shared_.may_grow = may_grow;
         shared_.hint = hint;
     }
@@ -512,7 +521,7 @@ class Environment final : public leveldb::EnvWrapper {
 
     leveldb::Status NewRandomAccessFile(const std::string &path,
                                         leveldb::RandomAccessFile **result) override {
-        int fd = table_open(path);
+        int fd = table_open(&shared_, path);
         *result = nullptr;
         if (fd < 0)
             return error_status(path, errno);
@@ -528,7 +537,7 @@ class Environment final : public leveldb::EnvWrapper {
     leveldb::Status NewWritableFile(const std::string &path,
                                     leveldb::WritableFile **result) override {
         leveldb::Status status =
-            with_descriptor([&] { return target()->NewWritableFile(path, result); });
+            Guarded(path, [&] { return target()->NewWritableFile(path, result); });
         if (!status.ok())
             return status;
         if (ends_with(path, ".log"))
@@ -546,7 +555,7 @@ class Environment final : public leveldb::EnvWrapper {
         auto size = static_cast<uint64_t>(Size(path));
         if (is_manifest(path) && size > kManifestSlackBytes)
             (void) manifest_shorten(path, size);
-        return with_descriptor([&] { return target()->NewSequentialFile(path, result); });
+        return Guarded(path, [&] { return target()->NewSequentialFile(path, result); });
     }
 
     /* LevelDB has just renamed any LOG of an earlier release, and works without a logger. */
@@ -557,11 +566,11 @@ class Environment final : public leveldb::EnvWrapper {
     }
 
     leveldb::Status GetChildren(const std::string &path, std::vector<std::string> *names) override {
-        return with_descriptor([&] { return target()->GetChildren(path, names); });
+        return Guarded(path, [&] { return target()->GetChildren(path, names); });
     }
 
     leveldb::Status LockFile(const std::string &path, leveldb::FileLock **lock) override {
-        return with_descriptor([&] { return Lock::Take(path, lock); });
+        return Guarded(path, [&] { return Lock::Take(path, lock); });
     }
 
     leveldb::Status UnlockFile(leveldb::FileLock *lock) override {
@@ -585,6 +594,13 @@ class Environment final : public leveldb::EnvWrapper {
     }
 
   private:
+    template <typename Call> leveldb::Status Guarded(const std::string &path, const Call &call) {
+        leveldb::Status status = with_descriptor(call);
+        if (failed_with(status, EACCES) || failed_with(status, EPERM))
+            (void) fs_guard_report(shared_.guard, path.c_str(), DRAX_EACCES);
+        return status;
+    }
+
     int64_t Size(const std::string &path) {
         uint64_t size = 0;
         return GetFileSize(path, &size).ok() ? static_cast<int64_t>(size) : 0;
@@ -610,11 +626,11 @@ uint64_t bytes_of(const std::atomic<int64_t> &counter) {
 
 } // namespace
 
-leveldb_env_t *leveldb_env_new(bool (*may_grow)(void *hint), void *hint) {
+leveldb_env_t *leveldb_env_new(const fs_guard_t *guard, bool (*may_grow)(void *hint), void *hint) {
     struct rlimit limit = {0, 0};
     (void) getrlimit(RLIMIT_NOFILE, &limit);
     rlim_t descriptors = std::min(limit.rlim_cur / kDescriptorsShare, kDescriptorsMax);
-    auto *env = new Environment(static_cast<int>(descriptors), may_grow, hint);
+    auto *env = new Environment(static_cast<int>(descriptors), guard, may_grow, hint);
     if (env->started())
         return new leveldb_env_t{env, false};
     delete env;

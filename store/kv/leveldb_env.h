@@ -19,11 +19,14 @@ struct leveldb_env_t {
 extern "C" {
 #endif
 
+#include "store/fs/fs.h"
+
 /* Creates an environment that reads tables instead of mapping them. The caller destroys it with
  * leveldb_env_destroy, after closing the database. `may_grow` is called on LevelDB's threads before
  * each piece of a table is written. If it returns false, the write fails as on a full disk.
- * It serves one database at a time. Returns NULL if its thread cannot be started. */
-leveldb_env_t *leveldb_env_new(bool (*may_grow)(void *hint), void *hint);
+ * It serves one database at a time. Returns NULL if its thread cannot be started. `guard` may be
+ * NULL. */
+leveldb_env_t *leveldb_env_new(const fs_guard_t *guard, bool (*may_grow)(void *hint), void *hint);
 
 /* Makes all further reads and writes of tables fail, so that a running compaction ends quickly and
  * changes nothing. Thread-safe. */

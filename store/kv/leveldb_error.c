@@ -20,6 +20,8 @@ int kv_leveldb_error(char *text) {
         code = DRAX_ENOSPC;
     else if (text_has(text, EMFILE) || text_has(text, ENFILE))
         code = DRAX_EMFILE;
+    else if (text_has(text, EACCES) || text_has(text, EPERM))
+        code = DRAX_EACCES;
     else if (strncmp(text, "Corruption", 10) == 0 || strncmp(text, "NotFound", 8) == 0)
         code = DRAX_ECORRUPT; /* the C API never reports an absent key as an error */
     else if (strstr(text, "/LOCK: ") && text_has(text, EAGAIN))

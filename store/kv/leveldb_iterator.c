@@ -140,7 +140,7 @@ static void damage_end(iterator_t *self, slice_t key) {
 
 /* Whether an error says nothing about the data. */
 static bool is_shortage(int rc) {
-    return rc == DRAX_ENOMEM || rc == DRAX_EMFILE;
+    return rc == DRAX_ENOMEM || rc == DRAX_EMFILE || rc == DRAX_EACCES;
 }
 
 /* Notes where damaged blocks begin, and reports them where they end. Fails after a shortage. */

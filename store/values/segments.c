@@ -194,8 +194,8 @@ static int segments_load(value_log_t *self) {
         segment_t *segment = &self->segments[i];
         segment->fresh = false;
         rc = file_size(self, segment->number, &segment->bytes);
-        if (rc == DRAX_ENOMEM || rc == DRAX_EMFILE) /* other errors are left to its readers */
-            return rc;
+        if (rc == DRAX_ENOMEM || rc == DRAX_EMFILE || rc == DRAX_EACCES)
+            return rc; /* other errors are left to its readers */
         size_set(self, segment, segment->bytes);
     }
     return 0;

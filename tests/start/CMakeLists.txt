@@ -2,4 +2,5 @@
 # tests need a real etcd, so they belong to ./run check.
 drax_python_tests(start test_*.py ENVIRONMENT DRAX_SANITIZED=$<BOOL:${DRAX_SANITIZE}>)
 drax_tests_set(".*" TIER check COST 100)
+drax_tests_set(start_test_permissions COST 20)
 drax_tests_set(start_test_refusals COST 20 ${DRAX_MAY_SKIP})

@@ -26,6 +26,7 @@ SIGNS = {"serves": "ready addr=|ready to serve", "opens": "(?m)^stored",
          "restarts for ever": "(?s)starting it again.*starting it again",
          "waits": "waiting for 127|waiting: no"}
 ERROR = re.compile(r"(?:(?i:error)\W+\w+:|^draxd:|^drax-cli:|^failed:) (.*)", re.M)
+ORDINARY_USER = ["setpriv", "--bounding-set=-dac_override,-dac_read_search", "--inh-caps=-all"]
 
 # Gives a store in the place of etcd the layout of release 0.6.0.
 FLATTEN = "mv member nested; mv nested/snap/db/* .; mv nested/wal/* member; rm -r nested"

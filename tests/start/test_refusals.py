@@ -6,10 +6,9 @@ import socket
 
 import kernel
 from etcd_harness import b64, call
-from starts import Starts, fingerprints
+from starts import ORDINARY_USER, Starts, fingerprints
 
 MIB = 1 << 20
-ORDINARY_USER = ["setpriv", "--bounding-set=-dac_override,-dac_read_search", "--inh-caps=-all"]
 
 
 def setUpModule() -> None:

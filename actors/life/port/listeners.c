@@ -359,7 +359,7 @@ static int local_listen(listeners_t *self, const char *name, char *detail, size_
     unsigned attempts = 0;
     do
         rc = clients_bind_local(listener->clients, endpoint);
-    while (rc && (errno == ENOSPC || errno == EDQUOT) && storage_socket_room(home, &attempts));
+    while (rc == DRAX_ENOSPC && storage_socket_room(home, &attempts));
     if (rc)
         snprintf(detail, detail_size, "cannot listen on %s: %s", listener->path,
                  zmq_strerror(errno));

@@ -74,7 +74,8 @@ void storage_damage_found(storage_actor_t *self, int rc) {
 }
 
 int storage_read_failed(storage_actor_t *self, int rc, buffer_t *out) {
-    if (rc == DRAX_EMFILE || rc == DRAX_ENOSPC) { /* not damage; the store is reopened later */
+    /* These are not damage, and a later attempt may succeed. */
+    if (rc == DRAX_EMFILE || rc == DRAX_ENOSPC || rc == DRAX_EACCES) {
         if (out)
             rpc_failure(out, RPC_UNAVAILABLE, error_text(rc));
         return 0;

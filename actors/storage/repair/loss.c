@@ -139,7 +139,9 @@ static void witness_read(storage_actor_t *self, sync_mark_t *seen) {
         return;
     (void) snprintf(path, sizeof path, "%.4000s-%llu", self->options.witness,
                     (unsigned long long) self->identity.node);
-    const witness_options_t options = {.fs = self->options.fs,
+    /* The guard is for the data directory, and the witness's thread may outlast it. */
+    const witness_options_t options = {.fs =
+                                           self->options.fs->guard ? fs_posix() : self->options.fs,
                                        .path = path,
                                        .salt = self->identity.cluster,
                                        .threaded = self->options.workers == WORKER_THREAD};
