@@ -17,9 +17,14 @@ list(GET releases -1 latest)
 # The last release with an older cluster version. With later ones, `upgrade finish` does nothing.
 set(last_to_upgrade 0.5.0)
 foreach(release ${releases})
+  set(modules checker.test_data checker.test_interface)
+  string(REPLACE . _ own test_${release})
+  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/checker/${own}.py)
+    list(APPEND modules checker.${own})
+  endif()
   # The tests of release 0.1.0 choose ports from 10000 to 32000 without reserving them, and the old
   # data directories have fixed ports in that range. So only one of these tests runs at a time.
-  drax_python_test(compat_${release} -m unittest -v checker.test_data checker.test_interface
+  drax_python_test(compat_${release} -m unittest -v ${modules}
                    ENVIRONMENT DRAX_COMPAT_RELEASE=${release}
                    DRAX_CFLAGS=${DRAX_TEST_CFLAGS})
   drax_tests_set(compat_${release} TIER check COST 60 TIMEOUT 900 RESOURCE_LOCK released_ports)

@@ -1,4 +1,4 @@
-"""The release in DRAX_RELEASED has the newest cluster version, so a node can always go back to it.
+"""The release in DRAX_RELEASED has the newest cluster version, so a node can go back to it.
 
 Earlier releases run test_refusal.py instead."""
 
@@ -38,11 +38,30 @@ class Directories(RollingTestCase):
         self.opened_by_both(second)
 
 
-class AsEtcd(MembersTestCase):
+class AsEtcdTestCase(MembersTestCase):
     def setUp(self) -> None:
         super().setUp()
         self.old = os.path.join(self.directory(), "etcd")
         os.symlink(os.path.join(RELEASED, "draxd"), self.old)
+
+
+class AsEtcd(AsEtcdTestCase):
+    def test_both_releases_bootstrap_one_cluster_and_a_member_goes_back(self) -> None:
+        members = self.several(3, env={"DRAX_KEY": self.secrets.key_file})
+        first = members[0]
+        first.program = self.old
+        members_start(members)
+        for member, program in (first, LINK), (first, self.old):
+            self.assertEqual(ctl(member, f"put k {program}"), "OK\n")
+            member.program = program
+            self.assertEqual(ctl(member.restart(), "get k"), f"k\n{program}\n")
+            for each in members:
+                wait_until(lambda: f"{each.name}, {each.peer_url}" in ctl(member, "member list"),
+                           PATIENCE_S, "the member has its name")
+
+
+class StoreAtTheTop(AsEtcdTestCase):
+    """Needs release 0.6.0, which does not know a store inside member/."""
 
     def test_the_release_reaches_a_new_directory_but_does_not_open_it(self) -> None:
         member = self.member().start()
@@ -57,15 +76,18 @@ class AsEtcd(MembersTestCase):
             member.program = LINK
             member.start()
 
-    def test_both_releases_bootstrap_one_cluster_and_a_member_goes_back(self) -> None:
-        members = self.several(3, env={"DRAX_KEY": self.secrets.key_file})
-        first = members[0]
-        first.program = self.old
-        members_start(members)
-        for member, program in (first, LINK), (first, self.old):
-            self.assertEqual(ctl(member, f"put k {program}"), "OK\n")
-            member.program = program
-            self.assertEqual(ctl(member.restart(), "get k"), f"k\n{program}\n")
-            for each in members:
-                wait_until(lambda: f"{each.name}, {each.peer_url}" in ctl(member, "member list"),
-                           PATIENCE_S, "the member has its name")
+
+class StoreInMember(AsEtcdTestCase):
+    """Needs release 0.7.0 or a later one."""
+
+    def test_each_release_opens_a_new_directory_of_the_other(self) -> None:
+        for creator, other in (LINK, self.old), (self.old, LINK):
+            member = self.member(program=creator).start()
+            for number, end in enumerate([member.crash, member.stop]):
+                for program in other, creator:
+                    value = f"{number}:{program}"
+                    self.assertEqual(ctl(member, f"put k {value}"), "OK\n")
+                    end()
+                    member.program = program
+                    self.assertEqual(ctl(member.start(), "get k"), f"k\n{value}\n")
+            member.stop()

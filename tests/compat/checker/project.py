@@ -61,7 +61,7 @@ def configure(way: str) -> list[str]:
 
 
 def program(target: str) -> Path:
-    """Builds the program that uses this target of the installation."""
+    """Builds the program that uses this target of the installation, or that has this name."""
     name = target.removeprefix("drax::")
     configure("find_package")
     cmake("--build", "find_package", "--target", name)

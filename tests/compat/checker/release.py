@@ -6,6 +6,7 @@ import ast
 import functools
 import json
 import os
+import shutil
 import socket
 import subprocess
 import urllib.error
@@ -23,6 +24,7 @@ from wire import Client, RpcError
 Facts = dict[str, Any]
 FOLDER = Path(__file__).resolve().parents[1] / "releases" / os.environ["DRAX_COMPAT_RELEASE"]
 EXPECTED: Facts = ast.literal_eval((FOLDER / "expected.txt").read_text(encoding="utf-8"))
+FIRST_CLUSTER: str = next(iter(EXPECTED["clusters"]))
 HOST = "127.0.0.1"
 RAFT_OFFSET, HTTP_OFFSET, GRPC_OFFSET, ETCD_OFFSET = 1, 2, 4, 5  # from a node's first port
 TURN_TIMEOUT_S = 600
@@ -59,7 +61,14 @@ def recorded() -> dict[str, Facts]:
 
 def facts_of(cluster: str) -> Facts:
     """What the release recorded in its archive, and what its folder adds."""
-    return {**EXPECTED["all"], **recorded().get(cluster, {}), **EXPECTED["clusters"][cluster]}
+    own = EXPECTED["clusters"][cluster]
+    return {**EXPECTED["all"], **recorded().get(own.get("recorded", cluster), {}), **own}
+
+
+def member_copy(source: str, home: str) -> None:
+    """Makes a data directory from the folder member/ alone, as a runbook for etcd does."""
+    shutil.copytree(f"{source}/member", f"{home}/member", symlinks=True,
+                    ignore=shutil.ignore_patterns("*.ipc"))
 
 
 def draxd_run(*words: str, **variables: str) -> tuple[int, str]:
@@ -128,6 +137,9 @@ class OldNode(Node):
 class LocalNode(OldNode):
     """Every native call goes through the socket in the data directory, whoever makes it."""
 
+    def keys_of(self, who: str) -> dict[str, bytes]:
+        return {}
+
     def client(self, **_: Any) -> Client:
         return Client(f"ipc://{self.home}/run/{'admin' if self.keyed else 'local'}.ipc")
 
@@ -169,6 +181,13 @@ class PythonNode(EmbeddedNode):
 
     def argv(self, *_: str) -> list[str]:
         return project.python_command("python_node.py", self.home)
+
+
+class SharedNode(PythonNode):
+    task = "serve"
+
+    def argv(self, *_: str) -> list[str]:
+        return project.python_command("python_shared.py", self.task, self.home)
 
 
 class TakenOverNode(LocalNode):
@@ -213,7 +232,8 @@ class MemberNode(LocalNode):
 
 
 KINDS = {None: OldNode, "local": LocalNode, "embedded": EmbeddedNode, "as etcd": AsEtcdNode,
-         "python": PythonNode, "taken over": TakenOverNode, "member": MemberNode}
+         "python": PythonNode, "shared": SharedNode, "taken over": TakenOverNode,
+         "member": MemberNode}
 
 
 class EtcdClient:
@@ -250,6 +270,15 @@ def start(nodes: list[OldNode]) -> None:
         wait_until(lambda: not node.refusal("exists", "x"), PATIENCE_S, f"service of {node.name}")
 
 
+def health_wait(node: OldNode) -> None:
+    def healthy() -> bool:
+        with node.http(ETCD_OFFSET, "/health") as response:
+            return response.status == 200
+
+    wait_until(lambda: listens(node.port + ETCD_OFFSET) and healthy(), PATIENCE_S,
+               f"a healthy etcd port of {node.name}", 0.1)
+
+
 def turn_take(lock: socket.socket) -> bool:
     """Members know each other by address, so the data has fixed ports, and checks take turns."""
     try:
@@ -260,6 +289,8 @@ def turn_take(lock: socket.socket) -> bool:
 
 
 class ReleaseTestCase(DraxTestCase):
+    data_folder = FOLDER  # of the release whose archive the test gets
+
     def setUp(self) -> None:
         super().setUp()
         lock = self.enterContext(socket.socket(socket.AF_UNIX))
@@ -269,7 +300,7 @@ class ReleaseTestCase(DraxTestCase):
         os.chdir(top)
         homes = dict.fromkeys(("HOME", "XDG_CONFIG_HOME", "XDG_STATE_HOME"), top)
         self.enterContext(mock.patch.dict(os.environ, homes))
-        (archive,) = FOLDER.glob("data.tar.*")
+        (archive,) = self.data_folder.glob("data.tar.*")
         options = "--no-same-owner", "--strip-components=1"
         subprocess.run(["tar", "xSpf", archive, *options], check=True)
 
@@ -284,3 +315,7 @@ class ReleaseTestCase(DraxTestCase):
         nodes = [self.old_node(name, facts) for name in facts["homes"]]
         start(nodes)
         return nodes
+
+    def stop(self, nodes: list[OldNode]) -> None:
+        for node in nodes:
+            self.assertEqual(node.stop()[0], 0)

@@ -12,9 +12,9 @@ import keyed
 from checker import project
 from checker.answers import DAY_MS, differences, fits
 from checker.members import Members
-from checker.release import ETCD_OFFSET, EXPECTED, FOLDER, HOST, HTTP_OFFSET, Facts
+from checker.release import ETCD_OFFSET, EXPECTED, FIRST_CLUSTER, FOLDER, HOST, HTTP_OFFSET, Facts
 from checker.release import MemberNode, OldNode, PythonNode, TakenOverNode
-from checker.release import draxd_run, facts_of, listens, recorded, start
+from checker.release import draxd_run, facts_of, health_wait, listens, member_copy, recorded, start
 from harness import BIN, PATIENCE_S, cli_run, wait_until
 
 VERIFY_LEVEL = 3  # the first cluster version that has all methods of `intact_check`
@@ -98,23 +98,23 @@ class Data(Members):
         self.assertIn(lease, range(facts.get("lease", 0) + 1, 2**53))
 
     def takeover_check(self, node: TakenOverNode, facts: Facts) -> None:
-        kept = Path(node.home, "before-drax-1/member/snap/db").read_bytes()
-        self.assertEqual(hashlib.sha256(kept).hexdigest(), facts["etcd_database"])
+        self.etcd_database_check(node, facts)
         wait_until(node.client_socket.is_socket, PATIENCE_S, "the Unix socket for clients")
+
+    def etcd_database_check(self, node: TakenOverNode, facts: Facts) -> None:
+        if facts["etcd_database"]:
+            kept = Path(node.home, "before-drax-1/member/snap/db").read_bytes()
+            self.assertEqual(hashlib.sha256(kept).hexdigest(), facts["etcd_database"])
 
     def marks_check(self, node: OldNode, facts: Facts) -> None:
         """What keeps earlier releases and etcd out of the directory must stay."""
-        is_new = node.name == facts.get("joins")  # so its store is inside member/
-        home = Path(node.home, "member/snap/db" if is_new else "")
+        nested = facts.get("nested") or node.name == facts.get("joins")
+        home = Path(node.home, "member/snap/db" if nested else "")
         if facts["level"] >= MARKED_LEVEL:
             version = (home / "identity").read_text(encoding="utf-8").split()[1]
             self.assertGreaterEqual(int(version), facts["level"], node.name)
         if isinstance(node, (TakenOverNode, MemberNode)):
-            self.assertEqual(Path(node.home, "member").is_file(), not is_new, node.name)
-
-    def stop(self, nodes: list[OldNode]) -> None:
-        for node in nodes:
-            self.assertEqual(node.stop()[0], 0)
+            self.assertEqual(Path(node.home, "member").is_file(), not nested, node.name)
 
     def cluster_check(self, nodes: list[OldNode], facts: Facts) -> None:
         """Reads, writes, and stops the nodes. The present build must also open what it has made of
@@ -141,6 +141,8 @@ class Data(Members):
         self.stop(nodes)
         for node in nodes:
             self.marks_check(node, facts)
+            if isinstance(node, TakenOverNode):
+                self.etcd_database_check(node, facts)
 
     def save(self, home: str, revision: int) -> str:
         """Makes a snapshot of a data directory whose node does not run."""
@@ -169,12 +171,15 @@ class Data(Members):
         return int(out)
 
     def test_data_directories(self) -> None:
-        three = facts_of("three")
-        self.save("node3", three["revision"])  # neither this nor the refusal may harm the data
-        if os.path.exists("drax.key"):
-            code, said = draxd_run("--home", "node1", "--addr", self.old_node("node1", three).addr)
+        # Neither the snapshot nor the refusal may harm the data.
+        first = facts_of(FIRST_CLUSTER)
+        self.save(first["homes"][-1], first["revision"])
+        if FIRST_CLUSTER == "three" and os.path.exists("drax.key"):
+            code, said = draxd_run("--home", "node1", "--addr", self.old_node("node1", first).addr)
             self.assertEqual(code, os.EX_CONFIG, f"without --key: {said}")
         for facts in map(facts_of, EXPECTED["clusters"]):
+            if "member_from" in facts:
+                member_copy(facts["member_from"], *facts["homes"])
             nodes = [self.old_node(name, facts) for name in facts["homes"]]
             if "joins" in facts:
                 self.members_file_check(facts)
@@ -182,12 +187,14 @@ class Data(Members):
             start(nodes)
             for node in nodes:
                 self.identity_check(node, facts)
+                if isinstance(node, (TakenOverNode, MemberNode)):
+                    health_wait(node)
                 if isinstance(node, TakenOverNode):
                     self.takeover_check(node, facts)
             self.cluster_check(nodes, facts)
 
     def test_upgrade_finish(self) -> None:
-        facts = facts_of("three")
+        facts = facts_of(FIRST_CLUSTER)
         nodes = self.old_cluster(facts)
         code, _, err = nodes[0].cli("upgrade", "finish")
         self.assertEqual(code, 0, err)
@@ -200,7 +207,7 @@ class Data(Members):
         for number, snapshot in enumerate(EXPECTED["snapshots"]):
             with self.subTest(snapshot):
                 answers = recorded()[snapshot["recorded"]] if "recorded" in snapshot else {}
-                facts = {**facts_of("three"), **answers, **snapshot}
+                facts = {**facts_of(FIRST_CLUSTER), **answers, **snapshot}
                 node = self.old_node(f"restored{number}", facts)
                 facts["revision"] = self.restore(node, facts)
                 start([node])

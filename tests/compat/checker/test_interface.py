@@ -6,12 +6,16 @@ from checker.files import Files
 from checker.libraries import Libraries
 from checker.programs import Programs
 from checker.protocols import Protocols
-from checker.release import facts_of, items
+from checker.release import EXPECTED, FOLDER, facts_of, items
+
+BORROWED = EXPECTED.get("interface")  # a cluster of an earlier release
 
 
 class Interface(Files, Libraries, Programs, Protocols):
+    data_folder = FOLDER.with_name(BORROWED["release"]) if BORROWED else FOLDER
+
     def test_every_item(self) -> None:
-        nodes = self.old_cluster(facts_of("three"))
+        nodes = self.old_cluster(BORROWED or facts_of("three"))
         self.server = nodes[0]
         self.commands_run()
         self.calls_make()

@@ -18,3 +18,6 @@ foreach(library node client)
     endif()
   endforeach()
 endforeach()
+
+add_executable(standby standby.c)
+target_link_libraries(standby drax::node drax::client)
