@@ -28,18 +28,7 @@ static bool has_other_data(const char *data) {
            has(data, CONVERSION_NAME "/" ETCD_DATABASE, S_IFREG);
 }
 
-static layout_path_t path_cut(const char *text, size_t size) {
-    layout_path_t path;
-    snprintf(path.text, sizeof path.text, "%.*s", (int) size, text);
-    return path;
-}
-
-layout_path_t layout_home(const char *data) {
-    bool nested = has(data, LAYOUT_NESTED_HOME, S_IFDIR) && !has_other_data(data);
-    return nested ? layout_path(data, LAYOUT_NESTED_HOME) : path_cut(data, strlen(data));
-}
-
-/* How much of `home` names its data directory. */
+/* How much of `home` names its data directory, if an operator has given the nested home itself. */
 static size_t data_size(const char *home) {
     const size_t suffix = strlen(NESTED_SUFFIX);
     size_t size = strlen(home);
@@ -49,12 +38,19 @@ static size_t data_size(const char *home) {
     return nested ? size - suffix : strlen(home);
 }
 
-bool layout_is_nested(const char *home) {
-    return data_size(home) < strlen(home);
+layout_t layout_of(const char *data, const char *home) {
+    layout_t self = {.nested = strcmp(data, home) != 0};
+    snprintf(self.data, sizeof self.data, "%s", data);
+    snprintf(self.home, sizeof self.home, "%s", home);
+    return self;
 }
 
-layout_path_t layout_data_directory(const char *home) {
-    return path_cut(home, data_size(home));
+layout_t layout_find(const char *path) {
+    if (has(path, LAYOUT_NESTED_HOME, S_IFDIR) && !has_other_data(path))
+        return layout_of(path, layout_path(path, LAYOUT_NESTED_HOME).text);
+    char data[LIMIT_PATH_BYTES];
+    snprintf(data, sizeof data, "%.*s", (int) data_size(path), path);
+    return layout_of(data, path);
 }
 
 /* ---- the link ---- */

@@ -27,13 +27,19 @@ typedef struct layout_path {
 /* FOLDER/NAME. If that does not fit, the result is "", which names no file. */
 layout_path_t layout_path(const char *folder, const char *name);
 
-/* The home in the data directory `data`, which need not exist. If a nested home is not alone there,
- * the result is `data`, whose survey says what is wrong (store/home/survey.h). */
-layout_path_t layout_home(const char *data);
+typedef struct layout {
+    char data[LIMIT_PATH_BYTES]; /* the data directory */
+    char home[LIMIT_PATH_BYTES]; /* the same, unless it is nested */
+    bool nested;
+} layout_t;
 
-/* These two look only at the path. */
-bool layout_is_nested(const char *home);
-layout_path_t layout_data_directory(const char *home);
+/* Finds the layout of `path`, which is a data directory or a nested home, and need not exist. If a
+ * nested home is not alone in its data directory, the layout is flat, and the survey says what is
+ * wrong (store/home/survey.h). */
+layout_t layout_find(const char *path);
+
+/* The layout that has this data directory and this home. It looks at no file. */
+layout_t layout_of(const char *data, const char *home);
 
 /* Clients before 0.7.0 look for a node's sockets in DATA/run. So that is a link into a nested home
  * while draxd runs, and after it was killed. */

@@ -33,7 +33,7 @@ SHOWS = {
     "store/record": "history meta principal record role version",
     "store/state": "snapshot state sum users",
     "store/etcd": "bolt conversion reader wal writer",
-    "store/home": "accept claim contents etcd_data home keyed member_folder nest plan prepare"
+    "store/home": "accept claim classify contents home keyed member_folder nest plan prepare"
                   " restore saved shadow survey takeover",
     "actors": "actor",
     "actors/raft/core": "group raft rtt",

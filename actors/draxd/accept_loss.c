@@ -39,7 +39,7 @@ static int locks_take(const char *home, bool create, char detail[DETAIL_BYTES]) 
 }
 
 static int decision_record(const settings_t *settings, char detail[DETAIL_BYTES]) {
-    const home_survey_t survey = home_survey(settings->home);
+    const home_survey_t survey = home_survey_own(settings->home);
     const bool has_data = home_survey_has_data(&survey); /* if not, nothing is written */
     int rc = locks_take(settings->home, has_data, detail);
     const home_acceptance_t acceptance = {.index = settings->lost_index,
@@ -55,15 +55,16 @@ static int decision_record(const settings_t *settings, char detail[DETAIL_BYTES]
     return rc ? rc : owner_rc;
 }
 
-static int set_aside(const char *home, char detail[DETAIL_BYTES]) {
+static int set_aside(const settings_t *settings, char detail[DETAIL_BYTES]) {
+    const layout_t layout = settings_layout(settings);
     char old[LIMIT_PATH_BYTES];
-    int rc = locks_take(home, false, detail);
+    int rc = locks_take(layout.home, false, detail);
     if (rc == 0)
-        rc = home_set_aside(home, old, detail, DETAIL_BYTES);
+        rc = home_set_aside(&layout, old, detail, DETAIL_BYTES);
     if (rc == 0 && old[0])
         (void) puts(old);
-    const layout_path_t member = layout_path(layout_data_directory(home).text, ETCD_MEMBER_NAME);
-    if (rc == 0 && old[0] && layout_is_nested(home) && access(member.text, F_OK) == 0)
+    const layout_path_t member = layout_path(layout.data, ETCD_MEMBER_NAME);
+    if (rc == 0 && old[0] && layout.nested && access(member.text, F_OK) == 0)
         fprintf(stderr, "draxd: %s stays, because it is a link or a volume, or has other files\n",
                 member.text);
     return rc;
@@ -72,8 +73,7 @@ static int set_aside(const char *home, char detail[DETAIL_BYTES]) {
 /* Only a node with a cluster secret file has a local socket in its data directory. */
 static int endpoint_print(const settings_t *settings) {
     const char *address = address_wildcard(settings->addr) ? settings->advertise : settings->addr;
-    const layout_path_t data = layout_data_directory(settings->home);
-    const char *endpoint = settings->key[0] ? data.text : address;
+    const char *endpoint = settings->key[0] ? settings->data_directory : address;
     return puts(endpoint) < 0 || fflush(stdout) != 0 ? EXIT_SOFTWARE : 0;
 }
 
@@ -81,7 +81,7 @@ int accept_loss_run(const settings_t *settings) {
     char detail[DETAIL_BYTES] = "";
     if (settings->command == SETTINGS_ENDPOINT)
         return endpoint_print(settings);
-    int rc = settings->command == SETTINGS_SET_ASIDE ? set_aside(settings->home, detail)
+    int rc = settings->command == SETTINGS_SET_ASIDE ? set_aside(settings, detail)
                                                      : decision_record(settings, detail);
     if (rc)
         fprintf(stderr, "draxd: %s\n", detail);

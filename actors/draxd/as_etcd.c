@@ -33,16 +33,13 @@ log_t as_etcd_log(const settings_t *settings) {
 
 /* ---- loading ---- */
 
-void as_etcd_home_find(const as_etcd_t *self, settings_t *settings) {
-    const layout_path_t home = layout_home(settings->home);
+void as_etcd_secret_find(const as_etcd_t *self, settings_t *settings) {
     struct stat status;
-    memcpy(settings->home, home.text, sizeof settings->home);
     if (!self->own_secret)
         return;
-    snprintf(settings->key, sizeof settings->key, "%.4000s/drax.key",
-             layout_data_directory(home.text).text);
+    snprintf(settings->key, sizeof settings->key, "%.4000s/drax.key", settings->data_directory);
     if (lstat(settings->key, &status) != 0)
-        snprintf(settings->key, sizeof settings->key, "%.4000s/drax.key", home.text);
+        snprintf(settings->key, sizeof settings->key, "%.4000s/drax.key", settings->home);
 }
 
 /* Returns what is wrong with the flags, or NULL. */
@@ -61,7 +58,7 @@ static const char *members_load(as_etcd_t *self, settings_t *out, etcd_input_t i
         return NULL;
     }
     self->own_secret = true;
-    as_etcd_home_find(self, out);
+    as_etcd_secret_find(self, out);
     return strlen(out->home) > LIMIT_HOME_BYTES ? "--data-dir is too long" : NULL;
 }
 
@@ -180,7 +177,7 @@ int as_etcd_ports_choose(const as_etcd_t *self, settings_t *settings, ports_step
     }
     char line[LIMIT_LOG_LINE_BYTES] = "";
     settings_t shown = *settings;
-    memcpy(shown.home, layout_data_directory(settings->home).text, sizeof shown.home);
+    settings_layout_set(&shown, layout_of("", settings->data_directory)); /* as it was given */
     if (self->own_secret)
         shown.key[0] = '\0'; /* its place depends on the layout, which may not exist yet */
     settings_flags(&shown, setting_append, line);

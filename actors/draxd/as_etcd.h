@@ -26,8 +26,8 @@ char *const *as_etcd_words(char *const *argv);
 int as_etcd_load(as_etcd_t *self, settings_t *out, char *const *words, char *detail,
                  size_t detail_size);
 
-/* Finds the home and a single member's own secret file. Call it again after a change of layout. */
-void as_etcd_home_find(const as_etcd_t *self, settings_t *settings);
+/* Finds a single member's own secret file. Call it again after a change of layout. */
+void as_etcd_secret_find(const as_etcd_t *self, settings_t *settings);
 
 /* A log that ignores the configured level, because whoever expects etcd must learn that this is
  * Drax. */

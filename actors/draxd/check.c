@@ -60,7 +60,7 @@ static int home_check(const check_t *self) {
     char detail[LIMIT_LOG_LINE_BYTES];
     const char *home = self->settings->home;
     if (self->plan.directory == DIRECTORY_REFUSE)
-        return process_refusal(home_survey_check(self->survey, home, detail, sizeof detail), detail,
+        return process_refusal(home_survey_check(self->survey, detail, sizeof detail), detail,
                                self->log);
     /* A member has all its files, so it can start even if it cannot create another one. */
     if (is_start(self) && self->survey->kind == HOME_MEMBER)

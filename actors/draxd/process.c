@@ -13,7 +13,6 @@
 #include <unistd.h>
 
 #include "broker/error.h"
-#include "broker/layout.h"
 #include "store/home/claim.h"
 
 /* Warns if an operator starts the service's node by hand, as root. */
@@ -43,7 +42,7 @@ int process_home(const settings_t *settings, const log_t *log) {
         log_error(log, "cannot use the data directory %s: %s", settings->home, strerror(errno));
         return EXIT_CANTCREAT;
     }
-    owner_check(layout_data_directory(settings->home).text, log);
+    owner_check(settings->data_directory, log);
     return 0;
 }
 

@@ -59,18 +59,20 @@ static int layout_make(settings_t *settings, const as_etcd_t *etcd, directory_st
     int code = step == DIRECTORY_TAKE_OVER
                    ? take_over(settings)
                    : process_refusal(home_nest(settings->home, detail, sizeof detail), detail, log);
-    as_etcd_home_find(etcd, settings);
+    settings_layout_set(settings, layout_find(settings->data_directory));
+    as_etcd_secret_find(etcd, settings);
     return code;
 }
 
 /* Also warns if member/ is not the whole store. */
 static void note_leave(const settings_t *settings, const as_etcd_t *etcd) {
     const log_t log = as_etcd_log(settings);
-    int rc = member_note_write(settings->home);
+    const layout_t layout = settings_layout(settings);
+    int rc = member_note_write(&layout);
     if (rc) /* a node must start on a full disk, too */
         log_warning(&log, "cannot create the note for etcd's operators in %s/member: %s",
-                    layout_data_directory(settings->home).text, error_text(rc));
-    if (!layout_is_nested(settings->home))
+                    layout.data, error_text(rc));
+    if (!layout.nested)
         log_warning(&log,
                     "%s/member is not the data: a copy of it is no backup, and deleting it resets "
                     "nothing. UPGRADING.md says how to move the data in there",
@@ -105,12 +107,12 @@ static int files_prepare(const settings_t *settings, const as_etcd_t *etcd, port
 
 /* The link goes with the node, because scripts expect an empty directory once member/ is gone. */
 static int supervise(settings_t *settings, int signal_fd, const log_t *log) {
-    const layout_path_t data = layout_data_directory(settings->home);
-    if (layout_is_nested(settings->home) && !layout_link_create(data.text))
+    const layout_t layout = settings_layout(settings);
+    if (layout.nested && !layout_link_create(layout.data))
         log_warning(log, "cannot create the link %s/run, which drax-cli needs before 0.7.0: %s",
-                    data.text, strerror(errno));
+                    layout.data, strerror(errno));
     int code = supervisor_run(settings, signal_fd, log);
-    layout_link_remove(data.text);
+    layout_link_remove(layout.data);
     return code;
 }
 

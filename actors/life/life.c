@@ -21,7 +21,6 @@
 #include "broker/base/clock.h"
 #include "broker/base/minmax.h"
 #include "broker/error.h"
-#include "broker/layout.h"
 #include "broker/link/endpoint.h"
 #include "broker/parent_only.h"
 #include "store/home/claim.h"
@@ -50,7 +49,6 @@ struct life {
     char witness[LIMIT_PATH_BYTES]; /* storage */
     guard_t guard;                  /* storage */
     char failure[LIMIT_LOG_LINE_BYTES]; /* why a turn has failed, or "" */
-    layout_path_t data_directory;   /* gateway */
     bool told_ready, stopping;
     uint64_t figures_ms; /* when they are due */
     uint64_t boot;
@@ -353,14 +351,13 @@ static int gateway_make(life_t *self, char *detail, size_t detail_size) {
                                  .peers = self->peers,
                                  .isolated = self->options.unbound && !self->options.transport,
                                  .as_etcd = self->options.settings->as_etcd,
-                                 .home = self->data_directory.text,
+                                 .home = self->options.settings->data_directory,
                                  .keys = listeners_keys(self->front),
                                  .wall_s = wall_s,
                                  .respond = listeners_respond,
                                  .line = listeners_connection_id,
                                  .line_stands = clients_line_stands,
                                  .hint = self->front};
-    self->data_directory = layout_data_directory(self->options.settings->home);
     settings_peers(self->options.settings, self->peers);
     rc = gateway_actor_new(&self->gateway, &options);
     self->actor = self->gateway;

@@ -9,7 +9,7 @@
  *   2. advertise, raft_advertise, etcd_advertise and peers can be connected to: none is a wildcard.
  *   3. addr and raft_addr differ.
  *   4. If etcd and key are both set, etcd has TLS or only loopback addresses, or as_etcd is set.
- *   5. home is the folder with the node's files, which may be inside the given one (layout.h).
+ *   5. home is the folder with the node's files, which is data_directory or inside it (layout.h).
  */
 #include "broker/config/config.h"
 
@@ -24,7 +24,6 @@
 #include "broker/config/internal.h"
 #include "broker/error.h"
 #include "broker/keys/local.h"
-#include "broker/layout.h"
 #include "broker/location.h"
 #include "broker/log.h"
 #include "broker/text/etcd_terms.h"
@@ -180,6 +179,15 @@ static int raft_addr_default(settings_t *settings) {
     return rc;
 }
 
+layout_t settings_layout(const settings_t *self) {
+    return layout_of(self->data_directory, self->home);
+}
+
+void settings_layout_set(settings_t *self, layout_t layout) {
+    memcpy(self->data_directory, layout.data, sizeof self->data_directory);
+    memcpy(self->home, layout.home, sizeof self->home);
+}
+
 static int defaults_fill(loading_t *self) {
     settings_t *settings = self->settings;
     int rc = 0;
@@ -195,7 +203,8 @@ static int defaults_fill(loading_t *self) {
     }
     if (rc)
         return rc;
-    strcpy(settings->home, layout_home(settings->home).text);
+    if (!settings->data_directory[0]) /* or else the supervisor has found the layout */
+        settings_layout_set(settings, layout_find(settings->home));
     settings->history_size_given = self->origins[SETTING_HISTORY_SIZE] != ORIGIN_DEFAULT;
     self->advertise_auto = strcmp(settings->advertise, "auto") == 0;
     if (self->advertise_auto)

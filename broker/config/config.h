@@ -16,6 +16,7 @@
 #include <stdio.h>
 
 #include "broker/config/table.h"
+#include "broker/layout.h"
 #include "broker/limits.h"
 #include "broker/log.h"
 #include "broker/message/message.h"
@@ -96,6 +97,10 @@ typedef struct etcd_input {
 /* As settings_load, for etcd's flags, variables and file. */
 int settings_load_etcd(settings_t *out, etcd_start_t *start, const etcd_input_t *input,
                        char *detail, size_t detail_size);
+
+/* Loading finds the layout, and keeps it as `data_directory` and `home`. */
+layout_t settings_layout(const settings_t *self);
+void settings_layout_set(settings_t *self, layout_t layout);
 
 /* Whether `address` overlaps one that the node serves the etcd API or HTTP on. */
 bool settings_address_taken(const settings_t *self, const char *address);

@@ -34,6 +34,9 @@
   ROW(HOME, "home", directory, home,                                                               \
       "The data directory. Default: /var/lib/drax for root, and ~/.local/share/drax for other "    \
       "users.")                                                                                    \
+  ROW(OUTER_DIR, "outer-dir", directory, data_directory,                                           \
+      "Internal. The data directory in which draxd has found --home, for its processes.",          \
+      .not_embedded = "finds its layout itself")                                                   \
   ROW(ADDR, "addr", listener, addr,                                                                \
       "The address to listen on for clients. Default: this node's entry in --peer; or else, "      \
       "with --key and peers on other machines, the address that leads to them, with port 2380; "   \

@@ -22,7 +22,7 @@ int local_endpoint(char out[ENDPOINT_BYTES], const char *home, const char *name)
 
 static bool home_has(const char *home, const char *name) {
     char path[PATH_MAX + NAME_MAX];
-    snprintf(path, sizeof path, "%s/%s", layout_home(home).text, name);
+    snprintf(path, sizeof path, "%s/%s", layout_find(home).home, name);
     return access(path, F_OK) == 0;
 }
 

@@ -139,11 +139,12 @@ bool home_witness(char out[LIMIT_PATH_BYTES], const char *home, const char *dire
     char real[PATH_MAX], name[32];
     if (!realpath(home, real))
         return false;
-    const layout_path_t data = layout_data_directory(real); /* one witness for both layouts */
-    size_t size = strlen(data.text);
-    if (strncmp(directory, data.text, size) == 0 && (directory[size] == '/' || !directory[size]))
+    /* Both layouts share a witness. If member/ is a link, it is named after the link's target. */
+    const layout_t layout = layout_find(real);
+    size_t size = strlen(layout.data);
+    if (strncmp(directory, layout.data, size) == 0 && (directory[size] == '/' || !directory[size]))
         return false;
-    snprintf(name, sizeof name, "%016llx", (unsigned long long) XXH3_64bits(data.text, size));
+    snprintf(name, sizeof name, "%016llx", (unsigned long long) XXH3_64bits(layout.data, size));
     return path_join(out, directory, name) == 0;
 }
 

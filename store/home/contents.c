@@ -53,7 +53,7 @@ static bool belongs_to_data(int home, const home_survey_t *survey, const char *n
         return false;
     if (strcmp(name, "run") == 0 || strcmp(name, ETCD_MEMBER_NAME) == 0)
         return false; /* a node runs beside foreign ones, and they have no data */
-    const home_kind_t kind = survey->kind;
+    const home_kind_t kind = survey->own;
     const bool identified = kind == HOME_MEMBER || kind == HOME_RESTORED || kind == HOME_NEWER;
     if (strcmp(name, "journal") == 0 || strcmp(name, "state") == 0)
         return identified || found->own;
@@ -141,7 +141,7 @@ int home_owner_apply(const char *home, char *detail, size_t detail_size) {
     int fd = directory_open(AT_FDCWD, home, 0);
     if (fd < 0)
         return fail("open", home, detail, detail_size);
-    const home_survey_t survey = home_survey(home);
+    const home_survey_t survey = home_survey_own(home);
     const selection_t data = data_select(fd, &survey);
     bool ok = fstat(fd, &status) == 0 && locks_give(fd, &status);
     for (size_t i = 0; ok && i < home_file_count; i++)
@@ -193,7 +193,7 @@ int home_data_move_up(int home, const char *name) {
     int below = directory_open(home, name, O_NOFOLLOW);
     if (below < 0)
         return errno;
-    const selection_t data = data_select(below, &(home_survey_t){.kind = HOME_RESTORED});
+    const selection_t data = data_select(below, &(home_survey_t){.own = HOME_RESTORED});
     bool ok = fsync(below) == 0 && fsync(home) == 0 && data_move(below, home, &data);
     const int error = ok ? 0 : errno;
     (void) close(below);
@@ -258,21 +258,20 @@ static bool data_set_aside(int home, const selection_t *data, char *name, size_t
     return ok;
 }
 
-int home_set_aside(const char *home, char out[LIMIT_PATH_BYTES], char *detail, size_t detail_size) {
+int home_set_aside(const layout_t *layout, char out[LIMIT_PATH_BYTES], char *detail,
+                   size_t detail_size) {
+    const char *home = layout->home;
     char name[32] = "";
     out[0] = '\0';
-    const home_survey_t survey = home_survey(home);
-    const etcd_data_t etcd = survey.etcd.data;
-    if (etcd == ETCD_DATA_HALF_TAKEN || etcd == ETCD_DATA_HALF_NESTED ||
-        survey.kind == HOME_FOREIGN)
-        return home_survey_check(&survey, home, detail, detail_size);
+    const home_survey_t survey = home_survey(layout);
+    if (!home_rule(survey.kind)->set_aside || !home_rule(survey.own)->set_aside)
+        return home_survey_check(&survey, detail, detail_size);
     int fd = directory_open(AT_FDCWD, home, 0);
     if (fd < 0)
         return fail("move the data in", home, detail, detail_size);
     const selection_t data = data_select(fd, &survey);
     /* If member/ is on a volume of its own, the rename fails, and old-N is created in the home. */
-    bool renamed = data.has_files && layout_is_nested(home) &&
-                   nested_set_aside(layout_data_directory(home).text, fd, out);
+    bool renamed = data.has_files && layout->nested && nested_set_aside(layout->data, fd, out);
     bool ok = renamed || !data.has_files || data_set_aside(fd, &data, name, sizeof name);
     int rc = ok ? 0 : fail("move the data in", home, detail, detail_size);
     if (renamed && syncfs(fd) != 0)

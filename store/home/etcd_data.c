@@ -20,7 +20,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "broker/error.h"
 #include "broker/limits.h"
 #include "store/bytes.h"
 #include "store/etcd/bolt.h"
@@ -60,20 +59,19 @@ static bool is_unreadable_etcd(const char *path) {
     return false;
 }
 
-typedef etcd_data_t entry_judge_fn(const char *path, const char *name);
+typedef stray_kind_t entry_judge_fn(const char *path, const char *name);
 
-/* Returns the first finding among the entries of `folder`, and writes that entry to `path`. */
-static etcd_data_t entries_examine(const char *folder, entry_judge_fn *judge,
-                                   char path[LIMIT_PATH_BYTES]) {
+/* Returns the first stray among the entries of `folder`. */
+static stray_t entries_examine(const char *folder, entry_judge_fn *judge) {
+    stray_t found = {.what = STRAY_NONE};
     DIR *directory = opendir(folder);
     if (!directory)
-        return ETCD_DATA_NONE;
-    etcd_data_t found = ETCD_DATA_NONE;
-    for (const struct dirent *entry; found == ETCD_DATA_NONE && (entry = readdir(directory));) {
+        return found;
+    for (const struct dirent *entry; found.what == STRAY_NONE && (entry = readdir(directory));) {
         if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
             continue;
-        memcpy(path, layout_path(folder, entry->d_name).text, LIMIT_PATH_BYTES);
-        found = judge(path, entry->d_name);
+        found.path = layout_path(folder, entry->d_name);
+        found.what = judge(found.path.text, entry->d_name);
     }
     (void) closedir(directory);
     return found;
@@ -81,26 +79,24 @@ static etcd_data_t entries_examine(const char *folder, entry_judge_fn *judge,
 
 /* For an entry of member/: whether it is a copy of a member/ folder, Drax's or etcd's. The
  * callers look into member/snap themselves, because it may also hold the live store. */
-static etcd_data_t copy_judge(const char *path, const char *name) {
+static stray_kind_t copy_judge(const char *path, const char *name) {
     if (strcmp(name, "snap") == 0 || !exists(path, "snap/db"))
-        return ETCD_DATA_NONE;
-    return exists(path, "snap/db/") ? ETCD_DATA_MISPLACED : ETCD_DATA_IN_STORE;
+        return STRAY_NONE;
+    return exists(path, "snap/db/") ? STRAY_STORE : STRAY_ETCD;
 }
 
 /* ---- a flat home, or a directory without a node ---- */
 
-static etcd_data_t content_judge(const char *path, const char *name) {
+static stray_kind_t content_judge(const char *path, const char *name) {
     (void) path;
-    return strcmp(name, NESTED_NOTE_NAME) == 0 ? ETCD_DATA_NONE : ETCD_DATA_NEAR;
+    return strcmp(name, NESTED_NOTE_NAME) == 0 ? STRAY_NONE : STRAY_ETCD;
 }
 
 /* Scripts and an interrupted first start leave empty folders, which are no data. */
 static bool may_have_content(const char *data, const char *name) {
     const layout_path_t folder = layout_path(data, name);
-    char entry[LIMIT_PATH_BYTES];
-    return exists(data, name) &&
-           (eaccess(folder.text, R_OK | X_OK) != 0 ||
-            entries_examine(folder.text, content_judge, entry) != ETCD_DATA_NONE);
+    return exists(data, name) && (eaccess(folder.text, R_OK | X_OK) != 0 ||
+                                  entries_examine(folder.text, content_judge).what != STRAY_NONE);
 }
 
 static bool has_member_data(const char *data) {
@@ -109,12 +105,12 @@ static bool has_member_data(const char *data) {
 }
 
 /* Another Drax store does not count, nor does what a takeover keeps, nor a renamed member/. */
-static etcd_data_t neighbour_judge(const char *path, const char *name) {
+static stray_kind_t neighbour_judge(const char *path, const char *name) {
     if (exists(path, LAYOUT_NESTED_HOME "/") || fnmatch("before-drax-[1-9]*", name, 0) == 0)
-        return ETCD_DATA_NONE;
+        return STRAY_NONE;
     if (is_etcd_file(name) || has_member_data(path))
-        return ETCD_DATA_NEAR;
-    return is_unreadable_etcd(path) ? ETCD_DATA_SUSPECTED : ETCD_DATA_NONE;
+        return STRAY_ETCD;
+    return is_unreadable_etcd(path) ? STRAY_UNREADABLE : STRAY_NONE;
 }
 
 /* A takeover moves member/, so that must not be a link. */
@@ -132,36 +128,31 @@ const char *home_half_taken(const char *home) {
     return moved ? CONVERSION_NAME : NULL;
 }
 
-static etcd_data_t flat_examine(const char *home, bool has_node, char path[LIMIT_PATH_BYTES]) {
-    if (home_half_taken(home))
-        return ETCD_DATA_HALF_TAKEN;
-    if (exists(home, LAYOUT_NESTED_HOME "/"))
-        return ETCD_DATA_TWO_STORES;
+static bool nested_home_is_free(const char *data) {
+    struct stat status;
+    return lstat(layout_path(data, LAYOUT_NESTED_HOME "/identity").text, &status) != 0 &&
+           errno == ENOENT;
+}
+
+static etcd_seen_t flat_look(const char *home, bool has_identity) {
     const layout_path_t member = layout_path(home, ETCD_MEMBER_NAME);
-    char copy[LIMIT_PATH_BYTES];
-    const etcd_data_t copied =
-        has_node ? ETCD_DATA_NONE : entries_examine(member.text, copy_judge, copy);
-    if (!has_node && (copied == ETCD_DATA_MISPLACED || exists(member.text, "identity") ||
-                      exists(member.text, "snap/snap/db/"))) {
-        memcpy(path, member.text, LIMIT_PATH_BYTES);
-        return ETCD_DATA_MISPLACED;
+    etcd_seen_t seen = {
+        .half_taken = home_half_taken(home) != NULL,
+        .nested_home = exists(home, LAYOUT_NESTED_HOME "/"),
+        .nested_home_free = nested_home_is_free(home),
+        .database = has_database(home),
+        .member_data = has_member_data(home),
+        .member_unreadable = is_unreadable_etcd(member.text),
+        .member_is_store = exists(member.text, "identity") || exists(member.text, "snap/snap/db/"),
+        .is_member = exists(home, "snap/db"),
+        .unreadable = is_unreadable_etcd(home),
+        .had_node = exists(home, "old-1/identity"), /* where the first set-aside has moved it */
+    };
+    if (!has_identity) {
+        seen.copy = entries_examine(member.text, copy_judge);
+        seen.neighbour = entries_examine(home, neighbour_judge);
     }
-    bool had_node = exists(home, "old-1/identity"); /* where the first set-aside has moved it */
-    bool has_data = has_member_data(home);
-    if (!has_data && copied == ETCD_DATA_IN_STORE) {
-        memcpy(path, copy, LIMIT_PATH_BYTES);
-        return ETCD_DATA_NEAR;
-    }
-    if ((has_node || had_node) && !has_data && !is_unreadable_etcd(member.text))
-        return ETCD_DATA_NONE;
-    if (has_node)
-        return ETCD_DATA_BESIDE_NODE;
-    if (has_database(home))
-        return ETCD_DATA_ALONE;
-    if (has_data || exists(home, "snap/db"))
-        return ETCD_DATA_NEAR;
-    return is_unreadable_etcd(home) ? ETCD_DATA_SUSPECTED
-                                    : entries_examine(home, neighbour_judge, path);
+    return seen;
 }
 
 /* ---- a nested home ---- */
@@ -179,119 +170,28 @@ static bool is_database(const char *path) {
     return same;
 }
 
-static etcd_data_t intruder_judge(const char *path, const char *name) {
+static stray_kind_t intruder_judge(const char *path, const char *name) {
     if (exists(path, "identity") && fnmatch("old-[1-9]*", name, 0) != 0)
-        return ETCD_DATA_MISPLACED;
-    return is_etcd_file(name) || is_database(path) ? ETCD_DATA_IN_STORE : ETCD_DATA_NONE;
+        return STRAY_STORE;
+    return is_etcd_file(name) || is_database(path) ? STRAY_ETCD : STRAY_NONE;
 }
 
 /* `cp -a` to member, member/snap or member/snap/db succeeds, but puts the copy inside that folder.
  * The operator must learn that nothing was restored. Other entries of member/snap, such as db.bak,
  * may be backups that are meant to be there. */
-static etcd_data_t nested_examine(const char *data, char path[LIMIT_PATH_BYTES]) {
+static etcd_seen_t nested_look(const char *data) {
     static const char *const folders[] = {LAYOUT_NESTED_HOME, ETCD_LOG_FOLDER, "member/snap/snap"};
-    etcd_data_t found = entries_examine(layout_path(data, ETCD_MEMBER_NAME).text, copy_judge, path);
-    for (size_t i = 0; found == ETCD_DATA_NONE && i < sizeof folders / sizeof *folders; i++)
-        found = entries_examine(layout_path(data, folders[i]).text, intruder_judge, path);
-    return found;
+    stray_t copy = entries_examine(layout_path(data, ETCD_MEMBER_NAME).text, copy_judge);
+    for (size_t i = 0; copy.what == STRAY_NONE && i < sizeof folders / sizeof *folders; i++)
+        copy = entries_examine(layout_path(data, folders[i]).text, intruder_judge);
+    return (etcd_seen_t){.copy = copy};
 }
 
-etcd_finding_t home_etcd_data_find(const char *home, bool has_node) {
-    const layout_path_t data = layout_data_directory(home);
-    etcd_finding_t found;
-    snprintf(found.path, sizeof found.path, "%s", home);
-    found.data = layout_is_nested(home) ? nested_examine(data.text, found.path)
-                                        : flat_examine(home, has_node, found.path);
-    const char *note =
-        has_node || found.data != ETCD_DATA_NONE ? NULL : member_note_find(data.text);
-    if (!note)
-        return found;
-    const char *lock = strcmp(note, NESTED_NOTE) == 0 ? LAYOUT_NESTED_HOME "/lock" : "lock";
-    if (!exists(data.text, lock)) {
-        found.data = ETCD_DATA_ONLY_NOTE;
-        memcpy(found.path, layout_path(data.text, note).text, sizeof found.path);
-    }
-    return found;
-}
-
-/* ---- refusals ---- */
-
-static int new_node_refuse(const etcd_finding_t *found, const char *home, char *detail,
-                           size_t detail_size) {
-    snprintf(
-        detail, detail_size,
-        "%s %s Drax cannot read etcd's files, and would serve an empty store. Choose another "
-        "data directory than %s, and move the data there: run etcdctl snapshot save FILE while "
-        "etcd runs, and then drax-cli snapshot restore FILE NEW_DIRECTORY HOST:2380 on one member "
-        "only. The other members join it with empty data directories. Or copy "
-        "the keys with drax-cli import --from-etcd (see MIGRATING.md)",
-        found->path,
-        found->data != ETCD_DATA_SUSPECTED
-            ? "contains etcd's data."
-            : "cannot be read. If it is a Drax node's, correct its owner and "
-              "mode. But its name suggests that it is etcd's.",
-        home);
-    return DRAX_ECONFIG;
-}
-
-int home_etcd_data_check(const etcd_finding_t *found, const char *home, char *detail,
-                         size_t detail_size) {
-    switch (found->data) {
-    case ETCD_DATA_NONE:
-    case ETCD_DATA_END:
-        return 0;
-    case ETCD_DATA_ALONE:
-    case ETCD_DATA_NEAR:
-    case ETCD_DATA_SUSPECTED:
-        return new_node_refuse(found, home, detail, detail_size);
-    case ETCD_DATA_HALF_TAKEN:
-        snprintf(detail, detail_size,
-                 "the takeover of etcd's data in %s is unfinished. To finish it, start Drax in the "
-                 "place of etcd again, as a single member",
-                 home);
-        break;
-    case ETCD_DATA_HALF_NESTED:
-        snprintf(detail, detail_size,
-                 "the move of the restored data in %s into member/ is unfinished. To finish it, "
-                 "start Drax in the place of etcd again",
-                 home);
-        break;
-    case ETCD_DATA_BESIDE_NODE:
-        snprintf(detail, detail_size,
-                 "%s has both Drax's data and etcd's directory member/, and either may be the one "
-                 "that you want. To keep Drax's data, move member/ elsewhere. To keep etcd's, move "
-                 "Drax's files away with draxd set-aside --home %s, and then start etcd or Drax in "
-                 "its place, or restore etcd's snapshot in a new directory (see MIGRATING.md)",
-                 home, home);
-        break;
-    case ETCD_DATA_TWO_STORES:
-        snprintf(detail, detail_size,
-                 "%s has two stores of Drax, one inside member/ and one beside it. To keep the one "
-                 "inside, run draxd set-aside --home %s once. To keep the other, move member/ "
-                 "elsewhere",
-                 home, home);
-        break;
-    case ETCD_DATA_IN_STORE:
-        snprintf(detail, detail_size,
-                 "%s comes from etcd, and has not replaced Drax's data beside it. To keep Drax's "
-                 "data, move etcd's files elsewhere. To restore a snapshot, move all of member/ "
-                 "elsewhere first (see AS-ETCD.md)",
-                 found->path);
-        break;
-    case ETCD_DATA_MISPLACED:
-        snprintf(detail, detail_size,
-                 "%s has a store that would be ignored, as after a copy into an existing folder. "
-                 "Move it elsewhere. To use it, its folder with the file identity must then "
-                 "become " LAYOUT_NESTED_HOME,
-                 found->path);
-        break;
-    case ETCD_DATA_ONLY_NOTE:
-        snprintf(detail, detail_size,
-                 "%s is Drax's note, but the data is missing%s. It was removed, or this is a copy "
-                 "that never had it. Put the data back, or delete the note to restore a snapshot "
-                 "or to start with an empty data directory",
-                 found->path, strstr(found->path, NESTED_NOTE) ? " from " LAYOUT_NESTED_HOME : "");
-        break;
-    }
-    return DRAX_ECONFIG;
+etcd_seen_t home_etcd_data_look(const layout_t *layout, bool has_identity) {
+    const char *data = layout->data;
+    etcd_seen_t seen = layout->nested ? nested_look(data) : flat_look(data, has_identity);
+    seen.note = member_note_find(data);
+    seen.note_nested = seen.note && strcmp(seen.note, NESTED_NOTE) == 0;
+    seen.note_has_lock = exists(data, seen.note_nested ? LAYOUT_NESTED_HOME "/lock" : "lock");
+    return seen;
 }

@@ -1,4 +1,4 @@
-/* etcd_data.h: keeps Drax and etcd out of each other's data directories.
+/* etcd_data.h: looks for etcd's files, and for what Drax keeps under their names.
  *
  * Neither can read the other's files. A server that started there would be healthy, but empty or
  * out of date, which tells its clients that their keys are gone.
@@ -21,32 +21,39 @@
 const char *home_half_taken(const char *home);
 
 typedef enum {
-    ETCD_DATA_NONE,
-    ETCD_DATA_ALONE,       /* etcd's data directory, which a takeover can try to convert */
-    ETCD_DATA_HALF_TAKEN,  /* see home_half_taken */
-    ETCD_DATA_BESIDE_NODE, /* both etcd's member/ and a node's data */
-    ETCD_DATA_NEAR,        /* a part of etcd's data directory, or its parent */
-    ETCD_DATA_SUSPECTED,   /* a directory that cannot be read, with a name that etcd's has */
-    /* The rest concern the member/ that Drax keeps in the place of etcd's. */
-    ETCD_DATA_HALF_NESTED, /* see nest.h */
-    ETCD_DATA_TWO_STORES,  /* a flat store beside a nested one */
-    ETCD_DATA_IN_STORE,    /* a file of etcd was copied into Drax's member/ */
-    ETCD_DATA_MISPLACED,   /* a copy of a store has landed on the wrong level of member/ */
-    ETCD_DATA_ONLY_NOTE,   /* see member_folder.h */
-    ETCD_DATA_END
-} etcd_data_t;
+    STRAY_NONE,
+    STRAY_ETCD,      /* a file or a data directory of etcd */
+    STRAY_STORE,     /* a copy of a store of Drax */
+    STRAY_UNREADABLE /* a folder that this user cannot read, with a name that etcd's has */
+} stray_kind_t;
 
-typedef struct etcd_finding {
-    etcd_data_t data;
-    char path[LIMIT_PATH_BYTES]; /* where it was found */
-} etcd_finding_t;
+/* An entry of a folder that does not belong there. */
+typedef struct stray {
+    stray_kind_t what;
+    layout_path_t path;
+} stray_t;
 
-/* Looks for etcd's data in `home`, and changes nothing. If a node has its data there (`has_node`),
- * or once had, only the directory member/ counts. */
-etcd_finding_t home_etcd_data_find(const char *home, bool has_node);
+/* For a nested home, only `copy` and the fields of the note are set. */
+typedef struct etcd_seen {
+    bool half_taken;        /* home_half_taken */
+    bool nested_home;       /* member/snap/db is a folder */
+    bool nested_home_free;  /* member is a folder or missing, and has no node's identity */
+    bool database;          /* member/snap/db exists, and member is no link */
+    bool member_data;       /* member/snap or member/wal has files, or may have */
+    bool member_unreadable; /* this user cannot read member/ */
+    bool member_is_store;   /* member, or member/snap/snap/db, is itself a home */
+    bool is_member;         /* the directory has snap/db, as member/ has */
+    bool unreadable;        /* the directory itself is like STRAY_UNREADABLE */
+    bool had_node;          /* set-aside has moved a node out of it */
+    stray_t copy;           /* inside member/ */
+    stray_t neighbour;      /* in the data directory itself */
+    const char *note;       /* member_note_find */
+    bool note_nested;       /* which layout that note belongs to */
+    bool note_has_lock;     /* that layout's home has its lock file */
+} etcd_seen_t;
 
-/* Returns DRAX_ECONFIG, with advice in `detail`, if anything was found. Returns 0 otherwise. */
-int home_etcd_data_check(const etcd_finding_t *found, const char *home, char *detail,
-                         size_t detail_size);
+/* Changes nothing. With `has_identity`, a flat home is not searched for strays, because they do not
+ * matter beside a node, and the directory may be large. */
+etcd_seen_t home_etcd_data_look(const layout_t *layout, bool has_identity);
 
 #endif

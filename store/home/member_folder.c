@@ -64,18 +64,17 @@ void member_folder_remove(const char *data) {
         (void) rmdir(layout_path(data, folders[i]).text);
 }
 
-int member_note_write(const char *home) {
+int member_note_write(const layout_t *layout) {
     const fs_t *fs = fs_posix();
-    const bool nested = layout_is_nested(home);
-    const layout_path_t data = layout_data_directory(home);
-    layout_path_t path = layout_path(data.text, nested ? NESTED_NOTE : ETCD_MEMBER_NAME);
+    const bool nested = layout->nested;
+    layout_path_t path = layout_path(layout->data, nested ? NESTED_NOTE : ETCD_MEMBER_NAME);
     struct stat status;
     if (!nested)
         (void) rmdir(path.text); /* only if it is empty, as after rm -r member/snap member/wal */
     if (lstat(path.text, &status) == 0)
         return S_ISREG(status.st_mode) ? 0 : DRAX_EEXIST;
-    int rc = fs->sync_dir(fs->self, home);
-    const int error = rc == 0 && nested ? member_folder_make(data.text) : 0;
+    int rc = fs->sync_dir(fs->self, layout->home);
+    const int error = rc == 0 && nested ? member_folder_make(layout->data) : 0;
     if (rc || error)
         return rc ? rc : error_of_errno(error);
     return fs_replace(fs, dirname(path.text), nested ? NESTED_NOTE_NAME : ETCD_MEMBER_NAME, note,

@@ -24,9 +24,8 @@ int member_folder_make(const char *data);
  * are then empty. */
 void member_folder_remove(const char *data);
 
-/* Durably creates the note for `home`, unless it exists. DRAX_EEXIST: something else has its
- * name. */
-int member_note_write(const char *home);
+/* Durably creates the note, unless it exists. DRAX_EEXIST: something else has its name. */
+int member_note_write(const layout_t *layout);
 
 /* The path within `data` of the note of either layout, or NULL. */
 const char *member_note_find(const char *data);

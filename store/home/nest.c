@@ -26,9 +26,16 @@ static int confirmation_move(const char *data, int directory) {
     return renameat(directory, from, directory, to) == 0 || errno == ENOENT ? 0 : errno;
 }
 
+static bool is_to_nest(const home_survey_t *survey) {
+    const start_rule_t rule = home_rule(survey->kind)->as_etcd;
+    return survey->may_nest &&
+           (rule == START_NEST || rule == START_NEST_IF_FREE || rule == START_NEST_TO_JOIN);
+}
+
 static int files_move(const char *data, int directory, char *detail, size_t detail_size) {
-    const home_survey_t survey = home_survey(data);
-    if (!survey.may_nest) {
+    const layout_t flat = layout_of(data, data);
+    const home_survey_t survey = home_survey(&flat);
+    if (!is_to_nest(&survey)) {
         snprintf(detail, detail_size, HOME_CHANGED_FORMAT, data);
         return DRAX_EAGAIN;
     }

@@ -1,7 +1,7 @@
 /* nest.h: gives the nested layout to a data directory in which no node has run (broker/layout.h).
  *
  * A restore cannot know how its node will start, so it writes a flat store. Its files move down,
- * and the identity moves last. Until then, the survey says ETCD_DATA_HALF_NESTED, nothing else uses
+ * and the identity moves last. Until then, the survey says HOME_HALF_NESTED, nothing else uses
  * the directory, and the next start in the place of etcd resumes the move.
  */
 #ifndef DRAX_STORE_HOME_NEST_H

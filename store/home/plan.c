@@ -3,7 +3,7 @@
 
 /* If no node has served from the directory, its start decides whether the cluster is secured. */
 static bool never_ran(const home_survey_t *home) {
-    return home_survey_is_new(home) || home->kind == HOME_RESTORED;
+    return home_survey_is_new(home) || home->own == HOME_RESTORED;
 }
 
 /* A node that has never joined a cluster may be started again without a secret file. */
@@ -12,19 +12,25 @@ static bool needs_secret(const home_survey_t *home) {
 }
 
 static directory_step_t directory_step(const start_facts_t *facts) {
-    const etcd_data_t etcd = facts->home.etcd.data;
-    const home_kind_t kind = facts->home.kind;
-    bool usable = never_ran(&facts->home) || kind == HOME_MEMBER || kind == HOME_UNREADABLE;
-    /* etcd's own repair of a member removes only member/snap. A join gets the data back. */
-    bool lacks_data = etcd == ETCD_DATA_ONLY_NOTE && !(facts->existing && facts->has_peers);
-    if (facts->as_etcd && facts->home.may_nest && !lacks_data)
+    const home_rule_t *rule = home_rule(facts->home.kind);
+    const bool may_nest = facts->home.may_nest;
+    switch (facts->as_etcd ? rule->as_etcd : rule->draxd) {
+    case START_REFUSE:
+        break;
+    case START_USE:
+        return DIRECTORY_USE;
+    case START_NEST:
         return DIRECTORY_NEST;
-    if (etcd == ETCD_DATA_NONE)
-        return usable ? DIRECTORY_USE : DIRECTORY_REFUSE;
-    /* The takeover itself tells one of several members what to do instead. */
-    bool begins = etcd == ETCD_DATA_ALONE && kind == HOME_EMPTY;
-    bool resumes = etcd == ETCD_DATA_HALF_TAKEN && !facts->has_peers;
-    return facts->as_etcd && (begins || resumes) ? DIRECTORY_TAKE_OVER : DIRECTORY_REFUSE;
+    case START_NEST_IF_FREE:
+        return may_nest ? DIRECTORY_NEST : DIRECTORY_USE;
+    case START_NEST_TO_JOIN: /* etcd's own repair of a member removes only member/snap */
+        return may_nest && facts->existing && facts->has_peers ? DIRECTORY_NEST : DIRECTORY_REFUSE;
+    case START_TAKE_OVER:
+        return DIRECTORY_TAKE_OVER;
+    case START_RESUME_ALONE:
+        return facts->has_peers ? DIRECTORY_REFUSE : DIRECTORY_TAKE_OVER;
+    }
+    return DIRECTORY_REFUSE;
 }
 
 /* Only if nothing depends on an earlier secret. */
@@ -59,8 +65,8 @@ static bool will_be_secured(const start_facts_t *facts) {
 }
 
 static ports_step_t single_member_ports(const start_facts_t *facts) {
-    const home_survey_t *home = &facts->home;
-    if (facts->existing && home_survey_is_new(home) && home->etcd.data == ETCD_DATA_NONE)
+    const home_kind_t kind = facts->home.kind;
+    if (facts->existing && (kind == HOME_EMPTY || kind == HOME_REMAINS))
         return PORTS_REFUSE_NO_CLUSTER;
     if (facts->own_secret)
         return PORTS_CLOSED;

@@ -30,8 +30,9 @@ static secret_file_t secret_examine(const char *path) {
 
 start_facts_t start_facts(const settings_t *settings) {
     start_facts_t facts = {.has_peers = settings->peer_count > 0, .as_etcd = settings->as_etcd};
+    const layout_t layout = settings_layout(settings);
     /* In this order, because other actors may create the secret file and then the cluster. */
-    facts.home = home_survey(settings->home);
+    facts.home = home_survey(&layout);
     facts.secret = secret_examine(settings->key);
     return facts;
 }
@@ -97,7 +98,7 @@ int home_secret_check(const settings_t *settings, secret_step_t step, char *deta
 
 static int facts_check(const settings_t *settings, const start_facts_t *facts, char *detail,
                        size_t detail_size) {
-    int rc = home_survey_check(&facts->home, settings->home, detail, detail_size);
+    int rc = home_survey_check(&facts->home, detail, detail_size);
     return rc ? rc : home_secret_check(settings, start_plan(facts).secret, detail, detail_size);
 }
 

@@ -51,17 +51,18 @@ static int fail(restore_t *self, int rc, const char *path, const char *what) {
 /* ---- the home ---- */
 
 static int empty_check(restore_t *self) {
-    const char *home = self->settings->home;
-    const home_survey_t survey = home_survey(home);
-    int rc = home_etcd_data_check(&survey.etcd, home, self->detail, self->detail_size);
-    if (rc || survey.kind == HOME_EMPTY)
-        return rc;
-    if (survey.kind == HOME_FOREIGN || survey.obstacle.error) {
-        rc = home_obstacle_refuse(&survey.obstacle, home, self->detail, self->detail_size);
-        return rc == DRAX_ECONFIG ? DRAX_EEXIST : rc;
-    }
-    return fail(self, DRAX_EEXIST, home,
-                "there is a node's data already; draxd set-aside moves it out of the way");
+    const layout_t layout = settings_layout(self->settings);
+    const home_survey_t survey = home_survey(&layout);
+    const restore_rule_t rule = home_rule(survey.kind)->restore;
+    if (rule == RESTORE_FILL)
+        return 0;
+    if (survey.read_error)
+        return home_survey_read_error(&survey, self->detail, self->detail_size);
+    if (rule == RESTORE_OCCUPIED)
+        return fail(self, DRAX_EEXIST, layout.home,
+                    "there is a node's data already; draxd set-aside moves it out of the way");
+    int rc = home_survey_check(&survey, self->detail, self->detail_size);
+    return survey.kind == HOME_FOREIGN ? DRAX_EEXIST : rc;
 }
 
 static int home_claim(restore_t *self) {

@@ -61,7 +61,8 @@ static int conditions_check(takeover_t *self) {
     if (flock(self->database, LOCK_EX | LOCK_NB) != 0)
         return errno == EWOULDBLOCK ? refuse(self, "etcd or another program is still using it")
                                     : system_fail(self, errno, "lock " ETCD_DATABASE);
-    if (home_survey(self->settings->home).etcd.data != ETCD_DATA_ALONE)
+    const layout_t layout = settings_layout(self->settings);
+    if (home_survey(&layout).kind != HOME_ETCD_ALONE)
         return refuse(self, "another program has just changed the directory");
     self->member =
         openat(self->home, ETCD_MEMBER_NAME, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
@@ -115,14 +116,15 @@ static int database_restore(takeover_t *self) {
     char path[LIMIT_PATH_BYTES];
     uint64_t revision;
     (void) snprintf(path, sizeof path, "%.4000s/" ETCD_DATABASE, settings.home);
-    (void) snprintf(settings.home, sizeof settings.home, "%.4000s/" CONVERTED_HOME,
-                    self->settings->home);
+    const layout_t converted = layout_of(layout_path(settings.home, CONVERSION_NAME).text,
+                                         layout_path(settings.home, CONVERTED_HOME).text);
+    settings_layout_set(&settings, converted);
     log_info(self->options.log, "converting etcd's database %s", path);
     int rc = home_restore(&settings, path, (revision_jump_t){0}, &self->conversion, &revision,
                           self->conversion.problem, sizeof self->conversion.problem);
     if (rc)
         return rc;
-    rc = member_note_write(settings.home);
+    rc = member_note_write(&converted);
     if (rc)
         return conversion_fail(&self->conversion, rc, "cannot write to " CONVERSION_NAME ": %s",
                                error_text(rc));

@@ -133,7 +133,7 @@ static int path_open(target_t *self, const char *path, const char *addresses, ch
     struct stat status;
     credentials_t credentials;
     bool directory = !addresses && stat(path, &status) == 0 && S_ISDIR(status.st_mode);
-    self->path = strdup(directory ? layout_home(path).text : path);
+    self->path = strdup(directory ? layout_find(path).home : path);
     if (!self->path)
         return DRAX_ERR_NO_MEMORY;
     if (directory)

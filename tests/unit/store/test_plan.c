@@ -3,7 +3,8 @@
 #include "tests/support/test.h"
 
 #define FLAGS 7U
-#define COMBINATIONS ((unsigned) (HOME_KIND_END * ETCD_DATA_END * SECRET_FILE_END) << FLAGS)
+#define OWN_KINDS (HOME_FOREIGN + 1U)
+#define COMBINATIONS ((unsigned) (HOME_KIND_END * OWN_KINDS * SECRET_FILE_END) << FLAGS)
 
 static unsigned digit_take(unsigned *number, unsigned base) {
     unsigned digit = *number % base;
@@ -19,7 +20,7 @@ static start_facts_t facts_of(unsigned number) {
     for (size_t i = 0; i < FLAGS; i++)
         *flags[i] = digit_take(&number, 2);
     facts.home.kind = (home_kind_t) digit_take(&number, HOME_KIND_END);
-    facts.home.etcd.data = (etcd_data_t) digit_take(&number, ETCD_DATA_END);
+    facts.home.own = (home_kind_t) digit_take(&number, OWN_KINDS);
     facts.secret = (secret_file_t) digit_take(&number, SECRET_FILE_END);
     return facts;
 }
@@ -35,7 +36,7 @@ static void always(bool (*rule)(const start_facts_t *, start_plan_t)) {
 }
 
 static bool secret_rule(const start_facts_t *facts, start_plan_t plan) {
-    const home_kind_t kind = facts->home.kind;
+    const home_kind_t kind = facts->home.own;
     if (!facts->home.keyed || kind == HOME_EMPTY || kind == HOME_REMAINS)
         return false;
     assert_int_not_equal(plan.secret, SECRET_UNUSED);
@@ -67,7 +68,7 @@ static void peer_ports_admit_nobody_whom_etcd_keeps_out(void **state) {
 
 static bool directory_rule(const start_facts_t *facts, start_plan_t plan) {
     char detail[LIMIT_LOG_LINE_BYTES] = "";
-    int rc = home_survey_check(&facts->home, "home", detail, sizeof detail);
+    int rc = home_survey_check(&facts->home, detail, sizeof detail);
     assert_int_equal(plan.directory == DIRECTORY_USE, rc == 0);
     assert_int_equal(plan.directory == DIRECTORY_USE, detail[0] == '\0');
     assert_true(plan.directory != DIRECTORY_TAKE_OVER || facts->as_etcd);
@@ -82,7 +83,7 @@ static void a_refused_directory_has_a_reason(void **state) {
 static void only_a_join_replaces_the_data_that_a_note_lacks(void **state) {
     (void) state;
     for (unsigned bits = 0; bits < 8; bits++) {
-        const start_facts_t facts = {.home = {.may_nest = true, .etcd.data = ETCD_DATA_ONLY_NOTE},
+        const start_facts_t facts = {.home = {.may_nest = true, .kind = HOME_ONLY_NOTE},
                                      .as_etcd = bits & 1,
                                      .has_peers = bits & 2,
                                      .existing = bits & 4};
