@@ -15,15 +15,17 @@
 #include "store/home/member_folder.h"
 #include "store/home/survey.h"
 
-/* Moves what draxd confirm-restore may have written. Returns 0 or an errno. */
-static int confirmation_move(const char *data, int directory) {
+/* Moves what draxd confirm-restore may have written from one folder to another.
+ * Returns 0 or an errno. */
+static int confirmation_move(const char *data, const char *from, const char *to) {
     home_identity_t identity;
-    char from[64], to[sizeof LAYOUT_NESTED_HOME + sizeof from];
+    char name[64];
     if (home_identity_peek(fs_posix(), data, &identity) != 0)
         return 0;
-    snprintf(from, sizeof from, HOME_CONFIRMED_FORMAT, identity.cluster);
-    snprintf(to, sizeof to, LAYOUT_NESTED_HOME "/%s", from);
-    return renameat(directory, from, directory, to) == 0 || errno == ENOENT ? 0 : errno;
+    snprintf(name, sizeof name, HOME_CONFIRMED_FORMAT, identity.cluster);
+    return rename(layout_path(from, name).text, layout_path(to, name).text) == 0 || errno == ENOENT
+               ? 0
+               : errno;
 }
 
 static bool is_to_nest(const home_survey_t *survey) {
@@ -39,16 +41,25 @@ static int files_move(const char *data, int directory, char *detail, size_t deta
         snprintf(detail, detail_size, HOME_CHANGED_FORMAT, data);
         return DRAX_EAGAIN;
     }
+    const layout_path_t nested = layout_path(data, LAYOUT_NESTED_HOME);
+    const bool had_member = faccessat(directory, ETCD_MEMBER_NAME, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
     int error = member_folder_make(data);
     if (error == 0)
-        error = confirmation_move(data, directory);
+        error = confirmation_move(data, data, nested.text);
     if (error == 0)
         error = home_data_move_down(directory, &survey);
     if (error == 0) {
         home_spares_remove(directory);
         return 0;
     }
-    (void) unlinkat(directory, LAYOUT_NESTED_HOME, AT_REMOVEDIR); /* only if it is empty */
+    (void) confirmation_move(data, nested.text, data);
+    const bool nothing_moved = rmdir(nested.text) == 0;
+    /* Overlayfs renames no folder of a container's image. If member/ existed, it may be a volume,
+     * on which the operator expects the data. */
+    if (error == EXDEV && nothing_moved && !had_member) {
+        member_folder_remove(data);
+        return 0;
+    }
     snprintf(detail, detail_size, "cannot put the store into %s/" LAYOUT_NESTED_HOME ": %s%s", data,
              strerror(error),
              error == EXDEV ? ". Run draxd set-aside, and restore into DATA_DIR/" LAYOUT_NESTED_HOME

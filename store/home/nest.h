@@ -3,6 +3,8 @@
  * A restore cannot know how its node will start, so it writes a flat store. Its files move down,
  * and the identity moves last. Until then, the survey says HOME_HALF_NESTED, nothing else uses
  * the directory, and the next start in the place of etcd resumes the move.
+ *
+ * A store that is part of a container's image cannot be moved, and stays flat.
  */
 #ifndef DRAX_STORE_HOME_NEST_H
 #define DRAX_STORE_HOME_NEST_H

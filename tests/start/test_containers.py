@@ -1,0 +1,62 @@
+"""Starts in the place of etcd on what an image, a Pod or kubeadm has made of a data directory."""
+
+import shutil
+import subprocess
+from pathlib import Path
+
+import kernel
+from as_etcd import STORE, MembersTestCase, ctl
+from etcd_member import EtcdMember
+from harness import DRAXD, cli_run, environment
+from takeover import contents
+
+# The capability lets the member find its program in a build folder that only root may enter.
+AS_ANOTHER_USER = ["setpriv", "--reuid=61001", "--regid=61002", "--clear-groups",
+                   "--pdeathsig=keep", "--inh-caps=+dac_read_search",
+                   "--ambient-caps=+dac_read_search"]
+FLAT = "member is not the data"
+
+
+def setUpModule() -> None:
+    kernel.require("mount-namespaces", kernel.mounts_enter)
+
+
+class Containers(MembersTestCase):
+    def filled(self) -> EtcdMember:
+        member = self.member().start()
+        self.assertEqual(ctl(member, "put k kept"), "OK\n")
+        return member
+
+    def in_an_image(self, *folders: str) -> EtcdMember:
+        """A member whose data directory was restored and confirmed while its image was built."""
+        top = Path(self.directory())
+        for name in "upper", "work", "container":
+            (top / name).mkdir()
+        ctl(self.filled(), f"snapshot save {top}/saved")
+        self.assertEqual(cli_run("snapshot", "restore", f"{top}/saved", f"{top}/image/data")[0], 0)
+        subprocess.run([DRAXD, "confirm-restore", "--home", top / "image/data"], env=environment(),
+                       check=True, timeout=60)
+        for name in folders:
+            (top / "image/data" / name).mkdir()
+        options = f"lowerdir={top}/image,upperdir={top}/upper,workdir={top}/work,redirect_dir=off"
+        kernel.require("overlayfs", lambda: kernel.command(
+            "mount", "-t", "overlay", "-o", options, "overlay", f"{top}/container"))
+        self.addCleanup(kernel.command, "umount", "--lazy", f"{top}/container")
+        member = self.member()
+        member.home = f"{top}/container/data"
+        return member
+
+    def test_a_store_in_an_image_stays_flat(self) -> None:
+        member = self.in_an_image()
+        for _ in range(2):
+            self.assertEqual(ctl(member.restart(), "get k"), "k\nkept\n")
+            self.assertIn(FLAT, "\n".join(member.process.lines()))
+        self.assertTrue(Path(member.home, "member").is_file())
+        self.assertEqual(len(list(Path(member.home).glob("confirmed-*"))), 1)
+
+    def test_but_not_beside_a_folder_member(self) -> None:
+        member = self.in_an_image("member")
+        journal = contents(f"{member.home}/journal")
+        self.assertEqual(member.start(wait=False).process.wait(60), 73)
+        member.log_wait("cannot put the store into")
+        self.assertEqual(contents(f"{member.home}/journal"), journal)
