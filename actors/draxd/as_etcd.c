@@ -33,9 +33,9 @@ log_t as_etcd_log(const settings_t *settings) {
 
 /* ---- loading ---- */
 
-void as_etcd_secret_find(const as_etcd_t *self, settings_t *settings) {
+void as_etcd_secret_find(settings_t *settings) {
     struct stat status;
-    if (!self->own_secret)
+    if (!settings->etcd_own_secret)
         return;
     snprintf(settings->key, sizeof settings->key, "%.4000s/drax.key", settings->data_directory);
     if (lstat(settings->key, &status) != 0)
@@ -57,8 +57,8 @@ static const char *members_load(as_etcd_t *self, settings_t *out, etcd_input_t i
                                   sizeof self->growth_problem);
         return NULL;
     }
-    self->own_secret = true;
-    as_etcd_secret_find(self, out);
+    out->etcd_own_secret = true;
+    as_etcd_secret_find(out);
     return strlen(out->home) > LIMIT_HOME_BYTES ? "--data-dir is too long" : NULL;
 }
 
@@ -97,7 +97,6 @@ int as_etcd_load(as_etcd_t *self, settings_t *out, char *const *words, char *det
 void as_etcd_facts_add(const as_etcd_t *self, const settings_t *settings, start_facts_t *facts) {
     char address[LIMIT_ADDR_BYTES];
     bool peers_local = address_loopback(settings->addr) && address_loopback(settings->raft_addr);
-    facts->own_secret = self->own_secret;
     facts->existing = self->start.existing;
     facts->tls = self->start.tls;
     facts->peer_ports_wider = !peers_local && !settings_etcd_exposed(settings, address);
@@ -178,7 +177,7 @@ int as_etcd_ports_choose(const as_etcd_t *self, settings_t *settings, ports_step
     char line[LIMIT_LOG_LINE_BYTES] = "";
     settings_t shown = *settings;
     settings_layout_set(&shown, layout_of("", settings->data_directory)); /* as it was given */
-    if (self->own_secret)
+    if (settings->etcd_own_secret)
         shown.key[0] = '\0'; /* its place depends on the layout, which may not exist yet */
     settings_flags(&shown, setting_append, line);
     log_info(&log, "Drax " DRAX_VERSION " runs in the place of etcd; ignored:%s; settings:%s%s",

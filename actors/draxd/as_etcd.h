@@ -12,7 +12,6 @@
 /* What etcd's flags say beyond the settings. */
 typedef struct as_etcd {
     etcd_start_t start;
-    bool own_secret; /* as in start_facts_t */
     /* For a single member with DRAX_KEY: its settings with open peer ports, unless `growth_problem`
      * says what is wrong with its peer URLs. */
     settings_t growing;
@@ -27,7 +26,7 @@ int as_etcd_load(as_etcd_t *self, settings_t *out, char *const *words, char *det
                  size_t detail_size);
 
 /* Finds a single member's own secret file. Call it again after a change of layout. */
-void as_etcd_secret_find(const as_etcd_t *self, settings_t *settings);
+void as_etcd_secret_find(settings_t *settings);
 
 /* A log that ignores the configured level, because whoever expects etcd must learn that this is
  * Drax. */

@@ -51,8 +51,7 @@ static int take_over(const settings_t *settings) {
     return rc ? process_refusal(DRAX_ECONFIG, detail, &log) : 0;
 }
 
-static int layout_make(settings_t *settings, const as_etcd_t *etcd, directory_step_t step,
-                       const log_t *log) {
+static int layout_make(settings_t *settings, directory_step_t step, const log_t *log) {
     char detail[LIMIT_LOG_LINE_BYTES];
     if (step == DIRECTORY_USE)
         return 0;
@@ -60,12 +59,12 @@ static int layout_make(settings_t *settings, const as_etcd_t *etcd, directory_st
                    ? take_over(settings)
                    : process_refusal(home_nest(settings->home, detail, sizeof detail), detail, log);
     settings_layout_set(settings, layout_find(settings->data_directory));
-    as_etcd_secret_find(etcd, settings);
+    as_etcd_secret_find(settings);
     return code;
 }
 
 /* Also warns if member/ is not the whole store. */
-static void note_leave(const settings_t *settings, const as_etcd_t *etcd) {
+static void note_leave(const settings_t *settings) {
     const log_t log = as_etcd_log(settings);
     const layout_t layout = settings_layout(settings);
     int rc = member_note_write(&layout);
@@ -77,7 +76,7 @@ static void note_leave(const settings_t *settings, const as_etcd_t *etcd) {
                     "%s/member is not the data: a copy of it is no backup, and deleting it resets "
                     "nothing. UPGRADING.md says how to move the data in there",
                     settings->home);
-    else if (etcd->own_secret && !strstr(settings->key, settings->home))
+    else if (settings->etcd_own_secret && !strstr(settings->key, settings->home))
         log_warning(&log,
                     "a copy of member/ lacks the cluster secret file %s, and cannot start "
                     "without it. Stop the member, and move that file into %s",
@@ -95,13 +94,16 @@ static int files_prepare(const settings_t *settings, const as_etcd_t *etcd, port
                          const log_t *log) {
     char detail[LIMIT_LOG_LINE_BYTES];
     const start_facts_t facts = facts_gather(settings, etcd);
-    if (start_plan(&facts).ports != chosen) {
+    const start_plan_t plan = start_plan(&facts);
+    if (plan.ports != chosen) {
         log_error(log, HOME_CHANGED_FORMAT, settings->home);
         return EXIT_UNAVAILABLE;
     }
     int rc = home_prepare(settings, &facts, log, &(keys_t){0}, detail, sizeof detail);
+    if (rc == 0 && plan.secret == SECRET_RESET_MODE)
+        home_secret_mode_reset(settings->key, log);
     if (rc == 0 && etcd)
-        note_leave(settings, etcd);
+        note_leave(settings);
     return process_refusal(rc, detail, log);
 }
 
@@ -132,7 +134,7 @@ int start_run(settings_t *settings, const as_etcd_t *etcd, const log_t *log) {
     if (code)
         return code;
 
-    code = layout_make(settings, etcd, plan.directory, log);
+    code = layout_make(settings, plan.directory, log);
     if (code == 0)
         code = lock_take(settings, log);
     if (code == 0)

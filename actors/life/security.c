@@ -30,7 +30,8 @@ void security_reload(security_t *self) {
     keys_t keys;
     if (!self->keys.node.count)
         return;
-    if (keys_load(&keys, self->settings->key, detail, sizeof detail) != 0) {
+    const settings_t *settings = self->settings;
+    if (keys_read(&keys, settings->key, settings->etcd_own_secret, detail, sizeof detail) != 0) {
         log_error(self->log,
                   "cannot reload the cluster secrets, so the current ones stay in use: %s", detail);
         return;

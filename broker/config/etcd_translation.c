@@ -452,6 +452,7 @@ int settings_load_etcd(settings_t *out, etcd_start_t *start, const etcd_input_t 
     *start = (etcd_start_t){0};
     store(&self, "etcd", SETTING_AS_ETCD, "on");
     store(&self, "etcd", SETTING_ETCD_GROWS, input->grows ? "on" : "off");
+    store(&self, "etcd", SETTING_ETCD_OWN_SECRET, "off"); /* only as_etcd.c decides that */
     self.rc = etcd_flags_read(&self.flags, input->words);
     char home[LIMIT_PATH_BYTES];
     snprintf(home, sizeof home, "%s.etcd", etcd_flag(&self.flags, "--name"));

@@ -122,6 +122,9 @@
   ROW(ETCD_GROWS, "etcd-grows", choice, etcd_grows,                                                \
       "Internal. A single member in the place of etcd opens its peer ports.",                      \
       .needs = {OTHER(AS_ETCD)})                                                                   \
+  ROW(ETCD_OWN_SECRET, "etcd-own-secret", choice, etcd_own_secret,                                 \
+      "Internal. --key is the file that a single member in the place of etcd keeps for itself.",   \
+      .needs = {OTHER(AS_ETCD)})                                                                   \
   ROW(HTTP, "http", listeners, http,                                                               \
       "The addresses for metrics, health checks and the web UI. Default: off.")                    \
   ROW(HTTP_HOST, "http-host", names, http_host,                                                    \

@@ -74,8 +74,8 @@ connect_keys_t keys_for_connecting(const keys_t *self, const pairs_t *listeners)
  * read, unless it is a mounted secret, whose mode the operator may be unable to change: a file with
  * mode 0440, or one behind a symbolic link. */
 int keys_load(keys_t *out, const char *path, char *detail, size_t detail_size);
-/* Fails as keys_load would if the file had the mode 0600. */
-int keys_content_check(const char *path, char *detail, size_t detail_size);
+/* The same, but with `any_mode` as if the file had the mode 0600. */
+int keys_read(keys_t *out, const char *path, bool any_mode, char *detail, size_t detail_size);
 /* Whether the file's mode lets every user read it. */
 bool keys_world_readable(const char *path);
 /* Also accepts a cluster secret file. */

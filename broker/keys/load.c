@@ -151,9 +151,10 @@ static int problem_report(const char *problem, const char *path, char *detail, s
     return problem ? DRAX_ECONFIG : 0;
 }
 
-int keys_load(keys_t *out, const char *path, char *detail, size_t detail_size) {
+int keys_read(keys_t *out, const char *path, bool any_mode, char *detail, size_t detail_size) {
     content_t content = {0};
     int rc = content_load(&content, path, detail, detail_size);
+    content.exposed = content.exposed && !any_mode;
     if (rc == 0)
         rc = problem_report(keys_problem(&content), path, detail, detail_size);
     if (rc == 0)
@@ -161,11 +162,8 @@ int keys_load(keys_t *out, const char *path, char *detail, size_t detail_size) {
     return rc;
 }
 
-int keys_content_check(const char *path, char *detail, size_t detail_size) {
-    content_t content = {0};
-    int rc = content_load(&content, path, detail, detail_size);
-    content.exposed = false;
-    return rc ? rc : problem_report(keys_problem(&content), path, detail, detail_size);
+int keys_load(keys_t *out, const char *path, char *detail, size_t detail_size) {
+    return keys_read(out, path, false, detail, detail_size);
 }
 
 bool keys_world_readable(const char *path) {

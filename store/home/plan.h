@@ -23,9 +23,9 @@ typedef struct start_facts {
     home_survey_t home;
     secret_file_t secret;
     bool has_peers, as_etcd;
+    bool own_secret; /* a single member without DRAX_KEY keeps a file in its data directory */
 
     /* Only the process that has read etcd's flags knows these (as_etcd.h). */
-    bool own_secret;       /* a single member without DRAX_KEY keeps a file in its data directory */
     bool existing, tls;    /* as in etcd_start_t */
     bool peer_ports_wider; /* other machines reach the peer ports, but not the client URLs */
 } start_facts_t;
@@ -40,7 +40,7 @@ typedef enum {
 typedef enum {
     SECRET_UNUSED,
     SECRET_LOAD,
-    SECRET_RESET_MODE, /* and then load it */
+    SECRET_RESET_MODE, /* and load it even if that fails, because no port accepts this secret */
     SECRET_CREATE,
     SECRET_REFUSE_NOT_GIVEN,
     SECRET_REFUSE_MISSING

@@ -29,7 +29,9 @@ static secret_file_t secret_examine(const char *path) {
 }
 
 start_facts_t start_facts(const settings_t *settings) {
-    start_facts_t facts = {.has_peers = settings->peer_count > 0, .as_etcd = settings->as_etcd};
+    start_facts_t facts = {.has_peers = settings->peer_count > 0,
+                           .as_etcd = settings->as_etcd,
+                           .own_secret = settings->etcd_own_secret};
     const layout_t layout = settings_layout(settings);
     /* In this order, because other actors may create the secret file and then the cluster. */
     facts.home = home_survey(&layout);
@@ -75,7 +77,7 @@ int home_secret_check(const settings_t *settings, secret_step_t step, char *deta
     case SECRET_LOAD:
         return keys_load(&(keys_t){0}, settings->key, detail, detail_size);
     case SECRET_RESET_MODE:
-        return keys_content_check(settings->key, detail, detail_size);
+        return keys_read(&(keys_t){0}, settings->key, true, detail, detail_size);
     case SECRET_CREATE:
         if (secret_creatable(settings))
             return 0;
@@ -109,13 +111,19 @@ int home_prepare_check(const settings_t *settings, char *detail, size_t detail_s
 
 /* ---- changes ---- */
 
-/* If this fails, loading the file says what is wrong with its mode. */
-static void secret_mode_reset(const char *path, const log_t *log) {
+void home_secret_mode_reset(const char *path, const log_t *log) {
     struct stat status;
-    if (lstat(path, &status) == 0 &&
-        fchmodat(AT_FDCWD, path, SECRET_MODE, AT_SYMLINK_NOFOLLOW) == 0)
+    if (lstat(path, &status) != 0)
+        return;
+    if (fchmodat(AT_FDCWD, path, SECRET_MODE, AT_SYMLINK_NOFOLLOW) == 0)
         log_warning(log, "reset the mode of the cluster secret file %s from %04o to %04o", path,
                     status.st_mode & ALLPERMS, SECRET_MODE);
+    else
+        log_warning(log,
+                    "cannot reset the mode of the cluster secret file %s from %04o to %04o: %s. "
+                    "This member opens no peer ports, so it starts anyway. Before you use the file "
+                    "as DRAX_KEY, give it to this user, and run chmod 600 on it",
+                    path, status.st_mode & ALLPERMS, SECRET_MODE, strerror(errno));
 }
 
 static int secret_create(const char *path, const log_t *log, char *detail, size_t detail_size) {
@@ -145,11 +153,9 @@ int home_prepare(const settings_t *settings, const start_facts_t *facts, const l
     int rc = facts_check(settings, facts, detail, detail_size);
     if (rc)
         return rc;
-    if (plan.secret == SECRET_RESET_MODE)
-        secret_mode_reset(settings->key, log);
     if (plan.secret == SECRET_CREATE)
         rc = secret_create(settings->key, log, detail, detail_size);
     if (rc == 0 && plan.secret != SECRET_UNUSED)
-        rc = keys_load(out, settings->key, detail, detail_size);
+        rc = keys_read(out, settings->key, plan.secret == SECRET_RESET_MODE, detail, detail_size);
     return rc ? rc : keyed_apply(settings->home, plan.keyed, detail, detail_size);
 }

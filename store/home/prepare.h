@@ -26,4 +26,8 @@ int home_prepare_check(const settings_t *settings, char *detail, size_t detail_s
 int home_prepare(const settings_t *settings, const start_facts_t *facts, const log_t *log,
                  keys_t *out, char *detail, size_t detail_size);
 
+/* For a plan with SECRET_RESET_MODE: tries that, and logs the outcome. Only the owner of the file
+ * may change its mode, and a Pod can have got another user id. */
+void home_secret_mode_reset(const char *path, const log_t *log);
+
 #endif

@@ -60,3 +60,17 @@ class Containers(MembersTestCase):
         self.assertEqual(member.start(wait=False).process.wait(60), 73)
         member.log_wait("cannot put the store into")
         self.assertEqual(contents(f"{member.home}/journal"), journal)
+
+    def test_another_user_reads_the_secret_through_its_group(self) -> None:
+        member = self.filled()
+        member.stop()
+        subprocess.run(["sh", "-ec", "chgrp -R 61002 .; chmod -R g+rwX ."], cwd=member.base,
+                       check=True)
+        member.prefix = AS_ANOTHER_USER
+        member.start().log_wait("cannot reset the mode", "from 0660")
+        member.kill("storage")
+        member.log_wait("starting it again")
+        self.assertEqual(ctl(member, "get k"), "k\nkept\n")
+        member.stop()
+        member.env["DRAX_KEY"] = f"{member.home}/{STORE}/drax.key"
+        self.assertIn("chmod 600", self.refusal(member))

@@ -32,10 +32,10 @@ static token_keys_t keys_of(pairs_t node) {
     const keys_t secrets = {.node = node, .server = {1, {pair_new()}}};
     assert_int_equal(keys_make(path, detail, sizeof detail), 0);
     assert_int_equal(keys_replace(&secrets, path, detail, sizeof detail), 0);
-    assert_int_equal(token_keys_load(&keys, path, detail, sizeof detail), 0);
+    assert_int_equal(token_keys_load(&keys, path, false, detail, sizeof detail), 0);
     assert_int_equal(unlink(path), 0);
     assert_int_equal(rmdir(folder), 0);
-    assert_int_equal(token_keys_load(&keys, path, detail, sizeof detail), DRAX_ECONFIG);
+    assert_int_equal(token_keys_load(&keys, path, false, detail, sizeof detail), DRAX_ECONFIG);
     return keys;
 }
 

@@ -13,10 +13,11 @@
 #define ALL_LINES_BURST 100u
 #define ALL_LINES_INTERVAL_MS 100u
 
-static bool keys_read(logins_t *self, const char *consequence) {
+static bool secrets_read(logins_t *self, const char *consequence) {
     char detail[LIMIT_LOG_LINE_BYTES];
     if (!self->settings->key[0] ||
-        token_keys_load(&self->keys, self->settings->key, detail, sizeof detail) == 0)
+        token_keys_load(&self->keys, self->settings->key, self->settings->etcd_own_secret, detail,
+                        sizeof detail) == 0)
         return true;
     log_error(self->log, "cannot read the cluster secrets for tokens, so %s: %s", consequence,
               detail);
@@ -35,11 +36,11 @@ bool logins_open(logins_t *self, const settings_t *settings, const log_t *log,
     self->address_lines =
         (throttle_t){.burst = ADDRESS_LINES_BURST, .interval_ms = ADDRESS_LINES_INTERVAL_MS};
     self->all_lines = (throttle_t){.burst = ALL_LINES_BURST, .interval_ms = ALL_LINES_INTERVAL_MS};
-    return keys_read(self, "the etcd API does not start");
+    return secrets_read(self, "the etcd API does not start");
 }
 
 void logins_reload(logins_t *self) {
-    if (self->settings->key[0] && keys_read(self, "the current ones stay in use"))
+    if (self->settings->key[0] && secrets_read(self, "the current ones stay in use"))
         log_info(self->log, "the keys for tokens were reloaded");
 }
 

@@ -30,10 +30,11 @@ static bool mac_compute(const uint8_t *key, const void *data, size_t size, uint8
     return HMAC(EVP_sha256(), key, TOKEN_MAC_BYTES, data, size, out, NULL) != NULL;
 }
 
-int token_keys_load(token_keys_t *self, const char *path, char *detail, size_t detail_size) {
+int token_keys_load(token_keys_t *self, const char *path, bool any_mode, char *detail,
+                    size_t detail_size) {
     keys_t secrets;
     token_keys_t derived = {0};
-    int rc = keys_load(&secrets, path, detail, detail_size);
+    int rc = keys_read(&secrets, path, any_mode, detail, detail_size);
     for (; rc == 0 && derived.count < secrets.node.count; derived.count++) {
         if (mac_compute(secrets.node.items[derived.count].secret_key.bytes, DERIVATION_LABEL,
                         strlen(DERIVATION_LABEL), derived.items[derived.count]))
