@@ -128,6 +128,19 @@ static int names_load(storage_actor_t *self, const char **repair, char *detail,
     return 0;
 }
 
+static size_t configs_gather(storage_actor_t *self, config_t **out);
+
+/* Whether no membership from the state's on has another member, not even a learner. */
+static bool is_sole_member(storage_actor_t *self) {
+    config_t *configs;
+    const size_t count = configs_gather(self, &configs);
+    bool sole = count > 0 && !self->fatal;
+    for (size_t i = 0; sole && i < count; i++)
+        sole = configs[i].count == 1 && configs[i].members[0].id == self->identity.node;
+    free(configs);
+    return sole;
+}
+
 int storage_home_open(storage_actor_t *self, char *detail, size_t detail_size) {
     const char *repair = NULL;
     int rc = names_load(self, &repair, detail, detail_size);
@@ -161,6 +174,8 @@ int storage_home_open(storage_actor_t *self, char *detail, size_t detail_size) {
     if (rc)
         return storage_detail_set(detail, detail_size, "cannot open the data directory", rc);
     storage_apply_open(self);
+    if (storage_loss_from_copying(self) && is_sole_member(self))
+        storage_loss_excuse(self);
     storage_loss_conclude(self);
     return 0;
 }

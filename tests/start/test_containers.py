@@ -74,3 +74,14 @@ class Containers(MembersTestCase):
         member.stop()
         member.env["DRAX_KEY"] = f"{member.home}/{STORE}/drax.key"
         self.assertIn("chmod 600", self.refusal(member))
+
+    def test_a_copy_of_a_running_member_starts_with_a_warning(self) -> None:
+        member, copy = self.filled(), self.member()
+        member.restart()  # so that the state is flushed, and is not copied in the middle of a write
+        shutil.copytree(f"{member.home}/member", f"{copy.home}/member",
+                        ignore=shutil.ignore_patterns("*.ipc", "*.tmp", "spare"))
+        self.assertEqual(ctl(member, "put k later"), "OK\n")
+        shutil.copy(f"{member.home}/{STORE}/synced", f"{copy.home}/{STORE}")
+        member.stop()
+        copy.start().log_wait("lacks the log entries")
+        self.assertEqual(ctl(copy, "put other value") + ctl(copy, "get k"), "OK\nk\nkept\n")

@@ -10,6 +10,7 @@
  * Invariants
  *  1. A sync is noted before it is acknowledged, unless the note finds no space.
  *  2. A loss stays noted until the log reaches its old end again, or the operator accepts the loss.
+ *     The one exception is storage_loss_excuse.
  *  3. A term and vote that the log has lost are written to it again before raft starts.
  *  4. A doubt stays noted until raft ends it, or the operator accepts the loss. The fact that the
  *     data directory is a copy is durable before anything overwrites the evidence.
@@ -207,6 +208,9 @@ int storage_loss_find(storage_actor_t *self, bool used) {
         log_warning(self->log, "this data directory was copied or restored: it may lack writes "
                                "that its node acknowledged later, and only one of the copies may "
                                "run");
+    self->loss.hot_copy = self->loss.doubt == RAFT_DOUBT_COPY &&
+                          sync_machine_doubt(was.machine) < RAFT_DOUBT_COPY && !was.lost_index &&
+                          !sync_note_is_clean(self->loss.synced);
     rc = noted ? note_take(self, &was) : 0;
     if (rc == 0)
         rc = sync_note_save(self->loss.synced, mark_update(self));
@@ -231,6 +235,26 @@ void storage_loss_close(storage_actor_t *self) {
 
 bool storage_loss_possible(const storage_actor_t *self) {
     return self->loss.doubt || self->loss.mark.lost_index;
+}
+
+bool storage_loss_from_copying(const storage_actor_t *self) {
+    const damage_t *damage = &self->damage;
+    const sync_mark_t *mark = &self->loss.mark;
+    bool damaged = damage->log_damaged || damage->repaired || damage->rebuilt ||
+                   damage->note.step != HOME_STEP_NONE || storage_state_wanted(self);
+    return self->loss.hot_copy && !damaged &&
+           log_ends_before(self, mark->lost_term, mark->lost_index);
+}
+
+void storage_loss_excuse(storage_actor_t *self) {
+    sync_mark_t *mark = &self->loss.mark;
+    log_warning(self->log,
+                "this copy was made while its node was running, and lacks the log entries %llu to "
+                "%llu and any later ones: going on without their writes. To back up a running "
+                "node, save a snapshot",
+                (unsigned long long) journal_last_index(self->journal) + 1,
+                (unsigned long long) mark->lost_index);
+    mark->lost_term = mark->lost_index = 0;
 }
 
 void storage_loss_conclude(storage_actor_t *self) {

@@ -12,6 +12,7 @@ typedef struct disk_loss {
     sync_mark_t mark;    /* as noted last */
     raft_doubt_t doubt;
     bool unrecorded; /* `doubt` must be durable, and is not yet */
+    bool hot_copy;   /* this is the first start on a copy of a node that ran, and had no loss */
     bool skipping;   /* the last routine note found no space */
 } disk_loss_t;
 
@@ -29,6 +30,11 @@ static inline raft_doubt_t loss_doubt(const disk_loss_t *self) {
 int storage_loss_find(storage_actor_t *self, bool used);
 /* Whether the log may lack what was synced, or have in its place what that had replaced. */
 bool storage_loss_possible(const storage_actor_t *self);
+/* Once the state has been recovered: whether the only fault is a note that is ahead of the journal,
+ * in a copy of a running node. A copy reads the note later than the journal. */
+bool storage_loss_from_copying(const storage_actor_t *self);
+/* Gives those entries up, with a warning. Only for a node that has no peer to get them from. */
+void storage_loss_excuse(storage_actor_t *self);
 /* Logs what is lost and marks the log as damaged, once the state has been recovered. */
 void storage_loss_conclude(storage_actor_t *self);
 /* After each sync of the journal, before anybody hears of it. May set `fatal`. */

@@ -1,6 +1,8 @@
 /* test_storage_loss.c: the disk damages what a storage actor synced last. The next start detects
  * the loss and keeps the vote. It reports the loss to raft until the log has its old length again,
  * or an operator accepts the loss. */
+#include <stdlib.h>
+
 #include "broker/error.h"
 #include "store/home/accept.h"
 #include "tests/unit/actors/storage_fixture.h"
@@ -148,6 +150,51 @@ static void a_copy_stays_one_until_the_loss_is_accepted(void **state) {
     assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_NONE);
     assert_true(opened(&f)->term > RAFT_TERM_SKIP);
     fixture_clear(&f);
+}
+
+typedef enum { HOT_COPY, NO_COPY, WITH_A_LEARNER, WAS_STOPPED, HAD_THE_LOSS, IS_DAMAGED } copy_t;
+
+/* The note of the last sync has entry 3, and the journal ends at entry 2. */
+static void setup_with_a_late_note(fixture_t *f, copy_t copy) {
+    config_t config = {.index = 1,
+                       .count = copy == WITH_A_LEARNER ? 2 : 1,
+                       .members = {{.id = NODE, MEMBER_VOTER, "a:1", "a:2"},
+                                   {.id = NODE + 1, MEMBER_LEARNER, "b:1", "b:2"}}};
+    entry_t first = {.index = 1, .term = 1, .time_ms = 1, .kind = ENTRY_CONFIG};
+    setup_empty(f);
+    format(f, 7);
+    (void) opened(f);
+    first.config = malloc(sizeof config); /* write_comes frees it */
+    assert_non_null(first.config);
+    *first.config = config;
+    write_comes(f, &first, 1, 0);
+    turn(f);
+    const uint64_t second = journal_synced(f->storage->journal);
+    entry_comes(f, 1, 2);
+    const uint64_t third = journal_synced(f->storage->journal);
+    entry_comes(f, 1, 3);
+    if (copy == WAS_STOPPED)
+        storage_actor_ops.stop(f->storage, f->now_ms);
+    crash(f, FS_CRASH_KEEP);
+    fs_faulty_flip(f->disk, SEGMENT, (copy == IS_DAMAGED ? second : third) + 8, 1);
+    if (copy == HAD_THE_LOSS) {
+        assert_int_equal(start(f), 0);
+        crash(f, FS_CRASH_KEEP);
+    }
+    f->options.machine += copy != NO_COPY;
+    assert_int_equal(start(f), 0);
+}
+
+static void only_a_sound_copy_of_a_running_sole_member_goes_on(void **state) {
+    (void) state;
+    for (copy_t copy = HOT_COPY; copy <= IS_DAMAGED; copy++) {
+        fixture_t f;
+        setup_with_a_late_note(&f, copy);
+        assert_int_equal(opened(&f)->lost_index, copy == HOT_COPY ? 0 : 3);
+        restart(&f);
+        assert_int_equal(opened(&f)->lost_index, copy == HOT_COPY ? 0 : 3);
+        fixture_clear(&f);
+    }
 }
 
 static void a_copy_of_a_home_in_doubt_is_a_copy(void **state) {
@@ -425,6 +472,7 @@ int main(void) {
         cmocka_unit_test(or_somebody_accepts_it),
         cmocka_unit_test(another_boot_says_nothing),
         cmocka_unit_test(a_copy_stays_one_until_the_loss_is_accepted),
+        cmocka_unit_test(only_a_sound_copy_of_a_running_sole_member_goes_on),
         cmocka_unit_test(a_copy_of_a_home_in_doubt_is_a_copy),
         cmocka_unit_test(a_clean_stop_counts_for_one_boot),
         cmocka_unit_test(a_clean_stop_does_not_vouch_for_a_copy),
