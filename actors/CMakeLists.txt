@@ -24,7 +24,7 @@ if(DRAX_LIBRARIES_ONLY)
 endif()
 
 # What a process that hosts actors needs, for draxd and drax-etcd.
-set(process_files "/(disk_wait|memory|notify|pid|process|run|watchdog|zmq_accept)\\.c$")
+set(process_files "/(disk_wait|home_wait|memory|notify|pid|process|run|watchdog|zmq_accept)\\.c$")
 file(GLOB DRAX_DAEMON_SOURCES CONFIGURE_DEPENDS draxd/*.c)
 set(DRAX_PROCESS_SOURCES ${DRAX_DAEMON_SOURCES})
 list(FILTER DRAX_PROCESS_SOURCES INCLUDE REGEX "${process_files}")

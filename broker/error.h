@@ -35,7 +35,8 @@
     X(EBUDGET, -24, "the work budget is used up")                                                  \
     X(EMFILE, -25, "too many open files")                                                          \
     X(ECONVERT, -26, "no space to convert the data directory")                                     \
-    X(EACCES, -27, "permission denied")
+    X(EACCES, -27, "permission denied")                                                            \
+    X(EGONE, -28, "the data directory was deleted, moved or replaced")
 
 enum {
 #define X(name, code, text) DRAX_##name = (code),

@@ -2,7 +2,9 @@
 #include "broker/layout.h"
 
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -51,6 +53,12 @@ layout_t layout_find(const char *path) {
     char data[LIMIT_PATH_BYTES];
     snprintf(data, sizeof data, "%.*s", (int) data_size(path), path);
     return layout_of(data, path);
+}
+
+layout_t layout_resolve(const layout_t *self) {
+    char data[PATH_MAX], home[PATH_MAX];
+    bool resolved = realpath(self->data, data) && realpath(self->home, home);
+    return resolved && strlen(home) <= LIMIT_HOME_BYTES ? layout_of(data, home) : *self;
 }
 
 /* ---- the link ---- */

@@ -41,6 +41,10 @@ layout_t layout_find(const char *path);
 /* The layout that has this data directory and this home. It looks at no file. */
 layout_t layout_of(const char *data, const char *home);
 
+/* The same layout without symbolic links, so that a link that changes later cannot lead a running
+ * node to another store. It is unchanged if the home does not exist, or would be too long. */
+layout_t layout_resolve(const layout_t *self);
+
 /* Clients before 0.7.0 look for a node's sockets in DATA/run. So that is a link into a nested home
  * while draxd runs, and after it was killed. */
 

@@ -11,6 +11,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "actors/draxd/home_wait.h"
 #include "actors/draxd/process.h"
 #include "actors/draxd/watchdog.h"
 
@@ -72,6 +73,17 @@ static void flag_add(void *hint, const char *name, const char *value) {
     argv[1] = copy;
 }
 
+static bool anchor_pass(const home_anchor_t *anchor) {
+    char text[ANCHOR_PARTS * sizeof " -2147483648"];
+    size_t size = 0;
+    for (size_t i = 0; i < ANCHOR_PARTS; i++) {
+        const int fd = anchor->fds[i];
+        (void) fcntl(fd, F_SETFD, 0);
+        size += (size_t) snprintf(text + size, sizeof text - size, " %d", fd);
+    }
+    return setenv(HOME_ANCHOR_VARIABLE, text, 1) == 0;
+}
+
 void child_exec(const child_exec_t *self) {
     char ready[16], parent[32];
     snprintf(ready, sizeof ready, "%d", self->ready_fd);
@@ -88,7 +100,7 @@ void child_exec(const child_exec_t *self) {
                                             "WATCHDOG_PID"};
     for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++)
         unsetenv(variables[i]);
-    if (setenv(PROCESS_PARENT, parent, 1) != 0 ||
+    if (setenv(PROCESS_PARENT, parent, 1) != 0 || (self->anchor && !anchor_pass(self->anchor)) ||
         (self->beats && watchdog_ask(self->beats, SUPERVISOR_HUNG_MS) != 0))
         _exit(EXIT_SOFTWARE);
     sigset_t none;

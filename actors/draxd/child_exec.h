@@ -13,6 +13,7 @@
 #include "broker/config/config.h"
 #include "broker/log.h"
 #include "broker/message/message.h"
+#include "store/home/anchor.h"
 
 /* In place of an actor: the program drax-web, which lies beside this one. */
 #define CHILD_WEB ACTOR_NONE
@@ -31,6 +32,7 @@ typedef struct child_exec {
     int program_fd;    /* the actor's program, whatever has become of its file */
     const char *path;  /* from child_program_find, if the child is a program of its own */
     int ready_fd;      /* inherited; the child tells there that it is ready */
+    const home_anchor_t *anchor; /* inherited; NULL for a child that uses no store */
     pid_t parent;      /* the supervisor */
     const char *beats; /* where the child's beats go (watchdog.h); NULL: nobody listens */
 } child_exec_t;

@@ -37,6 +37,16 @@ int process_refusal(int rc, const char *detail, const log_t *log) {
     return rc == DRAX_EIO || rc == DRAX_ENOSPC ? EXIT_CANTCREAT : process_exit_code(rc);
 }
 
+int process_home_make(settings_t *settings, home_anchor_t *anchor, const log_t *log) {
+    char detail[LIMIT_LOG_LINE_BYTES];
+    int rc = home_make(settings->home, detail, sizeof detail);
+    if (rc == 0) {
+        settings_layout_resolve(settings);
+        rc = home_anchor_open(anchor, settings->home, detail, sizeof detail);
+    }
+    return process_refusal(rc, detail, log);
+}
+
 int process_home(const settings_t *settings, const log_t *log) {
     if (chdir(settings->home) != 0) {
         log_error(log, "cannot use the data directory %s: %s", settings->home, strerror(errno));

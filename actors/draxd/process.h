@@ -9,6 +9,7 @@
 #include "broker/config/config.h"
 #include "broker/log.h"
 #include "broker/message/message.h"
+#include "store/home/anchor.h"
 
 /* Exit codes (docs/reference/DRAXD.md); the others are sysexits(3)'s. */
 #define EXIT_USAGE 64
@@ -19,6 +20,10 @@
 
 /* For the result of a function of store/home: 0, or an exit code after logging `detail`. */
 int process_refusal(int rc, const char *detail, const log_t *log);
+
+/* For a real start: creates the home if it is missing, resolves its links, and opens `anchor`, which
+ * borrows from `settings`. 0, or an exit code after a line in the log. */
+int process_home_make(settings_t *settings, home_anchor_t *anchor, const log_t *log);
 
 /* Makes the home the working directory. 0, or an exit code after a line in the log that names the
  * path. */

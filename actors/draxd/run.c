@@ -8,6 +8,7 @@
 #include <zmq.h>
 
 #include "actors/draxd/disk_wait.h"
+#include "actors/draxd/home_wait.h"
 #include "actors/draxd/memory.h"
 #include "actors/draxd/pid.h"
 #include "actors/draxd/process.h"
@@ -53,10 +54,15 @@ typedef struct host {
     uint64_t least_loan;   /* for the etcd port's connections */
     uint64_t heartbeat_ms; /* the maximum time between two turns of a thread; 0 for no limit */
     bool threaded;
+    bool supervised; /* by draxd, which has passed `anchor` */
     size_t count;
+
+    home_anchor_t anchor;
+    bool home_lost; /* storage has ended for that reason, so the process waits before it exits */
 
     guest_t guests[GUESTS_MAX]; /* in the order in which they stop */
     enum { HOST_STARTING, HOST_READY, HOST_STOPPING } phase;
+    bool signalled; /* to stop */
     notify_t notify;
     watchdog_t watchdog;
     memory_t memory;
@@ -116,7 +122,8 @@ static int signal_read(void *hint, uint64_t now_ms) {
         if (number == SIGHUP) {
             for (size_t i = 0; i < self->count; i++)
                 order_give(&self->guests[i], ORDER_KEYS_RELOAD, now_ms);
-        } else if (self->phase != HOST_STOPPING) {
+        } else if (!self->signalled) {
+            self->signalled = true;
             self->phase = HOST_STOPPING;
             notify_state(&self->notify, "STOPPING=1");
         }
@@ -219,7 +226,7 @@ static int guest_attach(guest_t *self, loop_t *loop) {
 }
 
 static int guest_run(guest_t *self) {
-    const host_t *host = self->host;
+    host_t *host = self->host;
     const log_t log = settings_log(host->settings, actor_name(self->actor));
     const extra_port_t *port = self->actor == ACTOR_GATEWAY ? host->etcd_port : NULL;
     const life_options_t options = {.actor = self->actor,
@@ -229,6 +236,7 @@ static int guest_run(guest_t *self) {
                                     .context = host->context,
                                     .zap = host->zap,
                                     .home = ".",
+                                    .anchor = &host->anchor,
                                     .memory_bytes = memory_share(self->actor, host->node_bytes),
                                     .queues = host->threaded ? host->queues : NULL,
                                     .extra_port = port,
@@ -243,7 +251,9 @@ static int guest_run(guest_t *self) {
         log_error(&log, "cannot start: %s", detail[0] ? detail : error_text(rc));
     else
         rc = life_run(self->life);
-    if (rc && host->threaded)
+    if (rc && self->actor == ACTOR_STORAGE && !host->supervised && home_anchor_check(&host->anchor))
+        host->home_lost = true;
+    else if (rc && host->threaded)
         _exit(process_exit_code(rc));
     life_destroy(&self->life);
     return rc;
@@ -317,13 +327,29 @@ static int single_run(guest_t *guest) {
     return rc;
 }
 
+static void host_alive(void *hint) {
+    host_t *self = hint;
+    const uint64_t now_ms = clock_now_ms();
+    notify_turn(&self->notify);
+    watchdog_turn(&self->watchdog, &self->notify, now_ms);
+    for (size_t i = 0; self->stats && i < self->count; i++)
+        metric_set(&self->stats->actors[self->guests[i].actor].turn_ms, now_ms);
+}
+
+static int host_wait(host_t *self) {
+    return home_wait(&self->anchor, self->signal_fd, &self->log, host_alive, self);
+}
+
 /* An actor checks for itself, because an operator's own supervisor may have started it. */
-static int home_enter(const settings_t *settings, const log_t *log) {
+static int home_enter(host_t *self) {
     char detail[LIMIT_LOG_LINE_BYTES];
-    int rc = home_prepare_check(settings, detail, sizeof detail);
-    if (rc == 0)
-        rc = home_make(settings->home, detail, sizeof detail);
-    return rc ? process_refusal(rc, detail, log) : process_home(settings, log);
+    int rc = home_prepare_check(self->settings, detail, sizeof detail);
+    if (rc == 0 && self->supervised) /* somebody may have deleted run/ */
+        rc = home_make(self->settings->home, detail, sizeof detail);
+    int code = process_refusal(rc, detail, &self->log);
+    if (code == 0 && !self->supervised)
+        code = process_home_make(self->settings, &self->anchor, &self->log);
+    return code ? code : process_home(self->settings, &self->log);
 }
 
 /* Takes the memory, the locks and the ZeroMQ context for `wanted`. 0 or an exit code. */
@@ -332,14 +358,10 @@ static int host_open(host_t *self, actor_t wanted) {
     if (self->etcd_port && !self->threaded)
         self->least_loan = memory_etcd_least_loan(memory_group_limit(""));
     self->heartbeat_ms = (self->watchdog.interval_ms + 3) / 4;
-    int code = home_enter(self->settings, &self->log);
-    for (size_t i = 0; code == 0 && i < GUESTS_MAX; i++) {
-        actor_t actor = stopping_order[i];
-        if (wanted != RUN_ALL && wanted != actor)
-            continue;
-        self->guests[self->count++] = (guest_t){.host = self, .actor = actor};
-        bytes += memory_share(actor, self->node_bytes);
-        code = process_lock_actor(actor, self->settings, &self->log);
+    int code = home_enter(self);
+    for (size_t i = 0; code == 0 && i < self->count; i++) {
+        bytes += memory_share(self->guests[i].actor, self->node_bytes);
+        code = process_lock_actor(self->guests[i].actor, self->settings, &self->log);
     }
     if (code)
         return code;
@@ -372,11 +394,17 @@ int run_actor(actor_t actor, settings_t *settings, const extra_port_t *etcd_port
     process_files_raise();
     if (actor != ACTOR_STORAGE) /* a large page would be touched with the first byte of a frame */
         (void) prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
+    for (size_t i = 0; i < GUESTS_MAX; i++)
+        if (threaded || actor == stopping_order[i])
+            self.guests[self.count++] = (guest_t){.host = &self, .actor = stopping_order[i]};
+    self.supervised = home_anchor_inherit(&self.anchor, settings->home);
+    if (self.supervised && home_anchor_check(&self.anchor) != 0)
+        return host_wait(&self);
     int code = host_open(&self, actor);
     if (code)
         return code;
     int rc = threaded ? threads_run(&self) : single_run(&self.guests[0]);
     zmq_ctx_term(self.context);
     zap_destroy(&self.zap);
-    return process_exit_code(rc);
+    return self.home_lost && !self.signalled ? host_wait(&self) : process_exit_code(rc);
 }

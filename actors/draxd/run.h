@@ -4,7 +4,8 @@
  * A single actor runs on that thread too. Three actors (--actors threads) have one thread each.
  *
  * Invariants
- *  1. If an actor's thread fails, the whole process exits immediately, as in a crash.
+ *  1. If an actor's thread fails, the whole process exits immediately, as in a crash. But
+ *     a process whose store is gone may have to wait first (home_wait.h).
  *  2. Watchdog heartbeats are sent only while all of the actors take turns.
  *  3. The actors stop one after the other, in the same order as processes: gateway, raft, storage.
  */

@@ -59,7 +59,6 @@ static int layout_make(settings_t *settings, directory_step_t step, const log_t 
                    ? take_over(settings)
                    : process_refusal(home_nest(settings->home, detail, sizeof detail), detail, log);
     settings_layout_set(settings, layout_find(settings->data_directory));
-    as_etcd_secret_find(settings);
     return code;
 }
 
@@ -83,10 +82,10 @@ static void note_leave(const settings_t *settings) {
                     settings->key, settings->home);
 }
 
-static int lock_take(const settings_t *settings, const log_t *log) {
-    char detail[LIMIT_LOG_LINE_BYTES];
-    int rc = home_make(settings->home, detail, sizeof detail);
-    return rc ? process_refusal(rc, detail, log) : process_lock("lock", settings, log);
+static int lock_take(settings_t *settings, home_anchor_t *anchor, const log_t *log) {
+    int code = process_home_make(settings, anchor, log);
+    as_etcd_secret_find(settings); /* in the final layout */
+    return code ? code : process_lock("lock", settings, log);
 }
 
 /* Looks again, because a takeover or the lock's last holder may have changed the directory. */
@@ -107,14 +106,16 @@ static int files_prepare(const settings_t *settings, const as_etcd_t *etcd, port
     return process_refusal(rc, detail, log);
 }
 
-/* The link goes with the node, because scripts expect an empty directory once member/ is gone. */
-static int supervise(settings_t *settings, int signal_fd, const log_t *log) {
+/* The link goes with the node, because scripts expect an empty directory once member/ is gone. But
+ * a link that leads to another store belongs to that one. */
+static int supervise(settings_t *settings, home_anchor_t *anchor, int signal_fd, const log_t *log) {
     const layout_t layout = settings_layout(settings);
     if (layout.nested && !layout_link_create(layout.data))
         log_warning(log, "cannot create the link %s/run, which drax-cli needs before 0.7.0: %s",
                     layout.data, strerror(errno));
-    int code = supervisor_run(settings, signal_fd, log);
-    layout_link_remove(layout.data);
+    int code = supervisor_run(settings, anchor, signal_fd, log);
+    if (home_anchor_check(anchor) == 0 || access(layout_path(layout.data, "run").text, F_OK) != 0)
+        layout_link_remove(layout.data);
     return code;
 }
 
@@ -134,10 +135,11 @@ int start_run(settings_t *settings, const as_etcd_t *etcd, const log_t *log) {
     if (code)
         return code;
 
+    home_anchor_t anchor; /* held until the process ends, like the lock */
     code = layout_make(settings, plan.directory, log);
     if (code == 0)
-        code = lock_take(settings, log);
+        code = lock_take(settings, &anchor, log);
     if (code == 0)
         code = files_prepare(settings, etcd, plan.ports, log);
-    return code ? code : supervise(settings, signal_fd, log);
+    return code ? code : supervise(settings, &anchor, signal_fd, log);
 }

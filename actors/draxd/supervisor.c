@@ -15,6 +15,7 @@
 #include "actors/life/loop.h"
 #include "broker/base/clock.h"
 #include "broker/error.h"
+#include "broker/link/endpoint.h"
 #include "broker/stats/stats.h"
 
 #define CHILDREN 4
@@ -42,6 +43,7 @@ typedef struct supervisor {
     int count;
     int program_fd; /* this one's */
     stats_t *stats; /* NULL: nothing is counted */
+    home_anchor_t *anchor;
     int signal_fd;
     int beat_fd; /* hears the children's beats; -1: there is no such socket */
     char beat_name[WATCHDOG_NAME_BYTES];
@@ -57,7 +59,23 @@ typedef struct supervisor {
 
 /* ---- starting ---- */
 
+/* If run/ was deleted, the actors keep their connections, but a new one cannot reach them. */
+static void unreachable_restart(const supervisor_t *self) {
+    for (int i = 0; i < self->count; i++) {
+        const child_t *child = &self->children[i];
+        if (!child->ready || child->actor == CHILD_WEB || child->actor == CHILD_ACTORS)
+            continue;
+        char path[ENDPOINT_BYTES];
+        endpoint_ipc(path, child->actor);
+        if (access(path + strlen("ipc://"), F_OK) == 0 || errno != ENOENT)
+            continue;
+        log_warning(self->log, "the socket of %s was deleted: restarting it", child_name(child->actor));
+        (void) kill(child->pid, SIGTERM);
+    }
+}
+
 static void child_start(supervisor_t *self, child_t *child, uint64_t now_ms) {
+    unreachable_restart(self);
     int fds[2];
     pid_t pid = -1, parent = getpid();
     if (pipe2(fds, O_CLOEXEC) == 0) {
@@ -70,6 +88,7 @@ static void child_start(supervisor_t *self, child_t *child, uint64_t now_ms) {
                                        .path = child->path,
                                        .actor = child->actor,
                                        .ready_fd = fds[1],
+                                       .anchor = child->actor == CHILD_WEB ? NULL : self->anchor,
                                        .parent = parent,
                                        .beats = self->beat_fd >= 0 ? self->beat_name : NULL});
         }
@@ -176,7 +195,8 @@ static void child_exited(supervisor_t *self, child_t *child, int status, uint64_
     bool needed = child->actor != CHILD_WEB;
     bool misled = needed && (code == EXIT_USAGE || code == EXIT_CONFIG);
     bool refused = code == EXIT_UNAVAILABLE || (needed && code == EXIT_CANTCREAT);
-    if (misled || (refused && !self->announced)) {
+    /* The child may have met a store that was half deleted. Its successor will wait. */
+    if ((misled || (refused && !self->announced)) && home_anchor_check(self->anchor) != DRAX_EGONE) {
         end_with(self, code, now_ms);
         return;
     }
@@ -322,6 +342,7 @@ static int supervise(supervisor_t *self) {
         own_pause_forgive(self, now_ms);
         notify_turn(&self->notify);
         watchdog_turn(&self->watchdog, &self->notify, now_ms);
+        home_anchor_follow(self->anchor);
         children_reap(self, now_ms);
         beats_read(self, now_ms);
         if (self->stopping) {
@@ -364,9 +385,10 @@ static void children_add(supervisor_t *self) {
     child_add(self, ACTOR_GATEWAY);
 }
 
-int supervisor_run(settings_t *settings, int signal_fd, const log_t *log) {
+int supervisor_run(settings_t *settings, home_anchor_t *anchor, int signal_fd, const log_t *log) {
     supervisor_t self = {.settings = settings,
                          .log = log,
+                         .anchor = anchor,
                          .program_fd = child_program_open(),
                          .signal_fd = signal_fd,
                          .notify = notify_open(),

@@ -11,16 +11,18 @@
  * killed, which makes it one that died. Exits 64 and 78, and 69 and 73 before the node was ever
  * ready, end the node with that code. But no exit of drax-web ends a node that has
  * been ready. Children die with the supervisor (parent-death signal).
- * Storage is not killed while it waits for its disk (disk_wait.h).
+ * Storage is not killed while it waits for its disk (disk_wait.h). No child creates a store in
+ * place of one that is gone (home_wait.h).
  */
 #ifndef DRAX_ACTORS_SUPERVISOR_H
 #define DRAX_ACTORS_SUPERVISOR_H
 
 #include "broker/config/config.h"
 #include "broker/log.h"
+#include "store/home/anchor.h"
 
 /* Runs in the foreground until a signal or a final failure. Returns the process's exit code.
  * The caller holds the lock on the home, and `signal_fd` is from process_signals(SIGCHLD). */
-int supervisor_run(settings_t *settings, int signal_fd, const log_t *log);
+int supervisor_run(settings_t *settings, home_anchor_t *anchor, int signal_fd, const log_t *log);
 
 #endif

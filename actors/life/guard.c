@@ -12,7 +12,7 @@
 /* A read that fails in this way does not end storage, so the path is logged here, once. */
 static void denied_note(void *hint, const char *path) {
     guard_t *self = hint;
-    const layout_path_t inside = layout_path(self->home, path + strspn(path, "./"));
+    const layout_path_t inside = layout_path(self->anchor->home, path + strspn(path, "./"));
     const char *absolute = path[0] == '/' ? path : inside.text;
     pthread_mutex_lock(&self->lock);
     const bool known = strcmp(self->denied, absolute) == 0;
@@ -22,15 +22,24 @@ static void denied_note(void *hint, const char *path) {
         log_warning(self->log, DENIED_FORMAT, absolute);
 }
 
-void guard_open(guard_t *self, const char *home, const log_t *log) {
+static int anchor_check(void *hint) {
+    const guard_t *self = hint;
+    return home_anchor_check(self->anchor);
+}
+
+void guard_open(guard_t *self, home_anchor_t *anchor, const log_t *log) {
     *self = (guard_t){.fs = fs_posix_guarded(&self->hooks),
-                      .hooks = {.denied = denied_note, .hint = self},
-                      .home = home,
+                      .hooks = {.check = anchor_check, .denied = denied_note, .hint = self},
+                      .anchor = anchor,
                       .log = log,
                       .lock = PTHREAD_MUTEX_INITIALIZER};
 }
 
 int guard_explain(guard_t *self, int rc, char *detail, size_t detail_size) {
+    if (rc == DRAX_EGONE || home_anchor_check(self->anchor) == DRAX_EGONE) {
+        snprintf(detail, detail_size, "%s: %s", self->anchor->home, error_text(DRAX_EGONE));
+        return DRAX_EGONE;
+    }
     pthread_mutex_lock(&self->lock);
     if (rc == DRAX_EACCES && self->denied[0])
         snprintf(detail, detail_size, DENIED_FORMAT, self->denied);

@@ -173,7 +173,8 @@ static int life_turn(void *hint, uint64_t now_ms) {
         rc = storage_begin_again(self);
     if (rc) {
         snprintf(self->failure, sizeof self->failure, "%s", error_text(rc));
-        rc = guard_explain(&self->guard, rc, self->failure, sizeof self->failure);
+        if (self->options.actor == ACTOR_STORAGE)
+            rc = guard_explain(&self->guard, rc, self->failure, sizeof self->failure);
         log_error(self->options.log, "cannot go on: %s", self->failure);
         return rc;
     }
@@ -449,7 +450,7 @@ int life_new(life_t **out, const life_options_t *options, char *detail, size_t d
     self->options.unbound = options->unbound || settings_portless(options->settings);
     self->ops = ops_of(options->actor);
     acceptor_open(&self->acceptor, NULL, options->log);
-    guard_open(&self->guard, options->settings->home, options->log);
+    guard_open(&self->guard, options->anchor, options->log);
     self->boot = boot_id();
     int rc = life_open(self, detail, detail_size);
     if (rc)

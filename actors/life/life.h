@@ -16,6 +16,7 @@
 #include "broker/log.h"
 #include "broker/message/message.h"
 #include "broker/stats/stats.h"
+#include "store/home/anchor.h"
 
 typedef struct life life_t;
 
@@ -28,6 +29,7 @@ typedef struct life_options {
     void *context;         /* from life_context_new */
     zap_t *zap;            /* of that context; without a key, only the gateway needs it */
     const char *home;      /* "." for a process that made it its working directory, else its path */
+    home_anchor_t *anchor; /* of that home; only storage checks it, because a disk can hang */
     const char *inproc;    /* the name of an embedded node, for inproc; NULL: neighbours over ipc */
     bool unbound;          /* no port for clients or peers */
     bool local_required;   /* the host calls through the local socket */

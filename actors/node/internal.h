@@ -51,6 +51,7 @@ struct drax_node {
     void *context;
     zap_t *zap;
     int locks[NODE_LOCKS];
+    home_anchor_t anchor;
     int notice; /* notice.h; -1: none */
     stats_t stats;
     direct_t direct;

@@ -243,6 +243,7 @@ int node_error(int rc) {
         return DRAX_ERR_NO_MEMORY;
     case DRAX_EIO:
     case DRAX_EACCES:
+    case DRAX_EGONE:
     case DRAX_ENOSPC:
     case DRAX_ECORRUPT:
     case DRAX_EVERSION:
@@ -379,7 +380,7 @@ static int node_claim(drax_node_t *self, char *detail, size_t detail_size) {
                  LIMIT_HOME_BYTES);
         return DRAX_ERR_USAGE;
     }
-    if (!life_descriptors_left(NODE_LOCKS + CONTEXT_DESCRIPTORS)) {
+    if (!life_descriptors_left(NODE_LOCKS + ANCHOR_PARTS + CONTEXT_DESCRIPTORS)) {
         snprintf(detail, detail_size, "cannot start a node: %s", strerror(EMFILE));
         return DRAX_ERR_SYSTEM;
     }
@@ -390,6 +391,10 @@ static int node_claim(drax_node_t *self, char *detail, size_t detail_size) {
         rc = home_prepare_check(&self->settings, detail, detail_size);
     if (rc == 0)
         rc = home_make(home, detail, detail_size);
+    if (rc == 0) {
+        settings_layout_resolve(&self->settings);
+        rc = home_anchor_open(&self->anchor, home, detail, detail_size);
+    }
     for (size_t i = taken; rc == 0 && i < NODE_LOCKS; i++)
         rc = home_lock(&self->locks[i], home, names[i], detail, detail_size);
     if (rc == 0 && has_run)
@@ -435,6 +440,7 @@ static void threads_join(drax_node_t *self) {
             close(self->parts[i].stop_fd);
         self->parts[i].stop_fd = -1;
     }
+    home_anchor_close(&self->anchor);
     notice_close(&self->notice, NULL);
     for (size_t i = 0; i < NODE_LOCKS; i++) /* where no part was there to do it */
         home_unlock(&self->locks[i]);

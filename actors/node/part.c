@@ -53,6 +53,7 @@ static int part_make(part_t *self, char *detail, size_t detail_size) {
                               .context = node->context,
                               .zap = node->zap,
                               .home = node->settings.home,
+                              .anchor = &node->anchor,
                               .inproc = NODE_INPROC,
                               .direct = &node->direct,
                               .unbound = node->unbound,

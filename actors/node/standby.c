@@ -177,6 +177,7 @@ static int store_open(drax_node_standby_t *self, uint64_t timeout_ms, char *deta
         int outcome = open_try(self, detail);
         if (outcome < 0)
             return outcome;
+        settings_layout_resolve(&self->settings);
         const char *home = self->settings.home;
         home_identity_t identity;
         self->seen = (seen_t){.place = home_place(home)};

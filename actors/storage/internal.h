@@ -51,6 +51,7 @@
 #define STORAGE_QUESTIONS 16u
 #define STORAGE_RETRY_MS 250u
 #define STORAGE_STATUS_MS 100u
+#define STORAGE_GUARD_MS 100u
 /* At the indexes that are multiples of this, raft is told the state's digest: the same on all nodes.
  */
 #define STORAGE_DIGEST_STEP 64u
@@ -90,6 +91,7 @@ struct storage_actor {
     uint64_t asked_ms; /* when the last write or query came */
     bool opened;       /* raft sent OPEN */
     uint64_t opened_ms;
+    uint64_t guard_ms; /* from then on, a turn asks the guard of `options.fs` */
     bool leader;
     bool stopping;
 

@@ -262,7 +262,7 @@ static int leftovers_remove(storage_actor_t *self) {
         return rc;
     }
     home_journal_path(path, self->home);
-    rc = fs->remove_tree(fs->self, path);
+    rc = fs_empty(fs, path); /* the folder is part of the node's anchor (anchor.h) */
     home_states_path(path, self->home);
     return rc ? rc : fs->remove_tree(fs->self, path);
 }

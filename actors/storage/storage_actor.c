@@ -174,13 +174,23 @@ static int state_turn(storage_actor_t *self, uint64_t now_ms) {
     return rc ? rc : storage_view_turn(self, now_ms);
 }
 
+/* Each change of a file is checked by itself. This check ends a node that only serves reads. */
+static int guard_turn(storage_actor_t *self, uint64_t now_ms) {
+    if (now_ms < self->guard_ms && !self->stopping)
+        return 0;
+    self->guard_ms = now_ms + STORAGE_GUARD_MS;
+    return fs_guard_check(self->options.fs->guard);
+}
+
 static int turn(storage_actor_t *self, uint64_t now_ms) {
     self->now_ms = now_ms;
     self->busy = false;
     if (self->fatal)
         return self->fatal;
     storage_audit_turn(self);
-    int rc = storage_sync_turn(self);
+    int rc = guard_turn(self, now_ms);
+    if (rc == 0)
+        rc = storage_sync_turn(self);
     if (rc == 0 && storage_has_state(self) && writes_waiting(&self->writes))
         rc = answers_turn(self, now_ms);
     if (rc == 0 && storage_has_log(self))
@@ -204,7 +214,8 @@ static int turn(storage_actor_t *self, uint64_t now_ms) {
 static int storage_turn(void *hint, uint64_t now_ms) {
     storage_actor_t *self = hint;
     int rc = turn(self, now_ms);
-    if (rc == DRAX_EIO || rc == DRAX_EACCES) /* this will last, so clients should go elsewhere */
+    /* These failures will probably last, so clients should go elsewhere. */
+    if (rc == DRAX_EIO || rc == DRAX_EACCES || rc == DRAX_EGONE)
         self->post->local(self->post->self, ACTOR_GATEWAY,
                           &(message_t){.kind = MESSAGE_DISK_FAILED});
     return rc == DRAX_ECORRUPT && storage_has_log(self) ? storage_turn_failed(self) : rc;

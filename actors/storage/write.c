@@ -347,6 +347,10 @@ int storage_write_turn(storage_actor_t *self, uint64_t now_ms) {
     }
     if (writes_unsynced(&self->writes) || (self->writes.blocked && now_ms < self->writes.retry_ms))
         return 0;
+    /* The segment is open, so an append would also succeed after it has been deleted. */
+    int rc = fs_guard_check(self->options.fs->guard);
+    if (rc)
+        return rc;
     bool slow = self->options.slow_disk || self->writes.long_syncs >= STORAGE_LONG_SYNCS;
     bool on_thread = slow && !self->stopping; /* or new writes could delay the stop for ever */
     log_sync_t *sync = &self->writes.sync;
@@ -354,7 +358,7 @@ int storage_write_turn(storage_actor_t *self, uint64_t now_ms) {
                          .began_ms = clock_read(self),
                          .overdue_ms = now_ms + SYNC_OVERDUE_MS};
     journal_cached_set(self->journal, on_thread);
-    int rc = queue_append(self, sync, now_ms);
+    rc = queue_append(self, sync, now_ms);
     if (rc)
         return rc;
     if (sync->seq)

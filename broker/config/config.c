@@ -188,6 +188,11 @@ void settings_layout_set(settings_t *self, layout_t layout) {
     memcpy(self->home, layout.home, sizeof self->home);
 }
 
+void settings_layout_resolve(settings_t *self) {
+    const layout_t given = settings_layout(self);
+    settings_layout_set(self, layout_resolve(&given));
+}
+
 static int defaults_fill(loading_t *self) {
     settings_t *settings = self->settings;
     int rc = 0;

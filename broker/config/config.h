@@ -101,6 +101,8 @@ int settings_load_etcd(settings_t *out, etcd_start_t *start, const etcd_input_t 
 /* Loading finds the layout, and keeps it as `data_directory` and `home`. */
 layout_t settings_layout(const settings_t *self);
 void settings_layout_set(settings_t *self, layout_t layout);
+/* Applies layout_resolve. A start calls this once, when its home exists. */
+void settings_layout_resolve(settings_t *self);
 
 /* Whether `address` overlaps one that the node serves the etcd API or HTTP on. */
 bool settings_address_taken(const settings_t *self, const char *address);

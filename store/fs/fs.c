@@ -6,6 +6,7 @@
 #include "store/fs/fs.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -13,6 +14,10 @@
 #include "broker/limits.h"
 
 static int file_write(const fs_t *fs, const char *path, const void *data, size_t size);
+
+int fs_guard_check(const fs_guard_t *guard) {
+    return guard ? guard->check(guard->hint) : 0;
+}
 
 int fs_guard_report(const fs_guard_t *guard, const char *path, int rc) {
     const int kept = errno;
@@ -87,6 +92,26 @@ static int file_write(const fs_t *fs, const char *path, const void *data, size_t
         rc = fs->sync(file);
     fs->close(&file);
     return rc;
+}
+
+/* Ends a listing at its first name. */
+static int name_take(void *out, const char *name) {
+    snprintf(out, NAME_MAX + 1, "%s", name);
+    return DRAX_EEXIST;
+}
+
+int fs_empty(const fs_t *fs, const char *path) {
+    char name[NAME_MAX + 1], entry[LIMIT_PATH_BYTES + sizeof name];
+    int rc;
+    while ((rc = fs->list(fs->self, path, name_take, name)) == DRAX_EEXIST) {
+        snprintf(entry, sizeof entry, "%s/%s", path, name);
+        rc = fs->remove_tree(fs->self, entry);
+        if (rc)
+            return rc;
+    }
+    if (rc)
+        return rc == DRAX_ENOTFOUND ? 0 : rc;
+    return fs->sync_dir(fs->self, path);
 }
 
 int fs_load(const fs_t *fs, const char *path, void *data, size_t capacity, size_t *size) {

@@ -17,8 +17,10 @@
 
 typedef struct fs_file fs_file_t;
 
-/* Follows the calls that take a path, here and in LevelDB, on any thread. */
+/* Surrounds the calls that take a path, here and in LevelDB, on any thread. */
 typedef struct fs_guard {
+    /* Comes before each call that could change a file. An error fails that call. */
+    int (*check)(void *hint);
     /* A call has failed with DRAX_EACCES. */
     void (*denied)(void *hint, const char *path);
     void *hint;
@@ -75,7 +77,9 @@ bool fs_descriptor_await(int error, unsigned *waited_ms);
 /* Like open() with O_CLOEXEC and mode 0600, but it waits in that way for a free descriptor. */
 int fs_descriptor_open(const char *path, int flags);
 
-/* Takes the result `rc` of a call on `path`, and returns it. Keeps errno. `guard` may be NULL. */
+/* For these two, `guard` may be NULL. */
+int fs_guard_check(const fs_guard_t *guard);
+/* Takes the result `rc` of a call on `path`, and returns it. Keeps errno. */
 int fs_guard_report(const fs_guard_t *guard, const char *path, int rc);
 
 /* Helpers over any fs. */
@@ -91,6 +95,8 @@ int fs_open_fixed(const fs_t *fs, const char *path, void *data, size_t size, fs_
 /* Replaces `path` by `size` bytes at once: temporary file, sync, rename, sync of the directory. */
 int fs_replace(const fs_t *fs, const char *directory, const char *name, const void *data,
                size_t size);
+/* Durably removes all that is in the directory `path`, but not the directory. Absent is fine. */
+int fs_empty(const fs_t *fs, const char *path);
 /* Reads a small file whole into `data`; DRAX_ETOOLARGE when it does not fit. */
 int fs_load(const fs_t *fs, const char *path, void *data, size_t capacity, size_t *size);
 

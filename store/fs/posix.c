@@ -296,16 +296,20 @@ const fs_t *fs_posix(void) {
 /* ---- with a guard ---- */
 
 static int guarded_open(void *guard, const char *path, bool create, fs_file_t **out) {
-    return fs_guard_report(guard, path, posix_open(NULL, path, create, out));
+    *out = NULL;
+    int rc = fs_guard_check(guard);
+    return rc ? rc : fs_guard_report(guard, path, posix_open(NULL, path, create, out));
 }
 
 static int guarded_rename(void *guard, const char *from, const char *to) {
-    return fs_guard_report(guard, to, posix_rename(NULL, from, to));
+    int rc = fs_guard_check(guard);
+    return rc ? rc : fs_guard_report(guard, to, posix_rename(NULL, from, to));
 }
 
 static int guarded_call(const fs_guard_t *guard, int (*call)(void *, const char *),
                         const char *path) {
-    return fs_guard_report(guard, path, call(NULL, path));
+    int rc = fs_guard_check(guard);
+    return rc ? rc : fs_guard_report(guard, path, call(NULL, path));
 }
 
 static int guarded_remove(void *guard, const char *path) {

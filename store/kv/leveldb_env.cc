@@ -323,8 +323,7 @@ bool is_manifest(const std::string &path) {
 /* Replaces a manifest of `size` bytes by a shorter one, and returns the new size. After any failure
  * the file stays as it is. The directory needs no sync, because the two files mean the same until
  * the next record, for which LevelDB syncs the directory. */
-uint64_t manifest_shorten(const std::string &path, uint64_t size) {
-    leveldb::Env *env = leveldb::Env::Default();
+uint64_t manifest_shorten(leveldb::Env *env, const std::string &path, uint64_t size) {
     /* LevelDB never uses the number 0, and removes such a file after a failure or a crash. */
     const std::string temporary = path.substr(0, path.rfind('/')) + "/000000.dbtmp";
     buffer_t bytes = {};
@@ -345,7 +344,8 @@ uint64_t manifest_shorten(const std::string &path, uint64_t size) {
 class Manifest final : public leveldb::WritableFile {
   public:
     /* Takes ownership of `file`. */
-    Manifest(leveldb::WritableFile *file, const std::string &path) : file_(file), path_(path) {
+    Manifest(leveldb::Env *env, leveldb::WritableFile *file, const std::string &path)
+        : env_(env), file_(file), path_(path) {
     }
 
     leveldb::Status Append(const leveldb::Slice &data) override {
@@ -371,7 +371,7 @@ class Manifest final : public leveldb::WritableFile {
     /* After an error, LevelDB accepts no write and removes no file until it is opened again. */
     leveldb::Status Shorten() {
         uint64_t before = size_;
-        size_ = manifest_shorten(path_, size_);
+        size_ = manifest_shorten(env_, path_, size_);
         limit_ = 2 * size_ + kManifestSlackBytes;
         if (size_ == before)
             return leveldb::Status::OK();
@@ -383,6 +383,7 @@ class Manifest final : public leveldb::WritableFile {
         return status;
     }
 
+    leveldb::Env *const env_;
     std::unique_ptr<leveldb::WritableFile> file_;
     const std::string path_;
     uint64_t size_ = 0, limit_ = kManifestSlackBytes;
@@ -545,7 +546,7 @@ class Environment final : public leveldb::EnvWrapper {
         if (bytes_counter(&shared_, path))
             *result = new PacedFile(*result, path, &shared_);
         else if (is_manifest(path))
-            *result = new Manifest(*result, path);
+            *result = new Manifest(this, *result, path);
         return status;
     }
 
@@ -554,7 +555,7 @@ class Environment final : public leveldb::EnvWrapper {
         /* An earlier release may have left a manifest that LevelDB has too little memory for. */
         auto size = static_cast<uint64_t>(Size(path));
         if (is_manifest(path) && size > kManifestSlackBytes)
-            (void) manifest_shorten(path, size);
+            (void) manifest_shorten(this, path, size);
         return Guarded(path, [&] { return target()->NewSequentialFile(path, result); });
     }
 
@@ -578,12 +579,20 @@ class Environment final : public leveldb::EnvWrapper {
         return leveldb::Status::OK();
     }
 
+    leveldb::Status CreateDir(const std::string &path) override {
+        return Guarded(path, [&] { return target()->CreateDir(path); });
+    }
+
+    leveldb::Status RenameFile(const std::string &from, const std::string &to) override {
+        return Guarded(to, [&] { return target()->RenameFile(from, to); });
+    }
+
     /* This may be slow, because LevelDB does not hold its mutex while it removes files. */
     leveldb::Status RemoveFile(const std::string &path) override {
         int fd =
             shared_.paced ? open(path.c_str(), O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC) : -1;
         int64_t size = Size(path);
-        leveldb::Status status = leveldb::EnvWrapper::RemoveFile(path);
+        leveldb::Status status = Guarded(path, [&] { return target()->RemoveFile(path); });
         if (fd >= 0) {
             file_shrink(fd);
             close(fd);
@@ -595,6 +604,8 @@ class Environment final : public leveldb::EnvWrapper {
 
   private:
     template <typename Call> leveldb::Status Guarded(const std::string &path, const Call &call) {
+        if (int rc = fs_guard_check(shared_.guard))
+            return leveldb::Status::IOError(path, error_text(rc));
         leveldb::Status status = with_descriptor(call);
         if (failed_with(status, EACCES) || failed_with(status, EPERM))
             (void) fs_guard_report(shared_.guard, path.c_str(), DRAX_EACCES);

@@ -1,0 +1,56 @@
+/* anchor.c: see anchor.h. */
+#include "store/home/anchor.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "broker/error.h"
+#include "broker/layout.h"
+
+/* The folder shows a move or an unmount, and the others show that it was emptied. */
+static const char *const names[ANCHOR_PARTS] = {".", "journal", "synced"};
+
+int home_anchor_open(home_anchor_t *self, const char *home, char *detail, size_t detail_size) {
+    const int fd = open(home, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return error_describe(errno, detail, detail_size, "cannot open %s", home);
+    *self = (home_anchor_t){.home = home, .fds = {fd, -1, -1}};
+    home_anchor_follow(self);
+    return 0;
+}
+
+void home_anchor_close(home_anchor_t *self) {
+    for (size_t i = 0; self->home && i < ANCHOR_PARTS; i++)
+        if (self->fds[i] >= 0)
+            (void) close(self->fds[i]);
+    self->home = NULL;
+}
+
+void home_anchor_follow(home_anchor_t *self) {
+    for (size_t i = 1; i < ANCHOR_PARTS; i++) {
+        int none = -1;
+        const int fd = self->fds[i] < 0 ? openat(self->fds[0], names[i], O_PATH | O_CLOEXEC) : -1;
+        if (fd >= 0 && !atomic_compare_exchange_strong(&self->fds[i], &none, fd))
+            (void) close(fd); /* another thread was first */
+    }
+}
+
+static int part_check(int fd, const char *path) {
+    struct stat held, found;
+    if (stat(path, &found) == 0 && fstat(fd, &held) == 0)
+        return held.st_dev == found.st_dev && held.st_ino == found.st_ino ? 0 : DRAX_EGONE;
+    /* NFS gives ESTALE for a file that another machine has deleted. */
+    const bool gone = errno == ENOENT || errno == ENOTDIR || errno == ESTALE;
+    return gone ? DRAX_EGONE : error_of_errno(errno);
+}
+
+int home_anchor_check(home_anchor_t *self) {
+    int rc = 0;
+    home_anchor_follow(self);
+    for (size_t i = 0; rc == 0 && i < ANCHOR_PARTS; i++)
+        if (self->fds[i] >= 0)
+            rc = part_check(self->fds[i], layout_path(self->home, names[i]).text);
+    return rc;
+}

@@ -1,0 +1,37 @@
+/* anchor.h: tells whether the path of a home still leads to the store that a node has opened.
+ *
+ * Owns: descriptors of the home, of its folder journal/ and of its file `synced`. Each is compared
+ * with its path anew, because some file systems change the numbers of a file, and give those of a
+ * deleted file to the next one.
+ *
+ * Invariants
+ *  1. A running node never removes or replaces these three, not even in a repair or when it gives
+ *     up an unused cluster. So any difference is somebody else's work.
+ *  2. Each is held from the moment when it is first seen. A new node creates the last two later.
+ */
+#ifndef DRAX_STORE_HOME_ANCHOR_H
+#define DRAX_STORE_HOME_ANCHOR_H
+
+#include <stdatomic.h>
+#include <stddef.h>
+
+#define ANCHOR_PARTS 3u
+
+typedef struct home_anchor {
+    const char *home;             /* borrowed; absolute, and without links (layout_resolve) */
+    atomic_int fds[ANCHOR_PARTS]; /* -1 until it has been seen */
+} home_anchor_t;
+
+/* `home` must exist. Errors as of error_of_errno, with a sentence in `detail`. */
+int home_anchor_open(home_anchor_t *self, const char *home, char *detail, size_t detail_size);
+/* Also for an anchor that is all zero, or closed. */
+void home_anchor_close(home_anchor_t *self);
+
+/* Holds the parts that have appeared. Once it has all, it does not touch the disk. Thread-safe. */
+void home_anchor_follow(home_anchor_t *self);
+
+/* Follows, and returns 0 if the path leads to all that is held. DRAX_EGONE: it leads elsewhere or
+ * nowhere. Other errors: that cannot be told now. Thread-safe. */
+int home_anchor_check(home_anchor_t *self);
+
+#endif
