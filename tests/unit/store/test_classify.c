@@ -1,4 +1,4 @@
-/* test_classify.c: which kind follows from facts that no single directory of tests/start combines. */
+/* test_classify.c: the kinds that follow from facts which tests/start does not combine. */
 #include "broker/error.h"
 #include "store/home/survey.h"
 #include "tests/support/test.h"

@@ -42,8 +42,8 @@ static inline sender_t token_sender(const token_t *token) {
  * for any other text. Whether a user has that public key is for the state to say. */
 bool password_key(curve_key_t *public_key, slice_t password);
 
-/* Derives the keys from the cluster secret file (keys_read). Returns 0, or DRAX_ECONFIG with `detail`, in which
- * case `self` is unchanged. */
+/* Derives the keys from the cluster secret file (keys_read). Returns 0, or DRAX_ECONFIG with
+ * `detail`, in which case `self` is unchanged. */
 int token_keys_load(token_keys_t *self, const char *path, bool any_mode, char *detail,
                     size_t detail_size);
 /* Writes the token as NUL-terminated text. Returns false if there is no key or no memory. */
