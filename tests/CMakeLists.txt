@@ -50,6 +50,7 @@ drax_python_test(method_table lint/method_table.py ${CMAKE_SOURCE_DIR} ${CMAKE_B
 drax_python_test(registered lint/registered.py ${CMAKE_BINARY_DIR})
 drax_python_test(counts -m unittest -v test_counts)
 drax_tests_set(".*" TIER test)
+drax_tests_set("includes|parts|registered" PRECHECK)
 
 drax_python_test(reconfigure lint/reconfigure.py ${CMAKE_SOURCE_DIR})
 drax_tests_set(reconfigure TIER check)

@@ -9,8 +9,11 @@
 #   check     ./run check: with sanitizers; also slower tests, and those that need more packages
 #   release   ./run release: long runs
 #   thread    ./run tsan, which is a part of ./run check
+#   precheck  ./run precheck: the manual and the lists that a change easily leaves behind
 
 add_custom_target(thread_tests) # the programs of the tier `thread`
+add_custom_target(precheck_tests) # and of the tier `precheck`
+add_dependencies(precheck_tests draxd drax_cli test_wire)
 
 # drax_command_test(NAME COMMAND...): one ctest. All other functions add their tests with this one.
 function(drax_command_test name)
@@ -98,10 +101,11 @@ endfunction()
 #   LONGER           ./run release runs them too, with larger amounts in their environment. Their
 #                    time limit is left to the tier.
 #   THREADS          They have threads of Drax in one process, so the tier `thread` runs them too.
+#   PRECHECK         They take seconds and start no node, so the tier `precheck` runs them too.
 #   PROPERTY value   Any property of ctest. For example, the tests with the highest COST start
 #                    first, so give a long test its seconds as its COST.
 function(drax_tests_set regex)
-  cmake_parse_arguments(ARG "LONGER;THREADS" "TIER" "" ${ARGN})
+  cmake_parse_arguments(ARG "LONGER;THREADS;PRECHECK" "TIER" "" ${ARGN})
   get_property(tests DIRECTORY PROPERTY TESTS)
   list(FILTER tests INCLUDE REGEX "^(${regex})$")
   if(NOT tests)
@@ -117,6 +121,9 @@ function(drax_tests_set regex)
   if(ARG_THREADS)
     set_property(TEST ${tests} APPEND PROPERTY LABELS thread)
     add_dependencies(thread_tests ${tests})
+  endif()
+  if(ARG_PRECHECK)
+    set_property(TEST ${tests} APPEND PROPERTY LABELS precheck)
   endif()
   if(ARG_UNPARSED_ARGUMENTS)
     set_tests_properties(${tests} PROPERTIES ${ARG_UNPARSED_ARGUMENTS})

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# ./run test, check, tsan, release and background. A tier is the ctests with its label
+# ./run precheck, test, check, tsan, release and background. A tier is the ctests with its label
 # (functions.cmake), and some steps that are not ctests. The last line counts both.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
+# shellcheck source=tests/timed.sh
+. tests/timed.sh
 
 # How much ./run release does; `./run release kills=50 power=9` changes it.
 declare -A RELEASE=(
@@ -40,25 +42,28 @@ usage() {
 tests_run() { # BUILD REPORT CTEST-OPTION...
     local jobs=$((5 * $(nproc))) ctest=(packaging/progress.sh testing ctest)
     [ "$1" = build-test ] || jobs=$((jobs / 2)) ctest=(ctest)
-    "${ctest[@]}" --test-dir "$1" --output-on-failure --no-tests=error --output-junit "$2" \
-        -j "$jobs" "${@:3}" || true
+    timed "tests in $1" "${ctest[@]}" --test-dir "$1" --output-on-failure \
+        --no-tests=error --output-junit "$2" -j "$jobs" "${@:3}" || true
 }
 
 step_run() { # NAME COMMAND...
-    local name=$1 begin=$SECONDS result=passed
-    shift
-    say "== $name"
-    if "$@"; then
+    say "== $1"
+    if timed "$@"; then
         STEPS_PASSED=$((STEPS_PASSED + 1))
     else
         STEPS_FAILED=$((STEPS_FAILED + 1))
-        result=FAILED
     fi
-    say "== $name: $result after $((SECONDS - begin)) s"
+}
+
+tier_precheck() {
+    step_run format /usr/bin/python3 -B tests/lint/lint.py format
+    timed building ./run build precheck
+    REPORTS+=(build-precheck/precheck.xml)
+    tests_run build-precheck precheck.xml -L '^precheck$'
 }
 
 tier_test() {
-    ./run build test
+    timed building ./run build test
     REPORTS+=(build-test/test.xml)
     tests_run build-test test.xml -L '^test$' --timeout 600
 }
@@ -66,12 +71,12 @@ tier_test() {
 # Nothing here is sensitive to delays.
 command_background() {
     local status=0
-    thread_build
-    ./run build release
-    ./run build fuzz
-    ./run lint || status=$?
-    ctest --test-dir build-fuzz --output-on-failure --no-tests=error --output-junit check.xml \
-        -j "$(nproc)" -R '^fuzz_' || status=$?
+    timed "building with the thread sanitizer" thread_build
+    timed "the optimized build" ./run build release
+    timed "building the fuzzers" ./run build fuzz
+    timed lint ./run lint || status=$?
+    timed fuzzing ctest --test-dir build-fuzz --output-on-failure --no-tests=error \
+        --output-junit check.xml -j "$(nproc)" -R '^fuzz_' || status=$?
     return "$status"
 }
 
@@ -108,7 +113,7 @@ forks_run() {
 }
 
 tier_check() {
-    ./run build address
+    timed building ./run build address
     export DRAX_WERROR=ON # for the optimized build, which users get without it
     REPORTS+=(build-asan/check.xml build-fuzz/check.xml)
     idle_exec ./run background >build-asan/background.log 2>&1 </dev/null &
@@ -171,7 +176,7 @@ command_tiers() { # TIER or NAME=NUMBER...
     local word counts passed failed skipped tiers=()
     for word; do
         case $word in
-        test | check | tsan | release) tiers+=("$word") ;;
+        precheck | test | check | tsan | release) tiers+=("$word") ;;
         [a-z]*=[1-9]*)
             [[ -n ${RELEASE[${word%%=*}]:-} && ${word#*=} != *[!0-9]* ]] || usage
             RELEASE[${word%%=*}]=${word#*=}
@@ -179,7 +184,7 @@ command_tiers() { # TIER or NAME=NUMBER...
         *) usage ;;
         esac
     done
-    rm -f build-*/{test,check,release,thread}.xml
+    rm -f build-*/{precheck,test,check,release,thread}.xml
     for word in "${tiers[@]}"; do "tier_$word"; done
     counts=$(/usr/bin/python3 -B tests/counts.py "${REPORTS[@]}") ||
         { say "run: a run of ctest left no report"; exit 1; }

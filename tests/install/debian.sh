@@ -10,6 +10,8 @@
 set -euo pipefail
 self=$(realpath "${BASH_SOURCE[0]}")
 top=$(realpath "$(dirname "$self")/../..")
+# shellcheck source=tests/timed.sh
+. "$top/tests/timed.sh"
 
 die() {
     echo "debian.sh: $*" >&2
@@ -20,7 +22,7 @@ root_create() { # CODENAME
     local mirror program
     # shellcheck disable=SC2016 # apt expands it
     mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p)
-    unshare --mount --pid --fork --kill-child \
+    timed debootstrap unshare --mount --pid --fork --kill-child \
         debootstrap --variant=minbase "$1" "$root" "${mirror:-http://deb.debian.org/debian}"
     apt-config dump --no-empty Acquire >"$root/etc/apt/apt.conf.d/mirror"
     echo force-unsafe-io >"$root/etc/dpkg/dpkg.cfg.d/quick"
@@ -81,8 +83,12 @@ case ${1:-} in
     root_enter "${@:3}"
     exit
     ;;
---readme)
+--cluster)
     cluster_check
+    exit
+    ;;
+--readme)
+    timed ./run "$self" --cluster
     exec ./run test
     ;;
 12) codename=bookworm ;;

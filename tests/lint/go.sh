@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# go.sh FOLDER FILE…: gofmt and go vet, on Debian's packages. Paths are seen from the top.
+# go.sh FOLDER FILE…: go vet, on Debian's packages. Paths are seen from the top.
 #
 # The files are copied into a GOPATH in FOLDER. Nothing is linked, so the headers stand for Drax.
 set -euo pipefail
@@ -8,10 +8,6 @@ shift
 rm -rf "${folder:?}/src"
 mkdir -p "$folder/src/drax"
 cp --parents "$@" "$folder/src/drax"
-if gofmt -l "$@" | grep .; then
-    echo "are not as gofmt has them"
-    exit 1
-fi
 export GOGC=400 # the compiler needs a quarter less time
 export CGO_LDFLAGS_ALLOW=-Wl,-z,now # go-dqlite has this flag
 GO111MODULE=off GOPATH=$folder:/usr/share/gocode GOCACHE=$folder/cache PKG_CONFIG=true \

@@ -3,6 +3,7 @@
 
     lint.py BUILD      BUILD is a configured tree: its compile_commands.json says how C is compiled
     lint.py BUILD deep the same, but clang's static analyzer follows ten times as many paths
+    lint.py format     only the checks that take seconds, and need no tree
 
 A check's findings are printed as its tool gives them. Ends with 1 when there are any."""
 
@@ -57,7 +58,7 @@ def jobs_c(names: list[str], options: Options) -> list[Job]:
     headers = "|".join(re.escape(str(files.TOP / name)) for name in names if name.endswith(".h"))
     tidy: Command = ["clang-tidy", "--quiet", "-p", commands_write(options.build)]
     tidy.append(f"--header-filter=^({headers or '-'})$")
-    jobs = [Job("clang-format", ["clang-format", "--dry-run", "--Werror", *names])]
+    jobs = []
     for name in names:
         if not name.endswith(".h"):
             deep = [*tidy, name]
@@ -74,22 +75,27 @@ def jobs_python(names: list[str], options: Options) -> list[Job]:
         folders[os.path.dirname(name)].append(name)
     cache = options.build / "lint/mypy"
     mypy: Command = ["mypy", "--config-file", HERE / "mypy.ini", "--cache-dir", cache]
-    # long_lines() tells of E501; in the others formatters and flake8 disagree.
-    jobs = [Job("flake8", ["flake8", "--isolated", "--ignore=E203,E501,W503,W504", *names])]
-    return jobs + [Job(f"mypy {folder}", [*mypy, *inside]) for folder, inside in folders.items()]
-
-
-def jobs_shell(names: list[str], _: Options) -> list[Job]:
-    return [Job("shellcheck", ["shellcheck", *names])]
+    return [Job(f"mypy {folder}", [*mypy, *inside]) for folder, inside in folders.items()]
 
 
 def jobs_go(names: list[str], options: Options) -> list[Job]:
-    return [Job("gofmt and go vet", [HERE / "go.sh", options.build / "lint/go", *names])]
+    return [Job("go vet", [HERE / "go.sh", options.build / "lint/go", *names])]
 
 
 def jobs_javascript(names: list[str], options: Options) -> list[Job]:
     folder = options.build / "lint/javascript"
     return [Job("eslint and tsc", [HERE / "javascript.sh", folder, *names])]
+
+
+def jobs_format(kinds: dict[str, list[str]]) -> list[Job]:
+    # long_lines() tells of E501; in the others formatters and flake8 disagree.
+    flake8: Command = ["flake8", "--isolated", "--ignore=E203,E501,W503,W504"]
+    return [
+        Job("flake8", [*flake8, *kinds["python"]]),
+        Job("clang-format", ["clang-format", "--dry-run", "--Werror", *kinds["c"]]),
+        Job("shellcheck", ["shellcheck", *kinds["shell"]]),
+        Job("gofmt", ["sh", "-c", '! gofmt -l "$@" | grep .', "sh", *kinds["go"]]),
+    ]
 
 
 # The longest single jobs come first, so that no processor is idle at the end.
@@ -98,7 +104,6 @@ JOBS = {
     "javascript": jobs_javascript,
     "c": jobs_c,
     "python": jobs_python,
-    "shell": jobs_shell,
 }
 
 
@@ -148,7 +153,9 @@ def main() -> int:
         if lines:
             print(f"{name}: above {LINE_MAX} characters: {', '.join(map(str, lines))}")
             failed += 1
-    jobs = [job for kind in JOBS if kind in kinds for job in JOBS[kind](kinds[kind], options)]
+    jobs = jobs_format(kinds)
+    if sys.argv[1] != "format":
+        jobs += [job for kind in JOBS if kind in kinds for job in JOBS[kind](kinds[kind], options)]
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         for job, output, seconds in pool.map(run, jobs):
             print(f"{job.name}: {output or 'ok'} ({seconds:.1f} s)", flush=True)
