@@ -184,6 +184,10 @@ int main(int argc, char **argv) {
         snprintf(detail, sizeof detail, "--as-etcd is internal: run draxd etcd instead");
         rc = DRAX_EUSAGE;
     }
+    if (!rc && settings.layout_given && !getenv(PROCESS_PARENT)) {
+        snprintf(detail, sizeof detail, "--outer-dir is internal: give only --home");
+        rc = DRAX_EUSAGE;
+    }
     if (rc) {
         refusal_print(&settings, detail[0] ? detail : error_text(rc));
         if (rc == DRAX_EUSAGE && !etcd_words)

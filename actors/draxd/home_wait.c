@@ -32,14 +32,15 @@ int home_wait(home_anchor_t *anchor, int signal_fd, const log_t *log, void (*ali
     int rc;
     for (unsigned looks = 0; (rc = home_anchor_check(anchor)) != 0; looks++) {
         if (looks % LOOKS_PER_ERROR == 0)
-            log_error(log,
-                      "%s: %s. The node serves nothing until its own files are back there. To use "
-                      "other files, or to start empty, restart the node",
-                      anchor->home, error_text(rc));
+            log_error(
+                log,
+                "%s: %s. The node serves nothing until it can reach its own files there again. To use "
+                "other files, or to start empty, restart the node",
+                anchor->home, error_text(rc));
         alive(hint);
         if (is_stopped(signal_fd))
             return 0;
     }
-    log_warning(log, "the data directory is back: exiting, to be started again");
+    log_warning(log, "the data directory is back, so this process ends and can be started again");
     return EXIT_SOFTWARE;
 }

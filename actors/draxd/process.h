@@ -21,8 +21,8 @@
 /* For the result of a function of store/home: 0, or an exit code after logging `detail`. */
 int process_refusal(int rc, const char *detail, const log_t *log);
 
-/* For a real start: creates the home if it is missing, resolves its links, and opens `anchor`, which
- * borrows from `settings`. 0, or an exit code after a line in the log. */
+/* For a real start: creates the home if it is missing, resolves its links, and opens `anchor`,
+ * which borrows from `settings`. 0, or an exit code after a line in the log. */
 int process_home_make(settings_t *settings, home_anchor_t *anchor, const log_t *log);
 
 /* Makes the home the working directory. 0, or an exit code after a line in the log that names the

@@ -75,7 +75,8 @@ static void note_leave(const settings_t *settings) {
                     "%s/member is not the data: a copy of it is no backup, and deleting it resets "
                     "nothing. UPGRADING.md says how to move the data in there",
                     settings->home);
-    else if (settings->etcd_own_secret && !strstr(settings->key, settings->home))
+    else if (settings->etcd_own_secret &&
+             strcmp(settings->key, layout_path(layout.home, "drax.key").text) != 0)
         log_warning(&log,
                     "a copy of member/ lacks the cluster secret file %s, and cannot start "
                     "without it. Stop the member, and move that file into %s",

@@ -69,7 +69,8 @@ static void unreachable_restart(const supervisor_t *self) {
         endpoint_ipc(path, child->actor);
         if (access(path + strlen("ipc://"), F_OK) == 0 || errno != ENOENT)
             continue;
-        log_warning(self->log, "the socket of %s was deleted: restarting it", child_name(child->actor));
+        log_warning(self->log, "the socket of %s was deleted: restarting it",
+                    child_name(child->actor));
         (void) kill(child->pid, SIGTERM);
     }
 }
@@ -196,7 +197,8 @@ static void child_exited(supervisor_t *self, child_t *child, int status, uint64_
     bool misled = needed && (code == EXIT_USAGE || code == EXIT_CONFIG);
     bool refused = code == EXIT_UNAVAILABLE || (needed && code == EXIT_CANTCREAT);
     /* The child may have met a store that was half deleted. Its successor will wait. */
-    if ((misled || (refused && !self->announced)) && home_anchor_check(self->anchor) != DRAX_EGONE) {
+    if ((misled || (refused && !self->announced)) &&
+        home_anchor_check(self->anchor) != DRAX_EGONE) {
         end_with(self, code, now_ms);
         return;
     }

@@ -36,9 +36,10 @@ void guard_open(guard_t *self, home_anchor_t *anchor, const log_t *log) {
 }
 
 int guard_explain(guard_t *self, int rc, char *detail, size_t detail_size) {
-    if (rc == DRAX_EGONE || home_anchor_check(self->anchor) == DRAX_EGONE) {
-        snprintf(detail, detail_size, "%s: %s", self->anchor->home, error_text(DRAX_EGONE));
-        return DRAX_EGONE;
+    const int unreached = rc == DRAX_EGONE ? rc : home_anchor_check(self->anchor);
+    if (unreached) {
+        snprintf(detail, detail_size, "%s: %s", self->anchor->home, error_text(unreached));
+        return unreached;
     }
     pthread_mutex_lock(&self->lock);
     if (rc == DRAX_EACCES && self->denied[0])

@@ -208,7 +208,8 @@ static int defaults_fill(loading_t *self) {
     }
     if (rc)
         return rc;
-    if (!settings->data_directory[0]) /* or else the supervisor has found the layout */
+    settings->layout_given = settings->data_directory[0] != '\0';
+    if (!settings->layout_given)
         settings_layout_set(settings, layout_find(settings->home));
     settings->history_size_given = self->origins[SETTING_HISTORY_SIZE] != ORIGIN_DEFAULT;
     self->advertise_auto = strcmp(settings->advertise, "auto") == 0;

@@ -49,6 +49,7 @@ typedef struct settings {
     char etcd_wal_dir[LIMIT_PATH_BYTES]; /* etcd's --wal-dir as given, or ""; only for a takeover */
     bool tunnel; /* the operator has set `advertise` or `raft_advertise` to a loopback address */
     bool history_size_given; /* `history_bytes` is no default, so it also limits young history */
+    bool layout_given;       /* by --outer-dir, which only a supervisor may pass */
     int ready_fd;            /* -1: none */
     /* This node may be one of `peers`, and that would count; also after an error. Whether it is,
      * settings_load_here can tell. */

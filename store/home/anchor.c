@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdbool.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -10,13 +11,16 @@
 #include "broker/layout.h"
 
 /* The folder shows a move or an unmount, and the others show that it was emptied. */
-static const char *const names[ANCHOR_PARTS] = {".", "journal", "synced"};
+static const struct {
+    const char *name;
+    bool replaceable; /* any file of that name will do */
+} parts[ANCHOR_PARTS] = {{".", false}, {"journal", false}, {"synced", false}, {"identity", true}};
 
 int home_anchor_open(home_anchor_t *self, const char *home, char *detail, size_t detail_size) {
     const int fd = open(home, O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
         return error_describe(errno, detail, detail_size, "cannot open %s", home);
-    *self = (home_anchor_t){.home = home, .fds = {fd, -1, -1}};
+    *self = (home_anchor_t){.home = home, .fds = {fd, -1, -1, -1}};
     home_anchor_follow(self);
     return 0;
 }
@@ -31,15 +35,19 @@ void home_anchor_close(home_anchor_t *self) {
 void home_anchor_follow(home_anchor_t *self) {
     for (size_t i = 1; i < ANCHOR_PARTS; i++) {
         int none = -1;
-        const int fd = self->fds[i] < 0 ? openat(self->fds[0], names[i], O_PATH | O_CLOEXEC) : -1;
+        const int fd =
+            self->fds[i] < 0 ? openat(self->fds[0], parts[i].name, O_PATH | O_CLOEXEC) : -1;
         if (fd >= 0 && !atomic_compare_exchange_strong(&self->fds[i], &none, fd))
             (void) close(fd); /* another thread was first */
     }
 }
 
-static int part_check(int fd, const char *path) {
+static int part_check(const home_anchor_t *self, size_t part) {
     struct stat held, found;
-    if (stat(path, &found) == 0 && fstat(fd, &held) == 0)
+    const bool exists = stat(layout_path(self->home, parts[part].name).text, &found) == 0;
+    if (exists && parts[part].replaceable)
+        return 0;
+    if (exists && fstat(self->fds[part], &held) == 0)
         return held.st_dev == found.st_dev && held.st_ino == found.st_ino ? 0 : DRAX_EGONE;
     /* NFS gives ESTALE for a file that another machine has deleted. */
     const bool gone = errno == ENOENT || errno == ENOTDIR || errno == ESTALE;
@@ -51,6 +59,6 @@ int home_anchor_check(home_anchor_t *self) {
     home_anchor_follow(self);
     for (size_t i = 0; rc == 0 && i < ANCHOR_PARTS; i++)
         if (self->fds[i] >= 0)
-            rc = part_check(self->fds[i], layout_path(self->home, names[i]).text);
+            rc = part_check(self, i);
     return rc;
 }

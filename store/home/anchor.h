@@ -1,13 +1,13 @@
 /* anchor.h: tells whether the path of a home still leads to the store that a node has opened.
  *
- * Owns: descriptors of the home, of its folder journal/ and of its file `synced`. Each is compared
- * with its path anew, because some file systems change the numbers of a file, and give those of a
- * deleted file to the next one.
+ * Owns: descriptors of the home, of its folder journal/, and of its files `synced` and `identity`.
+ * Each is compared with its path anew, because some file systems change the numbers of a file, and
+ * give those of a deleted file to the next one.
  *
  * Invariants
- *  1. A running node never removes or replaces these three, not even in a repair or when it gives
- *     up an unused cluster. So any difference is somebody else's work.
- *  2. Each is held from the moment when it is first seen. A new node creates the last two later.
+ *  1. A running node never removes any of them, not even in a repair or when it gives up an unused
+ *     cluster. It replaces only the identity. So any other difference is somebody else's work.
+ *  2. Each is held from the moment when it is first seen. A new node creates the last three later.
  */
 #ifndef DRAX_STORE_HOME_ANCHOR_H
 #define DRAX_STORE_HOME_ANCHOR_H
@@ -15,7 +15,7 @@
 #include <stdatomic.h>
 #include <stddef.h>
 
-#define ANCHOR_PARTS 3u
+#define ANCHOR_PARTS 4u
 
 typedef struct home_anchor {
     const char *home;             /* borrowed; absolute, and without links (layout_resolve) */

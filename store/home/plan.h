@@ -40,7 +40,7 @@ typedef enum {
 typedef enum {
     SECRET_UNUSED,
     SECRET_LOAD,
-    SECRET_RESET_MODE, /* and load it even if that fails, because no port accepts this secret */
+    SECRET_RESET_MODE, /* and load it even if that fails, because no peer port is open */
     SECRET_CREATE,
     SECRET_REFUSE_NOT_GIVEN,
     SECRET_REFUSE_MISSING

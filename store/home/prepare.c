@@ -121,8 +121,8 @@ void home_secret_mode_reset(const char *path, const log_t *log) {
     else
         log_warning(log,
                     "cannot reset the mode of the cluster secret file %s from %04o to %04o: %s. "
-                    "This member opens no peer ports, so it starts anyway. Before you use the file "
-                    "as DRAX_KEY, give it to this user, and run chmod 600 on it",
+                    "This member opens no peer ports, so it starts anyway. But anyone who can read "
+                    "the file can forge a login: give it to this user, and run chmod 600 on it",
                     path, status.st_mode & ALLPERMS, SECRET_MODE, strerror(errno));
 }
 

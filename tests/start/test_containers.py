@@ -1,6 +1,7 @@
 """Starts in the place of etcd on what an image, a Pod or kubeadm has made of a data directory."""
 
 import shutil
+import signal
 import subprocess
 from pathlib import Path
 
@@ -78,8 +79,10 @@ class Containers(MembersTestCase):
     def test_a_copy_of_a_running_member_starts_with_a_warning(self) -> None:
         member, copy = self.filled(), self.member()
         member.restart()  # so that the state is flushed, and is not copied in the middle of a write
+        member.kill("storage", signal.SIGSTOP)  # or a file could vanish while it is being copied
         shutil.copytree(f"{member.home}/member", f"{copy.home}/member",
                         ignore=shutil.ignore_patterns("*.ipc", "*.tmp", "spare"))
+        member.kill("storage", signal.SIGCONT)
         self.assertEqual(ctl(member, "put k later"), "OK\n")
         shutil.copy(f"{member.home}/{STORE}/synced", f"{copy.home}/{STORE}")
         member.stop()

@@ -3,6 +3,7 @@
 Its data directory is deleted, emptied, moved, replaced or unmounted. The node must then acknowledge
 no write, serve no other store, and leave whatever is at the path as it is."""
 
+import select
 import shutil
 import signal
 import socket
@@ -15,7 +16,7 @@ import embedded_host
 import kernel
 from harness import (ACTORS, PATIENCE_S, DraxTestCase, Node, Process, pid_signal, put_until_done,
                      wait_until)
-from starts import fingerprints
+from starts import ORDINARY_USER, fingerprints
 from watched import fetch, http_addr, with_http
 from wire import Client, NoAnswer, RpcError
 
@@ -27,6 +28,7 @@ FAULTS = {
     "deleted": "rm -r volume/data",
     "emptied": "rm -r volume/data/*",
     "reset": "cd volume/data; rm -r journal state identity",
+    "cleaned": "cd volume/data; rm -r journal/* state/* identity",
     "moved": "mv volume/data volume/away",
     "replaced": "mv volume/data volume/away; mv volume/other volume/data",
     "refilled": "rm -r volume/data/*; mv volume/other/* volume/data",
@@ -83,8 +85,8 @@ class Gone(DraxTestCase):
         wait_until((self.home / "journal/spare").exists, PATIENCE_S)
         client.call("put", "k", "own", timeout=PATIENCE_S)
 
-    def draxd(self, actors: str, home: Path | None = None) -> Node:
-        node: Node = self.node(start=False, env={"DRAX_ACTORS": actors}, **with_http())
+    def draxd(self, actors: str, home: Path | None = None, **options: Any) -> Node:
+        node: Node = self.node(start=False, env={"DRAX_ACTORS": actors}, **with_http(), **options)
         node.home = str(home or self.home)
         self.settle(self.client(node.start()))
         return node
@@ -152,6 +154,29 @@ class Gone(DraxTestCase):
         put_until_done(node, "other", "v", PATIENCE_S)
         self.assertEqual(node.call("get", "k")["value"], b"own")
 
+    def test_draxd_retries_while_an_error_hides_the_directory(self) -> None:
+        self.volume_mount()
+        node = self.draxd("threads", prefix=ORDINARY_USER)
+        self.shell("chmod 0 volume")
+        node.log_wait(f"{self.home}: permission denied", WAITS)
+        self.shell("chmod 700 volume")
+        put_until_done(node, "other", "v", PATIENCE_S)
+        self.assertEqual(node.call("get", "k")["value"], b"own")
+
+    def test_a_node_that_waits_for_its_peers_notices_too(self) -> None:
+        self.volume_mount()
+        self.home.mkdir()
+        node = self.node(start=False)
+        node.home, node.peers = str(self.home), [node.addr, self.other.addr]
+        node.start(wait=False)
+        wait_until((self.home / "identity").exists, PATIENCE_S)
+        node.log_wait("waiting")
+        wait_until(lambda: any(path.resolve().name.startswith("identity")  # the supervisor has it
+                               for path in Path(f"/proc/{node.pid}/fd").iterdir()), PATIENCE_S)
+        self.shell(FAULTS["emptied"])
+        node.log_wait(GONE, WAITS)
+        self.assertEqual(list(self.home.iterdir()), [])
+
     def test_a_changed_link_does_not_lead_a_restarted_actor_elsewhere(self) -> None:
         self.volume_mount()
         self.shell("mkdir volume/data; ln -s volume/data link")
@@ -192,9 +217,10 @@ class Gone(DraxTestCase):
             put_until_done(node, "k", "own", PATIENCE_S)
             self.shell(FAULTS["moved"])
             storage.line_wait(lambda line: WAITS in line, PATIENCE_S)
+            while select.select([notify], [], [], 0)[0]:
+                notify.recv(4096)
             notify.settimeout(PATIENCE_S)
-            for _ in range(20):  # more than the socket can have queued
-                self.assertTrue(notify.recv(4096))
+            self.assertEqual(notify.recv(4096), b"WATCHDOG=1")
             self.assertFalse(self.home.exists())
             if commands == ACTORS:
                 storage.signal(signal.SIGTERM)

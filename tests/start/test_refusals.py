@@ -40,6 +40,10 @@ class Refusals(Starts):
             with socket.create_server(("127.0.0.1", int(address.split(":")[1]))):
                 self.refused(69, f"cannot listen on {address}", *command)
 
+    def test_only_a_supervisor_may_name_the_layout(self) -> None:
+        self.reset("etcd's")
+        self.refused(64, "--outer-dir is internal", "draxd", f"--outer-dir={self.top}")
+
     def test_a_socket_cannot_be_created(self) -> None:
         self.reset("etcd's")
         for name, why in ("no/socket", "No such file"), ("saved", "in use"), ("x" * 108, "107"):

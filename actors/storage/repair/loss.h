@@ -31,7 +31,7 @@ int storage_loss_find(storage_actor_t *self, bool used);
 /* Whether the log may lack what was synced, or have in its place what that had replaced. */
 bool storage_loss_possible(const storage_actor_t *self);
 /* Once the state has been recovered: whether the only fault is a note that is ahead of the journal,
- * in a copy of a running node. A copy reads the note later than the journal. */
+ * in a copy of a running node. A copy may read the note later than the journal. */
 bool storage_loss_from_copying(const storage_actor_t *self);
 /* Gives those entries up, with a warning. Only for a node that has no peer to get them from. */
 void storage_loss_excuse(storage_actor_t *self);
