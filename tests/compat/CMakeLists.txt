@@ -52,15 +52,13 @@ endforeach()
 
 drax_tests_set("compat_${last_to_upgrade}_(mixed|refusal)" TIER check)
 
-# The tier `check` builds these two releases anyway, for the tests below.
-drax_tests_set("compat_0.[13].0_refusal" TIER check)
-
 # In a process of its own, because it enters a network namespace.
 drax_compat_test(0.1.0 doctor test_doctor.Doctor.test_an_older_release_and_then_the_level)
 drax_tests_set(compat_0.1.0_doctor TIER release ${DRAX_MAY_SKIP})
 
 drax_compat_test(0.3.0 convert test_convert.History test_convert.Reading test_convert.Damage)
 drax_compat_test(0.3.0 convert_faults test_convert_faults)
+drax_tests_set("compat_0.3.0_convert(_faults)?" TIER release)
 
 # ---- the own tests of release 0.1.0 ----
 
@@ -108,5 +106,3 @@ foreach(place embedded remote)
 endforeach()
 
 drax_tests_set("compat_released_.*" TIER release)
-drax_tests_set("compat_released_(client_cli|install|protocol_(envelope|keys|list))" TIER check)
-drax_tests_set("compat_released_libkv_(remote|relinked_.*)" TIER check)
