@@ -34,8 +34,8 @@ int home_wait(home_anchor_t *anchor, int signal_fd, const log_t *log, void (*ali
         if (looks % LOOKS_PER_ERROR == 0)
             log_error(
                 log,
-                "%s: %s. The node serves nothing until it can reach its own files there again. To use "
-                "other files, or to start empty, restart the node",
+                "%s: %s. The node serves nothing until it can reach its own files there again. "
+                "To use other files, or to start empty, restart the node",
                 anchor->home, error_text(rc));
         alive(hint);
         if (is_stopped(signal_fd))

@@ -8,6 +8,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -62,8 +63,7 @@ class Gone(DraxTestCase):
         self.home = self.top / "volume/data"
         self.home.parent.mkdir()
         kernel.command("mount", "-t", "tmpfs", "-o", "size=400m", "tmpfs", str(self.home.parent))
-        self.addCleanup(subprocess.run, ["umount", "--quiet", "--lazy", self.home.parent],
-                        check=False)
+        self.addCleanup(subprocess.call, ["umount", "--quiet", "--lazy", self.home.parent])
         kernel.command("cp", "-a", self.other.home, f"{self.top}/volume/other")
 
     def shell(self, script: str) -> None:
@@ -146,8 +146,7 @@ class Gone(DraxTestCase):
         self.shell(FAULTS["moved"])
         node.log_wait(WAITS)  # without any request
         waiting = node.pid_of("storage")
-        with self.assertRaisesRegex(AssertionError, "20 s passed"):  # longer than the watchdog's
-            node.process.line_wait(lambda line: "killing it" in line, 20)
+        time.sleep(20)  # the watchdog kills a silent actor after 15 s
         self.assertEqual(fetch(http_addr(node), "/livez").status, 200)
         self.assertEqual(node.pid_of("storage"), waiting)
         self.shell("mv volume/away volume/data")
