@@ -53,8 +53,9 @@ void checks_started(checks_t *self, unsigned slot, actor_t actor) {
         at->applied = 0;
         at->settled = at->lapsed = false;
         at->settle_ms = 0;
-        /* Until the damage is gone, each start may pass over more of the journal. */
-        at->journal_lost |= world_storage(self->world, slot)->damage.log_damaged;
+        /* Until the damage is gone, each start may pass over more of the journal. That includes a
+         * start that was killed after its repair, and so never came here. */
+        at->journal_lost |= world_storage(self->world, slot)->damage.log_damaged || at->unrepaired;
         check_disk_started(self, slot);
     } else if (actor == ACTOR_GATEWAY) {
         at->asked_boot = 0;
