@@ -9,7 +9,7 @@
 #   check     ./run check: with sanitizers; also slower tests, and those that need more packages
 #   release   ./run release: long runs
 #   thread    ./run tsan, which is a part of ./run check
-#   precheck  ./run precheck: the manual and the lists that a change easily leaves behind
+#   precheck  ./run precheck: the manual's links and rows, and the registration of tests
 
 add_custom_target(thread_tests) # the programs of the tier `thread`
 add_custom_target(precheck_tests) # and of the tier `precheck`

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # timed.sh: is sourced by the scripts whose stages take minutes.
 
-# Runs a stage, and prints its result and its time. `set -e` does not apply inside the stage.
+# Runs a stage, and prints its result and its time. `set -e` does not apply inside a shell function.
 timed() { # NAME COMMAND...
     local begin=$SECONDS status=0 result=passed
     "${@:2}" || status=$? result=FAILED

@@ -90,11 +90,12 @@ def jobs_javascript(names: list[str], options: Options) -> list[Job]:
 def jobs_format(kinds: dict[str, list[str]]) -> list[Job]:
     # long_lines() tells of E501; in the others formatters and flake8 disagree.
     flake8: Command = ["flake8", "--isolated", "--ignore=E203,E501,W503,W504"]
+    gofmt = 'changes=$(gofmt -d "$@") && echo "$changes" && [ -z "$changes" ]'
     return [
         Job("flake8", [*flake8, *kinds["python"]]),
         Job("clang-format", ["clang-format", "--dry-run", "--Werror", *kinds["c"]]),
         Job("shellcheck", ["shellcheck", *kinds["shell"]]),
-        Job("gofmt", ["sh", "-c", '! gofmt -l "$@" | grep .', "sh", *kinds["go"]]),
+        Job("gofmt", ["sh", "-c", gofmt, "sh", *kinds["go"]]),
     ]
 
 
