@@ -58,7 +58,7 @@ typedef struct host {
     size_t count;
 
     home_anchor_t anchor;
-    bool home_lost; /* storage has ended for that reason; read after its thread has been joined */
+    bool home_lost; /* storage has lost its directory; read after its thread has been joined */
 
     guest_t guests[GUESTS_MAX]; /* in the order in which they stop */
     enum { HOST_STARTING, HOST_READY, HOST_STOPPING } phase;

@@ -29,7 +29,7 @@ typedef struct guard {
 void guard_open(guard_t *self, home_anchor_t *anchor, const log_t *log);
 
 /* For a failure `rc` of storage: replaces `detail` if the guard knows the cause. Returns `rc`, or
- * the error of home_anchor_check, because a store that is gone can lead to any other. */
+ * the error of home_anchor_check, because a store that is gone can cause any other error. */
 int guard_explain(guard_t *self, int rc, char *detail, size_t detail_size);
 
 #endif

@@ -32,23 +32,38 @@ void home_anchor_close(home_anchor_t *self) {
     self->home = NULL;
 }
 
+/* Of a replaceable part, only the fact is held that it has existed. If it were open, NFS would
+ * replace it in two steps. */
+static int part_hold(int home, size_t part) {
+    if (!parts[part].replaceable)
+        return openat(home, parts[part].name, O_PATH | O_CLOEXEC);
+    const bool exists = fstatat(home, parts[part].name, &(struct stat){0}, 0) == 0;
+    return exists ? fcntl(home, F_DUPFD_CLOEXEC, 0) : -1;
+}
+
 void home_anchor_follow(home_anchor_t *self) {
     for (size_t i = 1; i < ANCHOR_PARTS; i++) {
         int none = -1;
-        const int fd =
-            self->fds[i] < 0 ? openat(self->fds[0], parts[i].name, O_PATH | O_CLOEXEC) : -1;
+        const int fd = self->fds[i] < 0 ? part_hold(self->fds[0], i) : -1;
         if (fd >= 0 && !atomic_compare_exchange_strong(&self->fds[i], &none, fd))
             (void) close(fd); /* another thread was first */
     }
 }
 
+/* It does not ask for the times, because the next write of the file would then have to record a
+ * new one, and NFS would first flush the file. */
 static int part_check(const home_anchor_t *self, size_t part) {
-    struct stat held, found;
-    const bool exists = stat(layout_path(self->home, parts[part].name).text, &found) == 0;
+    const layout_path_t path = layout_path(self->home, parts[part].name);
+    struct statx held, found;
+    const bool exists = statx(AT_FDCWD, path.text, 0, STATX_INO, &found) == 0;
     if (exists && parts[part].replaceable)
         return 0;
-    if (exists && fstat(self->fds[part], &held) == 0)
-        return held.st_dev == found.st_dev && held.st_ino == found.st_ino ? 0 : DRAX_EGONE;
+    if (exists && statx(self->fds[part], "", AT_EMPTY_PATH, STATX_INO, &held) == 0) {
+        const bool same = held.stx_ino == found.stx_ino &&
+                          held.stx_dev_major == found.stx_dev_major &&
+                          held.stx_dev_minor == found.stx_dev_minor;
+        return same ? 0 : DRAX_EGONE;
+    }
     /* NFS gives ESTALE for a file that another machine has deleted. */
     const bool gone = errno == ENOENT || errno == ENOTDIR || errno == ESTALE;
     return gone ? DRAX_EGONE : error_of_errno(errno);

@@ -1,8 +1,8 @@
 /* anchor.h: tells whether the path of a home still leads to the store that a node has opened.
  *
- * Owns: descriptors of the home, of its folder journal/, and of its files `synced` and `identity`.
- * Each is compared with its path anew, because some file systems change the numbers of a file, and
- * give those of a deleted file to the next one.
+ * Owns: descriptors of the home, of its folder journal/ and of its file `synced`. Each is compared
+ * with its path anew, because some file systems change the numbers of a file, and give those of a
+ * deleted file to the next one. Of the file `identity`, only the existence is checked.
  *
  * Invariants
  *  1. A running node never removes any of them, not even in a repair or when it gives up an unused

@@ -122,7 +122,7 @@ void home_secret_mode_reset(const char *path, const log_t *log) {
         log_warning(log,
                     "cannot reset the mode of the cluster secret file %s from %04o to %04o: %s. "
                     "This member opens no peer ports, so it starts anyway. But anyone who can read "
-                    "the file can forge a login: give it to this user, and run chmod 600 on it",
+                    "the file can forge a login: make this user its owner, and run chmod 600 on it",
                     path, status.st_mode & ALLPERMS, SECRET_MODE, strerror(errno));
 }
 

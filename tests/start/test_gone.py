@@ -162,6 +162,10 @@ class Gone(DraxTestCase):
         put_until_done(node, "other", "v", PATIENCE_S)
         self.assertEqual(node.call("get", "k")["value"], b"own")
 
+    def home_descriptors(self, node: Node) -> int:
+        """The supervisor's anchor has a second one once it has seen the identity."""
+        return sum(path.resolve() == self.home for path in Path(f"/proc/{node.pid}/fd").iterdir())
+
     def test_a_node_that_waits_for_its_peers_notices_too(self) -> None:
         self.volume_mount()
         self.home.mkdir()
@@ -170,8 +174,7 @@ class Gone(DraxTestCase):
         node.start(wait=False)
         wait_until((self.home / "identity").exists, PATIENCE_S)
         node.log_wait("waiting")
-        wait_until(lambda: any(path.resolve().name.startswith("identity")  # the supervisor has it
-                               for path in Path(f"/proc/{node.pid}/fd").iterdir()), PATIENCE_S)
+        wait_until(lambda: self.home_descriptors(node) == 2, PATIENCE_S)
         self.shell(FAULTS["emptied"])
         node.log_wait(GONE, WAITS)
         self.assertEqual(list(self.home.iterdir()), [])
