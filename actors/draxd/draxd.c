@@ -185,7 +185,7 @@ int main(int argc, char **argv) {
         rc = DRAX_EUSAGE;
     }
     if (!rc && settings.layout_given && !getenv(PROCESS_PARENT)) {
-        snprintf(detail, sizeof detail, "--outer-dir is internal: give only --home");
+        snprintf(detail, sizeof detail, "the setting outer-dir is internal: do not set it");
         rc = DRAX_EUSAGE;
     }
     if (rc) {

@@ -42,7 +42,7 @@ class Refusals(Starts):
 
     def test_only_a_supervisor_may_name_the_layout(self) -> None:
         self.reset("etcd's")
-        self.refused(64, "--outer-dir is internal", "draxd", f"--outer-dir={self.top}")
+        self.refused(64, "outer-dir is internal", "draxd", f"--outer-dir={self.top}")
 
     def test_a_socket_cannot_be_created(self) -> None:
         self.reset("etcd's")
