@@ -405,15 +405,19 @@ static int listeners_check(loading_t *self, setting_t setting, bool takes_paths)
     int code = loading_code(self, setting);
     char address[LIMIT_ADDR_BYTES], other[LIMIT_ADDR_BYTES];
     for (const char *rest = setting_field(row, self->settings); address_next(&rest, address);) {
+        char shown[LIMIT_ADDR_BYTES], other_shown[LIMIT_ADDR_BYTES]; /* a path has any bytes */
+        log_escape(shown, sizeof shown, address, strlen(address));
         if (address_is_path(address) && !takes_paths)
             return loading_fail(self, code, "%s: expected HOST:PORT, not the path %s", row->name,
-                                address);
+                                shown);
         for (const char *later = rest; address_next(&later, other);)
             if (address_overlaps(address, other))
                 return loading_fail(self, code,
                                     "%s: %s and %s overlap, so give only one of them. 0.0.0.0 "
                                     "includes all IPv4 addresses, and [::] includes all addresses",
-                                    row->name, address, other);
+                                    row->name, shown,
+                                    log_escape(other_shown, sizeof other_shown, other,
+                                               strlen(other)));
     }
     return 0;
 }
