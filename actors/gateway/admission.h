@@ -10,6 +10,8 @@
  * Nobody knows an answer's size ahead, and most are small:
  * so that is assumed, and storage hands reads back when it is not so. Then the gateway is wary:
  * what is not known counts as ADMISSION_GUESS_BYTES, until ADMISSION_WARY small answers in a row.
+ * A connection's past can mislead then too, so storage still hands back the rest of a batch whose
+ * answers exceed ADMISSION_MARGIN times what was expected.
  */
 #ifndef DRAX_ACTORS_ADMISSION_H
 #define DRAX_ACTORS_ADMISSION_H
@@ -22,6 +24,7 @@
 #define ADMISSION_GUESS_BYTES 250000u
 #define ADMISSION_SMALL_BYTES 4096u
 #define ADMISSION_WARY 1024u
+#define ADMISSION_MARGIN 2u
 #define ADMISSION_START 64u
 #define ADMISSION_LEAST 2u
 #define ADMISSION_MOST 4096u

@@ -46,6 +46,7 @@ static void query_add(gateway_reads_t *self, pending_t *pending) {
         own_query_add(queries, token, &pending->account->sender, METHOD_PING);
     else
         batch_add(queries, token, payload_slice(pending->request));
+    self->expected_bytes += pending->answer_bytes;
     if (pending->stale) {
         self->stale_count++;
     } else {
@@ -63,6 +64,7 @@ static void queries_send(gateway_reads_t *self, buffer_t *queries, size_t *count
         message_t message = {.kind = MESSAGE_QUERY};
         message.query.read_id = read_id;
         message.query.small = !self->admission.wary;
+        message.query.room_bytes = ADMISSION_MARGIN * self->expected_bytes;
         message.query.payload = buffer_take(&self->scratch);
         if (message.query.payload && held)
             gateway_held_begin(self->held, read_id, message.query.payload, *count);
@@ -155,6 +157,7 @@ void gateway_reads_turn(gateway_reads_t *self, bool writing, bool block_left, ui
         index_ask(self, held || gateway_held_id(self->held) == self->read_id, now_ms);
     queries_send(self, &self->queries, &self->query_count, self->read_id, held);
     queries_send(self, &self->stale_queries, &self->stale_count, 0, false);
+    self->expected_bytes = 0;
     self->query_parks = false;
 }
 
@@ -185,6 +188,7 @@ void gateway_reads_probe(gateway_reads_t *self) {
 void gateway_reads_again(gateway_reads_t *self) {
     gateway_held_end(self->held);
     self->query_count = self->stale_count = 0;
+    self->expected_bytes = 0;
     self->query_parks = false;
     buffer_reset(&self->queries);
     buffer_reset(&self->stale_queries);

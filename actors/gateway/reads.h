@@ -49,7 +49,8 @@ typedef struct gateway_reads {
     uint64_t asked_id, asked_ms;     /* the last read index wanted, and when */
     buffer_t queries, stale_queries; /* this turn's, as batch elements */
     size_t query_count, stale_count;
-    bool query_parks; /* one of them is not for gateway_held_begin */
+    uint64_t expected_bytes; /* of the answers to both */
+    bool query_parks;        /* one of them is not for gateway_held_begin */
     buffer_t scratch;
 } gateway_reads_t;
 

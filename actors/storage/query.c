@@ -272,8 +272,14 @@ static int item_answer(storage_actor_t *self, query_item_t *item, size_t *budget
         return rc;
     size_t bytes = self->scratch.size - head;
     *budget -= bytes < *budget ? bytes : *budget;
+    item->answered_bytes += bytes;
     rc = storage_answer_send(self, held_id, count);
     return rc ? rc : 1;
+}
+
+static bool item_outgrew_room(const query_item_t *item) {
+    const message_query_t *batch = &item->message.query;
+    return batch->small || (batch->room_bytes && item->answered_bytes > batch->room_bytes);
 }
 
 /* Answers are larger than the gateway reckoned: it asks again, for as much as it has room for. */
@@ -284,7 +290,7 @@ static int small_hand_back(storage_actor_t *self) {
     TAILQ_FOREACH(item, &self->queries.items, link) {
         uint64_t token;
         slice_t bytes;
-        if (!item->message.query.small || !item_open(item))
+        if (!item_outgrew_room(item) || !item_open(item))
             continue;
         for (; batch_next(&item->cursor, &token, &bytes) == 1; count++)
             batch_add(&self->scratch, token, (slice_t){NULL, 0});

@@ -15,6 +15,7 @@ typedef struct query_item {
     message_t message; /* QUERY */
     batch_t cursor;
     bool begun;
+    uint64_t answered_bytes; /* in earlier turns */
     uint64_t received_ms;
     uint64_t index; /* the first read index that was named for it; 0: none yet */
     TAILQ_ENTRY(query_item) link;

@@ -293,6 +293,8 @@ MESSAGE_ROW(48, QUERY, query,
     /* The gateway has room only for small answers. Storage hands back the reads that do not fit
      * into its turn, with an empty outcome. */
     FIELD_BOOL(small)
+    /* Otherwise, storage does so once the answers are larger than this. 0: it never does. */
+    FIELD_U64(room_bytes)
     FIELD_PAYLOAD(payload)) /* a batch (block.h) of requests */
 
 /* Starts or stops CHANGES. The first CHANGES is empty, and says where storage is. Raft gets this

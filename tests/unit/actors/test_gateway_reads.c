@@ -508,6 +508,8 @@ static void answers_count_as_small_until_they_are_not(void **state) {
     assert_false(query->query.small);
     assert_int_equal(batch_open(&batch, payload_slice(query->query.payload)), 0);
     assert_int_equal(batch.count, ADMISSION_ALL_BYTES / ADMISSION_GUESS_BYTES + 1);
+    assert_int_equal(query->query.room_bytes,
+                     ADMISSION_MARGIN * batch.count * ADMISSION_GUESS_BYTES);
     answer_comes(f, query_token(query), "nil {}");
     answer_expected(f, 'A', "[1, 3, nil, {}]");
 }

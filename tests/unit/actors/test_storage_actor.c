@@ -1125,6 +1125,49 @@ static void reads_that_were_taken_for_small_are_handed_back(void **state) {
     assert_int_equal(count, 10);
 }
 
+/* Sends one batch of ten reads of "k", and returns how many of them are handed back. */
+static size_t handed_back_of_ten(fixture_t *f, uint64_t room_bytes) {
+    buffer_t reads = {0};
+    batch_begin(&reads, 10);
+    for (uint64_t token = 1; token <= 10; token++) {
+        payload_t *one = text_batch(token, "[0, 1, \"get\", [\"k\"]]");
+        batch_t batch;
+        slice_t request;
+        assert_int_equal(batch_open(&batch, payload_slice(one)), 0);
+        assert_int_equal(batch_next(&batch, &token, &request), 1);
+        batch_add(&reads, token, request);
+        payload_unref(&one);
+    }
+    message_t message = {.kind = MESSAGE_QUERY,
+                         .query = {.room_bytes = room_bytes, .payload = buffer_take(&reads)}};
+    comes(f, ACTOR_GATEWAY, &message);
+    for (int turns = 0; turns < 10; turns++)
+        turn(f);
+    size_t count = 0, handed_back = 0;
+    for (message_t *answer; (answer = fake_post_find(&f->post, MESSAGE_ANSWER)) != NULL;) {
+        batch_t batch;
+        uint64_t token;
+        slice_t outcome;
+        assert_int_equal(batch_open(&batch, payload_slice(answer->answer.payload)), 0);
+        for (; batch_next(&batch, &token, &outcome) == 1; count++)
+            handed_back += outcome.size == 0;
+    }
+    assert_int_equal(count, 10);
+    return handed_back;
+}
+
+static void reads_that_outgrow_their_room_are_handed_back(void **state) {
+    fixture_t *f = *state;
+    format(f);
+    entry_t entry = block_entry(1, 1, NODE, 1, 0, "[0, 1, \"put\", [\"k\", \"x\"*1000000]]");
+    write_comes(f, &entry, 1, 1);
+    turn(f);
+    assert_int_equal(handed_back_of_ten(f, 2000), 8); /* two fill a turn */
+    assert_int_equal(handed_back_of_ten(f, 3000000), 6);
+    assert_int_equal(handed_back_of_ten(f, 20000000), 0);
+    assert_int_equal(handed_back_of_ten(f, 0), 0);
+}
+
 /* ---- a node without a cluster ---- */
 
 static void a_new_node_keeps_its_id(void **state) {
@@ -1832,6 +1875,7 @@ int main(void) {
         T(a_lost_state_is_damage),
         T(a_new_node_keeps_its_id),
         T(reads_that_were_taken_for_small_are_handed_back),
+        T(reads_that_outgrow_their_room_are_handed_back),
         T(a_backup_may_limit_its_history),
         T(a_home_that_nobody_used_is_given_up_to_join),
         T(a_home_that_joined_stays_however_short_its_log),
