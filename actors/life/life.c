@@ -269,6 +269,11 @@ static int storage_make(life_t *self, char *detail, size_t detail_size) {
                                  .etcd_guarded = etcd_guarded || self->options.settings->as_etcd,
                                  .busy = self->options.busy,
                                  .hint = self->options.hint};
+    if (self->options.closed_time_runs) {
+        options.boot_clock_ms = clock_boot_ms;
+        options.boot_clock_id = home_boot_clock_id(self->options.home);
+        options.before_gateway = !self->told_ready;
+    }
     int rc = storage_actor_new(&self->storage, &options, detail, detail_size);
     if (rc)
         return guard_explain(&self->guard, rc, detail, detail_size);

@@ -32,6 +32,7 @@ typedef struct life_options {
     home_anchor_t *anchor; /* of that home; only storage checks it, because a disk can hang */
     const char *inproc;    /* the name of an embedded node, for inproc; NULL: neighbours over ipc */
     bool unbound;          /* no port for clients or peers */
+    bool closed_time_runs; /* TTLs run while the node is stopped (actors/storage/closed_time.h) */
     bool local_required;   /* the host calls through the local socket */
     uint64_t memory_bytes; /* as in gateway_options_t */
     bool memory_advisory;  /* as in storage_options_t */

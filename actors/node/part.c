@@ -57,6 +57,7 @@ static int part_make(part_t *self, char *detail, size_t detail_size) {
                               .inproc = NODE_INPROC,
                               .direct = &node->direct,
                               .unbound = node->unbound,
+                              .closed_time_runs = node->unbound && !node->ports.route,
                               .local_required = node->shared,
                               .memory_bytes = part_memory_bytes(self),
                               .memory_advisory = !node->settings.memory_bytes,
@@ -90,6 +91,19 @@ static bool parts_made(part_t *self) {
     return made;
 }
 
+/* The gateway must not serve keys that have expired while the store was closed, so it waits for
+ * storage (closed_time.h). Meanwhile, calls wait in its sockets. Returns false if it is too late. */
+static bool storage_await(part_t *self) {
+    drax_node_t *node = self->node;
+    const part_t *storage = &node->parts[0];
+    pthread_mutex_lock(&node->lock);
+    while (!storage->ready && !self->told)
+        pthread_cond_wait(&node->changed, &node->lock);
+    const bool ready = storage->ready;
+    pthread_mutex_unlock(&node->lock);
+    return ready;
+}
+
 /* The last thing that a part does. The last part of a node that had started tells the host. */
 static void part_end(part_t *self, int rc, const char *what) {
     drax_node_t *node = self->node;
@@ -114,7 +128,7 @@ void *part_main(void *hint) {
     part_t *self = hint;
     char detail[sizeof self->node->obstacle] = "";
     int rc = part_make(self, detail, sizeof detail);
-    if (rc == 0 && parts_made(self)) {
+    if (rc == 0 && parts_made(self) && (self->actor != ACTOR_GATEWAY || storage_await(self))) {
         rc = life_run(self->life);
         /* Only the raft actor's thread writes the obstacle. */
         bool hindered = self->actor == ACTOR_RAFT && self->node->obstacle[0];

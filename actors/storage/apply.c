@@ -190,7 +190,7 @@ static uint64_t gateway_awaited_ms(const storage_actor_t *self, uint64_t now_ms)
     uint64_t until_ms = self->opened_ms + STORAGE_GATEWAY_MS;
     bool awaited =
         self->opened && !self->post->boot(self->post->self, ACTOR_GATEWAY) && now_ms < until_ms;
-    return awaited ? until_ms : 0;
+    return awaited && !closed_time_catches_up(&self->closed_time) ? until_ms : 0;
 }
 
 int storage_apply_turn(storage_actor_t *self, uint64_t now_ms) {

@@ -15,6 +15,7 @@
 
 #include "actors/storage/apply.h"
 #include "actors/storage/audit.h"
+#include "actors/storage/closed_time.h"
 #include "actors/storage/expiry.h"
 #include "actors/storage/flush.h"
 #include "actors/storage/query.h"
@@ -108,6 +109,7 @@ struct storage_actor {
     tail_t tail;
     apply_t apply;
     expiry_timer_t expiry;
+    closed_time_t closed_time;
     flush_t flush;
     retention_t retention;
     space_t space;

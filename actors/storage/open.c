@@ -18,6 +18,7 @@
 #include <string.h>
 
 #include "actors/storage/internal.h"
+#include "broker/base/minmax.h"
 
 /* ---- opening what the home holds ---- */
 
@@ -396,6 +397,7 @@ static void storage_opened_send(storage_actor_t *self) {
         /* Right after a snapshot, the log is empty, and only the state has the time. */
         opened->time_lost = !storage_has_state(self) && !opened->time_ms &&
                             opened->first_index > opened->last_index;
+        opened->time_ms = MAX_OF(opened->time_ms, closed_time_resume_ms(&self->closed_time));
         opened->no_space = storage_no_space(self);
         opened->gateway_boot = gateway_boot_floor(self);
         opened->runs = malloc(run_count * sizeof *opened->runs);

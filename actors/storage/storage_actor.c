@@ -51,6 +51,8 @@ static void storage_receive(void *hint, message_t *message, uint64_t now_ms) {
         break;
     case MESSAGE_WRITE:
         self->asked_ms = now_ms;
+        if (message->write.seq)
+            storage_closed_time_cover(self, message->write.time_ms);
         storage_write_receive(self, message);
         break;
     case MESSAGE_FETCH:
@@ -203,6 +205,7 @@ static int turn(storage_actor_t *self, uint64_t now_ms) {
         upkeep_turn(self, now_ms);
     if (storage_has_log(self))
         storage_reserve_turn(self, now_ms);
+    storage_closed_time_turn(self, now_ms);
     storage_queries_expire(self, now_ms);
     storage_damage_report(self);
     storage_written_turn(self, now_ms);
@@ -228,6 +231,7 @@ static uint64_t storage_deadline(const void *hint, uint64_t now_ms) {
     uint64_t at =
         loss_unrecorded(&self->loss) ? now_ms + STORAGE_RETRY_MS : storage_write_deadline(self);
     at = MIN_OF(at, storage_ask_ms(self));
+    at = MIN_OF(at, closed_time_deadline(&self->closed_time));
     at = MIN_OF(at, storage_reserve_deadline(self, now_ms));
     if (storage_has_state(self)) {
         at = MIN_OF(at, storage_apply_deadline(self, now_ms));
@@ -260,8 +264,8 @@ static bool storage_stopped(const void *hint) {
 }
 
 static bool storage_ready(const void *hint) {
-    (void) hint;
-    return true; /* made is opened */
+    const storage_actor_t *self = hint;
+    return !closed_time_catches_up(&self->closed_time);
 }
 
 static void storage_figures(void *hint, uint64_t now_ms) {
@@ -373,6 +377,7 @@ int storage_actor_new(storage_actor_t **out, const storage_options_t *options, c
         return rc;
     if (storage_has_log(self))
         storage_reserve_open(self);
+    storage_closed_time_open(self);
     *out = self;
     return 0;
 }

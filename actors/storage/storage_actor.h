@@ -69,6 +69,10 @@ typedef struct storage_options {
     void *hint;
     uint64_t (*wall_s)(void); /* seconds since 1970, for people; may be NULL */
     uint64_t (*clock_ms)(void); /* that of the turns, to time the disk within one; may be NULL */
+    /* The clock by which TTLs run while the store is closed (closed_time.h). NULL: they pause. */
+    uint64_t (*boot_clock_ms)(void);
+    uint64_t boot_clock_id; /* differs if two readings of that clock may not be comparable */
+    bool before_gateway;    /* the gateway does not start until this actor is ready */
     bool slow_disk;             /* use the sync thread however fast the syncs are; for tests */
     /* home_leftovers_check, which reads the real file system. NULL if `fs` is a simulated one. */
     int (*leftovers_check)(const char *home, char *detail, size_t detail_size);

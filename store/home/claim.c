@@ -135,6 +135,18 @@ uint64_t home_machine(const char *home) {
     return boot << 32 | home_place(home);
 }
 
+uint64_t home_boot_clock_id(const char *home) {
+    char offsets[128];
+    const int fd = open("/proc/self/timens_offsets", O_RDONLY | O_CLOEXEC);
+    const bool has_namespaces = fd >= 0 || errno != ENOENT;
+    const ssize_t size = fd >= 0 ? read(fd, offsets, sizeof offsets) : 0;
+    if (fd >= 0)
+        (void) close(fd);
+    if (has_namespaces && size <= 0)
+        return arc4random();
+    return XXH3_64bits_withSeed(offsets, (size_t) size, home_machine(home));
+}
+
 bool home_witness(char out[LIMIT_PATH_BYTES], const char *home, const char *directory) {
     char real[PATH_MAX], name[32];
     if (!realpath(home, real))

@@ -51,6 +51,9 @@ uint32_t home_place(const char *home);
  * each call names another one. */
 uint64_t home_machine(const char *home);
 
+/* As home_machine, but it also differs between time namespaces that shift CLOCK_BOOTTIME. */
+uint64_t home_boot_clock_id(const char *home);
+
 /* Writes the path prefix of the witness files of `home` to `out`, without touching `directory`.
  * Returns false if that is inside `home`, and so would be rolled back with it. */
 bool home_witness(char out[LIMIT_PATH_BYTES], const char *home, const char *directory);
