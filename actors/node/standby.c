@@ -18,6 +18,7 @@
 
 #include "actors/node/internal.h"
 #include "actors/node/notice.h"
+#include "actors/node/standby_rules.h"
 #include "broker/base/clock.h"
 #include "broker/base/minmax.h"
 #include "broker/error.h"
@@ -27,9 +28,6 @@
 
 #define LOOK_MS 100u
 #define OPEN_LOOK_MS 10u
-#define RETRY_MS 1000u /* after a node has failed, or could not start */
-/* A node that ends frees its ports shortly after its locks. */
-#define PORT_WAIT_MS 2000u
 /* A process with fewer free descriptors leaves the node to the others. */
 #define TAKEOVER_DESCRIPTORS 64u
 #define DETAIL_BYTES DRAX_NODE_DETAIL_BYTES
@@ -41,7 +39,6 @@ typedef struct seen {
     uint32_t place;   /* home_place */
     uint64_t cluster; /* 0 while the node has none, or may still discard it */
     uint64_t founded; /* a cluster that it discards only to join another one, or 0 */
-    bool failure;     /* of the disk, which the notice does not show */
 } seen_t;
 
 struct drax_node_standby {
@@ -51,8 +48,7 @@ struct drax_node_standby {
     bool has_thread;
     pthread_t thread;
     seen_t seen;
-    uint64_t retry_ms;    /* the earliest time for the next start */
-    uint64_t port_end_ms; /* until when a port in use is no error; 0 if none is in use */
+    standby_phase_t phase;
 
     pthread_mutex_t lock; /* guards changes of what follows, and other threads' reads */
     pthread_cond_t changed;
@@ -112,10 +108,9 @@ static void node_set(drax_node_standby_t *self, drax_node_t *node) {
     drax_node_stop(&before);
 }
 
-static int failure_note(drax_node_standby_t *self, int error, bool of_disk) {
-    self->retry_ms = clock_now_ms() + RETRY_MS;
-    self->seen.failure = of_disk && notice_failure_check(self->settings.home, NULL, 0) == 0;
-    return error;
+/* A disk that has failed may have refused the write of the notice too. */
+static bool is_barred(const drax_node_standby_t *self, bool disk_failed) {
+    return disk_failed && notice_failure_check(self->settings.home, NULL, 0) == 0;
 }
 
 /* Takes ownership of `lock`, which may be -1. */
@@ -125,24 +120,22 @@ static int node_begin(drax_node_standby_t *self, int lock, char *detail) {
     int error = node_start(&node, &self->options, &shared, detail, DETAIL_BYTES);
     home_unlock(&shared.lock);
     node_set(self, node);
-    uint64_t now_ms = clock_now_ms();
-    if (error != DRAX_ERR_IN_USE)
-        self->port_end_ms = 0;
-    else if (self->port_end_ms == 0)
-        self->port_end_ms = now_ms + PORT_WAIT_MS;
-    if (now_ms < self->port_end_ms)
-        return UNDECIDED;
-    return error ? failure_note(self, error, shared.disk_failed) : 0;
+    self->phase = standby_after_start(self->phase, error, is_barred(self, shared.disk_failed),
+                                      clock_now_ms());
+    return self->phase.state == STANDBY_PORT_WAIT ? UNDECIDED : error;
 }
 
 /* Returns the failure of the node that runs here, once. */
 static int node_check(drax_node_standby_t *self, char *detail) {
-    int error = self->node ? drax_node_end_wait(self->node, 0, detail, DETAIL_BYTES) : 0;
-    if (!self->node || error == DRAX_ERR_TIMEOUT)
+    if (self->phase.state != STANDBY_RUNNING)
         return 0;
-    bool of_disk = self->node->disk_failed;
+    int error = drax_node_end_wait(self->node, 0, detail, DETAIL_BYTES);
+    if (error == DRAX_ERR_TIMEOUT)
+        return 0;
+    const bool disk_failed = self->node->disk_failed;
     node_set(self, NULL);
-    return failure_note(self, error, of_disk);
+    self->phase = standby_after_failure(is_barred(self, disk_failed), clock_now_ms());
+    return error;
 }
 
 /* ---- opening ---- */
@@ -150,10 +143,12 @@ static int node_check(drax_node_standby_t *self, char *detail) {
 /* Returns 0 if a node with our settings runs, here or elsewhere. */
 static int open_try(drax_node_standby_t *self, char *detail) {
     int lock;
-    if (self->node)
+    if (self->phase.state == STANDBY_RUNNING)
         return node_check(self, detail);
-    if (notice_live(self->settings.home))
+    if (notice_live(self->settings.home)) {
+        self->phase = (standby_phase_t){.state = STANDBY_READY};
         return notice_settings_check(&self->settings, self->options.unbound, detail, DETAIL_BYTES);
+    }
     int rc = home_lock_try(&lock, self->settings.home, "lock", detail, DETAIL_BYTES);
     if (rc == DRAX_EINUSE)
         return UNDECIDED;
@@ -187,7 +182,7 @@ static int store_open(drax_node_standby_t *self, uint64_t timeout_ms, char *deta
         }
         if (late)
             return outcome == 0 ? 0 : DRAX_ERR_IN_USE;
-        (void) usleep((self->port_end_ms ? LOOK_MS : OPEN_LOOK_MS) * 1000);
+        (void) usleep((self->phase.state == STANDBY_PORT_WAIT ? LOOK_MS : OPEN_LOOK_MS) * 1000);
     }
 }
 
@@ -212,19 +207,26 @@ static int look(drax_node_standby_t *self, char *detail) {
     int error = node_check(self, detail);
     if (error)
         return error;
-    if (home_place(home) != self->seen.place)
-        return store_gone(self, detail);
-    bool has_room = life_descriptors_left(TAKEOVER_DESCRIPTORS);
-    if (has_room && self->seen.cluster == 0)
+    const bool runs_here = self->phase.state == STANDBY_RUNNING;
+    const standby_facts_t facts = {.now_ms = clock_now_ms(),
+                                   .same_place = home_place(home) == self->seen.place,
+                                   .live = runs_here || notice_live(home),
+                                   .has_room = life_descriptors_left(TAKEOVER_DESCRIPTORS)};
+    if (facts.has_room && self->seen.cluster == 0)
         (void) store_follow(self);
-    if (self->node || notice_live(home)) {
-        self->seen.failure = false;
-        self->port_end_ms = 0;
+    const standby_decision_t decision = standby_decide(self->phase, &facts);
+    self->phase = decision.next;
+    switch (decision.action) {
+    case STANDBY_REPORT_GONE:
+        return store_gone(self, detail);
+    case STANDBY_REPORT_RUNNING:
         return 0;
+    case STANDBY_KEEP_REPORT:
+        break;
+    case STANDBY_TAKE_OVER:
+        return take_over(self, detail);
     }
-    if (!has_room || self->seen.failure || clock_now_ms() < self->retry_ms)
-        return UNDECIDED;
-    return take_over(self, detail);
+    return UNDECIDED;
 }
 
 static void *standby_main(void *hint) {
@@ -253,7 +255,8 @@ static void parent_follow(drax_node_standby_t *self, const drax_node_standby_t *
     self->settings = parent->settings;
     self->options.unbound = parent->options.unbound;
     self->seen = parent->seen;
-    if (self->seen.failure) {
+    if (parent->phase.state == STANDBY_BARRED) {
+        self->phase = parent->phase;
         self->error = DRAX_ERR_STORAGE;
         memcpy(self->detail, parent->detail, sizeof self->detail - 1);
     }
