@@ -349,6 +349,10 @@ DRAX_API int drax_node_standby_check(drax_node_standby_t *self, char *detail, si
 DRAX_API bool drax_node_standby_ready(drax_node_standby_t *self, drax_t *store, size_t voters,
                                       char *out, size_t size);
 
+/* The id of the process that runs the node, in that process's own PID namespace. It also works
+ * while that process is stopped. 0: no node runs, or it is of release 0.7.0. */
+DRAX_API int drax_node_standby_process(const drax_node_standby_t *self);
+
 /* Also stops the node if it runs here, and sets *self to NULL; a NULL *self is allowed. No other
  * call of the standby may be in progress. */
 DRAX_API void drax_node_standby_stop(drax_node_standby_t **self);

@@ -71,7 +71,8 @@ int notice_publish(int fd, const settings_t *settings, bool unbound) {
     ssize_t written = same ? (ssize_t) size : pwrite(fd, wanted.bytes, size, 0);
     if (written != (ssize_t) size)
         return written < 0 ? errno : ENOSPC;
-    return fcntl(fd, F_OFD_SETLK, &(struct flock){.l_type = F_WRLCK}) == 0 ? 0 : errno;
+    struct flock lock = {.l_type = F_WRLCK, .l_len = getpid()};
+    return fcntl(fd, F_OFD_SETLK, &lock) == 0 ? 0 : errno;
 }
 
 void notice_close(int *fd, const char *failure) {
@@ -87,12 +88,22 @@ void notice_close(int *fd, const char *failure) {
 
 /* ---- a standby's side ---- */
 
-bool notice_live(const char *home) {
+static struct flock lock_find(const char *home) {
     struct flock lock = {.l_type = F_RDLCK};
     int fd = file_open(home, O_RDONLY);
-    bool live = fd >= 0 && fcntl(fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+    if (fd < 0 || fcntl(fd, F_OFD_GETLK, &lock) != 0)
+        lock.l_type = F_UNLCK;
     parent_only_close(&fd);
-    return live;
+    return lock;
+}
+
+bool notice_live(const char *home) {
+    return lock_find(home).l_type != F_UNLCK;
+}
+
+int notice_process(const char *home) {
+    const struct flock lock = lock_find(home);
+    return lock.l_type == F_UNLCK ? 0 : (int) lock.l_len;
 }
 
 static bool same_file(const char *path, const char *other_path) {

@@ -8,7 +8,8 @@
  * Invariants
  *  1. It is written only under the lock of the data directory, and while it is not live.
  *  2. It is live, which an F_OFD_SETLK lock shows, from a successful start until the node ends.
- *     That lock does not decide who runs the node.
+ *     That lock does not decide who runs the node. Its length is the id of the node's process,
+ *     because such a lock names no process, and a full disk may refuse to write the id.
  */
 #ifndef DRAX_ACTORS_NODE_NOTICE_H
 #define DRAX_ACTORS_NODE_NOTICE_H
@@ -23,6 +24,8 @@ int notice_publish(int fd, const settings_t *settings, bool unbound);
 void notice_close(int *fd, const char *failure);
 
 bool notice_live(const char *home);
+/* As drax_node_standby_process. */
+int notice_process(const char *home);
 /* Returns DRAX_ERR_USAGE, with a sentence, if the notice has another addr, peer or key. */
 int notice_settings_check(const settings_t *settings, bool unbound, char *detail,
                           size_t detail_size);

@@ -315,6 +315,10 @@ bool drax_node_standby_ready(drax_node_standby_t *self, drax_t *store, size_t vo
     return node_status_ready(&self->settings, store, voters, out, hindered ? 0 : size);
 }
 
+int drax_node_standby_process(const drax_node_standby_t *self) {
+    return notice_process(self->settings.home);
+}
+
 void drax_node_standby_stop(drax_node_standby_t **self_p) {
     drax_node_standby_t *self = *self_p;
     *self_p = NULL;

@@ -4,6 +4,7 @@ import concurrent.futures
 import http.client
 import signal
 import sys
+from pathlib import Path
 
 from harness import DraxTestCase, Process, ports_find, wait_until
 from stranger import HERE, PATIENCE_S, SOURCE, Program, python, run, variables
@@ -29,6 +30,14 @@ db = drax.connect(timeout=100, discovery=False)
 with db.lease(6, timeout=100) as lease:
     print("kept", flush=True)
     print(lease.wait_lost(), lease.alive, flush=True)
+"""
+EMBEDDED_APP = """
+import drax, os, threading
+db = drax.open(os.path.dirname(__file__) + "/data", shared=True, timeout=100)
+log_threads = sum(thread.name == "drax log" for thread in threading.enumerate())
+def application(environ, start):
+    start("200 OK", [])
+    return [f"{db.put('k', 'v') > 0} {log_threads}".encode()]
 """
 
 
@@ -79,11 +88,11 @@ def gunicorn(port: int, *flags: str) -> list[str]:
     return [sys.executable, "-B", "-m", "gunicorn", *limits, *place, *flags, "service"]
 
 
-def uwsgi(port: int) -> list[str]:
+def uwsgi(port: int, program: Path = EXAMPLES / "service.py") -> list[str]:
     """With uWSGI's defaults, the master loads the program, and Python threads do not run."""
     flags = ["--plugin", "python3", "--master", "--die-on-term", "--need-app"]
     limits = ["--reload-mercy", "1000", "--worker-reload-mercy", "1000"]
-    place = ["--http-socket", f"127.0.0.1:{port}", "--wsgi-file", str(EXAMPLES / "service.py")]
+    place = ["--http-socket", f"127.0.0.1:{port}", "--wsgi-file", str(program)]
     return ["uwsgi", *flags, *limits, *place]
 
 
@@ -104,6 +113,19 @@ class Servers(DraxTestCase):
     def greeting_await(self, ports: list[int], greeting: str) -> None:
         for port in ports:
             wait_until(lambda: page(port)[:1] == [greeting], PATIENCE_S, f"{greeting} at {port}")
+
+    def test_a_store_in_the_master_of_uwsgi_warns_and_starts_no_thread(self) -> None:
+        python()
+        env = {**variables(), "PYTHONDONTWRITEBYTECODE": "1"}
+        for flags, log_threads in ([], "0"), (["--lazy-apps"], "1"):
+            program, [port] = Path(self.directory()) / "app.py", ports_find(1)
+            program.write_text(EMBEDDED_APP)
+            server = Process([*uwsgi(port, program), *flags], env)
+            self.addCleanup(server.close)
+            self.assertEqual(wait_until(lambda: page(port), PATIENCE_S), ["True", log_threads])
+            warnings = [line for line in server.lines() if "Start uWSGI with --lazy-apps" in line]
+            self.assertEqual(len(warnings), 0 if flags else 1, server.log)
+            server.close()
 
     def test_a_service_survives_a_killed_leader_and_stops_on_sigterm(self) -> None:
         cluster = self.cluster(3)

@@ -20,7 +20,7 @@ from ._handle import Handle
 from ._native import Kind, ffi, lib, text_of
 from ._node import AnyNode, EmbeddedNode, SharedNode
 from ._values import Result, Text, encode, milliseconds
-from .errors import Closed, Error, Usage
+from .errors import Closed, Error, Timeout, Unavailable, Usage
 
 T = TypeVar("T")
 
@@ -93,7 +93,10 @@ class Engine:
             self.client.call(lib.drax_error_detail, detail, len(detail))
             if self._node:
                 self._node.check_failure()
-            raise Error.of(code, text_of(detail))
+            text = text_of(detail)
+            if isinstance(self._node, SharedNode) and code in (Timeout.code, Unavailable.code):
+                text = self._node.with_process(text)
+            raise Error.of(code, text)
 
     def open(self, kind: Kind, constructor: Any, *arguments: Any) -> Handle:
         """Creates an object of the client. `arguments` are those between the client and `out`."""

@@ -3,6 +3,7 @@
 import contextlib
 import logging
 import os
+import sys
 import threading
 from collections.abc import Iterator
 from typing import Any, NamedTuple
@@ -21,6 +22,40 @@ _REVISION = ffi.typeof("uint64_t *")
 _SAVED = ffi.typeof("drax_node_saved_t *")
 _PIPE_BYTES = 1 << 20  # all that a pipe can hold, so that no read ends within a line
 _LAST_LINES_S = 2  # limited, because a signal handler may close a node from within `logging`
+_FORK_WAIT_S = 5  # limited, because the forking thread may hold a lock that the log line needs
+_UWSGI_WARNING = (
+    "drax: warning: a store is open in uWSGI's master, so a reload can abort that master. "
+    "Start uWSGI with --lazy-apps"
+)
+
+
+class _Writing:
+    """Makes a fork wait for a log line, because the stream would stay locked in the child."""
+
+    def __init__(self) -> None:
+        self.lock = threading.RLock()
+        os.register_at_fork(
+            before=self._hold, after_in_parent=self._release, after_in_child=self._renew
+        )
+
+    def _hold(self) -> None:
+        self.lock.acquire(timeout=_FORK_WAIT_S)
+
+    def _release(self) -> None:
+        with contextlib.suppress(RuntimeError):  # the wait has timed out
+            self.lock.release()
+
+    def _renew(self) -> None:
+        self.lock = threading.RLock()
+
+
+_writing = _Writing()
+
+
+def _uwsgi_master() -> Any:
+    """The module `uwsgi`, if this process is uWSGI's master. Otherwise None."""
+    uwsgi: Any = sys.modules.get("uwsgi")
+    return uwsgi if hasattr(uwsgi, "masterpid") and uwsgi.masterpid() == os.getpid() else None
 
 
 class _Log:
@@ -31,7 +66,11 @@ class _Log:
         self._kept = os.dup(self._reader)  # no write may raise SIGPIPE after the thread has ended
         self._closing = False
         self._thread = threading.Thread(target=self._run, name="drax log", daemon=True)
-        self._thread.start()
+        master = _uwsgi_master()
+        if master and not master.has_threads:
+            os.close(self._reader)  # a thread that waits for the GIL would hang each new worker
+        else:
+            self._thread.start()
 
     def _run(self) -> None:
         with open(self._reader, "rb", buffering=0) as pipe:
@@ -41,7 +80,7 @@ class _Log:
                 last = self._closing
                 for line in filter(None, (pipe.read(_PIPE_BYTES) or b"").splitlines()):
                     level, _, text = line.decode(errors="replace").partition(" ")
-                    with contextlib.suppress(Exception):  # of the program's handlers
+                    with _writing.lock, contextlib.suppress(Exception):  # of the handlers
                         logging.getLogger("drax").log(getattr(logging, level.upper()), "%s", text)
 
     def close(self) -> None:
@@ -50,8 +89,13 @@ class _Log:
             os.write(self.fd, b"\n")  # closing would not wake it while a forked child has the pipe
         os.close(self.fd)
         os.close(self._kept)
-        with contextlib.suppress(RuntimeError):  # a `__del__` method can run in that thread
+        with contextlib.suppress(RuntimeError):  # it has not started, or runs this as a `__del__`
             self._thread.join(_LAST_LINES_S)
+
+
+def _host_check() -> None:
+    if master := _uwsgi_master():
+        master.log(_UWSGI_WARNING)
 
 
 def _text(value: object) -> bytes:
@@ -84,6 +128,7 @@ class EmbeddedNode:
     """A running node. An Engine takes over its `client`, and closes the node after the client."""
 
     def __init__(self, home: Path, settings: dict[str, object]) -> None:
+        _host_check()
         self.home = os.path.abspath(home)
         self._lib, self._process, self._log = symbols(node=True), os.getpid(), _Log()
         self._node, self.client = Handle(Kind(_NODE, self._stop)), Handle(CLIENT)
@@ -164,6 +209,7 @@ class SharedNode:
     """
 
     def __init__(self, home: Path, settings: dict[str, object], timeout_ms: int) -> None:
+        _host_check()
         self._lib, self.client = symbols(node=True), Handle(CLIENT)
         self._newest = _Standby(ffi.NULL, home, settings, timeout_ms).handle
         self._standbys = {os.getpid(): self._newest}
@@ -194,6 +240,14 @@ class SharedNode:
             code = standby.call(self._lib.drax_node_standby_check, detail, len(detail))
             check(code, text_of(detail))
 
+    def with_process(self, text: str) -> str:
+        """Adds the node's process to the text of a call that got no answer, if it is another."""
+        standby = self._standbys.get(os.getpid())
+        process = standby.call(self._lib.drax_node_standby_process) if standby else 0
+        if process in (0, os.getpid()):
+            return text
+        return f"{text}; the node runs in process {process}, so check whether that is stopped"
+
     def _ask(self, voters: int) -> tuple[bool, str]:
         standby, ask, text = self.enter(), self._lib.drax_node_standby_ready, detail_new()
         ready = self.client.call(lambda store: standby.call(ask, store, voters, text, len(text)))
@@ -205,7 +259,8 @@ class SharedNode:
         return ready
 
     def explain(self) -> str:
-        return self._ask(0)[1]
+        ready, text = self._ask(0)
+        return text if ready else self.with_process(text)
 
     def close(self) -> None:
         self._closed = True

@@ -277,6 +277,14 @@ class Shared(OpenCase):
         resource.prlimit(second.pid, resource.RLIMIT_NOFILE, limits)
         self.assertEqual(second.ask("db.get('k')"), "None")
 
+    def test_a_stopped_process_is_named(self) -> None:
+        first, db = self.process(), self.share()
+        db.put("k", "v")
+        with first.frozen():
+            with self.assertRaisesRegex(drax.Error, f"the node runs in process {first.pid},"):
+                db.get("k", timeout=0.2)
+            self.assertIn(f"process {first.pid},", db.explain())
+
     def test_a_start_needs_its_socket(self) -> None:
         first, second = self.share(), self.process()
         with second.frozen():
