@@ -33,7 +33,7 @@ SHOWS = {
     "store/record": "history meta principal record role version",
     "store/state": "snapshot state sum users",
     "store/etcd": "bolt conversion reader wal writer",
-    "store/home": "accept anchor claim classify contents home keyed member_folder nest plan"
+    "store/home": "accept anchor claim classify contents home keyed member_folder nest owner plan"
                   " prepare restore saved shadow survey takeover",
     "actors": "actor",
     "actors/raft/core": "group raft rtt",
@@ -97,7 +97,7 @@ MAY_SEE = {
                     " broker/text",
     "actors/etcd/transport": "broker broker/x509 broker/pack broker/config broker/stats",
     "actors/etcd/services": f"actors/etcd/transport actors/gateway actors/storage store/etcd {BROKER} broker/password",
-    "actors/etcd": "actors/draxd actors/etcd/transport actors/etcd/services actors/storage broker broker/config broker/keys",
+    "actors/etcd": "actors/draxd actors/etcd/transport actors/etcd/services actors/storage store/home broker broker/config broker/keys",
     "actors/node": f"include actors/life actors/storage store/etcd store/home store/fs {BROKER} broker/link broker/text",
     "cli/libdrax": "include broker broker/keys broker/pack broker/text",
     "cli/drax-cli": "include broker/text cli/drax-cli/text",

@@ -14,15 +14,19 @@
 
 #include "broker/error.h"
 #include "store/home/claim.h"
+#include "store/home/owner.h"
 
-/* Warns if an operator starts the service's node by hand, as root. */
-static void owner_check(const char *home, const log_t *log) {
+/* Warns if root starts a node by hand in the directory of a service, and keeps the files. */
+static void owner_check(const settings_t *settings, const log_t *log) {
+    const char *home = settings->data_directory;
     struct stat status;
     if (geteuid() != 0 || getenv(PROCESS_PARENT) || stat(home, &status) != 0 || status.st_uid == 0)
         return;
+    if (owner_find(settings->home).uid)
+        return;
     log_warning(log,
-                "the data directory belongs to uid %u, but this node runs as root: before that "
-                "user starts it again, run chown -R %u:%u %s",
+                "the data directory belongs to uid %u, but this node's files are root's: before "
+                "that user starts it again, run chown -R %u:%u %s",
                 status.st_uid, status.st_uid, status.st_gid, home);
 }
 
@@ -52,7 +56,7 @@ int process_home(const settings_t *settings, const log_t *log) {
         log_error(log, "cannot use the data directory %s: %s", settings->home, strerror(errno));
         return EXIT_CANTCREAT;
     }
-    owner_check(settings->data_directory, log);
+    owner_check(settings, log);
     return 0;
 }
 

@@ -15,6 +15,7 @@
 #include "store/home/claim.h"
 #include "store/home/member_folder.h"
 #include "store/home/nest.h"
+#include "store/home/owner.h"
 #include "store/home/prepare.h"
 #include "store/home/takeover.h"
 
@@ -114,6 +115,7 @@ static int supervise(settings_t *settings, home_anchor_t *anchor, int signal_fd,
     if (layout.nested && !layout_link_create(layout.data))
         log_warning(log, "cannot create the link %s/run, which drax-cli needs before 0.7.0: %s",
                     layout.data, strerror(errno));
+    owner_give(layout.data, layout_path(layout.data, "run").text);
     int code = supervisor_run(settings, anchor, signal_fd, log);
     if (home_anchor_check(anchor) == 0 || access(layout_path(layout.data, "run").text, F_OK) != 0)
         layout_link_remove(layout.data);

@@ -8,6 +8,7 @@
 #include "broker/base/outfile.h"
 #include "broker/error.h"
 #include "broker/keys/keys.h"
+#include "store/home/owner.h"
 
 /* The content of the file. The paths are padded with zeros. */
 typedef struct record {
@@ -55,6 +56,7 @@ bool service_tls_save(const settings_t *settings) {
     outfile_t out;
     if (!outfile_open(&out, path, OUTFILE_PUBLIC))
         return false;
+    owner_give(settings->home, out.temporary);
     (void) fwrite(&wanted, sizeof wanted, 1, out.file); /* the commit reports a failure */
     return outfile_commit(&out);
 }

@@ -133,9 +133,10 @@ int clients_new_keyed(clients_t **out, void *context, const char *address, zap_t
     return rc;
 }
 
-int clients_bind_local(clients_t *self, const char *endpoint) {
+int clients_bind_local(clients_t *self, const char *endpoint, uint32_t owner) {
     self->connection = CONNECTION_LOCAL;
-    bool bound = zap_local_secure(self->socket) == 0 && zmq_bind(self->socket, endpoint) == 0;
+    bool bound =
+        zap_local_secure(self->socket, owner) == 0 && zmq_bind(self->socket, endpoint) == 0;
     return bound ? 0 : error_of_errno(errno);
 }
 

@@ -22,9 +22,9 @@ int clients_new(clients_t **out, void *context, const char *address, char *detai
  * `keys` are borrowed; the pairs `node` count as they are at each message. */
 int clients_new_keyed(clients_t **out, void *context, const char *address, zap_t *zap,
                       const keys_t *keys, char *detail, size_t detail_size);
-/* Of one without a port: binds an ipc endpoint for root and this user, and all that it serves are
- * administrators. DRAX_EIO with errno. */
-int clients_bind_local(clients_t *self, const char *endpoint);
+/* Of one without a port: binds an ipc endpoint for root, this user and `owner`, and all that
+ * it serves are administrators. DRAX_EIO with errno. */
+int clients_bind_local(clients_t *self, const char *endpoint, uint32_t owner);
 /* Somebody else asks its socket for events, before the next send. */
 void clients_polled(clients_t *self);
 /* Binds an inproc endpoint as well, for clients in the same process. DRAX_EIO. */

@@ -6,6 +6,7 @@
 
 #include "broker/error.h"
 #include "broker/layout.h"
+#include "store/home/owner.h"
 
 #define DENIED_FORMAT "cannot use %s: permission denied"
 
@@ -27,9 +28,17 @@ static int anchor_check(void *hint) {
     return home_anchor_check(self->anchor);
 }
 
+static void created_give(void *hint, const char *path) {
+    const guard_t *self = hint;
+    owner_give(self->anchor->home, path);
+}
+
 void guard_open(guard_t *self, home_anchor_t *anchor, const log_t *log) {
     *self = (guard_t){.fs = fs_posix_guarded(&self->hooks),
-                      .hooks = {.check = anchor_check, .denied = denied_note, .hint = self},
+                      .hooks = {.check = anchor_check,
+                                .denied = denied_note,
+                                .created = created_give,
+                                .hint = self},
                       .anchor = anchor,
                       .log = log,
                       .lock = PTHREAD_MUTEX_INITIALIZER};

@@ -24,6 +24,7 @@
 #include "broker/link/endpoint.h"
 #include "broker/parent_only.h"
 #include "store/home/claim.h"
+#include "store/home/owner.h"
 #include "store/home/survey.h"
 
 /* More than three actors and their links to LIMIT_MEMBERS peers can need. */
@@ -90,6 +91,7 @@ static int listen_anew(life_t *self, int (*listen)(life_t *, char *, size_t)) {
     int rc;
     while ((rc = listen(self, detail, sizeof detail)) == DRAX_EINUSE && clock_now_ms() < until_ms)
         (void) usleep(1000);
+    owner_give_sockets(self->options.home);
     if (rc)
         log_error(self->options.log, "%s", detail);
     return rc;
@@ -458,6 +460,7 @@ int life_new(life_t **out, const life_options_t *options, char *detail, size_t d
     guard_open(&self->guard, options->anchor, options->log);
     self->boot = boot_id();
     int rc = life_open(self, detail, detail_size);
+    owner_give_sockets(options->home);
     if (rc)
         life_destroy(&self);
     *out = self;

@@ -9,9 +9,12 @@
 #include <unistd.h>
 
 #include "broker/error.h"
+#include "broker/layout.h"
 #include "broker/parent_only.h"
 #include "drax.h"
+#include "store/home/owner.h"
 
+#define NOTICE_FILE "run/notice"
 #define SOUND "drax-sound"
 #define FAILED "drax-failed"
 #define NOTICE_BYTES                                                                               \
@@ -31,9 +34,7 @@ static const char *field_of(const notice_t *self, field_t field) {
 }
 
 static int file_open(const char *home, int flags) {
-    char path[LIMIT_PATH_BYTES + sizeof "/run/notice"];
-    snprintf(path, sizeof path, "%s/run/notice", home);
-    return parent_only_open(path, flags | O_NOFOLLOW | O_NONBLOCK);
+    return parent_only_open(layout_path(home, NOTICE_FILE).text, flags | O_NOFOLLOW | O_NONBLOCK);
 }
 
 /* Returns 0, or an errno if the file cannot be opened. */
@@ -59,7 +60,10 @@ static size_t notice_compose(notice_t *out, const settings_t *settings, bool unb
 
 int notice_open(int *fd, const char *home) {
     *fd = file_open(home, O_RDWR | O_CREAT);
-    return *fd < 0 ? errno : 0;
+    if (*fd < 0)
+        return errno;
+    owner_give(home, layout_path(home, NOTICE_FILE).text);
+    return 0;
 }
 
 /* An unchanged notice is not written again, so that a restart needs no free space. */

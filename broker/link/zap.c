@@ -102,8 +102,10 @@ int zap_nodes_secure(void *socket, const pairs_t *node) {
     return server_set(socket, &node->items[0], domain);
 }
 
-int zap_local_secure(void *socket) {
-    return domain_set(socket, ZAP_DOMAIN_LOCAL);
+int zap_local_secure(void *socket, uint32_t owner) {
+    char domain[FRAME_BYTES];
+    snprintf(domain, sizeof domain, ZAP_DOMAIN_LOCAL ":%u:", owner);
+    return domain_set(socket, domain);
 }
 
 int zap_clients_secure(zap_t *self, void *socket, const pair_t *server) {

@@ -5,7 +5,7 @@
  *
  *   "client"       any public key; the state checks the permissions of each request
  *   "node" KEY...  only these public keys, in hexadecimal
- *   "local"        root and the user of this process
+ *   "local:UID:"   root, the user of this process, and the user UID
  *
  * Without the handler, these listeners accept no connections.
  *
@@ -31,7 +31,8 @@ void zap_destroy(zap_t **self);
 /* ---- listeners; call these before binding `socket`; they return 0, or -1 with errno set ---- */
 
 int zap_nodes_secure(void *socket, const pairs_t *node);
-int zap_local_secure(void *socket);
+/* `owner` is the user whose store root is running, or 0. */
+int zap_local_secure(void *socket, uint32_t owner);
 /* Only one client socket can be secured at a time. Call zap_clients_release before closing it, even
  * if this function fails. */
 int zap_clients_secure(zap_t *self, void *socket, const pair_t *server);

@@ -18,12 +18,20 @@ static bool equals(slice_t frame, const char *text) {
     return frame.size == strlen(text) && begins(frame, text);
 }
 
-static bool has_uid(slice_t address, uint32_t uid) {
-    char wanted[16];
-    const uint8_t *colon = address.size ? memchr(address.data, ':', address.size) : NULL;
-    snprintf(wanted, sizeof wanted, ":%u:", uid);
-    return colon &&
-           begins((slice_t){colon, address.size - (size_t) (colon - address.data)}, wanted);
+/* The part ":UID:" of an address or a domain, or nothing. */
+static slice_t uid_of(slice_t frame) {
+    const uint8_t *first = frame.size ? memchr(frame.data, ':', frame.size) : NULL;
+    const size_t rest = first ? frame.size - (size_t) (first + 1 - frame.data) : 0;
+    const uint8_t *last = rest ? memchr(first + 1, ':', rest) : NULL;
+    return last ? (slice_t){first, (size_t) (last + 1 - first)} : (slice_t){NULL, 0};
+}
+
+static bool local_admits(slice_t domain, slice_t address, uint32_t own_uid) {
+    const slice_t uid = uid_of(address);
+    char own[16];
+    snprintf(own, sizeof own, ":%u:", own_uid);
+    return equals(uid, ":0:") || equals(uid, own) ||
+           (uid.size && slice_compare(uid, uid_of(domain)) == 0);
 }
 
 static bool domain_lists(slice_t domain, const curve_key_t *key) {
@@ -38,8 +46,8 @@ bool zap_judge(const slice_t *frames, size_t count, uint32_t own_uid, curve_key_
     *key = (curve_key_t){{0}};
     if (count <= MECHANISM || !equals(frames[VERSION], "1.0"))
         return false;
-    if (equals(frames[DOMAIN], ZAP_DOMAIN_LOCAL))
-        return has_uid(frames[ADDRESS], 0) || has_uid(frames[ADDRESS], own_uid);
+    if (begins(frames[DOMAIN], ZAP_DOMAIN_LOCAL))
+        return local_admits(frames[DOMAIN], frames[ADDRESS], own_uid);
     if (count != ZAP_FRAMES || !equals(frames[MECHANISM], "CURVE") ||
         frames[KEY].size != CURVE_KEY_BYTES)
         return false;

@@ -27,6 +27,11 @@ int fs_guard_report(const fs_guard_t *guard, const char *path, int rc) {
     return rc;
 }
 
+void fs_guard_created(const fs_guard_t *guard, const char *path) {
+    if (guard)
+        guard->created(guard->hint, path);
+}
+
 int fs_allocate(const fs_t *fs, fs_file_t *file, uint64_t from, uint64_t to) {
     if (fs->allocate)
         return fs->allocate(file, to);

@@ -23,6 +23,8 @@ typedef struct fs_guard {
     int (*check)(void *hint);
     /* A call has failed with DRAX_EACCES. */
     void (*denied)(void *hint, const char *path);
+    /* A call has created a file or a folder, or has found one in its place. It keeps errno. */
+    void (*created)(void *hint, const char *path);
     void *hint;
 } fs_guard_t;
 
@@ -77,10 +79,11 @@ bool fs_descriptor_await(int error, unsigned *waited_ms);
 /* Like open() with O_CLOEXEC and mode 0600, but it waits in that way for a free descriptor. */
 int fs_descriptor_open(const char *path, int flags);
 
-/* For these two, `guard` may be NULL. */
+/* For these three, `guard` may be NULL. */
 int fs_guard_check(const fs_guard_t *guard);
 /* Takes the result `rc` of a call on `path`, and returns it. Keeps errno. */
 int fs_guard_report(const fs_guard_t *guard, const char *path, int rc);
+void fs_guard_created(const fs_guard_t *guard, const char *path);
 
 /* Helpers over any fs. */
 

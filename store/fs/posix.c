@@ -298,7 +298,11 @@ const fs_t *fs_posix(void) {
 static int guarded_open(void *guard, const char *path, bool create, fs_file_t **out) {
     *out = NULL;
     int rc = fs_guard_check(guard);
-    return rc ? rc : fs_guard_report(guard, path, posix_open(NULL, path, create, out));
+    if (rc == 0)
+        rc = fs_guard_report(guard, path, posix_open(NULL, path, create, out));
+    if (rc == 0 && create)
+        fs_guard_created(guard, path);
+    return rc;
 }
 
 static int guarded_rename(void *guard, const char *from, const char *to) {
@@ -317,7 +321,10 @@ static int guarded_remove(void *guard, const char *path) {
 }
 
 static int guarded_mkdir(void *guard, const char *path) {
-    return guarded_call(guard, posix_mkdir, path);
+    int rc = guarded_call(guard, posix_mkdir, path);
+    if (rc == 0)
+        fs_guard_created(guard, path);
+    return rc;
 }
 
 static int guarded_sync_dir(void *guard, const char *path) {

@@ -18,6 +18,7 @@
 #include "broker/limits.h"
 #include "broker/parent_only.h"
 #include "store/hash.h"
+#include "store/home/owner.h"
 #include "store/journal/sync_note.h"
 
 #define LOCK_STEP_MS 10u
@@ -47,9 +48,10 @@ static int path_join(char out[LIMIT_PATH_BYTES], const char *home, const char *n
 int home_make(const char *home, char *detail, size_t detail_size) {
     char run[LIMIT_PATH_BYTES];
     layout_link_remove(home); /* of a nested home that was deleted after a crash */
-    if (path_join(run, home, "run") == 0 && directories_make(run) == 0)
-        return 0;
-    return error_describe(errno, detail, detail_size, "cannot use the data directory %s", home);
+    if (path_join(run, home, "run") != 0 || directories_make(run) != 0)
+        return error_describe(errno, detail, detail_size, "cannot use the data directory %s", home);
+    owner_give(home, run);
+    return 0;
 }
 
 /* Returns 0 or an errno, which is EWOULDBLOCK if another holder keeps the lock. */
@@ -93,7 +95,10 @@ static int lock_take(int *fd, const char *home, const char *name, int kind, char
 
 int home_lock(int *fd, const char *home, const char *name, char *detail, size_t detail_size) {
     int rc = lock_open(fd, home, name, O_RDWR | O_CREAT, detail, detail_size);
-    return rc ? rc : lock_take(fd, home, name, LOCK_EX, detail, detail_size);
+    if (rc)
+        return rc;
+    owner_give(home, layout_path(home, name).text);
+    return lock_take(fd, home, name, LOCK_EX, detail, detail_size);
 }
 
 bool home_has_run(const char *home) {

@@ -22,6 +22,7 @@
 
 /* The deepest files are state/N/values/N.vlog. */
 #define DEPTH_MAX 4u
+#define TREE_DEPTH_MAX (DEPTH_MAX + 4u) /* below drax-conversion/member/snap/db */
 #define ROWS_MAX 32u
 
 static int fail(const char *what, const char *home, char *detail, size_t detail_size) {
@@ -82,9 +83,9 @@ static selection_t data_select(int home, const home_survey_t *survey) {
 
 /* ---- the owner ---- */
 
-static bool entry_give(int parent, const char *name, const struct stat *home, unsigned depth);
+static bool entry_give(int parent, const char *name, owner_t owner, unsigned depth);
 
-static bool children_give(int parent, const struct stat *home, unsigned depth) {
+static bool children_give(int parent, owner_t owner, unsigned depth) {
     int fd = directory_open(parent, ".", 0);
     DIR *directory = fd < 0 ? NULL : fdopendir(fd);
     if (!directory) {
@@ -94,35 +95,28 @@ static bool children_give(int parent, const struct stat *home, unsigned depth) {
     bool ok = true;
     for (const struct dirent *entry; ok && (entry = readdir(directory));)
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
-            ok = entry_give(parent, entry->d_name, home, depth);
+            ok = entry_give(parent, entry->d_name, owner, depth);
     int error = errno;
     (void) closedir(directory);
     errno = error;
     return ok;
 }
 
-static bool file_give(int fd, const struct stat *file, const struct stat *home) {
-    bool ours = S_ISDIR(file->st_mode) || (S_ISREG(file->st_mode) && file->st_nlink == 1);
-    return !ours || file->st_uid != 0 || geteuid() != 0 || home->st_uid == 0 ||
-           fchownat(fd, "", home->st_uid, home->st_gid, AT_EMPTY_PATH) == 0 || errno == EPERM ||
-           errno == EINVAL;
-}
-
-/* Gives `name`, and `depth` - 1 levels below it, to the owner of `home`. Sets errno on failure. */
-static bool entry_give(int parent, const char *name, const struct stat *home, unsigned depth) {
+/* Gives `name`, and `depth` - 1 levels below it, to `owner`. Sets errno on failure. */
+static bool entry_give(int parent, const char *name, owner_t owner, unsigned depth) {
     struct stat file;
     int fd = openat(parent, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)
         return errno == ENOENT;
     bool ok = fstat(fd, &file) == 0 &&
-              (!S_ISDIR(file.st_mode) || depth == 1 || children_give(fd, home, depth - 1)) &&
-              file_give(fd, &file, home);
+              (!S_ISDIR(file.st_mode) || depth == 1 || children_give(fd, owner, depth - 1)) &&
+              owner_descriptor_give(fd, owner);
     close_quietly(fd);
     return ok;
 }
 
 /* Root's commands create these two, also in a run/ that has foreign files. */
-static bool locks_give(int home, const struct stat *owner) {
+static bool locks_give(int home, owner_t owner) {
     if (home_entry_examine(home, "lock").own && !entry_give(home, "lock", owner, 1))
         return false;
     int run = directory_open(home, "run", O_NOFOLLOW);
@@ -134,18 +128,36 @@ static bool locks_give(int home, const struct stat *owner) {
     return ok;
 }
 
+/* A restore finds no store, and gives the new one to the owner of the open directory `fd`. */
+static owner_t command_owner(const char *home, int fd) {
+    const owner_t owner = owner_find(home);
+    struct stat status;
+    if (owner.uid || geteuid() != 0 || fstat(fd, &status) != 0)
+        return owner;
+    return (owner_t){status.st_uid, status.st_gid};
+}
+
+int home_tree_give(int parent, const char *name, owner_t owner) {
+    if (!owner.uid)
+        return 0;
+    return entry_give(parent, name, owner, TREE_DEPTH_MAX) && syncfs(parent) == 0 ? 0 : errno;
+}
+
 int home_owner_apply(const char *home, char *detail, size_t detail_size) {
     struct stat status;
-    if (geteuid() != 0 || stat(home, &status) != 0 || status.st_uid == 0)
+    if (geteuid() != 0 || stat(home, &status) != 0)
+        return 0;
+    if (status.st_uid == 0 && !owner_find(home).uid)
         return 0;
     int fd = directory_open(AT_FDCWD, home, 0);
     if (fd < 0)
         return fail("open", home, detail, detail_size);
     const home_survey_t survey = home_survey_own(home);
     const selection_t data = data_select(fd, &survey);
-    bool ok = fstat(fd, &status) == 0 && locks_give(fd, &status);
+    const owner_t owner = command_owner(home, fd);
+    bool ok = locks_give(fd, owner);
     for (size_t i = 0; ok && i < home_file_count; i++)
-        ok = !data.rows[i] || entry_give(fd, home_files[i].name, &status, DEPTH_MAX);
+        ok = !data.rows[i] || entry_give(fd, home_files[i].name, owner, DEPTH_MAX);
     ok = ok && syncfs(fd) == 0;
     close_quietly(fd);
     return ok ? 0 : fail("change the owner of the files in", home, detail, detail_size);
@@ -247,13 +259,12 @@ static bool nested_set_aside(const char *data, int home, char out[LIMIT_PATH_BYT
 }
 
 /* `name` gets the name of the new subdirectory. */
-static bool data_set_aside(int home, const selection_t *data, char *name, size_t name_size) {
-    struct stat owner;
+static bool data_set_aside(int home, owner_t owner, const selection_t *data, char *name,
+                           size_t name_size) {
     int old = old_create(home, name, name_size);
     if (old < 0)
         return false;
-    bool ok =
-        fstat(home, &owner) == 0 && entry_give(home, name, &owner, 1) && data_move(home, old, data);
+    bool ok = entry_give(home, name, owner, 1) && data_move(home, old, data);
     close_quietly(old);
     return ok;
 }
@@ -272,7 +283,8 @@ int home_set_aside(const layout_t *layout, char out[LIMIT_PATH_BYTES], char *det
     const selection_t data = data_select(fd, &survey);
     /* If member/ is on a volume of its own, the rename fails, and old-N is created in the home. */
     bool renamed = data.has_files && layout->nested && nested_set_aside(layout->data, fd, out);
-    bool ok = renamed || !data.has_files || data_set_aside(fd, &data, name, sizeof name);
+    bool ok = renamed || !data.has_files ||
+              data_set_aside(fd, command_owner(home, fd), &data, name, sizeof name);
     int rc = ok ? 0 : fail("move the data in", home, detail, detail_size);
     if (renamed && syncfs(fd) != 0)
         rc = fail("sync the data that was moved to", out, detail, detail_size);

@@ -9,6 +9,7 @@
 
 #include <stddef.h>
 
+#include "store/home/owner.h"
 #include "store/home/survey.h"
 
 /* Moves the node's data into the first free subdirectory old-N of the data directory, and writes
@@ -29,9 +30,13 @@ int home_data_move_down(int data, const home_survey_t *survey);
 /* Removes the lock and the reserve from an open folder that is no node's home any more. */
 void home_spares_remove(int folder);
 
-/* If this process is root and `home` belongs to another user, gives that user the node's files that
- * root has created, so that a node which runs as that user can open them. Does nothing if root is
- * not allowed to, as in some containers. Errors as of error_of_errno. */
+/* Durably gives the folder `name` of a takeover, and all that root has created in it, to `owner`.
+ * Returns 0 or an errno. */
+int home_tree_give(int parent, const char *name, owner_t owner);
+
+/* If this process is root, and the store or else `home` belongs to another user, gives that user
+ * the node's files that root has created, so that a node which runs as that user can open them.
+ * Does nothing if root is not allowed to, as in some containers. Errors as of error_of_errno. */
 int home_owner_apply(const char *home, char *detail, size_t detail_size);
 
 #endif

@@ -9,6 +9,7 @@
 #include "broker/error.h"
 #include "broker/keys/local.h"
 #include "store/fs/fs.h"
+#include "store/home/owner.h"
 
 typedef struct path {
     char text[LIMIT_PATH_BYTES + 8];
@@ -29,6 +30,7 @@ int home_keyed_save(const char *home) {
     int fd = open(mark_path(home).text, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0)
         return error_of_errno(errno);
+    owner_give(home, mark_path(home).text);
     int rc = fsync(fd) == 0 ? 0 : error_of_errno(errno);
     (void) close(fd);
     return rc ? rc : fs->sync_dir(fs->self, home);

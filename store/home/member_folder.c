@@ -10,6 +10,7 @@
 
 #include "broker/error.h"
 #include "store/fs/fs.h"
+#include "store/home/owner.h"
 
 static const char note[] = NOTE_START
     ", which has run here in the place of etcd.\n"
@@ -36,6 +37,7 @@ int member_folder_make(const char *data) {
         layout_path_t folder = layout_path(data, folders[i]);
         if (mkdir(folder.text, 0700) != 0 && errno != EEXIST)
             return errno;
+        owner_give(data, folder.text);
         if (fs->sync_dir(fs->self, dirname(folder.text)) != 0)
             return errno;
     }
@@ -67,7 +69,7 @@ void member_folder_remove(const char *data) {
 int member_note_write(const layout_t *layout) {
     const fs_t *fs = fs_posix();
     const bool nested = layout->nested;
-    layout_path_t path = layout_path(layout->data, nested ? NESTED_NOTE : ETCD_MEMBER_NAME);
+    const layout_path_t path = layout_path(layout->data, nested ? NESTED_NOTE : ETCD_MEMBER_NAME);
     struct stat status;
     if (!nested)
         (void) rmdir(path.text); /* only if it is empty, as after rm -r member/snap member/wal */
@@ -77,8 +79,12 @@ int member_note_write(const layout_t *layout) {
     const int error = rc == 0 && nested ? member_folder_make(layout->data) : 0;
     if (rc || error)
         return rc ? rc : error_of_errno(error);
-    return fs_replace(fs, dirname(path.text), nested ? NESTED_NOTE_NAME : ETCD_MEMBER_NAME, note,
-                      sizeof note - 1);
+    layout_path_t folder = path;
+    rc = fs_replace(fs, dirname(folder.text), nested ? NESTED_NOTE_NAME : ETCD_MEMBER_NAME, note,
+                    sizeof note - 1);
+    if (rc == 0)
+        owner_give_written(layout->home, path.text);
+    return rc;
 }
 
 const char *member_note_find(const char *data) {

@@ -12,6 +12,7 @@
 
 #include "broker/error.h"
 #include "store/home/keyed.h"
+#include "store/home/owner.h"
 
 #define FOLDER_BYTES (LIMIT_PATH_BYTES + sizeof "/run/")
 #define SECRET_MODE (S_IRUSR | S_IWUSR)
@@ -126,14 +127,18 @@ void home_secret_mode_reset(const char *path, const log_t *log) {
                     path, status.st_mode & ALLPERMS, SECRET_MODE, strerror(errno));
 }
 
-static int secret_create(const char *path, const log_t *log, char *detail, size_t detail_size) {
+static int secret_create(const settings_t *settings, const log_t *log, char *detail,
+                         size_t detail_size) {
+    const char *path = settings->key;
     int rc = keys_make(path, detail, detail_size);
     if (rc == DRAX_EIO || rc == DRAX_EACCES)
         return DRAX_ECONFIG;
     if (rc && rc != DRAX_EEXIST) /* a shortage is no wrong setting, and a later start may succeed */
         return rc;
-    if (rc == 0)
+    if (rc == 0) {
+        owner_give_written(settings->home, path);
         log_info(log, "created the cluster secret file %s, because it did not exist", path);
+    }
     detail[0] = '\0'; /* another actor may have been first */
     return 0;
 }
@@ -154,7 +159,7 @@ int home_prepare(const settings_t *settings, const start_facts_t *facts, const l
     if (rc)
         return rc;
     if (plan.secret == SECRET_CREATE)
-        rc = secret_create(settings->key, log, detail, detail_size);
+        rc = secret_create(settings, log, detail, detail_size);
     if (rc == 0 && plan.secret != SECRET_UNUSED)
         rc = keys_read(out, settings->key, plan.secret == SECRET_RESET_MODE, detail, detail_size);
     return rc ? rc : keyed_apply(settings->home, plan.keyed, detail, detail_size);

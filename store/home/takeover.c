@@ -128,6 +128,9 @@ static int database_restore(takeover_t *self) {
     if (rc)
         return conversion_fail(&self->conversion, rc, "cannot write to " CONVERSION_NAME ": %s",
                                error_text(rc));
+    const int error = home_tree_give(self->home, CONVERSION_NAME, owner_find(self->settings->home));
+    if (error)
+        return system_fail(self, error, "change the owner of " CONVERSION_NAME);
     return fsync(self->home) == 0 ? 0 : system_fail(self, errno, "sync the directory");
 }
 

@@ -537,8 +537,11 @@ class Environment final : public leveldb::EnvWrapper {
 
     leveldb::Status NewWritableFile(const std::string &path,
                                     leveldb::WritableFile **result) override {
-        leveldb::Status status =
-            Guarded(path, [&] { return target()->NewWritableFile(path, result); });
+        leveldb::Status status = Create(path, [&] {
+            /* A run as root may have been killed before it gave this file away. */
+            (void) unlink(path.c_str());
+            return target()->NewWritableFile(path, result);
+        });
         if (!status.ok())
             return status;
         if (ends_with(path, ".log"))
@@ -571,7 +574,7 @@ class Environment final : public leveldb::EnvWrapper {
     }
 
     leveldb::Status LockFile(const std::string &path, leveldb::FileLock **lock) override {
-        return Guarded(path, [&] { return Lock::Take(path, lock); });
+        return Create(path, [&] { return Lock::Take(path, lock); });
     }
 
     leveldb::Status UnlockFile(leveldb::FileLock *lock) override {
@@ -580,7 +583,7 @@ class Environment final : public leveldb::EnvWrapper {
     }
 
     leveldb::Status CreateDir(const std::string &path) override {
-        return Guarded(path, [&] { return target()->CreateDir(path); });
+        return Create(path, [&] { return target()->CreateDir(path); });
     }
 
     leveldb::Status RenameFile(const std::string &from, const std::string &to) override {
@@ -609,6 +612,13 @@ class Environment final : public leveldb::EnvWrapper {
         leveldb::Status status = with_descriptor(call);
         if (failed_with(status, EACCES) || failed_with(status, EPERM))
             (void) fs_guard_report(shared_.guard, path.c_str(), DRAX_EACCES);
+        return status;
+    }
+
+    template <typename Call> leveldb::Status Create(const std::string &path, const Call &call) {
+        leveldb::Status status = Guarded(path, call);
+        if (status.ok())
+            fs_guard_created(shared_.guard, path.c_str());
         return status;
     }
 

@@ -2,8 +2,8 @@
  *
  *   input = { size:u8 byte{size} }
  *
- * Property: the local socket accepts only root and the node's user. The other listeners require a
- * public key, and the raft port accepts only the keys that it names.
+ * Property: the local socket accepts only root, the node's user and the store's owner. The other
+ * listeners require a public key, and the raft port accepts only the keys that it names.
  */
 #include "broker/link/zap.h"
 #include "tests/fuzz/fuzz.h"
@@ -18,6 +18,13 @@ static bool is(slice_t frame, const char *text) {
     return frame.size == strlen(text) && holds(frame, text);
 }
 
+/* Whether `address` has the text between the first two colons of `domain`, with those colons. */
+static bool has_owner(slice_t address, slice_t domain) {
+    const uint8_t *end = domain.data + domain.size, *first = memchr(domain.data, ':', domain.size);
+    const uint8_t *last = first ? memchr(first + 1, ':', (size_t) (end - first - 1)) : NULL;
+    return last && memmem(address.data, address.size, first, (size_t) (last + 1 - first));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     fuzz_input_t in = {{data, size}};
     slice_t frames[ZAP_FRAMES + 1] = {{0}};
@@ -27,8 +34,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         frames[count++] = fuzz_short(&in);
     if (!zap_judge(frames, count, 7, &key))
         return 0;
-    if (is(frames[DOMAIN], ZAP_DOMAIN_LOCAL)) {
-        assert(holds(frames[ADDRESS], ":0:") || holds(frames[ADDRESS], ":7:"));
+    const size_t local_size = strlen(ZAP_DOMAIN_LOCAL);
+    if (frames[DOMAIN].size >= local_size &&
+        is((slice_t){frames[DOMAIN].data, local_size}, ZAP_DOMAIN_LOCAL)) {
+        assert(holds(frames[ADDRESS], ":0:") || holds(frames[ADDRESS], ":7:") ||
+               has_owner(frames[ADDRESS], frames[DOMAIN]));
         return 0;
     }
     assert(is(frames[MECHANISM], "CURVE") && frames[KEY].size == sizeof key.bytes);

@@ -8,6 +8,7 @@
 
 #include "broker/address.h"
 #include "broker/rpc/client.h"
+#include "store/home/owner.h"
 
 /* Longer than a request can take, so that only one is under way at a time. */
 #define RETRY_MS (LIMIT_REQUEST_TIMEOUT_MS + 500u)
@@ -27,8 +28,10 @@ void advertiser_open(advertiser_t *self, const life_options_t *options) {
         self->state = ADVERTISER_DUE;
     /* Without the file, the worst case is that the URL is never withdrawn. */
     int fd = serves_etcd(self) ? open(self->path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : -1;
-    if (fd >= 0)
+    if (fd >= 0) {
+        owner_give(options->home, self->path);
         (void) close(fd);
+    }
 }
 
 static void request_pack(const advertiser_t *self, buffer_t *out) {

@@ -20,6 +20,7 @@
 #include "broker/error.h"
 #include "broker/keys/local.h"
 #include "broker/parent_only.h"
+#include "store/home/owner.h"
 
 #define ZAP_POLL_MS 1000u
 /* A turn stops reading requests after this time. Their size says little, because a txn takes a
@@ -358,7 +359,7 @@ static int local_listen(listeners_t *self, const char *name, char *detail, size_
     int home_fd = local_endpoint(endpoint, home, name);
     unsigned attempts = 0;
     do
-        rc = clients_bind_local(listener->clients, endpoint);
+        rc = clients_bind_local(listener->clients, endpoint, owner_find(home).uid);
     while (rc == DRAX_ENOSPC && storage_socket_room(home, &attempts));
     if (rc)
         snprintf(detail, detail_size, "cannot listen on %s: %s", listener->path,

@@ -45,7 +45,7 @@ static bool serves(bool local, bool handler) {
         assert_int_equal(zap_new(&zap, context), 0);
     else /* an unencrypted handshake hangs until it times out */
         zmq_setsockopt(listener, ZMQ_HANDSHAKE_IVL, &(int){500}, sizeof(int));
-    assert_int_equal(local ? zap_local_secure(listener) : zap_nodes_secure(listener, &node), 0);
+    assert_int_equal(local ? zap_local_secure(listener, 0) : zap_nodes_secure(listener, &node), 0);
     assert_int_equal(zmq_bind(listener, local ? "ipc://*" : "tcp://127.0.0.1:*"), 0);
     assert_int_equal(zmq_getsockopt(listener, ZMQ_LAST_ENDPOINT, endpoint, &size), 0);
     bool in = is_accepted(context, endpoint, local ? NULL : &node.items[0]);

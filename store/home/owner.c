@@ -1,0 +1,101 @@
+/* owner.c: see owner.h. */
+#include "store/home/owner.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <linux/capability.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "broker/layout.h"
+#include "store/fs/fs.h"
+
+/* Root in a container may lack these capabilities, and would then lock itself out. */
+static bool root_keeps_access(void) {
+    const unsigned needed = 1U << CAP_DAC_OVERRIDE | 1U << CAP_FOWNER;
+    struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
+    struct __user_cap_data_struct sets[_LINUX_CAPABILITY_U32S_3] = {0};
+    return syscall(SYS_capget, &header, sets) == 0 && (sets[0].effective & needed) == needed;
+}
+
+owner_t owner_find(const char *home) {
+    static const char *const data[] = {"identity", "journal", ETCD_DATABASE};
+    if (geteuid() != 0)
+        return (owner_t){0};
+    struct stat status = {0};
+    for (size_t i = 0; i < sizeof data / sizeof *data; i++)
+        if (lstat(layout_path(home, data[i]).text, &status) == 0)
+            break;
+    return status.st_uid && root_keeps_access() ? (owner_t){status.st_uid, status.st_gid}
+                                                : (owner_t){0};
+}
+
+bool owner_descriptor_give(int fd, owner_t owner) {
+    struct stat status;
+    if (fstat(fd, &status) != 0)
+        return false;
+    if (!owner.uid || status.st_uid != 0 || (!S_ISDIR(status.st_mode) && status.st_nlink != 1))
+        return true;
+    return fchownat(fd, "", owner.uid, owner.gid, AT_EMPTY_PATH) == 0 || errno == EPERM ||
+           errno == EINVAL;
+}
+
+/* The home itself is often root's, with a mode or a group that lets the user in. */
+static bool folder_is_of_store(int folder, const char *home, owner_t owner) {
+    struct stat status, top;
+    if (fstat(folder, &status) != 0)
+        return false;
+    return status.st_uid == owner.uid ||
+           (stat(home, &top) == 0 && top.st_dev == status.st_dev && top.st_ino == status.st_ino);
+}
+
+static void entry_give(int folder, const char *name, owner_t owner, bool written) {
+    struct stat status;
+    const int fd = openat(folder, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0)
+        return;
+    if (fstat(fd, &status) == 0 && (written || !S_ISREG(status.st_mode) || status.st_size == 0))
+        (void) owner_descriptor_give(fd, owner);
+    (void) close(fd);
+}
+
+static void path_give(const char *home, const char *path, bool written) {
+    const int error = errno;
+    const owner_t owner = owner_find(home);
+    char copy[LIMIT_PATH_BYTES];
+    snprintf(copy, sizeof copy, "%s", path);
+    const int folder = owner.uid ? fs_descriptor_open(dirname(copy), O_PATH | O_DIRECTORY) : -1;
+    if (folder >= 0) {
+        const char *slash = strrchr(path, '/');
+        if (folder_is_of_store(folder, home, owner))
+            entry_give(folder, slash ? slash + 1 : path, owner, written);
+        (void) close(folder);
+    }
+    errno = error;
+}
+
+void owner_give(const char *home, const char *path) {
+    path_give(home, path, false);
+}
+
+void owner_give_written(const char *home, const char *path) {
+    path_give(home, path, true);
+}
+
+static int socket_give(void *home, const char *name) {
+    if (strstr(name, ".ipc"))
+        owner_give(home, layout_path(layout_path(home, "run").text, name).text);
+    return 0;
+}
+
+void owner_give_sockets(const char *home) {
+    const int error = errno;
+    const fs_t *fs = fs_posix();
+    if (owner_find(home).uid)
+        (void) fs->list(fs->self, layout_path(home, "run").text, socket_give, (void *) home);
+    errno = error;
+}
