@@ -6,7 +6,9 @@
 
 #include "broker/base/minmax.h"
 #include "broker/error.h"
+#include "broker/layout.h"
 #include "store/home/home.h"
+#include "store/home/owner.h"
 #include "store/journal/journal.h"
 #include "store/journal/sync_note.h"
 
@@ -90,7 +92,12 @@ int home_restore_confirm(const fs_t *fs, const char *home, char *detail, size_t 
         return rc ? rc : DRAX_ENOTFOUND;
     }
     rc = home_confirmed_save(fs, home, identity.cluster);
-    if (rc)
+    if (rc) {
         (void) snprintf(detail, detail_size, "%s: %s", home, error_text(rc));
-    return rc;
+        return rc;
+    }
+    char name[40];
+    (void) snprintf(name, sizeof name, HOME_CONFIRMED_FORMAT, identity.cluster);
+    owner_give(home, layout_path(home, name).text);
+    return 0;
 }
