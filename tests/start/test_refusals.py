@@ -2,6 +2,7 @@
 
 import os
 import re
+import shutil
 import socket
 
 import kernel
@@ -43,6 +44,22 @@ class Refusals(Starts):
     def test_only_a_supervisor_may_name_the_layout(self) -> None:
         self.reset("etcd's")
         self.refused(64, "outer-dir is internal", "draxd", f"--outer-dir={self.top}")
+
+    def test_what_is_left_of_a_store_is_not_passed_over(self) -> None:
+        self.reset("etcd's")
+        shutil.rmtree(self.home / "member/snap")
+        self.refused(78, "etcd", "draxd")
+        self.reset("as etcd")
+        nested = (self.home / "member").rename(self.top / "member")
+        self.reset("only state")
+        nested.rename(self.home / "member")
+        self.refused(78, "", "etcd")
+
+    def test_a_name_is_listed_with_a_url_of_another_member(self) -> None:
+        self.reset("empty")
+        own, other = f"a=http://{self.addr}", f"a=http://{self.absent}"
+        for members in f"{own},{other}", f"{other},{own}":
+            self.refused(64, "--initial-advertise-peer-urls", "etcd", f"--initial-cluster={members}")
 
     def test_a_socket_cannot_be_created(self) -> None:
         self.reset("etcd's")
@@ -97,3 +114,8 @@ class Refusals(Starts):
         self.refused(78, "Raise --quota", "etcd", f"--quota-backend-bytes={16 * MIB}")
         outcome = self.attempt("etcd", f"--quota-backend-bytes={36 * MIB}", serving=self.puts)
         self.assertEqual(outcome, ("serves and writes", []))
+
+    def test_a_takeover_needs_no_quota(self) -> None:
+        self.reset("etcd's")
+        outcome = self.attempt("etcd", "--quota-backend-bytes=-1", serving=self.served)
+        self.assertEqual(outcome, ("serves the key", []))

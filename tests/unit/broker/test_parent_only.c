@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <sys/file.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -13,6 +14,8 @@
 
 #include "broker/parent_only.h"
 #include "tests/support/test.h"
+
+#define MANY_FILES 2000
 
 static char lock_path[64];
 static int rival; /* another descriptor of that file */
@@ -91,12 +94,32 @@ static void a_port_is_known_by_its_socket(void **unused) {
     assert_int_equal(close(listener) | close(copy) | close(hosts), 0);
 }
 
+static void a_socket_is_found_behind_many_files(void **unused) {
+    (void) unused;
+    struct rlimit limit;
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &limit), 0);
+    limit.rlim_cur = limit.rlim_max;
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &limit), 0);
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    int listener = listener_new(&address), files[MANY_FILES];
+    parent_only_port(listener);
+    for (size_t i = 0; i < MANY_FILES; i++)
+        assert_true((files[i] = dup(rival)) >= 0);
+    int late = dup(listener);
+    assert_true(late > files[MANY_FILES - 1]);
+    assert_false(child_has(late));
+    for (size_t i = 0; i < MANY_FILES; i++)
+        assert_int_equal(close(files[i]), 0);
+    assert_int_equal(close(listener) | close(late), 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_lock_stays_with_the_parent_until_it_closes),
         cmocka_unit_test(a_reused_number_is_left_alone),
         cmocka_unit_test(a_fork_repeats_an_open_but_not_forever),
-        cmocka_unit_test(a_port_is_known_by_its_socket)};
+        cmocka_unit_test(a_port_is_known_by_its_socket),
+        cmocka_unit_test(a_socket_is_found_behind_many_files)};
     rival = memfd_create("lock", 0);
     snprintf(lock_path, sizeof lock_path, "/proc/self/fd/%d", rival);
     return cmocka_run_group_tests(tests, NULL, NULL);
