@@ -301,6 +301,9 @@ DRAX_API int drax_delete(drax_t *self, const void *key, size_t key_size,
 /* exists, revision. A missing key is no error. Options: stale. */
 DRAX_API int drax_exists(drax_t *self, const void *key, size_t key_size,
                          const drax_options_t *options, drax_result_t **out);
+/* As drax_exists, but it returns DRAX_WOULD_WAIT in the cases of drax_get_try. */
+DRAX_API int drax_exists_try(drax_t *self, const void *key, size_t key_size,
+                             const drax_options_t *options, drax_result_t **out);
 
 /* pairs, more, revision: every key that begins with `directory` and a slash, in the order of bytes;
  * "" and "/" are the whole store. When `more` is true, the next page comes after the last key of

@@ -1,13 +1,13 @@
 /* direct.h: direct gets, which a host program's thread answers from its embedded node's memory.
  *
  * This is the one exception to the rule that an actor's state belongs to one thread: while storage
- * waits for its next turn, one caller at a time may use it for a get. That saves the four or more
- * thread switches of a request through the gateway.
+ * waits for its next turn, one caller at a time may use it for a get or `exists`. That saves the
+ * four or more thread switches of a request through the gateway.
  *
  * Invariants
  *  1. The response is one that the gateway could give at that moment. In any doubt there is none,
  *     and the caller sends its request as usual.
- *  2. A caller reads no file, sends no message, and never waits for an actor.
+ *  2. A caller sends no message, and never waits for an actor or for the disk.
  *  3. Storage waits for at most one get, because it shuts new callers out before it takes the lock.
  */
 #ifndef DRAX_ACTORS_LIFE_DIRECT_H
@@ -28,7 +28,7 @@ typedef struct direct {
     _Atomic uint64_t revision;
     pthread_mutex_t queue; /* callers wait here, so that only one of them is ahead of storage */
     pthread_mutex_t lock;  /* for the use of `storage`, and for the fields below */
-    stats_method_t *metrics;
+    stats_gateway_t *metrics;
     buffer_t response;
 } direct_t;
 

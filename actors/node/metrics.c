@@ -28,8 +28,9 @@ int drax_node_metrics(drax_node_t *self, char **out) {
         return DRAX_ERR_NO_MEMORY;
     exposition_write_node(&writer, &self->stats);
     metric_single(&writer, METRIC_COUNTER, "drax_direct_gets",
-                  timing_count(&self->stats.gateway.direct_gets.took),
-                  "Number of gets that were answered from memory on the caller's thread.");
+                  timing_count(&self->stats.gateway.direct_gets.took) +
+                      timing_count(&self->stats.gateway.direct_exists.took),
+                  "Number of get and exists calls that were answered on the caller's thread.");
     bool whole = !ferror(writer.out);
     if (fclose(writer.out) != 0 || !whole || !text) {
         free(text);

@@ -93,6 +93,8 @@ stats_method_t stats_method_total(const stats_gateway_t *self, method_t method) 
     method_merge(&sum, &self->methods[method]);
     if (method == METHOD_GET)
         method_merge(&sum, &self->direct_gets);
+    if (method == METHOD_EXISTS)
+        method_merge(&sum, &self->direct_exists);
     return sum;
 }
 

@@ -105,12 +105,13 @@ typedef struct stats_gateway {
     metric_t writes_pending, watches, locks_waiting;
     metric_t refused[RPC_CODE_END]; /* requests that the gateway refused at once */
     stats_method_t methods[METHOD_END];
-    stats_method_t direct_gets; /* by the callers of an embedded node, one at a time */
+    /* By the callers of an embedded node, one at a time: */
+    stats_method_t direct_gets, direct_exists;
 } stats_gateway_t;
 
 /* Records an answer to a request that came at `began_us`. */
 void stats_method_add(stats_method_t *self, slice_t outcome, uint64_t began_us);
-/* A copy of a method's metrics, which for a get includes the direct gets. */
+/* A copy of a method's metrics, which include the direct gets. */
 stats_method_t stats_method_total(const stats_gateway_t *self, method_t method);
 
 #define STATS_ETCD_CODES 17u /* gRPC's status codes */

@@ -65,6 +65,9 @@ int drax_delete(drax_t *self, const void *key, size_t key_size, const drax_optio
 
 int drax_exists(drax_t *self, const void *key, size_t key_size, const drax_options_t *options,
                 drax_result_t **out) {
+    int error = drax_exists_try(self, key, key_size, options, out);
+    if (error != DRAX_WOULD_WAIT)
+        return error;
     return call1(self, "exists", CALL_READ, key_param(key, key_size), options, out);
 }
 

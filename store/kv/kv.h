@@ -86,7 +86,7 @@ void kv_close(kv_t **self);
 /* The value of `key`, appended to `value` after it was emptied. Thread-safe; until a kv_write has
  * returned, each of its keys may be found as it was or as it becomes. */
 int kv_get(kv_t *self, slice_t key, buffer_t *value);
-/* The same from memory alone. DRAX_EAGAIN: it would have to read a file, or wait. */
+/* The same from memory and the page cache. DRAX_EAGAIN: it might have to wait, or has failed. */
 int kv_get_cached(kv_t *self, slice_t key, buffer_t *value);
 /* As kv_get, of a key that is about to be written. LevelDB takes gets that had to look into several
  * tables as a reason to merge these, though who writes makes that worth nothing; a peek is none. It

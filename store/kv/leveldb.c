@@ -160,14 +160,30 @@ static int store_get(kv_t *kv, slice_t key, buffer_t *value) {
     return rc == 0 && value->failed ? DRAX_ENOMEM : rc;
 }
 
+/* A value in the value log is left to store_get. */
+static int page_cache_get(kv_leveldb_t *self, slice_t key, buffer_t *value) {
+    uint64_t ticket = value_cache_ticket(self->values);
+    int rc = kv_leveldb_record_get_cached(self, key, value);
+    if (rc)
+        return rc;
+    const slice_t record = {value->data, value->size};
+    if (reference_marked(record))
+        return DRAX_EAGAIN;
+    if (record.size <= KV_LEVELDB_CACHED_BYTES)
+        value_cache_offer(self->values, ticket, key, record);
+    return 0;
+}
+
 static int store_get_cached(kv_t *kv, slice_t key, buffer_t *value) {
     kv_leveldb_t *self = (kv_leveldb_t *) kv;
     buffer_reset(value);
     if (pthread_rwlock_tryrdlock(&self->lock) != 0) /* the database is being reopened */
         return DRAX_EAGAIN;
-    bool found = !self->open_error && value_cache_get(self->values, key, value);
+    int rc = self->open_error ? DRAX_EAGAIN : 0;
+    if (rc == 0 && !value_cache_get(self->values, key, value))
+        rc = page_cache_get(self, key, value);
     pthread_rwlock_unlock(&self->lock);
-    return found && !value->failed ? 0 : DRAX_EAGAIN;
+    return value->failed ? DRAX_EAGAIN : rc;
 }
 
 static void store_detail(kv_t *kv, char *out, size_t size) {

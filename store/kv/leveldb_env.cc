@@ -28,9 +28,12 @@
 #include <assert.h>
 #include <fcntl.h>
 #include <leveldb/env.h>
+#include <linux/openat2.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -72,6 +75,9 @@ constexpr uint64_t kMappedIndexMinBytes = 64 << 10;
 /* A manifest may grow by this much beyond twice its size before it is shortened again. */
 constexpr uint64_t kManifestSlackBytes = 64 << 10;
 
+/* Between leveldb_env_cached_begin and leveldb_env_cached_end. */
+thread_local bool cached_only = false;
+
 uint64_t now_us() {
     auto now = std::chrono::steady_clock::now().time_since_epoch();
     return static_cast<uint64_t>(
@@ -90,6 +96,7 @@ struct Shared {
     std::atomic<bool> paced{false}, aborted{false};
     std::atomic<int64_t> table_bytes{0}, log_bytes{0};
     std::atomic<uint64_t> newest_log{0};
+    std::atomic<int> mapped_indexes{0};
     leveldb::Status log_sync; /* of the write in progress; only its thread uses this */
 };
 
@@ -105,7 +112,17 @@ leveldb::Status error_status(const std::string &path, int error) {
                            : leveldb::Status::IOError(path, std::strerror(error));
 }
 
+/* Fails unless the kernel has the whole path in its caches, and always before Linux 5.12. */
+int cached_open(const std::string &path) {
+    struct open_how how = {};
+    how.flags = O_RDONLY | O_CLOEXEC;
+    how.resolve = RESOLVE_CACHED;
+    return static_cast<int>(syscall(SYS_openat2, AT_FDCWD, path.c_str(), &how, sizeof how));
+}
+
 int table_open(const Shared *shared, const std::string &path) {
+    if (cached_only)
+        return cached_open(path);
     int fd = fs_descriptor_open(path.c_str(), O_RDONLY);
     if (fd < 0)
         (void) fs_guard_report(shared->guard, path.c_str(), error_of_errno(errno));
@@ -174,6 +191,10 @@ class MappedIndex final {
             munmap(start_, bytes_);
     }
 
+    bool mapped() const {
+        return start_ != MAP_FAILED;
+    }
+
     /* Returns the mapped index if it is the block at `offset`, and otherwise `copy`. */
     const char *Find(uint64_t offset, const char *copy) const {
         bool found = start_ != MAP_FAILED && offset == offset_;
@@ -190,8 +211,9 @@ class Table final : public leveldb::RandomAccessFile {
   public:
     /* Takes ownership of `fd`. `left` counts how many more descriptors may be kept open. */
     Table(const std::string &path, int fd, const Footer &footer, std::atomic<int> *left,
-          const Shared *shared)
+          Shared *shared)
         : path_(path), index_(fd, footer), left_(left), shared_(shared) {
+        shared_->mapped_indexes += index_.mapped();
         if (left_->fetch_sub(1) > 0) {
             fd_ = fd;
             return;
@@ -201,6 +223,7 @@ class Table final : public leveldb::RandomAccessFile {
     }
 
     ~Table() override {
+        shared_->mapped_indexes -= index_.mapped();
         if (fd_ < 0)
             return;
         close(fd_);
@@ -215,9 +238,12 @@ class Table final : public leveldb::RandomAccessFile {
         int fd = fd_ >= 0 ? fd_ : table_open(shared_, path_);
         if (fd < 0)
             return error_status(path_, errno);
+        const struct iovec part = {scratch, size};
+        const auto at = static_cast<off_t>(offset);
         ssize_t got;
         do
-            got = pread(fd, scratch, size, static_cast<off_t>(offset));
+            got =
+                cached_only ? preadv2(fd, &part, 1, at, RWF_NOWAIT) : pread(fd, scratch, size, at);
         while (got < 0 && errno == EINTR);
         int error = errno;
         if (fd_ < 0)
@@ -234,7 +260,7 @@ class Table final : public leveldb::RandomAccessFile {
     const std::string path_;
     const MappedIndex index_;
     std::atomic<int> *const left_;
-    const Shared *const shared_;
+    Shared *const shared_;
     int fd_ = -1; /* -1: opened for each read */
 };
 
@@ -522,8 +548,10 @@ class Environment final : public leveldb::EnvWrapper {
 
     leveldb::Status NewRandomAccessFile(const std::string &path,
                                         leveldb::RandomAccessFile **result) override {
-        int fd = table_open(&shared_, path);
         *result = nullptr;
+        if (cached_only) /* LevelDB would keep the table without a filter that it cannot read now */
+            return error_status(path, EAGAIN);
+        int fd = table_open(&shared_, path);
         if (fd < 0)
             return error_status(path, errno);
         Footer footer;
@@ -656,6 +684,15 @@ leveldb_env_t *leveldb_env_new(const fs_guard_t *guard, bool (*may_grow)(void *h
         return new leveldb_env_t{env, false};
     delete env;
     return nullptr;
+}
+
+bool leveldb_env_cached_begin(const leveldb_env_t *self) {
+    cached_only = shared_of(self)->mapped_indexes == 0;
+    return cached_only;
+}
+
+void leveldb_env_cached_end(void) {
+    cached_only = false;
 }
 
 void leveldb_env_pace(leveldb_env_t *self, bool paced) {

@@ -32,6 +32,12 @@ leveldb_env_t *leveldb_env_new(const fs_guard_t *guard, bool (*may_grow)(void *h
  * changes nothing. Thread-safe. */
 void leveldb_env_abort(leveldb_env_t *self);
 
+/* Between these two calls, this thread's reads of tables fail instead of waiting for the disk. Such
+ * a failure can look like corruption. The first returns false, and changes nothing, while a table
+ * has a mapped index, because reading that may wait. */
+bool leveldb_env_cached_begin(const leveldb_env_t *self);
+void leveldb_env_cached_end(void);
+
 /* Sets whether tables and logs are written and removed in pieces (pace.h). This also applies to
  * files that are already open. It is off at first. Thread-safe. */
 void leveldb_env_pace(leveldb_env_t *self, bool paced);

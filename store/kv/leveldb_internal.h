@@ -212,6 +212,9 @@ int kv_leveldb_flush(kv_leveldb_t *self);
 
 /* Appends the key's record, which is a reference for a large value. The database must stay open. */
 int kv_leveldb_record_get(const kv_leveldb_t *self, slice_t key, buffer_t *record);
+/* The same from memory and the page cache. Every failure is DRAX_EAGAIN, and is not recorded,
+ * because only an ordinary read can tell whether a table is damaged. */
+int kv_leveldb_record_get_cached(kv_leveldb_t *self, slice_t key, buffer_t *record);
 
 /* It starts as zeros, and must end before the next write. `write_lock` is held meanwhile. */
 typedef struct lookup {

@@ -7,21 +7,38 @@
  * Owns nothing beyond a write.
  */
 #include "broker/error.h"
+#include "store/kv/leveldb_env.h"
 #include "store/kv/leveldb_internal.h"
 
-int kv_leveldb_record_get(const kv_leveldb_t *self, slice_t key, buffer_t *record) {
-    char *text = NULL;
+/* Sets *text, and returns DRAX_EIO, if LevelDB fails. */
+static int record_get(const kv_leveldb_t *self, slice_t key, buffer_t *record, char **text) {
     size_t size = 0;
     char *bytes =
-        leveldb_get(self->db, self->get_options, kv_leveldb_chars(key), key.size, &size, &text);
-    int rc = kv_leveldb_failure(self, text);
-    if (rc)
-        return rc;
+        leveldb_get(self->db, self->get_options, kv_leveldb_chars(key), key.size, &size, text);
     if (!bytes)
-        return DRAX_ENOTFOUND;
+        return *text ? DRAX_EIO : DRAX_ENOTFOUND;
     buffer_append(record, bytes, size);
     leveldb_free(bytes);
     return record->failed ? DRAX_ENOMEM : 0;
+}
+
+int kv_leveldb_record_get(const kv_leveldb_t *self, slice_t key, buffer_t *record) {
+    char *text = NULL;
+    int rc = record_get(self, key, record, &text);
+    return text ? kv_leveldb_failure(self, text) : rc;
+}
+
+int kv_leveldb_record_get_cached(kv_leveldb_t *self, slice_t key, buffer_t *record) {
+    /* A write may create a log file while it holds LevelDB's mutex, which a get needs too. */
+    if (pthread_mutex_trylock(&self->write_lock) != 0)
+        return DRAX_EAGAIN;
+    char *text = NULL;
+    int rc =
+        leveldb_env_cached_begin(self->env) ? record_get(self, key, record, &text) : DRAX_EAGAIN;
+    leveldb_env_cached_end();
+    pthread_mutex_unlock(&self->write_lock);
+    leveldb_free(text);
+    return rc == 0 || rc == DRAX_ENOTFOUND ? rc : DRAX_EAGAIN;
 }
 
 void lookup_end(lookup_t *self) {

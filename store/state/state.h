@@ -89,8 +89,8 @@ int state_query(state_t *self, const request_t *request, uint64_t time_ms, buffe
 int state_query_slice(state_t *self, const request_t *request, uint64_t time_ms, uint64_t effort,
                       buffer_t *out);
 
-/* As state_query, for a get of a current value. DRAX_EAGAIN: it needs a file. After any failure,
- * `out` may have a part of an outcome. */
+/* As state_query, for a get of a current value, or `exists`. DRAX_EAGAIN: it might wait for the
+ * disk. After any failure, `out` may have a part of an outcome. */
 int state_get_cached(state_t *self, const request_t *get, uint64_t time_ms, buffer_t *out);
 /* The effort of all entries and reads since the state was opened. */
 uint64_t state_effort(const state_t *self);

@@ -70,7 +70,7 @@ int user_head_load(state_t *self, slice_t key, user_t *out) {
 
 int user_start_load(state_t *self, slice_t key, size_t bytes, user_t *out) {
     static_assert(USER_START_BYTES + RECORD_HEADER_BYTES <= KV_START_BYTES, "a peek has them");
-    if (bytes > USER_START_BYTES)
+    if (bytes > USER_START_BYTES || self->memory_only) /* a peek may wait for the disk */
         return user_load(self, key, out);
     int rc = budget_spend(&self->budget, LIMIT_KEY_COST_BYTES + bytes);
     return rc ? rc : user_peek(self, key, bytes, out);

@@ -45,6 +45,21 @@ static void the_metrics_count_them(void **state) {
     assert_int_equal(metric(f->node, "drax_request_duration_seconds_count{method=\"get\"}"), gets);
 }
 
+static void exists_is_direct_too(void **state) {
+    node_single_t *f = *state;
+    const uint64_t until_ms = clock_ms() + NODE_WAIT_MS;
+    drax_result_t *result;
+    uint64_t calls = 0;
+    while (direct_gets(f->node) == 0) {
+        assert_int_equal(drax_exists(f->store, "absent", 6, NULL, &result), 0);
+        assert_false(drax_result_exists(result));
+        drax_result_destroy(&result);
+        assert_true(clock_ms() < until_ms);
+        calls++;
+    }
+    assert_int_equal(metric(f->node, "drax_requests_total{method=\"exists\",code=\"OK\"}"), calls);
+}
+
 static void an_interrupt_and_a_stop_end_them(void **state) {
     node_single_t *f = *state;
     value_put(f->store, "k", "v");
@@ -195,6 +210,7 @@ static void they_renew_the_leases_of_the_client(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         SINGLE(the_metrics_count_them),
+        SINGLE(exists_is_direct_too),
         SINGLE(an_interrupt_and_a_stop_end_them),
         SINGLE(they_drive_the_client_but_call_nothing_back),
         SINGLE(they_renew_the_leases_of_the_client),

@@ -66,8 +66,14 @@ func (c *Client) Exists(key string) (bool, error) {
 
 // ExistsContext is Exists with the option Stale.
 func (c *Client) ExistsContext(ctx context.Context, key string, options ...Option) (bool, error) {
-	result, err := c.call(ctx, read("exists", key), options...)
-	return result.Bool("exists"), err
+	if c.err != nil {
+		return false, c.err
+	}
+	combined, err := combine(options)
+	if err != nil {
+		return false, err
+	}
+	return c.conn.Exists(ctx, key, combined)
 }
 
 // List returns all keys under a directory in order, or store.ErrKeyNotFound. The keys are read in

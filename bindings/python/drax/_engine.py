@@ -160,15 +160,15 @@ class Engine:
             return result
 
     def get_direct(
-        self, key: Text, stale: bool, timeout: float | None, read: Callable[[Any], T]
+        self, attempt: Any, key: Text, stale: bool, timeout: float | None, read: Callable[[Any], T]
     ) -> Steps[T | None]:
-        """Returns `read` of the result of a get, or None unless the node answers at once."""
+        """Returns `read` of the result of the drax_..._try function `attempt`, or None."""
         name, options = encode(key), _native.STALE if stale else ffi.NULL
         self.seconds(timeout)  # an invalid timeout raises on either path
         self.enter()
         out = ffi.new(_native.RESULT_POINTER)
         try:
-            code = self.client.call(lib.drax_get_try, name, len(name), options, out)
+            code = self.client.call(attempt, name, len(name), options, out)
             if code == _WOULD_WAIT:
                 return None
             self.check(code)

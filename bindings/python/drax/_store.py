@@ -29,6 +29,7 @@ from .errors import Compacted, Error, KeyNotFound, LockLost, Timeout
 
 Endpoints = str | os.PathLike[str] | Iterable[str] | None
 
+_GET_TRY = lib.drax_get_try
 _KEY_BYTES_MAX = 4096
 READY_POLL_S = 0.02
 
@@ -129,7 +130,7 @@ def get(
     """
     try:
         if self._engine.has_direct_gets and revision is None:
-            value = yield from self._engine.get_direct(key, stale, timeout, result_value)
+            value = yield from self._engine.get_direct(_GET_TRY, key, stale, timeout, result_value)
             if value is not None:
                 return value
         return (yield from _pair_request(self, key, stale, False, revision, timeout)).value
@@ -148,7 +149,8 @@ def pair(
 ) -> Steps[Pair]:
     """The value with its index. Raises KeyNotFound. For `full`, see Pair."""
     if self._engine.has_direct_gets and revision is None and not full:
-        if found := (yield from self._engine.get_direct(key, stale, timeout, result_pair)):
+        found = yield from self._engine.get_direct(_GET_TRY, key, stale, timeout, result_pair)
+        if found:
             return found
     return (yield from _pair_request(self, key, stale, full, revision, timeout))
 
@@ -164,6 +166,11 @@ def exists(
     self: Store, key: Text, *, stale: bool = False, timeout: float | None = None
 ) -> Steps[bool]:
     """Whether there is such a key."""
+    if self._engine.has_direct_gets:
+        read = lib.drax_result_exists
+        found = yield from self._engine.get_direct(lib.drax_exists_try, key, stale, timeout, read)
+        if found is not None:
+            return bool(found)
     return (yield from _read(self, "exists", key, stale=bool(stale), timeout=timeout))["exists"]
 
 

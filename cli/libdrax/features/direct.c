@@ -7,8 +7,9 @@ void drax_private_direct_set(drax_t *self, direct_hook_fn *hook) {
     self->direct = hook;
 }
 
-static bool node_ask(drax_t *self, slice_t key, const drax_options_t *options, answer_t *out) {
-    const call_spec_t spec = {.method = "get",
+static bool node_ask(drax_t *self, const char *method, slice_t key, const drax_options_t *options,
+                     answer_t *out) {
+    const call_spec_t spec = {.method = method,
                               .kind = CALL_READ,
                               .options = options,
                               .param_count = 1,
@@ -35,13 +36,12 @@ static bool client_prepare(drax_t *self) {
     return usable;
 }
 
-int drax_get_try(drax_t *self, const void *key, size_t key_size, const drax_options_t *options,
-                 drax_result_t **out) {
+static int read_try(drax_t *self, const char *method, slice_t key, const drax_options_t *options,
+                    drax_result_t **out) {
     if (out)
         *out = NULL;
     answer_t answer;
-    if (!self->direct || !client_prepare(self) ||
-        !node_ask(self, (slice_t){key, key_size}, options, &answer))
+    if (!self->direct || !client_prepare(self) || !node_ask(self, method, key, options, &answer))
         return DRAX_WOULD_WAIT;
     if (answer.error) {
         client_enter(self);
@@ -53,4 +53,14 @@ int drax_get_try(drax_t *self, const void *key, size_t key_size, const drax_opti
     else
         drax_result_destroy(&answer.result);
     return answer.error;
+}
+
+int drax_get_try(drax_t *self, const void *key, size_t key_size, const drax_options_t *options,
+                 drax_result_t **out) {
+    return read_try(self, "get", (slice_t){key, key_size}, options, out);
+}
+
+int drax_exists_try(drax_t *self, const void *key, size_t key_size, const drax_options_t *options,
+                    drax_result_t **out) {
+    return read_try(self, "exists", (slice_t){key, key_size}, options, out);
 }

@@ -35,7 +35,8 @@ int state_query_slice(state_t *self, const request_t *request, uint64_t time_ms,
 }
 
 int state_get_cached(state_t *self, const request_t *get, uint64_t time_ms, buffer_t *out) {
-    assert(get->method == METHOD_GET && !get->revision); /* so it reads only with state_lookup */
+    /* These read only with state_lookup. */
+    assert((get->method == METHOD_GET || get->method == METHOD_EXISTS) && !get->revision);
     self->memory_only = true;
     int rc = state_query_slice(self, get, time_ms, UINT64_MAX, out);
     self->memory_only = false;

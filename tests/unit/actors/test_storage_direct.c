@@ -7,6 +7,7 @@
 
 #define GET "[0, 1, \"get\", [\"k\"]]"
 #define STALE "[0, 1, \"get\", [\"k\", {\"stale\": true}]]"
+#define EXISTS "[0, 1, \"exists\", [\"k\"]]"
 #define PUT "[0, 1, \"put\", [\"k\", \"v\"]]"
 
 /* Returns whether there is a direct answer, which must equal the answer to a query. */
@@ -99,7 +100,8 @@ static void the_gateway_must_allow_it(void **state) {
 
 static void it_must_be_a_plain_get(void **state) {
     char text[LIMIT_REQUEST_MIN_BYTES + 64];
-    assert_false(answers(*state, "[0, 1, \"exists\", [\"k\"]]"));
+    assert_true(answers(*state, EXISTS));
+    assert_false(answers(*state, "[0, 1, \"list\", [\"\"]]"));
     assert_false(answers(*state, "[0, 1, \"get\", [\"k\", {\"full\": true}]]"));
     assert_false(answers(*state, "[0, 1, \"get\", [\"k\", {\"revision\": 1}]]"));
     assert_false(answers(*state, "[0, 1, \"get\", [\"k\", {\"as\": \"app\"}]]"));
@@ -145,10 +147,19 @@ static void a_restart_waits_for_the_rest_of_the_log(void **state) {
     assert_true(answers(f, STALE));
 }
 
-static void a_flushed_key_must_be_in_the_cache(void **state) {
+static void flushed_and_absent_keys_are_answered(void **state) {
+    flush_wait(*state);
+    assert_true(answers(*state, GET));
+    assert_true(answers(*state, EXISTS));
+    assert_true(answers(*state, "[0, 1, \"get\", [\"absent\"]]"));
+}
+
+static void a_large_flushed_value_must_be_in_the_cache(void **state) {
     fixture_t *f = *state;
+    command_comes(f, "[0, 1, \"put\", [\"k\", \"x\"*60000]]", true);
     flush_wait(f);
     assert_false(answers(f, GET));
+    assert_false(answers(f, EXISTS));
     comes(f, ACTOR_GATEWAY,
           &(message_t){.kind = MESSAGE_QUERY, .query.payload = text_batch(1, GET)});
     turn(f);

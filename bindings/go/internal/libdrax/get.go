@@ -1,4 +1,4 @@
-// Gets, which an embedded node may answer on the calling goroutine.
+// Gets and exists calls, which an embedded node may answer on the calling goroutine.
 
 package libdrax
 
@@ -52,4 +52,28 @@ func (c *Conn) getDirect(key string, cOptions *C.drax_options_t) (*store.KVPair,
 	stored, value := C.drax_result_key(result, &keySize), C.drax_result_value(result, &valueSize)
 	pair := pairOf(stored, value, keySize, valueSize, C.drax_result_index(result))
 	return &pair, nil
+}
+
+// Exists is Call for the method "exists".
+func (c *Conn) Exists(ctx context.Context, key string, options Options) (bool, error) {
+	if cOptions, allowed := directOptions[options]; allowed && c.embedded && ctx.Err() == nil {
+		if exists, answered := c.existsDirect(key, cOptions); answered {
+			return exists, nil
+		}
+	}
+	result, err := c.Call(ctx, Request{Method: "exists", Params: []any{key}, Options: options})
+	return result.Bool("exists"), err
+}
+
+// existsDirect leaves any error to the ordinary call.
+func (c *Conn) existsDirect(key string, cOptions *C.drax_options_t) (exists, answered bool) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	var result *C.drax_result_t
+	name, nameSize := bytesOf([]byte(key))
+	if c.drax == nil || C.drax_exists_try(c.drax, name, nameSize, cOptions, &result) != 0 {
+		return false, false
+	}
+	defer C.drax_result_destroy(&result)
+	return bool(C.drax_result_exists(result)), true
 }
