@@ -454,18 +454,8 @@ gateway_facts_t gateway_actor_facts(const gateway_actor_t *self) {
     };
 }
 
-static gateway_gets_t gets_allowed(const gateway_actor_t *self) {
-    const message_raft_status_t *raft = &self->node.raft;
-    if (self->node.stopping)
-        return GATEWAY_GETS_NONE;
-    /* Storage is not told when raft stops serving, for example until a restore is confirmed. */
-    if (!raft->leader || raft->role != RAFT_LEADER)
-        return GATEWAY_GETS_STALE;
-    return probe_refuses(&self->node.probe) ? GATEWAY_GETS_STALE : GATEWAY_GETS_ALL;
-}
-
 gateway_bypass_t gateway_actor_bypass(const gateway_actor_t *self) {
-    return (gateway_bypass_t){.gets = gets_allowed(self), .revision = self->node.revision};
+    return (gateway_bypass_t){.gets = gateway_gets_allowed(&self->node), .revision = self->node.revision};
 }
 
 uint64_t gateway_actor_user(gateway_actor_t *self, const sender_t *sender) {

@@ -1,6 +1,6 @@
 /* reads.c: reads. Storage gets the queries of a turn at once; a linearizable one waits
  * there until raft has confirmed leadership for its read id (or a later one) and told storage the
- * index; or its answer waits here (held.c). */
+ * index; or its answer waits here (held.c). A sole member's storage can mostly do without raft. */
 #include <string.h>
 
 #include "actors/gateway/reads.h"
@@ -55,6 +55,22 @@ static void query_add(gateway_reads_t *self, pending_t *pending) {
     }
 }
 
+gateway_gets_t gateway_gets_allowed(const gateway_node_t *node) {
+    if (node->stopping)
+        return GATEWAY_GETS_NONE;
+    /* Storage is not told when raft stops serving, for example until a restore is confirmed. */
+    if (!node->raft.leader || node->raft.role != RAFT_LEADER)
+        return GATEWAY_GETS_STALE;
+    return probe_refuses(&node->probe) ? GATEWAY_GETS_STALE : GATEWAY_GETS_ALL;
+}
+
+/* Whether reads may skip raft. They stop doing so if it hangs, because clients check a node's
+ * health with a read. */
+static bool is_alone(const gateway_node_t *node) {
+    return node->members.count == 1 && gateway_gets_allowed(node) == GATEWAY_GETS_ALL &&
+           probe_succeeds(&node->probe);
+}
+
 static void queries_send(gateway_reads_t *self, buffer_t *queries, size_t *count, uint64_t read_id,
                          bool held) {
     if (*count && !queries->failed) {
@@ -63,6 +79,7 @@ static void queries_send(gateway_reads_t *self, buffer_t *queries, size_t *count
         buffer_append(&self->scratch, queries->data, queries->size);
         message_t message = {.kind = MESSAGE_QUERY};
         message.query.read_id = read_id;
+        message.query.alone = is_alone(self->node);
         message.query.small = !self->admission.wary;
         message.query.room_bytes = ADMISSION_MARGIN * self->expected_bytes;
         message.query.payload = buffer_take(&self->scratch);
@@ -135,6 +152,14 @@ static void reads_take(gateway_reads_t *self, uint64_t now_ms) {
     }
 }
 
+/* Raft is asked at once if writes may keep storage from ever having applied its whole log. */
+static void patience_update(gateway_reads_t *self, bool patient, uint64_t now_ms) {
+    if (patient && self->query_count && !self->patient_ms)
+        self->patient_ms = now_ms + GATEWAY_ALONE_MS;
+    if (!patient || now_ms >= self->patient_ms)
+        self->patient_ms = 0;
+}
+
 /* May the answers to this turn's linearizable queries be held? */
 static bool gateway_held_may(const gateway_reads_t *self) {
     size_t reads = pendings_count_linearizable(self->pendings);
@@ -147,13 +172,16 @@ void gateway_reads_turn(gateway_reads_t *self, bool writing, bool block_left, ui
         reads_take(self, now_ms);
     if (!pendings_count_linearizable(self->pendings))
         gateway_held_end(self->held);
-    bool held = !writing && gateway_held_may(self);
+    const bool skips_raft = !writing && is_alone(self->node);
+    bool held = !writing && !skips_raft && gateway_held_may(self);
     if (self->query_count)
         self->read_id++;
     /* First what takes a round to the peers; the query is with storage long before it is over. */
     bool wanted = pendings_count_linearizable(self->pendings) > 0;
     bool again = now_ms >= self->asked_ms + GATEWAY_READ_REPEAT_MS;
-    if (wanted && self->node->raft.leader && (self->asked_id != self->read_id || again))
+    patience_update(self, wanted && skips_raft, now_ms);
+    if (wanted && self->node->raft.leader && !self->patient_ms &&
+        (self->asked_id != self->read_id || again))
         index_ask(self, held || gateway_held_id(self->held) == self->read_id, now_ms);
     queries_send(self, &self->queries, &self->query_count, self->read_id, held);
     queries_send(self, &self->stale_queries, &self->stale_count, 0, false);
@@ -210,7 +238,8 @@ void gateway_reads_refused(gateway_reads_t *self) {
 
 uint64_t gateway_reads_deadline(const gateway_reads_t *self) {
     bool wanted = pendings_count_linearizable(self->pendings) > 0 && self->node->raft.leader;
-    uint64_t at = wanted ? self->asked_ms + GATEWAY_READ_REPEAT_MS : UINT64_MAX;
+    uint64_t ask_ms = self->patient_ms ? self->patient_ms : self->asked_ms + GATEWAY_READ_REPEAT_MS;
+    uint64_t at = wanted ? ask_ms : UINT64_MAX;
     return self->gather_until_ms && self->gather_until_ms < at ? self->gather_until_ms : at;
 }
 

@@ -9,6 +9,8 @@
 #define GATEWAY_READ_REPEAT_MS 250u
 /* A request for a read index, or a block, that raft has refused is repeated after this time. */
 #define GATEWAY_REFUSED_MS 20u
+/* A sole member asks raft for a read index only if storage has not answered within this time. */
+#define GATEWAY_ALONE_MS 20u
 /* Reads wait this long for more reads; beside writes, for so many times as many as storage has. */
 #define GATEWAY_GATHER_READS_MS 2u
 #define GATEWAY_MIXED_READS 3u
@@ -47,6 +49,7 @@ typedef struct gateway_reads {
     uint64_t gather_until_ms;        /* reads wait for more; 0: none does */
     uint64_t served_late_ms[2];      /* when a read was last served late; [1]: linearizable */
     uint64_t asked_id, asked_ms;     /* the last read index wanted, and when */
+    uint64_t patient_ms;             /* until then, raft is not asked for one; 0: it is */
     buffer_t queries, stale_queries; /* this turn's, as batch elements */
     size_t query_count, stale_count;
     uint64_t expected_bytes; /* of the answers to both */
@@ -55,6 +58,8 @@ typedef struct gateway_reads {
 } gateway_reads_t;
 
 /* reads.c */
+/* Which reads need no read index, as far as the gateway can tell. */
+gateway_gets_t gateway_gets_allowed(const gateway_node_t *node);
 /* Queues the request's query. `queued` is STAGE_CHECK_QUEUED or STAGE_READ_QUEUED. */
 void gateway_read(gateway_reads_t *self, pending_t *pending, stage_t queued);
 /* Storage had no room for the answer, so the query is queued again. `pending` may be NULL. */

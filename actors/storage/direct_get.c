@@ -3,7 +3,7 @@
 
 /* A sole member commits nothing, not even a second member, before it is in this journal. A learner
  * counts as a member, because it may become a voter at any time. */
-static bool knows_all_writes(const storage_actor_t *self) {
+bool storage_knows_all_writes(const storage_actor_t *self) {
     if (!self->leader || state_config(self->state)->count != 1)
         return false;
     /* As with a read index, a leader has to apply an entry of its own term first. */
@@ -20,7 +20,7 @@ bool storage_actor_get(storage_actor_t *self, const request_t *get, uint64_t max
         return false;
     if (state_revision(self->state) > max_revision)
         return false;
-    if (!get->stale && !knows_all_writes(self))
+    if (!get->stale && !storage_knows_all_writes(self))
         return false;
     if (damage_has_lost_data(&self->damage)) /* telling which keys it affects can need a file */
         return false;

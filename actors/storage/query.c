@@ -85,6 +85,9 @@ static bool query_safe(const storage_actor_t *self, const query_item_t *item) {
         return state_applied(self->state) >= item->message.query.index;
     if (read_id == 0)
         return item->message.query.held_id || apply_settled(&self->apply);
+    if (item->message.query.alone && self->phase == STORAGE_SERVING &&
+        storage_knows_all_writes(self))
+        return true;
     if (item->index && state_applied(self->state) >= item->index)
         return true;
     return read_id <= self->queries.ready_id &&

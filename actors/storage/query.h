@@ -50,4 +50,7 @@ message_stamp_t storage_stamp(const storage_actor_t *self);
 int storage_batch_send(storage_actor_t *self, message_kind_t kind, const buffer_t *elements,
                        size_t count);
 
+/* Whether a linearizable read needs no read index now (direct_get.c). There must be a state. */
+bool storage_knows_all_writes(const storage_actor_t *self);
+
 #endif

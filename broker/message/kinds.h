@@ -290,6 +290,8 @@ MESSAGE_ROW(48, QUERY, query,
     FIELD_U64(read_id) /* wait for READ_READY of this read or a later one */
     FIELD_INDEX(index) /* wait until this index is applied */
     FIELD_U64(held_id) /* answer at once, because the gateway waits for the index of this read */
+    /* Storage needs no READ_READY while it is the sole member's, and has applied its whole log. */
+    FIELD_BOOL(alone)
     /* The gateway has room only for small answers. Storage hands back the reads that do not fit
      * into its turn, with an empty outcome. */
     FIELD_BOOL(small)

@@ -336,7 +336,8 @@ static void batch_message_build(fuzz_input_t *in, const fuzz_near_t *near, messa
     stamp.no_space = fuzz_byte(in) & 1;
     payload_t *batch = out->kind == MESSAGE_STORE_STATUS ? NULL : batch_build(in, out->kind, near);
     if (out->kind == MESSAGE_QUERY)
-        out->query = (message_query_t){id, stamp.applied, seq, false, 0, payload_ref(batch)};
+        out->query = (message_query_t){
+            .read_id = id, .index = stamp.applied, .held_id = seq, .payload = payload_ref(batch)};
     else if (out->kind == MESSAGE_HISTORY)
         out->history = (message_history_t){payload_ref(batch)};
     else if (out->kind == MESSAGE_ANSWER)

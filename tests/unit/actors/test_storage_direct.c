@@ -186,6 +186,26 @@ static void a_damaged_state_is_left_to_its_actor(void **state) {
     assert_false(answers(f, STALE));
 }
 
+static bool query_is_answered(fixture_t *f, bool alone) {
+    const message_query_t query = {.read_id = 1, .alone = alone, .payload = text_batch(1, GET)};
+    comes(f, ACTOR_GATEWAY, &(message_t){.kind = MESSAGE_QUERY, .query = query});
+    turn(f);
+    return fake_post_find(&f->post, MESSAGE_ANSWER) != NULL;
+}
+
+static void a_sole_member_needs_no_read_index(void **state) {
+    fixture_t *f = *state;
+    assert_false(query_is_answered(f, false)); /* as a probe */
+    assert_true(query_is_answered(f, true));
+    command_comes(f, PUT, false);
+    assert_false(query_is_answered(f, true));
+    commit_comes(f, f->last);
+    turn(f);
+    assert_non_null(fake_post_find(&f->post, MESSAGE_ANSWER));
+    members_come(f, 2); /* which the gateway may not know yet */
+    assert_false(query_is_answered(f, true));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void) {
@@ -197,7 +217,9 @@ int main(void) {
         TEST(the_whole_journal_must_be_applied),
         TEST(a_new_term_needs_its_first_entry),
         TEST(a_restart_waits_for_the_rest_of_the_log),
-        TEST(a_flushed_key_must_be_in_the_cache),
+        TEST(flushed_and_absent_keys_are_answered),
+        TEST(a_large_flushed_value_must_be_in_the_cache),
+        TEST(a_sole_member_needs_no_read_index),
         TEST(a_ttl_runs_between_turns),
         TEST(a_damaged_state_is_left_to_its_actor),
     };

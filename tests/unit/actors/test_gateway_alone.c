@@ -1,0 +1,84 @@
+/* test_gateway_alone.c: when the reads of a sole member skip raft. */
+#include "actors/gateway/internal.h"
+#include "tests/support/test.h"
+#include "tests/unit/actors/gateway_fixture.h"
+
+#define GET "[0, 1, \"get\", [\"k\"]]"
+
+/* The only member leads, and its last probe has succeeded. */
+static int setup(void **state) {
+    int rc = fixture_new(state);
+    fixture_t *f = *state;
+    status_comes(f, GATEWAY_NODE, 2);
+    f->gateway->node.members.count = 1;
+    f->gateway->node.probe.served_ms = f->now_ms;
+    fake_post_skip(&f->post);
+    return rc;
+}
+
+/* Sends a get, and returns whether raft is asked at once. */
+static bool get_asks_raft(fixture_t *f, char client) {
+    client_sends(f, client, GET);
+    turn(f);
+    return fake_post_find(&f->post, MESSAGE_READ) != NULL;
+}
+
+static void raft_is_asked_only_if_storage_is_late(void **state) {
+    fixture_t *f = *state;
+    client_sends(f, 'A', GET);
+    turn(f);
+    const message_t *query = fake_post_expect(&f->post, MESSAGE_QUERY);
+    assert_true(query->query.alone && query->query.read_id);
+    const uint64_t read_id = query->query.read_id, late_ms = f->now_ms + GATEWAY_ALONE_MS;
+    assert_int_equal(gateway_reads_deadline(&f->gateway->reads), late_ms);
+    turn_at(f, late_ms - 1);
+    nothing_expected(f);
+    turn_at(f, late_ms);
+    assert_int_equal(fake_post_expect(&f->post, MESSAGE_READ)->read_request.read_id, read_id);
+}
+
+static void a_write_ends_the_wait(void **state) {
+    fixture_t *f = *state;
+    assert_false(get_asks_raft(f, 'A'));
+    client_sends(f, 'B', "[0, 1, \"put\", [\"k\", \"v\"]]");
+    turn(f);
+    assert_non_null(fake_post_find(&f->post, MESSAGE_READ));
+}
+
+static void a_second_member_needs_raft(void **state) {
+    fixture_t *f = *state;
+    f->gateway->node.members.count = 2;
+    assert_true(get_asks_raft(f, 'A'));
+}
+
+static void so_does_a_node_that_does_not_lead(void **state) {
+    status_comes(*state, GATEWAY_NODE + 1, 3);
+    assert_true(get_asks_raft(*state, 'A'));
+}
+
+static void so_does_a_node_whose_probes_fail(void **state) {
+    fixture_t *f = *state;
+    f->gateway->node.probe.unserved_ms = 2000;
+    assert_true(get_asks_raft(f, 'A'));
+}
+
+static void a_probe_needs_raft(void **state) {
+    fixture_t *f = *state;
+    gateway_reads_probe(&f->gateway->reads);
+    (void) fake_post_expect(&f->post, MESSAGE_READ);
+    assert_false(fake_post_expect(&f->post, MESSAGE_QUERY)->query.alone);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, fixture_destroy)
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        TEST(raft_is_asked_only_if_storage_is_late),
+        TEST(a_write_ends_the_wait),
+        TEST(a_second_member_needs_raft),
+        TEST(so_does_a_node_that_does_not_lead),
+        TEST(so_does_a_node_whose_probes_fail),
+        TEST(a_probe_needs_raft),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
