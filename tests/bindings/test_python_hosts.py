@@ -114,17 +114,20 @@ class Servers(DraxTestCase):
         for port in ports:
             wait_until(lambda: page(port)[:1] == [greeting], PATIENCE_S, f"{greeting} at {port}")
 
-    def test_a_store_in_the_master_of_uwsgi_warns_and_starts_no_thread(self) -> None:
+    def test_an_open_before_the_fork_of_uwsgi_warns_and_starts_no_thread(self) -> None:
         python()
         env = {**variables(), "PYTHONDONTWRITEBYTECODE": "1"}
-        for flags, log_threads in ([], "0"), (["--lazy-apps"], "1"):
+        for master, lazy in (True, False), (False, False), (True, True):
             program, [port] = Path(self.directory()) / "app.py", ports_find(1)
             program.write_text(EMBEDDED_APP)
-            server = Process([*uwsgi(port, program), *flags], env)
+            command = [word for word in uwsgi(port, program) if master or word != "--master"]
+            server = Process([*command, "--enable-threads", *["--lazy-apps"] * lazy], env)
             self.addCleanup(server.close)
-            self.assertEqual(wait_until(lambda: page(port), PATIENCE_S), ["True", log_threads])
+            self.assertEqual(wait_until(lambda: page(port), PATIENCE_S), ["True", str(int(lazy))])
             warnings = [line for line in server.lines() if "Start uWSGI with --lazy-apps" in line]
-            self.assertEqual(len(warnings), 0 if flags else 1, server.log)
+            self.assertEqual(len(warnings), 0 if lazy else 1, server.log)
+            if not lazy:
+                server.line_wait(lambda line: "role=leader" in line, PATIENCE_S)
             server.close()
 
     def test_a_service_survives_a_killed_leader_and_stops_on_sigterm(self) -> None:

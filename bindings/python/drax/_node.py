@@ -24,8 +24,8 @@ _PIPE_BYTES = 1 << 20  # all that a pipe can hold, so that no read ends within a
 _LAST_LINES_S = 2  # limited, because a signal handler may close a node from within `logging`
 _FORK_WAIT_S = 5  # limited, because the forking thread may hold a lock that the log line needs
 _UWSGI_WARNING = (
-    "drax: warning: a store is open in uWSGI's master, so a reload can abort that master. "
-    "Start uWSGI with --lazy-apps"
+    "drax: warning: a store is open before uWSGI has forked its workers, so a reload can abort "
+    "the server. Start uWSGI with --lazy-apps"
 )
 
 
@@ -52,13 +52,25 @@ class _Writing:
 _writing = _Writing()
 
 
-def _uwsgi_master() -> Any:
-    """The module `uwsgi`, if this process is uWSGI's master. Otherwise None."""
+def _uwsgi_parent() -> Any:
+    """The module `uwsgi`, if uWSGI will fork its workers from this process. Otherwise None."""
     uwsgi: Any = sys.modules.get("uwsgi")
-    return uwsgi if hasattr(uwsgi, "masterpid") and uwsgi.masterpid() == os.getpid() else None
+    if not hasattr(uwsgi, "worker_id") or uwsgi.worker_id() or uwsgi.mule_id():
+        return None
+    return uwsgi if uwsgi.masterpid() in (0, os.getpid()) else None  # and not a spooler
 
 
-class _Log:
+class _ErrorLog:
+    """The node writes to standard error by itself."""
+
+    def __init__(self) -> None:
+        self.fd = os.dup(2)
+
+    def close(self) -> None:
+        os.close(self.fd)
+
+
+class _PipeLog:
     """A pipe, and a thread that passes its lines to `logging`. The node never waits for Python."""
 
     def __init__(self) -> None:
@@ -66,11 +78,7 @@ class _Log:
         self._kept = os.dup(self._reader)  # no write may raise SIGPIPE after the thread has ended
         self._closing = False
         self._thread = threading.Thread(target=self._run, name="drax log", daemon=True)
-        master = _uwsgi_master()
-        if master and not master.has_threads:
-            os.close(self._reader)  # a thread that waits for the GIL would hang each new worker
-        else:
-            self._thread.start()
+        self._thread.start()
 
     def _run(self) -> None:
         with open(self._reader, "rb", buffering=0) as pipe:
@@ -89,13 +97,21 @@ class _Log:
             os.write(self.fd, b"\n")  # closing would not wake it while a forked child has the pipe
         os.close(self.fd)
         os.close(self._kept)
-        with contextlib.suppress(RuntimeError):  # it has not started, or runs this as a `__del__`
+        with contextlib.suppress(RuntimeError):  # a `__del__` method can run in that thread
             self._thread.join(_LAST_LINES_S)
 
 
+_Log = _ErrorLog | _PipeLog
+
+
+def _log_open() -> _Log:
+    """uWSGI forks without Python's handlers, so a thread at work would hang the new worker."""
+    return _ErrorLog() if _uwsgi_parent() else _PipeLog()
+
+
 def _host_check() -> None:
-    if master := _uwsgi_master():
-        master.log(_UWSGI_WARNING)
+    if uwsgi := _uwsgi_parent():
+        uwsgi.log(_UWSGI_WARNING)
 
 
 def _text(value: object) -> bytes:
@@ -130,7 +146,7 @@ class EmbeddedNode:
     def __init__(self, home: Path, settings: dict[str, object]) -> None:
         _host_check()
         self.home = os.path.abspath(home)
-        self._lib, self._process, self._log = symbols(node=True), os.getpid(), _Log()
+        self._lib, self._process, self._log = symbols(node=True), os.getpid(), _log_open()
         self._node, self.client = Handle(Kind(_NODE, self._stop)), Handle(CLIENT)
         detail = detail_new()
         try:
@@ -184,7 +200,7 @@ class _Standby:
     def __init__(
         self, parent: Any, home: Path, settings: dict[str, object], timeout_ms: int
     ) -> None:
-        self._lib, self._process, self._log = symbols(node=True), os.getpid(), _Log()
+        self._lib, self._process, self._log = symbols(node=True), os.getpid(), _log_open()
         self.handle, detail = Handle(Kind(_STANDBY, self._stop)), detail_new()
         try:
             with _options(home, settings, self._log) as options:
@@ -241,12 +257,12 @@ class SharedNode:
             check(code, text_of(detail))
 
     def with_process(self, text: str) -> str:
-        """Adds the node's process to the text of a call that got no answer, if it is another."""
+        """Adds the node's process if it is another, because that one may be stopped."""
         standby = self._standbys.get(os.getpid())
         process = standby.call(self._lib.drax_node_standby_process) if standby else 0
         if process in (0, os.getpid()):
             return text
-        return f"{text}; the node runs in process {process}, so check whether that is stopped"
+        return f"{text} (the node runs in process {process})"
 
     def _ask(self, voters: int) -> tuple[bool, str]:
         standby, ask, text = self.enter(), self._lib.drax_node_standby_ready, detail_new()
@@ -288,7 +304,7 @@ def restore(file: Path, home: Path) -> int:
     Restore only one node, and let the others join it with empty directories, because each restored
     directory is a cluster of its own.
     """
-    with contextlib.closing(_Log()) as log, _options(home, {}, log) as options:
+    with contextlib.closing(_log_open()) as log, _options(home, {}, log) as options:
         return _file_call(options, symbols(node=True).drax_node_restore_by_clock, file)
 
 
@@ -304,7 +320,7 @@ def save_stopped(file: Path, home: Path) -> Saved:
     """Saves the data of the stopped node in `home` to `file`, for `restore`. It needs no quorum,
     and does not change `home`. Damaged data is left out, with a warning to the logger `drax`."""
     saved, detail, name = ffi.new(_SAVED), detail_new(), _text(os.fspath(file))
-    with contextlib.closing(_Log()) as log, _options(home, {}, log) as options:
+    with contextlib.closing(_log_open()) as log, _options(home, {}, log) as options:
         code = symbols(node=True).drax_node_save(options, name, saved, detail, len(detail))
     check(code, text_of(detail))
     return Saved(saved.term, saved.index, saved.revision)

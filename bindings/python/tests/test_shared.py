@@ -281,9 +281,9 @@ class Shared(OpenCase):
         first, db = self.process(), self.share()
         db.put("k", "v")
         with first.frozen():
-            with self.assertRaisesRegex(drax.Error, f"the node runs in process {first.pid},"):
+            with self.assertRaisesRegex(drax.Error, f"the node runs in process {first.pid}[)]"):
                 db.get("k", timeout=0.2)
-            self.assertIn(f"process {first.pid},", db.explain())
+            self.assertIn(f"process {first.pid})", db.explain())
 
     def test_a_start_needs_its_socket(self) -> None:
         first, second = self.share(), self.process()
