@@ -11,6 +11,7 @@
  *  3. A store is known by its place, which is new for each store that an open creates (node.c), and
  *     by its cluster. A node's id would not do, because it changes while the cluster forms.
  */
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -129,6 +130,7 @@ static int node_begin(drax_node_standby_t *self, int lock, char *detail) {
 static int node_check(drax_node_standby_t *self, char *detail) {
     if (self->phase.state != STANDBY_RUNNING)
         return 0;
+    assert(self->node);
     int error = drax_node_end_wait(self->node, 0, detail, DETAIL_BYTES);
     if (error == DRAX_ERR_TIMEOUT)
         return 0;

@@ -8,9 +8,10 @@ standby_decision_t standby_decide(standby_phase_t phase, const standby_facts_t *
         return (standby_decision_t){STANDBY_REPORT_GONE, phase};
     if (phase.state == STANDBY_RUNNING)
         return (standby_decision_t){STANDBY_REPORT_RUNNING, phase};
-    if (facts->live)
-        return (standby_decision_t){STANDBY_REPORT_RUNNING, {.state = STANDBY_READY}};
     const bool paused = phase.state == STANDBY_PAUSED && facts->now_ms < phase.until_ms;
+    const standby_phase_t ready = {.state = STANDBY_READY};
+    if (facts->live) /* that node may fail as soon as this one has, so a pause goes on */
+        return (standby_decision_t){STANDBY_REPORT_RUNNING, paused ? phase : ready};
     if (paused || phase.state == STANDBY_BARRED || !facts->has_room)
         return (standby_decision_t){STANDBY_KEEP_REPORT, phase};
     return (standby_decision_t){STANDBY_TAKE_OVER, phase};

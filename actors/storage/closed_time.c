@@ -1,5 +1,6 @@
 /* closed_time.c: see closed_time.h. */
 #include "actors/storage/internal.h"
+#include "broker/base/availability.h"
 #include "broker/layout.h"
 #include "store/hash.h"
 
@@ -70,6 +71,9 @@ static bool has_overdue(storage_actor_t *self) {
            due_ms <= self->closed_time.resume_ms;
 }
 
+_Static_assert(SYNC_OVERDUE_MS < CATCH_UP_LOOKS * CATCH_UP_LOOK_MS,
+               "storage takes no turns during a longer sync, so a slow disk is never stuck");
+
 /* Whether the log has stood still for long, as when the disk has no room for an entry. */
 static bool is_stuck(storage_actor_t *self, uint64_t now_ms) {
     closed_time_t *own = &self->closed_time;
@@ -77,9 +81,8 @@ static bool is_stuck(storage_actor_t *self, uint64_t now_ms) {
         return false;
     const uint64_t progress = journal_term(self->journal) + journal_last_index(self->journal) +
                               state_applied(self->state);
-    const bool moves = progress != own->progress || writes_unsynced(&self->writes);
+    own->idle_looks = progress == own->progress ? own->idle_looks + 1 : 0;
     own->progress = progress;
-    own->idle_looks = moves ? 0 : own->idle_looks + 1;
     own->look_ms = now_ms + CATCH_UP_LOOK_MS;
     return own->idle_looks >= CATCH_UP_LOOKS;
 }
@@ -93,7 +96,8 @@ void storage_closed_time_turn(storage_actor_t *self, uint64_t now_ms) {
     if (self->phase != STORAGE_SERVING || !has_overdue(self)) {
         own->resume_ms = 0;
     } else if (is_stuck(self, now_ms)) {
-        log_warning(self->log, "cannot log the expiry of overdue keys, so reads still find them");
+        log_warning(self->log, "the write-ahead log makes no progress, so reads may find keys that "
+                               "have expired while the store was closed");
         own->resume_ms = 0;
     }
 }

@@ -286,7 +286,7 @@ static bool item_outgrew_room(const query_item_t *item) {
 }
 
 /* Answers are larger than the gateway reckoned: it asks again, for as much as it has room for. */
-static int small_hand_back(storage_actor_t *self) {
+static int outgrown_hand_back(storage_actor_t *self) {
     size_t count = 0;
     batch_count_begin(&self->scratch);
     query_item_t *item;
@@ -322,7 +322,7 @@ int storage_query_turn(storage_actor_t *self) {
             break;
         }
     }
-    return budget ? 0 : small_hand_back(self);
+    return budget ? 0 : outgrown_hand_back(self);
 }
 
 void storage_queries_expire(storage_actor_t *self, uint64_t now_ms) {

@@ -40,25 +40,50 @@ static void keys_put(drax_t *store) {
     drax_options_destroy(&ttl);
 }
 
-static void the_first_call_finds_no_overdue_key(void **state) {
-    node_folder_t *folder = *state;
+/* Leaves a store whose keys, and whose lease with the key "job", have expired since it was closed. */
+static drax_node_options_t *overdue_store_make(node_folder_t *folder) {
     drax_node_options_t *options = options_of(folder);
     drax_node_t *node = node_up(folder, options);
     drax_t *store = node_store(node);
+    drax_result_t *lease;
     keys_put(store);
+    assert_int_equal(drax_lease_grant(store, (uint64_t) 2 * TTL_MS, NULL, &lease), 0);
+    drax_options_t *leased = drax_options_new();
+    drax_options_lease_set(leased, drax_result_lease(lease));
+    const int error = drax_put(store, DRAX_TEXT("job"), DRAX_TEXT("v"), leased, NULL);
+    assert_true(error == 0 || error == DRAX_ERR_LEASE_NOT_FOUND); /* on a very slow machine */
+    drax_options_destroy(&leased);
+    drax_result_destroy(&lease);
     drax_destroy(&store);
     drax_node_stop(&node);
-    (void) usleep(TTL_MS * 3000);
+    (void) usleep(TTL_MS * 4000);
+    return options;
+}
 
-    /* A node may also be stopped while it catches up. */
+static void a_node_can_be_stopped_while_it_catches_up(void **state) {
+    node_folder_t *folder = *state;
+    drax_node_options_t *options = overdue_store_make(folder);
+    drax_node_t *node;
     assert_int_equal(drax_node_start(&node, options, folder->detail, sizeof folder->detail), 0);
     drax_node_stop(&node);
+    node = node_up(folder, options);
+    drax_t *store = node_store(node);
+    assert_int_equal(drax_get(store, DRAX_TEXT("token"), NULL, NULL), DRAX_ERR_KEY_NOT_FOUND);
+    drax_destroy(&store);
+    drax_node_stop(&node);
+    drax_node_options_destroy(&options);
+}
 
+static void the_first_call_finds_no_overdue_key(void **state) {
+    node_folder_t *folder = *state;
+    drax_node_options_t *options = overdue_store_make(folder);
+    drax_node_t *node;
     assert_int_equal(drax_node_start(&node, options, folder->detail, sizeof folder->detail), 0);
-    store = node_store(node);
+    drax_t *store = node_store(node);
     drax_options_t *stale = drax_options_new();
     drax_options_stale_set(stale, true);
     assert_int_equal(drax_get(store, DRAX_TEXT("token"), stale, NULL), DRAX_ERR_KEY_NOT_FOUND);
+    assert_int_equal(drax_get(store, DRAX_TEXT("job"), stale, NULL), DRAX_ERR_KEY_NOT_FOUND);
     value_expect(store, "lasting", "v");
     drax_options_destroy(&stale);
     drax_destroy(&store);
@@ -84,6 +109,8 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(the_first_call_finds_no_overdue_key, node_folder_setup,
                                         node_folder_teardown),
+        cmocka_unit_test_setup_teardown(a_node_can_be_stopped_while_it_catches_up,
+                                        node_folder_setup, node_folder_teardown),
         cmocka_unit_test_setup_teardown(a_node_with_ports_keeps_no_clock, node_folder_setup,
                                         node_folder_teardown),
     };

@@ -24,14 +24,15 @@ static void only_some_states_take_over(void **state) {
     assert_int_equal(action_in(STANDBY_RUNNING, 0, NO_NODE), STANDBY_REPORT_RUNNING);
 }
 
-static void a_live_node_ends_every_wait_unless_it_serves_another_store(void **state) {
+static void a_live_node_is_reported_unless_it_serves_another_store(void **state) {
     (void) state;
     for (standby_state_t from = STANDBY_READY; from <= STANDBY_BARRED; from++) {
         const standby_phase_t phase = {from, NOW_MS + 1};
         standby_facts_t facts = {.now_ms = NOW_MS, .same_place = true, .live = true};
         standby_decision_t decision = standby_decide(phase, &facts);
         assert_int_equal(decision.action, STANDBY_REPORT_RUNNING);
-        assert_int_equal(decision.next.state, from == STANDBY_RUNNING ? from : STANDBY_READY);
+        const bool stays = from == STANDBY_RUNNING || from == STANDBY_PAUSED;
+        assert_int_equal(decision.next.state, stays ? from : STANDBY_READY);
         facts.same_place = false;
         decision = standby_decide(phase, &facts);
         assert_int_equal(decision.action, STANDBY_REPORT_GONE);
@@ -59,7 +60,7 @@ static void a_port_is_awaited_only_once(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_some_states_take_over),
-        cmocka_unit_test(a_live_node_ends_every_wait_unless_it_serves_another_store),
+        cmocka_unit_test(a_live_node_is_reported_unless_it_serves_another_store),
         cmocka_unit_test(a_port_is_awaited_only_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
