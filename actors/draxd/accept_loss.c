@@ -51,7 +51,8 @@ static int decision_record(const settings_t *settings, char detail[DETAIL_BYTES]
         rc = home_loss_accept(fs_posix(), settings->home, &acceptance, detail, DETAIL_BYTES);
     if (rc == DRAX_EINUSE || !has_data)
         return rc;
-    int owner_rc = home_owner_apply(settings->home, detail, DETAIL_BYTES);
+    const owner_t owner = owner_find(settings->home);
+    int owner_rc = home_owner_apply(settings->home, owner, detail, DETAIL_BYTES);
     return rc ? rc : owner_rc;
 }
 

@@ -9,26 +9,11 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "broker/error.h"
 #include "store/home/claim.h"
 #include "store/home/owner.h"
-
-/* Warns if root starts a node by hand in the directory of a service, and keeps the files. */
-static void owner_check(const settings_t *settings, const log_t *log) {
-    const char *home = settings->data_directory;
-    struct stat status;
-    if (geteuid() != 0 || getenv(PROCESS_PARENT) || stat(home, &status) != 0 || status.st_uid == 0)
-        return;
-    if (owner_find(settings->home).uid)
-        return;
-    log_warning(log,
-                "the data directory belongs to uid %u, but this node's files are root's: before "
-                "that user starts it again, run chown -R %u:%u %s",
-                status.st_uid, status.st_uid, status.st_gid, home);
-}
 
 int process_refusal(int rc, const char *detail, const log_t *log) {
     if (rc == 0)
@@ -56,7 +41,9 @@ int process_home(const settings_t *settings, const log_t *log) {
         log_error(log, "cannot use the data directory %s: %s", settings->home, strerror(errno));
         return EXIT_CANTCREAT;
     }
-    owner_check(settings, log);
+    const layout_t layout = settings_layout(settings);
+    if (!getenv(PROCESS_PARENT))
+        owner_warn(&layout, log);
     return 0;
 }
 

@@ -112,10 +112,11 @@ static int files_prepare(const settings_t *settings, const as_etcd_t *etcd, port
  * a link that leads to another store belongs to that one. */
 static int supervise(settings_t *settings, home_anchor_t *anchor, int signal_fd, const log_t *log) {
     const layout_t layout = settings_layout(settings);
-    if (layout.nested && !layout_link_create(layout.data))
+    if (layout.nested && layout_link_create(layout.data))
+        owner_give_new(layout.data, layout_path(layout.data, "run").text);
+    else if (layout.nested)
         log_warning(log, "cannot create the link %s/run, which drax-cli needs before 0.7.0: %s",
                     layout.data, strerror(errno));
-    owner_give(layout.data, layout_path(layout.data, "run").text);
     int code = supervisor_run(settings, anchor, signal_fd, log);
     if (home_anchor_check(anchor) == 0 || access(layout_path(layout.data, "run").text, F_OK) != 0)
         layout_link_remove(layout.data);

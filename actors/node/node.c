@@ -34,6 +34,7 @@
 #include "broker/thread.h"
 #include "store/home/claim.h"
 #include "store/home/home.h"
+#include "store/home/owner.h"
 #include "store/home/prepare.h"
 
 #define STORAGE_LOCK "run/storage.lock"
@@ -408,6 +409,9 @@ static int node_claim(drax_node_t *self, char *detail, size_t detail_size) {
         rc = ports_open(&self->ports, home, detail, detail_size);
     if (rc)
         return node_error(rc);
+    const layout_t layout = settings_layout(&self->settings);
+    if (!has_run) /* only once, because a short program opens its store at each run */
+        owner_warn(&layout, &self->parts[0].log);
     /* The host may have taken descriptors during the wait for the locks. */
     bool made = life_descriptors_left(CONTEXT_DESCRIPTORS) && context_start(self);
     for (size_t i = 0; i < NODE_PARTS; i++) {

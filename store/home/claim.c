@@ -48,9 +48,11 @@ static int path_join(char out[LIMIT_PATH_BYTES], const char *home, const char *n
 int home_make(const char *home, char *detail, size_t detail_size) {
     char run[LIMIT_PATH_BYTES];
     layout_link_remove(home); /* of a nested home that was deleted after a crash */
-    if (path_join(run, home, "run") != 0 || directories_make(run) != 0)
+    const bool fits = path_join(run, home, "run") == 0, is_new = fits && access(run, F_OK) != 0;
+    if (!fits || directories_make(run) != 0)
         return error_describe(errno, detail, detail_size, "cannot use the data directory %s", home);
-    owner_give(home, run);
+    if (is_new)
+        owner_give(home, run);
     return 0;
 }
 

@@ -128,12 +128,10 @@ static bool locks_give(int home, owner_t owner) {
     return ok;
 }
 
-/* A restore finds no store, and gives the new one to the owner of the open directory `fd`. */
-static owner_t command_owner(const char *home, int fd) {
-    const owner_t owner = owner_find(home);
+owner_t home_directory_owner(const char *home) {
     struct stat status;
-    if (owner.uid || geteuid() != 0 || fstat(fd, &status) != 0)
-        return owner;
+    if (geteuid() != 0 || stat(home, &status) != 0)
+        return (owner_t){0};
     return (owner_t){status.st_uid, status.st_gid};
 }
 
@@ -143,18 +141,14 @@ int home_tree_give(int parent, const char *name, owner_t owner) {
     return entry_give(parent, name, owner, TREE_DEPTH_MAX) && syncfs(parent) == 0 ? 0 : errno;
 }
 
-int home_owner_apply(const char *home, char *detail, size_t detail_size) {
-    struct stat status;
-    if (geteuid() != 0 || stat(home, &status) != 0)
-        return 0;
-    if (status.st_uid == 0 && !owner_find(home).uid)
+int home_owner_apply(const char *home, owner_t owner, char *detail, size_t detail_size) {
+    if (!owner.uid)
         return 0;
     int fd = directory_open(AT_FDCWD, home, 0);
     if (fd < 0)
         return fail("open", home, detail, detail_size);
     const home_survey_t survey = home_survey_own(home);
     const selection_t data = data_select(fd, &survey);
-    const owner_t owner = command_owner(home, fd);
     bool ok = locks_give(fd, owner);
     for (size_t i = 0; ok && i < home_file_count; i++)
         ok = !data.rows[i] || entry_give(fd, home_files[i].name, owner, DEPTH_MAX);
@@ -281,10 +275,10 @@ int home_set_aside(const layout_t *layout, char out[LIMIT_PATH_BYTES], char *det
     if (fd < 0)
         return fail("move the data in", home, detail, detail_size);
     const selection_t data = data_select(fd, &survey);
+    const owner_t own = owner_find(home), owner = own.uid ? own : home_directory_owner(home);
     /* If member/ is on a volume of its own, the rename fails, and old-N is created in the home. */
     bool renamed = data.has_files && layout->nested && nested_set_aside(layout->data, fd, out);
-    bool ok = renamed || !data.has_files ||
-              data_set_aside(fd, command_owner(home, fd), &data, name, sizeof name);
+    bool ok = renamed || !data.has_files || data_set_aside(fd, owner, &data, name, sizeof name);
     int rc = ok ? 0 : fail("move the data in", home, detail, detail_size);
     if (renamed && syncfs(fd) != 0)
         rc = fail("sync the data that was moved to", out, detail, detail_size);

@@ -34,9 +34,12 @@ void home_spares_remove(int folder);
  * Returns 0 or an errno. */
 int home_tree_give(int parent, const char *name, owner_t owner);
 
-/* If this process is root, and the store or else `home` belongs to another user, gives that user
- * the node's files that root has created, so that a node which runs as that user can open them.
- * Does nothing if root is not allowed to, as in some containers. Errors as of error_of_errno. */
-int home_owner_apply(const char *home, char *detail, size_t detail_size);
+/* The owner of the directory itself, or nobody if this process is not root. */
+owner_t home_directory_owner(const char *home);
+
+/* Gives `owner` the node's files that root has created, so that a node which runs as that user can
+ * open them. Does nothing if root is not allowed to, as in some containers. Errors as of
+ * error_of_errno. */
+int home_owner_apply(const char *home, owner_t owner, char *detail, size_t detail_size);
 
 #endif

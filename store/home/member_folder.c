@@ -35,9 +35,10 @@ int member_folder_make(const char *data) {
     const fs_t *fs = fs_posix();
     for (size_t i = 0; i < sizeof folders / sizeof *folders; i++) {
         layout_path_t folder = layout_path(data, folders[i]);
-        if (mkdir(folder.text, 0700) != 0 && errno != EEXIST)
+        if (mkdir(folder.text, 0700) == 0)
+            owner_give(data, folder.text);
+        else if (errno != EEXIST)
             return errno;
-        owner_give(data, folder.text);
         if (fs->sync_dir(fs->self, dirname(folder.text)) != 0)
             return errno;
     }
@@ -83,7 +84,7 @@ int member_note_write(const layout_t *layout) {
     rc = fs_replace(fs, dirname(folder.text), nested ? NESTED_NOTE_NAME : ETCD_MEMBER_NAME, note,
                     sizeof note - 1);
     if (rc == 0)
-        owner_give_written(layout->home, path.text);
+        owner_give_new(layout->home, path.text);
     return rc;
 }
 

@@ -11,12 +11,11 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "broker/layout.h"
 #include "store/fs/fs.h"
 
-/* Root in a container may lack these capabilities, and would then lock itself out. */
-static bool root_keeps_access(void) {
-    const unsigned needed = 1U << CAP_DAC_OVERRIDE | 1U << CAP_FOWNER;
+/* Root in a container may lack these capabilities. Without the last two, it would lock itself out. */
+static bool root_may_give(void) {
+    const unsigned needed = 1U << CAP_CHOWN | 1U << CAP_DAC_OVERRIDE | 1U << CAP_FOWNER;
     struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
     struct __user_cap_data_struct sets[_LINUX_CAPABILITY_U32S_3] = {0};
     return syscall(SYS_capget, &header, sets) == 0 && (sets[0].effective & needed) == needed;
@@ -30,8 +29,8 @@ owner_t owner_find(const char *home) {
     for (size_t i = 0; i < sizeof data / sizeof *data; i++)
         if (lstat(layout_path(home, data[i]).text, &status) == 0)
             break;
-    return status.st_uid && root_keeps_access() ? (owner_t){status.st_uid, status.st_gid}
-                                                : (owner_t){0};
+    return status.st_uid && root_may_give() ? (owner_t){status.st_uid, status.st_gid}
+                                            : (owner_t){0};
 }
 
 bool owner_descriptor_give(int fd, owner_t owner) {
@@ -53,17 +52,19 @@ static bool folder_is_of_store(int folder, const char *home, owner_t owner) {
            (stat(home, &top) == 0 && top.st_dev == status.st_dev && top.st_ino == status.st_ino);
 }
 
-static void entry_give(int folder, const char *name, owner_t owner, bool written) {
+static void name_give(int folder, const char *name, owner_t owner, bool certain) {
     struct stat status;
     const int fd = openat(folder, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)
         return;
-    if (fstat(fd, &status) == 0 && (written || !S_ISREG(status.st_mode) || status.st_size == 0))
+    const bool is_old = fstat(fd, &status) != 0 || S_ISLNK(status.st_mode) ||
+                        (S_ISREG(status.st_mode) && status.st_size > 0);
+    if (certain || !is_old)
         (void) owner_descriptor_give(fd, owner);
     (void) close(fd);
 }
 
-static void path_give(const char *home, const char *path, bool written) {
+static void path_give(const char *home, const char *path, bool certain) {
     const int error = errno;
     const owner_t owner = owner_find(home);
     char copy[LIMIT_PATH_BYTES];
@@ -72,7 +73,7 @@ static void path_give(const char *home, const char *path, bool written) {
     if (folder >= 0) {
         const char *slash = strrchr(path, '/');
         if (folder_is_of_store(folder, home, owner))
-            entry_give(folder, slash ? slash + 1 : path, owner, written);
+            name_give(folder, slash ? slash + 1 : path, owner, certain);
         (void) close(folder);
     }
     errno = error;
@@ -82,7 +83,7 @@ void owner_give(const char *home, const char *path) {
     path_give(home, path, false);
 }
 
-void owner_give_written(const char *home, const char *path) {
+void owner_give_new(const char *home, const char *path) {
     path_give(home, path, true);
 }
 
@@ -98,4 +99,15 @@ void owner_give_sockets(const char *home) {
     if (owner_find(home).uid)
         (void) fs->list(fs->self, layout_path(home, "run").text, socket_give, (void *) home);
     errno = error;
+}
+
+void owner_warn(const layout_t *layout, const log_t *log) {
+    struct stat status;
+    if (geteuid() != 0 || stat(layout->data, &status) != 0 || status.st_uid == 0 ||
+        owner_find(layout->home).uid)
+        return;
+    log_warning(log,
+                "the data directory belongs to uid %u, but this node's files are root's: before "
+                "that user starts it again, run chown -R %u:%u %s",
+                status.st_uid, status.st_uid, status.st_gid, layout->data);
 }

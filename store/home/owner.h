@@ -4,14 +4,17 @@
  * A store belongs to the owner of its data, and not of its directory. So a store that root creates
  * stays root's, with its secret and its admin socket, even in another user's directory.
  *
- * That user can change the directory at any time. So no symbolic link is followed to the entry, a
- * file with a second hard link keeps its owner, and so does anything in a folder of somebody else.
+ * That user can change the directory at any time. So the target of a symbolic link keeps its owner,
+ * and so do a file with a second hard link, and anything in a folder of somebody else.
  */
 #ifndef DRAX_STORE_HOME_OWNER_H
 #define DRAX_STORE_HOME_OWNER_H
 
 #include <stdbool.h>
 #include <sys/types.h>
+
+#include "broker/layout.h"
+#include "broker/log.h"
 
 typedef struct owner {
     uid_t uid; /* 0: there is nobody to give anything to */
@@ -28,12 +31,15 @@ bool owner_descriptor_give(int fd, owner_t owner);
 
 /* These keep errno, and ignore failures, because root itself can go on. */
 
-/* Call this right after creating `path`. It leaves a file that has content, because that may be
- * one of root's that the user has renamed. */
+/* Call this right after a call that has created `path`, or may have. It leaves a symbolic link, and
+ * a file that has content, because that may be one of root's that the user has renamed. */
 void owner_give(const char *home, const char *path);
-/* The same for a file that the caller has just created and filled. */
-void owner_give_written(const char *home, const char *path);
+/* The same for a link or a filled file that the caller has certainly just created. */
+void owner_give_new(const char *home, const char *path);
 /* The same for the sockets in run/, which ZeroMQ creates. */
 void owner_give_sockets(const char *home);
+
+/* Warns if root runs a node in another user's directory, and keeps the files. */
+void owner_warn(const layout_t *layout, const log_t *log);
 
 #endif

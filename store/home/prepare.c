@@ -136,7 +136,7 @@ static int secret_create(const settings_t *settings, const log_t *log, char *det
     if (rc && rc != DRAX_EEXIST) /* a shortage is no wrong setting, and a later start may succeed */
         return rc;
     if (rc == 0) {
-        owner_give_written(settings->home, path);
+        owner_give_new(settings->home, path);
         log_info(log, "created the cluster secret file %s, because it did not exist", path);
     }
     detail[0] = '\0'; /* another actor may have been first */

@@ -241,7 +241,8 @@ int home_restore(const settings_t *settings, const char *file, revision_jump_t j
     if (rc == 0)
         rc = home_fill(&self);
     if (self.lock >= 0) { /* also after a failure, which may leave the lock and run/ behind */
-        int owner_rc = home_owner_apply(settings->home, detail, detail_size);
+        const owner_t owner = home_directory_owner(settings->home);
+        int owner_rc = home_owner_apply(settings->home, owner, detail, detail_size);
         rc = rc ? rc : owner_rc;
     }
     if (rc && self.begun)

@@ -4,7 +4,7 @@ import os
 import subprocess
 from pathlib import Path
 
-from harness import CLI, DRAXD, PATIENCE_S
+from harness import CLI, DRAXD, PATIENCE_S, Process
 from starts import ORDINARY_USER, Starts
 
 UID, GID = 61001, 61002
@@ -99,6 +99,26 @@ class Root(Starts):
         self.commands["embedded"][:0] = ORDINARY_USER
         for _ in range(2):
             self.assertEqual(self.attempt("embedded").how, "opens")
+
+    def test_root_warns_if_it_keeps_the_files(self) -> None:
+        for kind, command, prefix in (("empty", "embedded", []),
+                                      ("plain", "draxd", ["setpriv", "--bounding-set=-chown"])):
+            self.give(kind)
+            process = Process([*prefix, *map(str, self.commands[command])],
+                              {"DRAX_WITNESS_DIR": "none"})
+            self.addCleanup(process.close)
+            process.line_wait(lambda line: f"run chown -R {UID}:{GID} " in line, PATIENCE_S)
+            process.close()
+
+    def test_an_offline_command_goes_by_the_owner_of_the_store(self) -> None:
+        self.commands["confirm-restore"] = [DRAXD, "confirm-restore", "--home", self.home]
+        self.give("plain", "chown 0 . synced")  # as a run of 0.7.0 as root may have left it
+        self.assertEqual(self.attempt("confirm-restore").how, "exit 0")
+        self.assertEqual(self.files_of_root(), ["."])
+        self.reset("plain")
+        os.chown(self.home, UID, GID)
+        self.assertEqual(self.attempt("confirm-restore").how, "exit 0")
+        self.assertEqual({path.lstat().st_uid for path in self.home.rglob("*")}, {0})
 
     def test_only_the_owner_may_use_the_socket_of_roots_node(self) -> None:
         def exists(uid: int) -> int:
