@@ -133,6 +133,27 @@ static void a_standby_keeps_to_a_cluster_that_formed_after_its_open(void **state
         drax_node_options_destroy(&options[i]);
 }
 
+static void a_standby_takes_over_a_restored_store_with_ports(void **state) {
+    node_folder_t *folder = *state;
+    char file[sizeof folder->top + sizeof "/saved"];
+    (void) snprintf(file, sizeof file, "%s/saved", folder->top);
+    user_t first = user_open(folder), second = {0};
+    value_put(first.store, "k", "saved");
+    assert_int_equal(drax_node_snapshot_save(first.store, file, NULL, NULL, 0), 0);
+    user_close(&first);
+    char away[sizeof home + sizeof ".away"];
+    (void) snprintf(away, sizeof away, "%s.away", home);
+    assert_int_equal(rename(home, away), 0);
+    drax_node_options_t *options = node_options(folder, "shared", NULL, NULL);
+    assert_int_equal(drax_node_restore_by_clock(options, file, NULL, NULL, 0), 0);
+    assert_int_equal(user_open_with(&first, folder, options), 0);
+    assert_int_equal(user_open_with(&second, folder, options), 0);
+    user_close(&first);
+    value_expect(second.store, "k", "saved");
+    user_close(&second);
+    drax_node_options_destroy(&options);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, node_folder_setup, node_folder_teardown)
 
 int main(void) {
@@ -141,6 +162,7 @@ int main(void) {
         TEST(no_standby_creates_a_store_that_was_moved_away),
         TEST(an_open_is_compared_with_the_settings_of_the_present_run),
         TEST(a_standby_keeps_to_a_cluster_that_formed_after_its_open),
+        TEST(a_standby_takes_over_a_restored_store_with_ports),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -31,6 +31,13 @@ class Log(TakeoverTestCase):
             member.program, member.home = ETCD, str(kept.parents[2])
             self.serves(member)
 
+    def test_an_empty_member_wal_does_not_hide_the_wal_dir(self) -> None:
+        member = self.etcd()
+        member.flags.append(f"--wal-dir={member.base}/wal")
+        self.switch(member.start())
+        Path(member.home, "member/wal").mkdir()
+        self.serves(member)
+
     def test_with_a_wal_dir_only_one_place_may_have_a_log(self) -> None:
         for place in "default/member/wal", "missing", "default":
             member = self.switch(self.etcd().start())

@@ -55,6 +55,15 @@ class Refusals(Starts):
         nested.rename(self.home / "member")
         self.refused(78, "", "etcd")
 
+    def test_only_a_store_that_was_set_aside_may_lie_inside_a_nested_one(self) -> None:
+        self.reset("plain")
+        copy = self.home.rename(self.top / "copy")
+        self.reset("as etcd")
+        inside = copy.rename(self.home / "member/snap/db/copy")
+        self.refused(78, "copy", "etcd")
+        inside.rename(inside.with_name("old-10"))  # as if member/ were a volume of its own
+        self.assertEqual(self.attempt("etcd", serving=self.served), ("serves the key", []))
+
     def test_a_name_is_listed_with_a_url_of_another_member(self) -> None:
         self.reset("empty")
         own, other = f"a=http://{self.addr}", f"a=http://{self.absent}"

@@ -106,6 +106,17 @@ static void storage_is_ready_at_once_if_nothing_is_overdue(void **state) {
     assert_true(is_ready());
 }
 
+static void storage_waits_for_the_rest_of_the_log(void **state) {
+    (void) state;
+    entry_comes(1, FIRST_MS, "[0, 1, \"put\", [\"other\", \"v\"]]");
+    turn(&f);
+    remove_below(&f, "commit"); /* so no entry is applied until raft has committed it again */
+    (void) resumed_after(5000);
+    turn(&f);
+    assert_int_equal(storage_applied(f.storage), 0);
+    assert_false(is_ready());
+}
+
 static void storage_waits_for_overdue_keys_until_the_log_stands_still(void **state) {
     (void) state;
     (void) resumed_after(5000);
@@ -128,6 +139,7 @@ int main(void) {
         TEST(another_boot_counts_nothing),
         TEST(a_run_without_the_clock_voids_the_file),
         TEST(storage_is_ready_at_once_if_nothing_is_overdue),
+        TEST(storage_waits_for_the_rest_of_the_log),
         TEST(storage_waits_for_overdue_keys_until_the_log_stands_still),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
