@@ -13,6 +13,8 @@
  * A limited number of tables keep their file descriptor open, so that the kernel reads ahead in
  * them. The other tables are opened for each read.
  *
+ * A direct get reads only what the kernel has cached (leveldb_env_cached_begin).
+ *
  * Tables and logs are written and removed in pieces (pace.h), and LevelDB waits for each piece.
  *
  * A table that is missing is corruption. LevelDB's own environment reports it as NotFound, which a
@@ -480,11 +482,16 @@ class Background final {
         return started_;
     }
 
+    bool idle() const {
+        return jobs_ == 0;
+    }
+
     /* A database schedules a job only after the previous one has begun. A job without a function
      * ends the thread. */
     void Schedule(void (*function)(void *), void *argument) {
         const std::lock_guard<std::mutex> guard(mutex_);
         assert(!next_.scheduled);
+        jobs_++;
         next_ = Job{true, function, argument};
         changed_.notify_one();
     }
@@ -505,14 +512,17 @@ class Background final {
 
     static void *Run(void *hint) {
         auto *self = static_cast<Background *>(hint);
-        for (Job job = self->Take(); job.function; job = self->Take())
+        for (Job job = self->Take(); job.function; job = self->Take()) {
             job.function(job.argument);
+            self->jobs_--;
+        }
         return nullptr;
     }
 
     std::mutex mutex_;
     std::condition_variable changed_;
     Job next_{};
+    std::atomic<int> jobs_{0}; /* scheduled or running */
     pthread_t thread_{};
     bool started_;
 };
@@ -532,6 +542,10 @@ class Environment final : public leveldb::EnvWrapper {
 
     bool started() const {
         return background_.started();
+    }
+
+    bool idle() const {
+        return background_.idle();
     }
 
     void Schedule(void (*function)(void *), void *argument) override {
@@ -687,7 +701,8 @@ leveldb_env_t *leveldb_env_new(const fs_guard_t *guard, bool (*may_grow)(void *h
 }
 
 bool leveldb_env_cached_begin(const leveldb_env_t *self) {
-    cached_only = shared_of(self)->mapped_indexes == 0;
+    const bool idle = static_cast<const Environment *>(self->rep)->idle();
+    cached_only = idle && shared_of(self)->mapped_indexes == 0;
     return cached_only;
 }
 

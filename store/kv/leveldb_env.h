@@ -33,8 +33,8 @@ leveldb_env_t *leveldb_env_new(const fs_guard_t *guard, bool (*may_grow)(void *h
 void leveldb_env_abort(leveldb_env_t *self);
 
 /* Between these two calls, this thread's reads of tables fail instead of waiting for the disk. Such
- * a failure can look like corruption. The first returns false, and changes nothing, while a table
- * has a mapped index, because reading that may wait. */
+ * a failure can look like corruption. The first call returns false if a get could wait anyway: for
+ * a page of a mapped index, or for LevelDB's mutex, under which a compaction opens its tables. */
 bool leveldb_env_cached_begin(const leveldb_env_t *self);
 void leveldb_env_cached_end(void);
 

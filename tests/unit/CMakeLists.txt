@@ -44,6 +44,7 @@ target_sources(test_client_timers PRIVATE ${CMAKE_SOURCE_DIR}/cli/libdrax/async/
 target_link_options(test_acceptor PRIVATE -Wl,--wrap=accept) # another thread is quicker
 target_link_options(test_loop PRIVATE -Wl,--wrap=epoll_wait) # counts how long it sleeps
 target_link_options(test_home_shadow PRIVATE -Wl,--wrap=pread) # a disk that fails
+target_link_options(test_kv_cached PRIVATE -Wl,--wrap=syscall) # openat2
 target_link_options(test_kv_clean PRIVATE -Wl,--wrap=leveldb_iter_seek_to_first) # within a pass
 target_compile_definitions(test_wire PRIVATE DRAX_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 target_compile_definitions(test_cli_program PRIVATE DRAX_CLI="$<TARGET_FILE:drax_cli>")

@@ -29,7 +29,6 @@ from .errors import Compacted, Error, KeyNotFound, LockLost, Timeout
 
 Endpoints = str | os.PathLike[str] | Iterable[str] | None
 
-_GET_TRY = lib.drax_get_try
 _KEY_BYTES_MAX = 4096
 READY_POLL_S = 0.02
 
@@ -130,7 +129,8 @@ def get(
     """
     try:
         if self._engine.has_direct_gets and revision is None:
-            value = yield from self._engine.get_direct(_GET_TRY, key, stale, timeout, result_value)
+            attempt = lib.drax_get_try
+            value = yield from self._engine.get_direct(attempt, key, stale, timeout, result_value)
             if value is not None:
                 return value
         return (yield from _pair_request(self, key, stale, False, revision, timeout)).value
@@ -149,8 +149,8 @@ def pair(
 ) -> Steps[Pair]:
     """The value with its index. Raises KeyNotFound. For `full`, see Pair."""
     if self._engine.has_direct_gets and revision is None and not full:
-        found = yield from self._engine.get_direct(_GET_TRY, key, stale, timeout, result_pair)
-        if found:
+        attempt = lib.drax_get_try
+        if found := (yield from self._engine.get_direct(attempt, key, stale, timeout, result_pair)):
             return found
     return (yield from _pair_request(self, key, stale, full, revision, timeout))
 

@@ -79,6 +79,15 @@ class Direct(OpenCase):
         self.assertEqual(db.get("absent", b"default"), b"default")
         self.assertRaises(drax.Usage, db.get, key, timeout=-1)
 
+    def test_exists_and_absent_keys_need_no_request(self) -> None:
+        db = self.open()
+        db.put("k", "v")
+        for attempt in attempts():
+            with attempt, only_direct(db):
+                self.assertEqual((db.exists("k"), db.exists("absent")), (True, False))
+                self.assertIsNone(db.get("absent"))
+                break
+
     def test_other_tasks_run_and_can_cancel_a_get(self) -> None:
         async def main() -> None:
             async with drax.aio.open(self.home, timeout=PATIENCE_S) as db:

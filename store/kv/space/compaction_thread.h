@@ -49,12 +49,12 @@ typedef struct compaction_thread {
     bool pass_wanted;   /* whatever `dead` is */
     uint64_t pass_room; /* a pass is wanted once there is this much spare room; 0: it is not */
     uint64_t pass_ended_ms;
-    uint64_t pass_rest_ms; /* no pass begins before this, unless very much is dead */
-    uint64_t reap_ms;      /* when the retired segments are looked at */
-    uint64_t await_ms;     /* how long a batch waits for an urgent pass at most */
-    bool compacting;       /* a round is running */
-    uint64_t adding_ms;    /* when `adding` ends */
-    uint64_t logged;       /* bytes added to the value log since the write buffer was flushed */
+    uint64_t pass_rest_ms;  /* no pass begins before this, unless very much is dead */
+    uint64_t reap_ms;       /* when the retired segments are looked at */
+    uint64_t await_ms;      /* how long a batch waits for an urgent pass at most */
+    atomic_bool compacting; /* a round is running; also read without the lock */
+    uint64_t adding_ms;     /* when `adding` ends */
+    uint64_t logged;        /* bytes added to the value log since the write buffer was flushed */
 } compaction_thread_t;
 
 struct kv_leveldb;

@@ -1,6 +1,7 @@
 /* test_storage_direct.c: each condition under which a get bypasses the gateway (direct.h). */
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "actors/life/direct.h"
 #include "tests/unit/actors/storage_fixture.h"
@@ -149,9 +150,9 @@ static void a_restart_waits_for_the_rest_of_the_log(void **state) {
 
 static void flushed_and_absent_keys_are_answered(void **state) {
     flush_wait(*state);
-    assert_true(answers(*state, GET));
-    assert_true(answers(*state, EXISTS));
-    assert_true(answers(*state, "[0, 1, \"get\", [\"absent\"]]"));
+    AWAIT(answers(*state, GET)); /* not while the store's own thread is at work */
+    AWAIT(answers(*state, EXISTS));
+    AWAIT(answers(*state, "[0, 1, \"get\", [\"absent\"]]"));
 }
 
 static void a_large_flushed_value_must_be_in_the_cache(void **state) {

@@ -1,8 +1,12 @@
 /* test_kv_cached.c: kv_get_cached never waits for the disk, and a read that the kernel refuses is
  * neither damage nor an absent key. */
 #include <errno.h>
+#include <fcntl.h>
+#include <linux/openat2.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -15,15 +19,22 @@
 #define VALUE_BYTES 200U
 #define LARGE_BYTES 2000U
 
-/* What the page cache has of a block. */
-static enum { CACHE_ALL, CACHE_HALF, CACHE_NONE } cache;
+/* What the kernel has of a block. With CACHE_NO_PATH it has the block, but not the file's name. */
+static enum { CACHE_ALL, CACHE_HALF, CACHE_NONE, CACHE_NO_PATH } cache;
+static _Atomic enum { DISK_WORKS, DISK_WILL_STALL, DISK_STALLS } disk;
 static _Thread_local unsigned waiting_reads;
 static size_t key_bytes;
 
-/* These two replace the C library's functions, so that the test works on any file system. */
+/* These replace the C library's functions, so that the test works on any kernel and file system. */
+long __real_syscall(long number, ...);
+long __wrap_syscall(long number, ...);
+
 ssize_t pread(int fd, void *buf, size_t nbytes, off_t offset) {
     waiting_reads++;
-    return syscall(SYS_pread64, fd, buf, nbytes, offset);
+    if (disk == DISK_WILL_STALL)
+        for (disk = DISK_STALLS; disk == DISK_STALLS;)
+            (void) usleep(1000);
+    return __real_syscall(SYS_pread64, fd, buf, nbytes, offset);
 }
 
 ssize_t preadv2(int fp, const struct iovec *iovec, int count, off_t offset, int flags) {
@@ -33,7 +44,20 @@ ssize_t preadv2(int fp, const struct iovec *iovec, int count, off_t offset, int 
     if (cache == CACHE_NONE)
         return -1;
     size_t size = cache == CACHE_HALF ? iovec->iov_len / 2 : iovec->iov_len;
-    return syscall(SYS_pread64, fp, iovec->iov_base, size, offset);
+    return __real_syscall(SYS_pread64, fp, iovec->iov_base, size, offset);
+}
+
+long __wrap_syscall(long number, ...) {
+    va_list words;
+    va_start(words, number);
+    assert_int_equal(number, SYS_openat2);
+    const int folder = va_arg(words, int);
+    const char *path = va_arg(words, const char *);
+    const struct open_how *how = va_arg(words, const struct open_how *);
+    va_end(words);
+    waiting_reads += !(how->resolve & RESOLVE_CACHED);
+    errno = EAGAIN;
+    return cache == CACHE_NO_PATH ? -1 : openat(folder, path, (int) how->flags);
 }
 
 /* Long keys differ only at their ends, so that the index cannot shorten them. */
@@ -101,7 +125,7 @@ static void a_refused_read_leaves_no_trace(void **unused) {
     buffer_free(&value);
 }
 
-static void a_write_in_progress_is_not_awaited(void **unused) {
+static void a_write_or_a_round_in_progress_is_not_awaited(void **unused) {
     (void) unused;
     store_fill(8);
     table_open();
@@ -109,6 +133,42 @@ static void a_write_in_progress_is_not_awaited(void **unused) {
     int rc = cached_get(1000);
     assert_int_equal(pthread_mutex_unlock(&store()->write_lock), 0);
     assert_int_equal(rc, DRAX_EAGAIN);
+    store()->thread.compacting = true;
+    assert_int_equal(cached_get(1000), DRAX_EAGAIN);
+    store()->thread.compacting = false;
+}
+
+static void *compaction_main(void *unused) {
+    leveldb_compact_range(store()->db, NULL, 0, NULL, 0);
+    return unused;
+}
+
+static void a_compaction_is_not_awaited(void **unused) {
+    (void) unused;
+    pthread_t thread;
+    store_fill(8);
+    table_open();
+    disk = DISK_WILL_STALL;
+    assert_int_equal(pthread_create(&thread, NULL, compaction_main, NULL), 0);
+    AWAIT(disk == DISK_STALLS);
+    int rc = cached_get(1000);
+    disk = DISK_WORKS;
+    assert_int_equal(pthread_join(thread, NULL), 0);
+    assert_int_equal(rc, DRAX_EAGAIN);
+}
+
+/* With a limit below 32 descriptors, no table stays open between reads. */
+static void a_table_without_a_descriptor_needs_a_cached_path(void **unused) {
+    (void) unused;
+    struct rlimit limit;
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &limit), 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){31, limit.rlim_max}), 0);
+    store_fill(8);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &limit), 0);
+    table_open();
+    assert_int_equal(cached_get(1000), 0);
+    cache = CACHE_NO_PATH;
+    assert_int_equal(cached_get(1500), DRAX_EAGAIN);
 }
 
 static void a_mapped_index_is_not_touched(void **unused) {
@@ -122,7 +182,10 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(only_an_open_table_is_read, tested_teardown),
         cmocka_unit_test_teardown(a_refused_read_leaves_no_trace, tested_teardown),
-        cmocka_unit_test_teardown(a_write_in_progress_is_not_awaited, tested_teardown),
+        cmocka_unit_test_teardown(a_write_or_a_round_in_progress_is_not_awaited, tested_teardown),
+        cmocka_unit_test_teardown(a_compaction_is_not_awaited, tested_teardown),
+        cmocka_unit_test_teardown(a_table_without_a_descriptor_needs_a_cached_path,
+                                  tested_teardown),
         cmocka_unit_test_teardown(a_mapped_index_is_not_touched, tested_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
