@@ -455,7 +455,8 @@ gateway_facts_t gateway_actor_facts(const gateway_actor_t *self) {
 }
 
 gateway_bypass_t gateway_actor_bypass(const gateway_actor_t *self) {
-    return (gateway_bypass_t){.gets = gateway_gets_allowed(&self->node), .revision = self->node.revision};
+    return (gateway_bypass_t){.gets = gateway_gets_allowed(&self->node),
+                              .revision = self->node.revision};
 }
 
 uint64_t gateway_actor_user(gateway_actor_t *self, const sender_t *sender) {

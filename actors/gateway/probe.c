@@ -168,8 +168,8 @@ bool probe_doubts_storage(const probe_t *self) {
     return self->silent_ms >= 2 * (uint64_t) OPEN_INTERVAL_MS;
 }
 
-bool probe_succeeds(const probe_t *self) {
-    return self->served_ms && self->unserved_ms < 2 * (uint64_t) OPEN_INTERVAL_MS;
+bool probe_is_overdue(const probe_t *self) {
+    return self->unserved_ms >= 2 * (uint64_t) OPEN_INTERVAL_MS;
 }
 
 bool probe_refuses(const probe_t *self) {

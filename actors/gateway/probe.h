@@ -59,8 +59,8 @@ void probe_restarts_count(probe_t *self, uint64_t restarts);
 const char *probe_storage_state(const probe_t *self);
 /* Whether storage has been so quiet that a stale read must show whether it runs. */
 bool probe_doubts_storage(const probe_t *self);
-/* Whether one of the last two probes has succeeded. */
-bool probe_succeeds(const probe_t *self);
+/* Whether no probe has succeeded for 2 s. */
+bool probe_is_overdue(const probe_t *self);
 /* Whether requests that need a quorum are to fail at once. */
 bool probe_refuses(const probe_t *self);
 /* Whether the node has just started, and can expect to learn what it has missed. That ends when it

@@ -61,14 +61,15 @@ gateway_gets_t gateway_gets_allowed(const gateway_node_t *node) {
     /* Storage is not told when raft stops serving, for example until a restore is confirmed. */
     if (!node->raft.leader || node->raft.role != RAFT_LEADER)
         return GATEWAY_GETS_STALE;
+    /* Reads must not hide a raft actor that hangs, because clients check a node's health so. */
+    if (probe_is_overdue(&node->probe))
+        return GATEWAY_GETS_STALE;
     return probe_refuses(&node->probe) ? GATEWAY_GETS_STALE : GATEWAY_GETS_ALL;
 }
 
-/* Whether reads may skip raft. They stop doing so if it hangs, because clients check a node's
- * health with a read. */
+/* Whether reads may skip raft. */
 static bool is_alone(const gateway_node_t *node) {
-    return node->members.count == 1 && gateway_gets_allowed(node) == GATEWAY_GETS_ALL &&
-           probe_succeeds(&node->probe);
+    return node->members.count == 1 && gateway_gets_allowed(node) == GATEWAY_GETS_ALL;
 }
 
 static void queries_send(gateway_reads_t *self, buffer_t *queries, size_t *count, uint64_t read_id,

@@ -5,13 +5,12 @@
 
 #define GET "[0, 1, \"get\", [\"k\"]]"
 
-/* The only member leads, and its last probe has succeeded. */
+/* The only member leads. */
 static int setup(void **state) {
     int rc = fixture_new(state);
     fixture_t *f = *state;
     status_comes(f, GATEWAY_NODE, 2);
     f->gateway->node.members.count = 1;
-    f->gateway->node.probe.served_ms = f->now_ms;
     fake_post_skip(&f->post);
     return rc;
 }
@@ -59,6 +58,7 @@ static void so_does_a_node_that_does_not_lead(void **state) {
 static void so_does_a_node_whose_probes_fail(void **state) {
     fixture_t *f = *state;
     f->gateway->node.probe.unserved_ms = 2000;
+    assert_int_equal(gateway_actor_bypass(f->gateway).gets, GATEWAY_GETS_STALE);
     assert_true(get_asks_raft(f, 'A'));
 }
 
