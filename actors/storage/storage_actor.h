@@ -97,8 +97,8 @@ uint64_t storage_first_start_bytes(uint64_t volume_bytes, uint64_t state_bytes);
 worker_t *storage_actor_worker(storage_actor_t *self, unsigned number);
 
 /* Between two turns: appends the outcome of an administrator's `exists`, or get of a current
- * value, if that needs no disk, no peer and no wait, and the state is not beyond `max_revision`. Otherwise it
- * returns false, and `out` is of no use. */
+ * value, if that needs no disk, no peer and no wait, and the state is not beyond `max_revision`.
+ * Otherwise it returns false, and `out` is of no use. */
 bool storage_actor_get(storage_actor_t *self, const request_t *get, uint64_t max_revision,
                        uint64_t now_ms, buffer_t *out);
 

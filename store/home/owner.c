@@ -13,7 +13,7 @@
 
 #include "store/fs/fs.h"
 
-/* Root in a container may lack these capabilities. Without the last two, it would lock itself out. */
+/* Root in a container may lack these. Without the last two, it would lock itself out. */
 static bool root_may_give(void) {
     const unsigned needed = 1U << CAP_CHOWN | 1U << CAP_DAC_OVERRIDE | 1U << CAP_FOWNER;
     struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};

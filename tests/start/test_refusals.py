@@ -68,7 +68,7 @@ class Refusals(Starts):
         self.reset("empty")
         own, other = f"a=http://{self.addr}", f"a=http://{self.absent}"
         for members in f"{own},{other}", f"{other},{own}":
-            self.refused(64, "--initial-advertise-peer-urls", "etcd", f"--initial-cluster={members}")
+            self.refused(64, "advertise-peer-urls", "etcd", f"--initial-cluster={members}")
 
     def test_a_socket_cannot_be_created(self) -> None:
         self.reset("etcd's")
