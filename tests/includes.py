@@ -89,7 +89,8 @@ MAY_SEE = {
     "actors": "broker/message",
     "actors/raft/core": "broker broker/message",
     "actors/raft": f"actors actors/raft/core {BROKER}",
-    "actors/storage": f"actors store store/state store/journal store/home store/kv store/fs {BROKER}",
+    "actors/storage": f"actors store store/state store/journal store/home store/kv store/fs"
+                      f" {BROKER}",
     "actors/gateway": f"actors {BROKER} broker/text",
     "actors/life": f"actors actors/raft actors/storage actors/gateway store/home store/fs {BROKER}"
                    " broker/link",

@@ -1,7 +1,7 @@
 /* guard.h: the file system through which storage uses the data directory.
  *
- * It changes no file unless the path of the home still leads to the node's store (anchor.h). What it
- * creates goes to the owner of the store (owner.h).
+ * It changes no file unless the path of the home still leads to the node's store (anchor.h). What
+ * it creates goes to the owner of the store (owner.h).
  *
  * Owns: the path of the last file that the node was not allowed to use. An error code cannot carry
  * that path through the journal and LevelDB, or from one of storage's threads to another.

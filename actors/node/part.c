@@ -92,7 +92,7 @@ static bool parts_made(part_t *self) {
 }
 
 /* The gateway must not serve keys that have expired while the store was closed, so it waits for
- * storage (closed_time.h). Meanwhile, calls wait in its sockets. Returns false if it is too late. */
+ * storage (closed_time.h). Meanwhile, calls wait in its sockets. False: the node is stopping. */
 static bool storage_await(part_t *self) {
     drax_node_t *node = self->node;
     const part_t *storage = &node->parts[0];

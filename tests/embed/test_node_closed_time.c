@@ -40,7 +40,7 @@ static void keys_put(drax_t *store) {
     drax_options_destroy(&ttl);
 }
 
-/* Leaves a store whose keys, and whose lease with the key "job", have expired since it was closed. */
+/* Leaves a store whose keys, and the lease of the key "job", have expired since it was closed. */
 static drax_node_options_t *overdue_store_make(node_folder_t *folder) {
     drax_node_options_t *options = options_of(folder);
     drax_node_t *node = node_up(folder, options);

@@ -1,4 +1,4 @@
-/* test_standby_rules.c: the decisions of a standby. tests/embed/test_node_shared.c has real ones. */
+/* test_standby_rules.c: the decisions of a standby. test_node_shared.c has real ones. */
 #include "actors/node/standby_rules.h"
 #include "drax.h"
 #include "tests/support/test.h"
