@@ -8,6 +8,7 @@ A fork is detected by the process id, because a server written in C does not run
 """
 
 import atexit
+import enum
 import math
 import os
 import threading
@@ -20,7 +21,7 @@ from ._handle import Handle
 from ._native import Kind, ffi, lib, text_of
 from ._node import AnyNode, EmbeddedNode, SharedNode
 from ._values import Result, Text, encode, milliseconds
-from .errors import Closed, Error, Timeout, Unavailable, Usage
+from .errors import Closed, Error, KeyNotFound, Timeout, Unavailable, Usage
 
 T = TypeVar("T")
 
@@ -30,6 +31,13 @@ _WOULD_WAIT = 1  # DRAX_WOULD_WAIT
 _OVERDUE_S = 0.01  # the pause between polls of a future whose time is up
 _FAILURE_POLL_S = 0.25  # nothing wakes a waiting call when a shared node fails
 _FUTURE_CALLBACK = lib.drax_future_callback()
+
+
+class Direct(enum.Enum):
+    """Why a direct get has no result."""
+
+    WOULD_WAIT = enum.auto()
+    ABSENT = enum.auto()
 
 
 class Subject(Protocol):
@@ -161,8 +169,8 @@ class Engine:
 
     def get_direct(
         self, attempt: Any, key: Text, stale: bool, timeout: float | None, read: Callable[[Any], T]
-    ) -> Steps[T | None]:
-        """Returns `read` of the result of the drax_..._try function `attempt`, or None."""
+    ) -> Steps[T | Direct]:
+        """Returns `read` of the result of the drax_..._try function `attempt`, if there is one."""
         name, options = encode(key), _native.STALE if stale else ffi.NULL
         self.seconds(timeout)  # an invalid timeout raises on either path
         self.enter()
@@ -170,9 +178,11 @@ class Engine:
         try:
             code = self.client.call(attempt, name, len(name), options, out)
             if code == _WOULD_WAIT:
-                return None
-            self.check(code)
-            found = read(out[0])
+                return Direct.WOULD_WAIT
+            found: T | Direct = Direct.ABSENT  # raising would take longer than the get
+            if code != KeyNotFound.code:
+                self.check(code)
+                found = read(out[0])
         finally:
             lib.drax_result_destroy(out)
         yield None  # or a loop of gets would starve the other tasks, and could not be cancelled

@@ -7,7 +7,7 @@ from typing import Any, SupportsIndex
 
 from . import _node
 from . import txn as parts
-from ._engine import Engine, Steps, Wait
+from ._engine import Direct, Engine, Steps, Wait
 from ._native import lib, result_pair, result_value
 from ._values import (
     Change,
@@ -131,8 +131,8 @@ def get(
         if self._engine.has_direct_gets and revision is None:
             attempt = lib.drax_get_try
             value = yield from self._engine.get_direct(attempt, key, stale, timeout, result_value)
-            if value is not None:
-                return value
+            if value is not Direct.WOULD_WAIT:
+                return default if value is Direct.ABSENT else value
         return (yield from _pair_request(self, key, stale, False, revision, timeout)).value
     except KeyNotFound:
         return default
@@ -150,7 +150,10 @@ def pair(
     """The value with its index. Raises KeyNotFound. For `full`, see Pair."""
     if self._engine.has_direct_gets and revision is None and not full:
         attempt = lib.drax_get_try
-        if found := (yield from self._engine.get_direct(attempt, key, stale, timeout, result_pair)):
+        found = yield from self._engine.get_direct(attempt, key, stale, timeout, result_pair)
+        if found is Direct.ABSENT:
+            raise KeyNotFound("there is no such key")
+        if found is not Direct.WOULD_WAIT:
             return found
     return (yield from _pair_request(self, key, stale, full, revision, timeout))
 
@@ -169,7 +172,7 @@ def exists(
     if self._engine.has_direct_gets:
         read = lib.drax_result_exists
         found = yield from self._engine.get_direct(lib.drax_exists_try, key, stale, timeout, read)
-        if found is not None:
+        if found is not Direct.WOULD_WAIT:
             return bool(found)
     return (yield from _read(self, "exists", key, stale=bool(stale), timeout=timeout))["exists"]
 
