@@ -69,6 +69,11 @@ struct drax_node {
     char obstacle[DRAX_NODE_DETAIL_BYTES]; /* why the node has not joined yet, or "" */
 };
 
+/* Whether TTLs run while the store is closed, because no other machine can reach the node. */
+static inline bool node_counts_closed_time(const drax_node_t *self) {
+    return self->unbound && !self->ports.route;
+}
+
 /* What a standby gives to the node that it starts. */
 typedef struct node_shared {
     const settings_t *settings; /* replace those of the options */

@@ -57,7 +57,7 @@ static int part_make(part_t *self, char *detail, size_t detail_size) {
                               .inproc = NODE_INPROC,
                               .direct = &node->direct,
                               .unbound = node->unbound,
-                              .closed_time_runs = node->unbound && !node->ports.route,
+                              .closed_time_runs = node_counts_closed_time(node),
                               .local_required = node->shared,
                               .memory_bytes = part_memory_bytes(self),
                               .memory_advisory = !node->settings.memory_bytes,

@@ -30,7 +30,7 @@ int kv_leveldb_record_get(const kv_leveldb_t *self, slice_t key, buffer_t *recor
 
 int kv_leveldb_record_get_cached(kv_leveldb_t *self, slice_t key, buffer_t *record) {
     /* A get needs LevelDB's mutex. A write may create a log file under it, and a round of
-     * compaction may open tables. */
+     * compaction may open tables. One that begins during the get can still delay it. */
     if (self->thread.compacting || pthread_mutex_trylock(&self->write_lock) != 0)
         return DRAX_EAGAIN;
     char *text = NULL;

@@ -172,8 +172,8 @@ def exists(
     if self._engine.has_direct_gets:
         read = lib.drax_result_exists
         found = yield from self._engine.get_direct(lib.drax_exists_try, key, stale, timeout, read)
-        if found is not Direct.WOULD_WAIT:
-            return bool(found)
+        if isinstance(found, bool):
+            return found
     return (yield from _read(self, "exists", key, stale=bool(stale), timeout=timeout))["exists"]
 
 

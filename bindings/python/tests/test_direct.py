@@ -86,6 +86,7 @@ class Direct(OpenCase):
             with attempt, only_direct(db):
                 self.assertEqual((db.exists("k"), db.exists("absent")), (True, False))
                 self.assertIsNone(db.get("absent"))
+                self.assertRaisesRegex(drax.KeyNotFound, "no such key", db.pair, "absent")
                 break
 
     def test_other_tasks_run_and_can_cancel_a_get(self) -> None:
