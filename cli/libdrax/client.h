@@ -172,7 +172,7 @@ struct drax {
     char trouble[CLIENT_DETAIL_BYTES]; /* what last went wrong with a connection; "" after an answer
                                         */
     char detail[CLIENT_DETAIL_BYTES];  /* of the last call that failed */
-    uint64_t detail_thread;               /* whose call that was */
+    uint64_t detail_thread;            /* whose call that was */
     direct_hook_fn *_Atomic direct;    /* NULL unless its node is in this process */
 };
 

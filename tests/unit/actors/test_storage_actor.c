@@ -1140,6 +1140,7 @@ static size_t handed_back_of_ten(fixture_t *f, uint64_t room_bytes) {
     }
     message_t message = {.kind = MESSAGE_QUERY,
                          .query = {.room_bytes = room_bytes, .payload = buffer_take(&reads)}};
+    buffer_free(&reads);
     comes(f, ACTOR_GATEWAY, &message);
     for (int turns = 0; turns < 10; turns++)
         turn(f);
