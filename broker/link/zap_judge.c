@@ -23,7 +23,7 @@ static slice_t uid_of(slice_t frame) {
     const uint8_t *first = frame.size ? memchr(frame.data, ':', frame.size) : NULL;
     const size_t rest = first ? frame.size - (size_t) (first + 1 - frame.data) : 0;
     const uint8_t *last = rest ? memchr(first + 1, ':', rest) : NULL;
-    return last ? (slice_t){first, (size_t) (last + 1 - first)} : (slice_t){NULL, 0};
+    return last ? (slice_t){first, (size_t) (last + 1 - first)} : slice_of_text("");
 }
 
 static bool local_admits(slice_t domain, slice_t address, uint32_t own_uid) {

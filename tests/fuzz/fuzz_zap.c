@@ -20,9 +20,11 @@ static bool is(slice_t frame, const char *text) {
 
 /* Whether `address` has the text between the first two colons of `domain`, with those colons. */
 static bool has_owner(slice_t address, slice_t domain) {
+    assert(domain.data);
     const uint8_t *end = domain.data + domain.size, *first = memchr(domain.data, ':', domain.size);
     const uint8_t *last = first ? memchr(first + 1, ':', (size_t) (end - first - 1)) : NULL;
-    return last && memmem(address.data, address.size, first, (size_t) (last + 1 - first));
+    return last && address.size &&
+           memmem(address.data, address.size, first, (size_t) (last + 1 - first));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {

@@ -101,11 +101,10 @@ class Root(Starts):
             self.assertEqual(self.attempt("embedded").how, "opens")
 
     def test_root_warns_if_it_keeps_the_files(self) -> None:
-        for kind, command, prefix in (("empty", "embedded", []),
-                                      ("plain", "draxd", ["setpriv", "--bounding-set=-chown"])):
+        self.commands["draxd"][:0] = "setpriv", "--bounding-set=-chown"
+        for kind, command in ("empty", "embedded"), ("plain", "draxd"):
             self.give(kind)
-            process = Process([*prefix, *map(str, self.commands[command])],
-                              {"DRAX_WITNESS_DIR": "none"})
+            process = Process(list(map(str, self.commands[command])), {"DRAX_WITNESS_DIR": "none"})
             self.addCleanup(process.close)
             process.line_wait(lambda line: f"run chown -R {UID}:{GID} " in line, PATIENCE_S)
             process.close()

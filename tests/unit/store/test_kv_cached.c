@@ -26,6 +26,7 @@ static _Thread_local unsigned waiting_reads;
 static size_t key_bytes;
 
 /* These replace the C library's functions, so that the test works on any kernel and file system. */
+/* NOLINTBEGIN(bugprone-reserved-identifier): these names are the linker's. */
 long __real_syscall(long number, ...);
 long __wrap_syscall(long number, ...);
 
@@ -59,6 +60,7 @@ long __wrap_syscall(long number, ...) {
     errno = EAGAIN;
     return cache == CACHE_NO_PATH ? -1 : openat(folder, path, (int) how->flags);
 }
+/* NOLINTEND(bugprone-reserved-identifier) */
 
 /* Long keys differ only at their ends, so that the index cannot shorten them. */
 static slice_t key_of(unsigned number) {
