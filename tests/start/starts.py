@@ -64,6 +64,17 @@ class Outcome(NamedTuple):
         return self.how.startswith("exit") and self.how != "exit 0"
 
 
+class HostProgram:
+    """The path of embedded_host, which is compiled only if a test runs it."""
+
+    def __init__(self, folder: Path) -> None:
+        self.folder, self.path = folder, ""
+
+    def __str__(self) -> str:
+        self.path = self.path or embedded_host.build(str(self.folder))
+        return self.path
+
+
 def fingerprint(path: Path) -> tuple[Any, ...]:
     status = path.lstat()
     content: Any = os.readlink(path) if path.is_symlink() else None
@@ -103,7 +114,7 @@ class Starts(DraxTestCase):
             "draxd, key": [DRAXD, *flags, *key],
             "draxd, new key": [DRAXD, *flags, *new_key],
             "draxd, joins": [DRAXD, *flags, *key, "--peer", self.absent],
-            "embedded": [embedded_host.build(str(self.top)), 0, "home", self.home],
+            "embedded": [HostProgram(self.top), 0, "home", self.home],
             "restore": [CLI, "snapshot", "restore", self.top / "saved", self.home, self.addr],
             "set-aside": [DRAXD, "set-aside", "--home", self.home],
         }

@@ -86,11 +86,11 @@ class Root(Starts):
         (self.home / "lock").symlink_to(kept[0])
         (self.home / "run/gateway.lock").hardlink_to(kept[1])
         kept[2].write_text("a secret of root's, which the user has renamed")
-        self.assertEqual(self.attempt("embedded").how, "opens")
+        self.assertEqual(self.attempt("draxd").how, "serves")
         self.assertEqual([path.stat().st_uid for path in kept], [0, 0, 0])
 
         self.give("plain", f"rm -r run; ln -s {outside} run")
-        self.assertEqual(self.attempt("embedded").how, "opens")
+        self.assertEqual(self.attempt("draxd").how, "serves")
         self.assertIn("storage.lock", os.listdir(outside))
         self.assertEqual({path.stat().st_uid for path in [outside, *outside.iterdir()]}, {0})
 

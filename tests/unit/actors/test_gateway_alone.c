@@ -51,8 +51,10 @@ static void a_second_member_needs_raft(void **state) {
 }
 
 static void so_does_a_node_that_does_not_lead(void **state) {
-    status_comes(*state, GATEWAY_NODE + 1, 3);
-    assert_true(get_asks_raft(*state, 'A'));
+    fixture_t *f = *state;
+    status_comes(f, GATEWAY_NODE + 1, 3);
+    f->gateway->node.members.count = 1; /* each status replaces the members */
+    assert_true(get_asks_raft(f, 'A'));
 }
 
 static void so_does_a_node_whose_probes_fail(void **state) {
