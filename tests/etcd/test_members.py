@@ -43,12 +43,14 @@ class ChangesTestCase(MembersTestCase):
 
 
 class Growth(ChangesTestCase):
-    def join(self, through: EtcdMember, member: EtcdMember) -> None:
-        answer = change(through, "add", peerURLs=[member.peer_url])
+    def join(self, through: EtcdMember, member: EtcdMember, **asked: bool) -> None:
+        answer = change(through, "add", peerURLs=[member.peer_url], **asked)
         number = answer["member"]["ID"]
-        self.assertEqual(answer["member"],
-                         {"ID": number, "peerURLs": [member.peer_url], "isLearner": True})
-        self.assertEqual(answer["members"], list(listed(through).values()))
+        self.assertEqual(answer["member"], {"ID": number, "peerURLs": [member.peer_url], **asked})
+        self.assertIn(answer["member"], answer["members"])
+        self.assertEqual(list(listed(through).values()),
+                         [{**each, "isLearner": True} if each["ID"] == number else each
+                          for each in answer["members"]])
         self.refused("already exists", through, "add", peerURLs=[member.peer_url])
         self.refused("in sync with leader", through, "promote", ID=number)
         member.start()
@@ -63,7 +65,7 @@ class Growth(ChangesTestCase):
         self.assertEqual(cli_run("get", "k", endpoints=first.peer_url.split("/")[2])[0], 77)
         self.assertFalse(first.log_has("--witness-dir=none"))
         self.join(first, second)
-        self.join(second, third)
+        self.join(second, third, isLearner=True)
         for member in first, third:
             before = listed(second)[member.name]["ID"]
             member.stop()

@@ -237,6 +237,7 @@ static bool change_take(change_t *self, const native_answer_t *answer, member_li
 
 static void add_answered(void *hint, const native_answer_t *answer) {
     change_t *self = hint;
+    const Etcd__MemberAddRequest *request = self->task.message;
     member_list_t after;
     if (!change_take(self, answer, &after))
         return;
@@ -244,6 +245,9 @@ static void add_answered(void *hint, const native_answer_t *answer) {
     Etcd__MemberAddResponse response = ETCD__MEMBER_ADD_RESPONSE__INIT;
     response.header = &header;
     response.member = list_find(&after, field_number(&answer->fields, "id"));
+    /* Every member begins as a learner, but is promoted without the client's help. */
+    if (response.member && !request->islearner)
+        response.member->islearner = false;
     response.members = after.members;
     response.n_members = after.count;
     task_reply(&self->task, &response.base);
