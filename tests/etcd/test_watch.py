@@ -108,10 +108,18 @@ class Watch(EtcdTestCase):
 
     def test_progress_is_not_ahead_of_the_store(self) -> None:
         revision = self.etcd.put(b"elsewhere")
-        self.stream.create(key=b"future", start_revision=revision + 100)
+        self.stream.create(key=b"future", start_revision=revision + 1)
         self.stream.send(progress_request={})
         got = self.stream.next()
         self.assertEqual((got.watch_id, got.header.revision), (-1, revision))
+
+    def test_progress_is_not_from_before_the_start_of_a_watch(self) -> None:
+        revision = self.etcd.put(b"elsewhere")
+        self.stream.create(key=b"present")
+        future = self.stream.create(key=b"future", start_revision=revision + 2)
+        self.stream.send(progress_request={})
+        self.stream.send(cancel_request={"watch_id": future.watch_id})  # it is served afterwards
+        self.assertTrue(self.stream.next().canceled)
 
     def progress_ask_while_behind(self, key: bytes) -> list[int]:
         """Begins a watch that has more events than a stream takes unread, and asks for progress.

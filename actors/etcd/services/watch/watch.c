@@ -174,8 +174,14 @@ static void progress_retry(watch_stream_t *self) {
                   PROGRESS_RETRY_MS + self->count / 32, progress_ask, self);
 }
 
+/* A client resumes after the last progress, so progress from before a watch's start would bring it
+ * events that it did not ask for. As in etcd, such a request gets no answer. */
 static void progress_send(watch_stream_t *self, uint64_t reached) {
     watcher_t *watcher;
+    RB_FOREACH(watcher, watcher_tree, &self->watchers) {
+        if (reached + 1 < watcher->start_revision)
+            return;
+    }
     RB_FOREACH(watcher, watcher_tree, &self->watchers) {
         watcher->upstream.next = MAX_OF(reached + 1, watcher->upstream.next);
     }
