@@ -152,7 +152,8 @@ class Watch(EtcdTestCase):
         self.stream.send(progress_request={})
         wanted = [("event", each) for each in revisions] + [("progress", revisions[-1])] * 2
         # A marker that began now would keep the progress back by itself, as in the next test.
-        self.assertEqual(self.responses_after_a_marker(len(wanted), start_revision=1 << 40), wanted)
+        self.assertEqual(self.responses_after_a_marker(len(wanted), start_revision=revisions[0]),
+                         wanted)
 
     def progress_follows_a_later_watch(self, resumed: bool) -> None:
         """The watches with a filter catch up last. They send nothing, so the stream is not
