@@ -80,6 +80,8 @@ static void status_pack(const gateway_actor_t *self, const sender_t *sender, buf
     map_bool(&map, "unused", node_unused(self));
     map_str(&map, "version", DRAX_VERSION);
     map_bool(&map, "no_space", self->no_space || raft->no_space);
+    if (raft->cluster_full)
+        map_bool(&map, "cluster_full", true);
     /* on this node's disk, of what it had acknowledged */
     map_str(&map, "loss", raft_loss_name(raft->loss));
     pack_text(&map, "availability", availability_name(self->node.probe.availability));

@@ -96,7 +96,10 @@ static size_t flush_bytes(const storage_actor_t *self) {
 uint64_t storage_flush_ms(const storage_actor_t *self) {
     if (self->flush.retry_ms)
         return self->flush.retry_ms;
-    return self->flush.dirty_ms + self->options.flush_ms * flush_bytes(self) / self->sizes.flush;
+    uint64_t wait_ms = self->options.flush_ms * flush_bytes(self) / self->sizes.flush;
+    if (space_over_quota(&self->space)) /* a deletion frees nothing until it is flushed */
+        wait_ms = MIN_OF(wait_ms, SPACE_CHECK_MS);
+    return self->flush.dirty_ms + wait_ms;
 }
 
 void storage_dirty(storage_actor_t *self, uint64_t now_ms) {

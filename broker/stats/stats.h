@@ -69,6 +69,7 @@ typedef struct stats_storage {
     metric_t reserve_bytes, quota_bytes;
     metric_t quota_used_bytes; /* the state on disk, and what is about to be flushed */
     metric_t capacity_bytes;   /* the quota, or else what the disk has room for; 0: not known */
+    metric_t freeing;          /* 1 while work is pending that may make the state smaller */
     metric_t repaired_s; /* when damaged data was last repaired, in seconds since 1970; 0: never */
     metric_t verified_s; /* likewise, when the state last passed a check of all its records */
     metric_t witness_lag_ms;

@@ -107,6 +107,7 @@ void stats_vitals_pack(const stats_t *self, buffer_t *out) {
         {"disk_free_bytes", metric_get(&self->storage.disk_free_bytes)},
         {"quota_bytes", metric_get(&self->storage.quota_bytes)},
         {"quota_used_bytes", metric_get(&self->storage.quota_used_bytes)},
+        {"freeing", metric_get(&self->storage.freeing)},
         {"repaired_s", metric_get(&self->storage.repaired_s)},
         {"witness_lag_ms", metric_get(&self->storage.witness_lag_ms)},
         {"history_age_ms", metric_get(&self->storage.history_age_ms)},

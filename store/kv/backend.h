@@ -45,6 +45,7 @@ typedef struct kv_backend {
     uint64_t (*bytes)(kv_t *self);                      /* NULL: it takes no space */
     uint64_t (*needed_bytes)(kv_t *self);               /* NULL: all of `bytes` */
     void (*tighten)(kv_t *self, bool tight);            /* NULL: it wastes no space */
+    bool (*frees)(kv_t *self);                          /* NULL: likewise */
     uint64_t (*lost_ns)(kv_t *self);                    /* NULL: no move is slow */
     int (*get_cached)(kv_t *self, slice_t key, buffer_t *value); /* NULL: it has no cache */
 } kv_backend_t;

@@ -42,6 +42,10 @@ void kv_tighten(kv_t *self, bool tight) {
         self->backend->tighten(self, tight);
 }
 
+bool kv_frees(kv_t *self) {
+    return self->backend->frees && self->backend->frees(self);
+}
+
 uint64_t kv_lost_ns(kv_t *self) {
     return self->backend->lost_ns ? self->backend->lost_ns(self) : 0;
 }

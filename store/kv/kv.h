@@ -127,6 +127,8 @@ uint64_t kv_bytes(kv_t *self);
 uint64_t kv_needed_bytes(kv_t *self);
 /* Sets whether space is short, so that freeing a little of it is worth much work. Thread-safe. */
 void kv_tighten(kv_t *self, bool tight);
+/* Whether work that may free space is running or planned. Thread-safe. */
+bool kv_frees(kv_t *self);
 
 /* About how long all iterators have spent in slow moves, such as over tombstones. Cheap and
  * thread-safe. */

@@ -232,6 +232,7 @@ static const kv_backend_t leveldb_backend = {
     .bytes = store_bytes,
     .needed_bytes = store_needed_bytes,
     .tighten = kv_leveldb_tighten,
+    .frees = kv_leveldb_frees,
     .lost_ns = store_lost_ns,
 };
 

@@ -166,6 +166,8 @@ uint64_t state_disk_bytes(const state_t *self);
 uint64_t state_needed_bytes(const state_t *self); /* as kv_needed_bytes */
 /* As kv_tighten. Meanwhile the history also keeps no deletion that is larger than it may be. */
 void state_tighten(state_t *self, bool tight);
+/* Whether state_clears or kv_frees holds. */
+bool state_frees(const state_t *self);
 /* Bounds the memory of the cache of record headers (heads.h). */
 void state_heads_limit(state_t *self, size_t bytes);
 /* A sentence on the last DRAX_ECORRUPT, as kv_detail. */

@@ -3,9 +3,11 @@
 import random
 from typing import Any
 
-from etcd_harness import EtcdTestCase
+from etcd_harness import EtcdNode, EtcdTestCase
 from grpc_client import GrpcClient, GrpcTestCase, error_of, prefix
+from harness import wait_until
 
+DEACTIVATE = 2
 COMPACTED = "OUT_OF_RANGE etcdserver: mvcc: required revision has been compacted"
 FUTURE = "OUT_OF_RANGE etcdserver: mvcc: required revision is a future revision"
 
@@ -173,14 +175,42 @@ class Kv(GrpcTestCase):
 
 
 class Quota(EtcdTestCase):
-    def test_a_full_store_refuses_puts_with_etcds_text(self) -> None:
-        etcd = GrpcClient(self, self.etcd_node(flags=["--quota", "16MiB"]))
+    def fill(self, etcd: GrpcClient) -> None:
         value = random.Random(1).randbytes(100000)
 
-        def fill() -> None:
+        def put_all() -> None:
             for number in range(1000):
                 etcd.put(b"data/%d" % number, value)
 
-        self.assertEqual(error_of(fill),
+        self.assertEqual(error_of(put_all),
                          "RESOURCE_EXHAUSTED etcdserver: mvcc: database space exceeded")
-        self.assertGreater(etcd.call("DeleteRange", **prefix(b"data/")).deleted, 0)
+
+    def runbook_check(self, nodes: list[EtcdNode]) -> None:
+        """What etcd's manual says to do about a full quota, without a pause between the steps."""
+        members = [GrpcClient(self, node) for node in nodes]
+        etcd = members[0]
+        self.fill(etcd)
+        deletion = etcd.call("DeleteRange", **prefix(b"data/"))
+        self.assertGreater(deletion.deleted, 0)
+        etcd.call("Compact", revision=deletion.header.revision)
+        for member in members:
+            member.call("Defragment")
+            self.assertEqual(list(member.call("Alarm", action=DEACTIVATE).alarms), [])
+            member.put(b"again")
+
+    def test_the_runbook_for_a_full_store(self) -> None:
+        self.runbook_check([self.etcd_node(flags=["--quota", "16MiB"])])
+
+    def test_the_runbook_for_a_full_cluster(self) -> None:
+        self.runbook_check(self.etcd_cluster(3, flags=["--quota", "16MiB"]).nodes)
+
+    def test_defragment_succeeds_if_nothing_can_be_freed(self) -> None:
+        node = self.etcd_node(flags=["--quota", "32MiB"])
+        self.fill(GrpcClient(self, node))
+        node.flags = ["--quota", "16MiB"]
+        node.restart()
+        wait_until(lambda: not node.status()["vitals"]["freeing"] and node.status()["no_space"],
+                   60, "the end of storage's work")
+        etcd = GrpcClient(self, node)
+        etcd.call("Defragment")
+        self.assertEqual(len(etcd.call("Alarm").alarms), 1)

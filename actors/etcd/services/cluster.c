@@ -95,12 +95,64 @@ const service_t alarm_service = {.size = sizeof(task_t), .request = alarm_begin}
 
 /* ---- Defragment ---- */
 
-/* Drax frees disk space by itself, so there is nothing to do. */
-static void defragment_begin(task_t *task) {
-    task_status_ask(task, task_acknowledge);
+/* Drax frees disk space by itself, but a script expects the room to be there after this call. So
+ * the call waits while the node or the cluster is full. As in etcd, it also succeeds if there is
+ * still no room. */
+
+#define DEFRAGMENT_POLL_MS 100u
+#define DEFRAGMENT_MOST_MS 30000u
+#define DEFRAGMENT_MARGIN_MS 500u /* before the call's deadline */
+/* After so long without work in storage, nothing more can be freed. Storage reports twice a second,
+ * and pauses between its steps; the other members may also be a little behind. */
+#define DEFRAGMENT_IDLE_MS 2000u
+
+typedef struct defragment {
+    task_t task;
+    timeout_t poll;
+    uint64_t began_ms;
+    uint64_t freeing_ms; /* when storage was last seen to free space, or `began_ms` */
+} defragment_t;
+
+static void defragment_ask(void *hint);
+
+static bool defragment_goes_on(const defragment_t *self, uint64_t now_ms) {
+    return now_ms < self->freeing_ms + DEFRAGMENT_IDLE_MS &&
+           now_ms < self->began_ms + DEFRAGMENT_MOST_MS &&
+           now_ms + DEFRAGMENT_MARGIN_MS < self->task.call->deadline_ms;
 }
 
-const service_t defragment_service = {.size = sizeof(task_t), .request = defragment_begin};
+static void defragment_answered(void *hint, const native_answer_t *answer) {
+    defragment_t *self = hint;
+    timeouts_t *timeouts = &self->task.context->timeouts;
+    const fields_t *status = &answer->fields;
+    if (!task_status_take(&self->task, answer))
+        return;
+    fields_t vitals; /* actors that run as separate services have none */
+    if (!fields_open(&vitals, field_value(status, "vitals")) || field_number(&vitals, "freeing"))
+        self->freeing_ms = timeouts->now_ms;
+    bool full = field_number(status, "no_space") || field_number(status, "cluster_full");
+    if (full && defragment_goes_on(self, timeouts->now_ms))
+        timeout_start(&self->poll, timeouts, DEFRAGMENT_POLL_MS, defragment_ask, self);
+    else
+        task_acknowledge(self, answer);
+}
+
+static void defragment_ask(void *hint) {
+    task_status_ask(hint, defragment_answered);
+}
+
+static void defragment_begin(task_t *task) {
+    defragment_t *self = (defragment_t *) task;
+    self->began_ms = self->freeing_ms = task->context->timeouts.now_ms;
+    defragment_ask(self);
+}
+
+static void defragment_release(task_t *task) {
+    timeout_stop(&((defragment_t *) task)->poll);
+}
+
+const service_t defragment_service = {
+    .size = sizeof(defragment_t), .request = defragment_begin, .release = defragment_release};
 
 /* ---- MoveLeader ---- */
 

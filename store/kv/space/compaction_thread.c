@@ -184,6 +184,8 @@ static void *thread_main(void *hint) {
         uint64_t at_ms = clock_now_ms(), round_ms = round_due_ms(self);
         uint64_t pass_ms = pass_due_ms(store);
         uint64_t files_ms = MIN_OF(self->adding_ms, self->reap_ms);
+        uint64_t next_ms = MIN_OF(round_ms, MIN_OF(pass_ms, files_ms));
+        self->planned = next_ms != NEVER;
         if (at_ms >= self->adding_ms)
             adding_end(store);
         else if (at_ms >= self->reap_ms)
@@ -197,7 +199,7 @@ static void *thread_main(void *hint) {
         else if (self->logged >= LOGGED_BUFFERS * (uint64_t) store->sizes.buffer)
             flush_run(store); /* last, because heavy writing makes it due all the time */
         else
-            condition_wait(&self->wake, &self->lock, MIN_OF(round_ms, MIN_OF(pass_ms, files_ms)));
+            condition_wait(&self->wake, &self->lock, next_ms);
     }
     pthread_mutex_unlock(&self->lock);
     return NULL;
@@ -283,4 +285,8 @@ void kv_leveldb_tighten(kv_t *kv, bool tight) {
     self->pass_wanted = true;
     pthread_cond_signal(&self->wake);
     pthread_mutex_unlock(&self->lock);
+}
+
+bool kv_leveldb_frees(kv_t *kv) {
+    return ((kv_leveldb_t *) kv)->thread.planned;
 }

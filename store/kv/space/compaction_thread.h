@@ -33,6 +33,7 @@ typedef struct compaction_thread {
     bool running;
     pthread_t id;
     atomic_bool stopping;
+    atomic_bool planned;  /* a job is running, or has a time */
     pthread_mutex_t lock; /* guards what follows; may be taken while `write_lock` is held */
     pthread_cond_t wake;
     pthread_cond_t pass_begun;
@@ -74,5 +75,7 @@ typedef struct batch_effect {
 void compaction_thread_note(struct kv_leveldb *store, const batch_effect_t *effect);
 /* Implements kv_tighten. */
 void kv_leveldb_tighten(kv_t *kv, bool tight);
+/* Implements kv_frees. */
+bool kv_leveldb_frees(kv_t *kv);
 
 #endif

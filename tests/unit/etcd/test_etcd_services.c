@@ -27,6 +27,8 @@ typedef struct fixture {
     unsigned renewals;
     const char *storage; /* if set, the node has a leader, but is stalled */
     rpc_code_t failure;  /* of all requests but `status` */
+    const char *full;    /* if set, this field of the status is true */
+    bool freeing;
 } fixture_t;
 
 static void gateway_serve(void *hint, const requester_t *requester, const buffer_t *message);
@@ -78,6 +80,11 @@ static bool outcome_write(fixture_t *self, const request_t *request, buffer_t *o
     }
     if (request->method != METHOD_RANGE) { /* the status */
         map_uint(&result, "cluster", 1);
+        if (self->full) {
+            map_bool(&result, self->full, true);
+            map_t vitals = map_begin(map_entry(&result, "vitals"));
+            map_uint(&vitals, "freeing", self->freeing);
+        }
         if (self->storage) {
             map_uint(&result, "leader", 1);
             map_str(&result, "availability", "stalled");
@@ -363,6 +370,34 @@ static void a_stalled_node_ends_its_streams_unless_it_waits_for_its_disk(void **
     assert_contains(call->headers, "no leader");
 }
 
+/* Returns after how many seconds Defragment succeeds, if the node has room after `room_s`. */
+static unsigned defragment_seconds(fixture_t *self, const char *timeout, unsigned room_s) {
+    const uint64_t began_ms = self->port->now_ms;
+    exchange_t *call = exchange_new(client_new(self->port), "/etcdserverpb.Maintenance/Defragment",
+                                    "grpc-timeout", timeout);
+    exchange_write(call, "\0\0\0\0\0", GRPC_PREFIX_BYTES, true);
+    for (; !call->closed; self->port->now_ms += 10) {
+        if (self->port->now_ms >= began_ms + room_s * UINT64_C(1000))
+            self->full = NULL;
+        step(self);
+    }
+    assert_contains(call->headers, "grpc-status: 0");
+    return (unsigned) ((self->port->now_ms - began_ms) / 1000);
+}
+
+static void defragment_waits_while_space_is_being_freed(void **state) {
+    fixture_t *self = *state;
+    self->freeing = true;
+    assert_int_equal(defragment_seconds(self, "60S", 60), 0);
+    self->full = "no_space";
+    assert_int_equal(defragment_seconds(self, "60S", 7), 7);
+    self->full = "cluster_full";
+    assert_int_equal(defragment_seconds(self, "60S", 60), 30);
+    assert_int_equal(defragment_seconds(self, "5S", 60), 4);
+    self->freeing = false;
+    assert_int_equal(defragment_seconds(self, "60S", 60), 2);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_open, fixture_close)
 
 int main(void) {
@@ -380,6 +415,7 @@ int main(void) {
         TEST(only_a_call_that_was_not_applied_gets_no_response),
         TEST(livez_passes_unless_storage_has_failed),
         TEST(a_stalled_node_ends_its_streams_unless_it_waits_for_its_disk),
+        TEST(defragment_waits_while_space_is_being_freed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
