@@ -222,3 +222,16 @@ const char *alias_arguments_advice(const cli_t *cli) {
         advice = advice_find(set_option_advice, COUNT(set_option_advice), cli->arguments[2], "");
     return advice ? advice : advice_find(surplus_advice, COUNT(surplus_advice), name, "");
 }
+
+void alias_argument_warn(const cli_t *cli) {
+    if (cli->argument_count != 1 || cli->dashes)
+        return;
+    const char *name = cli->command->name, *word = cli->arguments[0];
+    bool kubernetes = strncmp(word, "system:", strlen("system:")) == 0;
+    if (strcmp(name, "user add") == 0 && strchr(word, ':') && !kubernetes)
+        cli_fail(EXIT_OK, "warning: the text after the colon is part of the name, which the nodes "
+                          "log; for a password, use user add NAME and then user passwd NAME");
+    if (strcmp(name, "lock") == 0 && among("list|ls", word, strlen(word)))
+        cli_fail(EXIT_OK, "warning: this takes a lock named %s; see lease list for held locks",
+                 word);
+}

@@ -103,6 +103,7 @@ int cli_run(cli_t *cli, char **words) {
         return parse_end(cli, parse);
     if (cli->inside && cli->endpoints != endpoints)
         return cli_fail(EXIT_USAGE, "a shell talks to the nodes that it was started with");
+    alias_argument_warn(cli);
     int code = cli->inside ? EXIT_OK : client_open(cli);
     /* In the shell, the previous command may have changed the timeout. */
     bool timeout = cli->timeout_given || cli->inside;

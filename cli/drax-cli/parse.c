@@ -219,6 +219,17 @@ static bool value_due(const cli_t *cli, char **words) {
            (cli->command->min == 2 || flag_find(cli, *words).option == OPTION_NONE);
 }
 
+/* Rule 2 takes a flag for VALUE, where etcdctl would read standard input. A word such as -old is
+ * data, although it could be read as -o ld. */
+static void value_warn(const cli_t *cli, char *word) {
+    int option = dashed(word) ? flag_find(cli, word).option : OPTION_NONE;
+    if (option >= OPTION_FLAG || (option != OPTION_NONE && word[1] == '-'))
+        cli_fail(EXIT_OK,
+                 "warning: the last word is taken as VALUE, not as the flag --%s; use - as VALUE "
+                 "to read standard input, or put -- before such a value",
+                 flag_at(cli, option)->name);
+}
+
 /* Detects a flag whose two hyphens an editor or a web page has turned into a long dash. */
 static bool dash_pasted(const cli_t *cli, const char *word) {
     const size_t size = strlen("\u2013");
@@ -250,8 +261,10 @@ parse_t command_parse(cli_t *cli, char **words, const char *implied) {
             words++;
             break;
         }
-        if (value_due(cli, words))
+        if (value_due(cli, words)) {
+            value_warn(cli, *words);
             break;
+        }
         if (dashed(*words))
             parse = flag_parse(cli, &words);
         else if (dash_pasted(cli, *words))

@@ -1,6 +1,12 @@
-"""A directory that is given in the place of a key gets a hint."""
+"""drax-cli says when it takes a habit from another tool for something else, and what to type."""
 
-from harness import EmptyServerTestCase, Node, cli_run
+import os
+import shlex
+import subprocess
+
+from harness import CLI, EmptyServerTestCase, Node, cli_run, environment
+from keyed import cli, key_give
+from typist import Typist
 
 
 class Directory(EmptyServerTestCase):
@@ -11,7 +17,54 @@ class Directory(EmptyServerTestCase):
         for words, flag, status in (["watch", "--once"], "--prefix", 0), (["history"], "--tree", 1):
             code, out, err = cli_run(*words, "app/", endpoints=self.server.addr)
             self.assertEqual((code, b"app/k" in out), (status, False))
-            self.assertIn(f"use {flag} for all keys in this directory", err)
+            self.assertIn(f"use {flag} for all keys in", err)
             for meant in ["app/", flag], ["app/k"]:
                 code, out, err = cli_run(*words, *meant, endpoints=self.server.addr)
                 self.assertEqual((code, b"app/k" in out, err), (0, True, ""))
+
+
+class Warnings(Typist):
+    def test_a_flag_that_is_stored_as_the_value(self) -> None:
+        for value, flag in (
+            ("--lease=7", "--lease"),
+            ("-ttl=10", "--ttl"),
+            ("--fence", "--fence"),
+            ("--prev-kv", "--previous"),
+            ("--timeout=1s", "--timeout"),
+        ):
+            self.assertIn(f"not as the flag {flag};", self.typed(f"put k {value}", stdin=b"v")[1])
+            self.assertEqual(self.held(), {"k": value})
+            self.assertEqual(self.typed(f"put k -- {value}")[1], "")
+        for value in "", "-x", "-5", "-old", "--other", "-----BEGIN X", "lease":
+            self.assertEqual(self.typed(f"put k {shlex.quote(value)}")[1], "")
+
+    def test_a_password_that_becomes_part_of_a_name(self) -> None:
+        key_file, file = os.path.join(self.directory(), "key"), self.directory() + "/user"
+        cli("key", "new", key_file)
+        home = key_give(self.node(start=False), key_file).start().home
+        for at, words in enumerate(["app:secret", "-- db:secret", "system:node:w1", "plain"]):
+            said = self.typed(f"--endpoints {home} user add --file {file}{at} {words}")[1]
+            self.assertRegex(said, "user passwd NAME" if words == "app:secret" else "^$")
+            self.assertNotIn("secret", said)
+            self.typed(f"--endpoints {home} user get {words}")
+
+    def test_a_second_backup_of_the_day(self) -> None:
+        self.fill("k")
+        for _ in range(3):  # the day may end in between
+            folder = self.directory()
+            out, said = self.typed(f"backup {folder}")
+            if not out:
+                break
+        self.assertRegex(said, "nothing was saved.*snapshot save FILE")
+        self.assertEqual(os.listdir(folder), [])
+
+    def test_a_lock_that_is_named_like_a_command(self) -> None:
+        for words, warned in ("list", True), ("ls", True), ("-- list", False), ("k", False):
+            argv = ["timeout", "60", CLI, "--endpoints", self.server.addr, "lock", *words.split()]
+            with subprocess.Popen(argv, env=environment(), text=True, stdout=subprocess.PIPE,
+                                  stderr=subprocess.PIPE) as lock:
+                assert lock.stdout
+                token = lock.stdout.readline()
+                lock.terminate()
+                self.assertEqual("lease list" in lock.communicate()[1], warned)
+            self.assertRegex(token, r"^\d+$")

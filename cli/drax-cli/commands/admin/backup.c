@@ -342,8 +342,10 @@ static bool backup_due(backup_t *self, int *code) {
         (record->writer != BACKUP_WRITER_TRUSTED && !self->today[0]) ||
         (self->command && !record->copy))
         return true;
-    *code =
-        cli_fail(EXIT_OK, "today's backup already exists: %s on %s", record->file, record->host);
+    *code = cli_fail(EXIT_OK,
+                     "today's backup already exists: %s on %s; nothing was saved. To save the "
+                     "current data, use snapshot save FILE",
+                     record->file, record->host);
     return false;
 }
 
