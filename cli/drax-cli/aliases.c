@@ -15,6 +15,12 @@ typedef struct advice {
     const char *names, *text;
 } advice_t;
 
+/* The first row that matches counts. */
+typedef struct flag_row {
+    const char *commands; /* NULL for all commands, and before the command */
+    const char *names, *text;
+} flag_row_t;
+
 static const struct {
     const char *names, *command, *implied;
 } commands[] = {
@@ -46,10 +52,7 @@ static const struct {
     {"bundle create|bundle init", "bundle new", NULL},
 };
 
-static const struct {
-    const char *commands; /* NULL for all commands */
-    const char *names, *flag;
-} flags[] = {
+static const flag_row_t flags[] = {
     {NULL, "w|write-out|format", "output"},
     {NULL, "json", "output=json"},
     {NULL, "command-timeout|dial-timeout", "timeout"},
@@ -98,7 +101,9 @@ static const advice_t command_advice[] = {
     {"make-mirror|migrate", "export --full | drax-cli --endpoints OTHER import"},
     {"defrag|alarm", "doctor: Drax reclaims space and clears alarms automatically"},
     {"check", "bench mixed --prefill for speed, doctor for health"},
-    {"auth", "key on to enable authentication, or --endpoints ./NAME.drax to log in"},
+    {"auth enable", "key on, which cannot be undone; see help key on"},
+    {"auth status|auth disable", "status -o plain, and see the fields keys and etcd_logins"},
+    {"auth", "--endpoints ./NAME.drax to log in"},
     {"acl", "user grant NAME --read DIR, or user revoke"},
     {"user grant-role|user revoke-role", "user grant NAME --role ROLE, or user revoke"},
     {"role grant-permission|role revoke-permission", "role grant NAME RIGHT KEY, or role revoke"},
@@ -110,36 +115,43 @@ static const advice_t command_advice[] = {
     {"operator|endpoint|cluster|config", "status --all"},
 };
 
-static const advice_t flag_advice[] = {
-    {"h|p|host|port", "select the node with --endpoints HOST:PORT"},
-    {"a|user|password|pass|token|cacert|cert|key|tls|ca-file|insecure-transport",
+static const flag_row_t flag_advice[] = {
+    {"snapshot restore", "data-dir|home|addr", "type snapshot restore FILE HOME [ADDR]"},
+    {"member add", "addr", "type member add ADDR RAFT_ADDR"},
+    {"user add|user passwd", "password|new-user-password|interactive",
+     "user passwd NAME reads a password from the terminal or standard input"},
+    {"watch|history", "r|recursive|recurse", "use --tree for all keys in a directory"},
+    {"put", "create|if-not-exists|nx", "type cas KEY VALUE --create"},
+    {NULL, "h|p|e|host|port|addr|home|data-dir",
+     "select the node with --endpoints HOST:PORT or --endpoints ./DATA_DIR"},
+    {NULL, "a|user|password|pass|token|cacert|cert|key|tls|ca-file|insecure-transport",
      "log in with --endpoints ./NAME.drax, the credentials file that user add NAME writes"},
-    {"rev|revision", "get and ls take --revision N, and history KEY prints earlier values"},
-    {"from-key", "ls --start KEY lists the keys starting at KEY"},
-    {"count-only", "count --prefix PREFIX counts keys"},
-    {"prev-kv", "put, del and watch take --previous"},
-    {"sort-by|order", "keys are listed in byte order; pipe them to sort or tac"},
-    {"consistency", "reads are linearizable unless you use --stale"},
-    {"cas|modify-index|index", "type cas KEY VALUE --index N, or cad KEY --index N"},
-    {"acquire|release|session", "type lock KEY COMMAND"},
-    {"r|rf|recursive|recurse", "ls DIR and rmtree DIR are always recursive"},
-    {"scan|pattern", "type keys 'PATTERN*'"},
-    {"x|file", "put KEY - <FILE reads the value from standard input"},
-    {"pipe|i|interactive", "shell reads commands, and txn JSON, from standard input"},
-    {"base64|hex", "get --raw KEY prints any bytes, and put KEY - reads them"},
-    {"ex|px|expire", "type put KEY VALUE --ttl DURATION"},
-    {"ignore-value", "lease attach LEASE KEY, expire and persist leave the value as it is"},
-    {"data-dir", "type snapshot restore FILE HOME"},
-    {"peer-urls|learner",
-     "start the new node with draxd --peer HOST:PORT, and it joins automatically; in the place of "
-     "etcd, use etcdctl member add"},
-    {"type", "type watch KEY, or watch --prefix PREFIX"},
-    {"flags", "a key has a value and no flags"},
-    {"separator", "ls DIR --shallow lists one level of a directory"},
-    {"n", "there is only one keyspace, and a lock has only one holder; use several names"},
-    {"l|no-raw|csv", "-o table and -o json show more details"},
-    {"debug|verbose", "use doctor to diagnose problems"},
-    {"datacenter|namespace", "there is only one keyspace; give each application its own directory"},
+    {NULL, "rev|revision", "get and ls take --revision N, and history KEY prints earlier values"},
+    {NULL, "from-key", "ls --start KEY lists the keys starting at KEY"},
+    {NULL, "count-only", "count --prefix PREFIX counts keys"},
+    {NULL, "prev-kv", "put, del and watch take --previous"},
+    {NULL, "sort-by|order", "keys are listed in byte order; pipe them to sort or tac"},
+    {NULL, "consistency", "reads are linearizable unless you use --stale"},
+    {NULL, "cas|modify-index|index", "type cas KEY VALUE --index N, or cad KEY --index N"},
+    {NULL, "acquire|release|session", "type lock KEY COMMAND"},
+    {NULL, "r|rf|recursive|recurse", "ls DIR and rmtree DIR are always recursive"},
+    {NULL, "scan|pattern", "type keys 'PATTERN*'"},
+    {NULL, "x|file", "put KEY - <FILE reads the value from standard input"},
+    {NULL, "pipe|i|interactive", "shell reads commands, and txn JSON, from standard input"},
+    {NULL, "base64|hex", "get --raw KEY prints any bytes, and put KEY - reads them"},
+    {NULL, "ex|px|expire", "type put KEY VALUE --ttl DURATION"},
+    {NULL, "ignore-value", "lease attach LEASE KEY, expire and persist leave the value as it is"},
+    {NULL, "peer-urls|learner",
+     "start the new node with draxd --peer HOST:PORT, and it joins automatically; in drop-in "
+     "mode, use etcdctl member add"},
+    {NULL, "type", "type watch KEY, or watch --prefix PREFIX"},
+    {NULL, "flags", "a key has a value and no flags"},
+    {NULL, "separator", "ls DIR --shallow lists one level of a directory"},
+    {NULL, "n", "there is only one keyspace, and a lock has only one holder; use several names"},
+    {NULL, "l|no-raw|csv", "-o table and -o json show more details"},
+    {NULL, "debug|verbose", "use doctor to diagnose problems"},
+    {NULL, "datacenter|namespace",
+     "there is only one keyspace; give each application its own directory"},
 };
 
 static const advice_t surplus_advice[] = {
@@ -194,21 +206,26 @@ bool alias_filler(const char *word) {
     return words_among("kv|drax-cli|etcdctl|redis-cli|consul", word, "");
 }
 
-const char *alias_flag(const command_t *command, const char *flag) {
-    for (size_t i = 0; i < COUNT(flags); i++) {
-        if (among(flags[i].names, flag, strlen(flag)) &&
-            (!flags[i].commands || (command && words_among(flags[i].commands, command->name, ""))))
-            return flags[i].flag;
+static const char *flag_row_find(const flag_row_t *rows, size_t count, const command_t *command,
+                                 const char *flag) {
+    for (size_t i = 0; i < count; i++) {
+        if (among(rows[i].names, flag, strlen(flag)) &&
+            (!rows[i].commands || (command && words_among(rows[i].commands, command->name, ""))))
+            return rows[i].text;
     }
     return NULL;
+}
+
+const char *alias_flag(const command_t *command, const char *flag) {
+    return flag_row_find(flags, COUNT(flags), command, flag);
 }
 
 const char *alias_command_advice(const char *first, const char *second) {
     return advice_find(command_advice, COUNT(command_advice), first, second);
 }
 
-const char *alias_flag_advice(const char *flag) {
-    return advice_find(flag_advice, COUNT(flag_advice), flag, "");
+const char *alias_flag_advice(const command_t *command, const char *flag) {
+    return flag_row_find(flag_advice, COUNT(flag_advice), command, flag);
 }
 
 const char *alias_arguments_advice(const cli_t *cli) {

@@ -39,7 +39,7 @@ const char *alias_flag(const command_t *command, const char *flag);
 /* Advice for an unknown command, an unknown flag, or the wrong number of arguments. Each returns
  * NULL if it has none. */
 const char *alias_command_advice(const char *first, const char *second);
-const char *alias_flag_advice(const char *flag);
+const char *alias_flag_advice(const command_t *command, const char *flag);
 const char *alias_arguments_advice(const cli_t *cli);
 /* Warns if the only argument means something else in another tool, unless the line has "--". */
 void alias_argument_warn(const cli_t *cli);

@@ -19,6 +19,7 @@
 enum { OPTION_ENDPOINTS, OPTION_TIMEOUT, OPTION_OUTPUT, OPTION_HELP, OPTION_VERSION, OPTION_FLAG };
 #define OPTION_NONE (-1)
 #define NAME_BYTES 64
+#define LEASE_ADVICE "; for etcdctl's hexadecimal ID, lease get 0xID -o json shows the number"
 
 /* A word that begins with a dash, after parsing. */
 typedef struct typed {
@@ -82,12 +83,12 @@ static typed_t flag_find(const cli_t *cli, char *word) {
 }
 
 static parse_t flag_unknown(const cli_t *cli, const char *word, const char *name) {
-    const char *advice = alias_flag_advice(name);
+    const char *advice = alias_flag_advice(cli->command, name);
     nearest_t nearest = {.word = name};
     for (int i = 0; flag_at(cli, i)->name; i++)
         nearest_add(&nearest, flag_at(cli, i)->name);
-    if (advice)
-        cli_fail(EXIT_USAGE, "unknown flag '%s'; %s", word, advice);
+    if (advice) /* without the flag's value, which may be a password */
+        cli_fail(EXIT_USAGE, "unknown flag '%.*s'; %s", (int) strcspn(word, "="), word, advice);
     else if (nearest.found)
         cli_fail(EXIT_USAGE, "unknown flag '%s'; did you mean --%s?", word, nearest.found);
     else if (!cli->command)
@@ -121,8 +122,9 @@ static parse_t number_take(const flag_t *flag, const char *value, uint64_t *out)
                   : format_duration_parse(value, out) && (*out > 0 || flag->kind == FLAG_WAIT);
     if (ok)
         return PARSE_ON;
-    cli_fail(EXIT_USAGE, "--%s needs a %s, not '%s'", flag->name,
-             flag->kind == FLAG_NUMBER ? "number" : "duration such as " CLI_DURATIONS, value);
+    cli_fail(EXIT_USAGE, "--%s needs a %s, not '%s'%s", flag->name,
+             flag->kind == FLAG_NUMBER ? "number" : "duration such as " CLI_DURATIONS, value,
+             strcmp(flag->name, "lease") == 0 ? LEASE_ADVICE : "");
     return PARSE_BAD;
 }
 

@@ -38,7 +38,7 @@ const command_t commands_cluster[] = {
      "Adds a member and prints its id",
      "ADDR and RAFT_ADDR are the HOST:PORT addresses that the new node advertises to\n"
      "clients and to peers. A node that is started with --peer joins automatically and\n"
-     "does not need this command. In the place of etcd, use etcdctl member add, and\n"
+     "does not need this command. In drop-in mode, use etcdctl member add, and\n"
      "start the new member with the whole --initial-cluster and\n"
      "--initial-cluster-state existing.\n",
      2,
@@ -216,7 +216,10 @@ static int member_named(cli_t *cli, uint64_t *id) {
     if (format_number_parse(text, id) && *id > 0)
         return EXIT_OK;
     if (!strpbrk(text, ":.") || text_endpoints_clean(address, sizeof address, text, true))
-        return cli_fail(EXIT_USAGE, "'%s' is not a member id or a HOST:PORT address", text);
+        return cli_fail(EXIT_USAGE,
+                        "'%s' is not a HOST:PORT address or a member id, which is decimal here and "
+                        "hexadecimal in etcdctl; see member list",
+                        text);
     return address_find(cli, address, id);
 }
 

@@ -106,12 +106,10 @@ static int page_ask(history_t *self) {
 }
 
 static int no_changes_fail(const history_t *self) {
-    size_t size;
-    const char *key = cli_argument(self->cli, 0, &size);
-    bool directory = !self->cli->given[TREE] && size && key[size - 1] == '/';
+    const char *advice = self->cli->given[TREE] ? "" : "; use --tree for all keys in a directory";
     return cli_fail(EXIT_NOT,
                     "no changes were found; the retained history starts at revision %" PRIu64 "%s",
-                    self->first, directory ? "; use --tree for all keys in this directory" : "");
+                    self->first, advice);
 }
 
 static int history_run(cli_t *cli) {

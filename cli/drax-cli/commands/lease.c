@@ -126,7 +126,8 @@ static int lease_parse(cli_t *cli, uint64_t *out) {
     if (format_number_parse(cli->arguments[0], out) && *out > 0)
         return EXIT_OK;
     if (!alias_parse(cli->arguments[0], &alias))
-        return cli_fail(EXIT_USAGE, "'%s' is not a lease id", cli->arguments[0]);
+        return cli_fail(EXIT_USAGE, "'%s' is not a lease id; put 0x before a hexadecimal id",
+                        cli->arguments[0]);
     int error = drax_lease_find(cli->drax, alias, NULL, cli_result(cli));
     if (error != 0)
         return cli_call_fail(cli, error);

@@ -94,7 +94,7 @@ const command_t commands_snapshot[] = {
      "If root restores into an existing directory of another user, the new files\n"
      "belong to that user. If FILE is -, reads standard input.\n"
      "\n"
-     "In the place of etcd, HOME is the --data-dir. Give each emptied member the whole\n"
+     "In drop-in mode, HOME is the --data-dir. Give each emptied member the whole\n"
      "--initial-cluster and --initial-cluster-state existing, because a member that\n"
      "lists only itself starts a new, empty cluster.\n"
      "\n"
@@ -340,7 +340,7 @@ static int restore_run(cli_t *cli) {
         return code;
     if (isatty(STDERR_FILENO)) /* programs read the new node's log, which says it as well */
         fputs("drax-cli: restored a new single-node cluster; let the other nodes join it with "
-              "empty data directories. In the place of etcd, give them the whole "
+              "empty data directories. In drop-in mode, give them the whole "
               "--initial-cluster and --initial-cluster-state existing\n",
               stderr);
     return revision_print(cli, stdout, revision);

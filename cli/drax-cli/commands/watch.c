@@ -266,6 +266,8 @@ static void directory_warn(const cli_t *cli) {
     if (single && size && key[size - 1] == '/')
         cli_fail(EXIT_OK, "watching only the key %s: use --prefix for all keys in this directory",
                  key);
+    else if (!cli->dashes && size && key[size - 1] == '*')
+        cli_fail(EXIT_OK, "warning: * is not a wildcard here; use --prefix without the *");
 }
 
 static int watch_run(cli_t *cli) {

@@ -68,3 +68,43 @@ class Warnings(Typist):
                 lock.terminate()
                 self.assertEqual("lease list" in lock.communicate()[1], warned)
             self.assertRegex(token, r"^\d+$")
+
+
+class Advice(Typist):
+    def test_it_fits_the_command(self) -> None:
+        for line, why in (
+            ("--addr n1:2380 get k", "--endpoints"),
+            ("-e n1:2380 get k", "--endpoints"),
+            ("--home n1 status", "--endpoints ./DATA_DIR"),
+            ("--data-dir n1 get k", "--endpoints ./DATA_DIR"),
+            ("snapshot restore file --data-dir n1", "snapshot restore FILE HOME"),
+            ("snapshot restore file n1 --addr n1:2380", "HOME [ADDR]"),
+            ("member add --addr n1:2380", "member add ADDR RAFT_ADDR"),
+            ("auth status", "type status"),
+            ("auth disable", "type status"),
+            ("auth enable", "key on, which cannot be undone"),
+            ("watch --recursive app", "--tree"),
+            ("del -r app", "rmtree"),
+            ("user add eve --password x", "user passwd NAME"),
+            ("get k --password x", "log in"),
+            ("put k 1 --create", "cas KEY VALUE --create"),
+            ("put k 1 --if-not-exists", "cas KEY VALUE --create"),
+            ("lease timetolive 694d77aa9e38260f", "put 0x before"),
+            ("move-leader 8e9e05c52164694d", "hexadecimal in etcdctl"),
+        ):
+            self.refused(line, why)
+
+    def test_a_password_is_not_repeated(self) -> None:
+        for line in "user add eve --new-user-password=secret", "--user=root:secret get k":
+            self.assertNotIn("secret", self.typed(line, 64)[1])
+
+    def test_a_hexadecimal_lease_id_leads_to_the_number(self) -> None:
+        number = int(self.typed("lease grant 10m --alias 0xabc")[0])
+        self.refused("put k v --lease=abc", "lease get 0xID -o json")
+        self.assertIn(f'"lease": {number},', self.typed("lease get 0xabc -o json")[0])
+
+    def test_a_directory_without_its_slash(self) -> None:
+        self.fill("app/k")
+        self.refused("history app", "--tree", 1)
+        self.assertIn("not a wildcard", self.typed("watch --once 'app/*'")[1])
+        self.assertEqual(self.typed("watch --once -- 'app/*'")[1], "")

@@ -27,7 +27,7 @@ const command_t commands_key[] = {
      "Creates a cluster secret file",
      "Copy the file to every node and start each node with --key FILE. Anyone who can\n"
      "read the file has full access to the cluster. A FILE of - means standard output.\n"
-     "In the place of etcd, a member takes DRAX_KEY=FILE instead of --key.\n",
+     "In drop-in mode, a member takes DRAX_KEY=FILE instead of --key.\n",
      1,
      1,
      {{0}},
