@@ -3,14 +3,19 @@
 
 #include <string.h>
 
-#define ADVICE "; to reach a member that runs in the place of etcd, use --endpoints DATA_DIR"
+#define START_ADVICE "; if no node is running, start one with draxd or systemctl start drax"
 
 bool default_node_chosen(const cli_t *cli) {
     return !cli->endpoints && !drax_credentials(cli->drax);
 }
 
 const char *default_node_advice(const cli_t *cli, const char *detail) {
+    bool down = !detail || strstr(detail, "the node is down") ||
+                (strstr(detail, "cannot connect") && !strstr(detail, "the port is open"));
+    if (!default_node_chosen(cli))
+        return down ? "; if no node is running there, start its draxd or embedding program" : "";
+    if (down)
+        return START_ADVICE DROP_IN_ADVICE;
     /* The client library names the endpoint when it cannot talk to it. */
-    bool unreached = !detail || strstr(detail, drax_endpoints(cli->drax));
-    return unreached && default_node_chosen(cli) ? ADVICE : "";
+    return strstr(detail, drax_endpoints(cli->drax)) ? DROP_IN_ADVICE : "";
 }

@@ -1,4 +1,4 @@
-"""Without endpoints, drax-cli does not seem to reach a member that runs in the place of etcd."""
+"""Without endpoints, drax-cli does not seem to reach a member in drop-in mode."""
 
 import os
 
@@ -8,6 +8,7 @@ from harness import cli_run
 from keyed import key_give
 
 ADVICE = "--endpoints DATA_DIR"
+START = "start one with draxd"
 EMPTY = "has never had a key"
 
 
@@ -36,7 +37,7 @@ class DefaultNode(MembersTestCase):
                         f"user add app --file {self.file}"):
             with self.subTest(command):
                 code, line = 1 if command == "doctor" else 69, f"--timeout 200ms {command}"
-                self.assertIn(ADVICE, self.said(code, line))
+                self.assertRegex(self.said(code, line), f"{START}.*{ADVICE}")
         self.assertNotIn(ADVICE, self.said(69, "--timeout 200ms --endpoints 127.0.0.1:2380 get k"))
 
     def test_an_unused_default_node_gets_a_warning(self) -> None:
@@ -44,7 +45,7 @@ class DefaultNode(MembersTestCase):
         self.variables["DRAX_HOME"] = node.home
         commands = f"snapshot save --for-etcd {self.file}", "key on --keep-logins"
         for command in commands:
-            self.assertRegex(self.said(0, command), f"{EMPTY}.*{ADVICE}")
+            self.assertRegex(self.said(0, command), f"{EMPTY}; [^;]*{ADVICE}")
         self.assertIn(ADVICE, cli_run("doctor", env=self.variables)[2])
         self.assertNotIn(ADVICE, self.said(1, "get k"))
         node.stop()

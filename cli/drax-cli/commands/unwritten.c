@@ -28,5 +28,6 @@ bool snapshot_is_unwritten(const char *file, uint64_t revision) {
 
 void unwritten_store_warn(const cli_t *cli, const char *home) {
     cli_fail(EXIT_OK, "warning: the store at %s is empty, and has never had a key%s",
-             home ? home : drax_endpoints(cli->drax), home ? "" : default_node_advice(cli, NULL));
+             home ? home : drax_endpoints(cli->drax),
+             !home && default_node_chosen(cli) ? DROP_IN_ADVICE : "");
 }

@@ -108,3 +108,9 @@ class Advice(Typist):
         self.refused("history app", "--tree", 1)
         self.assertIn("not a wildcard", self.typed("watch --once 'app/*'")[1])
         self.assertEqual(self.typed("watch --once -- 'app/*'")[1], "")
+
+    def test_a_node_that_is_down_is_to_be_started(self) -> None:
+        node = self.node()
+        node.stop()
+        for endpoints in node.addr, node.home:
+            self.refused(f"--endpoints {endpoints} --timeout 1s get k", "start its draxd", 69)

@@ -467,7 +467,7 @@ static int cluster_find(backup_t *self) {
     if (empty)
         return cli_fail(EXIT_OK,
                         "there is nothing to back up, because no key has been written yet%s",
-                        default_node_advice(self->cli, NULL));
+                        default_node_chosen(self->cli) ? DROP_IN_ADVICE : "");
     self->cluster = cluster;
     return EXIT_OK;
 }

@@ -101,7 +101,7 @@ static int joining_node_examine(const cli_t *cli, const json_t *status, doctor_t
 static void failure_find(const cli_t *cli, int error, doctor_t *doctor) {
     char detail[512];
     drax_error_detail(cli->drax, detail, sizeof detail);
-    const char *advice = default_node_advice(cli, detail);
+    const char *advice = default_node_chosen(cli) ? default_node_advice(cli, detail) : "";
     if (error == DRAX_ERR_PERMISSION_DENIED)
         doctor_find(doctor, "key", NULL, "%s%s", detail, advice);
     else
