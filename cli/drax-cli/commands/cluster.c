@@ -156,16 +156,11 @@ static int member_table(const cli_t *cli, const drax_field_t *members) {
     return rows_end(&rows, EXIT_OK);
 }
 
-static void members_print(const drax_result_t *result) {
-    for (size_t i = 0; i < drax_field_count(members_of(result)); i++)
-        member_print(drax_field_at(members_of(result), i));
-}
-
 static int member_list_run(cli_t *cli) {
     int error = drax_member_list(cli->drax, NULL, cli_result(cli));
-    if (error == 0 && cli->output == OUTPUT_TABLE)
+    if (error == 0 && cli->output != OUTPUT_JSON)
         return member_table(cli, members_of(cli->result));
-    return cli_report(cli, error, members_print);
+    return cli_report(cli, error, NULL);
 }
 
 /* Ends a command that prints one field of its result. */

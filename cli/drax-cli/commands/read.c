@@ -98,7 +98,7 @@ const command_t commands_read[] = {
 typedef struct printer {
     cli_t *cli;
     rows_t rows;
-    bool index_first, key, value, full;
+    bool index_first, key, value, index_after, full;
     uint64_t count;
 } printer_t;
 
@@ -106,12 +106,15 @@ static printer_t printer_begin(cli_t *cli, bool index_first, bool key, bool valu
     bool table = cli->output == OUTPUT_TABLE;
     printer_t self = {
         .cli = cli, .index_first = index_first && !table, .key = key, .value = value, .full = full};
+    self.index_after = (table || full) && !self.index_first;
     const char *head[7] = {NULL}, **next = head;
+    if (self.index_first)
+        *next++ = "INDEX";
     if (key)
         *next++ = "KEY";
     if (value)
         *next++ = "VALUE";
-    if (table || index_first || full)
+    if (self.index_after)
         *next++ = "INDEX";
     if (full) {
         *next++ = "CREATED";
@@ -129,7 +132,7 @@ static void pair_print(printer_t *self, const drax_field_t *pair) {
         rows_field(&self->rows, drax_field_find(pair, "key"), "");
     if (self->value)
         rows_field(&self->rows, drax_field_find(pair, "value"), "");
-    if (self->rows.aligned || (self->full && !self->index_first))
+    if (self->index_after)
         rows_field(&self->rows, drax_field_find(pair, "index"), "");
     if (self->full) {
         rows_field(&self->rows, drax_field_find(pair, "created"), "");

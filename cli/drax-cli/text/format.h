@@ -45,6 +45,7 @@ typedef struct table {
     size_t columns;
     char **cells; /* owned, as are the texts */
     size_t count, capacity;
+    bool uncut;  /* long cells overflow their columns, and the terminal's width is ignored */
     bool failed; /* out of memory; nothing will be printed */
 } table_t;
 

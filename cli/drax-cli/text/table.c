@@ -14,6 +14,8 @@
 /* A column is not narrowed below the width of an IPv4 address with its port, or a third of the
  * terminal if that is less. */
 #define COLUMN_MIN 21u
+/* In an uncut table, a wider cell does not widen its column. */
+#define COLUMN_PADDED_MAX 40u
 
 void table_begin(table_t *self, size_t columns) {
     assert(columns > 0);
@@ -79,7 +81,8 @@ static size_t column_width(const table_t *self, size_t column) {
     size_t widest = 0;
     for (size_t at = column; at < self->count; at += self->columns) {
         size_t width = text_width(self->cells[at]);
-        widest = MAX_OF(widest, width);
+        if (!self->uncut || width <= COLUMN_PADDED_MAX)
+            widest = MAX_OF(widest, width);
     }
     return widest;
 }
@@ -122,11 +125,12 @@ bool table_print(const table_t *self, FILE *out) {
         return false;
     for (size_t i = 0; i < self->columns; i++)
         widths[i] = column_width(self, i);
-    size_t shown = widths_fit(widths, self->columns, format_columns(out));
+    size_t shown = widths_fit(widths, self->columns, self->uncut ? SIZE_MAX : format_columns(out));
     for (size_t at = 0; at < self->count; at++) {
         size_t column = at % self->columns;
+        size_t needed = self->uncut ? text_width(self->cells[at]) : 0;
         if (column < shown)
-            cell_print(out, self->cells[at], widths[column], column + 1 == shown);
+            cell_print(out, self->cells[at], MAX_OF(widths[column], needed), column + 1 == shown);
     }
     free(widths);
     return true;

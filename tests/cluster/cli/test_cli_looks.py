@@ -73,6 +73,29 @@ class Looks(Typist):
         self.assertEqual([columns(line.split("V")[0]) for line in lines], [8] * 4)
         self.assertLessEqual(max(map(columns, lines)), 40)
 
+    def test_columns_have_headings_and_nothing_is_cut(self) -> None:
+        lease = self.c.call("lease_grant", 600000)["lease"]
+        self.c.call("put", "app/a", "short")
+        self.c.call("put", "app/b", "v" * 200, lease=lease)
+        for line, head in (
+            ("lease list", "LEASE LEFT MS GRANTED MS KEYS"),
+            ("member list", "ID ROLE ADDR RAFT ADDR"),
+            ("history app/b", "TIME USER TYPE INDEX KEY VALUE"),
+            ("get app/b --full", "KEY VALUE INDEX CREATED VERSION LEASE"),
+            ("get app/b --full --index", "INDEX KEY VALUE CREATED VERSION LEASE"),
+            ("get app/a app/b --index", "INDEX KEY VALUE"),
+            ("ls app --full", "KEY VALUE INDEX CREATED VERSION LEASE"),
+        ):
+            first, rows = Terminal(self, CLI, *line.split(), width=40).shown().split("\n", 1)
+            self.assertEqual(first.split(), head.split())
+            self.assertLess(len(first), 80)
+            plain = Terminal(self, CLI, "-o", "plain", *line.split()).shown()
+            for shown in plain, self.typed(line)[0]:
+                self.assertNotIn(first.split()[0], shown)
+                if line != "lease list":  # whose remaining time changes
+                    self.assertEqual(rows.split(), shown.split())
+        self.assertEqual(Terminal(self, CLI, "ls", "--limit", "1").shown(), "app/a\tshort\r\n")
+
     def test_progress_fits(self) -> None:
         lines = """while echo '{"key": "k", "value": ""}'; do :; done | drax-cli import"""
         own = f"DRAX_ENDPOINTS={self.node().addr}"

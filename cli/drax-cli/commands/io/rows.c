@@ -3,14 +3,18 @@
 
 #include <assert.h>
 #include <string.h>
+#include <unistd.h>
 
 void rows_begin(rows_t *self, const cli_t *cli, const char *const *head) {
     size_t columns = 0;
     while (head[columns])
         columns++;
     assert(columns > 0);
-    *self = (rows_t){.aligned = cli->output == OUTPUT_TABLE};
+    /* Two columns, such as keys and their values, are clear without headings. */
+    bool headings = columns > 2 && !cli->output_given && isatty(STDOUT_FILENO);
+    *self = (rows_t){.aligned = cli->output == OUTPUT_TABLE || headings};
     table_begin(&self->table, columns);
+    self->table.uncut = cli->output != OUTPUT_TABLE;
     for (size_t i = 0; i < columns; i++)
         table_text(&self->table, head[i]);
 }

@@ -11,7 +11,8 @@ typedef struct rows {
     table_t table;
 } rows_t;
 
-/* `head` is the NULL-terminated list of column names, which only a table shows. */
+/* `head` is the NULL-terminated list of column names, which only a table shows. Without -o, a
+ * terminal gets more than two columns as a table in which nothing is cut. */
 void rows_begin(rows_t *self, const cli_t *cli, const char *const *head);
 void rows_bytes(rows_t *self, const void *bytes, size_t size);
 void rows_text(rows_t *self, const char *text);
