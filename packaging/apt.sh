@@ -7,6 +7,11 @@ set -euo pipefail
 exec >&2 </dev/null
 export DEBIAN_FRONTEND=noninteractive
 
+# A renamed package provides its old name. apt-get fails if it has to choose among several.
+provider_find() { # PACKAGE
+    apt-cache showpkg "$1" | awk 'heading {print $1} {heading = /^Reverse Provides:/}'
+}
+
 echo "run: installing these packages, for which apt may upgrade others: $*"
 apt-get update -q
 offered=$(apt-cache madison "$@" | awk '/Packages$/ {print $1}')
@@ -14,6 +19,8 @@ packages=()
 for package; do
     if grep -qxF "$package" <<<"$offered"; then
         packages+=("$package")
+    elif provider=$(provider_find "$package") && [ -n "$provider" ]; then
+        packages+=("$provider")
     else
         echo "run: going on without $package, which this system does not offer." \
             "Set DRAX_INSTALL=no to stop trying."

@@ -77,6 +77,22 @@ class Run(unittest.TestCase):
         self.assertIn("--no-install-recommends libzmq3-dev\n", calls)
         self.assertFalse((self.tools / "usr/sbin/policy-rc.d").exists())
 
+    def test_a_renamed_package_is_installed_by_its_new_name(self) -> None:
+        shown = r"Reverse Depends: \n  other,old\nReverse Provides: \nlibzmq-dev 5 (= 5)\n"
+        self.tool("apt-cache", f'[ "$1" != showpkg ] || printf "{shown}"')
+        self.assertIn("--no-install-recommends libzmq-dev\n", self.build(DEBIAN_13)[1])
+
+    def test_only_an_installed_provider_replaces_a_package(self) -> None:
+        for provider, enough in (
+            ("installed libzmq3-dev", True),
+            ("installed other, libzmq3-dev (= 5), more", True),
+            ("installed libzmq3-dev-doc, old-libzmq3-dev", False),
+            ("config-files libzmq3-dev", False),
+        ):
+            alone = "[ $3 = libzmq3-dev ] || echo installed"
+            self.tool("dpkg-query", f"if [ $# = 2 ]; then echo '{provider}'; else {alone}; fi")
+            self.assertEqual("apt-get" not in self.build(DEBIAN_13)[1], enough, provider)
+
     def test_an_old_cmake_is_named(self) -> None:
         self.tool("cmake", "echo cmake version 3.16.3")
         self.assertIn("CMake 3.22 or later (found 3.16.3)", self.build(UBUNTU, code=1)[0])
