@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# apt.sh PACKAGE...: installs packages for ./run, as root.
+# apt.sh PACKAGE...: installs packages for ./run, as root. Of PACKAGE|OTHER, it installs the first
+# that the system offers.
 #
 # Some are servers, which the tests start by themselves. So no service starts with its package, nor
 # at the next boot.
@@ -14,9 +15,11 @@ provider_find() { # PACKAGE
 
 echo "run: installing these packages, for which apt may upgrade others: $*"
 apt-get update -q
-offered=$(apt-cache madison "$@" | awk '/Packages$/ {print $1}')
+offered=$(apt-cache madison "${@%|*}" "${@#*|}" | awk '/Packages$/ {print $1}')
 packages=()
-for package; do
+for word; do
+    package=${word%|*}
+    grep -qxF "$package" <<<"$offered" || package=${word#*|}
     if grep -qxF "$package" <<<"$offered"; then
         packages+=("$package")
     elif provider=$(provider_find "$package") && [ -n "$provider" ]; then

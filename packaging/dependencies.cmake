@@ -77,8 +77,17 @@ if(NOT DRAX_LIBRARIES_ONLY)
   drax_package(DRAX_YAML 0.2.2 libyaml-dev yaml-0.1)
   find_package(OpenSSL QUIET)
   drax_require(OpenSSL 3.0 "${OPENSSL_VERSION}" libssl-dev)
-  drax_library(DRAX_HTTP_PARSER 2.9 libhttp-parser-dev http_parser http_parser.h
-    "^#define HTTP_PARSER_VERSION_M")
+  # http-parser is no longer maintained, so it is only for systems without llhttp. DRAX_HTTP1 is the
+  # prefix of the one that is used.
+  find_library(DRAX_LLHTTP_LIBRARY llhttp)
+  if(DRAX_LLHTTP_LIBRARY)
+    set(DRAX_HTTP1 DRAX_LLHTTP)
+    drax_library(DRAX_LLHTTP 9.0 libllhttp-dev llhttp llhttp.h "^#define LLHTTP_VERSION_M")
+  else()
+    set(DRAX_HTTP1 DRAX_HTTP_PARSER)
+    drax_library(DRAX_HTTP_PARSER 2.9 libhttp-parser-dev http_parser http_parser.h
+      "^#define HTTP_PARSER_VERSION_M")
+  endif()
   # Newer packages of protobuf-c have no protoc-c, but only a plugin for protoc.
   find_program(DRAX_PROTOC_C protoc-c)
   find_program(DRAX_PROTOC protoc)

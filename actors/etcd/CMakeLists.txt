@@ -1,14 +1,15 @@
-# drax-etcd. No other program or library links libssl, nghttp2 or http-parser.
+# drax-etcd. No other program or library links libssl, nghttp2 or the HTTP/1 parser.
 
 # drax-cli uses these messages too, to import from etcd.
 drax_proto_library(drax_etcd_messages actors/etcd/transport/etcd)
 
 file(GLOB_RECURSE DRAX_ETCD_TRANSPORT_SOURCES CONFIGURE_DEPENDS transport/*.c)
 add_library(drax_etcd_transport STATIC ${DRAX_ETCD_TRANSPORT_SOURCES} listener.c sockets.c)
-target_include_directories(drax_etcd_transport PRIVATE ${DRAX_HTTP_PARSER_INCLUDE})
+target_include_directories(drax_etcd_transport PRIVATE ${${DRAX_HTTP1}_INCLUDE})
+set_source_files_properties(transport/http1.c PROPERTIES COMPILE_DEFINITIONS ${DRAX_HTTP1})
 target_link_libraries(drax_etcd_transport PUBLIC drax_broker drax_etcd_messages OpenSSL::SSL
   PRIVATE drax_x509 PkgConfig::DRAX_XXHASH
-  PkgConfig::DRAX_NGHTTP2 PkgConfig::DRAX_JANSSON PkgConfig::DRAX_ZLIB ${DRAX_HTTP_PARSER_LIBRARY})
+  PkgConfig::DRAX_NGHTTP2 PkgConfig::DRAX_JANSSON PkgConfig::DRAX_ZLIB ${${DRAX_HTTP1}_LIBRARY})
 
 file(GLOB_RECURSE DRAX_ETCD_SERVICES_SOURCES CONFIGURE_DEPENDS services/*.c)
 add_library(drax_etcd_services STATIC ${DRAX_ETCD_SERVICES_SOURCES})

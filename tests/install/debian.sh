@@ -89,6 +89,9 @@ case ${1:-} in
     ;;
 --readme)
     timed ./run "$self" --cluster
+    # Debian 13 has llhttp, so that its run is the one that tests the build with it.
+    grep -q '^12' /etc/debian_version || ldd build/bin/drax-etcd | grep libllhttp ||
+        die "drax-etcd was not built with llhttp"
     exec ./run test
     ;;
 12) codename=bookworm ;;

@@ -93,6 +93,19 @@ class Run(unittest.TestCase):
             self.tool("dpkg-query", f"if [ $# = 2 ]; then echo '{provider}'; else {alone}; fi")
             self.assertEqual("apt-get" not in self.build(DEBIAN_13)[1], enough, provider)
 
+    def test_llhttp_is_installed_if_the_system_offers_it(self) -> None:
+        self.tool("dpkg-query", "[[ $3 =~ ^lib(llhttp|http-parser)-dev$ ]] || echo installed")
+        old = "echo 'libhttp-parser-dev | 1.0 | mirror Packages'"
+        for offer, wanted in (
+            (f"{old}; echo 'libllhttp-dev | 1.0 | mirror Packages'", "libllhttp-dev"),
+            (f"{old}; [ $1 != show ]", "libhttp-parser-dev"),
+        ):
+            self.tool("apt-cache", offer)
+            self.assertIn(f"--no-install-recommends {wanted}\n", self.build(DEBIAN_13)[1])
+            self.assertIn(f"--no-install-recommends {wanted}\n", self.build(DEBIAN_13, "n\n")[0])
+        self.tool("dpkg-query", "[ $3 = libllhttp-dev ] || echo installed")
+        self.assertNotIn("apt-get", self.build(DEBIAN_13)[1])
+
     def test_an_old_cmake_is_named(self) -> None:
         self.tool("cmake", "echo cmake version 3.16.3")
         self.assertIn("CMake 3.22 or later (found 3.16.3)", self.build(UBUNTU, code=1)[0])

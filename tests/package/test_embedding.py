@@ -13,7 +13,8 @@ add_executable(app three_nodes.c)
 # Drax has an internal function of this name.
 CLASH = "#include <stdlib.h>\nvoid buffer_append(void) { abort(); }\n"
 UNUSED_PACKAGES = (
-    r"(?m)^(lib(ssl|nghttp2|curl.*|microhttpd|edit|jansson|yaml|http-parser)-dev|.*protobuf.*)$"
+    r"(?m)^(lib(ssl|nghttp2|curl.*|microhttpd|edit|jansson|yaml|llhttp|http-parser)-dev"
+    r"|.*protobuf.*)$"
 )
 
 

@@ -1,25 +1,28 @@
-/* http1.c: HTTP/1.0 and 1.1, parsed by http-parser.
+/* http1.c: HTTP/1.0 and 1.1, parsed by llhttp (http1_parser.h).
  *
  * A connection has one stream at a time. The parser stops at the end of a request, and continues
  * when the response is complete. A method that streams sends one message in each chunk, because
  * some clients parse each chunk by itself.
  */
-#include <http_parser.h>
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "actors/etcd/transport/http1_parser.h"
 #include "actors/etcd/transport/internal.h"
 #include "broker/base/minmax.h"
 
 #define LINE_BYTES 128u
+#define HEAD_MOST_BYTES (80u << 10) /* as in http-parser; llhttp has no limit */
 #define HTTP_METHOD_NOT_ALLOWED 405u
 
 /* The state of one request. */
 typedef struct http1 {
-    http_parser parser;
+    parser_t parser;
     head_t head;
     buffer_t field;   /* the name and the value of the header that is arriving */
     size_t name_size; /* SIZE_MAX while the name is arriving */
+    size_t head_size; /* so far, with the white space that the parser skips */
+    bool after_cr;    /* the last byte of the head so far is a carriage return */
     stream_t *stream;
     bool parsed; /* the request has ended */
     bool keep_alive, chunked;
@@ -29,16 +32,8 @@ static void text_write(connection_t *connection, const char *text) {
     buffer_append(&connection->out, text, strlen(text));
 }
 
-static http1_t *session_of(const http_parser *parser) {
+static http1_t *session_of(const parser_t *parser) {
     return ((connection_t *) parser->data)->session;
-}
-
-static void request_reset(connection_t *connection) {
-    http1_t *self = connection->session;
-    buffer_free(&self->field);
-    *self = (http1_t){0};
-    http_parser_init(&self->parser, HTTP_REQUEST);
-    self->parser.data = connection;
 }
 
 /* ---- the parser's callbacks, which return 0 to go on ---- */
@@ -61,7 +56,7 @@ static void field_end(http1_t *self) {
     self->name_size = SIZE_MAX;
 }
 
-static int on_begin(http_parser *parser) {
+static int on_begin(parser_t *parser) {
     static const char path[] = ":path"; /* the target arrives like the value of a first header */
     connection_t *connection = parser->data;
     http1_t *self = connection->session;
@@ -71,28 +66,28 @@ static int on_begin(http_parser *parser) {
     return field_append(self, path, strlen(path));
 }
 
-static int on_name(http_parser *parser, const char *data, size_t size) {
+static int on_name(parser_t *parser, const char *data, size_t size) {
     http1_t *self = session_of(parser);
     if (self->name_size != SIZE_MAX)
         field_end(self);
     return field_append(self, data, size);
 }
 
-static int on_value(http_parser *parser, const char *data, size_t size) {
+static int on_value(parser_t *parser, const char *data, size_t size) {
     http1_t *self = session_of(parser);
     if (self->name_size == SIZE_MAX)
         self->name_size = self->field.size;
     return field_append(self, data, size);
 }
 
-static int on_head(http_parser *parser) {
+static int on_head(parser_t *parser) {
     connection_t *connection = parser->data;
     http1_t *self = connection->session;
     field_end(self);
-    head_add(&self->head, slice_of_text(":method"), slice_of_text(http_method_str(parser->method)));
+    head_add(&self->head, slice_of_text(":method"), slice_of_text(parser_method(parser)));
     if (!connection->surplus)
         connection->deadline_ms = UINT64_MAX;
-    self->keep_alive = http_should_keep_alive(parser);
+    self->keep_alive = parser_keeps_alive(parser);
     self->stream = requests_begin(connection, &self->head);
     if (!self->stream)
         return -1;
@@ -101,20 +96,37 @@ static int on_head(http_parser *parser) {
     return 0;
 }
 
-static int on_body(http_parser *parser, const char *data, size_t size) {
+static int on_body(parser_t *parser, const char *data, size_t size) {
     stream_input(session_of(parser)->stream, (slice_t){(const uint8_t *) data, size});
     return 0;
 }
 
-static int on_end(http_parser *parser) {
+static int on_end(parser_t *parser) {
     http1_t *self = session_of(parser);
     self->parsed = true;
     stream_input_end(self->stream);
-    http_parser_pause(parser, 1);
-    return 0;
+    return parser_pause(parser);
 }
 
+static const parser_callbacks_t callbacks = {
+    .on_message_begin = on_begin,
+    .on_url = on_value,
+    .on_header_field = on_name,
+    .on_header_value = on_value,
+    .on_headers_complete = on_head,
+    .on_body = on_body,
+    .on_message_complete = on_end,
+};
+
 /* ---- input ---- */
+
+static void request_reset(connection_t *connection) {
+    http1_t *self = connection->session;
+    buffer_free(&self->field);
+    *self = (http1_t){0};
+    parser_init(&self->parser, &callbacks);
+    self->parser.data = connection;
+}
 
 static void malformed_refuse(connection_t *connection) {
     http1_t *self = connection->session;
@@ -127,29 +139,39 @@ static void malformed_refuse(connection_t *connection) {
         stream_end(self->stream, &problem);
         return;
     }
-    if (HTTP_PARSER_ERRNO(&self->parser) != HPE_CB_headers_complete)
+    if (!parser_head_failed(&self->parser))
         self->stream = requests_begin(connection, &self->head);
     if (!self->stream)
         connection_advance(connection, PHASE_DEAD);
 }
 
-static size_t http1_receive(connection_t *connection, slice_t bytes) {
-    static const http_parser_settings callbacks = {
-        .on_message_begin = on_begin,
-        .on_url = on_value,
-        .on_header_field = on_name,
-        .on_header_value = on_value,
-        .on_headers_complete = on_head,
-        .on_body = on_body,
-        .on_message_complete = on_end,
-    };
-    http1_t *self = connection->session;
-    if (self->parsed)
+/* Parses the head up to its next line feed. Health checks that are made of echo and nc end their
+ * lines without a carriage return. etcd accepts that, but llhttp 9.2 does not, even if it is told
+ * to be lenient, so the carriage return is supplied here. */
+static size_t line_parse(http1_t *self, const char *data, size_t size) {
+    if (data[0] == '\n' && !self->after_cr)
+        (void) parser_run(&self->parser, &callbacks, "\r", 1);
+    if (parser_has_stopped(&self->parser))
         return 0;
-    size_t used =
-        http_parser_execute(&self->parser, &callbacks, (const char *) bytes.data, bytes.size);
-    if (!self->parsed && HTTP_PARSER_ERRNO(&self->parser) != HPE_OK)
-        malformed_refuse(connection);
+    const char *end = memchr(data + 1, '\n', size - 1);
+    size = end ? (size_t) (end - data) : size;
+    self->after_cr = data[size - 1] == '\r';
+    self->head_size += size;
+    return parser_run(&self->parser, &callbacks, data, size);
+}
+
+static size_t http1_receive(connection_t *connection, slice_t bytes) {
+    http1_t *self = connection->session;
+    size_t used = 0;
+    while (used < bytes.size && !self->parsed) {
+        const char *rest = (const char *) bytes.data + used;
+        size_t size = bytes.size - used;
+        used += self->stream ? parser_run(&self->parser, &callbacks, rest, size)
+                             : line_parse(self, rest, size);
+        bool endless = !self->stream && self->head_size > HEAD_MOST_BYTES;
+        if (!self->parsed && (endless || parser_has_stopped(&self->parser)))
+            malformed_refuse(connection);
+    }
     return used;
 }
 

@@ -85,6 +85,22 @@ static void health_is_a_read(void **state) {
                         "HTTP/1.1 503 Service Unavailable\r\n" JSON "Content-Length: 34\r\n\r\n");
 }
 
+/* llhttp is stricter than http-parser, and must not refuse what ordinary clients send. */
+static void both_parsers_accept_the_same_requests(void **state) {
+    static const char *const requests[] = {
+        "GET /version HTTP/1.0\n\n",
+        "GET /version HTTP/1.1\nHost: a\nEmpty:\nBlank:  \n\n",
+        "\r\nGET /version?a=%20|{} HTTP/1.1\r\nName:\t\xc3\xa4 \r\n\r\n",
+        "GET /version HTTP/1.1\r\nConnection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\n\r\n",
+        "GET /version HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n0;a=b\r\nLate: 1\r\n\r\n",
+    };
+    for (size_t i = 0; i < sizeof requests / sizeof *requests; i++) {
+        client_t *client = client_new(*state);
+        client_write(client, requests[i]);
+        assert_contains(client_read(client), "HTTP/1.1 200 OK");
+    }
+}
+
 static void a_token_belongs_to_one_request(void **state) {
     port_t *port = *state;
     client_t *client = client_new(port);
@@ -137,10 +153,16 @@ static void a_refusal_does_not_wait_for_the_rest(void **state) {
     static char long_header[2 * BOUND_HEAD_BYTES] = "GET /version HTTP/1.1\r\nName: ";
     memset(long_header + strlen(long_header), 'x', BOUND_HEAD_BYTES);
     refused_check(port, long_header, "431 Request Header");
+    static char endless[100000] = "GET /version HTTP/1.1\r\nName:";
+    memset(endless + strlen(endless), ' ', sizeof endless - strlen(endless) - 1);
+    refused_check(port, endless, "400 Bad Request");
     refused_check(port, "\x16\x03\x01", "400 Bad Request");
     assert_contains(port->logged, "this address has no TLS");
     refused_check(port, "POST " PUT " HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\nx",
                   "malformed");
+    refused_check(
+        port, "POST " PUT " HTTP/1.1\r\nContent-Length: 2\r\nTransfer-Encoding: chunked\r\n\r\n",
+        "malformed");
     refused_check(port,
                   "POST " PUT " HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 999999\r\n\r\n",
                   "request is too large");
@@ -299,6 +321,7 @@ int main(void) {
         PORT_TEST(a_turn_answers_one_scrape),
         PORT_TEST(a_stream_sends_one_message_in_each_chunk),
         PORT_TEST(health_is_a_read),
+        PORT_TEST(both_parsers_accept_the_same_requests),
         PORT_TEST(a_token_belongs_to_one_request),
         PORT_TEST(bad_requests_never_reach_the_services),
         PORT_TEST(a_refusal_does_not_wait_for_the_rest),
