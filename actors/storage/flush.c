@@ -97,7 +97,8 @@ uint64_t storage_flush_ms(const storage_actor_t *self) {
     if (self->flush.retry_ms)
         return self->flush.retry_ms;
     uint64_t wait_ms = self->options.flush_ms * flush_bytes(self) / self->sizes.flush;
-    if (space_over_quota(&self->space)) /* a deletion frees nothing until it is flushed */
+    /* Neither a deletion nor an old entry frees any space until it is flushed. */
+    if (space_over_quota(&self->space) || writes_blocked(&self->writes))
         wait_ms = MIN_OF(wait_ms, SPACE_CHECK_MS);
     return self->flush.dirty_ms + wait_ms;
 }
@@ -151,6 +152,10 @@ static bool flush_due(const storage_actor_t *self, uint64_t now_ms) {
 void storage_flush_turn(storage_actor_t *self, uint64_t now_ms) {
     if (self->flush.running || staging_complete(&self->staging) || now_ms < self->flush.retry_ms)
         return;
+    if (writes_blocked(&self->writes) && storage_history_unsettled(self)) {
+        state_touch(self->state); /* no entry will come to cause a flush */
+        storage_dirty(self, now_ms);
+    }
     if (!flush_due(self, now_ms)) {
         if (state_release_due(self->state))
             self->flush.release_ms = now_ms;

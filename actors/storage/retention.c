@@ -165,14 +165,23 @@ static uint64_t index_by_bytes(const storage_actor_t *self, uint64_t low, uint64
     return found;
 }
 
+/* The oldest entry that the history may refer to; 0: any. */
+static uint64_t history_oldest(const storage_actor_t *self) {
+    uint64_t first = journal_first_index(self->journal);
+    if (journal_bytes_from(self->journal, first) < 2 * keep_bytes(self))
+        return 0;
+    return index_by_bytes(self, first, state_flushed(self->state), keep_bytes(self));
+}
+
+bool storage_history_unsettled(const storage_actor_t *self) {
+    return state_history_index(self->state) < history_oldest(self);
+}
+
 /* The history refers to log entries, so it can keep a log far longer than it otherwise needs to be,
  * for example if many entries changed nothing. Then the changes are copied from the log into the
  * history's own records, a part with each flush, so that the log can be compacted. */
 int storage_history_settle(storage_actor_t *self, const history_source_t *source) {
-    uint64_t first = journal_first_index(self->journal);
-    if (journal_bytes_from(self->journal, first) < 2 * keep_bytes(self))
-        return 0;
-    uint64_t oldest = index_by_bytes(self, first, state_flushed(self->state), keep_bytes(self));
+    uint64_t oldest = history_oldest(self);
     size_t bytes = MIN_OF(self->sizes.flush, STORAGE_SETTLE_BYTES);
     return oldest ? state_history_settle(self->state, oldest - 1, bytes, source) : 0;
 }

@@ -38,6 +38,8 @@ int storage_log_drop(storage_actor_t *self, uint64_t upto);
 void storage_fetch(storage_actor_t *self, const message_t *message);
 int storage_compact(storage_actor_t *self);
 int storage_history_settle(storage_actor_t *self, const history_source_t *source);
+/* Whether further flushes are needed before the history lets go of the oldest entries. */
+bool storage_history_unsettled(const storage_actor_t *self);
 /* Implements `entry` of history_source_t, and reads ahead in the journal. */
 int storage_entry_find(void *hint, uint64_t index, slice_t *payload);
 /* Frees the entries that were read ahead. */

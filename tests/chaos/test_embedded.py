@@ -100,10 +100,10 @@ class Administration(Embedded):
 
 
 class Footprint(Embedded):
-    def test_an_empty_node_takes_at_most_24_mib(self) -> None:
+    def test_an_empty_node_takes_at_most_8_mib(self) -> None:
         for _ in range(2):
             host = self.start(0)
-            self.assertLessEqual(host.disk_bytes(), 24 * MIB)
+            self.assertLessEqual(host.disk_bytes(), 8 * MIB)
             host.stop()
 
     def keys_check(self, prefix: Sequence[str], *settings: str) -> None:

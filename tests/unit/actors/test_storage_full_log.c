@@ -1,0 +1,80 @@
+/* test_storage_full_log.c: the log of a young node goes on in its own space on a full disk. */
+#include "tests/unit/actors/storage_fixture.h"
+
+#define VOLUME_BYTES (UINT64_C(1) << 30)
+#define STEP_MS 50u
+#define PATIENCE_MS 2500u /* half of a request's time */
+
+static void time_pass(fixture_t *f, uint64_t ms) {
+    for (uint64_t end_ms = f->now_ms + ms; f->now_ms < end_ms; f->now_ms += STEP_MS)
+        turn(f);
+}
+
+/* Another program takes all the space that is free. */
+static void volume_fill(const fixture_t *f) {
+    fs_faulty_limit(f->disk, fs_faulty_used(f->disk));
+}
+
+/* The history of its hundred puts refers to the first entries of the log. */
+static void young_start(fixture_t *f) {
+    fixture_init_faulty(f, 1, (storage_options_t){.volume_bytes = VOLUME_BYTES});
+    assert_int_equal(start(f), 0);
+    format_comes(f, CLUSTER);
+    turn(f);
+    (void) open_now(f);
+    for (unsigned key = 0; key < 100; key++) {
+        next_put_comes(f, key, 1);
+        turn(f);
+    }
+    time_pass(f, FLUSHED_MS);
+    assert_int_equal(state_revision(f->storage->state), 100);
+    volume_fill(f);
+    time_pass(f, 2 * (uint64_t) SPACE_CHECK_MS);
+    assert_true(storage_no_space(f->storage));
+}
+
+/* Logs `count` deletions of 2 kB in one entry, which changes nothing. */
+static void deletions_log(fixture_t *f, unsigned count) {
+    uint64_t index = ++f->last;
+    entry_t entry = {.index = index, .term = 1, .time_ms = index, .kind = ENTRY_BLOCK};
+    entry.payload =
+        text_block(NODE, BOOT, index, index - 1, "[0, 1, \"delete\", [\"x\"*2000]]", count);
+    write_comes(f, &entry, 1, index);
+    for (uint64_t began_ms = f->now_ms; storage_applied(f->storage) < index;) {
+        assert_true(f->now_ms < began_ms + PATIENCE_MS);
+        time_pass(f, STEP_MS);
+        volume_fill(f);
+        fake_post_skip(&f->post);
+    }
+}
+
+static void the_log_reuses_its_two_segments(void **state) {
+    (void) state;
+    for (unsigned count = 100; count <= 500; count += 100) {
+        fixture_t f;
+        young_start(&f);
+        for (unsigned logged = 0; logged < 6000; logged += count) /* three times both */
+            deletions_log(&f, count);
+        fixture_clear(&f);
+    }
+}
+
+/* The attempt would take the space that is released for a flush. */
+static void no_third_segment_is_tried(void **state) {
+    (void) state;
+    fixture_t f;
+    young_start(&f);
+    while (fs_faulty_size(f.disk, HOME "/journal/spare") >= 0)
+        deletions_log(&f, 10);
+    time_pass(&f, SPACE_CHECK_MS);
+    assert_false(journal_no_space(f.storage->journal));
+    fixture_clear(&f);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_log_reuses_its_two_segments),
+        cmocka_unit_test(no_third_segment_is_tried),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
