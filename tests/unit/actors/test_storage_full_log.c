@@ -33,14 +33,17 @@ static void young_start(fixture_t *f) {
     assert_true(storage_no_space(f->storage));
 }
 
-/* Logs `count` deletions of 2 kB in one entry, which changes nothing. */
-static void deletions_log(fixture_t *f, unsigned count) {
+/* One entry with `count` deletions of 2 kB, which change nothing. */
+static void deletions_come(fixture_t *f, unsigned count) {
     uint64_t index = ++f->last;
     entry_t entry = {.index = index, .term = 1, .time_ms = index, .kind = ENTRY_BLOCK};
     entry.payload =
         text_block(NODE, BOOT, index, index - 1, "[0, 1, \"delete\", [\"x\"*2000]]", count);
     write_comes(f, &entry, 1, index);
-    for (uint64_t began_ms = f->now_ms; storage_applied(f->storage) < index;) {
+}
+
+static void applied_wait(fixture_t *f) {
+    for (uint64_t began_ms = f->now_ms; storage_applied(f->storage) < f->last;) {
         assert_true(f->now_ms < began_ms + PATIENCE_MS);
         time_pass(f, STEP_MS);
         volume_fill(f);
@@ -53,10 +56,26 @@ static void the_log_reuses_its_two_segments(void **state) {
     for (unsigned count = 100; count <= 500; count += 100) {
         fixture_t f;
         young_start(&f);
-        for (unsigned logged = 0; logged < 6000; logged += count) /* three times both */
-            deletions_log(&f, count);
+        for (unsigned logged = 0; logged < 6000; logged += count) { /* three times both */
+            deletions_come(&f, count);
+            applied_wait(&f);
+        }
         fixture_clear(&f);
     }
+}
+
+/* The history copies only from entries that are flushed, so one flush is not enough here. */
+static void the_history_lets_go_of_a_blocked_log(void **state) {
+    (void) state;
+    fixture_t f;
+    young_start(&f);
+    deletions_come(&f, 800);
+    applied_wait(&f);
+    next_put_comes(&f, 0, 1); /* the last entry of the first segment */
+    deletions_come(&f, 800);
+    deletions_come(&f, 800); /* it needs the first segment again */
+    applied_wait(&f);
+    fixture_clear(&f);
 }
 
 /* The attempt would take the space that is released for a flush. */
@@ -64,8 +83,10 @@ static void no_third_segment_is_tried(void **state) {
     (void) state;
     fixture_t f;
     young_start(&f);
-    while (fs_faulty_size(f.disk, HOME "/journal/spare") >= 0)
-        deletions_log(&f, 10);
+    while (fs_faulty_size(f.disk, HOME "/journal/spare") >= 0) {
+        deletions_come(&f, 10);
+        applied_wait(&f);
+    }
     time_pass(&f, SPACE_CHECK_MS);
     assert_false(journal_no_space(f.storage->journal));
     fixture_clear(&f);
@@ -74,6 +95,7 @@ static void no_third_segment_is_tried(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_log_reuses_its_two_segments),
+        cmocka_unit_test(the_history_lets_go_of_a_blocked_log),
         cmocka_unit_test(no_third_segment_is_tried),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
