@@ -14,9 +14,11 @@ from manual import page_blocks
 from programs import ENVIRONMENT, PATIENCE_S
 from real_etcd import ETCDUTL
 
+GUIDE, REFERENCE = "AS-ETCD.md", "reference/DROP-IN.md"
 
-def steps(heading: str) -> list[str]:
-    return page_blocks(heading, "AS-ETCD.md")
+
+def steps(heading: str, page: str = GUIDE) -> list[str]:
+    return page_blocks(heading, page)
 
 
 class OperatedTestCase(MembersTestCase):
@@ -89,7 +91,7 @@ class OperatedTestCase(MembersTestCase):
 
     def backup_restore(self, *members: EtcdMember) -> None:
         """Restores backup.db on stopped members of Drax as the page says, and starts them."""
-        _, _, set_aside, restore = steps("## Back up")
+        set_aside, restore = steps("## Restore a backup")
         for member in members:
             self.sh(member, set_aside)
         self.sh(members[0], restore)

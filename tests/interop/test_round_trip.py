@@ -1,5 +1,6 @@
-"""Moves kube-apiserver from kubeadm's etcd to Drax and back, with the commands of MIGRATING.md and
-KUBERNETES.md. After every step, a client without credentials must get no key on any port."""
+"""Moves kube-apiserver from kubeadm's etcd to Drax and back, with the commands of MIGRATING.md,
+AS-ETCD.md and KUBERNETES.md. After every step, a client without credentials must get no key on any
+port."""
 
 import http.client
 import json
@@ -182,7 +183,10 @@ class RoundTrip(ApiServerTestCase):
         self.apiserver_start("--etcd-compaction-interval=1s", settings=external)
 
     def etcd_move(self) -> None:
-        admin_grant, save, restore = page_blocks("## Go back to etcd")
+        (admin_grant,) = page_blocks("### Prepare the users", "AS-ETCD.md")
+        save, _ = page_blocks("## Go back to etcd", "AS-ETCD.md")
+        (restore,) = page_blocks("### From Drax's own service", "AS-ETCD.md")
+        admin_grant, save = (f"DATA=/var/lib/drax\n{step}" for step in (admin_grant, save))
         for machine in self.machines:
             machine.kubeadm("certs renew all")
         if self.logins:

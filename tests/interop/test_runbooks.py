@@ -2,7 +2,7 @@
 
 The commands are our own, and each test credits the repository and file whose steps it follows. All
 work on etcd. Where one does not work on Drax, the test shows how it fails, finds its row in
-AS-ETCD.md, and follows the remedy.
+DROP-IN.md, and follows the remedy.
 """
 
 from pathlib import Path
@@ -10,7 +10,7 @@ from pathlib import Path
 from as_etcd import LINK
 from etcd_member import ETCD, EtcdMember
 from manual import DOCS
-from operated import OperatedTestCase, steps
+from operated import REFERENCE, OperatedTestCase, steps
 
 SAVE = "etcdctl snapshot save backup.db"
 RESTORE = ('etcdutl snapshot restore backup.db --name "$NAME" --initial-cluster "$CLUSTER" '
@@ -26,7 +26,7 @@ class OnEtcd(OperatedTestCase):
 
     def differs(self, script: str, remedy: str) -> bool:
         """Whether Drax runs. The page must have a row that begins with `script`."""
-        page = (DOCS / "AS-ETCD.md").read_text(encoding="utf-8")
+        page = (DOCS / REFERENCE).read_text(encoding="utf-8")
         (row,) = (line for line in page.splitlines() if line.startswith(f"| {script}"))
         self.assertIn(remedy, row.split("|")[3])
         return self.program == LINK
@@ -90,7 +90,7 @@ class OnEtcd(OperatedTestCase):
             self.assertEqual(survivor.start(wait=False).process.wait(60), 64)
             survivor.process.close()
             survivor.flags = []
-            self.sh(survivor, steps("## Back up")[1])
+            self.sh(survivor, steps("## Back up")[2])
             self.backup_restore(survivor)
         else:
             self.start(survivor)
@@ -203,7 +203,7 @@ class OnEtcd(OperatedTestCase):
         if self.differs("saves a snapshot without a quorum", "#back-up"):
             self.sh_fails(survivor, SAVE)
             self.stop(survivor)
-            self.sh(survivor, steps("## Back up")[1])
+            self.sh(survivor, steps("## Back up")[2])
         else:
             self.sh(survivor, SAVE)
             self.stop(survivor)
