@@ -1,10 +1,13 @@
 """The bindings' pages show examples that work, and the bindings' declarations match libdrax."""
 
+import pathlib
 import re
+import sys
 import textwrap
 import tomllib
 
-from harness import DraxTestCase
+from harness import BIN, DraxTestCase
+from pages import page_blocks, transcript_steps
 from replicas import Replicas
 from stranger import SOURCE, Program, go, libraries, python, repository, run, top, variables
 
@@ -59,13 +62,21 @@ class Manual(DraxTestCase):
         version = tomllib.loads((PYTHON / "pyproject.toml").read_text())["project"]["version"]
         self.assertIn(f"project(drax VERSION {version} ", (SOURCE / "CMakeLists.txt").read_text())
 
-    def test_the_readme_embeds_a_node_in_three_lines(self) -> None:
-        screen = "\n".join((SOURCE / "README.md").read_text().splitlines()[:24])
-        (program,) = re.findall(r"```python\n(.*?)```", screen, re.S)
-        self.assertEqual(program.count("\n"), 3)
-        run(*python(), "-c", program, env=variables())
-        read = "import drax; print(drax.open('data', timeout=60).get('color'))"
-        self.assertEqual(run(*python(), "-c", read, env=variables()), "b'blue'\n")
+    def test_the_readme_runs_a_job_in_one_worker(self) -> None:
+        """In a checkout after ./run: with the libraries of the build, and nothing installed."""
+        blocks = page_blocks((SOURCE / "README.md").read_text())
+        program, transcript = (block.text for block in blocks if "worker.py" in block.text)
+        self.assertLessEqual(program.count("\n"), 6)
+        checkout = top() / "checkout"
+        checkout.mkdir()
+        (checkout / "bindings").symlink_to(SOURCE / "bindings")
+        (checkout / "build").symlink_to(pathlib.Path(BIN).parent)
+        (checkout / "worker.py").write_text(program)
+        steps = transcript_steps(transcript)
+        script = "".join(step.command for step in steps).replace("python3", f"{sys.executable} -B")
+        env = variables() | {"LD_LIBRARY_PATH": "", "PYTHONPATH": ""}
+        for shown in steps[-1].shown, "":  # the store remembers that the job is done
+            self.assertEqual(run("bash", "-ec", f"cd checkout\n{script}", env=env), shown)
 
     def test_an_import_without_the_library_says_what_to_do(self) -> None:
         *_, apt, pip = run(*python(), "-c", NO_LIBRARY, env=variables()).splitlines()

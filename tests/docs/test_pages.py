@@ -94,7 +94,7 @@ class TestPages(Installed):
             if block.reason:
                 form = "run in another form" if block.commands else "not run"
                 print(f"{where} is {form}: {block.reason}")
-            elif name == "README.md" and block.text.startswith("import drax"):
+            elif name == "README.md" and "worker.py" in block.text:
                 print(f"{where} is run by tests/bindings/test_manual.py")
             elif block.language in FILES:
                 files.add(block_file(block))
