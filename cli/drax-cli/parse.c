@@ -87,17 +87,18 @@ static parse_t flag_unknown(const cli_t *cli, const char *word, const char *name
     nearest_t nearest = {.word = name};
     for (int i = 0; flag_at(cli, i)->name; i++)
         nearest_add(&nearest, flag_at(cli, i)->name);
-    if (advice) /* without the flag's value, which may be a password */
-        cli_fail(EXIT_USAGE, "unknown flag '%.*s'; %s", (int) strcspn(word, "="), word, advice);
+    int shown = (int) strcspn(word, "="); /* the flag's value may be a password */
+    if (advice)
+        cli_fail(EXIT_USAGE, "unknown flag '%.*s'; %s", shown, word, advice);
     else if (nearest.found)
-        cli_fail(EXIT_USAGE, "unknown flag '%s'; did you mean --%s?", word, nearest.found);
+        cli_fail(EXIT_USAGE, "unknown flag '%.*s'; did you mean --%s?", shown, word, nearest.found);
     else if (!cli->command)
-        cli_fail(EXIT_USAGE, "unknown flag '%s'; a command's own flags go after it", word);
+        cli_fail(EXIT_USAGE, "unknown flag '%.*s'; a command's own flags go after it", shown, word);
     else
         cli_fail(
             EXIT_USAGE,
-            "unknown flag '%s'; arguments that begin with - go after --; usage: drax-cli %s %s",
-            word, cli->command->name, cli->command->usage);
+            "unknown flag '%.*s'; arguments that begin with - go after --; usage: drax-cli %s %s",
+            shown, word, cli->command->name, cli->command->usage);
     return PARSE_BAD;
 }
 

@@ -77,6 +77,8 @@ class Advice(Typist):
             ("-e n1:2380 get k", "--endpoints"),
             ("--home n1 status", "--endpoints ./DATA_DIR"),
             ("--data-dir n1 get k", "--endpoints ./DATA_DIR"),
+            ("--data-dir n1 snapshot restore file", "takes its directory as an argument"),
+            ("--passwd=secret get k", "unknown flag '--passwd';"),
             ("snapshot restore file --data-dir n1", "snapshot restore FILE HOME"),
             ("snapshot restore file n1 --addr n1:2380", "HOME [ADDR]"),
             ("member add --addr n1:2380", "member add ADDR RAFT_ADDR"),

@@ -96,6 +96,15 @@ class Looks(Typist):
                     self.assertEqual(rows.split(), shown.split())
         self.assertEqual(Terminal(self, CLI, "ls", "--limit", "1").shown(), "app/a\tshort\r\n")
 
+    def test_a_long_list_is_not_held_back_for_its_alignment(self) -> None:
+        for first in range(0, 300, 100):
+            self.c.call("txn", [], [["put", [f"many/{first + key:03}", "v"]] for key in range(100)],
+                        [])
+        lines = Terminal(self, CLI, "ls", "many", "--full").shown().splitlines()
+        self.assertEqual([line.split()[0] for line in lines],
+                         ["KEY", *(f"many/{key:03}" for key in range(300))])
+        self.assertEqual(["\t" in line for line in lines], [False] * 200 + [True] * 101)
+
     def test_progress_fits(self) -> None:
         lines = """while echo '{"key": "k", "value": ""}'; do :; done | drax-cli import"""
         own = f"DRAX_ENDPOINTS={self.node().addr}"

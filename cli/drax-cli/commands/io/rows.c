@@ -5,6 +5,9 @@
 #include <string.h>
 #include <unistd.h>
 
+/* Without -o table, only so many rows are aligned. Later ones are printed as they come. */
+#define ALIGNED_ROWS_MOST 200u
+
 void rows_begin(rows_t *self, const cli_t *cli, const char *const *head) {
     size_t columns = 0;
     while (head[columns])
@@ -20,6 +23,9 @@ void rows_begin(rows_t *self, const cli_t *cli, const char *const *head) {
 }
 
 void rows_bytes(rows_t *self, const void *bytes, size_t size) {
+    if (self->aligned && self->table.uncut &&
+        self->table.count == ALIGNED_ROWS_MOST * self->table.columns)
+        self->aligned = !table_print(&self->table, stdout); /* rows_end reports a failure */
     if (self->aligned) {
         table_bytes(&self->table, bytes, size);
         return;
@@ -51,7 +57,8 @@ void rows_field(rows_t *self, const drax_field_t *field, const char *otherwise) 
 }
 
 int rows_end(rows_t *self, int code) {
-    if (self->aligned && code == EXIT_OK && !table_print(&self->table, stdout))
+    bool begun = self->table.uncut && self->table.count > self->table.columns;
+    if (self->aligned && (code == EXIT_OK || begun) && !table_print(&self->table, stdout))
         code = cli_fail(EXIT_SYSTEM, "out of memory");
     table_end(&self->table);
     return code;

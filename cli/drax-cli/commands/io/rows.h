@@ -19,8 +19,8 @@ void rows_text(rows_t *self, const char *text);
 void rows_number(rows_t *self, uint64_t number);
 /* Prints `otherwise` if the field is neither bytes nor an integer. */
 void rows_field(rows_t *self, const drax_field_t *field, const char *otherwise);
-/* Prints the table if there is one and `code` is EXIT_OK. Returns `code`, or the exit code for
- * running out of memory. */
+/* Prints the table if there is one. With -o table, it does so only if `code` is EXIT_OK. Returns
+ * `code`, or the exit code for running out of memory. */
 int rows_end(rows_t *self, int code);
 
 /* Prints all users or roles. `list` gets a page, whose array `field` has maps with a `name`.
