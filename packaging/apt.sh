@@ -8,7 +8,8 @@ set -euo pipefail
 exec >&2 </dev/null
 export DEBIAN_FRONTEND=noninteractive
 
-# A renamed package provides its old name. apt-get fails if it has to choose among several.
+# Prints the first package that provides this one, as a renamed package provides its old name.
+# apt-get would fail if it had to choose among several.
 provider_find() { # PACKAGE
     apt-cache showpkg "$1" | awk 'heading {print $1} {heading = /^Reverse Provides:/}'
 }

@@ -105,6 +105,8 @@ class Run(unittest.TestCase):
             self.assertIn(f"--no-install-recommends {wanted}\n", self.build(DEBIAN_13, "n\n")[0])
         self.tool("dpkg-query", "[ $3 = libllhttp-dev ] || echo installed")
         self.assertNotIn("apt-get", self.build(DEBIAN_13)[1])
+        self.tool("apt-cache", "echo 'libllhttp-dev | 1.0 | mirror Packages'")
+        self.assertIn("--no-install-recommends libllhttp-dev\n", self.build(DEBIAN_13)[1])
 
     def test_an_old_cmake_is_named(self) -> None:
         self.tool("cmake", "echo cmake version 3.16.3")
