@@ -103,17 +103,24 @@ const service_t alarm_service = {.size = sizeof(task_t), .request = alarm_begin}
 #define DEFRAGMENT_MOST_MS 30000u
 #define DEFRAGMENT_MARGIN_MS 500u /* before the call's deadline */
 /* After so long without work in storage, nothing more can be freed. Storage reports twice a second,
- * and pauses between its steps; the other members may also be a little behind. */
+ * and pauses between its steps. */
 #define DEFRAGMENT_IDLE_MS 2000u
 
 typedef struct defragment {
     task_t task;
     timeout_t poll;
     uint64_t began_ms;
-    uint64_t freeing_ms; /* when storage was last seen to free space, or `began_ms` */
+    uint64_t freeing_ms; /* when may_free last held, or `began_ms` */
 } defragment_t;
 
 static void defragment_ask(void *hint);
+
+/* Nothing is known about the other members, nor about actors that run as separate services. */
+static bool may_free(const fields_t *status) {
+    fields_t vitals;
+    return !field_number(status, "no_space") ||
+           !fields_open(&vitals, field_value(status, "vitals")) || field_number(&vitals, "freeing");
+}
 
 static bool defragment_goes_on(const defragment_t *self, uint64_t now_ms) {
     return now_ms < self->freeing_ms + DEFRAGMENT_IDLE_MS &&
@@ -127,8 +134,7 @@ static void defragment_answered(void *hint, const native_answer_t *answer) {
     const fields_t *status = &answer->fields;
     if (!task_status_take(&self->task, answer))
         return;
-    fields_t vitals; /* actors that run as separate services have none */
-    if (!fields_open(&vitals, field_value(status, "vitals")) || field_number(&vitals, "freeing"))
+    if (may_free(status))
         self->freeing_ms = timeouts->now_ms;
     bool full = field_number(status, "no_space") || field_number(status, "cluster_full");
     if (full && defragment_goes_on(self, timeouts->now_ms))

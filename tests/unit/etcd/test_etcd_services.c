@@ -391,11 +391,12 @@ static void defragment_waits_while_space_is_being_freed(void **state) {
     assert_int_equal(defragment_seconds(self, "60S", 60), 0);
     self->full = "no_space";
     assert_int_equal(defragment_seconds(self, "60S", 7), 7);
-    self->full = "cluster_full";
-    assert_int_equal(defragment_seconds(self, "60S", 60), 30);
+    self->full = "no_space";
     assert_int_equal(defragment_seconds(self, "5S", 60), 4);
     self->freeing = false;
     assert_int_equal(defragment_seconds(self, "60S", 60), 2);
+    self->full = "cluster_full"; /* the other members may still be freeing space */
+    assert_int_equal(defragment_seconds(self, "60S", 60), 30);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_open, fixture_close)
