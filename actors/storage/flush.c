@@ -40,7 +40,7 @@ static void flush_done(worker_job_t *job) {
     no_space_set(self, rc == DRAX_ENOSPC);
     if (rc == DRAX_EAGAIN)
         long_reads_end_all(&self->long_reads); /* LevelDB has to be reopened, and they hold it */
-    if (rc == DRAX_ENOSPC && journal_used_release(self->journal) != 0)
+    if (rc == DRAX_ENOSPC && !storage_log_confined(self) && journal_used_release(self->journal))
         self->fatal = DRAX_EIO;
     if (rc == DRAX_ENOSPC || rc == DRAX_EAGAIN || rc == DRAX_EMFILE) {
         flush->retry_ms = self->now_ms + STORAGE_RETRY_MS;
@@ -97,7 +97,7 @@ uint64_t storage_flush_ms(const storage_actor_t *self) {
     if (self->flush.retry_ms)
         return self->flush.retry_ms;
     uint64_t wait_ms = self->options.flush_ms * flush_bytes(self) / self->sizes.flush;
-    /* Neither a deletion nor an old entry frees any space until it is flushed. */
+    /* Writes are waiting for space that only a flush can free. */
     if (space_over_quota(&self->space) || writes_blocked(&self->writes))
         wait_ms = MIN_OF(wait_ms, SPACE_CHECK_MS);
     return self->flush.dirty_ms + wait_ms;

@@ -139,8 +139,15 @@ void storage_fetch(storage_actor_t *self, const message_t *message) {
 
 /* ---- compaction ---- */
 
+/* As space_log_bytes. If an append has found no room, all older segments must go. */
+static uint64_t log_bytes(const storage_actor_t *self, uint64_t wanted_bytes) {
+    uint64_t bytes = space_log_bytes(&self->space, wanted_bytes);
+    return writes_blocked(&self->writes) ? MIN_OF(bytes, journal_newest_bytes(self->journal))
+                                         : bytes;
+}
+
 static uint64_t keep_bytes(const storage_actor_t *self) {
-    return space_log_bytes(&self->space, self->options.keep_bytes);
+    return log_bytes(self, self->options.keep_bytes);
 }
 
 /* How much of the log is kept for followers. A larger history keeps only the entries it needs. */
@@ -197,7 +204,7 @@ static uint64_t follower_pin(const storage_actor_t *self, uint64_t first, uint64
             pin = MIN_OF(pin, fetched->index - 1);
     }
     uint64_t most = STORAGE_FETCHED_KEEP_FACTOR * follower_bytes(self);
-    uint64_t oldest = index_by_bytes(self, first, flushed, space_log_bytes(&self->space, most));
+    uint64_t oldest = index_by_bytes(self, first, flushed, log_bytes(self, most));
     return oldest > pin ? oldest - 1 : pin;
 }
 
@@ -229,7 +236,7 @@ int storage_compact(storage_actor_t *self) {
     uint64_t flushed = state_flushed(self->state);
     uint64_t revision = state_revision(self->state);
     /* The oldest entry to keep. */
-    uint64_t bytes = space_log_bytes(&self->space, follower_bytes(self));
+    uint64_t bytes = log_bytes(self, follower_bytes(self));
     uint64_t oldest = index_by_bytes(self, first, flushed, bytes);
     uint64_t upto = oldest ? oldest - 1 : 0;
     uint64_t keep = MIN_OF(self->options.keep_revisions, JOURNAL_KEEP_REVISIONS);

@@ -349,6 +349,11 @@ uint64_t journal_bytes_from(const journal_t *self, uint64_t index) {
     return bytes;
 }
 
+uint64_t journal_newest_bytes(const journal_t *self) {
+    const segment_t *segment = journal_current(self);
+    return segment_live(segment) ? segment->end - segment->points[0].offset : 0;
+}
+
 const term_run_t *journal_runs(const journal_t *self, size_t *count) {
     *count = self->run_count;
     return self->runs;

@@ -121,11 +121,21 @@ class Reserve(DraxTestCase):
     def test_the_log_goes_on_in_a_spare_that_is_only_allocated(self) -> None:
         self.log_check(self.young_start(keys=2).nodes[0])
 
-    def log_check(self, node: Node) -> None:
+    def test_the_log_goes_on_after_a_restart(self) -> None:
+        arena = self.young_start()
+        node = arena.nodes[0]
+        self.log_check(node, 0)
+        node.crash()
+        arena.disk(node).fill()
+        node.start()
+        arena.disk(node).fill()
+        self.log_check(node, 1)
+
+    def log_check(self, node: Node, batch: int = 0) -> None:
         deletes = [["delete_range", [f"{key:02000}", f"{key + 1:02000}"]] for key in range(100)]
         for _ in range(110):  # more than twice the size of its segments
             node.call("txn", [], deletes, [])
-        self.reserve_check(node, 0)
+        self.reserve_check(node, batch)
 
     def test_restarts_of_a_young_node(self) -> None:
         arena = self.young_start()

@@ -15,24 +15,6 @@ static void volume_fill(const fixture_t *f) {
     fs_faulty_limit(f->disk, fs_faulty_used(f->disk));
 }
 
-/* The history of its hundred puts refers to the first entries of the log. */
-static void young_start(fixture_t *f) {
-    fixture_init_faulty(f, 1, (storage_options_t){.volume_bytes = VOLUME_BYTES});
-    assert_int_equal(start(f), 0);
-    format_comes(f, CLUSTER);
-    turn(f);
-    (void) open_now(f);
-    for (unsigned key = 0; key < 100; key++) {
-        next_put_comes(f, key, 1);
-        turn(f);
-    }
-    time_pass(f, FLUSHED_MS);
-    assert_int_equal(state_revision(f->storage->state), 100);
-    volume_fill(f);
-    time_pass(f, 2 * (uint64_t) SPACE_CHECK_MS);
-    assert_true(storage_no_space(f->storage));
-}
-
 /* One entry with `count` deletions of 2 kB, which change nothing. */
 static void deletions_come(fixture_t *f, unsigned count) {
     uint64_t index = ++f->last;
@@ -51,26 +33,94 @@ static void applied_wait(fixture_t *f) {
     }
 }
 
+/* The history of its hundred puts refers to the first entries of the log. `entries` of
+ * 1 MB follow them before the disk becomes full. */
+static void young_start(fixture_t *f, unsigned entries) {
+    fixture_init_faulty(f, 1, (storage_options_t){.volume_bytes = VOLUME_BYTES});
+    assert_int_equal(start(f), 0);
+    format_comes(f, CLUSTER);
+    turn(f);
+    (void) open_now(f);
+    for (unsigned key = 0; key < 100; key++) {
+        next_put_comes(f, key, 1);
+        turn(f);
+    }
+    while (entries--) {
+        deletions_come(f, 500);
+        time_pass(f, STEP_MS);
+    }
+    time_pass(f, FLUSHED_MS);
+    assert_int_equal(storage_applied(f->storage), f->last);
+    volume_fill(f);
+    time_pass(f, 2 * (uint64_t) SPACE_CHECK_MS);
+    assert_true(storage_no_space(f->storage));
+}
+
+static void deletions_log(fixture_t *f, unsigned entries, unsigned count) {
+    while (entries--) {
+        deletions_come(f, count);
+        applied_wait(f);
+    }
+}
+
 static void the_log_reuses_its_two_segments(void **state) {
     (void) state;
     for (unsigned count = 100; count <= 500; count += 100) {
         fixture_t f;
-        young_start(&f);
-        for (unsigned logged = 0; logged < 6000; logged += count) { /* three times both */
-            deletions_come(&f, count);
-            applied_wait(&f);
-        }
+        young_start(&f, 0);
+        deletions_log(&f, 6000 / count, count); /* three times both */
         fixture_clear(&f);
     }
+}
+
+static void the_log_reuses_segments_of_two_sizes(void **state) {
+    (void) state;
+    fixture_t f;
+    young_start(&f, 9);
+    assert_int_equal(fs_faulty_size(f.disk, HOME "/journal/spare"), 4 << 20);
+    while (fs_faulty_size(f.disk, HOME "/journal/spare") >= 0)
+        deletions_log(&f, 1, 300);
+    deletions_log(&f, 2, 300);
+    time_pass(&f, FLUSHED_MS);
+    assert_int_equal(fs_faulty_size(f.disk, HOME "/journal/used.1"), 2 << 20);
+    deletions_log(&f, 30, 300);
+    fixture_clear(&f);
+}
+
+/* The 1 MiB that the log usually keeps would reach into the older segment. */
+static void a_large_entry_follows_a_short_segment(void **state) {
+    (void) state;
+    fixture_t f;
+    young_start(&f, 0);
+    deletions_log(&f, 1, 800);
+    deletions_log(&f, 1, 300);
+    time_pass(&f, FLUSHED_MS);
+    deletions_log(&f, 2, 750);
+    deletions_log(&f, 1, 350);
+    time_pass(&f, FLUSHED_MS);
+    deletions_log(&f, 1, 750);
+    fixture_clear(&f);
+}
+
+/* A start usually removes the used files. */
+static void a_restart_keeps_the_space_of_the_second_segment(void **state) {
+    (void) state;
+    fixture_t f;
+    young_start(&f, 0);
+    deletions_log(&f, 2, 800);
+    time_pass(&f, FLUSHED_MS);
+    assert_true(fs_faulty_size(f.disk, HOME "/journal/used.1") > 0);
+    restart(&f);
+    assert_int_equal(fs_faulty_size(f.disk, HOME "/journal/spare"), 2 << 20);
+    fixture_clear(&f);
 }
 
 /* The history copies only from entries that are flushed, so one flush is not enough here. */
 static void the_history_lets_go_of_a_blocked_log(void **state) {
     (void) state;
     fixture_t f;
-    young_start(&f);
-    deletions_come(&f, 800);
-    applied_wait(&f);
+    young_start(&f, 0);
+    deletions_log(&f, 1, 800);
     next_put_comes(&f, 0, 1); /* the last entry of the first segment */
     deletions_come(&f, 800);
     deletions_come(&f, 800); /* it needs the first segment again */
@@ -82,11 +132,9 @@ static void the_history_lets_go_of_a_blocked_log(void **state) {
 static void no_third_segment_is_tried(void **state) {
     (void) state;
     fixture_t f;
-    young_start(&f);
-    while (fs_faulty_size(f.disk, HOME "/journal/spare") >= 0) {
-        deletions_come(&f, 10);
-        applied_wait(&f);
-    }
+    young_start(&f, 0);
+    while (fs_faulty_size(f.disk, HOME "/journal/spare") >= 0)
+        deletions_log(&f, 1, 10);
     time_pass(&f, SPACE_CHECK_MS);
     assert_false(journal_no_space(f.storage->journal));
     fixture_clear(&f);
@@ -95,6 +143,9 @@ static void no_third_segment_is_tried(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_log_reuses_its_two_segments),
+        cmocka_unit_test(the_log_reuses_segments_of_two_sizes),
+        cmocka_unit_test(a_large_entry_follows_a_short_segment),
+        cmocka_unit_test(a_restart_keeps_the_space_of_the_second_segment),
         cmocka_unit_test(the_history_lets_go_of_a_blocked_log),
         cmocka_unit_test(no_third_segment_is_tried),
     };
