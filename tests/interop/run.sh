@@ -36,12 +36,15 @@ cc -shared -fPIC -D_GNU_SOURCE "$here/../support/memory_limit.c" -o "$DRAX_MEMOR
 export PATH=$programs/conda/bin:$PATH NODE_PATH=$programs/node_modules
 export PYTHONPATH=$here/../support:$here/../cluster:$here/../chaos DRAX_BIN=$build/bin
 export DRAX_TEST_BUILT=$programs/etcd-suite DRAX_TEST_TIMED=1
-export DRAX_TEST_KUBERNETES=$programs/kubernetes
+export DRAX_TEST_KUBERNETES=$programs/kubernetes DRAX_TEST_E2E_SOURCES=$programs/etcd-e2e
 # ./run check compares with Debian 12's etcd 3.4. This one is of 3.5, the series that Drax reports.
 export DRAX_TEST_ETCD=$build/etcd/usr/bin/etcd DRAX_TEST_SEEDS=${DRAX_TEST_SEEDS:-1,10}
 cd "$here"
 [ $# -gt 0 ] || set -- test_*.py
-[[ $* != *test_kubernetes_storage* ]] || ./kubernetes_sources.sh "$DRAX_TEST_KUBERNETES" # 2 GB
+[[ $* != *test_kubernetes_storage* ]] ||
+    ./go_sources.sh "$DRAX_TEST_KUBERNETES" golang-k8s-apiserver-dev # 2 GB
+[[ $* != *test_etcd_e2e* ]] ||
+    ./go_sources.sh "$DRAX_TEST_E2E_SOURCES" golang-etcd-server-dev etcd-client etcd-server
 failed=()
 for test; do # one process each, because some tests enter a network namespace
     /usr/bin/python3 -B -m unittest -v "${test%.py}" || failed+=("${test%.py}")

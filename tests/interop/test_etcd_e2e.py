@@ -1,16 +1,20 @@
-"""Runs etcd's end-to-end tests of the v3 API, from Debian's golang-etcd-server-dev, with draxd as
-the program `etcd`. They use fixed ports, so the process enters a network namespace.
+"""Runs all end-to-end tests of etcd 3.5.30, with draxd as the program `etcd`.
 
-All of them run, except those that LEFT_OUT names with a difference. Two lines of their helpers are
-changed. One waits for log lines of etcd's internals, and the other forgets that etcdctl pads a
-cluster id to 16 digits. DRAX_TEST_E2E chooses tests by a regular expression.
+etcd_e2e.txt lists the tests that must fail or skip themselves. Every other test must pass.
+
+DRAX_TEST_E2E_SOURCES  the folder that go_sources.sh has filled; its logs/ gets each test's output
+DRAX_TEST_E2E_STORE    drax (default), or etcd for the real etcd 3.5.30
+DRAX_TEST_E2E          a regular expression that chooses tests
 """
 
 import os
 import re
 import shutil
 import subprocess
-from fnmatch import filter as matching
+import sys
+import tempfile
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import go_suites
@@ -18,78 +22,117 @@ import kernel
 from etcd_harness import Secrets
 from harness import DRAXD, DraxTestCase, Process
 
-GOPATH = Path("/usr/share/gocode")
+VERSION = "3.5.30"
+STORE = os.environ.get("DRAX_TEST_E2E_STORE", "drax")
+LIST = Path(__file__).with_name("etcd_e2e.txt")
 PACKAGE = "go.etcd.io/etcd/tests/e2e"
-SOURCES = GOPATH / "src" / PACKAGE
-PATCHES = {
-    "etcd_process.go": ('"enabled capabilities for version", "published"',
-                        '"ready to serve client requests"'),
-    "ctl_v3_member_test.go": ("removed from cluster %s", "removed from cluster %16s"),
-}
-LEFT_OUT = (
-    "TestCtlV3*MemberUpdate*",  # MemberUpdate accepts only the current URL.
-    "TestCtlV3*ClientAutoTLS",  # --auto-tls is refused.
-    "TestCtlV3Auth*JWT*",  # JWT is refused.
-    "TestCtlV3GetRevokedCRL",  # Revocation lists are refused.
-    "TestCtlV3Migrate",  # There is no v2 API.
-    "TestV3Curl_MaxStreams_ReachLimit*",  # --max-concurrent-streams is ignored.
-    "TestCtlV3Alarm",  # A quota is at least 16 MiB, and its alarm ends by itself.
-    "TestCtlV3AuthDefrag",  # Defragment does nothing, so every user may call it.
-    "TestCtlV3GetFormat",  # The cluster id is random, and not a hash of the flags.
-    "TestV3Curl*MissiongLeaderKeyNoTLS",  # A JSON error has another field order and escaping.
-    "TestV3Metrics*",  # Drax lacks the metric etcd_mvcc_put_total.
+CERTIFICATE = ('EnvVars: map[string]string{"ETCD_CERT_FILE": e2e.FixturesDir + "/server.crt", '
+               '"ETCD_KEY_FILE": e2e.FixturesDir + "/server.key.insecure"},')
+# Changes to the tests, for both stores: files, a regular expression, and its replacement.
+PATCHES = (
+    # Debian turns most of the tests off.
+    ("*.go", r'\tt\.Skip\("Debian-(disabled|local): .*\n', ""),
+    # etcdctl pads a cluster id to 16 digits.
+    ("ctl_v3_member_test.go", "removed from cluster %s", "removed from cluster %16s"),
+    # The address of a learner that never starts must be on loopback too.
+    ("ctl_v3_member_test.go", r"//10\.0\.0\.12:", "//127.0.0.12:"),
+    # Drax refuses these two settings, which are not what their tests are about.
+    ("*.go", r'\t+\w+\.BasePeerScheme = "unix".*\n', ""),
+    ("watch_test.go", "IsClientAutoTLS: +true,", rf"\g<0> {CERTIFICATE}"),
+    ("hashkv_test.go", "IsClientAutoTLS: +true,", rf"\g<0> {CERTIFICATE}"),
 )
+ATTEMPTS = 3  # many of the tests allow only a few seconds for a step
+TIMEOUT_S = 90  # some tests wait without a limit for a line of etcd's log
+LONGER_S = {"TestAuthority": 400}  # 20 clusters, for 11 s each
+AT_ONCE = 4  # the tests mostly wait
+# The tests use fixed ports, and a failed test leaves its servers running.
+ISOLATED = ["unshare", "--net", "--pid", "--kill-child",
+            "sh", "-c", 'ip link set lo up && "$@" >&2', "sh"]
 
 
-def own_version() -> str:
-    """The release of these tests, which those of cipher suites expect among the metrics."""
-    text = (SOURCES / "../../version/version.go").read_text(encoding="utf-8")
-    return str(re.findall(r'\bVersion += "(.*)"', text)[0])
+def tests_build(folder: Path) -> Path:
+    version = (folder / "version").read_text(encoding="utf-8").strip()
+    assert version.startswith(f"{VERSION}-"), f"{LIST.name} is for etcd {VERSION}, not {version}"
+    gopath = folder / "root/usr/share/gocode"
+    overlay: dict[Path, str] = {}
+    for files, pattern, replacement in PATCHES:
+        texts = {source: overlay.get(source) or source.read_text(encoding="utf-8")
+                 for source in (gopath / "src" / PACKAGE).glob(files)}
+        changed = {source: re.sub(pattern, replacement, text)
+                   for source, text in texts.items() if re.search(pattern, text)}
+        assert changed, f"{files} has changed: nothing matches {pattern}"
+        overlay.update(changed)
+    program = folder / "built/e2e.test"
+    go_suites.tests_build(program, PACKAGE, overlay, gopath, str(folder / "go/bin/go"))
+    return program
+
+
+def expected_results(names: list[str]) -> dict[str, str]:
+    """The result that each of the tests must have with STORE."""
+    expected = {}
+    for row in LIST.read_text(encoding="utf-8").splitlines():
+        if row and not row.startswith("#"):
+            drax, etcd, name = row.split()
+            assert name in names, f"{LIST.name}: no test is named {name}"
+            assert name not in expected, f"{LIST.name}: {name} is listed twice"
+            expected[name] = {"drax": drax, "etcd": etcd}[STORE]
+    return {name: expected.get(name, "PASS") for name in names}
 
 
 class EndToEnd(DraxTestCase):
     def setUp(self) -> None:
         super().setUp()
-        kernel.require("network-namespaces", kernel.network_enter)
-        self.program = Path(os.environ.get("DRAX_TEST_BUILT") or self.directory(), "e2e.test")
-        overlay = {}
-        for name, (old, new) in PATCHES.items():
-            text = (SOURCES / name).read_text(encoding="utf-8")
-            self.assertEqual(text.count(old), 1)
-            overlay[SOURCES / name] = text.replace(old, new)
-        go_suites.tests_build(self.program, PACKAGE, overlay, GOPATH)
+        kernel.require("network-namespaces", lambda: kernel.command(*ISOLATED, "true"))
+        folder = Path(os.environ["DRAX_TEST_E2E_SOURCES"])
+        self.program = tests_build(folder)
+        self.logs = folder / "logs" / STORE
+        self.logs.mkdir(parents=True, exist_ok=True)
         self.top = Path(self.directory())  # laid out like etcd's repository
-        for folder in "bin", "tests/e2e":
-            (self.top / folder).mkdir(parents=True)
-        (self.top / "bin/etcd").symlink_to(DRAXD)
-        (self.top / "bin/etcdctl").symlink_to("/usr/bin/etcdctl")
-        shutil.copytree(SOURCES / "../../integration/fixtures", self.top / "integration/fixtures")
-        self.secrets = Secrets()  # for several members with TLS
-        self.addCleanup(self.secrets.close)
+        for name in "bin", "tests/e2e":
+            (self.top / name).mkdir(parents=True)
+        real = folder / "root/usr/bin"
+        (self.top / "bin/etcd").symlink_to({"drax": Path(DRAXD), "etcd": real / "etcd"}[STORE])
+        for name in "etcdctl", "etcdutl":
+            (self.top / "bin" / name).symlink_to(real / name)
+        sources = folder / "root/usr/share/gocode/src" / PACKAGE
+        shutil.copytree(sources.with_name("fixtures"), self.top / "tests/fixtures")
+        secrets = Secrets()
+        self.addCleanup(secrets.close)
+        self.key_file = secrets.key_file  # for several members with TLS or logins
 
-    def failure(self, name: str) -> str:
-        """The test's process namespace ends the servers that a failure leaves behind."""
-        folder = self.directory()
-        process = Process(
-            ["unshare", "--pid", "--kill-child", "sh", "-c", '"$@" >&2', "sh", str(self.program),
-             "-test.v", f"-test.run=^{name}$", "-test.timeout=120s"],
-            {"TMPDIR": folder, "XDG_STATE_HOME": folder, "no_proxy": "*",
-             **({"DRAX_ETCD_VERSION": own_version()} if "CipherSuites" in name else {}),
-             "DRAX_KEY": self.secrets.key_file}, cwd=self.top / "tests/e2e")
-        self.addCleanup(process.close)
-        process.wait(150)
-        process.close()
-        shutil.rmtree(folder)
-        return go_suites.failure(name, [f"{line}\n" for line in process.lines()])
+    def attempt(self, name: str) -> str:
+        """Runs one test. Returns PASS, FAIL or SKIP."""
+        timeout_s = LONGER_S.get(name, TIMEOUT_S)
+        with tempfile.TemporaryDirectory(prefix="drax-test-") as folder:
+            process = Process(
+                [*ISOLATED, str(self.program), "-test.v", f"-test.run=^{name}$",
+                 f"-test.timeout={timeout_s}s"],
+                {"TMPDIR": folder, "XDG_STATE_HOME": folder, "no_proxy": "*",
+                 "DRAX_KEY": self.key_file}, cwd=self.top / "tests/e2e")
+            try:
+                process.wait(timeout_s + 30)
+            finally:
+                process.close()
+        output = "\n".join(process.lines())
+        (self.logs / f"{name}.log").write_text(output, encoding="utf-8")
+        found = re.search(rf"^--- (PASS|SKIP): {name} ", output, re.MULTILINE)
+        return found[1] if found else "FAIL"
 
     def test_suite(self) -> None:
-        listed = subprocess.check_output([self.program, "-test.list=^Test(Ctl)?V3"], text=True)
-        names = set(listed.split())
-        for pattern in LEFT_OUT:
-            found = matching(listed.split(), pattern)
-            self.assertTrue(found, f"no test is named {pattern}")
-            names -= set(found)
-        print(f"\n{len(names)} of {len(listed.split())} tests apply")
-        for name in filter(re.compile(os.environ.get("DRAX_TEST_E2E", "")).search, sorted(names)):
+        names = subprocess.check_output([self.program, "-test.list=^Test"], text=True).split()
+        expected = expected_results(names)
+        names = list(filter(re.compile(os.environ.get("DRAX_TEST_E2E", "")).search, names))
+        self.assertTrue(names, "DRAX_TEST_E2E matches no test")
+        with ThreadPoolExecutor(AT_ONCE) as pool:
+            results = dict(zip(names, pool.map(self.attempt, names)))
+        for name in names:  # an unexpected failure is repeated while no other test runs
+            for attempt in range(1, ATTEMPTS):
+                if results[name] == "FAIL" and expected[name] != "FAIL":
+                    print(f"{name} has failed in attempt {attempt}", file=sys.stderr)
+                    results[name] = self.attempt(name)
             with self.subTest(name):
-                self.assertFalse(self.failure(name))
+                self.assertEqual(results[name], expected[name],
+                                 f"see {LIST.name} and {self.logs / name}.log")
+        counts = Counter(results.values())
+        print(f"etcd {VERSION}'s end-to-end tests with {STORE}: {counts['PASS']} passed, "
+              f"{counts['FAIL']} failed, {counts['SKIP']} skipped", file=sys.stderr)

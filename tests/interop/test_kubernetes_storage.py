@@ -2,7 +2,7 @@
 
 Those tests start their own etcd. A Go overlay changes only their helper, which asks this program
 for a new single-node cluster instead. DRAX_TEST_KUBERNETES names the folder that
-kubernetes_sources.sh has filled.
+go_sources.sh has filled.
 """
 
 import os
