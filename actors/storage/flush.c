@@ -40,7 +40,7 @@ static void flush_done(worker_job_t *job) {
     no_space_set(self, rc == DRAX_ENOSPC);
     if (rc == DRAX_EAGAIN)
         long_reads_end_all(&self->long_reads); /* LevelDB has to be reopened, and they hold it */
-    if (rc == DRAX_ENOSPC && !storage_log_confined(self) && journal_used_release(self->journal))
+    if (rc == DRAX_ENOSPC && storage_used_release(self) != 0)
         self->fatal = DRAX_EIO;
     if (rc == DRAX_ENOSPC || rc == DRAX_EAGAIN || rc == DRAX_EMFILE) {
         flush->retry_ms = self->now_ms + STORAGE_RETRY_MS;

@@ -175,7 +175,8 @@ static uint64_t index_by_bytes(const storage_actor_t *self, uint64_t low, uint64
 /* The oldest entry that the history may refer to; 0: any. */
 static uint64_t history_oldest(const storage_actor_t *self) {
     uint64_t first = journal_first_index(self->journal);
-    if (journal_bytes_from(self->journal, first) < 2 * keep_bytes(self))
+    bool is_long = journal_bytes_from(self->journal, first) >= 2 * keep_bytes(self);
+    if (!is_long && !writes_blocked(&self->writes))
         return 0;
     return index_by_bytes(self, first, state_flushed(self->state), keep_bytes(self));
 }
@@ -256,6 +257,8 @@ int storage_compact(storage_actor_t *self) {
         return 0;
     assert(upto <= flushed && upto <= pin);
     int rc = storage_log_drop(self, upto);
+    if (rc == DRAX_ENOSPC)
+        return 0; /* on btrfs, even the record of it needs space; a later call tries again */
     if (rc)
         log_error(self->log, "cannot compact the write-ahead log: %s", error_text(rc));
     if (journal_first_index(self->journal) != first) {

@@ -115,6 +115,35 @@ static void a_restart_keeps_the_space_of_the_second_segment(void **state) {
     fixture_clear(&f);
 }
 
+static void a_failed_flush_leaves_the_log_its_next_file(void **state) {
+    (void) state;
+    fixture_t f;
+    young_start(&f, 0);
+    deletions_log(&f, 2, 800);
+    time_pass(&f, FLUSHED_MS);
+    assert_int_equal(storage_used_release(f.storage), 0);
+    assert_int_equal(fs_faulty_size(f.disk, HOME "/journal/used.1"), 2 << 20);
+    fixture_clear(&f);
+}
+
+/* On btrfs, even a write within a segment can fail for lack of space. */
+static void a_compaction_without_room_is_repeated(void **state) {
+    (void) state;
+    fixture_t f;
+    young_start(&f, 0);
+    deletions_log(&f, 1, 800);
+    deletions_log(&f, 1, 300);
+    time_pass(&f, FLUSHED_MS);
+    fs_faulty_fail(f.disk, 1, UINT32_MAX, DRAX_ENOSPC);
+    deletions_come(&f, 1);
+    time_pass(&f, FLUSHED_MS);
+    assert_int_equal(journal_first_index(f.storage->journal), 1);
+    assert_true(journal_droppable(f.storage->journal, state_history_index(f.storage->state) - 1));
+    fs_faulty_fail(f.disk, 0, 0, 0);
+    applied_wait(&f);
+    fixture_clear(&f);
+}
+
 /* The history copies only from entries that are flushed, so one flush is not enough here. */
 static void the_history_lets_go_of_a_blocked_log(void **state) {
     (void) state;
@@ -146,6 +175,8 @@ int main(void) {
         cmocka_unit_test(the_log_reuses_segments_of_two_sizes),
         cmocka_unit_test(a_large_entry_follows_a_short_segment),
         cmocka_unit_test(a_restart_keeps_the_space_of_the_second_segment),
+        cmocka_unit_test(a_failed_flush_leaves_the_log_its_next_file),
+        cmocka_unit_test(a_compaction_without_room_is_repeated),
         cmocka_unit_test(the_history_lets_go_of_a_blocked_log),
         cmocka_unit_test(no_third_segment_is_tried),
     };

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Without -o table, only so many rows are aligned. Later ones are printed as they come. */
+/* Without -o table, only so many lines are aligned. Later ones are printed as they come. */
 #define ALIGNED_ROWS_MOST 200u
 
 void rows_begin(rows_t *self, const cli_t *cli, const char *const *head) {
