@@ -70,11 +70,12 @@ class TestPages(Installed):
         commands_install(cls.top / "usr/bin")
 
     def page_check(self, *names: str) -> None:
-        """Every block of the pages, in order, in one shell, with `docs` and `build` at hand."""
+        """Every block of the pages, in order, in one shell, with a checkout's folders at hand."""
         directory = self.top / pathlib.Path(names[0]).stem
         shell = Shell(directory, self.variables)
         self.addCleanup(shell.close)
         (directory / "docs").symlink_to(SOURCE / "docs")
+        (directory / "include").symlink_to(SOURCE / "include")
         (directory / "build").symlink_to(BUILD)
         for name in names:
             self.blocks_check(shell, name)

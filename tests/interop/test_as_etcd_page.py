@@ -65,7 +65,7 @@ class Page(OperatedTestCase):
         self.stop(member)
         member.program = LINK
         self.start(member)
-        _, health = steps("## Move one member")
+        _, health = steps("## Move a single-member cluster")
         self.sh(member, health)
         self.put(member, "new")
         return member
@@ -90,7 +90,7 @@ class Page(OperatedTestCase):
         self.assertIn("Drax", self.sh(self.member(), version))
 
     def test_the_override_of_the_unit_starts_drax(self) -> None:
-        override, _ = steps("## Move one member")
+        override, _ = steps("## Move a single-member cluster")
         section, reset, start = override.splitlines()
         self.assertEqual((section, reset), ("[Service]", "ExecStart="))
         command = f"DAEMON_ARGS=--version\n{start.removeprefix('ExecStart=')}"
@@ -113,7 +113,7 @@ class Page(OperatedTestCase):
     def test_etcd_panics_on_a_converted_directory_and_harms_nothing(self) -> None:
         member = self.one_move()
         self.stop(member)
-        self.failure_check(member, steps("## Move one member")[1], "the node is down")
+        self.failure_check(member, steps("## Move a single-member cluster")[1], "the node is down")
         member.program = ETCD
         self.failure_check(member, shlex.join(member.argv()), "member/snap/db: is a directory")
         member.program = LINK
