@@ -17,9 +17,6 @@ static inline bool reserve_running(const reserve_t *self) {
 
 /* Takes the reserve back at a start, before a flush or a stop can postpone that. */
 void storage_reserve_open(storage_actor_t *self);
-/* As journal_used_release, but the log keeps the file for its next segment if the reserve is too
- * small to replace it. */
-int storage_used_release(storage_actor_t *self);
 void storage_reserve_turn(storage_actor_t *self, uint64_t now_ms);
 uint64_t storage_reserve_deadline(const storage_actor_t *self, uint64_t now_ms);
 

@@ -219,6 +219,11 @@ void storage_members_keep(storage_actor_t *self, uint64_t dropped) {
         log_warning(self->log, "cannot write the file members: %s", error_text(rc));
 }
 
+int storage_used_release(storage_actor_t *self) {
+    return space_is_small(&self->space) ? journal_rest(self->journal)
+                                        : journal_used_release(self->journal);
+}
+
 int storage_log_drop(storage_actor_t *self, uint64_t upto) {
     storage_members_keep(self, upto);
     if (!journal_droppable(self->journal, upto))

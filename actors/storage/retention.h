@@ -33,6 +33,9 @@ uint64_t storage_snapshot_history_bytes(const storage_actor_t *self, bool for_pe
 /* Makes the file `members` durable at the index `dropped` or a later one. Call this before the
  * journal drops the entries up to that index, which must have been applied. */
 void storage_members_keep(storage_actor_t *self, uint64_t dropped);
+/* As journal_used_release, but the log keeps the file for its next segment if the reserve is too
+ * small to replace it. */
+int storage_used_release(storage_actor_t *self);
 /* Drops the journal's segments that end at or before `upto`. Errors as of journal_compact. */
 int storage_log_drop(storage_actor_t *self, uint64_t upto);
 void storage_fetch(storage_actor_t *self, const message_t *message);

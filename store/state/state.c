@@ -298,10 +298,6 @@ void state_tighten(state_t *self, bool tight) {
     kv_tighten(self->kv, tight);
 }
 
-bool state_frees(const state_t *self) {
-    return state_clears(self) || kv_frees(self->kv);
-}
-
 void state_heads_limit(state_t *self, size_t bytes) {
     self->heads.limit = bytes;
     heads_expect(&self->heads, self->meta.keys);

@@ -93,3 +93,7 @@ int state_clear(state_t *self, size_t most) {
 bool state_clears(const state_t *self) {
     return self->tombstones.count > 0 || self->trim_due;
 }
+
+bool state_frees(const state_t *self) {
+    return state_clears(self) || kv_frees(self->kv);
+}
