@@ -128,6 +128,7 @@ class Reserve(DraxTestCase):
         node.crash()
         arena.disk(node).fill()
         node.start()
+        arena.disk(node).fill()
         self.log_check(node, 1)
 
     def log_check(self, node: Node, batch: int = 0) -> None:
