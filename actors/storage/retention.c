@@ -235,6 +235,7 @@ int storage_log_drop(storage_actor_t *self, uint64_t upto) {
 /* Keeps a number of revisions or of bytes of the log, whichever is less, and all entries that the
  * history needs. Never drops an entry that is not flushed yet or that a long read needs. */
 int storage_compact(storage_actor_t *self) {
+    self->retention.lacked_room = false;
     if (staging_active(&self->staging) && storage_state_wanted(self))
         return 0; /* the journal must continue from the snapshot that replaces a damaged state */
     uint64_t pin = long_reads_log_pin(&self->long_reads);
@@ -262,8 +263,9 @@ int storage_compact(storage_actor_t *self) {
         return 0;
     assert(upto <= flushed && upto <= pin);
     int rc = storage_log_drop(self, upto);
-    if (rc == DRAX_ENOSPC)
-        return 0; /* on btrfs, even the record of it needs space; a later call tries again */
+    self->retention.lacked_room = rc == DRAX_ENOSPC; /* on btrfs, even its record needs space */
+    if (self->retention.lacked_room)
+        return 0;
     if (rc)
         log_error(self->log, "cannot compact the write-ahead log: %s", error_text(rc));
     if (journal_first_index(self->journal) != first) {
@@ -272,4 +274,9 @@ int storage_compact(storage_actor_t *self) {
         self->written_changed = true;
     }
     return rc;
+}
+
+bool storage_compaction_due(const storage_actor_t *self) {
+    return self->phase == STORAGE_SERVING &&
+           (writes_blocked(&self->writes) || self->retention.lacked_room);
 }

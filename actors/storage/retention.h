@@ -19,6 +19,7 @@ typedef struct storage_fetched {
 typedef struct retention {
     storage_fetched_t fetched[2];
     uint64_t members_index; /* at which this actor last saved the file `members`; 0: it has not */
+    bool lacked_room;       /* the last compaction of the log failed for lack of space */
     entries_t run;          /* entries that were read ahead from the journal */
 } retention_t;
 
@@ -40,6 +41,8 @@ int storage_used_release(storage_actor_t *self);
 int storage_log_drop(storage_actor_t *self, uint64_t upto);
 void storage_fetch(storage_actor_t *self, const message_t *message);
 int storage_compact(storage_actor_t *self);
+/* Whether to compact the log now, instead of after the next flush, which may never come. */
+bool storage_compaction_due(const storage_actor_t *self);
 int storage_history_settle(storage_actor_t *self, const history_source_t *source);
 /* Whether further flushes are needed before the history lets go of the oldest entries. */
 bool storage_history_unsettled(const storage_actor_t *self);

@@ -115,7 +115,8 @@ static void a_restart_keeps_the_space_of_the_second_segment(void **state) {
     fixture_clear(&f);
 }
 
-static void a_failed_flush_leaves_the_log_its_next_file(void **state) {
+/* A flush that finds no space asks for this release. */
+static void a_release_of_used_files_keeps_the_next_one(void **state) {
     (void) state;
     fixture_t f;
     young_start(&f, 0);
@@ -141,6 +142,25 @@ static void a_compaction_without_room_is_repeated(void **state) {
     assert_true(journal_droppable(f.storage->journal, state_history_index(f.storage->state) - 1));
     fs_faulty_fail(f.disk, 0, 0, 0);
     applied_wait(&f);
+    fixture_clear(&f);
+}
+
+static void a_compaction_is_repeated_without_a_further_entry(void **state) {
+    (void) state;
+    fixture_t f;
+    young_start(&f, 0);
+    deletions_log(&f, 1, 800);
+    deletions_log(&f, 1, 300);
+    time_pass(&f, FLUSHED_MS);
+    deletions_log(&f, 1, 400);
+    assert_int_equal(journal_first_index(f.storage->journal), 1);
+    fs_faulty_fail(f.disk, 1, UINT32_MAX, DRAX_ENOSPC);
+    time_pass(&f, FLUSHED_MS);
+    assert_int_equal(state_flushed(f.storage->state), f.last);
+    assert_int_equal(journal_first_index(f.storage->journal), 1);
+    fs_faulty_fail(f.disk, 0, 0, 0);
+    time_pass(&f, 2 * (uint64_t) SPACE_CHECK_MS);
+    assert_true(journal_first_index(f.storage->journal) > 1);
     fixture_clear(&f);
 }
 
@@ -175,8 +195,9 @@ int main(void) {
         cmocka_unit_test(the_log_reuses_segments_of_two_sizes),
         cmocka_unit_test(a_large_entry_follows_a_short_segment),
         cmocka_unit_test(a_restart_keeps_the_space_of_the_second_segment),
-        cmocka_unit_test(a_failed_flush_leaves_the_log_its_next_file),
+        cmocka_unit_test(a_release_of_used_files_keeps_the_next_one),
         cmocka_unit_test(a_compaction_without_room_is_repeated),
+        cmocka_unit_test(a_compaction_is_repeated_without_a_further_entry),
         cmocka_unit_test(the_history_lets_go_of_a_blocked_log),
         cmocka_unit_test(no_third_segment_is_tried),
     };
