@@ -41,7 +41,8 @@ int storage_used_release(storage_actor_t *self);
 int storage_log_drop(storage_actor_t *self, uint64_t upto);
 void storage_fetch(storage_actor_t *self, const message_t *message);
 int storage_compact(storage_actor_t *self);
-/* Whether to compact the log now, instead of after the next flush, which may never come. */
+/* Whether the log is blocked, or its last compaction found no room. It must then be compacted
+ * without waiting for the next flush, which may never come. */
 bool storage_compaction_due(const storage_actor_t *self);
 int storage_history_settle(storage_actor_t *self, const history_source_t *source);
 /* Whether further flushes are needed before the history lets go of the oldest entries. */
