@@ -163,16 +163,19 @@ def caption(results: Results) -> str:
         rounds = "one round" if record["rounds"] == 1 else f"{record['rounds']} rounds"
         other = f"etcd {record['etcd']}" if record["etcd"] else record.get("rival")
         against = f"against {other}" if other else ""
-        where = f"on {record['date']} on {record['machine']}"
-        origins[f"in {rounds} with Drax commit {record['commit']} {against} {where}."].append(name)
+        origins[f"in {rounds}", f"with Drax commit {record['commit']}", against,
+                f"on {record['date']}", f"on {record['machine']}"].append(name)
         remarks.append(record.get("note", ""))
         remarks += [f"In `{name}`, {count} requests to {store} failed."
                     for store, count in record["failed"].items() if count]
     usual, *others = sorted(origins, key=lambda origin: -len(origins[origin]))
-    parts = [paragraph(" ".join([f"Measured {usual}", *remarks]))]
+    parts = [paragraph(" ".join([f"Measured {' '.join(usual)}.", *remarks]))]
     if others:
-        items = (paragraph(f"- {listed(origins[origin])}: {origin}", "  ") for origin in others)
-        parts += ["The exceptions are:", "\n".join(items)]
+        items = []
+        for origin in others:
+            differs = " ".join(part for part in origin if part not in usual) or "only Drax"
+            items.append(paragraph(f"- {listed(origins[origin])}: {differs}.", "  "))
+        parts += ["These rows were measured differently:", "\n".join(items)]
     return "\n\n".join(parts)
 
 
