@@ -81,8 +81,12 @@ class Disk:
     def repower(self):
         """After a cut, once nobody holds a file: what is on the device is checked and mounted."""
         self.unmount()
-        checked = subprocess.run(["e2fsck", "-p", self.device_path], capture_output=True, text=True, check=False)
-        if checked.returncode not in (0, 1):  # 1: what a journal's replay mends
+        # The kernel replays the journal and frees orphaned files. If e2fsck 1.47.0 frees one, it
+        # leaves the group descriptors out of date, and so damages the file system.
+        self.mount()
+        self.unmount()
+        checked = subprocess.run(["e2fsck", "-fn", self.device_path], capture_output=True, text=True, check=False)
+        if checked.returncode != 0:
             raise AssertionError(f"e2fsck: {checked.stdout}{checked.stderr}")
         self.mount()
 
