@@ -4,10 +4,14 @@ The count is the list of the paths that were requested, so it shows any loss or 
 store ran a put twice, the second run would fail its condition, and the path would be added again.
 """
 
+import atexit
 import contextlib
 import importlib
 import os
+import socketserver
+import threading
 from typing import Any
+from unittest import mock
 
 import drax
 
@@ -41,7 +45,21 @@ async def asgi(request: dict[str, str], _receive: Any, send: Any) -> None:
     await send({"type": "http.response.body"})
 
 
+def late_threads_prevent() -> None:
+    """Python 3.11.2 can crash if a thread starts while it exits (CPython issue 108987), and Flask
+    starts one for each request. The threads that are running by then go on using the store."""
+    gate, start = threading.Lock(), socketserver.ThreadingMixIn.process_request
+
+    def start_unless_exiting(*arguments: Any) -> None:
+        with gate:
+            start(*arguments)
+
+    mock.patch.object(socketserver.ThreadingMixIn, "process_request", start_unless_exiting).start()
+    atexit.register(gate.acquire)
+
+
 if __name__ == "__main__":
+    late_threads_prevent()
     app = importlib.import_module("flask").Flask(__name__)
     app.add_url_rule("/<number>", "count", lambda number: wsgi)
     app.run("127.0.0.1", int(os.environ["PORT"]), debug=True, use_debugger=False)
