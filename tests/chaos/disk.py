@@ -2,7 +2,7 @@
 
 Owns: an image, its loop device, a file system on it and where that is mounted. Must not know: nodes.
 
-States: mounted -> cut (every access fails) -> unmounted -> checked -> mounted.
+States: mounted -> cut (every access fails) -> unmounted -> recovered -> checked -> mounted.
 """
 
 import contextlib
@@ -79,16 +79,27 @@ class Disk:
         kernel.require("ext4-shutdown", lambda: kernel.file_system_cut(self.path))
 
     def repower(self):
-        """After a cut, once nobody holds a file: what is on the device is checked and mounted."""
+        """After a cut, once nobody holds a file: what is on the device is recovered, checked and
+        mounted."""
         self.unmount()
         # The kernel replays the journal and frees orphaned files. If e2fsck 1.47.0 frees one, it
         # leaves the group descriptors out of date, and so damages the file system.
         self.mount()
         self.unmount()
-        checked = subprocess.run(["e2fsck", "-fn", self.device_path], capture_output=True, text=True, check=False)
-        if checked.returncode != 0:
-            raise AssertionError(f"e2fsck: {checked.stdout}{checked.stderr}")
+        self.e2fsck("-fn", 0)
         self.mount()
+
+    def repair(self) -> None:
+        """As repower, after `remount,abort`. That marks the file system as having errors, so e2fsck
+        checks all of it, and the kernel would not free orphaned files."""
+        self.unmount()
+        self.e2fsck("-p", 0, 1)  # 1: it has mended something
+        self.mount()
+
+    def e2fsck(self, option: str, *good_codes: int) -> None:
+        checked = subprocess.run(["e2fsck", option, self.device_path], capture_output=True, text=True, check=False)
+        if checked.returncode not in good_codes:
+            raise AssertionError(f"e2fsck: {checked.stdout}{checked.stderr}")
 
     def free_bytes(self):
         found = os.statvfs(self.path)

@@ -163,7 +163,7 @@ class SickMember(ApiServerTestCase, PatroniTestCase):
         yield
         node.stop()
         node.ended_wait(PATIENCE_S)
-        self.disks[node].repower()
+        self.disks[node].repair()
         node.start()
 
     def frozen(self, node: Any) -> Iterator[None]:
