@@ -162,7 +162,7 @@ def caption(results: Results) -> str:
     for name, record in results.items():
         rounds = "one round" if record["rounds"] == 1 else f"{record['rounds']} rounds"
         other = f"etcd {record['etcd']}" if record["etcd"] else record.get("rival")
-        against = f"against {other}" if other else ""
+        against = f"against {other}" if other else "without another store"
         origins[f"in {rounds}", f"with Drax commit {record['commit']}", against,
                 f"on {record['date']}", f"on {record['machine']}"].append(name)
         remarks.append(record.get("note", ""))
@@ -173,7 +173,7 @@ def caption(results: Results) -> str:
     if others:
         items = []
         for origin in others:
-            differs = " ".join(part for part in origin if part not in usual) or "only Drax"
+            differs = " ".join(part for part in origin if part not in usual)
             items.append(paragraph(f"- {listed(origins[origin])}: {differs}.", "  "))
         parts += ["These rows were measured differently:", "\n".join(items)]
     return "\n\n".join(parts)
