@@ -175,10 +175,12 @@ class Publishing(Copy):
         self.assertIn(before + "### Calls in C", self.page())
         self.assertEqual(report.README.read_bytes(), readme)
         self.assertRegex(self.page(), r"- `pods`: [^`]* on another machine\.")
-        for language, rival in (("C", "SQLite"), ("Go", "dqlite")):
+        for language in ("C", "Go"):
             section = self.page().split(f"### Calls in {language}")[1].split("##")[0]
             self.assertIn("| ... put, p50 | 8.00 us | 4.00 us | **2.00x** |", section)
-            self.assertIn(f"commit abc against {rival} 1.2 on", self.page())
+        self.assertIn("commit abc against SQLite 1.2 on", self.page())
+        self.assertIn("- `calls_go`: against dqlite 1.2.", self.page())
+        self.assertIn("- `embedded`: without another store on another machine.", self.page())
 
     def test_the_readme_has_four_rows_of_medians(self) -> None:
         self.measure("published --rounds 1 --write", *[1] * 3 * len(PUBLISHED))
