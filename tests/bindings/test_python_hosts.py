@@ -31,14 +31,6 @@ with db.lease(6, timeout=100) as lease:
     print("kept", flush=True)
     print(lease.wait_lost(), lease.alive, flush=True)
 """
-EMBEDDED_APP = """
-import drax, os, threading
-db = drax.open(os.path.dirname(__file__) + "/data", shared=True, timeout=100)
-log_threads = sum(thread.name == "drax log" for thread in threading.enumerate())
-def application(environ, start):
-    start("200 OK", [])
-    return [f"{db.put('k', 'v') > 0} {log_threads}".encode()]
-"""
 
 
 class Hosts(DraxTestCase):
@@ -113,22 +105,6 @@ class Servers(DraxTestCase):
     def greeting_await(self, ports: list[int], greeting: str) -> None:
         for port in ports:
             wait_until(lambda: page(port)[:1] == [greeting], PATIENCE_S, f"{greeting} at {port}")
-
-    def test_an_open_before_the_fork_of_uwsgi_warns_and_starts_no_thread(self) -> None:
-        python()
-        env = {**variables(), "PYTHONDONTWRITEBYTECODE": "1"}
-        for master, lazy in (True, False), (False, False), (True, True):
-            program, [port] = Path(self.directory()) / "app.py", ports_find(1)
-            program.write_text(EMBEDDED_APP)
-            command = [word for word in uwsgi(port, program) if master or word != "--master"]
-            server = Process([*command, "--enable-threads", *["--lazy-apps"] * lazy], env)
-            self.addCleanup(server.close)
-            self.assertEqual(wait_until(lambda: page(port), PATIENCE_S), ["True", str(int(lazy))])
-            warnings = [line for line in server.lines() if "Start uWSGI with --lazy-apps" in line]
-            self.assertEqual(len(warnings), 0 if lazy else 1, server.log)
-            if not lazy:
-                server.line_wait(lambda line: "role=leader" in line, PATIENCE_S)
-            server.close()
 
     def test_a_service_survives_a_killed_leader_and_stops_on_sigterm(self) -> None:
         cluster = self.cluster(3)

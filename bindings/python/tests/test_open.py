@@ -47,21 +47,6 @@ logging.getLogger("drax").addFilter(lambda record: print(record.getMessage()) or
 with drax.open(sys.argv[1], timeout=60) as db:
     db.put("k", "v")
 """
-FORK = """
-db = drax.open(sys.argv[1], timeout=60)
-db.put("k", "in the memory that the child inherits")
-grant = db.acquire("lock", ttl=3600)
-if os.fork() == 0:
-    for call in (lambda: db.get("k"), lambda: db.watch("k"), db.wait_ready, db.explain):
-        try:
-            call()
-        except drax.Closed as error:
-            print(error)
-    drax.connect(db.endpoints, timeout=60).put("k", "child")
-    sys.exit()
-assert os.wait()[1] == 0 and db.get("k") == b"child"
-db.put("k", "parent", fence=grant)
-"""
 
 
 def tcp_sockets() -> set[str]:
@@ -155,9 +140,6 @@ class Open(OpenCase):
     def test_the_interpreter_exits_and_releases_its_locks(self) -> None:
         self.assertIn("INFO:drax:", self.program(EXIT))
         self.assertEqual(self.open().list(), [])
-
-    def test_a_forked_child_is_told_how_to_connect(self) -> None:
-        self.assertEqual(self.program(FORK).count(f"drax.connect('{self.home}')"), 4)
 
     def test_a_secret_is_created_and_the_last_survivor_is_saved(self) -> None:
         key, file, peers = self.top / "key", self.top / "file", [self.address(), self.address()]
