@@ -2,7 +2,7 @@
 set(preload "")
 if(DRAX_SANITIZE)
   # Python and Go are not built with the sanitizer, whose library has to come first.
-  set(preload ${DRAX_TEST_ASAN}:libstdc++.so.6)
+  set(preload ${DRAX_TEST_ASAN}:libstdc++.so.6:$<TARGET_FILE:drax_quiet_fork>)
 endif()
 # One process, so that they are installed once.
 drax_python_test(bindings -m unittest discover -v ENVIRONMENT DRAX_PRELOAD=${preload})

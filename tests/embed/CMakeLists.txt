@@ -19,6 +19,7 @@ target_compile_definitions(test_host_plugin PRIVATE
 set_target_properties(test_host_plugin PROPERTIES ENABLE_EXPORTS ON)
 add_dependencies(test_host_plugin drax_node)
 drax_c_tests(test_*.c LIBS host_helper)
+target_sources(test_host_fork PRIVATE ../support/quiet_fork.c)
 
 # They wait for elections and leases: others run meanwhile, if these begin first.
 drax_tests_set("test_node_(cluster|failure|life|lock|watch)" THREADS COST 30)

@@ -1,36 +1,10 @@
 /* test_host_fork.c: a client that is made before fork() and used after it. */
-#include <dirent.h>
-#include <stdio.h>
 #include <unistd.h>
 
 #include "tests/embed/host_helper.h"
 
-static bool thread_sleeps(const char *id) {
-    char path[300], state = 'S';
-    snprintf(path, sizeof path, "/proc/self/task/%s/stat", id);
-    FILE *file = id[0] == '.' ? NULL : fopen(path, "re");
-    bool sleeps = !file || (fscanf(file, "%*s %*s %c", &state) == 1 && state == 'S');
-    if (file)
-        (void) fclose(file);
-    return sleeps;
-}
-
-static bool others_sleep(void) {
-    size_t awake = 0;
-    DIR *tasks = opendir("/proc/self/task");
-    if (!tasks)
-        return false;
-    for (const struct dirent *task; (task = readdir(tasks)) != NULL;)
-        awake += !thread_sleeps(task->d_name);
-    (void) closedir(tasks);
-    return awake == 1;
-}
-
-/* True in the child; the parent waits for its success. The address sanitizer's allocator does not
- * survive a fork while another thread is in it, so the others have to sleep first. */
+/* True in the child; the parent waits for its success. */
 static bool in_child(void) {
-    for (int quiet = 0; quiet < 3; quiet = others_sleep() ? quiet + 1 : 0)
-        (void) usleep(1000);
     pid_t pid = fork();
     if (pid == 0)
         (void) alarm(NODE_WAIT_MS / 1000);

@@ -9,6 +9,8 @@ add_library(drax_support_tls STATIC tls_client.c)
 target_link_libraries(drax_support_tls PUBLIC drax_etcd_transport)
 add_library(drax_memory_limit SHARED memory_limit.c)
 target_link_libraries(drax_memory_limit PRIVATE drax_options ${CMAKE_DL_LIBS})
+add_library(drax_quiet_fork SHARED quiet_fork.c)
+target_link_libraries(drax_quiet_fork PRIVATE drax_options)
 # Source of a program that asks no real name server.
 add_library(name_server INTERFACE)
 target_sources(name_server INTERFACE ${CMAKE_CURRENT_SOURCE_DIR}/name_server.c)

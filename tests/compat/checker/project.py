@@ -23,7 +23,8 @@ def python_variables() -> dict[str, str]:
                  "LD_LIBRARY_PATH": ":".join(folders)}
     loaded = subprocess.check_output(["ldd", library("libdrax")], text=True)
     if asan := re.search(r"libasan\S* => (\S+)", loaded):
-        variables.update(LD_PRELOAD=f"{asan[1]}:libstdc++.so.6", ASAN_OPTIONS="detect_leaks=0")
+        preload = f"{asan[1]}:libstdc++.so.6:{BUILD}/tests/support/libdrax_quiet_fork.so"
+        variables.update(LD_PRELOAD=preload, ASAN_OPTIONS="detect_leaks=0")
     return variables
 
 
