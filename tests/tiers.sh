@@ -155,6 +155,7 @@ tier_release() {
     REPORTS+=(build-asan/release.xml)
     tests_run build-asan release.xml -L '^release$'
     step_run expensive ./run expensive "${RELEASE[expensive]}"
+    step_run forks forks_run
     step_run mutants ./run mutants
     step_run seeds seeds_run "${RELEASE[seeds]}"
     step_run core core_run "${RELEASE[core]}"
