@@ -18,9 +18,9 @@ SECTIONS = [
     Section("A large Kubernetes cluster", ["pods"], """
         A load generator in C writes Pods of 8 kB in the way that kube-apiserver does. Then 5,000
         node Leases and some other objects keep changing for {churn_s:g} s, while a client in Python
-        compacts the history and lists the Pods. Both stores get the same requests. Leases are
-        updated at a fixed rate, so their latency includes the backlog of a store that cannot keep
-        up with that rate while it compacts."""),
+        compacts the history and lists the Pods. Leases are updated at a fixed rate, so their
+        latency includes the backlog of a store that cannot keep up with that rate while it
+        compacts."""),
     Section("Under kube-apiserver", ["apiserver"], """
         32 clients of kube-apiserver 1.34 create ConfigMaps of 4 kB, and then replace each one."""),
     Section("Requests through the etcd API", ["requests", "one_node", "as_etcd"], """
@@ -48,10 +48,10 @@ SECTIONS = [
         Both stores get their requests from etcd's Go client. The watchers all watch one key, and
         share 30 connections to the three servers."""),
     Section("Bytes written", ["written", "small_values", "written_idle"], """
-        Both stores get the same requests through the etcd API. The figures are totals of the
-        servers, and include the background work that follows. Drax writes more for batches of
-        small values, because LevelDB's compactions rewrite values of up to 1 KiB. For a lease, Drax
-        writes [timestamps](internals/consensus.md#cluster-time) to its Raft log, so that a restart
+        Both stores get the same requests through the etcd API. The figures include the background
+        work that follows. Drax writes more for batches of small values, because LevelDB's
+        compactions rewrite values of up to 1 KiB. For a lease, Drax writes
+        [timestamps](internals/consensus.md#cluster-time) to its Raft log, so that a restart
         does not reset the TTL. It writes them more often as the expiry approaches. The last row is
         extrapolated from a few disk blocks early in the lease, so its ratio is rough."""),
     Section("The native protocol",
