@@ -1,5 +1,5 @@
-"""Programs that fork while their node is at work. ./run check runs these on the optimized build,
-because the address sanitizer's allocator stays locked in a child if another thread was using it."""
+"""Programs that fork while their node is at work. They run on the optimized build, because the
+address sanitizer's allocator stays locked in a child if another thread was using it."""
 
 from pathlib import Path
 

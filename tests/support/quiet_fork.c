@@ -2,7 +2,7 @@
  *
  * The address sanitizer's allocator has no fork handler in GCC 12. If another thread is allocating
  * at the fork, the child inherits a locked mutex and hangs. A program links this file, or gets it
- * with LD_PRELOAD. It does not help if a thread can wake up at any time, as those of a node do. */
+ * with LD_PRELOAD. The hang stays possible if a thread can wake at any time, as a node's do. */
 #include <dirent.h>
 #include <pthread.h>
 #include <stdbool.h>
