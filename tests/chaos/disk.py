@@ -58,11 +58,19 @@ class Disk:
         kernel.command("mount", "-t", "ext4", "-o", "noatime", self.device_path, self.path)
 
     def unmount(self):
-        """A process can be a zombie already while threads of it still give back their files."""
+        self.when_unused("umount")
+
+    def remount_read_only(self) -> None:
+        self.when_unused("mount", "-o", "remount,ro")
+
+    def when_unused(self, *command: str) -> None:
+        """Repeats `command` on the mount point while that is busy. An ended process's mapped files
+        stay open while another program, such as a parallel test, reads its entry in /proc."""
         deadline = time.monotonic() + UNMOUNT_S
         while True:
             try:
-                return kernel.command("umount", self.path)
+                kernel.command(*command, self.path)
+                return
             except OSError:
                 if time.monotonic() > deadline:
                     raise

@@ -5,7 +5,6 @@ import tempfile
 import unittest
 
 import disk
-import kernel
 from harness import DraxTestCase, cli_run
 
 KEYS = 300
@@ -25,7 +24,7 @@ class ReadOnly(DraxTestCase):
                 client.call("put", f"key/{number}", "v" * 1000)
         node.crash()
         lent.fill()
-        kernel.command("mount", "-o", "remount,ro", lent.path)
+        lent.remount_read_only()
         with tempfile.TemporaryDirectory() as folder:
             saved = os.path.join(folder, "saved")
             code, out, err = cli_run("snapshot", "save", saved, "--home", node.home)

@@ -40,6 +40,7 @@ START_TIMEOUT_S = 60  # a sanitized node on a busy machine
 PATIENCE_S = 60       # for what is sure to happen: it only keeps a failing test from hanging
 STOP_TIMEOUT_S = 5    # after SIGTERM: docs/internals/testing.md, "Real faults"
 LOG_TAIL_LINES = 60
+STAT_THREADS_FIELD = 17  # of /proc/PID/stat, counted from the state
 SANITIZER_MARKS = ("ERROR: AddressSanitizer", "runtime error:", "LeakSanitizer",
                    "AddressSanitizer:DEADLYSIGNAL")
 
@@ -210,7 +211,7 @@ class Process:
 
 
 def session_pids(session):
-    """The pids of all processes of a session, zombies left out."""
+    """The pids of the processes of a session that have not ended."""
     found = []
     for pid in map(int, filter(str.isdigit, os.listdir("/proc"))):
         try:  # much cheaper than reading every process's files, and tests poll this
@@ -241,11 +242,14 @@ def pid_signal(pid, number):
 
 
 def pid_is_alive(pid):
+    """A process is shown as a zombie as soon as its main thread has ended. But it keeps its files,
+    locks and ports until its last thread ends, which may be waiting for the disk."""
     try:
         with open(f"/proc/{pid}/stat", encoding="ascii", errors="replace") as stat:
-            return stat.read().rpartition(")")[2].split()[0] not in ("Z", "X")
+            fields = stat.read().rpartition(")")[2].split()
     except OSError:
         return False
+    return fields[0] not in ("Z", "X") or int(fields[STAT_THREADS_FIELD]) > 1
 
 
 def pid_argv(pid):

@@ -101,4 +101,4 @@ class HostTest(DraxTestCase):
         user = f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups"
         node: Node = self.node(base=base, draxd=draxd, prefix=["setpriv", *user, "--"])
         node.kill("supervisor")
-        node.ended_wait(1)
+        node.ended_wait(harness.PATIENCE_S)
