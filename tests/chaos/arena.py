@@ -4,15 +4,20 @@ Owns: nodes, network, disks, and the order in which they go. Must not know: clie
 """
 
 import contextlib
+import os
 import threading
 import time
 
 from disk import Disk
-from harness import Cluster
+from harness import PATIENCE_S, Cluster, wait_until
 from network import Network
 from wire import NoAnswer, RpcError
 
 UNSERVED = ("UNAVAILABLE", "TIMEOUT")
+# docs/reference/DRAXD.md, "Disk space". The numbers are for a volume of at least 192 MiB.
+USED_BYTES = 4 << 20          # a node that has written more has its full reserve,
+RESERVE_BYTES = 48 << 20      # which is at least this large
+RESERVE_STEP_BYTES = 4 << 20  # the file may differ from its full size by this much
 
 
 class Arena:
@@ -65,6 +70,16 @@ class Arena:
                 if part:
                     with contextlib.suppress(OSError):  # whatever is left ends with this program
                         part.close()
+
+
+def reserve_bytes(node):
+    return os.path.getsize(os.path.join(node.home, "reserve"))
+
+
+def reserve_wait(node):
+    """Until the node has its full reserve."""
+    wait_until(lambda: reserve_bytes(node) >= RESERVE_BYTES - RESERVE_STEP_BYTES, PATIENCE_S,
+               f"the full reserve of {node.name}")
 
 
 def in_parallel(function, items):

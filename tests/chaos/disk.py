@@ -20,6 +20,7 @@ from harness import UNCLOSED
 IMAGE_BYTES = 192 << 20
 UNMOUNT_S = 10
 FILLER = "filler"
+WRITTEN_BYTES = 1 << 20  # the filler writes this last part, to get every block
 SECTORS_WRITTEN_FIELD = 6  # of /sys/block/DEVICE/stat, counted from 0
 
 
@@ -122,6 +123,7 @@ class Disk:
 
     def fill(self, leave=0):
         """A foreign file takes all space but `leave` bytes, to the last block."""
+        self.take(self.free_bytes() - leave - WRITTEN_BYTES)
         fd = os.open(os.path.join(self.path, FILLER), os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
         try:
             block = 1 << 20
@@ -132,6 +134,17 @@ class Disk:
                 block //= 2
         finally:
             os.close(fd)
+
+    def take(self, wanted: int) -> None:
+        """The foreign file grows by at most `wanted` bytes. They are only allocated, because
+        writing them takes seconds, in which the node flushes and compacts."""
+        with pathlib.Path(self.path, FILLER).open("ab") as filler:
+            fd = filler.fileno()
+            for bits in range(26, 11, -2):
+                with contextlib.suppress(OSError):
+                    while wanted >= 1 << bits:
+                        os.posix_fallocate(fd, os.fstat(fd).st_size, 1 << bits)
+                        wanted -= 1 << bits
 
     @staticmethod
     def write_some(fd, count):
@@ -183,14 +196,7 @@ class DefaultDisk(Disk):
         return int(super().free_bytes())
 
     def fill(self, leave: int = 0) -> None:
-        wanted = self.free_bytes() - leave + (0 if leave else self.UNREPORTED_BYTES)
-        with pathlib.Path(self.path, FILLER).open("ab") as filler:
-            fd = filler.fileno()
-            for bits in range(26, 11, -2):
-                with contextlib.suppress(OSError):
-                    while wanted >= 1 << bits:
-                        os.posix_fallocate(fd, os.fstat(fd).st_size, 1 << bits)
-                        wanted -= 1 << bits
+        self.take(self.free_bytes() - leave + (0 if leave else self.UNREPORTED_BYTES))
 
 
 class Ext4(DefaultDisk):

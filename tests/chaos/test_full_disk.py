@@ -11,7 +11,8 @@ import time
 import unittest
 
 import disk
-from arena import UNSERVED, Arena, answer_timed, in_parallel
+from arena import (RESERVE_BYTES, UNSERVED, USED_BYTES, Arena, answer_timed, in_parallel,
+                   reserve_bytes, reserve_wait)
 from harness import put_until_done, wait_until
 from wire import RpcError, key_bytes
 from workload import LoadTestCase
@@ -78,27 +79,45 @@ class OfSome(FullDiskTest):
         super().setUp()
         self.arena_start(3, DISK_BYTES)
         self.arena.nodes[0].call("put", "kept", "v")
+        # The clients would use up the 3 MiB that a new node has in reserve within a second.
+        for number in range(USED_BYTES // len(VALUE) + 1):
+            self.arena.nodes[0].call("put", f"bulk/{number % BULK_KEYS}", VALUE)
         self.load_start(self.arena.nodes)
         self.progress_wait(20)
+
+    def fill_beside_reserve(self, node):
+        """Leaves the node its reserve, also what it has released for a flush or a segment."""
+        volume = self.arena.disk(node)
+        before = reserve_bytes(node)  # the file may grow or shrink while the free space is read
+        free = volume.free_bytes()
+        volume.take(free + min(before, reserve_bytes(node)) - RESERVE_BYTES)
 
     def fill(self, victims, refuses):
         """Fills the disks, also with what old files give back, and what the journals have set aside:
         until writes are refused, or, where `refuses` is false, until all victims say that they are
-        full twice in a row."""
+        full twice in a row. Victims that must go on serving writes keep their reserve."""
+        for node in victims:
+            reserve_wait(node)
         begin = time.monotonic()
         full = 0
         for number in itertools.count():
             for node in victims:
-                self.arena.disk(node).fill()
+                if self.FULL_NODES_APPEND and not refuses:
+                    self.fill_beside_reserve(node)
+                else:
+                    self.arena.disk(node).fill()
             full = full + 1 if all(node.status()["no_space"] for node in victims) else 0
             _, refusal = self.bulk(self.arena.nodes[number % 3], [number % BULK_KEYS])
             if refusal if refuses else full >= 2:
                 return
             self.assertLess(time.monotonic() - begin, FULL_S, f"not full yet: {refusal}")
 
-    def heal(self, victims):
+    def drain(self, victims):
         for node in victims:
             self.arena.disk(node).drain()
+
+    def heal(self, victims):
+        self.drain(victims)
         took = self.healed_wait()
         wait_until(lambda: not any(node.status()["no_space"] for node in self.arena.nodes), HEALED_S, "space again")
         return took
@@ -127,6 +146,7 @@ class OfSome(FullDiskTest):
                 self.reads_check("kept", victims)
                 print(f"{name} full: healed after {self.heal(victims):.2f} s", flush=True)
                 self.progress_wait(20)
+            self.drain(victims)  # after a failure, or the next subtests would fail too
         self.load_end()
 
 

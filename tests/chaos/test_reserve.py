@@ -4,12 +4,13 @@ resume automatically once a delete has freed space."""
 import itertools
 import os
 import subprocess
+import time
 import unittest
 from collections.abc import Callable
 from typing import Any
 
 import disk
-from arena import Arena
+from arena import USED_BYTES, Arena, answer_timed, reserve_wait
 from harness import CLI, DraxTestCase, Node, put_until_done, wait_until
 from wire import RpcError
 
@@ -19,6 +20,11 @@ BATCH_KEYS = 100
 RESUMED_S = 60
 RENEWALS = 120_000
 PIPELINED = 200
+NOTICED_S = 1  # a node checks the free space twice in this time
+REST_BYTES = 8 << 20  # a step of the reserve, and what is put until the next check
+# These delete nothing, so they make the log longer, but not the state.
+DELETES = [["delete_range", [f"{key:02000}", f"{key + 1:02000}"]] for key in range(100)]
+DELETES_BYTES = 400_000
 
 
 def setUpModule() -> None:
@@ -53,6 +59,29 @@ class Reserve(DraxTestCase):
                     self.assertIn(error.code, ("UNAVAILABLE", "TIMEOUT"))
                     if "space" in error.text:
                         return
+
+    def fill(self, arena: Arena) -> None:
+        """Another program fills the disk of the only node, which then has only its reserve left.
+
+        If a compaction has just made the state smaller, the node has a little more than that, in
+        the file `reserve` or as free space. It is not full until puts have used up that rest."""
+        node = arena.nodes[0]
+        arena.disk(node).fill()
+        noticed = time.monotonic() + NOTICED_S
+        value = VALUE * 16
+        accepted = []
+
+        def full() -> bool:
+            if node.status()["no_space"]:
+                return True
+            if time.monotonic() > noticed:
+                code, _ = answer_timed(node, "put", f"rest/{time.monotonic_ns()}", value)
+                self.assertIn(code, (None, "UNAVAILABLE"))
+                accepted.append(code is None)
+                self.assertLess(sum(accepted) * len(value), REST_BYTES)
+            return False
+
+        wait_until(full, RESUMED_S, "a full disk", interval=0.1)
 
     def reserve_check(self, node: Node, batch: int) -> None:
         """What must work on a full disk."""
@@ -89,8 +118,9 @@ class Reserve(DraxTestCase):
             node.crash()
         for node in arena.nodes:
             node.start(wait=False)
-        arena.cluster.leader()
         for batch, node in enumerate(arena.nodes):
+            wait_until(lambda: answer_timed(node, "get", f"data/{batch}/0")[0] is None, RESUMED_S,
+                       "the node to catch up")
             self.reserve_check(node, batch)
         self.full_disk_check(arena)
 
@@ -100,8 +130,8 @@ class Reserve(DraxTestCase):
         self.write(node, batches=40)
         lease = node.call("lease_grant", 60000)["lease"]
         node.restart()  # so that no flush is under way, for which the reserve would be released
-        arena.disk(node).fill()
-        wait_until(lambda: node.status()["no_space"], RESUMED_S, "a full disk")
+        self.fill(arena)
+        wait_until(lambda: node.status().get("cluster_full"), RESUMED_S, "raft to know of it")
         self.fails("UNAVAILABLE", node.call, "put", "more", "v")
         node.call("lease_keepalive", lease)
         node.crash()
@@ -145,20 +175,22 @@ class Reserve(DraxTestCase):
         self.log_check(node, 1)
 
     def log_check(self, node: Node, batch: int = 0) -> None:
-        deletes = [["delete_range", [f"{key:02000}", f"{key + 1:02000}"]] for key in range(100)]
         for _ in range(110):  # more than twice the size of its segments
-            node.call("txn", [], deletes, [])
+            node.call("txn", [], DELETES, [])
         self.reserve_check(node, batch)
 
     def renewals_check(self, count: int, warm_rounds: int) -> None:
         """Renews `count` leases on a full disk, until that has written the reserve many times."""
         arena = self.arena_start(1, 320 << 20)
         node = arena.nodes[0]
+        if warm_rounds:  # the renewals alone log only 2 MiB
+            for _ in range(USED_BYTES // DELETES_BYTES + 1):
+                node.call("txn", [], DELETES, [])
+            reserve_wait(node)
         leases = [result["lease"] for result in calls(node, "lease_grant", [600_000] * count)]
         calls(node, "lease_keepalive", leases * warm_rounds)
         node.restart()  # so that no flush is under way, for which the reserve would be released
-        arena.disk(node).fill()
-        wait_until(lambda: node.status()["no_space"], RESUMED_S, "a full disk")
+        self.fill(arena)
 
         def all_renewed() -> bool:
             try:

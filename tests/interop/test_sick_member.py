@@ -28,6 +28,7 @@ OBSERVED_S = 8
 STALL_S, RECOVERY_S = 30, 3
 ASIDE = ("not_member", "storage_down", "left_behind")
 CALL_INTERVAL_S = 0.03
+FILL_INTERVAL_S = 0.01
 DISK_BYTES = 1 << 30
 # The narrow link stands for a large store: catching up on the ballast takes more than 10 s.
 BALLAST_MB, NARROW_LINK = 24, "16mbit"
@@ -149,13 +150,25 @@ class SickMember(ApiServerTestCase, PatroniTestCase):
         node.start()
 
     def full(self, node: Any) -> Iterator[None]:
+        """Another program keeps writing. Otherwise the node could free enough space to catch up."""
+        def fill() -> None:
+            while not ended.wait(FILL_INTERVAL_S):
+                self.disks[node].fill()
+
         def lags() -> bool:
-            self.disks[node].fill()
             self.ballast_write(self.other(node), 8)
             return self.other(node).status()["applied"] > node.status()["applied"] + 30
 
-        self.eventually("the node has used up its reserve", lags)
-        yield
+        ended = threading.Event()
+        self.disks[node].fill()
+        with ThreadPoolExecutor(1) as pool:
+            filler = pool.submit(fill)
+            try:
+                self.eventually("the node has used up its reserve", lags)
+                yield
+            finally:
+                ended.set()
+        filler.result()
         self.disks[node].drain()
 
     def read_only(self, node: Any) -> Iterator[None]:
