@@ -13,6 +13,7 @@
  *  4. The identity covers every cluster version in the journal and in the current state (home.h).
  *     Its version falls only after both have been removed.
  */
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -325,6 +326,9 @@ int storage_format(storage_actor_t *self, const message_t *message) {
 
 /* ---- OPEN ---- */
 
+#define OPENED_CONFIGS 16u /* the most memberships that raft is given */
+static_assert(OPENED_CONFIGS <= LIMIT_OPENED_CONFIGS, "OPENED must be able to carry them");
+
 /* The membership when `*applied` was applied. False: raft is to know none, and so never stands.
  * Without a state, a node leads only to hand its log to another voter (recover.c). */
 static bool config_base(const storage_actor_t *self, uint64_t *applied, config_t *config) {
@@ -339,9 +343,17 @@ static bool config_base(const storage_actor_t *self, uint64_t *applied, config_t
            *applied <= journal_last_index(self->journal);
 }
 
+/* A fleet's log can hold thousands of memberships, and raft needs only the newest. It takes the
+ * oldest that it gets for committed. That is true of every membership that has a successor, because
+ * a leader appends none before the previous one is committed. */
+static void config_oldest_drop(storage_actor_t *self, config_t *configs, size_t *count) {
+    memmove(configs, configs + 1, --*count * sizeof *configs);
+    storage_commit_raise(self, configs[0].index);
+}
+
 static size_t configs_gather(storage_actor_t *self, config_t **out) {
     uint64_t applied, last = journal_last_index(self->journal);
-    config_t *configs = calloc(1, sizeof *configs);
+    config_t *configs = calloc(OPENED_CONFIGS, sizeof *configs);
     *out = configs;
     if (!configs)
         self->fatal = DRAX_ENOMEM;
@@ -356,19 +368,15 @@ static size_t configs_gather(storage_actor_t *self, config_t **out) {
         for (size_t i = 0; i < entries.count; i++) {
             if (entries.items[i].kind != ENTRY_CONFIG)
                 continue;
-            config_t *grown = realloc(configs, (count + 1) * sizeof *configs);
-            if (!grown)
-                self->fatal = DRAX_ENOMEM;
-            else
-                grown[count++] = *entries.items[i].config;
-            configs = grown ? grown : configs;
+            if (count == OPENED_CONFIGS)
+                config_oldest_drop(self, configs, &count);
+            configs[count++] = *entries.items[i].config;
         }
         at += entries.count;
         entries_clear(&entries);
         if (self->fatal)
             break;
     }
-    *out = configs;
     bool alone = count && config_voters(&configs[count - 1]) == 1;
     return self->phase == STORAGE_STATE_LOST && alone ? 0 : count;
 }
@@ -389,6 +397,7 @@ static void storage_opened_send(storage_actor_t *self) {
         opened->vote = journal_vote(self->journal);
         opened->first_index = journal_first_index(self->journal);
         opened->last_index = journal_last_index(self->journal);
+        opened->config_count = configs_gather(self, &opened->configs);
         opened->commit = storage_committed(self);
         storage_loss_report(self, opened);
         opened->time_ms = journal_time_ms(self->journal);
@@ -407,7 +416,6 @@ static void storage_opened_send(storage_actor_t *self) {
         } else {
             self->fatal = DRAX_ENOMEM;
         }
-        opened->config_count = configs_gather(self, &opened->configs);
         /* An older identity may have been copied over the node's own. If this fails, the next
          * start tries again. */
         if (opened->config_count)

@@ -211,7 +211,7 @@ MESSAGE_ROW(39, OPENED, opened,
     FIELD_BOOL(no_space)
     FIELD_U64(gateway_boot)  /* a lower bound for the last boot of this node's gateway */
     FIELD_TERM_RUNS(runs, run_count)     /* runs[0].index is first_index - 1 */
-    FIELD_CONFIGS(configs, config_count) /* oldest first, from that of the applied state on */
+    FIELD_CONFIGS(configs, config_count) /* the newest, from a committed one on, in order */
     FIELD_MEMBERSHIP         /* as FORMAT gave it */
     FIELD_INDEX(lost_index)  /* the disk lost the log's end, which was here; 0: not known */
     FIELD_INDEX(lost_term)

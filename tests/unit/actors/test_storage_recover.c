@@ -201,6 +201,30 @@ static void a_state_that_nothing_makes_up_comes_from_the_leader(void **state) {
     fixture_clear(&leader);
 }
 
+/* A new node of an old fleet gets such a log within a second, before it has flushed its state. */
+static void a_log_with_very_many_memberships_opens(void **state) {
+    (void) state;
+    fixture_t f;
+    config_t config = {.count = 1, .members = {{.id = NODE, MEMBER_VOTER, "a:1", "a:2"}}};
+    message_t message = {.kind = MESSAGE_WRITE};
+    node_init(&f, 1);
+    message.write.seq = ++f.seq;
+    for (size_t i = 0; i <= LIMIT_OPENED_CONFIGS; i++) {
+        entry_t entry = {.index = ++f.last, .term = 1, .kind = ENTRY_CONFIG, .config = &config};
+        config.index = f.last;
+        assert_int_equal(entries_push(&message.write.entries, &entry), 0);
+    }
+    comes(&f, ACTOR_RAFT, &message);
+    turn(&f);
+    restart(&f);
+    const message_opened_t *opened = open_now(&f);
+    assert_true(opened->config_count >= 2); /* the last one may still be truncated */
+    for (size_t i = 0; i < opened->config_count; i++)
+        assert_int_equal(opened->configs[i].index, f.last + 1 - opened->config_count + i);
+    assert_int_equal(opened->commit, opened->configs[0].index);
+    fixture_clear(&f);
+}
+
 /* Without a membership it could not stand, and nobody else may have its last entries. */
 static void a_node_without_its_state_knows_the_members(void **state) {
     (void) state;
@@ -308,6 +332,7 @@ int main(void) {
         cmocka_unit_test(a_state_that_lacks_a_file_is_made_again),
         cmocka_unit_test(a_state_that_nothing_makes_up_comes_from_the_leader),
         cmocka_unit_test(a_journal_without_its_end_goes_on_from_the_state),
+        cmocka_unit_test(a_log_with_very_many_memberships_opens),
         cmocka_unit_test(a_node_without_its_state_knows_the_members),
         cmocka_unit_test(without_a_journal_too_it_is_refused),
         cmocka_unit_test(an_emptied_journal_is_refused_before_the_first_flush_too),
