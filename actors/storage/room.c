@@ -76,9 +76,11 @@ bool storage_room_make(storage_actor_t *self, uint64_t needed_bytes) {
     if (!self->room.ran_out || storage_state_wanted(self) || outdated(self) ||
         fs->space(fs->self, self->home, &free_bytes) != 0)
         return true;
+    if (needed_bytes) /* a leader gives no figure while its quorum depends on this node */
+        self->room.needed_bytes = needed_bytes;
     if (self->room.step == ROOM_TRIMMING) /* an operator may have freed space meanwhile */
         return trim_follow(self, free_bytes) ||
-               (needed_bytes && fits_surely(self, needed_bytes, free_bytes));
+               fits_surely(self, self->room.needed_bytes, free_bytes);
     if (fits_surely(self, needed_bytes, free_bytes)) /* also if the leader permits nothing */
         return true;
     /* Without the old state the reserve is smaller, which provides the working space. */

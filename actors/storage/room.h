@@ -28,6 +28,7 @@ typedef struct room {
     bool ran_out;                /* a transfer has run out of space since the last step */
     uint64_t applied;            /* all of this is void once the state has left this index */
     uint64_t free_bytes;         /* at the last attempt */
+    uint64_t needed_bytes;       /* the leader's latest figure */
     uint64_t begun_ms, freed_ms; /* when trimming began, and when it last made progress */
 } room_t;
 

@@ -124,9 +124,9 @@ static void trimming_holds_up_no_snapshot_that_surely_fits(void **state) {
     node_init(&leader, 20, 1);
     assert_int_equal(attempt(&node, &leader, FITS_ALONE), DRAX_ENOSPC);
     assert_int_equal(attempt(&node, &leader, FITS_ALONE), DRAX_EAGAIN);
+    assert_int_equal(attempt(&node, &leader, 0), DRAX_EAGAIN); /* the earlier figure counts */
     disk_room(disk_of(&node));
-    assert_int_equal(attempt(&node, &leader, 0), DRAX_EAGAIN); /* its size is unknown */
-    assert_int_equal(attempt(&node, &leader, FREE_BYTES / 2), 0);
+    assert_int_equal(attempt(&node, &leader, 0), 0);
     node_clear(&node);
     node_clear(&leader);
 }
