@@ -10,6 +10,8 @@
 #include "actors/storage/internal.h"
 #include "broker/base/minmax.h"
 
+#define INSTALL_MS 5000u /* for a peer to install a snapshot, and to ask for the entries after it */
+
 static void session_close(void *reader) {
     snapshot_session_t *session = reader;
     state_snapshot_close(&session->snapshot);
@@ -23,15 +25,23 @@ static snapshot_session_t *session_find(storage_actor_t *self, uint64_t id, uint
     return NULL;
 }
 
+/* A complete session still pins the entries that its peer needs next. They matter only if much was
+ * written during the transfer, so a short transfer keeps its place only briefly. */
+static bool session_needed(const snapshot_session_t *self, uint64_t now_ms) {
+    uint64_t kept_ms = MIN_OF(self->used_ms - self->opened_ms, INSTALL_MS);
+    return self->id && (!self->chunk_count || now_ms < self->used_ms + kept_ms);
+}
+
 /* Where a new session for `peer` goes: the place of its earlier one, a free one (never used, so
- * idle longest), or that of the one idle longest. */
-static snapshot_session_t *session_place(storage_actor_t *self, uint64_t peer) {
-    snapshot_session_t *place = &self->sessions.slots[0];
+ * idle longest), or that of the finished one idle longest. NULL: the peer has to ask again, because
+ * peers that ended each other's transfers would never finish. */
+static snapshot_session_t *session_place(storage_actor_t *self, uint64_t peer, uint64_t now_ms) {
+    snapshot_session_t *place = NULL;
     for (size_t i = 0; i < SNAPSHOT_SESSIONS; i++) {
         snapshot_session_t *session = &self->sessions.slots[i];
         if (session->id && session->peer == peer)
             return session;
-        if (session->used_ms < place->used_ms)
+        if (!session_needed(session, now_ms) && (!place || session->used_ms < place->used_ms))
             place = session;
     }
     return place;
@@ -52,11 +62,14 @@ static snapshot_session_t *backup_place(storage_actor_t *self) {
     return place;
 }
 
-static int session_open(storage_actor_t *self, uint64_t peer, snapshot_session_t **out) {
+static int session_open(storage_actor_t *self, uint64_t peer, uint64_t now_ms,
+                        snapshot_session_t **out) {
     if (!storage_has_state(self) || state_flushed(self->state) == 0)
         return DRAX_EAGAIN;
     snapshot_session_t *session =
-        peer == BACKUP_PEER ? backup_place(self) : session_place(self, peer);
+        peer == BACKUP_PEER ? backup_place(self) : session_place(self, peer, now_ms);
+    if (!session)
+        return DRAX_EAGAIN;
     long_read_end(&session->read);
     history_source_t source = {self, storage_entry_find};
     int rc = state_snapshot_open(self->state, &session->snapshot);
@@ -72,6 +85,7 @@ static int session_open(storage_actor_t *self, uint64_t peer, snapshot_session_t
     session->id = (self->options.seed + ++self->sessions.opened_count) & LIMIT_INTEGER;
     session->id += !session->id;
     session->peer = peer;
+    session->opened_ms = now_ms;
     long_read_begin(&self->long_reads, &session->read, session_close, session);
     session->read.for_peer = peer != BACKUP_PEER;
     session->read.log_pin = state_history_index(self->state) - 1;
@@ -84,7 +98,7 @@ int storage_snapshot_read(storage_actor_t *self, message_snapshot_t *out,
                           uint64_t now_ms) {
     snapshot_session_t *session = NULL;
     if (wanted->session == 0) {
-        int rc = session_open(self, wanted->peer, &session);
+        int rc = session_open(self, wanted->peer, now_ms, &session);
         if (rc)
             return rc;
         if (history_bytes)
@@ -150,8 +164,9 @@ void storage_snapshot_fetch(storage_actor_t *self, const message_t *message, uin
         out.snapshot.code = members_tell(self, &out);
     if (out.snapshot.code == DRAX_EIO || out.snapshot.code == DRAX_ECORRUPT)
         storage_damage_found(self, out.snapshot.code);
-    if (out.snapshot.code) {
+    if (out.snapshot.code)
         out.snapshot.session = message->snapshot.session;
+    if (out.snapshot.code && out.snapshot.code != DRAX_EAGAIN) {
         log_warning(self->log, "cannot send a snapshot chunk peer=%llu chunk=%llu: %s",
                     (unsigned long long) message->snapshot.peer,
                     (unsigned long long) message->snapshot.chunk, error_text(out.snapshot.code));

@@ -15,7 +15,7 @@ typedef struct snapshot_session {
     state_snapshot_t *snapshot;
     long_read_t read;
     bool complete; /* the last chunk was read; it may be asked for again */
-    uint64_t used_ms;
+    uint64_t opened_ms, used_ms;
     uint64_t chunk_count; /* 0 until the last chunk was built */
 } snapshot_session_t;
 
@@ -26,8 +26,9 @@ typedef struct snapshot_sessions {
 
 /* Reads a chunk of the snapshot that `wanted` names, or of a new one (session 0), whose receiver is
  * `wanted->peer`: one at a time, except for BACKUP_PEER. DRAX_ENOTFOUND: there is no such snapshot
- * any more. DRAX_EINVAL: that chunk is not next. Others: it cannot be read. A new snapshot has
- * `history_bytes` of the history, or the usual amount if that is 0. */
+ * any more. DRAX_EINVAL: that chunk is not next. DRAX_EAGAIN: nothing is flushed yet, or other
+ * peers have all sessions. Others: it cannot be read. A new snapshot has `history_bytes` of the
+ * history, or the usual amount if that is 0. */
 int storage_snapshot_read(storage_actor_t *self, message_snapshot_t *out,
                           const message_snapshot_t *wanted, uint64_t history_bytes,
                           uint64_t now_ms);

@@ -1207,10 +1207,9 @@ static void founds_alone(fixture_t *f) {
 
 static void a_home_that_joined_stays_however_short_its_log(void **state) {
     fixture_t *f = *state;
-    const config_t hint = {
-        .count = 2,
-        .members = {{.id = 1, MEMBER_VOTER, "h:1", "h:2"},
-                    {.id = NODE, MEMBER_LEARNER, "i:1", "i:2"}}};
+    const config_t hint = {.count = 2,
+                           .members = {{.id = 1, MEMBER_VOTER, "h:1", "h:2"},
+                                       {.id = NODE, MEMBER_LEARNER, "i:1", "i:2"}}};
     f->options.join = true;
     first_entry_comes(f, 1, &hint);
     restart(f);
@@ -1394,6 +1393,9 @@ static void a_snapshot_of_what_the_log_holds_is_refused(void **state) {
     for (uint64_t i = 1; i <= 25; i++)
         put_comes(&to, i, i, "entry", 0);
     turn(&to);
+    assert_true(staging_active(&to.storage->staging));
+    turn(&to);
+    assert_false(staging_active(&to.storage->staging)); /* the rest may never come */
     message_t *second = chunk_fetched(from, 8, session, 1);
     chunk_given(&to, second);
     staged_expected(&to, 1, false, DRAX_EEXIST);
@@ -1574,6 +1576,38 @@ static void a_peer_has_one_session(void **state) {
     f->now_ms += SNAPSHOT_IDLE_MS + 1;
     turn(f);
     assert_int_equal(chunk_fetched(f, 9, of_9, 2)->snapshot.code, DRAX_ENOTFOUND);
+}
+
+/* If each newcomer ended another's transfer, none would ever finish. */
+static void a_further_peer_waits_for_a_session(void **state) {
+    fixture_t *f = *state;
+    const uint64_t further = 100;
+    uint64_t sessions[SNAPSHOT_SESSIONS];
+    source_fill(f);
+    for (size_t i = 0; i < SNAPSHOT_SESSIONS; i++, f->now_ms++)
+        sessions[i] = chunk_fetched(f, 10 + i, 0, 0)->snapshot.session;
+    assert_int_equal(chunk_fetched(f, further, 0, 0)->snapshot.code, DRAX_EAGAIN);
+    assert_int_equal(f->logged.warnings, 0);
+
+    f->now_ms += 2000;
+    for (uint64_t chunk = 1; !chunk_fetched(f, 11, sessions[1], chunk)->snapshot.last; chunk++)
+        assert_true(chunk < 100);
+    f->now_ms += 1000; /* its peer is still installing the snapshot, and needs the pinned entries */
+    assert_int_equal(chunk_fetched(f, further, 0, 0)->snapshot.code, DRAX_EAGAIN);
+    f->now_ms += 1100;
+    assert_int_equal(chunk_fetched(f, further, 0, 0)->snapshot.code, 0);
+    assert_int_equal(chunk_fetched(f, 10, sessions[0], 1)->snapshot.code, 0);
+
+    f->now_ms += 10000; /* a long transfer keeps its place for only 5 s more */
+    for (uint64_t chunk = 1; !chunk_fetched(f, 12, sessions[2], chunk)->snapshot.last; chunk++)
+        assert_true(chunk < 100);
+    f->now_ms += 5000;
+    assert_int_equal(chunk_fetched(f, further + 2, 0, 0)->snapshot.code, 0);
+
+    assert_int_equal(chunk_fetched(f, further + 1, 0, 0)->snapshot.code, DRAX_EAGAIN);
+    f->now_ms += SNAPSHOT_IDLE_MS + 1; /* the peers have died */
+    turn(f);
+    assert_int_equal(chunk_fetched(f, further + 1, 0, 0)->snapshot.code, 0);
 }
 
 /* A backlog of committed entries, while the next flush has to wait. */
@@ -1901,6 +1935,7 @@ int main(void) {
         T(an_older_backup_gives_way_before_a_peer),
         T(an_interrupted_scrub_waits_and_then_hurries),
         T(a_peer_has_one_session),
+        T(a_further_peer_waits_for_a_session),
         T(clearing_pauses_for_requests),
         T(used_segments_go_at_rest),
         T(scans_end_a_turn_and_users_take_turns),
