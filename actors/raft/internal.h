@@ -93,7 +93,7 @@ typedef struct push {
 typedef enum { READS_PARKED, READS_HELD, READS_END } raft_reads_t;
 
 /* Whether a peer's address is reachable, and when the peer last answered from there. */
-#define RAFT_ADDRESSES ((size_t) 2 * LIMIT_MEMBERS)
+#define RAFT_ADDRESSES ((size_t) 3 * LIMIT_MEMBERS)
 typedef struct address_state {
     uint64_t id;
     bool up;

@@ -246,6 +246,21 @@ static void a_returning_member_is_not_taken_for_a_copy(void **state) {
     assert_int_equal(f->raft->problem, RAFT_PROBLEM_NONE);
 }
 
+static void departed_nodes_do_not_displace_a_connected_member(void **state) {
+    fixture_t *f = *state;
+    leads(f, "5v6v7v");
+    f->raft->hint = (config_t){.count = 1, .members = {{.id = JOINER}}};
+    raft_address_connected(f->raft, 6, true, f->now_ms);
+    raft_address_connected(f->raft, JOINER, true, f->now_ms);
+    for (uint64_t id = 100; id < 100 + 2 * RAFT_ADDRESSES; id++) {
+        f->now_ms += 60000;
+        raft_address_connected(f->raft, id, true, f->now_ms);
+        assert_true(raft_actor_connected(f->raft, id));
+        assert_true(raft_actor_connected(f->raft, 6));
+        assert_true(raft_actor_connected(f->raft, JOINER));
+    }
+}
+
 /* ---- stopping ---- */
 
 static void a_stopping_leader_fills_its_seat_and_hands_over(void **state) {
@@ -315,6 +330,7 @@ int main(void) {
         T(a_join_waits_for_the_replacement_of_a_killed_voter),
         T(a_join_frees_a_reused_address),
         T(a_returning_member_is_not_taken_for_a_copy),
+        T(departed_nodes_do_not_displace_a_connected_member),
         T(a_stopping_leader_fills_its_seat_and_hands_over),
         T(a_stopping_member_waits_for_its_removal),
         T(a_voter_without_a_replacement_keeps_its_seat),
