@@ -147,6 +147,7 @@
 #define STATE_MANY_TABLE_BYTES (2ull << 30)  /* … so many bytes of tables; with more … */
 #define STATE_MANY_BUFFER_BYTES (128u << 20) /* … this */
 #define STATE_LARGE_BYTES 1024u              /* a value beyond this goes to the value log */
+#define DIGEST_STEP 64u /* nodes compare their states at each index that is a multiple of this */
 #define SNAPSHOT_CHUNK_BYTES (256u << 10)
 #define SNAPSHOT_WINDOW 8u /* chunks that a node has requested and not yet stored */
 #define SNAPSHOT_SESSIONS 4u

@@ -21,6 +21,8 @@
 
 /* How long the leader asks for one index: ten heartbeats. */
 #define DIGESTS_ROUND_MS 1000u
+/* Between two attempts to break a tie. A voter that cannot apply makes each of them fail. */
+#define DIGESTS_TIE_PAUSE_MS 5000u
 
 /* This node's digest at `index`. Returns false if the node has not reached it, or has dropped
  * it. */
@@ -36,6 +38,8 @@ static bool digest_find(const digests_t *self, uint64_t index, uint64_t *out) {
 }
 
 static void dispute_report(raft_actor_t *self, const message_digest_t *agreed) {
+    if (agreed->index || agreed->digest) /* otherwise, too few voters have answered to tell */
+        self->digests.disputed = !agreed->index;
     if (agreed->index)
         raft_actor_problem_end(self, RAFT_PROBLEM_DISPUTE);
     else if (agreed->digest && self->problem == RAFT_PROBLEM_NONE)
@@ -128,6 +132,29 @@ static message_digest_t round_judge(raft_actor_t *self) {
     return (message_digest_t){0, equal ? 0 : digests->asked};
 }
 
+/* Whether a voter has named no digest in this round, although it responds and has the log. */
+static bool round_lacks_a_voter(const raft_actor_t *self) {
+    const config_t *config = raft_config(self->core);
+    size_t expected = 0;
+    for (size_t i = 0; i < config->count; i++) {
+        const member_t *member = &config->members[i];
+        expected += member->role == MEMBER_VOTER && !raft_peer_silent(self->core, member->id) &&
+                    raft_match(self->core, member->id) >= raft_commit(self->core);
+    }
+    return self->digests.told_count < expected;
+}
+
+/* A voter that has restarted or installed a snapshot has no digest until the next multiple of
+ * DIGEST_STEP. An idle cluster would never get there, so that voter could not break a tie. */
+static void next_digest_reach(raft_actor_t *self, uint64_t now_ms) {
+    if (now_ms < self->digests.tie_ms || raft_cluster_full(self->core))
+        return;
+    self->digests.tie_ms = now_ms + DIGESTS_TIE_PAUSE_MS;
+    for (unsigned i = 0; i < DIGEST_STEP; i++)
+        if (raft_append_noop(self->core))
+            return; /* until the next attempt */
+}
+
 void raft_digests_turn(raft_actor_t *self, uint64_t now_ms) {
     digests_t *digests = &self->digests;
     const config_t *config = raft_config_committed(self->core);
@@ -140,6 +167,8 @@ void raft_digests_turn(raft_actor_t *self, uint64_t now_ms) {
         return;
     digests->round_ms = now_ms + DIGESTS_ROUND_MS;
     message_digest_t agreed = digests->asked ? round_judge(self) : (message_digest_t){0};
+    if (digests->disputed && !agreed.index && round_lacks_a_voter(self))
+        next_digest_reach(self, now_ms);
     digests->agreed = agreed;
     digests->asked = digests->last;
     digests->told_count = 0;

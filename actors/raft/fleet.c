@@ -107,7 +107,7 @@ static seats_facts_t facts_gather(raft_actor_t *self, uint64_t now_ms) {
     const config_t *config = raft_config(self->core);
     seats_facts_t facts = {.count = config->count,
                            .election_timeout_ms = self->options.election_timeout_ms,
-                           .disputed = self->problem == RAFT_PROBLEM_DISPUTE};
+                           .disputed = self->digests.disputed};
     for (size_t i = 0; i < config->count; i++)
         facts.members[i] = member_facts(self, &config->members[i], now_ms);
     for (size_t i = 0; i < self->admin_count; i++)

@@ -145,10 +145,12 @@ typedef struct digests {
     uint64_t last;                       /* the newest index */
     uint64_t wanted;                     /* by the leader */
     damage_kind_t damage;                /* as storage last reported */
+    bool disputed;                       /* the voters' states differ, and none has a majority */
     uint64_t repair_ms, repair_pause_ms; /* the next attempt to replace it, and the last pause */
     /* Used by the leader: */
     uint64_t asked; /* about this index; 0: none */
     uint64_t round_ms;
+    uint64_t tie_ms; /* the earliest next attempt to break a tie */
     told_digest_t told[LIMIT_MEMBERS];
     size_t told_count;
     message_digest_t agreed; /* in the round before */

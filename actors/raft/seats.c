@@ -19,6 +19,8 @@ typedef struct census {
     size_t voters;     /* how many there are */
     size_t staying;    /* how many of them answer and are not stopping */
     bool lacks_notice; /* some member answers, but has sent no notice */
+    bool notice_due;   /* some voter has not yet had the time to send one */
+    bool leader_stops; /* `stopping_voter` is the leader, so no other voter is known to stop */
     uint64_t silent_voter, stopping_voter, staying_follower;
     uint64_t spare; /* a learner that can take a seat */
     uint64_t plain; /* a learner that keeps up, and has proved to lack the setting */
@@ -33,14 +35,23 @@ static bool is_healthy(const seats_member_t *member) {
     return member->quiet_ms < PROMPT_MS && !member->no_space && member->notice.sound;
 }
 
+/* A raised election timeout does not lengthen this wait, because a stop has only RAFT_LEAVE_MS. */
+static bool is_notice_due(const seats_facts_t *facts, const seats_member_t *member) {
+    const uint64_t wait_ms = MIN_OF(facts->election_timeout_ms, RAFT_ELECTION_TIMEOUT_MS);
+    return !member->notice.voters && MAX_OF(member->known_ms, member->quiet_ms) < wait_ms;
+}
+
 static void voter_count(census_t *census, const seats_facts_t *facts,
                         const seats_member_t *member) {
     census->voters++;
+    census->notice_due |= is_notice_due(facts, member);
     if (is_silent(facts, member)) {
         census->silent_voter = member->id;
     } else if (member->notice.stopping) {
-        if (!member->leader || !census->stopping_voter)
+        if (!member->leader || !census->stopping_voter) {
             census->stopping_voter = member->id;
+            census->leader_stops = member->leader;
+        }
     } else {
         census->staying++;
         if (!member->leader && (!census->staying_follower || !is_healthy(member)))
@@ -88,27 +99,36 @@ static bool has_extra_voter(const census_t *census) {
     return census->voters > census->wanted && !census->lacks_notice;
 }
 
+/* The next step that changes the voters. */
+static seats_step_t voters_step(const census_t *census, bool join_waits) {
+    if (has_extra_voter(census) && census->silent_voter)
+        return step(SEATS_EXTRA_SILENT, census->silent_voter);
+    /* A new leader knows only of its own stop. If it handed over at once, voters that stop together
+     * would pass the leadership around, and nobody would be replaced. */
+    if (census->voters > census->wanted && census->leader_stops && census->notice_due)
+        return step(SEATS_NONE, 0);
+    if (census->voters > census->wanted && census->stopping_voter)
+        return step(SEATS_EXTRA_STOPPING, census->stopping_voter);
+    if (has_extra_voter(census))
+        return step(SEATS_EXTRA, census->staying_follower);
+
+    if (census->voters == census->wanted && census->silent_voter && census->spare)
+        return step(SEATS_REPLACED, census->silent_voter);
+    if (census->voters == census->wanted && census->silent_voter && join_waits)
+        return step(SEATS_REPLACED_BY_JOINER, census->silent_voter);
+
+    if (census->staying < census->wanted && census->spare)
+        return step(SEATS_VACANCY, census->spare);
+    if (census->plain)
+        return step(SEATS_NO_SETTING, census->plain);
+    return step(SEATS_NONE, 0);
+}
+
 seats_step_t seats_next(const seats_facts_t *facts) {
     const census_t census = census_take(facts);
-    if (facts->disputed)
-        return step(SEATS_NONE, 0);
-
-    if (has_extra_voter(&census) && census.silent_voter)
-        return step(SEATS_EXTRA_SILENT, census.silent_voter);
-    if (census.voters > census.wanted && census.stopping_voter)
-        return step(SEATS_EXTRA_STOPPING, census.stopping_voter);
-    if (has_extra_voter(&census))
-        return step(SEATS_EXTRA, census.staying_follower);
-
-    if (census.voters == census.wanted && census.silent_voter && census.spare)
-        return step(SEATS_REPLACED, census.silent_voter);
-    if (census.voters == census.wanted && census.silent_voter && facts->join_waits)
-        return step(SEATS_REPLACED_BY_JOINER, census.silent_voter);
-
-    if (census.staying < census.wanted && census.spare)
-        return step(SEATS_VACANCY, census.spare);
-    if (census.plain)
-        return step(SEATS_NO_SETTING, census.plain);
+    const seats_step_t of_voters = voters_step(&census, facts->join_waits);
+    if (of_voters.action != SEATS_NOTHING && !facts->disputed)
+        return of_voters;
     if (census.stopping_learner)
         return step(SEATS_LEARNER_STOPPING, census.stopping_learner);
     if (census.silent_learner)
@@ -122,7 +142,9 @@ const char *seats_reason_text(seats_reason_t reason) {
 
 bool seats_admit(const seats_facts_t *facts, uint64_t waited_ms) {
     const census_t census = census_take(facts);
-    if (facts->disputed || (census.voters != census.wanted && !has_extra_voter(&census)))
+    if (facts->disputed)
+        return false;
+    if (census.voters != census.wanted && !has_extra_voter(&census))
         return true; /* no silent voter would be removed, so waiting could last forever */
     for (size_t i = 0; i < facts->count; i++) {
         const seats_member_t *member = &facts->members[i];

@@ -10,8 +10,9 @@
  *  3. Among N voters, a silent one is removed before a spare is promoted, so that the quorum never
  *     grows beside a dead voter. A stopping voter is removed only after that promotion.
  *  4. A member that answers and may lack the setting is not removed, because it would not return.
- *  5. While the voters' states differ without a majority, nobody is promoted or removed. A silent
- *     voter may be able to break the tie, and a new one may have copied the wrong state.
+ *  5. While the voters' states differ without a majority, the voters stay as they are. A silent
+ *     voter may be able to break the tie, and a new one may have copied the wrong state. Nobody
+ *     joins either, or a deploy would go on to stop voters that cannot be replaced.
  */
 #ifndef DRAX_ACTORS_RAFT_SEATS_H
 #define DRAX_ACTORS_RAFT_SEATS_H

@@ -13,7 +13,7 @@
 #define REPORT_MS (RAFT_PING_MS + RAFT_PING_MS / 4)
 
 bool raft_sound(const raft_actor_t *self) {
-    return self->digests.damage == DAMAGE_NONE && self->problem != RAFT_PROBLEM_DISPUTE &&
+    return self->digests.damage == DAMAGE_NONE && !self->digests.disputed &&
            raft_loss(self->core) == RAFT_LOSS_NONE && !self->pull.from;
 }
 

@@ -55,9 +55,6 @@
 #define STORAGE_RETRY_MS 250u
 #define STORAGE_STATUS_MS 100u
 #define STORAGE_GUARD_MS 100u
-/* At the indexes that are multiples of this, raft is told the state's digest: the same on all nodes.
- */
-#define STORAGE_DIGEST_STEP 64u
 
 /* The transitions are drawn at the head of storage_actor.c. */
 typedef enum {

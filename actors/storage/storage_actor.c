@@ -342,7 +342,7 @@ int storage_actor_new(storage_actor_t **out, const storage_options_t *options, c
     if (!self->options.flush_ms)
         self->options.flush_ms = STATE_FLUSH_MS;
     if (!self->options.digest_step)
-        self->options.digest_step = STORAGE_DIGEST_STEP;
+        self->options.digest_step = DIGEST_STEP;
     self->sizes = storage_sizes(options->memory_bytes, space_limit(options));
     if (!self->options.segment_bytes)
         self->options.segment_bytes = self->sizes.segment;

@@ -49,7 +49,7 @@ typedef struct storage_options {
     /* How the path of the witness file begins (home_witness); borrowed. NULL: there is none. */
     const char *witness;
     /* 0: JOURNAL_SEGMENT_BYTES, JOURNAL_KEEP_BYTES, JOURNAL_KEEP_REVISIONS, SNAPSHOT_CHUNK_BYTES,
-     * STATE_FLUSH_MS, STORAGE_DIGEST_STEP, as state_bulk_delete_set has it, and as scrub.c.
+     * STATE_FLUSH_MS, DIGEST_STEP, as state_bulk_delete_set has it, and as scrub.c.
      * The default of keep_revisions grows in proportion to a larger keep_bytes. */
     uint64_t segment_bytes, keep_bytes, keep_revisions, chunk_bytes, flush_ms, digest_step;
     uint64_t bulk_delete_keys, scrub_ms;

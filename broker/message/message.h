@@ -109,7 +109,7 @@ size_t config_voters(const config_t *self);
 bool config_is_only(const config_t *self, uint64_t id);
 
 typedef enum {
-    ENTRY_NOOP = 0,  /* a new leader's first entry; no payload */
+    ENTRY_NOOP = 0,  /* changes nothing, like a new leader's first entry; no payload */
     ENTRY_BLOCK = 1, /* commands of one turn of one gateway, see block.h; opaque to the core */
     ENTRY_CONFIG = 2 /* a membership; `config` is set, `payload` is NULL */
 } entry_kind_t;

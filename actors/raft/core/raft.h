@@ -107,6 +107,10 @@ int raft_step(raft_t *self, message_t *message);
  * DRAX_ETOOLARGE: beyond LIMIT_ENTRY_BYTES; DRAX_ENOMEM. Nothing is kept after an error. */
 int raft_propose(raft_t *self, uint64_t boot, uint64_t seq, payload_t *payload);
 
+/* Appends an entry that changes nothing. DRAX_ENOTLEADER unless this node leads; otherwise the
+ * errors of raft_propose. */
+int raft_append_noop(raft_t *self);
+
 /* Wants a read index for all reads of gateway `boot` up to `read_id` (dissertation 6.4); the answer
  * comes in ready.reads, or in ready.reads_failed when leadership is lost first. A follower asks the
  * leader, once: the caller repeats itself when no answer comes. DRAX_ENOTLEADER: no leader known;

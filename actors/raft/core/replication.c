@@ -63,6 +63,11 @@ int raft_propose(raft_t *self, uint64_t boot, uint64_t seq, payload_t *payload) 
     return 0;
 }
 
+int raft_append_noop(raft_t *self) {
+    int rc = self->role == RAFT_LEADER ? leader_refuses(self, NULL) : DRAX_ENOTLEADER;
+    return rc ? rc : leader_append(self, ENTRY_NOOP, NULL, NULL);
+}
+
 void handle_forward(raft_t *self, progress_t *peer, const message_t *message) {
     payload_t *payload = message->propose.payload;
     if (leader_refuses(self, payload) || leader_append(self, ENTRY_BLOCK, payload, NULL)) {

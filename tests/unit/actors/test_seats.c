@@ -32,6 +32,10 @@ static seats_member_t member_of(char letter) {
     case 'u': /* its setting is unknown */
         member.notice = (seats_notice_t){0};
         break;
+    case 'j': /* this leader has only just heard it, and its notice is under way */
+        member.notice = (seats_notice_t){0};
+        member.known_ms = TIMEOUT_MS - 1;
+        break;
     case 'o': /* it has run without the setting for long */
         member.notice = (seats_notice_t){0};
         member.known_ms = SEATS_LEARNER_MS;
@@ -106,6 +110,32 @@ static void extra_voters_go_silent_first_and_the_leader_last(void **state) {
     STEP("VVNV", EXTRA, 3);
 }
 
+static void a_stopping_leader_first_learns_who_else_stops(void **state) {
+    (void) state;
+    STEP("SVVJv", NONE, 0);
+    STEP("SSVJ", EXTRA_STOPPING, 2);
+    STEP("SVVVj", EXTRA_STOPPING, 1);
+    seats_facts_t facts = facts_of("SVVJ");
+    facts.members[3].known_ms++; /* it lacks the setting */
+    assert_int_equal(seats_next(&facts).id, 1);
+    facts.members[3].known_ms = 0;
+    facts.members[3].quiet_ms = TIMEOUT_MS; /* it is dead */
+    assert_int_equal(seats_next(&facts).id, 1);
+}
+
+/* Otherwise the leader would exit with its vote, and leave a dead voter among the other three. */
+static void a_long_election_timeout_does_not_use_up_a_leaders_stop(void **state) {
+    (void) state;
+    seats_facts_t facts = facts_of("SVVJ");
+    facts.election_timeout_ms = 10000;
+    facts.members[3].known_ms = 0;
+    facts.members[3].quiet_ms = TIMEOUT_MS - 1;
+    assert_int_equal(seats_next(&facts).reason, SEATS_NONE);
+    facts.members[3].quiet_ms++;
+    assert_int_equal(seats_next(&facts).reason, SEATS_EXTRA_STOPPING);
+    assert_int_equal(seats_next(&facts).id, 1);
+}
+
 static void a_member_without_a_notice_protects_all_but_stopping_voters(void **state) {
     (void) state;
     STEP("VVVU", NONE, 0);
@@ -174,7 +204,23 @@ static void a_voter_that_could_break_a_tie_keeps_its_seat(void **state) {
     seats_facts_t facts = facts_of("VVDv");
     facts.disputed = facts.join_waits = true;
     assert_int_equal(seats_next(&facts).reason, SEATS_NONE);
+}
+
+/* An instance that is not ready halts a deploy. */
+static void nobody_joins_during_a_tie(void **state) {
+    (void) state;
+    seats_facts_t facts = facts_of("VV");
     assert_true(seats_admit(&facts, 1));
+    facts.disputed = true;
+    assert_false(seats_admit(&facts, 1));
+}
+
+/* Otherwise a few deploys would fill the cluster. */
+static void a_tie_does_not_keep_learners_that_have_gone(void **state) {
+    (void) state;
+    seats_facts_t facts = facts_of("VVDvg");
+    facts.disputed = true;
+    assert_int_equal(seats_next(&facts).reason, SEATS_LEARNER_SILENT);
 }
 
 static void invariants_check(const char *letters, bool join_waits) {
@@ -219,6 +265,8 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_greatest_setting_that_answers_counts),
         cmocka_unit_test(extra_voters_go_silent_first_and_the_leader_last),
+        cmocka_unit_test(a_stopping_leader_first_learns_who_else_stops),
+        cmocka_unit_test(a_long_election_timeout_does_not_use_up_a_leaders_stop),
         cmocka_unit_test(a_member_without_a_notice_protects_all_but_stopping_voters),
         cmocka_unit_test(a_learner_without_the_setting_is_promoted_as_before),
         cmocka_unit_test(a_silent_voter_goes_before_its_replacement_is_promoted),
@@ -228,6 +276,8 @@ int main(void) {
         cmocka_unit_test(a_join_waits_for_every_voter),
         cmocka_unit_test(a_join_takes_the_seat_of_a_silent_voter),
         cmocka_unit_test(a_voter_that_could_break_a_tie_keeps_its_seat),
+        cmocka_unit_test(nobody_joins_during_a_tie),
+        cmocka_unit_test(a_tie_does_not_keep_learners_that_have_gone),
         cmocka_unit_test(no_membership_breaks_an_invariant),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
