@@ -43,6 +43,7 @@
 #define RAFT_STOP_MS 1500u
 #define RAFT_PULL_RETRY_MS 1000u
 #define RAFT_PULL_RETRY_MAX_MS 8000u
+#define RAFT_PULL_STALL_MS 4000u
 /* The pause between two attempts to replace a damaged state that still serves (receive.c). */
 #define RAFT_REPAIR_PAUSE_MS 500u
 #define RAFT_REPAIR_PAUSE_MAX_MS 30000u
@@ -74,7 +75,8 @@ typedef struct pull {
     bool ended;   /* the last chunk has arrived */
     bool resumed; /* the leader was elected again during this transfer */
     uint64_t window;
-    uint64_t news_ms, patience_ms;
+    uint64_t begun_ms, news_ms, patience_ms;
+    uint64_t stored_ms; /* when storage last stored a chunk; 0: never */
 } pull_t;
 
 /* A snapshot that this node sends to a peer (push.c). */
@@ -376,6 +378,8 @@ void raft_clock_send(raft_actor_t *self);  /* to storage; nothing without a core
 /* Cancels any pull that is in progress. */
 void raft_pull_begin(raft_actor_t *self, uint64_t from, uint64_t now_ms);
 void raft_pull_end(raft_actor_t *self);
+/* Whether a transfer is going well, so that a new leader's offer should not replace it. */
+bool raft_pull_advances(const raft_actor_t *self, uint64_t now_ms);
 void raft_pull_turn(raft_actor_t *self, uint64_t now_ms);
 /* There is a new connection to `peer`, so earlier requests to it may be lost. */
 void raft_pull_connected(raft_actor_t *self, uint64_t peer, uint64_t now_ms);

@@ -24,6 +24,16 @@ static bool staging(const pull_t *self) {
     return self->chunk < self->next;
 }
 
+/* A snapshot has only committed entries, so a former leader's is as valid as the new leader's. If
+ * the sender's connection closes early on, starting again costs less than waiting for it. */
+bool raft_pull_advances(const raft_actor_t *self, uint64_t now_ms) {
+    const pull_t *pull = &self->pull;
+    if (!pull->stored_ms || now_ms >= pull->stored_ms + RAFT_PULL_STALL_MS)
+        return false;
+    return raft_actor_connected(self, pull->from) ||
+           pull->stored_ms >= pull->begun_ms + RAFT_PULL_STALL_MS;
+}
+
 /* A leader of release 0.1.0 can resend only its last chunk. */
 static uint64_t window(const raft_actor_t *self) {
     bool many = self->pull.session && self->core && raft_leader_levels(self->core);
@@ -45,6 +55,7 @@ void raft_pull_begin(raft_actor_t *self, uint64_t from, uint64_t now_ms) {
     raft_pull_end(self);
     self->pull.from = from;
     self->pull.term = raft_term(self->core);
+    self->pull.begun_ms = now_ms;
     self->pull.window = 1;
     self->pull.patience_ms = RAFT_PULL_RETRY_MS;
     ask(self, now_ms);
@@ -71,11 +82,22 @@ static void reelection_follow(raft_actor_t *self, uint64_t now_ms) {
     ask_again(self, now_ms);
 }
 
+/* The new leader may send entries instead of an offer, and then nothing else would end the pull. */
+static bool abandoned(const raft_actor_t *self, uint64_t now_ms) {
+    uint64_t leader = self->core ? raft_leader(self->core) : 0;
+    return leader && leader != self->pull.from && !staging(&self->pull) &&
+           !raft_pull_advances(self, now_ms);
+}
+
 void raft_pull_turn(raft_actor_t *self, uint64_t now_ms) {
     pull_t *pull = &self->pull;
     reelection_follow(self, now_ms);
     if (!pull->from || now_ms < pull->news_ms + pull->patience_ms)
         return;
+    if (abandoned(self, now_ms)) {
+        raft_pull_end(self);
+        return;
+    }
     if (pull->patience_ms < RAFT_PULL_RETRY_MAX_MS)
         pull->patience_ms *= 2;
     ask_again(self, now_ms);
@@ -141,6 +163,7 @@ void raft_pull_staged(raft_actor_t *self, const message_snapshot_t *staged, uint
         raft_pull_end(self); /* the leader offers again */
     } else if (staged->chunk == pull->chunk && staging(pull)) {
         pull->chunk++;
+        pull->stored_ms = now_ms;
         ask(self, now_ms);
     }
 }

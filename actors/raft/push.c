@@ -40,7 +40,12 @@ static push_t *push_find(raft_actor_t *self, uint64_t peer, uint64_t session) {
     return NULL;
 }
 
-/* Reuses the slot of the peer's previous transfer, or else the slot that has been idle longest. */
+static bool sending(const push_t *self) {
+    return self->peer && !self->ended;
+}
+
+/* Reuses the slot of the peer's previous transfer, or else the slot that has been idle longest. A
+ * complete transfer gives way before one that has only stalled. */
 static push_t *push_begin(raft_actor_t *self, uint64_t peer, uint64_t session) {
     push_t *slot = &self->pushes[0];
     for (size_t i = 0; i < SNAPSHOT_SESSIONS; i++) {
@@ -49,7 +54,7 @@ static push_t *push_begin(raft_actor_t *self, uint64_t peer, uint64_t session) {
             slot = push;
             break;
         }
-        if (push->used_ms < slot->used_ms)
+        if (sending(push) != sending(slot) ? sending(slot) : push->used_ms < slot->used_ms)
             slot = push;
     }
     push_end(slot);
@@ -92,7 +97,10 @@ void raft_push_fetch(raft_actor_t *self, const message_t *message, uint64_t now_
     const message_snapshot_t *wanted = &message->snapshot;
     push_t *push = push_find(self, message->from, wanted->session);
     if (!push) {
-        storage_ask(self, message->from, wanted->session, wanted->chunk);
+        /* A former leader begins no transfer. Storage continues one that this actor has forgotten,
+         * or says that it has ended, so that the peer turns to the new leader. */
+        if (wanted->session || raft_role(self->core) == RAFT_LEADER)
+            storage_ask(self, message->from, wanted->session, wanted->chunk);
         return;
     }
     push->used_ms = now_ms;

@@ -244,7 +244,8 @@ void raft_ready_carry_out(raft_actor_t *self, uint64_t now_ms) {
                                    .max_bytes = ready->fetches[i].max_bytes}};
         raft_actor_local(self, ACTOR_STORAGE, &out);
     }
-    if (ready->snapshot_from && self->pull.from != ready->snapshot_from) {
+    if (ready->snapshot_from && self->pull.from != ready->snapshot_from &&
+        !raft_pull_advances(self, now_ms)) {
         log_info(self->log, "this node is too far behind: pulling a snapshot from=%llu",
                  (unsigned long long) ready->snapshot_from);
         raft_pull_begin(self, ready->snapshot_from, now_ms);

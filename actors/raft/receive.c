@@ -67,6 +67,8 @@ static bool repair_begin(raft_actor_t *self, uint64_t now_ms) {
         return false;
     if (leader == self->node)
         return raft_transfer_rotate(self->core) == 0;
+    if (raft_pull_advances(self, now_ms))
+        return false;
     raft_pull_begin(self, leader, now_ms);
     return true;
 }
@@ -168,8 +170,7 @@ void raft_peer_receive(raft_actor_t *self, message_t *message, uint64_t now_ms) 
         raft_members_receive(self, message, now_ms);
         break;
     case MESSAGE_SNAPSHOT_FETCH:
-        if (raft_role(self->core) == RAFT_LEADER)
-            raft_push_fetch(self, message, now_ms);
+        raft_push_fetch(self, message, now_ms);
         break;
     case MESSAGE_SNAPSHOT_CHUNK:
         raft_pull_chunk(self, message, now_ms);

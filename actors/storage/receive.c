@@ -96,11 +96,10 @@ static void stage_done(worker_job_t *job) {
 static void stage_submit(storage_actor_t *self, message_t *message) {
     staging_t *staging = &self->staging;
     staged_chunk_t *staged = &staging->chunks[staging->received++ % SNAPSHOT_WINDOW];
-    if (message->snapshot.last) {
+    if (message->snapshot.last)
         staging->phase = STAGING_ENDED;
-        staging->last = message->snapshot;
-        staging->last.payload = NULL;
-    }
+    staging->last = message->snapshot;
+    staging->last.payload = NULL;
     *staged = (staged_chunk_t){
         .job = {.run = stage_run, .done = stage_done}, .staging = staging, .message = *message};
     memset(message, 0, sizeof *message);
@@ -211,6 +210,10 @@ static void state_ask(storage_actor_t *self, uint64_t now_ms) {
 
 int storage_receive_turn(storage_actor_t *self, uint64_t now_ms) {
     state_ask(self, now_ms);
+    /* If the sender has died and its successor sends entries, no further chunk would end this. */
+    if (self->opened && self->staging.phase == STAGING_RECEIVING &&
+        superseded(self, &self->staging.last))
+        storage_staging_drop(self);
     if (!staging_complete(&self->staging) || flush_running(&self->flush) ||
         scrub_checks_files(&self->scrub))
         return 0;

@@ -33,7 +33,7 @@ typedef struct staging {
     state_staging_t *state;
     kv_t *kv;                /* complete, after the last chunk */
     uint64_t level;          /* the cluster version of `kv` */
-    message_snapshot_t last; /* the last chunk, without its payload */
+    message_snapshot_t last; /* the latest chunk, without its payload */
     staged_chunk_t chunks[SNAPSHOT_WINDOW];
 } staging_t;
 

@@ -177,7 +177,7 @@ static bool was_paused(const raft_t *self) {
            self->now_ms > self->leading.heartbeat_due_ms + RAFT_STILL_MS;
 }
 
-/* Sending a snapshot slows a disk down, and each new leader would start it again. */
+/* Sending a snapshot slows a disk down, and a new leader may lack the entries after it. */
 static bool sends_snapshot(const raft_t *self) {
     for (size_t i = 0; i < self->leading.peer_count; i++)
         if (self->leading.peers[i].state == PROGRESS_SNAPSHOT &&

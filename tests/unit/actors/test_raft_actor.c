@@ -604,6 +604,20 @@ static void transfer_begun(fixture_t *f) {
     chunk_made(f, 0, false);
 }
 
+static void a_new_transfer_does_not_replace_a_stalled_one(void **state) {
+    fixture_t *f = *state;
+    transfer_begun(f);
+    for (uint64_t peer = 50; peer < 50 + SNAPSHOT_SESSIONS; peer++) {
+        message_t whole = {.kind = MESSAGE_SNAPSHOT_CHUNK,
+                           .snapshot = {.peer = peer, .session = peer, .last = true}};
+        f->now_ms++;
+        comes(f, ACTOR_STORAGE, &whole);
+    }
+    fake_post_skip(&f->post);
+    chunk_wanted(f, 0);
+    assert_int_equal(fake_post_expect(&f->post, MESSAGE_SNAPSHOT_CHUNK)->to, 44);
+}
+
 /* Storage makes them in order, and goes back to the last one alone. */
 static void chunks_are_sent_again_without_storage(void **state) {
     fixture_t *f = *state;
@@ -687,10 +701,10 @@ static uint64_t is_new(fixture_t *f) {
 
 /* Storage has made the home of a member of `members`. */
 static void formatted_comes(fixture_t *f, const config_t *members) {
-    opened_hint_comes(f,
-                      &(message_opened_t){
-                          .formatted = true, .cluster = CLUSTER, .node = NODE, .first_index = 1},
-                      members);
+    opened_hint_comes(
+        f,
+        &(message_opened_t){.formatted = true, .cluster = CLUSTER, .node = NODE, .first_index = 1},
+        members);
     turn(f);
 }
 
@@ -1006,10 +1020,10 @@ static void a_learner_that_moves_before_it_has_the_log_asks(void **state) {
     config_t hint = members_told();
     strcpy(hint.members[2].raft_addr, "before:2");
     storage_is_there(f);
-    opened_hint_comes(f,
-                      &(message_opened_t){
-                          .formatted = true, .cluster = CLUSTER, .node = NODE, .first_index = 1},
-                      &hint);
+    opened_hint_comes(
+        f,
+        &(message_opened_t){.formatted = true, .cluster = CLUSTER, .node = NODE, .first_index = 1},
+        &hint);
     fake_post_skip(&f->post);
     turn(f);
     message_t *members = fake_post_find(&f->post, MESSAGE_MEMBERS);
@@ -1483,6 +1497,90 @@ static void a_snapshot_is_pulled_chunk_by_chunk(void **state) {
     assert_int_equal(fake_post_waiting(&f->post, MESSAGE_SNAPSHOT_FETCH), 0);
 }
 
+static void a_pull_outlasts_its_leader_while_chunks_come(void **state) {
+    fixture_t *f = *state;
+    const message_t offer = {
+        .kind = MESSAGE_SNAPSHOT_OFFER, .term = 9, .snapshot = {.index = 100, .snapshot_term = 1}};
+    joined(f);
+    raft_actor_ops.peer_event(f->raft, LEADER, true, f->now_ms);
+    offer_comes(f);
+    for (uint64_t chunk = 0; chunk < 5; chunk++) {
+        if (chunk == 2) /* a long transfer also waits for a sender that is cut off */
+            raft_actor_ops.peer_event(f->raft, LEADER, false, f->now_ms);
+        chunk_comes(f, LEADER, 6, chunk, 0);
+        staged_comes(f, 6, chunk, false, 0);
+        f->now_ms += RAFT_PULL_STALL_MS - 1;
+        peer_comes(f, OTHER, (message_t[]){offer});
+        turn(f);
+        comes(f, ACTOR_STORAGE, &(message_t){.kind = MESSAGE_SNAPSHOT_FETCH}); /* for a repair */
+        assert_int_equal(f->raft->pull.from, LEADER);
+    }
+    f->now_ms += 1000; /* until an offer counts again */
+    peer_comes(f, OTHER, (message_t[]){offer});
+    turn(f);
+    assert_int_equal(f->raft->pull.from, OTHER);
+}
+
+static void a_short_pull_turns_to_the_new_leader_if_its_sender_is_gone(void **state) {
+    fixture_t *f = *state;
+    message_t offer = {
+        .kind = MESSAGE_SNAPSHOT_OFFER, .term = 9, .snapshot = {.index = 100, .snapshot_term = 1}};
+    joined(f);
+    raft_actor_ops.peer_event(f->raft, LEADER, true, f->now_ms);
+    offer_comes(f);
+    chunk_comes(f, LEADER, 6, 0, 0);
+    raft_actor_ops.peer_event(f->raft, LEADER, false, f->now_ms);
+    f->now_ms = f->raft->pull.begun_ms + RAFT_PULL_STALL_MS - 1;
+    staged_comes(f, 6, 0, false, 0);
+    assert_int_equal(f->raft->pull.stored_ms, f->now_ms);
+    peer_comes(f, OTHER, &offer);
+    turn(f);
+    assert_int_equal(f->raft->pull.from, OTHER);
+}
+
+/* A node that pulls is not sound, so a fleet would never promote it. */
+static void a_pull_ends_if_only_a_former_leader_could_answer(void **state) {
+    fixture_t *f = *state;
+    joined(f);
+    offer_comes(f);
+    assert_false(raft_sound(f->raft));
+    f->now_ms += RAFT_PULL_RETRY_MS;
+    peer_comes(f, OTHER, &(message_t){.kind = MESSAGE_HEARTBEAT, .term = 9});
+    turn(f);
+    assert_true(raft_sound(f->raft));
+}
+
+static void a_follower_only_finishes_its_transfers(void **state) {
+    fixture_t *f = *state;
+    message_t made = {.kind = MESSAGE_SNAPSHOT_CHUNK, .snapshot = {.peer = OTHER, .session = 6}};
+    follows(f, "own:1");
+    fake_post_skip(&f->post);
+    peer_comes(f, OTHER, &(message_t){.kind = MESSAGE_SNAPSHOT_FETCH});
+    assert_int_equal(fake_post_waiting(&f->post, MESSAGE_SNAPSHOT_FETCH), 0);
+    comes(f, ACTOR_STORAGE, &made); /* as it had asked for while it led */
+    fake_post_skip(&f->post);
+    peer_comes(f, OTHER, &(message_t){.kind = MESSAGE_SNAPSHOT_FETCH, .snapshot = {.session = 6}});
+    assert_int_equal(fake_post_waiting(&f->post, MESSAGE_SNAPSHOT_CHUNK), 1);
+}
+
+/* Without a response, the peer would ignore the new leader's offers until its pull has stalled. */
+static void a_follower_says_that_it_has_forgotten_a_transfer(void **state) {
+    fixture_t *f = *state;
+    message_t wanted = {.kind = MESSAGE_SNAPSHOT_FETCH, .snapshot = {.session = 6, .chunk = 1}};
+    message_t unknown = {
+        .kind = MESSAGE_SNAPSHOT_CHUNK,
+        .snapshot = {.peer = OTHER, .session = 6, .chunk = 1, .code = DRAX_ENOTFOUND}};
+    follows(f, "own:1");
+    fake_post_skip(&f->post);
+    peer_comes(f, OTHER, &wanted);
+    assert_int_equal(fake_post_waiting(&f->post, MESSAGE_SNAPSHOT_FETCH), 1);
+    comes(f, ACTOR_STORAGE, &unknown);
+    const message_t *chunk = fake_post_find(&f->post, MESSAGE_SNAPSHOT_CHUNK);
+    assert_non_null(chunk);
+    assert_int_equal(chunk->to, OTHER);
+    assert_int_equal(chunk->snapshot.code, DRAX_ENOTFOUND);
+}
+
 /* Opens the log of a node that may have lost data. Returns whether it answers the leader. */
 static bool answers_after_opening(fixture_t *f) {
     config_t config = members_told();
@@ -1752,12 +1850,24 @@ static void a_follower_says_that_no_state_has_a_majority(void **state) {
     assert_string_equal(fake_post_find(&f->post, MESSAGE_RAFT_STATUS)->raft_status.problem, "");
 }
 
+/* `status` has room for one problem only. */
+static void another_problem_does_not_hide_that_states_differ(void **state) {
+    fixture_t *f = *state;
+    follows(f, "own:1");
+    raft_actor_problem(f->raft, RAFT_PROBLEM_OTHER_CLUSTER, "two clusters");
+    digest_asked(f, 64, 0, 64);
+    assert_false(raft_sound(f->raft));
+    digest_asked(f, 64, 0, 0);
+    assert_false(raft_sound(f->raft));
+    digest_asked(f, 64, 64, 5);
+    assert_true(raft_sound(f->raft));
+}
+
 /* The leader's digest at index 64 is 5. Returns what it has concluded after two rounds, in which a
  * second voter of three answers with `digest`. */
 static message_digest_t round_ends(fixture_t *f, uint64_t digest) {
-    message_t result = {.kind = MESSAGE_HEARTBEAT_RESULT,
-                        .term = 2,
-                        .heartbeat_result = {.digest = {64, digest}}};
+    message_t result = {
+        .kind = MESSAGE_HEARTBEAT_RESULT, .term = 2, .heartbeat_result = {.digest = {64, digest}}};
     for (unsigned beat = 0; beat < 25; beat++) {
         message_t copy = result;
         f->now_ms += 100;
@@ -1770,8 +1880,8 @@ static message_digest_t round_ends(fixture_t *f, uint64_t digest) {
     return heartbeat->heartbeat.agreed;
 }
 
-static void a_leader_names_only_the_digest_of_a_majority(void **state) {
-    fixture_t *f = *state;
+/* It leads three voters, and has the digest 5 at index 64. */
+static void leads_with_a_digest(fixture_t *f) {
     config_t config = members_in_log();
     config.level = LEVEL_DIGESTS;
     storage_is_there(f);
@@ -1785,11 +1895,75 @@ static void a_leader_names_only_the_digest_of_a_majority(void **state) {
     message_t has_all = {.kind = MESSAGE_APPEND_RESULT, .term = 2, .append_result = {.index = 2}};
     peer_comes(f, OTHER, &has_all);
     digest_told(f, 64, 5);
+}
 
+static void a_leader_names_only_the_digest_of_a_majority(void **state) {
+    fixture_t *f = *state;
+    leads_with_a_digest(f);
     assert_int_equal(round_ends(f, 6).index, 0);
     message_digest_t agreed = round_ends(f, 5);
     assert_int_equal(agreed.index, 64);
     assert_int_equal(agreed.digest, 5);
+}
+
+typedef enum { THIRD_SILENT, THIRD_BEHIND, THIRD_RESTARTED } third_voter_t;
+
+/* Returns how many entries the leader appends in 4 s, in which the second voter names `second`.
+ * The third voter names only the digest 7 at index 128, and only if the leader has got there. */
+static uint64_t appended_in_rounds(fixture_t *f, message_digest_t second, third_voter_t third) {
+    const uint64_t before = f->raft->core->log.last;
+    for (unsigned beat = 0; beat < 40; beat++) {
+        const raft_t *core = f->raft->core; /* all voters are as full as the leader */
+        message_t result = {.kind = MESSAGE_HEARTBEAT_RESULT,
+                            .term = 2,
+                            .heartbeat_result = {.disk_full = core->no_space}};
+        message_t has_all = {.kind = MESSAGE_APPEND_RESULT,
+                             .term = 2,
+                             .append_result = {.index = core->log.last}};
+        f->now_ms += 100;
+        result.heartbeat_result.digest = second;
+        peer_comes(f, OTHER, (message_t[]){result});
+        peer_comes(f, OTHER, (message_t[]){has_all});
+        result.heartbeat_result.digest = (message_digest_t){128, 7};
+        if (third != THIRD_SILENT)
+            peer_comes(f, LEADER, &result);
+        if (third == THIRD_RESTARTED)
+            peer_comes(f, LEADER, &has_all);
+        writes_carried_out(f);
+        turn(f);
+    }
+    assert_int_equal(raft_role(f->raft->core), RAFT_LEADER);
+    return f->raft->core->log.last - before;
+}
+
+static void an_idle_leader_lets_a_restarted_voter_break_a_tie(void **state) {
+    fixture_t *f = *state;
+    const message_digest_t different = {64, 6};
+    leads_with_a_digest(f);
+    assert_int_equal(appended_in_rounds(f, different, THIRD_BEHIND), 0);
+    assert_true(f->raft->digests.disputed);
+    assert_int_equal(appended_in_rounds(f, different, THIRD_RESTARTED), DIGEST_STEP);
+    assert_int_equal(appended_in_rounds(f, different, THIRD_SILENT), 0); /* with the whole log */
+    assert_int_equal(appended_in_rounds(f, different, THIRD_RESTARTED), DIGEST_STEP);
+
+    digest_told(f, 128, 7);
+    assert_int_equal(appended_in_rounds(f, (message_digest_t){128, 8}, THIRD_RESTARTED), 0);
+    assert_false(f->raft->digests.disputed);
+}
+
+static void a_full_cluster_spends_no_reserve_on_a_tie(void **state) {
+    fixture_t *f = *state;
+    leads_with_a_digest(f);
+    raft_reserve(f->raft->core, true);
+    raft_space(f->raft->core, true);
+    assert_int_equal(appended_in_rounds(f, (message_digest_t){64, 6}, THIRD_RESTARTED), 0);
+    assert_true(f->raft->digests.disputed && raft_cluster_full(f->raft->core));
+}
+
+static void an_idle_leader_appends_nothing_without_a_tie(void **state) {
+    fixture_t *f = *state;
+    leads_with_a_digest(f);
+    assert_int_equal(appended_in_rounds(f, (message_digest_t){0}, THIRD_RESTARTED), 0);
 }
 
 /* ---- the permission to delete a state ---- */
@@ -1799,7 +1973,8 @@ static void sound_comes(fixture_t *f, uint64_t peer, bool sound) {
 }
 
 static void match_comes(fixture_t *f, uint64_t peer, uint64_t index) {
-    message_t message = {.kind = MESSAGE_APPEND_RESULT, .term = 2, .append_result = {.index = index}};
+    message_t message = {
+        .kind = MESSAGE_APPEND_RESULT, .term = 2, .append_result = {.index = index}};
     peer_comes(f, peer, &message);
 }
 
@@ -1976,6 +2151,7 @@ int main(void) {
         T(a_member_may_ask_through_its_own_gateway),
         T(the_own_write_waits_for_half_of_the_peers),
         T(a_leader_hands_snapshots_on),
+        T(a_new_transfer_does_not_replace_a_stalled_one),
         T(chunks_are_sent_again_without_storage),
         T(storage_is_asked_for_four_chunks_at_a_time),
         T(a_chunk_that_slow_storage_was_asked_for_twice_stays),
@@ -2016,6 +2192,11 @@ int main(void) {
         J(the_log_knows_better_than_who_was_told),
         T(a_leader_tells_the_silent_where_it_is),
         J(a_snapshot_is_pulled_chunk_by_chunk),
+        J(a_pull_outlasts_its_leader_while_chunks_come),
+        J(a_pull_ends_if_only_a_former_leader_could_answer),
+        J(a_short_pull_turns_to_the_new_leader_if_its_sender_is_gone),
+        J(a_follower_only_finishes_its_transfers),
+        J(a_follower_says_that_it_has_forgotten_a_transfer),
         J(several_chunks_are_under_way),
         J(a_snapshot_of_an_unknown_leader_is_taken),
         J(a_failed_snapshot_begins_again_when_offered),
@@ -2028,7 +2209,11 @@ int main(void) {
         J(a_state_that_differs_is_found_out),
         J(only_failed_repairs_delay_the_next_one),
         J(a_follower_says_that_no_state_has_a_majority),
+        J(another_problem_does_not_hide_that_states_differ),
         J(a_leader_names_only_the_digest_of_a_majority),
+        J(an_idle_leader_lets_a_restarted_voter_break_a_tie),
+        J(a_full_cluster_spends_no_reserve_on_a_tie),
+        J(an_idle_leader_appends_nothing_without_a_tie),
         T(two_voters_must_both_have_a_digest),
         T(one_of_two_voters_keeps_its_state),
         T(the_second_voter_gets_an_entry_before_the_own_disk),
