@@ -164,7 +164,7 @@ static void leader_check(checks_t *self, unsigned slot, const raft_t *core) {
                        U(self->leaders[i].node), U(at->node), U(term));
     self->leaders = array_room(self->leaders, &self->leader_capacity, self->leader_count + 1,
                                sizeof *self->leaders);
-    self->leaders[self->leader_count++] = (term_leader_t){term, at->node};
+    self->leaders[self->leader_count++] = (term_leader_t){.term = term, .node = at->node};
     uint64_t last = self->chosen.last;
     while (last && log_terms_at(&self->chosen_in, last) > term)
         last--; /* its last vote came when a later term had begun */
@@ -173,6 +173,13 @@ static void leader_check(checks_t *self, unsigned slot, const raft_t *core) {
         world_fail(self->world, "leader completeness",
                    "slot %u leads in term %llu without %llu/%llu", slot, U(term), U(last),
                    U(log_terms_at(&self->chosen, last)));
+}
+
+static void leader_config_record(checks_t *self, const raft_t *core) {
+    const config_t *config = raft_config(core);
+    for (size_t i = 0; i < self->leader_count; i++)
+        if (self->leaders[i].term == core->term && self->leaders[i].config.index != config->index)
+            self->leaders[i].config = *config;
 }
 
 /* ---- commitment ---- */
@@ -215,6 +222,19 @@ static bool majority_holds(const checks_t *self, const raft_t *core, uint64_t in
     return false;
 }
 
+/* A leader counts by a membership that it has only appended. If its storage restarts before any
+ * node has that entry, no core knows the membership, but what the leader has committed stays so.
+ * That is safe because memberships change one at a time (change_allowed), so quorums overlap. */
+static bool leaders_majority_holds(const checks_t *self, uint64_t leader_term, uint64_t index,
+                                   uint64_t term, uint64_t sure) {
+    for (size_t i = 0; i < self->leader_count; i++) {
+        const config_t *config = &self->leaders[i].config;
+        if (self->leaders[i].term == leader_term)
+            return holders_count(self, config, index, term, sure) > config_voters(config) / 2;
+    }
+    return false;
+}
+
 /* `index` is committed for the first time, along with all up to `counted`. */
 static void entry_choose(checks_t *self, unsigned slot, uint64_t index, uint64_t counted) {
     uint64_t term = log_terms_at(&self->slots[slot].view, index);
@@ -234,7 +254,8 @@ static void majority_check(checks_t *self, unsigned slot, const raft_t *core, ui
                            uint64_t sure) {
     uint64_t term = log_terms_at(&self->slots[slot].view, index);
     if (!majority_holds(self, core, index, term, sure) &&
-        !majority_holds(self, membership_knower(self, core), index, term, sure))
+        !majority_holds(self, membership_knower(self, core), index, term, sure) &&
+        !leaders_majority_holds(self, core->term, index, term, sure))
         world_fail(self->world, "durable before committed",
                    "slot %u commits %llu/%llu, which no majority of voters has on disk", slot,
                    U(index), U(term));
@@ -345,8 +366,10 @@ void check_raft_turn(checks_t *self, unsigned slot) {
     at->turn_term = actor->core->term;
     leader_check(self, slot, actor->core);
     waiting_entries_check(self, slot, actor->core);
-    if (actor->core->role == RAFT_LEADER)
+    if (actor->core->role == RAFT_LEADER) {
+        leader_config_record(self, actor->core);
         (void) check_time_led(self);
+    }
 }
 
 void check_log_forget(checks_t *self) {

@@ -39,6 +39,7 @@ void log_terms_set(log_terms_t *self, uint64_t index, uint64_t term);
 
 typedef struct term_leader {
     uint64_t term, node;
+    config_t config; /* its latest membership, which may be in no log any more */
 } term_leader_t;
 
 /* An entry that some node has had, and the log up to it as a hash. */

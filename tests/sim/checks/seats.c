@@ -14,6 +14,8 @@
  *     have lost data. Only `accept-loss` ends this wait.
  *  3. A new instance bootstraps a second cluster. It must lack `existing`, must never have got an
  *     answer from a member, and must have no member in its lookup.
+ *  4. The voters' states differ, and the correct state has no majority among all voters. That is
+ *     the case if one of three was removed just before the difference was noticed.
  */
 #include <string.h>
 
@@ -81,12 +83,23 @@ static void copy_admit(world_t *self, const member_t *member) {
     checks_copy_admitted(self->checks, slot, member->id);
 }
 
+/* A leader sends to a member's new address before the log has it. */
+static void moved_copies_admit(world_t *self, const raft_actor_t *leader) {
+    for (size_t i = 0; i < leader->moved.count; i++) {
+        const member_t *moved = &leader->moved.members[i];
+        const member_t *member = config_member(raft_config(leader->core), moved->id);
+        if (member && member->role != MEMBER_VOTER && was_removed(&self->fleet, member->id))
+            copy_admit(self, moved);
+    }
+}
+
 void seats_watch(machine_t *machine) {
     world_t *world = machine->world;
     const raft_t *core = world_raft(world, machine->slot)->core;
     if (!world->schedule->voters || !core || raft_role(core) != RAFT_LEADER ||
         !machine->config_count)
         return;
+    moved_copies_admit(world, world_raft(world, machine->slot));
     const config_t *before = &machine->configs[machine->config_count - 1];
     const config_t *after = raft_config(core);
     if (after->index <= before->index || after->index < core->term_start)
@@ -134,10 +147,14 @@ bool seats_quorum_exists(const world_t *self, unsigned without) {
     return !newest || has_quorum(self, newest, without);
 }
 
+/* A node that was added, but has not been told so, has no log and cannot answer a candidate. */
 static bool lacks_a_member(const world_t *self, const config_t *config) {
     size_t count = 0;
-    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
-        count += config_member(config, id_at(&self->machines[slot])) != NULL;
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
+        const raft_actor_t *raft = world_raft(self, slot);
+        const bool joins = raft && raft->phase == RAFT_JOINING;
+        count += !joins && config_member(config, id_at(&self->machines[slot]));
+    }
     return count < config->count;
 }
 
@@ -194,6 +211,35 @@ bool seats_quorum_is_lost(const world_t *self) {
     /* If no disk of the cluster is left, nodes that know of it rightly wait for it. */
     return !schedule_is_orderly(self->schedule) &&
            (any ? seats_voter_waits(self) || !seats_quorum_exists(self, WORLD_SLOTS) : barred);
+}
+
+/* A machine's `differs` stays set after a repair, so this compares the states themselves. Only a
+ * voter at the same index counts, because the digest of a node that is behind always differs. */
+static bool still_differs(const world_t *self, const config_t *config, unsigned slot) {
+    const struct storage_actor *own = world_storage(self, slot);
+    if (!self->machines[slot].differs || !own || !own->state)
+        return false;
+    for (unsigned other = 0; other < WORLD_SLOTS; other++) {
+        const member_t *member = config_member(config, id_at(&self->machines[other]));
+        const struct storage_actor *storage = world_storage(self, other);
+        if (!member || member->role != MEMBER_VOTER || !storage || !storage->state)
+            continue;
+        if (state_applied(storage->state) == state_applied(own->state) &&
+            state_digest(storage->state) != state_digest(own->state))
+            return true;
+    }
+    return false;
+}
+
+bool seats_tie_lasts(const world_t *self) {
+    const unsigned leader = operator_leader(self);
+    if (leader == WORLD_SLOTS || !world_raft(self, leader)->digests.disputed)
+        return false;
+    const config_t *config = raft_config(world_raft(self, leader)->core);
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
+        if (still_differs(self, config, slot) && !has_quorum(self, config, slot))
+            return true;
+    return false;
 }
 
 /* ---- a second cluster ---- */

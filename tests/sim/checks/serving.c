@@ -14,10 +14,11 @@
  *
  * When a quorum has been healthy for SERVING_PATIENCE_US without a new fault anywhere, each of its
  * nodes is sent a write, which must succeed within SERVING_ANSWER_US. The sum is the time that
- * docs/internals/testing.md, "Real faults", promises for the next write. The write changes nothing,
- * because it deletes a key that does not exist. A node whose state is lost counts for the quorum,
- * because it has its log. But it applies nothing until it is repaired, so its own writes may fail
- * during the first SERVING_REPAIR_US.
+ * docs/internals/testing.md, "Real faults", promises for the next write. If some nodes are
+ * distant, all get up to 0.52 s more (answer_us). The write changes nothing, because it deletes a
+ * key that does not exist. A node whose state is lost counts for the quorum, because it has its
+ * log. But it applies nothing until it is repaired, so its own writes may fail during the first
+ * SERVING_REPAIR_US.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -342,6 +343,12 @@ static void leader_changes_judge(serving_t *self) {
     self->leader = leader;
 }
 
+/* If a fault has dropped the gateway's last proposal, only the next write reveals that. Both are
+ * then proposed again, which takes two more round trips to a distant leader. */
+static uint64_t answer_us(const world_t *self) {
+    return SERVING_ANSWER_US + UINT64_C(4) * self->schedule->far_us;
+}
+
 static void serving_step(void *hint, uint64_t argument) {
     serving_t *self = hint;
     world_t *world = self->world;
@@ -358,7 +365,7 @@ static void serving_step(void *hint, uint64_t argument) {
         self->order = order;
         self->since_us = world->now_us;
         self->slow = WORLD_SLOTS;
-    } else if (self->asked_us && world->now_us - self->asked_us >= SERVING_ANSWER_US) {
+    } else if (self->asked_us && world->now_us - self->asked_us >= answer_us(world)) {
         judge(self);
         forget(self);
     } else if (order.slots && !self->asked_us &&

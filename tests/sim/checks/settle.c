@@ -270,11 +270,11 @@ static void leader_await(settle_t *self) {
 }
 
 /* New instances first get the time to do harm, for example with a second cluster. */
-static bool quorum_is_lost(const settle_t *self) {
+static bool outcome_is_final(const settle_t *self) {
     const world_t *world = self->world;
     return world->schedule->voters && !self->asked &&
            world->now_us + self->limit_us >= self->until_us + SETTLE_LOST_US &&
-           users_idle(world->users) && seats_quorum_is_lost(world);
+           users_idle(world->users);
 }
 
 static void settle_step(void *hint, uint64_t argument) {
@@ -287,7 +287,14 @@ static void settle_step(void *hint, uint64_t argument) {
     stranded_restart(world);
     if (world->schedule->voters)
         setting_give(world);
-    if (quorum_is_lost(self)) {
+    if (outcome_is_final(self) && seats_tie_lasts(world)) {
+        world_trace(world, "no voter is left to break the tie");
+        world->counts.fleets_tied = 1;
+        users_finish(world->users);
+        world->settled = true;
+        return;
+    }
+    if (outcome_is_final(self) && seats_quorum_is_lost(world)) {
         world_trace(world, "the quorum is lost for good");
         const bool waits = seats_voter_waits(world);
         world->counts.losses_awaited = waits;

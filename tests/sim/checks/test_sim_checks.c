@@ -323,6 +323,37 @@ static void test_commit_of_a_minority(void **state) {
     expect(self, "durable before committed");
 }
 
+/* Slots 1 and 2 have entry 1, and know slot 2 as a learner. The leader gives slot 2 `role`, and
+ * loses its core before any node has that membership. Then slot 1 commits the entry. */
+static void commits_after_the_leader(bench_t *self, member_role_t role) {
+    world_t *world = &self->world;
+    config_t appended = world->config;
+    appended.index = 2;
+    appended.members[2].role = role;
+    world->config.members[2].role = MEMBER_LEARNER;
+    world->cores[0].log.configs = &appended;
+    leads(self, 0, 1);
+    world->cores[0].log.configs = &world->config;
+    world->rafts[0].core = NULL;
+    for (unsigned slot = 1; slot < SLOTS; slot++) {
+        world->cores[slot].term = 1;
+        storage_begin(self, slot);
+        writes(self, slot, 1, 1, "v");
+        syncs(self, slot);
+    }
+    commits(self, 1, 1);
+}
+
+static void test_commit_with_a_voter_whose_promotion_is_lost(void **state) {
+    commits_after_the_leader(*state, MEMBER_VOTER);
+    expect(*state, NULL);
+}
+
+static void test_commit_with_a_learner(void **state) {
+    commits_after_the_leader(*state, MEMBER_LEARNER);
+    expect(*state, "durable before committed");
+}
+
 static void test_commit_before_the_sync(void **state) {
     bench_t *self = *state;
     leads(self, 0, 1);
@@ -602,6 +633,8 @@ int main(void) {
         TEST(test_commit_before_the_write),
         TEST(test_another_entry_is_committed_before_the_write),
         TEST(test_commit_of_a_minority),
+        TEST(test_commit_with_a_voter_whose_promotion_is_lost),
+        TEST(test_commit_with_a_learner),
         TEST(test_commit_before_the_sync),
         TEST(test_commit_of_an_old_term),
         TEST(test_commit_in_the_last_turn_as_leader),

@@ -55,9 +55,9 @@ static void fleets_print(const counts_t *self, FILE *out) {
             self->retired, self->deploys, self->addresses_reused);
     fprintf(out,
             "%" PRIu64 " fleets lost their quorum for good, %" PRIu64
-            " waited for accept-loss, %" PRIu64
-            " bootstrapped a second cluster\n",
-            self->quorums_lost, self->losses_awaited, self->fleets_split);
+            " waited for accept-loss, %" PRIu64 " bootstrapped a second cluster, %" PRIu64
+            " stayed in a tie\n",
+            self->quorums_lost, self->losses_awaited, self->fleets_split, self->fleets_tied);
 }
 
 void counts_print(const counts_t *self, double cpu_s, FILE *out) {

@@ -16,7 +16,7 @@ typedef struct counts {
     uint64_t leaders_left, leaders_left_one; /* runs in which a leader removed itself; of two */
     uint64_t stalls;                         /* within a turn (stalls.c) */
     uint64_t reserved_joins, reserved_answers_lost; /* joining.c */
-    uint64_t discards; /* states that were deleted to make room for a snapshot */
+    uint64_t discards;        /* states that were deleted to make room for a snapshot */
     uint64_t served;          /* times that a majority was up amid faults, and wrote (serving.c) */
     uint64_t slow_ended;      /* times that a leader with a slow disk handed over (serving.c) */
     uint64_t leaderless_us;   /* without a leader after the last fault (settle.c) */
@@ -28,15 +28,15 @@ typedef struct counts {
     uint64_t fleets, fleets_named, fleets_mixed, fleet_steps;
     uint64_t voters_removed, spares_removed, promotions, returns, copies_returned;
     uint64_t retired, deploys, addresses_reused;
-    uint64_t quorums_lost, losses_awaited, fleets_split; /* runs that ended early */
+    uint64_t quorums_lost, losses_awaited, fleets_split, fleets_tied; /* runs that ended early */
     /* Runs that went past one of the product's time limits. */
     uint64_t waits_ended, writes_given_up; /* the power-loss wait; and that after a disk forgot */
     uint64_t forked;                       /* nodes that stopped then */
     uint64_t calls_ended;                  /* RAFT_FOREIGN_MS */
     uint64_t leaders_paused;               /* RAFT_STILL_MS */
     uint64_t sessions_ended;               /* SESSION_IDLE_MS */
-    uint64_t faults[FAULT_KINDS];                 /* that took effect */
-    uint64_t struck[FAULT_KINDS];                 /* runs in which one did */
+    uint64_t faults[FAULT_KINDS];          /* that took effect */
+    uint64_t struck[FAULT_KINDS];          /* runs in which one did */
 } counts_t;
 
 void counts_add(counts_t *self, const counts_t *more);

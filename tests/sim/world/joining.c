@@ -301,13 +301,22 @@ bool joining_has_peers(const machine_t *self) {
     return !self->founds || (self->stranger.own && self->world->schedule->listed);
 }
 
+/* In a fleet, a node that was removed too cannot pass a request on to the leader. */
+static bool can_admit(const machine_t *peer) {
+    const world_t *world = peer->world;
+    const unsigned leader = operator_leader(world);
+    if (!peer->inhabited || !world->schedule->voters || !peer->node || leader == WORLD_SLOTS)
+        return peer->inhabited;
+    return config_member(raft_config(world_raft(world, leader)->core), peer->node) != NULL;
+}
+
 bool joining_is_stranded(const machine_t *self) {
     const joining_t *joining = &self->joining;
     if (joining->name.followed[0])
         return false;
     for (size_t i = 0; i < joining->settings.peer_count; i++) {
         unsigned slot = joining->lines[i].slot;
-        if (slot != self->slot && self->world->machines[slot].inhabited)
+        if (slot != self->slot && can_admit(&self->world->machines[slot]))
             return false;
     }
     const raft_actor_t *raft = self->processes[ACTOR_RAFT].raft;

@@ -111,9 +111,9 @@ typedef struct outlet {
     uint64_t peer; /* id; 0: free */
     unsigned slot; /* where its address leads */
     bool wanted, up;
-    bool gone;       /* nobody is at that address any more */
-    uint64_t life;   /* of the raft process at the other end */
-    uint64_t number; /* of the attempt or check that is planned */
+    bool gone;        /* nobody is at that address any more */
+    uint64_t life;    /* of the raft process at the other end */
+    uint64_t number;  /* of the attempt or check that is planned */
     uint64_t look_us; /* when it is looked at, or tried, next */
 } outlet_t;
 
@@ -163,14 +163,14 @@ typedef struct machine {
     world_t *world;
     unsigned slot;
     char addr[24], raft_addr[24];
-    bool inhabited; /* a node is to run here */
+    bool inhabited;  /* a node is to run here */
     uint64_t levels; /* that its release speaks */
-    bool copy;      /* what runs here is no node (copies.c) */
-    bool founds;    /* it is the first of the cluster; else it joins */
-    bool down;      /* switched off, or being started */
-    uint64_t downs; /* number of the start that is planned */
+    bool copy;       /* what runs here is no node (copies.c) */
+    bool founds;     /* it is the first of the cluster; else it joins */
+    bool down;       /* switched off, or being started */
+    uint64_t downs;  /* number of the start that is planned */
     uint64_t power_losses;
-    bool silent;    /* it loses its power: no connection is closed, they only fall silent */
+    bool silent; /* it loses its power: no connection is closed, they only fall silent */
     bool stopping;
     uint64_t stop_us; /* when what still lives is killed */
     uint64_t stop_down_us;
@@ -181,9 +181,9 @@ typedef struct machine {
     unsigned disks; /* replaced so often */
     unsigned homes; /* put back as they were, so often */
     unsigned refusals;
-    unsigned moves; /* to other addresses */
-    uint64_t node;  /* its id; 0: not known, or none */
-    bool removed;   /* its removal is committed, and it still runs */
+    unsigned moves;     /* to other addresses */
+    uint64_t node;      /* its id; 0: not known, or none */
+    bool removed;       /* its removal is committed, and it still runs */
     uint64_t linger_us; /* for so long after its removal; 0: it is taken away at once */
     uint64_t cluster;   /* that its disk is of; 0: none */
     uint32_t voters;    /* its settings, since its last start */
@@ -321,7 +321,7 @@ struct world {
     lasting_t lasting[SCHEDULE_FAULTS];
     uint64_t hours_us, hours_over_us; /* hours pass from then until then; 0: none did yet */
     uint64_t passed_us;               /* that were passed over by all clocks */
-    uint64_t apart_us; /* until then nodes that all moved may look for each other */
+    uint64_t apart_us;                /* until then nodes that all moved may look for each other */
     uint64_t jumps_us;                /* that single clocks have jumped ahead, in all */
     uint64_t new_cluster;             /* one that the present release has bootstrapped; 0: none */
     bool healed;
@@ -464,7 +464,8 @@ void joining_step(process_t *raft);
 uint64_t joining_deadline_us(const machine_t *self);
 /* Is it started with --peer? */
 bool joining_has_peers(const machine_t *self);
-/* Whether it still waits to join or return, and all other machines of its --peer list are gone. */
+/* Whether it still waits to join or return, and all other machines of its --peer list are gone,
+ * or were removed from their fleet. */
 bool joining_is_stranded(const machine_t *self);
 void joining_forget(machine_t *self);
 
@@ -597,6 +598,8 @@ bool seats_quorum_exists(const world_t *self, unsigned without);
 bool seats_voter_waits(const world_t *self);
 /* Whether no node can ever be elected because voters have gone, and the design accepts that. */
 bool seats_quorum_is_lost(const world_t *self);
+/* Whether the leader reports differing states, and too few voters have the correct one. */
+bool seats_tie_lasts(const world_t *self);
 /* Whether every instance has the setting `voters`. */
 bool seats_all_set(const world_t *self);
 /* What a fleet whose nodes all run and agree on `config` still lacks; "": nothing. */
