@@ -83,9 +83,18 @@ class Orchestrator(FleetTestCase):
             self.settle()
         self.clients_end()
         self.assertGreater(self.counts["seats moved"], 0)
-        with fleet.running[0].client() as client:
-            stored = client.call("range", "data/", "data0", count_only=True, timeout=60)["count"]
+        stored = fleet.wait(self.preloaded_range, "a count of the preloaded values")["count"]
         self.assertEqual(stored, self.counts["preloaded values"])
+
+    def preloaded_range(self) -> dict[str, int]:
+        """Empty if an election has interrupted the read, which a busy machine can cause."""
+        with self.fleet.running[0].client() as client:
+            try:
+                return dict(client.call("range", "data/", "data0", count_only=True, timeout=60))
+            except RpcError as error:
+                if error.code not in UNSERVED:
+                    raise
+                return {}
 
     def steps(self) -> Iterator[Callable[[], None]]:
         chance = random.Random(f"{SEED} steps")
@@ -107,7 +116,8 @@ class Orchestrator(FleetTestCase):
     # ---- steps ----
 
     def deploy(self) -> None:
-        """Replaces the instances as Kubernetes does. When the time is over, it ends early."""
+        """Replaces the instances as Kubernetes does. When the time is over, it ends early, but not
+        before it has replaced a voter."""
         fleet, size = self.fleet, len(self.fleet.running)
         kind, number, surge, unavailable = self.random.choice([
             *[("default deploys", signal.SIGTERM, math.ceil(size / 4), size // 4)] * 3,
@@ -130,7 +140,8 @@ class Orchestrator(FleetTestCase):
             return True
 
         with self.rescuing():
-            while old and (time.monotonic() < self.end or replaced < VOTERS):
+            while old and (time.monotonic() < self.end or replaced < VOTERS
+                           or voter_ids(self.status) <= {each.id for each in old}):
                 fleet.wait(roll, "a new instance to be ready")
                 replaced += 1
             fleet.wait(lambda: all(map(fleet.is_ready, new)), "the new instances to be ready")
