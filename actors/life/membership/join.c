@@ -7,7 +7,7 @@
 #include <zmq.h>
 
 #include "actors/life/membership/formation.h"
-#include "actors/life/membership/name_lookup.h"
+#include "actors/life/membership/peer_name.h"
 #include "actors/life/membership/reach.h"
 #include "actors/life/membership/rediscovery.h"
 #include "broker/address.h"
@@ -55,7 +55,7 @@ struct join {
     const transport_t *transport; /* NULL for TCP */
     const log_t *log;
     peer_name_t name;
-    name_lookup_t name_lookup;
+    lookup_t *name_lookup;     /* NULL unless a lookup of the followed name is in progress */
     formation_t *formation;    /* NULL once the node is in a cluster */
     rediscovery_t rediscovery; /* makes the requests when `formation` is NULL */
     contact_t contacts[SETTINGS_PEERS_MAX];
@@ -278,10 +278,16 @@ static void formation_end(join_t *self) {
 }
 
 static void name_follow(join_t *self, uint64_t now_ms) {
-    name_addresses_t found;
-    if ((!self->name_lookup.lookup && now_ms < peer_name_due_ms(&self->name, self->raft)) ||
-        !name_lookup_turn(&self->name_lookup, self->name.followed, &found))
+    name_addresses_t found = {0};
+    char first[ENDPOINT_BYTES];
+    if (!self->name_lookup && now_ms < peer_name_due_ms(&self->name, self->raft))
         return;
+    if (self->name_lookup || lookup_new(&self->name_lookup, self->name.followed) == 0) {
+        if (lookup_take(self->name_lookup, 0, first) == DRAX_EAGAIN)
+            return;
+        name_addresses_read(&found, self->name_lookup);
+        lookup_destroy(&self->name_lookup);
+    }
     if (self->transport && !found.count && !self->name.count) /* only the transport may know it */
         memcpy(found.addresses[found.count++], self->name.followed, LIMIT_ADDR_BYTES);
     if (!peer_name_update(&self->name, &self->settings, &found, now_ms) && self->name.count)
@@ -375,8 +381,7 @@ static int join_turn(void *hint, uint64_t now_ms) {
 static uint64_t join_deadline(const void *hint, uint64_t now_ms) {
     const join_t *self = hint;
     uint64_t at_ms =
-        self->name_lookup.lookup ? UINT64_MAX : peer_name_due_ms(&self->name, self->raft);
-    (void) now_ms;
+        self->name_lookup ? now_ms + JOIN_LOOKUP_MS : peer_name_due_ms(&self->name, self->raft);
     for (size_t i = 0; i < self->settings.peer_count; i++)
         at_ms = MIN_OF(self->contacts[i].deadline_ms, at_ms);
     return at_ms;
@@ -393,7 +398,6 @@ int join_new(join_t **out, void *context, loop_t *loop, raft_actor_t *raft, secu
     self->raft = raft;
     self->settings = *security->settings;
     peer_name_init(&self->name, &self->settings);
-    self->name_lookup.loop = loop;
     self->security = security;
     self->transport = transport;
     self->log = log;
@@ -424,7 +428,7 @@ void join_destroy(join_t **self) {
     if (!*self)
         return;
     formation_end(*self);
-    name_lookup_end(&(*self)->name_lookup);
+    lookup_destroy(&(*self)->name_lookup);
     free(*self);
     *self = NULL;
 }

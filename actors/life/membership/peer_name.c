@@ -1,7 +1,22 @@
 /* peer_name.c: see peer_name.h. */
 #include "actors/life/membership/peer_name.h"
 
+#include <assert.h>
+#include <stdio.h>
 #include <string.h>
+
+static_assert(LOOKUP_ADDRESSES <= SETTINGS_PEERS_MAX, "every address must fit into the peers");
+
+void name_addresses_read(name_addresses_t *out, const lookup_t *lookup) {
+    *out = (name_addresses_t){0};
+    out->count = lookup_count(lookup, &out->truncated);
+    for (size_t i = 0; i < out->count; i++) {
+        char endpoint[ENDPOINT_BYTES];
+        (void) lookup_take(lookup, i, endpoint);
+        snprintf(out->addresses[i], LIMIT_ADDR_BYTES, "%.*s", (int) LIMIT_ADDR_BYTES - 1,
+                 endpoint + strlen("tcp://"));
+    }
+}
 
 void peer_name_init(peer_name_t *self, settings_t *settings) {
     *self = (peer_name_t){0};

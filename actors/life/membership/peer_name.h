@@ -4,7 +4,7 @@
  * `voters`, the name stays its only peer, and the addresses only tell whether the name is shared.
  *
  * Owns: the peers of a node that follows a name, and what formation.h must remember for as long as
- * the process runs. Must not know: lookups and sockets (name_lookup.h, join.h).
+ * the process runs. Must not know: sockets and threads (join.h).
  *
  * The caller keeps one peer_name_t for each run of the raft actor, and
  *
@@ -18,6 +18,7 @@
 
 #include "actors/raft/raft_actor.h"
 #include "broker/config/config.h"
+#include "broker/lookup.h"
 
 #define PEER_NAME_LEADERLESS_MS 500u
 #define PEER_NAME_LED_MS 3000u
@@ -41,6 +42,9 @@ typedef struct peer_name {
     bool met_cluster;
     char founder[LIMIT_ADDR_BYTES]; /* the peer that this node expects to bootstrap, or "" */
 } peer_name_t;
+
+/* Reads the result of a lookup that has finished, except for `elsewhere`. */
+void name_addresses_read(name_addresses_t *out, const lookup_t *lookup);
 
 /* If the node follows a name, removes that name from the peers of `settings`. */
 void peer_name_init(peer_name_t *self, settings_t *settings);

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "actors/life/membership/join.h"
-#include "actors/life/membership/name_lookup.h"
+#include "actors/life/membership/peer_name.h"
 #include "broker/base/clock.h"
 #include "broker/error.h"
 #include "tests/support/name_server.h"
@@ -92,21 +92,21 @@ static void the_name_is_resolved_also_with_a_leader(void **state) {
 /* Resolves a name with `count` addresses, on a name server that is silent at first. */
 static name_addresses_t looked_up(unsigned count) {
     static char numbers[512];
-    name_lookup_t lookup = {0};
+    char first[ENDPOINT_BYTES];
+    lookup_t *lookup;
     name_addresses_t found;
     for (size_t i = 0, used = 0; i < count; i++)
         used += (size_t) snprintf(numbers + used, sizeof numbers - used, "%s127.0.0.%zu",
                                   i ? "," : "", i + 1);
     name_server_set("app.test", numbers);
-    assert_int_equal(loop_new(&lookup.loop), 0);
     name_server_silence(true);
-    assert_false(name_lookup_turn(&lookup, "app.test:7", &found));
-    assert_false(name_lookup_turn(&lookup, "app.test:7", &found));
+    assert_int_equal(lookup_new(&lookup, "app.test:7"), 0);
+    assert_int_equal(lookup_take(lookup, 0, first), DRAX_EAGAIN);
     name_server_silence(false);
-    struct pollfd finished = {.fd = lookup_fd(lookup.lookup), .events = POLLIN};
+    struct pollfd finished = {.fd = lookup_fd(lookup), .events = POLLIN};
     assert_int_equal(poll(&finished, 1, PATIENCE_MS), 1);
-    assert_true(name_lookup_turn(&lookup, "app.test:7", &found));
-    loop_destroy(&lookup.loop);
+    name_addresses_read(&found, lookup);
+    lookup_destroy(&lookup);
     return found;
 }
 
