@@ -164,12 +164,21 @@ const char *address_probe(const char *address) {
 
 #define ETCD_PEER_PORT 2380u
 
+/* Usually no flag of the other node names its Raft port, so nobody would look for it there. */
+#define TAKEN_ADVICE                                                                               \
+    "; if another node runs on this machine, this may be its Raft address, which by default is "   \
+    "its --addr with the next port. Then set --raft-addr on that node"
+
+const char *address_taken_advice(const char *address, int error) {
+    return error == EADDRINUSE && !address_is_path(address) ? TAKEN_ADVICE : "";
+}
+
 const char *address_bind_advice(const char *address, int error) {
     if (error == EADDRINUSE && address_port(address) == ETCD_PEER_PORT)
-        return "; etcd also uses this port by default";
+        return "; etcd also uses this port by default" TAKEN_ADVICE;
     if (error == EADDRNOTAVAIL)
         return "; use an address of this machine, and --advertise if others reach it at another";
-    return "";
+    return address_taken_advice(address, error);
 }
 
 const char *address_path_probe(const char *path) {

@@ -53,7 +53,10 @@ int address_listen(const char *address, const char **why);
 const char *address_probe(const char *address);
 /* The same for a Unix socket, which may replace one that a crashed process has left behind. */
 const char *address_path_probe(const char *path);
-/* What to append to the text of the errno with which binding `addr` has failed. May be "". */
+/* What to append to the text of the errno with which binding a port for clients has failed. May be
+ * "". */
+const char *address_taken_advice(const char *address, int error);
+/* The same for `addr`, for which there is more to say. */
 const char *address_bind_advice(const char *address, int error);
 #define ADDRESS_RAFT_ADVICE "; this is --raft-addr, which by default is --addr with the next port"
 

@@ -142,10 +142,12 @@ static bool can_listen(const check_t *self, const char *flag, const char *addres
     /* A new node may have a socket in its data directory, which does not exist yet. */
     if (address_is_path(address) && !takes_over(self))
         return true;
+    errno = 0;
     const char *why =
         address_is_path(address) ? address_path_probe(address) : address_probe(address);
     if (why)
-        log_error(self->log, "cannot listen on %s (%s): %s", address, flag, why);
+        log_error(self->log, "cannot listen on %s (%s): %s%s", address, flag, why,
+                  address_taken_advice(address, errno));
     return !why;
 }
 

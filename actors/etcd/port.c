@@ -107,10 +107,12 @@ static int listeners_open(port_t *self) {
     char address[LIMIT_ADDR_BYTES];
     size_t count = 0;
     for (const char *rest = self->settings->etcd; address_next(&rest, address); count++) {
+        errno = 0;
         const char *why = etcd_listener_open(&self->listeners[count], self->settings, address);
         if (!why)
             continue;
-        log_error(self->log, "cannot listen on %s (--etcd): %s%s", address, why,
+        log_error(self->log, "cannot listen on %s (--etcd): %s%s%s", address, why,
+                  address_taken_advice(address, errno),
                   self->node_stats ? "" : ". If Drax was upgraded, restart the whole node");
         while (count)
             etcd_listener_close(&self->listeners[--count]);

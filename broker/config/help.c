@@ -78,6 +78,8 @@ static const char as_etcd[] =
     "      certificates, so give the same file to all members.\n"
     "  DRAX_RAFT_ADDR=HOST:PORT\n"
     "      The second peer port. Default: the one after etcd's peer port.\n"
+    "  DRAX_RAFT_ADVERTISE=HOST:PORT\n"
+    "      Where the other members reach that port, if it is published as another.\n"
     "  DRAX_ACTORS=processes\n"
     "      Run storage, raft and the gateway as three processes instead of threads.\n"
     "\n"

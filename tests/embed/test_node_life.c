@@ -100,6 +100,7 @@ static void test_a_home_or_port_in_use_is_named(void **state) {
     failure_expect(folder, same_home, DRAX_ERR_IN_USE, home);
     assert_int_equal(drax_node_options_set(same_port, "addr", addr), 0);
     failure_expect(folder, same_port, DRAX_ERR_IN_USE, addr);
+    failure_expect(folder, same_port, DRAX_ERR_IN_USE, "set --raft-addr on that node");
     assert_false(home_has(folder, "b", "identity")); /* nothing was begun there */
     drax_t *store = node_store(node);                /* and the first one is as it was */
     value_put(store, "a", "b");

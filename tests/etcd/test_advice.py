@@ -2,6 +2,7 @@
 
 import re
 import shlex
+import socket
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -9,7 +10,7 @@ from pathlib import Path
 import keyed
 from as_etcd import LINK, STORE, MembersTestCase, attempt, ctl
 from etcd_member import EtcdMember, members_start
-from harness import BIN, DRAXD, PATIENCE_S, environment, wait_until
+from harness import BIN, DRAXD, PATIENCE_S, Process, environment, ports_find, wait_until
 
 TOP = Path(__file__).resolve().parents[2]
 TABLE = TOP / "broker/text/etcd_terms.c"
@@ -56,6 +57,16 @@ class Advice(MembersTestCase):
     def test_errors_in_the_settings(self) -> None:
         self.assertIn("'--key' is not a flag", attempt("--log-format=json", "--key=x"))
         self.assertIn("--cert-file needs --key-file", attempt(DRAX_ETCD_CERT="/c"))
+
+    def test_a_client_port_that_may_be_another_members_raft_port(self) -> None:
+        [port] = ports_find(1)
+        url = f"http://127.0.0.1:{port}"
+        flags = [f"--listen-client-urls={url}", f"--advertise-client-urls={url}"]
+        with socket.create_server(("127.0.0.1", port)):
+            member = Process([LINK, f"--data-dir={self.directory()}/data", *flags])
+            self.addCleanup(member.close)
+            said = member.line_wait(lambda line: "cannot listen" in line, PATIENCE_S)
+        self.assertRegex(said, "its Raft address, .* --listen-peer-urls .* set DRAX_RAFT_ADDR")
 
     def follow(self, member: EtcdMember, command: str, text: str) -> None:
         [line] = re.findall(rf"draxd ({command}(?: \d+)? --home DATA_DIR)", text)[-1:]

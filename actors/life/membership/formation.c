@@ -74,6 +74,19 @@ static bool is_here(const formation_t *self, const member_t *member) {
            strcmp(member->raft_addr, self->settings->raft_advertise) == 0;
 }
 
+/* Whether the node at `addr` advertises the Raft address of `other`, which is a different node, and
+ * logs that. Containers do so if their host publishes the same inner port under several numbers. */
+static bool raft_addr_shared(formation_t *self, const char *addr, const char *raft_addr,
+                             const member_t *other) {
+    if (strcmp(addr, other->addr) == 0 || strcmp(raft_addr, other->raft_addr) != 0)
+        return false;
+    log_once(self,
+             "waiting: %s and %s both advertise the Raft address %s. On each, set --raft-advertise "
+             "to the address at which the other nodes reach its Raft port",
+             other->addr, addr, raft_addr);
+    return true;
+}
+
 /* ---- a cluster exists ---- */
 
 /* Joins if the membership that `node` reports already includes this node's id. Returns true if
@@ -176,10 +189,6 @@ static size_t own_entry(const formation_t *self, uint64_t id) {
     return i;
 }
 
-static bool addresses_overlap(const member_t *a, const member_t *b) {
-    return strcmp(a->addr, b->addr) == 0 || strcmp(a->raft_addr, b->raft_addr) == 0;
-}
-
 /* Whether something prevents `peer` and this node from bootstrapping a cluster together, and logs
  * what it is. */
 static bool list_differs(formation_t *self, size_t peer) {
@@ -201,9 +210,13 @@ static bool list_differs(formation_t *self, size_t peer) {
         return true;
     }
     for (size_t i = 0; i < peer; i++) {
+        const member_t *member = &node->members.members[0];
         const member_t *other = &self->peers[i].node.members.members[0];
-        if (self->peers[i].state != PEER_NEW ||
-            !addresses_overlap(&node->members.members[0], other))
+        if (self->peers[i].state != PEER_NEW)
+            continue;
+        if (raft_addr_shared(self, member->addr, member->raft_addr, other))
+            return true;
+        if (strcmp(member->addr, other->addr) != 0)
             continue;
         log_once(self, "waiting: %s and %s are the same node", name_of(self, i),
                  name_of(self, peer));
@@ -470,6 +483,11 @@ static void status_handle(formation_t *self, size_t index, const rpc_node_t *nod
 }
 
 static void refusal_log(formation_t *self, const peer_t *peer, const rpc_response_t *response) {
+    const settings_t *own = self->settings;
+    const config_t *members = &peer->node.members;
+    for (size_t i = 0; response->code == RPC_INVALID_ARGUMENT && i < members->count; i++)
+        if (raft_addr_shared(self, own->advertise, own->raft_advertise, &members->members[i]))
+            return;
     if (response->code == RPC_INVALID_ARGUMENT && peer->node.members.count == LIMIT_MEMBERS)
         log_once(self,
                  "waiting: the cluster is full, with %u members; this node joins when one leaves",

@@ -422,12 +422,30 @@ static void a_full_cluster_is_named_and_asked_again(void **state) {
     assert_true(add_is_refused(1));
 }
 
+static void a_shared_raft_address_is_named_with_its_setting(void **state) {
+    fixture_t *f = *state;
+    const char *said = "both advertise the Raft address a:2. On each, set --raft-advertise";
+    is_new(0, NODE, NODE, LIST);
+    answers(1, "{\"cluster\": 0, \"node\": 7, \"peers\": \"" LIST "\", \"members\": ["
+               "{\"id\": 7, \"addr\": \"b:1\", \"raft_addr\": \"a:2\", \"role\": \"voter\"}]}");
+    formation_miss(formation, 2);
+    assert_non_null(strstr(f->logged.last, said));
+    answers(1, "{\"cluster\": 0, \"node\": 7, \"peers\": \"" LIST "\", \"members\": ["
+               "{\"id\": 7, \"addr\": \"a:1\", \"raft_addr\": \"a:2\", \"role\": \"voter\"}]}");
+    assert_non_null(strstr(f->logged.last, "a:1 and b:1 are the same node"));
+    answers(1, "{\"cluster\": 44, \"node\": 7, \"members\": ["
+               "{\"id\": 7, \"addr\": \"b:1\", \"raft_addr\": \"a:2\", \"role\": \"voter\"}]}");
+    assert_true(add_is_refused(1));
+    assert_non_null(strstr(f->logged.last, said));
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
         T(bootstraps_when_all_nodes_wait_for_it),
         T(does_not_bootstrap_while_a_node_is_down),
         T(lists_must_agree),
+        T(a_shared_raft_address_is_named_with_its_setting),
         T(an_initial_member_joins),
         T(a_late_initial_member_joins),
         T(an_uncommitted_membership_does_not_count),
