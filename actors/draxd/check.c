@@ -16,6 +16,7 @@
 #include "broker/address.h"
 #include "broker/error.h"
 #include "store/home/claim.h"
+#include "store/home/owner.h"
 #include "store/home/prepare.h"
 #include "store/home/takeover.h"
 
@@ -69,7 +70,8 @@ static int home_check(const check_t *self) {
         return EXIT_CANTCREAT;
     if (directory_usable(home))
         return entry_usable(self, "lock") && entry_usable(self, "run") ? 0 : EXIT_CANTCREAT;
-    log_error(self->log, "cannot use the data directory %s: %s", home, strerror(errno));
+    (void) owner_home_refuse(errno, home, home, detail, sizeof detail);
+    log_error(self->log, "%s", detail);
     return EXIT_CANTCREAT;
 }
 

@@ -50,7 +50,7 @@ int home_make(const char *home, char *detail, size_t detail_size) {
     layout_link_remove(home); /* of a nested home that was deleted after a crash */
     const bool fits = path_join(run, home, "run") == 0, is_new = fits && access(run, F_OK) != 0;
     if (!fits || directories_make(run) != 0)
-        return error_describe(errno, detail, detail_size, "cannot use the data directory %s", home);
+        return owner_home_refuse(errno, home, home, detail, detail_size);
     if (is_new)
         owner_give(home, run);
     return 0;

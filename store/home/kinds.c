@@ -27,9 +27,9 @@ static const char foreign[] =
     "{path} was not created by Drax, and is where a node keeps its own files. Move it elsewhere, "
     "or choose another data directory, such as a new subdirectory";
 static const char etcd_found[] = "{path} contains etcd's data. " MIGRATION_ADVICE;
-static const char etcd_suspected[] =
-    "{path} cannot be read. If it is a Drax node's, correct its owner and mode. But its name "
-    "suggests that it is etcd's. " MIGRATION_ADVICE;
+static const char etcd_suspected[] = /* follows the text of owner_home_refuse */
+    ". The name suggests that etcd has its data there. Unless Drax is to take etcd's place, choose "
+    "another data directory instead";
 static const char half_taken[] =
     "the takeover of etcd's data in {home} is unfinished. To finish it, start Drax in the place of "
     "etcd again, as a single member";

@@ -11,6 +11,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "broker/error.h"
 #include "store/fs/fs.h"
 
 /* Root in a container may lack these. Without the last two, it would lock itself out. */
@@ -109,6 +110,25 @@ void owner_give_sockets(const char *home) {
     if (owner_find(home).uid)
         (void) fs->list(fs->self, layout_path(home, "run").text, socket_give, (void *) home);
     errno = error;
+}
+
+int owner_home_refuse(int error, const char *home, const char *denied, char *detail,
+                      size_t detail_size) {
+    int rc = error_describe(error, detail, detail_size, "cannot use the data directory %s", home);
+    if (error != EACCES)
+        return rc;
+    char copy[LIMIT_PATH_BYTES], *at = copy;
+    struct stat status;
+    snprintf(copy, sizeof copy, "%s", denied);
+    for (; stat(at, &status) != 0; at = dirname(at))
+        if (strcmp(at, ".") == 0 || strcmp(at, "/") == 0)
+            return rc;
+    const size_t used = strlen(detail);
+    snprintf(detail + used, detail_size - used,
+             ". This process runs as uid %u, and %s has uid %u, gid %u and mode %04o. Run it as a "
+             "user with access, or correct the owner or the mode",
+             geteuid(), at, status.st_uid, status.st_gid, status.st_mode & ALLPERMS);
+    return rc;
 }
 
 void owner_warn(const layout_t *layout, const log_t *log) {

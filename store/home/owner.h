@@ -39,6 +39,12 @@ void owner_give_new(const char *home, const char *path);
 /* The same for the sockets in run/, which ZeroMQ creates. It leaves whatever is no socket. */
 void owner_give_sockets(const char *home);
 
+/* Returns the code for the errno `error`, and says in `detail` that the data directory `home`
+ * cannot be used. If access was denied, it adds this process's user, and the owner and the mode of
+ * `denied`, or else of the folder that hides it. `denied` is `home` or an entry in it. */
+int owner_home_refuse(int error, const char *home, const char *denied, char *detail,
+                      size_t detail_size);
+
 /* Warns if root runs a node in another user's directory, and keeps the files. */
 void owner_warn(const layout_t *layout, const log_t *log);
 

@@ -4,12 +4,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "broker/error.h"
 #include "store/fs/fs.h"
 #include "store/home/home.h"
 #include "store/home/keyed.h"
+#include "store/home/owner.h"
 
 /* A start writes the identity up to three times: without an id, with one, and with a cluster. */
 #define LOOKS_MAX 4u
@@ -73,7 +75,13 @@ int home_survey_read_error(const home_survey_t *self, char *detail, size_t detai
 int home_survey_check(const home_survey_t *self, char *detail, size_t detail_size) {
     if (self->kind == HOME_FOREIGN && self->read_error)
         return home_survey_read_error(self, detail, detail_size);
-    return home_kind_refuse(self->kind, self->path.text, self->home.text, detail, detail_size);
+    size_t used = 0;
+    if (self->kind == HOME_ETCD_SUSPECTED) {
+        (void) owner_home_refuse(EACCES, self->home.text, self->path.text, detail, detail_size);
+        used = strlen(detail);
+    }
+    return home_kind_refuse(self->kind, self->path.text, self->home.text, detail + used,
+                            detail_size - used);
 }
 
 int home_leftovers_check(const char *home, char *detail, size_t detail_size) {

@@ -10,6 +10,7 @@ from real_etcd import RealEtcd, etcdutl
 
 NOBODY = 65534
 EXIT_CONFIG = 78
+MIGRATION = r"etcd's.*one member only.*import --from-etcd \(see MIGRATING.md\)"
 
 
 def listing(top: Path) -> list[Path]:
@@ -38,11 +39,12 @@ class EtcdsDirectory(DraxTestCase):
                               env=environment({"DRAX_WITNESS_DIR": "none"}), user=user, check=False)
         return done.returncode, done.stderr
 
-    def refused(self, home: Path, *words: str, user: int | None = None) -> None:
+    def refused(self, home: Path, *words: str, user: int | None = None,
+                advice: str = MIGRATION) -> None:
         before = listing(self.volume)
         code, said = self.draxd(home, *words, user=user)
         self.assertEqual(code, EXIT_CONFIG, said)
-        self.assertRegex(said, r"etcd's.*one member only.*import --from-etcd \(see MIGRATING.md\)")
+        self.assertRegex(said, advice)
         self.assertEqual(listing(self.volume), before)
 
     def test_every_way_to_start_is_refused(self) -> None:
@@ -75,8 +77,11 @@ class EtcdsDirectory(DraxTestCase):
 
         hide("lost+found")
         self.assertEqual(self.draxd(self.volume, "check-config", user=user), (0, ""))
-        self.refused(hide("etcd") / "default", user=user)
-        self.refused(self.volume, user=user)
+        hidden = hide("etcd")
+        advice = (rf"runs as uid {user or os.geteuid()}, and {hidden} has uid {os.geteuid()}, "
+                  rf"gid {os.getegid()} and mode 0000\. .* choose another data directory instead$")
+        for home in hidden, hidden / "default", self.volume:
+            self.refused(home, user=user, advice=advice)
 
     def test_a_snapshot_is_not_restored_there(self) -> None:
         self.etcd_run(self.volume)

@@ -1,5 +1,7 @@
 """A file that the node may not open is named as such, and does not count as damaged."""
 
+import os
+
 from starts import ORDINARY_USER, Starts
 
 STATE = "state/00000001"
@@ -34,6 +36,17 @@ class Permissions(Starts):
 
     def test_embedded(self) -> None:
         self.denied("embedded", 1, FILES)
+
+    def test_a_denied_directory_is_named_with_the_user_the_owner_and_the_mode(self) -> None:
+        self.home.chmod(0)
+        self.addCleanup(self.home.chmod, 0o700)
+        uid, gid = os.geteuid(), os.getegid()
+        for command, code in ("draxd", 73), ("etcd", 73), ("embedded", 1):
+            self.commands[command][:0] = ORDINARY_USER
+            how, errors = self.attempt(command)
+            self.assertEqual(how, f"exit {code}", errors)
+            self.assertIn(f"runs as uid {uid}, and home has uid {uid}, gid {gid} and mode 0000",
+                          errors[-1])
 
     def test_a_snapshot_does_not_leave_the_file_out(self) -> None:
         cli = self.commands["restore"][0]
