@@ -125,7 +125,7 @@ static int head_decode(slice_t *rest, size_t *arity, request_t *out) {
 int rpc_call_decode(slice_t *rest, request_t *out, rpc_error_t *error) {
     item_t item;
     if (unpack_item(rest, &item) != 0 || item.type != ITEM_STR)
-        return rpc_invalid(error, "the method must be a string");
+        return rpc_invalid(error, "the method must be a string: encode it as str, not as bin");
     slice_t name = item.bytes;
     if (unpack_item(rest, &item) != 0 || item.type != ITEM_ARRAY)
         return rpc_invalid(error, "the parameters must be an array");
@@ -151,7 +151,11 @@ int rpc_call_decode(slice_t *rest, request_t *out, rpc_error_t *error) {
     }
     if (left == 0)
         return options_check(out, error);
-    if (left > 1 || unpack_item(rest, &item) != 0 || item.type != ITEM_MAP)
+    bool last = left == 1 && unpack_item(rest, &item) == 0;
+    if (last && (item.type == ITEM_ARRAY || item.type == ITEM_NIL))
+        return rpc_invalid(error, "the options must be a map, not an array or nil: leave them out "
+                                  "if they are empty");
+    if (!last || item.type != ITEM_MAP)
         return rpc_invalid(error, "too many parameters");
     return options_decode(rest, item.count, out, error);
 }

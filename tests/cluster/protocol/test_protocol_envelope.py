@@ -36,6 +36,14 @@ class Envelope(ProtocolTest):
             client.call("put", "req", str(i))
             self.assertEqual(client.call("get", "req")["value"], str(i).encode())
 
+    def test_the_mistakes_of_other_languages_encoders_are_named(self):
+        client = self.client(self.server, kind=zmq.REQ)
+        for method, last, text in [("get", [], "options must be a map"), ("get", None, "options must be a map"),
+                                   ("get", "more", "too many parameters"), (b"get", {}, "as str, not as bin")]:
+            error = client.raw_call(msgpack.packb([0, 1, method, ["k", last]]))[1]
+            self.assertEqual(error.code, "INVALID_ARGUMENT")
+            self.assertIn(text, str(error))
+
     def test_req_correlate(self):
         client = self.client(self.server, kind=zmq.REQ, REQ_CORRELATE=1, REQ_RELAXED=1)
         for _ in range(5):
