@@ -109,9 +109,10 @@ bool gateway_answer(gateway_answers_t *self, uint64_t token, slice_t outcome) {
     response_make(self, pending->envelope, msgid, outcome);
     self->ending(self->hint, pending, outcome.size);
     pendings_close(self->pendings, pending, &envelope, &account);
+    bool lockstep = envelope->lockstep;
     bool sent = response_send(self, account, envelope, msgid);
     account_settle(self->pendings, account);
-    return sent;
+    return sent && !lockstep;
 }
 
 void gateway_forget(gateway_answers_t *self, uint64_t token) {

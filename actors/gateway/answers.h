@@ -37,7 +37,8 @@ void gateway_respond(gateway_answers_t *self, account_t *account, envelope_t *en
                      uint32_t msgid, slice_t outcome);
 /* Drops a pending request that will be answered otherwise; its account stays. */
 void gateway_forget(gateway_answers_t *self, uint64_t token);
-/* False: the outcome did not reach the client. */
+/* Returns whether notifications may follow: the outcome has reached the client, and the client's
+ * socket can tell them from responses. */
 bool gateway_answer(gateway_answers_t *self, uint64_t token, slice_t outcome);
 void gateway_fail(gateway_answers_t *self, uint64_t token, rpc_code_t code, const char *text);
 /* Ends the request with UNAVAILABLE. */

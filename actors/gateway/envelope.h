@@ -19,6 +19,7 @@ typedef struct envelope {
     uint64_t came_us;    /* the time of arrival, for the metrics; set by the gateway */
     method_t method;     /* for the metrics; set by the gateway */
     bool irreplaceable;  /* the etcd port cannot fetch the response again; set by the gateway */
+    bool lockstep;       /* from a REQ socket, which takes any message for its next response */
     sender_t sender;
     call_info_t caller;
     uint64_t user;    /* the id of the sender's user, or 0; set by the gateway before it sends */

@@ -231,6 +231,12 @@ static call_info_t caller_read(const clients_t *self) {
     return caller;
 }
 
+/* The client names its type in the handshake, so a REQ socket behind a proxy goes unnoticed. */
+static bool is_from_req(const clients_t *self) {
+    const char *type = zmq_msg_gets(&self->frame, "Socket-Type");
+    return type && strcmp(type, "REQ") == 0;
+}
+
 /* Is it still the connection that asked? A node's pair may have been dropped meanwhile, too. */
 static bool asker_there(clients_t *self, const envelope_t *envelope) {
     const sender_t *sender = &envelope->sender;
@@ -260,6 +266,7 @@ int clients_receive(clients_t *self, envelope_t **envelope, slice_t *payload) {
     (*envelope)->connection = connection;
     (*envelope)->sender = sender;
     (*envelope)->caller = caller_read(self);
+    (*envelope)->lockstep = is_from_req(self);
     (*envelope)->user = 0;
     (*envelope)->size = size;
     (*envelope)->id_size = id_size;

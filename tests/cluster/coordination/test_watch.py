@@ -83,6 +83,17 @@ class Polls(WatchTest):
             log.take(req.call("watch_tree", self.d, wait_ms=5000, **{"from": log.next}))
         self.assertEqual([event["value"] for event in log.events], [b"%d" % i for i in range(20)])
 
+    def test_a_req_socket_gets_no_stream(self):
+        req, dealer = self.client(self.server, kind=zmq.REQ), self.client(self.server)
+        self.put("k", "first")
+        self.assertLessEqual({"watch", "next", "pairs"}, req.call("watch", self.key("k")).keys())
+        dealer.call("watch", self.key("k"))
+        for i in range(20):
+            msgid = req.send("watch", self.key("k"), {"from": self.c.call("ping")["revision"] + 1, "wait_ms": 60000})
+            self.put("k", str(i))
+            self.assertEqual([event["value"] for event in req.answer(msgid)["events"]], [b"%d" % i])
+            dealer.raw_receive()  # a stream's event
+
     def test_many_wait_at_once(self):
         revision = self.c.call("ping")["revision"]
         waiting = [self.c.send("watch", self.key(str(i % 10)), {"from": revision + 1, "wait_ms": 60000})
