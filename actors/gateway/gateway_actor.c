@@ -327,7 +327,7 @@ static void gateway_neighbour(void *hint, actor_t neighbour, uint64_t now_ms) {
         gateway_reads_index_again(&self->reads);
         gateway_held_park(&self->held);
         gateway_blocks_again(&self->blocks);
-        gateway_watches_tell(&self->watch);
+        self->awaits_commits = false; /* as a new raft actor assumes */
     }
 }
 
@@ -352,6 +352,17 @@ static void availability_turn(gateway_actor_t *self) {
         log_info(self->node.options.log, "no longer stepping aside: %s", availability_text(now));
 }
 
+/* Watches and lock waiters wait for the writes of other nodes, so the leader must not delay the
+ * news of a commit. */
+static void commits_await_turn(gateway_actor_t *self) {
+    const bool awaits = gateway_watches_active(&self->watch) || gateway_locks_waiting(&self->locks);
+    if (awaits == self->awaits_commits)
+        return;
+    self->awaits_commits = awaits;
+    message_t message = {.kind = MESSAGE_SUBSCRIBE, .subscribe = {awaits}};
+    gateway_post(&self->node, ACTOR_RAFT, &message);
+}
+
 static int gateway_turn(void *hint, uint64_t now_ms) {
     gateway_actor_t *self = hint;
     now_set(self, now_ms);
@@ -370,6 +381,7 @@ static int gateway_turn(void *hint, uint64_t now_ms) {
     unsent_turn(self);
     gateway_events_turn(&self->watch);
     gateway_watches_turn(&self->watch);
+    commits_await_turn(self);
     if (self->node.stopping && now_ms >= self->stop_ms)
         self->stop_over = true;
     return 0;

@@ -41,6 +41,7 @@ struct gateway_actor {
     sender_t connections_holder;
     uint64_t stop_ms;
     bool stop_over;
+    bool awaits_commits; /* as raft was last told */
 
     uint64_t raft_ms;          /* when node.raft was told */
     bool key_on_done;          /* raft has reported that a key_on is committed */

@@ -226,6 +226,10 @@ void gateway_locks_unheard(gateway_locks_t *self) {
     waiters_abandon(self, "this node is too far behind; the lock may still be granted");
 }
 
+bool gateway_locks_waiting(const gateway_locks_t *self) {
+    return waits_first(self->waits) != NULL;
+}
+
 void gateway_locks_stop(gateway_locks_t *self) {
     waiters_abandon(self, "the node is stopping; the lock may still be granted");
 }

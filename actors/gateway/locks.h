@@ -53,6 +53,8 @@ void gateway_lock_cancel(gateway_locks_t *self, const account_t *account, uint32
 void gateway_locks_again(gateway_locks_t *self);
 /* A command for those that wait had no result in time: nor would a grant be told. */
 void gateway_locks_unheard(gateway_locks_t *self);
+/* Whether a request waits in a lock's queue. */
+bool gateway_locks_waiting(const gateway_locks_t *self);
 void gateway_locks_stop(gateway_locks_t *self);
 void gateway_locks_turn(gateway_locks_t *self, uint64_t now_ms);
 /* The next command about those that wait, for a block of this turn. False: there is none. */

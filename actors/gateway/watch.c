@@ -31,8 +31,6 @@ static void subscribe(gateway_watches_t *self, bool on) {
     self->subscribed = on;
     self->live_known = false;
     gateway_post(self->node, ACTOR_STORAGE, &message);
-    message = (message_t){.kind = MESSAGE_SUBSCRIBE, .subscribe = {on}};
-    gateway_post(self->node, ACTOR_RAFT, &message);
 }
 
 void gateway_watch_begin(gateway_watches_t *self, const request_t *request) {
@@ -42,10 +40,8 @@ void gateway_watch_begin(gateway_watches_t *self, const request_t *request) {
     self->unsubscribe_ms = self->node->now_ms + GATEWAY_LINGER_MS;
 }
 
-void gateway_watches_tell(gateway_watches_t *self) {
-    message_t message = {.kind = MESSAGE_SUBSCRIBE, .subscribe = {true}};
-    if (self->subscribed)
-        gateway_post(self->node, ACTOR_RAFT, &message);
+bool gateway_watches_active(const gateway_watches_t *self) {
+    return self->subscribed;
 }
 
 /* What storage says of a watch's begin. */

@@ -76,8 +76,8 @@ uint64_t gateway_watch_next(const gateway_watches_t *self, const watch_t *watch)
 void gateway_watch_end(gateway_watches_t *self, watch_t *watch, const buffer_t *outcome);
 void gateway_watches_resume(gateway_watches_t *self, account_t *account);
 void gateway_watches_again(gateway_watches_t *self);
-/* Tells a restarted raft actor that the gateway has watches, if it has. */
-void gateway_watches_tell(gateway_watches_t *self);
+/* Whether it has watches, or had one within GATEWAY_LINGER_MS. */
+bool gateway_watches_active(const gateway_watches_t *self);
 void gateway_watches_stop(gateway_watches_t *self);
 void gateway_watches_turn(gateway_watches_t *self);
 uint64_t gateway_watches_deadline(const gateway_watches_t *self);

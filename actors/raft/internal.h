@@ -257,7 +257,7 @@ struct raft_actor {
     bool keys_on;
     bool restored;  /* the data directory was restored from a snapshot */
     bool confirmed; /* the operator wants this cluster although another one calls it */
-    bool watched;   /* the gateway has watches */
+    bool watched;   /* the gateway has watches or lock waiters */
     bool no_space;
     uint64_t status_ms; /* when the next status is due */
     uint64_t status_commit;

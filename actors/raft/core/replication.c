@@ -376,6 +376,8 @@ void handle_heartbeat_result(raft_t *self, progress_t *peer, const message_t *me
         peer->round = round;
     }
     rtt_end(&peer->rtt, peer->round, self->now_ms);
+    if (message->heartbeat_result.watched && !peer->watched)
+        peer_commit_want(peer, self->commit); /* what it waits for may be committed already */
     peer->watched = message->heartbeat_result.watched;
     peer->levels = message->heartbeat_result.levels;
     peer->key_mark = message->heartbeat_result.key_fingerprint;

@@ -164,6 +164,13 @@ void answer_comes_held(fixture_t *f, uint64_t read_id, uint64_t applied, uint64_
 
 void turn(fixture_t *f) {
     assert_int_equal(gateway_actor_ops.turn(f->gateway, f->now_ms), 0);
+    fake_post_t *post = &f->post;
+    message_t *last = post->count > post->at ? post->sent[post->count - 1] : NULL;
+    if (!last || last->kind != MESSAGE_SUBSCRIBE || post->to[post->count - 1] != ACTOR_RAFT)
+        return;
+    f->raft_subscribed = last->subscribe.on;
+    post->count--;
+    free(last);
 }
 
 void turn_at(fixture_t *f, uint64_t now_ms) {

@@ -31,6 +31,7 @@ typedef struct fixture {
     bool proxied; /* the last answer was for the etcd port, so an error may have a reason */
     given_answer_t answers[64];
     size_t answer_count, answer_at;
+    bool raft_subscribed; /* by the last SUBSCRIBE to raft, which `turn` takes from the post */
 } fixture_t;
 
 int fixture_new(void **state);

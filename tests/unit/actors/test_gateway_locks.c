@@ -93,6 +93,20 @@ static void a_late_result_does_not_postpone_the_first_resume(void **state) {
     command_expected(f, 2, 1, 1, 0, "[\"resume\", [30]]");
 }
 
+static void raft_is_told_while_a_request_waits(void **state) {
+    fixture_t *f = *state;
+    status_comes(f, 5, 1);
+    lock_waits(f, 'A', LOCK(1, ""), 1, 30, false);
+    assert_true(f->raft_subscribed);
+    lock_waits(f, 'B', LOCK(1, ""), 2, 31, false);
+    settled_comes(f, 30, GRANTED);
+    turn(f);
+    assert_true(f->raft_subscribed);
+    settled_comes(f, 31, GRANTED);
+    turn(f);
+    assert_false(f->raft_subscribed);
+}
+
 static void granted_at_once_it_never_waits(void **state) {
     fixture_t *f = *state;
     const char *const outcomes[] = {GRANTED};
@@ -104,6 +118,7 @@ static void granted_at_once_it_never_waits(void **state) {
     answer_expected(f, 'A', "[1, 1, nil, {\"token\": 4, \"lease\": 4, \"revision\": 9}]");
     turn_at(f, f->now_ms + 1000);
     nothing_expected(f);
+    assert_false(f->raft_subscribed);
 }
 
 static void when_the_time_is_up_it_is_cancelled(void **state) {
@@ -371,6 +386,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         GATEWAY_TEST(it_waits_longer_than_any_other_request),
         GATEWAY_TEST(a_late_result_does_not_postpone_the_first_resume),
+        GATEWAY_TEST(raft_is_told_while_a_request_waits),
         GATEWAY_TEST(granted_at_once_it_never_waits),
         GATEWAY_TEST(when_the_time_is_up_it_is_cancelled),
         GATEWAY_TEST(time_that_is_up_early),

@@ -33,10 +33,7 @@ bool memory_refused(void) {
 /* ---- storage, played ---- */
 
 static void subscribe_expected(fixture_t *f, bool on) {
-    for (size_t i = 0; i < 2; i++) { /* storage tells of changes, raft has them told at once */
-        message_t *message = fake_post_expect(&f->post, MESSAGE_SUBSCRIBE);
-        assert_int_equal(message->subscribe.on, on);
-    }
+    assert_int_equal(fake_post_expect(&f->post, MESSAGE_SUBSCRIBE)->subscribe.on, on);
 }
 
 /* Changes after `seq` up to `revision`: events as text, ended by NULL, each of `revisions[i]`. */
@@ -370,6 +367,7 @@ static void a_client_that_is_gone_frees_its_watches(void **state) {
     fake_post_skip(&f->post);
     turn_at(f, f->now_ms + 6000); /* nobody watches: storage need not tell */
     subscribe_expected(f, false);
+    assert_false(f->raft_subscribed);
     uint64_t watch = watch_begins(f, 'A', WATCH_K, 9);
     change_comes(f, 10, EVENT("k", 10));
     event_expected(f, 'A', watch, "\"events\": [" EVENT("k", 10) "], \"next\": 11");
@@ -486,10 +484,15 @@ static void a_question_that_memory_fails_is_asked_again(void **state) {
 static void another_raft_is_told_of_watches(void **state) {
     fixture_t *f = *state;
     gateway_actor_ops.neighbour(f->gateway, ACTOR_RAFT, f->now_ms);
+    turn(f);
+    assert_false(f->raft_subscribed);
     nothing_expected(f);
     watch_begins(f, 'A', WATCH_K, 20);
+    assert_true(f->raft_subscribed);
+    f->raft_subscribed = false;
     gateway_actor_ops.neighbour(f->gateway, ACTOR_RAFT, f->now_ms);
-    assert_true(fake_post_expect(&f->post, MESSAGE_SUBSCRIBE)->subscribe.on);
+    turn(f);
+    assert_true(f->raft_subscribed);
     nothing_expected(f);
 }
 
