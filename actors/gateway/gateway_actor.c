@@ -266,7 +266,10 @@ static void gateway_receive(void *hint, message_t *message, uint64_t now_ms) {
     now_set(self, now_ms);
     if (message_has_stamp(message->kind))
         stamp_learn(self, &message->stamp);
+    probe_actor_lives(&self->node.probe, message->actor);
     switch (message->kind) {
+    case MESSAGE_PING: /* it only shows that its sender lives */
+        break;
     case MESSAGE_RAFT_STATUS:
         raft_status(self, message);
         break;
@@ -333,13 +336,28 @@ static void gateway_neighbour(void *hint, actor_t neighbour, uint64_t now_ms) {
 
 /* ---- turns ---- */
 
+static void silence_log(gateway_actor_t *self) {
+    const char *silence = probe_silence(&self->node.probe);
+    if (silence == self->silence)
+        return;
+    self->silence = silence;
+    if (silence)
+        log_warning(self->node.options.log, "%s", silence);
+    else
+        log_info(self->node.options.log, "all actors respond again");
+}
+
 static void availability_turn(gateway_actor_t *self) {
     availability_t before = self->node.probe.availability;
     const stats_t *stats = self->node.options.stats;
     if (stats)
         probe_restarts_count(&self->node.probe, metric_get(&stats->actors[ACTOR_STORAGE].restarts));
+    for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_RAFT; actor++)
+        if (self->node.options.mix->unnamed[actor]) /* its release answers no PING */
+            probe_actor_lives(&self->node.probe, actor);
     if (probe_turn(&self->node.probe, &self->node.raft, &self->node.members, self->node.now_ms))
         gateway_reads_probe(&self->reads);
+    silence_log(self);
     self->disk_awaited = strcmp(probe_storage_state(&self->node.probe), "waiting") == 0;
     availability_t now = self->node.probe.availability;
     if (self->node.options.stats) /* at once, because /readyz must agree with readiness */
@@ -456,7 +474,7 @@ gateway_facts_t gateway_actor_facts(const gateway_actor_t *self) {
     return (gateway_facts_t){
         .cluster = self->node.raft.cluster,
         .node = self->node.raft.node,
-        .leader = self->node.raft.leader,
+        .leader = gateway_leader(&self->node),
         .term = self->node.raft.term,
         .revision = self->node.revision,
         .cluster_version = self->node.members.level,
@@ -510,8 +528,10 @@ int gateway_actor_new(gateway_actor_t **out, const gateway_options_t *options) {
     if (!self)
         return DRAX_ENOMEM;
     static const gateway_keys_t no_keys;
+    static const mix_t no_mix;
     self->node.options = *options;
     self->node.options.keys = options->keys ? options->keys : &no_keys;
+    self->node.options.mix = options->mix ? options->mix : &no_mix;
     self->node.raft.role = RAFT_LEARNER;
     int rc = pendings_new(&self->pendings, options->boot);
     if (rc == 0) {

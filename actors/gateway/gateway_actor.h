@@ -76,6 +76,7 @@ typedef struct gateway_options {
     const char *home;  /* likewise */
     bool isolated;     /* the node has neither ports nor a transport, so no peer can reach it */
     bool as_etcd;      /* for `status` */
+    const mix_t *mix;  /* borrowed; NULL: as one that is zeroed */
     const gateway_keys_t *keys; /* borrowed; NULL: as one that is zeroed */
     uint64_t (*wall_s)(void);   /* seconds since 1970, for people; may be NULL */
     /* Sends a response; as clients_send. */

@@ -51,6 +51,7 @@ struct gateway_actor {
     /* As of the turn that decided the availability. Otherwise the end of a wait for the disk would
      * look like a stall without one for a moment, and end the etcd port's watches. */
     bool disk_awaited;
+    const char *silence;   /* as last logged (probe_silence) */
     const char *awaited;   /* what the node's start waits for */
     uint64_t readiness_ms; /* when to log that; 0: no turn yet; UINT64_MAX: the start is over */
 

@@ -51,6 +51,20 @@ static bool node_unused(const gateway_actor_t *self) {
            config_member(&self->node.members, self->node.raft.node);
 }
 
+static raft_role_t role_told(const gateway_node_t *node) {
+    bool outdated = node->raft.role == RAFT_LEADER && probe_misses_raft(&node->probe);
+    return outdated ? RAFT_FOLLOWER : node->raft.role;
+}
+
+/* The problem that the operator should fix first, or NULL. */
+static const char *problem_find(const gateway_node_t *node) {
+    if (probe_silence(&node->probe))
+        return probe_silence(&node->probe);
+    if (node->raft.problem[0])
+        return node->raft.problem;
+    return node->options.mix->text[0] ? node->options.mix->text : NULL;
+}
+
 static void status_pack(const gateway_actor_t *self, const sender_t *sender, buffer_t *out) {
     static const char *const logins[] = {
         [ETCD_POLICY_NONE] = "off", [ETCD_POLICY_GUESTS] = "off", [ETCD_POLICY_LOGINS] = "on"};
@@ -62,8 +76,8 @@ static void status_pack(const gateway_actor_t *self, const sender_t *sender, buf
     /* where it is now; the members' are in the log, and may be older */
     map_str(&map, "addr", self->node.options.addr);
     map_str(&map, "raft_addr", self->node.options.raft_addr);
-    map_str(&map, "role", raft_role_name(raft->role));
-    pack_id(&map, "leader", raft->leader);
+    map_str(&map, "role", raft_role_name(role_told(&self->node)));
+    pack_id(&map, "leader", gateway_leader(&self->node));
     map_uint(&map, "term", raft->term);
     map_uint(&map, "revision", self->node.revision);
     map_uint(&map, "commit", commit_told(self));
@@ -90,11 +104,7 @@ static void status_pack(const gateway_actor_t *self, const sender_t *sender, buf
     pack_text(&map, "availability", availability_name(self->node.probe.availability));
     pack_text(&map, "storage", probe_storage_state(&self->node.probe));
     char reworded[LIMIT_LOG_LINE_BYTES];
-    (void) map_entry(&map, "problem");
-    if (raft->problem[0])
-        pack_str(out, gateway_advice(&self->node, reworded, raft->problem));
-    else
-        pack_nil(out);
+    pack_text(&map, "problem", gateway_advice(&self->node, reworded, problem_find(&self->node)));
     char digest[17]; /* of the state at `applied`; all 64 bits, so as text */
     snprintf(digest, sizeof digest, "%016llx", (unsigned long long) self->digest);
     map_str(&map, "digest", digest);

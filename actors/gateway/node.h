@@ -37,6 +37,11 @@ static inline bool gateway_reaches(const gateway_node_t *self, actor_t actor) {
     return self->options.post->boot(self->options.post->self, actor) != 0;
 }
 
+/* The leader that this node reports, or 0. What a silent raft actor last said may be long over. */
+static inline uint64_t gateway_leader(const gateway_node_t *self) {
+    return probe_misses_raft(&self->probe) ? 0 : self->raft.leader;
+}
+
 /* `text`, which may be NULL, in the terms of this node's operator. May borrow from `room`. */
 static inline const char *gateway_advice(const gateway_node_t *self,
                                          char room[LIMIT_LOG_LINE_BYTES], const char *text) {

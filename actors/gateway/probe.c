@@ -99,6 +99,8 @@ static void timers_advance(probe_t *self, const message_raft_status_t *raft,
     uint64_t passed_ms = self->turn_ms ? MIN_OF(now_ms - self->turn_ms, OPEN_INTERVAL_MS) : 0;
     self->turn_ms = now_ms;
     self->unserved_ms += passed_ms;
+    self->unheard_ms[ACTOR_RAFT] += passed_ms;
+    self->unheard_ms[ACTOR_STORAGE] += passed_ms;
     silence_advance(self, raft->commit, passed_ms);
     self->sound_ms += passed_ms;
     self->current_ms = is_current(self) ? self->current_ms + passed_ms : 0;
@@ -136,6 +138,7 @@ void probe_answered(probe_t *self, uint64_t sent_ms, uint64_t now_ms) {
         return;
     self->served_ms = sent_ms;
     self->unserved_ms = self->behind_ms = self->excused_ms = 0;
+    probe_actor_lives(self, ACTOR_RAFT); /* it has given storage the read index */
 }
 
 void probe_storage_heard(probe_t *self) {
@@ -166,6 +169,34 @@ const char *probe_storage_state(const probe_t *self) {
 
 bool probe_doubts_storage(const probe_t *self) {
     return self->silent_ms >= 2 * (uint64_t) OPEN_INTERVAL_MS;
+}
+
+void probe_actor_lives(probe_t *self, actor_t actor) {
+    self->unheard_ms[actor] = 0;
+}
+
+bool probe_wants_ping(const probe_t *self, actor_t actor) {
+    return self->unheard_ms[actor] >= 2 * (uint64_t) OPEN_INTERVAL_MS;
+}
+
+bool probe_misses_raft(const probe_t *self) {
+    return self->unheard_ms[ACTOR_RAFT] >= FAILED_MS;
+}
+
+/* A restart begins a conversion again, and turns a missing data directory into an empty store. */
+#define STORAGE_ADVICE                                                                             \
+    ". Read storage's log before any restart, because it may be starting, or waiting for its "     \
+    "disk or its data directory"
+
+const char *probe_silence(const probe_t *self) {
+    bool storage = self->unheard_ms[ACTOR_STORAGE] >= STORAGE_DOWN_MS;
+    if (storage && probe_misses_raft(self))
+        return "the storage and raft actors do not respond. Check that they run" STORAGE_ADVICE;
+    if (storage)
+        return "the storage actor does not respond. Check that it runs" STORAGE_ADVICE;
+    if (probe_misses_raft(self))
+        return "the raft actor does not respond. Check that it runs, and its log";
+    return NULL;
 }
 
 bool probe_is_overdue(const probe_t *self) {

@@ -40,6 +40,8 @@ typedef struct probe {
     uint64_t sound_ms;    /* there is no reason to step aside */
     uint64_t unled_ms;    /* no other node leads */
     uint64_t cut_off_ms;  /* raft runs, and knows no leader */
+    /* The actor has shown no sign of life. Storage that has no state is silent, but lives. */
+    uint64_t unheard_ms[ACTOR_END];
 } probe_t;
 
 /* Updates `availability`. Returns true if a probe is to be sent now. */
@@ -59,6 +61,14 @@ void probe_restarts_count(probe_t *self, uint64_t restarts);
 const char *probe_storage_state(const probe_t *self);
 /* Whether storage has been so quiet that a stale read must show whether it runs. */
 bool probe_doubts_storage(const probe_t *self);
+void probe_actor_lives(probe_t *self, actor_t actor);
+/* Whether the actor has been so quiet that a PING must show whether it lives. That never happens
+ * while probes succeed, so an idle node pays nothing for it. */
+bool probe_wants_ping(const probe_t *self, actor_t actor);
+/* Whether raft has not answered those PINGs, so that its last status may be out of date. */
+bool probe_misses_raft(const probe_t *self);
+/* A static sentence that names the actors that answer no PING, or NULL if there is none. */
+const char *probe_silence(const probe_t *self);
 /* Whether no probe has succeeded for 2 s. */
 bool probe_is_overdue(const probe_t *self);
 /* Whether requests that need a quorum are to fail at once. */

@@ -207,6 +207,9 @@ static void probe_send(gateway_reads_t *self, uint64_t read_id, uint64_t sent_ms
 void gateway_reads_probe(gateway_reads_t *self) {
     if (probe_doubts_storage(&self->node->probe))
         probe_send(self, 0, 0);
+    for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_RAFT; actor++)
+        if (probe_wants_ping(&self->node->probe, actor))
+            gateway_post(self->node, actor, &(message_t){.kind = MESSAGE_PING});
     if (!self->node->raft.leader)
         return;
     self->read_id++;

@@ -363,6 +363,7 @@ static int gateway_make(life_t *self, char *detail, size_t detail_size) {
                                  .isolated = self->options.unbound && !self->options.transport,
                                  .as_etcd = self->options.settings->as_etcd,
                                  .home = self->options.settings->data_directory,
+                                 .mix = mail_mix(self->mail),
                                  .keys = listeners_keys(self->front),
                                  .wall_s = wall_s,
                                  .respond = listeners_respond,

@@ -1,5 +1,6 @@
 #include "actors/life/mail.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +18,10 @@
 #define MAIL_HELLO_UNSENT_MS 5u
 /* Messages that wait for one neighbour; beyond, it counts as gone and must say HELLO anew. */
 #define MAIL_WAITING_MAX 65536u
+/* A HELLO names its sender's release as text in the header's `cluster`, which is otherwise unused
+ * within a node. A field in the body would make releases up to 0.8.0 drop the HELLO. */
+#define RELEASE_BYTES sizeof(uint64_t)
+static_assert(sizeof DRAX_VERSION - 1 <= RELEASE_BYTES, "the release must fit into a HELLO");
 
 typedef struct waiting {
     message_t message;
@@ -26,6 +31,7 @@ typedef struct waiting {
 typedef struct {
     link_outlet_t *outlet; /* NULL: not a neighbour of this actor */
     uint64_t boot;         /* 0: not there */
+    char release[RELEASE_BYTES + 1]; /* of that boot; "": it names none */
     uint64_t hello_at;     /* when to ask again while it is not there */
     uint32_t hello_ms;     /* the pause after the last HELLO */
     waiting_t *first, **last;
@@ -40,14 +46,18 @@ struct mail {
     neighbour_t neighbours[ACTOR_END];
     peers_t *peers;
     uint64_t malformed; /* messages dropped as such */
+    mix_t mix;
     post_t post;
 };
 
 /* ---- sending ---- */
 
 static message_t hello_make(const mail_t *self, actor_t to, bool reply) {
+    uint64_t release = 0;
+    memcpy(&release, DRAX_VERSION, sizeof DRAX_VERSION - 1);
     return (message_t){.kind = MESSAGE_HELLO,
                        .actor = self->options.actor,
+                       .cluster = release,
                        .from_boot = self->options.boot,
                        .to_boot = reply ? self->neighbours[to].boot : 0,
                        .hello = {.actor = self->options.actor, .reply = reply}};
@@ -190,6 +200,28 @@ static bool hello_ask_waits(const neighbour_t *neighbour) {
     return first && first->message.kind == MESSAGE_HELLO && !first->message.hello.reply;
 }
 
+static void mix_update(mail_t *self) {
+    self->mix.text[0] = '\0';
+    for (actor_t actor = ACTOR_NONE; actor < ACTOR_END; actor++) {
+        const char *release = self->neighbours[actor].release;
+        self->mix.unnamed[actor] = self->neighbours[actor].boot && !release[0];
+        if (self->neighbours[actor].boot && strcmp(release, DRAX_VERSION) != 0)
+            snprintf(self->mix.text, sizeof self->mix.text,
+                     "the actors run different releases, and may not understand each other: %s "
+                     "runs " DRAX_VERSION ", but %s runs %s. Restart all three",
+                     actor_name(self->options.actor), actor_name(actor),
+                     release[0] ? release : "an older one");
+    }
+}
+
+/* Another release is only reported, because the two actors may well understand each other. */
+static void release_learn(mail_t *self, neighbour_t *neighbour, const message_t *hello) {
+    memcpy(neighbour->release, &hello->cluster, RELEASE_BYTES);
+    mix_update(self);
+    if (strcmp(neighbour->release, DRAX_VERSION) != 0)
+        log_warning(self->options.log, "%s", self->mix.text);
+}
+
 static void hello_receive(mail_t *self, const message_t *message, uint64_t now_ms) {
     actor_t actor = message->actor;
     neighbour_t *neighbour = &self->neighbours[actor];
@@ -206,6 +238,7 @@ static void hello_receive(mail_t *self, const message_t *message, uint64_t now_m
     if (changed) { /* otherwise the neighbour may still be taking these messages (invariant 2) */
         waiting_clear(neighbour);
         neighbour->boot = message->from_boot;
+        release_learn(self, neighbour, message);
     }
     if (asks || !message->hello.reply)
         hello_answer(self, actor, asks);
@@ -428,6 +461,10 @@ void mail_begin_again(mail_t *self, void *actor, uint64_t boot) {
 
 void *mail_peers_socket(const mail_t *self) {
     return self->peer_inbox ? link_inbox_socket(self->peer_inbox) : NULL;
+}
+
+const mix_t *mail_mix(const mail_t *self) {
+    return &self->mix;
 }
 
 const post_t *mail_post(mail_t *self) {

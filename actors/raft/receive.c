@@ -127,6 +127,10 @@ void raft_local_receive(raft_actor_t *self, message_t *message, uint64_t now_ms)
     case MESSAGE_ADMIN:
         raft_admin_receive(self, message, now_ms);
         break;
+    case MESSAGE_PING:
+        raft_actor_local(self, ACTOR_GATEWAY,
+                         &(message_t){.kind = MESSAGE_PING, .ping.back = true});
+        break;
     default:
         log_warning(self->log, "unexpected message kind=%s", message_kind_name(message->kind));
     }

@@ -87,6 +87,10 @@ static void storage_receive(void *hint, message_t *message, uint64_t now_ms) {
     case MESSAGE_SNAPSHOT_CHUNK:
         storage_snapshot_chunk(self, message);
         break;
+    case MESSAGE_PING:
+        self->post->local(self->post->self, ACTOR_GATEWAY,
+                          &(message_t){.kind = MESSAGE_PING, .ping.back = true});
+        break;
     default:
         log_warning(self->log, "unexpected message kind=%s", message_kind_name(message->kind));
     }

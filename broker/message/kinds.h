@@ -143,7 +143,7 @@ MESSAGE_SAME(17, ADMIN_RESULT, ADMIN)
  * a member (actors/raft/not_member.c). */
 MESSAGE_BARE(18, MEMBERS, FIELD_MEMBERSHIP)
 
-/* Measures a round trip. */
+/* Measures a round trip. The gateway also sends it to a quiet actor, to see whether it lives. */
 MESSAGE_ROW(19, PING, ping,
     FIELD_INDEX(number) /* counts from 1 */
     FIELD_BOOL(back)
@@ -152,6 +152,8 @@ MESSAGE_ROW(19, PING, ping,
 
 /* ---- between any two actors of a node ---- */
 
+/* Never change this row, because actors of two releases must still find each other. The header
+ * names the sender's release (actors/life/mail.c). */
 MESSAGE_ROW(32, HELLO, hello,
     FIELD_ENUM(actor_t, actor, ACTOR_NONE, ACTOR_END - 1)
     FIELD_BOOL(reply)) /* it answers a HELLO, and is not answered again */

@@ -320,6 +320,34 @@ static void only_the_present_lives_count(void **state) {
     link_outlet_destroy(&outlet);
 }
 
+/* Storage gets a HELLO from this boot of raft, which names `release` in 8 characters or none. */
+static void release_comes(fixture_t *f, uint64_t boot, const char *release) {
+    link_outlet_t *outlet;
+    char endpoint[ENDPOINT_BYTES];
+    endpoint_ipc(endpoint, ACTOR_STORAGE);
+    assert_int_equal(link_outlet_new(&outlet, f->context, LINK_LOCAL, endpoint), 0);
+    message_t hello = {.kind = MESSAGE_HELLO, .actor = ACTOR_RAFT, .from_boot = boot};
+    if (release)
+        memcpy(&hello.cluster, release, sizeof hello.cluster);
+    raw_send(f, outlet, &hello);
+    link_outlet_destroy(&outlet);
+}
+
+static void a_neighbour_of_another_release_is_reported_and_accepted(void **state) {
+    fixture_t *f = *state;
+    node_actor_t *storage = start(f, ACTOR_STORAGE, 1);
+    release_comes(f, 2, NULL);
+    assert_non_null(strstr(mail_mix(storage->mail)->text, "raft runs an older one"));
+    assert_true(mail_mix(storage->mail)->unnamed[ACTOR_RAFT]);
+    release_comes(f, 3, "98.76.54");
+    assert_non_null(strstr(mail_mix(storage->mail)->text, "raft runs 98.76.54. Restart all three"));
+    assert_false(mail_mix(storage->mail)->unnamed[ACTOR_RAFT]);
+    assert_int_equal(storage->neighbour_calls[ACTOR_RAFT], 2);
+    start(f, ACTOR_RAFT, 4);
+    run_until(f, all_know_each_other);
+    assert_string_equal(mail_mix(storage->mail)->text, "");
+}
+
 static void an_answer_to_an_earlier_life_is_none(void **state) {
     fixture_t *f = *state;
     node_actor_t *storage = start(f, ACTOR_STORAGE, 2);
@@ -630,6 +658,7 @@ int main(void) {
         T(messages_arrive_in_order),
         T(another_life_is_told_and_gets_nothing_old),
         T(only_the_present_lives_count),
+        T(a_neighbour_of_another_release_is_reported_and_accepted),
         T(an_answer_to_an_earlier_life_is_none),
         T(a_dead_actor_does_not_displace_its_successor),
         T(both_begin_again_after_a_late_hello),

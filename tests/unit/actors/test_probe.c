@@ -1,4 +1,6 @@
 /* test_probe.c: when a node opens, steps aside and returns. */
+#include <string.h>
+
 #include "actors/gateway/probe.h"
 #include "tests/support/test.h"
 
@@ -267,6 +269,37 @@ static void a_joining_node_that_knows_only_the_founder_is_not_single(void **unus
     assert_after(&node, STORAGE_SILENT, STORAGE_DOWN, 0);
 }
 
+static void raft_is_pinged_only_while_probes_fail(void **unused) {
+    (void) unused;
+    node_t node = serving();
+    for (uint64_t ms = 0; ms < LONG_MS; ms += STEP_MS) {
+        run(&node, READS_SUCCEED, AVAILABILITY_END, STEP_MS);
+        assert_false(probe_wants_ping(&node.probe, ACTOR_RAFT));
+    }
+    run(&node, READS_FAIL, AVAILABILITY_END, 3500);
+    assert_true(probe_wants_ping(&node.probe, ACTOR_RAFT));
+    assert_false(probe_misses_raft(&node.probe));
+    probe_actor_lives(&node.probe, ACTOR_RAFT);
+    assert_false(probe_wants_ping(&node.probe, ACTOR_RAFT));
+}
+
+static void silent_actors_are_named(void **unused) {
+    (void) unused;
+    node_t node = serving();
+    node.now_ms += LONG_MS; /* a pause of the gateway itself shows nothing about the others */
+    run(&node, STORAGE_SILENT, AVAILABILITY_END, 3000);
+    assert_null(probe_silence(&node.probe));
+    run(&node, STORAGE_SILENT, AVAILABILITY_END, 3000);
+    assert_true(probe_misses_raft(&node.probe));
+    assert_non_null(strstr(probe_silence(&node.probe), "the raft actor"));
+    run(&node, STORAGE_SILENT, AVAILABILITY_END, 4000);
+    assert_non_null(strstr(probe_silence(&node.probe), "the storage and raft actors"));
+    probe_actor_lives(&node.probe, ACTOR_RAFT);
+    assert_non_null(strstr(probe_silence(&node.probe), "the storage actor"));
+    probe_actor_lives(&node.probe, ACTOR_STORAGE);
+    assert_null(probe_silence(&node.probe));
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_starting_node_opens_when_it_has_caught_up),
@@ -287,6 +320,8 @@ int main(void) {
         cmocka_unit_test(silent_storage_is_down_if_restarts_do_not_help),
         cmocka_unit_test(a_single_node_stays_open_with_a_failed_disk),
         cmocka_unit_test(a_joining_node_that_knows_only_the_founder_is_not_single),
+        cmocka_unit_test(raft_is_pinged_only_while_probes_fail),
+        cmocka_unit_test(silent_actors_are_named),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
