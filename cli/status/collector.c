@@ -38,6 +38,16 @@ int status_read(drax_t *drax, json_t **out) {
     return error || *out ? error : DRAX_ERR_NO_MEMORY;
 }
 
+bool status_lacks_ids(const json_t *status) {
+    return status && !json_number_at(status, "node");
+}
+
+const char *status_lacks_ids_reason(const json_t *status) {
+    if (json_at(status, "problem"))
+        return json_text_at(status, "problem");
+    return "the node is starting, or waits for its storage actor. Its log has the details";
+}
+
 static void member_fail(json_t *member, int error, const char *detail) {
     json_object_set_new(member, "error", json_string(drax_error_name(error)));
     json_object_set_new(member, "detail", json_string(detail[0] ? detail : drax_error_text(error)));
@@ -58,7 +68,7 @@ static void *connection_ask(void *hint) {
         drax_error_detail(self->drax, detail, sizeof detail);
     if (error != 0) {
         member_fail(self->member, error, detail);
-    } else if (json_at(self->member, "id") &&
+    } else if (json_at(self->member, "id") && !status_lacks_ids(status) &&
                json_number_at(status, "node") != json_number_at(self->member, "id")) {
         member_fail(self->member, DRAX_ERR_IN_USE, "a different node responds at this address");
     } else {
@@ -159,15 +169,40 @@ static void learners_mark(json_t *members, const json_t *status) {
     }
 }
 
+/* Asks the members that `source` lists. `status` is that of the first node. */
+static json_t *members_report(collector_t *self, const json_t *source, const json_t *status,
+                              uint64_t timeout_ms) {
+    const json_t *known = json_at(source, "members");
+    json_t *members = json_is_array(known) ? json_deep_copy(known) : json_array();
+    members_ask(self, members, status, timeout_ms);
+    return members;
+}
+
+/* The status with the latest membership, among `status` and those of `members`. */
+static const json_t *status_newest(const json_t *members, const json_t *status) {
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *other = json_at(json_array_get(members, i), "status");
+        if (json_number_at(other, "cluster") == json_number_at(status, "cluster") &&
+            json_number_at(other, "members_index") > json_number_at(status, "members_index"))
+            status = other;
+    }
+    return status;
+}
+
 int collector_report(collector_t *self, uint64_t timeout_ms, json_t **out) {
     json_t *status;
     *out = NULL;
     int error = status_read(self->drax, &status);
     if (error != 0)
         return error;
-    const json_t *known = json_at(status, "members");
-    json_t *members = json_is_array(known) ? json_deep_copy(known) : json_array();
-    members_ask(self, members, status, timeout_ms);
+    json_t *members = members_report(self, status, status, timeout_ms);
+    const json_t *newest = status_newest(members, status);
+    /* A deposed leader may have a later membership that will never be committed. */
+    if (newest != status && !json_at(status, "leader") && !json_at(newest, "leader")) {
+        json_t *outdated = members;
+        members = members_report(self, newest, status, timeout_ms);
+        json_decref(outdated);
+    }
     for (size_t i = 0; portless(self, status) && i < json_array_size(members); i++)
         shielded_mark(json_array_get(members, i), status);
     learners_mark(members, status);

@@ -5,6 +5,9 @@
  *             "status": STATUS, "asked_ms", "answered_ms"   (Unix time on this machine), or
  *             "error": NAME, "detail": SENTENCE}
  *
+ * If a member has a later membership than the first node, but no leader, the report has the members
+ * of that membership. No leader will update the first node then, and it would miss a lost quorum.
+ *
  * A MEMBER also has "shielded": true if it did not respond, but the first node reaches it through
  * an embedding program's own transport, such as TLS, which the collector cannot use.
  *
@@ -42,6 +45,11 @@ bool collector_split(collector_t *self, uint64_t timeout_ms, char *text, size_t 
 
 /* drax_status, as JSON. */
 int status_read(drax_t *drax, json_t **out);
+/* Whether the node's raft actor still waits for storage. Its status then has 0 for both ids, and
+ * says nothing about the node's data, its log or its cluster. */
+bool status_lacks_ids(const json_t *status);
+/* What to tell the operator about such a node. Borrows from `status`. */
+const char *status_lacks_ids_reason(const json_t *status);
 /* The member with this id in the `members` of a report or a status, or NULL. */
 const json_t *members_find(const json_t *members, long long id);
 /* Whether the node with this status reports that it cannot reach `member`. */

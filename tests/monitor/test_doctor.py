@@ -15,7 +15,7 @@ import kernel
 from harness import BIN, CLI, Cluster, Node, cli_run, environment, ports_find, wait_until
 from keyed import KeyedTestCase, cli, key_give
 from slow_link import SlowLink
-from watched import disk
+from watched import disk, start_identified
 
 SETTLED_S = 30
 
@@ -193,7 +193,7 @@ class Doctor(KeyedTestCase):
         for node in lost:
             node.crash()
             node.wipe()
-        lost[0].start(wait=False).status(60)  # as its service manager would
+        start_identified(lost[0])  # as its service manager would
         wait_until(lambda: not left.status()["leader"], 30, "no leader")
         said = cli_run("doctor", endpoints=lost[0].home)[1].decode()
         self.assertIn(f"rescue: {left.addr}: ", said)
@@ -233,7 +233,7 @@ class Doctor(KeyedTestCase):
         for node in lost:
             node.crash()
         wait_until(lambda: not ahead.status()["leader"], 30, "no leader")
-        behind.start(wait=False).status(60)
+        start_identified(behind)
         self.assertIn(
             f"rescue: {ahead.addr}: ".encode(), cli_run("doctor", endpoints=self.asked)[1]
         )

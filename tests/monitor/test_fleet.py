@@ -1,15 +1,22 @@
 """What an operator sees of a fleet with spares, and how its checks behave as the members change."""
 
 import concurrent.futures
+import json
 import os
+import signal
 import subprocess
 import threading
 from pathlib import Path
 
+import kernel
 from harness import BIN, DraxTestCase, Node, cli_run, environment, wait_until
-from watched import fetch, fleet_start, http_addr, metrics, spares_wait
+from watched import disk, fetch, fleet_start, http_addr, metrics, spares_wait, start_identified
 
 RESTART = Path(__file__).resolve().parents[2] / "packaging/restart"
+
+
+def setUpModule() -> None:
+    kernel.require("mount-namespaces", kernel.mounts_enter)
 
 
 def said(node: Node, *words: str) -> tuple[int, str, str]:
@@ -63,7 +70,7 @@ class Fleet(DraxTestCase):
         absent = self.node("absent", start=False)
         node = self.node(start=False, flags=["--voters", "3"])
         node.peers = [node.addr, absent.addr, self.node("third", start=False).addr]
-        node.start(wait=False).status(60)
+        start_identified(node)
         self.assertIn("A new fleet needs at least 3 nodes", said(node, "doctor")[1])
 
     def test_a_second_cluster_among_the_peers_is_reported(self) -> None:
@@ -87,6 +94,44 @@ class Fleet(DraxTestCase):
         self.assertIn("asking to be added again", out)
         self.assertNotIn("empty", out)
         self.assertEqual(metrics(node)["server_is_learner"], 1)
+
+    def test_doctor_sees_a_lost_quorum_through_an_outdated_node(self) -> None:
+        fleet = fleet_start(self, 5)
+        outdated, heir = spares_wait(fleet)
+        outdated.crash()
+        replaced = next(node for node in fleet.followers() if node not in (outdated, heir))
+        replaced.crash()
+        wait_until(lambda: heir.status()["role"] != "learner", 30, "the promotion")
+        survivor = next(n for n in fleet.nodes if n not in (outdated, heir, replaced))
+        for node in fleet.nodes:
+            if node not in (outdated, replaced, survivor):
+                node.crash()
+        wait_until(lambda: not survivor.status()["leader"], 30, "the loss of the leader")
+        for node in outdated, replaced:
+            start_identified(node)
+        self.assertIn("majority: ", said(survivor, "doctor")[1])
+        self.assertIn("majority: ", said(outdated, "doctor")[1])
+
+    def test_a_healthy_cluster_is_not_shown_with_the_members_of_a_deposed_leader(self) -> None:
+        fleet = fleet_start(self, 3)
+        deposed, others = fleet.leader(), fleet.followers()
+        client = self.client(deposed)
+        removed, before = others[0].status()["node"], client.call("status")["members_index"]
+        # The leader soon steps down, so nothing slow may come before the request.
+        for node in others:
+            node.kill("raft", signal.SIGSTOP)
+        client.send("member_remove", removed, {"force": True})
+        for node in others:
+            node.crash()
+        wait_until(lambda: deposed.status()["members_index"] > before, 30, "the removal's entry")
+        wait_until(lambda: not deposed.status()["leader"], 30, "the loss of the leader")
+        deposed.kill("supervisor", signal.SIGSTOP)
+        deposed.kill("raft", signal.SIGSTOP)
+        self.addCleanup(deposed.crash)
+        for node in others:
+            node.start(wait=False)
+        wait_until(lambda: others[1].status(60)["leader"], 30, "a new leader")
+        self.assertEqual(len(json.loads(said(others[1], "-o", "json", "status")[1])["members"]), 3)
 
     def test_the_others_stay_ready_while_a_removed_node_returns(self) -> None:
         fleet = fleet_start(self, 5)
@@ -121,7 +166,8 @@ class Fleet(DraxTestCase):
         self.assertFalse(removed.log_has("empty data directory"))
 
     def test_the_package_restarts_a_voter_and_a_spare(self) -> None:
-        fleet = fleet_start(self, 4)
+        # On a slow disk, a stop can end before the vote has moved.
+        fleet = fleet_start(self, 4, lambda _: {"base": disk(self, "400m")})
         node = fleet.leader()
         top = Path(self.directory())
         systemctl = "touch asked; while [ -e asked ]; do sleep 0.1; done"

@@ -4,6 +4,7 @@ import http.client
 import json
 import tempfile
 import urllib.parse
+from collections.abc import Callable
 from typing import Any, NamedTuple
 
 import kernel
@@ -48,9 +49,18 @@ def metrics(node: Node) -> dict[str, float]:
     return {name: float(value) for name, value in pairs}
 
 
-def fleet_start(test: DraxTestCase, count: int) -> Cluster:
-    """Nodes with --voters 3 and --http. Returns when the nodes that do not vote are spares."""
-    fleet: Cluster = test.own(Cluster(count, each=with_http))
+def start_identified(node: Node) -> None:
+    """Starts the node, and waits for its id, which status lacks while storage is starting."""
+    node.start(wait=False)
+    wait_until(lambda: node.status(60)["node"], 60, "the node's id")
+
+
+def fleet_start(
+    test: DraxTestCase, count: int, each: Callable[[int], dict[str, Any]] = with_http
+) -> Cluster:
+    """Nodes with --voters 3, and by default --http. Returns when the nodes that do not vote are
+    spares."""
+    fleet: Cluster = test.own(Cluster(count, each=each))
     for node in fleet.nodes:
         node.peers = fleet.addrs()
         node.flags += ["--voters", "3"]

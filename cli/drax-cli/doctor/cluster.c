@@ -11,6 +11,7 @@
 typedef struct summary {
     bool upgrade_due;
     bool shielded;        /* a member runs, but cannot be asked (collector.h) */
+    bool log_unknown;     /* a member runs, but does not report its log */
     const json_t *newest; /* the responding member that has the newest log */
 } summary_t;
 
@@ -29,6 +30,8 @@ static summary_t summary_make(const json_t *report) {
     for (size_t i = 0; (member = doctor_member(report, i)); i++) {
         bool shielded = json_at(member, "shielded");
         summary.shielded = summary.shielded || shielded;
+        if (shielded || status_lacks_ids(json_at(member, "status")))
+            summary.log_unknown = true;
         if (!shielded && !json_number_at(member, "status.upgrade_due"))
             summary.upgrade_due = false;
         if (doctor_answers(member) && log_newer(member, summary.newest))
@@ -151,7 +154,7 @@ void doctor_judge(doctor_t *self) {
                     "are sure that you will not downgrade, run drax-cli upgrade finish",
                     summary.shielded ? "this node runs" : "all nodes run");
     distance_judge(self);
-    /* A shielded member's log may be newer. */
-    if (lost && summary.newest && !summary.shielded && !self->anonymous)
+    /* Advise no rescue if a running member cannot report its log, which may be the newest. */
+    if (lost && summary.newest && !summary.log_unknown && !self->anonymous)
         rescue_add(self, summary.newest);
 }

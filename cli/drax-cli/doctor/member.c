@@ -185,14 +185,24 @@ static const json_t *member_before(const doctor_t *self, const json_t *member) {
     return members_find(json_at(self->before, "members"), json_number_at(member, "id"));
 }
 
+static bool is_unready(health_t health) {
+    return health.kind == HEALTH_LEADERLESS || health.kind == HEALTH_NOT_SERVING;
+}
+
+/* Whether a member that does not serve names a problem of its own, such as a dead actor. That is
+ * the likely cause, so advice about its disk or its network waits until the problem is gone. */
+static bool problem_explains(const json_t *member) {
+    return json_at(member, "status.problem") && is_unready(verdict_of_member(member));
+}
+
 /* Reports the kinds of bad health that no other finding covers. They must be in both reports,
  * because an election or a single restart takes only a moment. */
 static void health_judge(doctor_t *self, const json_t *member) {
     const json_t *status = json_at(member, "status"), *earlier = member_before(self, member);
     const health_t health = verdict_of_member(member);
-    bool unready = health.kind == HEALTH_LEADERLESS || health.kind == HEALTH_NOT_SERVING;
-    bool reported = !self->has_leader || availability_is_aside(status_availability(status));
-    if (unready && !reported && verdict_of_member(earlier).kind == health.kind)
+    bool reported = !self->has_leader || availability_is_aside(status_availability(status)) ||
+                    problem_explains(member);
+    if (is_unready(health) && !reported && verdict_of_member(earlier).kind == health.kind)
         doctor_find(self, "unready", member, "%s. Its log has the details", health.text);
     if (status_etcd_down(status) && status_etcd_down(json_at(earlier, "status")))
         doctor_find(self, "etcd", member,
@@ -242,7 +252,7 @@ static long long commit_highest(const json_t *report) {
 
 static void lag_judge(doctor_t *self, const json_t *member) {
     long long applied = json_number_at(member, "status.applied");
-    if (applied < commit_highest(self->before))
+    if (applied < commit_highest(self->before) && !problem_explains(member))
         doctor_find(self, "lag", member,
                     "the node is %lld entries behind. Unless it has just restarted or reconnected, "
                     "check its disk and its network link to the leader",

@@ -225,7 +225,7 @@ void identity_explain(drax_t *self) {
     }
     if (!found)
         return;
-    char other[64] = "has not joined a cluster";
+    char other[64] = "is starting or has not joined a cluster";
     if (found->other_cluster != 0)
         snprintf(other, sizeof other, "belongs to another cluster (%" PRIu64 ")",
                  found->other_cluster);

@@ -273,6 +273,28 @@ static void a_removed_member_is_not_taken_for_running(void **state) {
     advice_check(json_incref(report), report, DOWN);
 }
 
+static bool rescue_is_advised(json_t *report) {
+    doctor_t doctor = {.before = report, .report = report, .findings = json_array()};
+    doctor_judge(&doctor);
+    bool advised = false;
+    for (size_t i = 0; i < json_array_size(doctor.findings); i++)
+        advised = advised || json_text_is(json_array_get(doctor.findings, i), "finding", "rescue");
+    json_decref(doctor.findings);
+    return advised;
+}
+
+static void no_rescue_is_advised_beside_a_member_that_lacks_its_storage(void **state) {
+    (void) state;
+    json_t *report = fleet_new("vvVVV");
+    json_t *other = json_object_get(doctor_member(report, 1), "status");
+    status_set(report, "leader", json_null());
+    json_object_set_new(other, "leader", json_null());
+    assert_true(rescue_is_advised(report));
+    json_object_set_new(other, "node", json_integer(0));
+    assert_false(rescue_is_advised(report));
+    json_decref(report);
+}
+
 static void each_state_of_a_learner_has_its_words(void **state) {
     (void) state;
     static const char *const rows[][2] = {{"{\"spare\": true}", "spare"},
@@ -303,6 +325,7 @@ int main(void) {
         cmocka_unit_test(the_greatest_setting_counts),
         cmocka_unit_test(a_spare_is_not_proposed_as_the_leader),
         cmocka_unit_test(a_removed_member_is_not_taken_for_running),
+        cmocka_unit_test(no_rescue_is_advised_beside_a_member_that_lacks_its_storage),
         cmocka_unit_test(each_state_of_a_learner_has_its_words),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -455,7 +455,12 @@ static int cluster_find(backup_t *self) {
         return cli_call_fail(self->cli, error);
     long long cluster = json_number_at(status, "cluster");
     long long revision = json_number_at(status, "revision");
+    int code = EXIT_OK;
+    if (status_lacks_ids(status))
+        code = cli_fail(EXIT_UNAVAILABLE, "%s", status_lacks_ids_reason(status));
     json_decref(status);
+    if (code != EXIT_OK)
+        return code;
     if (!cluster)
         return cli_fail(EXIT_OK, "there is nothing to back up, because the node is in no cluster");
     bool empty;

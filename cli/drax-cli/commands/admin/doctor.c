@@ -82,11 +82,13 @@ static drax_t *peer_open(const char *keys, const char *peer) {
     return drax;
 }
 
-/* A node with an empty data directory knows no members, so its --peer list is examined. */
-static int joining_node_examine(const cli_t *cli, const json_t *status, doctor_t *doctor) {
+/* A node that reports no cluster knows no members, so its --peer list is examined. */
+static int peers_examine(const cli_t *cli, const json_t *status, doctor_t *doctor) {
     char *peers = strdup(json_text_at(status, "peers"));
     drax_t *member = NULL;
-    if (json_at(status, "voters"))
+    if (status_lacks_ids(status))
+        doctor_find(doctor, "problem", status, "%s", status_lacks_ids_reason(status));
+    else if (json_at(status, "voters"))
         doctor_find(doctor, "joining", status,
                     "the node has not joined a cluster yet. A new fleet needs at least %lld nodes "
                     "at %s, with the same cluster secret file. The node's log has the details",
@@ -156,7 +158,7 @@ static int doctor_run(cli_t *cli) {
     doctor.as_etcd = json_is_true(json_at(status, "as_etcd"));
     if (error == 0)
         error = json_number_at(status, "cluster") ? examine(cli, cli->drax, &doctor)
-                                                  : joining_node_examine(cli, status, &doctor);
+                                                  : peers_examine(cli, status, &doctor);
     if (error != 0)
         failure_find(cli, error, &doctor);
     else
