@@ -48,6 +48,7 @@ install(FILES completion/drax-cli.bash DESTINATION ${data}/bash-completion/compl
         RENAME drax-cli)
 install(FILES completion/_drax-cli DESTINATION ${data}/zsh/site-functions)
 install(FILES prometheus/alerts.yml DESTINATION ${data}/drax)
+install(DIRECTORY actors DESTINATION ${data}/drax)
 
 # For `./run dist`. It is static, so it takes no sanitizer from drax_options.
 add_executable(drax_launcher EXCLUDE_FROM_ALL archive/launcher.c)

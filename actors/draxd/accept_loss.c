@@ -56,10 +56,18 @@ static int decision_record(const settings_t *settings, char detail[DETAIL_BYTES]
     return rc ? rc : owner_rc;
 }
 
+/* These two write nothing, but they would go on with the identity of the old data. */
+static int other_locks_take(const char *home, char detail[DETAIL_BYTES]) {
+    int fd, rc = home_lock_read(&fd, home, "run/raft.lock", detail, DETAIL_BYTES);
+    return rc ? rc : home_lock_read(&fd, home, "run/gateway.lock", detail, DETAIL_BYTES);
+}
+
 static int set_aside(const settings_t *settings, char detail[DETAIL_BYTES]) {
     const layout_t layout = settings_layout(settings);
     char old[LIMIT_PATH_BYTES];
     int rc = locks_take(layout.home, false, detail);
+    if (rc == 0)
+        rc = other_locks_take(layout.home, detail);
     if (rc == 0)
         rc = home_set_aside(&layout, old, detail, DETAIL_BYTES);
     if (rc == 0 && old[0])

@@ -112,6 +112,15 @@ void process_files_raise(void) {
     }
 }
 
+void process_ready_log(const settings_t *settings, const log_t *log) {
+    log_t always = *log;
+    always.level = always.level < LOG_LEVEL_INFO ? LOG_LEVEL_INFO : always.level;
+    if (settings->as_etcd) /* scripts wait for these words of etcd */
+        log_info(&always, "ready addr=%s: ready to serve client requests", settings->etcd);
+    else
+        log_info(&always, "ready addr=%s", settings->addr);
+}
+
 void process_ready_fd(settings_t *settings) {
     if (settings->ready_fd < 0)
         return;

@@ -59,6 +59,8 @@ void process_name_set(const char *name);
 /* As many descriptors as the system allows. */
 void process_files_raise(void);
 
+/* Logs the line for which whoever has started the node waits, whatever the log level. */
+void process_ready_log(const settings_t *settings, const log_t *log);
 /* Writes a newline to the --ready-fd and closes it, once. */
 void process_ready_fd(settings_t *settings);
 

@@ -96,6 +96,8 @@ static void readiness_check(host_t *self) {
     if (self->phase != HOST_STARTING)
         return;
     self->phase = HOST_READY;
+    if (!self->supervised && self->guests[0].actor == ACTOR_GATEWAY)
+        process_ready_log(self->settings, &self->log);
     process_ready_fd(self->settings);
     notify_state(&self->notify, "READY=1");
 }
@@ -247,6 +249,10 @@ static int guest_run(guest_t *self) {
     int rc = life_new(&self->life, &options, detail, sizeof detail);
     if (rc == 0)
         rc = guest_attach(self, life_loop(self->life));
+    /* A new cluster has no leader until its gateways run, and another supervisor may start the
+     * gateway only when raft is ready. */
+    if (rc == 0 && self->actor == ACTOR_RAFT && !host->supervised && !host->threaded)
+        guest_ready(self);
     if (rc)
         log_error(&log, "cannot start: %s", detail[0] ? detail : error_text(rc));
     else

@@ -132,13 +132,7 @@ static void announce(supervisor_t *self, uint64_t now_ms) {
             return;
         }
     self->announced = true;
-    /* Whoever started the node waits for this line, whatever the log level. */
-    log_t always = *self->log;
-    always.level = always.level < LOG_LEVEL_INFO ? LOG_LEVEL_INFO : always.level;
-    if (self->settings->as_etcd) /* scripts wait for these words of etcd */
-        log_info(&always, "ready addr=%s: ready to serve client requests", self->settings->etcd);
-    else
-        log_info(&always, "ready addr=%s", self->settings->addr);
+    process_ready_log(self->settings, self->log);
     process_ready_fd(self->settings);
     notify_state(&self->notify, "READY=1");
 }

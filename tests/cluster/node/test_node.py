@@ -491,7 +491,7 @@ class Alone(NodeTest):
             self.assertEqual(process.wait(STOP_TIMEOUT_S), 0)
             process.reader.join(10)
             said = [line for line in process.lines() if "ready" in line and flags["--addr"] in line]
-            self.assertEqual(said, [], "only the supervisor says so")
+            self.assertEqual(len(said), process is started[order.index("gateway")], "only the gateway says so")
 
     def test_waits_for_the_others(self):
         flags = self.arguments()

@@ -22,6 +22,10 @@ text_replace(tests/cluster/test_node.py "checksum of the value" "checksum of a v
 text_replace(README.md "the key's index is another one"
              "the key has a different index, or does not exist; see get KEY --index")
 
+# Since release 0.9.0, a gateway without a supervisor logs that its node is ready.
+text_replace(tests/cluster/test_node.py [=[(said, [], "only the supervisor says so")]=]
+             [=[(len(said), process is started[order.index("gateway")])]=])
+
 file(MAKE_DIRECTORY ${TOP}/bin)
 file(CREATE_LINK ${DRAXD} ${TOP}/bin/draxd SYMBOLIC)
 file(CREATE_LINK ${TOP}/build/bin/drax-cli ${TOP}/bin/drax-cli SYMBOLIC)
