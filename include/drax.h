@@ -918,7 +918,10 @@ DRAX_API void drax_lock_destroy(drax_lock_t **self);
  * DRAX_ERR_LOCK_LOST: it was granted, and over before that was known. DRAX_ERR_UNAVAILABLE,
  * DRAX_ERR_TIMEOUT: no server answered for the client's timeout after that; a grant that comes of
  * it ends after its ttl_ms. DRAX_ERR_USAGE: it is held. DRAX_ERR_INTERRUPTED: it has left the
- * queue. DRAX_ERR_FULL: 2,048 locks of this client wait. */
+ * queue. DRAX_ERR_FULL: 2,048 locks of this client wait.
+ *
+ * A grant within a third of the ttl_ms counts as renewed when it was requested, so the next
+ * renewal may be due at once. */
 DRAX_API int drax_lock_take(drax_lock_t *self, uint64_t wait_ms);
 
 /* As drax_lock_take, and `*token` gets the token of the grant, or 0 after an error. Threads that

@@ -1,7 +1,7 @@
 /* lock.c: locks: asking for one, waiting for it, and giving it back.
  *
  * Taking a lock has two steps: `request` waits for the grant, and then the lock's keeper (keeper.h)
- * confirms the grant's lease. The lock is held as long as that keeper is alive.
+ * takes over the grant's lease. The lock is held as long as that keeper is alive.
  *
  * A lock asks under a client id of its own, so that one that waits for long does not hold up the
  * client's other writes (drive.c, invariant 2), and sent again keeps its place.
@@ -25,6 +25,7 @@ struct drax_lock {
     client_id_t id; /* chosen while seq is 0 */
     uint64_t seq;
     call_t *request;   /* NULL, or the call that waits for the grant */
+    uint64_t asked_ms; /* when that call was submitted, by CLOCK_BOOTTIME */
     uint64_t until_ms; /* when that wait is over, or DRAX_FOREVER */
     uint8_t bytes[];   /* the key, then the value */
 };
@@ -84,6 +85,7 @@ static int lock_ask(drax_lock_t *self, uint64_t wait_ms) {
                               .of_lock = true};
     uint64_t spare_ms = client->timeout_ms;
     uint64_t until_ms = client_deadline(forever ? UINT64_MAX : wait_ms) + (forever ? 0 : spare_ms);
+    self->asked_ms = clock_boot_ms();
     int error = client_call_submit(client, &spec, until_ms, &self->request);
     if (error != 0)
         return error;
@@ -328,7 +330,7 @@ static void asked(drax_t *client, call_t *call) {
         if (call->error != 0)
             refused(self, call);
         else
-            keeper_confirm(&self->keeper, token, self->keeper.ttl_ms);
+            keeper_granted(&self->keeper, token, call, self->asked_ms);
     } else if (token != 0) {
         grant_return(client, token);
     }

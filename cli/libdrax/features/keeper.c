@@ -154,7 +154,8 @@ static void renew(drax_keeper_t *self) {
     self->renewal->arg = self;
 }
 
-void keeper_confirm(drax_keeper_t *self, uint64_t lease, uint64_t within_ms) {
+/* Renews the lease for the first time. The attempt fails if that takes longer than `within_ms`. */
+static void keeper_confirm(drax_keeper_t *self, uint64_t lease, uint64_t within_ms) {
     assert(self->attempt && !self->renewal);
     self->lease = lease;
     self->detail[0] = '\0';
@@ -186,6 +187,17 @@ static void renewal_count(drax_keeper_t *self, call_t *call) {
     if (!self->lock)
         call->result = NULL;
     client_waiters_tell(self->client, self);
+}
+
+void keeper_granted(drax_keeper_t *self, uint64_t lease, call_t *grant, uint64_t asked_ms) {
+    assert(self->attempt && self->lock);
+    if (clock_boot_ms() >= asked_ms + pause_ms(self)) {
+        keeper_confirm(self, lease, self->ttl_ms);
+        return;
+    }
+    self->lease = lease;
+    self->asked_ms = asked_ms;
+    renewal_count(self, grant);
 }
 
 static void renewal_fail(drax_keeper_t *self, const call_t *call) {

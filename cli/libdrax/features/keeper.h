@@ -1,13 +1,19 @@
 /* keeper.h: keeps a lease alive, and knows by the local clock when it is lost. Each lock has a
  * keeper for the lease of its grant.
  *
- *   IDLE --keeper_confirm--> CONFIRMING --renewed--> ALIVE --keeper_stop--> IDLE
- *     ^---------keeper_fail------+                     `--keeper_fail--> LOST
+ *     ,-----------------prompt grant----------------------v
+ *   IDLE --start, late grant--> CONFIRMING --renewed--> ALIVE --keeper_stop--> IDLE
+ *     ^---------keeper_fail---------+                     `--keeper_fail--> LOST
  *
  * A lease may be old when the keeper hears of it, so it counts as alive only once it was renewed
  * after that. From then on it is renewed at a third of its TTL, by whichever thread drives. It is
  * lost when a renewal says that it has ended, or when a TTL has passed since the last successful
  * renewal was first sent. That is before the cluster can let it expire.
+ *
+ * A lock's request counts as the first renewal if the grant arrives before the next renewal would
+ * be due. That is safe because the lease begins only after the request was first sent, whichever
+ * node answers it and however long it has queued. A grant ends early only if a client ends it,
+ * and then the next renewal notices that, as for any lease.
  *
  * A client may keep many thousands of leases, so a turn visits only the keepers that are due.
  *
@@ -40,7 +46,7 @@ struct drax_keeper {
     uint64_t renew_ms; /* when the next renewal is due */
     uint64_t valid_ms; /* the local deadline */
     uint64_t awake_ms; /* the same by CLOCK_BOOTTIME, which advances while the machine sleeps */
-    uint64_t asked_ms; /* when `renewal` was submitted, by CLOCK_BOOTTIME */
+    uint64_t asked_ms; /* when the latest renewal was submitted, by CLOCK_BOOTTIME */
     char detail[CLIENT_DETAIL_BYTES]; /* why it was lost, or why the last renewal failed */
     drax_keeper_lost_fn *lost;        /* at most one of the two callbacks is set */
     drax_lock_lost_fn *lock_lost;
@@ -69,8 +75,9 @@ void keeper_attempt_undo(drax_keeper_t *self);
  * attempt is abandoned. `out` and `lease` may be NULL. */
 int keeper_attempt_await(drax_keeper_t *self, drax_result_t **out, uint64_t *lease);
 
-/* Renews the lease for the first time. The attempt fails if that takes longer than `within_ms`. */
-void keeper_confirm(drax_keeper_t *self, uint64_t lease, uint64_t within_ms);
+/* Starts to keep the lease that the call `grant` has won. `asked_ms` is when that call was
+ * submitted, by CLOCK_BOOTTIME. After a late grant, the attempt ends with the first renewal. */
+void keeper_granted(drax_keeper_t *self, uint64_t lease, call_t *grant, uint64_t asked_ms);
 /* Stops renewing, without a callback. */
 void keeper_stop(drax_keeper_t *self);
 /* Ends the attempt with `error`, or loses the lease if it was alive. `detail` may be NULL. */

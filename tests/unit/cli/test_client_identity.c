@@ -408,8 +408,8 @@ static void test_nothing_of_the_old_cluster_is_carried_over(void **state) {
     assert_false(drax_lock_held(held));
     assert_int_equal(drax_watch_next(watch, WAIT_MS, &event), DRAX_ERR_COMPACTED);
     assert_int_equal(drax_lock_take(held, 0), 0);
-    assert_int_equal(requests_count(f->nodes[0], METHOD_LEASE_KEEPALIVE), 2); /* the new grants */
-    const method_t unwanted[] = {METHOD_PUT, METHOD_UNLOCK, METHOD_LEASE_REVOKE};
+    const method_t unwanted[] = {METHOD_PUT, METHOD_UNLOCK, METHOD_LEASE_REVOKE,
+                                 METHOD_LEASE_KEEPALIVE};
     for (size_t i = 0; i < sizeof unwanted / sizeof *unwanted; i++)
         assert_int_equal(requests_count(f->nodes[0], unwanted[i]), 0);
 }
