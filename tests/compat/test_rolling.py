@@ -344,10 +344,17 @@ class Mixed(RollingTestCase):
             self.write(member, "unlock", "lock", waiter.answer(waiting)["token"])
         self.assertFalse(member.call("exists", "fenced")["exists"])
 
+    def count_up(self, member: Member) -> None:
+        """drax-cli's incr keeps a TTL, also before the cluster has the option keep_lease."""
+        self.write(member, "put", "counter", "1", ttl_ms=600_000)
+        self.assertEqual(cli_run(PATIENCE, "incr", "counter", endpoints=member.addr)[1], b"2\n")
+        self.assertGreater(int(cli_run(PATIENCE, "ttl", "counter", endpoints=member.addr)[1]), 0)
+
     def exercise(self) -> None:
         """Through each node, and then all nodes must have the same state."""
         for member in self.members:
             self.write(member, "put", "expiring", LARGE, ttl_ms=1)
+            self.count_up(member)
             self.trees_delete(member)
             self.large_values_read(member)
             self.lock_pass(member)

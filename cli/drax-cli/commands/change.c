@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "broker/base/clock.h"
+#include "broker/base/slice.h"
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/text/format.h"
 
@@ -75,6 +76,44 @@ static bool integer_parse(const char *bytes, size_t size, long long *out) {
     return errno == 0 && end > text && end + strspn(end, " \r\n") == text + size;
 }
 
+/* As drax_atomic_put, but the key keeps its deadline, which atomic_put would set anew. */
+static int deadline_keeping_put(cli_t *cli, slice_t key, slice_t value, uint64_t index) {
+    drax_txn_t *txn = drax_txn_new();
+    drax_options_t *keep = drax_options_new();
+    drax_result_t *result = NULL;
+    int error = DRAX_ERR_NO_MEMORY;
+    if (txn && keep) {
+        drax_options_keep_lease_set(keep, true);
+        drax_txn_compare_index(txn, key.data, key.size, DRAX_EQUAL, index);
+        drax_txn_put(txn, DRAX_THEN, key.data, key.size, value.data, value.size, keep);
+        error = drax_txn_call(cli->drax, txn, cli->options, &result);
+    }
+    if (error == 0 && !drax_result_succeeded(result))
+        error = DRAX_ERR_KEY_MODIFIED;
+    drax_result_destroy(&result);
+    drax_options_destroy(&keep);
+    drax_txn_destroy(&txn);
+    return error;
+}
+
+static int value_swap(const change_t *self, slice_t key, slice_t value, const drax_result_t *old) {
+    cli_t *cli = self->cli;
+    uint64_t index = drax_result_index(old), lease = self->counts ? drax_result_lease(old) : 0;
+    if (self->counts && old) {
+        int error = deadline_keeping_put(cli, key, value, index);
+        if (error != DRAX_ERR_INVALID_ARGUMENT) /* keep_lease needs cluster version 2 */
+            return error;
+    }
+    uint64_t ttl_ms = self->counts && !lease ? drax_result_ttl_ms(old) : self->ttl_ms;
+    drax_options_lease_set(cli->options, lease);
+    drax_options_ttl_set(cli->options, ttl_ms);
+    int error = drax_atomic_put(cli->drax, key.data, key.size, value.data, value.size, index,
+                                cli->options, NULL);
+    drax_options_lease_set(cli->options, 0); /* the next attempt's txn takes neither option */
+    drax_options_ttl_set(cli->options, 0);
+    return error;
+}
+
 /* `old` is NULL if the key does not exist. Returns an exit code, or AGAIN after a conflict. */
 static int change_write(change_t *self, const drax_result_t *old) {
     char digits[32];
@@ -88,12 +127,9 @@ static int change_write(change_t *self, const drax_result_t *old) {
             return cli_fail(EXIT_USAGE, "the result would not fit in 64 bits");
         size = (size_t) snprintf(digits, sizeof digits, "%lld", self->number);
         value = digits;
-        self->ttl_ms = drax_result_lease(old) ? 0 : drax_result_ttl_ms(old);
-        drax_options_lease_set(self->cli->options, drax_result_lease(old));
     }
-    drax_options_ttl_set(self->cli->options, self->ttl_ms);
-    int error = drax_atomic_put(self->cli->drax, key, key_size, value, size, drax_result_index(old),
-                                self->cli->options, NULL);
+    int error = value_swap(self, (slice_t){(const uint8_t *) key, key_size},
+                           (slice_t){(const uint8_t *) value, size}, old);
     if (error == DRAX_ERR_KEY_MODIFIED || error == DRAX_ERR_KEY_EXISTS ||
         error == DRAX_ERR_KEY_NOT_FOUND || error == DRAX_ERR_LEASE_NOT_FOUND)
         return AGAIN;

@@ -96,6 +96,17 @@ class Aliases(Typist):
         self.prints("ttl k", "-1\n")
         self.assertEqual(self.held(), {"k": "-2"})
 
+    def test_an_increment_keeps_the_deadline_or_the_lease(self) -> None:
+        lease = self.c.call("lease_grant", 600000)["lease"]
+        self.addCleanup(self.c.call, "lease_revoke", lease)
+        puts = [["put", [key, "0", {"ttl_ms": 600000}]] for key in ("hits", "idle")]
+        self.c.call("txn", [], [*puts, ["put", ["leased", "0", {"lease": lease}]]], [])
+        self.typed("shell", stdin=b"incr hits\n" * 100 + b"decr leased\n")
+        gets = [["get", [key]] for key in ("hits", "idle", "leased")]
+        hits, idle, leased = self.c.call("txn", [], gets, [])["results"]
+        self.assertEqual((hits["value"], hits["ttl_ms"]), (b"100", idle["ttl_ms"]))
+        self.assertEqual((leased["value"], leased["lease"]), (b"-1", lease))
+
     def test_no_increment_is_lost(self) -> None:
         with ThreadPoolExecutor(6) as pool:
             runs = list(pool.map(lambda _: self.typed("shell", stdin=b"incr n\n" * 10), range(6)))
