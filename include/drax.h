@@ -1170,6 +1170,41 @@ DRAX_API const drax_field_t *drax_field_find(const drax_field_t *self, const cha
 DRAX_API size_t drax_field_column(const drax_field_t *self, const char *name, uint64_t *numbers,
                                   const char **bytes);
 
+/* ---- items: a request in one call, for languages in which a call into C is expensive ---- */
+
+/* One element of a flat array. An array is followed by its items, and a map by the name and the
+ * value of each of its items. In a request, this also holds for nested arrays and maps. */
+typedef struct drax_item {
+    drax_field_kind_t kind;
+    uint64_t number;           /* a bool, an integer, the size of bytes, or the count of items */
+    const char *bytes;         /* borrowed, and not ended by NUL */
+    bool text;                 /* in a request: the bytes are a name or a key, and not a value */
+    const drax_field_t *field; /* in a result: the field that the item describes */
+} drax_item_t;
+
+/* Writes the item of a field to `out`, and after it those directly in the field, if all of them fit
+ * into `capacity`. To read a nested array or map, call this again with its `field`. */
+DRAX_API void drax_field_items(const drax_field_t *self, drax_item_t *out, size_t capacity);
+
+/* Sets options from a map. Its names are after, alias, count, count_only, fence (an array of key
+ * and token), from, full, keep_lease, keep_value, keys_only, lease, limit, pairs, previous,
+ * reverse, revision, shallow, stale, timeout_ms, ttl_ms and with_keys. DRAX_ERR_USAGE: another
+ * name, or a value of the wrong kind. DRAX_ERR_NO_MEMORY. */
+DRAX_API int drax_options_items_set(drax_options_t *self, const drax_item_t *map);
+
+/* As drax_future_poll, but first waits up to `wait_ms` for the outcome, or until drax_interrupt. A
+ * result is written as by drax_field_items, and is borrowed from the future. */
+DRAX_API int drax_future_wait(drax_future_t *self, uint64_t wait_ms, drax_item_t *result,
+                              size_t capacity);
+
+/* Does drax_future_new, drax_future_request and drax_future_wait. `params` is an array, and
+ * `options` is as for drax_options_items_set. Destroy *out whatever the outcome. It is NULL if the
+ * items are invalid (DRAX_ERR_USAGE), and can be NULL after DRAX_ERR_NO_MEMORY. */
+DRAX_API int drax_future_call(drax_t *self, const char *method, drax_request_kind_t kind,
+                              const drax_item_t *params, const drax_item_t *options,
+                              uint64_t wait_ms, drax_future_t **out, drax_item_t *result,
+                              size_t capacity);
+
 #ifdef __cplusplus
 }
 #endif

@@ -156,7 +156,7 @@ DRAX_API void drax_node_options_hash_optional_set(drax_node_options_t *self, boo
  * hold no node yet, and the four addresses say where the node will be. The file is checked whole;
  * after an error the home holds no node.
  *
- * Wherever a snapshot is read, it may also be one of etcd 3.4 to 3.7 (docs/MIGRATING.md). That needs
+ * Wherever a snapshot is read, it may also be one of etcd 3.4 to 3.7 (docs/AS-ETCD.md). That needs
  * temporary space of up to its own size: here in the home, and elsewhere in $TMPDIR. What the
  * operator should know of it goes to the log of the options, as warnings.
  *
@@ -300,6 +300,11 @@ DRAX_API int drax_node_voters_wait(drax_node_t *self, size_t count, uint64_t tim
  * Takes up to a second. */
 DRAX_API void drax_node_explain(drax_node_t *self, char *out, size_t size);
 
+/* For an event loop, because it never waits. `status` is the result map of a `status` request to
+ * this node. Returns whether the node was ready then. `out` is as for drax_node_explain. */
+DRAX_API bool drax_node_status_ready(drax_node_t *self, const drax_field_t *status, char *out,
+                                     size_t size);
+
 /* Returns the node's metrics in Prometheus' text format, as a NUL-terminated string that the caller
  * releases with free(). They are those of draxd's /metrics, without the series about processes,
  * backups and the etcd API, and without drax_mvcc_db_total_size_in_bytes. The call does not wait
@@ -370,6 +375,10 @@ DRAX_API int drax_node_standby_check(drax_node_standby_t *self, char *detail, si
  * succeed, or drax_node_ready_wait if `voters` is 0. `out` is as for drax_node_explain. */
 DRAX_API bool drax_node_standby_ready(drax_node_standby_t *self, drax_t *store, size_t voters,
                                       char *out, size_t size);
+
+/* As drax_node_status_ready. */
+DRAX_API bool drax_node_standby_status_ready(drax_node_standby_t *self, const drax_field_t *status,
+                                             char *out, size_t size);
 
 /* The id of the process that runs the node, in that process's own PID namespace. It also works
  * while that process is stopped. 0: no node runs, or it is of release 0.7.0. */

@@ -95,6 +95,9 @@ int node_start(drax_node_t **out, const drax_node_options_t *options, node_share
  * its state in `out`. If `voters` is 0, it asks as in drax_node_ready_wait. */
 bool node_status_ready(const settings_t *settings, drax_t *store, size_t voters, char *out,
                        size_t size);
+/* The same, from a result of `status`. */
+bool node_status_read(const settings_t *settings, const drax_field_t *status, size_t voters,
+                      char *out, size_t size);
 /* Returns false if neither a failure nor an attempt to join explains the node's state. */
 bool node_obstacle_explain(drax_node_t *self, char *out, size_t size);
 

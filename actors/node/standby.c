@@ -327,14 +327,28 @@ int drax_node_standby_check(drax_node_standby_t *self, char *detail, size_t deta
     return error;
 }
 
+/* As node_obstacle_explain, if the node runs in this process. */
+static bool obstacle_explain(drax_node_standby_t *self, char *out, size_t size) {
+    pthread_mutex_lock(&self->lock);
+    bool hindered = self->node && node_obstacle_explain(self->node, out, size);
+    pthread_mutex_unlock(&self->lock);
+    return hindered;
+}
+
 bool drax_node_standby_ready(drax_node_standby_t *self, drax_t *store, size_t voters, char *out,
                              size_t size) {
     if (drax_node_standby_check(self, out, size) != 0)
         return false;
-    pthread_mutex_lock(&self->lock);
-    bool hindered = self->node && node_obstacle_explain(self->node, out, size);
-    pthread_mutex_unlock(&self->lock);
+    bool hindered = obstacle_explain(self, out, size);
     return node_status_ready(&self->settings, store, voters, out, hindered ? 0 : size);
+}
+
+bool drax_node_standby_status_ready(drax_node_standby_t *self, const drax_field_t *status,
+                                    char *out, size_t size) {
+    if (drax_node_standby_check(self, out, size) != 0)
+        return false;
+    bool hindered = obstacle_explain(self, out, size);
+    return node_status_read(&self->settings, status, 0, out, hindered ? 0 : size);
 }
 
 int drax_node_standby_process(const drax_node_standby_t *self) {

@@ -140,6 +140,14 @@ static void status_explain(const settings_t *settings, const drax_field_t *statu
                  others, upgrade_due ? UPGRADE_ADVICE : "");
 }
 
+bool node_status_read(const settings_t *settings, const drax_field_t *status, size_t voters,
+                      char *out, size_t size) {
+    status_explain(settings, status, out, size);
+    membership_t membership;
+    membership_read(&membership, status);
+    return membership_reached(&membership, voters);
+}
+
 bool node_status_ready(const settings_t *settings, drax_t *store, size_t voters, char *out,
                        size_t size) {
     drax_result_t *status = NULL;
@@ -152,11 +160,9 @@ bool node_status_ready(const settings_t *settings, drax_t *store, size_t voters,
         snprintf(out, size, NO_STATUS, drax_error_text(error));
         return false;
     }
-    status_explain(settings, drax_result_map(status), out, size);
-    membership_t membership;
-    membership_read(&membership, drax_result_map(status));
+    bool ready = node_status_read(settings, drax_result_map(status), voters, out, size);
     drax_result_destroy(&status);
-    return membership_reached(&membership, voters);
+    return ready;
 }
 
 bool node_obstacle_explain(drax_node_t *self, char *out, size_t size) {
@@ -178,4 +184,9 @@ void drax_node_explain(drax_node_t *self, char *out, size_t size) {
     else if (!node_obstacle_explain(self, out, size))
         (void) node_status_ready(&self->settings, store, 0, out, size);
     drax_destroy(&store);
+}
+
+bool drax_node_status_ready(drax_node_t *self, const drax_field_t *status, char *out, size_t size) {
+    bool hindered = node_obstacle_explain(self, out, size);
+    return node_status_read(&self->settings, status, 0, out, hindered ? 0 : size);
 }

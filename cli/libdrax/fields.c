@@ -95,3 +95,25 @@ size_t drax_field_column(const drax_field_t *self, const char *name, uint64_t *n
     }
     return found;
 }
+
+static drax_item_t item_of(const drax_field_t *field) {
+    size_t size;
+    drax_item_t self = {
+        .kind = drax_field_kind(field), .bytes = drax_field_bytes(field, &size), .field = field};
+    /* All but one of these are 0. */
+    self.number = size + drax_field_count(field) + drax_field_uint(field) + drax_field_bool(field);
+    return self;
+}
+
+void drax_field_items(const drax_field_t *self, drax_item_t *out, size_t capacity) {
+    const drax_item_t head = item_of(self);
+    const size_t count = drax_field_count(self);
+    const bool fits = (head.kind == DRAX_FIELD_MAP ? 2 * count : count) < capacity;
+    if (capacity > 0)
+        *out++ = head;
+    for (size_t at = 0; fits && at < count; at++) {
+        if (head.kind == DRAX_FIELD_MAP)
+            *out++ = item_of(drax_field_name(self, at));
+        *out++ = item_of(drax_field_at(self, at));
+    }
+}

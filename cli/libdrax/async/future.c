@@ -163,6 +163,28 @@ int drax_future_poll(drax_future_t *self, const drax_result_t **out) {
     return outcome;
 }
 
+static bool future_done(const drax_t *client, const void *future) {
+    (void) client;
+    return ((const drax_future_t *) future)->done;
+}
+
+int drax_future_wait(drax_future_t *self, uint64_t wait_ms, drax_item_t *result, size_t capacity) {
+    drax_t *client = self->client;
+    if (wait_ms > 0) {
+        uint64_t until_ms = client_deadline(wait_ms);
+        client_enter(client);
+        if (self->request && self->deadline_ms < until_ms)
+            until_ms = self->deadline_ms; /* no turn ends a request in the backlog */
+        (void) client_drive_until(client, future_done, self, until_ms);
+        client_exit(client);
+    }
+    const drax_result_t *found;
+    int outcome = drax_future_poll(self, &found);
+    if (outcome == 0)
+        drax_field_items(drax_result_map(found), result, capacity);
+    return outcome;
+}
+
 /* The release of a lock cannot be cancelled, so it goes on without its future. */
 static void calls_detach(drax_future_t *self) {
     for (call_t *call = self->client->pending.first; call; call = call->next) {

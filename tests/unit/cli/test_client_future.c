@@ -118,6 +118,60 @@ static void test_a_future_ends_its_request_for_a_lock(void **state) {
     drax_lock_destroy(&lock);
 }
 
+#define NAME(text)                                                                                 \
+    { DRAX_FIELD_BYTES, sizeof(text) - 1, text, true, NULL }
+#define ITEM(what, count)                                                                          \
+    { .kind = DRAX_FIELD_##what, .number = (count) }
+
+static int call_start(const fixture_t *self, const drax_item_t *params, const drax_item_t *options,
+                      uint64_t wait_ms, drax_future_t **out) {
+    return drax_future_call(self->drax, "get", DRAX_READ, params, options, wait_ms, out, NULL, 0);
+}
+
+static void test_a_wait_ends_with_its_time_or_with_the_call(void **state) {
+    const fixture_t *self = *state;
+    const drax_item_t key[] = {ITEM(ARRAY, 1), NAME("key")};
+    drax_item_t options[] = {ITEM(MAP, 1), NAME("timeout_ms"), ITEM(INTEGER, LONG_MS)};
+    drax_future_t *futures[CLIENT_SLOTS], *late;
+    assert_int_equal(call_start(self, key, options, 1, &futures[0]), DRAX_FUTURE_PENDING);
+    drax_interrupt(self->drax);
+    assert_int_equal(drax_future_wait(futures[0], DRAX_FOREVER, NULL, 0), DRAX_FUTURE_PENDING);
+    drax_resume(self->drax);
+    for (size_t i = 1; i < CLIENT_SLOTS; i++)
+        assert_int_equal(call_start(self, key, options, 0, &futures[i]), DRAX_FUTURE_PENDING);
+
+    options[2].number = 1;
+    assert_int_equal(call_start(self, key, options, DRAX_FOREVER, &late), DRAX_ERR_UNAVAILABLE);
+    drax_future_destroy(&late); /* that one was in the backlog, and the next is not */
+    for (size_t i = 0; i < CLIENT_SLOTS; i++)
+        drax_future_destroy(&futures[i]);
+    assert_int_equal(call_start(self, key, options, DRAX_FOREVER, &late), DRAX_ERR_UNAVAILABLE);
+    drax_future_destroy(&late);
+}
+
+static void test_invalid_items_are_refused(void **state) {
+    const fixture_t *self = *state;
+    const drax_item_t no_params = ITEM(ARRAY, 0), no_options = ITEM(MAP, 0);
+    const drax_item_t params[][2] = {{ITEM(MAP, 0)}, {ITEM(ARRAY, 1), ITEM(OTHER, 0)}};
+    const drax_item_t options[][4] = {
+        {ITEM(ARRAY, 0)},
+        {ITEM(MAP, 1), NAME("stal"), ITEM(BOOL, 1)},
+        {ITEM(MAP, 1), NAME("stale"), ITEM(INTEGER, 1)},
+        {ITEM(MAP, 1), NAME("limit"), ITEM(BOOL, 1)},
+        {ITEM(MAP, 1), NAME("after"), ITEM(INTEGER, 1)},
+        {ITEM(MAP, 1), NAME("fence"), ITEM(ARRAY, 1), NAME("key")},
+    };
+    drax_future_t *future;
+    for (size_t i = 0; i < sizeof params / sizeof *params; i++) {
+        assert_int_equal(call_start(self, params[i], &no_options, 0, &future), DRAX_ERR_USAGE);
+        assert_null(future);
+    }
+    for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
+        assert_int_equal(call_start(self, &no_params, options[i], 0, &future), DRAX_ERR_USAGE);
+        assert_null(future);
+    }
+}
+
 int main(void) {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
@@ -125,6 +179,8 @@ int main(void) {
         TEST(test_an_outcome_needs_no_poll),
         TEST(test_requests_wait_for_room_within_their_timeouts),
         TEST(test_a_future_ends_its_request_for_a_lock),
+        TEST(test_a_wait_ends_with_its_time_or_with_the_call),
+        TEST(test_invalid_items_are_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
