@@ -26,12 +26,14 @@ static void check(int error) {
 }
 
 static void node_start(void) {
+    const char *exists = getenv("FLEET_EXISTS");
     drax_node_options_t *options = drax_node_options_new();
     check(options ? drax_node_options_set(options, "home", "data") : DRAX_ERR_NO_MEMORY);
     check(drax_node_options_set(options, "peer", "app:2380"));
     check(drax_node_options_set(options, "voters", "3"));
     check(drax_node_options_set(options, "key", "drax.key"));
-    check(drax_node_options_set(options, "existing", getenv("FLEET_EXISTS") ? "on" : "off"));
+    if (exists && exists[0] && strcmp(exists, "0") != 0)
+        check(drax_node_options_set(options, "existing", "on"));
     check(drax_node_start(&node, options, text, sizeof text));
     check(drax_node_store(node, &store));
     drax_node_options_destroy(&options);

@@ -119,7 +119,22 @@ class Lock(_Background, _lock.Locking):
     """A lock that clients acquire in the order of their requests.
 
     `with` raises CannotLock after the timeout, and LockLost on exit if the lock was lost meanwhile.
-    Threads may share it: each one waits for a grant of its own, and sees only that grant.
+
+    Threads or tasks can share one Lock, and each waits for a grant of its own. `fence=lock`,
+    `held`, `token` and `release()` then depend on the caller:
+
+    - A caller that has requested the lock gets its own grant. So without the lock, it can neither
+      write under another holder's token nor release that holder's lock. A request through
+      `wait_for`, `shield`, `gather`, `create_task`, `to_thread` or an executor counts too.
+    - A task or a call of `to_thread` that such a caller has started gets that caller's grant.
+    - Any other caller gets the oldest grant that has not been released.
+
+    As with `threading.Lock`, a caller that has released its own grant can also release one that
+    another caller got from `acquire()`. A cancelled request leaves the queue, but a request that is
+    shielded or runs in a thread continues, and you must release its grant.
+
+    If a task of your own acquires the lock and ends, the task that started it can use the grant. If
+    several tasks acquire the lock for their callers in this way, use `db.acquire` instead.
     """
 
     acquire = _method(_lock.acquire)
@@ -198,6 +213,7 @@ class Client(_store.Store):
     count_prefix = _method(_store.count_prefix)
     history = _method(_store.history)
     put = _method(_store.put)
+    incr = _method(_store.incr)
     swap = _method(_store.swap)
     touch = _method(_store.touch)
     delete = _method(_store.delete)

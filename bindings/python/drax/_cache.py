@@ -29,6 +29,11 @@ Snapshot = Mapping[str, bytes]
 _Pairs = types.MappingProxyType[str, bytes]
 
 
+def _name(key: Any) -> Any:
+    """A key as the pairs have it."""
+    return decode(bytes(key)) if isinstance(key, (bytes, bytearray, memoryview)) else key
+
+
 class _State(NamedTuple):
     revision: int  # -1: nothing has been loaded yet
     pairs: _Pairs
@@ -79,8 +84,8 @@ class Caching(_Mapping):
         self.snapshot()
         return self._state.revision
 
-    def __getitem__(self, key: str) -> bytes:
-        return self.snapshot()[key]
+    def __getitem__(self, key: Text) -> bytes:
+        return self.snapshot()[_name(key)]
 
     def __iter__(self) -> Iterator[str]:
         return iter(self.snapshot())
@@ -89,13 +94,13 @@ class Caching(_Mapping):
         return len(self.snapshot())
 
     def __contains__(self, key: object) -> bool:
-        return key in self.snapshot()
+        return _name(key) in self.snapshot()
 
     def __eq__(self, other: object) -> bool:
         return self.snapshot() == other
 
-    def get(self, key: str, default: Any = None) -> Any:
-        return self.snapshot().get(key, default)
+    def get(self, key: Text, default: Any = None) -> Any:
+        return self.snapshot().get(_name(key), default)
 
     def keys(self) -> KeysView[str]:
         return self.snapshot().keys()
@@ -182,7 +187,8 @@ def begin(self: Caching) -> Steps[None]:
     yield from self._engine.start_wait()
     if not (yield from _reach(self, 0, self._timeout)):
         self.close()
-        raise Unavailable(f"{self._engine.endpoints}: the directory was not loaded in time")
+        late = f"{self._engine.endpoints}: the cache was not loaded in time"
+        raise (yield from self._engine.explained(Unavailable(late)))
 
 
 def sync(self: Caching, *, timeout: float | None = None) -> Steps[None]:

@@ -2,17 +2,21 @@
 
 A thread of libdrax sends, receives, retries and renews, and never calls into Python. An operation
 asks libdrax for the state of an object without waiting, and sleeps until that state may have
-changed (_steps.py). So no operation depends on another Python thread, task or event loop.
+changed (_steps.py). So no operation depends on another Python thread, task or event loop. A thread
+other than the main one first waits briefly inside libdrax, which is enough for most requests, and
+saves ten calls into C.
 
 A fork is detected by the process id, because a server written in C does not run Python's hooks.
 """
 
 import atexit
+import contextlib
 import enum
 import math
 import os
 import threading
 import time
+import types
 from collections.abc import Callable, Generator, Sequence
 from typing import Any, ClassVar, NamedTuple, Protocol, Self, TypeVar
 
@@ -20,8 +24,9 @@ from . import _native
 from ._handle import Handle
 from ._native import Kind, ffi, lib, text_of
 from ._node import AnyNode, EmbeddedNode, SharedNode
-from ._values import Result, Text, encode, milliseconds
-from .errors import Closed, Error, KeyNotFound, Timeout, Unavailable, Usage
+from ._sleep import brief_wait_ms
+from ._values import Result, Text, encode, keys_needed, milliseconds, names_text
+from .errors import Closed, Error, Interrupted, KeyNotFound, Timeout, Unavailable, Usage
 
 T = TypeVar("T")
 
@@ -31,6 +36,7 @@ _WOULD_WAIT = 1  # DRAX_WOULD_WAIT
 _OVERDUE_S = 0.01  # the pause between polls of a future whose time is up
 _FAILURE_POLL_S = 0.25  # nothing wakes a waiting call when a shared node fails
 _START_POLL_S = 0.001, 0.1  # nor when a node has started; the first and the longest pause
+_EXPLAIN_S = 0.1  # how much later a call fails if the node hangs instead of telling its state
 _FUTURE_CALLBACK = lib.drax_future_callback()
 
 
@@ -98,6 +104,8 @@ class Engine:
 
     def check(self, code: int) -> None:
         """Raises the error of the libdrax function that has just returned `code`, if any."""
+        if code == Interrupted.code and self.closed:  # `close` has cancelled a request for a lock
+            raise Closed(_CLOSED)
         if code < 0:
             detail = _native.detail_new()
             self.client.call(lib.drax_error_detail, detail, len(detail))
@@ -111,8 +119,8 @@ class Engine:
     def open(self, kind: Kind, constructor: Any, *arguments: Any) -> Handle:
         """Creates an object of the client. `arguments` are those between the client and `out`."""
         handle = Handle(kind, self.client)
-        try:
-            self.check(self.client.call(constructor, *arguments, handle.out))
+        try:  # as a use of `handle`, or a close in another thread could destroy half an object
+            self.check(handle.call(lambda _: self.client.call(constructor, *arguments, handle.out)))
         except BaseException:
             handle.close()
             raise
@@ -137,6 +145,10 @@ class Engine:
             if result is not None or left <= 0:
                 return result
             yield Wait(self, subject.address, left)
+
+    def pause(self, seconds: float) -> Steps[None]:
+        """Sleeps, unless the client is closed meanwhile."""
+        return self.until(types.SimpleNamespace(address=self.client.out), lambda: None, seconds)
 
     def answer(
         self, subject: Subject, found: Callable[[], T | None], timeout: float | None
@@ -175,13 +187,35 @@ class Engine:
         self.enter()
         if isinstance(self._node, SharedNode):
             self._node.check_failure()  # another store may be listening in its directory
-        with Future(self) as future:
-            options["timeout"] = seconds
-            future.handle.call(_native.request_send, method, kind, params, options)
-            result = yield from self.answer(future.handle, future.poll, seconds)
-            while result is None:  # the clocks differ by rounding: libdrax is about to end the call
-                result = yield from self.until(future.handle, future.poll, _OVERDUE_S)
-            return result
+        options["timeout_ms"] = milliseconds(seconds, "timeout")
+        try:
+            with Future(self, Handle(_native.FUTURE, self.client)) as future:
+                result = future.call(method, kind, params, options)
+                return (yield from self._outcome(future, seconds)) if result is None else result
+        except (Timeout, Unavailable) as error:
+            raise (yield from self.explained(error))
+        except KeyNotFound as error:
+            error.args = (f"{error}: {names_text(keys_needed(method, params))}",)
+            raise
+
+    def _outcome(self, future: "Future", seconds: float) -> Steps[Result]:
+        result = yield from self.answer(future.handle, future.poll, seconds)
+        while result is None:  # the clocks differ by rounding: libdrax is about to end the call
+            result = yield from self.until(future.handle, future.poll, _OVERDUE_S)
+        return result
+
+    def explained(self, error: Error) -> Steps[Error]:
+        """Adds to the error what the embedded node waits for, if it is not ready. Unlike `explain`,
+        this asks with an ordinary request, so that it blocks no event loop."""
+        if self._node:
+            options = {"timeout_ms": milliseconds(_EXPLAIN_S, "timeout")}
+            handle = Handle(_native.FUTURE, self.client)
+            with contextlib.suppress(Error), Future(self, handle) as status:
+                if status.call("status", lib.DRAX_READ, [], options) is None:
+                    yield from self._outcome(status, _EXPLAIN_S)
+                if obstacle := status.lend(self._node.obstacle):
+                    error.args = (f"{error}; {obstacle}",)
+        return error
 
     def get_direct(
         self, attempt: Any, key: Text, stale: bool, timeout: float | None, read: Callable[[Any], T]
@@ -200,7 +234,8 @@ class Engine:
                 self.check(code)
                 found = read(out[0])
         finally:
-            lib.drax_result_destroy(out)
+            if out[0]:
+                lib.drax_result_destroy(out)
         yield None  # or a loop of gets would starve the other tasks, and could not be cancelled
         return found
 
@@ -223,9 +258,10 @@ class Engine:
 class Future:
     """The outcome of one call. Leaving `with` cancels the call if it has no outcome yet."""
 
-    def __init__(self, engine: Engine) -> None:
-        self._engine = engine
-        self.handle = engine.open(_native.FUTURE, lib.drax_future_new)
+    def __init__(self, engine: Engine, handle: Handle | None = None) -> None:
+        """Give an empty `handle` for `call`, and none for `submit`."""
+        self._engine, self._items = engine, _native.items_new()
+        self.handle = handle or engine.open(_native.FUTURE, lib.drax_future_new)
 
     def __enter__(self) -> Self:
         return self
@@ -240,21 +276,40 @@ class Future:
         )
         self._engine.check(code)
 
-    def poll(self) -> Result | None:
+    def call(
+        self, method: str, kind: int, params: Sequence[object], options: dict[str, Any]
+    ) -> Result | None:
+        """Sends a request, waits briefly, and returns as `poll` does."""
+        items, chosen = _native.Items(params), _native.option_items(*options.items())
+        request = method.encode(), kind, items.array, chosen.array, brief_wait_ms(), self.handle.out
+        client = self._engine.client
+        result = self.handle.call(lambda _: self._read(client.call, lib.drax_future_call, *request))
+        self.handle.address = self.handle.out[0]
+        return result
+
+    def poll(self, wait_ms: int = 0) -> Result | None:
         """Returns the result, or None if there is none yet. Raises the error of the call."""
-        return self.handle.call(self._read)
+        return self.handle.call(lambda future: self._read(lib.drax_future_wait, future, wait_ms))
 
     def result(self, timeout: float | None = None) -> Steps[Result | None]:
         """Without `timeout`, waits until libdrax ends the call by the call's own deadline."""
-        return self._engine.answer(self.handle, self.poll, timeout)
+        try:
+            if (found := self.poll(brief_wait_ms())) is not None:
+                return found
+            return (yield from self._engine.answer(self.handle, self.poll, timeout))
+        except (Timeout, Unavailable) as error:
+            raise (yield from self._engine.explained(error))
 
-    def _read(self, future: Any) -> Result | None:
-        out = ffi.new(_native.RESULT_POINTER)
-        code = lib.drax_future_poll(future, out)
+    def lend(self, read: Callable[[Any], T]) -> T:
+        """Returns `read` of the field that is the result, which must have arrived."""
+        return self.handle.call(lambda _: read(self._items[0].field))
+
+    def _read(self, function: Callable[..., int], *arguments: Any) -> Result | None:
+        code = function(*arguments, self._items, len(self._items))
         if code == _PENDING:
             return None
         self._engine.check(code)
-        return _native.field_value(lib.drax_result_map(out[0])) or {}
+        return _native.items_value(self._items)
 
 
 def _unless_failed(steps: Steps[T], node: SharedNode) -> Steps[T]:

@@ -70,7 +70,8 @@ class Claim:
                 future.submit(self.handle, lib.drax_lock_submit, wait_ms)
                 seconds = wait_ms / 1000 + _ANSWER_S if 0 < wait_ms < FOREVER else None
                 if (yield from future.result(seconds)) is None:
-                    raise Unavailable(f"{self._engine.endpoints}: no answer about the lock in time")
+                    late = f"{self._engine.endpoints}: no answer about the lock in time"
+                    raise (yield from self._engine.explained(Unavailable(late)))
             self.granted_token = self.token
             if timeout is not None:
                 wait_ms = max(int((deadline - time.monotonic()) * 1000), 0)
@@ -221,7 +222,7 @@ def holder(self: Store, key: Text, timeout: float | None) -> Steps[str | None]:
         engine.enter()
         try:
             with Future(engine) as future:
-                with _native.options({"timeout": left}) as options:
+                with _native.options({"timeout_ms": milliseconds(left, "timeout")}) as options:
                     arguments = name, len(name), options[0]
                     future.submit(engine.client, lib.drax_lock_holder_submit, *arguments)
                 return decode(((yield from future.result()) or {})["value"])

@@ -17,11 +17,16 @@ from collections.abc import Callable
 from typing import Any
 
 from ._native import Kind, ffi
-from ._sleep import thread_sleep
+from ._sleep import BRIEF_WAIT_MS, thread_sleep
 from .errors import Closed
 
-_GRACE_STEPS = 50
+_GRACE_STEPS = BRIEF_WAIT_MS + 50
 _GRACE_STEP_S = 0.001
+
+
+def _use() -> tuple[int, object]:
+    """Stands for one call in progress, and names its process."""
+    return os.getpid(), object()
 
 
 class Handle:
@@ -40,7 +45,7 @@ class Handle:
 
     def call(self, function: Callable[..., Any], *arguments: Any) -> Any:
         """Calls `function` with the pointer and `arguments`. Raises Closed."""
-        use = object()
+        use = _use()
         try:
             self._uses.add(use)
             if self.closed:
@@ -64,10 +69,11 @@ class Handle:
     def close_all(self, reason: str) -> None:
         """Closes the children too. Gives other threads a moment to end their calls, so that the
         object has normally been destroyed when this returns."""
-        use = object()
+        use = _use()
         try:
             self._uses.add(use)
             self.closed = reason
+            self._inherited_calls_forget()
             for child in self._children():
                 child.close(reason)
             for _ in range(_GRACE_STEPS):
@@ -80,9 +86,17 @@ class Handle:
 
     def close_inherited(self, reason: str) -> None:
         """Closes the children that another process created before it forked this one."""
+        self._inherited_calls_forget()
         for child in self._children():
             if child._process not in (None, os.getpid()):
                 child.close(reason)
+
+    def _inherited_calls_forget(self) -> None:
+        """A forked child lacks its parent's other threads, so their calls would never end."""
+        for handle in self, *self._children():
+            for use in handle._uses.copy():
+                if isinstance(use, tuple) and use[0] != os.getpid():
+                    handle._uses.discard(use)
 
     def _children(self) -> list["Handle"]:
         return [use for use in self._uses.copy() if isinstance(use, Handle)]

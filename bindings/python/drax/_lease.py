@@ -65,7 +65,7 @@ class Leasing:
     ) -> None:
         self._store, self._engine = store, store._engine
         self._ttl_ms = milliseconds(ttl, "ttl")
-        self._alias = None if alias is None else _alias_check(alias)
+        self._alias = None if alias is None else _alias_check(alias) % 2**64  # items are unsigned
         self._on_lost, self._timeout = on_lost, timeout
         self._process = os.getpid()
         self._life = _Life(store)
@@ -168,7 +168,7 @@ def keep(self: Leasing, *, timeout: float | None = None) -> Steps[None]:
     keeper = self._engine.open(_native.KEEPER, lib.drax_keeper_new, int(self))
     try:
         with Future(self._engine) as future:
-            with _native.options({"timeout": seconds}) as options:
+            with _native.options({"timeout_ms": milliseconds(seconds, "timeout")}) as options:
                 future.submit(keeper, lib.drax_keeper_submit, options[0])
             yield from future.result()
         if not self.alive:  # another thread may have started a keeper meanwhile

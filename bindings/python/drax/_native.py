@@ -3,6 +3,9 @@
 cffi takes a mutex when it first looks up a function or a type, which could deadlock a signal
 handler. So all functions and types are looked up at import. No Python function is ever passed to C,
 because that needs executable memory, which MemoryDenyWriteExecute forbids.
+
+cffi releases the GIL in every call, and if other threads are waiting for it, each release costs
+context switches. So a request and its result each cross as one array of items (drax_item_t).
 """
 
 import contextlib
@@ -13,12 +16,11 @@ import pathlib
 import shlex
 import shutil
 import types
-from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 import cffi
 
-from ._values import Pair, decode, milliseconds, pairs_from_columns
+from ._values import Pair, decode, pairs_from_columns, with_ttl
 from .errors import Error, NoMemory
 
 _HERE = pathlib.Path(__file__).parent
@@ -32,6 +34,8 @@ _DETAIL = ffi.typeof("char[4608]")
 _SIZE = ffi.typeof("size_t *")
 _NUMBERS = ffi.typeof("uint64_t[]")
 _POINTERS = ffi.typeof("const char *[]")
+_ITEMS = ffi.typeof("drax_item_t[]")
+_RESULT_ITEMS = 21  # a map of ten fields; a larger one takes another call
 CHANGES = ffi.typeof("drax_changes_t **")
 EVENT = ffi.typeof("drax_event_t *")
 RESULT_POINTER = ffi.typeof("const drax_result_t **")
@@ -119,7 +123,9 @@ LOCK = Kind(ffi.typeof("drax_lock_t **"), lib.drax_lock_destroy)
 NOTIFIER = Kind(ffi.typeof("drax_notifier_t **"), lib.drax_notifier_destroy)
 WATCH = Kind(ffi.typeof("drax_watch_t **"), lib.drax_watch_close)
 _OPTIONS = Kind(ffi.typeof("drax_options_t **"), lib.drax_options_destroy)
-_REQUEST = Kind(ffi.typeof("drax_request_t **"), lib.drax_request_destroy)
+
+_NIL, _BOOL, _INTEGER = lib.DRAX_FIELD_NIL, lib.DRAX_FIELD_BOOL, lib.DRAX_FIELD_INTEGER
+_BYTES, _ARRAY, _MAP = lib.DRAX_FIELD_BYTES, lib.DRAX_FIELD_ARRAY, lib.DRAX_FIELD_MAP
 
 
 def detail_new() -> Any:
@@ -152,85 +158,52 @@ class Owned:
         self._destroy(self._holder)
 
 
-def request_send(
-    future: Any, method: str, kind: int, params: Sequence[object], given: dict[str, Any]
-) -> None:
-    """Submits a request for a future. `given` are its options."""
-    with Owned(_REQUEST, lib.drax_request_new(method.encode(), kind)) as request:
-        for param in params:
-            _param_add(request[0], param)
-        with options(given) as chosen:
-            lib.drax_future_request(future, request, chosen)
-
-
-def _param_add(request: Any, param: object) -> None:
-    if isinstance(param, bytes):
-        lib.drax_request_value_add(request, param, len(param))
-    elif isinstance(param, str):
-        lib.drax_request_text_add(request, param.encode())
-    elif isinstance(param, bool):
-        lib.drax_request_bool_add(request, param)
-    elif isinstance(param, int):
-        lib.drax_request_uint_add(request, param)
-    elif isinstance(param, list):
-        lib.drax_request_array_add(request, len(param))
-        for item in param:
-            _param_add(request, item)
-    elif isinstance(param, dict):
-        lib.drax_request_map_add(request, len(param))
-        for name, item in param.items():
-            _param_add(request, name)
-            _param_add(request, item)
+def _items_add(items: list[tuple[object, ...]], value: object) -> None:
+    if isinstance(value, bytes):
+        items.append((_BYTES, len(value), ffi.from_buffer(value)))
+    elif isinstance(value, str):
+        text = value.encode()
+        items.append((_BYTES, len(text), ffi.from_buffer(text), True))
+    elif isinstance(value, int):
+        items.append((_BOOL if isinstance(value, bool) else _INTEGER, value))
+    elif isinstance(value, (list, tuple)):
+        items.append((_ARRAY, len(value)))
+        for each in value:
+            _items_add(items, each)
+    elif isinstance(value, dict):
+        given = [pair for pair in value.items() if pair[1] is not None]
+        items.append((_MAP, len(given)))
+        for name, each in given:
+            _items_add(items, name)
+            _items_add(items, each)
     else:
-        assert param is None
-        lib.drax_request_nil_add(request)
+        assert value is None
+        items.append((_NIL,))
 
 
-def _after_set(to: Any, key: bytes) -> int:
-    return lib.drax_options_after_set(to, key, len(key))
+class Items:
+    """A list or a dict as an `array` of items, which is valid as long as this object is. Entries of
+    a dict that are None are omitted."""
+
+    def __init__(self, value: object) -> None:
+        self._buffers: list[tuple[object, ...]] = []
+        _items_add(self._buffers, value)
+        self.array = ffi.new(_ITEMS, self._buffers)
 
 
-def _fence_set(to: Any, fence: tuple[bytes, int]) -> int:
-    return lib.drax_options_fence_set(to, fence[0], len(fence[0]), fence[1])
-
-
-def _timeout_set(to: Any, seconds: float) -> None:
-    lib.drax_options_timeout_set(to, milliseconds(seconds, "timeout"))
-
-
-_SETTERS = {
-    "after": _after_set,
-    "alias": lib.drax_options_alias_set,
-    "count": lib.drax_options_count_set,
-    "count_only": lib.drax_options_count_only_set,
-    "fence": _fence_set,
-    "from": lib.drax_options_from_set,
-    "full": lib.drax_options_full_set,
-    "keep_lease": lib.drax_options_keep_lease_set,
-    "keep_value": lib.drax_options_keep_value_set,
-    "keys_only": lib.drax_options_keys_only_set,
-    "lease": lib.drax_options_lease_set,
-    "limit": lib.drax_options_limit_set,
-    "pairs": lib.drax_options_pairs_set,
-    "previous": lib.drax_options_previous_set,
-    "reverse": lib.drax_options_reverse_set,
-    "revision": lib.drax_options_revision_set,
-    "shallow": lib.drax_options_shallow_set,
-    "stale": lib.drax_options_stale_set,
-    "timeout": _timeout_set,
-    "ttl_ms": lib.drax_options_ttl_set,
-    "with_keys": lib.drax_options_with_keys_set,
-}
+@functools.lru_cache(maxsize=128)
+def option_items(*given: tuple[str, object]) -> Items:
+    """Cached, because most requests repeat their options, which take longer than the rest."""
+    return Items(dict(given))
 
 
 def options(given: dict[str, Any]) -> Owned:
     """Options have their names in the protocol. Those that are None are omitted."""
+    items = Items(given)
     pointer = lib.drax_options_new()
     owned = Owned(_OPTIONS, pointer)
     try:
-        for name, value in given.items():
-            if value is not None and (code := _SETTERS[name](pointer, value)):
-                check(code)
+        check(lib.drax_options_items_set(pointer, items.array))
     except BaseException:
         owned.__exit__()
         raise
@@ -249,17 +222,13 @@ def result_pair(result: Any) -> Pair:
     size = ffi.new(_SIZE)
     key = decode(bytes_of(lib.drax_result_key(result, size), size[0]))
     lease = lib.drax_result_lease(result) or None
-    return Pair(key, result_value(result), lib.drax_result_index(result), lease=lease)
+    pair = Pair(key, result_value(result), lib.drax_result_index(result), lease=lease)
+    return with_ttl(pair, lib.drax_result_ttl_ms(result))
 
 
-def _field_bytes(field: Any) -> bytes:
-    size = ffi.new(_SIZE)
-    return bytes_of(lib.drax_field_bytes(field, size), size[0])
-
-
-def _pairs(field: Any) -> list[Pair]:
-    """Copies a page of any length with seven calls into C."""
-    count, unpack = lib.drax_field_count(field), ffi.unpack
+def _pairs(field: Any, count: int) -> list[Pair]:
+    """Copies a page of any length with six calls into C."""
+    unpack = ffi.unpack
     numbers, pointers = ffi.new(_NUMBERS, count), ffi.new(_POINTERS, count)
 
     def integers(name: bytes) -> list[Any]:
@@ -281,21 +250,43 @@ def _pairs(field: Any) -> list[Pair]:
     )
 
 
-def field_value(field: Any, name: str = "") -> Any:
-    """Copies a field into Python's types. Bytes become str, except in a field named "value". An
-    array named "pairs" becomes a list of Pair."""
-    kind = lib.drax_field_kind(field)
-    if kind == lib.DRAX_FIELD_BYTES:
-        data = _field_bytes(field)
+def items_new(count: int = _RESULT_ITEMS) -> Any:
+    """Room for the items of a result."""
+    return ffi.new(_ITEMS, count)
+
+
+def _item_value(item: Any, name: str = "") -> Any:
+    kind, number = item.kind, item.number
+    if kind == _BYTES:
+        data = bytes_of(item.bytes, number)
         return data if name == "value" else decode(data)
-    if kind == lib.DRAX_FIELD_INTEGER:
-        return lib.drax_field_uint(field)
-    if kind == lib.DRAX_FIELD_BOOL:
-        return lib.drax_field_bool(field)
-    if kind == lib.DRAX_FIELD_ARRAY and name == "pairs":
-        return _pairs(field)
-    items = [lib.drax_field_at(field, at) for at in range(lib.drax_field_count(field))]
-    if kind == lib.DRAX_FIELD_MAP:
-        names = [decode(_field_bytes(lib.drax_field_name(field, at))) for at in range(len(items))]
-        return {name: field_value(item, name) for name, item in zip(names, items)}
-    return [field_value(item) for item in items] if kind == lib.DRAX_FIELD_ARRAY else None
+    if kind == _INTEGER:
+        return number
+    if kind == _BOOL:
+        return bool(number)
+    if kind == _ARRAY and name == "pairs":
+        return _pairs(item.field, number)
+    return field_value(item.field, 1 + 2 * number) if kind in (_ARRAY, _MAP) else None
+
+
+def items_value(items: Any) -> Any:
+    """Copies what drax_field_items has written into Python's types. Bytes become str, except in a
+    field named "value". An array named "pairs" becomes a list of Pair."""
+    head = items[0]
+    if head.kind == _ARRAY:
+        return [_item_value(item) for item in items[1 : 1 + head.number]]
+    end = 1 + 2 * head.number
+    if end > len(items):
+        return field_value(head.field, end)
+    found = {}
+    for at in range(1, end, 2):
+        name = decode(bytes_of(items[at].bytes, items[at].number))
+        found[name] = _item_value(items[at + 1], name)
+    return found
+
+
+def field_value(field: Any, count: int = _RESULT_ITEMS) -> Any:
+    """As `items_value`, for a map, or for an array that has fewer than `count` items."""
+    items = items_new(count)
+    lib.drax_field_items(field, items, count)
+    return items_value(items)

@@ -141,6 +141,11 @@ def _options(home: Path, settings: dict[str, object], log: _Log) -> Iterator[Any
         yield out[0]
 
 
+def _obstacle(node: Handle, is_ready: Any, status: Any) -> str:
+    text = detail_new()
+    return "" if node.call(is_ready, status, text, len(text)) else text_of(text)
+
+
 class EmbeddedNode:
     """A running node. An Engine takes over its `client`, and closes the node after the client."""
 
@@ -188,6 +193,10 @@ class EmbeddedNode:
         text = detail_new()
         self._node.call(self._lib.drax_node_explain, text, len(text))
         return text_of(text)
+
+    def obstacle(self, status: Any) -> str:
+        """What the node waits for according to the field `status`, or "" if it is ready."""
+        return _obstacle(self._node, self._lib.drax_node_status_ready, status)
 
     def close(self) -> None:
         self._node.close_all("the node is closed")
@@ -284,6 +293,9 @@ class SharedNode:
     def explain(self) -> str:
         ready, text = self._ask(0)
         return text if ready else self.with_process(text)
+
+    def obstacle(self, status: Any) -> str:
+        return _obstacle(self.enter(), self._lib.drax_node_standby_status_ready, status)
 
     def close(self) -> None:
         self._closed = True

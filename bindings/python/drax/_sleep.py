@@ -1,5 +1,6 @@
 """Sleeps until a descriptor is readable: in a thread, or in a greenlet of gevent or eventlet."""
 
+import asyncio
 import contextlib
 import math
 import os
@@ -24,6 +25,8 @@ LONGEST_S = 3600
 # Python does not notice a signal that arrives just before the main thread sleeps, or that the
 # kernel delivers to another thread. So the main thread wakes up this often.
 _LONGEST_MAIN_S = 0.2
+# Closing the client does not end a wait inside libdrax, so it can be this late.
+BRIEF_WAIT_MS = 20
 
 
 class _Elapsed(Exception):
@@ -35,9 +38,13 @@ def eventfd() -> int:
     return _eventfd(0, os.O_CLOEXEC | os.O_NONBLOCK)
 
 
+def _handles_signals() -> bool:
+    return threading.get_native_id() == os.getpid()
+
+
 def thread_sleep(fd: int, seconds: float) -> None:
     """As `sleep`, but it blocks the whole thread."""
-    longest = _LONGEST_MAIN_S if threading.get_native_id() == os.getpid() else LONGEST_S
+    longest = _LONGEST_MAIN_S if _handles_signals() else LONGEST_S
     _poll(ffi.new(_POLLFD, [fd, _POLLIN, 0]), 1, math.ceil(min(seconds, longest) * 1000))
 
 
@@ -57,6 +64,15 @@ def sleep(fd: int, seconds: float) -> None:
                 eventlet.hubs.trampoline(fd, read=True, timeout=seconds, timeout_exc=_Elapsed())
         else:
             thread_sleep(fd, seconds)
+
+
+def brief_wait_ms() -> int:
+    """How long the caller may wait inside libdrax: 0 if that would stop tasks or greenlets. Also 0
+    in the main thread, because a signal handler would run within that call, and so could not close
+    the client."""
+    if _handles_signals() or asyncio._get_running_loop() or _gevent() or _eventlet():
+        return 0
+    return BRIEF_WAIT_MS
 
 
 def yield_to_greenlets() -> None:

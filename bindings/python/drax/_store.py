@@ -1,6 +1,10 @@
 """Reads and writes, as steps (_steps.py). Each function is a method of both kinds of clients."""
 
+import contextlib
+import operator
 import os
+import random
+import re
 import time
 from collections.abc import Iterable, Iterator
 from typing import Any, SupportsIndex
@@ -9,6 +13,7 @@ from . import _node
 from . import txn as parts
 from ._engine import Direct, Engine, Steps, Wait
 from ._native import lib, result_pair, result_value
+from ._steps import block
 from ._values import (
     Change,
     Fencing,
@@ -19,18 +24,33 @@ from ._values import (
     change_of,
     encode,
     milliseconds,
+    names_text,
     number,
     optional,
     pair_of,
     prefix_end,
     prefix_range,
 )
-from .errors import Compacted, Error, KeyNotFound, LockLost, Timeout
+from .errors import (
+    Compacted,
+    Error,
+    KeyExists,
+    KeyModified,
+    KeyNotFound,
+    LockLost,
+    Timeout,
+    Unavailable,
+    Usage,
+)
 
 Endpoints = str | os.PathLike[str] | Iterable[str] | None
 
 _KEY_BYTES_MAX = 4096
 READY_POLL_S = 0.02
+_CONFLICT_PAUSE_MS = 2, 64  # incr pauses for a random time below these: at first, and at most
+_INTEGER = re.compile(rb"\s*[+-]?\d{1,30}[ \r\n]*")  # as for drax-cli incr
+_INT64 = range(-(2**63), 2**63)
+_random = random.SystemRandom()  # it differs after any fork, and leaves the program's seed alone
 
 
 class Store:
@@ -83,14 +103,16 @@ def _endpoints_text(endpoints: Endpoints) -> str | None:
     return ",".join(all_of(str, endpoints, "endpoints"))
 
 
-def page_timeouts(engine: Engine, timeout: float | None) -> Iterator[float | None]:
-    """Yields the timeout of each request of a paged read. A given timeout covers all of them."""
+def page_timeouts(
+    engine: Engine, timeout: float | None, late: str = "not all pages were read in time"
+) -> Iterator[float | None]:
+    """Yields the timeout of each request of one call. A given timeout covers all of them."""
     deadline = time.monotonic() + engine.seconds(timeout)
     yield timeout
     while True:
         left = None if timeout is None else deadline - time.monotonic()
         if left is not None and left <= 0:
-            raise Timeout("not all pages were read in time")
+            raise Timeout(late)
         yield left
 
 
@@ -133,7 +155,7 @@ def get(
             value = yield from self._engine.get_direct(attempt, key, stale, timeout, result_value)
             if value is not Direct.WOULD_WAIT:
                 return default if value is Direct.ABSENT else value
-        return (yield from _pair_request(self, key, stale, False, revision, timeout)).value
+        return (yield from _get_request(self, key, stale, False, revision, timeout))["value"]
     except KeyNotFound:
         return default
 
@@ -152,17 +174,17 @@ def pair(
         attempt = lib.drax_get_try
         found = yield from self._engine.get_direct(attempt, key, stale, timeout, result_pair)
         if found is Direct.ABSENT:
-            raise KeyNotFound("there is no such key")
+            raise KeyNotFound(f"there is no such key: {names_text([encode(key)])}")
         if found is not Direct.WOULD_WAIT:
             return found
-    return (yield from _pair_request(self, key, stale, full, revision, timeout))
+    return pair_of((yield from _get_request(self, key, stale, full, revision, timeout)))
 
 
-def _pair_request(
+def _get_request(
     self: Store, key: Text, stale: bool, full: bool, revision: int | None, timeout: float | None
-) -> Steps[Pair]:
+) -> Steps[Result]:
     options = {"stale": bool(stale), "full": bool(full), "revision": optional(revision, "revision")}
-    return pair_of((yield from _read(self, "get", key, timeout=timeout, **options)))
+    return _read(self, "get", key, timeout=timeout, **options)
 
 
 def exists(
@@ -313,11 +335,61 @@ def put(
 
     `if_index`: raises KeyModified unless the key has this index. With 0, raises KeyExists if the
     key exists.
-    `keep_lease`: the key keeps its lease or TTL. Raises KeyNotFound if it does not exist.
+    `keep_lease`: the key keeps its lease or TTL. Without `if_index`, raises KeyNotFound if it does
+    not exist. With `if_index`, `ttl` and `lease` apply only to a key that is created.
     `fence`: raises LockLost unless this lock is still held.
     """
-    what = parts.put(key, value, ttl=ttl, lease=lease, if_index=if_index, keep_lease=keep_lease)
-    return _write(self, what, fence, timeout)
+    keep_lease = keep_lease and if_index != 0
+    if if_index is None or not keep_lease:
+        what = parts.put(key, value, ttl=ttl, lease=lease, if_index=if_index, keep_lease=keep_lease)
+        return (yield from _write(self, what, fence, timeout))
+    what = parts.put(key, value, keep_lease=True)  # atomic_put lacks it
+    unchanged = parts.index(key, "=", if_index)
+    done = yield from txn(self, [unchanged], [what], fence=fence, timeout=timeout)
+    if done:
+        return done.results[0]
+    raise KeyModified(f"the key no longer has the index {if_index}")
+
+
+def _sum(key: Text, value: bytes, step: int) -> int:
+    if not (_INTEGER.fullmatch(value) and int(value) in _INT64):
+        raise Usage(f"the value of {key!r} is not a 64-bit integer")
+    if int(value) + step not in _INT64:
+        raise Usage("the result would not fit in 64 bits")
+    return int(value) + step
+
+
+def incr(
+    self: Store,
+    key: Text,
+    by: int = 1,
+    *,
+    ttl: float | None = None,
+    fence: Fencing | None = None,
+    timeout: float | None = None,
+) -> Steps[int]:
+    """Adds `by`, which may be negative, to a decimal number, and returns the new number.
+
+    A missing key counts as 0, and is created with `ttl`. An existing key keeps its lease, or the
+    deadline of its TTL. No concurrent update is lost, because a conflict is retried.
+    """
+    step, (pause_ms, longest_ms) = operator.index(by), _CONFLICT_PAUSE_MS
+    if ttl is not None:
+        milliseconds(ttl, "ttl")  # an invalid one raises also if the key exists
+    yield from self._engine.start_wait()
+    timeouts = page_timeouts(self._engine, timeout, "the number was not changed in time")
+    while True:
+        try:
+            old = yield from pair(self, key, timeout=next(timeouts))
+        except KeyNotFound:
+            old = Pair("", b"0", 0)
+        total = _sum(key, old.value, step)
+        terms: dict[str, Any] = {"ttl": ttl, "keep_lease": True, "if_index": old.index}
+        with contextlib.suppress(KeyExists, KeyModified):
+            yield from put(self, key, str(total), **terms, fence=fence, timeout=next(timeouts))
+            return total
+        yield from self._engine.pause(_random.randrange(pause_ms) / 1000)
+        pause_ms = min(2 * pause_ms, longest_ms)
 
 
 def swap(
@@ -504,9 +576,11 @@ def save_snapshot(self: Store, file: _node.Path) -> int:
     self._engine.enter()
     try:
         return _node.save(self._engine.client, file)
-    except Error:
+    except Error as error:
         if isinstance(self, Embedding):
             self._node.check_failure()
+        if isinstance(error, (Timeout, Unavailable)):
+            block(self._engine.explained(error))
         raise
 
 

@@ -14,10 +14,23 @@ ChangeType = Literal["current", "synced", "put", "delete", "expire", "restart"]
 
 NUMBER_MAX = 2**53 - 1
 SECONDS_MAX = 100 * 365 * 86400
+_NAMES_MAX = 5
+
+
+class _Expiring:
+    """Keeps `ttl` out of a pair's fields, so that `astuple` and `match` do not see it."""
+
+    __slots__ = ("_ttl",)
+
+    @property
+    def ttl(self) -> float | None:
+        """The seconds that remained of the key's TTL or lease when `pair` or `txn.pair` read it.
+        None for a permanent key, and in the results of other calls."""
+        return getattr(self, "_ttl", None)
 
 
 @dataclass(frozen=True, slots=True)
-class Pair:
+class Pair(_Expiring):
     """A key with its value. `index` is the revision of its last change.
 
     A read with `full=True` also gives the revision that created the key, the number of writes since
@@ -127,12 +140,37 @@ def directory_range(directory: Text) -> tuple[bytes, bytes]:
     return prefix_range(name and name + b"/")
 
 
+def keys_needed(method: str, params: Any) -> list[bytes]:
+    """The keys whose absence can make a request fail. A node does not say which one did."""
+    if method != "txn":
+        return [key for key in params[:1] if isinstance(key, bytes)]
+    needed = []
+    for inner, its in params[1] + params[2]:
+        keeps = isinstance(its[-1], dict) and its[-1].keys() & {"keep_lease", "keep_value"}
+        if keeps or inner in ("get", "delete", "atomic_delete", "delete_tree", "txn"):
+            needed += keys_needed(inner, its)
+    return needed
+
+
+def names_text(keys: list[bytes]) -> str:
+    """Lists the first few of these keys as alternatives, for a message."""
+    names = [repr(decode(key)) for key in dict.fromkeys(keys)]
+    return " or ".join(names[:_NAMES_MAX] + ["another"] * (len(names) > _NAMES_MAX))
+
+
 def _full_of(result: Result) -> dict[str, Any]:
     return {name: result.get(name) for name in ("created", "version", "lease")}
 
 
+def with_ttl(pair: Pair, ttl_ms: int) -> Pair:
+    if ttl_ms:
+        object.__setattr__(pair, "_ttl", ttl_ms / 1000)
+    return pair
+
+
 def pair_of(result: Result) -> Pair:
-    return Pair(result["key"], result.get("value", b""), result["index"], **_full_of(result))
+    pair = Pair(result["key"], result.get("value", b""), result["index"], **_full_of(result))
+    return with_ttl(pair, result.get("ttl_ms", 0))
 
 
 def previous_of(result: Result, key: str) -> Pair | None:

@@ -149,7 +149,8 @@ def begin(self: Watching) -> Steps[None]:
     yield from self._engine.start_wait()
     if not (yield from _read(self, lambda: stream.begun or stream.pull() or None, self._timeout)):
         self.close()
-        raise Unavailable(f"{self._engine.endpoints}: no node began the watch in time")
+        late = f"{self._engine.endpoints}: no node began the watch in time"
+        raise (yield from self._engine.explained(Unavailable(late)))
 
 
 def _next(self: Watching, take: Callable[[], T | None], timeout: float | None) -> Steps[T]:

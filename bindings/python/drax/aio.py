@@ -204,6 +204,7 @@ class Client(_store.Store):
     count_prefix = _method(_store.count_prefix)
     history = _method(_store.history)
     put = _method(_store.put)
+    incr = _method(_store.incr)
     swap = _method(_store.swap)
     touch = _method(_store.touch)
     delete = _method(_store.delete)

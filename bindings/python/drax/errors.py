@@ -70,7 +70,7 @@ class Interrupted(Error):
 
 
 class KeyNotFound(Error, LookupError):
-    """There is no such key."""
+    """There is no such key. The message names it, or for a transaction the keys that it needs."""
 
     code = -101
 

@@ -148,6 +148,8 @@ def put(
 ) -> Operation:
     params: list[object] = [encode(key), encode(value, "a value")]
     options = {**_lifetime(ttl, lease), "keep_lease": bool(keep_lease) or None}
+    if if_index is not None and keep_lease:
+        raise Usage("in a transaction, use keep_lease with the condition txn.index, not if_index")
     if if_index is not None:
         params.append(number(if_index, "if_index", 0) or None)
     method = "put" if if_index is None else "atomic_put"

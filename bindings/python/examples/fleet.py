@@ -1,29 +1,57 @@
-"""One instance of a fleet, which serves the value of a key. See docs/FLEETS.md."""
+"""One instance of a fleet, with settings, a counter, and a job. See docs/FLEETS.md."""
 
+import contextlib
 import http.server
+import logging
 import os
 import signal
+import socket
 import sys
+import threading
 
 import drax
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
-    def do_GET(self) -> None:
-        try:
-            if self.path == "/readyz":
+    def answer(self) -> tuple[int, str]:
+        match self.command, self.path[1:] or "greeting":
+            case "GET", "readyz":
                 db.wait_ready(timeout=0.5)
-                code, text = 200, db.explain()
-            else:
-                code, text = 200, (db.get("greeting") or b"").decode()
+                return 200, db.explain()
+            case "GET", "greeting" | "color" | "visits" | "job" as key:
+                return 200, (db.get(key) or b"").decode()
+            case "PUT", "greeting" | "color" as setting:
+                db.put(setting, self.rfile.read(int(self.headers.get("Content-Length", 0))))
+                return 200, "saved"
+            case "POST", "visits":
+                return 200, str(db.incr("visits"))
+        return 404, "not found"
+
+    def serve(self) -> None:
+        try:
+            code, text = self.answer()
         except drax.Error as error:
             code, text = 503, str(error)
         self.send_response(code)
         self.end_headers()
         self.wfile.write(f"{text}\n".encode())
 
+    do_GET = do_PUT = do_POST = serve
 
+
+def job() -> None:
+    """Runs once a second in the instance that has the lock. The others wait for that lock."""
+    while True:
+        with contextlib.suppress(drax.LockLost, drax.Unavailable, drax.Timeout):
+            with db.lock("job.lock", ttl=5) as lock:
+                while not lock.wait_lost(timeout=1):
+                    db.put("job", f"{socket.gethostname()} has lock {lock.token}", fence=lock)
+
+
+logging.basicConfig(level=logging.INFO)  # shows the node's log
 signal.signal(signal.SIGTERM, lambda *_: sys.exit())  # leaves the block, which closes the node
-existing = "FLEET_EXISTS" in os.environ
+existing = os.environ.get("FLEET_EXISTS", "") not in ("", "0")
 with drax.open("data", peer="app:2380", voters=3, key="drax.key", existing=existing) as db:
-    http.server.ThreadingHTTPServer(("", 8080), Handler).serve_forever()
+    server = http.server.ThreadingHTTPServer(("", 8080), Handler)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    job()

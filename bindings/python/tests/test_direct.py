@@ -74,6 +74,7 @@ class Direct(OpenCase):
                     self.assertEqual(db.get(key, b"default", stale=stale), value)
                     self.assertEqual(db.pair(key, stale=stale), drax.Pair(key, value, index))
                     self.assertEqual(db.pair(key).lease, lease)
+                    self.assertEqual(db.pair(key).ttl is None, lease is None)
                     break
         self.assertEqual(db.pair(key, full=True).version, 2)
         self.assertEqual(db.get("absent", b"default"), b"default")
@@ -86,7 +87,7 @@ class Direct(OpenCase):
             with attempt, only_direct(db):
                 self.assertEqual((db.exists("k"), db.exists("absent")), (True, False))
                 self.assertIsNone(db.get("absent"))
-                self.assertRaisesRegex(drax.KeyNotFound, "no such key", db.pair, "absent")
+                self.assertRaisesRegex(drax.KeyNotFound, "no such key: 'absent'", db.pair, "absent")
                 break
 
     def test_other_tasks_run_and_can_cancel_a_get(self) -> None:

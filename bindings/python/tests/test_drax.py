@@ -44,6 +44,28 @@ class Keys(unittest.TestCase):
         self.assertRaises(drax.KeyNotFound, db.delete, pair.key)
         db.delete(pair.key, missing_ok=True)
 
+    def test_an_error_names_the_missing_key(self) -> None:
+        def named(call: Any, *arguments: object, **options: object) -> str:
+            with self.assertRaises(drax.KeyNotFound) as raised:
+                call(*arguments, **options)
+            return str(raised.exception).partition(": ")[2]
+
+        for call in db.pair, db.delete, db.touch:
+            self.assertEqual(named(call, b"gone"), "'gone'")
+        self.assertEqual(named(db.put, "gone", "", keep_lease=True), "'gone'")
+        inner = txn.txn(then=[txn.touch("a"), txn.get("a")], otherwise=[txn.delete("b")])
+        self.assertEqual(named(db.txn, then=[txn.put("new", "", ttl=1), inner]), "'a' or 'b'")
+        many = named(db.txn, then=[txn.get(f"gone/{number}") for number in range(100)])
+        self.assertTrue(many.endswith("'gone/4' or another"), many)
+
+    def test_a_cache_takes_bytes_as_keys(self) -> None:
+        db.put(b"bytes/\xff", "v")
+        keys: list[Any] = ["bytes/\udcff", b"bytes/\xff", bytearray(b"bytes/\xff")]
+        with db.cache(b"bytes/") as cache:
+            for key in keys:
+                self.assertEqual((cache[key], cache.get(key), key in cache), (b"v", b"v", True))
+            self.assertEqual(cache.get(b"bytes/", b"default"), b"default")
+
     def test_pages(self) -> None:
         keys = [f"pages/{number}" for number in range(5)]
         for key in keys:

@@ -4,13 +4,17 @@ import asyncio
 import contextlib
 import os
 import pathlib
+import signal
 import socket
 import subprocess
 import sys
 import tempfile
 import threading
+import time
 import unittest
+from functools import partial
 from typing import Any
+from unittest import mock
 
 import drax
 
@@ -38,6 +42,12 @@ for call in (lambda: db.put("k", "after"), lambda: db.get("k"), db.wait_ready,
         call()
     except drax.Storage as error:
         print(error)
+"""
+HOST = """
+import drax, sys
+with drax.open(sys.argv[1], shared=True, timeout=60, log_level="error"):
+    print("open", flush=True)
+    sys.stdin.read()
 """
 BAD_FILTER = """
 import signal
@@ -114,6 +124,75 @@ class Open(OpenCase):
             ids = {member["addr"]: member["id"] for member in db.members()}
             db.remove_member(ids[peers[1]])
         self.assertEqual([member["addr"] for member in db.members()], peers[:1])
+
+    def assert_explained(self, reason: str, *calls: Any) -> None:
+        """A call says less if a busy machine delays the node's status."""
+        with mock.patch.object(drax._engine, "_EXPLAIN_S", PATIENCE_S):
+            for call in calls:
+                with self.assertRaisesRegex((drax.Timeout, drax.Unavailable), reason):
+                    call(timeout=0.05)
+
+    def test_errors_say_what_the_node_waits_for(self) -> None:
+        peers = [self.address(), self.address()]
+        for shared in False, True:
+            own = {"addr": peers[0], "raft_addr": self.address(), "log_level": "error"}
+            with self.open(shared=shared, peer=peers, **own) as db:
+                self.assert_explained(
+                    peers[1],
+                    partial(db.get, "k"),
+                    partial(db.put, "k", "v"),
+                    partial(db.cache, "config/"),
+                    partial(db.watch, "k"),
+                    partial(db.acquire, "lock"),
+                    partial(db.lease, 10),
+                    db.election("chief").leader,
+                )
+
+    def test_errors_say_that_the_quorum_is_lost(self) -> None:
+        peers = [self.address(), self.address()]
+        common: dict[str, Any] = {"peer": peers, "log_level": "error"}
+        with drax.open(self.top / "b", addr=peers[1], raft_addr=self.address(), **common):
+            with self.open(addr=peers[0], raft_addr=self.address(), **common) as db:
+                db.wait_ready(voters=2)
+        common.update(addr=peers[0], raft_addr=self.address(), timeout=0.2)
+        with drax.open(self.home, **common) as db:
+            deadline = time.monotonic() + PATIENCE_S
+            while "no leader" not in db.explain() and time.monotonic() < deadline:
+                time.sleep(0.01)
+            self.assert_explained(
+                f"needs 2 of 2 voters .*{peers[1]}",
+                partial(db.get, "k"),
+                lambda timeout: db.save_snapshot(self.top / "backup"),
+            )
+
+    def test_a_ready_node_adds_nothing_to_an_error(self) -> None:
+        db = self.open()
+        db.wait_ready()
+        with mock.patch.object(drax._engine, "_EXPLAIN_S", PATIENCE_S):
+            error = drax._steps.block(db._engine.explained(drax.Timeout("timed out")))
+        self.assertEqual(str(error), "timed out")
+
+    def test_other_tasks_run_while_a_stopped_node_is_asked_for_a_reason(self) -> None:
+        async def main() -> None:
+            async with drax.aio.open(self.home, shared=True, timeout=PATIENCE_S) as db:
+                await db.put("k", "v")
+                host.send_signal(signal.SIGSTOP)
+                os.waitpid(host.pid, os.WUNTRACED)
+                with mock.patch.object(drax._engine, "_EXPLAIN_S", 2 * PATIENCE_S):
+                    get = asyncio.create_task(db.get("k", timeout=0.01))
+                    self.assertFalse((await asyncio.wait([get], timeout=0.5))[0])
+                    get.cancel()
+                with self.assertRaises((drax.Timeout, drax.Unavailable)):
+                    await db.get("k", timeout=0.01)
+                host.kill()
+
+        command = [sys.executable, "-c", HOST, str(self.home)]
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as host:
+            try:
+                self.assertEqual(host.stdout and host.stdout.readline(), b"open\n")
+                asyncio.run(main())
+            finally:
+                host.kill()
 
     def test_calls_raise_the_failure_of_the_node(self) -> None:
         self.assertEqual(self.program(FAILURE).count("storage: cannot go on"), 4)

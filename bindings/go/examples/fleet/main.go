@@ -20,7 +20,7 @@ func main() {
 	settings := map[string]string{
 		"home": "data", "peer": "app:2380", "voters": "3", "key": "drax.key",
 	}
-	if _, exists := os.LookupEnv("FLEET_EXISTS"); exists {
+	if exists := os.Getenv("FLEET_EXISTS"); exists != "" && exists != "0" {
 		settings["existing"] = "on"
 	}
 	instance, err := node.Start(settings)

@@ -1,0 +1,137 @@
+"""How often a request calls into C. Each call releases the GIL, which costs context switches if
+other threads are waiting for it."""
+
+import asyncio
+import signal
+import subprocess
+import sys
+import threading
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+from unittest import mock
+
+import drax
+from drax import _engine, _native, _sleep
+
+PATIENCE_S = 60
+# Counts from before the import, because the package keeps some functions in tables.
+COUNT = """
+import cffi, concurrent.futures, sys
+calls, dlopen = [], cffi.FFI.dlopen
+class Counting:
+    def __init__(self, library):
+        self.library = library
+    def __dir__(self):
+        return dir(self.library)
+    def __getattr__(self, name):
+        found = getattr(self.library, name)
+        return (lambda *given: (calls.append(name), found(*given))[1]) if callable(found) else found
+cffi.FFI.dlopen = lambda self, name: Counting(dlopen(self, name))
+import drax
+drax._sleep.BRIEF_WAIT_MS = 60_000  # so that a slow response does not change the count
+db = drax.connect(sys.argv[1], timeout=60)
+grant, thread = db.acquire("lock", ttl=3600), concurrent.futures.ThreadPoolExecutor(1)
+for call in (
+    lambda: db.put("k", "v", ttl=3600, fence=grant),
+    lambda: db.get("k"),
+    lambda: db.pair("k", full=True),
+    lambda: db.txn([drax.txn.value("k", "=", "v")] * 50),
+):
+    calls.clear()
+    thread.submit(call).result()
+    print(len(calls))
+grant.release()
+"""
+FORK = """
+import contextlib, os, threading, time, drax
+drax._sleep.BRIEF_WAIT_MS = 2000
+db = drax.connect("127.0.0.1:1", timeout=60)
+threading.Thread(target=db.get, args=["k"], daemon=True).start()
+while len(db._engine.client._uses) < 2:  # the call and its future
+    time.sleep(0.01)
+time.sleep(0.1)
+if os.fork() == 0:
+    with contextlib.suppress(drax.Error):
+        db.get("k", timeout=0.01)
+    db.close()
+    os._exit(bool(db._engine.client.out[0]))
+os._exit(bool(os.wait()[1]))
+"""
+
+
+class Calls(unittest.TestCase):
+    def test_a_request_is_one_call_and_another_frees_it(self) -> None:
+        with drax.local(timeout=PATIENCE_S) as db:
+            command = [sys.executable, "-c", COUNT, db.endpoints]
+            printed = subprocess.check_output(command, text=True, timeout=3 * PATIENCE_S)
+        self.assertEqual(printed.split(), ["2", "2", "2", "3"])  # a txn has a list of results
+
+    def test_a_response_may_come_after_the_brief_wait(self) -> None:
+        db = self.enterContext(drax.local(timeout=PATIENCE_S))
+        pool = self.enterContext(ThreadPoolExecutor())
+        with db.acquire("lock", ttl=3600):
+            waiting = pool.submit(db.acquire, "lock")
+            self.assertRaises(TimeoutError, waiting.result, 10 * _sleep.BRIEF_WAIT_MS / 1000)
+        waiting.result(PATIENCE_S).release()
+
+    def test_a_child_can_destroy_a_client_in_which_another_thread_waited(self) -> None:
+        subprocess.run([sys.executable, "-c", FORK], timeout=3 * PATIENCE_S, check=True)
+
+    def test_a_close_ends_a_brief_wait_for_a_lock_as_closed(self) -> None:
+        node = self.enterContext(drax.local(timeout=PATIENCE_S))
+        db, waits, poll = drax.connect(node.endpoints), threading.Event(), _engine.Future.poll
+        close_all = db._engine.client.close_all
+
+        def announced(future: _engine.Future, wait_ms: int = 0) -> object:
+            waits.set()
+            return poll(future, 1000 * PATIENCE_S)
+
+        def after_the_waiter(reason: str) -> None:
+            waiting.exception(PATIENCE_S)
+            close_all(reason)
+
+        with node.acquire("lock", ttl=3600), ThreadPoolExecutor() as pool:
+            with mock.patch.object(_engine.Future, "poll", announced):
+                waiting = pool.submit(db.acquire, "lock")
+                self.assertTrue(waits.wait(PATIENCE_S))
+            with mock.patch.object(db._engine.client, "close_all", after_the_waiter):
+                db.close()
+        self.assertIsInstance(waiting.exception(), drax.Closed)
+
+    def test_a_close_destroys_no_object_that_is_being_created(self) -> None:
+        db, survived = drax.connect("127.0.0.1:1"), []
+
+        def constructor(client: Any, out: Any) -> Any:
+            code = _native.lib.drax_future_new(client, out)
+            db.close()  # as another thread can, while libdrax has only just stored the pointer
+            survived.append(bool(out[0]))
+            return code
+
+        handle = db._engine.open(_native.FUTURE, constructor)
+        self.assertEqual(survived, [True])
+        self.assertFalse(handle.out[0] or db._engine.client.out[0])
+
+    def test_a_task_does_not_wait_inside_libdrax(self) -> None:
+        async def main() -> None:
+            async with drax.aio.connect("127.0.0.1:1", timeout=PATIENCE_S) as nowhere:
+                with self.assertRaises(TimeoutError) as raised:
+                    await asyncio.wait_for(nowhere.get("k"), 0.01)
+                self.assertNotIsInstance(raised.exception, drax.Error)
+
+        with mock.patch.object(_sleep, "BRIEF_WAIT_MS", 2000 * PATIENCE_S):
+            self.enterContext(ThreadPoolExecutor()).submit(lambda: asyncio.run(main())).result()
+
+    def test_a_signal_handler_can_destroy_the_client_of_a_waiting_call(self) -> None:
+        """Only the destruction waits until the client's locks are released."""
+        db, destroyed = drax.connect("127.0.0.1:1", timeout=PATIENCE_S), []
+
+        def handler(*_: object) -> None:
+            db.close()
+            destroyed.append(not db._engine.client.out[0])
+
+        self.addCleanup(signal.signal, signal.SIGALRM, signal.signal(signal.SIGALRM, handler))
+        with mock.patch.object(_sleep, "BRIEF_WAIT_MS", 2000):
+            signal.setitimer(signal.ITIMER_REAL, 1.1)  # between two wake-ups of the main thread
+            self.assertRaises(drax.Closed, db.get, "k")
+        self.assertEqual(destroyed, [True])
