@@ -30,7 +30,7 @@ KEY = f"{PKI}/etcd/drax.key"
 SHARED_FILES = ("ca.crt", "ca.key", "etcd/ca.crt", "etcd/ca.key")
 COMPONENTS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
 ENDPOINT = "controlPlaneEndpoint: m1\n"
-DRAX_SETTINGS, NEVER_NEW = page_blocks("## With kubeadm", "AS-ETCD.md")
+DOCKERFILE, DRAX_SETTINGS, NEVER_NEW = page_blocks("## Drop-in mode with kubeadm", "KUBERNETES.md")
 DRAX_IMAGE = "registry.example.org/drax/etcd:3.5.30-0"
 
 

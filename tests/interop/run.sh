@@ -37,6 +37,7 @@ export PATH=$programs/conda/bin:$PATH NODE_PATH=$programs/node_modules
 export PYTHONPATH=$here/../support:$here/../cluster:$here/../chaos DRAX_BIN=$build/bin
 export DRAX_TEST_BUILT=$programs/etcd-suite DRAX_TEST_TIMED=1
 export DRAX_TEST_KUBERNETES=$programs/kubernetes DRAX_TEST_E2E_SOURCES=$programs/etcd-e2e
+export DRAX_TEST_KUBELET=$programs/kubelet
 # ./run check compares with Debian 12's etcd 3.4. This one is of 3.5, the series that Drax reports.
 export DRAX_TEST_ETCD=$build/etcd/usr/bin/etcd DRAX_TEST_SEEDS=${DRAX_TEST_SEEDS:-1,10}
 cd "$here"
@@ -45,9 +46,17 @@ cd "$here"
     ./go_sources.sh "$DRAX_TEST_KUBERNETES" golang-k8s-apiserver-dev # 2 GB
 [[ $* != *test_etcd_e2e* ]] ||
     ./go_sources.sh "$DRAX_TEST_E2E_SOURCES" golang-etcd-server-dev etcd-client etcd-server
+
+# A host that cannot run a kubelet fails only that test. Its root takes 1.5 GB.
+test_prepare() {
+    [[ $1 != test_kubelet* ]] ||
+        { kubelet/root.sh "$DRAX_TEST_KUBELET" && ../../run dist && ../../run wheel; }
+}
+
 failed=()
 for test; do # one process each, because some tests enter a network namespace
-    /usr/bin/python3 -B -m unittest -v "${test%.py}" || failed+=("${test%.py}")
+    { test_prepare "$test" && /usr/bin/python3 -B -m unittest -v "${test%.py}"; } ||
+        failed+=("${test%.py}")
 done
 echo "$(($# - ${#failed[@]})) passed, ${#failed[@]} failed${failed[*]:+: ${failed[*]}}"
 [ ${#failed[@]} -eq 0 ]
