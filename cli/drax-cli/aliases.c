@@ -1,5 +1,5 @@
 /* aliases.c: handles commands and flags that users know from etcdctl, redis-cli and consul kv
- * (docs/reference/MIGRATION-DETAILS.md).
+ * (docs/reference/MIGRATING.md).
  *
  * A word that has an exact equivalent is accepted as an alias. Any other known word gets advice on
  * what to type instead. In the tables, alternative names are separated by |.

@@ -1,4 +1,4 @@
-"""MIGRATION-DETAILS.md: both columns of its table are run, one on etcd and one on Drax."""
+"""MIGRATING.md: both columns of its table are run, one on etcd and one on Drax."""
 
 import base64
 import json
@@ -13,7 +13,7 @@ from harness import BIN, DraxTestCase, environment
 from installed import SOURCE
 from wire import key_bytes
 
-PAGE = (SOURCE / "docs/reference/MIGRATION-DETAILS.md").read_text(encoding="utf-8")
+PAGE = (SOURCE / "docs/reference/MIGRATING.md").read_text(encoding="utf-8")
 ROWS = re.findall(r"^\| (.+?) \| `(.+)` \| `(.+)` \|$", PAGE.replace(r"\|", "|"), re.M)
 # The tasks in the order of the test. The page leaves out those with one command for both programs.
 TASKS = {

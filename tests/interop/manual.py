@@ -22,5 +22,5 @@ def page_steps(heading: str, page: str) -> list[Step]:
     return blocks
 
 
-def page_blocks(heading: str, page: str = "MIGRATING.md") -> list[str]:
+def page_blocks(heading: str, page: str) -> list[str]:
     return [step.command for step in page_steps(heading, page)]

@@ -14,7 +14,7 @@ from manual import page_blocks
 from programs import ENVIRONMENT, PATIENCE_S
 from real_etcd import ETCDUTL
 
-GUIDE, REFERENCE = "AS-ETCD.md", "reference/DROP-IN.md"
+GUIDE, REFERENCE = "AS-ETCD.md", "reference/MIGRATING.md"
 
 
 def steps(heading: str, page: str = GUIDE) -> list[str]:

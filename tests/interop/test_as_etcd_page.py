@@ -1,4 +1,4 @@
-"""The commands of AS-ETCD.md and DROP-IN.md do and print what the pages say.
+"""The commands of AS-ETCD.md and MIGRATING.md do and print what the pages say.
 
 test_kubeadm_move.py runs them with kubeadm."""
 
@@ -167,7 +167,7 @@ class Page(OperatedTestCase):
     def test_set_aside_is_undone(self) -> None:
         (member,) = self.found(LINK)
         self.stop(member)
-        (undo,) = steps("## The data directory", REFERENCE)
+        (undo,) = steps("### The data directory", REFERENCE)
         self.sh(member, f'OLD=$(draxd set-aside --home "$DATA")\n{undo}')
         self.start(member)
         self.keys_are("old", member)
@@ -225,7 +225,7 @@ class Page(OperatedTestCase):
             self.stop(member)
             member.env["DRAX_KEY"] = self.secrets.key_file
             self.start(member)
-        (key_on,) = steps("## Logins and secrets", REFERENCE)
+        (key_on,) = steps("### Logins and secrets", REFERENCE)
         self.repeat(members[0], key_on)
         self.assertRegex(self.sh(members[0], 'drax-cli --endpoints "$DATA" status'), r"keys\s+on")
         self.keys_are("old", *members)

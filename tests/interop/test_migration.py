@@ -35,7 +35,7 @@ class Patroni(PatroniTestCase):
                 for index in range(2)]
 
     def test_move(self) -> None:
-        blocks = page_blocks("### Patroni", "reference/MIGRATION-DETAILS.md")
+        blocks = page_blocks("### Patroni", "reference/MIGRATING.md")
         prepare, pause, move, settings, resume = blocks
         # Debian 12's Patroni lists the members before it logs in, which etcd 3.5.30 refuses.
         etcd = RealEtcd(self, program="/usr/bin/etcd")

@@ -1,6 +1,5 @@
-"""Moves kube-apiserver from kubeadm's etcd to Drax and back, with the commands of MIGRATING.md,
-AS-ETCD.md and KUBERNETES.md. After every step, a client without credentials must get no key on any
-port."""
+"""Moves kube-apiserver from kubeadm's etcd to Drax and back, with the commands of AS-ETCD.md and
+KUBERNETES.md. After every step, a client without credentials must get no key on any port."""
 
 import http.client
 import json
@@ -152,11 +151,12 @@ class RoundTrip(ApiServerTestCase):
         for machine in self.machines:
             for end in ("crt", "key"):
                 machine.run(f"cp {PKI}/etcd/server.{end} cluster/server-{machine.host}.{end}")
-        self.step(*page_blocks("## Prepare the machines"))
+        self.step(*page_blocks("### Prepare the machines", "AS-ETCD.md"))
         self.step("etcdctl snapshot save etcd.db; drax-cli snapshot check etcd.db")
 
     def drax_move(self) -> None:
-        restore, compact_grant = page_blocks("## Move from etcd")
+        (restore,) = page_blocks("### Move the data", "AS-ETCD.md")
+        compact_grant, _, _ = page_blocks("### Move to an external etcd", "KUBERNETES.md")
         stop(self.server)
         self.step(restore)
         self.members_stop()
@@ -170,7 +170,7 @@ class RoundTrip(ApiServerTestCase):
                         lambda: self.m1.run("drax-cli member list").count("voter") == COUNT)
 
     def certificates_renew(self) -> None:
-        external, renew = page_blocks("### After the move", "KUBERNETES.md")
+        _, external, renew = page_blocks("### Move to an external etcd", "KUBERNETES.md")
         self.assertIn("apiserver-etcd-client", self.m1.kubeadm("certs check-expiration"))
         self.assertNotIn("etcd-client", self.m1.kubeadm("certs check-expiration", external))
         self.step(renew)
@@ -183,7 +183,7 @@ class RoundTrip(ApiServerTestCase):
         self.apiserver_start("--etcd-compaction-interval=1s", settings=external)
 
     def etcd_move(self) -> None:
-        (admin_grant,) = page_blocks("### Prepare the users", "AS-ETCD.md")
+        (admin_grant,) = page_blocks("### Before you go back", "KUBERNETES.md")
         save, _ = page_blocks("## Go back to etcd", "AS-ETCD.md")
         (restore,) = page_blocks("### From Drax's own service", "AS-ETCD.md")
         admin_grant, save = (f"DATA=/var/lib/drax\n{step}" for step in (admin_grant, save))

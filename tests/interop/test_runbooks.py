@@ -2,7 +2,7 @@
 
 The commands are our own, and each test credits the repository and file whose steps it follows. All
 work on etcd. Where one does not work on Drax, the test shows how it fails, finds its row in
-DROP-IN.md, and follows the remedy.
+MIGRATING.md, and follows the remedy.
 """
 
 from pathlib import Path

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from harness import DRAXD, DraxTestCase, environment
 
-MANUAL = Path(__file__).resolve().parents[2] / "docs/reference/MIGRATION-DETAILS.md"
+MANUAL = Path(__file__).resolve().parents[2] / "docs/reference/MIGRATING.md"
 # The flags of the etcd that kubeadm starts, and the settings that replace them.
 KUBEADM = {
     "advertise-client-urls": "--etcd-advertise (DRAX_ETCD_ADVERTISE)",
@@ -68,7 +68,7 @@ class EtcdSettings(DraxTestCase):
         self.assertNotIn("hidden", log)
 
     def test_draxd_knows_the_flags_in_the_manual(self) -> None:
-        section = MANUAL.read_text().split("## etcd's settings")[1].split("\n## ")[0]
+        section = MANUAL.read_text().split("### etcd's settings")[1].split("\n#")[0]
         rows = [line.split("|")[1] for line in section.splitlines() if line.startswith("| `")]
         flags = re.findall(r"`-(-[a-z-]*[a-z])`", " ".join(rows))
         self.assertGreater(len(flags), 20)

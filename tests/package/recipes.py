@@ -39,17 +39,22 @@ def step_check(step: Step, machines: list[Machine], ids: Ids) -> None:
         time.sleep(1)
 
 
+def section_text(name: str, heading: str) -> str:
+    text = (TOP / "docs" / name).read_text(encoding="utf-8")
+    return text.split(f"\n## {heading}\n")[1].split("\n## ")[0]
+
+
 def section_steps(name: str, heading: str) -> list[Step]:
     """The commands that the reader sees below a heading."""
-    text = (TOP / "docs" / name).read_text(encoding="utf-8")
-    blocks = page_blocks(text.split(f"\n## {heading}\n")[1].split("\n## ")[0])
+    blocks = page_blocks(section_text(name, heading))
     shown = [block.text for block in blocks if block.language == "console"]
     return transcript_steps("".join(shown))
 
 
-def page_run(name: str, machines: list[Machine]) -> None:
+def page_run(name: str, machines: list[Machine], then: str = "") -> None:
+    """`then` is text of another page, which continues with the same members and their ids."""
     ids = Ids()
-    for block in page_blocks((TOP / "docs" / name).read_text(encoding="utf-8")):
+    for block in page_blocks((TOP / "docs" / name).read_text(encoding="utf-8") + then):
         for step in transcript_steps(block.commands or ""):
             step_run(step, machines, ids)
         if block.language == "console":

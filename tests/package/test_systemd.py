@@ -9,7 +9,7 @@ from collections.abc import Callable
 from harness import wait_until
 from machine import PATIENCE_S, Machine, disks_make, root_make
 from pages import Ids
-from recipes import LOSE_MACHINE, page_run, section_steps, step_check, step_run
+from recipes import LOSE_MACHINE, page_run, section_steps, section_text, step_check, step_run
 from root import Root
 
 # The same packages under a higher version.
@@ -130,8 +130,10 @@ class Production(MachinesTestCase):
         self.everywhere(BEFORE_PRODUCTION)
 
     def page(self) -> None:
-        """It replaces m3, and adds and removes m4."""
-        page_run("PRODUCTION.md", self.machines)
+        """Sets up the cluster. Then it replaces m3, and adds and removes m4."""
+        headings = "Replace a dead node", "Add a node", "Remove a node"
+        changes = "".join(section_text("OPERATING.md", heading) for heading in headings)
+        page_run("PRODUCTION.md", self.machines, then=changes)
         self.machines.pop()
         self.assertEqual(self.machines[0].run(COLOR_GET.format("m3")), "blue\n")
         self.machines[0].run("curl -sf m3:2382/metrics | grep '^drax_server_voters 3'")
