@@ -10,6 +10,7 @@ A suite is a selection of the rows in tests/bench/rows.py:
   storage      deleted keys, long reads and mass expiry; above --scale 1, Drax runs alone
   embedded     the memory and disk space of an embedded node; needs root
   calls        the calls of an embedded node in C, Python and Go, beside SQLite and dqlite
+  replicas     three processes with an embedded node each, beside dqlite and NATS
   fleets       deploys, lost voters and spares with the setting `voters`; needs root
   published    all rows of docs/PERFORMANCE.md; needs root
   soak         two hours of mixed load: do latency, memory and disk space level off?

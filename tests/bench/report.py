@@ -9,13 +9,13 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
-from results import TOP, Results
+from results import TOP, Record, Results
 from row import Line
 from rows import ROWS
 from sections import HEADLINES, PUBLISHED, SECTIONS
 
 PAGE, README = TOP / "docs/PERFORMANCE.md", TOP / "README.md"
-COMPARED = ("base", "recorded", "etcd", "SQLite", "dqlite")  # a ratio is to the first in a row
+COMPARED = ("base", "recorded", "etcd", "SQLite", "dqlite", "NATS")  # a ratio is to the first
 TOLERATED = 0.03  # when two builds are compared
 THOUSANDS = {"us": (1000, "ms"), "/s": (10_000, "k/s")}  # the larger unit, and where it begins
 
@@ -47,9 +47,10 @@ class Entry(NamedTuple):
         return self.loss() > 1 and abs(self.own - median) > max(TOLERATED * median, most - least)
 
     def headline(self) -> "Entry":
-        """Only the medians, and only for default settings."""
-        medians = {store: [self.stores[store][1]] * 3 for store in ("drax", "etcd")}
-        return self._replace(stores=medians)
+        """With its title in the README, only the medians, and only for default settings."""
+        medians = {store: [figures[1]] * 3 for store, figures in self.stores.items()
+                   if store != "threads"}
+        return self._replace(title=HEADLINES[self.row, self.line.figure], stores=medians)
 
     def cell(self, store: str) -> str:
         if store not in self.stores:
@@ -156,27 +157,25 @@ def listed(names: list[str]) -> str:
     return ", ".join(f"`{name}`" for name in names)
 
 
+def compared_store(record: Record) -> str:
+    """The name and version of the other store in a row, or ""."""
+    return f"etcd {record['etcd']}" if record["etcd"] else record.get("rival", "")
+
+
 def caption(results: Results) -> str:
-    """Where the figures come from, and which requests failed."""
+    """The hardware and the other store of a table, and which requests failed."""
     origins, remarks = defaultdict(list), []
     for name, record in results.items():
-        rounds = "one round" if record["rounds"] == 1 else f"{record['rounds']} rounds"
-        other = f"etcd {record['etcd']}" if record["etcd"] else record.get("rival")
-        against = f"against {other}" if other else "without another store"
-        origins[f"in {rounds}", f"with Drax commit {record['commit']}", against,
-                f"on {record['date']}", f"on {record['machine']}"].append(name)
+        rounds = "One round" if record["rounds"] == 1 else f"{record['rounds']} rounds"
+        other = compared_store(record)
+        against = f", against {other}" if other else ""
+        origins[f"{rounds} on {record['machine']}{against}"].append(name)
         remarks.append(record.get("note", ""))
         remarks += [f"In `{name}`, {count} requests to {store} failed."
                     for store, count in record["failed"].items() if count]
-    usual, *others = sorted(origins, key=lambda origin: -len(origins[origin]))
-    parts = [paragraph(" ".join([f"Measured {' '.join(usual)}.", *remarks]))]
-    if others:
-        items = []
-        for origin in others:
-            differs = " ".join(part for part in origin if part not in usual)
-            items.append(paragraph(f"- {listed(origins[origin])}: {differs}.", "  "))
-        parts += ["These rows were measured differently:", "\n".join(items)]
-    return "\n\n".join(parts)
+    sentences = [f"{listed(names)}: {origin}." if len(origins) > 1 else f"{origin}."
+                 for origin, names in origins.items()]
+    return paragraph(" ".join([*sentences, *remarks]))
 
 
 def replaced(text: str, pattern: str, parts: list[str]) -> str:
@@ -195,16 +194,14 @@ def page(results: Results) -> str:
             shown, corner = entries(own), f"work ({listed(list(own))})"
             figures = (grid(shown, corner) if section.grid
                        else table(list(abridged(shown)), RATIO, corner))
-            parts += [heading, text, figures]
-    if published := chosen(results, PUBLISHED):
-        parts += ["## Versions and machines", caption(published)]
+            parts += [heading, text, figures, caption(own)]
     return replaced(PAGE.read_text(encoding="utf-8"), r"^##+ .*?(?=^## Method)", parts)
 
 
 def readme(results: Results) -> str:
     """README.md, with a new table and a new paragraph under it."""
-    shown = [entry.headline() for entry in entries(chosen(results, PUBLISHED))
-             if (entry.row, entry.line.figure) in HEADLINES]
-    versions = " or ".join(sorted({results[entry.row]["etcd"] for entry in shown}))
-    parts = [table(shown, {}), f"etcd's version was {versions}. Newer releases were not measured."]
+    found = {(entry.row, entry.line.figure): entry for entry in entries(chosen(results, PUBLISHED))}
+    shown = [found[key].headline() for key in HEADLINES if key in found]
+    others = " and ".join(sorted({compared_store(results[entry.row]) for entry in shown}))
+    parts = [table(shown, {}), f"Drax is compared with {others}. Newer releases were not measured."]
     return replaced(README.read_text(encoding="utf-8"), r"^\| work \|.*?\n\n.*?\n\n", parts)

@@ -16,6 +16,7 @@ from workloads import (
     footprint,
     kubernetes,
     native,
+    replicas,
     soak,
     storage,
     written,
@@ -59,6 +60,13 @@ def calls_row(name: str, language: str, works: str, lines: list[Line], **more: A
     plan = {"language": language, "works": works.split(), "count": 1000, "seconds": 1, **more}
     rival = "dqlite" if language == "Go" else "SQLite"
     return Row(name, calls.timed, plan, lines, etcd=False, rival=rival)
+
+
+def replicas_row(name: str, language: str, lines: list[Line], store: str = "drax",
+                 **compared: Any) -> Row:
+    figures = [line.figure for line in lines]
+    plan = {"language": language, "store": store, "figures": figures, "seconds": 1}
+    return Row(name, replicas.timed, plan, lines, etcd=False, **compared)
 
 
 KUBERNETES = [
@@ -268,6 +276,36 @@ CALLS = [
         Line("put_p50_us", "Go: put, p50", 0.9, 0.4)]),
 ]
 
+REPLICA_CALLS = [
+    Line("get_leader_us", "{language}, at the leader: get, p50"),
+    Line("put_leader_us", "{language}, at the leader: put, p50"),
+    Line("get_leader_32_rate", "{language}, at the leader: gets of 32 threads"),
+    Line("put_leader_32_rate", "{language}, at the leader: puts of 32 threads"),
+    Line("get_follower_us", "{language}, at a follower: get, p50"),
+    Line("put_follower_us", "{language}, at a follower: put, p50"),
+]
+RIVAL_CALLS = [*REPLICA_CALLS,
+               Line("sget_follower_us", "{language}, at a follower: stale get, p50"),
+               Line("cas_follower_us", "{language}, at a follower: compare-and-swap, p50")]
+REPLICAS = [
+    replicas_row("replicas_c", "C", [
+        *REPLICA_CALLS,
+        Line("lock_leader_us", "take and release a free lock: at the leader, p50"),
+        Line("lock_follower_us", "take and release a free lock: at a follower, p50"),
+        Line("handover_leader_us", "from a release until a waiter has the lock: at the leader"),
+        Line("handover_follower_us", "from a release until a waiter has the lock: at a follower")]),
+    replicas_row("replicas_python", "Python", [
+        *(Line(f"get_leader_{callers}_rate", f"Python, gets: {title}")
+          for callers, title in ((1, "1 thread"), (8, "8 threads"), (32, "32 threads"))),
+        Line("put_leader_1_rate", "Python, puts: 1 thread"),
+        Line("put_leader_32_rate", "Python, puts: 32 threads")], base={"language": "C"}),
+    replicas_row("replicas_listener", "Go", REPLICA_CALLS, "listener", base={"store": "drax"}),
+    replicas_row("replicas_dqlite", "Go", RIVAL_CALLS, rival="dqlite"),
+    replicas_row("replicas_nats", "Go", [
+        *RIVAL_CALLS,
+        Line("watch_follower_us", "{language}, at a follower: put to event, p50")], rival="NATS"),
+]
+
 # No call may fail during the deploy. The must for nine members is 10% above the ratio of 0.8.0.
 FLEETS = [
     Row("fleet", fleets.changes, {"instances": 5, "rate": 100, "count": 10}, [
@@ -309,9 +347,10 @@ SINGLE = [
 ]
 
 ROWS = {row.name: row for row in (
-    KUBERNETES + CONDITIONS + WRITTEN + NATIVE + LONG + STORAGE + CALLS + FLEETS + SINGLE)}
+    KUBERNETES + CONDITIONS + WRITTEN + NATIVE + LONG + STORAGE + CALLS + REPLICAS + FLEETS
+    + SINGLE)}
 ALIASES = {"kubernetes": "apiserver"}
-OWN_BUILD_ONLY = ("embedded", "fleet", "guard", *(row.name for row in CALLS))
+OWN_BUILD_ONLY = ("embedded", "fleet", "guard", *(row.name for row in CALLS + REPLICAS))
 
 # What the suite `tenfold` changes in a row's plan. A node accepts at most 65,536 watches.
 MORE_KEYS: Plan = {"keys": 10 * KEYS}
@@ -331,6 +370,7 @@ SUITES = {
     "written": WRITTEN,
     "storage": STORAGE,
     "calls": CALLS,
+    "replicas": REPLICAS,
     "fleets": FLEETS,
     "tenfold": [ROWS[name] for name in TENFOLD],
     **{row.name: [row] for row in SINGLE},

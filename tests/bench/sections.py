@@ -87,6 +87,25 @@ SECTIONS = [
         The method is the same, and each store has one node. dqlite is called through
         `database/sql` and a Unix socket, with prepared statements. Its reads ask no other node, so
         they are compared with stale gets.""", level=3),
+    Section("Three embedded nodes", ["replicas_c"], """
+        Three processes of a C program each embed a node, and together store 1,000 values of 256
+        bytes. One process makes the calls, in one thread unless a row says otherwise. Gets are
+        linearizable. A lock's holder is on the third node."""),
+    Section("Python's threads", ["replicas_python"], """
+        The same in Python, at the leader. The column `base` has the C program.""", level=3),
+    Section("Go with its own listener", ["replicas_listener"], """
+        The same in Go. With `drax.New`, all traffic between the nodes passes through the program's
+        own listener and dialer. The column `base` has `node.Start`, whose node opens its own ports,
+        so the ratio is what `drax.New` costs.""", level=3),
+    Section("Three nodes, beside dqlite", ["replicas_dqlite"], """
+        The same in Go, with `node.Start`. **Only Drax's get asks a quorum.** dqlite's leader
+        answers every read alone, so one figure serves for both kinds of get. dqlite's threads share
+        one connection, because concurrent writes would fail as busy. Both stores sync every
+        write.""", level=3),
+    Section("Three nodes, beside NATS", ["replicas_nats"], """
+        Each copy of the program is a client of its own NATS server, whose key/value bucket has
+        three replicas. **This version of NATS does not sync a write** before it acknowledges it,
+        and its leader answers a get without asking a quorum.""", level=3),
     Section("Fleets", ["fleet", "spares"], """
         {instances} instances of a Python application embed a node with `voters 3`, a cluster secret
         and one host name, and together make {rate} puts a second. A deploy replaces {count}
@@ -97,10 +116,14 @@ SECTIONS = [
 ]
 PUBLISHED = [name for section in SECTIONS for name in section.rows]
 
-# The README has these figures. The last is the one in which Drax is furthest behind etcd.
-HEADLINES = [
-    ("pods", "load_s"),
-    ("pods", "with_cache_mb"),
-    ("requests", "put64_rate"),
-    ("sync10", "renewal_p50_us"),
-]
+# The figures of the README, with their titles there. Measure their rows together, because they must
+# come from one machine and one commit. The last is the one in which Drax is furthest behind etcd.
+HEADLINES = {
+    ("replicas_dqlite", "put_follower_us"): "embedded in Go: a put at a follower, p50",
+    ("replicas_dqlite", "get_follower_us"): "... a get, for which only Drax asks a quorum",
+    ("apiserver", "took_s"): "kube-apiserver creates and updates 10,000 objects",
+    ("apiserver", "with_cache_mb"): "... memory of a server, with the page cache",
+    ("requests", "put64_rate"): "etcd API: puts of 64 clients",
+    ("requests", "put1_p50_us"): "etcd API: a single put, p50",
+    ("sync10", "renewal_p50_us"): "a lease renewal, with simulated syncs of 10 ms, p50",
+}

@@ -67,7 +67,12 @@ class Verdicts(unittest.TestCase):
         shown = report.entries(report.chosen(results.read(results.RECORDED), PUBLISHED))
         compared = [entry for entry in shown if "etcd" in entry.stores and entry.other]
         worst = max(compared, key=report.Entry.loss)
-        self.assertEqual((worst.row, worst.line.figure), HEADLINES[-1])
+        self.assertEqual((worst.row, worst.line.figure), list(HEADLINES)[-1])
+
+    def test_the_headlines_come_from_one_machine_and_one_commit(self) -> None:
+        recorded = results.read(results.RECORDED)
+        origins = {(recorded[row]["machine"], recorded[row]["commit"]) for row, _ in HEADLINES}
+        self.assertEqual(len(origins), 1, origins)
 
     def test_the_manual_shows_the_recorded_figures(self) -> None:
         recorded = results.read(results.RECORDED)
@@ -135,7 +140,8 @@ class Publishing(Copy):
         self.assertEqual(self.measure("--rows pods --resume --rounds 4", 9, 9), 1)
         self.assertEqual(self.main("kubernetes --saved --write"), 0)
         self.assertIn("Pods: time | 2.00 s (1.00 to 3.00) | 4.00 s | 0.50x |", self.page())
-        self.assertIn("in 3 rounds with Drax commit abc against etcd 3.", self.page())
+        self.assertIn(f"3 rounds on {results.machine()}, against etcd 3.", self.page())
+        self.assertEqual(results.read(results.RECORDED)["pods"]["commit"], "abc")
 
     def test_a_row_that_fails_is_left_out_and_does_not_end_the_run(self) -> None:
         self.measure("--rows pods --rounds 1", 1, 4)
@@ -170,24 +176,30 @@ class Publishing(Copy):
     def test_calls_are_published_beside_the_figures_of_another_machine(self) -> None:
         with patch("results.machine", return_value="another machine"):
             self.measure("--rows pods,embedded --rounds 1 --write", 1, 4, 1)
-        before, readme = self.page().split("## Versions")[0], report.README.read_bytes()
+        before, readme = self.page().split("## Method")[0], report.README.read_bytes()
         self.assertEqual(self.measure("calls --rounds 1 --write", *[8, 4] * 6), 0)
         self.assertIn(before + "### Calls in C", self.page())
         self.assertEqual(report.README.read_bytes(), readme)
-        self.assertRegex(self.page(), r"- `pods`: [^`]* on another machine\.")
+        self.assertRegex(self.page(), r"on another machine, against etcd [\d.]+ ## An embedded")
         for language in ("C", "Go"):
             section = self.page().split(f"### Calls in {language}")[1].split("##")[0]
             self.assertIn("| ... put, p50 | 8.00 us | 4.00 us | **2.00x** |", section)
-        self.assertIn("commit abc against SQLite 1.2 on", self.page())
-        self.assertIn("- `calls_go`: against dqlite 1.2.", self.page())
-        self.assertIn("- `embedded`: without another store on another machine.", self.page())
+        self.assertIn(f"{results.machine()}, against SQLite 1.2. ### Calls in Go", self.page())
+        self.assertIn(f"{results.machine()}, against dqlite 1.2. ## Method", self.page())
+        self.assertIn("| One round on another machine. ### Calls in C", self.page())
 
-    def test_the_readme_has_four_rows_of_medians(self) -> None:
+    def test_a_table_names_each_machine_of_its_rows(self) -> None:
+        for row in "put1", "get1":
+            with patch("results.machine", return_value=f"{row}'s machine"):
+                self.measure(f"--rows {row} --rounds 1 --write", 1, 4, 1)
+        self.assertRegex(self.page(), "`put1`: One round on put1's machine.* `get1`: .* get1's")
+
+    def test_the_readme_has_medians(self) -> None:
         self.measure("published --rounds 1 --write", *[1] * 3 * len(PUBLISHED))
         self.measure("--rows sync10 --write", 2, 1, 3, 1, 9, 1)
         table = report.README.read_text(encoding="utf-8").split("| work |")[1].split("\n\n")[0]
-        self.assertEqual(len(table.splitlines()[2:]), 4)
-        self.assertIn("lease renewal, p50 | 3.00 us | 1.00 us |", table.splitlines()[-1])
+        self.assertEqual(len(table.splitlines()[2:]), len(HEADLINES))
+        self.assertIn("10 ms, p50 | 3.00 us | - | 1.00 us |", table.splitlines()[-1])
 
     def test_the_released_commands_work(self) -> None:
         for words in ("--install --peers x --beside threads,zookeeper --rows all --million 9",
@@ -221,6 +233,7 @@ class Rows(Copy):
         self.rows_try("conditions")
         self.rows_try("written")
         self.rows_try("calls")
+        self.rows_try("replicas")
         self.rows_try("fleets")
         self.rows_try("--steady 100 --rows pods,requests,one_node,one_cpu,idle,embedded,get1m,api,"
                       "secure,watch,failover,freeze,watches,five,tree,steady,line10,catch_up,"
