@@ -6,13 +6,33 @@ import sys
 import textwrap
 import tomllib
 
-from harness import BIN, DraxTestCase
+from harness import BIN, DraxTestCase, wait_until
 from pages import page_blocks, transcript_steps
 from replicas import Replicas
-from stranger import SOURCE, Program, go, libraries, python, repository, run, top, variables
+from stranger import (
+    PATIENCE_S,
+    SOURCE,
+    Program,
+    go,
+    libraries,
+    python,
+    repository,
+    run,
+    top,
+    variables,
+)
 
 PYTHON, GO = SOURCE / "bindings/python", SOURCE / "bindings/go"
 SHORT = ("watch", "lock", "elect")
+RECIPES = ("rate", "swap", "register", "lead")
+READS_WITH = """
+import drax, inspect, sys
+for name, method in inspect.getmembers(drax.Client, inspect.isfunction):
+    if sys.argv[1] in inspect.signature(method).parameters and name.partition("_")[0] not in (
+        "", "watch", "compact"
+    ):
+        print(name)
+"""
 NO_LIBRARY = """
 import cffi
 dlopen = cffi.FFI.dlopen
@@ -21,6 +41,17 @@ try:
     import drax
 except ImportError as error:
     print(error)
+"""
+# Another client creates the key after the program's first read, and changes it after the second.
+RIVALS = """
+import drax
+values, pair = ["a b", "a"], drax.Client.pair
+def overtaken(db, key):
+    try:
+        return pair(db, key)
+    finally:
+        values and db.put(key, values.pop())
+drax.Client.pair = overtaken
 """
 
 
@@ -36,7 +67,7 @@ def go_excerpt(block: str) -> bool:
 
 class Manual(DraxTestCase):
     def test_pages_show_the_examples(self) -> None:
-        names = "watch", "lock", "grant", "elect", "tasks", "cache"
+        names = "watch", "cache", "lock", "grant", "elect", "tasks", *RECIPES
         scripts = [(PYTHON / f"examples/{name}.py").read_text() for name in names]
         mains = [(GO / f"examples/{name}/main.go").read_text() for name in SHORT]
         bodies = [
@@ -55,6 +86,7 @@ class Manual(DraxTestCase):
         first_line, program = re.findall(r"```python\n(.*?)```", page, re.S)
         self.assertEqual(program, (PYTHON / "examples/fleet.py").read_text().split("\n\n", 1)[1])
         self.assertIn(first_line.removeprefix("db = ").removesuffix(")\n"), program)
+        self.assertIn(f"```python\n{first_line}```", (SOURCE / "README.md").read_text())
 
     def test_python_follows_the_headers(self) -> None:
         headers = squeezed("".join(path.read_text() for path in SOURCE.glob("include/*.h")))
@@ -68,9 +100,9 @@ class Manual(DraxTestCase):
         version = tomllib.loads((PYTHON / "pyproject.toml").read_text())["project"]["version"]
         self.assertIn(f"project(drax VERSION {version} ", (SOURCE / "CMakeLists.txt").read_text())
 
-    def test_the_readme_runs_a_job_in_one_worker(self) -> None:
+    def test_the_guide_runs_a_job_in_one_worker(self) -> None:
         """In a checkout after ./run: with the libraries of the build, and nothing installed."""
-        blocks = page_blocks((SOURCE / "README.md").read_text())
+        blocks = page_blocks((SOURCE / "docs/EMBEDDING.md").read_text())
         program, transcript = (block.text for block in blocks if "worker.py" in block.text)
         self.assertLessEqual(program.count("\n"), 6)
         checkout = top() / "checkout"
@@ -148,3 +180,42 @@ class Manual(DraxTestCase):
         node.call("lease_revoke", office["lease"])
         self.assertEqual(second.line(), "elected")
         self.assertEqual(node.call("get", "worker")["value"], b"bob")
+
+    def test_the_page_says_which_reads_take_an_option(self) -> None:
+        page = (PYTHON / "README.md").read_text().partition("## Timeouts")[0]
+        for option in "stale", "full", "revision":
+            (listed,) = re.findall(rf"^\| `{option}=.*\|(.*)\|$", page, re.M)
+            found = run(*python(), "-c", READS_WITH, option, env=variables())
+            self.assertCountEqual(re.findall(r"\w+", listed), found.split())
+
+    def test_rate(self) -> None:
+        node = self.node()
+        command, env = (*python(), PYTHON / "examples/rate.py"), variables(node.addr)
+        said = [run(*command, user, env=env).strip() for user in ["ann"] * 4 + ["bob"]]
+        self.assertEqual(said, ["allowed"] * 3 + ["refused", "allowed"])
+        self.assertIn("ttl_ms", node.call("get", "rate/ann"))
+
+    def test_swap(self) -> None:
+        node, program = self.node(), RIVALS + (PYTHON / "examples/swap.py").read_text()
+        run(*python(), "-c", program, "c", env=variables(node.addr))
+        self.assertEqual(node.call("get", "hosts")["value"], b"a b c")
+
+    def test_register_and_lead_survive_an_outage_and_a_loss(self) -> None:
+        def line_await(program: Program, wanted: str) -> None:
+            wait_until(lambda: program.line().startswith(wanted), PATIENCE_S, wanted)
+
+        node = self.node()
+        node.crash()
+        register, lead = (
+            Program(self, node.addr, *python(), PYTHON / f"examples/{name}.py", "ann")
+            for name in ("register", "lead")
+        )
+        line_await(register, "retrying")
+        node.start()
+        recipes = (register, "registered", "workers/ann"), (lead, "elected", "worker")
+        for program, success, key in recipes:
+            line_await(program, success)
+            lease = node.call("get", key)["lease"]
+            node.call("lease_revoke", lease)
+            line_await(program, success)
+            self.assertNotEqual(node.call("get", key)["lease"], lease)

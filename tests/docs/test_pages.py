@@ -95,8 +95,8 @@ class TestPages(Installed):
             if block.reason:
                 form = "run in another form" if block.commands else "not run"
                 print(f"{where} is {form}: {block.reason}")
-            elif name == "README.md" and "worker.py" in block.text:
-                print(f"{where} is run by tests/bindings/test_manual.py")
+            elif "drax.open(" in block.text or "worker.py" in block.text:
+                print(f"{where} is left to tests/bindings/test_manual.py")
             elif block.language in FILES:
                 files.add(block_file(block))
                 shell.save(block_file(block), block.text)
@@ -194,7 +194,7 @@ class TestWords(unittest.TestCase):
                 "docs/reference/CLI.md",
                 r"^  (?:-o, |-h, )?(?P<word>[a-z]+(?: [a-z]+)*|--[a-z]+)",
             ),
-            (DRAXD, "docs/reference/DRAXD.md", r"^  (?P<word>--[a-z-]+)"),
+            (DRAXD, "docs/reference/DRAXD.md", r"^  (?P<word>--[a-z-]+)(?!.*\n +Internal\.)"),
         ):
             text = subprocess.run(
                 [program, "--help"], capture_output=True, text=True, timeout=60, check=True
@@ -212,9 +212,10 @@ class TestWords(unittest.TestCase):
         rows = table.splitlines()[2:]
         self.assertGreaterEqual(len(rows), 4)  # tests/bench/test_bench.py checks which ones
         for row in rows:
-            _, drax, etcd = (re.escape(cell) for cell in row.strip("| ").split(" | "))
+            cells = row.strip("| ").split(" | ")
+            _, drax, other = (re.escape(cell) for cell in cells if cell != "-")
             page = page_text("docs/PERFORMANCE.md").replace("**", "")
-            self.assertRegex(page, rf"\| {drax} [^|]*\| {etcd} ")
+            self.assertRegex(page, rf"\| {drax} [^|]*\| {other} ")
 
     def test_log_lines_are_those_of_the_sources(self) -> None:
         """The first column of the tables of log lines, `...` for what differs."""
