@@ -18,7 +18,7 @@ import subprocess
 from typing import Any
 
 from harness import START_TIMEOUT_S, DraxTestCase, Node, pid_signal, put_until_done, wait_until
-from value_log import segments
+from value_log import holders, segments
 from wire import NoAnswer, RpcError, key_bytes
 
 DIRECTORIES = int(os.environ.get("DRAX_MIXED_DIRECTORIES", "12"))
@@ -116,6 +116,11 @@ class History:
 
         wait_until(removed, START_TIMEOUT_S, "cleaning", interval=0.01)
 
+    def replace_all(self, value: bytes) -> None:
+        puts = [["put", [key, value]] for key in self.pairs]
+        self.pairs = dict.fromkeys(self.pairs, value)
+        self.done(self.node.call("txn", [], puts, [])["revision"])
+
     def lock(self) -> None:
         revision = self.node.call("lock", "lock", value="held", ttl_ms=DAY_MS)["revision"]
         self.pairs[b"lock"] = b"held"
@@ -194,19 +199,25 @@ class MixedFiles(DraxTestCase):
             wrong = [key for key in right.keys() | read[1] if right.get(key) != read[1].get(key)]
             self.assertEqual(wrong, [], f"wrong pairs at revision {read[0]}")
 
-    def events_check(self, history: History, revision: int) -> None:
-        """The node's history must lead from the pairs before its first revision to the present."""
+    def events_check(self, history: History, revision: int) -> bool:
+        """The node's history must lead from the pairs before its first revision to the present.
+        Returns False if the node does not serve it now, for example because a value is lost."""
         page: dict[str, Any] = {"next": 1}
         first, events = 1, list[Any]()
         while page["next"] <= revision:
             wanted = page["next"]
-            page = history.node.call("history_tree", "", **{"from": wanted})
+            try:
+                page = history.node.call("history_tree", "", **{"from": wanted})
+            except (NoAnswer, RpcError) as error:
+                self.assertIn(getattr(error, "code", "TIMEOUT"), ("UNAVAILABLE", "TIMEOUT"))
+                return False
             if page["first"] >= wanted:  # on the first page, or the history was trimmed meanwhile
                 first, events = page["first"], []
             events += page["events"]
         self.assertEqual({event["index"] for event in events}, set(range(first, revision + 1)))
         pairs = history.at[first - 1] | {key_bytes(e["key"]): e.get("value") for e in events}
         self.read_check(history, (revision, {k: v for k, v in pairs.items() if v is not None}))
+        return True
 
     def outcome(self, history: History, alone: bool) -> str | None:
         """None until the node has served or refused. One that is alone may serve an earlier state,
@@ -224,7 +235,8 @@ class MixedFiles(DraxTestCase):
             self.assertEqual(read[0], max(history.at))
         if b"lock" in read[1]:
             self.fails("CANNOT_LOCK", node.call, "lock", "lock", ttl_ms=DAY_MS, wait_ms=0)
-        self.events_check(history, read[0])
+        if not self.events_check(history, read[0]):
+            return "refused its history" if alone and troubled(node) else None
         return "served"
 
     def attempt(self, history: History, members: int) -> str:
@@ -261,6 +273,29 @@ class MixedFiles(DraxTestCase):
 
     def test_a_node_that_is_alone_serves_a_state_that_existed_or_refuses(self) -> None:
         self.sweep(1)
+
+    def test_a_node_that_is_alone_refuses_a_history_whose_value_is_missing(self) -> None:
+        node = self.node(flags=[*SMALL, "--history-previous", "on"])
+        history = History(node, self.directory(), random.Random(1))
+        first_segment = min(history.home.glob("journal/*.seg"))
+
+        def trimmed() -> bool:
+            history.write()
+            return not first_segment.exists()
+
+        wait_until(trimmed, START_TIMEOUT_S, "a log that is too short for a replay")
+        history.replace_all(b"x")
+        replaced = history.choose.randbytes(1100)  # just large enough for the value log
+        node.restart()  # the restarts give these values a segment of their own
+        history.replace_all(replaced)
+        node.restart()
+        history.replace_all(b"y")
+        node.stop()
+        for path in holders(node, replaced):
+            path.unlink()
+        node.start()
+        wait_until(lambda: self.outcome(history, alone=True) == "refused its history",
+                   START_TIMEOUT_S, "right pairs, and a refused history")
 
 
 class Restored(DraxTestCase):
