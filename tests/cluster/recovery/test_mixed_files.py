@@ -53,6 +53,11 @@ def frozen(pid: int) -> bool:
     return all(stat.rpartition(")")[2].split()[0] == "T" for stat in stats)
 
 
+def unserved_check(error: Exception) -> None:
+    """A node may refuse a read, or leave it unanswered. Any other error fails the test."""
+    assert getattr(error, "code", "TIMEOUT") in ("UNAVAILABLE", "TIMEOUT"), error
+
+
 def pairs_read(node: Node, **options: Any) -> tuple[int, Pairs] | None:
     """The revision and all pairs, or None if the node does not serve them now."""
     pairs: Pairs = {}
@@ -67,7 +72,7 @@ def pairs_read(node: Node, **options: Any) -> tuple[int, Pairs] | None:
                 return (page["revision"], pairs) if len(revisions) == 1 else None
             start = key_bytes(page["pairs"][-1]["key"]) + b"\0"
     except (NoAnswer, RpcError) as error:
-        assert getattr(error, "code", "TIMEOUT") in ("UNAVAILABLE", "TIMEOUT"), error
+        unserved_check(error)
         return None
 
 
@@ -209,7 +214,7 @@ class MixedFiles(DraxTestCase):
             try:
                 page = history.node.call("history_tree", "", **{"from": wanted})
             except (NoAnswer, RpcError) as error:
-                self.assertIn(getattr(error, "code", "TIMEOUT"), ("UNAVAILABLE", "TIMEOUT"))
+                unserved_check(error)
                 return False
             if page["first"] >= wanted:  # on the first page, or the history was trimmed meanwhile
                 first, events = page["first"], []
