@@ -242,7 +242,7 @@ static void *reader_run(void *hint) {
 static void test_lines_of_many_writers_stay_whole(void **state) {
     (void) state;
     pthread_t writers[WRITERS], reader;
-    static const char letters[WRITERS] = "abcd";
+    static const char letters[] = "abcd";
     capture_t capture = capture_begin(0);
     pthread_create(&reader, NULL, reader_run, &capture.reader);
     for (size_t i = 0; i < WRITERS; i++)

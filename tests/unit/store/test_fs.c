@@ -266,7 +266,7 @@ static void test_partial_write(void **state) {
     small.rlim_cur = 10;
     fs_file_t *file;
     assert_int_equal(fs->open(fs->self, path(self, "a"), true, &file), 0);
-    char data[16] = "0123456789abcdef";
+    char data[] = "0123456789abcdef";
     struct iovec parts[] = {{data, 6}, {data + 6, 10}};
     void (*handler)(int) = signal(SIGXFSZ, SIG_IGN);
     assert_int_equal(setrlimit(RLIMIT_FSIZE, &small), 0);
