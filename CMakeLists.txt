@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.22...3.25)
 set(DRAX_HOST_VERSION "${CMAKE_PROJECT_VERSION}") # for packaging/subproject.cmake
-project(drax VERSION 0.9.0 LANGUAGES C CXX DESCRIPTION "Small replicated key/value store")
+project(drax VERSION 0.10.0 LANGUAGES C CXX DESCRIPTION "Small replicated key/value store")
 
 set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_STANDARD_REQUIRED ON)
