@@ -1,13 +1,14 @@
-cmake_minimum_required(VERSION 3.22...3.25)
+cmake_minimum_required(VERSION 4.4)
 set(DRAX_HOST_VERSION "${CMAKE_PROJECT_VERSION}") # for packaging/subproject.cmake
 project(drax VERSION 0.10.0 LANGUAGES C CXX DESCRIPTION "Small replicated key/value store")
 
-set(CMAKE_C_STANDARD 11)
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
-set(CMAKE_CXX_STANDARD 11) # store/kv/*.cc alone
+set(CMAKE_CXX_STANDARD 23) # store/kv/*.cc alone
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF) # Drax has none, and the scan would preprocess every file again
 set(CMAKE_C_VISIBILITY_PRESET hidden)
 set(CMAKE_CXX_VISIBILITY_PRESET hidden)
 set(CMAKE_VISIBILITY_INLINES_HIDDEN ON)
