@@ -13,7 +13,7 @@ typedef struct slice {
 } slice_t;
 
 static inline slice_t slice_of_text(const char *text) {
-    return (slice_t){(const uint8_t *) text, strlen(text)};
+    return (slice_t) {(const uint8_t *) text, strlen(text)};
 }
 
 /* By bytes, a prefix before what it begins. */

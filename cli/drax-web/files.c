@@ -31,7 +31,9 @@
 FILES(EMBED)
 
 #define ROW(name, suffix, type) {"/" #name "." #suffix, type, page_##name},
-static const struct { const char *path, *type, *text; } files[] = {FILES(ROW)};
+static const struct {
+    const char *path, *type, *text;
+} files[] = {FILES(ROW)};
 
 void files_serve(exchange_t *exchange) {
     const char *path = strcmp(exchange->path, "/") == 0 ? "/index.html" : exchange->path;

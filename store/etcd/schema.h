@@ -81,7 +81,7 @@ static inline uint64_t fingerprint_of(bucket_t bucket, slice_t key, slice_t valu
 }
 
 static inline slice_t slice_of_message(const protobuf_t *message) {
-    return (slice_t){message->data, message->size};
+    return (slice_t) {message->data, message->size};
 }
 
 #endif

@@ -202,7 +202,9 @@ static bool high_set(cursor_t *self) {
 /* Moves are judged by CPU time, because on a busy machine any move can be preempted for longer than
  * a run takes. That clock is expensive, so a thread reads it only after a move that looks slow, and
  * often enough before moves to know roughly where it stood. */
-static _Thread_local struct { uint64_t at_ns, cpu_ns; } sample;
+static _Thread_local struct {
+    uint64_t at_ns, cpu_ns;
+} sample;
 
 static uint64_t move_begin(const cursor_t *self) {
     uint64_t now_ns = clock_now_ns();

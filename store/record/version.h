@@ -36,7 +36,7 @@ typedef struct index_key {
 } index_key_t;
 
 static inline slice_t index_key(const index_key_t *self) {
-    return (slice_t){self->bytes, self->size};
+    return (slice_t) {self->bytes, self->size};
 }
 
 void version_key(index_key_t *out, slice_t key, moment_t ended);

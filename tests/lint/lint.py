@@ -93,7 +93,7 @@ def jobs_format(kinds: dict[str, list[str]]) -> list[Job]:
     gofmt = 'changes=$(gofmt -d "$@") && echo "$changes" && [ -z "$changes" ]'
     return [
         Job("flake8", [*flake8, *kinds["python"]]),
-        Job("clang-format", ["clang-format", "--dry-run", "--Werror", *kinds["c"]]),
+        Job("clang-format", ["clang-format-22", "--dry-run", "--Werror", *kinds["c"]]),
         Job("shellcheck", ["shellcheck", *kinds["shell"]]),
         Job("gofmt", ["sh", "-c", gofmt, "sh", *kinds["go"]]),
     ]

@@ -2,16 +2,17 @@
 #include "actors/etcd/transport/routes.h"
 
 #define REFUSED(grpc, json, sentence)                                                              \
-    {                                                                                              \
-        .kind = ROUTE_REFUSED, .grpc_path = "/etcdserverpb." grpc, .json_path = (json),            \
-        .code = GRPC_UNIMPLEMENTED, .text = "drax: " sentence                                      \
-    }
+    {.kind = ROUTE_REFUSED,                                                                        \
+     .grpc_path = "/etcdserverpb." grpc,                                                           \
+     .json_path = (json),                                                                          \
+     .code = GRPC_UNIMPLEMENTED,                                                                   \
+     .text = "drax: " sentence}
 
 #define HEALTH(name, its_shape, message)                                                           \
-    {                                                                                              \
-        .kind = ROUTE_GRPC_HEALTH, .grpc_path = "/grpc.health.v1.Health/" name,                    \
-        .shape = SHAPE_##its_shape, .request = &etcd__##message##__descriptor                      \
-    }
+    {.kind = ROUTE_GRPC_HEALTH,                                                                    \
+     .grpc_path = "/grpc.health.v1.Health/" name,                                                  \
+     .shape = SHAPE_##its_shape,                                                                   \
+     .request = &etcd__##message##__descriptor}
 
 /* The first row that matches counts. */
 static const route_t methods[] = {

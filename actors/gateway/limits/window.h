@@ -33,7 +33,7 @@ static inline void window_earn(window_t *self, uint64_t bytes, uint64_t took_ms,
                                uint64_t rtt_ms) {
     uint64_t target_ms = window_target_ms(rtt_ms);
     uint64_t earned = took_ms > target_ms ? bytes * target_ms / took_ms : bytes;
-    *self = (window_t){window_size(self, now_ms, rtt_ms) - WINDOW_LEAST_BYTES + earned, now_ms};
+    *self = (window_t) {window_size(self, now_ms, rtt_ms) - WINDOW_LEAST_BYTES + earned, now_ms};
 }
 
 #endif

@@ -22,7 +22,7 @@ typedef struct principal_node {
 } principal_node_t;
 
 #define ADMINISTRATOR(number, text)                                                                \
-    { .id = (number), .name = {(const uint8_t *) (text), sizeof(text) - 1}, .admin = true }
+    {.id = (number), .name = {(const uint8_t *) (text), sizeof(text) - 1}, .admin = true}
 
 const principal_t principal_anybody = {.admin = true};
 const principal_t principal_guest = ADMINISTRATOR(0, SENDER_NAME_GUEST);

@@ -118,10 +118,8 @@ static void test_a_future_ends_its_request_for_a_lock(void **state) {
     drax_lock_destroy(&lock);
 }
 
-#define NAME(text)                                                                                 \
-    { DRAX_FIELD_BYTES, sizeof(text) - 1, text, true, NULL }
-#define ITEM(what, count)                                                                          \
-    { .kind = DRAX_FIELD_##what, .number = (count) }
+#define NAME(text) {DRAX_FIELD_BYTES, sizeof(text) - 1, text, true, NULL}
+#define ITEM(what, count) {.kind = DRAX_FIELD_##what, .number = (count)}
 
 static int call_start(const fixture_t *self, const drax_item_t *params, const drax_item_t *options,
                       uint64_t wait_ms, drax_future_t **out) {

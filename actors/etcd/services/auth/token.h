@@ -35,7 +35,7 @@ typedef struct token {
 } token_t;
 
 static inline sender_t token_sender(const token_t *token) {
-    return (sender_t){.kind = SENDER_USER, .key = token->key};
+    return (sender_t) {.kind = SENDER_USER, .key = token->key};
 }
 
 /* Computes the public key of a password, which is a secret key in hexadecimal or Z85. Returns false

@@ -17,12 +17,12 @@ typedef struct pair_list {
 } pair_list_t;
 
 static inline slice_t slice_of(ProtobufCBinaryData bytes) {
-    return (slice_t){bytes.len ? bytes.data : (const uint8_t *) "", bytes.len};
+    return (slice_t) {bytes.len ? bytes.data : (const uint8_t *) "", bytes.len};
 }
 
 /* protobuf-c has no type for constant bytes, but does not change those of a response. */
 static inline ProtobufCBinaryData binary_of(slice_t bytes) {
-    return (ProtobufCBinaryData){bytes.size, (uint8_t *) bytes.data};
+    return (ProtobufCBinaryData) {bytes.size, (uint8_t *) bytes.data};
 }
 
 /* The keys that etcd's `key` and `range_end` stand for. An empty key means the smallest one. */

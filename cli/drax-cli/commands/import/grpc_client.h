@@ -53,7 +53,7 @@ const char *grpc_problem(const grpc_t *self);
 
 /* A field of a response. The data is never NULL, not even if the field is empty. */
 static inline slice_t grpc_bytes(ProtobufCBinaryData field) {
-    return field.len ? (slice_t){field.data, field.len} : slice_of_text("");
+    return field.len ? (slice_t) {field.data, field.len} : slice_of_text("");
 }
 
 #endif
