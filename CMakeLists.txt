@@ -1,6 +1,10 @@
+include(packaging/tools.cmake)
+drax_tool_check(CMake ${CMAKE_VERSION} ${CMAKE_COMMAND}) # says more than the next line would
 cmake_minimum_required(VERSION 4.4)
 set(DRAX_HOST_VERSION "${CMAKE_PROJECT_VERSION}") # for packaging/subproject.cmake
 project(drax VERSION 0.10.0 LANGUAGES C CXX DESCRIPTION "Small replicated key/value store")
+drax_compiler_check(C)
+drax_compiler_check(CXX)
 
 set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)

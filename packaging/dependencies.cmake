@@ -28,9 +28,6 @@ endfunction()
 
 # Defines the target PkgConfig::PREFIX for MODULE, or for one of the further names that follow it.
 macro(drax_package prefix minimum debian module)
-  # CMake 3.25 orders -isystem flags differently when it takes them from its cache, which would
-  # rebuild everything after the second configuration of a tree.
-  unset(${prefix}_FOUND CACHE)
   if(PKG_CONFIG_FOUND)
     pkg_search_module(${prefix} QUIET IMPORTED_TARGET ${module} ${ARGN})
   endif()
@@ -38,6 +35,9 @@ macro(drax_package prefix minimum debian module)
     drax_includes_make_absolute(${prefix})
   endif()
   drax_require(${module} ${minimum} "${${prefix}_VERSION}" ${debian})
+  if(DRAX_MISSING)
+    unset(${prefix}_FOUND CACHE) # so that the next run sees an upgrade
+  endif()
 endmacro()
 
 # For a library without a pkg-config file. Sets PREFIX_LIBRARY and PREFIX_INCLUDE. The lines of
@@ -55,7 +55,7 @@ macro(drax_library prefix minimum debian library header pattern)
 endmacro()
 
 find_package(PkgConfig QUIET)
-drax_require(pkg-config 0.29 "${PKG_CONFIG_VERSION_STRING}" pkgconf)
+drax_require(pkg-config 0.29 "${PkgConfig_VERSION}" pkgconf)
 drax_package(DRAX_ZMQ 4.3.4 libzmq3-dev libzmq)
 drax_package(DRAX_CZMQ 4.2.1 libczmq-dev libczmq)
 drax_package(DRAX_MSGPACK 3.1 libmsgpack-dev msgpack-c msgpack)
@@ -76,7 +76,7 @@ if(NOT DRAX_LIBRARIES_ONLY)
   drax_package(DRAX_CRYPT 4.4 libcrypt-dev libxcrypt)
   drax_package(DRAX_YAML 0.2.2 libyaml-dev yaml-0.1)
   find_package(OpenSSL QUIET)
-  drax_require(OpenSSL 3.0 "${OPENSSL_VERSION}" libssl-dev)
+  drax_require(OpenSSL 3.0 "${OpenSSL_VERSION}" libssl-dev)
   # http-parser is no longer maintained, so it is only for systems without llhttp. DRAX_HTTP1 is the
   # prefix of the one that is used.
   find_library(DRAX_LLHTTP_LIBRARY llhttp)

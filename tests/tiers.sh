@@ -144,7 +144,7 @@ core_run() { # COUNT
 }
 
 tier_release() {
-    command -v micromamba >/dev/null || say "run: the step interop will fail without micromamba"
+    command -v micromamba >/dev/null || say "run: several steps will fail without micromamba"
     ./run build address
     export DRAX_RELEASE=1 DRAX_CHAOS_KILLS=${RELEASE[kills]} DRAX_CHAOS_PAUSES=${RELEASE[pauses]} \
         DRAX_CHAOS_PARTITIONS=${RELEASE[partitions]} DRAX_POWER_CYCLES=${RELEASE[power]} \

@@ -4,7 +4,7 @@
 # (DESTDIR), whose package does that itself. Any other directory is added to the pkg-config file,
 # from which programs get it as their run path.
 
-cmake_minimum_required(VERSION 3.22) # a script of its own: no policies are set here
+cmake_minimum_required(VERSION 4.4) # a script of its own: no policies are set here
 set(libdir ${CMAKE_INSTALL_PREFIX}/${DRAX_LIBDIR})
 find_program(DRAX_LDCONFIG ldconfig PATHS /sbin /usr/sbin NO_CACHE)
 set(searched)

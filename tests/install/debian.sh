@@ -2,8 +2,9 @@
 # debian.sh VERSION [COMMAND...]: runs the README's two commands, ./run and ./run test, in a clean
 # root of Debian 12 or 13. With a COMMAND, it runs that in the root's copy of this tree instead.
 #
-# The root is made by debootstrap and removed at the end. If DRAX_ROOT names a directory, the root
-# is kept there, and the next run reuses its packages and its builds.
+# The root is made by debootstrap, and gets only the tools of packaging/tools.sh. It is removed at
+# the end. If DRAX_ROOT names a directory, the root is kept there, and the next run reuses its
+# packages and its builds.
 #
 # No directory of this machine is mounted in the root. Its processes, mounts and network are in
 # namespaces of their own, and only apt-get and npm reach this machine's network.
@@ -12,25 +13,33 @@ self=$(realpath "${BASH_SOURCE[0]}")
 top=$(realpath "$(dirname "$self")/../..")
 # shellcheck source=tests/timed.sh
 . "$top/tests/timed.sh"
+tools=/opt/tools # in the root
 
 die() {
     echo "debian.sh: $*" >&2
     exit 1
 }
 
-root_create() { # CODENAME
-    local mirror program
+mirror_find() { # LABEL
     # shellcheck disable=SC2016 # apt expands it
-    mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p)
+    apt-get indextargets --format '$(REPO_URI)' "Label: $1" | sed -n 1p
+}
+
+root_create() { # CODENAME
+    local mirror security program
+    mirror=$(mirror_find Debian) security=$(mirror_find Debian-Security)
     timed debootstrap unshare --mount --pid --fork --kill-child \
         debootstrap --variant=minbase "$1" "$root" "${mirror:-http://deb.debian.org/debian}"
+    echo "deb ${security:-http://deb.debian.org/debian-security} $1-security main" \
+        >>"$root/etc/apt/sources.list" # Debian 12 has clang 22 only there
+    DESTDIR=$root timed tools "$top/packaging/tools.sh" $tools >/dev/null
     apt-config dump --no-empty Acquire >"$root/etc/apt/apt.conf.d/mirror"
     echo force-unsafe-io >"$root/etc/dpkg/dpkg.cfg.d/quick"
     cp /etc/hosts "$root/etc"
-    for program in apt-get npm; do # process 1 stays in this machine's network
-        printf '#!/bin/sh\nexec nsenter --net=/proc/1/ns/net /usr/bin/%s "$@"\n' "$program" \
-            >"$root/usr/local/bin/$program"
-        chmod +x "$root/usr/local/bin/$program"
+    for program in /usr/bin/apt-get $tools/bin/npm; do # process 1 stays in this machine's network
+        printf '#!/bin/sh\nexec nsenter --net=/proc/1/ns/net %s "$@"\n' "$program" \
+            >"$root/usr/local/bin/${program##*/}"
+        chmod +x "$root/usr/local/bin/${program##*/}"
     done
     mkdir "$root/drax"
 }
@@ -55,7 +64,7 @@ root_enter() { # COMMAND...
     mount -t devpts -o newinstance,ptmxmode=0666 devpts "$root/dev/pts"
     unshare --net sh -c 'ip link set lo up && exec "$@"' sh \
         chroot "$root" env -i -C /drax HOME=/root LANG=C.UTF-8 \
-        PATH=/usr/local/bin:/usr/sbin:/usr/bin "$@"
+        PATH=/usr/local/bin:$tools/bin:/usr/sbin:/usr/bin "$@"
 }
 
 # The README's first command, with the commands and the address that it prints.
@@ -100,6 +109,7 @@ case ${1:-} in
 esac
 shift
 [ "$(id -u)" -eq 0 ] || die "this needs root"
+command -v micromamba >/dev/null || die "this needs micromamba, to install the tools in the root"
 root=$(realpath -m "${DRAX_ROOT:-$(mktemp -d /var/tmp/drax-test-XXXXXX)}")
 [ -n "${DRAX_ROOT:-}" ] || trap 'rm -rf --one-file-system "$root"' EXIT
 if [ ! -d "$root/drax" ]; then

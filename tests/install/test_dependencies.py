@@ -10,7 +10,7 @@ from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[2]
 MODULE = TOP / "packaging/dependencies.cmake"
-PROJECT = f"""cmake_minimum_required(VERSION 3.22)
+PROJECT = f"""cmake_minimum_required(VERSION 4.4)
 project(probe LANGUAGES C)
 include("{MODULE}")
 add_library(probe STATIC "{TOP}/packaging/archive/launcher.c")

@@ -12,6 +12,7 @@ from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[2]
 RECORDED = ("cmake", "cc", "c++", "pkg-config", "ninja", "apt-get")
+VERSIONS = {"cmake": "cmake version 4.4.0", "cc": "16.1.0", "c++": "16.1.0"}
 DEBIAN_13 = 'ID=debian\nVERSION_ID="13"\n'
 UBUNTU = 'ID=ubuntu\nVERSION_ID="24.04"\n'
 
@@ -32,11 +33,15 @@ class Run(unittest.TestCase):
         self.tool("id", "echo 1000")
         self.tool("dpkg-query", "[[ $3 =~ ^(libzmq3-dev|.*clang.*)$ ]] || echo installed")
 
-    def tool(self, name: str, script: str) -> None:
+    def tool(self, name: str, script: str, version: str = "") -> None:
+        if version := version or VERSIONS.get(name, ""):
+            script = f'[[ $1 != -*version ]] || {{ echo "{version}"; exit; }}\n{script}'
         (self.tools / name).write_text(f"#!{shutil.which('bash')}\n{script}\n")
         (self.tools / name).chmod(0o755)
 
-    def build(self, system: str, typed: str | None = None, code: int = 0) -> tuple[str, str]:
+    def build(
+        self, system: str, typed: str | None = None, code: int = 0, command: str = "build"
+    ) -> tuple[str, str]:
         """Returns the messages and the calls of `./run build`. With `typed`, it has a terminal."""
         (self.tools / "os-release").write_text(system)
         (self.tools / "calls").write_text("")
@@ -45,7 +50,7 @@ class Run(unittest.TestCase):
         self.addCleanup(os.close, terminal)
         os.write(keyboard, (typed or "").encode())
         done = subprocess.run(
-            [TOP / "run", "build"],
+            [TOP / "run", command],
             env={"PATH": str(self.tools), "DPKG_ROOT": str(self.tools)},
             stdin=subprocess.DEVNULL if typed is None else terminal,
             capture_output=True,
@@ -108,11 +113,30 @@ class Run(unittest.TestCase):
         self.tool("apt-cache", "echo 'libllhttp-dev | 1.0 | mirror Packages'")
         self.assertIn("--no-install-recommends libllhttp-dev\n", self.build(DEBIAN_13)[1])
 
-    def test_an_old_cmake_is_named(self) -> None:
-        self.tool("cmake", "echo cmake version 3.16.3")
-        self.assertIn("CMake 3.22 or later (found 3.16.3)", self.build(UBUNTU, code=1)[0])
-        self.tool("cmake", "echo cmake version 3.22.1")
-        self.build(UBUNTU)
+    def test_old_tools_are_named_before_anything_is_installed(self) -> None:
+        self.tool("cmake", "", "cmake version 3.25.1")
+        self.tool("cc", "", "12.2.0")
+        self.tool("c++", "", "Debian clang version 21.1.8")
+        self.tool("node", "", "v20.20.2")
+        messages, calls = self.build(DEBIAN_13, code=1, command="lint")
+        self.assertEqual(calls, "")
+        self.assertIn(f"CMake 4.4 or later (found 3.25.1 at {self.tools}/cmake)", messages)
+        self.assertIn("GCC 16 or later (found 12.2.0 at", messages)
+        self.assertIn("clang 22 or later (found 21.1.8 at", messages)
+        self.assertIn("Node.js 26 or later (found 20.20.2 at", messages)
+        self.assertIn("docs/reference/INSTALL.md", messages)
+
+    def test_a_build_takes_clang_and_later_versions_and_needs_no_node(self) -> None:
+        self.tool("cmake", "", "cmake version 4.10.0")
+        self.tool("cc", "", "Debian clang version 22.1.8")
+        self.tool("c++", "", "17")
+        self.tool("node", "", "v20.20.2")
+        self.build(DEBIAN_13)
+
+    def test_no_command_installs_debians_version_of_a_tool(self) -> None:
+        rows = re.findall(r"(?m)^(\S+):", (TOP / "packaging/packages.txt").read_text())
+        packages = subprocess.check_output([TOP / "run", "needs", *rows], text=True)
+        self.assertNotRegex(packages, r"(?m)^(!.*|cmake|gcc|g\+\+.*|nodejs|npm|clang(-tidy)?)$")
 
     def test_the_table_has_a_row_for_each_command_and_reference(self) -> None:
         table = (TOP / "packaging/packages.txt").read_text()
@@ -131,7 +155,9 @@ class Run(unittest.TestCase):
     def test_other_systems_are_told_all_missing_tools(self) -> None:
         for name in ("apt-get", "cmake", "c++"):
             (self.tools / name).unlink()
-        self.assertIn("  cmake\n  c++\n", self.build("ID=fedora\n", code=1)[0])
+        messages, _ = self.build("ID=fedora\n", code=1)
+        self.assertIn("  CMake 4.4 or later (found no cmake)\n", messages)
+        self.assertIn("  GCC 16 or later (found no c++)\n", messages)
 
     def test_a_build_shows_its_progress_and_only_a_failure_shows_details(self) -> None:
         steps = '[ "$1" = --build ] || exit 0; printf "[%d/500] Building\\n" {1..500}; echo detail'
