@@ -4,8 +4,8 @@ DRAX_BUILD says where they come from:
 
     a directory   a finished CMake build of Drax
     none          nowhere: the package will use the libraries of an installed Drax
-    (unset)       as none if this release of Drax or a later one is installed, or if Drax cannot be
-                  built here; else they are compiled
+    (unset)       as none if this release of Drax or a later one is installed, or if this
+                  directory is not in a checkout of Drax; else they are compiled
 
 The copies get new names, so that they cannot clash with another libzmq in the same process.
 """
@@ -26,6 +26,7 @@ from setuptools.command.build_py import build_py
 SOURCE = pathlib.Path(__file__).resolve().parent.parent.parent
 LIBRARIES = ("cli/libdrax.so.0", "actors/libdrax_node.so.0")
 PREFIX = "drax-"  # drax/_native.py looks for it
+WITHOUT_COMPILING = "To use a Drax that you install separately, set DRAX_BUILD=none."
 # Every manylinux system has these. A sanitizer's runtime must be preloaded, and so is not copied.
 SYSTEM = re.compile(r"(ld-.*|lib(c|m|dl|rt|pthread|resolv|gcc_s|stdc\+\+|[a-z]+san))\.so")
 
@@ -54,19 +55,17 @@ def is_installed(own_version: str) -> bool:
     return False
 
 
-def compile_libraries(build: str) -> bool:
-    """Returns False if the sources, a tool or a dependency is missing."""
-    if not (SOURCE / "include/drax.h").exists():
-        return False
-    if not all(shutil.which(tool) for tool in ("cmake", "patchelf")):
-        return False
+def compile_libraries(build: str) -> None:
+    """Exits if a tool or a dependency is missing or too old."""
     options = ["-DCMAKE_BUILD_TYPE=Release", "-DDRAX_LIBRARIES_ONLY=ON"]
-    configure = ["cmake", "-S", str(SOURCE), "-B", build, *options]
-    if subprocess.run(configure, check=False).returncode != 0:
-        return False
+    check = [str(SOURCE / "packaging/tools-check.sh"), "cmake", "cc", "c++"]
+    for command in check, ["cmake", "-S", str(SOURCE), "-B", build, *options]:
+        if subprocess.run(command, check=False).returncode != 0:
+            sys.exit(f"cannot compile libdrax. {WITHOUT_COMPILING}")
+    if not shutil.which("patchelf"):
+        sys.exit(f"bundling libdrax needs patchelf. {WITHOUT_COMPILING}")
     jobs = str(len(os.sched_getaffinity(0)))
     output("cmake", "--build", build, "--parallel", jobs, "--target", "drax_client", "drax_node")
-    return True
 
 
 def dependencies(library: pathlib.Path) -> dict[str, pathlib.Path]:
@@ -122,7 +121,8 @@ class BuildWithLibraries(build_py):
         build = os.environ.get("DRAX_BUILD")
         version = self.distribution.get_version()
         with tempfile.TemporaryDirectory() as scratch:
-            if not build and not is_installed(version) and compile_libraries(scratch):
+            if not build and not is_installed(version) and (SOURCE / "include/drax.h").exists():
+                compile_libraries(scratch)
                 build = scratch
             if not build or build == "none":
                 print("libdrax is not bundled: the package needs an installed Drax")

@@ -119,7 +119,8 @@ class Manual(DraxTestCase):
     def test_an_import_without_the_library_says_what_to_do(self) -> None:
         *_, apt, pip = run(*python(), "-c", NO_LIBRARY, env=variables()).splitlines()
         page = (SOURCE / "docs/EMBEDDING.md").read_text()
-        needed = {"patchelf", "cmake", *re.findall(r" (lib\w+-dev)", page)}
+        needed = {"patchelf", "binutils", *re.findall(r" (lib\w+-dev)", page)}
+        self.assertFalse({"cmake", "g++"} & set(apt.split()), "Debian's are too old")
         self.assertLessEqual(needed, set(apt.split()))
         url = re.escape(f"git+{repository()}") + r"@\w+#subdirectory=bindings/python"
         self.assertRegex(pip, f"pip install --force-reinstall .* '{url}'")

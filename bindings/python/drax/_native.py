@@ -41,8 +41,8 @@ EVENT = ffi.typeof("drax_event_t *")
 RESULT_POINTER = ffi.typeof("const drax_result_t **")
 ADDRESS = ffi.typeof("void *")
 _BUILD_PACKAGES = (
-    "patchelf cmake make g++ pkgconf libzmq3-dev libczmq-dev libmsgpack-dev libleveldb-dev "
-    "libxxhash-dev libbsd-dev libmd-dev"
+    "patchelf binutils make pkgconf libc6-dev libzmq3-dev libczmq-dev libmsgpack-dev "
+    "libleveldb-dev libxxhash-dev libbsd-dev libmd-dev"
 )
 
 
@@ -64,7 +64,8 @@ def _source() -> str:
 def _install_advice() -> str:
     return (
         "install Drax, or name the library's directory in LD_LIBRARY_PATH. Or install the build "
-        "tools and repeat the installation, so that pip bundles the library. On Debian:\n"
+        "tools of Drax's docs/reference/INSTALL.md and repeat the installation, so that pip "
+        "bundles the library. On Debian, the rest is:\n"
         f"  apt install {_BUILD_PACKAGES}\n"
         f"  pip install --force-reinstall --no-deps --no-cache-dir {shlex.quote(_source())}"
     )
