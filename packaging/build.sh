@@ -27,8 +27,8 @@ drax ($(sed -n 's/^project(drax VERSION \([^ ]*\).*/\1/p' CMakeLists.txt)) unsta
 
  -- $(sed -n 's/^Maintainer: //p' debian/control)  $(git -C "$top" log -1 --format=%cD || date -R)
 END
-PATH=/usr/sbin:/usr/bin:/sbin:/bin DEB_BUILD_OPTIONS=${DEB_BUILD_OPTIONS:-noautodbgsym terse} \
-    dpkg-buildpackage --build=binary --no-sign >&2
+DEB_BUILD_OPTIONS=${DEB_BUILD_OPTIONS:-noautodbgsym terse} \
+    dpkg-buildpackage --build=binary --no-sign --ignore-builtin-builddeps >&2
 rm -f "$out"/*drax*.deb
 mv "$work"/*.deb "$out"
 { echo "$sources" && cat "$out"/*.deb; } | sha256sum >"$out/.built"

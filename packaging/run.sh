@@ -12,13 +12,15 @@ dist)
     ;;
 wheel)
     ./run build
+    rm -f build/wheel/drax-*.whl # of an earlier release
     DRAX_BUILD=$PWD/build /usr/bin/python3 -m pip wheel --no-build-isolation --no-deps --no-index \
         -w build/wheel ./bindings/python
     ;;
 "package test")
     ./run package
     ./run dist # the archive is tried on the same emulated machines
-    DRAX_PACKAGES=$PWD/build/packages DRAX_DIST=$PWD/build/dist \
+    ./run wheel # and the wheel in a clean root
+    DRAX_PACKAGES=$PWD/build/packages DRAX_DIST=$PWD/build/dist DRAX_WHEEL=$PWD/build/wheel \
         PYTHONPATH=$PWD/tests/support:$PWD/tests/cluster "${tests[@]}" tests/package
     ;;
 "dist test")

@@ -11,6 +11,7 @@ import re
 import shutil
 import subprocess
 import sys
+import sysconfig
 import tempfile
 from pathlib import Path
 
@@ -19,6 +20,7 @@ import pack
 
 SOURCE = Path(__file__).resolve().parents[2]
 LOADED_ON_DEMAND = "libcurl.so.4"  # by drax-cli import
+COMPILER_RUNTIME = {"libstdc++.so.6", "libgcc_s.so.1"}
 
 
 def output(*argv: str | Path) -> str:
@@ -44,12 +46,27 @@ def libraries_find(files: list[Path]) -> tuple[Path, dict[str, Path]]:
     return loader, {name: Path(path) for name, path in needed} | {loader.name: loader}
 
 
+def packaged_find(name: str, path: Path) -> Path:
+    """Prefers Debian's version of a library to the one that the loader has found. That may belong
+    to a newer GCC, whose libstdc++ is ten times as large, and whose license dpkg cannot name."""
+    if not shutil.which("dpkg-query"):
+        return path
+    folder = sysconfig.get_config_var("MULTIARCH")
+    search = ["dpkg-query", "-S", f"*/{folder}/{name}*"]
+    listing = subprocess.run(search, capture_output=True, text=True, check=False).stdout
+    # The link that has the library's name may lead to the newer file, so links do not count.
+    owned = map(Path, re.findall(rf": (/.*/{re.escape(name)}[.\d]*)$", listing, re.M))
+    return next((file for file in owned if not file.is_symlink()), path)
+
+
 def programs_add(top: Path, staged: Path, launcher: Path) -> list[Path]:
     """Returns the system's libraries that were copied."""
     programs = sorted((staged / "bin").iterdir())
     on_demand = library_find(LOADED_ON_DEMAND)
     loader, libraries = libraries_find([*programs, on_demand])
     libraries[LOADED_ON_DEMAND] = on_demand
+    for name in COMPILER_RUNTIME & libraries.keys():
+        libraries[name] = packaged_find(name, libraries[name])
     for folder in ("bin", "lib/drax", "libexec/drax/loader"):
         (top / folder).mkdir(parents=True)
     shutil.copytree(staged / "libexec/drax/as-etcd", top / "libexec/drax/as-etcd", symlinks=True)
@@ -112,6 +129,7 @@ def main(build: Path, out: Path) -> None:
     with tempfile.TemporaryDirectory(prefix="drax-dist-") as work:
         staged, top = Path(work, "staged"), Path(work, f"archive/drax-{version}")
         output("cmake", "--install", build, "--strip", "--prefix", staged)
+        output(SOURCE / "packaging/portable.sh", staged)
         libraries = programs_add(top, staged, build / "packaging/drax_launcher")
         documents_add(top, staged)
         licenses_add(top / "share/doc/drax/licenses", libraries)

@@ -52,6 +52,10 @@ class Wheel(DraxTestCase):
             with self.subTest(server):
                 Counter(self, server, python(), {"LD_LIBRARY_PATH": ""}).check(rounds=20)
 
+    def test_it_does_not_depend_on_the_compiler(self) -> None:
+        python()
+        run(SOURCE / "packaging/portable.sh", *top().glob("venv/**/drax/libs/drax-libdrax*"))
+
     def test_pip_install_is_enough(self) -> None:
         node = self.node()
         env = {"DRAX_ENDPOINTS": node.addr, "LD_LIBRARY_PATH": ""}

@@ -162,6 +162,19 @@ class Installed(Host):
             self.program_check(self.build / f"client{form}", "")
             self.program_check(self.build / f"node{form}", "ok\n")
 
+    def test_the_headers_compile_as_c11_and_cpp11(self) -> None:
+        strict = "-pedantic", "-Wall", "-Wextra", "-Werror", "-fsyntax-only"
+        for header in "drax.h", "drax_node.h":
+            (self.top / "header.c").write_text(f"#include <{header}>\n")
+            for language, standard in ("c", "-std=c11"), ("c++", "-std=c++11"):
+                for source in "header.c", "node.c":
+                    include = f"-I{self.prefix}/include"
+                    run("cc", "-x", language, standard, *strict, include, source, cwd=self.top)
+
+    def test_the_host_keeps_its_standard(self) -> None:
+        for file in *self.lib.glob("cmake/drax/*"), *self.lib.glob("pkgconfig/*"):
+            self.assertNotRegex(file.read_text(), "COMPILE_FEATURES|-std=|_asneeded", file.name)
+
     def test_pkg_config_names_what_the_static_libraries_need(self) -> None:
         search = f"PKG_CONFIG_PATH={self.lib}/pkgconfig"
         flags = run("env", search, "pkg-config", "--static", "--cflags", "--libs", "drax_node")

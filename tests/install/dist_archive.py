@@ -116,5 +116,8 @@ class Archive(ContainerTestCase):
     def test_it_names_the_origin_of_its_libraries(self) -> None:
         licenses = unpack(self.work / "opt") / "share/doc/drax/licenses"
         packages = (licenses / "packages.txt").read_text().splitlines()
-        self.assertLessEqual({"libc6", "libzmq5"}, {line.split()[0] for line in packages})
-        self.assertTrue((licenses / "libzmq5").exists())
+        for name in "libc6", "libzmq5", "libstdc++6", "libgcc-s1":
+            self.assertIn(name, {line.split()[0] for line in packages})
+            self.assertTrue((licenses / name).exists())
+        runtime = licenses.parents[3] / "lib/drax/libstdc++.so.6"
+        self.assertLess(runtime.stat().st_size, 4 << 20)

@@ -102,7 +102,8 @@ def prepared(*scripts: str) -> Path:
 
 
 class Root:
-    """A copy of a prepared root, with the packages in /packages."""
+    """A copy of a prepared root, with the packages in /packages. It has never seen the compiler
+    that built them."""
 
     def __init__(self, name: str, *preparation: str) -> None:
         self.path = work() / name

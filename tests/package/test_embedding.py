@@ -27,7 +27,8 @@ class Embedding(unittest.TestCase):
         example = TOP / "docs/examples/three_nodes.c"
         (app / example.name).write_text(example.read_text() + CLASH)
         (app / "CMakeLists.txt").write_text(PROJECT + re.sub(r"drax::\w+", target, lines))
-        root.run("cd /app; cmake -B build; cmake --build build --parallel $(nproc)")
+        tools = "PATH=/opt/tools/bin:$PATH"  # only the root that compiles Drax has them
+        root.run(f"{tools}; cd /app; cmake -B build; cmake --build build --parallel $(nproc)")
         self.assertEqual(root.run("/app/build/app $(mktemp -d)"), "ok\n")
         loaded = root.run("ldd /app/build/app")
         self.assertEqual("libdrax" in loaded, target == "drax::node")
@@ -37,6 +38,7 @@ class Embedding(unittest.TestCase):
         """It builds the last commit, without uncommitted changes."""
         install = manual("Add Drax to your build", "EMBEDDING.md")[0].strip()
         root = Root("fetch", f"{install} -y")
+        run("env", f"DESTDIR={root.path}", TOP / "packaging/tools.sh", "/opt/tools")
         clone = root.path / "path/to/drax"
         run("git", "clone", "-q", "--depth=1", TOP.as_uri(), clone)
         run("git", "-C", clone, "checkout", "-q", "-B", "main")
@@ -44,6 +46,7 @@ class Embedding(unittest.TestCase):
         self.example_check(root, FETCH, "drax::node_static")
 
     def test_find_package_with_the_debian_package(self) -> None:
+        """With Debian 12's own CMake and GCC."""
         root = Root("find", f"{INSTALL} cmake make gcc libc6-dev")
         root.run(f"{INSTALL} /packages/libdrax*.deb", network=True)
         self.example_check(root, FIND, "drax::node")

@@ -1,8 +1,10 @@
 """The packages themselves, and in a clean root where no systemd runs."""
 
+import os
 import re
 import shutil
 import unittest
+from pathlib import Path
 
 from root import INSTALL, PACKAGES, TOP, Root, dependencies_install, manual, run
 
@@ -22,6 +24,25 @@ int main(void) {
 class Packages(unittest.TestCase):
     def test_lintian_finds_no_error(self) -> None:
         self.assertNotRegex(run("lintian", "--allow-root", *PACKAGES.glob("*.deb")), "(?m)^E:")
+
+    def test_they_depend_on_the_cpp_runtime_of_debian(self) -> None:
+        for name in "drax-server", "libdrax-node0":
+            (package,) = PACKAGES.glob(f"{name}_*.deb")
+            self.assertIn("libstdc++6 (>= ", run("dpkg-deb", "--field", package, "Depends"))
+
+
+class Wheel(unittest.TestCase):
+    def test_it_runs_a_node_with_only_python(self) -> None:
+        root = Root("wheel", f"{INSTALL} python3-cffi python3-venv")
+        (wheel,) = Path(os.environ["DRAX_WHEEL"]).glob("*.whl")
+        shutil.copy(wheel, root.path)
+        said = root.run(
+            f"""python3 -m venv --system-site-packages venv
+            venv/bin/pip install --quiet --no-index --no-deps /{wheel.name}
+            venv/bin/python -c 'import drax
+with drax.local(timeout=100) as db: db.put("k", "v"); print(db.get("k"))'"""
+        )
+        self.assertEqual(said, "b'v'\n")
 
 
 class Minimal(unittest.TestCase):
