@@ -5,7 +5,7 @@ import os
 
 from harness import ACTORS, PATIENCE_S, DraxTestCase, cli_run, put_until_done, wait_until
 from separate import SeparateNode
-from test_rolling import RELEASED
+from test_rolling import RELEASED, released_version
 
 MIX = "the actors run different releases"
 
@@ -21,10 +21,10 @@ class Mix(DraxTestCase):
             started = node.actor_start(upgraded)
             started.line_wait(lambda line: f"{upgraded}: {MIX}" in line, PATIENCE_S)
             put_until_done(node, "k", upgraded, PATIENCE_S)
-            said = f"{older} runs an older one. Restart all three"
+            said = f"{older} runs {released_version()}. Restart all three"
             wait_until(lambda: said in (node.status()["problem"] or ""), PATIENCE_S, said)
             self.assertIn(said, cli_run("doctor", endpoints=node.addr)[1].decode())
-        node.actor_end("raft")  # which can be missed, unlike the older storage
+        node.actor_end("raft")
         said = "the raft actor does not respond"
         wait_until(lambda: said in (node.status()["problem"] or ""), PATIENCE_S, said)
         node.actor_start("raft")

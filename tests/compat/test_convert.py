@@ -1,5 +1,4 @@
-"""The conversion of a state of release 0.3.0, whose programs are in DRAX_RELEASED, and snapshots
-between the two releases."""
+"""The conversion of a state of release 0.3.0, whose programs are in DRAX_RELEASED."""
 
 from __future__ import annotations
 
@@ -9,7 +8,8 @@ import shutil
 import unittest
 from typing import Any
 
-from harness import BIN, Cluster, cli_run, wait_until
+import keyed
+from harness import BIN, cli_run
 from old_state import OldStateTestCase, answers, changes_write, files, tree_delete, value
 from test_rolling import Member, released_run
 
@@ -46,11 +46,12 @@ class History(OldStateTestCase):
         self.restore_check(member)
 
     def restore_check(self, member: Member) -> None:
-        """Release 0.3.0 restores a snapshot file of the running node."""
+        """A snapshot file of the running node has all that was converted."""
         saved = str(pathlib.Path(self.directory(), "saved"))
         self.assertEqual(cli_run("snapshot", "save", saved, endpoints=member.addr)[0], 0)
         restored = self.member("restored")
-        restored.restore(saved)
+        restored.bin = BIN
+        keyed.cli("snapshot", "restore", saved, restored.home, restored.addr, restored.raft_addr)
         self.same_check({"pairs": pairs(restored.start())}, {"pairs": pairs(member)})
 
     def test_with_previous_values(self) -> None:
@@ -58,34 +59,6 @@ class History(OldStateTestCase):
 
     def test_without_previous_values(self) -> None:
         self.history_check(self.member(flags=[]), previous=False)
-
-
-class Mixed(OldStateTestCase):
-    def test_snapshots_in_both_directions(self) -> None:
-        old, new, late = members = [self.member(name) for name in ("old", "new", "late")]
-        cluster = Cluster(0)
-        cluster.nodes += members
-        new.peers = late.peers = [old.addr]
-        old.start().call("put", "first", "")
-        old.stop()
-        self.log_shorten(old)
-        revisions = changes_write(old.start(), 1) + tree_delete(old)
-        old.restart()  # a snapshot has only what is flushed
-        new.bin = BIN
-        new.start()
-        cluster.voters_wait(2)
-        self.assertTrue(new.logged("snapshot installed"))
-        self.same_check(answers(new, revisions), answers(old, revisions))
-
-        revisions += changes_write(new, 3) + tree_delete(new)
-        new.restart()
-        heir = new.status()["node"]
-        cluster.leader()
-        wait_until(lambda: new.call("leader_transfer", heir)["leader"] == heir, 30, "a transfer")
-        late.start()
-        cluster.voters_wait(3)
-        self.assertTrue(late.logged("snapshot installed"))
-        self.same_check(answers(late, revisions), answers(old, revisions))
 
 
 class Reading(OldStateTestCase):

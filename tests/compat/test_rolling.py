@@ -1,38 +1,28 @@
 """An earlier release and the present one in one cluster, whose nodes are upgraded and downgraded.
 
 No request of a client fails meanwhile, whichever release the client is of, and nothing that was
-acknowledged is lost. A node is downgraded by the steps in UPGRADING.md. DRAX_COMPAT_ROUNDS
-says how often the cluster goes there and back.
+acknowledged is lost. DRAX_COMPAT_ROUNDS says how often the cluster goes there and back.
 
-DRAX_RELEASED is the folder of the earlier release's programs. Rolling works with every release,
-Finish needs 0.1.0, and Mixed needs 0.2.0."""
+DRAX_RELEASED is the folder of the earlier release's programs."""
 
 from __future__ import annotations
 
-import itertools
 import json
 import os
 import pathlib
-import shutil
 import subprocess
 import threading
 import unittest
-from typing import Any
 
-from harness import BIN, Cluster, Node, cli_run, environment, wait_until
-from wire import NoAnswer, RpcError
+from harness import BIN, Cluster, Node, cli_run, environment
 from workload import WORKERS, LoadTestCase
 
 RELEASED = os.environ.get("DRAX_RELEASED", "")
-CONVERTED = "0.1.0", "0.2.0", "0.3.0"  # these releases cannot open the present state
 NEWEST = 5  # the cluster version of the present build
-FINISHED = b"%d\n" % NEWEST  # what `upgrade finish` prints
 ROUNDS = int(os.environ.get("DRAX_COMPAT_ROUNDS", "1"))
 WRITES_BETWEEN = 50
 RECORDS = 300  # of an import
 PATIENCE = "--timeout=30s"  # as an import has by itself
-LARGE = os.urandom(200_000)  # a value that is stored outside LevelDB's tables
-TREE_KEYS = 3000  # enough for a delete_tree to leave a range tombstone
 
 
 def released_run(program: str, *words: str) -> str:
@@ -64,13 +54,6 @@ class Member(Node):
         """Since its last start."""
         assert self.process
         return any(text in line for line in self.process.lines())
-
-    def applied(self) -> int:
-        """0 if the node cannot tell yet."""
-        try:
-            return int(self.status(timeout=2)["applied"])
-        except (NoAnswer, RpcError):
-            return 0
 
     def restore(self, saved: str) -> None:
         """With the earlier release."""
@@ -121,9 +104,6 @@ class Client(threading.Thread):
 class RollingTestCase(LoadTestCase):
     """Three members, not started yet; the others join through the first."""
 
-    record: Any
-    watcher: Any
-
     def setUp(self) -> None:
         super().setUp()
         self.assertTrue(os.access(os.path.join(RELEASED, "draxd"), os.X_OK), "DRAX_RELEASED")
@@ -143,37 +123,9 @@ class RollingTestCase(LoadTestCase):
 
     def change(self, member: Member, folder: str) -> None:
         """The member goes on with the program of another release."""
-        if folder == RELEASED and released_version() in CONVERTED:
-            self.downgrade(member)
-            return
         self.assertEqual(member.stop()[0], 0)
         member.bin = folder
         member.start()
-
-    def downgrade(self, member: Member) -> None:
-        others = [other for other in self.members if other is not member]
-        node = member.status()["node"]
-        self.assertEqual(member.stop()[0], 0)
-        if released_version() == "0.1.0":  # it cannot start without a state
-            endpoints = ",".join(other.addr for other in others)
-            code, _, err = cli_run(PATIENCE, "member", "remove", str(node), endpoints=endpoints)
-            self.assertEqual(code, 0, err)
-            member.set_aside()
-            member.peers = [other.addr for other in others]
-        else:
-            (state,) = member.states()
-            shutil.rmtree(state)
-        if self.record:  # without a state, its status begins at revision 0 again
-            self.watcher.highest[member] = 0
-        member.bin = RELEASED
-        member.start()
-        self.rolling.voters_wait(len(self.members))
-        applied = max(other.applied() for other in others)
-        wait_until(lambda: member.applied() >= applied, 60, f"{member.name} to catch up")
-
-    def finish(self) -> tuple[int, bytes]:
-        code, out, _ = cli_run(PATIENCE, "upgrade", "finish", endpoints=self.members[1].addr)
-        return code, out
 
 
 class Rolling(RollingTestCase):
@@ -236,145 +188,6 @@ class Rolling(RollingTestCase):
         self.assertEqual(code, 0, err)
         records = [json.loads(line) for line in out.splitlines()]
         return {record["key"]: record["value"] for record in records}
-
-
-class Finish(RollingTestCase):
-    def restored(self) -> int:
-        """How the old release takes a snapshot of the present one."""
-        top = self.directory()
-        file, home = os.path.join(top, "saved"), os.path.join(top, "home")
-        saved = cli_run(PATIENCE, "snapshot", "save", file, endpoints=self.members[1].addr)
-        self.assertEqual(saved[0], 0, saved[2])
-        command = [os.path.join(RELEASED, "drax-cli"), "snapshot", "restore", file, home]
-        return subprocess.run(command, capture_output=True, timeout=60, check=False).returncode
-
-    def test_joins_and_the_end(self) -> None:
-        """Either release joins the other; once the upgrade is finished, the old one cannot."""
-        first, second, third = self.members
-        first.bin = RELEASED
-        first.start()
-        first.call("put", "key", "1")
-        second.start()
-        self.rolling.voters_wait(2)
-        heir = second.status()["node"]
-        wait_until(lambda: first.call("leader_transfer", heir)["leader"] == heir, 10, "the present")
-        second.call("put", "key", "2")
-        third.bin = RELEASED
-        third.start()
-        self.rolling.voters_wait(3)
-        for member in self.members:
-            self.assertEqual(member.call("get", "key")["value"], b"2")
-
-        self.assertEqual(self.restored(), 0)
-        self.assertNotEqual(self.finish()[0], 0)
-        for member in (first, third):
-            self.change(member, BIN)
-        self.assertEqual(self.finish(), (0, FINISHED))
-        self.assertNotEqual(self.restored(), 0)
-        self.assertEqual(first.stop()[0], 0)
-        first.bin = RELEASED
-        first.start(wait=False)
-        assert first.process
-        first.process.line_wait(lambda line: "identity" in line, 30)
-        first.crash()
-        first.bin = BIN
-        first.start()
-        self.assertEqual(first.call("get", "key")["value"], b"2")
-
-
-class Mixed(RollingTestCase):
-    """Until the upgrade is finished, every entry must do what it did in release 0.2.0."""
-
-    def setUp(self) -> None:
-        super().setUp()
-        self.loaded = self.members
-        self.sequence = itertools.count(1)
-
-    def write(self, member: Member, method: str, *params: Any, **options: Any) -> Any:
-        """Sent twice with the same sequence number, so the second answer is a stored one."""
-        options.update(client="mixed", seq=next(self.sequence))
-
-        def attempt() -> Any:
-            try:
-                return member.call(method, *params, **options)
-            except RpcError as error:
-                if error.code not in ("UNAVAILABLE", "TIMEOUT"):
-                    raise
-            except NoAnswer:
-                pass
-            return None
-
-        result = wait_until(attempt, 60, f"an answer to {method}")
-        self.assertEqual(wait_until(attempt, 60, f"a second answer to {method}"), result)
-        return result
-
-    def trees_delete(self, member: Member) -> None:
-        """Once as a request of its own, and once in a txn."""
-        for in_txn in False, True:
-            for first in range(0, TREE_KEYS, 1000):
-                puts = [["put", [f"tree/{n:04}", "x"]] for n in range(first, first + 1000)]
-                self.write(member, "txn", [], puts, [])
-            self.write(member, "put", "tree/large", LARGE)
-            if in_txn:
-                deletion = ["delete_tree", ["tree"]]
-                (result,) = self.write(member, "txn", [], [deletion], [])["results"]
-            else:
-                result = self.write(member, "delete_tree", "tree")
-            self.assertEqual(result["deleted"], TREE_KEYS + 1)
-        self.write(member, "put", "tree/0007", "written again")
-
-    def large_values_read(self, member: Member) -> None:
-        """In a txn that writes, and in one that does not."""
-        self.write(member, "put", "large", LARGE)
-        compares = [["large", "value", "=", LARGE], ["large", "index", ">", 0]]
-        reads = [["get", ["large"]], ["range", ["tree/", "tree0", {"keys_only": True}]]]
-        for operations in reads, [*reads, ["delete", ["large"]]]:
-            value, tree = self.write(member, "txn", compares, operations, [])["results"][:2]
-            self.assertEqual((value["value"], tree["count"]), (LARGE, 1))
-
-    def lock_pass(self, member: Member) -> None:
-        """From a holder to a waiter, with a key on the lock's lease."""
-        holder = self.write(member, "lock", "lock", ttl_ms=60_000, value=LARGE)
-        fence = ["lock", holder["token"]]
-        self.write(member, "put", "fenced", LARGE, lease=holder["lease"], fence=fence)
-        with member.client() as waiter:
-            waiting = waiter.send("lock", "lock", {"ttl_ms": 60_000, "value": "next"})
-            waiter.call("put", "behind the waiter", "")
-            self.write(member, "unlock", *fence)
-            self.write(member, "unlock", "lock", waiter.answer(waiting)["token"])
-        self.assertFalse(member.call("exists", "fenced")["exists"])
-
-    def count_up(self, member: Member) -> None:
-        """drax-cli's incr keeps a TTL, also before the cluster has the option keep_lease."""
-        self.write(member, "put", "counter", "1", ttl_ms=600_000)
-        self.assertEqual(cli_run(PATIENCE, "incr", "counter", endpoints=member.addr)[1], b"2\n")
-        self.assertGreater(int(cli_run(PATIENCE, "ttl", "counter", endpoints=member.addr)[1]), 0)
-
-    def exercise(self) -> None:
-        """Through each node, and then all nodes must have the same state."""
-        for member in self.members:
-            self.write(member, "put", "expiring", LARGE, ttl_ms=1)
-            self.count_up(member)
-            self.trees_delete(member)
-            self.large_values_read(member)
-            self.lock_pass(member)
-        wait_until(self.digests_agree, 30, "equal digests at an equal applied index")
-        # A node whose state differed would have replaced it, and have the right digest by now.
-        for member in self.members:
-            self.assertEqual([line for line in member.log if "differ" in line], [])
-
-    def test_there_and_back_and_finished(self) -> None:
-        self.start(RELEASED, RELEASED, RELEASED)
-        self.exercise()
-        for folder in BIN, RELEASED, BIN:
-            for member in self.members:
-                self.change(member, folder)
-                if any(each.bin == RELEASED for each in self.members):
-                    self.assertNotEqual(self.finish()[1], FINISHED)
-                self.exercise()
-        self.assertEqual({member.status()["level"] for member in self.members}, {1})
-        self.assertEqual(self.finish(), (0, FINISHED))
-        self.exercise()
 
 
 if __name__ == "__main__":

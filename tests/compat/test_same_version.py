@@ -1,16 +1,13 @@
-"""The release in DRAX_RELEASED has the newest cluster version, so a node can go back to it.
-
-Earlier releases run test_refusal.py instead."""
+"""The release in DRAX_RELEASED has the newest cluster version, so a node can go back to it."""
 
 import os
-import subprocess
 
 import keyed
 from as_etcd import LINK, MembersTestCase, ctl
+from etcd_harness import EtcdTestCase, call, login
 from etcd_member import members_start
-from harness import BIN, PATIENCE_S, environment, wait_until
-from takeover import contents
-from test_rolling import RELEASED, Member, RollingTestCase
+from harness import BIN, PATIENCE_S, wait_until
+from test_rolling import NEWEST, RELEASED, Member, RollingTestCase, released_run
 
 
 class Directories(RollingTestCase):
@@ -38,14 +35,12 @@ class Directories(RollingTestCase):
         self.opened_by_both(second)
 
 
-class AsEtcdTestCase(MembersTestCase):
+class AsEtcd(MembersTestCase):
     def setUp(self) -> None:
         super().setUp()
         self.old = os.path.join(self.directory(), "etcd")
         os.symlink(os.path.join(RELEASED, "draxd"), self.old)
 
-
-class AsEtcd(AsEtcdTestCase):
     def test_both_releases_bootstrap_one_cluster_and_a_member_goes_back(self) -> None:
         members = self.several(3, env={"DRAX_KEY": self.secrets.key_file})
         first = members[0]
@@ -59,27 +54,6 @@ class AsEtcd(AsEtcdTestCase):
                 wait_until(lambda: f"{each.name}, {each.peer_url}" in ctl(member, "member list"),
                            PATIENCE_S, "the member has its name")
 
-
-class StoreAtTheTop(AsEtcdTestCase):
-    """Needs release 0.6.0, which does not know a store inside member/."""
-
-    def test_the_release_reaches_a_new_directory_but_does_not_open_it(self) -> None:
-        member = self.member().start()
-        subprocess.run([f"{RELEASED}/drax-cli", "--endpoints", member.home, "put", "k", "v"],
-                       env=environment(), check=True, timeout=PATIENCE_S)
-        self.assertEqual(ctl(member, "get k"), "k\nv\n")
-        for end in member.crash, member.stop:
-            end()
-            member.program, before = self.old, contents(member.home)
-            self.refusal(member)
-            self.assertEqual(contents(member.home), before)
-            member.program = LINK
-            member.start()
-
-
-class StoreInMember(AsEtcdTestCase):
-    """Needs release 0.7.0 or a later one."""
-
     def test_each_release_opens_a_new_directory_of_the_other(self) -> None:
         for creator, other in (LINK, self.old), (self.old, LINK):
             member = self.member(program=creator).start()
@@ -91,3 +65,25 @@ class StoreInMember(AsEtcdTestCase):
                     member.program = program
                     self.assertEqual(ctl(member.start(), "get k"), f"k\n{value}\n")
             member.stop()
+
+
+class Backups(EtcdTestCase):
+    def test_the_earlier_cli_saves_a_cluster_of_the_newest_version(self) -> None:
+        node = self.etcd_node(key=True)
+        self.assertEqual(node.status()["level"], NEWEST)
+        call(node, "auth/disable", login(node, node.user_add("admin", admin=True)))
+        call(node, "kv/put", key="aw==", value="dg==")  # so that the history has a guest
+        for logins in "off", "on":
+            if logins == "on":
+                node.call("key_on")
+            file = os.path.join(self.directory(), "saved")
+            released_run("drax-cli", "--endpoints", node.home, "snapshot", "save", file)
+            released_run("drax-cli", "--endpoints", node.home, "backup", self.directory())
+            copy = self.etcd_node(logins, start=False, key=True)
+            keyed.cli("snapshot", "restore", file, copy.home, copy.addr)
+            self.assertEqual(copy.start().call("get", "k")["value"], b"v")
+            self.assertEqual(copy.status()["etcd_logins"], logins)
+            draxd = os.path.join(RELEASED, "draxd")
+            back = self.etcd_node(f"back-{logins}", start=False, key=True, draxd=draxd)
+            released_run("drax-cli", "snapshot", "restore", file, back.home, back.addr)
+            self.assertEqual(back.start().call("get", "k")["value"], b"v")

@@ -1,20 +1,84 @@
-"""Short rolling upgrades from the release whose programs are in DRAX_RELEASED."""
+"""Until an upgrade is finished, every entry does what it did in the release whose programs are in
+DRAX_RELEASED, and that release can come back."""
 
 from __future__ import annotations
 
+import itertools
+import os
 import unittest
+from typing import Any
 
-import test_rolling
 from harness import BIN, cli_run, wait_until
-from test_rolling import FINISHED, NEWEST, PATIENCE, RELEASED, WRITES_BETWEEN, Member
+from test_rolling import NEWEST, PATIENCE, RELEASED, Member, RollingTestCase
+from wire import NoAnswer, RpcError
 
+FINISHED = b"%d\n" % NEWEST  # what `upgrade finish` prints
+LARGE = os.urandom(200_000)  # a value that is stored outside LevelDB's tables
 LONG_MS = 3_600_000
+TREE_KEYS = 3000  # enough for a delete_tree to leave a range tombstone
 
 
-class Upgrade(test_rolling.Mixed):
-    """Until the upgrade is finished, every entry must do what it did in release 0.3.0."""
-
+class Upgrade(RollingTestCase):
     last_id = 0  # of a lease or a lock
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.loaded = self.members
+        self.sequence = itertools.count(1)
+
+    def write(self, member: Member, method: str, *params: Any, **options: Any) -> Any:
+        """Sent twice with the same sequence number, so the second answer is a stored one."""
+        options.update(client="mixed", seq=next(self.sequence))
+
+        def attempt() -> Any:
+            try:
+                return member.call(method, *params, **options)
+            except RpcError as error:
+                if error.code not in ("UNAVAILABLE", "TIMEOUT"):
+                    raise
+            except NoAnswer:
+                pass
+            return None
+
+        result = wait_until(attempt, 60, f"an answer to {method}")
+        self.assertEqual(wait_until(attempt, 60, f"a second answer to {method}"), result)
+        return result
+
+    def trees_delete(self, member: Member) -> None:
+        """Once as a request of its own, and once in a txn."""
+        for in_txn in False, True:
+            for first in range(0, TREE_KEYS, 1000):
+                puts = [["put", [f"tree/{n:04}", "x"]] for n in range(first, first + 1000)]
+                self.write(member, "txn", [], puts, [])
+            self.write(member, "put", "tree/large", LARGE)
+            if in_txn:
+                deletion = ["delete_tree", ["tree"]]
+                (result,) = self.write(member, "txn", [], [deletion], [])["results"]
+            else:
+                result = self.write(member, "delete_tree", "tree")
+            self.assertEqual(result["deleted"], TREE_KEYS + 1)
+        self.write(member, "put", "tree/0007", "written again")
+
+    def large_values_read(self, member: Member) -> None:
+        """In a txn that writes, and in one that does not."""
+        self.write(member, "put", "large", LARGE)
+        compares = [["large", "value", "=", LARGE], ["large", "index", ">", 0]]
+        reads = [["get", ["large"]], ["range", ["tree/", "tree0", {"keys_only": True}]]]
+        for operations in reads, [*reads, ["delete", ["large"]]]:
+            value, tree = self.write(member, "txn", compares, operations, [])["results"][:2]
+            self.assertEqual((value["value"], tree["count"]), (LARGE, 1))
+
+    def lock_pass(self, member: Member) -> None:
+        """From a holder to a waiter, with a key on the lock's lease."""
+        holder = self.write(member, "lock", "lock", ttl_ms=60_000, value=LARGE)
+        fence = ["lock", holder["token"]]
+        self.write(member, "put", "fenced", LARGE, lease=holder["lease"], fence=fence)
+        with member.client() as waiter:
+            waiting = waiter.send("lock", "lock", {"ttl_ms": 60_000, "value": "next"})
+            waiter.call("put", "behind the waiter", "")
+            self.write(member, "unlock", *fence)
+            self.write(member, "unlock", "lock", waiter.answer(waiting)["token"])
+        self.assertFalse(member.call("exists", "fenced")["exists"])
 
     def ids_continue(self, member: Member) -> None:
         lease = self.write(member, "lease_grant", LONG_MS)["lease"]
@@ -37,55 +101,9 @@ class Upgrade(test_rolling.Mixed):
     def levels(self) -> set[int]:
         return {member.status()["level"] for member in self.members}
 
-    def sizes_need_only_an_upgraded_node(self, old: Member, new: Member) -> None:
-        self.write(new, "put", "sized/k", "v")
-        alone = {"DRAX_DISCOVERY": "off"}
-        code, out, _ = cli_run(PATIENCE, "du", "sized", endpoints=new.addr, env=alone)
-        self.assertEqual((code, out), (0, b"8\t1\t(total)\n8\t1\tsized/k\n"))
-        code, out, error = cli_run(PATIENCE, "du", endpoints=old.addr, env=alone)
-        self.assertEqual((code, out), (64, b""))
-        self.assertIn("release 0.4.0 or later", error)
-
-    def test_there_and_back_and_finished(self) -> None:
-        """The cluster's first lease is granted while it is mixed, by a leader of this release."""
-        self.start(RELEASED, RELEASED, RELEASED)
-        first, second, third = self.members
-        for member, folder in (first, BIN), (second, BIN), (first, RELEASED), (third, BIN):
-            self.change(member, folder)
-            self.lead(member)
-            self.assertNotEqual(self.finish()[1], FINISHED)
-            for each in self.members:
-                self.ids_continue(each)
-            self.trees_delete(member)
-            self.large_values_read(member)
-            self.states_agree()
-        self.sizes_need_only_an_upgraded_node(old=first, new=second)
-        self.change(first, BIN)
-        self.assertEqual(self.levels(), {2})
-        self.assertEqual(self.finish(), (0, FINISHED))
-        for member in self.members:
-            self.ids_continue(member)
-        self.write(first, "put", "fenced", "", fence=["held/1", 2])
-        self.write(first, "unlock", "held/1", 2)
-        self.write(first, "lease_revoke", 1)
-        self.assertFalse(third.call("exists", "leased/1")["exists"])
-        self.states_agree()
-        self.assertEqual(self.levels(), {NEWEST})
-
-    def test_under_load(self) -> None:
-        self.start(RELEASED, RELEASED, RELEASED)
-        self.load_start(self.members)
-        for member in self.members:
-            self.progress_wait(WRITES_BETWEEN)
-            self.change(member, BIN)
-        self.assertEqual(self.finish(), (0, FINISHED))
-        self.progress_wait(WRITES_BETWEEN)
-        self.load_end()
-        self.states_agree()
-
-
-class SameFormats(Upgrade):
-    """From 0.4.0 on, a release has the present formats, and can come back until the finish."""
+    def finish(self) -> tuple[int, bytes]:
+        code, out, _ = cli_run(PATIENCE, "upgrade", "finish", endpoints=self.members[1].addr)
+        return code, out
 
     def test_there_and_back_and_finished(self) -> None:
         """Each release leads the other, and the earlier one opens what this one has written."""
@@ -111,19 +129,6 @@ class SameFormats(Upgrade):
         self.assertEqual(self.finish(), (0, FINISHED))
         self.ids_continue(first)
         self.states_agree()
-
-    def test_a_new_node_that_has_run_alone_joins_and_goes_back(self) -> None:
-        """The packages start a new node alone, at the newest cluster version."""
-        first, second, _ = self.members
-        self.start(RELEASED)
-        first.call("put", "key", "value")
-        peers, second.peers = second.peers, []
-        second.start()
-        second.peers = peers
-        second.restart()
-        self.rolling.voters_wait(2)
-        self.change(second, RELEASED)
-        self.assertEqual(second.call("get", "key")["value"], b"value")
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 """A cluster of the release in DRAX_RELEASED becomes a fleet by the steps in FLEETS.md, and goes
-back to that release. Clients write throughout, and their history must be linearizable.
+back to that release. A fleet of that release is upgraded by a deploy, and goes back. Clients write
+throughout, and their history must be linearizable.
 
 It needs a process of its own, because it enters a network namespace."""
 
@@ -37,7 +38,7 @@ class Server(Instance):
         return self.client()
 
     def probe(self) -> bool:
-        """Instead of /readyz, because the release's drax-web is not built."""
+        """Instead of /readyz, because the node has no HTTP port."""
         with contextlib.suppress(RpcError, NoAnswer):
             self.call("exists", "probe", timeout=STATUS_S)
             status = self.status(STATUS_S)
@@ -66,10 +67,7 @@ class Adoption(FleetTestCase):
         fleet.settled_wait()
 
         # Without the setting, this deploy would end the quorum.
-        for server in servers:
-            (new,) = fleet.launch([fleet.create("draxd", Server)])
-            fleet.wait(lambda: fleet.is_ready(new), f"{new.name} to be ready")
-            self.retire(server)
+        self.deploy(DRAXD)
 
         for server in self.random.sample(fleet.running, SIZE - VOTERS):
             self.retire(server)
@@ -79,6 +77,30 @@ class Adoption(FleetTestCase):
         self.clients_end()
         for server in fleet.running:
             self.assertEqual(server.status()["version"], released_version())
+
+    def test_a_fleet_is_deployed_there_and_back(self) -> None:
+        fleet, old = self.fleet_new(VOTERS), os.path.join(RELEASED, "draxd")
+        fleet.launch([self.server(old) for _ in range(VOTERS)])
+        fleet.settled_wait()
+        self.clients_start(lockers=0)
+        for program in DRAXD, old:
+            self.deploy(program)
+            versions = {server.status()["version"] for server in fleet.running}
+            self.assertEqual(released_version() in versions, program == old)
+        self.clients_end()
+
+    def server(self, program: str) -> Instance:
+        server = self.fleet.create("draxd", Server)
+        server.command = [program]
+        return server
+
+    def deploy(self, program: str) -> None:
+        """Replaces one instance at a time with one that has a new address and an empty disk."""
+        fleet = self.fleet
+        for server in fleet.running:
+            (new,) = fleet.launch([self.server(program)])
+            fleet.wait(lambda: fleet.is_ready(new), f"{new.name} to be ready")
+            self.retire(server)
 
     def listed(self, servers: list[Instance]) -> dict[str, str]:
         return {"peer": ",".join(server.addr for server in servers)}

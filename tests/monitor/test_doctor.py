@@ -171,7 +171,7 @@ class Doctor(KeyedTestCase):
         self.asked = last.addr
         self.finds(("down", None))
 
-    def test_an_older_release_and_then_the_level(self) -> None:
+    def test_an_older_release(self) -> None:
         cluster = self.made()
         old = cluster.nodes[0]
         old.draxd = os.path.join(os.environ["DRAX_RELEASED"], "draxd")
@@ -179,7 +179,7 @@ class Doctor(KeyedTestCase):
         self.assertIn(old.call("ping")["version"], self.finds(("release", old)))
         old.draxd = cluster.nodes[1].draxd
         old.restart()
-        self.assertIn("upgrade finish", self.finds(("level", None)))
+        self.finds()
 
     def test_two_homes_of_three_are_lost(self) -> None:
         cluster = self.made(keys=True)

@@ -22,8 +22,15 @@ from harness import wait_until
 from wire import Client, RpcError
 
 Facts = dict[str, Any]
+
+
+def expected_read(folder: Path) -> Facts:
+    path = folder / "expected.txt"
+    return ast.literal_eval(path.read_text(encoding="utf-8")) if path.exists() else {}
+
+
 FOLDER = Path(__file__).resolve().parents[1] / "releases" / os.environ["DRAX_COMPAT_RELEASE"]
-EXPECTED: Facts = ast.literal_eval((FOLDER / "expected.txt").read_text(encoding="utf-8"))
+EXPECTED = expected_read(FOLDER)
 FIRST_CLUSTER: str = next(iter(EXPECTED["clusters"]))
 HOST = "127.0.0.1"
 RAFT_OFFSET, HTTP_OFFSET, GRPC_OFFSET, ETCD_OFFSET = 1, 2, 4, 5  # from a node's first port
@@ -54,9 +61,8 @@ def names_so_far(kind: str) -> list[str]:
 
 
 @functools.cache
-def recorded() -> dict[str, Facts]:
-    path = Path("expected.txt")
-    return ast.literal_eval(path.read_text(encoding="utf-8")) if path.exists() else {}
+def recorded() -> Facts:
+    return expected_read(Path.cwd())
 
 
 def facts_of(cluster: str) -> Facts:
@@ -301,7 +307,8 @@ class ReleaseTestCase(DraxTestCase):
         homes = dict.fromkeys(("HOME", "XDG_CONFIG_HOME", "XDG_STATE_HOME"), top)
         self.enterContext(mock.patch.dict(os.environ, homes))
         (archive,) = self.data_folder.glob("data.tar.*")
-        options = "--no-same-owner", "--strip-components=1"
+        folders = expected_read(self.data_folder).get("top_folders", 1)
+        options = "--no-same-owner", f"--strip-components={folders}"
         subprocess.run(["tar", "xSpf", archive, *options], check=True)
 
     def old_node(self, name: str, facts: Facts) -> OldNode:
