@@ -20,8 +20,12 @@ TIMEOUT_S = 60
 
 class Examples(DraxTestCase):
     def process_start(self, *command, cwd):
-        """Ends with the test."""
-        process = subprocess.Popen(command, cwd=cwd, stdout=subprocess.PIPE, text=True)
+        """Ends with the test, which fails if the program has printed a warning or an error."""
+        errors = pathlib.Path(self.directory()) / "stderr"
+        with errors.open("w") as file:
+            process = subprocess.Popen(command, cwd=cwd, stdout=subprocess.PIPE, stderr=file,
+                                       text=True)
+        self.addCleanup(lambda: self.assertEqual(errors.read_text(), "", command))
         self.addCleanup(process.stdout.close)
         self.addCleanup(process.wait, TIMEOUT_S)
         self.addCleanup(process.kill)
