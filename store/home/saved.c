@@ -54,8 +54,8 @@ static int content_fail(saved_t *self, int rc) {
 int saved_begin(saved_t *self) {
     uint8_t header[HEADER_BYTES] = MAGIC;
     be32_write(header + sizeof MAGIC - 1, VERSION);
-    rewind(self->file);
-    return ftruncate(fileno(self->file), 0) == 0 &&
+    clearerr(self->file);
+    return fseek(self->file, 0, SEEK_SET) == 0 && ftruncate(fileno(self->file), 0) == 0 &&
                    fwrite(header, 1, sizeof header, self->file) == sizeof header
                ? 0
                : system_fail(self);
