@@ -28,6 +28,8 @@
 #ifndef DRAX_STORE_ETCD_SCHEMA_H
 #define DRAX_STORE_ETCD_SCHEMA_H
 
+#include <assert.h>
+
 #include "broker/base/protobuf.h"
 #include "store/etcd/conversion.h"
 #include "store/record/record.h"
@@ -68,6 +70,7 @@ static inline const char *bucket_name(bucket_t bucket) {
     static const char *const names[BUCKET_COUNT] = {
         "alarm", "auth",  "authRoles", "authUsers",       "cluster", "drax",
         "key",   "lease", "members",   "members_removed", "meta"};
+    assert(bucket < BUCKET_COUNT);
     return names[bucket];
 }
 

@@ -376,6 +376,8 @@ static int build_step(etcd_writer_t *self, bool values) {
         return found;
     int rc = 0;
     bucket_t bucket = found == SORTER_ENTRY ? (bucket_t) entry.key.data[0] : BUCKET_COUNT;
+    if (found == SORTER_ENTRY && bucket >= BUCKET_COUNT)
+        return conversion_fail(self->conversion, DRAX_EIO, "a temporary file is damaged");
     while (rc == 0 && self->bucket < bucket)
         rc = bolt_builder_bucket_end(self->builder, bucket_name(self->bucket++));
     if (rc)
