@@ -14,6 +14,7 @@
  * It prints one line of JSON, and exits 1 if a call or a compare failed or an event was wrong.
  */
 #include <arpa/inet.h>
+#include <limits.h>
 #include <math.h>
 #include <netinet/tcp.h>
 #include <nghttp2/nghttp2.h>
@@ -69,6 +70,14 @@ static void exchange(double wait_s);
 static void fail(const char *what) {
     fprintf(stderr, "kubeload: %s\n", what);
     exit(2);
+}
+
+static double number_parse(const char *text) {
+    char *end;
+    double number = strtod(text, &end);
+    if (end == text || *end || !(number >= 0 && number <= INT_MAX))
+        fail("a number is malformed or out of range");
+    return number;
 }
 
 static void *allocated(void *memory) {
@@ -309,7 +318,7 @@ static void conn_open(char *endpoint) {
         fail("-e takes a few endpoints such as 127.0.0.1:2379");
     *port++ = '\0';
     struct sockaddr_in address = {.sin_family = AF_INET,
-                                  .sin_port = htons((uint16_t) atoi(port)),
+                                  .sin_port = htons((uint16_t) (long) number_parse(port)),
                                   .sin_addr = {inet_addr(endpoint)}};
     self->fd = socket(AF_INET, SOCK_STREAM, 0);
     if (self->fd < 0 || connect(self->fd, (struct sockaddr *) &address, sizeof address))
@@ -398,23 +407,23 @@ static void flags_parse(int argc, char **argv) {
             work = optarg;
             break;
         case 'c':
-            clients = atol(optarg);
+            clients = (long) number_parse(optarg);
             break;
         case 'r':
-            rate = atof(optarg);
+            rate = number_parse(optarg);
             break;
         case 'n':
-            count = atol(optarg);
+            count = (long) number_parse(optarg);
             seconds = INFINITY;
             break;
         case 't':
-            seconds = atof(optarg);
+            seconds = number_parse(optarg);
             break;
         case 'k':
-            keys = atol(optarg);
+            keys = (long) number_parse(optarg);
             break;
         case 's':
-            value_bytes = strtoul(optarg, NULL, 10);
+            value_bytes = (size_t) number_parse(optarg);
             break;
         case 'p':
             prefix = optarg;
@@ -422,7 +431,7 @@ static void flags_parse(int argc, char **argv) {
         default:
             fail("see the first lines of kubeload.c");
         }
-    if (!conn_count || !work[0] || !strchr("kpg", work[0]) || !prefix[0] || clients < 1 ||
+    if (conn_count < 1 || !work[0] || !strchr("kpg", work[0]) || !prefix[0] || clients < 1 ||
         keys < 1 || value_bytes < 1 || count < 1)
         fail("needs -e, a known -w and positive numbers");
 }
