@@ -54,6 +54,7 @@ static uint64_t resident_bytes(memory_t *self) {
     FILE *statm = fopen("/proc/self/statm", "re");
     if (!statm)
         return 0;
+    /* NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion): the kernel's numbers */
     if (fscanf(statm, "%llu %llu %llu", &mapped, &resident, &shared) != 3)
         resident = shared = 0;
     (void) fclose(statm);

@@ -24,13 +24,14 @@ notify_t notify_open(void) {
 /* Returns false if the message should be sent again later. Permanent errors count as sent, because
  * they would only recur. */
 static bool message_send(const notify_t *self, const char *text) {
-    return sendto(self->fd, text, strlen(text), MSG_NOSIGNAL | MSG_DONTWAIT,
+    return self->fd < 0 ||
+           sendto(self->fd, text, strlen(text), MSG_NOSIGNAL | MSG_DONTWAIT,
                   (const struct sockaddr *) &self->address, self->address_size) >= 0 ||
            (errno != EAGAIN && errno != ENOBUFS && errno != EINTR);
 }
 
 void notify_state(notify_t *self, const char *state) {
-    if (self->fd >= 0 && self->unsent_count < NOTIFY_STATES)
+    if (self->unsent_count < NOTIFY_STATES)
         self->unsent[self->unsent_count++] = state;
     notify_turn(self);
 }
@@ -43,11 +44,9 @@ void notify_turn(notify_t *self) {
 }
 
 void notify_starting(const notify_t *self) {
-    if (self->fd >= 0)
-        (void) message_send(self, "EXTEND_TIMEOUT_USEC=30000000");
+    (void) message_send(self, "EXTEND_TIMEOUT_USEC=30000000");
 }
 
 void notify_beat(const notify_t *self) {
-    if (self->fd >= 0)
-        (void) message_send(self, WATCHDOG_BEAT);
+    (void) message_send(self, WATCHDOG_BEAT);
 }

@@ -18,10 +18,10 @@ bool array_grow(void *items, size_t *capacity, size_t count, size_t element_size
     /* The caller's pointer is not a void *, so accessing it as one would break strict aliasing. */
     void *array;
     memcpy(&array, items, sizeof array);
-    array = realloc(array, wanted * element_size);
-    if (!array)
+    void *grown = realloc(array, wanted * element_size);
+    if (!grown)
         return false;
-    memcpy(items, &array, sizeof array);
+    memcpy(items, &grown, sizeof grown);
     *capacity = wanted;
     return true;
 }

@@ -37,6 +37,7 @@ static uint64_t limit_read(const char *path) {
     FILE *file = fopen(path, "re");
     if (!file)
         return UINT64_MAX;
+    /* NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion): the kernel's number */
     if (fscanf(file, "%llu", &bytes) != 1)
         bytes = UINT64_MAX;
     (void) fclose(file);
@@ -74,7 +75,7 @@ uint64_t memory_group_limit(const char *root) {
         bool version_2 = strncmp(line, "0::", 3) == 0;
         if (!group || (!version_2 && !strstr(line, ":memory:")))
             continue;
-        group[strcspn(group, "\n")] = '\0';
+        *strchrnul(group, '\n') = '\0';
         (void) snprintf(top, sizeof top, "%s/sys/fs/cgroup%s", root, version_2 ? "" : "/memory");
         uint64_t bytes = groups_read(top, group);
         least = MIN_OF(bytes, least);

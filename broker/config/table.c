@@ -108,6 +108,7 @@ static bool version_parse(const setting_row_t *row, settings_t *settings, const 
                           char *expected) {
     char *version = setting_field(row, settings);
     unsigned minor = 0, patch = 0;
+    /* NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion): 3 digits fit */
     (void) sscanf(text, "3.%3u.%3u", &minor, &patch);
     snprintf(version, row->size, "3.%u.%u", minor % 1000, patch % 1000);
     if (strcmp(text, version) != 0)

@@ -35,7 +35,7 @@ stats_t *stats_inherit(void) {
     struct stat status;
     const char *number = getenv(STATS_VARIABLE);
     int fd = number ? (int) strtol(number, NULL, 10) : -1;
-    if (fstat(fd, &status) != 0 || status.st_size != sizeof(stats_t))
+    if (fd < 0 || fstat(fd, &status) != 0 || status.st_size != sizeof(stats_t))
         return NULL;
     stats_t *self = stats_map(fd);
     (void) close(fd);

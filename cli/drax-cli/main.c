@@ -156,9 +156,9 @@ static void descriptors_hold(void) {
 /* Makes the command fail if its output could not be written. */
 static int output_close(int code) {
     bool failed = ferror(stdout) != 0;
-    errno = 0;
-    if (fflush(stdout) == 0 && !failed)
+    int error = fflush(stdout) == 0 ? 0 : errno;
+    if (!error && !failed)
         return code;
-    return cli_fail(EXIT_IO, "cannot write to standard output%s%s", errno ? ": " : "",
-                    errno ? strerror(errno) : "");
+    return cli_fail(EXIT_IO, "cannot write to standard output%s%s", error ? ": " : "",
+                    error ? strerror(error) : "");
 }

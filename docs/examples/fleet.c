@@ -69,6 +69,8 @@ static void request_serve(int client) {
 static int listener_open(uint16_t port) {
     const struct sockaddr_in any = {.sin_family = AF_INET, .sin_port = htons(port)};
     int fd = socket(AF_INET, SOCK_STREAM, 0);
+    if (fd < 0)
+        return -1;
     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
     bool failed = bind(fd, (const struct sockaddr *) &any, sizeof any) || listen(fd, SOMAXCONN);
     return failed ? -1 : fd;

@@ -14,7 +14,8 @@ static bool needs_secret(const home_survey_t *home) {
 static directory_step_t directory_step(const start_facts_t *facts) {
     const home_rule_t *rule = home_rule(facts->home.kind);
     const bool may_nest = facts->home.may_nest;
-    switch (facts->as_etcd ? rule->as_etcd : rule->draxd) {
+    const start_rule_t start = facts->as_etcd ? rule->as_etcd : rule->draxd;
+    switch (start) {
     case START_REFUSE:
         break;
     case START_USE:

@@ -162,6 +162,7 @@ static int state_visit(void *hint, const char *name) {
     shadow_t *self = hint;
     uint64_t number;
     char end;
+    /* NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion): 8 digits fit */
     if (sscanf(name, "%8" SCNu64 "%c", &number, &end) == 1 && number > self->state)
         self->state = number;
     return 0;

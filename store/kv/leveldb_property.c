@@ -49,6 +49,7 @@ property_level_t property_level(leveldb_t *db, unsigned number) {
     char *text = leveldb_property_value(db, "leveldb.stats"), *rest = text;
     property_level_t found = {0}, level;
     for (unsigned listed; rest;)
+        /* NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion): LevelDB's numbers */
         if (sscanf(strsep(&rest, "\n"), "%u %u %u", &listed, &level.tables, &level.mib) == 3 &&
             listed == number)
             found = level;

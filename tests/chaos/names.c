@@ -36,7 +36,7 @@ __attribute__((visibility("default"))) int getaddrinfo(const char *name, const c
     int rc = EAI_NONAME;
     char number[INET6_ADDRSTRLEN + 1];
     while (fgets(number, sizeof number, file)) {
-        number[strcspn(number, "\n")] = '\0';
+        *strchrnul(number, '\n') = '\0';
         if (real(number, service, hints, out) != 0)
             continue;
         rc = 0;

@@ -33,6 +33,7 @@ static bool wait_longer(void) {
     int ms = 0;
     if (!file)
         return true;
+    /* NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion): the test's number */
     if (fscanf(file, "%d", &ms) == 1 && ms > 0) {
         struct timespec left = {ms / 1000, 1000000L * (ms % 1000)};
         while (nanosleep(&left, &left))

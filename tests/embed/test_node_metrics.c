@@ -58,7 +58,7 @@ static void comma_locale_set(const node_folder_t *folder) {
                     "'grouping -1' 'END LC_NUMERIC' | localedef -c -f ./map ./comma 2>/dev/null",
                     folder->top);
     /* It warns of the missing categories, and so exits with 1. */
-    assert_int_not_equal(system(command), -1); /* NOLINT(cert-env33-c) */
+    assert_int_not_equal(system(command), -1); /* NOLINT(bugprone-command-processor) */
     assert_int_equal(setenv("LOCPATH", folder->top, 1), 0);
     assert_non_null(setlocale(LC_NUMERIC, "comma"));
     assert_string_equal(localeconv()->decimal_point, ",");

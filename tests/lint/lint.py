@@ -56,7 +56,7 @@ def commands_write(build: Path) -> Path:
 def jobs_c(names: list[str], options: Options) -> list[Job]:
     """clang-tidy reads headers where sources include them, and is told which it may speak of."""
     headers = "|".join(re.escape(str(files.TOP / name)) for name in names if name.endswith(".h"))
-    tidy: Command = ["clang-tidy", "--quiet", "-p", commands_write(options.build)]
+    tidy: Command = ["clang-tidy-22", "--quiet", "-p", commands_write(options.build)]
     tidy.append(f"--header-filter=^({headers or '-'})$")
     jobs = []
     for name in names:

@@ -12,6 +12,7 @@ static bool can_listen(unsigned port, int reuse) {
                                         .sin_addr.s_addr = htonl(INADDR_LOOPBACK),
                                         .sin_port = htons((uint16_t) port)};
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    require(fd >= 0);
     assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &reuse, sizeof reuse), 0);
     bool can =
         bind(fd, (const struct sockaddr *) &address, sizeof address) == 0 && listen(fd, 1) == 0;

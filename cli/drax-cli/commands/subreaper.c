@@ -9,7 +9,6 @@
 #include "cli/drax-cli/commands/subreaper.h"
 
 #include <assert.h>
-#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -71,7 +70,7 @@ static void tree_signal(const tree_t *self, int number) {
         const struct dirent64 *entry;
         for (ssize_t at = 0; at < size; at += entry->d_reclen) {
             entry = (const void *) (entries + at);
-            pid_t pid = isdigit((unsigned char) entry->d_name[0]) ? atoi(entry->d_name) : 0;
+            pid_t pid = (pid_t) strtol(entry->d_name, NULL, 10); /* 0 unless it is a process */
             if (pid > 1 && pid != top && is_below(pid, top))
                 (void) kill(pid, number);
         }
@@ -157,6 +156,7 @@ static _Noreturn void subreaper_run(const char **argv, int control, uint64_t gra
     }
     /* The subreaper must not hold the parent's connections and files open. */
     control = dup2(control, STDIN_FILENO);
+    assert(control == STDIN_FILENO);
     (void) close_range(STDIN_FILENO + 1, ~0u, 0);
     supervise(&tree, control, grace_ms);
 }

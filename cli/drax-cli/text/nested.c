@@ -3,6 +3,7 @@
  * jansson has validated the text, and decodes its strings. This file walks the text itself, because
  * jansson does not keep how a number was written: 1.10 and 12345678901234567890 must not change.
  */
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -110,6 +111,7 @@ static bool object_take(nested_t *self, size_t prefix_size) {
         if (!name_take(self, &key_size))
             return false;
         gap_skip(self);
+        assert(key_size < sizeof self->key);
         self->key[key_size] = '/';
         taken = *self->at == '{'   ? object_take(self, key_size + 1)
                 : *self->at == '[' ? array_take(self, key_size)

@@ -32,7 +32,7 @@ range_tombstone_t *range_tombstones_add(range_tombstones_t *self, uint64_t revis
         return NULL;
     tombstone->revision = revision;
     tombstone->lease = lease;
-    for (size_t i = self->count; i-- > 0 && items[i]->revision == revision;)
+    for (size_t i = self->count; i > 0 && items[i - 1]->revision == revision; i--)
         tombstone->number++;
     tombstone->span = *span;
     tombstone->next = span->start;

@@ -42,6 +42,7 @@ static int listener_open(struct sockaddr_in *address) {
     *address = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
     socklen_t size = sizeof *address;
     int listener = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
+    require(listener >= 0);
     assert_int_equal(bind(listener, (struct sockaddr *) address, size), 0);
     assert_int_equal(getsockname(listener, (struct sockaddr *) address, &size), 0);
     assert_int_equal(listen(listener, 1), 0);
@@ -56,6 +57,7 @@ static void the_backlog_is_emptied_while_paused(void **state) {
     pthread_t rival;
     (void) state;
     int client = socket(AF_INET, SOCK_STREAM, 0);
+    require(client >= 0);
     assert_int_equal(connect(client, (struct sockaddr *) &address, sizeof address), 0);
     assert_int_equal(poll(&waiting, 1, 10000), 1);
     assert_int_equal(pthread_barrier_init(&barrier, NULL, 2), 0);
@@ -83,6 +85,7 @@ static void a_port_pauses_and_resumes_without_privileges(void **state) {
     const log_t log = {.level = LOG_LEVEL_ERROR, .actor = "test"};
     acceptor_t acceptor = {.listener = listener, .spare = dup(listener), .log = &log};
     (void) state;
+    require(client.fd >= 0);
     assert_int_equal(setsockopt(client.fd, IPPROTO_IP, IP_TTL, &(int){64}, sizeof(int)), 0);
     capabilities_drop();
     descriptors_take();

@@ -34,6 +34,7 @@ static void a_user_keeps_the_uploads_that_fit_its_share(void **state) {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
     socklen_t size = sizeof address;
     int listener = socket(AF_INET, SOCK_STREAM, 0);
+    require(listener >= 0);
     int clients[CONNECTIONS], served[CONNECTIONS];
     connection_table_t *table = NULL;
     assert_int_equal(connection_table_new(&table, user_of, NULL), 0);
@@ -42,6 +43,7 @@ static void a_user_keeps_the_uploads_that_fit_its_share(void **state) {
     assert_int_equal(listen(listener, 1), 0);
     for (size_t i = 0; i < CONNECTIONS; i++) {
         clients[i] = socket(AF_INET, SOCK_STREAM, 0);
+        require(clients[i] >= 0);
         assert_int_equal(connect(clients[i], (struct sockaddr *) &address, size), 0);
         served[i] = accept(listener, NULL, NULL);
         connection_table_record(table, served[i], &(envelope_t){.connection = i < HEAVY ? 1 : 2},

@@ -30,7 +30,7 @@ static void file_make(const temp_dir_t *top, const char *name, const char *text)
         *at = '/';
     }
     FILE *file = fopen(path, "w");
-    assert_non_null(file);
+    require(file);
     assert_true(fputs(text, file) >= 0);
     (void) fclose(file);
 }

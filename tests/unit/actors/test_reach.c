@@ -103,6 +103,7 @@ static void a_cluster_on_another_machines_loopback_needs_a_tunnel(void **state) 
     assert_int_equal(reach_join_check(&guard, FAR, voters(address, NULL)), DRAX_EAGAIN);
     assert_int_equal(reach_join_check(&guard, FAR, voters(address, "far.test:2")), 0);
     int tunnel = socket(AF_INET, SOCK_STREAM, 0);
+    require(tunnel >= 0);
     assert_int_equal(setsockopt(tunnel, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on), 0);
     assert_int_equal(bind(tunnel, (const struct sockaddr *) &local, sizeof local), 0);
     assert_int_equal(listen(tunnel, 1), 0);

@@ -373,6 +373,7 @@ typedef void check_fn(fixture_t *node, fixture_t *healthy, const char *damaged);
 static void flips_sweep(size_t members, check_fn *check) {
     const char *wanted = getenv("DRAX_TEST_FLIPS");
     size_t flips = wanted ? strtoul(wanted, NULL, 10) : FLIPS;
+    require(flips >= 2);
     fixture_t original;
     fixture_t healthy;
     original_make(&original, members);

@@ -74,6 +74,7 @@ static void a_fork_repeats_an_open_but_not_forever(void **unused) {
 
 static int listener_new(struct sockaddr_in *address) {
     int fd = socket(AF_INET, SOCK_STREAM, 0);
+    require(fd >= 0);
     assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &(int){1}, sizeof(int)), 0);
     assert_int_equal(bind(fd, (struct sockaddr *) address, sizeof *address), 0);
     assert_int_equal(getsockname(fd, (struct sockaddr *) address, &(socklen_t){sizeof *address}),

@@ -55,7 +55,7 @@ static int flag_load(char *flag) {
 
 static int file_load(const char *text) {
     FILE *file = fopen(FILE_NAME, "w");
-    assert_non_null(file);
+    require(file);
     assert_true(fputs(text, file) >= 0);
     assert_int_equal(fclose(file), 0);
     return flag_load("--config=" FILE_NAME);

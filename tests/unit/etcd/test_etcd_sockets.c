@@ -12,6 +12,7 @@
 static sockets_t *listening(const port_t *port, int *listener) {
     const struct sockaddr unnamed = {.sa_family = AF_UNIX};
     *listener = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0);
+    require(*listener >= 0);
     assert_int_equal(bind(*listener, &unnamed, sizeof unnamed.sa_family), 0);
     assert_int_equal(listen(*listener, SOMAXCONN), 0);
     const etcd_listener_t one = {*listener, {.tls = port->certificates != NULL, .http = true}};
@@ -24,6 +25,7 @@ static int connected(int listener) {
     struct sockaddr_un name;
     socklen_t size = sizeof name;
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0);
+    require(fd >= 0);
     assert_int_equal(getsockname(listener, (struct sockaddr *) &name, &size), 0);
     assert_int_equal(connect(fd, (struct sockaddr *) &name, size), 0);
     return fd;
@@ -42,6 +44,7 @@ static void a_closed_client_is_not_reported(void **state) {
     sockets_t *sockets = listening(port, &listener);
     int client = connected(listener);
     int accepted = dup(client); /* finds the lowest free number, which the connection will get */
+    require(accepted >= 0);
     assert_int_equal(close(accepted), 0);
     sockets_serve(sockets, port->now_ms);
     int copy = dup(accepted);

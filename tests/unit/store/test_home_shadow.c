@@ -47,7 +47,7 @@ static void file_make(const fixture_t *f, const char *name, const void *data, si
     char path[256];
     (void) snprintf(path, sizeof path, "%s/%s", f->home, name);
     FILE *file = fopen(path, "w");
-    assert_non_null(file);
+    require(file);
     assert_int_equal(fwrite(data, 1, size, file), size);
     assert_int_equal(fclose(file), 0);
 }

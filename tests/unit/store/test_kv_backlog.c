@@ -163,7 +163,7 @@ static void endless_writes_feign(off_t bytes) {
     char path[sizeof tested.dir.path + 16];
     (void) snprintf(path, sizeof path, "%s/feigned.log", tested.dir.path);
     FILE *file = fopen(path, "we");
-    assert_non_null(file);
+    require(file);
     assert_int_equal(ftruncate(fileno(file), bytes), 0);
     assert_int_equal(fclose(file), 0);
 }

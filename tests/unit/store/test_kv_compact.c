@@ -31,8 +31,9 @@ static uint64_t directory_bytes(const char *path) {
     uint64_t bytes = 0;
     struct stat found;
     DIR *files = opendir(path);
-    for (const struct dirent *file; files && (file = readdir(files));)
-        if (fstatat(dirfd(files), file->d_name, &found, 0) == 0 && S_ISREG(found.st_mode))
+    int fd = files ? dirfd(files) : -1;
+    for (const struct dirent *file; fd >= 0 && (file = readdir(files));)
+        if (fstatat(fd, file->d_name, &found, 0) == 0 && S_ISREG(found.st_mode))
             bytes += (uint64_t) found.st_size;
     if (files)
         closedir(files);

@@ -59,13 +59,14 @@ static uint64_t batch_last(kv_t *kv) {
 static void directory_copy(const temp_dir_t *from, const temp_dir_t *to) {
     char command[2 * sizeof from->path + 32];
     (void) snprintf(command, sizeof command, "cp -a '%s/.' '%s'", from->path, to->path);
-    assert_int_equal(system(command), 0);
+    assert_int_equal(system(command), 0); /* NOLINT(bugprone-command-processor) */
 }
 
 /* The newest file whose name begins with `prefix` and ends in `suffix`. */
 static void file_find(const temp_dir_t *dir, const char *prefix, const char *suffix, char *out) {
     char newest[256] = "";
     DIR *list = opendir(dir->path);
+    require(list);
     for (const struct dirent *file; (file = readdir(list));) {
         size_t length = strlen(file->d_name), tail = strlen(suffix);
         if (strncmp(file->d_name, prefix, strlen(prefix)) == 0 && length >= tail &&

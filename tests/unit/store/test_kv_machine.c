@@ -196,9 +196,12 @@ static int tables_open(void) {
     char path[4096];
     int count = 0;
     DIR *files = opendir("/proc/self/fd");
+    require(files);
+    int fd = dirfd(files);
+    require(fd >= 0);
     const struct dirent *file;
     while ((file = readdir(files)) != NULL) {
-        ssize_t size = readlinkat(dirfd(files), file->d_name, path, sizeof path - 1);
+        ssize_t size = readlinkat(fd, file->d_name, path, sizeof path - 1);
         path[size > 0 ? size : 0] = '\0';
         count += is_table(path);
     }
@@ -240,6 +243,7 @@ static bool a_table_is_mapped(void) {
     char line[4096];
     bool found = false;
     FILE *maps = fopen("/proc/self/maps", "re");
+    require(maps);
     while (fgets(line, sizeof line, maps))
         found = found || strstr(line, ".ldb");
     (void) fclose(maps);

@@ -127,7 +127,7 @@ static void damage_is_not_hidden(void **unused) {
     (void) unused;
     tables_write(KEYS);
     FILE *file = fopen(manifest, "r+e");
-    assert_non_null(file);
+    require(file);
     assert_int_equal(fseek(file, KEY_BYTES / 2, SEEK_SET), 0);
     assert_int_equal(fputc('x', file), 'x');
     assert_int_equal(fclose(file), 0);

@@ -167,6 +167,7 @@ static uint64_t bytes_read(void) {
     FILE *file = fopen("/proc/self/io", "re");
     if (!file)
         skip();
+    require(file);
     assert_non_null(fgets(line, sizeof line, file));
     (void) fclose(file);
     return strtoull(line + strlen("rchar:"), NULL, 10);

@@ -86,7 +86,7 @@ static FILE *file_open(attempt_t *self, const char *flag, const char *path) {
     self->path = path;
     int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC); /* a FIFO must not block */
     const char *fault = file_fault(fd);
-    FILE *file = fault ? NULL : fdopen(fd, "r");
+    FILE *file = fd < 0 || fault ? NULL : fdopen(fd, "r");
     if (file)
         return file;
     attempt_fail(self, fault ? fault : strerror(errno));

@@ -422,6 +422,7 @@ static int new_run(cli_t *cli) {
     code = cert_directory_open(self.path, cli->text_count > 0, &self.fd);
     if (code != EXIT_OK)
         return code;
+    assert(self.fd >= 0);
     code = cli->text_count ? named_issue(&self, cli) : all_renew(&self);
     authority_close(&self);
     (void) close(self.fd);
