@@ -76,8 +76,6 @@ static int gateway_run(actor_t actor, settings_t *settings, char **argv, const l
     char path[PATH_MAX];
     if (!settings->etcd[0])
         return run_actor(actor, settings, NULL);
-    if (getenv(PROCESS_PARENT)) /* a supervisor of this release starts drax-etcd itself */
-        log_error(log, PROCESS_UPGRADED_TEXT);
     if (child_program_find(actor, path)) {
         argv[0] = path;
         (void) execv(path, argv);

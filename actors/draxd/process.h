@@ -46,9 +46,6 @@ int process_signal_next(int fd);
 
 /* The variable in which a supervisor tells its children who it is. */
 #define PROCESS_PARENT "DRAX_SUPERVISOR"
-/* For a process that finds itself among those of 0.5.0 or earlier. */
-#define PROCESS_UPGRADED_TEXT                                                                      \
-    "Drax was upgraded while this node was running: restart the whole node to serve the etcd API"
 /* Has this process die with the supervisor that started it, if one did; false when that has gone
  * already. It must come after exec: a binary with capabilities loses such a tie there. */
 bool process_parent_tie(void);

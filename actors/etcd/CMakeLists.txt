@@ -16,7 +16,7 @@ add_library(drax_etcd_services STATIC ${DRAX_ETCD_SERVICES_SOURCES})
 target_link_libraries(drax_etcd_services PUBLIC drax_etcd_transport
   PRIVATE drax_password drax_actors OpenSSL::Crypto PkgConfig::DRAX_XXHASH)
 
-add_executable(drax_etcd main.c port.c service_tls.c)
+add_executable(drax_etcd main.c port.c)
 set_target_properties(drax_etcd PROPERTIES
   OUTPUT_NAME drax-etcd
   RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin

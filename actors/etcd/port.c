@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "actors/draxd/memory.h"
-#include "actors/etcd/service_tls.h"
 #include "actors/etcd/services/services.h"
 #include "actors/etcd/sockets.h"
 #include "actors/storage/worker.h"
@@ -22,14 +21,13 @@
 /* Counting the open files delays the clients, so it is rarer the more there are. */
 #define COUNT_MS 1000u
 #define COUNT_MS_PER_FILE 10u
-#define SERVICE_TLS_MS 500u /* between two looks at SERVICE_TLS_FILE */
+#define SERVICE_TLS_FILE "run/etcd.tls" /* the gateway runs in its data directory */
 
 typedef enum { PORT_CLOSED, PORT_OPENING, PORT_OPEN, PORT_STOPPED } port_state_t;
 
 typedef struct port {
     worker_job_t attempt; /* first, so that it can be cast to the port */
-    const settings_t *own_settings;
-    settings_t *settings; /* a copy, with what service_tls_take has added */
+    const settings_t *settings;
     const log_t *log;
     uint64_t node_bytes;       /* the node's memory limit */
     const stats_t *node_stats; /* NULL without a supervisor */
@@ -38,7 +36,7 @@ typedef struct port {
     gateway_actor_t *gateway;
     worker_t *opener;
 
-    /* While the port is opening, these and the TLS settings belong to the opener's thread. */
+    /* While the port is opening, these belong to the opener's thread. */
     certificates_t *certificates; /* NULL without TLS */
     etcd_listener_t listeners[SETTINGS_ETCD_MAX];
     size_t listener_count;
@@ -50,7 +48,7 @@ typedef struct port {
     server_t *server;
     sockets_t *sockets;
     server_phase_t phase;
-    uint64_t now_ms, count_ms, service_tls_ms;
+    uint64_t now_ms, count_ms;
     bool turn_owed; /* the gateway has got a request since its turn, or has a response to repeat */
     int fatal;
 } port_t;
@@ -111,9 +109,8 @@ static int listeners_open(port_t *self) {
         const char *why = etcd_listener_open(&self->listeners[count], self->settings, address);
         if (!why)
             continue;
-        log_error(self->log, "cannot listen on %s (--etcd): %s%s%s", address, why,
-                  address_taken_advice(address, errno),
-                  self->node_stats ? "" : ". If Drax was upgraded, restart the whole node");
+        log_error(self->log, "cannot listen on %s (--etcd): %s%s", address, why,
+                  address_taken_advice(address, errno));
         while (count)
             etcd_listener_close(&self->listeners[--count]);
         return DRAX_EINUSE;
@@ -122,16 +119,20 @@ static int listeners_open(port_t *self) {
     return 0;
 }
 
-/* Under draxd's supervisor, drax-etcd has never had a service of its own. */
-static service_tls_t tls_update(port_t *self) {
-    return self->node_stats ? SERVICE_TLS_SAME
-                            : service_tls_take(self->settings, self->own_settings, self->log);
+/* Up to 0.9.0, a separate service for drax-etcd could pass TLS settings in this file. The port
+ * might be open without them. Under draxd's supervisor, there has never been such a service. */
+static bool service_tls_is_left(const port_t *self) {
+    return !self->node_stats && (access(SERVICE_TLS_FILE, F_OK) == 0 || errno != ENOENT);
 }
 
 static void attempt_run(worker_job_t *job) {
     port_t *self = (port_t *) job;
-    if (tls_update(self) == SERVICE_TLS_UNREADABLE) {
-        log_error(self->log, "cannot read " SERVICE_TLS_FILE ", so the etcd port stays closed");
+    if (service_tls_is_left(self)) {
+        log_error(self->log,
+                  "the etcd port stays closed, because its TLS settings may be only in "
+                  "%s: give the gateway all --etcd settings, remove the service for drax-etcd, "
+                  "and delete that file from the data directory",
+                  SERVICE_TLS_FILE);
         self->attempt_rc = DRAX_ECONFIG;
         return;
     }
@@ -233,8 +234,8 @@ static int port_open(void *hint, loop_t *loop, gateway_actor_t *gateway, stats_t
     return self->attempt_rc;
 }
 
-static void serving_end(port_t *self, port_state_t next) {
-    self->state = next;
+static void serving_end(port_t *self) {
+    self->state = PORT_STOPPED;
     if (self->sockets) {
         server_end_calls(self->server, self->now_ms);
         loop_remove(self->loop, NULL, sockets_fd(self->sockets));
@@ -250,12 +251,12 @@ static void stop_continue(port_t *self, uint64_t now_ms) {
         self->phase = server_stop(self->server, now_ms);
     }
     if (self->state != PORT_OPEN || self->phase == SERVER_STOPPED)
-        serving_end(self, PORT_STOPPED);
+        serving_end(self);
 }
 
 static void port_close(void *hint) {
     port_t *self = hint;
-    serving_end(self, PORT_STOPPED);
+    serving_end(self);
     worker_destroy(&self->opener);
     services_destroy(&self->services);
     certificates_destroy(&self->certificates);
@@ -276,11 +277,6 @@ static void calls_advance(port_t *self, uint64_t now_ms) {
 static int port_before_turn(void *hint, bool stopping, uint64_t now_ms) {
     port_t *self = hint;
     self->now_ms = now_ms;
-    if (self->state == PORT_OPEN && !stopping && now_ms >= self->service_tls_ms) {
-        self->service_tls_ms = now_ms + SERVICE_TLS_MS;
-        if (tls_update(self) == SERVICE_TLS_CHANGED)
-            serving_end(self, PORT_CLOSED);
-    }
     if (self->state == PORT_CLOSED && now_ms >= self->retry_ms)
         attempt_begin(self);
     if (self->state == PORT_OPENING)
@@ -349,10 +345,8 @@ static void port_reload(void *hint) {
 
 int etcd_port_run(actor_t actor, settings_t *settings, const log_t *log) {
     stats_etcd_t unshared = {0};
-    settings_t used = *settings;
     port_t self = {.attempt = {.run = attempt_run, .done = attempt_done},
-                   .own_settings = settings,
-                   .settings = &used,
+                   .settings = settings,
                    .log = log,
                    .node_bytes = memory_group_limit(""),
                    .stats = &unshared};

@@ -2,7 +2,6 @@
  * the gateway, on whose thread they run.
  *
  *   closed <--> opening --> open --> stopped
- *   open --its TLS settings change (service_tls.h)--> closed
  *
  * Invariants
  *  1. An address or a certificate that cannot be used ends the gateway only at the first start

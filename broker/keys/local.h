@@ -13,8 +13,6 @@
  * first name as a sign that the node has such a file. */
 #define LOCAL_KEYLESS_SOCKET "run/local.ipc"
 _Static_assert(sizeof LOCAL_KEYLESS_SOCKET == sizeof LOCAL_SOCKET, "one name replaces the other");
-/* The gateways of 0.3.0 to 0.5.0 have this socket for drax-etcd. Later ones remove it. */
-#define PROXY_SOCKET "run/proxy.ipc"
 /* This file exists if the node has encryption and authentication enabled. */
 #define LOCAL_KEYED_FILE "keyed"
 

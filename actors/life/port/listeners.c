@@ -45,9 +45,9 @@
 
 typedef struct listener {
     listeners_t *owner;
-    clients_t *clients; /* NULL if this listener is not open */
-    char path[LIMIT_PATH_BYTES + sizeof LOCAL_SOCKET + sizeof PROXY_SOCKET]; /* of a Unix socket */
-    struct stat file; /* that it has bound there */
+    clients_t *clients;                                /* NULL if this listener is not open */
+    char path[LIMIT_PATH_BYTES + sizeof LOCAL_SOCKET]; /* of a Unix socket */
+    struct stat file;                                  /* that it has bound there */
 } listener_t;
 
 struct listeners {
@@ -404,7 +404,7 @@ static void listener_hide(const listener_t *listener, bool hide) {
 }
 
 static void sockets_unlink(const listeners_t *self) {
-    static const char *const names[] = {LOCAL_SOCKET, LOCAL_KEYLESS_SOCKET, PROXY_SOCKET};
+    static const char *const names[] = {LOCAL_SOCKET, LOCAL_KEYLESS_SOCKET};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         char path[sizeof self->local.path];
         snprintf(path, sizeof path, "%s/%s", self->options->home, names[i]);
