@@ -53,7 +53,7 @@ typedef struct sizes {
 
 /* Counts the next page, and sets `ended` after the last one. Each page shows the keys at the time
  * at which it is read. A directory without keys has no entries. Returns 0, DRAX_ERR_NO_MEMORY or an
- * error of drax_list. A node before release 0.4.0 fails with DRAX_ERR_INVALID_ARGUMENT. */
+ * error of drax_list. */
 int sizes_step(sizes_t *self);
 
 /* Sorts `largest` by bytes and then by name, and drops the entries beyond `limit`. */

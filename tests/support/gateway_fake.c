@@ -96,7 +96,7 @@ static void status_pack(const gateway_status_t *status, uint32_t msgid, buffer_t
         count++;
     answer_begin(out, msgid, 7);
     pack_str(out, "version");
-    pack_str(out, status->release ? status->release : DRAX_VERSION);
+    pack_str(out, DRAX_VERSION);
     answer_number(out, "cluster", status->cluster);
     answer_number(out, "node", status->node);
     answer_number(out, "revision", status->revision);

@@ -47,7 +47,6 @@ typedef struct gateway_entry {
 /* What `status` reports. The ids of the members are 1, 2 and so on. */
 typedef struct gateway_status {
     uint64_t cluster, node, revision, members_index;
-    const char *release; /* NULL: the current one */
     bool leaderless;
     bool denied;                       /* the response is PERMISSION_DENIED instead */
     char members[GATEWAY_MEMBERS][64]; /* their addresses; the first "" ends the list */

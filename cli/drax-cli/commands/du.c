@@ -77,17 +77,6 @@ static int rows_print(const cli_t *cli, const sizes_t *sizes) {
 
 /* ---- counting ---- */
 
-static int call_fail(cli_t *cli, int error) {
-    char detail[256];
-    drax_error_detail(cli->drax, detail, sizeof detail);
-    if (error == DRAX_ERR_INVALID_ARGUMENT && strstr(detail, "unknown option"))
-        return cli_fail(EXIT_USAGE, "du needs a node of release 0.4.0 or later; upgrade this node, "
-                                    "or name an upgraded one with --endpoints");
-    if (error == DRAX_ERR_NO_MEMORY)
-        return cli_fail(EXIT_SYSTEM, "out of memory");
-    return cli_call_fail(cli, error);
-}
-
 static int sizes_count(cli_t *cli, sizes_t *sizes) {
     progress_t progress;
     int error;
@@ -96,7 +85,9 @@ static int sizes_count(cli_t *cli, sizes_t *sizes) {
         progress_show(&progress, sizes->total.keys + sizes->unfinished.keys, 0);
     progress_wipe(&progress);
     sizes_sort(sizes);
-    return error ? call_fail(cli, error) : EXIT_OK;
+    if (error == DRAX_ERR_NO_MEMORY)
+        return cli_fail(EXIT_SYSTEM, "out of memory");
+    return error ? cli_call_fail(cli, error) : EXIT_OK;
 }
 
 static int du_run(cli_t *cli) {

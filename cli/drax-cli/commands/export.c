@@ -103,12 +103,6 @@ static int export_pages(exporting_t *self, const drax_result_t *page) {
 static int cluster_export(exporting_t *self) {
     const drax_result_t *page;
     int error = pages_next(&self->pages, &page);
-    if (error == DRAX_ERR_INVALID_ARGUMENT) { /* release 0.1.0 does not know the option `lives` */
-        self->pages.lives = false;
-        error = pages_next(&self->pages, &page);
-    }
-    if (error == 0 && !self->pages.lives && self->cli->given[FULL])
-        return cli_fail(EXIT_USAGE, "--full needs a node of release 0.2.0 or later");
     if (error == DRAX_ERR_KEY_NOT_FOUND)
         return nothing_found(self->pages.directory);
     return error ? cli_call_fail(self->cli, error) : export_pages(self, page);
@@ -185,9 +179,6 @@ static void summary_print(exporting_t *self) {
                  "warning: %" PRIu64 " of them had a time to live and %" PRIu64
                  " held locks; after an import they never expire, unless you use export --full",
                  self->with_ttl, self->locks);
-    else if (!self->pages.lives)
-        cli_fail(EXIT_OK, "warning: this node runs an older release that does not report which "
-                          "keys have a TTL or are locks");
 }
 
 static int export_run(cli_t *cli) {

@@ -80,17 +80,12 @@ static bool suspicion_begin(drax_t *self, uint64_t now_ms) {
 
 /* ---- probes ---- */
 
-/* With credentials the probe is whoami, which every user may call. Without them it is exists,
- * because release 0.1.0 has neither whoami nor authentication. */
+/* The probe is whoami, because every user may call it. */
 void failover_probe(connection_t *connection, uint64_t now_ms) {
     if (connection->state != CONNECTION_READY || now_ms < connection->probe_ms)
         return;
-    bool has_credentials = connection->ticket->server_count > 0;
     buffer_t probe = {0};
-    call_head_pack(&probe, CALL_MSGID_PROBE, has_credentials ? "whoami" : "exists",
-                   has_credentials ? 0 : 1);
-    if (!has_credentials)
-        pack_str(&probe, "/");
+    call_head_pack(&probe, CALL_MSGID_PROBE, "whoami", 0);
     bool sent =
         !probe.failed && connection_send(connection, (slice_t){probe.data, probe.size}) == 0;
     connection->probe_ms = now_ms + (sent ? CLIENT_ATTEMPT_MS : CLIENT_RETRY_MAX_MS);

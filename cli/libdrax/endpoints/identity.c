@@ -153,16 +153,11 @@ static bool rebuilt_at(const drax_t *self, const connection_t *connection) {
     return is_member(identity, connection->node);
 }
 
-/* A restore keeps the lineage only if the snapshot and the release know of that. Otherwise the jump
- * of the revision is the only sign, and any restored cluster shows it. */
+/* A restore keeps the lineage only if the snapshot has it. Otherwise the jump of the revision is
+ * the only sign, and any restored cluster shows it. */
 static bool descends(const identity_t *self, const drax_field_t *status) {
-    char release[16] = "";
-    size_t size;
-    const char *text = drax_field_bytes(drax_field_find(status, "version"), &size);
-    if (text && size < sizeof release)
-        memcpy(release, text, size);
     uint64_t lineage = CLUSTER_LINEAGE(number_of(status, "cluster"));
-    if (lineage != 0 && CLUSTER_LINEAGE(self->cluster) != 0 && strverscmp(release, "0.4.0") >= 0)
+    if (lineage != 0 && CLUSTER_LINEAGE(self->cluster) != 0)
         return lineage == CLUSTER_LINEAGE(self->cluster);
     return number_of(status, "revision") >= DRAX_NODE_SKIP_DEFAULT;
 }

@@ -328,10 +328,9 @@ static void test_a_rebuilt_cluster_is_followed(void **state) {
 
 static void test_a_restore_on_one_machine_is_followed_after_a_wait(void **state) {
     fixture_t *f = *state;
-    gateway_status_t kinds[] = {restored(f, 1), wiped(f, 1), wiped(f, 1)};
+    gateway_status_t kinds[] = {restored(f, 1), wiped(f, 1)};
     kinds[1].cluster = OTHER; /* of a snapshot that does not name its cluster */
-    kinds[2].release = "0.3.0";
-    kinds[1].revision = kinds[2].revision = DRAX_NODE_SKIP_DEFAULT;
+    kinds[1].revision = DRAX_NODE_SKIP_DEFAULT;
     for (size_t kind = 0; kind < sizeof kinds / sizeof *kinds; kind++) {
         home_use(f, NODES, NODES, kind == 0);
         all_stop(f);

@@ -22,7 +22,6 @@
 #include <openssl/pem.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -387,10 +386,9 @@ static int flags_check(const cli_t *cli) {
 }
 
 /* A running node holds a shared flock on its data directory, so an exclusive one would never come.
- * The shared flock here excludes only releases up to 0.8.0. A directory can have fcntl's locks only
- * for reading, so a command takes one, and gives way if another command has one too. */
+ * A directory can have fcntl's locks only for reading, so a command takes one, and gives way if
+ * another command has one too. */
 void cert_directory_lock(int fd) {
-    (void) flock(fd, LOCK_SH);
     while (fcntl(fd, F_OFD_SETLK, &(struct flock){.l_type = F_RDLCK}) == 0) {
         struct flock other = {.l_type = F_WRLCK};
         if (fcntl(fd, F_OFD_GETLK, &other) != 0 || other.l_type == F_UNLCK)

@@ -42,7 +42,7 @@ const command_t commands_key[] = {
      "them off again with etcdctl auth disable.\n"
      "\n"
      "  --keep-logins   secure only Drax's own ports, and leave the logins of the etcd\n"
-     "                  port as they are. Upgrade all members to 0.7.0 or later first\n",
+     "                  port as they are\n",
      0,
      0,
      {{"keep-logins", FLAG_SWITCH}},
@@ -89,9 +89,7 @@ static int new_run(cli_t *cli) {
     return cli_file_fail(drax_key_new(cli->arguments[0], detail, sizeof detail), detail);
 }
 
-/* An older node refuses the option. An older leader drops the request, which then times out. */
 static int keep_logins_run(cli_t *cli) {
-    char detail[DETAIL_BYTES];
     /* It may be repeated like a read, because authentication stays on. */
     drax_request_t *request = drax_request_new("key_on", DRAX_READ);
     if (!request)
@@ -99,17 +97,10 @@ static int keep_logins_run(cli_t *cli) {
     request_options_add(request, (request_option_t[]){{"keep_logins", .on = true}, {0}});
     int error = drax_request_call(cli->drax, request, NULL, NULL);
     drax_request_destroy(&request);
-    if (error == 0) {
-        default_node_unused_warn(cli);
-        return EXIT_OK;
-    }
-    drax_error_detail(cli->drax, detail, sizeof detail);
-    if (!strstr(detail, "unknown option") && !strstr(detail, "no result in time"))
+    if (error)
         return cli_call_fail(cli, error);
-    return cli_fail(cli_error_exit(error),
-                    "%s: %s; --keep-logins needs release 0.7.0 or later on this node and on the "
-                    "leader",
-                    drax_error_name(error), detail);
+    default_node_unused_warn(cli);
+    return EXIT_OK;
 }
 
 static int on_run(cli_t *cli) {

@@ -155,15 +155,12 @@ static void check_poll(check_t *self, long long index) {
 }
 
 static void check_init(check_t *self, const json_t *member, drax_t *drax) {
-    const char *version = json_text_at(member, "status.version");
     *self = (check_t){.member = member, .drax = drax, .progress_ms = clock_now_ms()};
     if (json_at(member, "shielded"))
         check_end(self, RESULT_SKIPPED,
                   "drax-cli cannot reach it; run verify with its own data directory");
     else if (!json_at(member, "status"))
         check_end(self, RESULT_UNKNOWN, "%s", json_text_at(member, "detail"));
-    else if (strverscmp(version, "0.4.0") < 0)
-        check_end(self, RESULT_UNKNOWN, "its release %s cannot check on request", version);
 }
 
 /* ---- all members ---- */

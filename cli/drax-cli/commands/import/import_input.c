@@ -18,20 +18,11 @@ static const struct format {
     kind_t kind;
     records_format_t records;
 } formats[] = {
-    {"auto", KIND_ANY, RECORDS_ANY},
-    {"drax", KIND_RECORDS, RECORDS_DRAX},
-    {"etcd", KIND_RECORDS, RECORDS_ETCD},
-    {"consul", KIND_RECORDS, RECORDS_CONSUL},
-    {"nested", KIND_NESTED, RECORDS_ANY},
-    {"env", KIND_ENV, RECORDS_ANY},
-    {"dotenv", KIND_ENV, RECORDS_ANY},
-    {"directory", KIND_DIRECTORY, RECORDS_ANY},
-    {"dir", KIND_DIRECTORY, RECORDS_ANY},
-    /* In release 0.2.0, --format was another name for --output, which import ignored. */
-    {"json", KIND_JSON, RECORDS_ANY},
-    {"plain", KIND_ANY, RECORDS_ANY},
-    {"simple", KIND_ANY, RECORDS_ANY},
-    {"table", KIND_ANY, RECORDS_ANY},
+    {"auto", KIND_ANY, RECORDS_ANY},      {"drax", KIND_RECORDS, RECORDS_DRAX},
+    {"etcd", KIND_RECORDS, RECORDS_ETCD}, {"consul", KIND_RECORDS, RECORDS_CONSUL},
+    {"nested", KIND_NESTED, RECORDS_ANY}, {"env", KIND_ENV, RECORDS_ANY},
+    {"dotenv", KIND_ENV, RECORDS_ANY},    {"directory", KIND_DIRECTORY, RECORDS_ANY},
+    {"dir", KIND_DIRECTORY, RECORDS_ANY}, {"json", KIND_JSON, RECORDS_ANY},
 };
 
 /* ---- opening ---- */
