@@ -28,12 +28,6 @@ typedef struct post {
     uint64_t (*boot)(void *self, actor_t neighbour);
 } post_t;
 
-/* What an actor knows about the releases of its neighbours. */
-typedef struct mix {
-    char text[LIMIT_PROBLEM_BYTES]; /* says that a neighbour runs another release, or is "" */
-    bool unnamed[ACTOR_END];        /* the neighbour names no release, as up to 0.8.0 */
-} mix_t;
-
 /* What an actor answers to. `self` is the actor; `now_ms` is a monotonic clock. */
 typedef struct actor_ops {
     /* A neighbour came up, or came up anew, or begins again: nothing that was sent to it before

@@ -192,12 +192,8 @@ static int block_build(gateway_blocks_t *self, block_item_t *block, uint64_t pre
     if (block->payload)
         commands.data = old.data + old.size - block->bytes;
     buffer_reset(&self->scratch);
-    if (self->node->dated)
-        block_begin_dated(&self->scratch, self->node->raft.node, self->block_boot, block->seq, prev,
-                          block->taken_ms, block->wall_s, block->count);
-    else
-        block_begin(&self->scratch, self->node->raft.node, self->block_boot, block->seq, prev,
-                    block->count);
+    block_begin_dated(&self->scratch, self->node->raft.node, self->block_boot, block->seq, prev,
+                      block->taken_ms, block->wall_s, block->count);
     buffer_append(&self->scratch, commands.data, commands.size);
     payload_t *payload = buffer_take(&self->scratch);
     if (!payload)
@@ -293,14 +289,6 @@ static uint64_t open_until(const gateway_blocks_t *self) {
     return 0;
 }
 
-/* When the oldest one is repeated because there is no other way to know. */
-static uint64_t repeat_ms(const gateway_blocks_t *self) {
-    const block_item_t *block = self->first;
-    if (!block || !block->proposed || self->node->raft.refused)
-        return UINT64_MAX;
-    return block->proposed_ms + GATEWAY_REPEAT_MS;
-}
-
 static void blocks_expire(gateway_blocks_t *self, uint64_t now_ms) {
     for (block_item_t *block = self->first, *next; block; block = next) {
         next = block->next;
@@ -321,8 +309,6 @@ static uint64_t first_due_ms(const gateway_blocks_t *self) {
 
 bool gateway_blocks_turn(gateway_blocks_t *self, uint64_t now_ms) {
     blocks_expire(self, now_ms);
-    if (now_ms >= repeat_ms(self))
-        gateway_blocks_again(self);
     if (now_ms < self->propose_ms || !leader_reachable(self)) {
         self->open = NULL;
         return false;
@@ -466,8 +452,6 @@ uint64_t gateway_blocks_deadline(const gateway_blocks_t *self) {
     if (!block)
         return UINT64_MAX;
     uint64_t at = first_due_ms(self);
-    if (repeat_ms(self) < at)
-        at = repeat_ms(self);
     size_t under_way_bytes = 0;
     for (; block && block->proposed; block = block->next)
         under_way_bytes += block->bytes;

@@ -217,7 +217,6 @@ static void level_learn(gateway_actor_t *self, const message_raft_status_t *stat
     const config_t *members = &self->node.members;
     if (status->cluster && members->index <= status->commit && members->level > self->node.level)
         self->node.level = (unsigned) members->level;
-    self->node.dated = self->node.level >= LEVEL_DATED_BLOCKS;
 }
 
 /* Blocks that the leader had not taken when it told first were for another one. */
@@ -352,9 +351,6 @@ static void availability_turn(gateway_actor_t *self) {
     const stats_t *stats = self->node.options.stats;
     if (stats)
         probe_restarts_count(&self->node.probe, metric_get(&stats->actors[ACTOR_STORAGE].restarts));
-    for (actor_t actor = ACTOR_STORAGE; actor <= ACTOR_RAFT; actor++)
-        if (self->node.options.mix->unnamed[actor]) /* its release answers no PING */
-            probe_actor_lives(&self->node.probe, actor);
     if (probe_turn(&self->node.probe, &self->node.raft, &self->node.members, self->node.now_ms))
         gateway_reads_probe(&self->reads);
     silence_log(self);
@@ -477,7 +473,6 @@ gateway_facts_t gateway_actor_facts(const gateway_actor_t *self) {
         .leader = gateway_leader(&self->node),
         .term = self->node.raft.term,
         .revision = self->node.revision,
-        .cluster_version = self->node.members.level,
         .policy = gateway_etcd_policy(self),
         .availability = self->node.probe.availability,
         .disk_awaited = self->disk_awaited,
@@ -528,10 +523,9 @@ int gateway_actor_new(gateway_actor_t **out, const gateway_options_t *options) {
     if (!self)
         return DRAX_ENOMEM;
     static const gateway_keys_t no_keys;
-    static const mix_t no_mix;
     self->node.options = *options;
     self->node.options.keys = options->keys ? options->keys : &no_keys;
-    self->node.options.mix = options->mix ? options->mix : &no_mix;
+    self->node.options.mix = options->mix ? options->mix : "";
     self->node.raft.role = RAFT_LEARNER;
     int rc = pendings_new(&self->pendings, options->boot);
     if (rc == 0) {

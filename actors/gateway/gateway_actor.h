@@ -54,7 +54,7 @@ typedef enum {
 
 /* The part of `status` that the etcd port needs in every turn. A number is 0 if it is unknown. */
 typedef struct gateway_facts {
-    uint64_t cluster, node, leader, term, revision, cluster_version;
+    uint64_t cluster, node, leader, term, revision;
     etcd_policy_t policy;
     availability_t availability;
     bool disk_awaited; /* by storage, now or a moment ago */
@@ -76,7 +76,7 @@ typedef struct gateway_options {
     const char *home;  /* likewise */
     bool isolated;     /* the node has neither ports nor a transport, so no peer can reach it */
     bool as_etcd;      /* for `status` */
-    const mix_t *mix;  /* borrowed; NULL: as one that is zeroed */
+    const char *mix;   /* borrowed: says that a neighbour runs another release, or is "" or NULL */
     const gateway_keys_t *keys; /* borrowed; NULL: as one that is zeroed */
     uint64_t (*wall_s)(void);   /* seconds since 1970, for people; may be NULL */
     /* Sends a response; as clients_send. */

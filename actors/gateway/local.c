@@ -62,7 +62,7 @@ static const char *problem_find(const gateway_node_t *node) {
         return probe_silence(&node->probe);
     if (node->raft.problem[0])
         return node->raft.problem;
-    return node->options.mix->text[0] ? node->options.mix->text : NULL;
+    return node->options.mix[0] ? node->options.mix : NULL;
 }
 
 static void status_pack(const gateway_actor_t *self, const sender_t *sender, buffer_t *out) {

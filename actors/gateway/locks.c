@@ -164,7 +164,7 @@ static void item_look(gateway_locks_t *self, lock_item_t *item, uint64_t now_ms)
     bool missed = item->missed_ms && now_ms >= item->missed_ms + GATEWAY_WAITS_LOOK_MS / 2;
     if (item->once ? missed : item_overdue(item, now_ms))
         item_cancel(self, item, now_ms);
-    else if (item->once && self->node->dated) /* a gateway of release 0.1.0 would not answer */
+    else if (item->once)
         number_push(self, WAIT_RESUME, ROLL_CALL ^ item->waiter);
 }
 

@@ -22,7 +22,6 @@ typedef struct gateway_node {
     config_t members;
     uint64_t leader_lost_ms;   /* when raft last reported the loss of its leader; 0: never */
     unsigned level;            /* the highest cluster version known to be committed */
-    bool dated;                /* at that version, blocks tell when they were taken */
     etcd_policy_t last_policy; /* by the last membership with `keyed`, for a restart of raft */
     uint64_t revision;         /* the highest that storage has reported */
     probe_t probe;
@@ -52,8 +51,7 @@ static inline const char *gateway_advice(const gateway_node_t *self,
 /* What can be told without the state against a request; NULL: nothing. */
 const rpc_error_t *gateway_refusal(const gateway_node_t *self, const request_t *request);
 /* The payload with its sender, which may be built in `command`; size 0: no memory. */
-slice_t gateway_command(const gateway_node_t *self, const sender_t *sender, slice_t payload,
-                        buffer_t *command);
+slice_t gateway_command(const sender_t *sender, slice_t payload, buffer_t *command);
 /* A line for the log. `name`: of a user. */
 void gateway_audit(const gateway_node_t *self, const request_t *request, slice_t name);
 

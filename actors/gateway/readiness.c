@@ -33,7 +33,7 @@ static bool membership_reached(const gateway_actor_t *self) {
 
 /* Scripts look a member of etcd up by its name as soon as it is ready. */
 static bool lacks_name(const gateway_node_t *node) {
-    if (!node->options.as_etcd || node->options.isolated || node->members.level < CLUSTER_VERSION_5)
+    if (!node->options.as_etcd || node->options.isolated)
         return false;
     const member_t *own = config_member(&node->members, node->raft.node);
     return own && !own->name[0];

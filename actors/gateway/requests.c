@@ -32,7 +32,7 @@ int gateway_request_open(gateway_actor_t *self, envelope_t **envelope, const req
     bool queries = check || kind == METHOD_KIND_READ;
     (*envelope)->irreplaceable = kind == METHOD_KIND_WRITE && !request->client.size &&
                                  (*envelope)->connection == CONNECTION_ETCD;
-    slice_t command = gateway_command(&self->node, &request->sender, payload, &self->command);
+    slice_t command = gateway_command(&request->sender, payload, &self->command);
     payload_t *kept = queries && command.size ? payload_copy(command.data, command.size) : NULL;
     if (!command.size || (queries && !kept))
         return DRAX_ENOMEM;

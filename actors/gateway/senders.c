@@ -10,32 +10,20 @@
  */
 #include "actors/gateway/node.h"
 
-/* Refuses a request that needs a higher cluster version than the committed one. */
+/* Refuses a request that needs a higher cluster version than the committed one. A write that needs
+ * only the floor may go on, because raft makes it wait until the log has that version. */
 static const rpc_error_t *version_refusal(const gateway_node_t *self, const request_t *request) {
     static const rpc_error_t starting = {.code = RPC_UNAVAILABLE, .text = "the node is starting"};
-    static const rpc_error_t users = {
-        .code = RPC_INVALID_ARGUMENT,
-        .text = "users and authentication are available only after drax-cli upgrade finish"};
-    static const rpc_error_t count = {
-        .code = RPC_INVALID_ARGUMENT,
-        .text = "a txn that writes accepts the option count only after drax-cli upgrade finish"};
-    static const rpc_error_t other = {
+    static const rpc_error_t early = {
         .code = RPC_INVALID_ARGUMENT,
         .text = "this request is available only after drax-cli upgrade finish"};
-    /* A read may have the option count at any version, because it does not reach other nodes. */
+    /* A read may have some options at any version, because it does not reach other nodes. */
     bool read = request_kind(request) == METHOD_KIND_READ;
     unsigned needed = read ? request->version : request->level;
-    bool named = request->sender.name_size != 0; /* earlier releases cannot decode such a sender */
-    if (named && needed < LEVEL_BOUNDS)
-        needed = LEVEL_BOUNDS;
-    /* Authentication is enabled only after the version that introduced it was committed. */
-    if (needed <= self->level || (self->options.keys->on && needed <= LEVEL_USERS))
+    if (needed <= self->level || (!read && needed <= LEVEL_FLOOR))
         return NULL;
-    if (!self->members.count || self->members.level >= needed)
-        return &starting;
-    if (needed == LEVEL_USERS)
-        return &users;
-    return request->version < needed && !named ? &count : &other;
+    bool comes = needed <= LEVEL_FLOOR || !self->members.count || self->members.level >= needed;
+    return comes ? &starting : &early;
 }
 
 const rpc_error_t *gateway_refusal(const gateway_node_t *self, const request_t *request) {
@@ -54,11 +42,8 @@ const rpc_error_t *gateway_refusal(const gateway_node_t *self, const request_t *
     return version_refusal(self, request);
 }
 
-slice_t gateway_command(const gateway_node_t *self, const sender_t *sender, slice_t payload,
-                        buffer_t *command) {
-    /* Before LEVEL_USERS commands have no sender, and every client is an administrator. */
-    bool early = sender->kind == SENDER_LOCAL && !self->dated && !self->options.keys->on;
-    if (sender->kind == SENDER_ANYBODY || early)
+slice_t gateway_command(const sender_t *sender, slice_t payload, buffer_t *command) {
+    if (sender->kind == SENDER_ANYBODY)
         return payload;
     if (command->capacity > 2 * (size_t) LIMIT_BLOCK_BYTES)
         buffer_free(command);

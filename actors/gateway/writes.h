@@ -7,7 +7,7 @@
 #include "actors/gateway/locks.h"
 #include "actors/gateway/reads.h"
 
-/* A block without a result is repeated after this long, if the leader is of release 0.1.0. */
+/* If a later block is skipped, one that has had no result for this long is repeated at once. */
 #define GATEWAY_REPEAT_MS 1000u
 /* An open block waits for more commands no longer than this. */
 #define GATEWAY_GATHER_MS 20u

@@ -46,7 +46,7 @@ struct mail {
     neighbour_t neighbours[ACTOR_END];
     peers_t *peers;
     uint64_t malformed; /* messages dropped as such */
-    mix_t mix;
+    char mix[LIMIT_PROBLEM_BYTES]; /* see mail_mix */
     post_t post;
 };
 
@@ -201,12 +201,11 @@ static bool hello_ask_waits(const neighbour_t *neighbour) {
 }
 
 static void mix_update(mail_t *self) {
-    self->mix.text[0] = '\0';
+    self->mix[0] = '\0';
     for (actor_t actor = ACTOR_NONE; actor < ACTOR_END; actor++) {
         const char *release = self->neighbours[actor].release;
-        self->mix.unnamed[actor] = self->neighbours[actor].boot && !release[0];
         if (self->neighbours[actor].boot && strcmp(release, DRAX_VERSION) != 0)
-            snprintf(self->mix.text, sizeof self->mix.text,
+            snprintf(self->mix, sizeof self->mix,
                      "the actors run different releases, and may not understand each other: %s "
                      "runs " DRAX_VERSION ", but %s runs %s. Restart all three",
                      actor_name(self->options.actor), actor_name(actor),
@@ -219,7 +218,7 @@ static void release_learn(mail_t *self, neighbour_t *neighbour, const message_t 
     memcpy(neighbour->release, &hello->cluster, RELEASE_BYTES);
     mix_update(self);
     if (strcmp(neighbour->release, DRAX_VERSION) != 0)
-        log_warning(self->options.log, "%s", self->mix.text);
+        log_warning(self->options.log, "%s", self->mix);
 }
 
 static void hello_receive(mail_t *self, const message_t *message, uint64_t now_ms) {
@@ -463,8 +462,8 @@ void *mail_peers_socket(const mail_t *self) {
     return self->peer_inbox ? link_inbox_socket(self->peer_inbox) : NULL;
 }
 
-const mix_t *mail_mix(const mail_t *self) {
-    return &self->mix;
+const char *mail_mix(const mail_t *self) {
+    return self->mix;
 }
 
 const post_t *mail_post(mail_t *self) {

@@ -55,8 +55,9 @@ void mail_destroy(mail_t **self);
 /* The actor that gets what arrives. Must be called before the loop runs. */
 void mail_attach(mail_t *self, void *actor);
 const post_t *mail_post(mail_t *self);
-/* The result is valid as long as the mail, and changes when a neighbour restarts. */
-const mix_t *mail_mix(const mail_t *self);
+/* Says that a neighbour runs another release, or is "". The text is valid as long as the mail, and
+ * changes when a neighbour restarts. */
+const char *mail_mix(const mail_t *self);
 /* Where peers connect; NULL without raft_bind. */
 void *mail_peers_socket(const mail_t *self);
 /* The node key pairs have changed: recreates the port for peers, and the connections to them.

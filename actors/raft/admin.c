@@ -163,6 +163,21 @@ static void request_end(raft_actor_t *self, admin_request_t *request, int code) 
     result_send(self, admin, request->origin, code);
 }
 
+/* A node that catches up may pass through old cluster versions, which is no problem. */
+void raft_floor_turn(raft_actor_t *self, uint64_t now_ms) {
+    const raft_t *core = self->core;
+    bool catches_up = self->pull.from || raft_commit(core) < raft_leader_commit(core);
+    if (!raft_below_floor(core) || !raft_config(core)->count || !raft_leader(core) || catches_up) {
+        self->floor_ms = now_ms;
+        raft_actor_problem_end(self, RAFT_PROBLEM_FLOOR);
+    } else if (now_ms >= self->floor_ms + RAFT_FLOOR_MS && self->problem == RAFT_PROBLEM_NONE) {
+        raft_actor_problem(self, RAFT_PROBLEM_FLOOR,
+                           "writes fail here, because the cluster version is below %u and a "
+                           "member runs an earlier release: upgrade all members",
+                           LEVEL_FLOOR);
+    }
+}
+
 void raft_admin_turn(raft_actor_t *self, uint64_t now_ms) {
     for (size_t i = 0; self->core && i < self->admin_count;) {
         admin_request_t *request = &self->admins[i];
@@ -220,11 +235,6 @@ void raft_admin_receive(raft_actor_t *self, const message_t *message, uint64_t n
         uint64_t leader = self->core ? raft_leader(self->core) : 0;
         if (origin || !leader) {
             result_send(self, &message->admin, origin, DRAX_ENOTLEADER);
-            return;
-        }
-        /* Of an earlier release, it would not understand. */
-        if (message->admin.op == ADMIN_UPGRADE && !raft_leader_levels(self->core)) {
-            result_send(self, &message->admin, origin, DRAX_EINVAL);
             return;
         }
         message_t out = {.kind = MESSAGE_ADMIN, .admin = message->admin};

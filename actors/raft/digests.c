@@ -12,7 +12,6 @@
  *
  * Invariants
  *  1. No state is set aside unless a majority of the voters has the same digest at one index.
- *  2. Digests are sent only once LEVEL_DIGESTS is committed, because 0.1.0 cannot read them.
  */
 #include <assert.h>
 #include <string.h>
@@ -121,7 +120,6 @@ static void voter_digest_add(raft_actor_t *self, uint64_t id, uint64_t digest) {
 /* The result of the round, for `agreed` in a HEARTBEAT. */
 static message_digest_t round_judge(raft_actor_t *self) {
     const digests_t *digests = &self->digests;
-    assert(raft_config_committed(self->core)->level >= LEVEL_DIGESTS); /* invariant 2 */
     size_t voters = config_voters(raft_config(self->core));
     bool equal = true;
     for (size_t i = 0; i < digests->told_count; i++) {
@@ -157,9 +155,8 @@ static void next_digest_reach(raft_actor_t *self, uint64_t now_ms) {
 
 void raft_digests_turn(raft_actor_t *self, uint64_t now_ms) {
     digests_t *digests = &self->digests;
-    const config_t *config = raft_config_committed(self->core);
     damage_report(self);
-    if (raft_role(self->core) != RAFT_LEADER || !config || config->level < LEVEL_DIGESTS) {
+    if (raft_role(self->core) != RAFT_LEADER) {
         digests->asked = 0;
         return;
     }

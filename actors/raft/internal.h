@@ -49,6 +49,7 @@
 #define RAFT_REPAIR_PAUSE_MAX_MS 30000u
 #define RAFT_ADMIN_MS 3500u
 #define RAFT_ADMIN_HEAR_MS 2000u /* the longest wait to hear a member that has just started */
+#define RAFT_FLOOR_MS 5000u /* by then, a leader of this release has raised the cluster version */
 #define RAFT_ADMIN_RETRY_MS 20u
 #ifdef FUZZING_BUILD_MODE_UNSAFE_FOR_PRODUCTION
 #define RAFT_ADMIN_MAX 4u /* a fuzzer reaches it, and makes the table at every execution */
@@ -123,6 +124,7 @@ typedef enum {
     RAFT_PROBLEM_WAITS,         /* it may have lost data, and no leader can be elected */
     RAFT_PROBLEM_DISPUTE,       /* no majority has the same state */
     RAFT_PROBLEM_DAMAGE,        /* this node's state is damaged */
+    RAFT_PROBLEM_FLOOR,         /* the cluster version stays below LEVEL_FLOOR */
     RAFT_PROBLEM_REFUSES,       /* the only leader that it hears contradicts it */
     RAFT_PROBLEM_FORKED,        /* that leader has a quorum: this node has stopped for good */
     RAFT_PROBLEM_OTHER_CLUSTER, /* another cluster calls it or is in --peer; it serves */
@@ -240,6 +242,7 @@ struct raft_actor {
     uint64_t led_ms;     /* when a leader was last known */
     uint64_t storage_ms; /* when storage last connected, for example after a restart */
     uint64_t waits_ms;   /* since when it has had a possible loss and no leader, or 0 */
+    uint64_t floor_ms;   /* since when it has waited for the cluster version to reach the floor */
     address_state_t addresses[RAFT_ADDRESSES];
     refused_t refused[RAFT_REFUSED_MAX];
     caller_t caller;           /* of another cluster */
@@ -451,6 +454,8 @@ uint64_t raft_fleet_deadline(const raft_actor_t *self);
 void raft_admin_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 void raft_admin_result(raft_actor_t *self, message_t *message);
 void raft_admin_turn(raft_actor_t *self, uint64_t now_ms);
+/* Sets `problem` if the cluster version has stayed below the floor for RAFT_FLOOR_MS. */
+void raft_floor_turn(raft_actor_t *self, uint64_t now_ms);
 uint64_t raft_admin_deadline(const raft_actor_t *self, uint64_t now_ms);
 void raft_admin_fail_all(raft_actor_t *self, int code);
 

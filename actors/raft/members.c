@@ -282,7 +282,7 @@ void raft_name_announce(raft_actor_t *self, uint64_t now_ms) {
     if (!own || (own->scheme == scheme && strcmp(own->name, name) == 0))
         return;
     uint64_t leader = raft_leader(self->core);
-    if (!leader || config->level < CLUSTER_VERSION_5 || config->index > raft_commit(self->core) ||
+    if (!leader || config->index > raft_commit(self->core) ||
         (now_ms < self->name_ms && config->index == self->name_index))
         return;
     self->name_ms = now_ms + RAFT_MEMBERS_MS;

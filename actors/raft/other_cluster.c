@@ -10,8 +10,8 @@
  *   sets `problem`     if its cluster has other voters
  *   only warns         if the operator has confirmed its cluster (draxd confirm-restore)
  *
- * A leader of release 0.1.0 is recognized in the same way. Only a leader counts, because the
- * remains of a cluster that has lost its quorum must not stop the cluster that has replaced it.
+ * Only a leader counts, because the remains of a cluster that has lost its quorum must not stop the
+ * cluster that has replaced it.
  *
  * A node of another cluster in --peer only sets `problem`, unless both nodes are restored sole
  * voters. Then a snapshot was restored on every member, as etcd needs it, and each would be a store

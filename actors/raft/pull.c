@@ -34,17 +34,12 @@ bool raft_pull_advances(const raft_actor_t *self, uint64_t now_ms) {
            pull->stored_ms >= pull->begun_ms + RAFT_PULL_STALL_MS;
 }
 
-/* A leader of release 0.1.0 can resend only its last chunk. */
-static uint64_t window(const raft_actor_t *self) {
-    bool many = self->pull.session && self->core && raft_leader_levels(self->core);
-    return many ? self->pull.window : 1;
-}
-
 static void ask(raft_actor_t *self, uint64_t now_ms) {
     pull_t *pull = &self->pull;
     assert(pull->from && pull->chunk <= pull->next && pull->next <= pull->asked);
     pull->news_ms = now_ms;
-    for (; !pull->ended && pull->asked < pull->chunk + window(self); pull->asked++) {
+    uint64_t window = pull->session ? pull->window : 1;
+    for (; !pull->ended && pull->asked < pull->chunk + window; pull->asked++) {
         message_t out = {.kind = MESSAGE_SNAPSHOT_FETCH,
                          .snapshot = {.session = pull->session, .chunk = pull->asked}};
         raft_actor_peer(self, pull->from, &out);

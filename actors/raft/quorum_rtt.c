@@ -77,11 +77,9 @@ static void voters_update(quorum_rtt_t *self, const config_t *config, uint64_t o
     }
 }
 
-/* Release 0.1.0 cannot read a PING. */
 static bool may_ping(const raft_actor_t *self) {
     return raft_role(self->core) != RAFT_LEADER && raft_leader(self->core) &&
-           is_voter(config_member(raft_config(self->core), self->node)) &&
-           raft_config_committed(self->core)->level >= LEVEL_PINGS;
+           is_voter(config_member(raft_config(self->core), self->node));
 }
 
 void raft_quorum_rtt_tick(raft_actor_t *self, uint64_t now_ms) {

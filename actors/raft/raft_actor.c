@@ -100,6 +100,7 @@ static int raft_turn(void *hint, uint64_t now_ms) {
     if (self->core) {
         core_tick(self, now_ms);
         raft_admin_turn(self, now_ms);
+        raft_floor_turn(self, now_ms);
         raft_fleet_turn(self, now_ms);
         raft_name_announce(self, now_ms);
         raft_ready_carry_out(self, now_ms);

@@ -2,8 +2,7 @@
  *
  * A follower may delete its state to make room for a snapshot (actors/storage/room.h), but only if
  * a quorum of the other voters is up to date and sound. A node is sound if it knows of no damage
- * and no loss, and needs no snapshot itself. Voters report that in their pings. Releases before
- * 0.5.0 do not, so they never count.
+ * and no loss, and needs no snapshot itself. Voters report that in their pings.
  *
  * Several followers can get the permission at once, because none of them counts for another.
  */

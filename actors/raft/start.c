@@ -234,7 +234,7 @@ static size_t block_writes(const payload_t *payload) {
 static int core_bootstrap(raft_actor_t *self, origin_t origin, const config_t *members) {
     config_t first = origin == ORIGIN_FOUNDER ? *members : raft_config_alone(self);
     first.keyed = self->keys_on;
-    first.etcd_open = first.keyed && self->options.etcd_open && first.level >= CLUSTER_VERSION_4;
+    first.etcd_open = first.keyed && self->options.etcd_open;
     int rc = raft_bootstrap(self->core, &first);
     /* A new cluster has no leader to wait for. The node that bootstrapped it does wait, because the
      * others cannot answer it yet, and as a candidate it would refuse some of them its pre-vote. */

@@ -64,13 +64,10 @@ void storage_history_fit(storage_actor_t *self, uint64_t time_ms) {
 uint64_t storage_snapshot_history_bytes(const storage_actor_t *self, bool for_peer) {
     const storage_options_t *options = &self->options;
     uint64_t copies = options->keep_previous ? 2 : 1;
-    uint64_t usual = options->keep_ms ? options->keep_bytes / copies : UINT64_MAX;
     if (!for_peer)
-        return usual;
+        return options->keep_ms ? options->keep_bytes / copies : UINT64_MAX;
     uint64_t least = space_history_bytes(&self->space, JOURNAL_KEEP_BYTES);
-    uint64_t room = MAX_OF(space_room_beside_copy(&self->space) / 2, least) / copies;
-    bool trims_by_age = state_config(self->state)->level >= CLUSTER_VERSION_3;
-    return trims_by_age ? room : MIN_OF(room, usual);
+    return MAX_OF(space_room_beside_copy(&self->space) / 2, least) / copies;
 }
 
 /* ---- entries for the history ---- */

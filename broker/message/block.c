@@ -9,16 +9,6 @@
 #include "broker/limits.h"
 #include "broker/pack/unpack.h"
 
-void block_begin(buffer_t *out, uint64_t node, uint64_t boot, uint64_t seq, uint64_t prev,
-                 size_t count) {
-    pack_array(out, 5);
-    pack_uint(out, node);
-    pack_uint(out, boot);
-    pack_uint(out, seq);
-    pack_uint(out, prev);
-    pack_array(out, count);
-}
-
 void block_begin_dated(buffer_t *out, uint64_t node, uint64_t boot, uint64_t seq, uint64_t prev,
                        uint64_t taken_ms, uint64_t wall_s, size_t count) {
     pack_array(out, wall_s ? 7 : 6);

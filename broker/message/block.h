@@ -12,7 +12,7 @@
  * always applied.
  *
  * taken_ms is the cluster time at which its oldest command came to the gateway, 0 when that did not
- * know it. Blocks have it from LEVEL_DATED_BLOCKS on: what was held up for longer than answers are
+ * know it. Only blocks of level 0 may lack it: what was held up for longer than answers are
  * kept must not be applied, as it may have been applied before. wall_s is what the clock of its
  * node said, in seconds since 1970: for people, and nothing depends on it.
  */
@@ -30,8 +30,6 @@ typedef struct block {
 } block_t;
 
 /* Building: begin, add each command, end. `count` commands must follow. */
-void block_begin(buffer_t *out, uint64_t node, uint64_t boot, uint64_t seq, uint64_t prev,
-                 size_t count);
 void block_begin_dated(buffer_t *out, uint64_t node, uint64_t boot, uint64_t seq, uint64_t prev,
                        uint64_t taken_ms, uint64_t wall_s, size_t count);
 void block_add(buffer_t *out, slice_t command);

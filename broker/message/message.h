@@ -29,27 +29,29 @@
  * What entries hold and come to, and what peers may say to each other, follows the level of the
  * cluster. It stands in the log, with the membership: 0 is that of release 0.1.0. A new cluster
  * begins at the highest; an older one stays where it is, so that the release before may come back,
- * until somebody raises it. Each level and what it brought: docs/internals/messages.md. */
+ * until somebody raises it. Below LEVEL_FLOOR, entries are only replayed: a leader raises the level
+ * to there by itself. Each level and what it brought: docs/internals/messages.md. */
 
-#define LEVEL_DATED_BLOCKS 1u /* blocks tell when they were taken (block.h) */
-#define LEVEL_DIGESTS 1u      /* heartbeats compare the nodes' states */
-#define LEVEL_PINGS 1u         /* voters measure their round-trip times to each other */
-#define LEVEL_USERS 1u        /* commands tell their senders (sender.h); keys may be on */
 #define LEVEL_BOUNDS 2u       /* an entry has a work budget, and users share the pools of the state */
 #define CLUSTER_VERSION_3 3u  /* what release 0.4.0 changes in the effect of entries */
 #define CLUSTER_VERSION_4 4u  /* likewise for release 0.5.0 */
 #define CLUSTER_VERSION_5 5u  /* release 0.6.0: see docs/internals/messages.md */
+#define LEVEL_FLOOR CLUSTER_VERSION_5 /* the lowest at which this release takes writes */
 #define LEVEL_LAST CLUSTER_VERSION_5 /* that this release knows */
 
-/* The levels that a node speaks, lowest in the upper half. Release 0.1.0 sends 0. */
-#define LEVELS_SPOKEN ((uint64_t) LEVEL_LAST)
+/* The levels that a node speaks, lowest in the upper half. */
+#define LEVELS_SPOKEN ((uint64_t) LEVEL_FLOOR << 32 | LEVEL_LAST)
+
+static inline uint64_t levels_lowest(uint64_t levels) {
+    return levels >> 32;
+}
 
 static inline uint64_t levels_highest(uint64_t levels) {
     return levels & UINT32_MAX;
 }
 
 static inline bool levels_hold(uint64_t levels, uint64_t level) {
-    return level >= levels >> 32 && level <= levels_highest(levels);
+    return level >= levels_lowest(levels) && level <= levels_highest(levels);
 }
 
 /* The ranges of heartbeat.refused_blocks and heartbeat_result.key_fingerprint. */

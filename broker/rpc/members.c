@@ -125,7 +125,6 @@ static void peers_take(unpack_t *in, rpc_node_t *out) {
     }
     memcpy(out->peers, text.data, text.size);
     out->peers[text.size] = '\0';
-    out->lists = true;
 }
 
 /* The fields of both results, in any order. */

@@ -36,7 +36,6 @@ typedef struct rpc_node {
     uint64_t leader; /* 0: it knows none */
     uint64_t commit;
     config_t members; /* `index` 0: it does not tell; above `commit`: they may not last */
-    bool lists; /* it tells `peers`: it is of a release that founds clusters by them */
     char peers[LIMIT_PEERS_BYTES];
     bool as_etcd;
     bool restored_alone;

@@ -88,7 +88,7 @@ static int lock_take(int *fd, const char *home, const char *name, int kind, char
     home_unlock(fd);
     if (error != EWOULDBLOCK)
         return error_describe(error, detail, detail_size, "cannot lock %s/%s", home, name);
-    /* The Python binding of 0.7.0 searches for the words "lock file". */
+    /* The Python binding searches for the words "lock file". */
     snprintf(detail, detail_size, "the data directory %s is in use: another node or process "
                                   "holds its lock file (%s)", home,
              name);

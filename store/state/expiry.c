@@ -205,10 +205,7 @@ static int items_add(state_t *self, due_kind_t kind, size_t bound, items_t *item
 
 /* A block of storage itself with one command. */
 static int block_wrap(buffer_t *out, const buffer_t *command, uint64_t wall_s) {
-    if (wall_s)
-        block_begin_dated(out, 0, 0, 0, 0, 0, wall_s, 1);
-    else
-        block_begin(out, 0, 0, 0, 0, 1);
+    block_begin_dated(out, 0, 0, 0, 0, 0, wall_s, 1);
     block_add(out, (slice_t){command->data, command->size});
     return out->failed || command->failed ? DRAX_ENOMEM : 0;
 }
@@ -234,8 +231,7 @@ int state_expire_block(state_t *self, uint64_t time_ms, uint64_t wall_s, buffer_
     expire_begin(&self->outcome, items.count);
     buffer_append(&self->outcome, self->operation.data, self->operation.size);
     self->outcome.failed = self->outcome.failed || self->operation.failed;
-    bool dated = self->meta.config.level >= LEVEL_DATED_BLOCKS;
-    return block_wrap(out, &self->outcome, dated ? wall_s : 0);
+    return block_wrap(out, &self->outcome, wall_s);
 }
 
 int state_clock_block(state_t *self, buffer_t *out) {

@@ -9,6 +9,7 @@
 #include "broker/message/layout.h"
 #include "broker/message/past.h"
 #include "broker/rpc/rpc.h"
+#include "tests/support/old_block.h"
 
 #define ENTRIES_MAX 4u
 #define VALUE_DEPTH 4u

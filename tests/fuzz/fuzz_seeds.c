@@ -14,6 +14,7 @@
 #include "store/state/state.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/message_random.h"
+#include "tests/support/old_block.h"
 #include "tests/support/text_msgpack.h"
 #include "tests/support/kv_helper.h"
 

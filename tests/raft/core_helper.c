@@ -16,7 +16,7 @@ const raft_options_t core_options = {
 const raft_boot_t core_empty = {.first_index = 1};
 
 config_t core_config(unsigned voters) {
-    config_t config = {.index = 1, .count = voters};
+    config_t config = {.index = 1, .level = LEVEL_LAST, .count = voters};
     for (unsigned i = 0; i < voters; i++) {
         config.members[i].id = i + 1;
         config.members[i].role = MEMBER_VOTER;

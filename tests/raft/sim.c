@@ -236,7 +236,7 @@ void sim_restart(sim_t *self, uint64_t id) {
         abort();
     raft_options_t options = {.cluster = SIM_CLUSTER,
                               .id = id,
-                              .levels = node->old ? 0 : LEVELS_SPOKEN,
+                              .levels = LEVELS_SPOKEN,
                               .boot = ++node->boot + 1000 * id,
                               .seed = self->seed * 1000003 + id * 101 + node->boot,
                               .cache_bytes = self->cache_bytes,
@@ -313,6 +313,7 @@ void sim_accept(sim_t *self, uint64_t id) {
 static void config_single(config_t *config, unsigned voters) {
     memset(config, 0, sizeof *config);
     config->index = 1;
+    config->level = LEVEL_LAST;
     config->count = voters;
     for (unsigned i = 0; i < voters; i++) {
         member_t *member = &config->members[i];

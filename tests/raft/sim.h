@@ -46,7 +46,6 @@ typedef struct sim_node {
     raft_doubt_t doubt;
     bool no_space;
     uint64_t skew_ms; /* its clock is ahead of the others' */
-    bool old;         /* it is of release 0.1.0, as far as others hear */
     uint64_t lent, lent_term; /* the last entry that a leader called committed once it is here */
     /* volatile */
     sim_write_t *writes;

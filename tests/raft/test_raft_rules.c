@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "actors/raft/core/internal.h"
 #include "broker/error.h"
 #include "tests/raft/core_helper.h"
 
@@ -462,19 +463,19 @@ static void test_upgrade(void **state) {
     core = core_leader(3);
     for (uint64_t id = 2; id <= 3; id++)
         core_acknowledge(core, id, CORE_LAST + 1);
-    levels_told(core, 2, LEVELS_SPOKEN);
+    const uint64_t next = LEVEL_LAST + 1;
+    core->options.levels = LEVELS_SPOKEN + 1; /* the next release */
+    levels_told(core, 2, core->options.levels);
     assert_int_equal(raft_upgrade(core, 0, &index), DRAX_EINVAL); /* 3 has not said */
-    levels_told(core, 3, 0);
+    levels_told(core, 3, LEVELS_SPOKEN);
     assert_int_equal(raft_upgrade(core, 0, &index), DRAX_EINVAL); /* it is of the release before */
-    levels_told(core, 3, (uint64_t) (LEVEL_LAST + 1) << 32 | (LEVEL_LAST + 2));
+    levels_told(core, 3, (next + 1) << 32 | (next + 2));
     assert_int_equal(raft_upgrade(core, 0, &index), DRAX_EINVAL); /* of one that is too late */
-    levels_told(core, 3, LEVEL_LAST - 1);
-    assert_int_equal(raft_upgrade(core, 0, &index), DRAX_EINVAL); /* of one that is too early */
-    levels_told(core, 3, (uint64_t) LEVEL_LAST << 32 | (LEVEL_LAST + 2));
-    assert_int_equal(raft_config(core)->level, 0);
+    levels_told(core, 3, next << 32 | (next + 2));
+    assert_int_equal(raft_config(core)->level, LEVEL_LAST);
     assert_int_equal(raft_upgrade(core, 0, &index), 0);
     assert_int_equal(index, CORE_LAST + 2);
-    assert_int_equal(raft_config(core)->level, LEVEL_LAST);
+    assert_int_equal(raft_config(core)->level, next);
     assert_int_equal(raft_config(core)->count, 3);
     uint64_t again = 0;
     assert_int_equal(raft_upgrade(core, 0, &again), 0);

@@ -340,11 +340,6 @@ static void do_compact(player_t *self, char **words) {
     sim_compact(&self->sim, running(self, words[1]), number(words[2]));
 }
 
-/* old N: it starts as release 0.1.0 */
-static void do_old(player_t *self, char **words) {
-    self->sim.nodes[number(words[1])].old = true;
-}
-
 static void do_space(player_t *self, char **words) {
     raft_space(running(self, words[1])->core, strcmp(words[2], "full") == 0);
 }
@@ -435,14 +430,6 @@ static void do_promote(player_t *self, char **words) {
     sim_process(&self->sim, node);
 }
 
-/* upgrade N: the leader raises the level, as a new cluster has it from its beginning */
-static void do_upgrade(player_t *self, char **words) {
-    sim_node_t *node = running(self, words[1]);
-    uint64_t index = 0;
-    result(self, raft_upgrade(node->core, 0, &index));
-    sim_process(&self->sim, node);
-}
-
 static void do_transfer(player_t *self, char **words) {
     sim_node_t *node = running(self, words[1]);
     result(self, raft_transfer(node->core, number(words[2])));
@@ -521,9 +508,8 @@ static const struct {
     {"duplicate", do_duplicate}, {"count", do_count},
     {"accept", do_accept},       {"patience", do_patience},
     {"forge", do_forge},         {"forget", do_forget},
-    {"slow", do_slow},           {"old", do_old},
+    {"slow", do_slow},
     {"work", do_work},           {"far", do_far},
-    {"upgrade", do_upgrade},
 };
 
 static void command_play(player_t *self, char *line) {

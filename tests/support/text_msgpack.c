@@ -1,3 +1,4 @@
+#include "tests/support/old_block.h"
 #include "tests/support/text_msgpack.h"
 
 #include <assert.h>

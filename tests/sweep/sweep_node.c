@@ -13,6 +13,7 @@
 #include "broker/message/block.h"
 #include "broker/rpc/rpc.h"
 #include "tests/support/kv_helper.h"
+#include "tests/support/old_block.h"
 
 #define NODE 1u
 #define BOOT 7u

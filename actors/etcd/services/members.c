@@ -34,8 +34,7 @@ static void text_copy(char *out, size_t size, const char *prefix, slice_t text) 
 
 static void name_read(listed_member_t *out, const context_t *context, const fields_t *fields) {
     slice_t name = field_bytes(fields, "name"), url = field_bytes(fields, "peer_url");
-    if (settings_portless(context->settings) && context->node.version >= CLUSTER_VERSION_5 &&
-        out->member.id == context->node.id) {
+    if (settings_portless(context->settings) && out->member.id == context->node.id) {
         name = slice_of_text(context->settings->etcd_name); /* it is alone, and announces none */
         url = slice_of_text(context->settings->etcd_peer_url);
     }

@@ -93,7 +93,6 @@ void node_update(node_t *self, const gateway_facts_t *facts) {
     if (facts->policy != ETCD_POLICY_UNKNOWN)
         self->authenticates = facts->policy == ETCD_POLICY_LOGINS;
     self->id = facts->node;
-    self->version = facts->cluster_version;
     self->leader = facts->leader;
     raise_to(&self->term, facts->term);
     raise_to(&self->revision, facts->revision);

@@ -19,7 +19,6 @@ typedef struct node {
     timeouts_t *timeouts;
 
     uint64_t cluster, id, leader;
-    uint64_t version;        /* of the cluster */
     uint64_t term, revision; /* the highest that were seen */
     uint64_t updated_ms;
     uint64_t leaderless_ms; /* for how long it has had no leader */

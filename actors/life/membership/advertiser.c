@@ -12,7 +12,7 @@
 
 /* Longer than a request can take, so that only one is under way at a time. */
 #define RETRY_MS (LIMIT_REQUEST_TIMEOUT_MS + 500u)
-/* A gateway that has just started refuses the request until it knows the cluster version. */
+/* A gateway that has just started may refuse the request. */
 #define STARTING_RETRY_MS 50u
 /* The envelope has one frame, an empty routing id, which ZeroMQ never gives to a connection. */
 #define ENVELOPE_BYTES 2u

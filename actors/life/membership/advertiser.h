@@ -41,7 +41,7 @@ uint64_t advertiser_deadline(const advertiser_t *self, uint64_t now_ms);
 /* Takes a response of the gateway. Returns false if it is for another client. */
 bool advertiser_receive(advertiser_t *self, const envelope_t *envelope, slice_t message);
 /* Whether the node may announce that it is ready. It does not wait for success for more than a few
- * seconds, because no attempt can succeed before `upgrade finish`. */
+ * seconds, because no attempt can succeed in a full cluster. */
 bool advertiser_ready(const advertiser_t *self);
 
 #endif

@@ -193,13 +193,6 @@ static size_t own_entry(const formation_t *self, uint64_t id) {
  * what it is. */
 static bool list_differs(formation_t *self, size_t peer) {
     const rpc_node_t *node = &self->peers[peer].node;
-    if (!node->lists) {
-        log_once(
-            self,
-            "waiting: %s runs release 0.1.0, which cannot bootstrap a cluster from a --peer list",
-            name_of(self, peer));
-        return true;
-    }
     if (strcmp(node->peers, self->list) != 0) {
         log_once(self, "waiting: %s has a different --peer list, %s; this node has %s",
                  name_of(self, peer), node->peers[0] ? node->peers : "none", self->list);
@@ -375,8 +368,7 @@ static void bootstrap_turn(formation_t *self, uint64_t id) {
 /* Whether another new node has this node's id, which happens if a data directory was copied. */
 static bool id_taken(const formation_t *self, uint64_t id) {
     for (size_t i = 0; i < self->settings->peer_count; i++)
-        if (self->peers[i].state == PEER_NEW && self->peers[i].node.lists &&
-            self->peers[i].node.node == id &&
+        if (self->peers[i].state == PEER_NEW && self->peers[i].node.node == id &&
             !is_here(self, &self->peers[i].node.members.members[0]))
             return true;
     return false;
@@ -428,15 +420,6 @@ static bool adds_next(formation_t *self, size_t peer) {
     return self->add_peer == peer && !founds_another(self, peer);
 }
 
-/* Earlier releases would refuse a request with a ticket. */
-static uint32_t ticket_for(formation_t *self, const peer_t *peer) {
-    if (peer->node.members.level < CLUSTER_VERSION_5)
-        return 0;
-    if (!self->ticket)
-        self->ticket = raft_actor_ticket(self->raft);
-    return self->ticket;
-}
-
 bool formation_ask(formation_t *self, size_t peer, buffer_t *request) {
     peer_t *asked = &self->peers[peer];
     const settings_t *settings = self->settings;
@@ -444,10 +427,12 @@ bool formation_ask(formation_t *self, size_t peer, buffer_t *request) {
     asked->msgid = ++self->msgid;
     asked->adds = raft_actor_wants_join(self->raft, &id) && adds_next(self, peer);
     if (asked->adds) {
+        if (!self->ticket)
+            self->ticket = raft_actor_ticket(self->raft);
         log_debug(self->log, "asking to join the cluster peer=%s", name_of(self, peer));
         self->add_peer = (peer + 1) % settings->peer_count;
         rpc_member_add(request, asked->msgid, id, settings->advertise, settings->raft_advertise,
-                       ticket_for(self, asked));
+                       self->ticket);
     } else {
         rpc_request_begin(request, asked->msgid, METHOD_STATUS, 0);
     }
@@ -458,7 +443,7 @@ static peer_state_t state_of(const rpc_node_t *node) {
     if (node->cluster)
         return node->members.count ? PEER_MEMBER : PEER_STARTS;
     bool alone = node->members.count == 1 && node->members.members[0].id == node->node;
-    return alone || !node->lists ? PEER_NEW : PEER_STARTS;
+    return alone ? PEER_NEW : PEER_STARTS;
 }
 
 /* `node` is NULL if the peer's response was an error or malformed. */

@@ -138,17 +138,14 @@ static void heartbeat_answer(raft_t *self, uint64_t to, uint64_t round) {
     message_t answer = message_make(self, MESSAGE_HEARTBEAT_RESULT, to);
     answer.heartbeat_result.levels = self->options.levels;
     answer.heartbeat_result.key_fingerprint = self->key_mark;
-    if (self->options.levels) { /* 0: this node acts as release 0.1.0 */
-        answer.heartbeat_result.disk_full = self->no_space;
-        answer.heartbeat_result.idle = self->write_count == 0;
-    }
+    answer.heartbeat_result.disk_full = self->no_space;
+    answer.heartbeat_result.idle = self->write_count == 0;
     answer.heartbeat_result.round = round;
     answer.heartbeat_result.watched = self->watched;
     message_hold(self, &answer);
 }
 
 void handle_heartbeat(raft_t *self, const message_t *message) {
-    self->leader_levels = message->heartbeat.levels;
     self->leader_refused = message->heartbeat.refused_blocks;
     self->following.cluster_full = message->heartbeat.cluster_full;
     raft_time_learn(self, message->heartbeat.time_ms);

@@ -328,8 +328,7 @@ struct raft {
     /* The index of the no-op of the last term that this node led; 0: it has not led. It outlives
      * the role, because a former leader lets others stand first. */
     uint64_t term_start;
-    /* From the last heartbeat. They outlive its sender, until the next leader's first heartbeat. */
-    uint64_t leader_levels;
+    /* From the last heartbeat. It outlives its sender, until the next leader's first heartbeat. */
     uint64_t leader_refused; /* blocks of this node */
 
     /* gathered for the next ready */
@@ -481,6 +480,7 @@ void handle_read_index_result(raft_t *self, const message_t *message);
 /* membership.c */
 void membership_tick(raft_t *self);
 void membership_flush(raft_t *self);
+void membership_floor_raise(raft_t *self); /* once a ready, before entries are sent */
 
 /* clone.c */
 /* The peer is heard as `boot` from now on. */

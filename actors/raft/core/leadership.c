@@ -187,7 +187,7 @@ static bool sends_snapshot(const raft_t *self) {
 }
 
 /* A leader that still works transfers leadership only to a node that holds `index` and reports that
- * it has space, which release 0.1.0 does not. */
+ * it has space. */
 static step_down_t transfer_for(raft_t *self, raft_step_down_t reason, uint64_t index) {
     const progress_t *target = leadership_target(self, index, false);
     if (self->leading.transfer_to || !target || !target->levels || target->no_space)

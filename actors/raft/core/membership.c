@@ -11,6 +11,8 @@
  *  3. A membership is in force from the moment it is in the log, and no longer when it is cut off.
  *  4. A reserved id goes to one ticket, and never becomes a reservation again. A node that has lost
  *     its data has forgotten its votes, and also its ticket, so it cannot get the id back.
+ *  5. Below the lowest level that this node speaks, its floor, it appends no block and no change
+ *     but the one that raises the level. So every block that it accepts is applied at or above it.
  */
 #include <assert.h>
 #include <stdlib.h>
@@ -18,11 +20,17 @@
 
 #include "actors/raft/core/internal.h"
 
+bool raft_below_floor(const raft_t *self) {
+    return raft_config(self)->level < levels_lowest(self->options.levels);
+}
+
+static bool change_pending(const raft_t *self) {
+    return self->commit < self->term_start || log_config(&self->log)->index > self->commit ||
+           self->leading.transfer_to;
+}
+
 static int change_allowed(const raft_t *self) {
-    if (self->commit < self->term_start || log_config(&self->log)->index > self->commit ||
-        self->leading.transfer_to)
-        return DRAX_EPENDING;
-    return 0;
+    return change_pending(self) || raft_below_floor(self) ? DRAX_EPENDING : 0;
 }
 
 /* Takes `config`, which was made from the one in force. */
@@ -152,8 +160,6 @@ int raft_member_reserve(raft_t *self, uint64_t *id, const char *addr, peer_schem
     if (rc)
         return rc;
     const config_t *config = log_config(&self->log);
-    if (config->level < CLUSTER_VERSION_5)
-        return DRAX_EVERSION;
     const member_t *owner = address_owner(config, 0, addr, addr);
     if (owner && member_is_reserved(owner) && owner->scheme == scheme) {
         *id = owner->id;
@@ -193,12 +199,9 @@ int raft_reservation_use(raft_t *self, uint32_t ticket, const char *addr, const 
 int raft_member_name(raft_t *self, uint64_t id, const char *name, peer_scheme_t scheme) {
     if (self->role != RAFT_LEADER)
         return DRAX_ENOTLEADER;
-    const config_t *config = log_config(&self->log);
-    const member_t *member = config_member(config, id);
+    const member_t *member = config_member(log_config(&self->log), id);
     if (!member)
         return DRAX_ENOTFOUND;
-    if (config->level < CLUSTER_VERSION_5)
-        return DRAX_EVERSION;
     if (strlen(name) >= sizeof member->name || scheme > PEER_SCHEME_HTTPS || !scheme != !name[0])
         return DRAX_EINVAL;
     if (member->scheme == scheme && strcmp(member->name, name) == 0)
@@ -295,6 +298,26 @@ int raft_upgrade(raft_t *self, uint64_t since_ms, uint64_t *index) {
     return change_append(self, config, index);
 }
 
+/* A silent member is not awaited, because a cluster must start with a mere quorum. A member that
+ * responds must speak the level, because its release could not read the entry. A new leader takes
+ * every member for responding, so each has an election timeout to tell what it speaks. */
+void membership_floor_raise(raft_t *self) {
+    if (!raft_below_floor(self) || change_pending(self))
+        return;
+    uint64_t level = levels_lowest(self->options.levels), index;
+    for (size_t i = 0; i < self->leading.peer_count; i++) {
+        const progress_t *peer = &self->leading.peers[i];
+        if (peer_heard(self, peer->id, self->options.election_timeout_ms) &&
+            !levels_hold(peer->levels, level))
+            return;
+    }
+    config_t *config = config_copy(log_config(&self->log));
+    if (!config)
+        return; /* with the next ready */
+    config->level = level;
+    (void) change_append(self, config, &index); /* likewise */
+}
+
 void raft_key_mark_set(raft_t *self, uint64_t mark) {
     assert(mark < MESSAGE_FINGERPRINT_END);
     self->key_mark = mark;
@@ -320,8 +343,6 @@ int raft_key_on(raft_t *self, bool keep_logins, uint64_t since_ms, uint64_t *ind
         *index = current->index;
         return 0;
     }
-    if (current->level < (keep_logins ? CLUSTER_VERSION_4 : LEVEL_USERS))
-        return DRAX_EVERSION;
     *lacks = current->keyed ? 0 : key_lacker(self, current, since_ms);
     config_t *config;
     int rc = *lacks ? DRAX_EINVAL : change_begin(self, &config);
@@ -341,7 +362,7 @@ int raft_etcd_open(raft_t *self, uint64_t *index) {
         return 0;
     }
     config_t *config;
-    int rc = current->level < CLUSTER_VERSION_4 ? DRAX_EVERSION : change_begin(self, &config);
+    int rc = change_begin(self, &config);
     if (rc)
         return rc;
     config->etcd_open = true;

@@ -26,6 +26,7 @@ raft_ready_t *raft_ready(raft_t *self) {
     if (loss_asks(self))
         (void) raft_read(self, loss_read_origin(self), self->loss.question);
     if (self->role == RAFT_LEADER) {
+        membership_floor_raise(self);
         reads_flush(self);
         leader_flush(self);
         transfer_flush(self);
@@ -76,7 +77,6 @@ int raft_new(raft_t **out, const raft_options_t *options, const raft_boot_t *boo
         self->options.election_timeout_ms = RAFT_ELECTION_TIMEOUT_MS;
     if (self->options.heartbeat_ms == 0)
         self->options.heartbeat_ms = RAFT_HEARTBEAT_MS;
-    self->leader_levels = options->levels; /* until one says otherwise */
     if (self->options.doubt_ms == 0)
         self->options.doubt_ms = RAFT_DOUBT_MS;
     if (self->options.cache_bytes == 0)
@@ -422,11 +422,7 @@ uint64_t raft_leader(const raft_t *self) {
 uint64_t raft_refused(const raft_t *self) {
     if (self->role == RAFT_LEADER)
         return 1; /* it refuses its own blocks to their face */
-    return self->leader && self->leader_levels ? 1 + self->leader_refused : 0;
-}
-
-uint64_t raft_leader_levels(const raft_t *self) {
-    return self->role == RAFT_LEADER ? self->options.levels : self->leader_levels;
+    return self->leader ? 1 + self->leader_refused : 0;
 }
 
 uint64_t raft_leader_commit(const raft_t *self) {

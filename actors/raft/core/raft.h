@@ -168,7 +168,7 @@ uint64_t raft_quorum_lacks(const raft_t *self, uint64_t id, uint64_t since_ms, u
  * above; DRAX_EEXIST: one of them belongs to another member. */
 int raft_member_move(raft_t *self, uint64_t id, const char *addr, const char *raft_addr);
 /* Adds a reservation (member_is_reserved) as `*id`. If the same one exists, sets `*id` to its id.
- * Errors as above; DRAX_EEXIST: any other member has the address; DRAX_EVERSION. */
+ * Errors as above; DRAX_EEXIST: any other member has the address. */
 int raft_member_reserve(raft_t *self, uint64_t *id, const char *addr, peer_scheme_t scheme,
                         uint64_t *index);
 /* Uses up the reservation at `addr` for the join with `ticket`, which may repeat this. The node may
@@ -176,7 +176,7 @@ int raft_member_reserve(raft_t *self, uint64_t *id, const char *addr, peer_schem
  * there is nothing for this join to use. */
 int raft_reservation_use(raft_t *self, uint32_t ticket, const char *addr, const char *raft_addr,
                          uint64_t *index);
-/* Sets the member's name and scheme, or removes both. Errors as above; DRAX_EVERSION. */
+/* Sets the member's name and scheme, or removes both. Errors as above. */
 int raft_member_name(raft_t *self, uint64_t id, const char *name, peer_scheme_t scheme);
 
 /* A node elsewhere says, as `boot` (0: it does not tell), that it is the member `id`. HELD: the
@@ -189,19 +189,22 @@ uint64_t raft_clone_boot(const raft_t *self, uint64_t id);
 
 /* What tells this node's key file from others: below MESSAGE_FINGERPRINT_END; 0: it has none. */
 void raft_key_mark_set(raft_t *self, uint64_t mark);
-/* Switches keys on; 0 also when they are. Errors as above; DRAX_EVERSION: the cluster's level is too
- * low; DRAX_EINVAL: member `*lacks` has not answered after `since_ms`, or has another key file.
+/* Switches keys on; 0 also when they are. Errors as above; DRAX_EINVAL: member `*lacks` has not
+ * answered after `since_ms`, or has another key file.
  * Also turns the etcd port's logins on, unless `keep_logins`. */
 int raft_key_on(raft_t *self, bool keep_logins, uint64_t since_ms, uint64_t *index,
                 uint64_t *lacks);
 /* Turns the etcd port's logins off, until the next raft_key_on; 0 also if they are off. Errors as
- * for a change of the members; DRAX_EVERSION: the cluster's level is too low. */
+ * for a change of the members. */
 int raft_etcd_open(raft_t *self, uint64_t *index);
 /* Is it committed that keys are on? */
 bool raft_keyed(const raft_t *self);
 /* Raises the cluster's level to the highest that this node speaks; 0 also when it is there. Errors
  * as above; DRAX_EINVAL: a member has not answered after `since_ms`, or lacks that level. */
 int raft_upgrade(raft_t *self, uint64_t since_ms, uint64_t *index);
+/* Whether the level in this node's log is below all that it speaks. Until a leader has raised it,
+ * proposals get DRAX_EAGAIN, and changes of the members DRAX_EPENDING. */
+bool raft_below_floor(const raft_t *self);
 
 /* Leadership transfer (dissertation 3.10) to `id`, or to the most up-to-date active voter when 0.
  * Proposals are refused (DRAX_EAGAIN) until it succeeds or an election timeout passes.
@@ -337,10 +340,8 @@ uint64_t raft_match(const raft_t *self, uint64_t peer);
 /* May `peer` not know where this node is? So for a leader that has not heard of it for an election
  * timeout, and for every peer of a candidate. */
 bool raft_peer_silent(const raft_t *self, uint64_t peer);
-/* The levels that the leader speaks, as its heartbeats tell; 0: not heard yet. */
-uint64_t raft_leader_levels(const raft_t *self);
-/* Another number than before: the leader did not take all blocks that this node sent to it. 0: it
- * does not tell. */
+/* Another number than before: the leader did not take all blocks that this node sent to it. 0: no
+ * leader is known. */
 uint64_t raft_refused(const raft_t *self);
 /* How long `peer` takes to answer heartbeats; NULL unless this node leads it. */
 const rtt_t *raft_peer_rtt(const raft_t *self, uint64_t peer);

@@ -40,7 +40,7 @@ int leader_refuses(const raft_t *self, const payload_t *payload) {
     bool lacks = space_lacks(self);
     if (lacks && !self->reserve_left)
         return DRAX_ENOSPC;
-    if ((self->no_space && !lacks) || self->leading.transfer_to ||
+    if ((self->no_space && !lacks) || self->leading.transfer_to || raft_below_floor(self) ||
         memory_full(self, backlog_bytes(&self->leading.backlog)))
         return DRAX_EAGAIN;
     return 0;
@@ -53,6 +53,8 @@ int raft_propose(raft_t *self, uint64_t boot, uint64_t seq, payload_t *payload) 
     }
     if (self->leader == 0)
         return DRAX_ENOTLEADER;
+    if (raft_below_floor(self)) /* a leader of an earlier release would take the block */
+        return DRAX_EAGAIN;
     if (!self->reserve_left && (self->following.cluster_full || space_stuck(self)))
         return DRAX_ENOSPC;
     message_t message = message_make(self, MESSAGE_FORWARD, self->leader);
@@ -314,10 +316,8 @@ void raft_fetched(raft_t *self, uint64_t peer_id, int code, entries_t *entries) 
 void heartbeat_send(raft_t *self, progress_t *peer) {
     message_t message = message_make(self, MESSAGE_HEARTBEAT, peer->id);
     message.heartbeat.levels = self->options.levels;
-    if (self->options.levels) { /* 0: this node acts as release 0.1.0 */
-        message.heartbeat.cluster_full = space_lacks(self);
-        message.heartbeat.refused_blocks = peer->refused;
-    }
+    message.heartbeat.cluster_full = space_lacks(self);
+    message.heartbeat.refused_blocks = peer->refused;
     uint64_t commit = self->commit < peer->held ? self->commit : peer->held;
     message.heartbeat.commit = commit;
     message.heartbeat.round = self->leading.round;

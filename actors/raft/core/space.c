@@ -11,7 +11,7 @@
  * A node that still has its reserve refuses nothing here. Its gateway learns that the cluster is
  * full, and proposes only the writes that free space.
  *
- * Peers report their space in each heartbeat result. A peer of release 0.1.0 does not, so it counts
+ * Peers report their space in each heartbeat result. Until its first one, a peer counts
  * as able to store this leader's entries, but not as able to take over.
  */
 #include "actors/raft/core/internal.h"

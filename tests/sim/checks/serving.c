@@ -163,7 +163,7 @@ static order_t order_find(const world_t *self) {
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
         const machine_t *machine = &self->machines[slot];
         const member_t *member = config_member(config, machine->node);
-        if (machine->inhabited && !machine->levels)
+        if (machine_is_old(machine))
             return (order_t){.events = order.events}; /* older releases promised less */
         if (member && machine_well(machine) && elects(self, slot) &&
             !voter_pulls_slowly(self, slot, member))

@@ -53,9 +53,8 @@ static const char *node_missing(const world_t *self, unsigned slot, unsigned lea
         return "its membership";
     if (member->role != MEMBER_VOTER && !self->machines[slot].voters)
         return "its promotion";
-    if (raft_config(other->core)->level >= CLUSTER_VERSION_5 &&
-        (member->scheme != raft->options.scheme ||
-         strcmp(member->name, member->scheme ? raft->options.name : "") != 0))
+    if (member->scheme != raft->options.scheme ||
+        strcmp(member->name, member->scheme ? raft->options.name : "") != 0)
         return "its name";
     if (storage_no_space(storage))
         return "space";

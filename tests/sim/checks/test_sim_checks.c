@@ -14,6 +14,7 @@
 #include "tests/sim/users/requests.h"
 #include "tests/support/fs_faulty.h"
 #include "tests/support/kv_helper.h"
+#include "tests/support/old_block.h"
 
 #define SLOTS 3u
 

@@ -445,6 +445,8 @@ void faults_heal(world_t *self) {
             stranger_end(machine, 0);
         if (machine->inhabited)
             machine_resume(machine);
+        if (machine_is_old(machine)) /* no write is served beside it */
+            machine_stop(machine, 0);
     }
 }
 

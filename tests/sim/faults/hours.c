@@ -42,7 +42,7 @@ bool hours_begin(machine_t *still, uint32_t minutes, uint32_t longer_ms) {
     world_t *self = still->world;
     uint64_t steps = minutes * UINT64_C(60000000) / HOURS_STEP_US;
     const gateway_actor_t *gateway = world_gateway(self, still->slot);
-    if (self->hours_over_us || !steps || !gateway || !gateway->node.dated)
+    if (self->hours_over_us || !steps || !gateway || !gateway->node.level)
         return false; /* a gateway that has just started cannot measure a pause */
     uint64_t begin_us = self->now_us + HOURS_BEFORE_US;
     self->hours_us = self->now_us;

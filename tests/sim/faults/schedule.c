@@ -273,7 +273,7 @@ static void moves_draw(schedule_t *self) {
         self->faults[self->count++] = fault_draw(&random, FAULT_MOVE, self->nodes, self->ends_ms);
 }
 
-/* Likewise: a cluster that was founded by the release before, whose nodes are replaced one by one
+/* Likewise: a cluster that was founded by an earlier release, whose nodes are replaced one by one
  * as faults end them. */
 static void release_draw(schedule_t *self) {
     stream_t random = stream_new(self->seed, SCHEDULE_RELEASE_STREAM);

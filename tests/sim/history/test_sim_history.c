@@ -12,6 +12,7 @@
 #include "tests/sim/history/history.h"
 #include "tests/sim/history/watching.h"
 #include "tests/sim/users/requests.h"
+#include "tests/support/old_block.h"
 
 typedef struct bench {
     replay_t *replay;

@@ -14,6 +14,7 @@
 #include "tests/sim/model/replay.h"
 #include "tests/sim/users/requests.h"
 #include "tests/support/kv_helper.h"
+#include "tests/support/old_block.h"
 
 #define COMMANDS_MAX 8u
 

@@ -209,7 +209,7 @@ static void callers_take(machine_t *self, const config_t *callers) {
 
 /* The name changes when the node moves, and the scheme when it loses its power. */
 static void name_give(const machine_t *self, raft_actor_options_t *options) {
-    if (self->world->schedule->seed % 4 < 2)
+    if (self->world->schedule->seed % 4 < 2 || machine_is_old(self))
         return;
     options->name = self->addr;
     options->scheme = (peer_scheme_t) ((self->slot + self->power_losses) % (PEER_SCHEME_HTTPS + 1));

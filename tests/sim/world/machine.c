@@ -58,13 +58,23 @@ static void process_begin_plan(process_t *self, uint64_t at_us) {
 }
 
 /* Once it is time, whoever starts does so as the present release, and its operator asks for the
- * level: until all do, that is refused. */
+ * level: until all do, that is refused. Before that, it is of an earlier release, whose level is
+ * below the floor: the oldest that has the requests of this run's users. */
 static void release_take(machine_t *self) {
-    if (self->levels || self->world->now_us < self->world->schedule->old_ms * UINT64_C(1000))
+    const schedule_t *schedule = self->world->schedule;
+    if (self->levels == LEVELS_SPOKEN)
         return;
+    if (!self->world->healed && self->world->now_us < schedule->old_ms * UINT64_C(1000)) {
+        self->levels = schedule->extended ? CLUSTER_VERSION_4 : LEVEL_BOUNDS - 1;
+        return;
+    }
     self->levels = LEVELS_SPOKEN;
-    if (self->world->schedule->old_ms)
+    if (schedule->old_ms)
         operator_task(self->world, TASK_UPGRADE, 0, WORLD_SLOTS, 0);
+}
+
+bool machine_is_old(const machine_t *self) {
+    return self->inhabited && self->levels != LEVELS_SPOKEN && self->world->schedule->old_ms;
 }
 
 static void machine_on(void *hint, uint64_t number) {
@@ -75,7 +85,8 @@ static void machine_on(void *hint, uint64_t number) {
     fleet_prepare(self);
     joining_prepare(self);
     release_take(self);
-    world_trace(self->world, "n%u starts%s", self->slot, self->levels ? "" : " as release 0.1.0");
+    world_trace(self->world, "n%u starts%s", self->slot,
+                machine_is_old(self) ? " as an earlier release" : "");
     for (actor_t actor = ACTOR_STORAGE; actor < ACTOR_END; actor++) {
         process_t *process = &self->processes[actor];
         process->backoff_ms = 0;

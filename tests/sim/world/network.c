@@ -228,30 +228,27 @@ static void message_copy(world_t *self, const message_t *message, message_t *out
         world_fail(self, "codec", "a %s message", message_kind_name(message->kind));
 }
 
-/* Release 0.1.0 reads nothing that a level has brought. */
+/* An earlier release reads nothing that a later level has brought. */
 static bool understood(const machine_t *reader, const message_t *message) {
-    bool ways = message->kind == MESSAGE_PING ||
-                (message->kind == MESSAGE_HEARTBEAT_RESULT && message->heartbeat_result.rtt_ms);
-    if (ways && !reader->levels)
+    if (!machine_is_old(reader))
+        return true;
+    if (message->kind == MESSAGE_ADMIN)
+        return message->admin.op != ADMIN_NAME && message->admin.op != ADMIN_RESERVE;
+    if (message_config(message)->level > reader->levels)
         return false;
     const entries_t *entries = &message->append.entries;
-    for (size_t i = 0; message->kind == MESSAGE_APPEND && i < entries->count; i++) {
-        block_t block;
-        const entry_t *entry = &entries->items[i];
-        bool dated = entry->payload && block_open(&block, payload_slice(entry->payload)) == 0 &&
-                     block.taken_ms;
-        if (!reader->levels && (dated || (entry->config && entry->config->level)))
+    for (size_t i = 0; message->kind == MESSAGE_APPEND && i < entries->count; i++)
+        if (entries->items[i].config && entries->items[i].config->level > reader->levels)
             return false;
-    }
     return true;
 }
 
-/* The old release cannot join a cluster that the present one has bootstrapped. Its operator sees
- * the error and restarts the node, which installs the present release. */
+/* The old release cannot follow a cluster whose level has risen. Its operator sees the error and
+ * restarts the node, which installs the present release. */
 static void old_node_upgrade(void *hint, uint64_t unused) {
     machine_t *machine = hint;
     (void) unused;
-    if (!machine->levels)
+    if (machine_is_old(machine))
         machine_stop(machine, 0);
 }
 
@@ -259,12 +256,9 @@ static void message_leave(process_t *self, const outlet_t *outlet, message_t *me
     world_t *world = self->world;
     link_state_t *link = &world->links[self->machine->slot][outlet->slot];
     if (!understood(&world->machines[outlet->slot], message)) {
-        /* The old node drops the message. That is no fault if the cluster began with the present
-         * release, or if the node was just removed: the leader asks only members what they run. */
-        if (self->raft->cluster == world->new_cluster)
+        /* The old node drops the message. It may have been silent when the level rose. */
+        if (message->kind != MESSAGE_ADMIN)
             world_event(world, world->now_us, old_node_upgrade, &world->machines[outlet->slot], 0);
-        else if (config_member(raft_config(self->raft->core), message->to))
-            world_fail(world, "levels", "n%u is sent what its release cannot read", outlet->slot);
         message_clear(message);
         return;
     }

@@ -88,8 +88,6 @@ void operator_learn(process_t *raft) {
         self->world->counts.leaders_left = 1;
         self->world->counts.leaders_left_one |= raft_config(core)->count == 1;
     }
-    if (core && raft_last_index(core) == 1 && raft_config(core)->level)
-        self->world->new_cluster = raft->raft->cluster;
     if (core && core->log.config_count)
         configs_learn(self, core->log.configs, core->log.config_count,
                       core->log.configs[0].index <= core->log.durable);
@@ -319,11 +317,12 @@ static void task_broken(void *hint, uint64_t connection) {
 }
 
 /* Does a node of the release before wait to be let in? It could never read what the next level
- * brings, and the leader asks its members only. */
-static bool old_node_joins(const world_t *self) {
+ * brings, and the leader asks its members only. Nor does any such node know reservations. */
+static bool old_node_obstructs(const task_t *self) {
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
-        const machine_t *machine = &self->machines[slot];
-        if (machine->inhabited && !machine->levels && !is_member(machine))
+        const machine_t *machine = &self->world->machines[slot];
+        if (machine_is_old(machine) &&
+            (self->kind == TASK_RESERVE || (self->kind == TASK_UPGRADE && !is_member(machine))))
             return true;
     }
     return false;
@@ -336,7 +335,7 @@ static void task_ask(task_t *self) {
                                           [TASK_UPGRADE] = "upgrade_finish",
                                           [TASK_RESERVE] = "member_reserve"};
     world_t *world = self->world;
-    if (self->kind == TASK_UPGRADE && old_node_joins(world)) {
+    if (old_node_obstructs(self)) {
         task_plan(self, world->now_us + TASK_PAUSE_US);
         return;
     }

@@ -323,7 +323,6 @@ struct world {
     uint64_t passed_us;               /* that were passed over by all clocks */
     uint64_t apart_us;                /* until then nodes that all moved may look for each other */
     uint64_t jumps_us;                /* that single clocks have jumped ahead, in all */
-    uint64_t new_cluster;             /* one that the present release has bootstrapped; 0: none */
     bool healed;
     bool settled; /* judged: the run is over */
     struct settle *settle;
@@ -385,6 +384,8 @@ void machine_wipe(machine_t *self);
 bool machine_stopped_within(machine_t *self);
 /* Ends pauses and waiting: what is not running is started now. */
 void machine_resume(machine_t *self);
+/* Whether it has a node of an earlier release (schedule_t.old_ms). */
+bool machine_is_old(const machine_t *self);
 /* An empty disk under a node, which then joins. */
 void machine_replace(machine_t *self, uint64_t for_us);
 /* An older copy of its disk in place of the present one. */

@@ -100,8 +100,6 @@ static void lists_must_agree(void **state) {
     is_new(2, 6, NODE, "a:1,c:1");
     assert_null(format_sent(f));
     assert_non_null(strstr(f->logged.last, "c:1 has a different --peer list, a:1,c:1"));
-    answers(2, "{\"cluster\": 0, \"node\": 6, \"members\": []}");
-    assert_non_null(strstr(f->logged.last, "c:1 runs release 0.1.0"));
 }
 
 static void an_initial_member_joins(void **state) {

@@ -164,24 +164,6 @@ static void no_other_socket_takes_a_sender(void **state) {
     error_expected(fixture, CLIENT, 0, "INVALID_ARGUMENT");
 }
 
-static void nothing_new_is_proposed_before_cluster_version_2(void **state) {
-    static const gateway_keys_t keys = {.file = "key", .on = true};
-    static const char *const grants[] = {
-        "[0, 1, \"user_grant\", [\"a\", {\"read_prefix\": [\"p\"]}]]",
-        "[0, 1, \"user_add\", [\"c\", {\"write_prefix\": [\"p\"]}]]",
-        "[0, 1, \"user_add\", [\"c\", {\"backup\": true}]]",
-        "[0, 1, \"user_revoke\", [\"a\", {\"compact\": true}]]"};
-    fixture_t *fixture = *state;
-    fixture->gateway->node.options.keys = &keys;
-    cluster_becomes(fixture, LEVEL_USERS, true);
-    sends(fixture, named("a"), PUT);
-    refused_with(fixture, "INVALID_ARGUMENT");
-    for (size_t i = 0; i < sizeof grants / sizeof *grants; i++) {
-        sends(fixture, (sender_t){.kind = SENDER_LOCAL}, grants[i]);
-        refused_with(fixture, "INVALID_ARGUMENT");
-    }
-}
-
 /* How many requests are taken before the first one is refused. */
 static unsigned fill(fixture_t *fixture, sender_t sender) {
     unsigned taken = 0;
@@ -696,7 +678,6 @@ int main(void) {
         TEST(only_a_trusted_caller_becomes_a_guest),
         TEST(nobody_gets_in_while_the_policy_is_unknown),
         TEST(no_other_socket_takes_a_sender),
-        TEST(nothing_new_is_proposed_before_cluster_version_2),
         TEST(each_user_of_a_connection_has_its_own_share),
         TEST(a_watch_that_is_overtaken_by_key_on_does_not_begin),
         TEST(no_other_socket_takes_the_options_of_the_port),

@@ -103,9 +103,7 @@ static void a_write_that_waited_keeps_the_time_of_its_arrival(void **state) {
                                         .leader = 5,
                                         .term = 1,
                                         .commit = 1,
-                                        .time_ms = arrival_ms},
-                        .config =
-                            config_copy(&(config_t){.index = 1, .level = LEVEL_DATED_BLOCKS})};
+                                        .time_ms = arrival_ms}};
     message_comes(f, ACTOR_RAFT, &status);
     sent_alone(f, 'B', TXN);
     nothing_expected(f);
@@ -204,45 +202,31 @@ static void level_comes(fixture_t *f, unsigned level, uint64_t commit) {
     message_comes(f, ACTOR_RAFT, &message);
 }
 
-/* A node of release 0.2.0 would refuse the entry, and its state would differ from then on. */
-static void the_option_count_enters_the_log_only_after_the_upgrade(void **state) {
+/* No request needs the next version yet, so this one is made up. */
+static void a_write_of_the_next_version_waits_until_that_is_committed(void **state) {
     fixture_t *f = *state;
-    const char *writes = "[0, 3, \"txn\", [[], [[\"delete\", [\"k\"]]], [" UNCOUNTED "]]]";
-    level_comes(f, LEVEL_BOUNDS - 1, 7);
-    sent_alone(f, 'A', writes);
-    error_expected(f, 'A', 3, "INVALID_ARGUMENT");
-    level_comes(f, LEVEL_BOUNDS, 6);
-    sent_alone(f, 'A', writes);
-    error_expected(f, 'A', 3, "UNAVAILABLE");
-    sent_alone(f, 'B', "[0, 4, \"txn\", [[], [" UNCOUNTED "], []]]");
-    (void) read_expected(f);
-    level_comes(f, LEVEL_BOUNDS, 7);
-    sent_alone(f, 'A', writes);
-    assert_non_null(fake_post_find(&f->post, MESSAGE_PROPOSE));
+    const request_t write = {.method = METHOD_PUT, .level = LEVEL_LAST + 1};
+    level_comes(f, LEVEL_LAST, 7);
+    assert_int_equal(gateway_refusal(&f->gateway->node, &write)->code, RPC_INVALID_ARGUMENT);
+    level_comes(f, LEVEL_LAST + 1, 6);
+    assert_int_equal(gateway_refusal(&f->gateway->node, &write)->code, RPC_UNAVAILABLE);
+    level_comes(f, LEVEL_LAST + 1, 7);
+    assert_null(gateway_refusal(&f->gateway->node, &write));
 }
 
-static void the_features_of_version_2_wait_for_the_upgrade(void **state) {
-    static const char *const requests[] = {
-        "[0, 3, \"delete_range\", [\"a\", \"b\"]]",
-        "[0, 3, \"put\", [\"k\", \"v\", {\"previous\": nil}]]",
-        "[0, 3, \"put\", [\"k\", \"\", {\"keep_value\": true}]]",
-        "[0, 3, \"lease_grant\", [1000, {\"full\": true}]]",
-        "[0, 3, \"list\", [\"d\", {\"shallow\": true}]]",
-        "[0, 3, \"txn\", [[[\"k\", \"created\", \"=\", 0]], [[\"delete\", [\"k\"]]], []]]",
-        "[0, 3, \"txn\", [[], [[\"delete\", [\"k\"]]], [[\"range\", [\"k\", false]]]]]",
-        "[0, 3, \"txn\", [[], [[\"delete\", [\"k\"]]], [[\"get\", [\"k\", {\"full\": true}]]]]]"};
+/* Raft holds the write back until the version has risen, but nothing would hold the read. */
+static void below_the_floor_a_write_goes_on_and_a_newer_read_is_retried(void **state) {
     fixture_t *f = *state;
-    level_comes(f, LEVEL_BOUNDS - 1, 7);
-    for (size_t i = 0; i < sizeof requests / sizeof *requests; i++) {
-        sent_alone(f, 'A', requests[i]);
-        error_expected(f, 'A', 3, "INVALID_ARGUMENT");
-    }
-    nothing_expected(f);
+    level_comes(f, 0, 7);
+    sent_alone(f, 'B', "[0, 4, \"list\", [\"d\", {\"shallow\": true, \"stale\": true}]]");
+    error_expected(f, 'B', 4, "UNAVAILABLE");
+    sent_alone(f, 'A', "[0, 3, \"txn\", [[], [[\"delete\", [\"k\"]]], [" UNCOUNTED "]]]");
+    assert_non_null(fake_post_find(&f->post, MESSAGE_PROPOSE));
 }
 
 static void only_a_delete_range_of_many_keys_is_counted_ahead(void **state) {
     fixture_t *f = *state;
-    level_comes(f, LEVEL_BOUNDS, 7);
+    level_comes(f, LEVEL_LAST, 7);
     sent_alone(f, 'A', "[0, 3, \"delete_range\", [\"a\", \"b\"]]");
     fake_post_expect(&f->post, MESSAGE_QUERY);
     nothing_expected(f);
@@ -263,8 +247,8 @@ int main(void) {
         TEST(the_window_of_large_writes_follows_the_throughput),
         TEST(a_put_passes_the_large_writes_of_another_client),
         TEST(a_txn_without_writes_keeps_its_place_among_writes),
-        TEST(the_option_count_enters_the_log_only_after_the_upgrade),
-        TEST(the_features_of_version_2_wait_for_the_upgrade),
+        TEST(a_write_of_the_next_version_waits_until_that_is_committed),
+        TEST(below_the_floor_a_write_goes_on_and_a_newer_read_is_retried),
         TEST(only_a_delete_range_of_many_keys_is_counted_ahead),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

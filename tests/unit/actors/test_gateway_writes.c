@@ -371,19 +371,6 @@ static void what_is_under_way_is_bounded(void **state) {
     assert_in_range(bytes, LIMIT_PROPOSED_BYTES, LIMIT_PROPOSED_BYTES + LIMIT_BLOCK_BYTES);
 }
 
-static void silence_is_answered_by_repetition(void **state) {
-    fixture_t *f = *state;
-    three_proposed(f);
-    turn_at(f, 10999);
-    nothing_expected(f);
-    assert_int_equal(gateway_actor_ops.deadline(f->gateway, 10999), 11000);
-    turn_at(f, 11000);
-    propose_expected(f, 1, 0, 1);
-    propose_expected(f, 2, 1, 1);
-    propose_expected(f, 3, 2, 1);
-    nothing_expected(f);
-}
-
 static void the_boot_of_blocks_is_above_all_earlier_ones(void **state) {
     fixture_t *f = *state;
     message_t message = {.kind = MESSAGE_RAFT_STATUS};
@@ -539,7 +526,8 @@ static void what_counted_without_result_is_a_timeout(void **state) {
     error_expected(f, 'A', 1, "TIMEOUT");
     error_expected(f, 'A', 2, "TIMEOUT");
     no_answer_expected(f);
-    turn_at(f, f->now_ms + 1000);
+    gateway_blocks_again(&f->gateway->blocks);
+    turn(f);
     propose_expected(f, 3, 2, 1);
     nothing_expected(f);
 }
@@ -567,12 +555,10 @@ static void a_greater_boot_of_the_past_is_gone_beyond(void **state) {
 
 /* ---- when they were taken ---- */
 
-static void level_comes(fixture_t *f, uint64_t level, uint64_t index, uint64_t commit,
-                        uint64_t time_ms) {
+static void time_comes(fixture_t *f, uint64_t time_ms) {
     message_t message = {.kind = MESSAGE_RAFT_STATUS};
     message.raft_status = (message_raft_status_t){
-        .cluster = 99, .node = 7, .leader = 5, .term = 1, .commit = commit, .time_ms = time_ms};
-    message.config = config_copy(&(config_t){.index = index, .level = level});
+        .cluster = 99, .node = 7, .leader = 5, .term = 1, .commit = 10, .time_ms = time_ms};
     message_comes(f, ACTOR_RAFT, &message);
 }
 
@@ -587,17 +573,10 @@ static block_t block_left(fixture_t *f) {
     return block;
 }
 
-/* Blocks tell it from the level on that has brought it, once that is committed. After a pause of the
- * process, what clients sent may be as old as that. */
+/* After a pause of the process, what clients sent may be as old as that. */
 static void blocks_tell_when_they_were_taken(void **state) {
     fixture_t *f = *state;
-    level_comes(f, 0, 3, 9, 500000);
-    assert_int_equal(block_left(f).taken_ms, 0);
-    level_comes(f, LEVEL_DATED_BLOCKS, 10, 9, 500000);
-    assert_int_equal(block_left(f).taken_ms, 0);
-    level_comes(f, LEVEL_DATED_BLOCKS, 10, 10, 500000);
-    assert_int_equal(block_left(f).taken_ms, 500000);
-    level_comes(f, LEVEL_DATED_BLOCKS, 12, 11, 500000); /* a change of members is under way */
+    time_comes(f, 500000);
     assert_int_equal(block_left(f).taken_ms, 500000);
     f->now_ms += 1500;
     assert_int_equal(block_left(f).taken_ms, 501500);
@@ -612,9 +591,9 @@ static void blocks_tell_when_they_were_taken(void **state) {
 /* Raft has none while it waits for storage. A block without a time would never be too late. */
 static void the_time_outlives_raft(void **state) {
     fixture_t *f = *state;
-    level_comes(f, LEVEL_DATED_BLOCKS, 10, 10, 500000);
+    time_comes(f, 500000);
     f->now_ms += 100;
-    level_comes(f, LEVEL_DATED_BLOCKS, 10, 10, 0);
+    time_comes(f, 0);
     f->now_ms += 3000000;
     assert_int_equal(block_left(f).taken_ms, 500100);
 }
@@ -622,7 +601,7 @@ static void the_time_outlives_raft(void **state) {
 /* A new leader does not count the outage. A block from its future would be accepted for too long. */
 static void a_block_is_not_dated_after_the_leaders_time(void **state) {
     fixture_t *f = *state;
-    level_comes(f, LEVEL_DATED_BLOCKS, 10, 10, 9000000);
+    time_comes(f, 9000000);
     client_sends(f, 'A', PUT_1);
     message_t message = {.kind = MESSAGE_RAFT_STATUS};
     message.raft_status = (message_raft_status_t){
@@ -717,6 +696,7 @@ static void a_proposed_block_after_one_given_up_is_built_anew(void **state) {
     turn(f);
     propose_expected(f, 1, 0, 1);
     propose_expected(f, 2, 1, 1);
+    gateway_blocks_again(&f->gateway->blocks);
     turn_at(f, 14000);
     propose_expected(f, 1, 0, 1);
     propose_expected(f, 2, 1, 1);
@@ -756,7 +736,6 @@ int main(void) {
         T(a_new_raft_actor_gets_all_again),
         T(silence_is_borne),
         T(what_is_under_way_is_bounded),
-        T(silence_is_answered_by_repetition),
         T(the_boot_of_blocks_is_above_all_earlier_ones),
         cmocka_unit_test(two_processes_that_know_the_same_boot_take_different_ones),
         T(refused_without_leader_is_proposed_again),

@@ -337,15 +337,13 @@ static void a_neighbour_of_another_release_is_reported_and_accepted(void **state
     fixture_t *f = *state;
     node_actor_t *storage = start(f, ACTOR_STORAGE, 1);
     release_comes(f, 2, NULL);
-    assert_non_null(strstr(mail_mix(storage->mail)->text, "raft runs an older one"));
-    assert_true(mail_mix(storage->mail)->unnamed[ACTOR_RAFT]);
+    assert_non_null(strstr(mail_mix(storage->mail), "raft runs an older one"));
     release_comes(f, 3, "98.76.54");
-    assert_non_null(strstr(mail_mix(storage->mail)->text, "raft runs 98.76.54. Restart all three"));
-    assert_false(mail_mix(storage->mail)->unnamed[ACTOR_RAFT]);
+    assert_non_null(strstr(mail_mix(storage->mail), "raft runs 98.76.54. Restart all three"));
     assert_int_equal(storage->neighbour_calls[ACTOR_RAFT], 2);
     start(f, ACTOR_RAFT, 4);
     run_until(f, all_know_each_other);
-    assert_string_equal(mail_mix(storage->mail)->text, "");
+    assert_string_equal(mail_mix(storage->mail), "");
 }
 
 static void an_answer_to_an_earlier_life_is_none(void **state) {

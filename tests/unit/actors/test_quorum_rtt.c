@@ -30,9 +30,9 @@ static void peer_sends(fixture_t *f, uint64_t from, message_t message) {
     deliver(f, message);
 }
 
-/* Starts the node as one of three voters, at that cluster version. */
-static void start(fixture_t *f, uint64_t version) {
-    three_voters_open(f, version);
+/* Starts the node as one of three voters. */
+static void start(fixture_t *f) {
+    three_voters_open(f, LEVEL_LAST);
     turn(f);
     fake_post_skip(&f->post);
 }
@@ -60,7 +60,7 @@ static void times_check(fixture_t *f, uint64_t leader_ms, uint64_t quorum_ms) {
 
 static void a_follower_times_the_other_voters(void **state) {
     fixture_t *f = *state;
-    start(f, LEVEL_PINGS);
+    start(f);
     heartbeat_after(f, 0);
     assert_int_equal(fake_post_waiting(&f->post, MESSAGE_PING), 2);
     times_check(f, 0, 0);
@@ -79,14 +79,14 @@ static void a_follower_times_the_other_voters(void **state) {
     heartbeat_after(f, RAFT_ELECTION_TIMEOUT_MS / 2);
     times_check(f, 30, 30);
 
-    start(f, LEVEL_PINGS); /* storage has restarted */
+    start(f); /* storage has restarted */
     times_check(f, 0, 0);
 }
 
 static void a_quorum_of_two_voters_needs_the_other_one(void **state) {
     fixture_t *f = *state;
     const config_t config = {.index = 1,
-                             .level = LEVEL_PINGS,
+                             .level = LEVEL_LAST,
                              .count = 2,
                              .members = {{.id = NODE, MEMBER_VOTER, "a:1", "a:2"},
                                          {.id = LEADER, MEMBER_VOTER, "b:1", "b:2"}}};
@@ -100,7 +100,7 @@ static void a_quorum_of_two_voters_needs_the_other_one(void **state) {
 
 static void a_leader_times_its_heartbeats(void **state) {
     fixture_t *f = *state;
-    start(f, LEVEL_PINGS);
+    start(f);
     heartbeat_after(f, 0);
     peer_sends(f, LEADER, (message_t){.kind = MESSAGE_TIMEOUT_NOW});
     const message_t *write = fake_post_find(&f->post, MESSAGE_WRITE);
@@ -125,7 +125,7 @@ static void a_leader_times_its_heartbeats(void **state) {
 static void only_members_get_an_answer(void **state) {
     fixture_t *f = *state;
     const message_t ping = {.kind = MESSAGE_PING, .term = 9, .ping = {.number = 3}};
-    start(f, LEVEL_PINGS);
+    start(f);
     peer_sends(f, NO_MEMBER, ping);
     peer_sends(f, NODE, ping); /* from a copy of this node's data directory */
     assert_null(fake_post_find(&f->post, MESSAGE_PING));
@@ -134,13 +134,6 @@ static void only_members_get_an_answer(void **state) {
     assert_non_null(pong);
     assert_true(pong->to == OTHER && pong->ping.back && pong->ping.number == 3);
     assert_int_equal(pong->term, 1); /* the term of a ping means nothing */
-}
-
-static void release_0_1_0_gets_no_ping(void **state) {
-    fixture_t *f = *state;
-    start(f, 0);
-    heartbeat_after(f, 0);
-    assert_null(fake_post_find(&f->post, MESSAGE_PING));
 }
 
 int main(void) {
@@ -152,7 +145,6 @@ int main(void) {
         cmocka_unit_test_setup_teardown(a_leader_times_its_heartbeats, setup,
                                         raft_fixture_teardown),
         cmocka_unit_test_setup_teardown(only_members_get_an_answer, setup, raft_fixture_teardown),
-        cmocka_unit_test_setup_teardown(release_0_1_0_gets_no_ping, setup, raft_fixture_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -458,11 +458,12 @@ static void a_member_may_ask_through_its_own_gateway(void **state) {
     assert_int_equal(result->admin.token, 8);
 }
 
-/* It leads a cluster of level 0, and has not heard what its learner speaks. */
+/* It leads a cluster of level 0, as a release without a floor, and has not heard what its learner
+ * speaks. */
 static void upgrade_asked(fixture_t *f) {
     leads(f);
     learner_added(f);
-    f->raft->core->options.levels = LEVELS_SPOKEN;
+    f->raft->core->options.levels = LEVEL_LAST;
     admin_comes(f, ADMIN_UPGRADE, 0, "", "");
     assert_null(fake_post_find(&f->post, MESSAGE_ADMIN_RESULT));
 }
@@ -488,7 +489,7 @@ static void an_upgrade_ignores_answers_from_before_the_request(void **state) {
     fixture_t *f = *state;
     leads(f);
     learner_added(f);
-    f->raft->core->options.levels = LEVELS_SPOKEN;
+    f->raft->core->options.levels = LEVEL_LAST;
     levels_come(f, LEVELS_SPOKEN, 0);
     admin_comes(f, ADMIN_UPGRADE, 0, "", "");
     levels_come(f, 0, 0);
@@ -1612,7 +1613,7 @@ static void chunk_staged(fixture_t *f, uint64_t chunk) {
 static void several_chunks_are_under_way(void **state) {
     fixture_t *f = *state;
     joined(f);
-    message_t heartbeat = {.kind = MESSAGE_HEARTBEAT, .heartbeat.levels = LEVELS_SPOKEN};
+    message_t heartbeat = {.kind = MESSAGE_HEARTBEAT};
     peer_comes(f, LEADER, &heartbeat);
     turn(f);
     fake_post_skip(&f->post);
@@ -1673,6 +1674,7 @@ static void a_failed_snapshot_begins_again_when_offered(void **state) {
     offer_comes(f);
     fetch_expected(f, 0, 0);
     chunk_comes(f, LEADER, 6, 0, 0);
+    fetch_expected(f, 6, 1);
     staged_comes(f, 6, 0, false, DRAX_ECORRUPT);
     f->now_ms += 2000;
     offer_comes(f);
@@ -1695,9 +1697,11 @@ static void a_snapshot_is_resumed_when_its_sender_is_elected_again(void **state)
     chunk_comes(f, LEADER, 6, 0, 0);
     staged_comes(f, 6, 0, false, 0);
     fetch_expected(f, 6, 1);
+    fetch_expected(f, 6, 2);
     peer_comes(f, LEADER, &(message_t){.kind = MESSAGE_HEARTBEAT, .term = 2});
     turn(f);
     fetch_expected(f, 6, 1);
+    fake_post_skip(&f->post);
     chunk_comes(f, LEADER, 6, 1, DRAX_ENOTFOUND); /* it has restarted, and forgotten the transfer */
     fetch_expected(f, 0, 0);
 }
@@ -1718,6 +1722,7 @@ static void a_lost_state_is_pulled_from_the_leader(void **state) {
     chunk_comes(f, LEADER, 6, 0, 0);
     staged_comes(f, 6, 0, false, 0);
     fetch_expected(f, 6, 1);
+    fetch_expected(f, 6, 2);
     state_wanted_comes(f);
     assert_int_equal(fake_post_waiting(&f->post, MESSAGE_SNAPSHOT_FETCH), 0); /* it goes on */
     staged_comes(f, 6, 1, false, DRAX_EEXIST);                                /* too old */
@@ -1883,7 +1888,6 @@ static message_digest_t round_ends(fixture_t *f, uint64_t digest) {
 /* It leads three voters, and has the digest 5 at index 64. */
 static void leads_with_a_digest(fixture_t *f) {
     config_t config = members_in_log();
-    config.level = LEVEL_DIGESTS;
     storage_is_there(f);
     opened_log_comes(f, (message_opened_t){.last_index = 1, .commit = 1}, &config);
     peer_comes(f, LEADER, &(message_t){.kind = MESSAGE_HEARTBEAT});
@@ -1984,7 +1988,7 @@ static void unreadable_comes(fixture_t *f) {
 
 /* It leads the voters 1 to 5, and has committed index 2 with 3 and 4. */
 static void leads_five(fixture_t *f) {
-    config_t config = {.index = 1, .level = LEVEL_PINGS, .count = 5};
+    config_t config = {.index = 1, .count = 5};
     for (size_t i = 0; i < config.count; i++)
         config.members[i] = (member_t){.id = i + 1, MEMBER_VOTER, "own:1", "own:2"};
     storage_is_there(f);
@@ -2051,7 +2055,6 @@ static void a_silent_voter_or_an_old_report_does_not_count(void **state) {
 static void a_voter_reports_damage_at_once(void **state) {
     fixture_t *f = *state;
     config_t config = members_in_log();
-    config.level = LEVEL_PINGS;
     storage_is_there(f);
     opened_log_comes(f, (message_opened_t){.last_index = 1, .commit = 1}, &config);
     peer_comes(f, LEADER, &(message_t){.kind = MESSAGE_HEARTBEAT});
@@ -2081,9 +2084,8 @@ static void the_permission_of_a_former_leader_is_void(void **state) {
 /* ---- half of the voters are no majority ---- */
 
 /* It leads OTHER and itself, and has committed index 2. */
-static void leads_two(fixture_t *f, uint64_t level) {
+static void leads_two(fixture_t *f) {
     const config_t config = {.index = 1,
-                             .level = level,
                              .count = 2,
                              .members = {{.id = OTHER, MEMBER_VOTER, "other:1", "other:2"},
                                          {.id = NODE, MEMBER_VOTER, "own:1", "own:2"}}};
@@ -2100,7 +2102,7 @@ static void leads_two(fixture_t *f, uint64_t level) {
 
 static void two_voters_must_both_have_a_digest(void **state) {
     fixture_t *f = *state;
-    leads_two(f, LEVEL_DIGESTS);
+    leads_two(f);
     digest_told(f, 64, 5);
     assert_int_equal(round_ends(f, 6).index, 0);
     assert_int_equal(round_ends(f, 5).index, 64);
@@ -2108,14 +2110,14 @@ static void two_voters_must_both_have_a_digest(void **state) {
 
 static void one_of_two_voters_keeps_its_state(void **state) {
     fixture_t *f = *state;
-    leads_two(f, LEVEL_PINGS);
+    leads_two(f);
     sound_comes(f, OTHER, true);
     assert_false(may_delete(f, OTHER));
 }
 
 static void the_second_voter_gets_an_entry_before_the_own_disk(void **state) {
     fixture_t *f = *state;
-    leads_two(f, 0);
+    leads_two(f);
     writes_carried_out(f);
     propose_comes(f, ACTOR_GATEWAY, f->post.boots[ACTOR_GATEWAY], 1);
     turn(f);

@@ -25,6 +25,7 @@ static void first_chunk_is_fetched(fixture_t *f, uint64_t leader) {
     assert_int_equal(fetch->snapshot.chunk, 0);
     leader_sends(f, leader, MESSAGE_SNAPSHOT_CHUNK);
     assert_non_null(fake_post_find(&f->post, MESSAGE_SNAPSHOT_CHUNK));
+    fake_post_skip(&f->post); /* the fetch of the next chunk */
 }
 
 static void old_chunk_is_stored(fixture_t *f) {

@@ -135,15 +135,6 @@ static void reservations_count_as_members(void **state) {
     assert_int_equal(joined_id(*state, TICKET), RESERVED);
 }
 
-static void both_need_cluster_version_5(void **state) {
-    fixture_t *f = *state;
-    leads(f, CLUSTER_VERSION_4,
-          &(member_t){.id = 6, .role = MEMBER_LEARNER, .addr = "b:1", .raft_addr = "b:2"});
-    assert_int_equal(reserve(f, "new:1")->code, DRAX_EVERSION);
-    assert_int_equal(raft_member_name(f->raft->core, 6, "b", PEER_SCHEME_HTTP), DRAX_EVERSION);
-    assert_int_equal(members(f)->index, 1);
-}
-
 /* Its disk may have been lost, and then the leader of its cluster needs time to call it. */
 static void a_member_that_can_grow_does_not_lead_at_once(void **state) {
     fixture_t *f = *state;
@@ -164,7 +155,6 @@ int main(void) {
         T(a_deposed_leader_gives_no_id_away),
         T(the_address_of_a_silent_member_is_refused),
         T(reservations_count_as_members),
-        T(both_need_cluster_version_5),
         T(a_member_that_can_grow_does_not_lead_at_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

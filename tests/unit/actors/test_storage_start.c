@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "broker/error.h"
+#include "tests/support/old_block.h"
 #include "tests/unit/actors/storage_fixture.h"
 
 static void node_start(fixture_t *f) {

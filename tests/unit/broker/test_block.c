@@ -12,6 +12,7 @@
 #include "broker/limits.h"
 #include "broker/message/block.h"
 #include "broker/rpc/rpc.h"
+#include "tests/support/old_block.h"
 
 static slice_t slice(const char *text) {
     return (slice_t){(const uint8_t *) text, strlen(text)};

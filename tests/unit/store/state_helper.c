@@ -8,6 +8,7 @@
 #include "broker/error.h"
 #include "broker/message/block.h"
 #include "broker/pack/unpack.h"
+#include "tests/support/old_block.h"
 #include "tests/support/text_msgpack.h"
 
 #define SHOWN_BYTES 40u

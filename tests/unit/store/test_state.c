@@ -4,6 +4,7 @@
 
 #include "broker/error.h"
 #include "broker/message/block.h"
+#include "tests/support/old_block.h"
 #include "tests/support/text_msgpack.h"
 #include "tests/unit/store/state_helper.h"
 

@@ -5,6 +5,7 @@
 #include "broker/error.h"
 #include "broker/message/block.h"
 #include "store/state/internal.h"
+#include "tests/support/old_block.h"
 #include "tests/unit/store/state_helper.h"
 
 /* The alias 'lease-id', and the aliases that are small numbers. */

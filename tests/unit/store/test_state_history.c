@@ -8,6 +8,7 @@
 #include "broker/message/block.h"
 #include "store/state/internal.h"
 #include "tests/support/message_random.h"
+#include "tests/support/old_block.h"
 #include "tests/support/text_msgpack.h"
 #include "tests/unit/store/state_helper.h"
 

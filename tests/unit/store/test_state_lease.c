@@ -6,6 +6,7 @@
 #include "broker/error.h"
 #include "broker/message/block.h"
 #include "tests/support/message_random.h"
+#include "tests/support/old_block.h"
 #include "tests/unit/store/state_helper.h"
 
 #define GRANT(ttl_ms) "[0, 1, \"lease_grant\", [" #ttl_ms "]]"

@@ -9,6 +9,7 @@
 #include "store/state/internal.h"
 #include "store/state/snapshot.h"
 #include "tests/support/message_random.h"
+#include "tests/support/old_block.h"
 #include "tests/unit/store/state_helper.h"
 
 #define ROUNDS 6

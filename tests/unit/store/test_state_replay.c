@@ -10,6 +10,7 @@
 #include "broker/message/block.h"
 #include "store/record/record.h"
 #include "tests/support/message_random.h"
+#include "tests/support/old_block.h"
 #include "tests/support/text_msgpack.h"
 #include "tests/unit/store/state_helper.h"
 

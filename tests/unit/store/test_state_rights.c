@@ -294,7 +294,7 @@ static void a_transaction_cannot_use_the_fence_of_the_next_holder(void **state) 
 
 static void cluster_version_1_keeps_its_rules_for_leases_and_locks(void **state) {
     world_t *world = *state;
-    world_level(world, LEVEL_USERS, true);
+    world_level(world, LEVEL_BOUNDS - 1, true);
     admin(world, "'user_add', ['holder', {'write': ['l', 'own'], 'keys': ['01" ZEROS "']}]");
     admin(world, "'user_add', ['other', {'write': ['l'], 'keys': ['02" ZEROS "']}]");
     world->sender = (sender_t){.kind = SENDER_USER, .key = {{1}}};

@@ -270,12 +270,10 @@ static void txn_send(txn_t *self) {
     encode_method(body, METHOD_TXN, 3);
     lists_encode(self, task->message, 0, body);
     encode_options(body);
-    native_kind_t kind = txn_kind(self);
     size_t most = call_max_held(task->call);
-    if (most < LIMIT_TXN_ANSWER_BYTES &&
-        (kind == NATIVE_REPEATABLE || task->context->node.version >= CLUSTER_VERSION_3))
+    if (most < LIMIT_TXN_ANSWER_BYTES)
         encode_number(body, "max_bytes", (int64_t) most);
-    task_ask(task, kind, txn_answered);
+    task_ask(task, txn_kind(self), txn_answered);
 }
 
 /* ---- ranges at older revisions ---- */

@@ -1,0 +1,64 @@
+/* test_floor.c: what `problem` says while the cluster version is below LEVEL_FLOOR. The rules
+ * themselves are tested in tests/raft/test_raft_floor.c. */
+#include "actors/raft/internal.h"
+#include "tests/unit/actors/raft_fixture.h"
+
+static int setup(void **state) {
+    *state = raft_fixture_new(
+        (raft_actor_options_t){.levels = LEVELS_SPOKEN, .addr = "a:1", .raft_addr = "a:2"});
+    three_voters_open(*state, LEVEL_FLOOR - 1);
+    turn(*state);
+    return 0;
+}
+
+static void leader_sends(fixture_t *f, message_t message) {
+    message.cluster = CLUSTER;
+    message.from = message.from_boot = 6;
+    message.to = NODE;
+    message.term = 1;
+    raft_actor_ops.receive(f->raft, &message, f->now_ms);
+    turn(f);
+    fake_post_skip(&f->post);
+}
+
+static void heartbeats_come(fixture_t *f, uint64_t ms, uint64_t commit) {
+    for (uint64_t end_ms = f->now_ms + ms; f->now_ms < end_ms;) {
+        f->now_ms += RAFT_HEARTBEAT_MS;
+        leader_sends(f, (message_t){.kind = MESSAGE_HEARTBEAT, .heartbeat.commit = commit});
+    }
+}
+
+static void a_version_that_does_not_rise_is_a_problem_until_it_rises(void **state) {
+    fixture_t *f = *state;
+    heartbeats_come(f, RAFT_FLOOR_MS - RAFT_HEARTBEAT_MS, 1);
+    assert_string_equal(f->raft->problem_text, "");
+    heartbeats_come(f, RAFT_HEARTBEAT_MS, 1);
+    assert_non_null(strstr(f->raft->problem_text, "upgrade all members"));
+
+    entry_t entry = {.index = 2,
+                     .term = 1,
+                     .kind = ENTRY_CONFIG,
+                     .config = config_copy(raft_config(f->raft->core))};
+    entry.config->index = 2;
+    entry.config->level = LEVEL_FLOOR;
+    message_t append = {.kind = MESSAGE_APPEND, .append = {.prev_index = 1, .prev_term = 1}};
+    assert_int_equal(entries_push(&append.append.entries, &entry), 0);
+    leader_sends(f, append);
+    assert_string_equal(f->raft->problem_text, "");
+}
+
+static void a_node_that_catches_up_has_no_problem(void **state) {
+    fixture_t *f = *state;
+    heartbeats_come(f, 2 * (uint64_t) RAFT_FLOOR_MS, 100);
+    assert_string_equal(f->raft->problem_text, "");
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_version_that_does_not_rise_is_a_problem_until_it_rises,
+                                        setup, raft_fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_node_that_catches_up_has_no_problem, setup,
+                                        raft_fixture_teardown),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
