@@ -71,14 +71,15 @@ class Administration(Embedded):
         host.stop()
         self.assertFalse([*host.home.glob("run/*.ipc")])
 
-    def test_an_unfinished_upgrade_is_reported(self) -> None:
+    def test_a_store_below_the_floor_needs_no_upgrade_finish(self) -> None:
         subprocess.run(["tar", "xzSpf", RELEASED_HOMES, "-C", self.home, "--no-same-owner",
                         "home-v4/native", "home-v4/drax.key"], check=True)
         key = f"{self.home}/home-v4/drax.key"
         self.home += "/home-v4/native"
         host = self.start(1, "key", key)
-        self.assertIn("drax-cli upgrade finish", host.line("explained"))
-        self.cli("upgrade", "finish")
+        host.line("explained")
+        self.cli("put", "color", "red")
+        self.assertRegex(self.cli("status"), r"(?m)^level\t5$")
         host.stop()
         self.assertNotIn("upgrade", self.start(0, "key", key).line("explained"))
 
