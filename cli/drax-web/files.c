@@ -1,39 +1,60 @@
-/* files.c: serves the files of page/, which the assembler embeds in the program. The path of a
- * request never reaches a file system. */
+/* files.c: serves the files of page/, which are embedded in the program. The path of a request
+ * never reaches a file system. */
 #include <string.h>
 
 #include "cli/drax-web/web.h"
 
 #define SCRIPT "text/javascript; charset=utf-8"
 
-#define FILES(X)                                                                                   \
-    X(index, html, "text/html; charset=utf-8")                                                     \
-    X(style, css, "text/css; charset=utf-8")                                                       \
-    X(icon, svg, "image/svg+xml")                                                                  \
-    X(main, js, SCRIPT)                                                                            \
-    X(dom, js, SCRIPT)                                                                             \
-    X(text, js, SCRIPT)                                                                            \
-    X(cluster, js, SCRIPT)                                                                         \
-    X(picture, js, SCRIPT)                                                                         \
-    X(plots, js, SCRIPT)                                                                           \
-    X(history, js, SCRIPT)                                                                         \
-    X(json, js, SCRIPT)                                                                            \
-    X(keys, js, SCRIPT)                                                                            \
-    X(sizes, js, SCRIPT)                                                                           \
-    X(value, js, SCRIPT)
-
-#define EMBED(name, suffix, type)                                                                  \
-    __asm__(".pushsection .rodata\n"                                                               \
-            "page_" #name ": .incbin \"" PAGE_FOLDER #name "." #suffix "\"\n"                      \
-            ".byte 0\n"                                                                            \
-            ".popsection");                                                                        \
-    extern const char page_##name[] __attribute__((visibility("hidden")));
-FILES(EMBED)
-
-#define ROW(name, suffix, type) {"/" #name "." #suffix, type, page_##name},
 static const struct {
-    const char *path, *type, *text;
-} files[] = {FILES(ROW)};
+    const char *path, *type;
+    const unsigned char *text;
+} files[] = {
+    // clang-format off
+    {"/index.html", "text/html; charset=utf-8", (const unsigned char[]){
+#embed "page/index.html" suffix(, 0)
+    }},
+    {"/style.css", "text/css; charset=utf-8", (const unsigned char[]){
+#embed "page/style.css" suffix(, 0)
+    }},
+    {"/icon.svg", "image/svg+xml", (const unsigned char[]){
+#embed "page/icon.svg" suffix(, 0)
+    }},
+    {"/main.js", SCRIPT, (const unsigned char[]){
+#embed "page/main.js" suffix(, 0)
+    }},
+    {"/dom.js", SCRIPT, (const unsigned char[]){
+#embed "page/dom.js" suffix(, 0)
+    }},
+    {"/text.js", SCRIPT, (const unsigned char[]){
+#embed "page/text.js" suffix(, 0)
+    }},
+    {"/cluster.js", SCRIPT, (const unsigned char[]){
+#embed "page/cluster.js" suffix(, 0)
+    }},
+    {"/picture.js", SCRIPT, (const unsigned char[]){
+#embed "page/picture.js" suffix(, 0)
+    }},
+    {"/plots.js", SCRIPT, (const unsigned char[]){
+#embed "page/plots.js" suffix(, 0)
+    }},
+    {"/history.js", SCRIPT, (const unsigned char[]){
+#embed "page/history.js" suffix(, 0)
+    }},
+    {"/json.js", SCRIPT, (const unsigned char[]){
+#embed "page/json.js" suffix(, 0)
+    }},
+    {"/keys.js", SCRIPT, (const unsigned char[]){
+#embed "page/keys.js" suffix(, 0)
+    }},
+    {"/sizes.js", SCRIPT, (const unsigned char[]){
+#embed "page/sizes.js" suffix(, 0)
+    }},
+    {"/value.js", SCRIPT, (const unsigned char[]){
+#embed "page/value.js" suffix(, 0)
+    }},
+    // clang-format on
+};
 
 void files_serve(exchange_t *exchange) {
     const char *path = strcmp(exchange->path, "/") == 0 ? "/index.html" : exchange->path;
@@ -41,7 +62,7 @@ void files_serve(exchange_t *exchange) {
         if (strcmp(path, files[i].path) != 0)
             continue;
         exchange->type = files[i].type;
-        fputs(files[i].text, exchange->body);
+        fputs((const char *) files[i].text, exchange->body);
         return;
     }
     exchange->status = MHD_HTTP_NOT_FOUND;
