@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <stdatomic.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,9 +16,8 @@ struct payload {
 };
 
 payload_t *payload_new(size_t size) {
-    if (size > SIZE_MAX - sizeof(payload_t))
-        return NULL;
-    payload_t *self = malloc(sizeof *self + size);
+    size_t bytes;
+    payload_t *self = ckd_add(&bytes, sizeof *self, size) ? NULL : malloc(bytes);
     if (!self)
         return NULL;
     atomic_init(&self->refs, 1);

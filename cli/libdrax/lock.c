@@ -9,6 +9,7 @@
  * A caller who stops waiting gets its error at once. Its request goes on alone, followed by
  * lock_cancel; should the grant have come first, its lease is revoked.
  */
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
@@ -45,8 +46,9 @@ int drax_lock_new(drax_t *self, const void *key, size_t key_size, uint64_t ttl_m
     *out = NULL;
     if (ttl_ms == 0 || (!key && key_size > 0) || (!value && value_size > 0))
         return client_fail(self, DRAX_ERR_USAGE);
-    bool fits = key_size < SIZE_MAX / 4 && value_size < SIZE_MAX / 4;
-    drax_lock_t *lock = fits ? calloc(1, sizeof *lock + key_size + value_size) : NULL;
+    size_t bytes;
+    bool fits = !ckd_add(&bytes, key_size, value_size) && !ckd_add(&bytes, bytes, sizeof **out);
+    drax_lock_t *lock = fits ? calloc(1, bytes) : NULL;
     if (!lock)
         return client_fail(self, DRAX_ERR_NO_MEMORY);
     if (key)

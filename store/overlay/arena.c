@@ -6,6 +6,7 @@
  */
 #include "store/overlay/arena.h"
 
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 
@@ -25,7 +26,8 @@ struct arena_large {
 };
 
 static void *large_take(arena_t *self, size_t size) {
-    arena_large_t *large = size < SIZE_MAX - sizeof *large ? malloc(sizeof *large + size) : NULL;
+    size_t bytes;
+    arena_large_t *large = ckd_add(&bytes, sizeof *large, size) ? NULL : malloc(bytes);
     if (!large)
         return NULL;
     memory_large(large, size);

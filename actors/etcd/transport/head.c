@@ -7,6 +7,7 @@
  */
 #include "actors/etcd/transport/head.h"
 
+#include <stdckdint.h>
 #include <strings.h>
 
 #include "actors/etcd/transport/bounds.h"
@@ -23,7 +24,8 @@ static inline bool is(slice_t text, const char *word) {
 static uint64_t digits_take(slice_t *text) {
     uint64_t number = 0;
     for (; text->size && *text->data >= '0' && *text->data <= '9'; text->data++, text->size--)
-        number = number < UINT64_MAX / 10 ? number * 10 + (*text->data - '0') : UINT64_MAX;
+        if (ckd_mul(&number, number, 10) || ckd_add(&number, number, *text->data - '0'))
+            number = UINT64_MAX;
     return number;
 }
 

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <poll.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -123,7 +124,7 @@ static int change_write(change_t *self, const drax_result_t *old) {
     if (self->counts) {
         if (old && !integer_parse(value, size, &before))
             return cli_fail(EXIT_USAGE, "the value of %s is not a 64-bit integer", key);
-        if (__builtin_add_overflow(before, self->step, &self->number))
+        if (ckd_add(&self->number, before, self->step))
             return cli_fail(EXIT_USAGE, "the result would not fit in 64 bits");
         size = (size_t) snprintf(digits, sizeof digits, "%lld", self->number);
         value = digits;

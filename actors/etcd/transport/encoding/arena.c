@@ -2,6 +2,7 @@
 #include "actors/etcd/transport/encoding/arena.h"
 
 #include <stdalign.h>
+#include <stdckdint.h>
 #include <stdint.h>
 #include <stdlib.h>
 
@@ -17,13 +18,13 @@ struct arena_block {
 };
 
 void *arena_alloc(arena_t *self, size_t size) {
-    if (size > SIZE_MAX / 2)
+    if (ckd_add(&size, size, alignof(max_align_t) - 1))
         return NULL;
-    size = (size + alignof(max_align_t) - 1) & ~(alignof(max_align_t) - 1);
+    size &= ~(alignof(max_align_t) - 1);
     struct arena_block *block = self->newest;
     if (!block || size > block->size - block->used) {
-        size_t room = MAX_OF(size, BLOCK_BYTES);
-        block = malloc(sizeof *block + room);
+        size_t room = MAX_OF(size, BLOCK_BYTES), bytes;
+        block = ckd_add(&bytes, sizeof *block, room) ? NULL : malloc(bytes);
         if (!block)
             return NULL;
         *block = (struct arena_block){.older = self->newest, .size = room};
