@@ -329,12 +329,16 @@ static bool emptied_select(pass_t *self, bool swept) {
     return any;
 }
 
+/* Invariant 3. A store that has no room to be reopened cannot flush either. */
+static bool flushed_or_full(kv_leveldb_t *store) {
+    int rc = kv_leveldb_flush(store);
+    return rc == 0 || rc == DRAX_ENOSPC || !kv_leveldb_may_reopen(store);
+}
+
 /* Retires the emptied segments, and releases the others. Returns whether it has retired any. */
 static bool conclude(pass_t *self, bool swept) {
     kv_leveldb_t *store = self->store;
-    bool retires = !store->thread.stopping && emptied_select(self, swept);
-    if (retires)
-        (void) kv_leveldb_flush(store); /* invariant 3 */
+    bool retires = !store->thread.stopping && emptied_select(self, swept) && flushed_or_full(store);
 
     uint64_t now = views_mark(&store->views);
     pthread_mutex_lock(&store->write_lock);

@@ -1,7 +1,9 @@
 /* test_kv_clean.c: cleaning frees the dead values of the value log and loses no live one, whatever
  * is written meanwhile, whichever call fails, and whenever the power is cut. */
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -36,9 +38,20 @@ void __wrap_leveldb_iter_seek_to_first(leveldb_iterator_t *at) {
 
 static _Thread_local struct stat synced; /* the file that this thread has synced last */
 static _Thread_local unsigned syncs;
+static atomic_bool tables_fail; /* LevelDB cannot sync a new table */
+
+static bool is_table(int fd) {
+    char link[32], path[BENCH_PATH_BYTES] = "";
+    (void) snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    return readlink(link, path, sizeof path - 1) > 0 && strstr(path, ".ldb");
+}
 
 /* These replace the C library's functions, also for LevelDB, so that syncs take no time. */
 __attribute__((visibility("default"))) int fdatasync(int fildes) {
+    if (tables_fail && is_table(fildes)) {
+        errno = EIO;
+        return -1;
+    }
     syncs++;
     return fstat(fildes, &synced);
 }
@@ -384,6 +397,22 @@ static void the_tables_alone_need_no_removed_segment(void **unused) {
     }
 }
 
+static void a_segment_stays_if_the_flush_fails(void **unused) {
+    (void) unused;
+    values_fill(&bench, 0, PER_SEGMENT, 1, VALUE_BYTES);
+    values_reopen(&bench);
+    values_fill(&bench, 0, PER_SEGMENT, 1, 1);
+    tables_fail = true;
+    (void) kv_leveldb_clean(bench.kv);
+    tables_fail = false;
+    assert_int_equal(log_bytes(), BENCH_SEGMENT_BYTES);
+    values_reopen(&bench);
+    clean();
+    assert_int_equal(log_bytes(), 0);
+    power_cut(FS_CRASH_KEEP, true);
+    values_compare(bench.kv, bench.model);
+}
+
 /* The disk is too full for a flush, which would make the batch durable too. */
 static void a_value_outlives_an_unsynced_deletion(void **unused) {
     (void) unused;
@@ -501,6 +530,7 @@ int main(void) {
         BENCH_TEST(a_new_segment_overwrites_an_emptied_one),
         BENCH_TEST(no_value_is_moved_out_of_a_young_segment),
         BENCH_TEST(the_tables_alone_need_no_removed_segment),
+        BENCH_TEST(a_segment_stays_if_the_flush_fails),
         BENCH_TEST(a_value_outlives_an_unsynced_deletion),
         BENCH_TEST(a_bulk_load_that_ends_well_is_durable),
         BENCH_TEST(a_batch_that_does_not_fit_leaves_nothing_behind),
