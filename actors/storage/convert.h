@@ -27,6 +27,6 @@ int storage_convert_check(const storage_options_t *options, char *detail, size_t
 /* Call this after storage_home_open. DRAX_ECONVERT: the volume has filled up, and the old state is
  * still in force. STORAGE_RESTART: the state has turned out to be damaged, and the next start deals
  * with that. Other errors are those of the file system and of storage_state_recover. */
-int storage_convert(storage_actor_t *self, char *detail, size_t detail_size);
+[[nodiscard]] int storage_convert(storage_actor_t *self, char *detail, size_t detail_size);
 
 #endif

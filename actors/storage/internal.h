@@ -172,12 +172,12 @@ void storage_phase_set(storage_actor_t *self, storage_phase_t next);
 /* rebuild.c */
 /* Puts a copy of the state, which is closed, in its place. DRAX_EAGAIN: that is not possible, and
  * nothing has changed. Other errors are those of the file system. */
-int storage_state_rebuild(storage_actor_t *self);
+[[nodiscard]] int storage_state_rebuild(storage_actor_t *self);
 
 /* lost_keys.c */
 void storage_lost_add(buffer_t *ranges, const state_loss_t *loss);
 /* Writes the ranges into the state directory `number`, which is kept from then on. */
-int storage_lost_save(storage_actor_t *self, uint64_t number, const buffer_t *ranges);
+[[nodiscard]] int storage_lost_save(storage_actor_t *self, uint64_t number, const buffer_t *ranges);
 /* Adds those of the state directory `number` to the actor's. DRAX_ENOTFOUND: it is not kept. */
 int storage_lost_load(storage_actor_t *self, uint64_t number);
 /* Could the answer to this read depend on a key that is lost? */
@@ -202,12 +202,12 @@ int storage_home_open(storage_actor_t *self, char *detail, size_t detail_size);
 /* Is this the home of a cluster of one to which no user ever wrote? */
 bool storage_home_unused(storage_actor_t *self);
 /* From now on it is an empty one, which keeps `callers`; the actor has to be made anew. */
-int storage_home_vacate(storage_actor_t *self, const config_t *callers);
+[[nodiscard]] int storage_home_vacate(storage_actor_t *self, const config_t *callers);
 /* Call this before a membership of cluster version `level` is stored. On success, the identity
  * durably keeps out the releases that do not know that version. DRAX_ENOSPC: try again later. */
-int storage_identity_raise(storage_actor_t *self, uint64_t level);
+[[nodiscard]] int storage_identity_raise(storage_actor_t *self, uint64_t level);
 /* Makes the node that a FORMAT names in a home that holds none. */
-int storage_format(storage_actor_t *self, const message_t *message);
+[[nodiscard]] int storage_format(storage_actor_t *self, const message_t *message);
 void storage_open_receive(storage_actor_t *self);
 
 /* recover.c */

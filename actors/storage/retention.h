@@ -42,9 +42,9 @@ void storage_members_keep(storage_actor_t *self, uint64_t dropped);
  * small to replace it. */
 int storage_used_release(storage_actor_t *self);
 /* Drops the journal's segments that end at or before `upto`. Errors as of journal_compact. */
-int storage_log_drop(storage_actor_t *self, uint64_t upto);
+[[nodiscard]] int storage_log_drop(storage_actor_t *self, uint64_t upto);
 void storage_fetch(storage_actor_t *self, const message_t *message);
-int storage_compact(storage_actor_t *self);
+[[nodiscard]] int storage_compact(storage_actor_t *self);
 int storage_history_settle(storage_actor_t *self, const history_source_t *source);
 /* Whether further flushes are needed before the history lets go of the oldest entries. */
 bool storage_history_unsettled(const storage_actor_t *self);

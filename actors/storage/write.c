@@ -17,6 +17,7 @@
 
 /* ---- the queue ---- */
 
+/* If the running sync fails, `fatal` has the error. */
 void storage_writes_clear(storage_actor_t *self) {
     (void) storage_sync_wait(self);
     while (self->writes.first) {
@@ -296,7 +297,7 @@ int storage_sync_wait(storage_actor_t *self) {
 
 void storage_sync_overdue_wait(storage_actor_t *self, uint64_t now_ms) {
     if (now_ms >= self->writes.sync.overdue_ms)
-        (void) storage_sync_wait(self);
+        (void) storage_sync_wait(self); /* a failure is kept in `fatal` */
 }
 
 /* Appends the waiting writes that find room, and notes in `sync` what follows from them. */

@@ -79,15 +79,15 @@ static inline uint64_t writes_sync_ms(const writes_t *self) {
 }
 
 void storage_write_receive(storage_actor_t *self, message_t *message);
-int storage_write_turn(storage_actor_t *self, uint64_t now_ms);
+[[nodiscard]] int storage_write_turn(storage_actor_t *self, uint64_t now_ms);
 /* Takes the commit index of the first waiting write, which must exist, as far as it is valid
  * without the write. */
 void storage_commit_synced(storage_actor_t *self);
 /* Takes the result of a sync that has ended. Returns `fatal`. */
-int storage_sync_turn(storage_actor_t *self);
+[[nodiscard]] int storage_sync_turn(storage_actor_t *self);
 /* Waits for a running sync, and takes its result. Call this before resetting the journal or
  * recording its end. DRAX_EIO: the sync has failed, the journal is dead, and `fatal` is set. */
-int storage_sync_wait(storage_actor_t *self);
+[[nodiscard]] int storage_sync_wait(storage_actor_t *self);
 /* The same, but only for a sync that has run for SYNC_OVERDUE_MS. */
 void storage_sync_overdue_wait(storage_actor_t *self, uint64_t now_ms);
 /* Waits for a running sync, and drops the writes that are not appended yet. */

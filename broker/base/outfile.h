@@ -45,12 +45,12 @@ typedef struct outfile {
 bool outfile_open(outfile_t *self, const char *path, unsigned flags);
 /* Makes the data durable under its name, and ends `self`, also after a failure. It fails if any
  * write to `file` has failed. */
-bool outfile_commit(outfile_t *self);
+[[nodiscard]] bool outfile_commit(outfile_t *self);
 /* Discards the data and ends `self`. Keeps errno. Does nothing if `self` is zeroed or has ended. */
 void outfile_abort(outfile_t *self);
 
 /* Writes the contents of the file `from` to `path`, by the same rules. */
-bool outfile_copy(const char *from, const char *path, unsigned flags);
+[[nodiscard]] bool outfile_copy(const char *from, const char *path, unsigned flags);
 
 /* Creates a temporary file without a name, and returns its descriptor or -1. It is in `directory`,
  * or if that is NULL, where OUTFILE_STAGED says. */

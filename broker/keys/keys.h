@@ -96,9 +96,10 @@ void keys_core_files_disable(void);
  * are those of error_of_errno.
  */
 
-int keys_make(const char *path, char *detail, size_t detail_size);
-int keys_replace(const keys_t *self, const char *path, char *detail, size_t detail_size);
-int credentials_save(const credentials_t *self, const char *path, bool replace, char *detail,
-                     size_t detail_size);
+[[nodiscard]] int keys_make(const char *path, char *detail, size_t detail_size);
+[[nodiscard]] int keys_replace(const keys_t *self, const char *path, char *detail,
+                               size_t detail_size);
+[[nodiscard]] int credentials_save(const credentials_t *self, const char *path, bool replace,
+                                   char *detail, size_t detail_size);
 
 #endif

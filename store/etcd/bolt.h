@@ -102,10 +102,10 @@ typedef struct bolt_builder bolt_builder_t;
 bolt_builder_t *bolt_builder_new(size_t page_size, buffer_t *out);
 void bolt_builder_destroy(bolt_builder_t **self);
 /* Adds a pair to the open bucket. Keys must ascend. These three fail only with DRAX_ENOMEM. */
-int bolt_builder_put(bolt_builder_t *self, slice_t key, slice_t value);
+[[nodiscard]] int bolt_builder_put(bolt_builder_t *self, slice_t key, slice_t value);
 /* Names the open bucket, and opens the next one. Names must ascend. */
-int bolt_builder_bucket_end(bolt_builder_t *self, const char *name);
-int bolt_builder_end(bolt_builder_t *self, bolt_layout_t *out);
+[[nodiscard]] int bolt_builder_bucket_end(bolt_builder_t *self, const char *name);
+[[nodiscard]] int bolt_builder_end(bolt_builder_t *self, bolt_layout_t *out);
 
 /* Appends the two meta pages. */
 void bolt_head_write(const bolt_layout_t *layout, buffer_t *out);

@@ -25,7 +25,7 @@ typedef struct sorted {
 sorter_t *sorter_new(conversion_t *conversion);
 void sorter_destroy(sorter_t **self);
 
-int sorter_add(sorter_t *self, slice_t key, slice_t note, slice_t value);
+[[nodiscard]] int sorter_add(sorter_t *self, slice_t key, slice_t note, slice_t value);
 
 /* Begins a pass. No entry may be added afterwards. */
 int sorter_rewind(sorter_t *self);

@@ -27,7 +27,7 @@ spool_t spool_empty(conversion_t *conversion);
 spool_t spool_of_file(conversion_t *conversion, int fd, uint64_t size);
 void spool_free(spool_t *self);
 
-int spool_append(spool_t *self, slice_t bytes);
+[[nodiscard]] int spool_append(spool_t *self, slice_t bytes);
 uint64_t spool_size(const spool_t *self);
 
 /* A copy of a part of a spool. It begins as zeros, and its owner frees `bytes`. */

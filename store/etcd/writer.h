@@ -26,9 +26,9 @@ etcd_writer_t *etcd_writer_new(conversion_t *conversion, size_t page_size);
 void etcd_writer_destroy(etcd_writer_t **self);
 
 /* Checks and takes the next chunk. */
-int etcd_writer_add(etcd_writer_t *self, slice_t chunk);
+[[nodiscard]] int etcd_writer_add(etcd_writer_t *self, slice_t chunk);
 /* After the last chunk: gives the size of the database, and warns of what will not work in etcd. */
-int etcd_writer_end(etcd_writer_t *self, uint64_t *size);
+[[nodiscard]] int etcd_writer_end(etcd_writer_t *self, uint64_t *size);
 /* Gives the next piece of the database, of at most ETCD_PIECE_BYTES, which is valid until the next
  * call. After the last one, the piece is empty. */
 int etcd_writer_read(etcd_writer_t *self, slice_t *out);

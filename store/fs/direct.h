@@ -26,8 +26,8 @@ void fs_direct_destroy(fs_direct_t **self);
 /* Writes all parts to `offset` on. *done false: nothing was written, the caller is to do it. 0, or
  * -1 with errno. `append`: what the last block holds behind them becomes zeros, so that it need not
  * be read. `cached`: the blocks go to the page cache, which need not read whole blocks first. */
-int fs_direct_write(fs_direct_t *self, const struct iovec *parts, int count, uint64_t offset,
-                    bool append, bool cached, bool *done);
+[[nodiscard]] int fs_direct_write(fs_direct_t *self, const struct iovec *parts, int count,
+                                  uint64_t offset, bool append, bool cached, bool *done);
 /* The file was resized through the other descriptor. */
 void fs_direct_changed(fs_direct_t *self);
 

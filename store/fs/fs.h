@@ -93,18 +93,19 @@ void fs_guard_created(const fs_guard_t *guard, const char *path);
 /* Helpers over any fs. */
 
 /* Syncs, and says how long that took. */
-int fs_sync_timed(const fs_t *fs, fs_file_t *file, uint64_t *took_us);
+[[nodiscard]] int fs_sync_timed(const fs_t *fs, fs_file_t *file, uint64_t *took_us);
 /* Extends a file of `from` bytes to `to` bytes that occupy disk space, by writing zeros if `fs`
  * has no faster way. After a failure the file may have any size in between. */
-int fs_allocate(const fs_t *fs, fs_file_t *file, uint64_t from, uint64_t to);
+[[nodiscard]] int fs_allocate(const fs_t *fs, fs_file_t *file, uint64_t from, uint64_t to);
 /* Opens or creates a file that has a fixed `size`, and reads it into `data`. A shorter file is
  * extended with zeros, which occupy disk space. */
-int fs_open_fixed(const fs_t *fs, const char *path, void *data, size_t size, fs_file_t **out);
+[[nodiscard]] int fs_open_fixed(const fs_t *fs, const char *path, void *data, size_t size,
+                                fs_file_t **out);
 /* Replaces `path` by `size` bytes at once: temporary file, sync, rename, sync of the directory. */
-int fs_replace(const fs_t *fs, const char *directory, const char *name, const void *data,
-               size_t size);
+[[nodiscard]] int fs_replace(const fs_t *fs, const char *directory, const char *name,
+                             const void *data, size_t size);
 /* Durably removes all that is in the directory `path`, but not the directory. Absent is fine. */
-int fs_empty(const fs_t *fs, const char *path);
+[[nodiscard]] int fs_empty(const fs_t *fs, const char *path);
 /* Reads a small file whole into `data`; DRAX_ETOOLARGE when it does not fit. */
 int fs_load(const fs_t *fs, const char *path, void *data, size_t capacity, size_t *size);
 

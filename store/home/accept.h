@@ -24,11 +24,13 @@ typedef struct home_acceptance {
 /* The caller holds the locks of `home`. On failure `detail` gets a message. DRAX_ENOTFOUND: there
  * is no node, or no loss. DRAX_EINVAL: the index is wrong, or the node has forked. Also the errors
  * of the write-ahead log. */
-int home_loss_accept(const fs_t *fs, const char *home, const home_acceptance_t *acceptance,
-                     char *detail, size_t detail_size);
+[[nodiscard]] int home_loss_accept(const fs_t *fs, const char *home,
+                                   const home_acceptance_t *acceptance, char *detail,
+                                   size_t detail_size);
 
 /* The operator wants this node's cluster, although the leader of another one calls its address.
  * Locks and `detail` as above. DRAX_ENOTFOUND: no node; errors of the file system. */
-int home_restore_confirm(const fs_t *fs, const char *home, char *detail, size_t detail_size);
+[[nodiscard]] int home_restore_confirm(const fs_t *fs, const char *home, char *detail,
+                                       size_t detail_size);
 
 #endif

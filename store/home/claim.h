@@ -18,7 +18,7 @@
 
 /* Makes `home`, with what leads to it, and run/ in it; each directory made has mode 0700. `detail`
  * gets a sentence that names the path. Errors as of error_of_errno. */
-int home_make(const char *home, char *detail, size_t detail_size);
+[[nodiscard]] int home_make(const char *home, char *detail, size_t detail_size);
 
 /* Takes the lock `name` of `home`: it is held until home_unlock. `detail` gets a sentence that
  * names the home. DRAX_EINUSE: somebody has it, in this process or another, and kept it for

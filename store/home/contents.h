@@ -16,16 +16,16 @@
  * that path to `out`. Afterwards the data directory counts as empty. `out` is "" if there was no
  * data. After an error the data is still in its place, or else it is in `out`, but not synced.
  * It refuses HOME_FOREIGN and an unfinished takeover or move, as a start does. */
-int home_set_aside(const layout_t *layout, char out[LIMIT_PATH_BYTES], char *detail,
-                   size_t detail_size);
+[[nodiscard]] int home_set_aside(const layout_t *layout, char out[LIMIT_PATH_BYTES], char *detail,
+                                 size_t detail_size);
 
 /* Durably moves a node's data from the subdirectory `name` into the open directory `home`, after it
  * has synced both. Repeat the call after an interruption. Returns 0 or an errno. */
-int home_data_move_up(int home, const char *name);
+[[nodiscard]] int home_data_move_up(int home, const char *name);
 
 /* Durably moves a node's data from the open data directory into its nested home, and the identity
  * last. Repeat the call after an interruption. Returns 0 or an errno. */
-int home_data_move_down(int data, const home_survey_t *survey);
+[[nodiscard]] int home_data_move_down(int data, const home_survey_t *survey);
 
 /* Removes the lock and the reserve from an open folder that is no node's home any more. */
 void home_spares_remove(int folder);

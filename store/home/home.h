@@ -62,9 +62,11 @@ typedef struct home_damage {
  * the names in the directory of the file before it: journal/ and state/ before identity,
  * state/NNNNNNNN/ before CURRENT. */
 int home_identity_load(const fs_t *fs, const char *directory, home_identity_t *out);
-int home_identity_save(const fs_t *fs, const char *directory, const home_identity_t *identity);
+[[nodiscard]] int home_identity_save(const fs_t *fs, const char *directory,
+                                     const home_identity_t *identity);
 int home_current_load(const fs_t *fs, const char *directory, home_current_t *out);
-int home_current_save(const fs_t *fs, const char *directory, const home_current_t *current);
+[[nodiscard]] int home_current_save(const fs_t *fs, const char *directory,
+                                    const home_current_t *current);
 
 /* What home_identity_load would give after home_file_correct. It neither writes nor syncs. */
 int home_identity_peek(const fs_t *fs, const char *directory, home_identity_t *out);
@@ -74,34 +76,35 @@ int home_identity_peek(const fs_t *fs, const char *directory, home_identity_t *o
 bool home_identity_covers(const home_identity_t *identity, uint64_t level);
 
 int home_damage_load(const fs_t *fs, const char *directory, home_damage_t *out);
-int home_damage_save(const fs_t *fs, const char *directory, const home_damage_t *damage);
+[[nodiscard]] int home_damage_save(const fs_t *fs, const char *directory,
+                                   const home_damage_t *damage);
 
-int home_verified_save(const fs_t *fs, const char *directory, uint64_t passed_s);
+[[nodiscard]] int home_verified_save(const fs_t *fs, const char *directory, uint64_t passed_s);
 uint64_t home_verified(const fs_t *fs, const char *directory); /* 0: not known */
 
 /* If one bit of the file `name` (identity, state/CURRENT, ...) is wrong, the checksum tells which,
  * and the file is written again. True: it was. */
-bool home_file_correct(const fs_t *fs, const char *directory, const char *name);
+[[nodiscard]] bool home_file_correct(const fs_t *fs, const char *directory, const char *name);
 
 /* `config` was the membership when entry `index` of the log with `salt` was applied. The file is
  * synced. It is overwritten in place, which works on a full disk, and a torn one fails to load. */
-int home_members_save(const fs_t *fs, const char *directory, uint64_t salt, uint64_t index,
-                      const config_t *config);
+[[nodiscard]] int home_members_save(const fs_t *fs, const char *directory, uint64_t salt,
+                                    uint64_t index, const config_t *config);
 int home_members_load(const fs_t *fs, const char *directory, uint64_t salt, uint64_t *index,
                       config_t *config);
 
 /* The name alone counts, so the file may belong to whoever ran the command. */
 #define HOME_CONFIRMED_FORMAT "confirmed-%" PRIu64
-int home_confirmed_save(const fs_t *fs, const char *directory, uint64_t cluster);
+[[nodiscard]] int home_confirmed_save(const fs_t *fs, const char *directory, uint64_t cluster);
 bool home_confirmed(const fs_t *fs, const char *directory, uint64_t cluster);
 
 /* Is the state directory `number` not to be used? */
-int home_differs_save(const fs_t *fs, const char *directory, uint64_t number);
+[[nodiscard]] int home_differs_save(const fs_t *fs, const char *directory, uint64_t number);
 bool home_differs(const fs_t *fs, const char *directory, uint64_t number);
 
 /* Makes CURRENT name a directory without a state, in place of the state directory `number`. A file in
  * it records that the state was given up on purpose, and not lost through damage. */
-int home_state_discard(const fs_t *fs, const char *directory, uint64_t number);
+[[nodiscard]] int home_state_discard(const fs_t *fs, const char *directory, uint64_t number);
 /* Whether the state directory `number` is such a placeholder. */
 bool home_state_discarded(const fs_t *fs, const char *directory, uint64_t number);
 

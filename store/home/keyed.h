@@ -12,7 +12,7 @@
 #include <stdbool.h>
 
 bool home_keyed(const char *home);
-int home_keyed_save(const char *home); /* errors of the file system */
+[[nodiscard]] int home_keyed_save(const char *home); /* errors of the file system */
 /* Only for a data directory without a cluster. */
 void home_keyed_remove(const char *home);
 

@@ -18,14 +18,14 @@
 #define NOTE_START "This directory has the data of Drax"
 
 /* Durably creates the missing folders of a nested home in `data`. Returns 0 or an errno. */
-int member_folder_make(const char *data);
+[[nodiscard]] int member_folder_make(const char *data);
 
 /* For a `data` whose nested home is empty or gone: removes the note, the link, and the folders that
  * are then empty. */
 void member_folder_remove(const char *data);
 
 /* Durably creates the note, unless it exists. DRAX_EEXIST: something else has its name. */
-int member_note_write(const layout_t *layout);
+[[nodiscard]] int member_note_write(const layout_t *layout);
 
 /* The path within `data` of the note of either layout, or NULL. */
 const char *member_note_find(const char *data);

@@ -14,6 +14,6 @@
 /* For a plan with DIRECTORY_NEST. Takes and releases the lock of `data`, which need not exist. On
  * failure, `detail` gets the reason. DRAX_EINUSE: another process has the lock. DRAX_EAGAIN: the
  * directory has changed since the plan. Other errors as of error_of_errno. */
-int home_nest(const char *data, char *detail, size_t detail_size);
+[[nodiscard]] int home_nest(const char *data, char *detail, size_t detail_size);
 
 #endif

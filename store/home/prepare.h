@@ -23,8 +23,8 @@ int home_prepare_check(const settings_t *settings, char *detail, size_t detail_s
 /* Carries out the plan for `facts`, which the caller has gathered under its lock, and loads any
  * cluster secrets. The actors of one node may call this at once. Fails as home_survey_check and
  * home_secret_check do, or like a write. */
-int home_prepare(const settings_t *settings, const start_facts_t *facts, const log_t *log,
-                 keys_t *out, char *detail, size_t detail_size);
+[[nodiscard]] int home_prepare(const settings_t *settings, const start_facts_t *facts,
+                               const log_t *log, keys_t *out, char *detail, size_t detail_size);
 
 /* For a plan with SECRET_RESET_MODE: tries that, and logs the outcome. Only the owner of the file
  * may change its mode, and a Pod can have got another user id. */

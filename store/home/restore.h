@@ -19,8 +19,8 @@ typedef struct revision_jump {
  * DRAX_EINVAL: `skip` is too large. DRAX_ENOSPC, DRAX_ENOMEM, DRAX_EACCES.
  * If root calls it, the files belong to the owner of the directory
  * (home_owner_apply). */
-int home_restore(const settings_t *settings, const char *file, revision_jump_t jump,
-                 const conversion_t *conversion, uint64_t *revision, char *detail,
-                 size_t detail_size);
+[[nodiscard]] int home_restore(const settings_t *settings, const char *file, revision_jump_t jump,
+                               const conversion_t *conversion, uint64_t *revision, char *detail,
+                               size_t detail_size);
 
 #endif

@@ -30,9 +30,9 @@ typedef struct saved {
 
 /* Writing, to a `file` that the caller opens, syncs and closes: saved_begin empties it, saved_add
  * appends a chunk, and saved_flush lets others read it. DRAX_EIO, DRAX_ENOSPC. */
-int saved_begin(saved_t *self);
-int saved_add(saved_t *self, slice_t chunk);
-int saved_flush(saved_t *self);
+[[nodiscard]] int saved_begin(saved_t *self);
+[[nodiscard]] int saved_add(saved_t *self, slice_t chunk);
+[[nodiscard]] int saved_flush(saved_t *self);
 
 /* Reading: saved_open opens `path`, or standard input for "-". saved_stage passes all chunks to
  * `staging`. saved_verify checks them and keeps nothing; `visit` may be NULL. saved_rewind prepares
@@ -50,7 +50,7 @@ void saved_close(saved_t *self);
 
 /* Opens and verifies the file, and then overwrites the file `to`, which may be the same one, with
  * a snapshot of etcd. Closes `self`. Fails like saved_stage. */
-int saved_convert(saved_t *self, const char *to);
+[[nodiscard]] int saved_convert(saved_t *self, const char *to);
 
 /* Checks that the file at `path` can be restored. Fails like saved_stage, with a message in
  * `detail`. */

@@ -31,8 +31,8 @@ typedef struct takeover_options {
 
 /* For a plan with DIRECTORY_TAKE_OVER. On failure, `detail` gets the reason and advice, and the
  * data directory is either unchanged or marked. */
-int home_take_over(const settings_t *settings, const takeover_options_t *options, char *detail,
-                   size_t detail_size);
+[[nodiscard]] int home_take_over(const settings_t *settings, const takeover_options_t *options,
+                                 char *detail, size_t detail_size);
 
 /* Fails as home_take_over would before its first step, but changes nothing. */
 int home_takeover_check(const settings_t *settings, char *detail, size_t detail_size);

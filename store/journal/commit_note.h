@@ -27,7 +27,7 @@ int commit_note_open(commit_note_t **out, const fs_t *fs, const char *path, uint
 uint64_t commit_note_index(const commit_note_t *self);
 /* Notes `index`; one that is not beyond the last is ignored. Errors of the file system: the file
  * then keeps an older note until a greater index is put. */
-int commit_note_put(commit_note_t *self, uint64_t index);
+[[nodiscard]] int commit_note_put(commit_note_t *self, uint64_t index);
 void commit_note_close(commit_note_t **self);
 
 #endif

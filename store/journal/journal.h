@@ -51,16 +51,16 @@ void journal_close(journal_t **self);
  * entries[0].index <= last_index, everything from there on is gone first. entries[0].index must be
  * in first_index .. last_index + 1, and terms must not fall (DRAX_EINVAL). All or nothing:
  * DRAX_ENOSPC, see invariant 3; DRAX_ETOOLARGE: a payload above LIMIT_ENTRY_BYTES. */
-int journal_append(journal_t *self, bool hard_state, uint64_t term, uint64_t vote,
-                   const entry_t *entries, size_t count);
+[[nodiscard]] int journal_append(journal_t *self, bool hard_state, uint64_t term, uint64_t vote,
+                                 const entry_t *entries, size_t count);
 
 /* Makes all appends durable: one fdatasync when anything was written since. DRAX_EIO: dead.
  * DRAX_EGONE, or another error of `check` in fs.h: a segment is not at its path; dead too. */
-int journal_sync(journal_t *self);
+[[nodiscard]] int journal_sync(journal_t *self);
 /* The same in three steps, for a journal that is not dead. `run` may be called on another thread,
  * and `end` takes its result. In between, nothing may be appended, compacted or reset. */
 void journal_sync_begin(journal_t *self);
-int journal_sync_run(const journal_t *self);
+[[nodiscard]] int journal_sync_run(const journal_t *self);
 void journal_sync_end(journal_t *self, int code);
 /* Whether appends use `append_cached` of fs.h from now on. */
 void journal_cached_set(journal_t *self, bool cached);
@@ -73,13 +73,13 @@ int journal_read(journal_t *self, uint64_t from, uint64_t max_bytes, entries_t *
 
 /* Drops whole segments at the beginning whose entries are all <= `index`. Never the newest. Syncs
  * when there is something to drop. Errors as for journal_append. */
-int journal_compact(journal_t *self, uint64_t index);
+[[nodiscard]] int journal_compact(journal_t *self, uint64_t index);
 /* How many segments that would drop. */
 size_t journal_droppable(const journal_t *self, uint64_t index);
 
 /* Forgets all entries: the log now begins after (index, term), as a snapshot says. Durable on
  * return. Hard state stays. */
-int journal_reset(journal_t *self, uint64_t index, uint64_t term);
+[[nodiscard]] int journal_reset(journal_t *self, uint64_t index, uint64_t term);
 
 /* Space ahead. The next segment is made, zero-filled and synced before an append needs it, in three
  * steps so that the slow one may run on another thread: begin (NULL when none is needed or one is
@@ -105,7 +105,7 @@ uint64_t journal_newest_bytes(const journal_t *self);
  * left. */
 int journal_used_release(journal_t *self);
 /* The same when nothing has been written for a while: one file stays ready for the next segment. */
-int journal_rest(journal_t *self);
+[[nodiscard]] int journal_rest(journal_t *self);
 
 bool journal_dead(const journal_t *self);
 /* Has a read found damage since the journal was opened? */
@@ -114,7 +114,7 @@ bool journal_damaged(const journal_t *self);
  * are already. */
 uint64_t journal_damaged_upto(const journal_t *self);
 /* Removes the copies that repairs have kept of what they cut off. */
-int journal_damaged_remove(journal_t *self);
+[[nodiscard]] int journal_damaged_remove(journal_t *self);
 uint64_t journal_salt(const journal_t *self); /* as it was made: tells it from any other */
 /* Position up to which all is synced; it only grows. */
 uint64_t journal_synced(const journal_t *self);

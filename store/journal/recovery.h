@@ -53,9 +53,9 @@ int salvage_walked(recovery_t *self, size_t *walked, int rc);
 /* ---- repair.c ---- */
 
 /* After the walk, and before anything is cut: keeps what lies behind the end. */
-int repair_set_aside(recovery_t *self, size_t walked);
+[[nodiscard]] int repair_set_aside(recovery_t *self, size_t walked);
 /* Once the journal's new beginning is durable: removes the segments before it. */
-int repair_finish(recovery_t *self);
+[[nodiscard]] int repair_finish(recovery_t *self);
 
 /* ---- walk.c ---- */
 

@@ -43,12 +43,12 @@ int sync_note_open(sync_note_t **out, const fs_t *fs, const char *path, uint64_t
 /* Gives the last mark that was put. Returns false if there is none. */
 bool sync_note_last(const sync_note_t *self, sync_mark_t *out);
 /* Writes `mark` without a sync. This and the next two return errors of the file system. */
-int sync_note_put(sync_note_t *self, const sync_mark_t *mark);
+[[nodiscard]] int sync_note_put(sync_note_t *self, const sync_mark_t *mark);
 /* Writes `mark` durably. */
-int sync_note_save(sync_note_t *self, const sync_mark_t *mark);
+[[nodiscard]] int sync_note_save(sync_note_t *self, const sync_mark_t *mark);
 /* The same, with the record of a clean shutdown. Any later mark, even one that an older release
  * writes, undoes that record. */
-int sync_note_save_clean(sync_note_t *self, const sync_mark_t *mark);
+[[nodiscard]] int sync_note_save_clean(sync_note_t *self, const sync_mark_t *mark);
 /* Whether the file had that record when it was opened. */
 bool sync_note_is_clean(const sync_note_t *self);
 void sync_note_close(sync_note_t **self);

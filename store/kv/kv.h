@@ -44,7 +44,7 @@ bool kv_leveldb_outdated(const fs_t *fs, const char *directory, uint64_t *bytes)
  * middle of a write leaves it. Takes it back to what it was after an earlier batch: all that came
  * later is lost, synced or not, so the caller must know what the store then lacks, and have it.
  * DRAX_ECORRUPT: there is no way back. With 0 it may still be one that does not open. */
-int kv_leveldb_cut(const fs_t *fs, const char *directory);
+[[nodiscard]] int kv_leveldb_cut(const fs_t *fs, const char *directory);
 
 /* For a store whose CURRENT or MANIFEST file is damaged: opens whatever its tables and logs hold,
  * to be read with iterators only. Old versions of keys may appear, so the caller must verify the
@@ -54,7 +54,7 @@ int kv_leveldb_open_damaged(kv_t **out, const char *directory, const char *scrat
 
 /* To be tried before a cut, because it loses nothing: corrects each record of LevelDB's logs and
  * manifest in which a single bit is wrong, and the file CURRENT. Errors of the file system. */
-int kv_leveldb_correct(const fs_t *fs, const char *directory);
+[[nodiscard]] int kv_leveldb_correct(const fs_t *fs, const char *directory);
 
 /* 0: as in production (limits.h). */
 typedef struct kv_leveldb_sizes {
@@ -73,9 +73,9 @@ int kv_leveldb_open_sized(kv_t **out, const char *directory, bool create, const 
                           const kv_leveldb_sizes_t *sizes);
 /* One round of the compaction that a store opened without `no_upkeep` runs by itself after
  * deletions. DRAX_ENOSPC: there is too little room, and the store is as usable as before. */
-int kv_leveldb_compact(kv_t *kv);
+[[nodiscard]] int kv_leveldb_compact(kv_t *kv);
 /* Likewise, one pass of the cleaning that frees the dead values in the value log. */
-int kv_leveldb_clean(kv_t *kv);
+[[nodiscard]] int kv_leveldb_clean(kv_t *kv);
 /* A read-only store that shows `kv` as it is now, and may be read on any one thread at a time. It
  * counts as an open iterator of `kv` (see kv_write) and must be closed first. It makes no batches,
  * and its iterators do not skip damage. DRAX_ENOMEM. */
@@ -109,12 +109,12 @@ void kv_batch_destroy(kv_batch_t **self);
 /* Applies the batch atomically; `sync`: durable on return. May stall. Thread-safe. The batch is
  * spent, also by a failure: trying again takes a new one. DRAX_EAGAIN: the store must be opened
  * again after an earlier failure, and cannot be while iterators or snapshots are open. */
-int kv_write(kv_t *self, kv_batch_t *batch, bool sync);
+[[nodiscard]] int kv_write(kv_t *self, kv_batch_t *batch, bool sync);
 /* A bulk load fills a new store that would be discarded after a crash. Between these two calls no
  * batch needs to be durable, whatever its `sync` says. If kv_load_end returns 0, all of them are;
  * its errors are those of kv_write. */
 void kv_load_begin(kv_t *self);
-int kv_load_end(kv_t *self);
+[[nodiscard]] int kv_load_end(kv_t *self);
 /* Memory that reads and writes left behind goes back to the system. Thread-safe. */
 void kv_release(kv_t *self);
 /* Checks what the next open needs and reads do not notice: that all files are there, and that those

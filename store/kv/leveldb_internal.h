@@ -160,10 +160,12 @@ void kv_leveldb_write_lock(kv_leveldb_t *self, bool exclusive);
 /* Takes `write_lock` in that way for a batch, and delays the batch if there is a backlog. */
 void kv_leveldb_write_admit(kv_leveldb_t *self, uint64_t deletions, uint64_t bytes);
 /* The only way to write to the database. The caller has used kv_leveldb_write_lock. */
-int kv_leveldb_database_write(kv_leveldb_t *self, leveldb_writebatch_t *batch, bool sync);
+[[nodiscard]] int kv_leveldb_database_write(kv_leveldb_t *self, leveldb_writebatch_t *batch,
+                                            bool sync);
 /* Commits what was added to the value log, and then writes `records`. If `error` is not 0, it only
  * discards those values and returns it. The caller has used kv_leveldb_write_lock. */
-int kv_leveldb_commit(kv_leveldb_t *self, leveldb_writebatch_t *records, int error, bool sync);
+[[nodiscard]] int kv_leveldb_commit(kv_leveldb_t *self, leveldb_writebatch_t *records, int error,
+                                    bool sync);
 
 /* ---- leveldb_buffer.c ---- */
 
@@ -210,7 +212,7 @@ bool kv_leveldb_may_grow(void *store);
  * DRAX_EAGAIN as of kv_write, or if LevelDB is busy with compactions or writes; disk errors. */
 int kv_leveldb_round(kv_leveldb_t *self, bool flush, bool *unfinished);
 /* Writes all of the write buffer to synced tables. No lock is held. Errors as of a round. */
-int kv_leveldb_flush(kv_leveldb_t *self);
+[[nodiscard]] int kv_leveldb_flush(kv_leveldb_t *self);
 
 /* ---- leveldb_lookup.c ---- */
 
@@ -234,9 +236,9 @@ void lookup_end(lookup_t *self);
 
 kv_iterator_t *kv_leveldb_iterator_new(kv_t *kv);
 kv_batch_t *kv_leveldb_batch_new(kv_t *kv);
-int kv_leveldb_write(kv_t *kv, kv_batch_t *kv_batch, bool sync);
+[[nodiscard]] int kv_leveldb_write(kv_t *kv, kv_batch_t *kv_batch, bool sync);
 void kv_leveldb_load_begin(kv_t *kv);
-int kv_leveldb_load_end(kv_t *kv);
+[[nodiscard]] int kv_leveldb_load_end(kv_t *kv);
 void kv_leveldb_release(kv_t *kv);
 
 #endif

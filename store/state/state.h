@@ -55,7 +55,7 @@ typedef struct state_applied {
  * state is half an entry ahead and refuses everything but state_close: start again from what is
  * flushed. Malformed commands get an INVALID_ARGUMENT outcome; a malformed block is skipped; both
  * the same on every node. */
-int state_apply(state_t *self, const entry_t *entry, state_applied_t *out);
+[[nodiscard]] int state_apply(state_t *self, const entry_t *entry, state_applied_t *out);
 
 #define STATE_REFUSED 1
 #define STATE_LINE_BYTES 400u
@@ -147,7 +147,7 @@ int state_clock_block(state_t *self, buffer_t *out);
  * thaw returns `write_code`; after a failed write the frozen overlay stays, and the next freeze
  * tries the same again. Never close the state between freeze and thaw. */
 int state_freeze(state_t *self);
-int state_flush_write(state_t *self);
+[[nodiscard]] int state_flush_write(state_t *self);
 int state_thaw(state_t *self, int write_code);
 /* From cluster version 3 on, later flushes record this id, and so their snapshots have it. */
 void state_cluster_set(state_t *self, uint64_t cluster);
@@ -320,7 +320,8 @@ bool state_chunk_last(slice_t chunk);
  * returns an error, state_staging_add fails with it. */
 typedef int state_staging_visit_fn(void *hint, slice_t key, slice_t value);
 void state_staging_visit(state_staging_t *self, state_staging_visit_fn *visit, void *hint);
-int state_staging_add(state_staging_t *self, uint64_t chunk, slice_t bytes, bool last);
+[[nodiscard]] int state_staging_add(state_staging_t *self, uint64_t chunk, slice_t bytes,
+                                    bool last);
 /* Before it is finished: the snapshot is to be the beginning of another cluster, of `config`'s
  * members. Unless `skip` is 0, it goes on at `revision`, where its history begins, and the numbers
  * of leases, locks and waiters go on `skip` higher. Leases and locks then also go on above those of
@@ -343,7 +344,7 @@ uint64_t state_staging_term(const state_staging_t *self);
 uint64_t state_staging_revision(const state_staging_t *self);
 /* After the last chunk: checks the digest, syncs, and gives the kv back, complete. On failure the
  * kv is closed and NULL. */
-int state_staging_finish(state_staging_t **self, kv_t **kv);
+[[nodiscard]] int state_staging_finish(state_staging_t **self, kv_t **kv);
 /* Gives the kv back as it is, to be closed and removed. */
 void state_staging_abort(state_staging_t **self, kv_t **kv);
 
@@ -385,6 +386,7 @@ typedef struct state_rebuilt {
  * are borrowed, and nobody else may write to them meanwhile. The copy is consistent in itself:
  * digest, counts, leases and locks. DRAX_ECORRUPT: more is lost than is tolerated. After any error
  * `to` holds no state. */
-int state_rebuild(kv_t *from, kv_t *to, const state_rebuild_t *options, state_rebuilt_t *out);
+[[nodiscard]] int state_rebuild(kv_t *from, kv_t *to, const state_rebuild_t *options,
+                                state_rebuilt_t *out);
 
 #endif

@@ -57,7 +57,7 @@ struct value_log {
 
 void log_segment_path(const value_log_t *self, uint32_t number, char out[LIMIT_PATH_BYTES]);
 /* Lists a new, empty segment, whose number must be the highest. DRAX_ENOMEM. */
-int log_segment_add(value_log_t *self, uint32_t number);
+[[nodiscard]] int log_segment_add(value_log_t *self, uint32_t number);
 /* Gives the file of a spare to the new segment `number`, and opens it. False: there is none. */
 bool log_spare_take(value_log_t *self, uint32_t number, fs_file_t **out);
 uint64_t log_segment_file_size(value_log_t *self, uint32_t number);

@@ -60,14 +60,14 @@ int value_log_read(value_log_t *self, const reference_t *reference, size_t bytes
 /* ---- writing ---- */
 
 /* Creates the log's directory, durably, if it is missing. */
-int value_log_create(value_log_t *self);
+[[nodiscard]] int value_log_create(value_log_t *self);
 /* Adds a value. It may be referred to after value_log_commit. `out` borrows from `value`. */
-int value_log_append(value_log_t *self, slice_t value, reference_t *out);
+[[nodiscard]] int value_log_append(value_log_t *self, slice_t value, reference_t *out);
 /* Adds a copy of a stored value, and points `reference` to it. The value is not verified, because
  * its checksum stays the same. DRAX_ENOTFOUND: it cannot be read, and nothing was added. */
-int value_log_relocate(value_log_t *self, reference_t *reference);
+[[nodiscard]] int value_log_relocate(value_log_t *self, reference_t *reference);
 /* Makes all added values readable and, except during a bulk load, durable. */
-int value_log_commit(value_log_t *self);
+[[nodiscard]] int value_log_commit(value_log_t *self);
 /* Discards what was added since the last commit. Must follow any other error of these functions. */
 void value_log_rollback(value_log_t *self);
 /* Frees the part of a spare that has not been overwritten yet. */

@@ -123,7 +123,7 @@ void storage_stall(storage_actor_t *self) {
               "this node cannot repair its state: it applies nothing after index=%llu until it has "
               "a snapshot from the leader",
               (unsigned long long) damage->stall_index);
-    (void) storage_damage_note(self, HOME_STEP_FOUND);
+    (void) storage_damage_note(self, HOME_STEP_FOUND); /* or the next start stalls again */
 }
 
 uint64_t storage_apply_limit(const storage_actor_t *self) {

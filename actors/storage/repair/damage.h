@@ -52,7 +52,7 @@ static inline bool damage_has_lost_data(const damage_t *self) {
 void storage_damage_open(storage_actor_t *self);
 void storage_damage_close(storage_actor_t *self);
 /* Saves the next step for the current state directory. Fails with errors of the file system. */
-int storage_damage_note(storage_actor_t *self, home_step_t step);
+[[nodiscard]] int storage_damage_note(storage_actor_t *self, home_step_t step);
 
 /* Reports damage that a read has found. `rc` is DRAX_EUNSOUND or the error of a read. */
 void storage_damage_found(storage_actor_t *self, int rc);

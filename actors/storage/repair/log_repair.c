@@ -67,7 +67,7 @@ void storage_log_repair_turn(storage_actor_t *self) {
         return;
     /* Without peers, the damaged files may be the only copy. */
     if (state_config(self->state)->count > 1)
-        (void) journal_damaged_remove(self->journal);
+        (void) journal_damaged_remove(self->journal); /* if they stay, they only take space */
     self->damage.log_damaged = false;
     storage_repaired(self, "the write-ahead log was repaired");
 }

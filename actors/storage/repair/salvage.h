@@ -22,8 +22,8 @@ typedef struct salvaged {
  * `detail` must be empty, and receives a sentence on failure. Fails with DRAX_ECORRUPT if no
  * consistent state can be recovered, or with DRAX_ENOSPC, DRAX_EIO, DRAX_ENOMEM or DRAX_EVERSION.
  */
-int storage_salvage(const char *home, const log_t *log,
-                    int (*chunk)(void *hint, uint64_t number, slice_t bytes), void *hint,
-                    salvaged_t *out, char *detail, size_t detail_size);
+[[nodiscard]] int storage_salvage(const char *home, const log_t *log,
+                                  int (*chunk)(void *hint, uint64_t number, slice_t bytes),
+                                  void *hint, salvaged_t *out, char *detail, size_t detail_size);
 
 #endif

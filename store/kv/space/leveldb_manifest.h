@@ -16,6 +16,6 @@
  * offset within a block, because LevelDB remembers that offset to split its next records.
  * DRAX_ECORRUPT: the file does not consist of exactly `size` bytes of valid records. DRAX_ENOMEM,
  * and errors of the file system. */
-int manifest_condense(const char *path, uint64_t size, buffer_t *out);
+[[nodiscard]] int manifest_condense(const char *path, uint64_t size, buffer_t *out);
 
 #endif

@@ -309,7 +309,7 @@ static void a_commit_index_beyond_the_log_is_not_believed(void **state) {
     (void) state;
     fixture_t f;
     setup_with_an_entry(&f);
-    commit_note_put(f.storage->apply.note, 2);
+    assert_int_equal(commit_note_put(f.storage->apply.note, 2), 0);
     restart(&f);
     assert_int_equal(opened(&f)->commit, 0);
     fixture_clear(&f);

@@ -47,7 +47,7 @@ static void puts_note(fs_faulty_t *disk, uint64_t from, uint64_t to) {
     commit_note_t *note;
     assert_int_equal(commit_note_open(&note, fs_faulty_fs(disk), "note", SALT), 0);
     for (uint64_t index = from; index < to; index++) {
-        commit_note_put(note, index);
+        assert_int_equal(commit_note_put(note, index), 0);
         assert_int_equal(commit_note_index(note), index);
     }
     commit_note_close(&note);
@@ -61,8 +61,8 @@ static void the_last_one_counts(void **state) {
     assert_int_equal(noted(*state), 8);
     commit_note_t *note;
     assert_int_equal(commit_note_open(&note, fs_faulty_fs(*state), "note", SALT), 0);
-    commit_note_put(note, 8);
-    commit_note_put(note, 3);
+    assert_int_equal(commit_note_put(note, 8), 0);
+    assert_int_equal(commit_note_put(note, 3), 0);
     assert_int_equal(commit_note_index(note), 8);
     commit_note_close(&note);
     fs_faulty_crash(*state, FS_CRASH_KEEP);
@@ -136,7 +136,7 @@ static void it_is_there_after_a_kill(void **state) {
     assert_true(child >= 0);
     if (child == 0) {
         if (commit_note_open(&note, fs_posix(), path, SALT) == 0)
-            commit_note_put(note, 4711);
+            (void) commit_note_put(note, 4711); /* the parent checks that */
         (void) raise(SIGKILL);
     }
     int status;

@@ -35,7 +35,7 @@ static void note_puts(fs_faulty_t *disk, uint64_t from, uint64_t to) {
     assert_int_equal(sync_note_open(&note, fs_faulty_fs(disk), "note", SALT), 0);
     for (uint64_t position = from; position != to; position += from < to ? 1 : UINT64_MAX) {
         sync_mark_t mark = {.position = position, .last_index = 2 * position, .vote = 5};
-        sync_note_put(note, &mark);
+        assert_int_equal(sync_note_put(note, &mark), 0);
         sync_mark_t read;
         assert_true(sync_note_last(note, &read));
         assert_memory_equal(&read, &mark, sizeof mark);
