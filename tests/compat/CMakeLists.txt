@@ -48,6 +48,13 @@ drax_tests_set(compat_${latest}_rolling LONGER COST 30 RUN_SERIAL ON)
 drax_compat_test(${latest} voters test_voters)
 drax_tests_set(compat_${latest}_voters ${DRAX_MAY_SKIP})
 
+# The data with the lowest and the highest cluster version that a leader raises by itself.
+foreach(data 0.1.0 0.5.0)
+  drax_compat_test(${latest} floor_${data} checker.test_floor
+                   ENVIRONMENT DRAX_COMPAT_RELEASE=${data})
+  drax_tests_set(compat_${latest}_floor_${data} RESOURCE_LOCK released_ports)
+endforeach()
+
 # Release 0.3.0 writes states that need a conversion. The refusal needs a release with an older
 # cluster version, so move it to the latest release when you add a version.
 drax_compat_test(0.3.0 convert test_convert)

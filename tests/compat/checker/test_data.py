@@ -17,8 +17,7 @@ from checker.release import MemberNode, OldNode, PythonNode, TakenOverNode
 from checker.release import draxd_run, facts_of, health_wait, listens, member_copy, recorded, start
 from harness import BIN, PATIENCE_S, cli_run, wait_until
 
-VERIFY_LEVEL = 3  # the first cluster version that has all methods of `intact_check`
-MARKED_LEVEL = 5  # the first cluster version that the first line of `identity` has
+FLOOR = 5  # a leader raises any lower cluster version to this one
 
 
 def digests_at_one_index(nodes: list[OldNode]) -> set[int]:
@@ -39,7 +38,7 @@ def certificates_backdate() -> None:
     Path("packed").write_text(packed)
 
 
-class Data(Members):
+class DataTestCase(Members):
     def calls_check(self, node: OldNode, facts: Facts, phase: str) -> None:
         calls = [call for part in facts[phase] for call in facts[part]]
         if phase == "answers":
@@ -72,9 +71,11 @@ class Data(Members):
             self.assertEqual(hashlib.sha256(b"".join(lines)).hexdigest(), facts["export"])
 
     def identity_check(self, node: OldNode, facts: Facts) -> None:
-        """Among other things, the cluster version stays until `upgrade finish`."""
-        then = {name: facts[name] for name in ("cluster", "members", "level") if name in facts}
-        then.update(problem=None, keys="on" if node.keyed else "none")
+        """Among other things, a cluster version above the floor waits for `upgrade finish`."""
+        wait_until(lambda: node.status()["level"] >= FLOOR, PATIENCE_S, f"cluster version {FLOOR}")
+        then = {name: facts[name] for name in ("cluster", "members") if name in facts}
+        then.update(level=max(facts["level"], FLOOR), problem=None,
+                    keys="on" if node.keyed else "none")
         status = node.status()
         self.assertTrue(fits(then, status, 0), f"{status}, and was {then}")
 
@@ -86,8 +87,9 @@ class Data(Members):
 
     def intact_check(self, node: OldNode, facts: Facts) -> None:
         """Right answers are not enough, because a node silently repairs what it cannot read."""
-        if node.status()["level"] < VERIFY_LEVEL:
-            return
+        if type(node) is OldNode:  # it may have a new port, and `verify` uses the listed one
+            wait_until(lambda: node.addr in [each["addr"] for each in node.status()["members"]],
+                       PATIENCE_S, f"the address of {node.name}")
         code, out, err = node.cli("verify")
         self.assertEqual(code, 0, (out, err))
         self.assertFalse(node.call("verify", 0, 0)["repaired_s"])
@@ -110,12 +112,13 @@ class Data(Members):
         """What keeps earlier releases and etcd out of the directory must stay."""
         nested = facts.get("nested") or node.name == facts.get("joins")
         home = Path(node.home, "member/snap/db" if nested else "")
-        if facts["level"] >= MARKED_LEVEL:
-            version = (home / "identity").read_text(encoding="utf-8").split()[1]
-            self.assertGreaterEqual(int(version), facts["level"], node.name)
+        version = (home / "identity").read_text(encoding="utf-8").split()[1]
+        self.assertGreaterEqual(int(version), max(facts["level"], FLOOR), node.name)
         if isinstance(node, (TakenOverNode, MemberNode)):
             self.assertEqual(Path(node.home, "member").is_file(), not nested, node.name)
 
+
+class Data(DataTestCase):
     def cluster_check(self, nodes: list[OldNode], facts: Facts) -> None:
         """Reads, writes, and stops the nodes. The present build must also open what it has made of
         the data, so the nodes restart after the reads and after the writes."""
