@@ -9,11 +9,12 @@ root=$work/root
 
 dpkg --add-architecture arm64
 mapfile -t packages < <(./run needs cross && ./run needs libraries | sed 's/$/:arm64/')
-packaging/apt.sh "${packages[@]}"
+packaging/apt.sh "${packages[@]}" pkgconf:arm64 libstdc++-12-dev:arm64
 
 # Debian's cross GCC is too old.
 CC=clang-22 CXX=clang++-22 PKG_CONFIG=$triplet-pkg-config cmake -G Ninja -B build-arm64 \
     -DCMAKE_{C,CXX}_COMPILER_TARGET=$triplet \
+    -DCMAKE_OBJCOPY=/usr/bin/$triplet-objcopy -DCMAKE_STRIP=/usr/bin/$triplet-strip \
     -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR=aarch64 -DCMAKE_BUILD_TYPE=Release \
     -DCMAKE_INTERPROCEDURAL_OPTIMIZATION=OFF -DCMAKE_INSTALL_PREFIX=/usr
 cmake --build build-arm64 --parallel "$(nproc)"
