@@ -12,7 +12,8 @@ lint | "lint deep")
 coverage)
     ./run build coverage
     find build-coverage -name '*.gcda' -delete
-    ctest --test-dir build-coverage --output-on-failure -j "$(nproc)" -R '^test_(raft|journal|fs)'
+    ctest --test-dir build-coverage --output-on-failure -j "$(nproc)" \
+        -R '^test_(raft|reservations|journal|fs|commit_note|sync_note|storage)'
     python3 tests/coverage.py build-coverage
     ;;
 *) ./run help all >&2 && exit 64 ;;
