@@ -241,8 +241,8 @@ DRAX_API void drax_options_from_set(drax_options_t *self, uint64_t revision);
  */
 DRAX_API int drax_options_after_set(drax_options_t *self, const void *key, size_t key_size);
 
-/* The options below need cluster version 2 (drax_upgrade_finish). Read the fields that they add to
- * a result with drax_field_find. PROTOCOL.md has the details. */
+/* Read the fields that the options below add to a result with drax_field_find. PROTOCOL.md has the
+ * details. */
 
 /* get, list, range, watch_range: each pair also has `created` (the revision that created the key),
  * `version` (the number of writes since then) and, if the key has one, `lease`. */
@@ -372,7 +372,7 @@ DRAX_API int drax_lease_keepalive(drax_t *self, uint64_t lease, const drax_optio
 DRAX_API int drax_lease_get(drax_t *self, uint64_t lease, const drax_options_t *options,
                             drax_result_t **out);
 /* As drax_lease_get, for the lease that etcd clients know by this id: its alias, or its number if
- * it has no alias. Needs cluster version 2. */
+ * it has no alias. */
 DRAX_API int drax_lease_find(drax_t *self, int64_t alias, const drax_options_t *options,
                              drax_result_t **out);
 /* revision. Its keys are deleted. DRAX_ERR_LEASE_NOT_FOUND. */
@@ -467,25 +467,22 @@ DRAX_API int drax_options_read_add(drax_options_t *self, const void *directory,
 DRAX_API int drax_options_write_add(drax_options_t *self, const void *directory,
                                     size_t directory_size);
 DRAX_API int drax_options_public_key_add(drax_options_t *self, const char *public_key);
-/* The same for grants of a raw prefix, and for the right to call drax_compact. They need cluster
- * version 2. */
+/* The same for grants of a raw prefix, and for the right to call drax_compact. */
 DRAX_API int drax_options_read_prefix_add(drax_options_t *self, const void *prefix,
                                           size_t prefix_size);
 DRAX_API int drax_options_write_prefix_add(drax_options_t *self, const void *prefix,
                                            size_t prefix_size);
 DRAX_API void drax_options_compact_set(drax_options_t *self, bool compact);
 /* The right to take backups: to save snapshots, and to write the keys that start with
- * ".drax/backup". Needs cluster version 2. */
+ * ".drax/backup". */
 DRAX_API void drax_options_backup_set(drax_options_t *self, bool backup);
-/* A role for drax_user_add, _grant and _revoke. The role "root" is the same as `admin`. This and
- * the next option need cluster version 3. */
+/* A role for drax_user_add, _grant and _revoke. The role "root" is the same as `admin`. */
 DRAX_API int drax_options_role_add(drax_options_t *self, const char *role);
 /* The password for the etcd API, for drax_user_add and _password. `hash` is its bcrypt hash, as
  * crypt(3) returns it. */
 DRAX_API int drax_options_password_hash_set(drax_options_t *self, const char *hash);
 /* For drax_lease_grant: the lease gets no owner. A user may renew it, revoke it or attach a key if
- * it may write every key on it (SECURITY.md). The option is only for administrators, and needs
- * cluster version 3. */
+ * it may write every key on it (SECURITY.md). The option is only for administrators. */
 DRAX_API void drax_options_shared_set(drax_options_t *self, bool shared);
 
 /* The calling user. Its name is nil if authentication is disabled. Options: stale. */
@@ -520,8 +517,8 @@ DRAX_API int drax_user_password(drax_t *self, const char *name, const drax_optio
 /* ---- roles ---- */
 
 /* A role is a named set of grants on ranges of keys. These functions are for administrators, except
- * that a user may get its own roles. The changes need cluster version 3, and their result has only
- * the revision. DRAX_ERR_KEY_NOT_FOUND: there is no such role. */
+ * that a user may get its own roles. The result of a change has only the revision.
+ * DRAX_ERR_KEY_NOT_FOUND: there is no such role. */
 
 typedef enum {
     DRAX_RIGHT_READ = 0,
@@ -981,7 +978,7 @@ DRAX_API int drax_lock_holder_submit(drax_t *self, const void *key, size_t key_s
 
 /* As drax_watch from 0, for a key that serves only as a lock. The key appears to exist only while
  * it is locked, so a release after which nobody holds the lock is always DRAX_EVENT_DELETE or
- * DRAX_EVENT_EXPIRE. Before cluster version 2, it is the same as drax_watch. */
+ * DRAX_EVENT_EXPIRE. */
 DRAX_API int drax_watch_holder(drax_t *self, const void *key, size_t key_size, drax_watch_t **out);
 
 /* ---- elections ---- */

@@ -381,7 +381,7 @@ DRAX_API bool drax_node_standby_status_ready(drax_node_standby_t *self, const dr
                                              char *out, size_t size);
 
 /* The id of the process that runs the node, in that process's own PID namespace. It also works
- * while that process is stopped. 0: no node runs, or it is of release 0.7.0. */
+ * while that process is stopped. 0: no node runs. */
 DRAX_API int drax_node_standby_process(const drax_node_standby_t *self);
 
 /* Also stops the node if it runs here, and sets *self to NULL; a NULL *self is allowed. No other

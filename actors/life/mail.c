@@ -208,8 +208,7 @@ static void mix_update(mail_t *self) {
             snprintf(self->mix, sizeof self->mix,
                      "the actors run different releases, and may not understand each other: %s "
                      "runs " DRAX_VERSION ", but %s runs %s. Restart all three",
-                     actor_name(self->options.actor), actor_name(actor),
-                     release[0] ? release : "an older one");
+                     actor_name(self->options.actor), actor_name(actor), release);
     }
 }
 

@@ -149,10 +149,7 @@ static void asked(drax_t *client, call_t *call) {
     } else {
         self->call = NULL;
         uint64_t next = result_uint(call->result, "next");
-        if (call->error == DRAX_ERR_INVALID_ARGUMENT && self->of_holder) {
-            self->of_holder = false; /* `full` needs cluster version 2 */
-            stream_end(self, WATCH_WAITING);
-        } else if (call->error != 0) {
+        if (call->error != 0) {
             watch_end(self, call->error, call->detail, call->compacted);
         } else if (next == 0 || id == 0) {
             watch_end(self, DRAX_ERR_PROTOCOL,

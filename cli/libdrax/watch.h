@@ -44,7 +44,7 @@ struct drax_watch {
     buffer_t params; /* the positional parameters of `method`, encoded */
     size_t param_count;
     bool full, with_previous, no_pairs; /* its options */
-    bool of_holder; /* drax_watch_holder, as long as the cluster can report leases */
+    bool of_holder; /* drax_watch_holder */
     watch_state_t state;
     call_t *call;     /* ASKING */
     connection_t *on; /* STREAMING: and its number there */

@@ -99,20 +99,12 @@ static int deadline_keeping_put(cli_t *cli, slice_t key, slice_t value, uint64_t
 
 static int value_swap(const change_t *self, slice_t key, slice_t value, const drax_result_t *old) {
     cli_t *cli = self->cli;
-    uint64_t index = drax_result_index(old), lease = self->counts ? drax_result_lease(old) : 0;
-    if (self->counts && old) {
-        int error = deadline_keeping_put(cli, key, value, index);
-        if (error != DRAX_ERR_INVALID_ARGUMENT) /* keep_lease needs cluster version 2 */
-            return error;
-    }
-    uint64_t ttl_ms = self->counts && !lease ? drax_result_ttl_ms(old) : self->ttl_ms;
-    drax_options_lease_set(cli->options, lease);
-    drax_options_ttl_set(cli->options, ttl_ms);
-    int error = drax_atomic_put(cli->drax, key.data, key.size, value.data, value.size, index,
-                                cli->options, NULL);
-    drax_options_lease_set(cli->options, 0); /* the next attempt's txn takes neither option */
-    drax_options_ttl_set(cli->options, 0);
-    return error;
+    uint64_t index = drax_result_index(old);
+    if (self->counts && old)
+        return deadline_keeping_put(cli, key, value, index);
+    drax_options_ttl_set(cli->options, self->ttl_ms);
+    return drax_atomic_put(cli->drax, key.data, key.size, value.data, value.size, index,
+                           cli->options, NULL);
 }
 
 /* `old` is NULL if the key does not exist. Returns an exit code, or AGAIN after a conflict. */

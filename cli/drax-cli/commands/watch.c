@@ -245,7 +245,6 @@ static int range_watch(const cli_t *cli, drax_watch_t **out) {
     return drax_watch_range(cli->drax, start.bytes, start.size, end.bytes, end.size, options, out);
 }
 
-/* Uses watch_range only if a flag needs it, because it needs cluster version 2. */
 static int watch_begin(const cli_t *cli, drax_watch_t **out) {
     size_t size;
     const char *key = cli_argument(cli, 0, &size);

@@ -1,7 +1,7 @@
 /* holder.c: finds out who holds a lock.
  *
  * A locked key has a lease, but so may an ordinary key, and `get` does not tell them apart. A fence
- * does. So one call makes up to three requests, each of which release 0.1.0 knows too:
+ * does. So one call makes up to three requests:
  *
  *  1. get: if the key has no lease, the lock is free.
  *  2. An empty transaction that is fenced with that lease: if it succeeds, the key was locked.

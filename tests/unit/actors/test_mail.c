@@ -327,8 +327,7 @@ static void release_comes(fixture_t *f, uint64_t boot, const char *release) {
     endpoint_ipc(endpoint, ACTOR_STORAGE);
     assert_int_equal(link_outlet_new(&outlet, f->context, LINK_LOCAL, endpoint), 0);
     message_t hello = {.kind = MESSAGE_HELLO, .actor = ACTOR_RAFT, .from_boot = boot};
-    if (release)
-        memcpy(&hello.cluster, release, sizeof hello.cluster);
+    memcpy(&hello.cluster, release, sizeof hello.cluster);
     raw_send(f, outlet, &hello);
     link_outlet_destroy(&outlet);
 }
@@ -336,8 +335,8 @@ static void release_comes(fixture_t *f, uint64_t boot, const char *release) {
 static void a_neighbour_of_another_release_is_reported_and_accepted(void **state) {
     fixture_t *f = *state;
     node_actor_t *storage = start(f, ACTOR_STORAGE, 1);
-    release_comes(f, 2, NULL);
-    assert_non_null(strstr(mail_mix(storage->mail), "raft runs an older one"));
+    release_comes(f, 2, "0.9.0\0\0");
+    assert_non_null(strstr(mail_mix(storage->mail), "raft runs 0.9.0."));
     release_comes(f, 3, "98.76.54");
     assert_non_null(strstr(mail_mix(storage->mail), "raft runs 98.76.54. Restart all three"));
     assert_int_equal(storage->neighbour_calls[ACTOR_RAFT], 2);
