@@ -10,8 +10,8 @@
  */
 #include "actors/gateway/node.h"
 
-/* Refuses a request that needs a higher cluster version than the committed one. A write that needs
- * only the floor may go on, because raft makes it wait until the log has that version. */
+/* Refuses a request that needs a higher cluster version than the committed one. Only a read must
+ * wait for the floor here, because raft holds back writes and changes until the log has it. */
 static const rpc_error_t *version_refusal(const gateway_node_t *self, const request_t *request) {
     static const rpc_error_t starting = {.code = RPC_UNAVAILABLE, .text = "the node is starting"};
     static const rpc_error_t early = {

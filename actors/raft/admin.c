@@ -172,8 +172,8 @@ void raft_floor_turn(raft_actor_t *self, uint64_t now_ms) {
         raft_actor_problem_end(self, RAFT_PROBLEM_FLOOR);
     } else if (now_ms >= self->floor_ms + RAFT_FLOOR_MS && self->problem == RAFT_PROBLEM_NONE) {
         raft_actor_problem(self, RAFT_PROBLEM_FLOOR,
-                           "writes fail here, because the cluster version is below %u and a "
-                           "member runs an earlier release: upgrade all members",
+                           "writes fail here, because the cluster version is still below %u. If a "
+                           "member runs an earlier release, upgrade all members",
                            LEVEL_FLOOR);
     }
 }

@@ -41,7 +41,7 @@ static void dispute_report(raft_actor_t *self, const message_digest_t *agreed) {
         self->digests.disputed = !agreed->index;
     if (agreed->index)
         raft_actor_problem_end(self, RAFT_PROBLEM_DISPUTE);
-    else if (agreed->digest && self->problem == RAFT_PROBLEM_NONE)
+    else if (agreed->digest && raft_problem_is_free(self))
         raft_actor_problem(self, RAFT_PROBLEM_DISPUTE,
                            "the nodes' states differ at index=%llu, and none has a majority",
                            (unsigned long long) agreed->digest);
@@ -80,7 +80,7 @@ static void damage_report(raft_actor_t *self) {
     const char *text = damage_texts[self->digests.damage];
     if (!text)
         raft_actor_problem_end(self, RAFT_PROBLEM_DAMAGE);
-    else if (self->problem == RAFT_PROBLEM_NONE || self->problem == RAFT_PROBLEM_DAMAGE)
+    else if (raft_problem_is_free(self) || self->problem == RAFT_PROBLEM_DAMAGE)
         raft_actor_problem(self, RAFT_PROBLEM_DAMAGE, "%s", text);
 }
 

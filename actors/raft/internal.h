@@ -298,6 +298,10 @@ uint64_t raft_actor_boot(const raft_actor_t *self);
 /* Sets `problem`. It is logged once, and sent to the gateway in the next turn. */
 void raft_actor_problem(raft_actor_t *self, raft_problem_t problem, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* Whether `problem` is free for another one. The floor's gives way to any. */
+static inline bool raft_problem_is_free(const raft_actor_t *self) {
+    return self->problem == RAFT_PROBLEM_NONE || self->problem == RAFT_PROBLEM_FLOOR;
+}
 void raft_actor_problem_end(raft_actor_t *self, raft_problem_t problem);
 
 /* sound.c */

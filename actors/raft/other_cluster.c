@@ -77,7 +77,7 @@ static void call_obey(raft_actor_t *self, const message_t *message, const member
         callers_join(self, message_config(message), here);
     } else if (raft_only_voter(self->core)) {
         serving_stop(self, message, leader);
-    } else if (self->problem == RAFT_PROBLEM_NONE) {
+    } else if (raft_problem_is_free(self)) {
         raft_actor_problem(self, RAFT_PROBLEM_OTHER_CLUSTER,
                            "this node is in cluster %llu, but cluster %llu still has member %llu "
                            "at its address: remove that member from the other cluster, at %s",
@@ -134,7 +134,7 @@ void raft_actor_met_other_cluster(raft_actor_t *self, const char *addr, uint64_t
     if (!self->core)
         return; /* a survivor of the old cluster must not keep this node stopped */
     self->other_cluster_ms = now_ms;
-    if (self->problem == RAFT_PROBLEM_NONE)
+    if (raft_problem_is_free(self))
         raft_actor_problem(self, RAFT_PROBLEM_OTHER_CLUSTER,
                            "this node stays in cluster %llu, although --peer %s is in cluster "
                            "%llu. Clients that use both see different data. Correct --peer, or "

@@ -66,7 +66,7 @@ class Floor(DataTestCase):
         self.assertEqual(new.status()["level"], self.facts["level"])
         self.calls_check(old, self.facts, "changes")
         self.assertTrue(new.cli("export")[:2] == (0, old.cli("export")[1]), "the exports differ")
-        said = f"the cluster version is below {FLOOR}"
+        said = f"the cluster version is still below {FLOOR}"
         wait_until(lambda: said in (new.status()["problem"] or ""), PATIENCE_S, said)
         self.fails("UNAVAILABLE", new.call, "put", "early", "is refused")
         lead(new)

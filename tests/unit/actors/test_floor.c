@@ -47,6 +47,15 @@ static void a_version_that_does_not_rise_is_a_problem_until_it_rises(void **stat
     assert_string_equal(f->raft->problem_text, "");
 }
 
+static void damage_is_not_hidden_by_that_problem(void **state) {
+    fixture_t *f = *state;
+    heartbeats_come(f, RAFT_FLOOR_MS, 1);
+    assert_int_equal(f->raft->problem, RAFT_PROBLEM_FLOOR);
+    comes(f, ACTOR_STORAGE, &(message_t){.kind = MESSAGE_DAMAGE, .damage.kind = DAMAGE_STALLED});
+    heartbeats_come(f, RAFT_FLOOR_MS, 1);
+    assert_int_equal(f->raft->problem, RAFT_PROBLEM_DAMAGE);
+}
+
 static void a_node_that_catches_up_has_no_problem(void **state) {
     fixture_t *f = *state;
     heartbeats_come(f, 2 * (uint64_t) RAFT_FLOOR_MS, 100);
@@ -57,6 +66,8 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_version_that_does_not_rise_is_a_problem_until_it_rises,
                                         setup, raft_fixture_teardown),
+        cmocka_unit_test_setup_teardown(damage_is_not_hidden_by_that_problem, setup,
+                                        raft_fixture_teardown),
         cmocka_unit_test_setup_teardown(a_node_that_catches_up_has_no_problem, setup,
                                         raft_fixture_teardown),
     };
