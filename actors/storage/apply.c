@@ -121,6 +121,9 @@ static int entry_apply(storage_actor_t *self, const entry_t *entry, uint64_t now
                   (unsigned long long) entry->index, error_text(rc));
         return rc;
     }
+    rc = storage_replay_check(self);
+    if (rc)
+        return rc;
     storage_expiry_applied(self, entry->kind == ENTRY_BLOCK && applied.node == 0, now_ms);
     storage_digest_keep(self);
     if (entry->index % self->options.digest_step == 0)

@@ -232,20 +232,29 @@ int home_current_load(const fs_t *fs, const char *directory, home_current_t *out
     return 0;
 }
 
-int home_differs_save(const fs_t *fs, const char *directory, uint64_t number) {
+#define DIFFERS_FORMAT(u64) "drax-differs 1\nnumber %" u64 "\nindex %" u64 "\ndigest %" u64 "\n"
+
+int home_differs_save(const fs_t *fs, const char *directory, uint64_t number,
+                      const message_digest_t *majority) {
     char text[128], states[LIMIT_PATH_BYTES];
     home_states_path(states, directory);
-    size_t size =
-        (size_t) snprintf(text, sizeof text, "drax-differs 1\nnumber %" PRIu64 "\n", number);
+    size_t size = (size_t) snprintf(text, sizeof text, DIFFERS_FORMAT(PRIu64), number,
+                                    majority->index, majority->digest);
     return text_save(fs, states, "DIFFERS", text, size, sizeof text);
 }
 
-bool home_differs(const fs_t *fs, const char *directory, uint64_t number) {
+bool home_differs(const fs_t *fs, const char *directory, uint64_t number,
+                  message_digest_t *majority) {
     char text[128], states[LIMIT_PATH_BYTES];
     uint64_t named;
+    message_digest_t noted = {0}; /* releases up to 0.9.0 write only the number */
     home_states_path(states, directory);
-    return text_load(fs, states, "DIFFERS", text, sizeof text) == 0 &&
-           sscanf(text, "drax-differs 1\nnumber %" SCNu64 "\n", &named) == 1 && named == number;
+    if (text_load(fs, states, "DIFFERS", text, sizeof text) != 0 ||
+        sscanf(text, DIFFERS_FORMAT(SCNu64), &named, &noted.index, &noted.digest) < 1 ||
+        named != number)
+        return false;
+    *majority = noted;
+    return true;
 }
 
 #define DAMAGE_FORMAT(u64)                                                                         \

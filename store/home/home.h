@@ -98,9 +98,12 @@ int home_members_load(const fs_t *fs, const char *directory, uint64_t salt, uint
 [[nodiscard]] int home_confirmed_save(const fs_t *fs, const char *directory, uint64_t cluster);
 bool home_confirmed(const fs_t *fs, const char *directory, uint64_t cluster);
 
-/* Is the state directory `number` not to be used? */
-[[nodiscard]] int home_differs_save(const fs_t *fs, const char *directory, uint64_t number);
-bool home_differs(const fs_t *fs, const char *directory, uint64_t number);
+/* Is the state directory `number` not to be used? If so, `majority` is the digest that it lacked,
+ * or has the index 0. */
+[[nodiscard]] int home_differs_save(const fs_t *fs, const char *directory, uint64_t number,
+                                    const message_digest_t *majority);
+bool home_differs(const fs_t *fs, const char *directory, uint64_t number,
+                  message_digest_t *majority);
 
 /* Makes CURRENT name a directory without a state, in place of the state directory `number`. A file in
  * it records that the state was given up on purpose, and not lost through damage. */

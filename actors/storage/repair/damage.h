@@ -42,6 +42,8 @@ typedef struct damage {
     uint64_t forgot_ms;      /* when the history in the damaged part was dropped; 0: not yet */
     bool data_lost;          /* a rebuild left something out, and nobody has accepted that yet */
     buffer_t lost_keys;      /* the key ranges that were left out (lost_keys.c) */
+    /* The digest for whose lack the last state was set aside; index 0: there is none. */
+    message_digest_t majority;
 } damage_t;
 
 static inline bool damage_has_lost_data(const damage_t *self) {
@@ -65,6 +67,9 @@ int storage_read_failed(storage_actor_t *self, int rc, buffer_t *out);
 int storage_turn_failed(storage_actor_t *self);
 /* Arranges for the next start to rebuild the state. Returns STORAGE_RESTART or a disk error. */
 int storage_rebuild_order(storage_actor_t *self);
+/* After each entry. If a state that replaces an outvoted one lacks the majority's digest too, then
+ * the log itself differs. This then stops the node for good, and returns STORAGE_RESTART. */
+int storage_replay_check(storage_actor_t *self);
 /* Stalls at the index in the note. */
 void storage_stall(storage_actor_t *self);
 /* The last index that may be applied. UINT64_MAX unless the node has stalled. */

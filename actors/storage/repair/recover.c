@@ -176,7 +176,7 @@ static int state_cut(storage_actor_t *self, sentence_t detail) {
 uint64_t storage_state_reached(storage_actor_t *self, uint64_t *term) {
     char text[LIMIT_PATH_BYTES] = "";
     *term = 0;
-    if (home_differs(self->options.fs, self->home, self->current.number))
+    if (home_differs(self->options.fs, self->home, self->current.number, &self->damage.majority))
         return 0;
     int rc = storage_state_open(self, false, text, sizeof text);
     if (rc == DRAX_ECORRUPT)
@@ -249,7 +249,7 @@ void storage_state_differs(storage_actor_t *self, const message_digest_t *others
               "the state differs from that of a majority at index=%llu: it is set aside and "
               "replaced with the majority's state",
               (unsigned long long) others->index);
-    int rc = home_differs_save(self->options.fs, self->home, self->current.number);
+    int rc = home_differs_save(self->options.fs, self->home, self->current.number, others);
     self->fatal = rc ? rc : STORAGE_RESTART;
 }
 
@@ -343,7 +343,7 @@ static int unopened_rebuild(storage_actor_t *self, int rc, sentence_t detail) {
 int storage_state_recover(storage_actor_t *self, char *text, size_t size) {
     sentence_t detail = {text, size};
     storage_phase_set(self, STORAGE_SERVING); /* unless a step below loses the state, or stalls */
-    if (home_differs(self->options.fs, self->home, self->current.number)) {
+    if (home_differs(self->options.fs, self->home, self->current.number, &self->damage.majority)) {
         (void) snprintf(text, size, "it differed from that of the other nodes");
         return state_replace(self, DRAX_ECORRUPT, detail);
     }

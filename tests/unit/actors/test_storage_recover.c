@@ -58,7 +58,48 @@ static uint64_t stop(fixture_t *f) {
     return digest;
 }
 
+/* A majority has the node's digest, plus `difference`, at its last entry. */
+static void outvoted(fixture_t *f, uint64_t difference) {
+    message_t message = {.kind = MESSAGE_DIGEST,
+                         .digest = {f->last, state_digest(f->storage->state) + difference}};
+    comes(f, ACTOR_RAFT, &message);
+    assert_int_equal(storage_actor_ops.turn(f->storage, f->now_ms), STORAGE_RESTART);
+    restart(f);
+    assert_int_equal(state_applied(f->storage->state), 0);
+    assert_int_equal(open_now(f)->doubt, RAFT_DOUBT_NONE);
+}
+
 /* ---- tests ---- */
+
+static void a_rebuilt_state_that_agrees_goes_on(void **state) {
+    fixture_t f;
+    (void) state;
+    node_init(&f, 0);
+    puts_flush(&f, 5);
+    outvoted(&f, 0);
+    puts_come(&f, 5, 1);
+    assert_int_equal(state_applied(f.storage->state), f.last);
+    assert_int_equal(open_now(&f)->doubt, RAFT_DOUBT_NONE);
+    fixture_clear(&f);
+}
+
+static void a_rebuilt_state_that_differs_again_stops_the_node(void **state) {
+    fixture_t f;
+    (void) state;
+    node_init(&f, 0);
+    puts_flush(&f, 5);
+    outvoted(&f, 1);
+    commit_comes(&f, f.last);
+    assert_int_equal(storage_actor_ops.turn(f.storage, f.now_ms), STORAGE_RESTART);
+    for (int again = 0; again < 2; again++) {
+        restart(&f);
+        const message_opened_t *opened = open_now(&f);
+        assert_int_equal(opened->doubt, RAFT_DOUBT_FORKED);
+        assert_int_equal(opened->last_index, f.last);
+        assert_int_equal(opened->first_index, 1);
+    }
+    fixture_clear(&f);
+}
 
 /* The overlay stays small, and no time passes. */
 static void few_keys_written_often_leave_little_to_replay(void **state) {
@@ -327,6 +368,8 @@ static void an_emptied_journal_is_refused_before_the_first_flush_too(void **stat
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_damaged_flush_comes_from_the_journal),
+        cmocka_unit_test(a_rebuilt_state_that_agrees_goes_on),
+        cmocka_unit_test(a_rebuilt_state_that_differs_again_stops_the_node),
         cmocka_unit_test(few_keys_written_often_leave_little_to_replay),
         cmocka_unit_test(a_lost_state_is_made_again),
         cmocka_unit_test(a_state_that_lacks_a_file_is_made_again),
