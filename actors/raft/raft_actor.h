@@ -32,6 +32,7 @@ typedef struct raft_actor_options {
     bool existing;         /* the setting: with an empty data directory, it only joins */
     bool patient;          /* it waits at its start as with --peer, though it has none */
     bool etcd_open;        /* a new cluster has etcd's logins off */
+    bool counted_terms;    /* for tests: no term has a random part */
     const char *addr;      /* advertised to clients; borrowed */
     const char *raft_addr; /* advertised to peers; borrowed */
     peer_scheme_t scheme;  /* of its peer URL, if it runs as etcd */

@@ -277,6 +277,7 @@ void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t 
                               .levels = self->options.levels,
                               .boot = self->options.boot + ++self->cores,
                               .seed = raft_actor_random(self),
+                              .term_stride = self->options.counted_terms ? 1 : RAFT_TERM_STRIDE,
                               .election_timeout_ms = self->options.election_timeout_ms,
                               .doubt_ms = self->options.doubt_ms,
                               .memory_bytes = self->options.memory_bytes,

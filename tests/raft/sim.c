@@ -239,6 +239,7 @@ void sim_restart(sim_t *self, uint64_t id) {
                               .levels = LEVELS_SPOKEN,
                               .boot = ++node->boot + 1000 * id,
                               .seed = self->seed * 1000003 + id * 101 + node->boot,
+                              .term_stride = self->term_stride,
                               .cache_bytes = self->cache_bytes,
                               .doubt_ms = self->doubt_ms,
                               .group_commit_ms = self->group_commit_ms,

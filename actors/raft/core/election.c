@@ -12,6 +12,11 @@
  * The timer itself does not grow: lost requests are repeated, and a dead candidate is replaced, as
  * soon after many failed rounds as after none.
  *
+ * Drawn terms. Raft takes two entries with the same index and term for equal. But disks can be
+ * rolled back without a trace, and their nodes then repeat elections that an absent member has
+ * seen. Any node may win those, even one that never stopped. So each candidate draws the lower
+ * digits of its term, and the two histories contradict each other visibly (fork.c).
+ *
  * Invariants
  *  1. The term never falls, and a vote never changes within one.
  *  2. A candidate counts its own vote only once that is durable.
@@ -161,7 +166,7 @@ void election_stand(raft_t *self, bool transfer) {
     assert(self->role != RAFT_LEADER && election_eligible(self));
     /* Nobody would accept a term beyond the limit, which only a forged message leads to. A node
      * that has lost the cluster time would lead from time 0, so nothing would expire for long. */
-    if (self->term + 1 >= RAFT_NUMBER_MAX || self->time_lost) {
+    if (self->term + 2 * self->options.term_stride > RAFT_NUMBER_MAX || self->time_lost) {
         become_follower(self, self->term, 0);
         return;
     }
@@ -184,8 +189,20 @@ static void term_begin(raft_t *self, uint64_t term, uint64_t vote) {
     self->replica = (replica_state_t){0};
 }
 
+static uint64_t election_number(const raft_t *self, uint64_t term) {
+    return term / self->options.term_stride;
+}
+
+/* A new cluster's first election draws nothing, because it has no history to contradict. */
+static uint64_t term_next(raft_t *self) {
+    uint64_t stride = self->options.term_stride;
+    if (stride == 1 || (self->term <= 1 && self->log.last <= 1))
+        return self->term + 1;
+    return (election_number(self, self->term) + 1) * stride + raft_random(self, 0, stride);
+}
+
 static void campaign(raft_t *self, bool transfer) {
-    term_begin(self, self->term + 1, self->options.id);
+    term_begin(self, term_next(self), self->options.id);
     candidate_begin(self, false, transfer);
     votes_request(self);
 }
@@ -195,7 +212,9 @@ static void campaign(raft_t *self, bool transfer) {
  * this node heard of. */
 static uint64_t round_length_ms(const raft_t *self) {
     uint64_t length_ms = self->options.election_timeout_ms, most_ms = RAFT_BACKOFF_MAX * length_ms;
-    for (uint64_t term = raft_last_term(self) + 1; term < self->term && length_ms < most_ms; term++)
+    uint64_t rounds =
+        election_number(self, self->term) - election_number(self, raft_last_term(self));
+    for (; rounds > 1 && length_ms < most_ms; rounds--)
         length_ms *= 2;
     length_ms += self->now_ms - self->standing.since_ms;
     return length_ms < most_ms ? length_ms : most_ms;
@@ -382,7 +401,8 @@ void handle_pre_vote(raft_t *self, const message_t *message) {
 
 /* Such a node gave up leadership for a reason, and must not hurry to take it back. */
 static bool led_previous_term(const raft_t *self) {
-    return self->term_start && log_term(&self->log, self->term_start) == self->term - 1;
+    return self->term_start && election_number(self, log_term(&self->log, self->term_start)) + 1 ==
+                                   election_number(self, self->term);
 }
 
 void handle_vote(raft_t *self, const message_t *message) {

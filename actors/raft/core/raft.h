@@ -47,6 +47,7 @@ typedef struct raft_options {
     uint64_t levels; /* that this node speaks (message.h) */
     uint64_t boot;   /* from_boot of its messages; greater than in the node's earlier lives */
     uint64_t seed;
+    uint64_t term_stride;         /* as RAFT_TERM_STRIDE; 0: 1, so that terms count up */
     uint32_t election_timeout_ms; /* 0: RAFT_ELECTION_TIMEOUT_MS; randomized to 1..2 times this */
     uint32_t heartbeat_ms;        /* 0: RAFT_HEARTBEAT_MS */
     uint64_t cache_bytes;         /* 0: LIMIT_ENTRY_CACHE_BYTES */
