@@ -107,6 +107,7 @@ static seats_facts_t facts_gather(raft_actor_t *self, uint64_t now_ms) {
     const config_t *config = raft_config(self->core);
     seats_facts_t facts = {.count = config->count,
                            .election_timeout_ms = self->options.election_timeout_ms,
+                           .full = raft_cluster_full(self->core),
                            .disputed = self->digests.disputed};
     for (size_t i = 0; i < config->count; i++)
         facts.members[i] = member_facts(self, &config->members[i], now_ms);

@@ -31,8 +31,12 @@ static bool is_silent(const seats_facts_t *facts, const seats_member_t *member) 
     return member->quiet_ms >= SILENT_TIMEOUTS * facts->election_timeout_ms;
 }
 
+static bool is_sound(const seats_member_t *member) {
+    return member->quiet_ms < PROMPT_MS && member->notice.sound;
+}
+
 static bool is_healthy(const seats_member_t *member) {
-    return member->quiet_ms < PROMPT_MS && !member->no_space && member->notice.sound;
+    return is_sound(member) && !member->no_space;
 }
 
 /* A raised election timeout does not lengthen this wait, because a stop has only RAFT_LEAVE_MS. */
@@ -68,6 +72,8 @@ static void learner_count(census_t *census, const seats_facts_t *facts,
         census->silent_learner = member->id;
     else if (member->keeps_up && is_healthy(member))
         census->spare = member->id;
+    else if (member->keeps_up && is_sound(member) && facts->full && !census->spare)
+        census->spare = member->id; /* invariant 6 */
     else if (member->keeps_up && member->quiet_ms < PROMPT_MS && overdue)
         census->plain = member->id;
 }

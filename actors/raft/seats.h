@@ -13,6 +13,8 @@
  *  5. While the voters' states differ without a majority, the voters stay as they are. A silent
  *     voter may be able to break the tie, and a new one may have copied the wrong state. Nobody
  *     joins either, or a deploy would go on to stop voters that cannot be replaced.
+ *  6. A full cluster still replaces its voters, because members fill up together, and a delete
+ *     needs a quorum too. A learner with space inherits before a learner without.
  */
 #ifndef DRAX_ACTORS_RAFT_SEATS_H
 #define DRAX_ACTORS_RAFT_SEATS_H
@@ -47,6 +49,7 @@ typedef struct seats_facts {
     size_t count;
     uint64_t election_timeout_ms;
     bool join_waits; /* seats_admit holds a node back */
+    bool full;       /* no quorum of the voters has space */
     bool disputed;   /* the voters' states differ, and none has a majority */
 } seats_facts_t;
 

@@ -167,6 +167,28 @@ static void only_a_healthy_spare_takes_a_seat(void **state) {
     STEP("VVs", LEARNER_STOPPING, 3);
 }
 
+static seats_step_t full_step_of(const char *letters) {
+    seats_facts_t facts = facts_of(letters);
+    facts.full = true;
+    return seats_next(&facts);
+}
+
+static void a_full_cluster_replaces_its_voters(void **state) {
+    (void) state;
+    assert_int_equal(full_step_of("NNDn").reason, SEATS_REPLACED);
+    assert_int_equal(full_step_of("NNn").reason, SEATS_VACANCY);
+    assert_int_equal(full_step_of("NNSn").reason, SEATS_VACANCY);
+    for (const char *unfit = "qdblu"; *unfit; unfit++)
+        assert_int_equal(full_step_of((char[]){'N', 'N', 'D', *unfit, 0}).reason, SEATS_NONE);
+}
+
+static void a_learner_with_space_inherits_first(void **state) {
+    (void) state;
+    assert_int_equal(full_step_of("NNvnn").id, 3);
+    assert_int_equal(full_step_of("NNnvn").id, 4);
+    assert_int_equal(full_step_of("NNnnv").id, 5);
+}
+
 static void a_stopping_voter_is_replaced_before_it_goes(void **state) {
     (void) state;
     STEP("VVS", NONE, 0);
@@ -271,6 +293,8 @@ int main(void) {
         cmocka_unit_test(a_learner_without_the_setting_is_promoted_as_before),
         cmocka_unit_test(a_silent_voter_goes_before_its_replacement_is_promoted),
         cmocka_unit_test(only_a_healthy_spare_takes_a_seat),
+        cmocka_unit_test(a_full_cluster_replaces_its_voters),
+        cmocka_unit_test(a_learner_with_space_inherits_first),
         cmocka_unit_test(a_stopping_voter_is_replaced_before_it_goes),
         cmocka_unit_test(learners_that_are_gone_are_removed),
         cmocka_unit_test(a_join_waits_for_every_voter),
