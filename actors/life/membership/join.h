@@ -1,16 +1,10 @@
-/* join.h: the connections to the nodes named by --peer. A node uses them until it is in a cluster,
- * and later whenever it cannot reach its cluster.
+/* join.h: runs the seeker (seeker.h) in the raft actor's loop, on real sockets and name servers.
  *
- * Owns: a DEALER socket to each of their gateways, including this node's own if it is in the list.
- * All nodes are queried repeatedly and in parallel, so that a dead node delays nothing. Must not
- * know: the requests, or what the responses mean (formation.h, rediscovery.h).
+ * Owns: a DEALER socket to the gateway of each peer, including this node's own if it is in the
+ * list, and the lookups. Must not know: whom to ask and when, and what the messages mean.
  *
- * If the node follows a name (peer_name.h), all connections are replaced when its addresses change.
- *
- * A node that has a cluster secret file, but has not enabled authentication yet, also queries the
- * members of its cluster. If one of them completes a CURVE handshake and is in the same cluster,
- * authentication was enabled while this node was away. The node then enables it too, because no
- * leader can reach it otherwise.
+ * If the seeker finds that the cluster enabled authentication while this node was away, the node
+ * enables it too, because no leader can reach it otherwise.
  *
  * If the other members could not reach this node (reach.h), it ends the loop before the node joins
  * or moves.

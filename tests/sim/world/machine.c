@@ -343,6 +343,6 @@ void machine_clear(machine_t *self) {
         process_end(&self->processes[actor], "");
     disk_destroy(&self->disk);
     disk_destroy(&self->stranger.own);
-    formation_destroy(&self->joining.formation);
+    joining_forget(self);
     free(self->configs);
 }

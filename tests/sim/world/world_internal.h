@@ -31,8 +31,6 @@
 #define DRAX_TESTS_SIM_WORLD_INTERNAL_H
 
 #include "actors/gateway/internal.h"
-#include "actors/life/membership/formation.h"
-#include "actors/life/membership/rediscovery.h"
 #include "actors/raft/internal.h"
 #include "actors/storage/internal.h"
 #include "broker/message/codec.h"
@@ -42,6 +40,7 @@
 #include "tests/sim/users/answer.h"
 #include "tests/sim/users/users.h"
 #include "tests/sim/world/events.h"
+#include "tests/sim/world/joining.h"
 #include "tests/sim/world/letter.h"
 #include "tests/sim/world/message_text.h"
 #include "tests/sim/world/run.h"
@@ -116,29 +115,6 @@ typedef struct outlet {
     uint64_t number;  /* of the attempt or check that is planned */
     uint64_t look_us; /* when it is looked at, or tried, next */
 } outlet_t;
-
-/* From a node without a cluster to one of its --peer. */
-typedef struct join_line {
-    struct machine *machine;
-    size_t peer;
-    unsigned slot;
-    uint64_t connection; /* 0: none */
-    bool asked;
-    uint64_t deadline_us;
-} join_line_t;
-
-typedef struct joining {
-    settings_t settings; /* as far as formation.h needs them */
-    char peers[LIMIT_PEERS_BYTES];
-    peer_name_t name;
-    formation_t *formation; /* NULL: it has a cluster */
-    rediscovery_t rediscovery;
-    join_line_t lines[SETTINGS_PEERS_MAX];
-    uint64_t life;        /* of the raft process that `name` belongs to */
-    bool met;             /* a member of a cluster has answered that process */
-    uint32_t seen;        /* the slots, as bits, in its last lookup */
-    uint64_t reserved_id; /* the last one that a node at this slot was given, on any disk */
-} joining_t;
 
 /* A connection of storage (side_link.c): to the leader, or to a neighbour. */
 typedef struct side_link {

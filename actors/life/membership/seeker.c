@@ -1,0 +1,328 @@
+/* seeker.c: see seeker.h. The connection to a peer is in one of these states:
+ *
+ *   CLOSED --a request is due--> RESOLVING (only a host name) --> IDLE <--a response-- ASKED
+ *   IDLE --a request is due--> ASKED
+ *   IDLE, ASKED --the handshake fails--> PROBING --> CLOSED
+ *   any --a timeout, a renewal, or nothing to ask--> CLOSED
+ */
+#include "actors/life/membership/seeker.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "actors/life/membership/formation.h"
+#include "actors/life/membership/rediscovery.h"
+#include "broker/base/minmax.h"
+#include "broker/error.h"
+
+/* The timeout for one node's response. The node may be dead. If it completes the request anyway,
+ * the next request finds that out. */
+constexpr unsigned RESPONSE_MS = 2000;
+constexpr unsigned REFUSED_PAUSE_MS = 500;
+constexpr unsigned LOOKUP_POLL_MS = 20;
+/* A connection is replaced after this time, because the host name may resolve to another node by
+ * now. */
+constexpr unsigned RENEW_MS = 3000;
+
+typedef enum {
+    CONTACT_CLOSED,
+    CONTACT_RESOLVING,
+    CONTACT_IDLE,
+    CONTACT_ASKED,
+    CONTACT_PROBING
+} contact_state_t;
+
+typedef struct contact {
+    seeker_link_t link;
+    contact_state_t state;
+    uint64_t since_ms;          /* when the lookup or the probe began */
+    uint64_t deadline_ms;       /* the response timeout, or the time of the next step */
+    size_t turn;                /* selects one of the addresses of a host name */
+    handshake_verdict_t logged; /* the last verdict that was logged */
+} contact_t;
+
+struct seeker {
+    raft_actor_t *raft;
+    settings_t settings; /* a copy of the node's settings, because its peers change */
+    seeker_io_t io;
+    const log_t *log;
+    peer_name_t name;
+    bool resolving;            /* a lookup of the followed name is in progress */
+    formation_t *formation;    /* NULL while the node is in a cluster */
+    rediscovery_t rediscovery; /* makes the requests when `formation` is NULL */
+    contact_t contacts[SETTINGS_PEERS_MAX];
+};
+
+/* ---- connections ---- */
+
+static void contact_close(seeker_t *self, size_t peer) {
+    if (self->contacts[peer].state != CONTACT_CLOSED)
+        self->io.close(self->io.hint, peer);
+    self->contacts[peer].state = CONTACT_CLOSED;
+}
+
+static void contact_miss(seeker_t *self, size_t peer) {
+    if (self->formation)
+        formation_miss(self->formation, peer);
+}
+
+/* Returns false while the peer's host name is being resolved. */
+static bool contact_resolve(seeker_t *self, size_t peer, name_addresses_t *found, uint64_t now_ms) {
+    contact_t *contact = &self->contacts[peer];
+    if (contact->state != CONTACT_RESOLVING)
+        contact->since_ms = now_ms;
+    contact->state = CONTACT_RESOLVING;
+    if (!self->io.resolve(self->io.hint, peer, self->settings.peers[peer], found))
+        return false;
+    contact->state = CONTACT_CLOSED;
+    /* Without `voters`, the only peer stays a name, which formation.h must know to be shared. */
+    if (self->formation && !self->settings.voters && self->settings.peer_count == 1)
+        (void) peer_name_update(&self->name, &self->settings, found, now_ms);
+    return true;
+}
+
+/* Returns DRAX_EAGAIN if the lookup is in progress, and has not timed out. */
+static int contact_open(seeker_t *self, size_t peer, uint64_t now_ms) {
+    contact_t *contact = &self->contacts[peer];
+    const char *address = self->settings.peers[peer];
+    name_addresses_t found = {};
+    if (!self->io.routes_names && !address_numeric(address)) {
+        if (!contact_resolve(self, peer, &found, now_ms))
+            return now_ms - contact->since_ms < RESPONSE_MS ? DRAX_EAGAIN : DRAX_ETIMEDOUT;
+        if (!found.count)
+            return DRAX_ENOTFOUND;
+        address = found.addresses[contact->turn++ % found.count];
+    }
+    if (!self->io.open(self->io.hint, &contact->link, address))
+        return DRAX_EIO;
+    contact->state = CONTACT_IDLE;
+    contact->link.opened_ms = now_ms;
+    return 0;
+}
+
+/* Evaluates the probe that follows a failed handshake. Returns true if another attempt is worth
+ * making immediately. */
+static bool contact_probe(seeker_t *self, size_t peer, uint64_t now_ms) {
+    contact_t *contact = &self->contacts[peer];
+    int rc = self->io.probe(self->io.hint, peer);
+    contact->deadline_ms = now_ms + HANDSHAKE_POLL_MS;
+    if (rc == DRAX_EAGAIN && now_ms - contact->since_ms < HANDSHAKE_PROBE_TIMEOUT_MS)
+        return false;
+    contact_close(self, peer);
+    if (rc == 0)
+        return true;
+    contact->deadline_ms = now_ms + REFUSED_PAUSE_MS;
+    handshake_verdict_t verdict = contact->link.handshake.verdict;
+    if (self->formation && verdict && verdict != contact->logged) {
+        contact->logged = verdict;
+        log_warning(self->log, "not joining: %s %s", self->settings.peers[peer],
+                    handshake_advice(verdict));
+    }
+    if (!verdict) /* a node that refuses our secrets may well be in a cluster */
+        contact_miss(self, peer);
+    return false;
+}
+
+void seeker_refused(seeker_t *self, size_t peer, uint64_t now_ms) {
+    contact_t *contact = &self->contacts[peer];
+    assert(contact->state == CONTACT_IDLE || contact->state == CONTACT_ASKED);
+    contact->state = CONTACT_PROBING;
+    contact->since_ms = contact->deadline_ms = now_ms;
+    rediscovery_refused(&self->rediscovery, peer);
+}
+
+/* ---- requests ---- */
+
+static void request_send(seeker_t *self, size_t peer, uint64_t now_ms) {
+    contact_t *contact = &self->contacts[peer];
+    buffer_t request = {};
+    bool made = self->formation ? formation_ask(self->formation, peer, &request)
+                                : rediscovery_ask(&self->rediscovery, peer, &request, now_ms);
+    if (made && self->io.send(self->io.hint, peer, (slice_t){request.data, request.size})) {
+        contact->state = CONTACT_ASKED;
+        contact->deadline_ms = now_ms + RESPONSE_MS;
+    }
+    buffer_free(&request);
+}
+
+bool seeker_hear(seeker_t *self, size_t peer, slice_t payload, uint64_t now_ms) {
+    contact_t *contact = &self->contacts[peer];
+    if (contact->state != CONTACT_ASKED ||
+        !(self->formation ? formation_hear(self->formation, peer, payload)
+                          : rediscovery_hear(&self->rediscovery, peer, payload, now_ms)))
+        return false;
+    bool hurries = self->formation && formation_hurries(self->formation, peer);
+    contact->state = CONTACT_IDLE;
+    contact->deadline_ms = now_ms + (hurries ? SEEKER_HURRIED_MS : SEEKER_PAUSE_MS);
+    return true;
+}
+
+static void contact_turn(seeker_t *self, size_t peer, uint64_t now_ms) {
+    contact_t *contact = &self->contacts[peer];
+    if (now_ms < contact->deadline_ms ||
+        (contact->state == CONTACT_PROBING && !contact_probe(self, peer, now_ms)))
+        return;
+    bool missed = contact->state == CONTACT_ASKED;
+    bool wanted = self->formation || rediscovery_wants(&self->rediscovery, peer, now_ms);
+    bool old = contact->state == CONTACT_IDLE && now_ms - contact->link.opened_ms >= RENEW_MS;
+    if (missed || !wanted || old)
+        contact_close(self, peer);
+    if (missed)
+        contact_miss(self, peer);
+    contact->deadline_ms = now_ms + SEEKER_PAUSE_MS;
+    if (!wanted)
+        return;
+    int rc = contact->state == CONTACT_IDLE ? 0 : contact_open(self, peer, now_ms);
+    if (rc == DRAX_EAGAIN)
+        contact->deadline_ms = now_ms + LOOKUP_POLL_MS;
+    else if (rc)
+        contact_miss(self, peer);
+    else
+        request_send(self, peer, now_ms);
+}
+
+/* ---- the peers ---- */
+
+static void contacts_reset(seeker_t *self) {
+    for (size_t i = 0; i < SETTINGS_PEERS_MAX; i++) {
+        contact_close(self, i);
+        self->contacts[i] = (contact_t){.link.peer = i};
+    }
+}
+
+static void name_follow(seeker_t *self, uint64_t now_ms) {
+    if (!self->resolving && now_ms < peer_name_due_ms(&self->name, self->raft))
+        return;
+    name_addresses_t found = {};
+    self->resolving =
+        !self->io.resolve(self->io.hint, SEEKER_NAME_LOOKUP, self->name.followed, &found);
+    if (self->resolving)
+        return;
+    if (self->io.routes_names && !found.count && !self->name.count) /* only `open` may know it */
+        memcpy(found.addresses[found.count++], self->name.followed, LIMIT_ADDR_BYTES);
+    if (!peer_name_update(&self->name, &self->settings, &found, now_ms) && self->name.count)
+        return; /* without any address, formation_restart logs that */
+    contacts_reset(self);
+    rediscovery_restart(&self->rediscovery);
+    if (self->formation)
+        formation_restart(self->formation);
+}
+
+/* Without --peer, the node joins through the members that have contacted it. */
+static void callers_take(seeker_t *self) {
+    static_assert(LIMIT_MEMBERS <= SETTINGS_PEERS_MAX, "every member must fit into the peers");
+    const config_t *callers = raft_actor_callers(self->raft);
+    if (self->name.followed[0]) { /* the name leads to them too */
+        self->name.met_cluster = self->name.met_cluster || callers->count;
+        return;
+    }
+    for (size_t i = 0; i < callers->count; i++)
+        memcpy(self->settings.peers[i], callers->members[i].addr, LIMIT_ADDR_BYTES);
+    self->settings.peer_count = callers->count ? callers->count : self->settings.peer_count;
+}
+
+static void members_take(seeker_t *self) {
+    const config_t *members = raft_actor_members(self->raft);
+    settings_t *settings = &self->settings;
+    for (size_t i = 0; i < members->count && settings->peer_count < SETTINGS_PEERS_MAX; i++) {
+        const char *addr = members->members[i].addr;
+        bool known = strcmp(addr, settings->advertise) == 0;
+        for (size_t at = 0; at < settings->peer_count; at++)
+            known = known || strcmp(addr, settings->peers[at]) == 0;
+        if (!known)
+            memcpy(settings->peers[settings->peer_count++], addr, LIMIT_ADDR_BYTES);
+    }
+}
+
+bool seeker_keys_follow(seeker_t *self) {
+    members_take(self);
+    for (size_t i = 0; i < self->settings.peer_count; i++)
+        if (self->contacts[i].link.handshake.proved &&
+            self->rediscovery.peers[i].state == REDISCOVERY_SAME_CLUSTER)
+            return true;
+    return false;
+}
+
+const char *seeker_peer(const seeker_t *self, size_t peer) {
+    return peer < self->settings.peer_count ? self->settings.peers[peer] : nullptr;
+}
+
+/* ---- turns ---- */
+
+static int formation_begin(seeker_t *self, uint64_t now_ms) {
+    callers_take(self);
+    if (formation_new(&self->formation, self->raft, &self->settings, &self->name, self->log))
+        return DRAX_ENOMEM;
+    formation_veto_set(self->formation, self->io.veto, self->io.hint);
+    for (size_t i = 0; self->settings.voters && i < SETTINGS_PEERS_MAX; i++)
+        if (self->contacts[i].state != CONTACT_ASKED) /* it has paused with nothing to ask */
+            self->contacts[i].deadline_ms = now_ms;
+    return 0;
+}
+
+static void formation_end(seeker_t *self) {
+    for (size_t i = 0; i < SETTINGS_PEERS_MAX; i++)
+        contact_close(self, i);
+    formation_destroy(&self->formation);
+}
+
+int seeker_turn(seeker_t *self, uint64_t now_ms) {
+    uint64_t id;
+    bool joins = raft_actor_wants_join(self->raft, &id);
+    if (self->formation && !joins)
+        formation_end(self);
+    if (joins && !self->formation && formation_begin(self, now_ms))
+        return DRAX_ENOMEM;
+    name_follow(self, now_ms);
+    for (size_t i = 0; i < self->settings.peer_count; i++)
+        contact_turn(self, i, now_ms);
+    return 0;
+}
+
+uint64_t seeker_deadline(const seeker_t *self, uint64_t now_ms) {
+    uint64_t at_ms =
+        self->resolving ? now_ms + LOOKUP_POLL_MS : peer_name_due_ms(&self->name, self->raft);
+    for (size_t i = 0; i < self->settings.peer_count; i++)
+        at_ms = MIN_OF(self->contacts[i].deadline_ms, at_ms);
+    return at_ms;
+}
+
+void seeker_obstacle(const seeker_t *self, char *out, size_t size) {
+    out[0] = '\0';
+    if (!self->formation)
+        return;
+    for (size_t i = 0; i < self->settings.peer_count; i++) {
+        handshake_verdict_t verdict = self->contacts[i].link.handshake.verdict;
+        if (!verdict)
+            continue;
+        snprintf(out, size, "not joining: %s %s", self->settings.peers[i],
+                 handshake_advice(verdict));
+        return;
+    }
+    formation_obstacle(self->formation, out, size);
+}
+
+int seeker_new(seeker_t **out, raft_actor_t *raft, const settings_t *settings,
+               const seeker_io_t *io, const log_t *log) {
+    seeker_t *self = calloc(1, sizeof *self);
+    *out = self;
+    if (!self)
+        return DRAX_ENOMEM;
+    self->raft = raft;
+    self->settings = *settings;
+    self->io = *io;
+    self->log = log;
+    peer_name_init(&self->name, &self->settings);
+    self->rediscovery = (rediscovery_t){.raft = raft, .settings = &self->settings, .log = log};
+    contacts_reset(self);
+    return 0;
+}
+
+void seeker_destroy(seeker_t **self) {
+    if (*self)
+        formation_end(*self);
+    free(*self);
+    *self = nullptr;
+}
