@@ -18,51 +18,16 @@
 #include <string.h>
 
 #include "actors/raft/internal.h"
-#include "broker/base/minmax.h"
 
 /* Longer than a reconnect takes. */
 #define ADDRESS_LOST_MS 600u
 #define ADDRESS_LOST_LEADER_MS 100u
-/* Extra time for the first connection, because a host name must be resolved and a lost packet is
- * retransmitted only after a second. */
-#define ADDRESS_FIRST_MS 600u
 /* After this time without an answer, the connected node is taken not to be the member. */
 #define ADDRESS_SILENT_MS 3000u
 #define REFUSED_KEPT_MS 5000u
 
-/* While a new node replays the log, the log names former members, and the hint the present ones. */
-static bool is_member(const raft_actor_t *self, uint64_t id) {
-    return self->core &&
-           (config_member(raft_config(self->core), id) || config_member(&self->hint, id));
-}
-
-static uint64_t address_used_ms(const address_state_t *self) {
-    return MAX_OF(self->since_ms, self->answered_ms);
-}
-
-/* A new id never takes a member's record, because no event would tell again that a lasting
- * connection is up. */
 static address_state_t *address_of(raft_actor_t *self, uint64_t id, uint64_t now_ms) {
-    for (size_t i = 0; i < RAFT_ADDRESSES; i++)
-        if (self->addresses[i].id == id)
-            return &self->addresses[i];
-    address_state_t *oldest = NULL;
-    for (size_t i = 0; i < RAFT_ADDRESSES; i++) {
-        address_state_t *at = &self->addresses[i];
-        if (is_member(self, at->id))
-            continue;
-        if (!oldest || address_used_ms(at) < address_used_ms(oldest))
-            oldest = at;
-    }
-    assert(oldest); /* there are more records than two memberships have */
-    *oldest = (address_state_t){.id = id, .since_ms = now_ms};
-    return oldest;
-}
-
-void raft_addresses_watch(raft_actor_t *self, uint64_t now_ms) {
-    const config_t *config = raft_config(self->core);
-    for (size_t i = 0; i < config->count; i++)
-        (void) address_of(self, config->members[i].id, now_ms + ADDRESS_FIRST_MS);
+    return &raft_peer_row(self, id, now_ms)->address;
 }
 
 void raft_address_connected(raft_actor_t *self, uint64_t id, bool up, uint64_t now_ms) {

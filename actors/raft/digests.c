@@ -13,7 +13,6 @@
  * Invariants
  *  1. No state is set aside unless a majority of the voters has the same digest at one index.
  */
-#include <assert.h>
 #include <string.h>
 
 #include "actors/raft/internal.h"
@@ -98,40 +97,48 @@ void raft_digest_keep(raft_actor_t *self, const message_digest_t *digest) {
 
 /* ---- the leader ---- */
 
-/* How many voters have `digest` at the index of this round. */
-static size_t voters_with(const digests_t *self, uint64_t digest) {
+/* The digests that the voters have named in this round. */
+typedef struct round {
+    uint64_t digests[LIMIT_MEMBERS];
+    size_t count;
+} round_t;
+
+static round_t round_gather(const raft_actor_t *self) {
+    const config_t *config = raft_config(self->core);
+    round_t round = {0};
+    for (size_t i = 0; self->digests.asked && i < config->count; i++) {
+        const told_digest_t *told = &raft_peer_find(self, config->members[i].id)->told;
+        if (config->members[i].role == MEMBER_VOTER && told->round_ms == self->digests.round_ms)
+            round.digests[round.count++] = told->digest;
+    }
+    return round;
+}
+
+static size_t voters_with(const round_t *round, uint64_t digest) {
     size_t count = 0;
-    for (size_t i = 0; i < self->told_count; i++)
-        count += self->told[i].digest == digest;
+    for (size_t i = 0; i < round->count; i++)
+        count += round->digests[i] == digest;
     return count;
 }
 
-static void voter_digest_add(raft_actor_t *self, uint64_t id, uint64_t digest) {
-    assert(self->digests.told_count <= LIMIT_MEMBERS);
-    digests_t *digests = &self->digests;
-    const member_t *member = config_member(raft_config(self->core), id);
-    for (size_t i = 0; i < digests->told_count; i++)
-        if (digests->told[i].id == id)
-            return;
-    if (member && member->role == MEMBER_VOTER && digests->told_count < LIMIT_MEMBERS)
-        digests->told[digests->told_count++] = (told_digest_t){id, digest};
+static void digest_told(raft_actor_t *self, uint64_t id, uint64_t digest, uint64_t now_ms) {
+    told_digest_t *told = &raft_peer_row(self, id, now_ms)->told;
+    if (told->round_ms != self->digests.round_ms)
+        *told = (told_digest_t){self->digests.round_ms, digest};
 }
 
 /* The result of the round, for `agreed` in a HEARTBEAT. */
-static message_digest_t round_judge(raft_actor_t *self) {
-    const digests_t *digests = &self->digests;
+static message_digest_t round_judge(const raft_actor_t *self, const round_t *round) {
     size_t voters = config_voters(raft_config(self->core));
-    bool equal = true;
-    for (size_t i = 0; i < digests->told_count; i++) {
-        if (voters_with(digests, digests->told[i].digest) > voters / 2)
-            return (message_digest_t){digests->asked, digests->told[i].digest};
-        equal = equal && digests->told[i].digest == digests->told[0].digest;
-    }
-    return (message_digest_t){0, equal ? 0 : digests->asked};
+    for (size_t i = 0; i < round->count; i++)
+        if (voters_with(round, round->digests[i]) > voters / 2)
+            return (message_digest_t){self->digests.asked, round->digests[i]};
+    bool equal = voters_with(round, round->digests[0]) == round->count;
+    return (message_digest_t){0, equal ? 0 : self->digests.asked};
 }
 
 /* Whether a voter has named no digest in this round, although it responds and has the log. */
-static bool round_lacks_a_voter(const raft_actor_t *self) {
+static bool round_lacks_a_voter(const raft_actor_t *self, const round_t *round) {
     const config_t *config = raft_config(self->core);
     size_t expected = 0;
     for (size_t i = 0; i < config->count; i++) {
@@ -139,7 +146,7 @@ static bool round_lacks_a_voter(const raft_actor_t *self) {
         expected += member->role == MEMBER_VOTER && !raft_peer_silent(self->core, member->id) &&
                     raft_match(self->core, member->id) >= raft_commit(self->core);
     }
-    return self->digests.told_count < expected;
+    return round->count < expected;
 }
 
 /* A voter that has restarted or installed a snapshot has no digest until the next multiple of
@@ -162,16 +169,16 @@ void raft_digests_turn(raft_actor_t *self, uint64_t now_ms) {
     }
     if (now_ms < digests->round_ms)
         return;
+    const round_t round = round_gather(self);
     digests->round_ms = now_ms + DIGESTS_ROUND_MS;
-    message_digest_t agreed = digests->asked ? round_judge(self) : (message_digest_t){0};
-    if (digests->disputed && !agreed.index && round_lacks_a_voter(self))
+    message_digest_t agreed = round_judge(self, &round);
+    if (digests->disputed && !agreed.index && round_lacks_a_voter(self, &round))
         next_digest_reach(self, now_ms);
     digests->agreed = agreed;
     digests->asked = digests->last;
-    digests->told_count = 0;
     uint64_t own;
     if (digest_find(digests, digests->asked, &own))
-        voter_digest_add(self, self->node, own);
+        digest_told(self, self->node, own, now_ms);
     agreed_compare(self, &agreed);
 }
 
@@ -189,7 +196,7 @@ void raft_digest_stamp(const raft_actor_t *self, message_t *message) {
     }
 }
 
-void raft_digest_heard(raft_actor_t *self, const message_t *message) {
+void raft_digest_heard(raft_actor_t *self, const message_t *message, uint64_t now_ms) {
     digests_t *digests = &self->digests;
     if (message->kind == MESSAGE_HEARTBEAT) {
         digests->wanted = message->heartbeat.digest_of;
@@ -199,6 +206,6 @@ void raft_digest_heard(raft_actor_t *self, const message_t *message) {
             agreed_compare(self, &message->heartbeat.agreed);
     } else if (message->kind == MESSAGE_HEARTBEAT_RESULT && digests->asked &&
                message->heartbeat_result.digest.index == digests->asked) {
-        voter_digest_add(self, message->from, message->heartbeat_result.digest.digest);
+        digest_told(self, message->from, message->heartbeat_result.digest.digest, now_ms);
     }
 }

@@ -52,16 +52,9 @@ static void notice_send(raft_actor_t *self, uint64_t leader, uint64_t now_ms) {
 /* The record of a member, which is empty if the member is new or has restarted. */
 static fleet_member_t *member_find(raft_actor_t *self, uint64_t id, uint64_t boot,
                                    uint64_t now_ms) {
-    fleet_member_t *found = NULL;
-    for (size_t i = 0; i < LIMIT_MEMBERS; i++) {
-        fleet_member_t *member = &self->fleet.members[i];
-        if (member->id == id || (!found && !config_member(raft_config(self->core), member->id)))
-            found = member;
-    }
-    assert(found); /* `id` is a member */
-    if (found->id != id || found->boot != boot || found->term != raft_term(self->core))
-        *found = (fleet_member_t){
-            .id = id, .boot = boot, .term = raft_term(self->core), .since_ms = now_ms};
+    fleet_member_t *found = &raft_peer_row(self, id, now_ms)->fleet;
+    if (found->boot != boot || found->term != raft_term(self->core))
+        *found = (fleet_member_t){.boot = boot, .term = raft_term(self->core), .since_ms = now_ms};
     return found;
 }
 

@@ -21,6 +21,7 @@
  *   quorum_rtt.c     round-trip times to the leader and to a quorum
  *   sound.c          whether the cluster can do without one node's state
  *   post.c           sending messages, `problem`, random numbers
+ *   peer_table.c     one row for what is known about each node
  *
  * A file calls only files below it in this list; tests/lint/circles.py checks that.
  */
@@ -96,9 +97,7 @@ typedef struct push {
 typedef enum { READS_PARKED, READS_HELD, READS_END } raft_reads_t;
 
 /* Whether a peer's address is reachable, and when the peer last answered from there. */
-#define RAFT_ADDRESSES ((size_t) 3 * LIMIT_MEMBERS)
 typedef struct address_state {
-    uint64_t id;
     bool up;
     uint64_t since_ms;
     uint64_t answered_ms, boot;
@@ -139,8 +138,9 @@ typedef struct caller {
 
 #define DIGESTS_KEPT 1024u
 
+/* A node's digest, which counts in the round that ends at `round_ms`. */
 typedef struct told_digest {
-    uint64_t id, digest;
+    uint64_t round_ms, digest;
 } told_digest_t;
 
 typedef struct digests {
@@ -154,9 +154,7 @@ typedef struct digests {
     /* Used by the leader: */
     uint64_t asked; /* about this index; 0: none */
     uint64_t round_ms;
-    uint64_t tie_ms; /* the earliest next attempt to break a tie */
-    told_digest_t told[LIMIT_MEMBERS];
-    size_t told_count;
+    uint64_t tie_ms;         /* the earliest next attempt to break a tie */
     message_digest_t agreed; /* in the round before */
 } digests_t;
 
@@ -166,42 +164,48 @@ typedef struct timed_beat {
 } timed_beat_t;
 
 typedef struct metrics {
-    timed_beat_t beats[LIMIT_MEMBERS]; /* as the peers of stats_raft_t */
     uint64_t commit, commit_ms;
 } metrics_t;
 
 /* A follower's pings to the other voters (quorum_rtt.c). */
 typedef struct quorum_rtt {
-    struct {
-        uint64_t id;
-        rtt_t rtt;
-    } voters[LIMIT_MEMBERS];
-    size_t count;
     uint64_t number; /* of the last ping */
     uint64_t due_ms; /* when to send the next one */
     uint64_t now_ms; /* of the last tick */
     bool sound;      /* as the last ping reported */
 } quorum_rtt_t;
 
-/* A voter's report that it is sound (sound.c). */
+/* A voter's report that it is sound, which counts for one membership. */
 typedef struct sound_report {
-    uint64_t id, config_index;
-    uint64_t until_ms;
+    uint64_t config_index, until_ms;
 } sound_report_t;
 
-/* A member that is unreachable (member_log.c). */
 typedef struct absence {
-    uint64_t id; /* 0: the slot is free */
+    bool unreachable;
     uint64_t since_ms, logged_ms;
     bool connected; /* so only a leader can tell that it is absent */
 } absence_t;
 
 /* What a leader has heard from one boot of a member, in one term. */
 typedef struct fleet_member {
-    uint64_t id, boot, term;
+    uint64_t boot, term;
     uint64_t since_ms;
     seats_notice_t notice;
 } fleet_member_t;
+
+/* What this node knows about a member, or about another node that has contacted it. */
+#define RAFT_PEER_ROWS ((size_t) 3 * LIMIT_MEMBERS)
+typedef struct peer_row {
+    uint64_t id;                     /* 0: the row is free */
+    address_state_t address;         /* claims.c */
+    absence_t absence;               /* member_log.c */
+    fleet_member_t fleet;            /* fleet.c */
+    sound_report_t sound;            /* sound.c */
+    told_digest_t told;              /* digests.c */
+    timed_beat_t beat;               /* metrics.c */
+    rtt_t ping;                      /* quorum_rtt.c */
+    char moved_to[LIMIT_ADDR_BYTES]; /* members.c: its Raft address if the log has another, or "" */
+} peer_row_t;
 
 /* If any of this changes, the next notice is due at once. */
 typedef struct notice_sent {
@@ -214,7 +218,6 @@ typedef struct fleet {
     uint64_t led_ms, spare_ms; /* when it last knew a leader, and a member that no seat needs */
     uint64_t leave_ms;         /* a stopping node waits for its removal until then at the latest */
     /* Used by the leader: */
-    fleet_member_t members[LIMIT_MEMBERS];
     seats_step_t step;             /* the one that was chosen last */
     uint64_t step_ms, step_commit; /* when that was, and the commit index at that time */
     uint64_t due_ms;               /* when the next one is chosen */
@@ -235,7 +238,6 @@ struct raft_actor {
     config_t latest, previous; /* memberships, as the core had them */
     config_t told;             /* by a peer that is not where the log says; count 0: none */
     uint64_t told_by;
-    config_t moved;      /* members that are elsewhere than the log says, and where */
     uint64_t members_ms; /* when the membership is announced again */
     uint64_t name_ms;    /* when this node may announce its name again, */
     uint64_t name_index; /* unless the membership has another index than this by then */
@@ -243,7 +245,7 @@ struct raft_actor {
     uint64_t storage_ms; /* when storage last connected, for example after a restart */
     uint64_t waits_ms;   /* since when it has had a possible loss and no leader, or 0 */
     uint64_t floor_ms;   /* since when it has waited for the cluster version to reach the floor */
-    address_state_t addresses[RAFT_ADDRESSES];
+    peer_row_t peers[RAFT_PEER_ROWS];
     refused_t refused[RAFT_REFUSED_MAX];
     caller_t caller;           /* of another cluster */
     caller_t fork_caller;      /* of this one, and refused by the core */
@@ -274,9 +276,7 @@ struct raft_actor {
     digests_t digests;
     metrics_t metrics;
     quorum_rtt_t quorum_rtt;
-    sound_report_t sound[LIMIT_MEMBERS]; /* in the order of the membership */
-    config_t logged;                     /* the membership as it was last logged */
-    absence_t absences[LIMIT_MEMBERS];
+    config_t logged; /* the membership as it was last logged */
     admin_request_t admins[RAFT_ADMIN_MAX];
     size_t admin_count;
     fleet_t fleet;
@@ -284,6 +284,14 @@ struct raft_actor {
     bool leaving;     /* it is stopping, and waits for its removal */
     uint64_t stop_ms; /* until when a leader waits for its successor */
 };
+
+/* peer_table.c */
+/* The node's row, which is new if it had none. It is valid until the next call. */
+peer_row_t *raft_peer_row(raft_actor_t *self, uint64_t id, uint64_t now_ms);
+/* For reading. A node without a row gets one that is all zeros. */
+const peer_row_t *raft_peer_find(const raft_actor_t *self, uint64_t id);
+/* Gives each member a row, which starts the wait for its first connection. There is a core. */
+void raft_peers_watch(raft_actor_t *self, uint64_t now_ms);
 
 /* post.c */
 uint64_t raft_actor_random(raft_actor_t *self);
@@ -314,6 +322,7 @@ bool raft_sound_without(const raft_actor_t *self, uint64_t peer, uint64_t now_ms
 
 /* quorum_rtt.c; there is a core. */
 /* Call after each tick of the core. */
+void raft_quorum_rtt_reset(raft_actor_t *self); /* when the core is dropped */
 void raft_quorum_rtt_tick(raft_actor_t *self, uint64_t now_ms);
 void raft_ping_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 /* The shortest recent round-trip time from this node to a quorum; 0: unknown. */
@@ -418,7 +427,6 @@ void raft_members_ask(raft_actor_t *self, const config_t *config, uint64_t leade
 
 /* claims.c */
 /* Starts to track the addresses of all members. A member that is unreachable may have moved. */
-void raft_addresses_watch(raft_actor_t *self, uint64_t now_ms);
 void raft_address_connected(raft_actor_t *self, uint64_t id, bool up, uint64_t now_ms);
 void raft_address_heard(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 /* Whether to believe member `id`, with `boot` (0: unknown), that it has a new address. */
@@ -442,7 +450,7 @@ void raft_digests_turn(raft_actor_t *self, uint64_t now_ms);
 /* Call for each message before it is sent and after it arrives. Only heartbeats and their results
  * are affected. */
 void raft_digest_stamp(const raft_actor_t *self, message_t *message);
-void raft_digest_heard(raft_actor_t *self, const message_t *message);
+void raft_digest_heard(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 
 /* fleet.c; there is a core, except for the two functions for leaving. */
 void raft_fleet_notice(raft_actor_t *self, const message_t *message, uint64_t now_ms);

@@ -7,8 +7,6 @@
  *  1. Nothing but the log lines depends on the state of this file.
  *  2. A member that is back within ABSENT_MS, as after a restart, causes no line.
  */
-#include <assert.h>
-
 #include "actors/raft/internal.h"
 
 #define ABSENT_MS 5000u
@@ -39,14 +37,6 @@ static void changes_log(raft_actor_t *self) {
     config_assign(&self->logged, now);
 }
 
-/* The slot of the member `id`, or a free slot for 0. NULL if there is none. */
-static absence_t *absence_find(raft_actor_t *self, uint64_t id) {
-    for (size_t i = 0; i < LIMIT_MEMBERS; i++)
-        if (self->absences[i].id == id)
-            return &self->absences[i];
-    return NULL;
-}
-
 static void absence_continue(const raft_actor_t *self, absence_t *absence, const member_t *member,
                              uint64_t now_ms) {
     if (now_ms <
@@ -75,17 +65,13 @@ static void absence_end(const raft_actor_t *self, absence_t *absence, const memb
 static void member_watch(raft_actor_t *self, const member_t *member, uint64_t now_ms) {
     bool connected = raft_actor_connected(self, member->id);
     bool silent = raft_role(self->core) == RAFT_LEADER && raft_peer_silent(self->core, member->id);
-    absence_t *absence = absence_find(self, member->id);
+    absence_t *absence = &raft_peer_row(self, member->id, now_ms)->absence;
     if (connected && !silent) {
-        if (absence)
-            absence_end(self, absence, member, now_ms);
+        absence_end(self, absence, member, now_ms);
         return;
     }
-    if (!absence) {
-        absence = absence_find(self, 0);
-        assert(absence); /* only members have a slot */
-        *absence = (absence_t){.id = member->id, .since_ms = now_ms};
-    }
+    if (!absence->unreachable)
+        *absence = (absence_t){.unreachable = true, .since_ms = now_ms};
     absence->connected = connected;
     absence_continue(self, absence, member, now_ms);
 }
@@ -93,9 +79,9 @@ static void member_watch(raft_actor_t *self, const member_t *member, uint64_t no
 void raft_member_log_turn(raft_actor_t *self, uint64_t now_ms) {
     const config_t *config = raft_config(self->core);
     changes_log(self);
-    for (size_t i = 0; i < LIMIT_MEMBERS; i++)
-        if (!config_member(config, self->absences[i].id))
-            self->absences[i] = (absence_t){0};
+    for (peer_row_t *row = self->peers; row < self->peers + RAFT_PEER_ROWS; row++)
+        if (row->absence.unreachable && !config_member(config, row->id))
+            row->absence = (absence_t){0};
     for (size_t i = 0; i < config->count; i++)
         if (config->members[i].id != self->node)
             member_watch(self, &config->members[i], now_ms);

@@ -52,32 +52,17 @@ static bool told_counts(const raft_actor_t *self, const config_t *told, uint64_t
     return there && (!known || strcmp(known->raft_addr, there->raft_addr) != 0);
 }
 
-/* LIMIT_MEMBERS are there at the most; past the last one: not found. */
-static size_t moved_find(const raft_actor_t *self, uint64_t id) {
-    size_t i = 0;
-    while (i < self->moved.count && self->moved.members[i].id != id)
-        i++;
-    return i;
-}
-
-static void moved_forget(raft_actor_t *self, uint64_t id) {
-    config_t *moved = &self->moved;
-    size_t at = moved_find(self, id);
-    if (at < moved->count)
-        moved->members[at] = moved->members[--moved->count];
+static void moved_forget(raft_actor_t *self, uint64_t id, uint64_t now_ms) {
+    raft_peer_row(self, id, now_ms)->moved_to[0] = '\0';
 }
 
 /* `there`: a member, and where it is. */
-static void moved_keep(raft_actor_t *self, const member_t *there) {
+static void moved_keep(raft_actor_t *self, const member_t *there, uint64_t now_ms) {
     const member_t *known = member_known(self, there->id);
-    size_t at = moved_find(self, there->id);
-    if (!known || at == LIMIT_MEMBERS)
+    char *moved_to = raft_peer_row(self, there->id, now_ms)->moved_to;
+    if (!known || strcmp(moved_to, there->raft_addr) == 0)
         return;
-    member_t *moved = &self->moved.members[at];
-    if (at < self->moved.count && strcmp(moved->raft_addr, there->raft_addr) == 0)
-        return;
-    self->moved.count += at == self->moved.count;
-    *moved = *there;
+    memcpy(moved_to, there->raft_addr, sizeof there->raft_addr);
     if (strcmp(known->raft_addr, there->raft_addr) != 0)
         log_info(self->log, "member id=%llu has moved to raft_addr=%s from raft_addr=%s",
                  (unsigned long long) there->id, there->raft_addr, known->raft_addr);
@@ -85,11 +70,10 @@ static void moved_keep(raft_actor_t *self, const member_t *there) {
 
 /* Forgets those that are where the log says. */
 static void moved_settle(raft_actor_t *self) {
-    for (size_t i = self->moved.count; i-- > 0;) {
-        const member_t *moved = &self->moved.members[i];
-        const member_t *known = member_known(self, moved->id);
-        if (!known || strcmp(known->raft_addr, moved->raft_addr) == 0)
-            moved_forget(self, moved->id);
+    for (peer_row_t *row = self->peers; row < self->peers + RAFT_PEER_ROWS; row++) {
+        const member_t *known = member_known(self, row->id);
+        if (!known || strcmp(known->raft_addr, row->moved_to) == 0)
+            row->moved_to[0] = '\0';
     }
 }
 
@@ -97,10 +81,10 @@ static void moved_places(const raft_actor_t *self, const config_t *members, conf
     config_assign(places, members);
     for (size_t i = 0; i < places->count; i++) {
         member_t *place = &places->members[i];
-        const member_t *moved = config_member(&self->moved, place->id);
-        const member_t *there = moved ? moved : member_latest(self, place->id);
-        if (there)
-            memcpy(place->raft_addr, there->raft_addr, sizeof there->raft_addr);
+        const char *moved_to = raft_peer_find(self, place->id)->moved_to;
+        const member_t *latest = member_latest(self, place->id);
+        if (moved_to[0] || latest)
+            memcpy(place->raft_addr, moved_to[0] ? moved_to : latest->raft_addr, LIMIT_ADDR_BYTES);
     }
 }
 
@@ -138,13 +122,13 @@ void raft_members_receive(raft_actor_t *self, const message_t *message, uint64_t
         message->from == self->node)
         return;
     if (!told_counts(self, config, message->from)) {
-        moved_forget(self, message->from);
+        moved_forget(self, message->from, now_ms);
         if (message->from == self->told_by)
             self->told.count = 0;
     } else if (told_believed(self, message, now_ms)) {
         self->told = *config;
         self->told_by = message->from;
-        moved_keep(self, config_member(config, message->from));
+        moved_keep(self, config_member(config, message->from), now_ms);
     } else {
         return;
     }
@@ -156,9 +140,9 @@ void raft_actor_met(raft_actor_t *self, const member_t *member, uint64_t now_ms)
     if (!known || member->id == self->node)
         return;
     if (strcmp(known->raft_addr, member->raft_addr) == 0)
-        moved_forget(self, member->id);
+        moved_forget(self, member->id, now_ms);
     else if (raft_claim_accepted(self, member->id, 0, now_ms))
-        moved_keep(self, member);
+        moved_keep(self, member, now_ms);
     raft_members_connect(self);
 }
 
@@ -230,7 +214,7 @@ static bool place_left(const raft_actor_t *self, const char *raft_addr) {
     while (i < config->count && strcmp(config->members[i].raft_addr, raft_addr) != 0)
         i++;
     uint64_t owner = i < config->count ? config->members[i].id : 0;
-    return owner == self->node ? has_moved(self) : config_member(&self->moved, owner) != NULL;
+    return owner == self->node ? has_moved(self) : raft_peer_find(self, owner)->moved_to[0] != '\0';
 }
 
 static void member_move(raft_actor_t *self, const message_admin_t *admin) {
@@ -296,9 +280,9 @@ void raft_name_announce(raft_actor_t *self, uint64_t now_ms) {
 }
 
 void raft_members_turn(raft_actor_t *self, uint64_t now_ms) {
+    raft_peers_watch(self, now_ms);
     if (now_ms >= self->connect_ms) {
         self->connect_ms = now_ms + RAFT_CONNECT_MS;
-        raft_addresses_watch(self, now_ms);
         raft_members_connect(self);
     }
     raft_member_log_turn(self, now_ms);

@@ -90,9 +90,8 @@ void raft_metrics_leader(const raft_actor_t *self) {
 /* ---- round trips: one heartbeat to each peer is timed at a time ---- */
 
 static timed_beat_t *beat_of(raft_actor_t *self, uint64_t peer) {
-    const stats_t *stats = self->options.stats;
-    size_t slot = stats ? slot_find(&stats->raft, peer) : LIMIT_MEMBERS;
-    return slot < LIMIT_MEMBERS ? &self->metrics.beats[slot] : NULL;
+    const peer_row_t *row = self->options.stats ? raft_peer_find(self, peer) : NULL;
+    return row && row->id ? &self->peers[row - self->peers].beat : NULL;
 }
 
 void raft_metrics_sent(raft_actor_t *self, const message_t *message) {
@@ -108,8 +107,8 @@ void raft_metrics_heard(raft_actor_t *self, const message_t *message) {
         message->kind == MESSAGE_HEARTBEAT_RESULT ? beat_of(self, message->from) : NULL;
     if (!beat || beat->term != message->term || message->heartbeat_result.round < beat->round)
         return;
-    if (message->heartbeat_result.round == beat->round)
-        timing_add(&stats->raft.peers[beat - self->metrics.beats].rtts,
-                   stats_now_us(stats) - beat->left_us);
+    size_t slot = slot_find(&stats->raft, message->from);
+    if (message->heartbeat_result.round == beat->round && slot < LIMIT_MEMBERS)
+        timing_add(&stats->raft.peers[slot].rtts, stats_now_us(stats) - beat->left_us);
     beat->term = 0;
 }

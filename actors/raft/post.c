@@ -23,10 +23,7 @@ uint64_t raft_actor_boot(const raft_actor_t *self) {
 }
 
 bool raft_actor_connected(const raft_actor_t *self, uint64_t peer) {
-    for (size_t i = 0; i < RAFT_ADDRESSES; i++)
-        if (self->addresses[i].id == peer)
-            return self->addresses[i].up;
-    return false;
+    return raft_peer_find(self, peer)->address.up;
 }
 
 bool raft_actor_peer(raft_actor_t *self, uint64_t to, message_t *message) {

@@ -15,14 +15,6 @@ static bool is_voter(const member_t *member) {
     return member && member->role == MEMBER_VOTER;
 }
 
-/* Returns `count` if the voter is not being measured. */
-static size_t voter_find(const quorum_rtt_t *self, uint64_t id) {
-    size_t at = 0;
-    while (at < self->count && self->voters[at].id != id)
-        at++;
-    return at;
-}
-
 /* ---- results ---- */
 
 /* A peer that has not answered for an election timeout counts as unknown. */
@@ -30,11 +22,9 @@ static uint64_t distance_ms(const raft_actor_t *self, uint64_t id) {
     const quorum_rtt_t *pings = &self->quorum_rtt;
     uint64_t timeout_ms = self->options.election_timeout_ms;
     const rtt_t *rtt = raft_peer_rtt(self->core, id);
-    size_t at = voter_find(pings, id);
-    if (!rtt && at < pings->count)
-        rtt = &pings->voters[at].rtt;
-    if (!rtt || !rtt_shortest_ms(rtt) ||
-        (rtt->number && pings->now_ms - rtt->left_ms >= timeout_ms))
+    if (!rtt)
+        rtt = &raft_peer_find(self, id)->ping;
+    if (!rtt_shortest_ms(rtt) || (rtt->number && pings->now_ms - rtt->left_ms >= timeout_ms))
         return UNKNOWN_MS;
     return rtt_shortest_ms(rtt);
 }
@@ -64,22 +54,15 @@ uint64_t raft_leader_rtt_ms(const raft_actor_t *self) {
 
 /* ---- pings ---- */
 
-/* Adapts the list of measured peers to the current voters, and keeps their measurements. */
-static void voters_update(quorum_rtt_t *self, const config_t *config, uint64_t own) {
-    const quorum_rtt_t before = *self;
-    self->count = 0;
-    for (const member_t *at = config->members; at < config->members + config->count; at++) {
-        if (!is_voter(at) || at->id == own)
-            continue;
-        size_t old = voter_find(&before, at->id);
-        self->voters[self->count].id = at->id;
-        self->voters[self->count++].rtt = old < before.count ? before.voters[old].rtt : (rtt_t){0};
-    }
-}
-
 static bool may_ping(const raft_actor_t *self) {
     return raft_role(self->core) != RAFT_LEADER && raft_leader(self->core) &&
            is_voter(config_member(raft_config(self->core), self->node));
+}
+
+void raft_quorum_rtt_reset(raft_actor_t *self) {
+    self->quorum_rtt = (quorum_rtt_t){0};
+    for (size_t i = 0; i < RAFT_PEER_ROWS; i++)
+        self->peers[i].ping = (rtt_t){0};
 }
 
 void raft_quorum_rtt_tick(raft_actor_t *self, uint64_t now_ms) {
@@ -91,12 +74,14 @@ void raft_quorum_rtt_tick(raft_actor_t *self, uint64_t now_ms) {
     pings->due_ms = now_ms + RAFT_PING_MS;
     pings->sound = raft_sound(self);
     pings->number++;
-    voters_update(pings, raft_config(self->core), self->node);
-    for (size_t i = 0; i < pings->count; i++) {
+    const config_t *config = raft_config(self->core);
+    for (const member_t *at = config->members; at < config->members + config->count; at++) {
+        if (!is_voter(at) || at->id == self->node)
+            continue;
         message_t ping = {.kind = MESSAGE_PING,
                           .ping = {.number = pings->number, .sound = pings->sound}};
-        rtt_begin(&pings->voters[i].rtt, pings->number, now_ms);
-        (void) raft_actor_peer(self, pings->voters[i].id, &ping);
+        rtt_begin(&raft_peer_row(self, at->id, now_ms)->ping, pings->number, now_ms);
+        (void) raft_actor_peer(self, at->id, &ping);
     }
 }
 
@@ -107,12 +92,11 @@ void raft_ping_receive(raft_actor_t *self, const message_t *message, uint64_t no
     bool known = !config->count || config_member(config, from) || from == raft_leader(self->core);
     if (!known || from == self->node)
         return;
-    size_t at = voter_find(pings, from);
     if (!message->ping.back) {
         message_t pong = {.kind = MESSAGE_PING, .ping = {.number = number, .back = true}};
         (void) raft_actor_peer(self, from, &pong);
         raft_sound_heard(self, from, message->ping.sound, now_ms);
-    } else if (at < pings->count && number <= pings->number) {
-        rtt_end(&pings->voters[at].rtt, number, now_ms);
+    } else if (number <= pings->number) {
+        rtt_end(&raft_peer_row(self, from, now_ms)->ping, number, now_ms);
     }
 }

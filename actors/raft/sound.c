@@ -17,23 +17,18 @@ bool raft_sound(const raft_actor_t *self) {
 }
 
 void raft_sound_heard(raft_actor_t *self, uint64_t from, bool sound, uint64_t now_ms) {
-    const config_t *config = raft_config(self->core);
-    const member_t *member = config_member(config, from);
-    if (member)
-        self->sound[member - config->members] =
-            (sound_report_t){from, config->index, sound ? now_ms + REPORT_MS : 0};
+    raft_peer_row(self, from, now_ms)->sound =
+        (sound_report_t){raft_config(self->core)->index, sound ? now_ms + REPORT_MS : 0};
 }
 
-/* `at` is a position in the membership. */
-static bool member_counts(const raft_actor_t *self, size_t at, uint64_t now_ms) {
-    const config_t *config = raft_config(self->core);
-    const sound_report_t *report = &self->sound[at];
-    uint64_t id = config->members[at].id;
-    if (config->members[at].role != MEMBER_VOTER)
+static bool member_counts(const raft_actor_t *self, const member_t *member, uint64_t now_ms) {
+    uint64_t id = member->id;
+    const sound_report_t *report = &raft_peer_find(self, id)->sound;
+    if (member->role != MEMBER_VOTER)
         return false;
     if (id == self->node)
         return raft_sound(self);
-    return report->id == id && report->config_index == config->index && now_ms < report->until_ms &&
+    return report->config_index == raft_config(self->core)->index && now_ms < report->until_ms &&
            !raft_peer_silent(self->core, id) &&
            raft_match(self->core, id) >= raft_commit(self->core);
 }
@@ -44,6 +39,6 @@ bool raft_sound_without(const raft_actor_t *self, uint64_t peer, uint64_t now_ms
     const config_t *config = raft_config(self->core);
     size_t count = 0;
     for (size_t i = 0; i < config->count; i++)
-        count += config->members[i].id != peer && member_counts(self, i, now_ms);
+        count += config->members[i].id != peer && member_counts(self, &config->members[i], now_ms);
     return config->index <= raft_commit(self->core) && count > config_voters(config) / 2;
 }

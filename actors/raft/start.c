@@ -57,7 +57,7 @@ static void core_drop(raft_actor_t *self) {
     for (size_t i = 0; i < ready->message_count; i++)
         (void) self->post->peer(self->post->self, &ready->messages[i]);
     raft_destroy(&self->core);
-    self->quorum_rtt = (quorum_rtt_t){0};
+    raft_quorum_rtt_reset(self);
     raft_admin_fail_all(self, DRAX_ETIMEDOUT);
     raft_pull_end(self);
     raft_pushes_end(self);
@@ -127,7 +127,9 @@ void raft_home_vacate(raft_actor_t *self, const config_t *callers) {
     core_drop(self);
     self->vacated = true;
     self->cluster = self->node = self->gateway_boot = 0;
-    self->latest = self->previous = self->told = self->moved = (config_t){0};
+    self->latest = self->previous = self->told = (config_t){0};
+    for (size_t i = 0; i < RAFT_PEER_ROWS; i++)
+        self->peers[i].moved_to[0] = '\0';
     format_send(self, callers);
 }
 

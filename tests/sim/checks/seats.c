@@ -85,11 +85,17 @@ static void copy_admit(world_t *self, const member_t *member) {
 
 /* A leader sends to a member's new address before the log has it. */
 static void moved_copies_admit(world_t *self, const raft_actor_t *leader) {
-    for (size_t i = 0; i < leader->moved.count; i++) {
-        const member_t *moved = &leader->moved.members[i];
-        const member_t *member = config_member(raft_config(leader->core), moved->id);
-        if (member && member->role != MEMBER_VOTER && was_removed(&self->fleet, member->id))
-            copy_admit(self, moved);
+    const config_t *config = raft_config(leader->core);
+    for (size_t i = 0; i < config->count; i++) {
+        member_t moved = config->members[i];
+        const char *to = raft_peer_find(leader, moved.id)->moved_to;
+        if (!to[0] || moved.role == MEMBER_VOTER || !was_removed(&self->fleet, moved.id))
+            continue;
+        for (const machine_t *at = self->machines; at < self->machines + WORLD_SLOTS; at++)
+            if (strcmp(at->raft_addr, to) == 0) {
+                (void) snprintf(moved.addr, sizeof moved.addr, "%s", at->addr);
+                copy_admit(self, &moved);
+            }
     }
 }
 

@@ -252,7 +252,7 @@ static void departed_nodes_do_not_displace_a_connected_member(void **state) {
     f->raft->hint = (config_t){.count = 1, .members = {{.id = JOINER}}};
     raft_address_connected(f->raft, 6, true, f->now_ms);
     raft_address_connected(f->raft, JOINER, true, f->now_ms);
-    for (uint64_t id = 100; id < 100 + 2 * RAFT_ADDRESSES; id++) {
+    for (uint64_t id = 100; id < 100 + 2 * RAFT_PEER_ROWS; id++) {
         f->now_ms += 60000;
         raft_address_connected(f->raft, id, true, f->now_ms);
         assert_true(raft_actor_connected(f->raft, id));
