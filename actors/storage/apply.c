@@ -113,6 +113,15 @@ static void digest_tell(storage_actor_t *self) {
     self->post->local(self->post->self, ACTOR_RAFT, &message);
 }
 
+/* Raft learns of the fork when storage has restarted, and then stops the node for good. */
+static int fork_record(storage_actor_t *self) {
+    log_error(self->log, "the rebuilt state differs again at index=%llu, so the log itself differs",
+              (unsigned long long) state_applied(self->state));
+    if (storage_sync_wait(self) == 0)
+        storage_doubt_set(self, RAFT_DOUBT_FORKED);
+    return self->fatal ? self->fatal : STORAGE_RESTART;
+}
+
 static int entry_apply(storage_actor_t *self, const entry_t *entry, uint64_t now_ms) {
     state_applied_t applied;
     int rc = state_apply(self->state, entry, &applied);
@@ -121,9 +130,8 @@ static int entry_apply(storage_actor_t *self, const entry_t *entry, uint64_t now
                   (unsigned long long) entry->index, error_text(rc));
         return rc;
     }
-    rc = storage_replay_check(self);
-    if (rc)
-        return rc;
+    if (damage_differs_again(&self->damage, entry->index, state_digest(self->state)))
+        return fork_record(self);
     storage_expiry_applied(self, entry->kind == ENTRY_BLOCK && applied.node == 0, now_ms);
     storage_digest_keep(self);
     if (entry->index % self->options.digest_step == 0)

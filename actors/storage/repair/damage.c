@@ -51,18 +51,6 @@ int storage_rebuild_order(storage_actor_t *self) {
     return rc ? rc : STORAGE_RESTART;
 }
 
-int storage_replay_check(storage_actor_t *self) {
-    const message_digest_t *majority = &self->damage.majority;
-    if (state_applied(self->state) != majority->index ||
-        state_digest(self->state) == majority->digest)
-        return 0;
-    log_error(self->log, "the rebuilt state differs again at index=%llu, so the log itself differs",
-              (unsigned long long) majority->index);
-    if (storage_sync_wait(self) == 0)
-        storage_doubt_set(self, RAFT_DOUBT_FORKED);
-    return self->fatal ? self->fatal : STORAGE_RESTART;
-}
-
 void storage_damage_found(storage_actor_t *self, int rc) {
     assert(rc != 0);
     damage_t *damage = &self->damage;

@@ -46,6 +46,11 @@ typedef struct damage {
     message_digest_t majority;
 } damage_t;
 
+/* Whether a state that replaces an outvoted one lacks the majority's digest too. */
+static inline bool damage_differs_again(const damage_t *self, uint64_t index, uint64_t digest) {
+    return index == self->majority.index && digest != self->majority.digest;
+}
+
 static inline bool damage_has_lost_data(const damage_t *self) {
     return self->data_lost;
 }
@@ -67,9 +72,6 @@ int storage_read_failed(storage_actor_t *self, int rc, buffer_t *out);
 int storage_turn_failed(storage_actor_t *self);
 /* Arranges for the next start to rebuild the state. Returns STORAGE_RESTART or a disk error. */
 int storage_rebuild_order(storage_actor_t *self);
-/* After each entry. If a state that replaces an outvoted one lacks the majority's digest too, then
- * the log itself differs. This then stops the node for good, and returns STORAGE_RESTART. */
-int storage_replay_check(storage_actor_t *self);
 /* Stalls at the index in the note. */
 void storage_stall(storage_actor_t *self);
 /* The last index that may be applied. UINT64_MAX unless the node has stalled. */
