@@ -143,14 +143,28 @@ static void refusal_send(raft_actor_t *self, refused_t *refused) {
                     raft_actor_peer(self, raft_claimant_id(refused->id), &out);
 }
 
-/* The first refused node that runs on a copy of a data directory, or NULL. */
-static const refused_t *copy_find(const raft_actor_t *self) {
-    for (size_t i = 0; i < RAFT_REFUSED_MAX; i++) {
-        uint64_t id = self->refused[i].id;
-        if (id && (id == self->node || config_member(raft_config(self->core), id)))
-            return &self->refused[i];
+/* A copy is also refused at its member's address, before it has told its own. The node at that
+ * address may well be the original, so a message must not name it. */
+static void copies_report(raft_actor_t *self) {
+    uint64_t id = 0;
+    const char *raft_addr = NULL;
+    for (const refused_t *at = self->refused; at < self->refused + RAFT_REFUSED_MAX; at++) {
+        const member_t *member = config_member(raft_config(self->core), at->id);
+        if (raft_addr || !at->id || (!member && at->id != self->node))
+            continue;
+        id = at->id;
+        if (!member || strcmp(member->raft_addr, at->raft_addr) != 0)
+            raft_addr = at->raft_addr;
     }
-    return NULL;
+    if (id)
+        raft_actor_problem(self, RAFT_PROBLEM_COPIED,
+                           "two nodes run as member %llu: the node %s%s runs on a copy of the "
+                           "data directory and is rejected. Stop it, and let it join with an "
+                           "empty data directory",
+                           (unsigned long long) id, raft_addr ? "at " : "that has started later",
+                           raft_addr ? raft_addr : "");
+    else
+        raft_actor_problem_end(self, RAFT_PROBLEM_COPIED);
 }
 
 /* Refuses copies that answer at the member's own address, because a host name may resolve to either
@@ -181,13 +195,5 @@ void raft_claims_turn(raft_actor_t *self, uint64_t now_ms) {
         else if (refused->id && !refused->told)
             refusal_send(self, refused);
     }
-    const refused_t *copy = copy_find(self);
-    if (copy)
-        raft_actor_problem(self, RAFT_PROBLEM_COPIED,
-                           "two nodes run as member %llu: the node at %s runs on a copy of the "
-                           "data directory and is rejected. Stop it, and let it join with an "
-                           "empty data directory",
-                           (unsigned long long) copy->id, copy->raft_addr);
-    else
-        raft_actor_problem_end(self, RAFT_PROBLEM_COPIED);
+    copies_report(self);
 }

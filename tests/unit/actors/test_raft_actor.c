@@ -1121,6 +1121,25 @@ static void who_was_asked_nothing_keeps_its_place(void **state) {
     assert_string_equal(config_member(&f->post.config, OTHER)->raft_addr, "copy:2");
 }
 
+/* The leader has found the copy out by its messages, before the copy has asked to move. */
+static void a_copy_without_an_address_does_not_get_the_member_blamed(void **state) {
+    fixture_t *f = *state;
+    leads(f);
+    learner_added(f);
+    for (unsigned round = 1; round < 4; round++) {
+        (void) raft_clone_check(f->raft->core, 44, 5000);
+        f->now_ms += RAFT_STATUS_MS;
+        turn(f);
+        message_t answer = {.kind = MESSAGE_HEARTBEAT_RESULT, .heartbeat_result = {.round = round}};
+        peer_comes(f, 44, &answer);
+    }
+    assert_non_null(strstr(status_now(f).problem, "the node that has started later"));
+    move_asked(f, 44, 5000);
+    f->now_ms += RAFT_STATUS_MS;
+    turn(f);
+    assert_non_null(strstr(status_now(f).problem, "the node at copy:2"));
+}
+
 static void a_copy_of_the_leader_is_told(void **state) {
     fixture_t *f = *state;
     leads(f);
@@ -2173,6 +2192,7 @@ int main(void) {
         T(a_copy_is_told_and_kept_out),
         J(who_was_asked_nothing_keeps_its_place),
         T(a_copy_of_the_leader_is_told),
+        T(a_copy_without_an_address_does_not_get_the_member_blamed),
         T(who_was_removed_is_told_so),
         T(who_founded_an_unused_cluster_joins_the_first),
         T(who_gave_its_cluster_up_founds_none_after_a_restart),
