@@ -4,7 +4,7 @@
  *
  * Nobody contacts a removed node, so it learns of the removal when it asks. It keeps asking, and a
  * leader that does contact it ends the problem. With the setting `voters`, it also asks to be added
- * again (rediscovery.h). A copy stops taking part until it is restarted, because it would vote a
+ * again (seeker.h). A copy stops taking part until it is restarted, because it would vote a
  * second time, and without the entries that the member has acknowledged since. It still announces
  * its address, so that the leader can report it.
  */

@@ -8,7 +8,6 @@
 
 #include "broker/base/minmax.h"
 #include "broker/error.h"
-#include "broker/rpc/members.h"
 
 /* The index of the membership with which a cluster is bootstrapped. */
 #define INITIAL_INDEX 1u
@@ -27,8 +26,6 @@ typedef enum {
 } peer_state_t;
 
 typedef struct peer {
-    uint32_t msgid;
-    bool adds; /* the pending request is member_add, not status */
     peer_state_t state;
     uint64_t responses; /* since the state of any peer last changed */
     rpc_node_t node;
@@ -39,10 +36,7 @@ struct formation {
     const settings_t *settings;
     peer_name_t *name;
     const log_t *log;
-    formation_veto_fn *veto; /* may be NULL */
-    void *veto_hint;
     char list[LIMIT_PEERS_BYTES];
-    uint32_t msgid;
     uint32_t ticket; /* lets the leader repeat a reserved id whose answer was lost; 0: none yet */
     bool stuck;      /* the cluster has lost quorum, so it cannot add this node */
     size_t add_peer; /* the peer that gets the next member_add */
@@ -384,7 +378,7 @@ static void decide(formation_t *self) {
         bootstrap_turn(self, id);
 }
 
-/* ---- requests ---- */
+/* ---- responses ---- */
 
 /* Whether this node stands in for an etcd that was to found another cluster than the one of `peer`.
  * As etcd does, it then stays out, so that a reused port does not merge two clusters. */
@@ -404,39 +398,22 @@ static bool founds_another(formation_t *self, size_t peer) {
     return true;
 }
 
-/* Whether to send member_add to `peer`. Only one is pending at a time, because each would start a
- * membership change. */
-static bool adds_next(formation_t *self, size_t peer) {
+bool formation_adds(formation_t *self, size_t peer, uint32_t *ticket) {
     assert(peer < self->settings->peer_count);
     if (self->peers[peer].state != PEER_MEMBER || clusters_differ(self))
         return false;
-    for (size_t i = 0; i < self->settings->peer_count; i++)
-        if (self->peers[i].adds && i != peer)
-            return false;
     if (formation_hurries(self, peer) && !all_known(self))
         return false; /* another peer may still report a different cluster */
     while (self->peers[self->add_peer].state != PEER_MEMBER)
         self->add_peer = self->add_peer + 1 < self->settings->peer_count ? self->add_peer + 1 : 0;
-    return self->add_peer == peer && !founds_another(self, peer);
-}
-
-bool formation_ask(formation_t *self, size_t peer, buffer_t *request) {
-    peer_t *asked = &self->peers[peer];
-    const settings_t *settings = self->settings;
-    uint64_t id;
-    asked->msgid = ++self->msgid;
-    asked->adds = raft_actor_wants_join(self->raft, &id) && adds_next(self, peer);
-    if (asked->adds) {
-        if (!self->ticket)
-            self->ticket = raft_actor_ticket(self->raft);
-        log_debug(self->log, "asking to join the cluster peer=%s", name_of(self, peer));
-        self->add_peer = (peer + 1) % settings->peer_count;
-        rpc_member_add(request, asked->msgid, id, settings->advertise, settings->raft_advertise,
-                       self->ticket);
-    } else {
-        rpc_request_begin(request, asked->msgid, METHOD_STATUS, 0);
-    }
-    return !request->failed;
+    if (self->add_peer != peer || founds_another(self, peer))
+        return false;
+    if (!self->ticket)
+        self->ticket = raft_actor_ticket(self->raft);
+    *ticket = self->ticket;
+    log_debug(self->log, "asking to join the cluster peer=%s", name_of(self, peer));
+    self->add_peer = (peer + 1) % self->settings->peer_count;
+    return true;
 }
 
 static peer_state_t state_of(const rpc_node_t *node) {
@@ -446,18 +423,16 @@ static peer_state_t state_of(const rpc_node_t *node) {
     return alone ? PEER_NEW : PEER_STARTS;
 }
 
-/* `node` is NULL if the peer's response was an error or malformed. */
-static void status_handle(formation_t *self, size_t index, const rpc_node_t *node) {
-    peer_t *peer = &self->peers[index];
-    const char *veto =
-        node && self->veto ? self->veto(self->veto_hint, index, &node->members) : NULL;
+void formation_hear(formation_t *self, size_t peer, const rpc_node_t *node, const char *veto) {
+    assert(peer < SETTINGS_PEERS_MAX);
+    peer_t *asked = &self->peers[peer];
     peer_state_t state = !node ? PEER_SILENT : veto ? PEER_UNKNOWN : state_of(node);
-    for (size_t i = 0; state != peer->state && i < self->settings->peer_count; i++)
+    for (size_t i = 0; state != asked->state && i < self->settings->peer_count; i++)
         self->peers[i].responses = 0;
-    peer->state = state;
-    peer->responses++;
+    asked->state = state;
+    asked->responses++;
     if (node)
-        peer->node = *node;
+        asked->node = *node;
     if (veto && veto[0])
         log_once(self, "not joining: %s", veto);
     if (state == PEER_MEMBER && self->settings->voters) {
@@ -485,28 +460,18 @@ static void refusal_log(formation_t *self, const peer_t *peer, const rpc_respons
         log_once(self, "cannot join the cluster yet: %s", error_text(DRAX_EPROTO));
 }
 
-bool formation_hear(formation_t *self, size_t peer, slice_t payload) {
+void formation_added(formation_t *self, size_t peer, const rpc_node_t *node,
+                     const rpc_response_t *response) {
     assert(peer < SETTINGS_PEERS_MAX);
     peer_t *asked = &self->peers[peer];
-    rpc_response_t response;
-    rpc_node_t node;
-    int rc = rpc_node_read(&node, &response, payload, asked->msgid);
-    if (rc == DRAX_EAGAIN || (!asked->adds && rpc_response_is_transient(&response)))
-        return false;
-    if (!asked->adds) {
-        status_handle(self, peer, rc ? NULL : &node);
-        return true;
-    }
-    asked->adds = false;
     asked->responses = HURRIED_RESPONSES + 1; /* a refused request is not repeated in a hurry */
-    const member_t *added = rc ? NULL : config_member(&node.members, node.added);
-    if (added && node.cluster && self->ticket && is_here(self, added))
-        raft_actor_joined_as(self->raft, added->id, node.cluster, &node.members);
-    else if (rc == 0 && node.cluster && node.members.count)
-        raft_actor_joined(self->raft, node.cluster, &node.members);
+    const member_t *added = node ? config_member(&node->members, node->added) : NULL;
+    if (added && node->cluster && self->ticket && is_here(self, added))
+        raft_actor_joined_as(self->raft, added->id, node->cluster, &node->members);
+    else if (node && node->cluster && node->members.count)
+        raft_actor_joined(self->raft, node->cluster, &node->members);
     else if (!self->stuck)
-        refusal_log(self, asked, &response);
-    return true;
+        refusal_log(self, asked, response);
 }
 
 bool formation_hurries(const formation_t *self, size_t peer) {
@@ -520,7 +485,6 @@ bool formation_hurries(const formation_t *self, size_t peer) {
 
 void formation_miss(formation_t *self, size_t peer) {
     assert(peer < SETTINGS_PEERS_MAX);
-    self->peers[peer].adds = false;
     self->peers[peer].state = PEER_SILENT;
     decide(self);
 }
@@ -559,11 +523,6 @@ void formation_restart(formation_t *self) {
     self->add_peer = 0;
     if (!self->settings->peer_count)
         log_once(self, "waiting: --peer %s does not resolve", self->list);
-}
-
-void formation_veto_set(formation_t *self, formation_veto_fn *veto, void *hint) {
-    self->veto = veto;
-    self->veto_hint = hint;
 }
 
 void formation_destroy(formation_t **self) {

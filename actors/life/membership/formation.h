@@ -1,7 +1,7 @@
 /* formation.h: decides whether a new node joins an existing cluster or bootstraps one, based on the
  * status of the nodes named by --peer.
  *
- * Owns: the last status of each of those nodes. Must not know: sockets (see join.h) and disks.
+ * Owns: the last status of each of those nodes. Must not know: requests (seeker.h) and disks.
  *
  * If a peer is in a cluster, it is asked to add this node, unless this node is already a member. If
  * no peer is, the first node of the list bootstraps a cluster, but only when
@@ -27,7 +27,7 @@
 #include "actors/life/membership/peer_name.h"
 #include "actors/raft/raft_actor.h"
 #include "broker/config/config.h"
-#include "broker/pack/pack.h"
+#include "broker/rpc/members.h"
 
 typedef struct formation formation_t;
 
@@ -35,20 +35,18 @@ typedef struct formation formation_t;
 int formation_new(formation_t **out, raft_actor_t *raft, const settings_t *settings,
                   peer_name_t *name, const log_t *log);
 void formation_destroy(formation_t **self);
-/* Forgets all statuses and requests, because the peers have changed. Logs it if there are none. */
+/* Forgets all statuses, because the peers have changed. Logs it if there are none. */
 void formation_restart(formation_t *self);
 
-/* Returns why this node must not form a cluster with the `members` that the peer at index `peer`
- * has reported, or NULL if it may. A reason that is not "" is logged. */
-typedef const char *formation_veto_fn(void *hint, size_t peer, const config_t *members);
-/* A status that `veto` rejects counts as not received. */
-void formation_veto_set(formation_t *self, formation_veto_fn *veto, void *hint);
-
-/* Writes the next request for the peer at index `peer`. The peer's previous status stays valid
- * until it responds or times out. Returns false if memory runs out. */
-bool formation_ask(formation_t *self, size_t peer, buffer_t *request);
-/* Handles a message from the peer. Returns false if it is not the response to the last request. */
-bool formation_hear(formation_t *self, size_t peer, slice_t payload);
+/* Takes the peer's status, or NULL if its response was an error or malformed. It stays valid until
+ * the next status or formation_miss. With a `veto` (seeker_io_t), it counts as not received. */
+void formation_hear(formation_t *self, size_t peer, const rpc_node_t *node, const char *veto);
+/* Call this before a request to the peer, unless a member_add is pending. Returns whether that
+ * request is member_add, and then writes its ticket. */
+bool formation_adds(formation_t *self, size_t peer, uint32_t *ticket);
+/* Takes the `response` to member_add. `node` is its result, or NULL if it has none. */
+void formation_added(formation_t *self, size_t peer, const rpc_node_t *node,
+                     const rpc_response_t *response);
 /* Whether the peer, which has just responded, should be asked again after only a short pause,
  * because a bootstrap may be under way. Without `voters`, this is false for a member of a cluster:
  * the full pause before member_add lets the other peers report that they are in a different

@@ -4,14 +4,14 @@
  * `voters`, the name stays its only peer, and the addresses only tell whether the name is shared.
  *
  * Owns: the peers of a node that follows a name, and what formation.h must remember for as long as
- * the process runs. Must not know: sockets and threads (join.h).
+ * the process runs. Must not know: connections (seeker.h) and threads.
  *
  * The caller keeps one peer_name_t for each run of the raft actor, and
  *
  *  1. calls peer_name_init before it uses the peers,
  *  2. resolves the name at peer_name_due_ms, and gives each result to peer_name_update, and
  *  3. if that returns true, closes its connections to all peers, whose indexes have changed,
- *     and calls rediscovery_restart and, if there is a formation, formation_restart.
+ *     and calls formation_restart if there is a formation.
  */
 #ifndef DRAX_ACTORS_PEER_NAME_H
 #define DRAX_ACTORS_PEER_NAME_H

@@ -1,8 +1,8 @@
 /* seeker.c: see seeker.h. The connection to a peer is in one of these states:
  *
- *   CLOSED --a request is due--> RESOLVING (only a host name) --> IDLE <--a response-- ASKED
- *   IDLE --a request is due--> ASKED
- *   IDLE, ASKED --the handshake fails--> PROBING --> CLOSED
+ *   CLOSED --a request is due--> RESOLVING (only a host name) --> IDLE
+ *   IDLE --a request is due--> ASKING or ADDING --a response--> IDLE
+ *   IDLE, ASKING, ADDING --the handshake fails--> PROBING --> CLOSED
  *   any --a timeout, a renewal, or nothing to ask--> CLOSED
  */
 #include "actors/life/membership/seeker.h"
@@ -13,9 +13,9 @@
 #include <string.h>
 
 #include "actors/life/membership/formation.h"
-#include "actors/life/membership/rediscovery.h"
 #include "broker/base/minmax.h"
 #include "broker/error.h"
+#include "broker/rpc/members.h"
 
 /* The timeout for one node's response. The node may be dead. If it completes the request anyway,
  * the next request finds that out. */
@@ -25,12 +25,21 @@ constexpr unsigned LOOKUP_POLL_MS = 20;
 /* A connection is replaced after this time, because the host name may resolve to another node by
  * now. */
 constexpr unsigned RENEW_MS = 3000;
+/* While there is a leader: the pause between requests to a peer that has reported no cluster, and
+ * may be gone for good, and the pause while a peer is in another cluster. */
+constexpr unsigned SILENT_PAUSE_MS = 10000;
+constexpr unsigned OTHER_CLUSTER_PAUSE_MS = RAFT_FOREIGN_MS / 3;
+
+static const char REMOVED_TEXT[] = "this node is no longer a member, and asks to be added again";
+static const char FULL_TEXT[] =
+    "waiting: the cluster is full; this node returns when a member leaves";
 
 typedef enum {
     CONTACT_CLOSED,
     CONTACT_RESOLVING,
     CONTACT_IDLE,
-    CONTACT_ASKED,
+    CONTACT_ASKING, /* `status` is pending */
+    CONTACT_ADDING, /* `member_add` is pending */
     CONTACT_PROBING
 } contact_state_t;
 
@@ -41,6 +50,12 @@ typedef struct contact {
     uint64_t deadline_ms;       /* the response timeout, or the time of the next step */
     size_t turn;                /* selects one of the addresses of a host name */
     handshake_verdict_t logged; /* the last verdict that was logged */
+    uint32_t msgid;             /* of the last request */
+    /* The rest is used only while this node is in a cluster. */
+    uint64_t asked_ms; /* 0: ask at once */
+    uint64_t cluster;  /* the last one that the peer reported; 0: none */
+    bool confirmed;    /* that is this node's cluster, and no handshake has failed since */
+    bool lacks_node;   /* the peer is a member, and its last status did not list this node */
 } contact_t;
 
 struct seeker {
@@ -49,13 +64,18 @@ struct seeker {
     seeker_io_t io;
     const log_t *log;
     peer_name_t name;
-    bool resolving;            /* a lookup of the followed name is in progress */
-    formation_t *formation;    /* NULL while the node is in a cluster */
-    rediscovery_t rediscovery; /* makes the requests when `formation` is NULL */
+    bool resolving;         /* a lookup of the followed name is in progress */
+    formation_t *formation; /* NULL while the node is in a cluster */
+    const char *logged;     /* the last message about its removal; NULL once it was added again */
+    uint32_t msgid;
     contact_t contacts[SETTINGS_PEERS_MAX];
 };
 
 /* ---- connections ---- */
+
+static bool is_pending(const contact_t *contact) {
+    return contact->state == CONTACT_ASKING || contact->state == CONTACT_ADDING;
+}
 
 static void contact_close(seeker_t *self, size_t peer) {
     if (self->contacts[peer].state != CONTACT_CLOSED)
@@ -127,21 +147,96 @@ static bool contact_probe(seeker_t *self, size_t peer, uint64_t now_ms) {
 
 void seeker_refused(seeker_t *self, size_t peer, uint64_t now_ms) {
     contact_t *contact = &self->contacts[peer];
-    assert(contact->state == CONTACT_IDLE || contact->state == CONTACT_ASKED);
+    assert(contact->state == CONTACT_IDLE || is_pending(contact));
     contact->state = CONTACT_PROBING;
     contact->since_ms = contact->deadline_ms = now_ms;
-    rediscovery_refused(&self->rediscovery, peer);
+    contact->asked_ms = 0; /* another node may have the address now */
+    contact->confirmed = false;
+}
+
+/* ---- a node that is in a cluster ---- */
+
+static bool member_asks(const seeker_t *self, const contact_t *contact, uint64_t now_ms) {
+    bool led;
+    uint64_t own = raft_actor_cluster(self->raft, &led);
+    if (!own)
+        return false;
+    if (!led)
+        return true;
+    if (!contact->cluster)
+        return !contact->asked_ms || now_ms - contact->asked_ms >= SILENT_PAUSE_MS;
+    return contact->cluster != own && now_ms - contact->asked_ms >= OTHER_CLUSTER_PAUSE_MS;
+}
+
+/* `node` is the status of a peer in this node's cluster. A peer that is no member itself cannot
+ * reach the leader. */
+static void removal_notice(seeker_t *self, contact_t *contact, const rpc_node_t *node) {
+    const config_t *members = &node->members;
+    uint64_t id;
+    if (!raft_actor_returns(self->raft, &id) || !config_member(members, node->node) ||
+        config_member(members, id))
+        return;
+    contact->lacks_node = true;
+    const char *news = members->count == LIMIT_MEMBERS ? FULL_TEXT : REMOVED_TEXT;
+    if (news != self->logged)
+        log_info(self->log, "%s", news);
+    self->logged = news;
+}
+
+static void member_hear(seeker_t *self, size_t peer, const rpc_node_t *node, uint64_t now_ms) {
+    contact_t *contact = &self->contacts[peer];
+    bool led;
+    uint64_t own = raft_actor_cluster(self->raft, &led);
+    if (!own || !node->cluster)
+        return;
+    contact->cluster = node->cluster;
+    contact->confirmed = node->cluster == own;
+    if (node->cluster != own) {
+        raft_actor_met_other_cluster(self->raft, self->settings.peers[peer], node->cluster,
+                                     node->restored_alone, now_ms);
+        return;
+    }
+    removal_notice(self, contact, node);
+    if (node->raft_addr[0]) {
+        member_t member = {.id = node->node, .role = MEMBER_VOTER};
+        memcpy(member.addr, node->addr, sizeof member.addr);
+        memcpy(member.raft_addr, node->raft_addr, sizeof member.raft_addr);
+        raft_actor_met(self->raft, &member, now_ms);
+    }
 }
 
 /* ---- requests ---- */
 
+/* Whether to send member_add to the peer, and with which id and ticket. Only one is pending at a
+ * time, because each would start a membership change, and the leader has room for only a few. */
+static bool adds_next(seeker_t *self, size_t peer, uint64_t *id, uint32_t *ticket) {
+    for (size_t i = 0; i < self->settings.peer_count; i++)
+        if (self->contacts[i].state == CONTACT_ADDING)
+            return false;
+    if (self->formation)
+        return raft_actor_wants_join(self->raft, id) &&
+               formation_adds(self->formation, peer, ticket);
+    return raft_actor_returns(self->raft, id) && self->contacts[peer].lacks_node;
+}
+
 static void request_send(seeker_t *self, size_t peer, uint64_t now_ms) {
     contact_t *contact = &self->contacts[peer];
+    const settings_t *settings = &self->settings;
+    uint64_t id;
+    uint32_t ticket = 0;
+    bool adds = adds_next(self, peer, &id, &ticket);
     buffer_t request = {};
-    bool made = self->formation ? formation_ask(self->formation, peer, &request)
-                                : rediscovery_ask(&self->rediscovery, peer, &request, now_ms);
-    if (made && self->io.send(self->io.hint, peer, (slice_t){request.data, request.size})) {
-        contact->state = CONTACT_ASKED;
+    contact->msgid = ++self->msgid;
+    contact->asked_ms = self->formation ? 0 : now_ms;
+    contact->lacks_node = false;
+    if (adds)
+        rpc_member_add(&request, self->msgid, id, settings->advertise, settings->raft_advertise,
+                       ticket);
+    else
+        rpc_request_begin(&request, self->msgid, METHOD_STATUS, 0);
+    if (!request.failed &&
+        self->io.send(self->io.hint, peer, (slice_t){request.data, request.size})) {
+        contact->state = adds ? CONTACT_ADDING : CONTACT_ASKING;
         contact->deadline_ms = now_ms + RESPONSE_MS;
     }
     buffer_free(&request);
@@ -149,10 +244,26 @@ static void request_send(seeker_t *self, size_t peer, uint64_t now_ms) {
 
 bool seeker_hear(seeker_t *self, size_t peer, slice_t payload, uint64_t now_ms) {
     contact_t *contact = &self->contacts[peer];
-    if (contact->state != CONTACT_ASKED ||
-        !(self->formation ? formation_hear(self->formation, peer, payload)
-                          : rediscovery_hear(&self->rediscovery, peer, payload, now_ms)))
+    if (!is_pending(contact))
         return false;
+    bool added = contact->state == CONTACT_ADDING;
+    rpc_response_t response;
+    rpc_node_t result;
+    int rc = rpc_node_read(&result, &response, payload, contact->msgid);
+    if (rc == DRAX_EAGAIN || (!added && rpc_response_is_transient(&response)))
+        return false;
+    const rpc_node_t *node = rc ? nullptr : &result;
+    if (self->formation && added) {
+        formation_added(self->formation, peer, node, &response);
+    } else if (self->formation) {
+        const char *veto =
+            node && self->io.veto ? self->io.veto(self->io.hint, peer, &node->members) : nullptr;
+        formation_hear(self->formation, peer, node, veto);
+    } else if (node && added) {
+        self->logged = nullptr;
+    } else if (node) {
+        member_hear(self, peer, node, now_ms);
+    }
     bool hurries = self->formation && formation_hurries(self->formation, peer);
     contact->state = CONTACT_IDLE;
     contact->deadline_ms = now_ms + (hurries ? SEEKER_HURRIED_MS : SEEKER_PAUSE_MS);
@@ -164,8 +275,8 @@ static void contact_turn(seeker_t *self, size_t peer, uint64_t now_ms) {
     if (now_ms < contact->deadline_ms ||
         (contact->state == CONTACT_PROBING && !contact_probe(self, peer, now_ms)))
         return;
-    bool missed = contact->state == CONTACT_ASKED;
-    bool wanted = self->formation || rediscovery_wants(&self->rediscovery, peer, now_ms);
+    bool missed = is_pending(contact);
+    bool wanted = self->formation || member_asks(self, contact, now_ms);
     bool old = contact->state == CONTACT_IDLE && now_ms - contact->link.opened_ms >= RENEW_MS;
     if (missed || !wanted || old)
         contact_close(self, peer);
@@ -205,7 +316,6 @@ static void name_follow(seeker_t *self, uint64_t now_ms) {
     if (!peer_name_update(&self->name, &self->settings, &found, now_ms) && self->name.count)
         return; /* without any address, formation_restart logs that */
     contacts_reset(self);
-    rediscovery_restart(&self->rediscovery);
     if (self->formation)
         formation_restart(self->formation);
 }
@@ -239,8 +349,7 @@ static void members_take(seeker_t *self) {
 bool seeker_keys_follow(seeker_t *self) {
     members_take(self);
     for (size_t i = 0; i < self->settings.peer_count; i++)
-        if (self->contacts[i].link.handshake.proved &&
-            self->rediscovery.peers[i].state == REDISCOVERY_SAME_CLUSTER)
+        if (self->contacts[i].link.handshake.proved && self->contacts[i].confirmed)
             return true;
     return false;
 }
@@ -251,15 +360,16 @@ const char *seeker_peer(const seeker_t *self, size_t peer) {
 
 /* ---- turns ---- */
 
+/* A request that is still pending is dropped, because a member_add was made for the node's former
+ * id. With `voters`, no peer's pause is waited out. */
 static int formation_begin(seeker_t *self, uint64_t now_ms) {
-    callers_take(self);
-    if (formation_new(&self->formation, self->raft, &self->settings, &self->name, self->log))
-        return DRAX_ENOMEM;
-    formation_veto_set(self->formation, self->io.veto, self->io.hint);
-    for (size_t i = 0; self->settings.voters && i < SETTINGS_PEERS_MAX; i++)
-        if (self->contacts[i].state != CONTACT_ASKED) /* it has paused with nothing to ask */
+    for (size_t i = 0; i < SETTINGS_PEERS_MAX; i++) {
+        if (self->settings.voters || is_pending(&self->contacts[i]))
             self->contacts[i].deadline_ms = now_ms;
-    return 0;
+        contact_close(self, i);
+    }
+    callers_take(self);
+    return formation_new(&self->formation, self->raft, &self->settings, &self->name, self->log);
 }
 
 static void formation_end(seeker_t *self) {
@@ -273,7 +383,7 @@ int seeker_turn(seeker_t *self, uint64_t now_ms) {
     bool joins = raft_actor_wants_join(self->raft, &id);
     if (self->formation && !joins)
         formation_end(self);
-    if (joins && !self->formation && formation_begin(self, now_ms))
+    if (joins && !self->formation && formation_begin(self, now_ms) != 0)
         return DRAX_ENOMEM;
     name_follow(self, now_ms);
     for (size_t i = 0; i < self->settings.peer_count; i++)
@@ -315,7 +425,6 @@ int seeker_new(seeker_t **out, raft_actor_t *raft, const settings_t *settings,
     self->io = *io;
     self->log = log;
     peer_name_init(&self->name, &self->settings);
-    self->rediscovery = (rediscovery_t){.raft = raft, .settings = &self->settings, .log = log};
     contacts_reset(self);
     return 0;
 }

@@ -1,11 +1,23 @@
 /* seeker.h: whom a node asks for its cluster, and when. It asks the nodes named by --peer until it
  * is in a cluster, and later whenever it cannot reach its cluster.
  *
- * Owns: the peers, and the state and the deadline of the connection to each. Must not know:
- * sockets, name servers and clocks. join.c provides those, and the simulator provides its own.
+ * Owns: the peers, and the connection and the pending request of each. Must not know: sockets, name
+ * servers and clocks. join.c provides those, and the simulator provides its own.
  *
- * All peers are asked repeatedly and in parallel, so that a dead node delays nothing. If the node
- * follows a name (peer_name.h), all connections are replaced when its addresses change.
+ * Each request is `status` or `member_add`. The peers are asked in parallel, so that a dead node
+ * delays nothing, but only one member_add is pending at a time. If the node follows a name
+ * (peer_name.h), all connections are replaced when its addresses change.
+ *
+ * A new node asks all peers repeatedly, and formation.h decides what their responses mean.
+ *
+ * A node that is in a cluster asks each peer until it reports that cluster. A peer in another
+ * cluster is a `problem`, because the operator expects something else, but this node stays in its
+ * own cluster. If it stops serving because of that (actors/raft/other_cluster.c), it keeps asking.
+ * While there is no leader, it asks all peers repeatedly, because the members may all have moved to
+ * addresses that the log does not have (actors/raft/claims.c).
+ *
+ * With `voters`, a node without a leader asks a peer whose membership lacks it to add it again. It
+ * keeps its id and its data, so to Raft it was only slow. The response changes nothing in the node.
  */
 #ifndef DRAX_ACTORS_SEEKER_H
 #define DRAX_ACTORS_SEEKER_H

@@ -36,17 +36,17 @@ static int teardown(void **state) {
     return raft_fixture_teardown(state);
 }
 
-/* Queries the peer at index `peer`, which responds with this result of `status`. */
+/* The peer at index `peer` responds with this result of `status`. */
 static void answers(size_t peer, const char *result) {
-    buffer_t request = {0}, response = {0};
+    buffer_t payload = {0};
     char text[2048];
-    assert_true(formation_ask(formation, peer, &request));
-    assert_int_equal(request.data[1], 0); /* a request, whose msgid is below 128 */
-    snprintf(text, sizeof text, "[1, %u, nil, %s]", request.data[2], result);
-    text_msgpack(&response, text);
-    assert_true(formation_hear(formation, peer, (slice_t){response.data, response.size}));
-    buffer_free(&request);
-    buffer_free(&response);
+    rpc_response_t response;
+    rpc_node_t node;
+    snprintf(text, sizeof text, "[1, 1, nil, %s]", result);
+    text_msgpack(&payload, text);
+    assert_int_equal(rpc_node_read(&node, &response, (slice_t){payload.data, payload.size}, 1), 0);
+    formation_hear(formation, peer, &node, NULL);
+    buffer_free(&payload);
 }
 
 static void is_new(size_t peer, unsigned node, unsigned awaits, const char *list) {
@@ -375,15 +375,12 @@ static void existing_bootstraps_nothing_alone(void **state) {
 
 /* Whether the next request to the peer is member_add. If so, it is refused. */
 static bool add_is_refused(size_t peer) {
-    buffer_t request = {0}, response = {0};
-    char text[80];
-    assert_true(formation_ask(formation, peer, &request));
-    bool adds = memmem(request.data, request.size, "member_add", strlen("member_add")) != NULL;
-    snprintf(text, sizeof text, "[1, %u, [\"INVALID_ARGUMENT\", \"no\"], nil]", request.data[2]);
-    text_msgpack(&response, text);
-    assert_true(!adds || formation_hear(formation, peer, (slice_t){response.data, response.size}));
-    buffer_free(&request);
-    buffer_free(&response);
+    uint32_t ticket;
+    bool adds = formation_adds(formation, peer, &ticket);
+    if (adds)
+        formation_added(
+            formation, peer, NULL,
+            &(rpc_response_t){.code = RPC_INVALID_ARGUMENT, .text = slice_of_text("no")});
     return adds;
 }
 
