@@ -213,6 +213,11 @@ static void direct_update(void *hint, bool waits) {
 
 /* ---- making the actor ---- */
 
+static uint64_t wall_us(void *hint) {
+    (void) hint;
+    return clock_wall_us();
+}
+
 static uint64_t wall_s(void) {
     time_t now = time(NULL);
     return now > 0 ? (uint64_t) now : 0;
@@ -310,6 +315,7 @@ static int raft_make(life_t *self) {
                                     .memory_bytes = self->options.memory_bytes,
                                     .boot = self->boot,
                                     .seed = random_seed(),
+                                    .wall_us = wall_us,
                                     .election_timeout_ms = settings->election_timeout_ms,
                                     .group_commit_ms = settings->group_commit_ms,
                                     .doubt_ms = settings->power_loss_wait_ms,

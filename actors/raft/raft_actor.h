@@ -32,7 +32,6 @@ typedef struct raft_actor_options {
     bool existing;         /* the setting: with an empty data directory, it only joins */
     bool patient;          /* it waits at its start as with --peer, though it has none */
     bool etcd_open;        /* a new cluster has etcd's logins off */
-    bool counted_terms;    /* for tests: no term has a random part */
     const char *addr;      /* advertised to clients; borrowed */
     const char *raft_addr; /* advertised to peers; borrowed */
     peer_scheme_t scheme;  /* of its peer URL, if it runs as etcd */
@@ -40,6 +39,9 @@ typedef struct raft_actor_options {
     /* 0: RAFT_ELECTION_TIMEOUT_MS */
     uint32_t election_timeout_ms;
     uint32_t group_commit_ms; /* 0: there is no group commit */
+    /* The wall clock, from which terms are taken. NULL, for tests: terms count up. */
+    uint64_t (*wall_us)(void *hint);
+    void *wall_hint;
 } raft_actor_options_t;
 
 int raft_actor_new(raft_actor_t **out, const raft_actor_options_t *options);

@@ -195,13 +195,10 @@ typedef enum {
     RAFT_DOUBT_END
 } raft_doubt_t;
 
-/* A term is the number of its election times this stride, plus a random part (core/election.c). */
-#define RAFT_TERM_STRIDE UINT64_C(100000000)
-
 /* The term in which a node continues after giving up what it may have lost. It is far above any
  * term that the node has forgotten, so the new history wins elections, and its entries are never
  * mistaken for those of the old history. */
-#define RAFT_TERM_SKIP (10000 * RAFT_TERM_STRIDE)
+#define RAFT_TERM_SKIP (UINT64_C(1) << 20)
 static inline uint64_t raft_term_skip(uint64_t term, uint64_t random) {
     return term + RAFT_TERM_SKIP + random % RAFT_TERM_SKIP;
 }

@@ -183,7 +183,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     self.post.sent = sent;
     self.post.hint = &self;
     raft_actor_options_t options = {.post = &self.post.post,
-                                    .counted_terms = true, /* so that inputs can guess them */
                                     .log = &self.post.log,
                                     .boot = 1,
                                     .seed = how,

@@ -228,6 +228,10 @@ static size_t boot_gather(const sim_node_t *node, term_run_t *runs, config_t *co
     return count;
 }
 
+static uint64_t wall_us(void *sim) {
+    return 1000 * ((const sim_t *) sim)->now_ms;
+}
+
 void sim_restart(sim_t *self, uint64_t id) {
     sim_node_t *node = &self->nodes[id];
     term_run_t *runs = calloc(node->log.count + 1, sizeof *runs);
@@ -239,7 +243,8 @@ void sim_restart(sim_t *self, uint64_t id) {
                               .levels = LEVELS_SPOKEN,
                               .boot = ++node->boot + 1000 * id,
                               .seed = self->seed * 1000003 + id * 101 + node->boot,
-                              .term_stride = self->term_stride,
+                              .wall_us = self->clocked_terms ? wall_us : NULL,
+                              .wall_hint = self,
                               .cache_bytes = self->cache_bytes,
                               .doubt_ms = self->doubt_ms,
                               .group_commit_ms = self->group_commit_ms,

@@ -75,7 +75,7 @@ typedef struct sim {
     uint64_t now_ms;
     uint64_t cache_bytes;
     bool thrifty;
-    uint64_t term_stride;
+    bool clocked_terms;
     uint32_t doubt_ms, group_commit_ms; /* as in raft_options_t */
     /* Committed entries may be given up. There is no one history then, but a node must not answer
      * a read from another history than its leader's. */

@@ -363,7 +363,7 @@ static void seed_run(uint64_t seed, uint64_t steps, bool verbose) {
     sim->fail = fail_print;
     sim->cache_bytes = roll(self, 2) ? 2000 : 0;
     sim->thrifty = sim->seed % 2;
-    sim->term_stride = sim->seed % 3 == 2 ? RAFT_TERM_STRIDE : 1;
+    sim->clocked_terms = sim->seed % 3 == 2;
     sim->group_commit_ms = sim->seed % 3 == 0 ? 50 : 0;
     self->lossy = roll(self, 4) > 0;
     self->forgetful = seed % 4 == 0;

@@ -12,10 +12,12 @@
  * The timer itself does not grow: lost requests are repeated, and a dead candidate is replaced, as
  * soon after many failed rounds as after none.
  *
- * Drawn terms. Raft takes two entries with the same index and term for equal. But disks can be
- * rolled back without a trace, and their nodes then repeat elections that an absent member has
- * seen. Any node may win those, even one that never stopped. So each candidate draws the lower
- * digits of its term, and the two histories contradict each other visibly (fork.c).
+ * Terms from the clock. Raft takes two entries with the same index and term for equal, and the log
+ * with the later term for the better one. But disks can be rolled back without a trace, and their
+ * nodes then repeat elections that an absent member has seen. Any node may win those, even one that
+ * never stopped. So every candidate takes the wall clock as its term, plus a random number. The two
+ * histories then contradict each other visibly (fork.c), and the abandoned one wins no election.
+ * Without a rollback, nothing depends on the clock.
  *
  * Invariants
  *  1. The term never falls, and a vote never changes within one.
@@ -27,6 +29,12 @@
 #include <string.h>
 
 #include "actors/raft/core/internal.h"
+#include "broker/base/minmax.h"
+
+/* Keeps terms apart if the clock is unset or was rolled back too. It is only 0.1 s of the clock. */
+#define TERM_RANDOM 100000u
+/* The year 2112. A clock that is far off must leave terms that JavaScript can still represent. */
+#define TERM_CLOCK_MAX_US (UINT64_C(1) << 52)
 
 static void campaign(raft_t *self, bool transfer);
 static void votes_request(raft_t *self);
@@ -166,7 +174,7 @@ void election_stand(raft_t *self, bool transfer) {
     assert(self->role != RAFT_LEADER && election_eligible(self));
     /* Nobody would accept a term beyond the limit, which only a forged message leads to. A node
      * that has lost the cluster time would lead from time 0, so nothing would expire for long. */
-    if (self->term + 2 * self->options.term_stride > RAFT_NUMBER_MAX || self->time_lost) {
+    if (self->term + TERM_RANDOM >= RAFT_NUMBER_MAX || self->time_lost) {
         become_follower(self, self->term, 0);
         return;
     }
@@ -183,22 +191,21 @@ void election_stand(raft_t *self, bool transfer) {
  * elected again. */
 static void term_begin(raft_t *self, uint64_t term, uint64_t vote) {
     held_drop(self);
+    self->leaderless = self->term > raft_last_term(self) ? self->leaderless + 1 : 0;
+    self->term_before = self->term;
     self->term = term;
     self->vote = vote;
     self->hard_dirty = true;
     self->replica = (replica_state_t){0};
 }
 
-static uint64_t election_number(const raft_t *self, uint64_t term) {
-    return term / self->options.term_stride;
-}
-
-/* A new cluster's first election draws nothing, because it has no history to contradict. */
+/* A new cluster's first election only counts, because there is no history to contradict. */
 static uint64_t term_next(raft_t *self) {
-    uint64_t stride = self->options.term_stride;
-    if (stride == 1 || (self->term <= 1 && self->log.last <= 1))
+    if (!self->options.wall_us || (self->term <= 1 && self->log.last <= 1))
         return self->term + 1;
-    return (election_number(self, self->term) + 1) * stride + raft_random(self, 0, stride);
+    uint64_t wall_us = self->options.wall_us(self->options.wall_hint);
+    uint64_t least = MAX_OF(self->term, MIN_OF(wall_us, TERM_CLOCK_MAX_US)) + 1;
+    return raft_random(self, least, least + TERM_RANDOM);
 }
 
 static void campaign(raft_t *self, bool transfer) {
@@ -212,9 +219,7 @@ static void campaign(raft_t *self, bool transfer) {
  * this node heard of. */
 static uint64_t round_length_ms(const raft_t *self) {
     uint64_t length_ms = self->options.election_timeout_ms, most_ms = RAFT_BACKOFF_MAX * length_ms;
-    uint64_t rounds =
-        election_number(self, self->term) - election_number(self, raft_last_term(self));
-    for (; rounds > 1 && length_ms < most_ms; rounds--)
+    for (uint64_t round = 0; round < self->leaderless && length_ms < most_ms; round++)
         length_ms *= 2;
     length_ms += self->now_ms - self->standing.since_ms;
     return length_ms < most_ms ? length_ms : most_ms;
@@ -401,8 +406,7 @@ void handle_pre_vote(raft_t *self, const message_t *message) {
 
 /* Such a node gave up leadership for a reason, and must not hurry to take it back. */
 static bool led_previous_term(const raft_t *self) {
-    return self->term_start && election_number(self, log_term(&self->log, self->term_start)) + 1 ==
-                                   election_number(self, self->term);
+    return self->term_start && log_term(&self->log, self->term_start) == self->term_before;
 }
 
 void handle_vote(raft_t *self, const message_t *message) {

@@ -310,6 +310,8 @@ struct raft {
 
     /* elections */
     uint64_t deadline_ms; /* election timeout */
+    uint64_t term_before; /* in which this node was before the present one; 0: not known */
+    uint64_t leaderless;  /* terms in a row before the present one that left no entry here */
     uint64_t called_ms;   /* when somebody with an older log last asked for a vote; 0: nobody did */
     bool yielded;         /* this node, which could not serve, let its turn to stand pass */
     raft_refusal_t refusals[LIMIT_MEMBERS]; /* the last one for each candidate */

@@ -47,7 +47,6 @@ typedef struct raft_options {
     uint64_t levels; /* that this node speaks (message.h) */
     uint64_t boot;   /* from_boot of its messages; greater than in the node's earlier lives */
     uint64_t seed;
-    uint64_t term_stride;         /* as RAFT_TERM_STRIDE; 0: 1, so that terms count up */
     uint32_t election_timeout_ms; /* 0: RAFT_ELECTION_TIMEOUT_MS; randomized to 1..2 times this */
     uint32_t heartbeat_ms;        /* 0: RAFT_HEARTBEAT_MS */
     uint64_t cache_bytes;         /* 0: LIMIT_ENTRY_CACHE_BYTES */
@@ -59,6 +58,9 @@ typedef struct raft_options {
     uint32_t group_commit_ms;     /* how long a leader's entries may wait for more (group.c) */
     /* Counts the writes of clients in a block, for group commit. NULL: each block has one. */
     size_t (*block_writes)(const payload_t *block);
+    /* The wall clock, from which candidates take their terms (election.c). NULL: terms count up. */
+    uint64_t (*wall_us)(void *hint);
+    void *wall_hint;
 } raft_options_t;
 
 /* What storage holds durably (borrowed during raft_new). */

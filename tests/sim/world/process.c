@@ -353,12 +353,18 @@ static uint32_t group_commit_ms(const machine_t *machine) {
     return machine->levels == LEVELS_SPOKEN ? machine->world->schedule->group_commit_ms : 0;
 }
 
+static uint64_t wall_us(void *machine) {
+    return machine_boot_id(machine);
+}
+
 static int raft_make(process_t *self) {
     machine_t *machine = self->machine;
     raft_actor_options_t options = {.post = &self->post,
                                     .log = &self->log,
                                     .boot = self->boot,
                                     .seed = stream_next(&self->world->random),
+                                    .wall_us = wall_us,
+                                    .wall_hint = machine,
                                     .levels = machine->levels,
                                     .doubt_ms = doubt_ms(machine),
                                     .voters = machine->voters,

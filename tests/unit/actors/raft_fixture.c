@@ -13,7 +13,6 @@ fixture_t *raft_fixture_new(raft_actor_options_t options) {
     options.log = &f->log;
     options.boot = 1;
     options.seed = 9;
-    options.counted_terms = true;
     assert_int_equal(raft_actor_new(&f->raft, &options), 0);
     return f;
 }
