@@ -22,7 +22,7 @@ drax_tests_set("cluster_test_(disk_loss|lock_ThreeNodes)" TIER check COST 100)
 drax_tests_set("cluster_test_(key_change|narrow_line)" TIER check COST 40)
 drax_tests_set(cluster_test_mixed_files TIER check LONGER COST 60)
 drax_tests_set(cluster_test_protocol_flood TIER check LONGER)
-drax_tests_set(cluster_test_salvage TIER check COST 50)
+drax_tests_set("cluster_test_(rollback|salvage)" TIER check COST 50)
 drax_tests_set(cluster_test_service_user TIER check ${DRAX_MAY_SKIP})
 drax_tests_set("cluster_test_watch_(Compacted|Credit|FirstPairs|Limits)" TIER check COST 40)
 
