@@ -24,14 +24,16 @@ static bool staging(const pull_t *self) {
     return self->chunk < self->next;
 }
 
-/* A snapshot has only committed entries, so a former leader's is as valid as the new leader's. If
- * the sender's connection closes early on, starting again costs less than waiting for it. */
+/* A snapshot has only committed entries, so a former leader's is as valid as the new leader's. But
+ * early on, starting again costs less than waiting for a sender that is gone or stands still. */
 bool raft_pull_advances(const raft_actor_t *self, uint64_t now_ms) {
     const pull_t *pull = &self->pull;
-    if (!pull->stored_ms || now_ms >= pull->stored_ms + RAFT_PULL_STALL_MS)
+    if (!pull->stored_ms)
         return false;
-    return raft_actor_connected(self, pull->from) ||
-           pull->stored_ms >= pull->begun_ms + RAFT_PULL_STALL_MS;
+    uint64_t spent_ms = MIN_OF(pull->stored_ms - pull->begun_ms, RAFT_PULL_STALL_MS);
+    if (now_ms >= pull->stored_ms + MAX_OF(spent_ms, RAFT_PULL_RETRY_MS))
+        return false;
+    return raft_actor_connected(self, pull->from) || spent_ms == RAFT_PULL_STALL_MS;
 }
 
 static void ask(raft_actor_t *self, uint64_t now_ms) {

@@ -1524,6 +1524,7 @@ static void a_pull_outlasts_its_leader_while_chunks_come(void **state) {
     joined(f);
     raft_actor_ops.peer_event(f->raft, LEADER, true, f->now_ms);
     offer_comes(f);
+    f->now_ms += RAFT_PULL_STALL_MS; /* the link is slow from the start */
     for (uint64_t chunk = 0; chunk < 5; chunk++) {
         if (chunk == 2) /* a long transfer also waits for a sender that is cut off */
             raft_actor_ops.peer_event(f->raft, LEADER, false, f->now_ms);
@@ -1554,6 +1555,23 @@ static void a_short_pull_turns_to_the_new_leader_if_its_sender_is_gone(void **st
     staged_comes(f, 6, 0, false, 0);
     assert_int_equal(f->raft->pull.stored_ms, f->now_ms);
     peer_comes(f, OTHER, &offer);
+    turn(f);
+    assert_int_equal(f->raft->pull.from, OTHER);
+}
+
+/* Its connection stays up. A quorum that needs this node must still write within 3 s. */
+static void a_short_pull_waits_only_briefly_for_a_sender_that_stands_still(void **state) {
+    fixture_t *f = *state;
+    const message_t offer = {
+        .kind = MESSAGE_SNAPSHOT_OFFER, .term = 9, .snapshot = {.index = 100, .snapshot_term = 1}};
+    joined(f);
+    raft_actor_ops.peer_event(f->raft, LEADER, true, f->now_ms);
+    offer_comes(f);
+    chunk_comes(f, LEADER, 6, 0, 0);
+    staged_comes(f, 6, 0, false, 0);
+    assert_true(raft_pull_advances(f->raft, f->now_ms + RAFT_PULL_RETRY_MS - 1));
+    f->now_ms += RAFT_PULL_RETRY_MS;
+    peer_comes(f, OTHER, (message_t[]){offer});
     turn(f);
     assert_int_equal(f->raft->pull.from, OTHER);
 }
@@ -2217,6 +2235,7 @@ int main(void) {
         J(a_pull_outlasts_its_leader_while_chunks_come),
         J(a_pull_ends_if_only_a_former_leader_could_answer),
         J(a_short_pull_turns_to_the_new_leader_if_its_sender_is_gone),
+        J(a_short_pull_waits_only_briefly_for_a_sender_that_stands_still),
         J(a_follower_only_finishes_its_transfers),
         J(a_follower_says_that_it_has_forgotten_a_transfer),
         J(several_chunks_are_under_way),
