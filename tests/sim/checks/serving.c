@@ -135,11 +135,15 @@ static bool node_slow(const world_t *self, uint64_t node) {
 }
 
 /* Logs are short here, so a voter may need a snapshot. Each chunk takes a round trip and a turn of
- * the sender's storage, so no fixed time is enough if the sender is distant or its disk is slow. */
+ * the sender's storage, so no fixed time is enough if the sender is distant or its disk is slow. A
+ * transfer that has taken over a second waits up to 4 s for a sender that has failed (pull.c). */
 static bool voter_pulls_slowly(const world_t *self, unsigned slot, const member_t *member) {
-    uint64_t sender = world_raft(self, slot)->pull.from;
-    return member->role == MEMBER_VOTER && sender &&
-           (self->schedule->far_us || node_slow(self, sender));
+    const raft_actor_t *raft = world_raft(self, slot);
+    const pull_t *pull = &raft->pull;
+    bool outlasts_leader = raft->core && pull->from != raft_leader(raft->core) &&
+                           pull->stored_ms > pull->begun_ms + RAFT_PULL_RETRY_MS;
+    return member->role == MEMBER_VOTER && pull->from &&
+           (self->schedule->far_us || node_slow(self, pull->from) || outlasts_leader);
 }
 
 static bool linked(const world_t *self, unsigned slot, unsigned other) {
