@@ -208,6 +208,7 @@ static void stamp_learn(gateway_actor_t *self, const message_stamp_t *stamp) {
         self->digest = stamp->digest;
     }
     self->no_space = stamp->no_space;
+    self->node.lacks_data = stamp->lacks_data;
     probe_storage_heard(&self->node.probe);
 }
 
@@ -241,6 +242,7 @@ static void raft_status(gateway_actor_t *self, const message_t *message) {
     self->raft_ms = self->node.now_ms;
     self->node.raft_known = true;
     level_learn(self, status);
+    gateway_place_learn(self);
     if (!changed || !status->leader)
         return;
     probe_hasten(&self->node.probe);
@@ -356,8 +358,10 @@ static void availability_turn(gateway_actor_t *self) {
     silence_log(self);
     self->disk_awaited = strcmp(probe_storage_state(&self->node.probe), "waiting") == 0;
     availability_t now = self->node.probe.availability;
-    if (self->node.options.stats) /* at once, because /readyz must agree with readiness */
+    if (self->node.options.stats) { /* at once, because /readyz must agree with readiness */
         metric_set(&self->node.options.stats->gateway.availability, now);
+        metric_set(&self->node.options.stats->gateway.standing, gateway_standing(self));
+    }
     if (now == before)
         return;
     if (availability_is_aside(now))
@@ -480,6 +484,8 @@ gateway_facts_t gateway_actor_facts(const gateway_actor_t *self) {
 }
 
 gateway_bypass_t gateway_actor_bypass(const gateway_actor_t *self) {
+    if (self->node.lacks_data)
+        return (gateway_bypass_t){.gets = GATEWAY_GETS_NONE};
     return (gateway_bypass_t){.gets = gateway_gets_allowed(&self->node),
                               .revision = self->node.revision};
 }
@@ -527,6 +533,7 @@ int gateway_actor_new(gateway_actor_t **out, const gateway_options_t *options) {
     self->node.options.keys = options->keys ? options->keys : &no_keys;
     self->node.options.mix = options->mix ? options->mix : "";
     self->node.raft.role = RAFT_LEARNER;
+    self->node.lacks_data = true;
     int rc = pendings_new(&self->pendings, options->boot);
     if (rc == 0) {
         self->shares = pendings_shares(self->pendings);

@@ -3,7 +3,7 @@
  *   gateway_actor.c  life, messages, turns, and requests that are answered at once
  *   requests.c       routes the other requests through their stages
  *   local.c          ping, status and the membership methods
- *   readiness.c      when the node is ready, and what it logs until then
+ *   readiness.c      where the node stands, and what it logs until it is ready
  *
  * They call the parts. Only a part's own files use its fields (tests/lint/parts.py):
  *
@@ -23,6 +23,7 @@
 
 #include "actors/gateway/watch.h"
 #include "actors/gateway/writes.h"
+#include "broker/base/standing.h"
 
 #define GATEWAY_UNSENT_RETRY_MS 5u
 #define GATEWAY_STOP_MS 2000u
@@ -31,6 +32,12 @@
 #define GATEWAY_PAUSE_MS 2000u
 /* `ping` and `status` wait this long for a node that is just starting. */
 #define GATEWAY_LOCAL_MS 3500u
+
+/* A node has a place if it votes, or has been listed beside all the voters that its fleet wants. */
+typedef struct gateway_place {
+    uint64_t index; /* of the membership that gave it the place; 0: it has none */
+    bool votes;     /* by the latest membership */
+} gateway_place_t;
 
 struct gateway_actor {
     gateway_node_t node;
@@ -48,6 +55,7 @@ struct gateway_actor {
     bool store_known;
     uint64_t applied, digest; /* as last told by storage */
     bool no_space;
+    gateway_place_t place;
     /* As of the turn that decided the availability. Otherwise the end of a wait for the disk would
      * look like a stall without one for a moment, and end the etcd port's watches. */
     bool disk_awaited;
@@ -79,6 +87,8 @@ void gateway_requests_expire(gateway_actor_t *self);
 uint64_t gateway_requests_deadline(const gateway_actor_t *self);
 
 /* readiness.c */
+void gateway_place_learn(gateway_actor_t *self); /* after each status of raft */
+standing_t gateway_standing(const gateway_actor_t *self);
 bool gateway_ready(const void *hint); /* as in actor_ops_t */
 void gateway_readiness_turn(gateway_actor_t *self, uint64_t now_ms);
 uint64_t gateway_readiness_deadline(const gateway_actor_t *self);

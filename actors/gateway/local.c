@@ -83,7 +83,7 @@ static void status_pack(const gateway_actor_t *self, const sender_t *sender, buf
     map_uint(&map, "commit", commit_told(self));
     map_uint(&map, "applied", self->applied);
     rpc_members(map_entry(&map, "members"), &self->node.members,
-                raft->role == RAFT_LEADER ? raft->waits : NULL, self->node.options.voters);
+                raft->role == RAFT_LEADER ? raft : NULL);
     map_uint(&map, "members_index",
              self->node.members.index); /* the log entry that they come from */
     if (self->node.options.voters)
@@ -102,6 +102,9 @@ static void status_pack(const gateway_actor_t *self, const sender_t *sender, buf
     /* on this node's disk, of what it had acknowledged */
     map_str(&map, "loss", raft_loss_name(raft->loss));
     pack_text(&map, "availability", availability_name(self->node.probe.availability));
+    const standing_t standing = gateway_standing(self);
+    map_str(&map, "standing", standing_name(standing));
+    map_bool(&map, "ready", standing_is_ready(standing, gateway_leader(&self->node)));
     pack_text(&map, "storage", probe_storage_state(&self->node.probe));
     char reworded[LIMIT_LOG_LINE_BYTES];
     pack_text(&map, "problem", gateway_advice(&self->node, reworded, problem_find(&self->node)));
@@ -360,7 +363,7 @@ void gateway_admin_result(gateway_actor_t *self, const message_t *message) {
             map_uint(&map, "id", admin->id);
             map_uint(&map, "cluster", self->node.raft.cluster);
         }
-        rpc_members(map_entry(&map, "members"), message_config(message), NULL, 0);
+        rpc_members(map_entry(&map, "members"), message_config(message), NULL);
     }
     if (outcome.failed)
         gateway_fail(&self->answers, admin->token, RPC_TIMEOUT, "out of memory");

@@ -24,6 +24,7 @@ typedef struct gateway_node {
     unsigned level;            /* the highest cluster version known to be committed */
     etcd_policy_t last_policy; /* by the last membership with `keyed`, for a restart of raft */
     uint64_t revision;         /* the highest that storage has reported */
+    bool lacks_data;           /* as storage has last reported; true until it has */
     probe_t probe;
 } gateway_node_t;
 

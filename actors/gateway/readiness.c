@@ -1,11 +1,8 @@
-/* readiness.c: when the node is ready, and what it logs until then.
+/* readiness.c: where this node stands (standing.h), and what it logs until it is ready.
  *
- * Rolling updates stop the next node as soon as this one is ready. So a node of draxd is ready only
- * when the cluster can count on it: it is a voter in a committed membership, has applied the log
- * and caught up, and is not recovering from data loss. The `ready addr=` line, --ready-fd,
- * READY=1 and /readyz all wait for the gateway. A fleet also counts on its spares, because they
- * replace its voters. An embedded node is ready here as soon as it can serve, and its program's
- * waits have their own conditions (actors/node/membership.h).
+ * Rolling updates stop the next node as soon as this one is ready. The `ready addr=` line,
+ * --ready-fd, READY=1, /readyz and `status` all report the standing that is found here. An embedded
+ * node has started as soon as it knows a leader, and its program's waits read `status`.
  *
  * Invariants
  *  1. Readiness never holds up a request: a learner serves clients too.
@@ -15,20 +12,28 @@
 #include <string.h>
 
 #include "actors/gateway/internal.h"
+#include "broker/base/minmax.h"
 
 /* A step of the start that takes less than this is not logged. */
 #define READINESS_QUIET_MS 1000u
 #define READINESS_REPEAT_MS 10000u
 
-/* A full or damaged disk can keep a voter from applying. `status` reports that, and waiting would
- * not help. */
-static bool is_stuck(const gateway_actor_t *self) {
-    return self->no_space || self->node.raft.no_space || self->node.raft.problem[0];
-}
+/* ---- the standing ---- */
 
-static bool membership_reached(const gateway_actor_t *self) {
-    uint64_t index = self->node.members.index;
-    return index <= self->applied || (is_stuck(self) && index <= self->node.raft.commit);
+/* The node keeps its place until it is removed. So it stays ready while others come and go, while a
+ * voter is being replaced, and during its own promotion from a spare. */
+void gateway_place_learn(gateway_actor_t *self) {
+    const gateway_node_t *node = &self->node;
+    const member_t *own = config_member(&node->members, node->raft.node);
+    const bool votes = own && own->role == MEMBER_VOTER;
+    const bool returned = self->place.votes && !votes;
+    if (!own || node->raft.removed || returned || node->members.index < self->place.index)
+        self->place.index = 0;
+    const size_t wanted = node->options.voters;
+    const bool beside_all = own && wanted && config_voters(&node->members) >= wanted;
+    if (!self->place.index && (votes || beside_all))
+        self->place.index = node->members.index;
+    self->place.votes = votes;
 }
 
 /* Scripts look a member of etcd up by its name as soon as it is ready. */
@@ -39,37 +44,69 @@ static bool lacks_name(const gateway_node_t *node) {
     return own && !own->name[0];
 }
 
-/* A learner of a fleet is a spare if no vote is missing, and if it has the data. It has the data
- * once it has applied a membership that lists it, so a full or damaged disk is no excuse here. */
-static bool is_spare(const gateway_actor_t *self) {
-    const config_t *members = &self->node.members;
-    return config_voters(members) >= self->node.options.voters &&
-           config_member(members, self->node.raft.node) && members->index <= self->applied;
+static bool has_applied_its_place(const gateway_actor_t *self) {
+    return self->place.index <= self->applied && !lacks_name(&self->node);
 }
 
-/* What the node still waits for, or NULL if it is ready. */
-static const char *awaited(const gateway_actor_t *self) {
-    const message_raft_status_t *raft = &self->node.raft;
-    if (!self->node.raft_known || !gateway_reaches(&self->node, ACTOR_STORAGE))
-        return "the storage and raft actors to start";
-    if (!raft->leader)
-        return "a leader";
-    if (self->node.options.ready_as_learner)
-        return NULL;
-    if (raft->role == RAFT_LEARNER && !self->node.options.voters)
-        return "this learner to catch up with the leader and become a voter";
-    if (raft->role == RAFT_LEARNER && !is_spare(self))
-        return "this learner to catch up with the leader and become a voter or a spare";
-    if (raft->loss == RAFT_LOSS_POSSIBLE || raft->loss == RAFT_LOSS_KNOWN)
-        return "the leader to send what this node may have lost, so that it can vote";
-    if (!membership_reached(self) || (lacks_name(&self->node) && !is_stuck(self)))
-        return "the latest membership to be committed and applied";
-    bool closed = self->node.options.probes && !availability_is_open(self->node.probe.availability);
-    return closed && !is_stuck(self) ? "this node to catch up with the leader" : NULL;
+/* A node also opens after a minute without a leader, so only an answered probe shows that it has
+ * caught up. A full cluster may be unable to answer one. */
+static bool has_caught_up(const gateway_node_t *node) {
+    const bool answered = node->probe.served_ms || node->raft.cluster_full;
+    return !node->options.probes || (availability_is_open(node->probe.availability) && answered);
+}
+
+static bool may_lack_acknowledged(const message_raft_status_t *raft) {
+    return raft->loss == RAFT_LOSS_POSSIBLE || raft->loss == RAFT_LOSS_KNOWN;
+}
+
+standing_t gateway_standing(const gateway_actor_t *self) {
+    const gateway_node_t *node = &self->node;
+    const message_raft_status_t *raft = &node->raft;
+    const bool committed = self->place.index <= MAX_OF(raft->commit, self->applied);
+    return standing_of(&(standing_facts_t){
+        .starting = !node->raft_known || !gateway_reaches(node, ACTOR_STORAGE) ||
+                    (!node->members.count && !raft->leader),
+        .excluded = raft->excluded && !raft->removed,
+        .seeking = !raft->cluster,
+        .unlisted = raft->removed || !config_member(&node->members, raft->node),
+        .stopping = node->stopping,
+        .votes = raft->role != RAFT_LEARNER && committed,
+        .has_data = !node->lacks_data && node->members.count,
+        .keeps_up = has_applied_its_place(self) && has_caught_up(node),
+        .lacks_acknowledged = may_lack_acknowledged(raft),
+        .damaged = raft->damaged,
+        .no_space = self->no_space || raft->no_space,
+        .cluster_full = raft->cluster_full,
+        .vote_wanted = !self->place.index,
+    });
 }
 
 bool gateway_ready(const void *hint) {
-    return !awaited(hint);
+    const gateway_actor_t *self = hint;
+    const standing_t standing = gateway_standing(self);
+    if (self->node.options.ready_as_learner)
+        return standing != STANDING_STARTING && self->node.raft.leader;
+    return standing_is_ready(standing, gateway_leader(&self->node));
+}
+
+/* ---- the log ---- */
+
+/* What a node that is not ready waits for. */
+static const char *awaited(const gateway_actor_t *self) {
+    const gateway_node_t *node = &self->node;
+    if (!node->raft_known || !gateway_reaches(node, ACTOR_STORAGE))
+        return "the storage and raft actors to start";
+    if (!gateway_leader(node))
+        return "a leader";
+    if (node->raft.role == RAFT_LEARNER && !node->options.voters)
+        return "this learner to catch up with the leader and become a voter";
+    if (node->raft.role == RAFT_LEARNER)
+        return "this learner to catch up with the leader and become a voter or a spare";
+    if (may_lack_acknowledged(&node->raft))
+        return "the leader to send what this node may have lost, so that it can vote";
+    if (!has_applied_its_place(self))
+        return "the latest membership to be committed and applied";
+    return "this node to catch up with the leader";
 }
 
 /* Raft's status covers earlier gateways, but it may lag behind this gateway's own proposals. */
@@ -81,7 +118,7 @@ bool gateway_actor_unused(const gateway_actor_t *self) {
 void gateway_readiness_turn(gateway_actor_t *self, uint64_t now_ms) {
     if (self->readiness_ms == UINT64_MAX)
         return;
-    const char *what = awaited(self);
+    const char *what = gateway_ready(self) ? NULL : awaited(self);
     if (!what) {
         self->readiness_ms = UINT64_MAX;
     } else if (what != self->awaited) {

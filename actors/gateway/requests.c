@@ -13,6 +13,13 @@ static bool continues(const envelope_t *envelope, const request_t *request) {
     return request->method == METHOD_SNAPSHOT && request->snapshot;
 }
 
+/* A node that has never had the data would say that keys do not exist. So it gives a stale read a
+ * read index, for which the read waits. `verify` is about the node, like `ping` and `status`. */
+static bool is_premature(const gateway_actor_t *self, const pending_t *pending) {
+    return pending->stale && self->node.lacks_data && pending->kind == METHOD_KIND_READ &&
+           pending->method != METHOD_VERIFY;
+}
+
 /* The state checks the user of a read or a write when it serves the request. So only these need a
  * check first: what the state never sees (senders.c), and what must not reach the log in vain. */
 static bool needs_check(gateway_actor_t *self, const envelope_t *envelope,
@@ -46,6 +53,8 @@ int gateway_request_open(gateway_actor_t *self, envelope_t **envelope, const req
     pending->stale =
         kind == METHOD_KIND_LOCAL || (kind == METHOD_KIND_READ && !check &&
                                       (request->stale || continues(pending->envelope, request)));
+    if (self->store_known && is_premature(self, pending)) /* otherwise the answer's stamp tells */
+        pending->stale = false;
     pending->taken_ms = self->node.taken_ms;
     pending->key = slow_log_key(request);
     if (method_watches(request->method))
@@ -94,13 +103,19 @@ static void user_checked(gateway_actor_t *self, pending_t *pending, uint64_t tok
 
 /* A node that is behind may not know the user's rights or the start revision yet. So a watch that
  * its state refuses, or that starts beyond its next revision, is asked again with a read index. */
-static void watch_read(gateway_actor_t *self, pending_t *pending, uint64_t token, slice_t outcome) {
-    if (pending->stale &&
-        (rpc_outcome_code(outcome) != RPC_OK || pending->from > self->node.revision + 1)) {
+static void read_answered(gateway_actor_t *self, pending_t *pending, uint64_t token,
+                          slice_t outcome) {
+    const bool watches = method_watches(pending->method);
+    const bool doubted =
+        watches && pending->stale &&
+        (rpc_outcome_code(outcome) != RPC_OK || pending->from > self->node.revision + 1);
+    if (doubted || is_premature(self, pending)) {
         pendings_index_require(self->pendings, pending);
         gateway_read(&self->reads, pending, STAGE_READ_QUEUED);
-    } else {
+    } else if (watches) {
         gateway_watch_answer(&self->watch, token, outcome);
+    } else {
+        gateway_answer(&self->answers, token, outcome);
     }
 }
 
@@ -120,14 +135,11 @@ static void request_answered(gateway_actor_t *self, pending_t *pending, uint64_t
     case STAGE_READ_QUEUED:
         if (method_watches(pending->method))
             gateway_watch_orphan(&self->watch, outcome);
-        else
+        else if (!is_premature(self, pending))
             gateway_answer(&self->answers, token, outcome);
         break;
     case STAGE_READING:
-        if (method_watches(pending->method))
-            watch_read(self, pending, token, outcome);
-        else
-            gateway_answer(&self->answers, token, outcome);
+        read_answered(self, pending, token, outcome);
         break;
     case STAGE_COUNTING:
         gateway_count_ahead_answer(pending, outcome);

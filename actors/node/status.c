@@ -8,10 +8,10 @@
 #include <string.h>
 
 #include "actors/node/internal.h"
-#include "actors/node/membership.h"
 #include "broker/base/availability.h"
 #include "broker/base/clock.h"
 #include "broker/base/minmax.h"
+#include "broker/base/standing.h"
 
 /* The interval between two looks at the members. */
 #define STATUS_POLL_MS 20u
@@ -20,6 +20,15 @@
 #define UPGRADE_ADVICE                                                                             \
     "; an upgrade is unfinished: when all nodes run this release, finish it from the "             \
     "program or with drax-cli upgrade finish"
+
+typedef struct membership {
+    standing_t standing;
+    size_t voters;
+    size_t wanted;      /* the setting `voters`; 0 unless the cluster is a fleet */
+    bool member, voter; /* of this node, by the latest membership */
+    bool has_leader;
+    char others[LIMIT_PEERS_BYTES + 2 * LIMIT_MEMBERS]; /* the addresses of the other voters */
+} membership_t;
 
 static uint64_t number_of(const drax_field_t *map, const char *name) {
     return drax_field_uint(drax_field_find(map, name));
@@ -33,10 +42,14 @@ static const char *text_of(const drax_field_t *map, const char *name, int *size)
     return text ? text : "";
 }
 
-static bool is_voter(const drax_field_t *member) {
+static slice_t slice_at(const drax_field_t *map, const char *name) {
     int size;
-    const char *role = text_of(member, "role", &size);
-    return size == strlen("voter") && memcmp(role, "voter", strlen("voter")) == 0;
+    const char *text = text_of(map, name, &size);
+    return (slice_t){(const uint8_t *) text, (size_t) size};
+}
+
+static bool is_voter(const drax_field_t *member) {
+    return slice_compare(slice_at(member, "role"), slice_of_text("voter")) == 0;
 }
 
 static void other_add(membership_t *self, const drax_field_t *member) {
@@ -47,11 +60,22 @@ static void other_add(membership_t *self, const drax_field_t *member) {
              address);
 }
 
+/* A standby may ask the node of a process that runs 0.9.0, which reports no standing. */
+static standing_t standing_infer(const membership_t *self, const drax_field_t *status) {
+    const bool open = availability_is_open(availability_parse(slice_at(status, "availability")));
+    return standing_of(
+        &(standing_facts_t){.unlisted = !self->member,
+                            .votes = self->voter,
+                            .has_data = open,
+                            .keeps_up = open,
+                            .vote_wanted = !self->wanted || self->voters < self->wanted});
+}
+
 static void membership_read(membership_t *out, const drax_field_t *status) {
     const drax_field_t *members = drax_field_find(status, "members");
-    *out = (membership_t){.committed =
-                              number_of(status, "members_index") <= number_of(status, "commit")};
-    out->has_leader = number_of(status, "leader") != 0;
+    *out = (membership_t){.standing = standing_parse(slice_at(status, "standing")),
+                          .wanted = number_of(status, "voters"),
+                          .has_leader = number_of(status, "leader") != 0};
     for (size_t i = 0; i < drax_field_count(members); i++) {
         const drax_field_t *member = drax_field_at(members, i);
         out->voters += is_voter(member);
@@ -62,11 +86,8 @@ static void membership_read(membership_t *out, const drax_field_t *status) {
             other_add(out, member);
         }
     }
-    int size;
-    const uint8_t *availability = (const uint8_t *) text_of(status, "availability", &size);
-    out->serving = availability_is_open(availability_parse((slice_t){availability, (size_t) size}));
-    out->wanted = number_of(status, "voters");
-    out->applied = number_of(status, "members_index") <= number_of(status, "applied");
+    if (out->standing == STANDING_END)
+        out->standing = standing_infer(out, status);
 }
 
 /* ---- waiting ---- */
@@ -103,49 +124,53 @@ int drax_node_voters_wait(drax_node_t *self, size_t count, uint64_t timeout_ms) 
 
 /* ---- explaining ---- */
 
-static void status_explain(const settings_t *settings, const drax_field_t *status, char *out,
-                           size_t size) {
+static void status_explain(const settings_t *settings, const drax_field_t *status,
+                           const membership_t *membership, char *out, size_t size) {
     char peers[LIMIT_PEERS_BYTES], wanted[sizeof " of 18446744073709551615 wanted voters"] = "";
     settings_peers(settings, peers);
-    membership_t membership;
-    membership_read(&membership, status);
-    if (membership.wanted)
-        snprintf(wanted, sizeof wanted, " of %zu wanted voters", membership.wanted);
-    bool spare = membership_spare(&membership);
+    if (membership->wanted)
+        snprintf(wanted, sizeof wanted, " of %zu wanted voters", membership->wanted);
+    bool spare = membership->standing == STANDING_SPARE;
     int problem_size;
     const char *problem = text_of(status, "problem", &problem_size);
-    const char *others = membership.others[0] ? membership.others : "none";
+    const char *others = membership->others[0] ? membership->others : "none";
     bool upgrade_due = drax_field_bool(drax_field_find(status, "upgrade_due"));
     if (problem_size)
         snprintf(out, size, "%.*s", problem_size, problem);
-    else if (number_of(status, "cluster") && !membership.has_leader && !membership.voter && !spare)
+    else if (number_of(status, "cluster") && !membership->has_leader && !membership->voter &&
+             !spare)
         snprintf(out, size,
                  "the node is a learner that no leader has contacted: check that the voters are up "
                  "and can connect to %s",
                  settings->raft_advertise);
-    else if (!membership.member)
+    else if (!membership->member)
         snprintf(out, size, "the node is not a member of a cluster yet (peers: %s)",
                  peers[0] ? peers : "none");
-    else if (!membership.has_leader)
+    else if (!membership->has_leader)
         snprintf(out, size,
                  "the node knows no leader: an election needs %zu of %zu voters (other voters: %s)",
-                 membership.voters / 2 + 1, membership.voters, others);
-    else if (!membership.voter && !spare)
+                 membership->voters / 2 + 1, membership->voters, others);
+    else if (!membership->voter && !spare)
         snprintf(out, size, "the node is a learner until it has caught up (voters: %s)", others);
-    else if (membership.wanted && !membership.serving)
+    else if (membership->wanted && membership->standing == STANDING_CATCHING_UP)
         snprintf(out, size, "the node is catching up with the leader (other voters: %s)", others);
     else
         snprintf(out, size, "the node is a %s, and the cluster has %zu%s (%svoters: %s)%s",
-                 spare ? "spare" : "voter", membership.voters, wanted, spare ? "" : "other ",
+                 spare ? "spare" : "voter", membership->voters, wanted, spare ? "" : "other ",
                  others, upgrade_due ? UPGRADE_ADVICE : "");
 }
 
 bool node_status_read(const settings_t *settings, const drax_field_t *status, size_t voters,
                       char *out, size_t size) {
-    status_explain(settings, status, out, size);
     membership_t membership;
     membership_read(&membership, status);
-    return membership_reached(&membership, voters);
+    status_explain(settings, status, &membership, out, size);
+    /* Only a fleet's deploy stops an old instance as soon as a new one has ended this wait. */
+    if (!voters && !membership.wanted)
+        return membership.member && membership.has_leader;
+    const bool committed = number_of(status, "members_index") <= number_of(status, "commit");
+    const bool enough = !voters || (membership.voters >= voters && committed);
+    return standing_is_ready(membership.standing, membership.has_leader) && enough;
 }
 
 bool node_status_ready(const settings_t *settings, drax_t *store, size_t voters, char *out,

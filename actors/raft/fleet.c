@@ -7,6 +7,8 @@
  *  2. A removal passes the same check as an operator's (admin.c): a quorum of the remaining voters
  *     has answered since the step was chosen.
  */
+#include "actors/raft/fleet.h"
+
 #include <assert.h>
 #include <string.h>
 
@@ -100,6 +102,7 @@ static seats_facts_t facts_gather(raft_actor_t *self, uint64_t now_ms) {
     const config_t *config = raft_config(self->core);
     seats_facts_t facts = {.count = config->count,
                            .election_timeout_ms = self->options.election_timeout_ms,
+                           .vacancy = config_voters(config) < self->options.voters,
                            .full = raft_cluster_full(self->core),
                            .disputed = self->digests.disputed};
     for (size_t i = 0; i < config->count; i++)
@@ -107,6 +110,22 @@ static seats_facts_t facts_gather(raft_actor_t *self, uint64_t now_ms) {
     for (size_t i = 0; i < self->admin_count; i++)
         facts.join_waits |= self->admins[i].held;
     return facts;
+}
+
+uint64_t raft_fleet_spares(raft_actor_t *self, learner_wait_t waits[static LIMIT_MEMBERS]) {
+    if (!self->options.voters || !self->core || raft_role(self->core) != RAFT_LEADER)
+        return 0;
+    const seats_facts_t facts = facts_gather(self, self->fleet.led_ms); /* as of the last turn */
+    uint64_t spares = 0;
+    for (size_t i = 0; i < facts.count; i++) {
+        const standing_t standing = seats_standing(&facts, &facts.members[i]);
+        spares |= (uint64_t) (standing == STANDING_SPARE) << i;
+        if (standing_may_inherit(standing))
+            waits[i] = LEARNER_WAITS_NOTHING;
+        else if (!facts.members[i].voter && waits[i] == LEARNER_WAITS_NOTHING)
+            waits[i] = LEARNER_WAITS_LOG;
+    }
+    return spares;
 }
 
 /* A learner that had to lead, or a leader that an operator has removed, hands over by itself. */

@@ -1,6 +1,6 @@
 /* metrics.c: updates the raft actor's metrics (stats.h). It changes nothing else. */
+#include "actors/raft/fleet.h"
 #include "actors/raft/internal.h"
-#include "broker/rpc/members.h"
 
 #define COMMIT_AGE_MS 2000u
 
@@ -41,17 +41,6 @@ static void log_renew(raft_actor_t *self, stats_raft_t *metrics, uint64_t now_ms
     self->metrics.commit_ms = now_ms;
 }
 
-static uint64_t spares_count(const raft_actor_t *self) {
-    if (!self->core || raft_role(self->core) != RAFT_LEADER)
-        return 0;
-    const config_t *config = raft_config(self->core);
-    uint64_t count = 0;
-    for (const member_t *at = config->members; at < config->members + config->count; at++)
-        count += rpc_member_is_spare(config, at, raft_learner_wait(self->core, at->id),
-                                     self->options.voters);
-    return count;
-}
-
 void raft_metrics_renew(void *hint, uint64_t now_ms) {
     raft_actor_t *self = hint;
     stats_raft_t *metrics = &self->options.stats->raft;
@@ -63,7 +52,8 @@ void raft_metrics_renew(void *hint, uint64_t now_ms) {
     /* A node that was removed while it was down is still a voter in its own log. */
     metric_set(&metrics->learner, !self->core || raft_role(self->core) == RAFT_LEARNER ||
                                       self->problem == RAFT_PROBLEM_REMOVED);
-    metric_set(&metrics->spares, spares_count(self));
+    learner_wait_t waits[LIMIT_MEMBERS] = {};
+    metric_set(&metrics->spares, (uint64_t) __builtin_popcountll(raft_fleet_spares(self, waits)));
     raft_metrics_leader(self);
     if (!self->core)
         return;

@@ -10,6 +10,7 @@
  */
 #include <string.h>
 
+#include "actors/raft/fleet.h"
 #include "actors/raft/internal.h"
 
 /* ---- status for the neighbours ---- */
@@ -31,7 +32,9 @@ void raft_status_send(raft_actor_t *self) {
     status->node = self->node;
     status->role = RAFT_LEARNER;
     status->no_space = self->no_space;
-    status->excluded = self->phase == RAFT_EXCLUDED || self->problem == RAFT_PROBLEM_REMOVED;
+    status->damaged = self->digests.damage != DAMAGE_NONE;
+    status->removed = self->problem == RAFT_PROBLEM_REMOVED;
+    status->excluded = self->phase == RAFT_EXCLUDED || status->removed;
     status->restored_alone = raft_restored_alone(self);
     status->missing = self->missing;
     status->gateway_boot = self->gateway_boot;
@@ -52,6 +55,7 @@ void raft_status_send(raft_actor_t *self) {
         status->rtt_ms = raft_leader_rtt_ms(self);
         for (size_t i = 0; i < config->count; i++)
             status->waits[i] = raft_learner_wait(self->core, config->members[i].id);
+        status->spares = raft_fleet_spares(self, status->waits);
         self->status_commit = status->commit;
         self->status_due = message_config_set(&out, config) != 0;
     } else if (self->phase == RAFT_JOINING) {

@@ -31,12 +31,17 @@ static bool is_silent(const seats_facts_t *facts, const seats_member_t *member) 
     return member->quiet_ms >= SILENT_TIMEOUTS * facts->election_timeout_ms;
 }
 
-static bool is_sound(const seats_member_t *member) {
-    return member->quiet_ms < PROMPT_MS && member->notice.sound;
-}
-
-static bool is_healthy(const seats_member_t *member) {
-    return is_sound(member) && !member->no_space;
+/* The core measures only whether learners keep up. A notice does not say why it is not sound. */
+standing_t seats_standing(const seats_facts_t *facts, const seats_member_t *member) {
+    const bool keeps_up = member->quiet_ms < PROMPT_MS && (member->voter || member->keeps_up);
+    return standing_of(&(standing_facts_t){.stopping = member->notice.stopping,
+                                           .votes = member->voter,
+                                           .has_data = keeps_up,
+                                           .keeps_up = keeps_up,
+                                           .lacks_acknowledged = !member->notice.sound,
+                                           .no_space = member->no_space,
+                                           .cluster_full = facts->full,
+                                           .vote_wanted = facts->vacancy});
 }
 
 /* A raised election timeout does not lengthen this wait, because a stop has only RAFT_LEAVE_MS. */
@@ -58,7 +63,8 @@ static void voter_count(census_t *census, const seats_facts_t *facts,
         }
     } else {
         census->staying++;
-        if (!member->leader && (!census->staying_follower || !is_healthy(member)))
+        const bool weak = seats_standing(facts, member) != STANDING_VOTER || member->no_space;
+        if (!member->leader && (!census->staying_follower || weak))
             census->staying_follower = member->id;
     }
 }
@@ -66,13 +72,12 @@ static void voter_count(census_t *census, const seats_facts_t *facts,
 static void learner_count(census_t *census, const seats_facts_t *facts,
                           const seats_member_t *member) {
     bool overdue = !member->notice.voters && member->known_ms >= SEATS_LEARNER_MS;
-    if (member->notice.stopping)
+    const standing_t standing = seats_standing(facts, member);
+    if (standing == STANDING_LEAVING)
         census->stopping_learner = member->id;
     else if (is_silent(facts, member) && member->quiet_ms >= SEATS_LEARNER_MS)
         census->silent_learner = member->id;
-    else if (member->keeps_up && is_healthy(member))
-        census->spare = member->id;
-    else if (member->keeps_up && is_sound(member) && facts->full && !census->spare)
+    else if (standing_may_inherit(standing) && (!member->no_space || !census->spare))
         census->spare = member->id; /* invariant 6 */
     else if (member->keeps_up && member->quiet_ms < PROMPT_MS && overdue)
         census->plain = member->id;

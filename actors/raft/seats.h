@@ -23,6 +23,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "broker/base/standing.h"
 #include "broker/limits.h"
 
 /* A learner gets this long to answer, and to send its first notice. */
@@ -49,6 +50,7 @@ typedef struct seats_facts {
     size_t count;
     uint64_t election_timeout_ms;
     bool join_waits; /* seats_admit holds a node back */
+    bool vacancy;    /* there are fewer voters than the leader's own setting says */
     bool full;       /* no quorum of the voters has space */
     bool disputed;   /* the voters' states differ, and none has a majority */
 } seats_facts_t;
@@ -76,6 +78,9 @@ typedef struct seats_step {
     seats_reason_t reason;
     uint64_t id; /* the member; this is the leader only if no other voter is stopping */
 } seats_step_t;
+
+/* Where a member stands, as far as the leader knows. */
+standing_t seats_standing(const seats_facts_t *facts, const seats_member_t *member);
 
 seats_step_t seats_next(const seats_facts_t *facts);
 const char *seats_reason_text(seats_reason_t reason);

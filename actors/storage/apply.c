@@ -46,13 +46,43 @@ static int commit_record(storage_actor_t *self, uint64_t index) {
     return storage_note_check(self, "commit", commit_note_put(note, index), &self->apply.skipping);
 }
 
+/* A reservation may be much older than the node that has taken its id. */
+static void listing_note(storage_actor_t *self, const config_t *applied) {
+    const member_t *own = config_member(applied, self->identity.node);
+    self->apply.was_listed |= own && !member_is_reserved(own);
+}
+
+/* The state of a removed node does not list it either. But unlike a node that was interrupted while
+ * it joined, it has applied an earlier membership that does, in the file `members` or the log. */
+static void listing_search(storage_actor_t *self) {
+    if (!storage_lacks_data(self))
+        return;
+    const uint64_t applied = storage_applied(self), salt = journal_salt(self->journal);
+    uint64_t at;
+    config_t kept;
+    if (home_members_load(self->options.fs, self->home, salt, &at, &kept) == 0 && at <= applied)
+        listing_note(self, &kept);
+    at = journal_first_index(self->journal);
+    for (int rc = 0; rc == 0 && at <= applied && storage_lacks_data(self);) {
+        entries_t entries = {0};
+        rc = journal_read(self->journal, at, STORAGE_APPLY_BYTES, &entries);
+        for (size_t i = 0; i < entries.count && at <= applied; i++, at++)
+            if (entries.items[i].kind == ENTRY_CONFIG)
+                listing_note(self, entries.items[i].config);
+        entries_clear(&entries);
+    }
+}
+
 void storage_apply_reset(storage_actor_t *self) {
+    if (storage_has_state(self))
+        listing_note(self, state_config(self->state));
     tail_clear(&self->tail);
     self->apply.commit = storage_applied(self);
 }
 
 void storage_apply_open(storage_actor_t *self) {
     storage_apply_reset(self);
+    listing_search(self);
     if (self->phase == STORAGE_STATE_LOST) /* what the journal lacks was applied */
         self->apply.commit = journal_first_index(self->journal) - 1;
     self->apply.settle_index = journal_last_index(self->journal);
@@ -144,6 +174,8 @@ static int entry_apply(storage_actor_t *self, const entry_t *entry, uint64_t now
         if (rc)
             return rc;
     }
+    if (entry->kind == ENTRY_CONFIG)
+        listing_note(self, entry->config);
     if (entry->kind != ENTRY_BLOCK)
         return 0;
     if (from_own_gateway(self, &applied))

@@ -23,6 +23,7 @@ typedef struct apply {
     uint64_t settle_index; /* the journal's end at the start, which may have been applied before */
     uint64_t settle_ms; /* without a leader, the node is settled at this time; 0: it is settled */
     uint64_t settle_floor; /* but not before it has applied this index, which the note had */
+    bool was_listed;       /* it has applied a membership that lists this node */
     uint32_t behind;       /* turns in a row that left committed entries to be applied */
     uint64_t clear_ms;     /* when clearing continues; 0: it does not pause */
 } apply_t;
@@ -31,6 +32,10 @@ typedef struct apply {
  * wait meanwhile, so that the revision does not go back. */
 static inline bool apply_settled(const apply_t *self) {
     return !self->settle_ms;
+}
+
+static inline bool apply_was_listed(const apply_t *self) {
+    return self->was_listed;
 }
 
 static inline uint32_t apply_turns_behind(const apply_t *self) {

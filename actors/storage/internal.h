@@ -152,6 +152,14 @@ static inline uint64_t storage_applied(const storage_actor_t *self) {
     return storage_has_state(self) ? state_applied(self->state) : 0;
 }
 
+/* Whether the node has no cluster, or has joined one and has never applied its own addition. Its
+ * state may then lack writes that were acknowledged before the node existed. */
+static inline bool storage_lacks_data(const storage_actor_t *self) {
+    const config_t *hint = &self->identity.hint;
+    const bool joined = hint->count && hint->index == 0; /* a founder's has an index */
+    return !self->identity.cluster || (joined && !apply_was_listed(&self->apply));
+}
+
 /* Removes the state directory `number`. If that fails, the next start removes it. */
 static inline void storage_state_remove(const storage_options_t *options, uint64_t number) {
     char path[LIMIT_PATH_BYTES];

@@ -12,7 +12,8 @@
 #define EFFORT_PER_QUERY_BYTE 16u /* of decoding it, which is much for a txn of many operations */
 
 message_stamp_t storage_stamp(const storage_actor_t *self) {
-    message_stamp_t stamp = {.no_space = storage_no_space(self)};
+    message_stamp_t stamp = {.no_space = storage_no_space(self),
+                             .lacks_data = storage_lacks_data(self)};
     if (storage_has_state(self)) {
         stamp.revision = state_revision(self->state);
         stamp.applied = state_applied(self->state);

@@ -210,6 +210,8 @@ static uint64_t follower_pin(const storage_actor_t *self, uint64_t first, uint64
 void storage_members_keep(storage_actor_t *self, uint64_t dropped) {
     if (self->retention.members_index >= dropped)
         return;
+    if (!storage_lacks_data(self) && !config_member(state_config(self->state), self->identity.node))
+        return; /* it was removed, and the old file shows its next start that it has had the data */
     self->retention.members_index = state_applied(self->state);
     int rc = home_members_save(self->options.fs, self->home, journal_salt(self->journal),
                                self->retention.members_index, state_config(self->state));

@@ -82,7 +82,8 @@
     FIELD_INDEX(prefix revision, .begins_stamp = true)                                             \
     FIELD_INDEX(prefix applied)                                                                    \
     FIELD_U64(prefix digest) /* of the state at `applied` */                                       \
-    FIELD_BOOL(prefix no_space)
+    FIELD_BOOL(prefix no_space)                                                                    \
+    FIELD_BOOL(prefix lacks_data) /* the node has never had the data */
 
 /* NOLINTEND(bugprone-macro-parentheses) */
 /* clang-format on */

@@ -271,7 +271,9 @@ MESSAGE_ROW(47, RAFT_STATUS, raft_status,
     FIELD_INDEX(commit)
     FIELD_BOOL(no_space)
     FIELD_BOOL(cluster_full) /* no quorum has space, so writes that add data are refused */
+    FIELD_BOOL(damaged)      /* this node's state */
     FIELD_BOOL(excluded)     /* the cluster has removed or rejected this node */
+    FIELD_BOOL(removed)      /* it has removed it */
     FIELD_BOOL(restored_alone) /* it was restored from a snapshot, and is the only voter */
     /* An entry that was promptly committed without this node, or 0. It stays until it is stored,
      * or until the quorum stalls too. */
@@ -283,6 +285,7 @@ MESSAGE_ROW(47, RAFT_STATUS, raft_status,
     FIELD_TEXT(problem, LIMIT_PROBLEM_BYTES) /* that needs an operator, or "" */
     FIELD_ID(awaits)         /* whom a new node expects to found its cluster */
     FIELD_U64(rtt_ms)        /* the least time that a write spends on the network; 0: not known */
+    FIELD_U64(spares)        /* a bit for each member that is one; only the leader knows them */
     FIELD_MEMBERSHIP         /* the latest; that of a new node has only the node itself */
     FIELD_WAITS(waits))      /* only the leader knows them */
 

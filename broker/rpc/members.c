@@ -22,20 +22,13 @@ map_t rpc_member(buffer_t *out, const member_t *member) {
     return map;
 }
 
-bool rpc_member_is_spare(const config_t *config, const member_t *member, learner_wait_t wait,
-                         size_t voters) {
-    return member->role == MEMBER_LEARNER && wait == LEARNER_WAITS_NOTHING && voters &&
-           config_voters(config) >= voters;
-}
-
-void rpc_members(buffer_t *out, const config_t *config, const learner_wait_t *waits,
-                 size_t voters) {
+void rpc_members(buffer_t *out, const config_t *config, const message_raft_status_t *leader) {
     pack_array(out, config->count);
     for (size_t i = 0; i < config->count; i++) {
         map_t map = rpc_member(out, &config->members[i]);
-        if (waits && waits[i] != LEARNER_WAITS_NOTHING)
-            map_str(&map, "waits_for", learner_wait_name(waits[i]));
-        if (waits && rpc_member_is_spare(config, &config->members[i], waits[i], voters))
+        if (leader && leader->waits[i] != LEARNER_WAITS_NOTHING)
+            map_str(&map, "waits_for", learner_wait_name(leader->waits[i]));
+        if (leader && (leader->spares >> i & 1))
             map_bool(&map, "spare", true);
     }
 }

@@ -13,14 +13,9 @@
 /* Appends {id, addr, raft_addr, role, name?, peer_url?}, to which the caller may add entries. */
 map_t rpc_member(buffer_t *out, const member_t *member);
 
-/* Whether a member of `config` is a spare: a learner that waits for nothing, while at least
- * `voters` members vote. Only the leader knows `wait`. If `voters` is 0, there are no spares. */
-bool rpc_member_is_spare(const config_t *config, const member_t *member, learner_wait_t wait,
-                         size_t voters);
-
 /* [{id, addr, raft_addr, role, waits_for?, spare?}…], as in the results of status and member_*.
- * `waits`: for each member, or NULL if this node does not know. `voters`: the setting. */
-void rpc_members(buffer_t *out, const config_t *config, const learner_wait_t *waits, size_t voters);
+ * `leader`: the status that came with `config`, or NULL unless this node leads. */
+void rpc_members(buffer_t *out, const config_t *config, const message_raft_status_t *leader);
 
 /* A whole member_add request. `ticket` may be 0. */
 void rpc_member_add(buffer_t *out, uint32_t msgid, uint64_t id, const char *addr,

@@ -106,6 +106,7 @@ typedef struct stats_method {
 
 typedef struct stats_gateway {
     metric_t availability; /* an availability_t */
+    metric_t standing;     /* standing_t */
     metric_t writes_pending, watches, locks_waiting;
     metric_t refused[RPC_CODE_END]; /* requests that the gateway refused at once */
     stats_method_t methods[METHOD_END];

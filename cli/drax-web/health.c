@@ -5,6 +5,7 @@
  * those.
  */
 #include "broker/base/availability.h"
+#include "broker/base/standing.h"
 #include "cli/drax-web/web.h"
 
 typedef struct check {
@@ -53,10 +54,15 @@ static check_t alive_check(const stats_t *stats, actor_t actor) {
 
 static check_t running_check(const stats_t *stats, actor_t actor) {
     bool ok = metric_get(&stats->actors[actor].running) && alive(stats, actor);
-    return (check_t){actor_name(actor), ok,
-                     actor == ACTOR_GATEWAY
-                         ? "it is down, or this node has not yet become a voter or a spare"
-                         : "it is down, or not ready yet"};
+    return (check_t){actor_name(actor), ok, "it is down, or not ready yet"};
+}
+
+/* The leader has a check of its own. */
+static check_t standing_check(const stats_t *stats) {
+    const standing_t standing = (standing_t) metric_get(&stats->gateway.standing);
+    const bool ok = running_check(stats, ACTOR_GATEWAY).ok && standing_is_ready(standing, true);
+    return (check_t){"gateway", ok,
+                     "it is down, or this node has not yet become a voter or a spare"};
 }
 
 static availability_t availability_of(const stats_t *stats) {
@@ -79,7 +85,7 @@ static checks_t ready_checks(const stats_t *stats) {
         {"serving", availability_is_open(availability), availability_text(availability)},
         running_check(stats, ACTOR_STORAGE),
         running_check(stats, ACTOR_RAFT),
-        running_check(stats, ACTOR_GATEWAY),
+        standing_check(stats),
         {"leader", metric_get(&stats->raft.leader) != 0, "this node knows no leader"},
         {"applied", applied || metric_get(&stats->raft.no_space), "this node is seconds behind"},
         {metric_get(&stats->etcd.enabled) ? "etcd" : NULL, metric_get(&stats->etcd.running) != 0,

@@ -49,6 +49,7 @@ int fixture_new(void **state) {
                                  .log = &f->log,
                                  .boot = GATEWAY_BOOT,
                                  .max_request_bytes = GATEWAY_MAX_REQUEST,
+                                 .ready_as_learner = true, /* most tests send no membership */
                                  .respond = respond,
                                  .hint = f};
     *state = f;

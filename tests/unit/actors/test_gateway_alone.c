@@ -15,6 +15,7 @@ static int setup(void **state) {
     int rc = fixture_new(state);
     fixture_t *f = *state;
     status_comes(f, GATEWAY_NODE, 2);
+    message_comes(f, ACTOR_STORAGE, &(message_t){.kind = MESSAGE_STORE_STATUS}); /* it has data */
     only_member_becomes(f, GATEWAY_NODE);
     fake_post_skip(&f->post);
     return rc;

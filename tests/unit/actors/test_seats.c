@@ -189,6 +189,18 @@ static void a_learner_with_space_inherits_first(void **state) {
     assert_int_equal(full_step_of("NNnnv").id, 5);
 }
 
+static void only_a_learner_that_could_inherit_is_a_spare(void **state) {
+    (void) state;
+    seats_facts_t facts = facts_of("VVVvnqdblus");
+    assert_int_equal(seats_standing(&facts, &facts.members[3]), STANDING_SPARE);
+    for (size_t i = 4; i < facts.count; i++)
+        assert_false(standing_may_inherit(seats_standing(&facts, &facts.members[i])));
+    facts.full = true;
+    assert_int_equal(seats_standing(&facts, &facts.members[4]), STANDING_SPARE);
+    facts.vacancy = true;
+    assert_int_equal(seats_standing(&facts, &facts.members[3]), STANDING_PROMOTABLE);
+}
+
 static void a_stopping_voter_is_replaced_before_it_goes(void **state) {
     (void) state;
     STEP("VVS", NONE, 0);
@@ -295,6 +307,7 @@ int main(void) {
         cmocka_unit_test(only_a_healthy_spare_takes_a_seat),
         cmocka_unit_test(a_full_cluster_replaces_its_voters),
         cmocka_unit_test(a_learner_with_space_inherits_first),
+        cmocka_unit_test(only_a_learner_that_could_inherit_is_a_spare),
         cmocka_unit_test(a_stopping_voter_is_replaced_before_it_goes),
         cmocka_unit_test(learners_that_are_gone_are_removed),
         cmocka_unit_test(a_join_waits_for_every_voter),

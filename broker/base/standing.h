@@ -1,0 +1,58 @@
+/* standing.h: where a node stands in its cluster. It is the only definition of "ready" and "spare".
+ *
+ * The gateway gathers the facts of its own node (actors/gateway/readiness.c), and a fleet's leader
+ * those of each member (actors/raft/seats.c). All others only read a result. The Raft core never
+ * reads one. docs/internals/architecture.md draws the standings.
+ *
+ * Invariant: nothing here has a side effect, or depends on an earlier standing.
+ */
+#ifndef DRAX_BROKER_BASE_STANDING_H
+#define DRAX_BROKER_BASE_STANDING_H
+
+#include "broker/base/slice.h"
+
+typedef enum {
+    STANDING_STARTING,
+    STANDING_SEEKING,     /* it has no cluster yet */
+    STANDING_CATCHING_UP, /* the cluster cannot count on it */
+    STANDING_PROMOTABLE,  /* a learner that is fit to vote, while a vote is wanted */
+    STANDING_SPARE,       /* a learner that is fit to vote, in a fleet that has all its voters */
+    STANDING_VOTER,
+    STANDING_LEAVING,
+    STANDING_REMOVED,
+    STANDING_EXCLUDED,
+    STANDING_END
+} standing_t;
+
+/* A `problem` is no fact, because it may be a mere warning. */
+typedef struct standing_facts {
+    bool starting;
+    bool excluded; /* it is a copy or a fork, or has met a second cluster */
+    bool seeking;
+    bool unlisted; /* the latest membership lacks it */
+    bool stopping;
+    bool votes;    /* and the membership that gave it a place is committed */
+    bool has_data; /* it has had the data once; until then, it serves no stale read either */
+    bool keeps_up;
+    bool lacks_acknowledged; /* its disk may have lost what it has acknowledged */
+    bool damaged, no_space;
+    bool cluster_full; /* no quorum of the voters has space */
+    bool vote_wanted;  /* the cluster is no fleet, or lacks a voter; a spare itself ignores that */
+} standing_facts_t;
+
+standing_t standing_of(const standing_facts_t *facts);
+
+/* Whether a rolling update may stop the next node. */
+static inline bool standing_is_ready(standing_t self, bool has_leader) {
+    return has_leader && (self == STANDING_VOTER || self == STANDING_SPARE);
+}
+
+static inline bool standing_may_inherit(standing_t self) {
+    return self == STANDING_PROMOTABLE || self == STANDING_SPARE;
+}
+
+/* Its name in `status`. An unknown name is parsed as STANDING_END. */
+const char *standing_name(standing_t self);
+standing_t standing_parse(slice_t name);
+
+#endif
