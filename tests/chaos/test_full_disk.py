@@ -24,6 +24,7 @@ ANSWER_S = 5              # docs/internals/testing.md, "Real faults"
 HEALED_S = 10             # room is looked for every second, and storage may have to open its state again
 FULL_S = 60
 HANDED_OVER_S = 3
+ROUNDS_WITHOUT_RESERVE = 8  # 16 MiB of writes, which is more than a segment of the log
 
 
 def setUpModule():
@@ -92,17 +93,18 @@ class OfSome(FullDiskTest):
         free = volume.free_bytes()
         volume.take(free + min(before, reserve_bytes(node)) - RESERVE_BYTES)
 
-    def fill(self, victims, refuses):
+    def fill(self, victims, refuses, reserve=True):
         """Fills the disks, also with what old files give back, and what the journals have set aside:
         until writes are refused, or, where `refuses` is false, until all victims say that they are
-        full twice in a row. Victims that must go on serving writes keep their reserve."""
+        full twice in a row. Victims that must go on serving writes keep their reserve,
+        unless `reserve` is false."""
         for node in victims:
             reserve_wait(node)
         begin = time.monotonic()
         full = 0
         for number in itertools.count():
             for node in victims:
-                if self.FULL_NODES_APPEND and not refuses:
+                if self.FULL_NODES_APPEND and not refuses and reserve:
                     self.fill_beside_reserve(node)
                 else:
                     self.arena.disk(node).fill()
@@ -147,6 +149,19 @@ class OfSome(FullDiskTest):
                 print(f"{name} full: healed after {self.heal(victims):.2f} s", flush=True)
                 self.progress_wait(20)
             self.drain(victims)  # after a failure, or the next subtests would fail too
+        self.load_end()
+
+    def test_a_follower_that_loses_its_reserve(self):
+        """It may refuse writes, but it answers in time, and the other nodes serve."""
+        victim = self.arena.cluster.followers()[0]
+        self.fill([victim], refuses=False, reserve=False)
+        for _ in range(ROUNDS_WITHOUT_RESERVE):
+            self.arena.disk(victim).fill()  # also what the node has released meanwhile
+            others = [node for node in self.arena.nodes if node is not victim]
+            self.bulk(others[0], range(BULK_KEYS))
+            self.writes_check(served=others)
+        self.heal([victim])
+        self.progress_wait(20)
         self.load_end()
 
 

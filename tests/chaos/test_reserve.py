@@ -18,6 +18,7 @@ DISK_BYTES = 160 << 20
 VALUE = os.urandom(4000)
 BATCH_KEYS = 100
 RESUMED_S = 60
+REFUSED_S = 10  # the manual says "about a second"; this leaves room for a busy machine
 RENEWALS = 120_000
 PIPELINED = 200
 NOTICED_S = 1  # a node checks the free space twice in this time
@@ -201,7 +202,7 @@ class Reserve(DraxTestCase):
                 return False
 
         for _ in range(RENEWALS // count):
-            wait_until(all_renewed, RESUMED_S, "renewals")
+            wait_until(all_renewed, REFUSED_S, "renewals")
         node.call("lease_revoke", leases[0])
         arena.disk(node).drain()
         put_until_done(node, "again", "v", RESUMED_S)
