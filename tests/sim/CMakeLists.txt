@@ -26,6 +26,15 @@ drax_command_test(sim_fleets nice $<TARGET_FILE:drax_sim> --seeds 13 40 --fleets
 drax_tests_set(sim_fleets TIMEOUT 300
   FAIL_REGULAR_EXPRESSION "removed 0 voters|promoted 0|[^0-9]0 nodes returned|[^0-9]0 deploys")
 
+# A few rollbacks of a quorum, and a few ties between two voters' states.
+drax_command_test(sim_rollbacks nice $<TARGET_FILE:drax_sim> --seeds 1 400 --with rollback
+  --no-shrink)
+drax_tests_set(sim_rollbacks TIMEOUT 300
+  FAIL_REGULAR_EXPRESSION "[^0-9]0 (of them undetected|nodes accepted a loss|nodes stopped with)")
+drax_command_test(sim_ties nice $<TARGET_FILE:drax_sim> --seeds 1 1300 --with differ --fleets only
+  --no-shrink)
+drax_tests_set(sim_ties TIMEOUT 300 FAIL_REGULAR_EXPRESSION "[^0-9]0 stayed in a tie")
+
 # Schedules that reach a rare state, or once showed a bug. They drift as the code changes, so a fix
 # in the product needs a unit test or a scenario, and a mutant.
 file(GLOB SIM_SCHEDULES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/schedules/*.txt)

@@ -23,6 +23,7 @@ typedef struct sim {
     uint32_t nodes;
     uint64_t steps_max;
     const char *replay;
+    const char *with; /* only runs with a fault of this name; NULL: all */
     const char *save; /* where a failing schedule goes */
     bool trace, no_shrink, broken_on_test, twice;
     fleets_t fleets;
@@ -32,7 +33,9 @@ static const char usage[] =
     "usage: drax_sim [--seed N | --seeds FIRST COUNT | --replay FILE] [options]\n"
     "  --nodes N     clusters of N nodes; else 1, 3, 5 or 7 by the seed\n"
     "  --fleets HOW  `none`: no seed runs with `voters`; `only`: the others are left out;\n"
-    "                `also`: a seed that runs with `voters` first runs without\n"
+    "                `also`: a seed that runs with `voters` first runs without,\n"
+    "                and one with rollbacks first runs with the faults that they replace\n"
+    "  --with FAULT  leaves out the runs without this fault, for example `rollback`\n"
     "  --steps M     ends each run after M events\n"
     "  --trace       prints what happens\n"
     "  --twice       runs each seed twice and compares the hashes\n"
@@ -90,7 +93,9 @@ static void failure_tell(const sim_t *self, const schedule_t *schedule,
     schedule_print(&smaller, stdout);
     printf("---- the whole seed again: drax_sim --trace --seed %" PRIu64 "%s ----\n",
            schedule->seed,
-           !schedule->voters && fleet_is_drawn(schedule->seed) ? " --fleets none" : "");
+           self->fleets == FLEETS_ALSO                           ? " --fleets also"
+           : !schedule->voters && fleet_is_drawn(schedule->seed) ? " --fleets none"
+                                                                 : "");
     failure_save(self, &smaller);
 }
 
@@ -131,23 +136,38 @@ static void on_abort(int signal_number) {
         _exit(2);
 }
 
+static bool is_wanted(const sim_t *self, const schedule_t *schedule) {
+    for (size_t i = 0; self->with && i < schedule->count; i++)
+        if (strcmp(fault_name(schedule->faults[i].kind), self->with) == 0)
+            return true;
+    return !self->with;
+}
+
+/* Returns the number of runs that failed. */
+static unsigned seed_run(const sim_t *self, bool fleet, counts_t *counts) {
+    schedule_t plain, schedule;
+    schedule_draw(&plain, seed_now, self->nodes, fleet);
+    schedule = plain;
+    unsigned failures = 0;
+    if (rollbacks_draw(&schedule) && self->fleets == FLEETS_ALSO && is_wanted(self, &plain))
+        failures += !schedule_run(self, &plain, counts, self->count == 1);
+    if (is_wanted(self, &schedule))
+        failures += !schedule_run(self, &schedule, counts, self->count == 1);
+    return failures;
+}
+
 static bool seeds_run(const sim_t *self) {
     counts_t counts = {0};
     uint64_t failures = 0;
     double begin_s = cpu_s();
     for (uint64_t i = 0; i < self->count; i++) {
-        schedule_t schedule;
         seed_now = self->first + i;
         const bool fleet = self->fleets != FLEETS_NONE && fleet_is_drawn(seed_now) &&
                            (!self->nodes || self->nodes >= 3);
-        if (self->fleets == FLEETS_ALSO || (!fleet && self->fleets != FLEETS_ONLY)) {
-            schedule_draw(&schedule, seed_now, self->nodes, false);
-            failures += !schedule_run(self, &schedule, &counts, self->count == 1);
-        }
-        if (fleet) {
-            schedule_draw(&schedule, seed_now, self->nodes, true);
-            failures += !schedule_run(self, &schedule, &counts, self->count == 1);
-        }
+        if (self->fleets == FLEETS_ALSO || (!fleet && self->fleets != FLEETS_ONLY))
+            failures += seed_run(self, false, &counts);
+        if (fleet)
+            failures += seed_run(self, true, &counts);
         fflush(stdout);
     }
     counts_print(&counts, cpu_s() - begin_s, stdout);
@@ -202,6 +222,7 @@ static void options_read(sim_t *self, int argc, char **argv) {
         {"seeds", required_argument, NULL, 'S'},
         {"nodes", required_argument, NULL, 'n'},
         {"fleets", required_argument, NULL, 'F'},
+        {"with", required_argument, NULL, 'w'},
         {"steps", required_argument, NULL, 'm'},
         {"replay", required_argument, NULL, 'r'},
         {"save", required_argument, NULL, 'f'},
@@ -224,6 +245,9 @@ static void options_read(sim_t *self, int argc, char **argv) {
             break;
         case 'F':
             self->fleets = fleets_of(optarg);
+            break;
+        case 'w':
+            self->with = optarg;
             break;
         case 'm':
             self->steps_max = number_of(optarg);

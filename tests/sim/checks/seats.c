@@ -9,13 +9,17 @@
  * linearizable:
  *
  *  1. The quorum is lost for good, because too many voters have vanished. One is enough if the
- *     leader has just removed another. This is a failure in a run with only orderly stops.
- *  2. A member has vanished, and the quorum needs a voter that waits for it, because that voter may
- *     have lost data. Only `accept-loss` ends this wait.
- *  3. A new instance bootstraps a second cluster. It must lack `existing`, must never have got an
- *     answer from a member, and must have no member in its lookup.
- *  4. The voters' states differ, and the correct state has no majority among all voters. That is
- *     the case if one of three was removed just before the difference was noticed.
+ *     leader has just removed another, or if another has a history that a rollback abandoned. This
+ *     is a failure in a run with only orderly stops.
+ *  2. A new instance bootstraps a second cluster. It must lack `existing`, must never have got an
+ *     answer from a member, and must have no member in its lookup. Or it joins a second cluster
+ *     that a node without its data directory has bootstrapped at a member's address.
+ *  3. The voters' states differ, and the correct state has no majority among all voters. That is
+ *     the case if one of three was removed just before the difference was noticed. The leader
+ *     must report that in its `problem`.
+ *
+ * If the quorum needs a voter that may have lost data, and that waits for a vanished member, the
+ * operator runs `accept-loss`, and the run goes on (forks.c).
  */
 #include <string.h>
 
@@ -62,11 +66,23 @@ static void removal_judge(machine_t *leader, const member_t *member, const confi
 }
 
 /* Nothing tells a copy from its original once the member is removed. Either may ask to return, and
- * either may be the first to answer the leader afterwards. The one whose address the learner gets
- * is the member, and the operator takes the other away. */
-static void copy_admit(world_t *self, const member_t *member) {
-    const unsigned slot = name_slot(self, member->addr);
-    if (slot == WORLD_SLOTS || !self->machines[slot].copy)
+ * either may be the first to answer the leader afterwards. And a copy whose original has been out
+ * of reach is a node that has moved. */
+static bool copy_may_succeed(const world_t *self, const member_t *member) {
+    return self->fleet.original_missed ||
+           (member->role != MEMBER_VOTER && was_removed(&self->fleet, member->id));
+}
+
+/* The one whose address the member gets is the member, and the operator takes the other away. */
+static void copy_admit(world_t *self, const raft_actor_t *leader) {
+    const member_t *member = config_member(raft_config(leader->core), self->fleet.original);
+    if (!member || !copy_may_succeed(self, member))
+        return;
+    const unsigned slot = copies_called(self, leader);
+    if (slot == WORLD_SLOTS)
+        return;
+    const raft_actor_t *copy = world_raft(self, slot);
+    if (!copy || !copy->core) /* it has been rejected, and takes no part until it restarts */
         return;
     world_trace(self, "the copy n%u returns in the place of its original", slot);
     self->counts.copies_returned++;
@@ -80,32 +96,18 @@ static void copy_admit(world_t *self, const member_t *member) {
     }
     self->machines[slot].copy = false;
     self->machines[slot].node = member->id;
+    self->machines[slot].lost = self->machines[slot].heals = true;
     checks_copy_admitted(self->checks, slot, member->id);
-}
-
-/* A leader sends to a member's new address before the log has it. */
-static void moved_copies_admit(world_t *self, const raft_actor_t *leader) {
-    const config_t *config = raft_config(leader->core);
-    for (size_t i = 0; i < config->count; i++) {
-        member_t moved = config->members[i];
-        const char *to = raft_peer_find(leader, moved.id)->moved_to;
-        if (!to[0] || moved.role == MEMBER_VOTER || !was_removed(&self->fleet, moved.id))
-            continue;
-        for (const machine_t *at = self->machines; at < self->machines + WORLD_SLOTS; at++)
-            if (strcmp(at->raft_addr, to) == 0) {
-                (void) snprintf(moved.addr, sizeof moved.addr, "%s", at->addr);
-                copy_admit(self, &moved);
-            }
-    }
 }
 
 void seats_watch(machine_t *machine) {
     world_t *world = machine->world;
     const raft_t *core = world_raft(world, machine->slot)->core;
+    copies_watch(world);
     if (!world->schedule->voters || !core || raft_role(core) != RAFT_LEADER ||
         !machine->config_count)
         return;
-    moved_copies_admit(world, world_raft(world, machine->slot));
+    copy_admit(world, world_raft(world, machine->slot));
     const config_t *before = &machine->configs[machine->config_count - 1];
     const config_t *after = raft_config(core);
     if (after->index <= before->index || after->index < core->term_start)
@@ -117,10 +119,7 @@ void seats_watch(machine_t *machine) {
         const member_t *member = &after->members[i];
         const member_t *was = config_member(before, member->id);
         world->counts.promotions += was && was->role != member->role;
-        if (member->role == MEMBER_VOTER || !was_removed(&world->fleet, member->id))
-            continue;
-        world->counts.returns += !was;
-        copy_admit(world, member);
+        world->counts.returns += !was && was_removed(&world->fleet, member->id);
     }
 }
 
@@ -184,6 +183,8 @@ static bool could_lead(const world_t *self, const raft_t *core) {
         if (voter && voter->core && stays_in_doubt(self, voter->core) &&
             lacks_a_member(self, config))
             continue;
+        if (voter && voter->core && fork_continues(voter->core, term))
+            continue;
         const raft_log_t *log = voter && voter->core ? &voter->core->log : NULL;
         const uint64_t its_term = log ? log_term(log, log->last) : 0;
         votes += !log || its_term < term || (its_term == term && log->last <= last);
@@ -200,6 +201,17 @@ bool seats_voter_waits(const world_t *self) {
     return doubts && seats_quorum_exists(self, WORLD_SLOTS);
 }
 
+bool seats_member_is_gone(const world_t *self) {
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
+        const raft_actor_t *raft = world_raft(self, slot);
+        const config_t *config = raft && raft->core ? raft_config(raft->core) : nullptr;
+        if (config && config->count &&
+            (lacks_a_member(self, config) || !config_member(config, raft->node)))
+            return true;
+    }
+    return false;
+}
+
 bool seats_quorum_is_lost(const world_t *self) {
     bool any = false;
     bool barred = checks_cluster(self->checks) || self->counts.fleets_split;
@@ -211,9 +223,13 @@ bool seats_quorum_is_lost(const world_t *self) {
         if (!raft || !raft->core)
             continue;
         any = true;
+        if (self->counts.rollbacks && !election_eligible(raft->core))
+            continue; /* a learner of the abandoned history, whose log may be the longest */
         if (config_member(raft_config(raft->core), raft->node) && could_lead(self, raft->core))
             return false;
     }
+    if (any && self->counts.rollbacks) /* of two histories, neither has the newest membership */
+        return seats_member_is_gone(self);
     /* If no disk of the cluster is left, nodes that know of it rightly wait for it. */
     return !schedule_is_orderly(self->schedule) &&
            (any ? seats_voter_waits(self) || !seats_quorum_exists(self, WORLD_SLOTS) : barred);
@@ -239,7 +255,7 @@ static bool still_differs(const world_t *self, const config_t *config, unsigned 
 
 bool seats_tie_lasts(const world_t *self) {
     const unsigned leader = operator_leader(self);
-    if (leader == WORLD_SLOTS || !world_raft(self, leader)->digests.disputed)
+    if (leader == WORLD_SLOTS || !strstr(machine_problem(&self->machines[leader]), "states differ"))
         return false;
     const config_t *config = raft_config(world_raft(self, leader)->core);
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
@@ -272,9 +288,32 @@ static void split_end(void *hint, uint64_t argument) {
     faults_heal(self);
 }
 
+static void split_begin(world_t *self) {
+    self->counts.fleets_split = 1;
+    checks_end(self->checks);
+    world_event(self, self->now_us, split_end, self, 0);
+}
+
+static bool is_a_strangers(const world_t *self, uint64_t cluster) {
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
+        const machine_t *machine = &self->machines[slot];
+        const raft_actor_t *raft = machine->processes[ACTOR_RAFT].raft;
+        if (machine->stranger.own && raft && raft->cluster == cluster &&
+            cluster != machine->stranger.expected)
+            return true;
+    }
+    return false;
+}
+
 void seats_opened(machine_t *self, const message_opened_t *opened) {
     world_t *world = self->world;
     world_fleet_t *fleet = &world->fleet;
+    if (world->schedule->voters && opened->formatted && !self->stranger.own &&
+        is_a_strangers(world, opened->cluster)) {
+        world_trace(world, "n%u joins a stranger's cluster", self->slot);
+        split_begin(world);
+        return;
+    }
     if (!world->schedule->named || !opened->formatted || self->stranger.own)
         return;
     self->cluster = opened->cluster;
@@ -289,9 +328,7 @@ void seats_opened(machine_t *self, const message_opened_t *opened) {
         fleet->founders = raft ? raft->hint : (config_t){0};
     } else if (!self->existing && !self->joining.met && !sees_a_member(self)) {
         world_trace(world, "n%u sees no member, and bootstraps a second cluster", self->slot);
-        world->counts.fleets_split = 1;
-        checks_end(world->checks);
-        world_event(world, world->now_us, split_end, world, 0);
+        split_begin(world);
     }
 }
 

@@ -5,6 +5,7 @@
  *   "founding"        the nodes of a --peer list bootstrap their cluster once all are up
  *   "learner"         with distant nodes and few faults, a healthy learner becomes a voter
  *   "back and forth"  in the same runs, leadership does not keep changing
+ *   "spare"           while fewer than N voters of a fleet run, a healthy spare is promoted
  *
  * Owns: which nodes are healthy, since when, and the writes that are sent to them. Must not know:
  * how a leader treats the other nodes.
@@ -35,6 +36,8 @@
 #define SERVING_SLOW_US 18000000u
 #define SERVING_SLOW_TIMES 6u
 #define SERVING_LEARNER_US 5000000u
+/* A voter counts as silent after two election timeouts. */
+#define SERVING_SPARE_US 3500000U
 /* The time to elect a first leader, once all nodes are up and no further fault happens. */
 #define SERVING_FOUNDING_US 5000000u
 /* The first leader, one more because of a disk, and one to spare. */
@@ -58,6 +61,7 @@ typedef struct serving {
     uint64_t slow_us;     /* since when */
     uint32_t learners;    /* in order */
     uint64_t learners_us; /* when `learners` last changed */
+    uint64_t vacant_us;   /* since when a spare could take a seat; 0: none can */
     uint64_t founding_us; /* the time of the last fault or restart */
     uint64_t founding_events;
     unsigned leader;  /* the last leader, in runs with distant nodes; WORLD_SLOTS: none yet */
@@ -146,6 +150,20 @@ static bool voter_pulls_slowly(const world_t *self, unsigned slot, const member_
            (self->schedule->far_us || node_slow(self, pull->from) || outlasts_leader);
 }
 
+/* Once the original has been out of reach, a node cannot tell it from its copy. It keeps calling the
+ * copy for as long as that answers. */
+static bool copy_is_called(const world_t *self, const member_t *member) {
+    if (member->id != self->fleet.original || !self->fleet.original_missed)
+        return false;
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
+        const raft_actor_t *raft = world_raft(self, slot);
+        if (raft && raft->core && raft->node != member->id &&
+            copies_called(self, raft) < WORLD_SLOTS)
+            return true;
+    }
+    return false;
+}
+
 static bool linked(const world_t *self, unsigned slot, unsigned other) {
     return slot == other || (link_well(self, slot, other) && link_well(self, other, slot));
 }
@@ -170,7 +188,7 @@ static order_t order_find(const world_t *self) {
         if (machine_is_old(machine))
             return (order_t){.events = order.events}; /* older releases promised less */
         if (member && machine_well(machine) && elects(self, slot) &&
-            !voter_pulls_slowly(self, slot, member))
+            !voter_pulls_slowly(self, slot, member) && !copy_is_called(self, member))
             *(member->role == MEMBER_VOTER ? &order.slots : &order.learners) |= 1u << slot;
     }
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
@@ -202,6 +220,13 @@ static void served(void *hint, uint64_t connection, slice_t payload) {
         return;
     if (strcmp(answer.code, "KEY_NOT_FOUND") == 0)
         self->served |= 1u << slot;
+    /* A fleet's leader may take a copy for the member for a moment. The copy's writes then look like
+     * those of a later gateway, so the original cannot know the outcome of its next write. */
+    const world_t *world = self->world;
+    if (strcmp(answer.code, "TIMEOUT") == 0 && world->schedule->voters &&
+        world->machines[slot].node == world->fleet.original)
+        connection_ask(self->world, connection, SERVING_MSGID + self->requests++, "delete",
+                       "serving", nullptr);
 }
 
 static void broken(void *hint, uint64_t connection) {
@@ -280,6 +305,45 @@ static uint32_t cut_off(const world_t *self) {
     return slots;
 }
 
+/* The slots, as bits, whose nodes have the setting `voters`. */
+static uint32_t with_setting(const world_t *self) {
+    uint32_t slots = 0;
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
+        slots |= self->machines[slot].voters ? 1U << slot : 0;
+    return slots;
+}
+
+/* Whether the leader lacks a voter that runs, and reaches a healthy spare. */
+static bool seat_is_vacant(const serving_t *self, unsigned leader) {
+    const world_t *world = self->world;
+    const config_t *config = config_known(world);
+    size_t running = 0;
+    bool spare = false;
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
+        const machine_t *machine = &world->machines[slot];
+        const member_t *member = config_member(config, machine->node);
+        running += member && member->role == MEMBER_VOTER && !machine->down;
+        spare = spare || ((self->order.learners & with_setting(world)) >> slot & 1 &&
+                          linked(world, leader, slot) && !machine->differs);
+    }
+    return spare && running < world->machines[leader].voters &&
+           !world_raft(world, leader)->digests.disputed;
+}
+
+static void spares_judge(serving_t *self) {
+    world_t *world = self->world;
+    const unsigned leader = operator_leader(world);
+    if (!(self->order.slots >> leader & 1) || !seat_is_vacant(self, leader)) {
+        self->vacant_us = 0;
+    } else if (self->vacant_us < self->since_us) {
+        self->vacant_us = world->now_us;
+    } else if (world->now_us - self->vacant_us >=
+               SERVING_SPARE_US + UINT64_C(8) * world->schedule->far_us) {
+        world_fail(world, "spare", "a voter is missing, and n%u promotes none of the slots %#x",
+                   leader, self->order.learners);
+    }
+}
+
 static void learners_judge(serving_t *self) {
     world_t *world = self->world;
     uint32_t learners = self->order.slots ? self->order.learners & ~cut_off(world) : 0;
@@ -287,7 +351,7 @@ static void learners_judge(serving_t *self) {
     const unsigned leader = operator_leader(world);
     if (leader < WORLD_SLOTS && world->machines[leader].voters &&
         config_voters(config) >= world->machines[leader].voters)
-        learners = 0; /* they are spares */
+        learners &= ~with_setting(world); /* they are spares (spares_judge) */
     /* Each leader of a fleet first waits for a notice from a learner that lacks the setting. */
     const bool mixed = world->schedule->voters && !seats_all_set(world);
     const uint64_t patience_us =
@@ -378,6 +442,7 @@ static void serving_step(void *hint, uint64_t argument) {
     }
     leader_judge(self);
     learners_judge(self);
+    spares_judge(self);
     founding_judge(self);
     leader_changes_judge(self);
     world_event(world, world->now_us + SERVING_STEP_US, serving_step, self, 0);

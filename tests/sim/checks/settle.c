@@ -271,9 +271,32 @@ static void leader_await(settle_t *self) {
 /* New instances first get the time to do harm, for example with a second cluster. */
 static bool outcome_is_final(const settle_t *self) {
     const world_t *world = self->world;
-    return world->schedule->voters && !self->asked &&
+    return (world->schedule->voters || world->counts.rollbacks) && !self->asked &&
            world->now_us + self->limit_us >= self->until_us + SETTLE_LOST_US &&
            users_idle(world->users);
+}
+
+/* After a rollback, the nodes disagree on the members. So the operator goes by their `problem`. */
+static bool copies_wait(const settle_t *self) {
+    const world_t *world = self->world;
+    if (!world->counts.rollbacks || !outcome_is_final(self) || !seats_member_is_gone(world))
+        return false;
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
+        if (accept_is_suggested(&world->machines[slot]))
+            return true;
+    return false;
+}
+
+/* The users' history is judged first, because it may lose writes from here on. */
+static void losses_accept(settle_t *self) {
+    world_t *world = self->world;
+    world_trace(world, "the operator gives up the members that are missing");
+    world->counts.losses_awaited = 1;
+    users_finish(world->users);
+    if (!world->forks.begun)
+        forks_begin(world, UINT32_MAX);
+    world->forks.accepts = true;
+    self->until_us = world->now_us + self->limit_us;
 }
 
 static void settle_step(void *hint, uint64_t argument) {
@@ -293,11 +316,13 @@ static void settle_step(void *hint, uint64_t argument) {
         world->settled = true;
         return;
     }
-    if (outcome_is_final(self) && seats_quorum_is_lost(world)) {
+    const bool leaderless = outcome_is_final(self) && seats_quorum_is_lost(world);
+    if ((leaderless && seats_voter_waits(world)) || copies_wait(self)) {
+        if (!world->counts.losses_awaited)
+            losses_accept(self);
+    } else if (leaderless && world->schedule->voters) {
         world_trace(world, "the quorum is lost for good");
-        const bool waits = seats_voter_waits(world);
-        world->counts.losses_awaited = waits;
-        world->counts.quorums_lost = !waits && !world->counts.fleets_split;
+        world->counts.quorums_lost = !world->counts.fleets_split;
         users_finish(world->users);
         world->settled = true;
         return;

@@ -3,6 +3,8 @@
  * The operator counts the copy's machine neither as a node nor as a disk, and removes it when the
  * fault ends. check_copy in checks.c checks what a copy must not do.
  */
+#include <string.h>
+
 #include "tests/sim/world/world_internal.h"
 
 static machine_t *machine_free(world_t *self) {
@@ -12,16 +14,56 @@ static machine_t *machine_free(world_t *self) {
     return NULL;
 }
 
-bool copies_begin(machine_t *original, uint32_t after_ms) {
+bool copies_begin(machine_t *original, uint32_t after_ms, bool seen) {
     machine_t *copy = machine_free(original->world);
-    if (!copy || original->down || !original->node || original->lost)
+    if (!copy || original->down || !original->node || original->lost ||
+        !world_raft(original->world, original->slot) ||
+        !world_raft(original->world, original->slot)->core)
         return false;
     machine_wipe(copy);
     disk_copy(copy->disk, original->disk);
     copy->copy = true;
+    copy->homes = seen ? original->homes + 1 : copy->homes;
+    copy->world->fleet.copy_seen = seen;
+    copy->world->fleet.original = original->node;
     checks_copied(copy->world->checks, copy->slot);
     machine_start(copy, 1000u * (uint64_t) after_ms);
     return true;
+}
+
+static bool is_reachable(const machine_t *machine) {
+    const world_t *world = machine->world;
+    const process_t *raft = &machine->processes[ACTOR_RAFT];
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
+        const link_state_t *to = &world->links[slot][machine->slot];
+        const link_state_t *from = &world->links[machine->slot][slot];
+        if (to->cut || from->cut || to->delay_us != world->schedule->latency_us)
+            return false;
+    }
+    return raft->alive && raft->paused_us <= world->now_us && !stalls_possible(raft);
+}
+
+void copies_watch(world_t *self) {
+    world_fleet_t *fleet = &self->fleet;
+    if (!fleet->copy_seen || fleet->original_missed)
+        return;
+    fleet->original_missed = true;
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
+        if (self->machines[slot].node == fleet->original && is_reachable(&self->machines[slot]))
+            fleet->original_missed = false;
+}
+
+unsigned copies_called(const world_t *self, const raft_actor_t *raft) {
+    const member_t *member = config_member(raft_config(raft->core), self->fleet.original);
+    if (!member)
+        return WORLD_SLOTS;
+    /* A node sends to a member's new address before the log has it. */
+    const char *moved_to = raft_peer_find(raft, member->id)->moved_to;
+    const char *addr = moved_to[0] ? moved_to : member->raft_addr;
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
+        if (self->machines[slot].copy && strcmp(self->machines[slot].raft_addr, addr) == 0)
+            return slot;
+    return WORLD_SLOTS;
 }
 
 void copies_end(world_t *self) {

@@ -252,11 +252,13 @@ static bool machine_strike(machine_t *machine, const fault_t *fault) {
         machine_move(machine, 1000u * fault->lasts_ms);
         return true;
     case FAULT_COPY:
-        return copies_begin(machine, fault->value);
+        return copies_begin(machine, fault->value, fault->other != 0);
     case FAULT_MOVE_ALL:
         return moves_all(machine->world, fault->lasts_ms);
     case FAULT_OLD_HOME:
         return old_homes_begin(machine, fault->value, fault->lasts_ms);
+    case FAULT_ROLLBACK:
+        return rollbacks_begin(machine, fault);
     case FAULT_FOREIGN_HOME:
         return stranger_foreign(machine, fault->lasts_ms);
     case FAULT_NO_HOME:

@@ -11,11 +11,14 @@
 #define FLEETS_IN_1000 360U
 #define FLEET_SHAPE_STREAM 51U
 #define FLEET_FAULTS_STREAM 52U
+#define FLEET_TIE_STREAM 56U
+#define TIES_IN_1000 30U /* of the fleets with three voters */
 #define ORDERLY_IN_1000 120U
 #define BOOTSTRAP_IN_1000 100U /* each share is of the runs that are left */
 #define NEWCOMERS_IN_1000 50U
 #define DISASTER_IN_1000 40U
 #define ALONE_IN_1000 400U
+#define COPY_UNSEEN_IN_1000 400U
 #define STORY_ENDS_MS 4000U
 #define ALONE_ENDS_MS 6000U
 #define EVENTS_MAX 4U
@@ -79,14 +82,14 @@ static void companion_draw(schedule_t *self, stream_t *random, const fault_t *ev
         fault->target = event->target;
 }
 
-static void event_draw(schedule_t *self, stream_t *random) {
+static void event_draw(schedule_t *self, stream_t *random, uint32_t from_ms, uint32_t to_ms) {
     static const fault_kind_t kinds[] = {FAULT_STOP_SEVERAL, FAULT_STOP_SEVERAL, FAULT_VANISH,
                                          FAULT_VANISH,       FAULT_RETURN,       FAULT_RETURN,
                                          FAULT_DEPLOY,       FAULT_REMOVE,       FAULT_ADD};
     fault_kind_t kind = kinds[stream_range(random, 0, sizeof kinds / sizeof *kinds)];
     if (self->other_slots && stream_chance(random, 250))
         kind = FAULT_SETTING;
-    fault_t *event = fault_add(self, random, kind, between(random, 50, self->ends_ms * 2 / 3));
+    fault_t *event = fault_add(self, random, kind, between(random, from_ms, to_ms));
     if (kind == FAULT_STOP_SEVERAL) {
         event->value = between(random, 2, self->nodes);
         event->other = stream_chance(random, 300);
@@ -101,6 +104,12 @@ static void event_draw(schedule_t *self, stream_t *random) {
         (void) fault_add(self, random, FAULT_NAME_GAP, event->at_ms);
     for (uint32_t left = between(random, 0, COMPANIONS_MAX); left; left--)
         companion_draw(self, random, event);
+}
+
+void fleet_events_draw(schedule_t *self, stream_t *random, uint32_t count, uint32_t from_ms,
+                       uint32_t to_ms) {
+    for (; count && self->count + EVENT_FAULTS_MAX < SCHEDULE_FAULTS; count--)
+        event_draw(self, random, from_ms, to_ms);
 }
 
 static void faults_drop(schedule_t *self, uint32_t ends_ms) {
@@ -175,6 +184,24 @@ static void original_remove(schedule_t *self, stream_t *random) {
     fault_add(self, random, FAULT_REMOVE, at_ms)->target = copy.target;
 }
 
+/* One voter's state goes wrong, and another voter fails before that is noticed. The tie ends if
+ * that voter returns, and must be reported if it has vanished. False: not in this seed. */
+static bool tie_draw(schedule_t *self) {
+    stream_t random = stream_new(self->seed, FLEET_TIE_STREAM);
+    if (schedule_voters_most(self) != 3 || !stream_chance(&random, TIES_IN_1000))
+        return false;
+    faults_drop(self, ALONE_ENDS_MS);
+    self->formed = 1;
+    self->scrub_rare = stream_chance(&random, 700); /* a scrub would end the tie */
+    const uint32_t slot = between(&random, 0, 2), at_ms = between(&random, 500, 1500);
+    fault_add(self, &random, FAULT_DIFFER, at_ms)->target = slot;
+    const fault_kind_t kind = stream_chance(&random, 500) ? FAULT_VANISH : FAULT_RETURN;
+    fault_t *failure = fault_add(self, &random, kind, at_ms + skewed(&random, 1, 1000));
+    failure->target = (slot + 1) % 3;
+    failure->value = 1;
+    return true;
+}
+
 /* False: the seed has none of these stories. */
 static bool story_draw(schedule_t *self, stream_t *random) {
     if (stream_chance(random, ORDERLY_IN_1000))
@@ -193,22 +220,20 @@ static bool story_draw(schedule_t *self, stream_t *random) {
 void fleet_faults_draw(schedule_t *self) {
     stream_t random = stream_new(self->seed, FLEET_FAULTS_STREAM);
     self->listed = 1;
-    if (story_draw(self, &random))
+    if (tie_draw(self) || story_draw(self, &random))
         return;
     if (stream_chance(&random, ALONE_IN_1000))
         faults_drop(self, ALONE_ENDS_MS);
-    /* These stories tell the checks which node is which, or which nodes are away. */
     if (schedule_has(self, FAULT_COPY)) {
         if (stream_chance(&random, 700))
             original_remove(self, &random);
-        return;
+        /* A copy that cannot tell that it is one would lose writes if it took the place of its
+         * original. rollbacks_draw.c has the runs in which writes may be lost. */
+        if (stream_chance(&random, COPY_UNSEEN_IN_1000))
+            return;
+        self->faults[0].other = 1;
     }
-    if (self->impatient || schedule_has(self, FAULT_NO_HOME) ||
-        schedule_has(self, FAULT_FOREIGN_HOME))
-        return;
-    for (uint32_t left = between(&random, 1, EVENTS_MAX);
-         left && self->count + EVENT_FAULTS_MAX < SCHEDULE_FAULTS; left--)
-        event_draw(self, &random);
+    fleet_events_draw(self, &random, between(&random, 1, EVENTS_MAX), 50, self->ends_ms * 2 / 3);
     if (self->named && !self->formed && self->count < SCHEDULE_FAULTS &&
         stream_chance(&random, 500))
         (void) fault_add(self, &random, FAULT_NAME_GAP, between(&random, 0, 1000));

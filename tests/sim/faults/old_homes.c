@@ -27,7 +27,7 @@ static void old_home_return(void *hint, uint64_t argument) {
     if (machine->inhabited && machine->disks == self->disks && !machine->lost &&
         operator_may_lose(machine->world, machine->slot)) {
         world_trace(machine->world, "n%u gets an older copy of its home", machine->slot);
-        machine_put_back(machine, self->disk, 1000u * (uint64_t) self->down_ms);
+        machine_put_back(machine, self->disk, true, 1000u * (uint64_t) self->down_ms);
     }
     old_home_discard(self);
 }

@@ -132,6 +132,8 @@ static const draw_t draws[FAULT_KINDS] = {
     [FAULT_DEPLOY] = {0, AIM_NONE, 0, 0, 1, 3},
     [FAULT_SETTING] = {0, AIM_SLOT, 1, 1500, 0, 0},
     [FAULT_NAME_GAP] = {0, AIM_LINKS, 500, 4000, 0, 0},
+    /* rollbacks_draw.c draws this */
+    [FAULT_ROLLBACK] = {0, AIM_SLOT, 1, 2000, 1500, 4000},
 };
 
 /* ---- crowds ---- */
@@ -263,6 +265,10 @@ static int fault_order(const void *a, const void *b) {
     if (first->at_ms != second->at_ms)
         return first->at_ms < second->at_ms ? -1 : 1;
     return memcmp(first, second, sizeof *first); /* no padding: all fields have 4 bytes */
+}
+
+void schedule_sort(schedule_t *self) {
+    qsort(self->faults, self->count, sizeof self->faults[0], fault_order);
 }
 
 /* From a stream of their own: what seeds without a move do stays as it was. */
@@ -412,7 +418,8 @@ bool schedule_has(const schedule_t *self, fault_kind_t kind) {
 
 uint32_t schedule_doubt_ms(const schedule_t *self) {
     bool forgets = schedule_has(self, FAULT_FORGET) || schedule_has(self, FAULT_OLD_HOME) ||
-                   schedule_has(self, FAULT_FLIP) || schedule_has(self, FAULT_CUT);
+                   schedule_has(self, FAULT_FLIP) || schedule_has(self, FAULT_CUT) ||
+                   schedule_has(self, FAULT_ROLLBACK);
     return forgets && !self->impatient ? 8000 : 2000;
 }
 
@@ -474,5 +481,5 @@ void schedule_draw(schedule_t *self, uint64_t seed, uint32_t nodes, bool fleet) 
     extended_draw(self);
     group_commit_draw(self);
     sync_thread_draw(self);
-    qsort(self->faults, self->count, sizeof self->faults[0], fault_order);
+    schedule_sort(self);
 }

@@ -67,7 +67,8 @@ typedef enum {
     FAULT_MOVE, /* all processes die; comes back at other addresses after `lasts_ms` */
     FAULT_SIDE_LINK, /* storage's own connection to actor `other` (0: to the leader) lags by up to
                   * `value` ms for `lasts_ms`; 0: it fails */
-    FAULT_COPY,  /* a copy of its home starts at another place after `value` ms, until the end */
+    FAULT_COPY,  /* a copy of its home starts at another place after `value` ms, until the end;
+                  * `other` 1: it knows that it is a copy */
     FAULT_HOURS, /* `value` minutes pass in which the node stands still, and `lasts_ms` more */
     FAULT_MOVE_ALL, /* the same of all nodes at once: nobody is where the log says */
     FAULT_OLD_HOME, /* its home is put back as it was `value` ms ago; off for `lasts_ms` */
@@ -88,10 +89,19 @@ typedef enum {
     FAULT_DEPLOY,   /* new instances replace all others, with `value` more at a time */
     FAULT_SETTING,  /* restarts after `lasts_ms`; `voters` and `other_voters` change places */
     FAULT_NAME_GAP, /* for `lasts_ms`, the lookups of the slots `target` lack the slots `other` */
+
+    FAULT_ROLLBACK, /* a quorum of the membership of `target` is copied, and put back `value` ms
+                     * later (`other`: rollback_kind_t); the others are then down for `lasts_ms` */
     FAULT_KINDS
 } fault_kind_t;
 
 typedef enum { AWAY_POWER, AWAY_KILL, AWAY_PAUSE } away_t;
+
+typedef enum {
+    ROLLBACK_UNSEEN,  /* whole volumes, so no node can tell */
+    ROLLBACK_SEEN,    /* data directories, which know that they are copies */
+    ROLLBACK_ACCEPTED /* likewise, and the operator runs `accept-loss` when a node suggests it */
+} rollback_kind_t;
 
 typedef struct fault {
     uint32_t at_ms;
@@ -110,6 +120,8 @@ typedef struct schedule {
     uint32_t group_commit_ms; /* the setting of the nodes that are of this release */
     uint32_t sync_thread;     /* so many of 1000 syncs of the log run on the sync thread */
     uint32_t impatient; /* 1: the power-loss wait is short although a disk forgets (forks.c) */
+    uint32_t clocks_set; /* 1: the wall clocks agree within 0.1 s; 0: they are hours apart */
+    uint32_t scrub_rare; /* 1: no node checks its own state during the run */
     uint32_t voters;    /* the setting; 0: the run is not of a fleet */
     uint32_t other_voters, other_slots; /* these slots, as bits, have that value; 0: no setting */
     uint32_t named, name_lag_ms;        /* 1: --peer is one name, whose answers are up to so old */
@@ -142,6 +154,8 @@ bool schedule_is_orderly(const schedule_t *self);
 bool fleet_is_drawn(uint64_t seed);
 /* Draws all of it from the seed. `nodes` 0: draws that as well. A `fleet` needs at least three. */
 void schedule_draw(schedule_t *self, uint64_t seed, uint32_t nodes, bool fleet);
+/* For some seeds, replaces the faults that schedule_draw gave with rollbacks, and returns true. */
+bool rollbacks_draw(schedule_t *self);
 void schedule_print(const schedule_t *self, FILE *out);
 /* Reads what schedule_print wrote; a shape's missing lines are what the seed gives, except that
  * `extended`, `group_commit_ms`, `sync_thread` and those of a fleet are then 0. Returns 0, or -1

@@ -22,6 +22,7 @@ static inline uint32_t skewed(stream_t *random, uint32_t from, uint32_t to) {
 /* schedule.c */
 void aim_draw(fault_t *fault, stream_t *random, uint32_t nodes);
 fault_t fault_draw(stream_t *random, fault_kind_t kind, uint32_t nodes, uint32_t ends_ms);
+void schedule_sort(schedule_t *self);
 
 /* churn.c: for some seeds, replaces the faults drawn so far with many changes of membership. */
 void churn_draw(schedule_t *self);
@@ -31,6 +32,9 @@ void lingering_draw(schedule_t *self);
 /* fleet_draw.c: the first comes before all faults are drawn, and the second after them. */
 void fleet_shape_draw(schedule_t *self, uint32_t nodes);
 void fleet_faults_draw(schedule_t *self);
+/* Adds `count` of an orchestrator's faults between these times, each with its companions. */
+void fleet_events_draw(schedule_t *self, stream_t *random, uint32_t count, uint32_t from_ms,
+                       uint32_t to_ms);
 
 /* stories.c: for some seeds, replaces the random faults with a story. */
 void stories_draw(schedule_t *self);

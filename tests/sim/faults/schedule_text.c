@@ -56,6 +56,7 @@ static const char *const names[FAULT_KINDS] = {
     [FAULT_DEPLOY] = "deploy",
     [FAULT_SETTING] = "setting",
     [FAULT_NAME_GAP] = "name-gap",
+    [FAULT_ROLLBACK] = "rollback",
 };
 
 /* The shape's fields that are not the seed. */
@@ -66,6 +67,8 @@ static const struct {
     {"nodes", offsetof(schedule_t, nodes)},
     {"listed", offsetof(schedule_t, listed)},
     {"impatient", offsetof(schedule_t, impatient)},
+    {"clocks_set", offsetof(schedule_t, clocks_set)},
+    {"scrub_rare", offsetof(schedule_t, scrub_rare)},
     {"voters", offsetof(schedule_t, voters)},
     {"other_voters", offsetof(schedule_t, other_voters)},
     {"other_slots", offsetof(schedule_t, other_slots)},

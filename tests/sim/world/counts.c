@@ -34,6 +34,10 @@ static void limits_print(const counts_t *self, FILE *out) {
             " of them after a disk forgot; %" PRIu64 " nodes stopped with another history\n",
             self->waits_ended, self->writes_given_up, self->forked);
     fprintf(out,
+            "%" PRIu64 " rollbacks of a quorum, %" PRIu64 " of them undetected; %" PRIu64
+            " nodes accepted a loss; %" PRIu64 " abandoned histories returned by wrong clocks\n",
+            self->rollbacks, self->rollbacks_unseen, self->losses_accepted, self->takeovers);
+    fprintf(out,
             "%" PRIu64 " leaders paused for a minute or more, %" PRIu64
             " runs outlasted their sessions, %" PRIu64 " second clusters served again\n",
             self->leaders_paused, self->sessions_ended, self->calls_ended);

@@ -28,7 +28,11 @@ typedef struct counts {
     uint64_t fleets, fleets_named, fleets_mixed, fleet_steps;
     uint64_t voters_removed, spares_removed, promotions, returns, copies_returned;
     uint64_t retired, deploys, addresses_reused;
-    uint64_t quorums_lost, losses_awaited, fleets_split, fleets_tied; /* runs that ended early */
+    uint64_t quorums_lost, fleets_split, fleets_tied; /* runs that ended early */
+    uint64_t losses_awaited;              /* runs that needed `accept-loss` after the faults */
+    uint64_t losses_accepted;             /* times that a node ran that command */
+    uint64_t rollbacks, rollbacks_unseen; /* of a quorum (rollbacks.c) */
+    uint64_t takeovers;                   /* by an abandoned history (forks.c) */
     /* Runs that went past one of the product's time limits. */
     uint64_t waits_ended, writes_given_up; /* the power-loss wait; and that after a disk forgot */
     uint64_t forked;                       /* nodes that stopped then */

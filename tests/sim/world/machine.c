@@ -34,6 +34,15 @@ uint64_t machine_boot_id(const machine_t *self) {
     return (uint64_t) ((int64_t) clock_us(self, self->world->now_us) + self->wall_us);
 }
 
+uint64_t machine_place(const machine_t *self) {
+    return (1 + self->power_losses) << 32 | (1 + self->homes);
+}
+
+const char *machine_problem(const machine_t *self) {
+    const gateway_actor_t *gateway = world_gateway(self->world, self->slot);
+    return gateway ? gateway->node.raft.problem : "";
+}
+
 void machine_clock_jump(machine_t *self, uint64_t us) {
     self->clock_us = clock_us(self, self->world->now_us) + us;
     self->clock_at_us = self->world->now_us;
@@ -82,6 +91,7 @@ static void machine_on(void *hint, uint64_t number) {
     if (number != self->downs || !self->inhabited)
         return;
     self->down = false;
+    accept_run(self);
     fleet_prepare(self);
     joining_prepare(self);
     release_take(self);
@@ -250,12 +260,13 @@ disk_t *machine_disk_new(machine_t *self) {
     return disk_new(&options);
 }
 
-void machine_put_back(machine_t *self, const disk_t *old, uint64_t for_us) {
+void machine_put_back(machine_t *self, const disk_t *old, bool seen, uint64_t for_us) {
     machine_crash(self, FS_CRASH_KEEP, for_us);
     disk_destroy(&self->disk);
     self->disk = machine_disk_new(self);
     disk_copy(self->disk, old);
-    self->homes++;
+    self->homes += seen;
+    self->accepted_index = 0;
     self->lost = self->heals = true;
     checks_forgotten(self->world->checks, self->slot);
 }
@@ -274,7 +285,9 @@ void machine_wipe(machine_t *self) {
 
 void machine_node_forget(machine_t *self) {
     self->differs = self->copy = self->removed = self->retires = false;
-    self->linger_us = 0;
+    self->linger_us = self->accepted_index = 0;
+    self->world->forks.absent &= ~(1u << self->slot);
+    self->world->forks.kept &= ~(1u << self->slot);
     disk_destroy(&self->stranger.own);
     self->disks++;
     self->refusals = 0;
@@ -329,6 +342,8 @@ void machine_init(world_t *world, unsigned slot) {
     self->clock_rate =
         (uint32_t) stream_range(&world->random, 1000000u - drift, 1000000u + drift + 1);
     self->wall_us = (int64_t) (MACHINE_WALL_US + stream_range(&world->random, 0, 10000000u));
+    if (world->schedule->clocks_set)
+        self->wall_us = (int64_t) (MACHINE_WALL_US - self->clock_us) + self->wall_us % 100000;
     self->disk = machine_disk_new(self);
     for (actor_t actor = ACTOR_STORAGE; actor < ACTOR_END; actor++) {
         uint64_t *due_us = &world->due_us[slot * WORLD_ACTORS + (actor - ACTOR_STORAGE)];

@@ -309,7 +309,7 @@ static void process_log(void *hint, log_level_t level, const char *actor, const 
 
 static int storage_make(process_t *self, char *detail, size_t detail_size) {
     const schedule_t *shape = self->world->schedule;
-    bool hours = schedule_has(shape, FAULT_HOURS);
+    bool hours = schedule_has(shape, FAULT_HOURS) || shape->scrub_rare;
     stream_t setting = stream_new(self->boot, self->machine->slot);
     bool keep_previous = shape->extended == 1 || (shape->extended && stream_chance(&setting, 700));
     uint64_t keep_ms = keep_previous && stream_chance(&setting, 500) ? PROCESS_HISTORY_MS : 0;
@@ -323,8 +323,7 @@ static int storage_make(process_t *self, char *detail, size_t detail_size) {
                                  .workers = WORKER_DEFERRED,
                                  .join = joining_has_peers(self->machine),
                                  .seed = self->boot,
-                                 .machine = (1 + self->machine->power_losses) << 32 |
-                                            (1 + self->machine->homes),
+                                 .machine = machine_place(self->machine),
                                  .segment_bytes = shape->segment_bytes,
                                  .keep_bytes = shape->keep_bytes,
                                  .keep_revisions = shape->keep_revisions,

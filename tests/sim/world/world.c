@@ -157,6 +157,7 @@ static void world_init(world_t *self, const schedule_t *schedule, const run_opti
     self->random = stream_new(schedule->seed, 1);
     self->damage = stream_new(schedule->seed, 2);
     self->fleet.random = stream_new(schedule->seed, 53);
+    self->forks.random = stream_new(schedule->seed, 55);
     self->checks = checks_new(self);
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
         machine_init(self, slot);

@@ -11,6 +11,7 @@
  *   name.c         the host name of a fleet, and what a lookup of it returns
  *   operator.c     who runs the cluster: asks for changes of membership, replaces what is broken for
  *                  good
+ *   accept.c       the operator runs `accept-loss`
  *
  * and, in faults/ and checks/:
  *
@@ -20,6 +21,7 @@
  *   forks.c        acknowledged writes are given up: is there still one history?
  *   copies.c       a home is copied, and the copy runs as well
  *   old_homes.c    a home is put back as it was
+ *   rollbacks.c    the volumes of a quorum are put back as they were
  *   strangers.c    a node starts without its home, or with one of another cluster
  *   moves.c        all nodes move at once
  *   fleet.c        an orchestrator deploys, scales and replaces a fleet's instances
@@ -156,6 +158,7 @@ typedef struct machine {
     disk_t *disk;
     unsigned disks; /* replaced so often */
     unsigned homes; /* put back as they were, so often */
+    uint64_t accepted_index; /* for `accept-loss` before its next start; 0: none */
     unsigned refusals;
     unsigned moves;     /* to other addresses */
     uint64_t node;      /* its id; 0: not known, or none */
@@ -241,8 +244,18 @@ typedef struct stale {
 
 /* After acknowledged writes were given up (forks.c). */
 typedef struct forks {
-    uint32_t absent; /* slots that were down at that time or had just started, as bits */
-    uint32_t asked;  /* slots that owe an answer */
+    stream_t random;
+    bool begun;
+    bool accepts;    /* the operator runs `accept-loss` on each node that suggests it */
+    bool copied;     /* a rollback is under way */
+    uint32_t absent; /* slots that may have the abandoned history, as bits */
+    uint32_t kept;   /* those of them that kept their volumes in the last rollback */
+    uint64_t term;   /* the highest that any node has had */
+    bool clock_behind; /* at the last rollback, a wall clock had not reached that term */
+    uint64_t asked[WORLD_SLOTS]; /* the connection on which a slot owes an answer; 0: none */
+    uint32_t reading;            /* the slots, as bits, whose request reads the marker */
+    uint32_t markers, marker;    /* how many there are; that of the last rollback, or 0 */
+    enum { MARKER_UNREAD, MARKER_MISSING, MARKER_FOUND } verdict; /* of the first read since */
     uint32_t requests;
     uint64_t *terms; /* by index, of the log that was served since; 0: not known */
     size_t term_count, term_capacity;
@@ -268,6 +281,9 @@ typedef struct world_fleet {
     deploy_t deploy;
     uint64_t cluster; /* 0: none was bootstrapped under the name yet */
     config_t founders;
+    uint64_t original;    /* the member whose home was copied; 0: none */
+    bool copy_seen;       /* the copy knows that it is one */
+    bool original_missed; /* and the member has been out of reach since */
     uint64_t *removed; /* every id that a leader has removed */
     size_t removed_count, removed_capacity;
 } world_fleet_t;
@@ -332,6 +348,10 @@ uint64_t machine_clock_ms(const machine_t *self, uint64_t at_us);
 /* The true time at which the machine's clock says `clock_ms` (UINT64_MAX stays that). */
 uint64_t machine_when_us(const machine_t *self, uint64_t clock_ms);
 uint64_t machine_boot_id(const machine_t *self);
+/* Its boot and the place of its home, as home_machine gives them. */
+uint64_t machine_place(const machine_t *self);
+/* The `problem` that its status shows; "": none, or no gateway runs. */
+const char *machine_problem(const machine_t *self);
 void machine_clock_jump(machine_t *self, uint64_t us);
 /* Starts all of a node's processes, each after a moment of its own. */
 void machine_start(machine_t *self, uint64_t after_us);
@@ -364,8 +384,8 @@ void machine_resume(machine_t *self);
 bool machine_is_old(const machine_t *self);
 /* An empty disk under a node, which then joins. */
 void machine_replace(machine_t *self, uint64_t for_us);
-/* An older copy of its disk in place of the present one. */
-void machine_put_back(machine_t *self, const disk_t *old, uint64_t for_us);
+/* An older copy of its disk in place of the present one; `seen`: storage can tell. */
+void machine_put_back(machine_t *self, const disk_t *old, bool seen, uint64_t for_us);
 /* No node is to run here any more. */
 void machine_leave(machine_t *self);
 /* The supervisor's part: `process` has ended by itself. */
@@ -482,6 +502,15 @@ unsigned operator_leader(const world_t *self);
 size_t nodes_count(const world_t *self);
 uint64_t operator_node_id(const world_t *self, unsigned slot); /* 0: unknown */
 
+/* ---- accept.c ---- */
+
+/* Whether its `problem` suggests `accept-loss`. */
+bool accept_is_suggested(const machine_t *machine);
+/* If so, stops the node for that. */
+void accept_watch(machine_t *machine);
+/* Before a machine's processes start: runs that command, if the node was stopped for it. */
+void accept_run(machine_t *machine);
+
 /* ---- faults.c ---- */
 
 void faults_plan(world_t *self);
@@ -516,11 +545,25 @@ void stall_in_log_line(process_t *process);
 
 /* After each turn of a raft process, before the checks. */
 void forks_watch(machine_t *machine);
+/* Acknowledged writes may be lost at this moment, and the slots `absent` may still have them. */
+void forks_begin(world_t *self, uint32_t absent);
+/* Asks a random node to write the newest marker. */
+void forks_marker_write(world_t *self);
+
+/* ---- rollbacks.c ---- */
+
+/* False: not possible now. */
+bool rollbacks_begin(machine_t *leader, const fault_t *fault);
 
 /* ---- copies.c ---- */
 
-/* A copy of the home as it is now starts elsewhere, after that time. False: not possible now. */
-bool copies_begin(machine_t *original, uint32_t after_ms);
+/* A copy of the home as it is now starts elsewhere, after that time; `seen`: its storage can tell
+ * that it is a copy. False: not possible now. */
+bool copies_begin(machine_t *original, uint32_t after_ms, bool seen);
+/* Notes whether a fleet's original is out of reach, so that its copy may take its place. */
+void copies_watch(world_t *self);
+/* The slot of the copy, if `raft` takes its address for the member's; otherwise WORLD_SLOTS. */
+unsigned copies_called(const world_t *self, const raft_actor_t *raft);
 void copies_end(world_t *self);
 
 /* ---- strangers.c ---- */
@@ -573,6 +616,8 @@ void seats_opened(machine_t *self, const message_opened_t *opened);
 bool seats_quorum_exists(const world_t *self, unsigned without);
 /* Whether a quorum has its disks, and some node's vote stays weak while a member is missing. */
 bool seats_voter_waits(const world_t *self);
+/* Whether some node's membership has a member that has gone with its disk, or lacks that node. */
+bool seats_member_is_gone(const world_t *self);
 /* Whether no node can ever be elected because voters have gone, and the design accepts that. */
 bool seats_quorum_is_lost(const world_t *self);
 /* Whether the leader reports differing states, and too few voters have the correct one. */
