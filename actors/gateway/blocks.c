@@ -262,6 +262,13 @@ static void block_boot_renew(gateway_blocks_t *self, uint64_t above) {
     gateway_blocks_again(self);
 }
 
+static void confirmed_raise(gateway_blocks_t *self, uint64_t seq, uint64_t index) {
+    if (seq <= self->confirmed)
+        return;
+    self->confirmed = seq;
+    self->confirmed_index = index;
+}
+
 /* Commands in blocks that have left and have no result yet. */
 static size_t under_way(const gateway_blocks_t *self) {
     size_t count = 0;
@@ -368,8 +375,7 @@ void gateway_result(gateway_blocks_t *self, const message_result_t *result, uint
         self->boot_floor = result->boot; /* raft knows only what was flushed before the start */
     if (result->boot != self->block_boot)
         return; /* of an earlier life */
-    if (result->seq > self->confirmed)
-        self->confirmed = result->seq;
+    confirmed_raise(self, result->seq, result->stamp.applied);
     batch_t batch;
     int rc = batch_open(&batch, payload_slice(result->payload));
     if (!block) { /* given up, or told for the second time */
@@ -414,10 +420,13 @@ static void block_in_vain(gateway_blocks_t *self, uint64_t seq, uint64_t now_ms)
 void gateway_skipped(gateway_blocks_t *self, const message_skipped_t *skipped, uint64_t now_ms) {
     if (self->block_boot && skipped->last_boot > self->block_boot)
         block_boot_renew(self, skipped->last_boot);
+    /* A snapshot of another history lacks the block that the next one names as its predecessor. */
+    if (self->confirmed && skipped->stamp.applied > self->confirmed_index &&
+        (skipped->last_boot < self->block_boot || skipped->last_seq < self->confirmed))
+        block_boot_renew(self, self->block_boot);
     if (skipped->last_boot != self->block_boot)
         return;
-    if (skipped->last_seq > self->confirmed)
-        self->confirmed = skipped->last_seq;
+    confirmed_raise(self, skipped->last_seq, skipped->stamp.applied);
     /* It counted, but its result went with an earlier life of storage. */
     while (self->first && self->first->seq && self->first->seq <= skipped->last_seq)
         block_fail(self, self->first, RPC_TIMEOUT, "the write was applied but its result was lost");

@@ -73,7 +73,8 @@ typedef struct gateway_blocks {
     block_item_t *first, **last; /* not confirmed, in order */
     block_item_t *open;          /* the last of them while it takes commands */
     uint64_t seq, confirmed;
-    uint64_t propose_ms; /* not before, after a refusal */
+    uint64_t confirmed_index; /* the state had applied this much when `confirmed` last rose */
+    uint64_t propose_ms;      /* not before, after a refusal */
     uint64_t block_count;
     size_t block_bytes, bulk_bytes, paced_blocks; /* of all blocks */
     window_t window;

@@ -532,6 +532,28 @@ static void what_counted_without_result_is_a_timeout(void **state) {
     nothing_expected(f);
 }
 
+static void skipped_at(fixture_t *f, uint64_t applied) {
+    message_t message = {.kind = MESSAGE_SKIPPED, .skipped = {.last_boot = GATEWAY_BOOT - 1}};
+    message.stamp.applied = applied;
+    message_comes(f, ACTOR_STORAGE, &message);
+}
+
+/* The state was replaced by one of another history, in which block 1 was never applied. */
+static void a_state_without_the_confirmed_block_gets_a_new_boot(void **state) {
+    fixture_t *f = *state;
+    three_proposed(f);
+    result_comes_simple(f, 1);
+    answer_expected(f, 'A', "[1, 1, nil, {\"revision\": 1}]");
+    skipped_at(f, 0); /* a replay of what came before that block proves nothing */
+    no_answer_expected(f);
+    skipped_at(f, 1);
+    error_expected(f, 'A', 2, "TIMEOUT");
+    error_expected(f, 'A', 3, "TIMEOUT");
+    client_sends(f, 'A', PUT_1);
+    turn(f);
+    assert_true(propose_expected(f, 4, 0, 1)->propose.boot > GATEWAY_BOOT);
+}
+
 /* The clock went back, and an earlier life's block came after this one's first. */
 static void a_greater_boot_of_the_past_is_gone_beyond(void **state) {
     fixture_t *f = *state;
@@ -747,6 +769,7 @@ int main(void) {
         T(a_copy_that_comes_out_changes_nothing),
         T(what_counted_without_result_is_a_timeout),
         T(a_greater_boot_of_the_past_is_gone_beyond),
+        T(a_state_without_the_confirmed_block_gets_a_new_boot),
         T(blocks_tell_when_they_were_taken),
         T(the_time_outlives_raft),
         T(a_block_is_not_dated_after_the_leaders_time),
