@@ -153,11 +153,13 @@ static inline uint64_t storage_applied(const storage_actor_t *self) {
 }
 
 /* Whether the node has no cluster, or has joined one and has never applied its own addition. Its
- * state may then lack writes that were acknowledged before the node existed. */
+ * state may then lack writes that were acknowledged before the node existed. The state of a fork is
+ * not the cluster's data either. */
 static inline bool storage_lacks_data(const storage_actor_t *self) {
     const config_t *hint = &self->identity.hint;
     const bool joined = hint->count && hint->index == 0; /* a founder's has an index */
-    return !self->identity.cluster || (joined && !apply_was_listed(&self->apply));
+    return !self->identity.cluster || (joined && !apply_was_listed(&self->apply)) ||
+           loss_doubt(&self->loss) == RAFT_DOUBT_FORKED;
 }
 
 /* Removes the state directory `number`. If that fails, the next start removes it. */

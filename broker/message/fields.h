@@ -83,7 +83,7 @@
     FIELD_INDEX(prefix applied)                                                                    \
     FIELD_U64(prefix digest) /* of the state at `applied` */                                       \
     FIELD_BOOL(prefix no_space)                                                                    \
-    FIELD_BOOL(prefix lacks_data) /* the node has never had the data */
+    FIELD_BOOL(prefix lacks_data) /* the node has never had the data, or has a fork's */
 
 /* NOLINTEND(bugprone-macro-parentheses) */
 /* clang-format on */
