@@ -318,6 +318,23 @@ static void a_new_leader_gets_a_notice_at_once(void **state) {
     assert_int_equal(sent.notices, 3);
 }
 
+static message_raft_status_t status_taken(fixture_t *f) {
+    raft_status_send(f->raft);
+    return fake_post_expect(&f->post, MESSAGE_RAFT_STATUS)->raft_status;
+}
+
+static void a_learner_that_cannot_inherit_waits_and_is_no_spare(void **state) {
+    fixture_t *f = *state;
+    leads(f, "5v6v7v8l");
+    assert_int_equal(status_taken(f).spares, 1U << 3);
+    assert_int_equal(status_taken(f).waits[3], LEARNER_WAITS_NOTHING);
+    peers[SPARE].flags = 0; /* it still keeps up */
+    time_pass(f, 500);
+    assert_int_equal(status_taken(f).spares, 0);
+    assert_int_equal(status_taken(f).waits[3], LEARNER_WAITS_LOG);
+    assert_int_equal(status_taken(f).waits[2], LEARNER_WAITS_NOTHING);
+}
+
 #define T(test) cmocka_unit_test_setup_teardown(test, setup, raft_fixture_teardown)
 
 int main(void) {
@@ -336,6 +353,7 @@ int main(void) {
         T(a_voter_without_a_replacement_keeps_its_seat),
         T(without_a_leader_nobody_waits),
         T(a_new_leader_gets_a_notice_at_once),
+        T(a_learner_that_cannot_inherit_waits_and_is_no_spare),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
