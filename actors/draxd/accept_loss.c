@@ -6,6 +6,7 @@
 
 #include "actors/draxd/process.h"
 #include "broker/address.h"
+#include "broker/base/clock.h"
 #include "broker/error.h"
 #include "store/fs/fs.h"
 #include "store/home/accept.h"
@@ -44,6 +45,7 @@ static int decision_record(const settings_t *settings, char detail[DETAIL_BYTES]
     int rc = locks_take(settings->home, has_data, detail);
     const home_acceptance_t acceptance = {.index = settings->lost_index,
                                           .machine = home_machine(settings->home),
+                                          .wall_us = clock_wall_us(),
                                           .random = arc4random()};
     if (rc == 0 && settings->command == SETTINGS_CONFIRM_RESTORE)
         rc = home_restore_confirm(fs_posix(), settings->home, detail, DETAIL_BYTES);

@@ -18,6 +18,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "broker/base/minmax.h"
 #include "broker/limits.h"
 #include "broker/message/fields.h"
 #include "broker/pack/payload.h"
@@ -195,12 +196,19 @@ typedef enum {
     RAFT_DOUBT_END
 } raft_doubt_t;
 
-/* The term in which a node continues after giving up what it may have lost. It is far above any
- * term that the node has forgotten, so the new history wins elections, and its entries are never
- * mistaken for those of the old history. */
+/* Terms come from the wall clock (core/election.c), so this is about the latest term that a node
+ * can have forgotten. The clock counts up to the year 2112, because a clock that is far off must
+ * leave terms that JavaScript can still represent. */
+static inline uint64_t raft_term_present(uint64_t term, uint64_t wall_us) {
+    return MAX_OF(term, MIN_OF(wall_us, UINT64_C(1) << 52));
+}
+
+/* The term in which a node continues after giving up what it may have lost. It is above the terms
+ * that the node has forgotten, unless the clock is behind. So the new history wins elections, and
+ * its entries are not mistaken for those of the old history. */
 #define RAFT_TERM_SKIP (UINT64_C(1) << 20)
-static inline uint64_t raft_term_skip(uint64_t term, uint64_t random) {
-    return term + RAFT_TERM_SKIP + random % RAFT_TERM_SKIP;
+static inline uint64_t raft_term_skip(uint64_t term, uint64_t wall_us, uint64_t random) {
+    return raft_term_present(term, wall_us) + RAFT_TERM_SKIP + random % RAFT_TERM_SKIP;
 }
 
 /* Why the leader has not made a learner a voter yet. */

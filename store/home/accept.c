@@ -43,7 +43,7 @@ static int loss_give_up(sync_note_t *note, journal_t *journal,
     sync_mark_t mark;
     (void) sync_note_last(note, &mark);
     uint64_t term = MAX_OF(journal_term(journal), mark.term);
-    mark.term = raft_term_skip(term, acceptance->random);
+    mark.term = raft_term_skip(term, acceptance->wall_us, acceptance->random);
     mark.vote = mark.lost_index = mark.lost_term = 0;
     mark.machine = acceptance->machine;
     int rc = journal_append(journal, true, mark.term, 0, NULL, 0);

@@ -18,7 +18,8 @@ typedef struct home_acceptance {
      * ends now. It keeps operators from accepting a different loss than the one they read about. */
     uint64_t index;
     uint64_t machine; /* home_machine */
-    uint64_t random;  /* for raft_term_skip */
+    uint64_t wall_us; /* for raft_term_skip, like `random` */
+    uint64_t random;
 } home_acceptance_t;
 
 /* The caller holds the locks of `home`. On failure `detail` gets a message. DRAX_ENOTFOUND: there

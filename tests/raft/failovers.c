@@ -44,6 +44,17 @@ static uint64_t leader_run(sim_t *sim, unsigned *random) {
     return sim_leader(sim)->id;
 }
 
+/* A winner that a rival's later term is about to depose does not count. */
+static bool all_follow(sim_t *sim, unsigned voters) {
+    const sim_node_t *leader = sim_leader(sim);
+    for (unsigned id = 1; leader && id <= voters; id++) {
+        const sim_node_t *node = sim_node(sim, id);
+        if (node && raft_leader(node->core) != leader->id)
+            return false;
+    }
+    return leader;
+}
+
 static failover_t failover_run(sim_t *sim, const setup_t *setup, unsigned random) {
     uint64_t notice_ms[SIM_NODES + 1] = {0}, standing_ms = 0, took_ms = 0;
     sim_cluster(sim, setup->voters);
@@ -54,7 +65,7 @@ static failover_t failover_run(sim_t *sim, const setup_t *setup, unsigned random
     }
     const uint64_t lost = leader_run(sim, &random);
     sim_crash(sim, lost, 0);
-    for (; !sim_leader(sim) && took_ms < GIVE_UP_MS; took_ms += STEP_MS) {
+    for (; !all_follow(sim, setup->voters) && took_ms < GIVE_UP_MS; took_ms += STEP_MS) {
         bool standing = standing_ms > 0;
         for (unsigned id = 1; id <= setup->voters; id++) {
             sim_node_t *node = sim_node(sim, id);
@@ -85,6 +96,7 @@ static void row_print(const setup_t *setup, unsigned seeds) {
         sim_init(&sim, seed);
         sim.fail = violation_report;
         sim.thrifty = true;
+        sim.clocked_terms = true;
         const failover_t failover = failover_run(&sim, setup, seed);
         sim_clear(&sim);
         times_ms[seed - 1] = failover.took_ms;

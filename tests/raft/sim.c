@@ -310,7 +310,7 @@ void sim_forget(sim_t *self, uint64_t id, size_t count, sim_forget_t how) {
 
 void sim_accept(sim_t *self, uint64_t id) {
     sim_node_t *node = &self->nodes[id];
-    node->term = raft_term_skip(node->term, id);
+    node->term = raft_term_skip(node->term, self->clocked_terms ? wall_us(self) : 0, id);
     node->vote = node->lost_index = node->lost_term = 0;
     node->doubt = RAFT_DOUBT_NONE;
     self->may_lose = true;

@@ -90,6 +90,15 @@ static void the_wait_for_votes_doubles_with_each_election_and_not_with_the_term(
     raft_destroy(&core);
 }
 
+/* It may have voted in a term of a moment ago, which is far above the term on its disk. */
+static void a_node_that_gives_up_its_loss_skips_past_the_present(void **state) {
+    (void) state;
+    raft_t *core = node_start(1, NOW_US);
+    election_terms_skip(core);
+    assert_in_range(raft_term(core), NOW_US + RAFT_TERM_SKIP, NOW_US + 2 * RAFT_TERM_SKIP);
+    raft_destroy(&core);
+}
+
 static void a_new_cluster_begins_in_term_1(void **state) {
     (void) state;
     raft_t *core = core_new(&core_empty);
@@ -109,6 +118,7 @@ int main(void) {
         cmocka_unit_test(terms_differ_although_the_clock_is_rolled_back_or_unset),
         cmocka_unit_test(terms_rise_and_stay_valid_whatever_the_clock_does),
         cmocka_unit_test(the_wait_for_votes_doubles_with_each_election_and_not_with_the_term),
+        cmocka_unit_test(a_node_that_gives_up_its_loss_skips_past_the_present),
         cmocka_unit_test(a_new_cluster_begins_in_term_1),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -17,7 +17,7 @@
  * nodes then repeat elections that an absent member has seen. Any node may win those, even one that
  * never stopped. So every candidate takes the wall clock as its term, plus a random number. The two
  * histories then contradict each other visibly (fork.c), and the abandoned one wins no election.
- * Without a rollback, nothing depends on the clock.
+ * While no disk loses what it has acknowledged, nothing depends on the clock.
  *
  * Invariants
  *  1. The term never falls, and a vote never changes within one.
@@ -29,12 +29,9 @@
 #include <string.h>
 
 #include "actors/raft/core/internal.h"
-#include "broker/base/minmax.h"
 
 /* Keeps terms apart if the clock is unset or was rolled back too. It is only 0.1 s of the clock. */
 #define TERM_RANDOM 100000u
-/* The year 2112. A clock that is far off must leave terms that JavaScript can still represent. */
-#define TERM_CLOCK_MAX_US (UINT64_C(1) << 52)
 
 static void campaign(raft_t *self, bool transfer);
 static void votes_request(raft_t *self);
@@ -53,8 +50,12 @@ void raft_election_hasten(raft_t *self) {
     self->deadline_ms = self->now_ms + raft_random(self, RAFT_SOON_MIN_MS, RAFT_SOON_MAX_MS + 1);
 }
 
+static uint64_t wall_us(const raft_t *self) {
+    return self->options.wall_us ? self->options.wall_us(self->options.wall_hint) : 0;
+}
+
 void election_terms_skip(raft_t *self) {
-    uint64_t term = raft_term_skip(self->term, raft_random(self, 0, UINT64_MAX));
+    uint64_t term = raft_term_skip(self->term, wall_us(self), raft_random(self, 0, UINT64_MAX));
     become_follower(self, term < RAFT_NUMBER_MAX ? term : self->term, 0);
     raft_election_hasten(self);
     self->yielded = false;
@@ -203,8 +204,7 @@ static void term_begin(raft_t *self, uint64_t term, uint64_t vote) {
 static uint64_t term_next(raft_t *self) {
     if (!self->options.wall_us || (self->term <= 1 && self->log.last <= 1))
         return self->term + 1;
-    uint64_t wall_us = self->options.wall_us(self->options.wall_hint);
-    uint64_t least = MAX_OF(self->term, MIN_OF(wall_us, TERM_CLOCK_MAX_US)) + 1;
+    uint64_t least = raft_term_present(self->term, wall_us(self)) + 1;
     return raft_random(self, least, least + TERM_RANDOM);
 }
 

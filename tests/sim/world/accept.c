@@ -30,6 +30,7 @@ void accept_run(machine_t *machine) {
         return;
     const home_acceptance_t acceptance = {.index = machine->accepted_index,
                                           .machine = machine_place(machine),
+                                          .wall_us = machine_boot_id(machine),
                                           .random = stream_next(&world->forks.random)};
     char detail[512] = "";
     machine->accepted_index = 0;

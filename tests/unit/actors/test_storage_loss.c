@@ -8,6 +8,7 @@
 #include "tests/unit/actors/storage_fixture.h"
 
 #define MACHINE(number) ((uint64_t) (number) << 32 | 9) /* of the same home */
+#define WALL_US UINT64_C(1800000000000000)
 #define SEGMENT HOME "/journal/0000000000000001.seg"
 #define SYNCED HOME "/synced"
 #define COMMIT HOME "/commit"
@@ -66,7 +67,7 @@ static void power_cycle(fixture_t *f) {
 }
 
 static int loss_accept(fixture_t *f, const char *home, uint64_t index) {
-    const home_acceptance_t acceptance = {.index = index, .machine = f->options.machine};
+    const home_acceptance_t acceptance = {.index = index, .machine = f->options.machine, .wall_us = WALL_US};
     return home_loss_accept(fs_faulty_fs(f->disk), home, &acceptance, f->detail, sizeof f->detail);
 }
 
@@ -148,7 +149,7 @@ static void a_copy_stays_one_until_the_loss_is_accepted(void **state) {
     assert_int_equal(loss_accept(&f, HOME, 1), 0);
     assert_int_equal(start(&f), 0);
     assert_int_equal(opened(&f)->doubt, RAFT_DOUBT_NONE);
-    assert_true(opened(&f)->term > RAFT_TERM_SKIP);
+    assert_true(opened(&f)->term >= WALL_US + RAFT_TERM_SKIP);
     fixture_clear(&f);
 }
 
