@@ -63,10 +63,11 @@ static bool could_split(const rollback_t *self, uint32_t slots) {
     return false;
 }
 
-/* Whether some clock will still be behind a term of the abandoned history at the next election. */
-static bool clock_is_behind(const world_t *world) {
+/* Whether a clock of `slots` will be behind a term of the abandoned history at their election. */
+static bool clock_is_behind(const world_t *world, uint32_t slots) {
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
-        if (machine_boot_id(&world->machines[slot]) + ROLLBACK_ELECTION_US <= world->forks.term)
+        if (slots >> slot & 1 &&
+            machine_boot_id(&world->machines[slot]) + ROLLBACK_ELECTION_US <= world->forks.term)
             return true;
     return false;
 }
@@ -87,7 +88,7 @@ static void volumes_put_back(const rollback_t *self) {
     world->forks.marker = world->forks.markers;
     world->forks.accepts = self->fault->other == ROLLBACK_ACCEPTED;
     world->forks.kept = ~slots;
-    world->forks.clock_behind = clock_is_behind(world);
+    world->forks.clock_behind = clock_is_behind(world, slots);
     forks_begin(world, ~slots);
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
         machine_t *machine = &world->machines[slot];
