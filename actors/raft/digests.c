@@ -85,6 +85,7 @@ static void damage_report(raft_actor_t *self) {
 
 void raft_damage_set(raft_actor_t *self, damage_kind_t damage) {
     self->digests.damage = damage;
+    self->status_due = true;
     damage_report(self);
 }
 
