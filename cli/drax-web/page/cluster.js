@@ -61,7 +61,7 @@ function show({ failure, status, members, verdict, backup, checkup }) {
   patch(byId("facts"), ...facts({
     Keys: best.vitals ? count(best.vitals.keys) : "–",
     Revision: count(best.revision),
-    Term: count(best.term),
+    Term: String(best.term),
     ...(verdict.wanted > 0 && { Voters: `${verdict.voters} of ${verdict.wanted} wanted` }),
     Size: best.vitals?.quota_used_bytes === undefined ? "–" : size(best.vitals.quota_used_bytes),
     "Last backup": backup ? lastBackup(backup, nowMs) : "–",
