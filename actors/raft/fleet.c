@@ -7,7 +7,6 @@
  *  2. A removal passes the same check as an operator's (admin.c): a quorum of the remaining voters
  *     has answered since the step was chosen.
  */
-#include "actors/raft/fleet.h"
 
 #include <assert.h>
 #include <string.h>

@@ -321,8 +321,8 @@ void raft_sound_heard(raft_actor_t *self, uint64_t from, bool sound, uint64_t no
 bool raft_sound_without(const raft_actor_t *self, uint64_t peer, uint64_t now_ms);
 
 /* quorum_rtt.c; there is a core. */
-/* Call after each tick of the core. */
 void raft_quorum_rtt_reset(raft_actor_t *self); /* when the core is dropped */
+/* Call after each tick of the core. */
 void raft_quorum_rtt_tick(raft_actor_t *self, uint64_t now_ms);
 void raft_ping_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 /* The shortest recent round-trip time from this node to a quorum; 0: unknown. */
@@ -426,7 +426,7 @@ void raft_members_move(raft_actor_t *self, const message_admin_t *admin, uint64_
 void raft_members_ask(raft_actor_t *self, const config_t *config, uint64_t leader);
 
 /* claims.c */
-/* Starts to track the addresses of all members. A member that is unreachable may have moved. */
+/* A member that is unreachable may have moved. */
 void raft_address_connected(raft_actor_t *self, uint64_t id, bool up, uint64_t now_ms);
 void raft_address_heard(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 /* Whether to believe member `id`, with `boot` (0: unknown), that it has a new address. */
@@ -461,6 +461,9 @@ void raft_fleet_leave_begin(raft_actor_t *self, uint64_t now_ms);
 bool raft_fleet_leaves(const raft_actor_t *self, uint64_t now_ms);
 void raft_fleet_turn(raft_actor_t *self, uint64_t now_ms);
 uint64_t raft_fleet_deadline(const raft_actor_t *self);
+/* Returns a bit for each member that is a spare, or 0 unless this node leads a fleet. Completes the
+ * core's `waits`, so that exactly the learners that cannot inherit a seat wait for something. */
+uint64_t raft_fleet_spares(raft_actor_t *self, learner_wait_t waits[static LIMIT_MEMBERS]);
 
 /* admin.c */
 void raft_admin_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms);

@@ -1,5 +1,4 @@
 /* metrics.c: updates the raft actor's metrics (stats.h). It changes nothing else. */
-#include "actors/raft/fleet.h"
 #include "actors/raft/internal.h"
 
 #define COMMIT_AGE_MS 2000u

@@ -10,7 +10,6 @@
  */
 #include <string.h>
 
-#include "actors/raft/fleet.h"
 #include "actors/raft/internal.h"
 
 /* ---- status for the neighbours ---- */

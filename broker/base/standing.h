@@ -31,13 +31,13 @@ typedef struct standing_facts {
     bool seeking;
     bool unlisted; /* the latest membership lacks it */
     bool stopping;
-    bool votes;    /* and the membership that gave it a place is committed */
+    bool votes;    /* it is a voter, in a membership that is committed */
     bool has_data; /* it has had the data once; until then, it serves no stale read either */
     bool keeps_up;
     bool lacks_acknowledged; /* its disk may have lost what it has acknowledged */
     bool damaged, no_space;
     bool cluster_full; /* no quorum of the voters has space */
-    bool vote_wanted;  /* the cluster is no fleet, or lacks a voter; a spare itself ignores that */
+    bool vote_wanted;  /* the cluster is no fleet, or has lacked a voter since it joined */
 } standing_facts_t;
 
 standing_t standing_of(const standing_facts_t *facts);
