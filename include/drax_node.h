@@ -287,10 +287,11 @@ DRAX_API bool drax_node_starting(drax_node_t *self);
  * DRAX_ERR_CLOSED: it is being stopped. Also fails like drax_node_store. */
 DRAX_API int drax_node_ready_wait(drax_node_t *self, uint64_t timeout_ms);
 
-/* Waits until the node is ready, is a voter, and knows that its cluster has at least `count`
- * voters, whether they are up or not. drax_node_ready_wait returns while a joining node is still a
- * learner, so three nodes survive the loss of one only after each has waited here for 3. With the
- * setting "voters", the node may be a spare instead of a voter. Fails like drax_node_ready_wait. */
+/* Waits until the node is ready, is a voter that has caught up, and knows that its cluster has at
+ * least `count` voters, whether they are up or not. drax_node_ready_wait returns while a joining
+ * node is still a learner, so three nodes survive the loss of one only after each has waited here
+ * for 3. With the setting "voters", the node may be a spare instead of a voter. Fails like
+ * drax_node_ready_wait. */
 DRAX_API int drax_node_voters_wait(drax_node_t *self, size_t count, uint64_t timeout_ms);
 
 /* Writes one sentence about the node's state to `out`, which says why a wait above has timed out:
