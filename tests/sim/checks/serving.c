@@ -150,8 +150,8 @@ static bool voter_pulls_slowly(const world_t *self, unsigned slot, const member_
            (self->schedule->far_us || node_slow(self, pull->from) || outlasts_leader);
 }
 
-/* Once the original has been out of reach, a node cannot tell it from its copy. It keeps calling the
- * copy for as long as that answers. */
+/* Once the original has been out of reach, a node cannot tell it from its copy. It keeps calling
+ * the copy for as long as that answers. */
 static bool copy_is_called(const world_t *self, const member_t *member) {
     if (member->id != self->fleet.original || !self->fleet.original_missed)
         return false;
@@ -220,8 +220,8 @@ static void served(void *hint, uint64_t connection, slice_t payload) {
         return;
     if (strcmp(answer.code, "KEY_NOT_FOUND") == 0)
         self->served |= 1u << slot;
-    /* A fleet's leader may take a copy for the member for a moment. The copy's writes then look like
-     * those of a later gateway, so the original cannot know the outcome of its next write. */
+    /* A fleet's leader may take a copy for the member for a moment. The copy's writes then look
+     * like those of a later gateway, so the original cannot know its next write's outcome. */
     const world_t *world = self->world;
     if (strcmp(answer.code, "TIMEOUT") == 0 && world->schedule->voters &&
         world->machines[slot].node == world->fleet.original)

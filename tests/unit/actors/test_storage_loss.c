@@ -67,7 +67,8 @@ static void power_cycle(fixture_t *f) {
 }
 
 static int loss_accept(fixture_t *f, const char *home, uint64_t index) {
-    const home_acceptance_t acceptance = {.index = index, .machine = f->options.machine, .wall_us = WALL_US};
+    const home_acceptance_t acceptance = {
+        .index = index, .machine = f->options.machine, .wall_us = WALL_US};
     return home_loss_accept(fs_faulty_fs(f->disk), home, &acceptance, f->detail, sizeof f->detail);
 }
 
