@@ -58,11 +58,11 @@ static raft_role_t role_told(const gateway_node_t *node) {
 
 /* The problem that the operator should fix first, or NULL. */
 static const char *problem_find(const gateway_node_t *node) {
+    if (node->options.mix[0]) /* an actor that is not understood also seems to be silent */
+        return node->options.mix;
     if (probe_silence(&node->probe))
         return probe_silence(&node->probe);
-    if (node->raft.problem[0])
-        return node->raft.problem;
-    return node->options.mix[0] ? node->options.mix : NULL;
+    return node->raft.problem[0] ? node->raft.problem : NULL;
 }
 
 static void status_pack(const gateway_actor_t *self, const sender_t *sender, buffer_t *out) {
