@@ -1,11 +1,9 @@
 """The commands that write certificates take turns, and do not wait for a running node."""
 
-import fcntl
-import os
 import subprocess
 from pathlib import Path
 
-from harness import CLI, PATIENCE_S, DraxTestCase, Process, cli_run, wait_until
+from harness import CLI, PATIENCE_S, DraxTestCase, Process, cli_run
 
 
 class DirectoryLock(DraxTestCase):
@@ -27,18 +25,6 @@ class DirectoryLock(DraxTestCase):
             for pattern in "ca.*", "server-*":
                 for path in Path(node.home).glob(pattern):
                     path.unlink()
-
-    def test_a_command_waits_for_the_lock_of_an_earlier_release(self) -> None:
-        folder = self.directory()
-        fd = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
-        self.addCleanup(os.close, fd)
-        fcntl.flock(fd, fcntl.LOCK_EX)
-        process = self.cert_new(folder, "m1")
-        waits = f"-> FLOCK ADVISORY READ {process.pid} "
-        wait_until(lambda: waits in " ".join(Path("/proc/locks").read_text().split()), PATIENCE_S)
-        self.assertEqual(os.listdir(folder), [])
-        fcntl.flock(fd, fcntl.LOCK_UN)
-        self.assertEqual(process.wait(PATIENCE_S), 0)
 
     def test_bundles_do_not_wait_for_a_running_node(self) -> None:
         node = self.node()

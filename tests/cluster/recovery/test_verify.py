@@ -8,7 +8,7 @@ import shutil
 import subprocess
 import time
 
-from harness import START_TIMEOUT_S, DraxTestCase, Node, cli_run, wait_until
+from harness import START_TIMEOUT_S, DraxTestCase, Node, cli_run, ports_find, wait_until
 from recovery.test_damage import LARGE, DamageTestCase, files, flip, value
 from recovery.test_salvage import Writer
 from value_log import CLEANING, SEGMENTS, moved_values_write
@@ -109,10 +109,26 @@ class Damaged(DamageTestCase):
 
 
 class Different(DraxTestCase):
+    def before_the_first_election(self) -> list[Node]:
+        """Two stopped members. Only a cluster's first term is not drawn, and so can be repeated."""
+        nodes = [self.node(name, start=False, flags=["--witness-dir", "none"]) for name in "ab"]
+        advertised = [node.raft_addr for node in nodes]
+        for node in nodes:
+            node.peers = [each.addr for each in nodes]
+            node.flags += ["--raft-advertise", node.raft_addr]
+            node.raft_addr = f"127.0.0.1:{ports_find(1)[0]}"
+            node.start(wait=False)
+        for node in nodes:
+            node.log_wait("running node=")
+        for node, address in zip(nodes, advertised):
+            node.crash()
+            node.raft_addr = address
+        return nodes
+
     def test_a_member_with_another_history_differs(self) -> None:
         """Both members go on from one backup, with different writes. Each is correct in itself, and
         with only two of them no majority replaces either state."""
-        nodes = self.cluster(2, flags=["--witness-dir", "none"]).nodes
+        nodes = self.before_the_first_election()
         top = self.directory()
 
         def copy(node: Node, name: str, back: bool = False) -> None:
@@ -129,7 +145,8 @@ class Different(DraxTestCase):
             for node in nodes:
                 copy(node, "backup", back=True)
                 node.start(wait=False)
-            wait_until(lambda: value(nodes[0], "key"), START_TIMEOUT_S, "a read")
+            for node in nodes:
+                node.ready_wait()
             nodes[0].call("put", "key", text)
             self.assertEqual([value(node, "key") for node in nodes], [text.encode()] * 2)
             status = nodes[0].status()
@@ -137,15 +154,14 @@ class Different(DraxTestCase):
                 node.crash()
             return status["term"], status["applied"]
 
-        nodes[0].call("put", "key", "first")
         for node in nodes:
-            node.crash()
             copy(node, "backup")
         seen: dict[tuple[int, int], str] = {}  # Raft would notice logs whose terms differ
         for name in map(str, range(10)):
             if (other := seen.setdefault(life(name), name)) != name:
                 break
             copy(nodes[0], name)
+        self.assertNotEqual(other, name)
         copy(nodes[0], other, back=True)
         for node in nodes:
             node.start(wait=False)

@@ -103,7 +103,7 @@ class CoreFiles(KeyedTestCase):
         node = key_give(self.node(start=False), self.key_file)
         programs = [node.argv(), *(node.argv(actor) for actor in ACTORS)]
         etcd = f"127.0.0.1:{ports_find(1)[0]}"
-        programs.append([os.path.join(BIN, "drax-etcd"), *node.argv()[1:], "--etcd", etcd])
+        programs.append([os.path.join(BIN, "drax-etcd"), *node.argv("gateway")[1:], "--etcd", etcd])
         programs.append([CLI, "--endpoints", node.addr, "--timeout", "60s", "watch", "k"])
         for argv in programs:
             with self.subTest(argv[:2]):
