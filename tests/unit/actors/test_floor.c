@@ -35,12 +35,10 @@ static void a_version_that_does_not_rise_is_a_problem_until_it_rises(void **stat
     heartbeats_come(f, RAFT_HEARTBEAT_MS, 1);
     assert_non_null(strstr(f->raft->problem_text, "upgrade all members"));
 
-    entry_t entry = {.index = 2,
-                     .term = 1,
-                     .kind = ENTRY_CONFIG,
-                     .config = config_copy(raft_config(f->raft->core))};
-    entry.config->index = 2;
-    entry.config->level = LEVEL_FLOOR;
+    config_t raised = *raft_config(f->raft->core);
+    raised.index = 2;
+    raised.level = LEVEL_FLOOR;
+    const entry_t entry = {.index = 2, .term = 1, .kind = ENTRY_CONFIG, .config = &raised};
     message_t append = {.kind = MESSAGE_APPEND, .append = {.prev_index = 1, .prev_term = 1}};
     assert_int_equal(entries_push(&append.append.entries, &entry), 0);
     leader_sends(f, append);
