@@ -98,12 +98,12 @@ static void test_renewed_while_driven(void **state) {
         assert_int_equal(drax_poll(f->store, 200), 0);
         assert_true(drax_lock_held(lock));
     }
-    assert_int_equal(drax_lock_take(other, 0), DRAX_ERR_CANNOT_LOCK);
-    assert_int_equal(lost, 0);
     drax_result_t *lease; /* the renewals have not added up */
     assert_int_equal(drax_lease_get(f->store, drax_lock_token(lock), NULL, &lease), 0);
     assert_in_range(drax_result_ttl_ms(lease), 1, 2000);
     drax_result_destroy(&lease);
+    assert_int_equal(drax_lock_take(other, 0), DRAX_ERR_CANNOT_LOCK);
+    assert_int_equal(lost, 0);
 
     /* Not driven any more: it is over by itself, and says so before anybody else can have it. */
     assert_int_equal(drax_lock_take(other, NODE_WAIT_MS), 0);
