@@ -14,36 +14,37 @@ MINIMUMS = dict(re.findall(r"(?m)^([^# ]+) (.+)", (TOP / "packaging/tools.txt").
 
 
 class Case(unittest.TestCase):
-    def setUp(self):
+    def setUp(self) -> None:
         self.top = Path(tempfile.mkdtemp(prefix="drax-test-"))
         self.addCleanup(shutil.rmtree, self.top)
 
-    def call(self, *command, code=0, **variables):
+    def call(self, *command: str | Path, code: int = 0, **variables: str) -> str:
         """Returns the messages, on one line."""
         done = subprocess.run(command, cwd=self.top, env=os.environ | variables, text=True,
                               capture_output=True, timeout=300, check=False)
         self.assertEqual(done.returncode, code, done.stderr)
         return " ".join(done.stderr.split())
 
-    def script(self, name, text):
+    def script(self, name: str, text: str) -> str:
         (self.top / name).write_text(f"#!/bin/sh\n{text}\n")
         (self.top / name).chmod(0o755)
         return str(self.top / name)
 
 
 class Minimums(Case):
-    def test_cmake_names_an_old_compiler_and_how_to_leave_it(self):
+    def test_cmake_names_an_old_compiler_and_how_to_leave_it(self) -> None:
         for variable, compiler in ("CC", "cc"), ("CXX", "c++"):
             old = self.script(compiler, f'exec {compiler} -w -U__GNUC__ -D__GNUC__=15 "$@"')
             build = self.top / variable
-            for variables in {variable: old}, {}:  # the tree keeps it
+            attempts: list[dict[str, str]] = [{variable: old}, {}]
+            for variables in attempts:  # the tree keeps it
                 said = self.call("cmake", "-S", TOP, "-B", build, code=1, **variables)
                 self.assertRegex(said, rf"GCC 16 or later \(found 15\.\S+ at {re.escape(old)}\)")
                 self.assertRegex(said, f"INSTALL.md.* {build}/CMakeCache.txt")
         (build / "CMakeCache.txt").unlink()
         self.call("cmake", "-S", TOP, "-B", build, "-DDRAX_LIBRARIES_ONLY=ON", "-DDRAX_QUICK=ON")
 
-    def test_cmake_names_its_own_version(self):
+    def test_cmake_names_its_own_version(self) -> None:
         (self.top / "CMakeLists.txt").write_text(
             "cmake_minimum_required(VERSION 3.22)\nproject(host NONE)\n"
             f'set(CMAKE_VERSION 4.3.9)\nadd_subdirectory("{TOP}" drax)\n'
@@ -51,7 +52,7 @@ class Minimums(Case):
         said = self.call("cmake", "-B", "build", code=1)
         self.assertRegex(said, r"CMake 4.4 or later \(found 4.3.9 .*INSTALL.md")
 
-    def test_the_other_places_agree(self):
+    def test_the_other_places_agree(self) -> None:
         manual = (TOP / "docs/reference/INSTALL.md").read_text()
         for name, minimum in MINIMUMS.items():
             self.assertIn(f"| {name} | {minimum} |", manual)
@@ -64,13 +65,13 @@ class Minimums(Case):
 class Installation(Case):
     """./run debian shows that it works with the real micromamba."""
 
-    def install(self, folder):
+    def install(self, folder: str) -> str:
         self.script("micromamba", "echo no such package >&2; exit 1")
         path = f"{self.top}:{os.environ['PATH']}"
         self.script("uname", "echo x86_64")
         return self.call(TOP / "packaging/tools.sh", folder, code=1, PATH=path)
 
-    def test_it_leaves_alone_what_exists(self):
+    def test_it_leaves_alone_what_exists(self) -> None:
         (self.top / "mine").mkdir()
         (self.top / "mine/file").write_text("mine")
         (self.top / "link").symlink_to("nowhere")
@@ -79,14 +80,14 @@ class Installation(Case):
         self.assertEqual((self.top / "mine/file").read_text(), "mine")
         self.assertTrue((self.top / "link").is_symlink())
 
-    def test_a_failure_leaves_no_folder(self):
+    def test_a_failure_leaves_no_folder(self) -> None:
         self.assertIn("no such package", self.install("tools"))
         self.assertIn("spaces", self.install("the tools"))
         self.assertEqual(list(self.top.glob("*tools")), [])
 
 
 class Portable(Case):
-    def check(self, version, *flags, code):
+    def check(self, version: str, *flags: str, code: int) -> str:
         """Checks a library that needs this version of a stub."""
         (self.top / "stub.c").write_text("void stub(void) {}")
         (self.top / "stub.map").write_text(f"{version} {{ stub; }};")
@@ -96,17 +97,17 @@ class Portable(Case):
         self.call(*link, "user.so", "user.c", "./stub.so", *flags)
         return self.call(TOP / "packaging/portable.sh", "user.so", code=code)
 
-    def test_versions_after_those_of_debian_12_fail(self):
+    def test_versions_after_those_of_debian_12_fail(self) -> None:
         for version in "GLIBCXX_3.4.9", "GLIBCXX_3.4.30", "CXXABI_1.3.13", "GCC_3.0":
             self.check(version, code=0)
         for version in "GLIBCXX_3.4.31", "CXXABI_1.3.15", "GCC_13.0.0":
             self.assertIn(f"user.so needs {version}", self.check(version, code=1))
 
-    def test_a_run_path_must_stay_in_the_tree(self):
+    def test_a_run_path_must_stay_in_the_tree(self) -> None:
         self.check("V1", "-Wl,-rpath,$ORIGIN/../lib", code=0)
         for tags in "--enable-new-dtags", "--disable-new-dtags":
             said = self.check("V1", f"-Wl,{tags},-rpath,$ORIGIN:/tools/lib", code=1)
             self.assertIn("has the run path /tools/lib", said)
 
-    def test_it_does_not_pass_without_a_file(self):
+    def test_it_does_not_pass_without_a_file(self) -> None:
         self.call(TOP / "packaging/portable.sh", ".", code=1)
