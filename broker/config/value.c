@@ -21,6 +21,8 @@ int setting_store(loading_t *self, setting_t setting, origin_t origin, const cha
     if (self->origins[setting] > origin)
         target = &ignored; /* still checked: a bad file is bad even where it is overridden */
     int code = origin == ORIGIN_FLAG ? DRAX_EUSAGE : DRAX_ECONFIG;
+    if (text_is_secret(value))
+        return loading_fail(self, code, "%s: " TEXT_SECRET_ADVICE, where);
     const setting_row_t *row = setting_row(setting);
     form_t form = row->type->form;
     char clean[LIMIT_PEERS_BYTES], shown[128], hint[TEXT_HINT_BYTES];

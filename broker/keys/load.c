@@ -1,9 +1,13 @@
 /* load.c: reads cluster secret files and credentials files; see keys.h. */
+#include <fcntl.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/vfs.h>
 
 #include "broker/error.h"
 #include "broker/keys/keys.h"
@@ -76,12 +80,22 @@ static const char *line_take(content_t *self, const char *name, const char *valu
 
 #define PEM_START "-----BEGIN "
 
+/* A read-only file system is not enough, because systemd shows a service all of /etc in that way. */
+static bool is_read_only_mount(const char *path) {
+    struct statfs system;
+    struct statx file;
+    if (statfs(path, &system) != 0 || !(system.f_flags & ST_RDONLY))
+        return false;
+    return system.f_type == TMPFS_MAGIC || (statx(AT_FDCWD, path, 0, 0, &file) == 0 &&
+                                            (file.stx_attributes & STATX_ATTR_MOUNT_ROOT));
+}
+
 /* Kubernetes mounts a Secret as a symbolic link to a file of mode 0644 or 0440, and systemd gives a
- * credential the mode 0440. */
+ * credential the mode 0440. Docker, and Kubernetes with subPath, mount the file itself. */
 static bool is_mounted_secret(const char *path, mode_t mode) {
     struct stat link;
     return (mode & ACCESSPERMS) == (S_IRUSR | S_IRGRP) ||
-           (lstat(path, &link) == 0 && S_ISLNK(link.st_mode));
+           (lstat(path, &link) == 0 && S_ISLNK(link.st_mode)) || is_read_only_mount(path);
 }
 
 static bool is_exposed(const char *path, mode_t mode) {
@@ -111,6 +125,10 @@ static int content_parse(content_t *self, char *text, const char *name, char *de
 }
 
 static int content_load(content_t *self, const char *path, char *detail, size_t detail_size) {
+    if (text_is_secret(path)) {
+        snprintf(detail, detail_size, TEXT_SECRET_ADVICE);
+        return DRAX_ECONFIG;
+    }
     char *text = NULL;
     mode_t mode = 0;
     const char *unread = zpl_load(path, &text, &mode);

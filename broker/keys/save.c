@@ -6,6 +6,7 @@
 #include "broker/base/outfile.h"
 #include "broker/error.h"
 #include "broker/keys/keys.h"
+#include "broker/text/text.h"
 
 typedef void print_fn(FILE *out, const void *content);
 
@@ -45,6 +46,10 @@ static void credentials_print(FILE *out, const void *content) {
 
 static int save(const char *path, bool replace, print_fn *print, const void *content, char *detail,
                 size_t detail_size) {
+    if (text_is_secret(path)) {
+        snprintf(detail, detail_size, TEXT_SECRET_ADVICE);
+        return DRAX_EIO;
+    }
     outfile_t out;
     if (outfile_open(&out, path, replace ? OUTFILE_SECRET : OUTFILE_NEW)) {
         print(out.file, content);

@@ -198,6 +198,12 @@ static const char *addresses_find(const char *endpoints) {
 int target_open(target_t *out, const char *endpoints, char *detail, size_t detail_size) {
     char path[LIMIT_PATH_BYTES];
     *out = (target_t){.by_default = !endpoints, .home_fd = -1};
+    if (endpoints && text_is_secret(endpoints)) {
+        snprintf(detail, detail_size,
+                 "looks like the contents of a secret file; give its path instead, or put the "
+                 "contents into " CREDENTIALS_VARIABLE);
+        return DRAX_ERR_USAGE;
+    }
     const char *text = secure_getenv(CREDENTIALS_VARIABLE);
     if (text && text[0] && (!endpoints || is_network(endpoints)))
         return text_open(out, text, endpoints, detail, detail_size);
