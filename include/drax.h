@@ -316,12 +316,14 @@ DRAX_API int drax_list(drax_t *self, const void *directory, size_t directory_siz
 DRAX_API int drax_range(drax_t *self, const void *start, size_t start_size, const void *end,
                         size_t end_size, const drax_options_t *options, drax_result_t **out);
 
-/* deleted, revision: the keys that drax_list would give. DRAX_ERR_KEY_NOT_FOUND. */
+/* deleted, revision: the keys that drax_list would give. DRAX_ERR_KEY_NOT_FOUND.
+ * DRAX_ERR_INVALID_ARGUMENT for "" and "/", which would be every key. */
 DRAX_API int drax_delete_tree(drax_t *self, const void *directory, size_t directory_size,
                               const drax_options_t *options, drax_result_t **out);
 
 /* deleted, revision: atomically deletes the keys with start <= key < end. An empty `end` means to
- * the last key. It is not an error if there are none. Options: previous. */
+ * the last key. It is not an error if there are none. Options: previous. Two empty ends are refused,
+ * so to delete every key, start at the one byte "\0". */
 DRAX_API int drax_delete_range(drax_t *self, const void *start, size_t start_size, const void *end,
                                size_t end_size, const drax_options_t *options, drax_result_t **out);
 

@@ -32,6 +32,14 @@ const rpc_error_t *gateway_refusal(const gateway_node_t *self, const request_t *
         .code = RPC_INVALID_ARGUMENT,
         .text = "this node has no cluster secret file: create one with drax-cli key "
                 "new FILE, and start all nodes with --key FILE"};
+    /* An empty name is most often a variable that was not set. etcd's clients cannot send one. */
+    static const rpc_error_t deletes_all = {
+        RPC_INVALID_ARGUMENT,
+        "an empty name or \"/\" would delete every key. If you mean that, use drax-cli rmtree --all, "
+        "or delete_range from \"\\0\" to \"\"",
+        REASON_NONE};
+    if (request_deletes_all(request))
+        return &deletes_all;
     method_t method = request->method;
     bool needs_secret = method == METHOD_KEY_ON || method_changes_user(method);
     if (needs_secret && !self->options.keys->file)

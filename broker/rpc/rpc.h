@@ -121,6 +121,7 @@ typedef struct request {
     bool uncounted; /* range: `count` is false */
     bool txn_writes; /* txn: one of its branches has a write, possibly in a nested txn */
     bool txn_nests;  /* txn: one of its branches has a txn */
+    bool txn_deletes_all; /* txn: request_deletes_all holds for one of its operations */
     unsigned level;  /* the cluster version from which on the log may hold it */
     unsigned version; /* the cluster version from which on it is served as a read */
     uint64_t limit; /* 0: none */
@@ -393,5 +394,8 @@ void rpc_response(buffer_t *out, uint32_t msgid, slice_t outcome);
  * the whole store, size 0; else d without one trailing slash, plus "/"). `scratch` has room for
  * LIMIT_KEY_BYTES + 1. */
 slice_t rpc_directory_prefix(slice_t directory, uint8_t *scratch);
+
+/* Whether the request deletes every key by an empty name, or by the directory "/". */
+bool request_deletes_all(const request_t *request);
 
 #endif

@@ -223,6 +223,14 @@ static int compares_check(slice_t *rest, request_t *txn, rpc_error_t *error) {
     return 0;
 }
 
+bool request_deletes_all(const request_t *request) {
+    if (request->method == METHOD_DELETE_TREE)
+        return !request->key.size || (request->key.size == 1 && request->key.data[0] == '/');
+    if (request->method == METHOD_DELETE_RANGE)
+        return !request->key.size && !request->end.size && !request->single;
+    return request->txn_deletes_all;
+}
+
 static int nested_check(slice_t *rest, unsigned depth, request_t *txn, rpc_error_t *error);
 
 static int operation_check(slice_t *rest, request_t *txn, rpc_error_t *error) {
@@ -231,6 +239,7 @@ static int operation_check(slice_t *rest, request_t *txn, rpc_error_t *error) {
     if (rc)
         return rc;
     txn->txn_writes |= request_kind(&operation) == METHOD_KIND_WRITE;
+    txn->txn_deletes_all |= request_deletes_all(&operation);
     txn->level = operation.level > txn->level ? operation.level : txn->level;
     rpc_version_need(txn, operation.version);
     return 0;

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "broker/base/array.h"
 #include "cli/drax-cli/cli.h"
@@ -13,12 +12,10 @@
 
 /* More than any server takes; what is longer is refused by the client library. */
 #define STDIN_BYTES_MAX ((16u << 20) + 1)
-/* So many of the longest keys fit into a usual request. */
-#define DELETE_KEYS 256u
-#define DELETE_TRIES 100u
 
 enum { PUT_TTL, PUT_LEASE, PUT_KEEP_LEASE, PUT_PREVIOUS };
 enum { DEL_PREFIX, DEL_BEFORE, DEL_PREVIOUS };
+enum { RMTREE_ALL };
 enum { CAS_INDEX, CAS_CREATE, CAS_TTL };
 
 static int put_run(cli_t *cli);
@@ -62,14 +59,16 @@ const command_t commands_kv[] = {
      {{"prefix", FLAG_SWITCH}, {"before", FLAG_TEXT}, {"previous", FLAG_SWITCH}, FENCE_FLAG},
      del_run},
     {"rmtree",
-     "DIR [--fence]",
+     "DIR | --all [--fence]",
      "Deletes every key under a directory",
      "Prints the number of deleted keys. The key DIR itself is not deleted.\n"
-     "The directory / is the whole store.\n"
-     "\n" FENCE_HELP("   "),
+     "\n"
+     "  --all     delete every key of the store. An empty DIR and / are refused,\n"
+     "            because they often come from a variable that is not set\n"
+     FENCE_HELP("   "),
+     0,
      1,
-     1,
-     {FENCE_FLAG},
+     {{"all", FLAG_SWITCH}, FENCE_FLAG},
      rmtree_run},
     {"cas",
      "KEY VALUE --index N | --create [--ttl DURATION] [--fence]",
@@ -126,11 +125,6 @@ static const char *value_argument(const cli_t *cli, size_t at, size_t *size, cha
     const char *value = cli_argument(cli, at, size);
     if (strcmp(value, "-") == 0)
         value = *input = input_read(cli->script ? cli->script : stdin, size);
-    else if (value[0] == '@' && access(value + 1, R_OK) == 0)
-        cli_fail(
-            EXIT_OK,
-            "warning: the value is the literal text %s; to store the file's contents, use - <%s",
-            value, value + 1);
     return value;
 }
 
@@ -239,45 +233,6 @@ static int tree_delete(cli_t *cli, const char *directory) {
     return cli_report(cli, error, deleted_print);
 }
 
-/* DRAX_ERR_KEY_MODIFIED: one of them has gone meanwhile, and the others are still there. */
-static int page_delete(const cli_t *cli, const pages_t *pages) {
-    drax_txn_t *txn = drax_txn_new();
-    if (!txn)
-        return DRAX_ERR_NO_MEMORY;
-    for (size_t i = 0, size; i < pages->count; i++) {
-        const void *key = drax_result_pair_key(pages->page, i, &size);
-        drax_txn_delete(txn, DRAX_THEN, key, size);
-    }
-    int error = drax_txn_call(pages->drax, txn, cli->options, NULL);
-    drax_txn_destroy(&txn);
-    return error == DRAX_ERR_KEY_NOT_FOUND ? DRAX_ERR_KEY_MODIFIED : error;
-}
-
-static int pages_delete(const cli_t *cli, const char *prefix, long long *deleted) {
-    pages_t pages = {
-        .drax = cli->drax, .prefix = prefix, .keys_only = true, .page_limit = DELETE_KEYS};
-    const drax_result_t *page;
-    int error;
-    while ((error = pages_next(&pages, &page)) == 0 && page &&
-           (error = page_delete(cli, &pages)) == 0)
-        *deleted += (long long) pages.count;
-    pages_end(&pages);
-    return error == DRAX_ERR_KEY_NOT_FOUND ? 0 : error;
-}
-
-/* For a cluster that does not have delete_range yet. */
-static int prefix_delete_in_pages(cli_t *cli, const char *prefix) {
-    long long deleted = 0;
-    int error = DRAX_ERR_KEY_MODIFIED;
-    for (unsigned i = 0; i < DELETE_TRIES && error == DRAX_ERR_KEY_MODIFIED; i++)
-        error = pages_delete(cli, prefix, &deleted);
-    if (deleted > 0)
-        (void) cli_number_print(cli, "deleted", deleted);
-    if (error != 0)
-        return cli_call_fail(cli, error);
-    return deleted ? EXIT_OK : cli_fail(EXIT_NOT, "KEY_NOT_FOUND: no key begins with %s", prefix);
-}
-
 static int prefix_delete(cli_t *cli, const char *prefix) {
     bool previous = cli->given[DEL_PREVIOUS];
     /* The directory / would be everything. */
@@ -287,8 +242,6 @@ static int prefix_delete(cli_t *cli, const char *prefix) {
     int error = pages_prefix_range(prefix, &start, &end)
                     ? range_call(cli, prefix, end.bytes, end.size)
                     : DRAX_ERR_KEY_NOT_FOUND;
-    if (!previous && (error == DRAX_ERR_UNKNOWN_METHOD || error == DRAX_ERR_INVALID_ARGUMENT))
-        return prefix_delete_in_pages(cli, prefix);
     if (error == DRAX_ERR_KEY_NOT_FOUND)
         return cli_fail(EXIT_NOT, "KEY_NOT_FOUND: no key begins with %s", prefix);
     return cli_report(cli, error, deleted_print);
@@ -299,7 +252,7 @@ static int named_delete(cli_t *cli, int (*each)(cli_t *cli, const char *name)) {
     for (size_t i = 0; i < cli->argument_count; i++)
         if (!cli->arguments[i][0])
             return cli_fail(EXIT_USAGE,
-                            "the directory name is empty; to delete every key, use rmtree /");
+                            "the directory name is empty; to delete every key, use rmtree --all");
     return cli_each(cli, each);
 }
 
@@ -315,5 +268,10 @@ static int del_run(cli_t *cli) {
 }
 
 static int rmtree_run(cli_t *cli) {
-    return named_delete(cli, tree_delete);
+    if (cli->given[RMTREE_ALL] == (cli->argument_count == 1))
+        return cli_fail(EXIT_USAGE, "rmtree needs either DIR or --all");
+    if (!cli->given[RMTREE_ALL])
+        return named_delete(cli, tree_delete);
+    int error = drax_delete_range(cli->drax, "\0", 1, "", 0, cli->options, cli_result(cli));
+    return cli_report(cli, error, deleted_print);
 }
