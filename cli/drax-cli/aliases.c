@@ -6,6 +6,7 @@
  */
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/drax-cli/internal.h"
 
@@ -85,7 +86,7 @@ static const advice_t command_advice[] = {
     {"strlen|getrange", "get --raw KEY | wc -c, or | head -c N"},
     {"type", "get KEY: all values are bytes"},
     {"scan|randomkey|find|search", "keys 'PATTERN*'"},
-    {"flushall|flushdb", "rmtree /, which deletes every key"},
+    {"flushall|flushdb", "rmtree --all, which deletes every key"},
     {"rmdir|deltree", "rmtree DIR"},
     {"mkdir|select|cd", "put DIR/KEY VALUE: a directory exists as soon as it contains a key"},
     {"hset|hmset|sadd|zadd|lpush|rpush|xadd", "put KEY/FIELD VALUE: collections are directories"},
@@ -98,7 +99,7 @@ static const advice_t command_advice[] = {
     {"subscribe|psubscribe|monitor", "watch KEY, or watch --tree DIR (/ is everything)"},
     {"save|bgsave|dump", "snapshot save FILE"},
     {"restore", "snapshot restore FILE HOME"},
-    {"make-mirror|migrate", "export --full | drax-cli --endpoints OTHER import"},
+    {"make-mirror|migrate", "export | drax-cli --endpoints OTHER import"},
     {"defrag|alarm", "doctor: Drax reclaims space and clears alarms automatically"},
     {"check", "bench mixed --prefill for speed, doctor for health"},
     {"auth enable", "key on, which cannot be undone; see help key on"},
@@ -242,15 +243,25 @@ const char *alias_arguments_advice(const cli_t *cli) {
     return advice ? advice : advice_find(surplus_advice, COUNT(surplus_advice), name, "");
 }
 
-void alias_argument_warn(const cli_t *cli) {
-    if (cli->argument_count != 1 || cli->dashes)
-        return;
-    const char *name = cli->command->name, *word = cli->arguments[0];
+int alias_argument_check(const cli_t *cli) {
+    if (!cli->argument_count || cli->dashes)
+        return EXIT_OK;
+    const char *name = cli->command->name, *word = cli->arguments[cli->argument_count - 1];
+    if (among("put|cas", name, strlen(name)) && word[0] == '@' && access(word + 1, R_OK) == 0)
+        return cli_fail(EXIT_USAGE,
+                        "the value would be the text %s; to store the file's contents, use - <%s, "
+                        "and for that text, put -- before it",
+                        word, word + 1);
+    if (cli->argument_count > 1)
+        return EXIT_OK;
     bool kubernetes = strncmp(word, "system:", strlen("system:")) == 0;
     if (strcmp(name, "user add") == 0 && strchr(word, ':') && !kubernetes)
-        cli_fail(EXIT_OK, "warning: the text after the colon is part of the name, which the nodes "
-                          "log; for a password, use user add NAME and then user passwd NAME");
+        return cli_fail(EXIT_USAGE,
+                        "the text after the colon would be part of the name, which the nodes log; "
+                        "for a password, use user add NAME and then user passwd NAME, and for such "
+                        "a name, put -- before it");
     if (strcmp(name, "lock") == 0 && among("list|ls", word, strlen(word)))
         cli_fail(EXIT_OK, "warning: this takes a lock named %s; see lease list for held locks",
                  word);
+    return EXIT_OK;
 }

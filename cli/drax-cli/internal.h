@@ -41,8 +41,9 @@ const char *alias_flag(const command_t *command, const char *flag);
 const char *alias_command_advice(const char *first, const char *second);
 const char *alias_flag_advice(const command_t *command, const char *flag);
 const char *alias_arguments_advice(const cli_t *cli);
-/* Warns if the only argument means something else in another tool, unless the line has "--". */
-void alias_argument_warn(const cli_t *cli);
+/* Warns or fails if the last argument means something else in another tool, unless the line has
+ * "--". Returns an exit code. */
+int alias_argument_check(const cli_t *cli);
 
 /* ---- list.c ---- */
 

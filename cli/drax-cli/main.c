@@ -103,8 +103,9 @@ int cli_run(cli_t *cli, char **words) {
         return parse_end(cli, parse);
     if (cli->inside && cli->endpoints != endpoints)
         return cli_fail(EXIT_USAGE, "a shell talks to the nodes that it was started with");
-    alias_argument_warn(cli);
-    int code = cli->inside ? EXIT_OK : client_open(cli);
+    int code = alias_argument_check(cli);
+    if (code == EXIT_OK && !cli->inside)
+        code = client_open(cli);
     /* In the shell, the previous command may have changed the timeout. */
     bool timeout = cli->timeout_given || cli->inside;
     if (code == EXIT_OK && timeout && drax_timeout_set(cli->drax, cli->timeout_ms) != 0)
@@ -115,6 +116,8 @@ int cli_run(cli_t *cli, char **words) {
 static int client_open(cli_t *cli) {
     const char *environment = getenv("DRAX_ENDPOINTS");
     bool configured = !cli->endpoints && environment && environment[0];
+    if (!cli->endpoints && environment && !environment[0] && !getenv("DRAX_CREDENTIALS"))
+        return cli_fail(EXIT_CONFIG, "DRAX_ENDPOINTS is empty; to use the default node, unset it");
     const char *endpoints = configured ? environment : cli->endpoints;
     cli->endpoints = endpoints;
     int error = drax_new(&cli->drax, endpoints);

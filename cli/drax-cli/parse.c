@@ -2,7 +2,7 @@
  *
  * These rules keep data from being mistaken for flags:
  *  1. From the first word of a COMMAND argument on, all words belong to that command.
- *  2. If VALUE is still missing, the last word is VALUE, unless it is -h or --help.
+ *  2. If VALUE is still missing, the last word is VALUE, unless it is one of the flags.
  *  3. A negative number is an argument. Any other word that begins with a dash is a single flag.
  */
 #include <assert.h>
@@ -222,15 +222,17 @@ static bool value_due(const cli_t *cli, char **words) {
            (cli->command->min == 2 || flag_find(cli, *words).option == OPTION_NONE);
 }
 
-/* Rule 2 takes a flag for VALUE, where etcdctl would read standard input. A word such as -old is
+/* Rule 2 would take a flag for VALUE, where etcdctl reads standard input. A word such as -old is
  * data, although it could be read as -o ld. */
-static void value_warn(const cli_t *cli, char *word) {
+static parse_t value_check(const cli_t *cli, char *word) {
     int option = dashed(word) ? flag_find(cli, word).option : OPTION_NONE;
-    if (option >= OPTION_FLAG || (option != OPTION_NONE && word[1] == '-'))
-        cli_fail(EXIT_OK,
-                 "warning: the last word is taken as VALUE, not as the flag --%s; use - as VALUE "
-                 "to read standard input, or put -- before such a value",
-                 flag_at(cli, option)->name);
+    if (option == OPTION_NONE || (option < OPTION_FLAG && word[1] != '-'))
+        return PARSE_ON;
+    cli_fail(EXIT_USAGE,
+             "VALUE is missing, because the last word is the flag --%s; use - as VALUE to read "
+             "standard input, or put -- before a value that looks like a flag",
+             flag_at(cli, option)->name);
+    return PARSE_BAD;
 }
 
 /* Detects a flag whose two hyphens an editor or a web page has turned into a long dash. */
@@ -265,7 +267,7 @@ parse_t command_parse(cli_t *cli, char **words, const char *implied) {
             break;
         }
         if (value_due(cli, words)) {
-            value_warn(cli, *words);
+            parse = value_check(cli, *words);
             break;
         }
         if (dashed(*words))

@@ -19,8 +19,9 @@ const command_t commands_shell[] = {
      "Runs commands interactively, or from a file",
      "Quote words as in a Unix shell; a quoted word can span lines. A # starts a\n"
      "comment. The command exit, or the end of input, ends the shell with the exit\n"
-     "code of the last command. The history is saved in the file that DRAX_HISTORY\n"
-     "names (default ~/.drax_history). Set DRAX_HISTORY to empty to save no history.\n",
+     "code of the last command. Without a terminal, the shell also stops at the first\n"
+     "exit code above 1. The history is saved in the file that DRAX_HISTORY names\n"
+     "(default ~/.drax_history). Set DRAX_HISTORY to empty to save no history.\n",
      0,
      1,
      {{0}},
@@ -108,6 +109,7 @@ static int commands_run(cli_t *cli, FILE *script) {
         if (on && words.count > 0) {
             edit_remember(edit, text.bytes);
             code = command_run(cli, &words);
+            on = !script || code <= EXIT_NOT; /* later commands may depend on this one */
         }
         words_free(&words);
     }

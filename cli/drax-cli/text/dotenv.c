@@ -134,6 +134,8 @@ static bool assignment_take(dotenv_t *self) {
     name_take(self);
     if (self->name_size == strlen("export") && begins(self->name, "export") && *self->at != '=')
         name_take(self);
+    if (*self->at == ':' && !self->list->count && isspace((unsigned char) self->at[1]))
+        return refuse(self, RECORDS_YAML);
     if (!self->name_size || *self->at != '=')
         return refuse(self, self->list->count ? "expected NAME=VALUE"
                                               : "not JSON, and not NAME=VALUE as in a .env file");

@@ -19,6 +19,7 @@
 #define OBJECT_FLAGS                                                                               \
     (JSON_DISABLE_EOF_CHECK | JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL)
 #define RECORD_FORM "{\"key\": ..., \"value\": ...}"
+#define COMMENT_ADVICE "this seems to be a comment, which JSON does not have; remove the comments"
 #define NESTED_ADVICE "; to import one object of any form, use --format nested"
 
 __attribute__((format(printf, 2, 3))) static bool refuse(records_t *self, const char *format, ...) {
@@ -95,6 +96,11 @@ static void not_json_refuse(records_t *self, int byte) {
         head[i] = (char) byte;
     if (strcmp(head, "DRAXSNAP") == 0)
         refuse(self, RECORDS_SNAPSHOT);
+    else if (strncmp(head, "---", 3) == 0 || strncmp(head, "- ", 2) == 0 ||
+             strncmp(head, "%YAML", 5) == 0)
+        refuse(self, RECORDS_YAML);
+    else if (head[0] == '/')
+        refuse(self, "not JSON: " COMMENT_ADVICE);
     else if (!head[0])
         refuse(self,
                "not JSON, but binary data; a snapshot of etcd must be given by its file name");
@@ -110,6 +116,8 @@ static void error_report(records_t *self, const json_error_t *error) {
         records_no_memory(self);
     else if (json_error_code(error) == json_error_invalid_utf8)
         refuse(self, "not JSON: line %llu is not in UTF-8; save the file as UTF-8", line);
+    else if (strstr(error->text, "near '/") || strstr(error->text, "near '#"))
+        refuse(self, "not JSON: line %llu: " COMMENT_ADVICE, line);
     else if (line > self->line)
         refuse(self, "not JSON: %s in line %llu", error->text, line);
     else
@@ -301,6 +309,22 @@ static void response_examine(records_t *self, json_t *response) {
     }
 }
 
+/* Refuses etcd's response before its first key is written, if an import would spoil the keys. */
+static bool dump_check(records_t *self, const json_t *kvs) {
+    size_t at, values = 0, leases = 0;
+    const json_t *record;
+    json_array_foreach(kvs, at, record) {
+        values += json_object_get(record, "value") != NULL;
+        leases += is_set(json_object_get(record, "lease"));
+    }
+    if (json_array_size(kvs) && !values)
+        return refuse(self, "no key in the dump has a value, as after --keys-only; to import empty "
+                            "values, use --format etcd");
+    return !leases ||
+           refuse(self, "the dump has keys with a lease, which would never expire; use "
+                        "--from-etcd or a snapshot file, or accept that with --format etcd");
+}
+
 /* Returns the next record, which is borrowed until the next call. */
 static json_t *record_find(records_t *self) {
     while (self->next == json_array_size(self->list)) {
@@ -310,6 +334,9 @@ static json_t *record_find(records_t *self) {
         self->response = unread || self->problem[0] ? object : records_object(self);
         if (!is_response(self->response))
             return self->response;
+        if (self->format == RECORDS_ANY &&
+            !dump_check(self, json_object_get(self->response, "kvs")))
+            return NULL;
         self->list = list_of(self->response);
         response_examine(self, self->response);
     }

@@ -19,6 +19,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#define RECORDS_YAML "this looks like YAML; convert it to JSON first, for example with yq"
 #define RECORDS_SNAPSHOT "not JSON, but a snapshot; use snapshot restore, or export --from-snapshot"
 
 typedef enum { RECORDS_ANY, RECORDS_DRAX, RECORDS_ETCD, RECORDS_CONSUL } records_format_t;

@@ -30,9 +30,9 @@
         "public-key", FLAG_TEXT                                                                    \
     }
 #define RIGHTS_HELP                                                                                \
-    "  --read DIR         read access to the key DIR and all keys under DIR/; the\n"               \
-    "                     directory / is the whole store\n"                                        \
+    "  --read DIR         read access to the key DIR and all keys under DIR/\n"                    \
     "  --write DIR        read and write access to the same keys\n"                                \
+    "  --all              allow the DIR /, which is the whole store\n"                             \
     "  --read-prefix P    read access to all keys that start with P\n"                             \
     "  --write-prefix P   read and write access to the same keys\n"                                \
     "  --compact          the right to compact the history of all keys\n"                          \
@@ -74,7 +74,7 @@ const command_t commands_user[] = {
      {{0}},
      get_run},
     {"user add",
-     "NAME " RIGHTS_USAGE " [--file FILE]",
+     "NAME " RIGHTS_USAGE " [--all] [--file FILE]",
      "Adds a user and writes its credentials file",
      "Prints the name of the credentials file. Clients give that file in place of the\n"
      "endpoints, for example --endpoints ./NAME.drax. With --public-key, no file is\n"
@@ -82,15 +82,15 @@ const command_t commands_user[] = {
      "\n" RIGHTS_HELP FILE_HELP,
      1,
      1,
-     {RIGHTS_FLAGS, {"file", FLAG_TEXT}},
+     {RIGHTS_FLAGS, {"all", FLAG_SWITCH}, {"file", FLAG_TEXT}},
      add_run},
     {"user grant",
-     "NAME " RIGHTS_USAGE,
+     "NAME " RIGHTS_USAGE " [--all]",
      "Grants permissions to a user",
      RIGHTS_HELP,
      1,
      1,
-     {RIGHTS_FLAGS},
+     {RIGHTS_FLAGS, {"all", FLAG_SWITCH}},
      grant_run},
     {"user revoke",
      "NAME [DIR...] " RIGHTS_USAGE,
@@ -267,8 +267,22 @@ static void logins_warn(const cli_t *cli) {
     json_decref(status);
 }
 
+/* As in --write "$APP/", if the variable is not set. */
+static bool grants_all_unasked(const cli_t *cli) {
+    for (size_t i = 0; cli->command->run != revoke_run && i < cli->text_count; i++) {
+        const char *flag = cli->command->flags[cli->texts[i].flag].name;
+        const bool directory = strcmp(flag, "read") == 0 || strcmp(flag, "write") == 0;
+        if (directory && strcmp(cli->texts[i].text, "/") == 0)
+            return !flag_value(cli, "all");
+    }
+    return false;
+}
+
 /* Makes `call` with the options from the command line, plus `public_key` unless that is NULL. */
 static int change(cli_t *cli, user_call_fn *call, const char *public_key) {
+    if (grants_all_unasked(cli))
+        return cli_fail(EXIT_USAGE,
+                        "the directory / is the whole store; if you mean that, add --all");
     drax_options_t *options = cli->options;
     drax_options_admin_set(options, flag_value(cli, "admin") != NULL);
     drax_options_compact_set(options, flag_value(cli, "compact") != NULL);
