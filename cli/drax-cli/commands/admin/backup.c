@@ -9,9 +9,9 @@
  * Invariants
  *  1. The record names only a file that was complete, synced and, with a COMMAND, copied. If a
  *     process dies before it writes the record, the next run makes that day's backup.
- *  2. Only files that match this command's naming pattern are removed, and never today's. A run
- *     with a COMMAND removes no backup that has not been copied, and no run removes one that is
- *     waiting for its copy.
+ *  2. Only backups with this cluster's id in their name are removed, and never today's. A run with
+ *     a COMMAND removes no backup that has not been copied, and no run removes one that is waiting
+ *     for its copy.
  *  3. Nothing that an untrusted user writes to the keys of backups.h prevents a day's backup, or
  *     displaces the backups of earlier days.
  */
@@ -43,11 +43,14 @@
 #define COPY_TIMEOUT_DEFAULT_MS 1800000u /* less than TimeoutStartSec in drax-backup.service */
 #define SPARED_PERCENT 20u
 #define DAY_S 86400
-/* The time is in UTC, so that the names sort by age. */
-#define NAME_FORMAT "drax-%Y-%m-%d-%H%M%S.snapshot"
+/* The time is in UTC, so that the names sort by age. The cluster's id follows it, except in the
+ * backups of releases up to 0.9.0. */
+#define NAME_FORMAT "drax-%Y-%m-%d-%H%M%S"
+#define NAME_TIME_BYTES (sizeof "drax-2000-01-01-000000" - 1)
+#define NAME_END_FORMAT "-%lld.snapshot"
 #define NAME_DAY_BYTES (sizeof "drax-2000-01-01" - 1)
 #define NN "[0-9][0-9]"
-#define NAME_PATTERN "drax-" NN NN "-" NN "-" NN "-" NN NN NN ".snapshot"
+#define NAME_PATTERN "drax-" NN NN "-" NN "-" NN "-" NN NN NN "*.snapshot"
 #define MARK_COPIED ".copied"
 #define MARK_WAITING ".uncopied"
 
@@ -69,8 +72,8 @@ const command_t commands_backup[] = {
      "appended. If COMMAND fails, the backup fails with exit code 74. Every run copies\n"
      "the backups in DIR that have not been copied yet, and removes none of those.\n"
      "\n"
-     "  --keep N                  number of backups to keep in DIR; older ones are\n"
-     "                            removed (default 14)\n"
+     "  --keep N                  number of this cluster's backups to keep in DIR;\n"
+     "                            older ones are removed (default 14)\n"
      "  --copy-timeout DURATION   time limit for all copies of one run (default 30m)\n",
      1,
      SIZE_MAX,
@@ -126,8 +129,25 @@ static void listing_free(listing_t *self) {
     free(self->entries);
 }
 
-static void name_format(char out[NAME_MAX], time_t at) {
-    (void) strftime(out, NAME_MAX, NAME_FORMAT, gmtime(&at));
+static void name_format(const backup_t *self, char out[NAME_MAX], time_t at) {
+    size_t size = strftime(out, NAME_MAX, NAME_FORMAT, gmtime(&at));
+    snprintf(out + size, NAME_MAX - size, NAME_END_FORMAT, self->cluster);
+}
+
+/* The backups of this cluster. Others may share the folder. */
+static listing_t own_read(const backup_t *self) {
+    char own[NAME_MAX];
+    name_format(self, own, 0);
+    listing_t files = listing_read(self, is_backup);
+    int kept = 0;
+    for (int i = 0; i < files.count; i++) {
+        if (strcmp(files.entries[i]->d_name + NAME_TIME_BYTES, own + NAME_TIME_BYTES) == 0)
+            files.entries[kept++] = files.entries[i];
+        else
+            free(files.entries[i]);
+    }
+    files.count = MIN_OF(files.count, kept);
+    return files;
 }
 
 static bool same_day(const char *name, const char *other) {
@@ -136,8 +156,8 @@ static bool same_day(const char *name, const char *other) {
 
 static void today_find(backup_t *self) {
     char name[NAME_MAX];
-    listing_t files = listing_read(self, is_backup);
-    name_format(name, time(NULL));
+    listing_t files = own_read(self);
+    name_format(self, name, time(NULL));
     self->today[0] = '\0';
     for (int i = 0; i < files.count; i++)
         if (same_day(files.entries[i]->d_name, name))
@@ -208,7 +228,7 @@ static void marks_prune(const backup_t *self) {
 /* Removes the oldest backups beyond --keep. Backups that are not the first of their day go before
  * all others, so that repeated backups cannot displace earlier days. */
 static int backups_prune(const backup_t *self) {
-    listing_t files = listing_read(self, is_backup);
+    listing_t files = own_read(self);
     if (files.count < 0)
         return cli_fail(EXIT_IO, "%s: %s", self->folder, strerror(errno));
     int code = EXIT_OK;
@@ -371,8 +391,7 @@ static bool today_reuse(const backup_t *self, time_t *at, uint64_t *revision) {
     struct tm parts = {0};
     if (!self->today[0] || !copy_due(self, self->today) ||
         !strptime(self->today, NAME_FORMAT, &parts) || timegm(&parts) > *at ||
-        drax_node_snapshot_info(path_of(self, self->today).text, &info, &cluster, NULL, 0) != 0 ||
-        (cluster && cluster != (uint64_t) self->cluster))
+        drax_node_snapshot_info(path_of(self, self->today).text, &info, &cluster, NULL, 0) != 0)
         return false;
     *at = timegm(&parts);
     *revision = info.revision;
@@ -381,7 +400,7 @@ static bool today_reuse(const backup_t *self, time_t *at, uint64_t *revision) {
 
 static int today_save(backup_t *self, time_t now, uint64_t *revision) {
     char name[NAME_MAX];
-    name_format(name, now);
+    name_format(self, name, now);
     (void) unlink(mark_of(self, name, MARK_COPIED).text); /* of a backup from the same second */
     int code = cli_snapshot_save(self->cli, path_of(self, name).text, SPARED_PERCENT, revision);
     self->saved = code == EXIT_OK;
@@ -524,8 +543,8 @@ static int backup_run(cli_t *cli) {
         return code;
     (void) gethostname(self.host, sizeof self.host - 1);
     int opened = folder_open(&self, cli->arguments[0]);
-    today_find(&self);
     code = first_failure(opened, cluster_find(&self));
+    today_find(&self);
     if (code == EXIT_OK && self.cluster && backup_due(&self, &code))
         code = backup_lock_and_make(&self);
     if (opened == EXIT_OK)
