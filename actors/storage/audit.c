@@ -47,6 +47,13 @@ int storage_admit(storage_actor_t *self, const request_t *request, refusal_t *ou
     int rc = state_admit(self->state, request, out);
     if (rc == STATE_REFUSED && out->code == RPC_PERMISSION_DENIED)
         storage_audit(self, true, out->text);
+    if (rc == 0 && request->method == METHOD_SNAPSHOT && damage_has_lost_data(&self->damage)) {
+        *out =
+            (refusal_t){.code = RPC_UNAVAILABLE,
+                        .text = "a snapshot would lack data that was damaged on this node's "
+                                "disk. Restore a backup, or accept the loss: see drax-cli status"};
+        return STATE_REFUSED;
+    }
     if (rc || !storage_lost_touched(self, request))
         return rc;
     *out = (refusal_t){.code = RPC_UNAVAILABLE,

@@ -192,6 +192,9 @@ void storage_lost_add(buffer_t *ranges, const state_loss_t *loss);
 int storage_lost_load(storage_actor_t *self, uint64_t number);
 /* Could the answer to this read depend on a key that is lost? */
 bool storage_lost_touched(storage_actor_t *self, const request_t *request);
+/* Whether data was left out, and this node is its cluster's only voter. It has a state. */
+bool storage_lost_alone(const storage_actor_t *self);
+bool storage_lost_write(void *actor, const request_t *request); /* a state_lost_fn */
 
 /* log_repair.c */
 /* Opens the journal, and repairs it if it is damaged. Errors and `detail` as of journal_open. */

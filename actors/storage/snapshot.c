@@ -66,6 +66,8 @@ static int session_open(storage_actor_t *self, uint64_t peer, uint64_t now_ms,
                         snapshot_session_t **out) {
     if (!storage_has_state(self) || state_flushed(self->state) == 0)
         return DRAX_EAGAIN;
+    if (peer != BACKUP_PEER && storage_lost_alone(self)) /* it would take the keys for absent */
+        return DRAX_EAGAIN;
     snapshot_session_t *session =
         peer == BACKUP_PEER ? backup_place(self) : session_place(self, peer, now_ms);
     if (!session)

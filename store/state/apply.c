@@ -304,12 +304,23 @@ static int request_refuse(state_t *self, const request_t *request, const refusal
     return session_end(self, &use, out);
 }
 
+/* TIMEOUT leaves the outcome open. An earlier copy may have been applied, and this one is if a crash
+ * replays it after the operator has accepted the loss. */
+static int lost_refuse(outcome_t *out) {
+    *out = (outcome_t){.code = RPC_TIMEOUT,
+                       .text = "the write depends on keys that were damaged on this node's disk, "
+                               "and no other node has them; see drax-cli status"};
+    return 0;
+}
+
 static int sender_serve(state_t *self, request_t *request, outcome_t *out) {
     const principal_t *who = principals_find(&self->principals, &request->sender);
     refusal_t refusal;
     int refused = rights_check(self, who, request, &refusal);
     if (refused < 0)
         return refused;
+    if (!refused && self->lost && self->lost(self->lost_hint, request))
+        return lost_refuse(out);
     if (refused && (!who || refusal.code == RPC_UNAVAILABLE))
         request->client.size = 0; /* nothing is kept for strangers */
     else

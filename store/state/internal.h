@@ -104,6 +104,8 @@ struct state {
     uint8_t client[RECORD_CLIENT_BYTES]; /* of the command being applied, as owned_name gave it */
     state_audit_fn *audit;
     void *audit_hint;
+    state_lost_fn *lost; /* may be NULL */
+    void *lost_hint;
 
     bool applying;        /* within state_apply */
     bool memory_only;     /* within state_get_cached */

@@ -78,6 +78,11 @@ typedef void state_audit_fn(void *hint, uint64_t node, uint64_t boot, bool refus
                             const char *line);
 void state_audit_set(state_t *self, state_audit_fn *audit, void *hint);
 
+/* Returns whether a write depends on keys that damage has removed from this state. It is then not
+ * applied. Only a cluster's only voter may ever say so, because other states would differ. */
+typedef bool state_lost_fn(void *hint, const request_t *request);
+void state_lost_set(state_t *self, state_lost_fn *lost, void *hint);
+
 /* Answers a read request (request_kind READ) from the present state, as outcome bytes appended to
  * `out`. `time_ms` is cluster time now, for ttl_ms in the answer. DRAX_ETOOLARGE: a watch
  * whose pairs do not fit in its answer; it needs a view, and nothing was appended.

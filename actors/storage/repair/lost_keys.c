@@ -1,13 +1,14 @@
 /* lost_keys.c: the key ranges that a rebuild had to leave out, on a node that has no peers.
  *
  * A read must not report such a key as absent, so it gets UNAVAILABLE until the key is written
- * again or the operator accepts the loss. The ranges are in the file LOST of the damaged state
- * directory. That file keeps the directory from being removed, and removing it accepts the loss.
+ * again or the operator accepts the loss. A write whose outcome depends on the key fails too, and
+ * nobody gets a snapshot. The ranges are in the file LOST of the damaged state directory. That file
+ * keeps the directory from being removed, and removing it accepts the loss.
  *
  *   LOST  = range*
  *   range = start:bin end:bin     msgpack; without `end`, and to the last key if `end` is empty
  *
- * Owns: that file, and which reads touch a range. Must not know: why the keys were lost.
+ * Owns: that file, and which requests touch a range. Must not know: why the keys were lost.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -79,7 +80,7 @@ int storage_lost_load(storage_actor_t *self, uint64_t number) {
     return self->damage.lost_keys.failed ? DRAX_ENOMEM : rc;
 }
 
-/* ---- reads ---- */
+/* ---- requests ---- */
 
 static bool starts_before(slice_t start, slice_t end) {
     return !end.size || kv_key_compare(start, end) < 0;
@@ -121,11 +122,22 @@ static bool directory_is_lost(storage_actor_t *self, slice_t directory) {
     return range_is_lost(self, (key_range_t){prefix, {end, prefix.size}});
 }
 
+/* A plain put, and the deletion of a directory or a range, do not depend on what was there. */
+static bool write_reads(const request_t *request) {
+    if (request->with_previous || request->keep_value || request->keep_lease)
+        return true;
+    return method_right(request->method) == METHOD_RIGHT_WRITE_KEY && request->method != METHOD_PUT;
+}
+
 /* The right that a method needs says which keys it reads. */
 static bool operation_is_lost(storage_actor_t *self, const request_t *request) {
     method_right_t right = method_right(request->method);
     if (request->method == METHOD_HISTORY || request->method == METHOD_HISTORY_TREE)
         return false; /* these report past changes, not whether a key exists */
+    if (write_reads(request))
+        right = right == METHOD_RIGHT_WRITE_KEY     ? METHOD_RIGHT_READ_KEY
+                : right == METHOD_RIGHT_WRITE_RANGE ? METHOD_RIGHT_READ_RANGE
+                                                    : right;
     if (right == METHOD_RIGHT_READ_KEY || (right == METHOD_RIGHT_READ_RANGE && request->single))
         return key_is_lost(self, request->key);
     if (right == METHOD_RIGHT_READ_DIRECTORY)
@@ -144,4 +156,17 @@ bool storage_lost_touched(storage_actor_t *self, const request_t *request) {
         return false;
     return request->method == METHOD_TXN ? txn_visit(request, part_is_lost, self) != 0
                                          : operation_is_lost(self, request);
+}
+
+/* Releases up to 0.9.0 let other nodes copy such a state, and those do not know what it lacks. */
+bool storage_lost_alone(const storage_actor_t *self) {
+    if (!self->damage.data_lost)
+        return false;
+    const config_t *config = state_config(self->state);
+    const member_t *own = config_member(config, self->identity.node);
+    return own && own->role == MEMBER_VOTER && config_voters(config) == 1;
+}
+
+bool storage_lost_write(void *actor, const request_t *request) {
+    return storage_lost_alone(actor) && storage_lost_touched(actor, request);
 }

@@ -118,7 +118,7 @@ static int copy_report(storage_actor_t *self, const state_rebuilt_t *copy) {
                 "the state was rebuilt without the records that cannot be read keys_lost=%llu",
                 (unsigned long long) copy->keys_lost);
     (void) storage_damage_note(self, HOME_STEP_NONE); /* or the next start repairs it again */
-    return self->options.salvage ? 0 : storage_lost_load(self, damaged);
+    return storage_lost_load(self, damaged);
 }
 
 int storage_state_rebuild(storage_actor_t *self) {

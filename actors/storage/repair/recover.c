@@ -70,6 +70,7 @@ void storage_state_set(storage_actor_t *self) {
     storage_history_set(self);
     state_heads_limit(self->state, self->sizes.heads);
     state_audit_set(self->state, storage_audit_command, self);
+    state_lost_set(self->state, storage_lost_write, self);
     state_busy_set(self->state, self->options.busy, self->options.hint);
     if (self->options.bulk_delete_keys)
         state_bulk_delete_set(self->state, self->options.bulk_delete_keys);

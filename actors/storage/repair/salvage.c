@@ -98,6 +98,8 @@ static void salvaged_set(const storage_actor_t *self, salvaged_t *out) {
     out->revision = state_revision(self->state);
     out->index = state_applied(self->state);
     out->term = state_applied_term(self->state);
+    out->incomplete =
+        damage_has_lost_data(&self->damage) || out->index < journal_last_index(self->journal);
 }
 
 /* Returns STORAGE_RESTART if the state turned out to be damaged. The next start repairs it. */

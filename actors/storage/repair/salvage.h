@@ -13,6 +13,7 @@
 typedef struct salvaged {
     uint64_t revision;
     uint64_t term, index; /* of the last entry */
+    bool incomplete;      /* data was left out */
 } salvaged_t;
 
 /* Opens `home`, which must be a shadow of the data directory (store/home/shadow.h), and passes the
