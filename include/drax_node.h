@@ -63,7 +63,9 @@ DRAX_API void drax_node_options_destroy(drax_node_options_t **self);
  *   voters          3, 5 or 7: the cluster is a fleet that manages its own members, and `peer` may
  *                   be one host name for all of its instances                      none
  *   existing        on: a node with an empty home only joins, and never bootstraps off
- *   key             the cluster secret file (drax_key_new)      none: no authentication
+ *   key             the cluster secret file (drax_key_new)      none: only on loopback
+ *   open            on: serve other machines without `key`, and keep `key` from securing an
+ *                   existing store                                                 off
  *   max-request     largest request in bytes                    1572864
  *   quota           size of the state at which writes that add data are refused     none
  *   memory          what the node sizes its buffers for, such as 128MiB; not a flag of draxd.
@@ -74,7 +76,9 @@ DRAX_API void drax_node_options_destroy(drax_node_options_t **self);
  *   election-timeout   how long a leader may be silent, 500ms to 10s               800ms
  *   group-commit       how long the leader may wait to commit writes together      0
  *   power-loss-wait    how long to wait for missing members after a power loss, or forever   30s
- *   witness-dir     a directory outside `home`, for a file that detects restores of it      none
+ *   witness-dir     a directory outside `home`, for files that detect restores of it and a disk
+ *                   that is not mounted, or none. By default, only the latter is detected, by a
+ *                   file in ~/.local/state/drax
  *   log-level       error, warning, info or debug               info
  *
  * A name or value that is not right is told by drax_node_start. DRAX_ERR_NO_MEMORY. */
@@ -197,6 +201,11 @@ DRAX_API int drax_node_snapshot_download(drax_t *store, FILE *stream, const char
                                          drax_node_chunk_fn *each, void *hint, uint64_t *revision,
                                          char *detail, size_t detail_size);
 
+/* Another step of it: whether the downloaded snapshot `saved`, which has `revision`, may replace
+ * `file`. DRAX_ERR_STORAGE: its store has never had a key, and `file` is a snapshot with keys. */
+DRAX_API int drax_node_snapshot_replace_check(const char *saved, uint64_t revision,
+                                              const char *file, char *detail, size_t detail_size);
+
 typedef struct drax_node_saved {
     uint64_t revision;
     uint64_t term, index; /* of the last entry of the node's log */
@@ -207,7 +216,8 @@ typedef struct drax_node_saved {
  * whole log is applied, because an entry that is not known to be committed may still have been
  * acknowledged. So of several data directories, the one with the highest term, then the highest
  * index, has every write that any of them acknowledged. Damaged data is left out, and is reported
- * as warnings to the log of the options.
+ * as warnings to the log of the options. The call then writes `file`, unless that is a snapshot
+ * already, and fails with DRAX_ERR_STORAGE. `out` is zeros unless `file` was written.
  *
  * `file` is written as drax-cli writes its files (CLI.md), so "-" means standard output. It is
  * written only when the snapshot is complete and verified. Until then the snapshot is FILE.part,

@@ -87,6 +87,24 @@ int drax_node_snapshot_download(drax_t *store, FILE *stream, const char *name,
     return error;
 }
 
+static bool has_keys(const char *file) {
+    drax_node_snapshot_t info;
+    uint64_t cluster;
+    return drax_node_snapshot_info(file, &info, &cluster, nullptr, 0) == 0 && info.keys > 0;
+}
+
+/* An etcd client raises the revision to 1 just by making a call. */
+int drax_node_snapshot_replace_check(const char *saved, uint64_t revision, const char *file,
+                                     char *detail, size_t detail_size) {
+    if (revision > 1 || !outfile_is_snapshot(file) || has_keys(saved) || !has_keys(file))
+        return 0;
+    snprintf(detail, detail_size,
+             "this store has never had a key, so the snapshot %s, which has keys, is not replaced. "
+             "If it is the right store, choose another name or remove that file",
+             file);
+    return DRAX_ERR_STORAGE;
+}
+
 int drax_node_snapshot_save(drax_t *store, const char *file, uint64_t *revision, char *detail,
                             size_t detail_size) {
     outfile_t output;
@@ -94,8 +112,14 @@ int drax_node_snapshot_save(drax_t *store, const char *file, uint64_t *revision,
         return write_fail(file, detail, detail_size);
     /* A child that is forked meanwhile would append the buffer to the backup when it exits. */
     (void) setvbuf(output.file, NULL, _IONBF, 0);
+    uint64_t saved = 0;
     int error = drax_node_snapshot_download(store, output.file, output.temporary, NULL, NULL,
-                                            revision, detail, detail_size);
+                                            &saved, detail, detail_size);
+    if (error == 0 && revision)
+        *revision = saved;
+    if (error == 0)
+        error =
+            drax_node_snapshot_replace_check(output.temporary, saved, file, detail, detail_size);
     if (error == 0)
         error = drax_node_snapshot_check(output.temporary, detail, detail_size);
     if (error == 0 && !outfile_commit(&output))

@@ -30,6 +30,7 @@ typedef struct save {
     outfile_t output;
     char home[LIMIT_PATH_BYTES];
     saved_t file;
+    salvaged_t found;
     char *detail;
     size_t detail_size;
     char scratch[DRAX_NODE_DETAIL_BYTES];
@@ -72,12 +73,11 @@ static int chunk_take(void *hint, uint64_t number, slice_t bytes) {
     return rc ? rc : saved_add(&self->file, bytes);
 }
 
-static int file_make(save_t *self, drax_node_saved_t *out) {
-    salvaged_t found = {0};
+static int file_make(save_t *self) {
     int rc =
         home_shadow(self->settings.home, self->home, &self->log, self->detail, self->detail_size);
     if (rc == 0) {
-        rc = storage_salvage(self->home, &self->log, chunk_take, self, &found, self->detail,
+        rc = storage_salvage(self->home, &self->log, chunk_take, self, &self->found, self->detail,
                              self->detail_size);
         shadow_path_replace(self, self->detail, self->detail_size);
     }
@@ -85,7 +85,6 @@ static int file_make(save_t *self, drax_node_saved_t *out) {
         rc = saved_flush(&self->file);
     if (rc == 0)
         rc = saved_check(self->output.temporary, self->detail, self->detail_size);
-    *out = (drax_node_saved_t){found.revision, found.term, found.index};
     return rc;
 }
 
@@ -96,16 +95,30 @@ static int output_fail(save_t *self) {
 }
 
 /* Fills the opened output, and removes the shadow while the output's name is still reserved. */
-static int output_fill(save_t *self, drax_node_saved_t *out) {
+static int output_fill(save_t *self) {
     const fs_t *fs = fs_posix();
     int size = snprintf(self->home, sizeof self->home, "%s.home", self->output.temporary);
     if ((size_t) size > LIMIT_HOME_BYTES)
         return DRAX_EINVAL;
     self->file.file = self->output.file;
     (void) setvbuf(self->file.file, NULL, _IONBF, 0); /* a forked child would flush it too */
-    int rc = file_make(self, out);
+    int rc = file_make(self);
     (void) fs->remove_tree(fs->self, self->home); /* if this fails, the next save removes it */
     return rc;
+}
+
+static int replacement_check(save_t *self, const char *name) {
+    if (self->found.incomplete && outfile_is_snapshot(name)) {
+        snprintf(
+            self->detail, self->detail_size,
+            "damaged data was left out, so the snapshot %s is not replaced; choose another name",
+            name);
+        return DRAX_EIO;
+    }
+    return drax_node_snapshot_replace_check(self->output.temporary, self->found.revision, name,
+                                            self->detail, self->detail_size)
+               ? DRAX_EIO
+               : 0;
 }
 
 static int save_run(save_t *self, const char *name, drax_node_saved_t *out) {
@@ -117,11 +130,21 @@ static int save_run(save_t *self, const char *name, drax_node_saved_t *out) {
         return rc;
     if (!outfile_open(&self->output, name, OUTFILE_STAGED))
         return output_fail(self);
-    rc = output_fill(self, out);
+    rc = output_fill(self);
+    if (rc == 0)
+        rc = replacement_check(self, name);
     if (rc == 0 && !outfile_commit(&self->output))
         rc = output_fail(self);
     outfile_abort(&self->output);
-    return rc;
+    if (rc)
+        return rc;
+    *out = (drax_node_saved_t){self->found.revision, self->found.term, self->found.index};
+    if (!self->found.incomplete)
+        return 0;
+    snprintf(self->detail, self->detail_size,
+             "%s was written, but lacks the data that is damaged; prefer a backup if you have one",
+             name);
+    return DRAX_ECORRUPT;
 }
 
 /* Converts `rc` to a public error code, and makes sure that `detail` explains any failure. */
@@ -134,6 +157,7 @@ static int error_report(int rc, char *detail, size_t detail_size) {
 
 int drax_node_save(const drax_node_options_t *options, const char *file, drax_node_saved_t *out,
                    char *detail, size_t detail_size) {
+    *out = (drax_node_saved_t){0};
     save_t *self = calloc(1, sizeof *self);
     if (!self)
         return DRAX_ERR_NO_MEMORY;

@@ -99,6 +99,18 @@ static bool ascii_read(const char *path, char text[BLOCK_BYTES]) {
     return size >= 0;
 }
 
+static bool starts_as_snapshot(const char *text) {
+    return strncmp(text, "DRAXSNAP", strlen("DRAXSNAP")) == 0 ||
+           strncmp(text, ETCD_SNAPSHOT_START, strlen(ETCD_SNAPSHOT_START)) == 0;
+}
+
+bool outfile_is_snapshot(const char *path) {
+    char text[BLOCK_BYTES];
+    struct stat status;
+    return !outfile_is_standard_output(path) && stat(path, &status) == 0 &&
+           S_ISREG(status.st_mode) && ascii_read(path, text) && starts_as_snapshot(text);
+}
+
 /* Fails if the file holds secrets. The values in a snapshot do not count. */
 static bool secrets_absent(const char *path) {
     char text[BLOCK_BYTES];
@@ -108,9 +120,7 @@ static bool secrets_absent(const char *path) {
     errno = ENOMEM;
     if (regcomp(&secret, SECRET_LINE, REG_EXTENDED | REG_ICASE | REG_NEWLINE | REG_NOSUB) != 0)
         return false;
-    bool absent = strncmp(text, "DRAXSNAP", strlen("DRAXSNAP")) == 0 ||
-                  strncmp(text, ETCD_SNAPSHOT_START, strlen(ETCD_SNAPSHOT_START)) == 0 ||
-                  regexec(&secret, text, 0, NULL, 0) == REG_NOMATCH;
+    bool absent = starts_as_snapshot(text) || regexec(&secret, text, 0, NULL, 0) == REG_NOMATCH;
     regfree(&secret);
     explicit_bzero(text, sizeof text);
     errno = ERROR_SECRET;

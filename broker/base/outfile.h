@@ -59,6 +59,9 @@ int outfile_unnamed(const char *directory);
 /* Whether outfile_open would write to standard output. */
 bool outfile_is_standard_output(const char *path);
 
+/* Whether writing to `path` would replace a snapshot of Drax or etcd. */
+bool outfile_is_snapshot(const char *path);
+
 /* Describes the errno of a failure. The text continues "PATH: ". */
 const char *outfile_problem(int error);
 

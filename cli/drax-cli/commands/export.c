@@ -2,7 +2,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/io/output.h"
@@ -20,11 +19,10 @@ const command_t commands_export[] = {
      "[DIR] [FILE] [--progress] [--full] [--from-snapshot SNAPSHOT] [--single]",
      "Exports keys to a file as JSON lines",
      "Without DIR, exports every key. Without FILE, or with -, writes to standard\n"
-     "output. The lines are sorted by key, in the format that import reads.\n"
+     "output. The lines are sorted by key, in the format that import reads. They\n"
+     "have the remaining time of TTLs and leases. Held locks are skipped.\n"
      "\n"
-     "  --full                     include the remaining time of TTLs and leases, and\n"
-     "                             skip locks. Without this flag, the keys never\n"
-     "                             expire after an import\n"
+     "  --full                     has no effect\n"
      "  --from-snapshot SNAPSHOT   read this snapshot file, not the cluster\n"
      "  --single                   take only the key named DIR from the snapshot. This\n"
      "                             is the default if there are no keys under DIR\n"
@@ -44,7 +42,7 @@ typedef struct exporting {
     pages_t pages;
     FILE *file;
     progress_t progress;
-    uint64_t keys, with_ttl, locks;
+    uint64_t keys, locks;
     bound_t prefix;         /* of the keys that are taken from a snapshot */
     drax_node_pair_t named; /* the snapshot's key that has the name DIR; its value is a copy */
     bool no_memory;
@@ -52,15 +50,13 @@ typedef struct exporting {
 
 /* Returns false if memory runs out. */
 static bool pair_export(exporting_t *self, const drax_node_pair_t *pair) {
-    bool full = self->cli->given[FULL];
     self->locks += pair->lock;
-    self->with_ttl += pair->ttl_ms && !pair->lock;
-    if (full && pair->lock)
+    if (pair->lock)
         return true;
     self->keys++;
     json_t *line = json_pack("{s:o, s:o}", "key", json_from_bytes(pair->key, pair->key_size),
                              "value", json_from_bytes(pair->value, pair->value_size));
-    bool whole = !full || !pair->ttl_ms ||
+    bool whole = !pair->ttl_ms ||
                  json_object_set_new(line, "ttl_ms", json_integer((json_int_t) pair->ttl_ms)) == 0;
     return json_line_print(self->file, line) && whole;
 }
@@ -159,26 +155,12 @@ static int snapshot_export(exporting_t *self, const char *snapshot) {
     return nothing_found(self->pages.directory);
 }
 
-/* "-" names a standard stream, even if a file has that name. */
-static bool same_file(const char *one, const char *other) {
-    struct stat a, b;
-    if (strcmp(one, "-") == 0 || strcmp(other, "-") == 0)
-        return false;
-    return stat(one, &a) == 0 && stat(other, &b) == 0 && a.st_dev == b.st_dev &&
-           a.st_ino == b.st_ino;
-}
-
 /* ---- the command ---- */
 
 static void summary_print(exporting_t *self) {
     progress_end(&self->progress, self->keys);
-    if (self->cli->given[FULL] && self->locks)
+    if (self->locks)
         cli_fail(EXIT_OK, "keys skipped because they are held locks: %" PRIu64, self->locks);
-    else if (!self->cli->given[FULL] && (self->with_ttl || self->locks))
-        cli_fail(EXIT_OK,
-                 "warning: %" PRIu64 " of them had a time to live and %" PRIu64
-                 " held locks; after an import they never expire, unless you use export --full",
-                 self->with_ttl, self->locks);
 }
 
 static int export_run(cli_t *cli) {
@@ -189,8 +171,10 @@ static int export_run(cli_t *cli) {
     self.pages.directory = cli->argument_count > 0 ? cli->arguments[0] : "";
     if (cli->given[SINGLE] && !snapshot)
         return cli_fail(EXIT_USAGE, "--single needs --from-snapshot; use get for a cluster's key");
-    if (snapshot && same_file(snapshot, name))
-        return cli_fail(EXIT_USAGE, "the export would replace the snapshot %s", snapshot);
+    if (outfile_is_snapshot(name))
+        return cli_fail(EXIT_USAGE,
+                        "the export would replace the snapshot %s; to read it, use --from-snapshot",
+                        name);
     int code = output_begin(&output, name, 0);
     if (code != EXIT_OK)
         return code;

@@ -206,12 +206,14 @@ static int crowded_fail(const save_t *self, const char *part) {
                     part, self->spared_percent);
 }
 
-static int file_save(save_t *self, const char *part) {
+static int file_save(save_t *self, const char *part, const char *name) {
     char detail[DRAX_NODE_DETAIL_BYTES];
     progress_begin(&self->progress, "saved", 0, false);
     int error = drax_node_snapshot_download(self->cli->drax, self->file, part, chunk_admit, self,
                                             &self->revision, detail, sizeof detail);
     progress_wipe(&self->progress);
+    if (error == 0)
+        error = drax_node_snapshot_replace_check(part, self->revision, name, detail, sizeof detail);
     if (self->crowded)
         return crowded_fail(self, part);
     if (error == DRAX_ERR_STORAGE)
@@ -233,7 +235,7 @@ static int named_save(save_t *self, const char *name) {
     if (code != EXIT_OK)
         return code;
     self->file = output.file;
-    return output_end(&output, file_save(self, output.temporary));
+    return output_end(&output, file_save(self, output.temporary, name));
 }
 
 int cli_snapshot_save(cli_t *cli, const char *name, unsigned spared_percent, uint64_t *revision) {

@@ -42,7 +42,7 @@ static int salvage_exit(int error) {
 
 int cli_salvage(const cli_t *cli, const char *file, const char *home) {
     char detail[DRAX_NODE_DETAIL_BYTES] = "";
-    drax_node_saved_t saved;
+    drax_node_saved_t saved = {0};
     drax_node_options_t *options = drax_node_options_new();
     int error = options ? drax_node_options_set(options, "home", home) : DRAX_ERR_NO_MEMORY;
     if (error == 0) {
@@ -50,9 +50,11 @@ int cli_salvage(const cli_t *cli, const char *file, const char *home) {
         error = drax_node_save(options, file, &saved, detail, sizeof detail);
     }
     drax_node_options_destroy(&options);
+    if (error == 0 && snapshot_is_unwritten(file, saved.revision))
+        unwritten_store_warn(cli, home);
+    FILE *out = outfile_is_standard_output(file) ? stderr : stdout;
+    int code = error == 0 || saved.index ? saved_print(cli, &saved, out) : EXIT_OK;
     if (error != 0)
         return cli_fail(salvage_exit(error), "%s", detail[0] ? detail : drax_error_text(error));
-    if (snapshot_is_unwritten(file, saved.revision))
-        unwritten_store_warn(cli, home);
-    return saved_print(cli, &saved, outfile_is_standard_output(file) ? stderr : stdout);
+    return code;
 }
