@@ -16,7 +16,7 @@
 #define KEY_ON "drax-cli key on --keep-logins, with --endpoints DATA_DIR"
 #define KEY_ADVICE                                                                                 \
     "Create a cluster secret file with drax-cli key new FILE, and give all members "               \
-    "DRAX_KEY=FILE. A cluster that has run without it also needs " KEY_ON
+    "DRAX_KEY=FILE. A cluster that has run without it also needs DRAX_OPEN=on, and then " KEY_ON
 
 char *const *as_etcd_words(char *const *argv) {
     for (size_t i = 0; i < 2 && argv[i]; i++)

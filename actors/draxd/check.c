@@ -16,6 +16,7 @@
 #include "broker/address.h"
 #include "broker/error.h"
 #include "store/home/claim.h"
+#include "store/home/mounts.h"
 #include "store/home/owner.h"
 #include "store/home/prepare.h"
 #include "store/home/takeover.h"
@@ -63,6 +64,9 @@ static int home_check(const check_t *self) {
     if (self->plan.directory == DIRECTORY_REFUSE)
         return process_refusal(home_survey_check(self->survey, detail, sizeof detail), detail,
                                self->log);
+    int rc = home_mount_check(self->settings, self->survey, detail, sizeof detail);
+    if (rc)
+        return process_refusal(rc, detail, self->log);
     /* A member has all its files, so it can start even if it cannot create another one. */
     if (is_start(self) && self->survey->kind == HOME_MEMBER)
         return 0;
@@ -80,6 +84,14 @@ static int secret_check(const check_t *self) {
     if (self->plan.directory == DIRECTORY_REFUSE && self->plan.secret != SECRET_LOAD)
         return 0; /* what the node needs depends on its directory */
     int rc = home_secret_check(self->settings, self->plan.secret, detail, sizeof detail);
+    return process_refusal(rc, detail, self->log);
+}
+
+static int access_check(const check_t *self) {
+    char detail[LIMIT_LOG_LINE_BYTES];
+    if (self->plan.secret == SECRET_REFUSE_NOT_GIVEN)
+        return 0; /* --open would not help */
+    int rc = home_access_check(self->settings, self->plan.access, detail, sizeof detail);
     return process_refusal(rc, detail, self->log);
 }
 
@@ -182,8 +194,8 @@ static int ports_check(const check_t *self) {
     return usable ? 0 : EXIT_UNAVAILABLE;
 }
 
-static int (*const checks[])(const check_t *) = {web_check,  home_check,     secret_check,
-                                                 etcd_check, takeover_check, ports_check};
+static int (*const checks[])(const check_t *) = {
+    web_check, home_check, secret_check, access_check, etcd_check, takeover_check, ports_check};
 
 int check_start(const check_t *self) {
     int code = 0;
@@ -194,7 +206,21 @@ int check_start(const check_t *self) {
 
 /* ---- check-config ---- */
 
-static int summary_print(const settings_t *settings) {
+/* packaging/restart searches for "enables" and "etcd". */
+static const char *access_text(const check_t *self) {
+    char address[LIMIT_ADDR_BYTES];
+    if (self->plan.access == ACCESS_SECURING)
+        return "the next start enables authentication, or fails if there are other members";
+    if (self->plan.access != ACCESS_SECURED)
+        return self->settings->open ? "anybody who can connect" : "every user of this machine";
+    const bool closes = settings_etcd_unguarded(self->settings, address) &&
+                        !settings_etcd_protocols(self->settings, address).guests;
+    return closes ? "credentials; the etcd port refuses other machines while its logins are off"
+                  : "credentials";
+}
+
+static int summary_print(const check_t *self) {
+    const settings_t *settings = self->settings;
     char peers[LIMIT_PEERS_BYTES];
     settings_peers(settings, peers);
     const char *alone = settings->existing ? "none: a new node waits, because of --existing"
@@ -207,6 +233,7 @@ static int summary_print(const settings_t *settings) {
         {"raft-advertise", settings->raft_advertise},
         {"peer", peers[0] ? peers : alone},
         {"key", settings->key[0] ? settings->key : "none: no encryption and no authentication"},
+        {"access", access_text(self)},
         {"http", settings->http[0] ? settings->http : "off"},
         {"etcd", settings->etcd[0] ? settings->etcd : "off"},
     };
@@ -233,5 +260,5 @@ int check_run(const settings_t *settings, const log_t *log) {
         int code = checks[i](&self);
         first = first ? first : code;
     }
-    return first ? first : summary_print(settings);
+    return first ? first : summary_print(&self);
 }

@@ -24,6 +24,7 @@
 #include "broker/link/endpoint.h"
 #include "broker/parent_only.h"
 #include "store/home/claim.h"
+#include "store/home/mounts.h"
 #include "store/home/owner.h"
 #include "store/home/survey.h"
 
@@ -102,7 +103,7 @@ static int raft_keys_turn(life_t *self) {
     int rc = raft_actor_keyed(self->raft) ? security_switch(security, false) : 0;
     if (security->keys.node.count)
         raft_actor_keys_set(self->raft, &security->keys.node.items[0].public_key, security->on);
-    return rc;
+    return rc ? rc : security_store_secure(security, self->raft, self->failure, sizeof self->failure);
 }
 
 static int keys_turn(life_t *self, uint64_t now_ms) {
@@ -174,7 +175,8 @@ static int life_turn(void *hint, uint64_t now_ms) {
     if (rc == DRAX_EVACATED)
         rc = storage_begin_again(self);
     if (rc) {
-        snprintf(self->failure, sizeof self->failure, "%s", error_text(rc));
+        if (!self->failure[0])
+            snprintf(self->failure, sizeof self->failure, "%s", error_text(rc));
         if (self->options.actor == ACTOR_STORAGE)
             rc = guard_explain(&self->guard, rc, self->failure, sizeof self->failure);
         log_error(self->options.log, "cannot go on: %s", self->failure);
@@ -248,6 +250,7 @@ static int storage_make(life_t *self, char *detail, size_t detail_size) {
                  "cannot use the witness directory %s: a restore over this node's data directory "
                  "may go unnoticed",
                  directory);
+    home_mount_note(self->options.settings);
     char exposed[LIMIT_ADDR_BYTES];
     bool etcd_guarded = self->options.settings->etcd[0] &&
                         !settings_etcd_unguarded(self->options.settings, exposed);

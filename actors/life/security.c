@@ -21,7 +21,9 @@ int security_open(security_t *out, const settings_t *settings, const log_t *log,
                     "every user who can reach %s can read the cluster secrets: mount the file "
                     "with mode 0440",
                     settings->key);
-    out->on = out->keys.node.count && home_keyed(settings->home);
+    const bool keyed = out->keys.node.count && home_keyed(settings->home);
+    out->securing = rc == 0 && !keyed && start_plan(&facts).access == ACCESS_SECURING;
+    out->on = keyed || out->securing;
     return rc;
 }
 
@@ -55,17 +57,35 @@ static void on_set(security_t *self) {
 
 int security_switch(security_t *self, bool at_once) {
     const char *home = self->settings->home;
-    if (self->on)
+    if (self->on && !self->securing)
         return 0;
     int rc = home_keyed(home) ? 0 : home_keyed_save(home);
+    if (rc == 0 && self->securing)
+        log_info(self->log, "encryption and authentication are enabled, for good");
+    self->securing = self->securing && rc;
     if (!self->keys.node.count) {
         log_error(self->log,
                   "the cluster requires authentication: start this node with --key FILE");
         return DRAX_ECONFIG;
     }
-    if (rc == 0 && at_once)
+    if (rc == 0 && at_once && !self->on)
         on_set(self);
     return rc;
+}
+
+int security_store_secure(const security_t *self, raft_actor_t *raft, char *detail,
+                          size_t detail_size) {
+    const settings_t *settings = self->settings;
+    /* Clients with certificates, and those of etcd, may have no users. */
+    const bool keep_logins = settings->etcd_ca[0] || settings->as_etcd;
+    if (!self->securing || raft_actor_key_on_alone(raft, keep_logins))
+        return 0;
+    snprintf(detail, detail_size,
+             "--key cannot secure this node alone, because the other members of its cluster have "
+             "no authentication. Start all members with --key FILE and --open on, add users, run "
+             "drax-cli key on%s, and then remove --open on (see reference/SECURITY.md)",
+             keep_logins ? " --keep-logins" : "");
+    return DRAX_ECONFIG;
 }
 
 void security_turn(security_t *self, uint64_t now_ms) {

@@ -264,6 +264,7 @@ int node_error(int rc) {
     case DRAX_ECORRUPT:
     case DRAX_EVERSION:
     case DRAX_ECONVERT:
+    case DRAX_EAGAIN: /* the data directory's disk is not mounted */
         return DRAX_ERR_STORAGE;
     default:
         return DRAX_ERR_SYSTEM;

@@ -117,6 +117,7 @@ int node_options_settings(const drax_node_options_t *self, settings_t *out, char
     int rc = settings_from_pairs(out, self->pairs, self->count, detail, detail_size);
     if (rc) /* a name that does not resolve yet is no mistake of the program's */
         return rc == DRAX_ENOTFOUND ? DRAX_ERR_UNAVAILABLE : DRAX_ERR_USAGE;
+    out->no_tcp = self->unbound || self->route;
     for (size_t i = 0; i < self->count; i++) /* its value cannot tell, because it has a default */
         if (strcasecmp(self->pairs[i].name, setting_name(SETTING_ACTORS)) == 0)
             ignored_warn(self, out, SETTING_ACTORS);

@@ -225,6 +225,17 @@ bool raft_actor_keyed(const raft_actor_t *self) {
     return self->core && raft_keyed(self->core);
 }
 
+bool raft_actor_key_on_alone(raft_actor_t *self, bool keep_logins) {
+    const config_t *config = self->core ? raft_config(self->core) : NULL;
+    if (!config || config->keyed)
+        return true;
+    if (config->count != 1 || !config_member(config, self->node))
+        return false;
+    uint64_t index, lacks;
+    (void) raft_key_on(self->core, keep_logins, 0, &index, &lacks);
+    return true;
+}
+
 /* Storage's own blocks, which expire keys, have no client. */
 static size_t block_writes(const payload_t *payload) {
     block_t block;

@@ -58,7 +58,8 @@ int loading_finish(loading_t *self) {
     int rc = environment_read(self);
     if (!rc)
         rc = config_read(self);
-    witness_default(self);
+    if (!rc && !self->settings->data_directory[0]) /* or else a supervisor has checked that */
+        rc = environment_essentials_check(self);
     return rc ? rc : defaults_fill(self);
 }
 
@@ -227,6 +228,7 @@ static int defaults_fill(loading_t *self) {
     }
     if (rc)
         return rc;
+    witness_default(self);
     settings->layout_given = settings->data_directory[0] != '\0';
     if (!settings->layout_given)
         settings_layout_set(settings, layout_find(settings->home));
@@ -341,18 +343,26 @@ static int home_default(loading_t *self) {
 }
 
 /* The user's state directory, as the XDG Base Directory Specification names it. */
-static void witness_default(loading_t *self) {
-    char *out = self->settings->witness_dir;
-    const char *state = getenv("XDG_STATE_HOME"), *user = getenv("HOME");
+static void state_directory_find(char out[LIMIT_PATH_BYTES]) {
+    const char *state = secure_getenv("XDG_STATE_HOME"), *user = secure_getenv("HOME");
     bool has_state = state && state[0] == '/';
     const char *base = has_state ? state : user;
-    if (self->origins[SETTING_WITNESS_DIR] != ORIGIN_DEFAULT || !base || base[0] != '/' ||
-        !setting_printable(base))
+    if (!base || base[0] != '/' || !setting_printable(base))
         return;
     int length =
         snprintf(out, LIMIT_PATH_BYTES, "%s%s/drax", base, has_state ? "" : "/.local/state");
     if (length < 0 || (size_t) length >= LIMIT_PATH_BYTES)
         out[0] = '\0';
+}
+
+static void witness_default(loading_t *self) {
+    settings_t *settings = self->settings;
+    if (self->origins[SETTING_WITNESS_DIR] == ORIGIN_DEFAULT)
+        state_directory_find(settings->mount_notes);
+    else
+        memcpy(settings->mount_notes, settings->witness_dir, sizeof settings->mount_notes);
+    if (!self->embedded)
+        memcpy(settings->witness_dir, settings->mount_notes, sizeof settings->witness_dir);
 }
 
 /* Relative to the working directory, and without looking whether it exists. */
@@ -524,10 +534,13 @@ static int etcd_tls_check(loading_t *self) {
 
 etcd_protocols_t settings_etcd_protocols(const settings_t *self, const char *address) {
     bool http_only = address_listed(self->etcd_http_only, address);
-    return (etcd_protocols_t){.tls =
-                                  self->etcd_cert[0] && !address_listed(self->etcd_plain, address),
+    bool tls = self->etcd_cert[0] && !address_listed(self->etcd_plain, address);
+    /* Without `key`, the start has checked the address. */
+    bool may_be_open = self->as_etcd || self->open || !self->key[0] || address_loopback(address);
+    return (etcd_protocols_t){.tls = tls,
                               .grpc = !http_only,
-                              .http = http_only || !self->etcd_http_only[0]};
+                              .http = http_only || !self->etcd_http_only[0],
+                              .guests = may_be_open && !(tls && self->etcd_ca[0])};
 }
 
 const char *settings_etcd_scheme(const settings_t *self) {

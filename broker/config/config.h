@@ -50,6 +50,9 @@ typedef struct settings {
     size_t peer_count;
     setting_listener_t addr_given; /* `addr` or its default, before the node chose its address */
     char etcd_wal_dir[LIMIT_PATH_BYTES]; /* etcd's --wal-dir as given, or ""; only for a takeover */
+    /* For store/home/mounts.h: `witness_dir`, whose default an embedded node uses only here. */
+    setting_directory_t mount_notes;
+    bool no_tcp; /* an embedded node is unbound, or its program carries its connections */
     bool tunnel; /* the operator has set `advertise` or `raft_advertise` to a loopback address */
     bool history_size_given; /* `history_bytes` is no default, so it also limits young history */
     bool layout_given;       /* by --outer-dir, which only a supervisor may pass */
@@ -194,6 +197,7 @@ typedef struct etcd_protocols {
     bool tls;
     bool grpc;
     bool http; /* calls in JSON, health checks and metrics */
+    bool guests; /* clients with neither a login nor a certificate, while logins are off */
 } etcd_protocols_t;
 
 etcd_protocols_t settings_etcd_protocols(const settings_t *self, const char *address);

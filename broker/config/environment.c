@@ -66,7 +66,8 @@ static bool is_known(const char *name) {
 
 /* The longest variable of a setting with which `name` begins, or NULL. */
 static const char *meant_find(const char *name) {
-    const char *meant = NULL;
+    const char *meant =
+        strcmp(name, "DRAX_DATA_DIR") == 0 ? setting_environment(SETTING_HOME) : NULL;
     for (setting_t setting = 0; setting < SETTING_COUNT; setting++) {
         const char *known = setting_environment(setting);
         if (strncasecmp(name, known, strlen(known)) == 0 &&
@@ -96,6 +97,24 @@ int environment_names_check(loading_t *self) {
                             "Correct it, or unset it if the node has run without that setting",
                             log_escape(shown, sizeof shown, name, strlen(name)), meant,
                             text_hint(hint, name));
+    }
+    return 0;
+}
+
+/* Without one of these, a node would start another store than the one that was meant, or an
+ * unsecured one. */
+int environment_essentials_check(loading_t *self) {
+    static const setting_t essentials[] = {SETTING_HOME, SETTING_PEER, SETTING_KEY};
+    for (char *const *entry = environ; entry && *entry; entry++) {
+        char name[NAME_BYTES];
+        log_escape(name, sizeof name, *entry, strcspn(*entry, "="));
+        const char *meant = is_known(name) ? NULL : meant_find(name);
+        for (size_t i = 0; meant && i < sizeof essentials / sizeof *essentials; i++)
+            if (strcmp(meant, setting_environment(essentials[i])) == 0 && is_unset(self, meant))
+                return loading_fail(self, DRAX_ECONFIG,
+                                    "unknown environment variable %s: did you mean %s? Correct it, "
+                                    "or unset it if the node has run without that setting",
+                                    name, meant);
     }
     return 0;
 }

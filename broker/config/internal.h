@@ -120,6 +120,8 @@ bool path_mistyped(const char *path, char out[TEXT_HINT_BYTES]);
 /* Refuses a variable whose name would be that of an unset setting, but for spaces or invisible
  * characters. 0 or DRAX_ECONFIG. */
 int environment_names_check(loading_t *self);
+/* Refuses a misspelled DRAX_HOME, DRAX_PEER or DRAX_KEY, unless that setting has another source. */
+int environment_essentials_check(loading_t *self);
 
 #define ETCD_PREFIX "ETCD_"
 #define ETCD_ADVICE_BYTES 160u

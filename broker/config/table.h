@@ -53,7 +53,7 @@
   ROW(PEER, "peer", peers, peers,                                                                  \
       "To bootstrap a cluster, list the --addr of every node, and give all nodes the same list. "  \
       "To join a cluster, list one or more of its members. To join one on other machines "         \
-      "without --key, also set --addr. Default: none, which starts a single-node cluster.",        \
+      "with --open, also set --addr. Default: none, which starts a single-node cluster.",          \
       .empty_variable = true)                                                                      \
   ROW(VOTERS, "voters", voters, voters,                                                            \
       "Keep this many voters, and replace those that stop or fail. Further members are spares. "   \
@@ -64,8 +64,12 @@
       "never bootstraps one.")                                                                     \
   ROW(KEY, "key", file, key,                                                                       \
       "The cluster secret file for encryption and authentication, created by drax-cli key new. "   \
-      "Without it, anyone who can connect has full access.",                                       \
+      "It also secures an existing store, for good. Without it, the node listens only on "         \
+      "loopback.",                                                                                 \
       .empty_variable = true)                                                                      \
+  ROW(OPEN, "open", choice, open,                                                                  \
+      "Let the node serve other machines without authentication, and keep --key from enabling "    \
+      "it in an existing cluster. Anyone who can connect then has full access.")                   \
   ROW(ETCD, "etcd", listeners, etcd,                                                               \
       "The addresses for the etcd v3 API, over gRPC and JSON. 0.0.0.0 means all IPv4 addresses, "  \
       "and [::] all addresses. With --key, they must be loopback addresses or use TLS. "           \
@@ -176,8 +180,8 @@
       .least = SECOND, .most = 30 * DAY, .example = "5m", .word = "forever",                       \
       .default_value = RAFT_DOUBT_MS, .same_on_all = true)                                         \
   ROW(WITNESS_DIR, "witness-dir", directory, witness_dir,                                          \
-      "A directory outside --home for a small file that detects restores of the data directory, "  \
-      "or none. Default: ~/.local/state/drax.",                                                    \
+      "A directory outside --home for small files that detect restores of the data directory, "    \
+      "and a disk that is not mounted; or none. Default: ~/.local/state/drax.",                    \
       .word = "none")                                                                              \
   ROW(LOG_LEVEL, "log-level", level, log_level,                                                    \
       "One of error, warning, info or debug.",                                                     \

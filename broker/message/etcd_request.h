@@ -30,7 +30,7 @@
 typedef struct call_info {
     uint64_t began_ms; /* of its call, on the monotonic clock; 0: when the request arrives */
     char address[48];  /* padded with zeros; empty if there is none */
-    uint8_t trusted;   /* 1 if it has a valid certificate, or the port has no --etcd-ca */
+    uint8_t trusted;   /* 1 if it has a valid certificate, or its address serves guests */
 } call_info_t;
 
 #endif

@@ -34,6 +34,7 @@ static const term_t terms[] = {
     {"--key FILE", "DRAX_KEY=FILE"},
     {"--key", "DRAX_KEY"},
     {"--max-request", "--max-request-bytes"},
+    {"--open on", "DRAX_OPEN=on"},
     {"--peer list", "--initial-cluster"},
     {"--peer", "the --initial-cluster entry"},
     {"--power-loss-wait", "DRAX_POWER_LOSS_WAIT"},

@@ -34,19 +34,19 @@ static int start_fail(const log_t *log, int error) {
     return EX_SOFTWARE;
 }
 
-static int address_serve(web_t *self, const char *address, const log_t *log,
-                         struct MHD_Daemon **out) {
+static int address_serve(web_t *self, const char *address, const log_t *log, server_t *out) {
     const char *why;
     int listener = address_listen(address, &why);
     if (listener < 0) {
         log_error(log, "cannot listen on %s (--http): %s", address, why);
         return EX_UNAVAILABLE;
     }
-    *out = server_start(self, listener);
-    if (!*out)
+    const bool unguarded = !self->settings.key[0] && !address_loopback(address);
+    *out = (server_t){.web = self, .hides_keys = unguarded && !self->settings.open};
+    if (!server_start(out, listener))
         return start_fail(log, DRAX_ERR_SYSTEM);
     log_info(log, "serving http://%s/", address);
-    if (!self->settings.key[0] && !self->settings.as_etcd && !address_loopback(address))
+    if (unguarded && !out->hides_keys && !self->settings.as_etcd)
         log_warning(log, "the node has no --key, so anyone who can reach %s can read all keys",
                     address);
     return EX_OK;
@@ -58,7 +58,7 @@ static int serve(web_t *self, const sigset_t *ends) {
     int error = node_connect(self);
     if (error)
         return start_fail(&log, error);
-    struct MHD_Daemon *servers[SETTINGS_ETCD_MAX] = {0};
+    server_t servers[SETTINGS_ETCD_MAX] = {0};
     char address[LIMIT_ADDR_BYTES];
     size_t count = 0;
     int code = EX_OK, number;
@@ -66,8 +66,8 @@ static int serve(web_t *self, const sigset_t *ends) {
         code = address_serve(self, address, &log, &servers[count++]);
     if (code == EX_OK && write(self->settings.ready_fd, "\n", 1) == 1)
         (void) sigwait(ends, &number);
-    for (size_t i = 0; i < count && servers[i]; i++)
-        MHD_stop_daemon(servers[i]);
+    for (size_t i = 0; i < count && servers[i].daemon; i++)
+        MHD_stop_daemon(servers[i].daemon);
     return code;
 }
 

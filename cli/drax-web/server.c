@@ -17,16 +17,18 @@
 #define REQUEST_BYTES ((size_t) 96 << 10)
 #define STACK_BYTES ((size_t) 1 << 20)
 
+typedef enum { SHOWS_MONITORING, SHOWS_CLUSTER, SHOWS_KEYS } shows_t;
+
 static const struct route {
     const char *path; /* NULL matches any other path */
     void (*serve)(exchange_t *exchange);
-    bool monitoring; /* it shows no keys */
+    shows_t shows;
 } routes[] = {
-    {"/metrics", metrics_serve, true},      {"/livez", livez_serve, true},
-    {"/readyz", readyz_serve, true},        {"/health", health_serve, true},
-    {"/api/cluster", cluster_serve, false}, {"/api/keys", keys_serve, false},
-    {"/api/value", value_serve, false},     {"/api/history", history_serve, false},
-    {"/api/sizes", sizes_serve, false},     {NULL, files_serve, false},
+    {"/metrics", metrics_serve, SHOWS_MONITORING},  {"/livez", livez_serve, SHOWS_MONITORING},
+    {"/readyz", readyz_serve, SHOWS_MONITORING},    {"/health", health_serve, SHOWS_MONITORING},
+    {"/api/cluster", cluster_serve, SHOWS_CLUSTER}, {"/api/keys", keys_serve, SHOWS_KEYS},
+    {"/api/value", value_serve, SHOWS_KEYS},        {"/api/history", history_serve, SHOWS_KEYS},
+    {"/api/sizes", sizes_serve, SHOWS_KEYS},        {NULL, files_serve, SHOWS_CLUSTER},
 };
 
 static const char *const headers[][2] = {
@@ -49,21 +51,27 @@ static bool reads(const char *method) {
     return strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0;
 }
 
-static void dispatch(exchange_t *exchange, const char *method) {
+static void dispatch(exchange_t *exchange, const server_t *server, const char *method) {
     const struct route *route = routes;
     while (route->path && strcmp(route->path, exchange->path) != 0)
         route++;
     if (!reads(method)) {
         exchange->status = MHD_HTTP_METHOD_NOT_ALLOWED;
         fputs("The HTTP interface is read-only. Use drax-cli to make changes.\n", exchange->body);
-    } else if (!route->monitoring && exchange->web->settings.as_etcd) {
+    } else if (route->shows != SHOWS_MONITORING && exchange->web->settings.as_etcd) {
         exchange->status = MHD_HTTP_NOT_FOUND;
         fputs("This port serves only /metrics, /health, /livez and /readyz.\n", exchange->body);
-    } else if (!route->monitoring && !host_allowed(exchange)) {
+    } else if (route->shows != SHOWS_MONITORING && !host_allowed(exchange)) {
         exchange->status = MHD_HTTP_MISDIRECTED_REQUEST;
         fputs("The web UI is not served under this host name. Use the node's IP address, or name "
               "the host in the node's --http-host.\n",
               exchange->body);
+    } else if (route->shows == SHOWS_KEYS && server->hides_keys) {
+        exchange->status = MHD_HTTP_FORBIDDEN;
+        exchange_json(exchange,
+                      json_pack("{s:s, s:s}", "error", "PERMISSION_DENIED", "advice",
+                                "This node has no authentication, so it shows keys only on a "
+                                "loopback address. Start it with --key FILE, or with --open on."));
     } else {
         route->serve(exchange);
     }
@@ -86,20 +94,21 @@ static enum MHD_Result respond(const exchange_t *exchange, void *body, size_t si
 /* libmicrohttpd calls this after the headers, for each part of a body, and at the end of the
  * request. The connection stays open only if the response is queued at the end. MHD_NO closes it
  * without a response. */
-static enum MHD_Result request_take(void *web, struct MHD_Connection *connection, const char *path,
+static enum MHD_Result request_take(void *hint, struct MHD_Connection *connection, const char *path,
                                     const char *method, const char *version, const char *upload,
                                     size_t *upload_size, void **begun) {
+    const server_t *server = hint;
     (void) version;
     (void) upload;
     if (*upload_size)
         return MHD_NO;
     if (!*begun && reads(method)) {
-        *begun = web;
+        *begun = hint;
         return MHD_YES;
     }
     char *body = NULL;
     size_t size = 0;
-    exchange_t exchange = {.web = web,
+    exchange_t exchange = {.web = server->web,
                            .connection = connection,
                            .path = path,
                            .status = MHD_HTTP_OK,
@@ -107,7 +116,7 @@ static enum MHD_Result request_take(void *web, struct MHD_Connection *connection
                            .body = open_memstream(&body, &size)};
     if (!exchange.body)
         return MHD_NO;
-    dispatch(&exchange, method);
+    dispatch(&exchange, server, method);
     bool whole = !ferror(exchange.body);
     whole = fclose(exchange.body) == 0 && whole;
     enum MHD_Result ok = whole ? respond(&exchange, body, size) : MHD_NO;
@@ -115,7 +124,7 @@ static enum MHD_Result request_take(void *web, struct MHD_Connection *connection
     return ok;
 }
 
-struct MHD_Daemon *server_start(web_t *web, int listener) {
+bool server_start(server_t *self, int listener) {
     struct MHD_OptionItem options[] = {
         {MHD_OPTION_LISTEN_SOCKET, listener, NULL},
         {MHD_OPTION_CONNECTION_LIMIT, CONNECTIONS, NULL},
@@ -127,6 +136,7 @@ struct MHD_Daemon *server_start(web_t *web, int listener) {
     };
     /* Without MHD_USE_ITC, a closed connection counts against the limits until the next accept. */
     unsigned flags = MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_THREAD_PER_CONNECTION | MHD_USE_ITC;
-    return MHD_start_daemon(flags, 0, NULL, NULL, request_take, web, MHD_OPTION_ARRAY, options,
-                            MHD_OPTION_END);
+    self->daemon = MHD_start_daemon(flags, 0, NULL, NULL, request_take, self, MHD_OPTION_ARRAY,
+                                    options, MHD_OPTION_END);
+    return self->daemon;
 }

@@ -15,7 +15,8 @@
  *
  * Invariants
  *  1. It never writes to the store, and sends requests only to answer an HTTP request.
- *  2. If the node has a cluster secret file, it shows only keys that WEB_USER may read.
+ *  2. If the node has a cluster secret file, it shows only keys that WEB_USER may read. If
+ *     not, it shows keys only on a loopback address, or with --open.
  */
 #ifndef DRAX_WEB_H
 #define DRAX_WEB_H
@@ -90,8 +91,15 @@ void history_serve(exchange_t *exchange);
 void sizes_serve(exchange_t *exchange);
 void files_serve(exchange_t *exchange);
 
-/* Serves on `listener`, and takes ownership of it, until MHD_stop_daemon. Returns NULL on
+/* One address of --http. */
+typedef struct server {
+    web_t *web;
+    bool hides_keys;
+    struct MHD_Daemon *daemon;
+} server_t;
+
+/* Serves on `listener`, and takes ownership of it, until MHD_stop_daemon. Returns false on
  * failure. */
-struct MHD_Daemon *server_start(web_t *web, int listener);
+bool server_start(server_t *self, int listener);
 
 #endif

@@ -23,8 +23,7 @@
 
 #define LOCK_STEP_MS 10u
 
-/* mkdir -p; each directory made is for its owner alone. */
-static int directories_make(const char *path) {
+int home_directories_make(const char *path) {
     char part[LIMIT_PATH_BYTES];
     snprintf(part, sizeof part, "%s", path);
     for (char *slash = strchr(part + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
@@ -34,6 +33,21 @@ static int directories_make(const char *path) {
         *slash = '/';
     }
     return mkdir(part, 0700) != 0 && errno != EEXIST ? -1 : 0;
+}
+
+void home_folder_resolve(const char *path, char out[HOME_FOLDER_BYTES]) {
+    char copy[HOME_FOLDER_BYTES], real[PATH_MAX], *rest = copy;
+    snprintf(copy, sizeof copy, "%s", path);
+    snprintf(out, HOME_FOLDER_BYTES, "/");
+    for (const char *name; (name = strsep(&rest, "/"));) {
+        size_t size = strlen(out);
+        if (strcmp(name, "..") == 0 && size > 1)
+            ((char *) memrchr(out, '/', size - 1))[1] = '\0';
+        else if (name[0] && strcmp(name, ".") != 0)
+            snprintf(out + size, HOME_FOLDER_BYTES - size, "%s/", name);
+        if (realpath(out, real))
+            snprintf(out, HOME_FOLDER_BYTES, "%s/", real[1] ? real : "");
+    }
 }
 
 /* DRAX_EIO when it does not fit. */
@@ -49,7 +63,7 @@ int home_make(const char *home, char *detail, size_t detail_size) {
     char run[LIMIT_PATH_BYTES];
     layout_link_remove(home); /* of a nested home that was deleted after a crash */
     const bool fits = path_join(run, home, "run") == 0, is_new = fits && access(run, F_OK) != 0;
-    if (!fits || directories_make(run) != 0)
+    if (!fits || home_directories_make(run) != 0)
         return owner_home_refuse(errno, home, home, detail, detail_size);
     if (is_new)
         owner_give(home, run);

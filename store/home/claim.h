@@ -16,6 +16,14 @@
 
 #include "broker/limits.h"
 
+#define HOME_FOLDER_BYTES (LIMIT_PATH_BYTES + sizeof "/run/")
+
+/* As realpath, for an absolute path whose last folders may be missing. `out` ends with a slash. */
+void home_folder_resolve(const char *path, char out[HOME_FOLDER_BYTES]);
+
+/* mkdir -p; each directory made is for its owner alone. Returns 0, or -1 with errno. */
+[[nodiscard]] int home_directories_make(const char *path);
+
 /* Makes `home`, with what leads to it, and run/ in it; each directory made has mode 0700. `detail`
  * gets a sentence that names the path. Errors as of error_of_errno. */
 [[nodiscard]] int home_make(const char *home, char *detail, size_t detail_size);

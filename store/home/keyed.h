@@ -4,7 +4,7 @@
  * Each actor must know this before it listens, which is before the log has been read. A new data
  * directory that is started with --key gets the file before it has a cluster, and a restored one at
  * its first start. Any other gets it when the node learns that its cluster has enabled
- * authentication.
+ * authentication, which an only member with --key does by itself.
  */
 #ifndef DRAX_STORE_HOME_KEYED_H
 #define DRAX_STORE_HOME_KEYED_H

@@ -61,8 +61,24 @@ static keyed_step_t keyed_step(const start_facts_t *facts) {
     return home->keyed && !needs_secret(home) ? KEYED_CLEAR : KEYED_KEEP;
 }
 
+/* A member's own secret secures no existing store, because nobody has asked for that, and its peer
+ * ports are closed. In drop-in mode, ports_step has the refusals. */
+static access_step_t access_step(const start_facts_t *facts) {
+    const bool has_secret = facts->secret != SECRET_FILE_NOT_GIVEN;
+    if (has_secret && (facts->home.keyed || never_ran(&facts->home)))
+        return ACCESS_SECURED;
+    if (has_secret)
+        return facts->open || facts->own_secret ? ACCESS_ANYBODY : ACCESS_SECURING;
+    if (facts->open || facts->as_etcd)
+        return ACCESS_ANYBODY;
+    if (facts->exposed)
+        return ACCESS_REFUSE_EXPOSED;
+    return facts->etcd_ca ? ACCESS_REFUSE_CA : ACCESS_ANYBODY;
+}
+
 static bool will_be_secured(const start_facts_t *facts) {
-    return facts->secret != SECRET_FILE_NOT_GIVEN && (facts->home.keyed || never_ran(&facts->home));
+    const access_step_t access = access_step(facts);
+    return access == ACCESS_SECURED || access == ACCESS_SECURING;
 }
 
 static ports_step_t single_member_ports(const start_facts_t *facts) {
@@ -92,5 +108,6 @@ start_plan_t start_plan(const start_facts_t *facts) {
     return (start_plan_t){.directory = directory_step(facts),
                           .secret = secret_step(facts),
                           .keyed = keyed_step(facts),
+                          .access = access_step(facts),
                           .ports = ports_step(facts)};
 }

@@ -5,6 +5,8 @@
  *  2. A secured cluster that has run never starts without a secret file, and never creates one.
  *  3. Where etcd's flags would keep a client out, by TLS or by a loopback address, Drax's own ports
  *     are closed or need the cluster secrets.
+ *  4. Without `open`, a node that was given a secret file serves nobody without credentials on
+ *     Drax's own ports. Outside drop-in mode, a node without one listens only on loopback.
  */
 #ifndef DRAX_STORE_HOME_PLAN_H
 #define DRAX_STORE_HOME_PLAN_H
@@ -23,7 +25,9 @@ typedef struct start_facts {
     home_survey_t home;
     secret_file_t secret;
     bool has_peers, as_etcd;
-    bool own_secret; /* a single member without DRAX_KEY keeps a file in its data directory */
+    bool own_secret;    /* a single member without DRAX_KEY keeps a file in its data directory */
+    bool open, etcd_ca; /* the settings */
+    bool exposed; /* other machines could reach a port; looked up only without a secret file */
 
     /* Only the process that has read etcd's flags knows these (as_etcd.h). */
     bool existing, tls;    /* as in etcd_start_t */
@@ -49,6 +53,17 @@ typedef enum {
 /* For the file of keyed.h. */
 typedef enum { KEYED_KEEP, KEYED_SET, KEYED_CLEAR } keyed_step_t;
 
+/* Who gets in on Drax's own ports. */
+typedef enum {
+    ACCESS_ANYBODY, /* who can reach them */
+    ACCESS_SECURED,
+    /* They are secured from the start. Only the log tells whether the node is its cluster's only
+     * member, and may enable authentication. If not, it stops (actors/life/security.h). */
+    ACCESS_SECURING,
+    ACCESS_REFUSE_EXPOSED,
+    ACCESS_REFUSE_CA /* they would be open beside an etcd port that demands certificates */
+} access_step_t;
+
 /* For `addr` and `raft_addr`, which are the peer ports in the place of etcd. */
 typedef enum {
     PORTS_OPEN,
@@ -67,6 +82,7 @@ typedef struct start_plan {
     directory_step_t directory;
     secret_step_t secret;
     keyed_step_t keyed;
+    access_step_t access;
     ports_step_t ports;
 } start_plan_t;
 

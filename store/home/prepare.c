@@ -11,10 +11,12 @@
 #include <unistd.h>
 
 #include "broker/error.h"
+#include "broker/location.h"
+#include "store/home/claim.h"
 #include "store/home/keyed.h"
+#include "store/home/mounts.h"
 #include "store/home/owner.h"
 
-#define FOLDER_BYTES (LIMIT_PATH_BYTES + sizeof "/run/")
 #define SECRET_MODE (S_IRUSR | S_IWUSR)
 
 static secret_file_t secret_examine(const char *path) {
@@ -29,10 +31,35 @@ static secret_file_t secret_examine(const char *path) {
                                                                : SECRET_FILE_PRESENT;
 }
 
+/* A name that does not resolve may be that of an interface. */
+static bool is_beyond_loopback(const char *address) {
+    location_t location;
+    if (address_is_path(address) || location_loopback(address))
+        return false;
+    return address_numeric(address) ||
+           !locations_find(&location, &address, 1, LOCATION_LOOKUP_MS) ||
+           location.kind != LOCATION_OWN_NAME;
+}
+
+/* Finds the first address on which other machines could reach the data. */
+static bool exposed_find(const settings_t *settings, char out[LIMIT_ADDR_BYTES]) {
+    const char *lists[] = {settings->addr, settings->raft_addr, settings->etcd};
+    for (size_t i = 0; !settings->no_tcp && i < sizeof lists / sizeof *lists; i++)
+        while (address_next(&lists[i], out))
+            if (is_beyond_loopback(out))
+                return true;
+    return false;
+}
+
 start_facts_t start_facts(const settings_t *settings) {
+    char address[LIMIT_ADDR_BYTES];
+    const bool matters = !settings->key[0] && !settings->open && !settings->as_etcd;
     start_facts_t facts = {.has_peers = settings->peer_count > 0,
                            .as_etcd = settings->as_etcd,
-                           .own_secret = settings->etcd_own_secret};
+                           .own_secret = settings->etcd_own_secret,
+                           .open = settings->open,
+                           .etcd_ca = settings->etcd_ca[0],
+                           .exposed = matters && exposed_find(settings, address)};
     const layout_t layout = settings_layout(settings);
     /* In this order, because other actors may create the secret file and then the cluster. */
     facts.home = home_survey(&layout);
@@ -42,29 +69,13 @@ start_facts_t start_facts(const settings_t *settings) {
 
 /* ---- checks ---- */
 
-/* As realpath, for an absolute path whose last folders may be missing. `out` ends with a slash. */
-static void folder_resolve(const char *path, char out[FOLDER_BYTES]) {
-    char copy[FOLDER_BYTES], real[PATH_MAX], *rest = copy;
-    snprintf(copy, sizeof copy, "%s", path);
-    snprintf(out, FOLDER_BYTES, "/");
-    for (const char *name; (name = strsep(&rest, "/"));) {
-        size_t size = strlen(out);
-        if (strcmp(name, "..") == 0 && size > 1)
-            ((char *) memrchr(out, '/', size - 1))[1] = '\0';
-        else if (name[0] && strcmp(name, ".") != 0)
-            snprintf(out + size, FOLDER_BYTES - size, "%s/", name);
-        if (realpath(out, real))
-            snprintf(out, FOLDER_BYTES, "%s/", real[1] ? real : "");
-    }
-}
-
 /* Sets errno if not. The folder may be one that home_make will create on its way to run/. */
 static bool secret_creatable(const settings_t *settings) {
-    char path[FOLDER_BYTES], folder[FOLDER_BYTES], run[FOLDER_BYTES];
+    char path[HOME_FOLDER_BYTES], folder[HOME_FOLDER_BYTES], run[HOME_FOLDER_BYTES];
     snprintf(path, sizeof path, "%s", settings->key);
-    folder_resolve(dirname(path), folder);
+    home_folder_resolve(dirname(path), folder);
     snprintf(path, sizeof path, "%s/run", settings->home);
-    folder_resolve(path, run);
+    home_folder_resolve(path, run);
     if (faccessat(AT_FDCWD, folder, W_OK | X_OK, AT_EACCESS) == 0)
         return true;
     return errno == ENOENT && strncmp(run, folder, strlen(folder)) == 0;
@@ -99,10 +110,43 @@ int home_secret_check(const settings_t *settings, secret_step_t step, char *deta
     return DRAX_ECONFIG;
 }
 
+#define ACCESS_ADVICE                                                                              \
+    "Create a cluster secret file with drax-cli key new FILE, and give all nodes --key FILE. Or "  \
+    "set --open on, if everybody who can connect may have full access"
+
+int home_access_check(const settings_t *settings, access_step_t step, char *detail,
+                      size_t detail_size) {
+    char address[LIMIT_ADDR_BYTES] = "";
+    switch (step) {
+    case ACCESS_ANYBODY:
+    case ACCESS_SECURED:
+    case ACCESS_SECURING:
+        return 0;
+    case ACCESS_REFUSE_EXPOSED:
+        (void) exposed_find(settings, address);
+        snprintf(detail, detail_size,
+                 "without --key, %s would serve all keys to other machines. " ACCESS_ADVICE,
+                 address);
+        break;
+    case ACCESS_REFUSE_CA:
+        snprintf(detail, detail_size,
+                 "--etcd-ca demands certificates on the etcd port, but without --key, %s would "
+                 "serve all keys without any. " ACCESS_ADVICE,
+                 settings->addr);
+        break;
+    }
+    return DRAX_ECONFIG;
+}
+
 static int facts_check(const settings_t *settings, const start_facts_t *facts, char *detail,
                        size_t detail_size) {
     int rc = home_survey_check(&facts->home, detail, detail_size);
-    return rc ? rc : home_secret_check(settings, start_plan(facts).secret, detail, detail_size);
+    const start_plan_t plan = start_plan(facts);
+    if (rc == 0)
+        rc = home_mount_check(settings, &facts->home, detail, detail_size);
+    if (rc == 0)
+        rc = home_secret_check(settings, plan.secret, detail, detail_size);
+    return rc ? rc : home_access_check(settings, plan.access, detail, detail_size);
 }
 
 int home_prepare_check(const settings_t *settings, char *detail, size_t detail_size) {

@@ -17,12 +17,16 @@ start_facts_t start_facts(const settings_t *settings);
 int home_secret_check(const settings_t *settings, secret_step_t step, char *detail,
                       size_t detail_size);
 
+/* Returns DRAX_ECONFIG if `step` is a refusal. */
+int home_access_check(const settings_t *settings, access_step_t step, char *detail,
+                      size_t detail_size);
+
 /* Fails where home_prepare would refuse, but changes nothing. Call it before home_make. */
 int home_prepare_check(const settings_t *settings, char *detail, size_t detail_size);
 
 /* Carries out the plan for `facts`, which the caller has gathered under its lock, and loads any
- * cluster secrets. The actors of one node may call this at once. Fails as home_survey_check and
- * home_secret_check do, or like a write. */
+ * cluster secrets. The actors of one node may call this at once. Fails as home_survey_check,
+ * home_mount_check, home_secret_check and home_access_check do, or like a write. */
 [[nodiscard]] int home_prepare(const settings_t *settings, const start_facts_t *facts,
                                const log_t *log, keys_t *out, char *detail, size_t detail_size);
 

@@ -31,8 +31,7 @@ task_t *task_new(context_t *context, const service_t *service, call_t *call, con
                                     .origin = call->connection,
                                     .needs = login->open ? NEEDS_CLUSTER : NEEDS_REVISION};
     memcpy(self->requester.caller.address, call->peer, sizeof call->peer);
-    self->requester.caller.trusted =
-        call->certified || call->plain || !context->settings->etcd_ca[0];
+    self->requester.caller.trusted = call->certified || call->guests;
     if (is_timed_as_a_whole(call->method))
         self->requester.caller.began_ms = context->timeouts.now_ms;
     self->denial = login->denial;

@@ -44,6 +44,7 @@ typedef struct call {
     /* Who is calling. None of this changes during a call. */
     bool probe;     /* the call is the request behind /health, /readyz or /livez */
     bool plain;     /* it came to an address without TLS, where --etcd-ca does not apply */
+    bool guests;    /* that address serves guests (etcd_protocols_t) */
     bool certified; /* the client has presented a certificate that is valid for --etcd-ca */
     /* The certificate's CN. "" if it has none or several, or one that is too long or has a NUL. */
     char common_name[CALL_NAME_BYTES];

@@ -169,6 +169,7 @@ static void stream_fail_no_memory(stream_t *self) {
 static void caller_set(call_t *call, const connection_t *connection) {
     memcpy(call->peer, connection->peer, sizeof call->peer);
     call->plain = !connection->protocols.tls;
+    call->guests = connection->protocols.guests;
     if (!connection->tls)
         return;
     const tls_identity_t *identity = tls_identity(connection->tls);

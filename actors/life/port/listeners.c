@@ -122,10 +122,16 @@ uint64_t listeners_connection_id(void *hint, const envelope_t *envelope) {
 
 /* Returns the warning for a node whose own ports are secured, or NULL. Logs it when it is new. */
 static const char *etcd_warn(const listeners_t *self) {
-    static const char text[] =
+    static const char open[] =
         "the etcd port needs neither a login nor a certificate: anyone who can reach it can read, "
         "change and delete everything. Set --etcd-ca, or add a user for each client and run "
         "drax-cli key on (see reference/SECURITY.md)";
+    static const char closed[] =
+        "the etcd port refuses other machines, because its logins are off. Add a user for each "
+        "client and run drax-cli key on, or set --etcd-ca, or --open on (see "
+        "reference/SECURITY.md)";
+    const settings_t *settings = self->options->settings;
+    const char *text = settings->open || settings->as_etcd ? open : closed;
     if (!self->etcd_unguarded || !self->gateway ||
         gateway_etcd_policy(self->gateway) != ETCD_POLICY_GUESTS)
         return NULL;
@@ -149,7 +155,7 @@ static void http_warn(listeners_t *self) {
     const settings_t *settings = self->options->settings;
     char address[LIMIT_ADDR_BYTES];
     for (const char *rest = settings->http; address_next(&rest, address);)
-        if (!address_loopback(address) && !settings->as_etcd)
+        if (!address_loopback(address) && !settings->as_etcd && settings->open)
             snprintf(self->warning, sizeof self->warning,
                      "the web UI at %s shows all keys to anyone who can reach it. Keep --http on "
                      "loopback, or enable authentication with --key (see reference/SECURITY.md)",
@@ -159,8 +165,8 @@ static void http_warn(listeners_t *self) {
 /* In etcd, securing the peers does not turn logins on, so its clients may have no users. */
 static const char *plain_advice(const settings_t *settings, bool has_secret) {
     if (settings->as_etcd)
-        return "Start all members with the same DRAX_KEY=FILE, from drax-cli key new FILE. Then "
-               "run drax-cli key on --keep-logins, with --endpoints DATA_DIR";
+        return "Start all members with the same DRAX_KEY=FILE, from drax-cli key new FILE, and "
+               "DRAX_OPEN=on. Then run drax-cli key on --keep-logins, with --endpoints DATA_DIR";
     return has_secret ? "When all nodes have --key, run drax-cli key on"
                       : "Run drax-cli key new FILE, start all nodes with --key FILE, then run "
                         "drax-cli key on";

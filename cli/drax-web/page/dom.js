@@ -85,7 +85,8 @@ export async function ask(url, timeoutMs = 5000) {
   try {
     const response = await fetch(url, { signal: AbortSignal.timeout(timeoutMs) });
     if (response.ok) return await response.json();
-    return { failure: FAILURES[response.status] ?? failure, code: response.status };
+    const advice = response.status === 403 ? (await response.json()).advice : undefined;
+    return { failure: advice ?? FAILURES[response.status] ?? failure, code: response.status };
   } catch {
     return { failure };
   }
