@@ -26,11 +26,36 @@ PROGRAMS = {"drax-cli": CLI, "draxd": "echo /var/lib/drax", "systemctl": "cp m3 
 
 
 class Restart(unittest.TestCase):
-    def check_waits_for_last(self, reports: str, more: str = "") -> None:
+    def programs_make(self, programs: dict[str, str]) -> Path:
         top = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        for name, script in PROGRAMS.items():
+        for name, script in programs.items():
             (top / name).write_text(f"#!/bin/sh\n{script}\n")
             (top / name).chmod(0o755)
+        return top
+
+    def restarts(self, check: str, logins: str) -> bool:
+        """For a single node, whose check-config is the command `check`."""
+        top = self.programs_make(
+            {
+                "draxd": f"[ $1 = endpoint ] || {check}",
+                "drax-cli": rf"printf 'etcd_logins\t{logins}\n'",
+                "systemctl": "touch restarted",
+            }
+        )
+        variables = {"PATH": f"{top}:{os.environ['PATH']}"}
+        done = subprocess.run(TOP / "packaging/restart", cwd=top, env=variables)
+        self.assertEqual(done.returncode == 0, (top / "restarted").exists())
+        return done.returncode == 0
+
+    def test_it_neither_stops_a_node_nor_closes_its_etcd_port(self) -> None:
+        self.assertFalse(self.restarts("exit 78", "on"))
+        guarded = "echo 'access credentials; the etcd port refuses other machines'"
+        self.assertFalse(self.restarts(guarded, "off"))
+        self.assertTrue(self.restarts(guarded, "on"))
+        self.assertTrue(self.restarts("echo 'access credentials'", "off"))
+
+    def check_waits_for_last(self, reports: str, more: str = "") -> None:
+        top = self.programs_make(PROGRAMS)
         (top / "m3").write_text(reports)
         (top / "more").write_text(more)
         variables = {"PATH": f"{top}:{os.environ['PATH']}"}

@@ -145,13 +145,15 @@ class Installed(unittest.TestCase):
         said = self.root.run(NODE + "dpkg -i /packages/*.deb; drax-cli get config/color")
         self.assertRegex(said, r"(?s)left running.*\nblue\n$")
 
-    def test_removal_keeps_the_data_and_purge_leaves_only_the_user(self) -> None:
+    def test_removal_keeps_the_data_and_purge_leaves_only_backups_and_the_user(self) -> None:
         self.addCleanup(self.root.run, NODE + "drax-cli put config/color blue")
         self.addCleanup(self.root.run, "dpkg -i /packages/*.deb")
         self.root.run("apt-get remove -qy '*drax*'; test ! -e /usr/bin/draxd")
         self.root.run("dpkg -i /packages/*.deb")
         self.root.run(NODE + "drax-cli get config/color; drax-cli backup /var/backups/drax -- true")
-        self.root.run("apt-get purge -qy '*drax*'")
+        said = self.root.run("apt-get purge -qy '*drax*'")
+        self.assertIn("the backups stay in /var/backups/drax", said)
+        self.root.run("rm /var/backups/drax/*.snapshot; rm -r /var/backups/drax")
         left = self.root.run(
             """find / -xdev -path /packages -prune -o -iname '*drax*' -print -o -nouser -print
             grep drax /var/lib/dpkg/status || true"""

@@ -61,6 +61,15 @@ drax-cli snapshot check /var/backups/drax/*.snapshot
 rm /var/backups/drax/*.snapshot
 mv /etc/drax/drax.conf.saved /etc/drax/drax.conf
 """
+# The node runs without authentication, and its configuration has `key`, as before `key on`.
+UNSECURED = """
+systemctl stop drax
+draxd set-aside
+sed -i.saved '/^key/d' /etc/drax/drax.conf
+systemctl start drax
+drax-cli --endpoints 127.0.0.1:2380 put k open
+mv /etc/drax/drax.conf.saved /etc/drax/drax.conf
+"""
 # The kernel's OOM killer ends the gateway. Prints the supervisor before and after.
 OUT_OF_MEMORY = f"""
 {PID}
@@ -180,6 +189,7 @@ class ThreeMachines(MachinesTestCase):
             self.install,
             self.memory,
             self.backups_follow_the_configuration,
+            self.no_restart_that_locks_clients_out,
             self.cluster,
             self.backups,
             self.upgrade_under_load,
@@ -231,6 +241,18 @@ class ThreeMachines(MachinesTestCase):
             machine.begin(BACKUP_ELSEWHERE.format(edit=edit, endpoint=endpoint))
         for machine in self.machines[1:]:
             self.assertRegex(machine.end(), r"\n1\nok\n$")
+
+    def no_restart_that_locks_clients_out(self) -> None:
+        machine, get = self.machines[1], "drax-cli --endpoints 127.0.0.1:2380 get k"
+        machine.run(UNSECURED)
+        before = machine.run(PID)
+        said = machine.run("dpkg -i /packages/drax-server*.deb")
+        self.assertRegex(said, r"(?s)would enable authentication.*not restarted.*open = on")
+        self.assertEqual((machine.run(PID), machine.run(get)), (before, "open\n"))
+        machine.run("echo 'open = on' >>/etc/drax/drax.conf; /usr/libexec/drax/restart")
+        self.assertNotEqual(machine.run(PID), before)
+        self.assertEqual(machine.run(get), "open\n")
+        machine.run("sed -i '/^open/d' /etc/drax/drax.conf")
 
     def cluster(self) -> None:
         """The bundle adopts m1 with its data."""
