@@ -2,6 +2,8 @@
  *
  *   cc replica.c -o replica $(pkg-config --cflags --libs drax_node)
  *   ./replica ./a 127.0.0.1:2380 127.0.0.1:2380,127.0.0.1:2390,127.0.0.1:2400
+ *
+ * On several machines, also set the option "key" (docs/EMBEDDING.md).
  */
 #include <drax_node.h>
 #include <poll.h>
