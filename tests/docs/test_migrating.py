@@ -126,6 +126,9 @@ class Coming(DraxTestCase):
         lease = self.typed("etcdctl", "lease grant 600").split()[1]
         for pair in "/a/b dGV4dA==", "empty ''", r"$'\xff' $'\xfe\r\n'", "up 1 --lease $LEASE":
             self.typed("etcdctl", f"put {pair}", lease)
-        printed = self.typed("etcdctl", re.findall("^etcdctl (.*import)$", PAGE, re.M)[0])
+        command = re.findall("^etcdctl (.*import)$", PAGE, re.M)[0]
+        refusal = self.typed("etcdctl", f"{command} && exit 1 || true")
+        self.assertRegex(refusal, r"keys with a lease.*--format etcd \(0 keys imported")
+        printed = self.typed("etcdctl", f"{command} --format etcd")
         self.assertRegex(printed, "(?s)imported 4 keys.*1 of them had a lease")
         self.same_check()
