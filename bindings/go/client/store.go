@@ -198,7 +198,8 @@ func (c *Client) DeleteContext(ctx context.Context, key string) error {
 	return err
 }
 
-// DeleteTree deletes all keys under a directory, or returns store.ErrKeyNotFound.
+// DeleteTree deletes all keys under a directory, or returns store.ErrKeyNotFound. It refuses "" and
+// "/", which would be every key; see DeleteRange.
 func (c *Client) DeleteTree(directory string) error {
 	return c.DeleteTreeContext(context.Background(), directory)
 }
@@ -210,6 +211,7 @@ func (c *Client) DeleteTreeContext(ctx context.Context, directory string) error 
 }
 
 // DeleteRange deletes the keys that Range would return, at one revision, and returns their number.
+// It refuses two empty ends. To delete every key, use the range from "\x00" to "".
 func (c *Client) DeleteRange(ctx context.Context, start, end string) (uint64, error) {
 	result, err := c.write(ctx, "delete_range", nil, start, end)
 	return result.Uint("deleted"), err

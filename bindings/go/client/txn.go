@@ -100,12 +100,13 @@ func OpDelete(key string) Op {
 	return operation("delete", nil, key)
 }
 
-// OpDeleteTree deletes all keys under a directory, or fails with store.ErrKeyNotFound.
+// OpDeleteTree deletes all keys under a directory, or fails with store.ErrKeyNotFound. As in
+// DeleteTree, "" and "/" are refused.
 func OpDeleteTree(directory string) Op {
 	return operation("delete_tree", nil, directory)
 }
 
-// OpDeleteRange deletes the keys of a range, which may be empty.
+// OpDeleteRange deletes the keys of a range, which may have none. Two empty ends are refused.
 func OpDeleteRange(start, end string) Op {
 	return operation("delete_range", nil, start, end)
 }

@@ -36,6 +36,7 @@ type Config struct {
 	// binds no port, and is a single-node cluster that other machines cannot reach. In a larger
 	// cluster, give every node all addresses in "peer", so that it rejoins after losing its disk.
 	// With "voters", the cluster is a fleet, and "peer" may be one name for all (docs/FLEETS.md).
+	// "key" always secures the node. Without it, the node binds only loopback, unless "open" is on.
 	Settings map[string]string
 
 	// Log gets the node's log, if it is not nil. See LogFunc.
@@ -259,7 +260,8 @@ type Saved struct {
 }
 
 // SaveStopped saves the data of the stopped node in home to file, for Restore. It needs no quorum,
-// and does not change home. Damaged data is left out, with a warning to log, which may be nil.
+// and does not change home. Damaged data is left out, with a warning to log, which may be nil. The
+// call then writes file, unless that is a snapshot already, and returns an error.
 func SaveStopped(file, home string, log LogFunc) (Saved, error) {
 	options := C.drax_node_options_new()
 	if options == nil {

@@ -376,6 +376,7 @@ def open(home: Path, *, timeout: float = 5, shared: bool = False, **settings: ob
     `settings` are those of EMBEDDED-NODES.md, with underscores. For a cluster, give each node its
     own address in `addr`, and all addresses in `peer`. Without either, the node binds no port.
     With `voters`, the cluster manages its own members, and `peer` may be one name (FLEETS.md).
+    `key` always secures the node. Without it, the node binds only loopback, unless `open` is true.
 
     With `shared`, any number of processes may open `home`, and forked children may use the client.
     One of them at a time runs the node, and another takes over when it closes or dies.

@@ -440,7 +440,10 @@ def delete(
 def delete_tree(
     self: Store, directory: Text, *, fence: Fencing | None = None, timeout: float | None = None
 ) -> Steps[int]:
-    """Deletes all keys under a directory, and returns how many there were."""
+    """Deletes all keys under a directory, and returns how many there were.
+
+    "" and "/" raise InvalidArgument, because they would be every key. See `delete_range`.
+    """
     try:
         return (yield from _write(self, parts.delete_tree(directory), fence, timeout))
     except KeyNotFound:
@@ -455,14 +458,20 @@ def delete_range(
     fence: Fencing | None = None,
     timeout: float | None = None,
 ) -> Steps[int]:
-    """Deletes the keys that `get_range` would return, and returns how many there were."""
+    """Deletes the keys that `get_range` would return, and returns how many there were.
+
+    Two empty ends raise InvalidArgument. To delete every key, use `delete_range("\\0", "")`.
+    """
     return _write(self, parts.delete_range(start, end), fence, timeout)
 
 
 def delete_prefix(
     self: Store, prefix: Text, *, fence: Fencing | None = None, timeout: float | None = None
 ) -> Steps[int]:
-    """Deletes the keys that start with `prefix`, and returns how many there were."""
+    """Deletes the keys that start with `prefix`, and returns how many there were.
+
+    An empty prefix raises InvalidArgument, because it would be every key. See `delete_range`.
+    """
     return _write(self, parts.delete_prefix(prefix), fence, timeout)
 
 

@@ -1,6 +1,8 @@
 """One of three copies of a service, which elect a leader and follow their configuration.
 
     python3 replica.py ./a 127.0.0.1:2380 127.0.0.1:2380,127.0.0.1:2390,127.0.0.1:2400
+
+On several machines, also pass `key` to `open` (docs/EMBEDDING.md).
 """
 
 import asyncio
