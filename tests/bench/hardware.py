@@ -44,7 +44,8 @@ class Disk:
         prefix = [tools.program("slow_storage"), kind, self.dial.name]
         if kind == "volume":
             folder = trial.enter_context(tempfile.TemporaryDirectory(prefix="drax-bench-"))
-            place.update(base=tempfile.mkdtemp(dir=folder), env={"XDG_STATE_HOME": folder})
+            place.update(base=tempfile.mkdtemp(dir=folder),
+                         env=place.get("env", {}) | {"XDG_STATE_HOME": folder})
             script = 'mount "$0" "$1" && shift && exec "$@"'
             prefix = ["unshare", "-m", "sh", "-c", script, volume(trial, prefix), place["base"]]
         place["prefix"] = [*place.get("prefix", []), *prefix]

@@ -121,6 +121,18 @@ class Connection:
         return result | ({"value": result["value"].encode()} if "value" in result else {})
 
 
+def application_environment(folder: Path | str, *preload: str) -> dict[str, str]:
+    """For a program in Python or Go that embeds a node of this build."""
+    if SANITIZED:  # Python and Go are not built with the sanitizer, which has to come first
+        preload = output("cc", "-print-file-name=libasan.so"), "libstdc++.so.6", *preload
+    return {"LD_PRELOAD": ":".join(preload),
+            "LD_LIBRARY_PATH": ":".join(str(each.parent) for each in LIBRARIES),
+            "ASAN_OPTIONS": "detect_leaks=0:quarantine_size_mb=16:malloc_context_size=5",
+            "GODEBUG": "netdns=cgo",  # Go's own resolver would bypass names.c
+            "PYTHONPATH": f"{TOP}/bindings/python",
+            "PYTHONPYCACHEPREFIX": f"{folder}/bytecode"}
+
+
 class Instance(Node):
     """`command` is the application. `settings` are its node's, except for `home` and `addr`."""
 
@@ -139,7 +151,7 @@ class Instance(Node):
     def argv(self, *_: str) -> list[str]:
         settings = self.settings | {"home": self.home}
         if "key" not in settings:  # with a key, the node finds its address
-            settings["addr"] = self.addr
+            settings |= {"addr": self.addr, "open": "on"}
         words = [f"{name}={value}" for name, value in settings.items()]
         return [*self.command, str(self.socket), *words]
 
@@ -205,16 +217,9 @@ class Fleet:
     @functools.cached_property
     def environment(self) -> dict[str, str]:
         """The optimized build has no test programs, so the resolver is compiled here."""
-        preload = [f"{self.folder}/names.so"]
-        output("cc", "-shared", "-fPIC", "-D_GNU_SOURCE", HERE / "names.c", "-o", preload[0])
-        if SANITIZED:  # Python and Go are not built with the sanitizer, which has to come first
-            preload[:0] = [output("cc", "-print-file-name=libasan.so"), "libstdc++.so.6"]
-        return {"LD_PRELOAD": ":".join(preload),
-                "LD_LIBRARY_PATH": ":".join(str(each.parent) for each in LIBRARIES),
-                "ASAN_OPTIONS": "detect_leaks=0:quarantine_size_mb=16:malloc_context_size=5",
-                "GODEBUG": "netdns=cgo",  # Go's own resolver would bypass names.c
-                "PYTHONPATH": f"{TOP}/bindings/python",
-                "PYTHONPYCACHEPREFIX": f"{self.folder}/bytecode"}
+        resolver = f"{self.folder}/names.so"
+        output("cc", "-shared", "-fPIC", "-D_GNU_SOURCE", HERE / "names.c", "-o", resolver)
+        return application_environment(self.folder, resolver)
 
     def command(self, language: str) -> list[str]:
         if language == "python":

@@ -55,8 +55,8 @@ class Network:
         return ["nsenter", f"--net=/proc/{os.getpid()}/fd/{self.namespaces[number]}", "--"]
 
     def place(self, number):
-        """The options of a Node that is to run on that host."""
-        return {"host": self.host(number), "prefix": self.prefix(number)}
+        """The options of a Node that is to run on that host, and needs no cluster secret there."""
+        return {"host": self.host(number), "prefix": self.prefix(number), "env": {"DRAX_OPEN": "on"}}
 
     def cut(self, source, target):
         """What source sends to target is lost from now on."""

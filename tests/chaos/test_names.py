@@ -46,6 +46,7 @@ class Names(DraxTestCase):
         env = {
             "LD_PRELOAD": os.environ["DRAX_NAMES_SHIM"],
             "DRAX_NAMES": str(self.names),
+            "DRAX_OPEN": "on",
             "ASAN_OPTIONS": "exitcode=99:verify_asan_link_order=0",
         }
         self.first = self.node("first", host=FIRST, env=env)

@@ -29,7 +29,8 @@ class Server(Instance):
 
     def argv(self, *_: str) -> list[str]:
         settings = self.settings | {"home": self.home, "addr": self.addr}
-        return [*self.command, *(f"--{name}={value}" for name, value in settings.items())]
+        flags = [f"--{name}={value}" for name, value in settings.items()]
+        return ["env", "DRAX_OPEN=on", *self.command, *flags]  # 0.9.0 would refuse --open
 
     def client(self, **options: Any) -> Any:
         return Client(self.addr, **options)

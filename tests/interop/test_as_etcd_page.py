@@ -223,7 +223,7 @@ class Page(OperatedTestCase):
         members = self.found(LINK, 3)
         for member in members:
             self.stop(member)
-            member.env["DRAX_KEY"] = self.secrets.key_file
+            member.env |= {"DRAX_KEY": self.secrets.key_file, "DRAX_OPEN": "on"}
             self.start(member)
         (key_on,) = steps("### Logins and secrets", REFERENCE)
         self.repeat(members[0], key_on)
