@@ -103,7 +103,8 @@ static int raft_keys_turn(life_t *self) {
     int rc = raft_actor_keyed(self->raft) ? security_switch(security, false) : 0;
     if (security->keys.node.count)
         raft_actor_keys_set(self->raft, &security->keys.node.items[0].public_key, security->on);
-    return rc ? rc : security_store_secure(security, self->raft, self->failure, sizeof self->failure);
+    return rc ? rc
+              : security_store_secure(security, self->raft, self->failure, sizeof self->failure);
 }
 
 static int keys_turn(life_t *self, uint64_t now_ms) {
@@ -184,7 +185,9 @@ static int life_turn(void *hint, uint64_t now_ms) {
     }
     figures_turn(self, now_ms);
     obstacle_report(self);
-    if (!self->told_ready && self->ops->ready(self->actor) &&
+    /* Until `keyed` is written, a later start without `key` would leave the store open. */
+    const bool securing = self->raft && self->security.securing;
+    if (!self->told_ready && !securing && self->ops->ready(self->actor) &&
         (!self->front || listeners_ready(self->front))) {
         self->told_ready = true;
         if (self->options.stats) /* of threads, the supervisor hears only when all are ready */
