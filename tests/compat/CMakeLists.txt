@@ -44,9 +44,10 @@ drax_compat_test(${latest} mixed test_same_version test_upgrade test_actors_mix)
 drax_compat_test(${latest} rolling test_rolling)
 drax_tests_set(compat_${latest}_rolling LONGER COST 30 RUN_SERIAL ON)
 
-# In a process of its own, because it enters a network namespace.
+# Each in a process of its own, because it enters a network namespace.
 drax_compat_test(${latest} voters test_voters)
-drax_tests_set(compat_${latest}_voters ${DRAX_MAY_SKIP})
+drax_compat_test(${latest} securing test_securing)
+drax_tests_set("compat_${latest}_(voters|securing)" ${DRAX_MAY_SKIP})
 
 # The data with the lowest and the highest cluster version that a leader raises by itself.
 foreach(data 0.1.0 0.5.0)
