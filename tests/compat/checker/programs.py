@@ -3,12 +3,13 @@
 import json
 import os
 import re
+import subprocess
 from pathlib import Path
 
 import keyed
 from checker.protocols import fields
 from checker.release import HOST, OldNode, ReleaseTestCase, draxd_run, names_so_far
-from harness import cli_run, ports_find
+from harness import CLI, PATIENCE_S, cli_run, environment, ports_find
 
 
 def usage(command: str) -> str:
@@ -27,6 +28,19 @@ def cli_meaning(command: str, word: str) -> tuple[str | None, str]:
         return "output", "takes a format"
     assert code == 0, err
     return None, "takes a text"
+
+
+def shell_type(lines: str, endpoints: str) -> tuple[bytes, str]:
+    """The shell's output and errors. Its input is a terminal, because a script would end at its
+    first refusal."""
+    assert len(lines) < 4000, "a terminal buffers only 4 KiB"
+    keyboard, terminal = os.openpty()
+    with open(keyboard, "wb", buffering=0) as keys, open(terminal, "rb") as stdin:
+        keys.write(f"{lines}exit\n".encode())
+        done = subprocess.run([CLI, "--endpoints", endpoints, "shell"], stdin=stdin,
+                              env=environment({"DRAX_HISTORY": ""}), capture_output=True,
+                              timeout=PATIENCE_S, check=False)
+    return done.stdout, done.stderr.decode()
 
 
 def forms(flag: str, shortest: str) -> list[str]:
@@ -75,8 +89,7 @@ class Programs(ReleaseTestCase):
                 "--endpoints": "a shell talks to the nodes that it was started with"}
         tried = {f"{command} {form}{' ' if takes_value else '='}x\n": flag
                  for form, flag, takes_value in unique_forms(flags)}
-        _, out, err = cli_run("shell", stdin="".join(tried).encode(), env={"DRAX_HISTORY": ""},
-                              endpoints=self.server.addr)
+        out, err = shell_type("".join(tried), self.server.addr)
         self.assertEqual(out, b"")
         for (line, flag), answer in zip(tried.items(), err.splitlines(), strict=True):
             self.assertIn("drax-cli: " + said.get(flag, f"{flag} "), answer, line)

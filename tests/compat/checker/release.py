@@ -6,6 +6,7 @@ import ast
 import functools
 import json
 import os
+import re
 import shutil
 import socket
 import subprocess
@@ -129,6 +130,25 @@ class OldNode(Node):
 
     def cli(self, *words: str) -> tuple[int, bytes, str]:
         return cli_run("--endpoints", self.endpoints(), "--timeout", "30s", *words)
+
+    def export(self) -> list[bytes]:
+        """The lines that `export` printed up to 0.9.0, which had the held locks and no TTLs."""
+        code, out, err = self.cli("export")
+        assert code == 0, err
+        lines = out.splitlines(keepends=True)
+        pairs: list[dict[str, Any]] = []
+        page: dict[str, Any] = {"more": True}
+        while page["more"]:
+            page = self.call("list", "", lives=True, after=pairs[-1]["key"] if pairs else None)
+            pairs += page["pairs"]
+        for at, pair in enumerate(pairs):
+            if pair.get("lock"):
+                record = {"key": pair["key"], "value": pair["value"].decode()}
+                lines.insert(at, json.dumps(record, ensure_ascii=False).encode() + b"\n")
+            elif "ttl_ms" in pair:
+                lines[at], found = re.subn(rb', "ttl_ms": \d+}$', b"}", lines[at])
+                assert found, f"{lines[at]!r} lacks its TTL"
+        return lines
 
     def http(self, offset: int, path: str, body: bytes | None = None, **headers: str) -> Any:
         """The open response, whatever its status."""

@@ -79,6 +79,7 @@ class Features(ReleaseTestCase):
 
         flags[flags.index("--http") + 1] = ",".join(map(node.address, HTTP_OFFSETS))
         node.flags = flags
+        node.env["DRAX_OPEN"] = "on"  # or the start itself would enable authentication
         start([node])
         health_wait(node)
         self.metrics_check(node)

@@ -63,9 +63,7 @@ class DataTestCase(Members):
         self.assertEqual(node.call("exists", "x")["revision"], revision)
         self.assertEqual(node.status()["revision"], revision)
         if facts["export"]:
-            code, out, err = node.cli("export")
-            self.assertEqual(code, 0, err)
-            lines = out.splitlines(keepends=True)
+            lines = node.export()
             if "acknowledged" in facts:
                 lines = [line for line in lines if not line.startswith(b'{"key": "kill/')]
             self.assertEqual(hashlib.sha256(b"".join(lines)).hexdigest(), facts["export"])
@@ -135,10 +133,10 @@ class Data(DataTestCase):
             self.intact_check(node, facts)
         digests = wait_until(lambda: digests_at_one_index(nodes), PATIENCE_S, "one applied index")
         self.assertEqual(len(digests), 1)
-        exported = nodes[0].cli("export")[:2]
+        exported = nodes[0].export()
         self.stop(nodes)
         start(nodes)
-        self.assertTrue(nodes[-1].cli("export")[:2] == (0, exported[1]), "the export has changed")
+        self.assertTrue(nodes[-1].export() == exported, "the export has changed")
         if "joins" in facts:
             self.member_calls_check(nodes[0], facts)
         self.stop(nodes)

@@ -65,7 +65,7 @@ class Floor(DataTestCase):
         self.upgrade([new])
         self.assertEqual(new.status()["level"], self.facts["level"])
         self.calls_check(old, self.facts, "changes")
-        self.assertTrue(new.cli("export")[:2] == (0, old.cli("export")[1]), "the exports differ")
+        self.assertTrue(new.export() == old.export(), "the exports differ")
         said = f"the cluster version is still below {FLOOR}"
         wait_until(lambda: said in (new.status()["problem"] or ""), PATIENCE_S, said)
         self.fails("UNAVAILABLE", new.call, "put", "early", "is refused")
