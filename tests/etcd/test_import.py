@@ -57,7 +57,7 @@ class Import(EtcdTestCase):
             undo()
             if in_time:
                 return code, "\n".join(process.lines())
-            self.target.call("delete_range", "", "")
+            self.target.call("delete_range", b"\0", "")
         raise AssertionError("the action never came in time")
 
     def test_keys_leases_and_revisions(self) -> None:

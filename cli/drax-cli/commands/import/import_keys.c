@@ -124,8 +124,11 @@ bool keys_begin(migration_t *self) {
     bool repeated = self->marker_index != 0;
     if (!marker_write(self) || !repeated)
         return self->code == EXIT_OK;
+    /* Without a prefix, both ends are empty, which a node refuses. */
+    static const bound_t first = {.size = 1};
+    const bound_t *start = self->start.size ? &self->start : &first;
     /* This is not a transaction, because a transaction can visit only so many keys. */
-    int error = drax_delete_range(self->drax, self->start.bytes, self->start.size, self->end.bytes,
+    int error = drax_delete_range(self->drax, start->bytes, start->size, self->end.bytes,
                                   self->end.size, NULL, NULL);
     if (!migration_check(self, error, "delete the keys of the unfinished import"))
         return false;
