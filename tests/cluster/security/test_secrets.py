@@ -1,5 +1,6 @@
 """Secrets in files, on standard output and in core files, and where a client sends them."""
 
+import base64
 import os
 import pathlib
 import resource
@@ -8,9 +9,9 @@ import signal
 import subprocess
 import time
 
-from harness import (ACTORS, BIN, CLI, Node, Process, cli_run, environment, pid_takes_sigterm,
-                     ports_find, wait_until)
-from keyed import KeyedTestCase, cli, key_give, keys_reload
+from harness import (ACTORS, BIN, CLI, DRAXD, Node, Process, cli_run, environment,
+                     pid_takes_sigterm, ports_find, wait_until)
+from keyed import KeyedTestCase, cli, key_give, keys_reload, pair_read
 
 EX_CONFIG = 78
 
@@ -46,6 +47,27 @@ class Files(KeyedTestCase):
             code, _, error = cli_run("whoami", endpoints=f"{path},{self.first.addr}")
             self.assertEqual(code, EX_CONFIG)
             self.assertIn("chmod 600", error)
+
+    def test_contents_in_place_of_a_path_are_not_repeated(self) -> None:
+        credentials, folder = self.credentials(self.first)[1], self.directory()
+        user, cluster = (pathlib.Path(path).read_text() for path in (credentials, self.key_file))
+        encoded = base64.b64encode(cluster.encode()).decode()
+        secret = pair_read(self.key_file, "node")[1].decode()
+        check = [DRAXD, "check-config", "--home", "new"]
+        for argv, variables, hidden in (
+            ([*check, "--key", cluster], {}, secret),
+            (check, {"DRAX_KEY": " ".join(cluster.split())}, secret),
+            (check, {"DRAX_KEY": encoded}, encoded[:40]),
+            ([CLI, "key", "add", "node", cluster], {}, secret),
+            ([CLI, "whoami"], {"DRAX_ENDPOINTS": user},
+             pair_read(credentials, "secret-key")[0].decode()),
+        ):
+            done = subprocess.run(argv, env=environment(variables), cwd=folder, text=True,
+                                  capture_output=True, timeout=60, check=False)
+            self.assertNotEqual(done.returncode, 0)
+            self.assertIn("looks like the contents of a secret file", done.stderr)
+            self.assertNotIn(hidden[:12], done.stdout + done.stderr)
+        self.assertEqual(os.listdir(folder), [])
 
     def test_rekey_keeps_the_owner_and_the_mode(self) -> None:
         name, path = self.credentials(self.first)

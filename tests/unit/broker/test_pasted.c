@@ -176,6 +176,44 @@ static void credentials_are_read_despite_them(void **state) {
             "file:1: ", "U+2011");
 }
 
+static void a_secret_is_told_from_a_path(void **state) {
+    (void) state;
+#define ENCODED "c2VjcmV0LWtleSA9ICJEOilRW0lsQVchYWhoQzJhYzo5KkF9aDpwPyhbNCV3T1RKJUpSJWNzIgo="
+    static const char *const secrets[] = {
+        "secret-key = \"D:)Q[IlAW!ahhC2ac:9*A}h:p?([4%wOTJ%JR%cs\"",
+        "secret-key=\"D:)Q[IlAW!ahhC2ac:9*A}h:p?([4%wOTJ%JR%cs\"",
+        "secret-key = D:)Q[IlAW!ahhC2ac:9*A}h:p?([4%wOTJ%JR%cs",
+        "-----BEGIN PRIVATE KEY-----\nMIGH",
+        ENCODED,
+        ENCODED "\n" ENCODED "\n",
+        "/home/me/src/app/deploy/a/b/c/" ENCODED,
+    };
+    static const char *const paths[] = {
+        "",
+        "drax.key",
+        "a.example.org:2380,[fd00::2]:2380",
+        "/srv/applications/production/europe/services/configuration/store/node1/data",
+        "/var/lib/docker/volumes/3f4a9c0e7b1d2f6a8c5e4d3b2a1f0e9d8c7b6a5f4e3d2c1b0a9f8e7d6c5b4a39",
+        "/var/lib/kubelet/pods/0b5c6f0e-8a53-4c0e-9d0a-6f1e2d3c4b5a/volumes/secret/drax.key",
+        "/Users/Jane Doe/Library/Application Support/Example Company/Our App/Store",
+        "/Volumes/BigDisk/MyCompany/MyApp/AppData/KeyValueStore/NodeOne/DraxHome",
+        "/mnt/DATA/PRODUCTION/EUROPE/WEST/CLUSTER01/SERVICES/DRAX/NODE01/STORE",
+        "/data/region=eu/zone=a/drax",
+        "/x = /y",
+    };
+    for (size_t i = 0; i < COUNT(secrets); i++)
+        if (!text_is_secret(secrets[i]))
+            fail_msg("taken for a path: %s", secrets[i]);
+    for (size_t i = 0; i < COUNT(paths); i++)
+        if (text_is_secret(paths[i]))
+            fail_msg("taken for a secret: %s", paths[i]);
+
+    assert_true(text_is_secret("node = a"));
+    assert_int_equal(mkdir("node = a", 0700), 0);
+    assert_false(text_is_secret("node = a"));
+    assert_int_equal(rmdir("node = a"), 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_path_is_refused_from_every_source),
@@ -186,6 +224,7 @@ int main(void) {
         cmocka_unit_test(what_cannot_be_ignored_is_named),
         cmocka_unit_test(a_variable_that_only_looks_right_is_refused),
         cmocka_unit_test(credentials_are_read_despite_them),
+        cmocka_unit_test(a_secret_is_told_from_a_path),
     };
     return cmocka_run_group_tests(tests, setup, teardown);
 }
