@@ -87,24 +87,6 @@ int drax_node_snapshot_download(drax_t *store, FILE *stream, const char *name,
     return error;
 }
 
-static bool has_keys(const char *file) {
-    drax_node_snapshot_t info;
-    uint64_t cluster;
-    return drax_node_snapshot_info(file, &info, &cluster, nullptr, 0) == 0 && info.keys > 0;
-}
-
-/* An etcd client raises the revision to 1 just by making a call. */
-int drax_node_snapshot_replace_check(const char *saved, uint64_t revision, const char *file,
-                                     char *detail, size_t detail_size) {
-    if (revision > 1 || !outfile_is_snapshot(file) || has_keys(saved) || !has_keys(file))
-        return 0;
-    snprintf(detail, detail_size,
-             "this store has never had a key, so the snapshot %s, which has keys, is not replaced. "
-             "If it is the right store, choose another name or remove that file",
-             file);
-    return DRAX_ERR_STORAGE;
-}
-
 int drax_node_snapshot_save(drax_t *store, const char *file, uint64_t *revision, char *detail,
                             size_t detail_size) {
     outfile_t output;
