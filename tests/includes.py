@@ -33,8 +33,8 @@ SHOWS = {
     "store/record": "history meta principal record role version",
     "store/state": "snapshot state sum users",
     "store/etcd": "bolt conversion reader wal writer",
-    "store/home": "accept anchor claim classify contents home keyed member_folder nest owner plan"
-                  " prepare restore saved shadow survey takeover",
+    "store/home": "accept anchor claim classify contents home keyed member_folder mounts nest owner"
+                  " plan prepare restore saved shadow survey takeover",
     "actors": "actor",
     "actors/raft/core": "group raft rtt",
     "actors/raft": "raft_actor",
