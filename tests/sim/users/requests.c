@@ -196,7 +196,17 @@ static void write_extend(const requests_t *self, stream_t *random, request_t *ou
     }
 }
 
-/* The same for a read. Its answer stays as short as it was. */
+/* A gateway refuses the directories "" and "/" in a deletion. So every key is deleted by a range,
+ * or else the largest directory is. */
+static void write_finish(const requests_t *self, stream_t *random, request_t *out) {
+    write_extend(self, random, out);
+    if (!request_deletes_all(out))
+        return;
+    out->method = self->extended ? METHOD_DELETE_RANGE : METHOD_DELETE_TREE;
+    out->key = (slice_t){(const uint8_t *) (self->extended ? "\0" : "n"), 1};
+}
+
+/* Like write_extend, for a read. Its answer stays as short as it was. */
 static void read_extend(const requests_t *self, stream_t *random, request_t *out) {
     if (!self->extended || !stream_chance(random, 600))
         return;
@@ -302,7 +312,7 @@ static void operation_make(requests_t *self, stream_t *random, uint32_t msgid, b
         key_write(self, random, msgid, &operation);
     else
         operation_read(random, &operation);
-    (writes ? write_extend : read_extend)(self, random, &operation);
+    (writes ? write_finish : read_extend)(self, random, &operation);
     if (writes && stream_chance(random, 2 * self->fence_in_1000))
         requests_fence(self, random, &operation);
     request_call_encode(&operation, out);
@@ -397,7 +407,7 @@ static void write_make(requests_t *self, stream_t *random, uint32_t msgid, reque
                            .revision = revision_pick(self, random) + stream_range(random, 0, 20)};
     } else {
         key_write(self, random, msgid, out);
-        write_extend(self, random, out);
+        write_finish(self, random, out);
     }
     if (out->method == METHOD_LEASE_GRANT || out->method == METHOD_LEASE_KEEPALIVE)
         out->full = self->extended && stream_chance(random, 500);
