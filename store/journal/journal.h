@@ -110,6 +110,8 @@ int journal_used_release(journal_t *self);
 bool journal_dead(const journal_t *self);
 /* Has a read found damage since the journal was opened? */
 bool journal_damaged(const journal_t *self);
+/* After a salvage: did the log end at damage, so that later entries may be missing? */
+bool journal_cut_short(const journal_t *self);
 /* After a repair: the files are free of damage once the log is compacted up to this index; 0: they
  * are already. */
 uint64_t journal_damaged_upto(const journal_t *self);

@@ -241,7 +241,11 @@ static int tail_drop(recovery_t *self, size_t walked) {
     int rc = recovery_load(self, last->sequence, &file);
     if (file)
         self->journal->fs.close(&file);
-    return rc ? rc : tail_cut(self, walked, recovery_content_end(self, last->end), true);
+    if (rc)
+        return rc;
+    const uint64_t end = recovery_content_end(self, last->end);
+    self->journal->cut_short = end > last->end || walked < self->count || self->sealed;
+    return tail_cut(self, walked, end, true);
 }
 
 /* Makes what was found durable, whatever the file system did with it before. */

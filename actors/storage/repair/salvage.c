@@ -76,7 +76,8 @@ static int journal_apply(storage_actor_t *self) {
 typedef struct sink {
     int (*chunk)(void *hint, uint64_t number, slice_t bytes);
     void *hint;
-    bool failed; /* the callback failed, as opposed to reading the snapshot */
+    bool failed;  /* the callback failed, as opposed to reading the snapshot */
+    bool log_cut; /* at any of the starts, because the next one finds an intact journal */
 } sink_t;
 
 static int chunks_export(storage_actor_t *self, sink_t *sink) {
@@ -128,8 +129,10 @@ static int home_read(const storage_options_t *options, sink_t *sink, salvaged_t 
         storage_actor_destroy(&self);
         return DRAX_ECORRUPT;
     }
+    sink->log_cut |= journal_cut_short(self->journal);
     rc = state_export(self, sink);
     salvaged_set(self, out);
+    out->incomplete |= sink->log_cut;
     storage_actor_destroy(&self);
     return rc;
 }

@@ -8,6 +8,7 @@ import os
 import pathlib
 import random
 import shutil
+import time
 
 from harness import START_TIMEOUT_S, Node, cli_run, put_until_done, wait_until
 from recovery.test_salvage import SalvageTestCase
@@ -168,7 +169,9 @@ class Alone(DamageTestCase):
         flip(node, "state/*/*.ldb", SMALL)
         flip(node, SEGMENTS, LARGE[-100:])
 
-        saved, _ = self.saved(node.home, "the key 'large' is left out")
+        saved, _ = self.saved(node.home, "the key 'large' is left out", whole=False)
+        code, _, said = cli_run("snapshot", "save", saved, "--home", node.home)
+        self.assertEqual((code, "is not replaced" in said), (74, True), said)
         left = self.keys(self.restored(saved))
         self.assertNotIn(SMALL_KEY, left)
         self.assertGreater(len(left), KEYS - 100)
@@ -184,6 +187,8 @@ class Alone(DamageTestCase):
         self.assertEqual(value(node, "key/0001"), b"v" * 50)
         self.fails("UNAVAILABLE", node.call, "get", "large")
         self.assertIn("problem", findings(node))
+        self.no_write_takes_it_for_absent(node, "large")
+        joiner = self.nobody_gets_a_snapshot(node)
 
         node.stop()
         (kept,) = files(node, "state/*/LOST")
@@ -192,3 +197,22 @@ class Alone(DamageTestCase):
         self.assertEqual(self.keys(node), left | {SMALL_KEY})
         self.assertIsNone(node.status()["problem"])
         self.no_actor_ended(node)
+        joiner.ready_wait()
+        self.assertEqual(self.keys(joiner), left | {SMALL_KEY})
+
+    def no_write_takes_it_for_absent(self, node: Node, lost: str) -> None:
+        for method, *params in (
+            ("atomic_put", lost, "second owner", None),
+            ("txn", [[lost, "index", "=", 0]], [["put", ["first run", "yes"]]], []),
+        ):
+            self.assertIn("damaged", self.fails("TIMEOUT", node.call, method, *params).text)
+        node.call("atomic_put", "key/0001", "new", node.call("get", "key/0001")["index"])
+
+    def nobody_gets_a_snapshot(self, node: Node) -> Node:
+        """Returns a node that is still waiting to join."""
+        self.assertIn("damaged", self.fails("UNAVAILABLE", node.call, "snapshot", 0, 0).text)
+        joiner = self.node("joiner", peers=[node.addr], start=False).start(wait=False)
+        wait_until(lambda: len(node.status()["members"]) == 2, START_TIMEOUT_S, "a learner")
+        time.sleep(1.5)  # time for the transfer that must not happen
+        self.assertEqual(joiner.status()["applied"], 0)
+        return joiner

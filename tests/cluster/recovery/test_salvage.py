@@ -54,12 +54,14 @@ class Writer(threading.Thread):
 
 
 class SalvageTestCase(DraxTestCase):
-    def saved(self, home: str, warning: str | None = None) -> tuple[str, dict[str, int]]:
+    def saved(
+        self, home: str, warning: str | None = None, whole: bool = True
+    ) -> tuple[str, dict[str, int]]:
         """Saves a data directory, which must not change. Returns the file and the output."""
         before = files(home)
         path = os.path.join(self.directory(), "saved")
         code, out, err = cli_run("snapshot", "save", path, "--home", home)
-        self.assertEqual(code, 0, err)
+        self.assertEqual((code, "lacks the data" in err), (0 if whole else 74, not whole), err)
         if warning is None:
             self.assertEqual(err, "")
         else:
@@ -243,7 +245,7 @@ class OneHome(SalvageTestCase):
         shutil.copytree(self.home + ".early", state)
         self.flip("journal/*1.seg", b"late value 100;")
         warning = f"the write-ahead log is damaged: {self.one.home}/journal/"
-        path, _ = self.saved(self.one.home, warning)
+        path, _ = self.saved(self.one.home, warning, whole=False)
         found = self.keys(self.restored(path))
         late = {f"late/{number}" for number in range(100)}
         self.assertEqual(found, {key for key in self.all if not key.startswith("late")} | late)
