@@ -35,6 +35,7 @@ static const term_t terms[] = {
     {"--key", "DRAX_KEY"},
     {"--max-request", "--max-request-bytes"},
     {"--open on", "DRAX_OPEN=on"},
+    {"--open", "DRAX_OPEN"},
     {"--peer list", "--initial-cluster"},
     {"--peer", "the --initial-cluster entry"},
     {"--power-loss-wait", "DRAX_POWER_LOSS_WAIT"},
