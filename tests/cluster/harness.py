@@ -606,7 +606,7 @@ class EmptyServerTestCase(ServerTestCase):
     def setUp(self):
         super().setUp()
         if self.count():
-            self.c.call("delete_tree", "")
+            self.c.call("delete_range", b"\0", "")
 
     def count(self):
         return self.c.call("range", b"\0", "", count_only=True)["count"]

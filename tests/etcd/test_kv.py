@@ -81,6 +81,16 @@ class Kv(GrpcTestCase):
         self.assertEqual(self.etcd.call("DeleteRange", key=longest + b"x").deleted, 0)
         self.assertTrue(self.etcd.call("Txn", compare=[{"key": longest + b"x"}]).succeeded)
 
+    def test_every_key_can_be_deleted(self) -> None:
+        """Drax's own protocol refuses a deletion with two empty ends."""
+        etcd = GrpcClient(self, self.etcd_node())
+        everything: dict[str, Any] = {"key": b"\0", "range_end": b"\0"}
+        etcd.put_all([b"\0", b"/", b"\xff"])
+        self.assertEqual(etcd.call("DeleteRange", **everything).deleted, 3)
+        etcd.put(b"k")
+        etcd.call("Txn", success=[delete(**everything)])
+        self.assertEqual(etcd.keys(**everything), [])
+
     def test_comparisons(self) -> None:
         lease = self.etcd.grant()
         revision = self.etcd.put(b"compared", b"m", lease=lease)

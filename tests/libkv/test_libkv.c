@@ -54,9 +54,9 @@ static int teardown(void **state) {
     free(f);
     place_mend(&place);
     drax_t *drax = place_client(&place);
-    int error = drax_delete_tree(drax, "", 0, NULL, NULL);
+    int error = drax_delete_range(drax, "\0", 1, "", 0, NULL, NULL);
     drax_destroy(&drax);
-    return error == 0 || error == DRAX_ERR_KEY_NOT_FOUND ? 0 : error;
+    return error;
 }
 
 static int group_setup(void **state) {

@@ -107,7 +107,8 @@ class OneNode(ServerTestCase):
         wrong = [f"{self.d}/second", other["token"]]
         writes = [("put", self.key, "w"), ("atomic_put", self.key, "w", index),
                   ("atomic_put", self.key, "w", None), ("delete", self.key),
-                  ("atomic_delete", self.key, index), ("delete_tree", self.d), ("delete_tree", ""),
+                  ("atomic_delete", self.key, index), ("delete_tree", self.d),
+                  ("delete_range", b"\0", ""),
                   ("txn", [], [["put", [f"{self.d}/plain", "w"]], ["put", [self.key, "w"]]], []),
                   ("txn", [], [["put", [f"{self.d}/plain", "w"]], ["delete_tree", [self.d]]], [])]
         for method, *params in writes:

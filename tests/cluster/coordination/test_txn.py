@@ -81,7 +81,7 @@ class OneNode(ServerTestCase):
                            ("LEASE_NOT_FOUND", ["put", [a, "v", {"lease": 2**52}]]),
                            ("LOCK_LOST", ["put", [a, "v", {"fence": ["nobody/holds/it", 1]}]])):
             self.fails(code, self.c.call, "txn", [], [["put", [a, "after"]], ["put", [b, "v"]],
-                                                      ["delete_tree", [""]], ["put", [a, "x"]], last], [])
+                                                      ["delete_tree", [self.d]], ["put", [a, "x"]], last], [])
             got = self.c.call("get", a)
             self.assertEqual((got["value"], got["index"]), (b"before", index))
             self.assertGreater(got["ttl_ms"], 500000)

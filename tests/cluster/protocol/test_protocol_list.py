@@ -253,10 +253,16 @@ class DeleteTree(ListTest):
         self.assertEqual(self.c.call("delete_tree", "d/")["deleted"], 1)
 
     def test_whole_store(self):
-        for name in ("", "/"):
-            self.put("a", "/", "b/c", b"\xff\xff")
-            self.assertEqual(self.c.call("delete_tree", name)["deleted"], 4)
-            self.fails("KEY_NOT_FOUND", self.c.call, "list", "")
+        """An empty name is most often a variable that was not set."""
+        self.put(b"\0", "a", "/", "b/c", b"\xff\xff")
+        for method, params in (("delete_tree", [""]), ("delete_tree", ["/"]),
+                               ("delete_range", ["", ""])):
+            branch = [[method, params]]
+            for call in ((method, *params), ("txn", [], branch, []), ("txn", [], [], branch),
+                         ("txn", [], [["txn", [[], branch, []]]], [])):
+                self.assertIn("--all", self.fails("INVALID_ARGUMENT", self.c.call, *call).text)
+        self.assertEqual(self.c.call("delete_range", b"\0", "")["deleted"], 5)
+        self.fails("KEY_NOT_FOUND", self.c.call, "list", "")
 
     def test_nothing_there(self):
         self.put("d")
