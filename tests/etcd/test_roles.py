@@ -180,7 +180,7 @@ class Names(EtcdTestCase):
         server = self.etcd_node(key=True, tls=True)
         folder = self.directory()
         for name, stem in ("../a by=b", "%2E.%2Fa%20by%3Db"), ("*.é:1", "%2A.%C3%A9%3A1"):
-            argv = [CLI, "--endpoints", server.home, "user", "add", name, "--write", "app"]
+            argv = [CLI, "--endpoints", server.home, "user", "add", "--write", "app", "--", name]
             done = subprocess.run(argv, cwd=folder, capture_output=True, text=True, check=True)
             self.assertEqual(done.stdout, f"./{stem}.drax\n")
         self.assertEqual(len(os.listdir(folder)), 2)

@@ -40,6 +40,10 @@ class DefaultNode(MembersTestCase):
                 self.assertRegex(self.said(code, line), f"{START}.*{ADVICE}")
         self.assertNotIn(ADVICE, self.said(69, "--timeout 200ms --endpoints 127.0.0.1:2380 get k"))
 
+    def test_an_empty_variable_does_not_choose_the_default_node(self) -> None:
+        self.variables["DRAX_ENDPOINTS"] = ""
+        self.assertIn("DRAX_ENDPOINTS is empty", self.said(78, "--timeout 200ms put k v"))
+
     def test_an_unused_default_node_gets_a_warning(self) -> None:
         node = key_give(self.node(start=False), self.secrets.key_file).start()
         self.variables["DRAX_HOME"] = node.home

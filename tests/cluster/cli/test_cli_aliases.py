@@ -17,19 +17,27 @@ class AsTyped(Typist):
         self.prints(f"elect k me echo {words}", words + "\n")
 
     def test_the_last_word_is_the_value(self) -> None:
-        for value in "-hello", "-5", "--version", "-o", "-----BEGIN X":
+        for value in "-hello", "-5", "--new", "-o", "-----BEGIN X":
             self.typed(f"put k --ttl 10m {shlex.quote(value)}")
             self.assertEqual(self.held(), {"k": value})
         for flag in "-h", "--help":
             self.assertIn("--lease", self.typed(f"put other {flag}")[0])
         self.assertEqual(list(self.held()), ["k"])
 
+    def test_the_name_of_a_file_is_not_stored_in_place_of_its_contents(self) -> None:
+        for command in "put k", "cas --create k":
+            self.refused(f"{command} @{__file__}", f"use - <{__file__}")
+        self.typed(f"put file -- @{__file__}")
+        self.typed("put handle @somebody")
+        self.assertEqual(self.held(), {"file": f"@{__file__}", "handle": "@somebody"})
+
     def test_an_unset_variable_deletes_nothing(self) -> None:
         self.fill("a", "/b", "c")
-        for line in "rmtree ''", "del --prefix ''", "del a ''", "kv delete -recurse ''":
-            self.refused(line, "rmtree /")
+        for line in "rmtree ''", "rmtree /", "del --prefix ''", "del a ''", "kv delete -recurse ''":
+            self.refused(line, "rmtree --all")
+        self.refused("rmtree a --all", "either DIR or --all")
         self.prints("del --prefix /", "1\n")
-        self.prints("rmtree /", "2\n")
+        self.prints("rmtree --all", "2\n")
 
     def test_endpoints_as_they_are_pasted(self) -> None:
         addr = self.server.addr
@@ -144,7 +152,7 @@ class Aliases(Typist):
             ("setex k 10 v", "--ttl"),
             ("put k two words", "quotes"),
             ("put k", "standard input"),
-            ("flushall", "rmtree /"),
+            ("flushall", "rmtree --all"),
             ("-h localhost get k", "--endpoints"),
             ("--user root:secret get k", "user add"),
             ("kv put -cas -modify-index=5 k v", "cas KEY VALUE"),

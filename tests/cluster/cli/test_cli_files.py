@@ -26,7 +26,7 @@ class Saved(Typist):
         for form in saved(text):
             self.typed(command, stdin=form)
             self.assertEqual(self.held(), HELD, form)
-            self.c.call("delete_tree", "/")
+            self.c.call("delete_range", b"\0", "")
 
     def test_import(self) -> None:
         self.forms_check("import", LINES)
@@ -42,7 +42,7 @@ class Saved(Typist):
             operations = [["txn", [[["", "", "exists", "=", False]], operations, []]]]
         self.typed("txn", stdin=json.dumps({"then": operations}).encode())
         self.assertEqual(self.held(), HELD)
-        self.c.call("delete_tree", "/")
+        self.c.call("delete_range", b"\0", "")
 
     def test_scripts(self) -> None:
         self.forms_check("shell", f"put a '{VALUE}'\n# a comment\nput b dGV4dA==\n")
@@ -83,13 +83,14 @@ class Exported(Typist):
         self.c.call("put", "timed", "v", ttl_ms=600000)
         self.c.call("put", "leased", "v", lease=self.c.call("lease_grant", 900000)["lease"])
         token = self.c.call("lock", "leader", ttl_ms=600000)["token"]
-        out, said = self.typed("export")
-        self.assertEqual([[*json.loads(line)] for line in out.splitlines()], [["key", "value"]] * 4)
-        self.assertIn("2 of them had a time to live and 1 held locks", said)
-        full = self.typed("export --full")[0]
+        for command in "export --full", "export":
+            out, said = self.typed(command)
+            timed = {line["key"]: "ttl_ms" in line for line in map(json.loads, out.splitlines())}
+            self.assertEqual(timed, {"stays": False, "timed": True, "leased": True})
+            self.assertIn("held locks: 1", said)
         self.c.call("unlock", "leader", token)
-        self.c.call("delete_tree", "/")
-        self.typed("import", stdin=full.encode())
+        self.c.call("delete_range", b"\0", "")
+        self.typed("import", stdin=out.encode())
         left = {key: self.c.call("get", key).get("ttl_ms", 0) / 300000 for key in self.held()}
         self.assertEqual(
             {key: round(left[key]) for key in left}, {"stays": 0, "timed": 2, "leased": 3}

@@ -24,28 +24,31 @@ class Directory(EmptyServerTestCase):
 
 
 class Warnings(Typist):
-    def test_a_flag_that_is_stored_as_the_value(self) -> None:
+    def test_a_flag_is_not_stored_as_the_value(self) -> None:
         for value, flag in (
             ("--lease=7", "--lease"),
             ("-ttl=10", "--ttl"),
             ("--fence", "--fence"),
             ("--prev-kv", "--previous"),
             ("--timeout=1s", "--timeout"),
+            ("--version", "--version"),
         ):
-            self.assertIn(f"not as the flag {flag};", self.typed(f"put k {value}", stdin=b"v")[1])
-            self.assertEqual(self.held(), {"k": value})
+            self.refused(f"put k {value}", f"the last word is the flag {flag};", stdin=b"v")
             self.assertEqual(self.typed(f"put k -- {value}")[1], "")
+            self.assertEqual(self.held(), {"k": value})
         for value in "", "-x", "-5", "-old", "--other", "-----BEGIN X", "lease":
             self.assertEqual(self.typed(f"put k {shlex.quote(value)}")[1], "")
 
-    def test_a_password_that_becomes_part_of_a_name(self) -> None:
+    def test_a_password_does_not_become_part_of_a_name(self) -> None:
         key_file, file = os.path.join(self.directory(), "key"), self.directory() + "/user"
         cli("key", "new", key_file)
         home = key_give(self.node(start=False), key_file).start().home
-        for at, words in enumerate(["app:secret", "-- db:secret", "system:node:w1", "plain"]):
+        said = self.typed(f"--endpoints {home} user add --file {file} app:secret", 64)[1]
+        self.assertIn("user passwd NAME", said)
+        self.assertNotIn("secret", said + self.typed(f"--endpoints {home} user list")[0])
+        for at, words in enumerate(["-- db:secret", "system:node:w1", "plain"]):
             said = self.typed(f"--endpoints {home} user add --file {file}{at} {words}")[1]
-            self.assertRegex(said, "user passwd NAME" if words == "app:secret" else "^$")
-            self.assertNotIn("secret", said)
+            self.assertEqual(said, "")
             self.typed(f"--endpoints {home} user get {words}")
 
     def test_a_second_backup_of_the_day(self) -> None:

@@ -26,7 +26,7 @@ class Importer(Typist):
         said = self.typed(f"import {flags}", stdin=data)[1]
         held = self.held()
         if held:
-            self.c.call("delete_tree", "/")
+            self.c.call("delete_range", b"\0", "")
         return held, "\n".join(line for line in said.splitlines() if "warning" in line)
 
     def warns(self, text: str, held: dict[str, str], warning: str, flags: str = "") -> None:
@@ -69,7 +69,16 @@ class Dumps(Importer):
         self.warns('{"header": {"revision": 9}, "count": 7}', {}, "lacks at least 7 keys")
         self.warns(first + etcd_page("z", count=1), {"a": "v", "z": "v"}, "lacks at least 2 keys")
         self.assertEqual(self.imported(first + etcd_page("bc", count=2))[1], "")
-        self.warns('{"kvs": [{"key": "YQ==", "mod_revision": 2}]}', {"a": ""}, "--keys-only")
+
+    def test_etcd_dumps_that_would_spoil_keys_need_the_format(self) -> None:
+        keys_only = '{"kvs": [{"key": "YQ==", "mod_revision": 2}]}'
+        self.refused("import", "--keys-only", stdin=keys_only.encode())
+        self.warns(keys_only, {"a": ""}, "--keys-only", "--format etcd")
+        leased = json.loads(etcd_page("ab"))
+        leased["kvs"][1]["lease"] = 7
+        dump = json.dumps(leased).encode()
+        self.refused("import", "would never expire", stdin=dump)
+        self.assertEqual(self.imported(dump, "--format etcd")[0], {"a": "v", "b": "v"})
 
     def test_listings(self) -> None:
         self.fill("a", "b")
@@ -149,7 +158,11 @@ class Dotenv(Importer):
             (b'A=1\nB="open\nC=2\n', "line 2: the quote is not closed"),
             (b"A='it's'\n", "line 1: text follows"),
             (b"A=1\nB=gr\xfcn\n", "line 2: not text in UTF-8"),
-            (b"a: yaml\n", "not JSON, and not NAME=VALUE"),
+            (b"some words\n", "not JSON, and not NAME=VALUE"),
+            (b"a: yaml\n", "looks like YAML"),
+            (b"---\na: 1\n", "looks like YAML"),
+            (b'/* note */\n{"a": 1}', "remove the comments"),
+            (b'{\n  // note\n  "a": 1}', "line 2: this seems to be a comment"),
             (b"DRAXSNAP\0\0\0\1", "a snapshot"),
         ):
             self.refused("import", why, stdin=text)

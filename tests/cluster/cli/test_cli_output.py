@@ -81,12 +81,12 @@ class Written(Folder):
 
     def test_secrets_as_values_do_not_protect_a_backup(self) -> None:
         self.c.call("put", "pem", "\n-----BEGIN PRIVATE KEY-----\n")
-        for writer in *WRITERS, *WRITERS:
+        for writer in sorted(WRITERS * 2):  # exports first, because they replace no snapshot
             self.typed(f"{writer} {self.top}/file")
 
     def test_links_are_followed(self) -> None:
         (self.top / "link").symlink_to("target")
-        for writer in WRITERS:
+        for writer in sorted(WRITERS):
             self.typed(f"{writer} {self.top}/link")
             self.assertTrue((self.top / "link").is_symlink())
             self.assertIn(b"app/a", (self.top / "target").read_bytes())
@@ -198,11 +198,22 @@ class Snapshots(Folder):
         self.c.call("delete_tree", "gone")
         live = {name: self.typed(f"export {name}")[0] for name in ("", "/", "app", "app/")}
         file = self.saved()
-        self.c.call("delete_tree", "/")
+        self.c.call("delete_range", b"\0", "")
         for name, lines in live.items():
             self.prints(f"export --from-snapshot {file} {name}", lines)
         self.refused(f"export --from-snapshot {file} gone", "nothing under gone", 1)
         self.refused(f"export --from-snapshot {file} / {file}", "would replace the snapshot")
+
+    def test_no_slip_replaces_a_good_snapshot(self) -> None:
+        file, unused = pathlib.Path(self.saved()), self.node()
+        before = file.read_bytes()
+        self.refused(f"export app {file}", "would replace the snapshot")
+        self.refused(f"--endpoints {unused.addr} snapshot save {file}", "is not replaced", 74)
+        unused.stop()
+        self.refused(f"snapshot save {file} --home {unused.home}", "is not replaced", 74)
+        self.assertEqual((self.names(), file.read_bytes()), (["saved"], before))
+        self.fill("later")
+        self.assertIn("LATER", self.typed(f"export --from-snapshot {self.saved()}")[0])
 
     def test_export_of_one_key(self) -> None:
         for key in "db", "db/port", "db/port2", "db2":
@@ -219,7 +230,7 @@ class Snapshots(Folder):
         token = self.c.call("lock", "leader", ttl_ms=600000)["token"]
         file = self.saved()
         self.c.call("unlock", "leader", token)
-        lines = map(json.loads, self.typed(f"export --full --snapshot {file}")[0].splitlines())
+        lines = map(json.loads, self.typed(f"export --snapshot {file}")[0].splitlines())
         left = {line["key"]: round(line.get("ttl_ms", 0) / 300000) for line in lines}
         self.assertEqual(left, {"app/a": 0, "timed": 2, "leased": 3})
 

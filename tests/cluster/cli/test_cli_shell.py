@@ -28,11 +28,17 @@ class Script(ServerTestCase):
         self.assertEqual(error, "")
         self.assertEqual(out.splitlines()[1:], ["one two", str(int(out.split()[0]) + 1), "two", "lines", "d/a", "d/b"])
 
-    def test_failures_do_not_end_it(self):
-        out, error = self.shell("nonsense\nget\nget missing\nshell\nget --endpoints 127.0.0.1:1 k\nexists d/none\nput k v\nget k\n")
+    def test_a_failure_ends_it(self):
+        for line in "nonsense", "get", "shell", "get --endpoints 127.0.0.1:1 k":
+            out, error = self.shell(f"{line}\nput after v\n", code=64)
+            self.assertEqual((out, len(error.splitlines())), ("", 1), error)
+        self.assertFalse(self.c.call("exists", "after")["exists"])
+
+    def test_a_negative_answer_does_not_end_it(self):
+        out, error = self.shell("get missing\nexists d/none\nput k v\nget k\n")
         self.assertEqual(out.splitlines()[0], "false")
         self.assertEqual(out.splitlines()[-1], "v")
-        self.assertEqual(len(error.splitlines()), 5, error)
+        self.assertEqual(len(error.splitlines()), 1, error)
 
     def test_exit_code_is_that_of_the_last_command(self):
         self.shell("get missing\n", code=1)
@@ -122,6 +128,9 @@ class Terminal(DraxTestCase):
             client.call("put", key, f"value of {key}")
         history = os.path.join(self.directory(), "history")
         pid = self.start(history)
+        self.prompt()
+        self.type("gte\r")  # at a terminal, a failure does not end the shell
+        self.expect("did you mean")
         self.prompt()
         self.type("ge\t")  # a command
         self.expect("t ")
