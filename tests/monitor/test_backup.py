@@ -18,11 +18,16 @@ from test_page import browser_open
 from watched import api, disk, http_addr, metrics, with_http
 
 UNIT = Path(__file__).resolve().parents[2] / "packaging/systemd/drax-backup.service"
-OLD = [f"drax-2020-01-0{day}-000000.snapshot" for day in (1, 2, 3)]
+OLD_TIMES = [f"2020-01-0{day}-000000" for day in (1, 2, 3)]
 
 
 def setUpModule() -> None:
     kernel.require("mount-namespaces", kernel.mounts_enter)
+
+
+def backup_names(node: Node, times: list[str]) -> list[str]:
+    cluster = node.status()["cluster"]
+    return [f"drax-{at}-{cluster}.snapshot" for at in times]
 
 
 def day_pass(node: Node) -> None:
@@ -54,8 +59,11 @@ class Backup(DraxTestCase):
     def test_fourteen_are_kept_and_other_files_stay(self) -> None:
         node, folder = self.node(), Path(disk(self, "100m"))
         node.call("put", "k", "v")
-        older = [f"drax-2999-01-{day:02}-000000.snapshot" for day in range(1, 20)]  # a wrong clock
+        times = [f"2999-01-{day:02}-000000" for day in range(1, 20)]  # a wrong clock
+        older = backup_names(node, times)
         others = ["drax-mine.snapshot", older[0] + ".keep"]
+        others += [f"drax-{OLD_TIMES[0]}-4711.snapshot"]  # of another cluster
+        others += [f"drax-{OLD_TIMES[0]}.snapshot"]  # of release 0.9.0, and so of any cluster
         for name in *older, *others, older[0] + ".part":
             (folder / name).touch()
         made = Path(cli("backup", str(folder), endpoints=node.addr).strip()).name
@@ -64,8 +72,8 @@ class Backup(DraxTestCase):
     def test_repeated_backups_do_not_displace_earlier_days(self) -> None:
         node, folder = self.node(), Path(disk(self, "100m"))
         node.call("put", "k", "v")
-        firsts = [f"drax-2020-01-0{day}-000000.snapshot" for day in (1, 2, 3)]
-        for name in *firsts, *(f"drax-2020-01-03-0{hour}0000.snapshot" for hour in (1, 2, 3)):
+        firsts = backup_names(node, OLD_TIMES)
+        for name in *firsts, *backup_names(node, [f"2020-01-03-0{at}0000" for at in (1, 2, 3)]):
             (folder / name).touch()
         made = Path(cli("backup", str(folder), "--keep", "3", endpoints=node.addr).strip()).name
         self.assertCountEqual(os.listdir(folder), [made, *firsts[1:]])
@@ -73,7 +81,7 @@ class Backup(DraxTestCase):
     def test_the_last_fifth_of_a_disk_stays_free(self) -> None:
         node, small = self.node(), disk(self, "10m")
         node.call("put", "k", os.urandom(1 << 20))
-        old = Path(small, "drax-2020-01-01-000000.snapshot")
+        old = Path(small, backup_names(node, OLD_TIMES)[0])
         old.write_bytes(bytes(7500 << 10))
         code, _, said = cli_run("backup", small, "--keep", "1", endpoints=node.addr)
         self.assertEqual((code, os.listdir(small)), (74, [old.name]))
@@ -102,6 +110,7 @@ class Copy(DraxTestCase):
         super().setUp()
         self.first = self.node(**with_http())
         self.first.call("put", "k", "v")
+        self.old = backup_names(self.first, OLD_TIMES)
         # A shell would not take this name for one word.
         self.folder = Path(disk(self, "100m"), "a b; exit 3 '$(exit 4)")
         self.folder.mkdir()
@@ -170,35 +179,36 @@ class Copy(DraxTestCase):
         self.failed_wait(True)
 
     def test_only_copied_files_are_pruned(self) -> None:
-        for name in OLD:
+        for name in self.old:
             (self.folder / name).touch()
         picky = ["--", "sh", "-c", 'case $1 in *2020-01-02*) exit 1; esac; cp "$1" "$0"']
         self.assertEqual(self.backup("--keep", "1", *picky, str(self.remote))[0], 74)
         today = self.kept()[-1]
-        self.assertEqual((self.kept(), self.copies()), ([*OLD[:2], today], [OLD[2], today]))
+        self.assertEqual(self.kept(), [*self.old[:2], today])
+        self.assertEqual(self.copies(), [self.old[2], today])
         self.failed_wait(True)
         self.assertEqual(self.backup("--keep", "1", *self.copy)[:2], (0, ""))
-        self.assertEqual(self.copies(), [*OLD, today])
+        self.assertEqual(self.copies(), [*self.old, today])
         self.assertCountEqual(os.listdir(self.folder), [today, f"{today}.copied"])
         self.failed_wait(False)
 
     def test_a_run_without_a_command_keeps_the_files_that_wait_for_a_copy(self) -> None:
-        for name in OLD:
+        for name in self.old:
             (self.folder / name).touch()
         self.assertEqual(self.backup("--", "false")[0], 74)
         (self.folder / self.kept()[-1]).unlink()  # today's
-        later = [name.replace("2020", "2021") for name in OLD]  # no command has seen these
+        later = [name.replace("2020", "2021", 1) for name in self.old]  # no command has seen these
         for name in later:
             (self.folder / name).touch()
         today = Path(self.backup("--keep", "2")[1].rstrip("\n")).name
-        self.assertEqual(self.kept(), [*OLD, later[2], today])
+        self.assertEqual(self.kept(), [*self.old, later[2], today])
         self.assertEqual(self.backup("--keep", "1", *self.copy)[0], 0)
-        self.assertLessEqual({*OLD, later[2], today}, set(self.copies()))
+        self.assertLessEqual({*self.old, later[2], today}, set(self.copies()))
         self.assertEqual(list(self.folder.glob("*.uncopied")), [])
 
     def test_a_disk_that_is_full_of_uncopied_files_recovers(self) -> None:
-        (self.folder / OLD[0]).write_bytes(bytes(85 << 20))
-        (self.folder / OLD[1]).touch()
+        (self.folder / self.old[0]).write_bytes(bytes(85 << 20))
+        (self.folder / self.old[1]).touch()
         codes = [self.backup("--keep", "1", "--", "true")[0] for _ in range(2)]
         self.assertEqual(codes, [74, 0])
 
@@ -217,7 +227,7 @@ class Copy(DraxTestCase):
         other = self.node()
         other.call("put", "k", "other")
         foreign = Path(cli("backup", disk(self, "10m"), endpoints=other.addr).strip())
-        shutil.copy(foreign, self.folder / re.sub(r"\d{6}", "000000", foreign.name))
+        shutil.copy(foreign, self.folder / re.sub(r"\d{6}", "000000", foreign.name, count=1))
         file = self.backup(*self.copy)[1].rstrip("\n")
         info = json.loads(cli("snapshot", "info", file, "-o", "json"))
         self.assertEqual(info["cluster"], self.first.status()["cluster"])
