@@ -167,7 +167,7 @@ class Fleets(DraxTestCase):
         self.role_wait(3, "spare")
 
     def test_asyncio_without_authentication(self) -> None:
-        app = *python(), HERE / "fleet_app.py"
+        app = *python(), HERE / "fleet_app.py", "open=on"
         commands = [(*app, f"addr={self.network.host(host)}:2380") for host in range(HOSTS)]
         self.first_deploy(commands[:3])
         self.second_deploy(commands[3:])

@@ -78,6 +78,8 @@ static void test_bad_options_are_told(void **state) {
 
     options = node_options(folder, "a", NULL, NULL); /* an address of some other machine */
     assert_int_equal(drax_node_options_set(options, "addr", "192.0.2.1:2380"), 0);
+    failure_expect(folder, options, DRAX_ERR_USAGE, "192.0.2.1:2380 would serve all keys");
+    assert_int_equal(drax_node_options_set(options, "open", "on"), 0);
     failure_expect(folder, options, DRAX_ERR_USAGE, "192.0.2.1:2380");
     drax_node_options_destroy(&options);
 }

@@ -123,6 +123,10 @@ class Table(EtcdTestCase):
         self.assertNotIn(text.encode(), cli_run("doctor", endpoints=node.home)[1])
         node.ca = False
         node.restart()
+        self.assertIn(b"refuses other machines", cli_run("doctor", endpoints=node.home)[1])
+        self.assertEqual(error_of(UserClient(self, node).keys, key=b"k"), NO_LOGIN)
+        node.flags += ["--open", "on"]
+        self.assertEqual(UserClient(self, node.restart()).keys(key=b"k"), [])
         self.assertIn(text.encode(), cli_run("doctor", endpoints=node.home)[1])
         self.assertEqual(sum(text in line for line in node.log), 1)
         node.call("key_on")
@@ -131,7 +135,8 @@ class Table(EtcdTestCase):
     def test_doctor_names_an_open_web_ui(self) -> None:
         public = "[::ffff:127.0.0.1]"  # as in expose()
         for host, key in (public, False), (public, True), ("127.0.0.1", False):
-            node = self.etcd_node(key=key, flags=["--http", f"{host}:{ports_find(1)[0]}"])
+            flags = ["--http", f"{host}:{ports_find(1)[0]}", "--open", "on"]
+            node = self.etcd_node(key=key, flags=flags)
             found = cli_run("doctor", endpoints=node.home)[1]
             self.assertEqual(b"all keys to anyone" in found, host == public and not key, found)
 
@@ -286,6 +291,7 @@ class Restore(EtcdTestCase):
         file = self.saved(self.etcd_node())
         plain = self.restored(file).start()
         plain.key_enable()
+        plain.flags += ["--open", "on"]
         self.assertEqual(mechanism(plain.restart().addr), "NULL")
 
         first = self.restored(file, key=True)

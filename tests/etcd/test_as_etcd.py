@@ -213,6 +213,8 @@ class Members(MembersTestCase):
         first.env["DRAX_KEY"] = self.secrets.key_file  # which alone does not secure old members
         first.flags = [*tls_flags(self.secrets), f"--listen-client-urls=https://{first.addr}"]
         self.assertIn("drax-cli key on", self.refusal(first))
+        first.env = first.env | {"DRAX_OPEN": "on"}  # which would leave the peer ports open
+        self.assertIn("drax-cli key on", self.refusal(first))
         second.stop()
         second.cluster = [second]
         self.assertIn("--initial-cluster must list them", self.refusal(second))

@@ -281,7 +281,7 @@ class KeyOn(EtcdTestCase):
     def test_it_applies_to_open_streams_at_once(self) -> None:
         node = self.etcd_node(tls=True)
         node.stop()
-        node.flags += ["--key", node.secrets.key_file]
+        node.flags += ["--key", node.secrets.key_file, "--open", "on"]
         node.start()
         user = node.user_add("app", write=["app"])
         certified = UserClient(self, node, cert_of=user)

@@ -27,10 +27,12 @@ class KeepLogins(MembersTestCase):
         self.assertEqual(advice, {"key on --keep-logins"})
         command = advice.pop().split()
 
-        first.env["DRAX_KEY"] = self.secrets.key_file
+        self.assertTrue(first.log_has("DRAX_OPEN=on"))
+        variables = {"DRAX_KEY": self.secrets.key_file, "DRAX_OPEN": "on"}
+        first.env = first.env | variables
         code, _, said = cli_run(*command, endpoints=first.restart().home)
         self.assertEqual((code, "not possible: member" in said), (64, True), said)
-        second.env["DRAX_KEY"] = self.secrets.key_file
+        second.env = second.env | variables
         second.restart()
 
         def secure() -> None:

@@ -108,6 +108,7 @@ class Growth(ChangesTestCase):
         plain.call("put", "k", "v")
         plain.stop()
         first.flags = [f"--data-dir={plain.home}"]
+        first.env = first.env | {"DRAX_OPEN": "on"}  # or else DRAX_KEY secures them
         self.refused("no peer ports", first.start(), "add", peerURLs=[second.peer_url])
         self.assertTrue(first.log_has("needs drax-cli key on --keep-logins"))
         keyed.cli("key", "on", "--keep-logins", endpoints=plain.home)

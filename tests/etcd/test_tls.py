@@ -58,6 +58,7 @@ class Tls(EtcdTestCase):
         node = self.etcd_node(tls=True)
         node.stop()
         node.key_enable()
+        node.flags += ["--open", "on"]
         node.start()
         with self.assertRaisesRegex(ssl.SSLError, "certificate required"):
             call(node, "kv/range", key=b64("app/k"))

@@ -108,7 +108,8 @@ class Doctor(KeyedTestCase):
         self.assertIn("slow", self.finds(("disk", last)))
 
     def test_a_plain_listener(self) -> None:
-        self.finds(("plain", self.made(host="10.77.0.1").start().nodes[2]))
+        cluster = self.made(host="10.77.0.1", flags=["--open", "on"])
+        self.finds(("plain", cluster.start().nodes[2]))
 
     def test_a_clock(self) -> None:
         last = self.made(env=shim("WRONG_CLOCK")).start().nodes[2]

@@ -154,7 +154,8 @@ class Page(DraxTestCase):
         cli("cert", "new", pki, "--server", "m1", "--days", "9")
         etcd = ["--etcd", f"127.0.0.1:{ports_find(1)[0]}"]
         etcd += ["--etcd-cert", f"{pki}/server-m1.crt", "--etcd-key", f"{pki}/server-m1.key"]
-        node = self.node(flags=[*with_http()["flags"], *etcd, "--etcd-ca", f"{pki}/ca.crt"])
+        etcd += ["--etcd-ca", f"{pki}/ca.crt", "--open", "on"]
+        node = self.node(flags=[*with_http()["flags"], *etcd])
         wait_until(lambda: node.status()["vitals"]["etcd"]["cert_expiry_s"], 30, "drax-etcd")
         self.browser.get(f"http://{http_addr(node)}/")
         self.shows("#verdict.warn h1", "The node is up")

@@ -19,7 +19,11 @@ class Logs(DraxTestCase):
     def test_unknown_variables_are_named_once_and_the_node_starts(self) -> None:
         wrong = ["DRAX_PEERS", "DRAX_KEY_FILE", "DRAX_HTTP_PORT", "DRAX_COLOR"]
         variables = dict.fromkeys(wrong + [f"DRAX_{name}" for name in NOT_SETTINGS], "a secret")
-        node = self.node(env={**variables, "DRAX_LOG_LEVEL": "error"}, **with_http())
+        node = self.node(env={**variables, "DRAX_LOG_LEVEL": "error"}, start=False, **with_http())
+        key = f"{self.directory()}/key"
+        cli("key", "new", key)
+        node.flags += ["--key", key, "--peer", node.addr]  # or else two of them are errors
+        node.start()
         warnings = [line for line in node.log if "unknown environment variable" in line]
         named = [line.split("variable ")[1].split(":")[0] for line in warnings]
         self.assertCountEqual(named, wrong)
@@ -62,8 +66,12 @@ class CheckConfig(DraxTestCase):
 
     def test_it_changes_nothing(self) -> None:
         self.says(0, "the configuration is valid", "--key", self.top / "key")
-        self.says(0, "DRAX_PEERS: did you mean", DRAX_PEERS="127.0.0.1:1")
+        self.says(0, "DRAX_QUOTAS: did you mean", DRAX_QUOTAS="1GiB")
         self.assertEqual(os.listdir(self.top), [])
+
+    def test_a_misspelled_variable_starts_no_other_store_and_no_open_one(self) -> None:
+        self.says(78, "DRAX_PEERS: did you mean DRAX_PEER?", DRAX_PEERS="127.0.0.1:1")
+        self.says(78, "DRAX_KEY_FILE: did you mean DRAX_KEY?", DRAX_KEY_FILE="key")
 
     def test_it_finds_what_a_start_would(self) -> None:
         file = self.top / "file"
@@ -91,6 +99,8 @@ class CheckConfig(DraxTestCase):
 
     def test_the_settings_of_a_container(self) -> None:
         image = {"DRAX_ADDR": "0.0.0.0:7", "DRAX_ADVERTISE": "auto"}
+        self.says(78, "0.0.0.0:7 would serve all keys", **image)
+        image["DRAX_KEY"] = str(self.top / "key")
         self.says(0, f" {socket.gethostname()}:8\n", **image)
         self.says(0, "advertise       127.0.0.1:7\n", "--addr", "127.0.0.1:7", **image)
         self.says(0, "DRAX_KEY is empty", DRAX_KEY="")

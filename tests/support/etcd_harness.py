@@ -121,7 +121,7 @@ class EtcdNode(Node):
     """`etcd` is the address of its etcd API. Set it to "" to start the node without --etcd."""
 
     process: Any  # None only before the first start
-    ca = True  # with `tls`, whether the node gets --etcd-ca
+    ca = True  # with `tls`, whether the node gets --etcd-ca, which needs --key or --open
 
     def __init__(
         self,
@@ -148,6 +148,7 @@ class EtcdNode(Node):
         if self.etcd and self.tls:
             own += ["--etcd-cert", self.secrets.server_cert, "--etcd-key", self.secrets.server_key]
             own += ["--etcd-ca", self.secrets.ca] if self.ca else []
+            own += ["--open", "on"] if self.ca and "--key" not in self.flags else []
         return super().argv(*command, *own)  # before `flags`, which therefore override them
 
     def key_enable(self) -> None:

@@ -18,7 +18,7 @@ class LocalSocket(DraxTestCase):
         key = f"{self.directory()}/drax.key"
         self.assertEqual(cli_run("key", "new", key)[0], 0)
         node.crash()
-        node.flags += ["--key", key]
+        node.flags += ["--key", key, "--open", "on"]
         node.start()
         self.assertFalse(os.path.exists(f"{node.home}/run/local.ipc"))
         node.call("put", "k", "afterwards")

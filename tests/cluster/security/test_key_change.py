@@ -95,7 +95,7 @@ class SwitchingOn(KeyedTestCase):
         cluster: Cluster = self.cluster(3)
         for node in cluster.nodes:
             self.fails("INVALID_ARGUMENT", cluster.leader().call, "key_on")
-            node.flags += ["--key", self.key_file]
+            node.flags += ["--key", self.key_file, "--open", "on"]
             node.restart().call("put", "plain", node.name)
         return cluster
 
@@ -141,7 +141,7 @@ class SwitchingOn(KeyedTestCase):
 
     def test_a_watch_that_has_credentials_goes_on(self) -> None:
         node = self.node()
-        node.flags += ["--key", self.key_file]
+        node.flags += ["--key", self.key_file, "--open", "on"]
         node.restart().call("put", "k", "before")
         path = self.credentials(node, "--read", "k")[1]
         with subprocess.Popen([CLI, "--endpoints", path, "watch", "k"], env=environment(),
@@ -158,7 +158,7 @@ class SwitchingOn(KeyedTestCase):
 
     def test_a_running_program_stops_believing_a_plain_node(self) -> None:
         node = self.node()
-        node.flags += ["--key", self.key_file]
+        node.flags += ["--key", self.key_file, "--open", "on"]
         node.restart().call("put", "k", "v")
         path = pathlib.Path(self.credentials(node, "--write", "app")[1])
         with contextlib.closing(Writer(str(path), "app/a")) as writer:

@@ -14,6 +14,7 @@ from keyed import KeyedTestCase, User, cli, curve, key_give, pair_read
 from slow_link import SlowLink
 from wire import Client, NoAnswer, request_pack
 
+EX_USAGE = 64
 EX_CONFIG = 78
 
 
@@ -60,7 +61,7 @@ class Clients(KeyedTestCase):
         return str(other)
 
     def test_it_is_told_which_key_does_not_fit(self) -> None:
-        name, path = self.credentials(self.first, "--read", "/")
+        name, path = self.credentials(self.first, "--read", "/", "--all")
         public, secret = zmq.curve_keypair()
         self.assertIn("no key was given", self.refusal(self.first.addr))
         self.assertIn("wrong server key", self.refusal(self.changed(path, "server-key", public)))
@@ -69,6 +70,17 @@ class Clients(KeyedTestCase):
         self.assertIn("does not have authentication enabled", refusal)
         self.first.call("user_remove", name)
         self.assertIn("no user has the key", self.refusal(path))
+
+    def test_a_grant_of_every_key_needs_all(self) -> None:
+        """As in --write "$APP/", if the variable is not set."""
+        name = self.credentials(self.first, "--read", "app")[0]
+        before = self.first.call("user_list")["users"]
+        for line in f"grant {name} --write /", "add other --file - --read /":
+            code, _, said = cli_run("user", *line.split(), endpoints=self.first.home)
+            self.assertEqual((code, "add --all" in said), (EX_USAGE, True), said)
+        self.assertEqual(self.first.call("user_list")["users"], before)
+        cli("user", "grant", name, "--write", "/", "--all", endpoints=self.first.home)
+        cli("user", "revoke", name, "--write", "/", endpoints=self.first.home)
 
     def test_a_req_with_an_unknown_key_is_told_how_to_get_access(self) -> None:
         stranger = User(self.key_file)
@@ -199,7 +211,7 @@ class Nodes(KeyedTestCase):
     def test_a_plain_port_beyond_loopback_is_warned_of(self) -> None:
         if os.getuid() != 0:
             self.skipTest("needs root")
-        flags = ["--advertise", "127.0.0.1:1", "--raft-advertise", "127.0.0.1:2"]
+        flags = ["--advertise", "127.0.0.1:1", "--raft-advertise", "127.0.0.1:2", "--open", "on"]
         for host, key, warned in (
             ("0.0.0.0", "", True),
             ("0.0.0.0", self.key_file, False),
