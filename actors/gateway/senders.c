@@ -35,8 +35,8 @@ const rpc_error_t *gateway_refusal(const gateway_node_t *self, const request_t *
     /* An empty name is most often a variable that was not set. etcd's clients cannot send one. */
     static const rpc_error_t deletes_all = {
         RPC_INVALID_ARGUMENT,
-        "an empty name or \"/\" would delete every key. If you mean that, use drax-cli rmtree --all, "
-        "or delete_range from \"\\0\" to \"\"",
+        "an empty name or \"/\" would delete every key. If you mean that, use drax-cli rmtree "
+        "--all, or delete_range from \"\\0\" to \"\"",
         REASON_NONE};
     if (request_deletes_all(request))
         return &deletes_all;

@@ -80,7 +80,7 @@ static const char *line_take(content_t *self, const char *name, const char *valu
 
 #define PEM_START "-----BEGIN "
 
-/* A read-only file system is not enough, because systemd shows a service all of /etc in that way. */
+/* A read-only file system is not enough, because systemd mounts a service's /etc read-only. */
 static bool is_read_only_mount(const char *path) {
     struct statfs system;
     struct statx file;

@@ -72,8 +72,8 @@ const char *text_endpoints_clean(char *out, size_t size, const char *text, bool 
 #define TEXT_SECRET_ADVICE "this looks like the contents of a secret file; give its path instead"
 
 /* Whether `text`, which was given as a path or an address, looks like a cluster secret file,
- * credentials or a PEM file, or a line of one, also in base64. No message may then repeat it. A path
- * that exists is never a secret. */
+ * credentials or a PEM file, or a line of one, also in base64. No message may then repeat it. A
+ * path that exists is never a secret. */
 bool text_is_secret(const char *text);
 
 /* ---- files (file.c) ---- */
