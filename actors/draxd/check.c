@@ -206,17 +206,18 @@ int check_start(const check_t *self) {
 
 /* ---- check-config ---- */
 
-/* packaging/restart searches for "enables" and "etcd". */
+/* packaging/restart searches for "enables" and "refuses". */
 static const char *access_text(const check_t *self) {
     char address[LIMIT_ADDR_BYTES];
     if (self->plan.access == ACCESS_SECURING)
         return "the next start enables authentication, or fails if there are other members";
     if (self->plan.access != ACCESS_SECURED)
         return self->settings->open ? "anybody who can connect" : "every user of this machine";
-    const bool closes = settings_etcd_unguarded(self->settings, address) &&
-                        !settings_etcd_protocols(self->settings, address).guests;
-    return closes ? "credentials; the etcd port refuses other machines while its logins are off"
-                  : "credentials";
+    if (!settings_etcd_unguarded(self->settings, address))
+        return "credentials";
+    return settings_etcd_protocols(self->settings, address).guests
+               ? "credentials; the etcd port admits anybody while its logins are off"
+               : "credentials; the etcd port refuses other machines while its logins are off";
 }
 
 static int summary_print(const check_t *self) {

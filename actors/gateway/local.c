@@ -146,7 +146,8 @@ static bool port_switching(const gateway_actor_t *self) {
 
 /* A client of the port cannot wait for the switch, because that closes its connection. */
 bool gateway_local_waits(const gateway_actor_t *self, const sender_t *asker) {
-    return !gateway_node_known(self) || (asker->kind == SENDER_LOCAL && port_switching(self));
+    const bool starts = !gateway_node_known(self) && !self->node.options.mix[0]; /* or never will */
+    return starts || (asker->kind == SENDER_LOCAL && port_switching(self));
 }
 
 void gateway_local_turn(gateway_actor_t *self) {
@@ -269,6 +270,12 @@ void gateway_admin(gateway_actor_t *self, pending_t *pending, const request_t *r
                      "this node has no peer ports, so another member could not reach it. In the "
                      "place of etcd, it needs DRAX_KEY=FILE (from drax-cli key new FILE) and free "
                      "peer ports");
+        return;
+    }
+    if (adds_member(message.admin.op) && self->node.raft.damaged && self->node.members.count == 1) {
+        gateway_fail(&self->answers, token, RPC_UNAVAILABLE,
+                     "the only member's data is damaged, and a new member would not know what it "
+                     "lacks; see drax-cli status");
         return;
     }
     const char *address = request->raft_addr.size ? message.admin.raft_addr : message.admin.addr;

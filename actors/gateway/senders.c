@@ -31,7 +31,7 @@ const rpc_error_t *gateway_refusal(const gateway_node_t *self, const request_t *
     static const rpc_error_t no_key = {
         .code = RPC_INVALID_ARGUMENT,
         .text = "this node has no cluster secret file: create one with drax-cli key "
-                "new FILE, and start all nodes with --key FILE"};
+                "new FILE, and start all nodes with --key FILE, and with --open on until key on"};
     /* An empty name is most often a variable that was not set. etcd's clients cannot send one. */
     static const rpc_error_t deletes_all = {
         RPC_INVALID_ARGUMENT,

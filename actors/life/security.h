@@ -40,8 +40,8 @@ void security_reload(security_t *self);
  * delay. Fails like a write, or with DRAX_ECONFIG if the node has no cluster secret file. */
 int security_switch(security_t *self, bool at_once);
 /* Call this before each turn of the raft actor. While the node is `securing`, it enables
- * authentication in a cluster of one. Returns DRAX_ECONFIG, with the steps in `detail`, if there are
- * other members, because the node would lose them for good. */
+ * authentication in a cluster of one. Returns DRAX_ECONFIG, with the steps in `detail`, if there
+ * are other members, because the node would lose them for good. */
 int security_store_secure(const security_t *self, raft_actor_t *raft, char *detail,
                           size_t detail_size);
 void security_turn(security_t *self, uint64_t now_ms);

@@ -69,9 +69,10 @@ static const char *const damage_texts[DAMAGE_KINDS] = {
         "this node's state is damaged or missing, or was deleted for space, and it "
         "serves no reads. It is restored as soon as a healthy node leads. Without one, "
         "restore a backup, or save the rest with drax-cli snapshot save --home",
-    [DAMAGE_DATA_LOST] = "data was damaged on this node's disk, and no other node had a copy. "
-                         "Reads of the lost keys fail. The node's log names them, and says how to "
-                         "accept the loss; or restore a backup",
+    [DAMAGE_DATA_LOST] =
+        "data was damaged on this node's disk, and no other node had a copy. "
+        "Reads of the lost keys, and backups, fail. The node's log names them, and "
+        "says how to accept the loss; or restore a backup",
 };
 
 /* `status` has room for one problem, and the others need an operator more urgently. */

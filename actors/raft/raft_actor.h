@@ -87,8 +87,8 @@ const config_t *raft_actor_members(const raft_actor_t *self);
 void raft_actor_keys_set(raft_actor_t *self, const curve_key_t *node_key, bool on);
 /* Is it committed that the cluster has keys on? */
 bool raft_actor_keyed(const raft_actor_t *self);
-/* Enables authentication as soon as this node leads; repeat it until raft_actor_keyed. Returns false
- * if the log shows a cluster without authentication in which this node is not alone. */
+/* Enables authentication as soon as this node leads; repeat it until raft_actor_keyed. Returns
+ * false if the log shows a cluster without authentication in which this node is not alone. */
 bool raft_actor_key_on_alone(raft_actor_t *self, bool keep_logins);
 
 extern const actor_ops_t raft_actor_ops;

@@ -1,8 +1,8 @@
 /* environment.c: warns about DRAX_ variables that are not settings, and about etcd's variables.
  *
  * Such a variable is not an error, because the environment is shared with other programs, unless
- * its name looks exactly like a setting's. Only the name is logged, because the value may be a
- * secret.
+ * its name looks exactly like a setting's, or is a known slip for one that is essential. Only the
+ * name is logged, because the value may be a secret.
  */
 #include <fnmatch.h>
 #include <stdio.h>
@@ -66,8 +66,7 @@ static bool is_known(const char *name) {
 
 /* The longest variable of a setting with which `name` begins, or NULL. */
 static const char *meant_find(const char *name) {
-    const char *meant =
-        strcmp(name, "DRAX_DATA_DIR") == 0 ? setting_environment(SETTING_HOME) : NULL;
+    const char *meant = NULL;
     for (setting_t setting = 0; setting < SETTING_COUNT; setting++) {
         const char *known = setting_environment(setting);
         if (strncasecmp(name, known, strlen(known)) == 0 &&
@@ -101,21 +100,24 @@ int environment_names_check(loading_t *self) {
     return 0;
 }
 
-/* Without one of these, a node would start another store than the one that was meant, or an
- * unsecured one. */
+/* Without such a setting, a node would start another store than the one that was meant, or an
+ * unsecured one. Other names only get a warning, because they may be another program's. */
+static const struct {
+    const char *name;
+    setting_t meant;
+} slips[] = {
+    {"DRAX_DATA_DIR", SETTING_HOME}, {"DRAX_HOME_DIR", SETTING_HOME},
+    {"DRAX_PEERS", SETTING_PEER},    {"DRAX_KEY_FILE", SETTING_KEY},
+    {"DRAX_KEYFILE", SETTING_KEY},   {"DRAX_KEY_PATH", SETTING_KEY},
+};
+
 int environment_essentials_check(loading_t *self) {
-    static const setting_t essentials[] = {SETTING_HOME, SETTING_PEER, SETTING_KEY};
-    for (char *const *entry = environ; entry && *entry; entry++) {
-        char name[NAME_BYTES];
-        log_escape(name, sizeof name, *entry, strcspn(*entry, "="));
-        const char *meant = is_known(name) ? NULL : meant_find(name);
-        for (size_t i = 0; meant && i < sizeof essentials / sizeof *essentials; i++)
-            if (strcmp(meant, setting_environment(essentials[i])) == 0 && is_unset(self, meant))
-                return loading_fail(self, DRAX_ECONFIG,
-                                    "unknown environment variable %s: did you mean %s? Correct it, "
-                                    "or unset it if the node has run without that setting",
-                                    name, meant);
-    }
+    for (size_t i = 0; i < sizeof slips / sizeof *slips; i++)
+        if (getenv(slips[i].name) && self->origins[slips[i].meant] == ORIGIN_DEFAULT)
+            return loading_fail(self, DRAX_ECONFIG,
+                                "unknown environment variable %s: did you mean %s? Correct it, or "
+                                "unset it if the node has run without that setting",
+                                slips[i].name, setting_environment(slips[i].meant));
     return 0;
 }
 

@@ -89,8 +89,8 @@
       "The private key of --etcd-cert.",                                                           \
       .needs = {OTHER(ETCD_CERT)}, .what = "the certificate's private key")                        \
   ROW(ETCD_CA, "etcd-ca", file, etcd_ca,                                                           \
-      "The certificate authorities that sign the certificates of etcd clients. Default: none, "    \
-      "so clients cannot log in with a certificate.",                                              \
+      "The certificate authorities that sign the certificates of etcd clients. It needs --key "    \
+      "or --open. Default: none, so clients cannot log in with a certificate.",                    \
       .needs = {OTHER(ETCD_CERT)}, .same_on_all = true, .what = "the clients' authority")          \
   ROW(ETCD_CLIENT_CERT_AUTH, "etcd-client-cert-auth", choice, etcd_client_cert_auth,               \
       "Demand a certificate from --etcd-ca of every etcd client. Default: off, so a password is "  \
@@ -137,7 +137,8 @@
       "Internal. --key is the file that a single member in the place of etcd keeps for itself.",   \
       .needs = {OTHER(AS_ETCD)})                                                                   \
   ROW(HTTP, "http", listeners, http,                                                               \
-      "The addresses for metrics, health checks and the web UI. Default: off.")                    \
+      "The addresses for metrics, health checks and the web UI. Without --key or --open, only a "  \
+      "loopback address shows keys. Default: off.")                                                \
   ROW(HTTP_HOST, "http-host", names, http_host,                                                    \
       "The host names that clients may use for the web UI, besides localhost and the names in "    \
       "the node's own addresses.")                                                                 \

@@ -1,41 +1,41 @@
 /* secret.c: recognizes the contents of a secret file where its path belongs; see text.h. */
-#include <ctype.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "broker/text/text.h"
 
-/* One line of a secret file has more than this in base64. */
-constexpr size_t ENCODED_BYTES_LEAST = 64;
-/* Two in five characters of base64 are capitals, and far fewer of a path. */
-constexpr size_t CAPITAL_PARTS = 5;
-/* The last 64 characters of base64 have one slash on average, and those of a path have more. */
-constexpr size_t SLASHES_MOST = 5;
+constexpr size_t Z85_KEY_BYTES = 40;
 
-/* Only the end counts, because a caller may have put the working directory before it. */
-static bool ends_in_base64(const char *text) {
-    size_t size = 0, capitals = 0, slashes = 0;
-    for (const char *at = text + strlen(text); at > text; size++) {
-        const unsigned char byte = (unsigned char) *--at;
-        if (!isalnum(byte) && !isspace(byte) && !strchr("+/=", byte))
-            break;
-        capitals += isupper(byte) != 0;
-        slashes += byte == '/' && size < ENCODED_BYTES_LEAST;
-    }
-    return size >= ENCODED_BYTES_LEAST && capitals >= size / CAPITAL_PARTS &&
-           slashes <= SLASHES_MOST;
-}
+static const char *const marks[] = {
+    /* The names are for text whose quotes a shell has removed. */
+    "= \"",
+    "=\"",
+    "node = ",
+    "server = ",
+    "key = ",
+    "-----BEGIN ",
+    /* In base64, the beginnings of the files and of their lines: */
+    "IyBUaGUgc2VjcmV0", /* # The secret */
+    "IyBDcmVkZW50aWFs", /* # Credential */
+    "bm9kZSA9",         /* node = */
+    "c2VydmVyID0g",     /* server = */
+    "ZW5kcG9pbnRzID0g", /* endpoints = */
+    "cHVibGljLWtl",     /* public-ke */
+    "c2VjcmV0LWtl",     /* secret-ke */
+    "LS0tLS1CRUdJ",     /* -----BEGI */
+};
 
-/* The names are for text whose quotes a shell has removed. */
-static bool has_secret_line(const char *text) {
-    static const char *const marks[] = {
-        "= \"", "=\"", "node = ", "server = ", "key = ", "-----BEGIN "};
-    for (size_t i = 0; i < sizeof marks / sizeof *marks; i++)
-        if (strstr(text, marks[i]))
-            return true;
-    return false;
+/* A public and a secret key. A caller may have put the working directory before them. */
+static bool ends_in_key_pair(const char *text) {
+    const char *space = strrchr(text, ' ');
+    return space && strlen(space + 1) == Z85_KEY_BYTES &&
+           (size_t) (space - text) >= Z85_KEY_BYTES &&
+           !memchr(space - Z85_KEY_BYTES, ' ', Z85_KEY_BYTES) && strpbrk(text, "^!*?&<>{}%$#");
 }
 
 bool text_is_secret(const char *text) {
-    return (has_secret_line(text) || ends_in_base64(text)) && access(text, F_OK) != 0;
+    bool found = ends_in_key_pair(text);
+    for (size_t i = 0; i < sizeof marks / sizeof *marks; i++)
+        found = found || strstr(text, marks[i]);
+    return found && access(text, F_OK) != 0;
 }

@@ -11,6 +11,7 @@
 
 #include "broker/error.h"
 #include "broker/thread.h"
+#include "store/fs/fs.h"
 #include "store/hash.h"
 #include "store/home/claim.h"
 
@@ -19,12 +20,20 @@ constexpr time_t NOTE_WAIT_S = 2;
 typedef struct note {
     char folder[LIMIT_PATH_BYTES];
     char point[HOME_FOLDER_BYTES]; /* as home_folder_resolve gives it */
+    uint64_t machine;
 } note_t;
+
+/* Several machines may share the folder, as a home directory on NFS. Not all have an id. */
+static uint64_t machine_hash(void) {
+    char id[64];
+    size_t size = 0;
+    return fs_load(fs_posix(), "/etc/machine-id", id, sizeof id, &size) ? 0 : XXH3_64bits(id, size);
+}
 
 static layout_path_t note_path(const note_t *self) {
     char name[32];
-    (void) snprintf(name, sizeof name, "mount-%016llx",
-                    (unsigned long long) XXH3_64bits(self->point, strlen(self->point)));
+    const uint64_t hash = XXH3_64bits_withSeed(self->point, strlen(self->point), self->machine);
+    (void) snprintf(name, sizeof name, "mount-%016llx", (unsigned long long) hash);
     return layout_path(self->folder, name);
 }
 
@@ -32,6 +41,7 @@ static layout_path_t note_path(const note_t *self) {
 static void note_begin(note_t *out, const settings_t *settings, const char *path) {
     memcpy(out->folder, settings->mount_notes, sizeof out->folder);
     home_folder_resolve(path, out->point);
+    out->machine = machine_hash();
 }
 
 static bool is_root(const char *folder) {

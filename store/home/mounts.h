@@ -2,7 +2,7 @@
  *
  * An empty mount point looks like a data directory that was emptied on purpose. So each start notes
  * the mount point of its store, in a folder on another file system (settings_t.mount_notes). A note
- * is a file whose name is a hash of the mount point. Its text is only for the operator.
+ * is a file whose name is a hash of the machine and the mount point. Its text is for the operator.
  *
  * A mount point is a directory on another device than its parent. The kernel's list of mounts would
  * not do, because systemd binds a service's directory onto itself, with or without the disk.

@@ -111,8 +111,9 @@ int home_secret_check(const settings_t *settings, secret_step_t step, char *deta
 }
 
 #define ACCESS_ADVICE                                                                              \
-    "Create a cluster secret file with drax-cli key new FILE, and give all nodes --key FILE. Or "  \
-    "set --open on, if everybody who can connect may have full access"
+    "Create a cluster secret file with drax-cli key new FILE, and give all nodes --key FILE; "     \
+    "clients then need credentials. Or set --open on, if everybody who can connect may have full " \
+    "access, or to keep an existing cluster as it is"
 
 int home_access_check(const settings_t *settings, access_step_t step, char *detail,
                       size_t detail_size) {

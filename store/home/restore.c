@@ -19,6 +19,7 @@
 #include "store/home/contents.h"
 #include "store/home/home.h"
 #include "store/home/keyed.h"
+#include "store/home/mounts.h"
 #include "store/home/saved.h"
 #include "store/home/survey.h"
 #include "store/journal/journal.h"
@@ -55,7 +56,7 @@ static int empty_check(restore_t *self) {
     const home_survey_t survey = home_survey(&layout);
     const restore_rule_t rule = home_rule(survey.kind)->restore;
     if (rule == RESTORE_FILL)
-        return 0;
+        return home_mount_check(self->settings, &survey, self->detail, self->detail_size);
     if (survey.read_error)
         return home_survey_read_error(&survey, self->detail, self->detail_size);
     if (rule == RESTORE_OCCUPIED)

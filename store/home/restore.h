@@ -16,6 +16,7 @@ typedef struct revision_jump {
  * the new cluster's revision, which `jump` decides. After an error the home holds no node,
  * and `detail` gets a sentence when it was empty. DRAX_EIO; DRAX_ECORRUPT, DRAX_EVERSION,
  * DRAX_ETOOLARGE: the file. DRAX_EINUSE: the home is locked. DRAX_EEXIST: it is not empty.
+ * DRAX_EAGAIN: its disk is not mounted.
  * DRAX_EINVAL: `skip` is too large. DRAX_ENOSPC, DRAX_ENOMEM, DRAX_EACCES.
  * If root calls it, the files belong to the owner of the directory
  * (home_owner_apply). */

@@ -247,7 +247,7 @@ class ThreeMachines(MachinesTestCase):
         machine.run(UNSECURED)
         before = machine.run(PID)
         said = machine.run("dpkg -i /packages/drax-server*.deb")
-        self.assertRegex(said, r"(?s)would enable authentication.*not restarted.*open = on")
+        self.assertRegex(said, r"(?s)not restarted.*would enable authentication.*open = on")
         self.assertEqual((machine.run(PID), machine.run(get)), (before, "open\n"))
         machine.run("echo 'open = on' >>/etc/drax/drax.conf; /usr/libexec/drax/restart")
         self.assertNotEqual(machine.run(PID), before)

@@ -168,8 +168,8 @@ static const char *plain_advice(const settings_t *settings, bool has_secret) {
         return "Start all members with the same DRAX_KEY=FILE, from drax-cli key new FILE, and "
                "DRAX_OPEN=on. Then run drax-cli key on --keep-logins, with --endpoints DATA_DIR";
     return has_secret ? "When all nodes have --key, run drax-cli key on"
-                      : "Run drax-cli key new FILE, start all nodes with --key FILE, then run "
-                        "drax-cli key on";
+                      : "Run drax-cli key new FILE, start all nodes with --key FILE, and keep "
+                        "--open on until you have run drax-cli key on";
 }
 
 static void plain_warn(listeners_t *self) {

@@ -42,6 +42,7 @@ typedef struct damage {
     uint64_t forgot_ms;      /* when the history in the damaged part was dropped; 0: not yet */
     bool data_lost;          /* a rebuild left something out, and nobody has accepted that yet */
     buffer_t lost_keys;      /* the key ranges that were left out (lost_keys.c) */
+    uint64_t once_applied; /* the last entry that the damaged state had applied, if that is known */
     /* The digest for whose lack the last state was set aside; index 0: there is none. */
     message_digest_t majority;
 } damage_t;

@@ -167,6 +167,9 @@ bool storage_lost_alone(const storage_actor_t *self) {
     return own && own->role == MEMBER_VOTER && config_voters(config) == 1;
 }
 
+/* An entry that was acknowledged before the damage is replayed as far as possible. */
 bool storage_lost_write(void *actor, const request_t *request) {
-    return storage_lost_alone(actor) && storage_lost_touched(actor, request);
+    storage_actor_t *self = actor;
+    return storage_lost_alone(self) && state_applied(self->state) >= self->damage.once_applied &&
+           storage_lost_touched(self, request);
 }

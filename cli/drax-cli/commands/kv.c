@@ -235,8 +235,10 @@ static int tree_delete(cli_t *cli, const char *directory) {
 
 static int prefix_delete(cli_t *cli, const char *prefix) {
     bool previous = cli->given[DEL_PREVIOUS];
-    /* The directory / would be everything. */
-    if (!previous && prefix[1] && prefix[strlen(prefix) - 1] == '/')
+    if (strcmp(prefix, "/") == 0) /* in data from etcd, that is every key */
+        return cli_fail(EXIT_USAGE, "the prefix / often comes from a variable that is not set; to "
+                                    "delete the keys that begin with it, use del / --before 0");
+    if (!previous && prefix[strlen(prefix) - 1] == '/')
         return tree_delete(cli, prefix);
     bound_t start, end;
     int error = pages_prefix_range(prefix, &start, &end)

@@ -39,13 +39,16 @@ const command_t commands_snapshot[] = {
      "printed. It includes every write that was acknowledged before the command\n"
      "started. The cluster keeps serving during the save. FILE is replaced only after\n"
      "the snapshot is complete and verified. If FILE is -, the snapshot goes to\n"
-     "standard output, and the revision to standard error.\n"
+     "standard output, and the revision to standard error. The command fails if the\n"
+     "node has lost data to damage, or if a store that has never had a key would\n"
+     "replace a snapshot with keys.\n"
      "\n"
      "  --for-etcd   write etcd's format, as snapshot convert does\n"
      "  --home DIR   read the data directory of a stopped node instead, to recover a\n"
      "               cluster that has permanently lost quorum. DIR is not modified.\n"
      "               The term and index are printed too: of several directories, use\n"
      "               the one with the highest term, then the highest index.\n"
+     "               Damaged data is left out of FILE, and the exit code is then 74.\n"
      "               --data-dir is an alias\n",
      1,
      1,

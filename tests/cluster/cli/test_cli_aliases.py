@@ -36,7 +36,8 @@ class AsTyped(Typist):
         for line in "rmtree ''", "rmtree /", "del --prefix ''", "del a ''", "kv delete -recurse ''":
             self.refused(line, "rmtree --all")
         self.refused("rmtree a --all", "either DIR or --all")
-        self.prints("del --prefix /", "1\n")
+        self.refused("del --prefix /", "del / --before 0")
+        self.prints("del / --before 0", "1\n")
         self.prints("rmtree --all", "2\n")
 
     def test_endpoints_as_they_are_pasted(self) -> None:

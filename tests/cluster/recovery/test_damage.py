@@ -8,7 +8,6 @@ import os
 import pathlib
 import random
 import shutil
-import time
 
 from harness import START_TIMEOUT_S, Node, cli_run, put_until_done, wait_until
 from recovery.test_salvage import SalvageTestCase
@@ -212,7 +211,7 @@ class Alone(DamageTestCase):
         """Returns a node that is still waiting to join."""
         self.assertIn("damaged", self.fails("UNAVAILABLE", node.call, "snapshot", 0, 0).text)
         joiner = self.node("joiner", peers=[node.addr], start=False).start(wait=False)
-        wait_until(lambda: len(node.status()["members"]) == 2, START_TIMEOUT_S, "a learner")
-        time.sleep(1.5)  # time for the transfer that must not happen
-        self.assertEqual(joiner.status()["applied"], 0)
+        refusal = self.fails("UNAVAILABLE", node.call, "member_add", joiner.addr, joiner.raft_addr)
+        self.assertIn("damaged", refusal.text)
+        self.assertEqual(len(node.status()["members"]), 1)
         return joiner

@@ -183,6 +183,7 @@ static void a_secret_is_told_from_a_path(void **state) {
         "secret-key = \"D:)Q[IlAW!ahhC2ac:9*A}h:p?([4%wOTJ%JR%cs\"",
         "secret-key=\"D:)Q[IlAW!ahhC2ac:9*A}h:p?([4%wOTJ%JR%cs\"",
         "secret-key = D:)Q[IlAW!ahhC2ac:9*A}h:p?([4%wOTJ%JR%cs",
+        "Yne@$w-vo<fVvi]a<NY6T1ed:M$fCG*[IaLV{hID D:)Q[IlAW!ahhC2ac:9*A}h:p?([4%wOTJ%JR%cs",
         "-----BEGIN PRIVATE KEY-----\nMIGH",
         ENCODED,
         ENCODED "\n" ENCODED "\n",
@@ -198,6 +199,7 @@ static void a_secret_is_told_from_a_path(void **state) {
         "/Users/Jane Doe/Library/Application Support/Example Company/Our App/Store",
         "/Volumes/BigDisk/MyCompany/MyApp/AppData/KeyValueStore/NodeOne/DraxHome",
         "/mnt/DATA/PRODUCTION/EUROPE/WEST/CLUSTER01/SERVICES/DRAX/NODE01/STORE",
+        "/tmp/tenants/01ARZ3NDEKTSV4RRFFQ69G5FAV/stores/01BX5ZZKBKACTAV9WEVGEMMVRZ/data",
         "/data/region=eu/zone=a/drax",
         "/x = /y",
     };

@@ -36,7 +36,8 @@ const command_t commands_key[] = {
      "[--keep-logins]",
      "Enables encryption and authentication",
      "Use this for a cluster that has run unencrypted so far. First start all nodes\n"
-     "with the same --key, and give all clients their credentials (see user add).\n"
+     "with the same --key and with --open on, and give all clients their credentials\n"
+     "(see user add). Without --open on, a single node with --key does this by itself.\n"
      "This cannot be undone. The command also turns on the logins of the etcd port,\n"
      "which locks out every etcd client that has no user. An administrator can turn\n"
      "them off again with etcdctl auth disable.\n"

@@ -146,7 +146,7 @@ static listing_t own_read(const backup_t *self) {
         else
             free(files.entries[i]);
     }
-    files.count = MIN_OF(files.count, kept);
+    files.count = files.count < 0 ? files.count : kept;
     return files;
 }
 
