@@ -22,7 +22,7 @@ static int file_fail(reader_t *self, const char *problem, const char *name);
 
 int file_read(loading_t *self, const char *path) {
     if (text_is_secret(path))
-        return loading_fail(self, DRAX_ECONFIG, "--config: " TEXT_SECRET_ADVICE);
+        return loading_fail(self, DRAX_ECONFIG, "the configuration file: " TEXT_SECRET_ADVICE);
     char shown[LIMIT_PATH_BYTES];
     log_escape(shown, sizeof shown, path, strlen(path));
     char *text = NULL;

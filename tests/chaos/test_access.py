@@ -223,7 +223,7 @@ class Ports(AccessTestCase):
         self.ports_are("locked locked locked locked")
 
         self.configure(self.key, "--open=on", tls="server")
-        self.start("credentials$")
+        self.start("admits anybody")
         self.ports_are("locked locked open locked")
 
     def test_an_embedded_node(self) -> None:

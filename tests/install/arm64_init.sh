@@ -18,7 +18,8 @@ node_start() {
 }
 
 for number in 1 2 3; do node_start "$number"; done
-cli ./admin.drax export | cmp - export.jsonl
+sed -i '/"app\/lock"/d' export.jsonl # that release exported held locks, and no TTLs
+cli ./admin.drax export | sed 's/, "ttl_ms": [0-9]*}$/}/' | cmp - export.jsonl
 cli ./admin.drax upgrade finish
 kill -9 $!
 cli ./admin.drax put color red
