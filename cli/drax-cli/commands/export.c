@@ -16,7 +16,7 @@ static int export_run(cli_t *cli);
 
 const command_t commands_export[] = {
     {"export",
-     "[DIR] [FILE] [--progress] [--from-snapshot SNAPSHOT] [--single]",
+     "[DIR] [FILE] [--progress] [--full] [--from-snapshot SNAPSHOT] [--single]",
      "Exports keys to a file as JSON lines",
      "Without DIR, exports every key. Without FILE, or with -, writes to standard\n"
      "output. The lines are sorted by key, in the format that import reads. They\n"
