@@ -4,6 +4,7 @@ import json
 import os
 import re
 import subprocess
+import tempfile
 from pathlib import Path
 
 import keyed
@@ -35,10 +36,15 @@ def shell_type(lines: str, endpoints: str) -> tuple[bytes, str]:
     first refusal."""
     assert len(lines) < 4000, "a terminal buffers only 4 KiB"
     keyboard, terminal = os.openpty()
-    with open(keyboard, "wb", buffering=0) as keys, open(terminal, "rb") as stdin:
+    with (open(keyboard, "wb", buffering=0) as keys, open(terminal, "rb") as stdin,
+          tempfile.NamedTemporaryFile("w") as allowed):
+        # libedit keeps the names of functions that are added to it, until the program ends.
+        print("leak:wcsdup", file=allowed, flush=True)
+        variables = {"DRAX_HISTORY": "",
+                     "LSAN_OPTIONS": f"suppressions={allowed.name}:print_suppressions=0"}
         keys.write(f"{lines}exit\n".encode())
         done = subprocess.run([CLI, "--endpoints", endpoints, "shell"], stdin=stdin,
-                              env=environment({"DRAX_HISTORY": ""}), capture_output=True,
+                              env=environment(variables), capture_output=True,
                               timeout=PATIENCE_S, check=False)
     return done.stdout, done.stderr.decode()
 
