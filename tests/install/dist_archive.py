@@ -59,7 +59,8 @@ class Archive(ContainerTestCase):
 
     def test_every_process_of_a_node_starts_and_restarts(self) -> None:
         node = self.machine("m1")
-        node.start("draxd", "--http", f"{node.address}:2382", "--etcd", f"{node.address}:2379")
+        ports = "--http", f"{node.address}:2382", "--etcd", f"{node.address}:2379"
+        node.start("draxd", "--open=on", *ports)
         node.ready_wait()
         first = children(node.pid())
         self.assertEqual(len(first), 4)  # the three actors and drax-web

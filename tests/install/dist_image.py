@@ -51,9 +51,9 @@ class Image(ContainerTestCase):
         self.assertEqual(client.exec("drax-cli", "get", "app/color"), "red\n")
         self.assertNotIn(" warning ", node.log.read_text())
 
-    def test_an_empty_variable_turns_encryption_off(self) -> None:
+    def test_an_empty_variable_and_open_turn_encryption_off(self) -> None:
         node, client = self.from_image("node"), self.from_image("client")
-        node.environment |= {"DRAX_KEY": "", "DRAX_ETCD": "0.0.0.0:2379"}
+        node.environment |= {"DRAX_KEY": "", "DRAX_OPEN": "on", "DRAX_ETCD": "0.0.0.0:2379"}
         node.start(*self.image["Entrypoint"])
         node.ready_wait()
         client.exec("drax-cli", "--endpoints", "node:2380", "put", "color", "red")
