@@ -327,7 +327,8 @@ static void settle_step(void *hint, uint64_t argument) {
         world->settled = true;
         return;
     }
-    bool whole = agreed(world, missing, sizeof missing) && users_idle(world->users);
+    const bool agrees = agreed(world, missing, sizeof missing);
+    bool whole = agrees && users_idle(world->users);
     if (whole && self->asked && !questions_answered(self)) {
         whole = false;
         (void) snprintf(missing, sizeof missing, "an answer");
@@ -345,7 +346,9 @@ static void settle_step(void *hint, uint64_t argument) {
     }
     if (whole)
         questions_ask(self);
-    if (world->now_us >= self->until_us) {
+    /* An instance that has just gone for good may have a member_add on its way. */
+    const bool late = !agrees && self->asked && world->schedule->voters && questions_answered(self);
+    if (world->now_us >= self->until_us + (late ? SETTLE_FLEET_US : 0)) {
         world_fail(world, "liveness", "%llu s after the last fault: %s",
                    (unsigned long long) self->limit_us / 1000000u, missing);
         return;
