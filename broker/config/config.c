@@ -252,6 +252,7 @@ static int defaults_fill(loading_t *self) {
         return loading_fail(self, loading_code(self, SETTING_RAFT_ADDR),
                             "addr and raft-addr are both %s: they must differ", settings->addr);
     rc = advertise_default(self);
+    fleet_waits_default(self);
     if (!rc)
         rc = needs_check(self);
     if (!rc)

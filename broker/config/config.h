@@ -25,6 +25,8 @@
 #define SETTING_TEXT_BYTES LIMIT_PEERS_BYTES
 /* How long a start tries to resolve the name that the node follows, to choose its address. */
 #define SETTINGS_NAME_WAIT_MS 30000u
+/* Members look their name up every 3 s, and then need a moment to introduce themselves. */
+constexpr uint32_t SETTINGS_REST_MS = 4000;
 
 typedef enum {
     SETTINGS_RUN,     /* draxd, draxd run */
@@ -52,6 +54,7 @@ typedef struct settings {
     char etcd_wal_dir[LIMIT_PATH_BYTES]; /* etcd's --wal-dir as given, or ""; only for a takeover */
     /* For store/home/mounts.h: `witness_dir`, whose default an embedded node uses only here. */
     setting_directory_t mount_notes;
+    uint32_t name_rest_ms; /* a bootstrap waits until the followed name is unchanged for so long */
     bool no_tcp; /* an embedded node is unbound, or its program carries its connections */
     bool tunnel; /* the operator has set `advertise` or `raft_advertise` to a loopback address */
     bool history_size_given; /* `history_bytes` is no default, so it also limits young history */

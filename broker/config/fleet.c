@@ -8,6 +8,9 @@
 #include "broker/error.h"
 #include "broker/location.h"
 
+constexpr uint32_t START_WAIT_MS = 300000;
+constexpr uint32_t STOP_WAIT_MS = 25000; /* Kubernetes kills a Pod after 30 s */
+
 bool settings_follows_name(const settings_t *self) {
     return self->voters && self->peer_count == 1 && !address_numeric(self->peers[0]);
 }
@@ -71,4 +74,15 @@ int fleet_place(loading_t *self, bool may_choose) {
         return source_find(self, address_port(settings->addr), settings->advertise);
     }
     return 0;
+}
+
+/* A fleet on loopback is a test, whose nodes start one after another and are never replaced. */
+void fleet_waits_default(loading_t *self) {
+    settings_t *settings = self->settings;
+    const bool deployed = settings->voters && !location_loopback(settings->raft_advertise);
+    if (!settings->voters || self->origins[SETTING_START_WAIT] == ORIGIN_DEFAULT)
+        settings->start_wait_ms = deployed ? START_WAIT_MS : 0;
+    if (!settings->voters || self->origins[SETTING_STOP_WAIT] == ORIGIN_DEFAULT)
+        settings->stop_wait_ms = deployed ? STOP_WAIT_MS : 0;
+    settings->name_rest_ms = deployed && settings_follows_name(settings) ? SETTINGS_REST_MS : 0;
 }

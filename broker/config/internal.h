@@ -161,6 +161,8 @@ int fleet_check(loading_t *self);
 /* For a node that follows a name: puts its own address into `addr` or `advertise`, where these lack
  * it. `may_choose`: it may also listen there unasked. 0, or DRAX_ENOTFOUND with `unplaced`. */
 int fleet_place(loading_t *self, bool may_choose);
+/* Once the addresses are known: completes the waits, which are 0 without `voters`. */
+void fleet_waits_default(loading_t *self);
 
 /* Reads the ZPL file at `path`: settings with ORIGIN_FILE. 0 or DRAX_ECONFIG. */
 int file_read(loading_t *self, const char *path);

@@ -62,6 +62,14 @@
   ROW(EXISTING, "existing", choice, existing,                                                      \
       "The cluster exists already, so a node with an empty data directory only joins it, and "     \
       "never bootstraps one.")                                                                     \
+  ROW(START_WAIT, "start-wait", duration, start_wait_ms,                                           \
+      "With --voters, how long the first start of an embedded node waits until the node is "       \
+      "ready. Default: 5m, and 0 on loopback.",                                                    \
+      .most = 30 * DAY, .example = "1m", .zero = "none")                                           \
+  ROW(STOP_WAIT, "stop-wait", duration, stop_wait_ms,                                              \
+      "With --voters, how long a stopping voter that the quorum needs waits to be replaced. "      \
+      "Default: 25s, and 0 on loopback.",                                                          \
+      .most = DAY, .example = "55s", .zero = "none")                                               \
   ROW(KEY, "key", file, key,                                                                       \
       "The cluster secret file for encryption and authentication, created by drax-cli key new. "   \
       "It also secures an existing store, for good. Without it, the node listens only on "         \
