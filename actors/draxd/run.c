@@ -25,7 +25,7 @@
 
 static const actor_t stopping_order[GUESTS_MAX] = {ACTOR_GATEWAY, ACTOR_RAFT, ACTOR_STORAGE};
 
-enum { ORDER_STOP = 1, ORDER_KEYS_RELOAD = 2 };
+enum { ORDER_STOP = 1, ORDER_HURRY = 2, ORDER_KEYS_RELOAD = 4 };
 
 /* An actor in this process. If it has a thread, that thread shares only the atomic fields with the
  * main thread, and each wakes the other after changing a field that the other waits for. */
@@ -63,6 +63,7 @@ typedef struct host {
     guest_t guests[GUESTS_MAX]; /* in the order in which they stop */
     enum { HOST_STARTING, HOST_READY, HOST_STOPPING } phase;
     bool signalled; /* to stop */
+    bool patient;   /* that stop may take the stop-wait */
     notify_t notify;
     watchdog_t watchdog;
     memory_t memory;
@@ -75,7 +76,7 @@ static int orders_read(void *hint, uint64_t now_ms) {
     if (orders & ORDER_KEYS_RELOAD)
         life_keys_reload(self->life);
     if (orders & ORDER_STOP)
-        life_stop(self->life, now_ms);
+        life_stop(self->life, orders & ORDER_HURRY, now_ms);
     return 0;
 }
 
@@ -112,7 +113,7 @@ static int guests_check(void *hint, uint64_t now_ms) {
         return 0;
     for (size_t i = 0; i < self->count; i++)
         if (!self->guests[i].ended) {
-            order_give(&self->guests[i], ORDER_STOP, now_ms);
+            order_give(&self->guests[i], ORDER_STOP | (self->patient ? 0 : ORDER_HURRY), now_ms);
             return 0;
         }
     return LOOP_DONE;
@@ -126,9 +127,12 @@ static int signal_read(void *hint, uint64_t now_ms) {
                 order_give(&self->guests[i], ORDER_KEYS_RELOAD, now_ms);
         } else if (!self->signalled) {
             self->signalled = true;
+            /* The stop of a gateway that runs alone is not that of its node. */
+            self->patient = self->phase != HOST_STOPPING && (self->supervised || self->threaded);
             self->phase = HOST_STOPPING;
             notify_state(&self->notify, "STOPPING=1");
         }
+        self->patient = self->patient && number != SIGINT;
     }
     return guests_check(self, now_ms);
 }

@@ -53,6 +53,7 @@ typedef struct supervisor {
     uint64_t extend_ms;  /* when to ask for more time to start */
     bool announced;
     bool stopping;
+    bool patient; /* the stop may take the stop-wait, which a child skips after SIGINT */
     int exit_code;
     uint64_t kill_ms; /* while stopping: what still lives then is killed */
 } supervisor_t;
@@ -71,7 +72,7 @@ static void unreachable_restart(const supervisor_t *self) {
             continue;
         log_warning(self->log, "the socket of %s was deleted: restarting it",
                     child_name(child->actor));
-        (void) kill(child->pid, SIGTERM);
+        (void) kill(child->pid, SIGINT);
     }
 }
 
@@ -173,6 +174,8 @@ static void end_with(supervisor_t *self, int code, uint64_t now_ms) {
     self->stopping = true;
     self->exit_code = code;
     self->kill_ms = now_ms + actors_stop_ms(self);
+    if (self->patient)
+        self->kill_ms += self->settings->stop_wait_ms;
     if (self->settings->etcd[0]) /* its clients take none of the actors' time */
         self->kill_ms += SUPERVISOR_STOP_MS;
     notify_state(&self->notify, "STOPPING=1");
@@ -272,7 +275,7 @@ static void names_follow(const supervisor_t *self, const child_t *child, name_wa
         return;
     log_warning(self->log, "%s has a new IP address: restarting %s to listen there", names->address,
                 child_name(child->actor));
-    (void) kill(child->pid, SIGTERM);
+    (void) kill(child->pid, SIGINT);
 }
 
 static void moved_restart(supervisor_t *self, uint64_t now_ms) {
@@ -293,7 +296,8 @@ static bool stop_step(supervisor_t *self, uint64_t now_ms) {
         child_t *child = &self->children[i];
         if (!child->pid)
             continue;
-        (void) kill(child->pid, now_ms >= self->kill_ms ? SIGKILL : SIGTERM);
+        const int orderly = self->patient ? SIGTERM : SIGINT;
+        (void) kill(child->pid, now_ms >= self->kill_ms ? SIGKILL : orderly);
         return false;
     }
     return true;
@@ -329,7 +333,10 @@ static void wait_events(supervisor_t *self, uint64_t now_ms) {
             keys_reload(self);
         } else if (number != SIGCHLD && !self->stopping) {
             log_info(self->log, "stopping");
+            self->patient = number == SIGTERM;
             end_with(self, 0, now_ms);
+        } else if (number == SIGINT) {
+            self->patient = false;
         }
     for (int i = 0; i < self->count; i++)
         if (self->children[i].ready_fd >= 0 && fds[i + 1].revents)

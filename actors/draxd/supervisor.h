@@ -11,6 +11,7 @@
  * killed, which makes it one that died. Exits 64 and 78, and 69 and 73 before the node was ever
  * ready, end the node with that code. But no exit of drax-web ends a node that has
  * been ready. Children die with the supervisor (parent-death signal).
+ * SIGTERM and SIGINT stop the node, but only SIGTERM lets a fleet's member take its stop-wait.
  * Storage is not killed while it waits for its disk (disk_wait.h). No child creates a store in
  * place of one that is gone (home_wait.h).
  */

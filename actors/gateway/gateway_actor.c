@@ -183,8 +183,11 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
         request_local(self, envelope, &request, now_ms);
     } else if (connection_handlers[request.method]) {
         connection_handlers[request.method](self, envelope, &request);
-    } else if (self->node.stopping) {
+    } else if (self->node.stopping &&
+               !(gateway_stays(&self->stay) && request.method == METHOD_MEMBER_ADD)) {
         refuse(self, envelope, request.msgid, RPC_UNAVAILABLE, REASON_NONE, "the node is stopping");
+    } else if (gateway_too_few(&self->node) && request_kind(&request) == METHOD_KIND_WRITE) {
+        refuse(self, envelope, request.msgid, RPC_UNAVAILABLE, REASON_NONE, STANDING_PAUSED_TEXT);
     } else if (is_turned_away(self, *envelope, &request)) {
         const char *why = availability_text(self->node.probe.availability);
         refuse(self, envelope, request.msgid, RPC_UNAVAILABLE, REASON_ASIDE,
@@ -332,6 +335,7 @@ static void gateway_neighbour(void *hint, actor_t neighbour, uint64_t now_ms) {
         gateway_held_park(&self->held);
         gateway_blocks_again(&self->blocks);
         self->awaits_commits = false; /* as a new raft actor assumes */
+        gateway_stay_again(&self->stay);
     }
 }
 
@@ -381,6 +385,11 @@ static void commits_await_turn(gateway_actor_t *self) {
     gateway_post(&self->node, ACTOR_RAFT, &message);
 }
 
+static bool is_drained(const gateway_actor_t *self) {
+    return self->stop_over ||
+           (pendings_count(self->pendings) == 0 && !pendings_unsent(self->pendings));
+}
+
 static int gateway_turn(void *hint, uint64_t now_ms) {
     gateway_actor_t *self = hint;
     now_set(self, now_ms);
@@ -402,6 +411,7 @@ static int gateway_turn(void *hint, uint64_t now_ms) {
     commits_await_turn(self);
     if (self->node.stopping && now_ms >= self->stop_ms)
         self->stop_over = true;
+    gateway_stay_turn(&self->stay, is_drained(self));
     return 0;
 }
 
@@ -418,9 +428,9 @@ static uint64_t gateway_deadline(const void *hint, uint64_t now_ms) {
         at = self->node.probe.due_ms;
     if (pendings_unsent(self->pendings) && now_ms + GATEWAY_UNSENT_RETRY_MS < at)
         at = now_ms + GATEWAY_UNSENT_RETRY_MS;
-    if (self->node.stopping && self->stop_ms < at)
+    if (self->node.stopping && !self->stop_over && self->stop_ms < at)
         at = self->stop_ms;
-    return at;
+    return MIN_OF(at, gateway_stay_deadline(&self->stay));
 }
 
 static void gateway_stop(void *hint, uint64_t now_ms) {
@@ -433,12 +443,16 @@ static void gateway_stop(void *hint, uint64_t now_ms) {
     gateway_events_stop(&self->watch);
     gateway_watches_stop(&self->watch);
     gateway_locks_stop(&self->locks);
+    gateway_stay_begin(&self->stay);
+}
+
+void gateway_actor_hurry(gateway_actor_t *self) {
+    gateway_stay_end(&self->stay);
 }
 
 static bool gateway_stopped(const void *hint) {
     const gateway_actor_t *self = hint;
-    bool drained = pendings_count(self->pendings) == 0 && !pendings_unsent(self->pendings);
-    return self->node.stopping && (drained || self->stop_over);
+    return self->node.stopping && is_drained(self) && !gateway_stays(&self->stay);
 }
 
 static void gateway_figures(void *hint, uint64_t now_ms) {
@@ -520,6 +534,7 @@ static void parts_connect(gateway_actor_t *self) {
     self->blocks = (gateway_blocks_t){COMMON, .locks = &self->locks};
     self->order = (gateway_order_t){COMMON, .reads = &self->reads, .blocks = &self->blocks};
     self->watch = (gateway_watches_t){COMMON, .shares = self->shares};
+    self->stay = (gateway_stay_t){.node = &self->node};
 #undef COMMON
 }
 

@@ -69,6 +69,7 @@ typedef struct gateway_options {
     uint64_t memory_bytes; /* that all of it may take, about; 0: as much as limits.h allows */
     size_t group_size;     /* the writes that the leader's group commit may wait for */
     size_t voters;         /* the setting; 0: every learner becomes a voter */
+    uint32_t stop_wait_ms; /* the setting (stay.h) */
     bool ready_as_learner; /* the node is ready as soon as it serves, even if it cannot vote */
     bool probes;           /* it probes its node, and steps aside if that cannot serve */
     const char *addr, *raft_addr; /* as advertised; borrowed */
@@ -94,6 +95,9 @@ void gateway_actor_destroy(gateway_actor_t **self);
 /* One message of a client; takes `*envelope` over. */
 void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t payload,
                            uint64_t now_ms);
+
+/* Makes its stop, which may have begun already, skip the stop-wait. */
+void gateway_actor_hurry(gateway_actor_t *self);
 
 /* The id of the sender's user, as far as the gateway knows; 0 if there is none. */
 uint64_t gateway_actor_user(gateway_actor_t *self, const sender_t *sender);

@@ -13,6 +13,7 @@
  *              held.c: on a quiet gateway, answers are held until the read index is known
  *   locks.h    locks.c: requests that wait for a lock
  *   watch.h    watch.c, events.c, questions.c, watch_list.c: watches, and what they hear
+ *   stay.h     stay.c: how long a stopping member of a fleet goes on
  *   answers.h  answers.c: how a request ends
  *
  * The parts share the table of requests (pending.h), and read what is known of the node (node.h).
@@ -21,6 +22,7 @@
 #ifndef DRAX_ACTORS_GATEWAY_INTERNAL_H
 #define DRAX_ACTORS_GATEWAY_INTERNAL_H
 
+#include "actors/gateway/stay.h"
 #include "actors/gateway/watch.h"
 #include "actors/gateway/writes.h"
 #include "broker/base/standing.h"
@@ -73,6 +75,7 @@ struct gateway_actor {
     gateway_blocks_t blocks;
     gateway_order_t order;
     gateway_watches_t watch;
+    gateway_stay_t stay;
 };
 
 /* requests.c */

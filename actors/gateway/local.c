@@ -105,6 +105,7 @@ static void status_pack(const gateway_actor_t *self, const sender_t *sender, buf
     const standing_t standing = gateway_standing(self);
     map_str(&map, "standing", standing_name(standing));
     map_bool(&map, "ready", standing_is_ready(standing, gateway_leader(&self->node)));
+    map_bool(&map, "has_data", !self->node.lacks_data);
     pack_text(&map, "storage", probe_storage_state(&self->node.probe));
     char reworded[LIMIT_LOG_LINE_BYTES];
     pack_text(&map, "problem", gateway_advice(&self->node, reworded, problem_find(&self->node)));
@@ -191,12 +192,12 @@ typedef void local_handler_t(const gateway_actor_t *self, const sender_t *asker,
 void gateway_local(gateway_actor_t *self, method_t method, const sender_t *asker,
                    buffer_t *outcome) {
     static local_handler_t *const handlers[METHOD_END] = {METHODS_LOCAL(HANDLER)};
-    assert(handlers[method] || method == METHOD_KEY_ON);
+    assert(handlers[method] || method == METHOD_KEY_ON || method == METHOD_MEMBER_ADD);
     rpc_success(outcome);
-    if (method == METHOD_KEY_ON) /* it was committed, and has only waited for the port */
-        pack_map(outcome, 0);
-    else
+    if (handlers[method])
         handlers[method](self, asker, outcome);
+    else /* an introduction, or a key_on that was committed and has only waited for the port */
+        pack_map(outcome, 0);
 }
 
 /* ---- membership ---- */
@@ -249,10 +250,13 @@ void gateway_admin(gateway_actor_t *self, pending_t *pending, const request_t *r
                    slice_t user) {
     uint64_t token = pendings_token(self->pendings, pending);
     pendings_stage_set(self->pendings, pending, STAGE_WITH_RAFT);
-    gateway_audit(&self->node, request, user);
+    if (!request->introduce)
+        gateway_audit(&self->node, request, user);
     message_t message = {.kind = MESSAGE_ADMIN};
     message.admin.token = token;
-    message.admin.op = request->keep_logins ? ADMIN_KEY_ON_KEEP_LOGINS : admin_op(request->method);
+    message.admin.op = request->keep_logins ? ADMIN_KEY_ON_KEEP_LOGINS
+                       : request->introduce ? ADMIN_INTRODUCE
+                                            : admin_op(request->method);
     message.admin.id = member_id(request);
     if (message.admin.op == ADMIN_RESERVE)
         message.admin.scheme = request->https ? PEER_SCHEME_HTTPS : PEER_SCHEME_HTTP;
@@ -290,6 +294,8 @@ void gateway_admin(gateway_actor_t *self, pending_t *pending, const request_t *r
         return;
     }
     gateway_post(&self->node, ACTOR_RAFT, &message);
+    if (request->introduce) /* raft has nothing to say to it */
+        gateway_local_answer(self, token);
 }
 
 static const char *admin_refusal(const message_t *result, char text[LIMIT_PROBLEM_BYTES]) {

@@ -78,6 +78,7 @@ standing_t gateway_standing(const gateway_actor_t *self) {
         .no_space = self->no_space || raft->no_space,
         .cluster_full = raft->cluster_full,
         .vote_wanted = !self->place.index,
+        .too_few = gateway_too_few(node),
     });
 }
 
@@ -98,6 +99,8 @@ static const char *awaited(const gateway_actor_t *self) {
         return "the storage and raft actors to start";
     if (!gateway_leader(node))
         return "a leader";
+    if (node->raft.role != RAFT_LEARNER && gateway_too_few(node))
+        return "more instances, because the cluster has too few voters";
     if (node->raft.role == RAFT_LEARNER && !node->options.voters)
         return "this learner to catch up with the leader and become a voter";
     if (node->raft.role == RAFT_LEARNER)

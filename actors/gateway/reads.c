@@ -59,7 +59,7 @@ gateway_gets_t gateway_gets_allowed(const gateway_node_t *node) {
     if (node->stopping)
         return GATEWAY_GETS_NONE;
     /* Storage is not told when raft stops serving, for example until a restore is confirmed. */
-    if (!node->raft.leader || node->raft.role != RAFT_LEADER)
+    if (!node->raft.leader || node->raft.role != RAFT_LEADER || gateway_too_few(node))
         return GATEWAY_GETS_STALE;
     /* Reads must not hide a raft actor that hangs, because clients check a node's health so. */
     if (probe_is_overdue(&node->probe))

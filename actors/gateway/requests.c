@@ -101,6 +101,16 @@ static void user_checked(gateway_actor_t *self, pending_t *pending, uint64_t tok
     }
 }
 
+/* A fleet with too few voters may be an old copy, so it answers no linearizable read of data. This
+ * is checked at the answer, because a read may have come before the membership was known. */
+static bool is_withheld(const gateway_actor_t *self, const pending_t *pending) {
+    if (pending->stale || !gateway_too_few(&self->node))
+        return false;
+    const method_right_t right = method_right(pending->method);
+    return right != METHOD_RIGHT_ANY_USER && right != METHOD_RIGHT_ADMIN &&
+           right != METHOD_RIGHT_BACKUP;
+}
+
 /* A node that is behind may not know the user's rights or the start revision yet. So a watch that
  * its state refuses, or that starts beyond its next revision, is asked again with a read index. */
 static void read_answered(gateway_actor_t *self, pending_t *pending, uint64_t token,
@@ -112,6 +122,10 @@ static void read_answered(gateway_actor_t *self, pending_t *pending, uint64_t to
     if (doubted || is_premature(self, pending)) {
         pendings_index_require(self->pendings, pending);
         gateway_read(&self->reads, pending, STAGE_READ_QUEUED);
+    } else if (is_withheld(self, pending)) {
+        if (watches)
+            gateway_watch_orphan(&self->watch, outcome);
+        gateway_fail(&self->answers, token, RPC_UNAVAILABLE, STANDING_PAUSED_TEXT);
     } else if (watches) {
         gateway_watch_answer(&self->watch, token, outcome);
     } else {
@@ -135,7 +149,7 @@ static void request_answered(gateway_actor_t *self, pending_t *pending, uint64_t
     case STAGE_READ_QUEUED:
         if (method_watches(pending->method))
             gateway_watch_orphan(&self->watch, outcome);
-        else if (!is_premature(self, pending))
+        else if (!is_premature(self, pending) && !is_withheld(self, pending))
             gateway_answer(&self->answers, token, outcome);
         break;
     case STAGE_READING:

@@ -326,6 +326,7 @@ static int raft_make(life_t *self) {
                                     .group_commit_ms = settings->group_commit_ms,
                                     .doubt_ms = settings->power_loss_wait_ms,
                                     .voters = settings->voters,
+                                    .machine = (uint32_t) (home_machine(self->options.home) >> 32),
                                     .join = settings->peer_count > 0,
                                     .existing = settings->existing,
                                     .patient = settings->etcd_grows,
@@ -368,6 +369,7 @@ static int gateway_make(life_t *self, char *detail, size_t detail_size) {
                                  .group_size = group_size(self->options.settings->group_commit_ms),
                                  .probes = true,
                                  .voters = self->options.settings->voters,
+                                 .stop_wait_ms = self->options.settings->stop_wait_ms,
                                  .ready_as_learner = self->options.inproc != NULL,
                                  .addr = self->options.settings->advertise,
                                  .raft_addr = self->options.settings->raft_advertise,
@@ -532,8 +534,10 @@ const char *life_failure(const life_t *self, int rc) {
     return self->failure[0] ? self->failure : error_text(rc);
 }
 
-void life_stop(life_t *self, uint64_t now_ms) {
+void life_stop(life_t *self, bool hurried, uint64_t now_ms) {
     self->stopping = true;
+    if (hurried && self->gateway)
+        gateway_actor_hurry(self->gateway);
     if (!self->options.extra_port)
         self->ops->stop(self->actor, now_ms);
 }

@@ -76,8 +76,9 @@ int life_run(life_t *self);
 /* Why life_run has failed with `rc`. */
 const char *life_failure(const life_t *self, int rc);
 
-/* Asks the actor to stop in good order; from a handler of the loop. */
-void life_stop(life_t *self, uint64_t now_ms);
+/* Asks the actor to stop in good order; from a handler of the loop. `hurried`: the node skips
+ * its stop-wait, which a repeated call can also cut short. */
+void life_stop(life_t *self, bool hurried, uint64_t now_ms);
 
 /* Reads the key file again; likewise. */
 void life_keys_reload(life_t *self);

@@ -16,7 +16,7 @@ static int stop_read(void *hint, uint64_t now_ms) {
     bool forced = self->node->forced, stops = forced || self->told;
     pthread_mutex_unlock(&self->node->lock);
     if (stops)
-        life_stop(self->life, now_ms);
+        life_stop(self->life, true, now_ms);
     else
         life_keys_reload(self->life);
     return forced ? LOOP_DONE : 0;

@@ -80,6 +80,7 @@ static int request_begin(raft_actor_t *self, admin_request_t *request, uint64_t 
     case ADMIN_MOVE:
     case ADMIN_NAME:
     case ADMIN_NOTICE:
+    case ADMIN_INTRODUCE:
     case ADMIN_END:
         break; /* is not kept */
     }
@@ -213,6 +214,21 @@ static void move_receive(raft_actor_t *self, const message_t *message, uint64_t 
         (void) raft_actor_peer(self, leader, &out);
 }
 
+/* The latest members replace the earliest, which may be gone. */
+static void introduction_receive(raft_actor_t *self, const char *addr) {
+    config_t *callers = &self->callers;
+    if (self->phase != RAFT_JOINING || !self->options.voters)
+        return;
+    for (size_t i = 0; i < callers->count; i++)
+        if (strcmp(callers->members[i].addr, addr) == 0)
+            return;
+    if (callers->count == LIMIT_MEMBERS)
+        memmove(callers->members, callers->members + 1, --callers->count * sizeof(member_t));
+    member_t *caller = &callers->members[callers->count++];
+    *caller = (member_t){};
+    memcpy(caller->addr, addr, sizeof caller->addr);
+}
+
 void raft_admin_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms) {
     uint64_t origin = message->actor == ACTOR_GATEWAY ? 0 : message->from;
     bool leads = self->core && raft_role(self->core) == RAFT_LEADER;
@@ -221,8 +237,13 @@ void raft_admin_receive(raft_actor_t *self, const message_t *message, uint64_t n
         return;
     }
     if (message->admin.op == ADMIN_NOTICE) {
-        if (leads && origin)
+        if (self->core && origin)
             raft_fleet_notice(self, message, now_ms);
+        return;
+    }
+    if (message->admin.op == ADMIN_INTRODUCE) {
+        if (!origin)
+            introduction_receive(self, message->admin.addr);
         return;
     }
     if (message->admin.op == ADMIN_NAME) {

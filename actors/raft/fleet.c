@@ -1,5 +1,5 @@
-/* fleet.c: what a node with the setting `voters` does. Each member sends the leader notices, the
- * leader carries out the steps of seats.h, and a stopping member waits for its removal.
+/* fleet.c: what a node with the setting `voters` does. Each member sends the leader notices, and
+ * the leader carries out the steps of seats.h, and releases the members that may stop.
  *
  * Invariants
  *  1. A notice counts only for the boot that has sent it, because a node may restart without the
@@ -17,37 +17,56 @@
 #define NOTICE_MS 500u
 /* The leader chooses a step at most this often, because a busy node has very many turns. */
 #define STEP_MS 10u
-/* A stopping node waits this long for a spare that its log may not show yet. */
-#define SPARE_NEWS_MS (3 * (uint64_t) RAFT_HEARTBEAT_MS)
-#define LEADERLESS_TIMEOUTS 2u
 
-/* The bits of ADMIN_NOTICE's `flags`. */
+/* The bits of ADMIN_NOTICE's `flags`. Release 0.9.0 knows only the first two. */
 #define NOTICE_STOPPING 1u
 #define NOTICE_SOUND 2u
+#define NOTICE_WAITS 4u
+#define NOTICE_LAST_CALL 8u
+#define NOTICE_RELEASE 16u /* the leader's answer, whose `token` is the member's boot */
+
+static const char RELEASED_TEXT[] = "the quorum does not need it";
 
 /* ---- notices ---- */
 
 static seats_notice_t notice_own(const raft_actor_t *self) {
-    return (seats_notice_t){
-        .voters = self->options.voters, .stopping = self->stopping, .sound = raft_sound(self)};
+    return (seats_notice_t){.voters = self->options.voters,
+                            .machine = self->options.machine,
+                            .stop = self->fleet.stop,
+                            .sound = raft_sound(self)};
+}
+
+static uint64_t stop_flags(seats_stop_t stop) {
+    static const uint64_t flags[] = {[SEATS_WAITS] = NOTICE_STOPPING | NOTICE_WAITS,
+                                     [SEATS_LAST_CALL] = NOTICE_STOPPING | NOTICE_LAST_CALL,
+                                     [SEATS_GOES] = NOTICE_STOPPING};
+    return flags[stop];
+}
+
+static seats_stop_t stop_read(uint64_t flags) {
+    if (flags & NOTICE_LAST_CALL)
+        return SEATS_LAST_CALL;
+    if (flags & NOTICE_WAITS)
+        return SEATS_WAITS;
+    return flags & NOTICE_STOPPING ? SEATS_GOES : SEATS_STAYS;
 }
 
 /* A new leader, and a leader that has just added this node, have no notice yet. */
 static void notice_send(raft_actor_t *self, uint64_t leader, uint64_t now_ms) {
     const seats_notice_t notice = notice_own(self);
-    const notice_sent_t sent = {.flags = (notice.stopping ? NOTICE_STOPPING : 0) |
-                                         (notice.sound ? NOTICE_SOUND : 0),
+    const notice_sent_t sent = {.flags = stop_flags(notice.stop) | (notice.sound ? NOTICE_SOUND : 0),
                                 .term = raft_term(self->core),
                                 .boot = raft_actor_boot(self),
                                 .config_index = raft_config(self->core)->index};
     if (now_ms < self->fleet.notice_ms && memcmp(&sent, &self->fleet.sent, sizeof sent) == 0)
         return;
-    message_t out = {.kind = MESSAGE_ADMIN,
-                     .admin = {.op = ADMIN_NOTICE, .id = notice.voters, .flags = sent.flags}};
+    message_t out = {.kind = MESSAGE_ADMIN, .admin = {.op = ADMIN_NOTICE, .flags = sent.flags}};
+    out.admin.id = notice.voters;
+    out.admin.token = notice.machine;
     if (!raft_actor_peer(self, leader, &out))
         return;
     self->fleet.sent = sent;
-    self->fleet.notice_ms = now_ms + (notice.stopping ? RAFT_HEARTBEAT_MS : NOTICE_MS);
+    self->fleet.notice_ms = now_ms + (notice.stop == SEATS_STAYS ? NOTICE_MS : RAFT_HEARTBEAT_MS);
 }
 
 /* The record of a member, which is empty if the member is new or has restarted. */
@@ -59,19 +78,40 @@ static fleet_member_t *member_find(raft_actor_t *self, uint64_t id, uint64_t boo
     return found;
 }
 
-void raft_fleet_notice(raft_actor_t *self, const message_t *message, uint64_t now_ms) {
+static void release_send(raft_actor_t *self, uint64_t id, uint64_t boot) {
+    message_t out = {.kind = MESSAGE_ADMIN,
+                     .admin = {.op = ADMIN_NOTICE, .token = boot, .flags = NOTICE_RELEASE}};
+    (void) raft_actor_peer(self, id, &out); /* if it is lost, the next notice asks again */
+}
+
+static void notice_take(raft_actor_t *self, const message_t *message, uint64_t now_ms) {
     raft_peer_facts_t peer;
-    if (!self->options.voters || !raft_peer_facts(self->core, message->from, &peer) ||
+    if (!raft_peer_facts(self->core, message->from, &peer) ||
         !config_member(raft_config(self->core), message->from))
         return;
     /* A notice can overtake the first answer of its boot, but it must not come from a copy. */
     if (peer.boot && peer.boot != message->from_boot)
         return;
+    const seats_stop_t stop = stop_read(message->admin.flags);
     seats_notice_t *notice = &member_find(self, message->from, message->from_boot, now_ms)->notice;
+    if (notice->stop == SEATS_GOES && stop != SEATS_GOES)
+        release_send(self, message->from, message->from_boot);
     notice->voters = (uint32_t) MIN_OF(message->admin.id, LIMIT_MEMBERS);
-    notice->stopping |= (message->admin.flags & NOTICE_STOPPING) != 0; /* in any order */
+    notice->machine = (uint32_t) message->admin.token;
+    notice->stop = MAX_OF(notice->stop, stop); /* in any order */
     notice->sound = (message->admin.flags & NOTICE_SOUND) != 0;
     self->fleet.due_ms = now_ms;
+}
+
+/* Only the present term counts. An earlier notice may hide a stop that another leader knows of, and
+ * an earlier release may count on a voter that has gone since. */
+void raft_fleet_notice(raft_actor_t *self, const message_t *message, uint64_t now_ms) {
+    if (!self->options.voters || message->term != raft_term(self->core))
+        return;
+    if (!(message->admin.flags & NOTICE_RELEASE))
+        notice_take(self, message, now_ms);
+    else if (message->admin.token == raft_actor_boot(self))
+        raft_stay_end(self, RELEASED_TEXT);
 }
 
 /* ---- the leader's steps ---- */
@@ -103,7 +143,9 @@ static seats_facts_t facts_gather(raft_actor_t *self, uint64_t now_ms) {
                            .election_timeout_ms = self->options.election_timeout_ms,
                            .vacancy = config_voters(config) < self->options.voters,
                            .full = raft_cluster_full(self->core),
-                           .disputed = self->digests.disputed};
+                           .disputed = self->digests.disputed,
+                           .rivalled = self->fleet.rivalled && raft_too_few(self->core),
+                           .changing = raft_change_pending(self->core)};
     for (size_t i = 0; i < config->count; i++)
         facts.members[i] = member_facts(self, &config->members[i], now_ms);
     for (size_t i = 0; i < self->admin_count; i++)
@@ -142,25 +184,45 @@ bool raft_fleet_admits(raft_actor_t *self, uint64_t asked_ms, uint64_t now_ms) {
 }
 
 static void step_take(raft_actor_t *self, const seats_step_t *step) {
+    static const char *const verbs[] = {
+        [SEATS_PROMOTE] = "promoting", [SEATS_DEMOTE] = "demoting", [SEATS_REMOVE] = "removing"};
     const fleet_t *fleet = &self->fleet;
     const member_t member = *config_member(raft_config(self->core), step->id);
-    const bool promotes = step->action == SEATS_PROMOTE;
     uint64_t index;
     int rc = DRAX_EPENDING;
     if (step->id == self->node) /* its successor removes it, so no write waits for an election */
         (void) raft_transfer(self->core, 0);
-    else if (promotes)
+    else if (step->action == SEATS_PROMOTE)
         rc = raft_member_promote(self->core, step->id, &index);
     else if (!raft_quorum_lacks(self->core, step->id, fleet->step_ms, fleet->step_commit))
-        rc = raft_member_remove(self->core, step->id, &index);
+        rc = step->action == SEATS_DEMOTE ? raft_member_demote(self->core, step->id, &index)
+                                          : raft_member_remove(self->core, step->id, &index);
     if (rc == 0)
-        log_info(self->log, "%s member id=%llu addr=%s: %s", promotes ? "promoting" : "removing",
+        log_info(self->log, "%s member id=%llu addr=%s: %s", verbs[step->action],
                  (unsigned long long) member.id, member.addr, seats_reason_text(step->reason));
+}
+
+/* A release changes no fact that another one depends on, because both members are stopping. */
+static void releases_give(raft_actor_t *self, seats_facts_t *facts, uint64_t now_ms) {
+    for (seats_member_t *member = facts->members; member < facts->members + facts->count; member++) {
+        const seats_stop_t stop = member->notice.stop;
+        if (stop == SEATS_STAYS || stop == SEATS_GOES || !seats_release(facts, member))
+            continue;
+        member->notice.stop = SEATS_GOES;
+        if (member->leader) {
+            raft_stay_end(self, RELEASED_TEXT);
+        } else {
+            fleet_member_t *known = &raft_peer_row(self, member->id, now_ms)->fleet;
+            known->notice.stop = SEATS_GOES;
+            release_send(self, member->id, known->boot);
+        }
+    }
 }
 
 static void steps_turn(raft_actor_t *self, uint64_t now_ms) {
     fleet_t *fleet = &self->fleet;
-    const seats_facts_t facts = facts_gather(self, now_ms);
+    seats_facts_t facts = facts_gather(self, now_ms);
+    releases_give(self, &facts, now_ms);
     const seats_step_t step = seats_next(&facts);
     if (step.id != fleet->step.id || step.action != fleet->step.action ||
         now_ms >= fleet->step_ms + RAFT_ADMIN_HEAR_MS) {
@@ -172,34 +234,17 @@ static void steps_turn(raft_actor_t *self, uint64_t now_ms) {
         step_take(self, &step);
 }
 
-/* ---- stopping ---- */
-
-void raft_fleet_leave_begin(raft_actor_t *self, uint64_t now_ms) {
-    self->fleet.leave_ms = now_ms + RAFT_LEAVE_MS;
-    self->fleet.spare_ms = self->fleet.due_ms = now_ms;
-}
-
-bool raft_fleet_leaves(const raft_actor_t *self, uint64_t now_ms) {
-    const fleet_t *fleet = &self->fleet;
-    if (!self->options.voters || !self->core || now_ms >= fleet->leave_ms)
-        return false;
-    uint64_t election_ms = LEADERLESS_TIMEOUTS * (uint64_t) self->options.election_timeout_ms;
-    return config_member(raft_config_committed(self->core), self->node) &&
-           now_ms < fleet->spare_ms + SPARE_NEWS_MS && now_ms < fleet->led_ms + election_ms;
-}
-
 /* ---- the turn ---- */
 
 void raft_fleet_turn(raft_actor_t *self, uint64_t now_ms) {
     fleet_t *fleet = &self->fleet;
     if (!self->options.voters)
         return;
-    const config_t *config = raft_config(self->core);
     const uint64_t leader = raft_leader(self->core);
-    if (leader)
-        fleet->led_ms = now_ms;
-    if (config->count > MIN_OF(config_voters(config), self->options.voters))
-        fleet->spare_ms = now_ms;
+    if (!raft_actor_too_few(self))
+        raft_actor_problem_end(self, RAFT_PROBLEM_TOO_FEW);
+    else if (self->problem == RAFT_PROBLEM_NONE)
+        raft_actor_problem(self, RAFT_PROBLEM_TOO_FEW, "%s", STANDING_PAUSED_TEXT);
     if (leader && leader != self->node)
         notice_send(self, leader, now_ms);
     if (now_ms < fleet->due_ms)
@@ -213,6 +258,6 @@ void raft_fleet_turn(raft_actor_t *self, uint64_t now_ms) {
 
 /* Otherwise the turns for the status are frequent enough. */
 uint64_t raft_fleet_deadline(const raft_actor_t *self) {
-    bool hurried = self->stopping || self->fleet.step.action != SEATS_NOTHING;
+    bool hurried = self->fleet.stop != SEATS_STAYS || self->fleet.step.action != SEATS_NOTHING;
     return self->options.voters && hurried ? self->fleet.due_ms : UINT64_MAX;
 }

@@ -9,8 +9,9 @@
  *   start.c          the node's identity, and creating a core from the stored log
  *   ready.c          carries out what the core wants done, and reports the status
  *   admin.c          membership and leadership requests
- *   fleet.c          the setting `voters`: notices, the leader's steps, and leaving at a stop
+ *   fleet.c          the setting `voters`: notices, and the leader's steps
  *   seats.c          which of those steps is next
+ *   leave.c          how long a stopping member of a fleet stays
  *   members.c        the addresses of peers, and announcing them
  *   claims.c         nodes that wrongly claim to be a member
  *   member_log.c     logs changes of the membership, and members that are unreachable
@@ -124,6 +125,7 @@ typedef enum {
     RAFT_PROBLEM_DISPUTE,       /* no majority has the same state */
     RAFT_PROBLEM_DAMAGE,        /* this node's state is damaged */
     RAFT_PROBLEM_FLOOR,         /* the cluster version stays below LEVEL_FLOOR */
+    RAFT_PROBLEM_TOO_FEW,       /* the fleet pauses (raft_too_few) */
     RAFT_PROBLEM_REFUSES,       /* the only leader that it hears contradicts it */
     RAFT_PROBLEM_FORKED,        /* that leader has a quorum: this node has stopped for good */
     RAFT_PROBLEM_OTHER_CLUSTER, /* another cluster calls it or is in --peer; it serves */
@@ -217,6 +219,9 @@ typedef struct fleet {
     uint64_t notice_ms;        /* when the notice is repeated */
     uint64_t led_ms, spare_ms; /* when it last knew a leader, and a member that no seat needs */
     uint64_t leave_ms;         /* a stopping node waits for its removal until then at the latest */
+    seats_stop_t stop;         /* of this node */
+    uint64_t stay_boot;        /* of the gateway that has begun that stop */
+    bool rivalled;             /* as in raft_actor_rivalled_set */
     /* Used by the leader: */
     seats_step_t step;             /* the one that was chosen last */
     uint64_t step_ms, step_commit; /* when that was, and the commit index at that time */
@@ -306,9 +311,10 @@ uint64_t raft_actor_boot(const raft_actor_t *self);
 /* Sets `problem`. It is logged once, and sent to the gateway in the next turn. */
 void raft_actor_problem(raft_actor_t *self, raft_problem_t problem, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* Whether `problem` is free for another one. The floor's gives way to any. */
+/* Whether `problem` is free for another one. The two that end by themselves give way to any. */
 static inline bool raft_problem_is_free(const raft_actor_t *self) {
-    return self->problem == RAFT_PROBLEM_NONE || self->problem == RAFT_PROBLEM_FLOOR;
+    return self->problem == RAFT_PROBLEM_NONE || self->problem == RAFT_PROBLEM_FLOOR ||
+           self->problem == RAFT_PROBLEM_TOO_FEW;
 }
 void raft_actor_problem_end(raft_actor_t *self, raft_problem_t problem);
 
@@ -452,13 +458,22 @@ void raft_digests_turn(raft_actor_t *self, uint64_t now_ms);
 void raft_digest_stamp(const raft_actor_t *self, message_t *message);
 void raft_digest_heard(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 
-/* fleet.c; there is a core, except for the two functions for leaving. */
+/* leave.c */
+void raft_stay_receive(raft_actor_t *self, const message_t *message);
+/* Call when a gateway has connected. A new one means that the node is not stopping after all. */
+void raft_stay_gateway_changed(raft_actor_t *self);
+/* Ends the wait of a stopping node, if it waits. */
+void raft_stay_end(raft_actor_t *self, const char *reason);
+void raft_leave_turn(raft_actor_t *self, uint64_t now_ms);
+void raft_leave_begin(raft_actor_t *self, uint64_t now_ms);
+/* Whether a stopping raft actor should go on waiting for its removal. */
+bool raft_leaves(const raft_actor_t *self, uint64_t now_ms);
+
+/* fleet.c; there is a core. */
+/* Takes a member's notice, or the leader's release. */
 void raft_fleet_notice(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 /* Whether this node may add a node that has asked at `asked_ms`. */
 bool raft_fleet_admits(raft_actor_t *self, uint64_t asked_ms, uint64_t now_ms);
-void raft_fleet_leave_begin(raft_actor_t *self, uint64_t now_ms);
-/* Whether a stopping node should go on waiting for its removal. */
-bool raft_fleet_leaves(const raft_actor_t *self, uint64_t now_ms);
 void raft_fleet_turn(raft_actor_t *self, uint64_t now_ms);
 uint64_t raft_fleet_deadline(const raft_actor_t *self);
 /* Returns a bit for each member that is a spare, or 0 unless this node leads a fleet. Completes the

@@ -151,14 +151,33 @@ bool raft_restored_alone(const raft_actor_t *self) {
     return self->restored && own && own->role == MEMBER_VOTER && config_voters(&self->latest) == 1;
 }
 
-uint64_t raft_actor_cluster(const raft_actor_t *self, bool *led) {
-    *led = self->core && raft_leader(self->core);
+uint64_t raft_actor_cluster(const raft_actor_t *self) {
     return self->core || self->problem == RAFT_PROBLEM_SECOND ? self->cluster : 0;
+}
+
+uint64_t raft_actor_id(const raft_actor_t *self) {
+    return self->node;
+}
+
+bool raft_actor_too_few(const raft_actor_t *self) {
+    /* The log of a node that catches up can show any old membership. */
+    return self->core && raft_too_few(self->core) &&
+           config_member(raft_config(self->core), self->node);
+}
+
+bool raft_actor_seeks(const raft_actor_t *self) {
+    const bool waits = self->fleet.stop == SEATS_WAITS || self->fleet.stop == SEATS_LAST_CALL;
+    return !self->core || !raft_leader(self->core) || raft_actor_too_few(self) || waits;
+}
+
+void raft_actor_rivalled_set(raft_actor_t *self, bool rivalled) {
+    self->fleet.rivalled = rivalled;
 }
 
 bool raft_actor_returns(const raft_actor_t *self, uint64_t *id) {
     *id = self->node;
-    return self->options.voters && self->core && !self->stopping && !raft_leader(self->core);
+    return self->options.voters && self->core && self->fleet.stop == SEATS_STAYS &&
+           !raft_leader(self->core);
 }
 
 const config_t *raft_actor_members(const raft_actor_t *self) {

@@ -48,7 +48,8 @@ void raft_actor_problem(raft_actor_t *self, raft_problem_t problem, const char *
     self->status_due = true;
     memcpy(self->problem_text, text, sizeof text);
     bool returns = problem == RAFT_PROBLEM_REMOVED && self->options.voters;
-    if (problem == RAFT_PROBLEM_OTHER_CLUSTER || returns) /* this node serves, or soon will */
+    /* This node serves, or soon will. */
+    if (problem == RAFT_PROBLEM_OTHER_CLUSTER || problem == RAFT_PROBLEM_TOO_FEW || returns)
         log_warning(self->log, "%s", text);
     else
         log_error(self->log, "%s", text);

@@ -44,6 +44,7 @@ static void raft_neighbour(void *hint, actor_t neighbour, uint64_t now_ms) {
         /* If it is the same gateway, it moves its held reads to storage (gateway_held_park). */
         memset(self->reads_wanted, 0, sizeof self->reads_wanted);
         raft_actor_watched(self, false); /* until it says so */
+        raft_stay_gateway_changed(self);
         raft_status_send(self);
     }
 }
@@ -95,7 +96,7 @@ static int raft_turn(void *hint, uint64_t now_ms) {
     raft_actor_t *self = hint;
     if (self->fatal)
         return self->fatal;
-    if (self->leaving && !raft_fleet_leaves(self, now_ms))
+    if (self->leaving && !raft_leaves(self, now_ms))
         leadership_leave(self, now_ms);
     if (self->core) {
         core_tick(self, now_ms);
@@ -105,6 +106,7 @@ static int raft_turn(void *hint, uint64_t now_ms) {
         raft_name_announce(self, now_ms);
         raft_ready_carry_out(self, now_ms);
     }
+    raft_leave_turn(self, now_ms);
     if (self->stopping && !self->leaving && now_ms >= self->stop_ms)
         self->stop_over = true; /* no successor took over in time, or none is needed */
     raft_pull_turn(self, now_ms);
@@ -147,8 +149,8 @@ static void raft_stop(void *hint, uint64_t now_ms) {
         return;
     self->stopping = true;
     self->stop_ms = now_ms + RAFT_LEAVE_MS;
-    raft_fleet_leave_begin(self, now_ms);
-    self->leaving = raft_fleet_leaves(self, now_ms);
+    raft_leave_begin(self, now_ms);
+    self->leaving = raft_leaves(self, now_ms);
     if (!self->leaving)
         leadership_leave(self, now_ms);
 }

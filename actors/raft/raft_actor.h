@@ -28,6 +28,7 @@ typedef struct raft_actor_options {
     uint64_t memory_bytes; /* that this actor may use; 0: there is no limit */
     uint32_t doubt_ms;     /* 0: RAFT_DOUBT_MS */
     uint32_t voters;       /* the setting (seats.h); 0: every member becomes a voter, and stays */
+    uint32_t machine;      /* as in seats_notice_t */
     bool join;             /* --peer was given */
     bool existing;         /* the setting: with an empty data directory, it only joins */
     bool patient;          /* it waits at its start as with --peer, though it has none */
@@ -50,7 +51,7 @@ void raft_actor_destroy(raft_actor_t **self);
 /* True while the node has no cluster: someone (formation.h) is to find out which it belongs to,
  * under this id and both advertised addresses. The next four do nothing at other times. */
 bool raft_actor_wants_join(const raft_actor_t *self, uint64_t *id);
-/* Who may let it in where --peer names nobody; count 0: nobody is known. */
+/* The members that have contacted it, and may let it in; count 0: nobody is known. */
 const config_t *raft_actor_callers(const raft_actor_t *self);
 /* The cluster has the node as `id`. `members` is where its log will come from; with index 1 they are
  * the first ones, and the node is one of them. */
@@ -68,9 +69,9 @@ uint32_t raft_actor_ticket(raft_actor_t *self);
 /* Another node has the same id: this one draws another. */
 void raft_actor_rename(raft_actor_t *self);
 
-/* The cluster that this node takes part in, or will again once a second cluster is gone; 0: none.
- * `led`: it hears a leader. */
-uint64_t raft_actor_cluster(const raft_actor_t *self, bool *led);
+/* The cluster that this node takes part in, or will again once a second cluster is gone; 0: none. */
+uint64_t raft_actor_cluster(const raft_actor_t *self);
+uint64_t raft_actor_id(const raft_actor_t *self);
 /* A node of that cluster says that it is `member`, and where. */
 void raft_actor_met(raft_actor_t *self, const member_t *member, uint64_t now_ms);
 /* The node that --peer names as `addr` reports that it is in another cluster. That is a problem
@@ -78,6 +79,14 @@ void raft_actor_met(raft_actor_t *self, const member_t *member, uint64_t now_ms)
 #define RAFT_FOREIGN_MS 5000u
 void raft_actor_met_other_cluster(raft_actor_t *self, const char *addr, uint64_t cluster,
                                   bool restored_alone, uint64_t now_ms);
+/* Whether this node's fleet has too few voters to serve. */
+bool raft_actor_too_few(const raft_actor_t *self);
+/* Whether a node in a cluster should look for others without a pause: it has no leader, its fleet
+ * has too few voters, or it is stopping and waits to be replaced. */
+bool raft_actor_seeks(const raft_actor_t *self);
+/* Whether another node under --peer may be a copy of this cluster. While there are too few voters,
+ * a leader then admits nobody, because each copy would go on to serve with its own new members. */
+void raft_actor_rivalled_set(raft_actor_t *self, bool rivalled);
 /* Whether this node, as `id`, should ask to be added again if its cluster does not list it. */
 bool raft_actor_returns(const raft_actor_t *self, uint64_t *id);
 /* Its latest membership; count 0: none. */

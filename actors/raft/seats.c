@@ -13,28 +13,51 @@ static const struct {
     const char *text;
 } reasons[] = {SEATS_REASONS(REASON_ROW)};
 
+/* The first choice among the members of one kind. */
+typedef struct choice {
+    uint64_t id; /* 0: there is none */
+    unsigned rank;
+} choice_t;
+
+/* The bits of the ranks, from the least important. A stop is ranked by its seats_stop_t. */
+enum { STOPPING_FOLLOWS = 1, STOPPING_STAGE = 2 };
+enum { FOLLOWER_WEAK = 1, FOLLOWER_CROWDED = 2 };
+enum { SPARE_APART = 1, SPARE_HAS_SPACE = 2 };
+
 /* The members by kind. Each id names one member of that kind, and is 0 if there is none. */
 typedef struct census {
     size_t wanted;     /* N */
     size_t voters;     /* how many there are */
     size_t staying;    /* how many of them answer and are not stopping */
+    size_t certain;    /* how many of those have just answered, and have said that they are sound */
+    bool last_call;    /* of some voter */
     bool lacks_notice; /* some member answers, but has sent no notice */
     bool notice_due;   /* some voter has not yet had the time to send one */
-    bool leader_stops; /* `stopping_voter` is the leader, so no other voter is known to stop */
-    uint64_t silent_voter, stopping_voter, staying_follower;
-    uint64_t spare; /* a learner that can take a seat */
+    choice_t stopping; /* the voter to remove */
+    choice_t follower; /* the voter to demote, which stays */
+    choice_t spare;    /* the learner to promote */
+    uint64_t silent_voter;
     uint64_t plain; /* a learner that keeps up, and has proved to lack the setting */
     uint64_t stopping_learner, silent_learner;
 } census_t;
+
+static void choice_offer(choice_t *self, uint64_t id, unsigned rank) {
+    if (!self->id || rank > self->rank)
+        *self = (choice_t){id, rank};
+}
 
 static bool is_silent(const seats_facts_t *facts, const seats_member_t *member) {
     return member->quiet_ms >= SILENT_TIMEOUTS * facts->election_timeout_ms;
 }
 
+static bool is_prompt(const seats_member_t *member) {
+    return member->quiet_ms < PROMPT_MS;
+}
+
 /* The core measures only whether learners keep up. A notice does not say why it is not sound. */
 standing_t seats_standing(const seats_facts_t *facts, const seats_member_t *member) {
-    const bool keeps_up = member->quiet_ms < PROMPT_MS && (member->voter || member->keeps_up);
-    return standing_of(&(standing_facts_t){.stopping = member->notice.stopping,
+    const bool keeps_up = is_prompt(member) && (member->voter || member->keeps_up);
+    return standing_of(&(standing_facts_t){.stopping = member->notice.stop != SEATS_STAYS,
                                            .votes = member->voter,
                                            .has_data = keeps_up,
                                            .keeps_up = keeps_up,
@@ -50,23 +73,42 @@ static bool is_notice_due(const seats_facts_t *facts, const seats_member_t *memb
     return !member->notice.voters && MAX_OF(member->known_ms, member->quiet_ms) < wait_ms;
 }
 
+/* Whether another voter that stays runs on the member's machine. */
+static bool is_beside_voter(const seats_facts_t *facts, const seats_member_t *member) {
+    for (size_t i = 0; i < facts->count; i++) {
+        const seats_member_t *other = &facts->members[i];
+        if (other != member && other->voter && other->notice.stop == SEATS_STAYS &&
+            member->notice.machine && other->notice.machine == member->notice.machine)
+            return true;
+    }
+    return false;
+}
+
 static void voter_count(census_t *census, const seats_facts_t *facts,
                         const seats_member_t *member) {
+    const seats_stop_t stop = member->notice.stop;
     census->voters++;
     census->notice_due |= is_notice_due(facts, member);
     if (is_silent(facts, member)) {
         census->silent_voter = member->id;
-    } else if (member->notice.stopping) {
-        if (!member->leader || !census->stopping_voter) {
-            census->stopping_voter = member->id;
-            census->leader_stops = member->leader;
-        }
+    } else if (stop != SEATS_STAYS) {
+        census->last_call |= stop == SEATS_LAST_CALL;
+        choice_offer(&census->stopping, member->id,
+                     stop * STOPPING_STAGE + (member->leader ? 0 : STOPPING_FOLLOWS));
     } else {
+        const bool certain = seats_standing(facts, member) == STANDING_VOTER && is_prompt(member);
         census->staying++;
-        const bool weak = seats_standing(facts, member) != STANDING_VOTER || member->no_space;
-        if (!member->leader && (!census->staying_follower || weak))
-            census->staying_follower = member->id;
+        census->certain += certain;
+        if (!member->leader)
+            choice_offer(&census->follower, member->id,
+                         (is_beside_voter(facts, member) ? FOLLOWER_CROWDED : 0) |
+                             (!certain || member->no_space ? FOLLOWER_WEAK : 0));
     }
+}
+
+static unsigned spare_rank(const seats_facts_t *facts, const seats_member_t *member) {
+    const bool apart = member->notice.machine && !is_beside_voter(facts, member);
+    return (member->no_space ? 0 : SPARE_HAS_SPACE) | (apart ? SPARE_APART : 0);
 }
 
 static void learner_count(census_t *census, const seats_facts_t *facts,
@@ -77,9 +119,9 @@ static void learner_count(census_t *census, const seats_facts_t *facts,
         census->stopping_learner = member->id;
     else if (is_silent(facts, member) && member->quiet_ms >= SEATS_LEARNER_MS)
         census->silent_learner = member->id;
-    else if (standing_may_inherit(standing) && (!member->no_space || !census->spare))
-        census->spare = member->id; /* invariant 6 */
-    else if (member->keeps_up && member->quiet_ms < PROMPT_MS && overdue)
+    else if (standing_may_inherit(standing))
+        choice_offer(&census->spare, member->id, spare_rank(facts, member));
+    else if (member->keeps_up && is_prompt(member) && overdue)
         census->plain = member->id;
 }
 
@@ -110,35 +152,59 @@ static bool has_extra_voter(const census_t *census) {
     return census->voters > census->wanted && !census->lacks_notice;
 }
 
+/* A new leader knows only of its own stop. If it handed over at once, voters that stop together
+ * would pass the leadership around, and nobody would be replaced. And a voter whose notice is due
+ * may be one that goes (invariant 7). */
+static seats_step_t stopping_step(const census_t *census, seats_reason_t reason) {
+    const bool comes_first = census->stopping.rank == SEATS_GOES * STOPPING_STAGE + STOPPING_FOLLOWS;
+    return census->notice_due && !comes_first ? step(SEATS_NONE, 0)
+                                              : step(reason, census->stopping.id);
+}
+
+/* Whether the quorum is about to end with a voter that nobody has replaced. */
+static bool must_shrink(const census_t *census) {
+    return census->last_call && census->certain && 2 * census->staying <= census->voters;
+}
+
+/* One of the voters that share a machine is demoted after this promotion, as an extra voter. */
+static bool may_spread(const census_t *census) {
+    return census->voters == census->wanted && census->certain == census->voters &&
+           !census->lacks_notice && (census->follower.rank & FOLLOWER_CROWDED) &&
+           census->spare.rank == (SPARE_HAS_SPACE | SPARE_APART);
+}
+
 /* The next step that changes the voters. */
 static seats_step_t voters_step(const census_t *census, bool join_waits) {
     if (has_extra_voter(census) && census->silent_voter)
         return step(SEATS_EXTRA_SILENT, census->silent_voter);
-    /* A new leader knows only of its own stop. If it handed over at once, voters that stop together
-     * would pass the leadership around, and nobody would be replaced. */
-    if (census->voters > census->wanted && census->leader_stops && census->notice_due)
-        return step(SEATS_NONE, 0);
-    if (census->voters > census->wanted && census->stopping_voter)
-        return step(SEATS_EXTRA_STOPPING, census->stopping_voter);
+    if (census->voters > census->wanted && census->stopping.id)
+        return stopping_step(census, SEATS_EXTRA_STOPPING);
     if (has_extra_voter(census))
-        return step(SEATS_EXTRA, census->staying_follower);
+        return step(SEATS_EXTRA, census->follower.id);
 
-    if (census->voters == census->wanted && census->silent_voter && census->spare)
+    if (census->voters == census->wanted && census->silent_voter && census->spare.id)
         return step(SEATS_REPLACED, census->silent_voter);
     if (census->voters == census->wanted && census->silent_voter && join_waits)
         return step(SEATS_REPLACED_BY_JOINER, census->silent_voter);
 
-    if (census->staying < census->wanted && census->spare)
-        return step(SEATS_VACANCY, census->spare);
+    if (census->staying < census->wanted && census->spare.id)
+        return step(SEATS_VACANCY, census->spare.id);
+    if (must_shrink(census))
+        return census->silent_voter ? step(SEATS_SHRINK, census->silent_voter)
+                                    : stopping_step(census, SEATS_SHRINK);
     if (census->plain)
         return step(SEATS_NO_SETTING, census->plain);
-    return step(SEATS_NONE, 0);
+    return may_spread(census) ? step(SEATS_SPREAD, census->spare.id) : step(SEATS_NONE, 0);
+}
+
+static bool voters_may_change(const seats_facts_t *facts) {
+    return !facts->disputed && !facts->rivalled;
 }
 
 seats_step_t seats_next(const seats_facts_t *facts) {
     const census_t census = census_take(facts);
     const seats_step_t of_voters = voters_step(&census, facts->join_waits);
-    if (of_voters.action != SEATS_NOTHING && !facts->disputed)
+    if (of_voters.action != SEATS_NOTHING && voters_may_change(facts))
         return of_voters;
     if (census.stopping_learner)
         return step(SEATS_LEARNER_STOPPING, census.stopping_learner);
@@ -151,9 +217,14 @@ const char *seats_reason_text(seats_reason_t reason) {
     return reasons[reason].text;
 }
 
+bool seats_release(const seats_facts_t *facts, const seats_member_t *member) {
+    const census_t census = census_take(facts);
+    return !facts->changing && (!member->voter || 2 * census.certain > census.voters);
+}
+
 bool seats_admit(const seats_facts_t *facts, uint64_t waited_ms) {
     const census_t census = census_take(facts);
-    if (facts->disputed)
+    if (!voters_may_change(facts))
         return false;
     if (census.voters != census.wanted && !has_extra_voter(&census))
         return true; /* no silent voter would be removed, so waiting could last forever */

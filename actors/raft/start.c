@@ -297,6 +297,7 @@ void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t 
                               .memory_bytes = self->options.memory_bytes,
                               .patient = patient,
                               .keeps_learners = self->options.voters != 0,
+                              .voters = self->options.voters,
                               .thrifty = true,
                               .group_commit_ms = self->options.group_commit_ms,
                               .block_writes = block_writes};

@@ -8,6 +8,7 @@ static const char *const NAMES[STANDING_END] = {
     [STANDING_PROMOTABLE] = "promotable",
     [STANDING_SPARE] = "spare",
     [STANDING_VOTER] = "voter",
+    [STANDING_PAUSED] = "paused",
     [STANDING_LEAVING] = "leaving",
     [STANDING_REMOVED] = "removed",
     [STANDING_EXCLUDED] = "excluded",
@@ -34,10 +35,10 @@ standing_t standing_of(const standing_facts_t *facts) {
         return STANDING_CATCHING_UP;
     /* A full or damaged disk can keep a voter from applying, and waiting would not help. */
     if (facts->votes && (facts->keeps_up || facts->no_space || facts->damaged))
-        return STANDING_VOTER;
+        return facts->too_few ? STANDING_PAUSED : STANDING_VOTER;
     if (!is_fit_to_vote(facts))
         return STANDING_CATCHING_UP;
-    return facts->vote_wanted ? STANDING_PROMOTABLE : STANDING_SPARE;
+    return facts->vote_wanted || facts->too_few ? STANDING_PROMOTABLE : STANDING_SPARE;
 }
 
 const char *standing_name(standing_t self) {

@@ -11,6 +11,11 @@
 
 #include "broker/base/slice.h"
 
+/* Why a paused node refuses calls. */
+#define STANDING_PAUSED_TEXT                                                                       \
+    "the store pauses until more instances join, because it has too few voters. If other "         \
+    "instances run, this data directory may be a copy, for example from an image"
+
 typedef enum {
     STANDING_STARTING,
     STANDING_SEEKING,     /* it has no cluster yet */
@@ -18,6 +23,7 @@ typedef enum {
     STANDING_PROMOTABLE,  /* a learner that is fit to vote, while a vote is wanted */
     STANDING_SPARE,       /* a learner that is fit to vote, in a fleet that has all its voters */
     STANDING_VOTER,
+    STANDING_PAUSED, /* it has caught up, but its fleet has too few voters to serve */
     STANDING_LEAVING,
     STANDING_REMOVED,
     STANDING_EXCLUDED,
@@ -38,6 +44,7 @@ typedef struct standing_facts {
     bool damaged, no_space;
     bool cluster_full; /* no quorum of the voters has space */
     bool vote_wanted;  /* the cluster is no fleet, or has lacked a voter since it joined */
+    bool too_few;      /* its fleet has fewer than N - 1 voters */
 } standing_facts_t;
 
 standing_t standing_of(const standing_facts_t *facts);

@@ -252,6 +252,9 @@ MESSAGE_ROW(44, READ, read_request,
     FIELD_U64(read_id)
     FIELD_BOOL(held)) /* their answers wait in the gateway, so READ_READY goes there */
 
+/* The node is stopping, and its gateway waits for `released` in RAFT_STATUS. */
+MESSAGE_ROW(61, STAY, stay, FIELD_BOOL(last_call)) /* the stop-wait is nearly over */
+
 /* ---- raft to gateway ---- */
 
 /* The block was neither appended nor forwarded, so it is safe to drop. */
@@ -274,6 +277,7 @@ MESSAGE_ROW(47, RAFT_STATUS, raft_status,
     FIELD_BOOL(damaged)      /* this node's state */
     FIELD_BOOL(excluded)     /* the cluster has removed or rejected this node */
     FIELD_BOOL(removed)      /* it has removed it */
+    FIELD_BOOL(released)     /* after STAY: the node may end */
     FIELD_BOOL(restored_alone) /* it was restored from a snapshot, and is the only voter */
     /* An entry that was promptly committed without this node, or 0. It stays until it is stored,
      * or until the quorum stalls too. */

@@ -107,6 +107,10 @@ void config_assign(config_t *self, const config_t *from);
 config_t *config_copy(const config_t *self);                      /* on the heap; NULL: no memory */
 const member_t *config_member(const config_t *self, uint64_t id); /* NULL when not in it */
 size_t config_voters(const config_t *self);
+/* Whether its quorum is smaller than that of the odd number of voters that a fleet wants. */
+static inline bool config_is_short(const config_t *self, size_t wanted) {
+    return wanted && config_voters(self) + 1 < wanted;
+}
 /* Whether `id` is the only member. The count alone does not tell: a removed node, and a joining one
  * at the start of its log, have a membership that lists only another node. */
 bool config_is_only(const config_t *self, uint64_t id);
@@ -236,6 +240,8 @@ typedef enum {
     /* id: the sender's setting `voters`; flags: actors/raft/fleet.c. It has no result, and a leader
      * before 0.9.0 drops it. */
     ADMIN_NOTICE,
+    /* addr: of a member that this new node can join through. It stays within the node. */
+    ADMIN_INTRODUCE,
     ADMIN_END
 } admin_op_t;
 

@@ -97,6 +97,7 @@
   ROW(ID, "id", INTEGER(id, 1, UINT32_MAX))                                                        \
   ROW(FORCE, "force", FLAG(force))                                                                 \
   ROW(TICKET, "ticket", INTEGER(ticket, 1, UINT32_MAX))                                            \
+  ROW(INTRODUCE, "introduce", FLAG(introduce))                                                     \
   ROW(HTTPS, "https", FLAG(https))                                                                 \
   ROW(KEEP_LOGINS, "keep_logins", FLAG(keep_logins), .version = 4)                                 \
   /* Users and roles */                                                                            \

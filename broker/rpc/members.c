@@ -33,15 +33,25 @@ void rpc_members(buffer_t *out, const config_t *config, const message_raft_statu
     }
 }
 
-void rpc_member_add(buffer_t *out, uint32_t msgid, uint64_t id, const char *addr,
-                    const char *raft_addr, uint32_t ticket) {
+static map_t member_add_begin(buffer_t *out, uint32_t msgid, const char *addr,
+                              const char *raft_addr) {
     rpc_request_begin(out, msgid, METHOD_MEMBER_ADD, 3);
     pack_str(out, addr);
     pack_str(out, raft_addr);
-    map_t options = map_begin(out);
+    return map_begin(out);
+}
+
+void rpc_member_add(buffer_t *out, uint32_t msgid, uint64_t id, const char *addr,
+                    const char *raft_addr, uint32_t ticket) {
+    map_t options = member_add_begin(out, msgid, addr, raft_addr);
     map_uint(&options, "id", id);
     if (ticket)
         map_uint(&options, "ticket", ticket);
+}
+
+void rpc_member_introduce(buffer_t *out, uint32_t msgid, const char *addr, const char *raft_addr) {
+    map_t options = member_add_begin(out, msgid, addr, raft_addr);
+    map_bool(&options, "introduce", true);
 }
 
 /* ---- the responses ---- */

@@ -20,6 +20,8 @@ void rpc_members(buffer_t *out, const config_t *config, const message_raft_statu
 /* A whole member_add request. `ticket` may be 0. */
 void rpc_member_add(buffer_t *out, uint32_t msgid, uint64_t id, const char *addr,
                     const char *raft_addr, uint32_t ticket);
+/* A whole request that tells a new node of the member at these addresses. */
+void rpc_member_introduce(buffer_t *out, uint32_t msgid, const char *addr, const char *raft_addr);
 
 /* What `status` tells of a node. A new one has cluster 0 and is its own only member; one that begins
  * to be another's has no member. */

@@ -139,7 +139,7 @@
  * the raft actor (broker/message/message.h). */
 #define METHODS_ADMIN(ROW)                                                                         \
   ROW(22, MEMBER_ADD, "member_add", ADMIN_ADD, 0, ADMIN, NO_TXN, POINT,                            \
-      (PARAM_ADDR, PARAM_RAFT_ADDR), OPTIONS_ONCE | OPTION_ID | OPTION_TICKET)                     \
+      (PARAM_ADDR, PARAM_RAFT_ADDR), OPTIONS_ONCE | OPTION_ID | OPTION_TICKET | OPTION_INTRODUCE)  \
   ROW(57, MEMBER_RESERVE, "member_reserve", ADMIN_RESERVE, 5, ADMIN, NO_TXN, POINT,                \
       (PARAM_ADDR), OPTIONS_ONCE | OPTION_HTTPS)                                                   \
   ROW(23, MEMBER_REMOVE, "member_remove", ADMIN_REMOVE, 0, ADMIN, NO_TXN, POINT,                   \

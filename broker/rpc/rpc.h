@@ -141,6 +141,7 @@ typedef struct request {
     bool force;  /* member_remove */
     bool https;  /* member_reserve */
     bool keep_logins; /* key_on */
+    bool introduce;   /* member_add */
     uint64_t ticket; /* member_add; 0: none */
     slice_t addr, raft_addr;
     bool has_value; /* lock */

@@ -325,6 +325,18 @@ static void founder_choose(formation_t *self) {
     }
 }
 
+/* Members that the name lacks need this time to find the new nodes, and to introduce themselves. */
+static bool name_has_rested(formation_t *self) {
+    const uint32_t rest_ms = self->settings->name_rest_ms;
+    if (self->name->updated_ms >= self->name->changed_ms + rest_ms)
+        return true;
+    log_once(self,
+             "waiting: a new cluster is bootstrapped once %s has not changed for %u s, because "
+             "members that the name lacks may still introduce themselves",
+             self->list, (unsigned) rest_ms / 1000);
+    return false;
+}
+
 static void bootstrap_turn(formation_t *self, uint64_t id) {
     const settings_t *settings = self->settings;
     const char *obstacle = bootstrap_obstacle(self);
@@ -355,7 +367,7 @@ static void bootstrap_turn(formation_t *self, uint64_t id) {
             "waiting: no node of %s is in a cluster; to bootstrap one, give every node the same "
             "--peer list, which includes all of them",
             self->list);
-    else if (list_agrees(self) && own == 0)
+    else if (list_agrees(self) && own == 0 && name_has_rested(self))
         bootstrap(self, id);
 }
 

@@ -15,7 +15,8 @@
  * the new cluster first.
  *
  * With `voters` N, the list needs at least N nodes. The first N become the initial members, and the
- * others join. A node neither bootstraps nor waits for a node that does, if
+ * others join. A followed name must first rest for `name_rest_ms`.
+ * A node neither bootstraps nor waits for a node that does, if
  *
  *  - it has the setting `existing`,
  *  - it has `voters` and has met a cluster, which may only be out of reach now, or

@@ -36,8 +36,10 @@ typedef struct peer_name {
     char followed[LIMIT_ADDR_BYTES]; /* the name with its port, or "" */
     size_t count;                    /* how many peers are from the name; others may follow them */
     uint64_t updated_ms;             /* 0: never */
+    uint64_t changed_ms;             /* when the peers last changed */
     bool truncated;                  /* the peers are not all of its addresses */
     bool shared;                     /* without `voters`: it has stood for several machines */
+    const config_t *callers;         /* members that stay among the peers; borrowed, or NULL */
     /* formation.c writes these two. */
     bool met_cluster;
     char founder[LIMIT_ADDR_BYTES]; /* the peer that this node expects to bootstrap, or "" */

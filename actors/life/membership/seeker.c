@@ -1,8 +1,8 @@
 /* seeker.c: see seeker.h. The connection to a peer is in one of these states:
  *
  *   CLOSED --a request is due--> RESOLVING (only a host name) --> IDLE
- *   IDLE --a request is due--> ASKING or ADDING --a response--> IDLE
- *   IDLE, ASKING, ADDING --the handshake fails--> PROBING --> CLOSED
+ *   IDLE --a request is due--> ASKING, ADDING or INTRODUCING --a response--> IDLE
+ *   any of those --the handshake fails--> PROBING --> CLOSED
  *   any --a timeout, a renewal, or nothing to ask--> CLOSED
  */
 #include "actors/life/membership/seeker.h"
@@ -25,8 +25,8 @@ constexpr unsigned LOOKUP_POLL_MS = 20;
 /* A connection is replaced after this time, because the host name may resolve to another node by
  * now. */
 constexpr unsigned RENEW_MS = 3000;
-/* While there is a leader: the pause between requests to a peer that has reported no cluster, and
- * may be gone for good, and the pause while a peer is in another cluster. */
+/* While there is a leader: the pause between requests to a peer of a list that has reported no
+ * cluster, and may be gone for good, and the pause while a peer is in another cluster. */
 constexpr unsigned SILENT_PAUSE_MS = 10000;
 constexpr unsigned OTHER_CLUSTER_PAUSE_MS = RAFT_FOREIGN_MS / 3;
 
@@ -40,6 +40,7 @@ typedef enum {
     CONTACT_IDLE,
     CONTACT_ASKING, /* `status` is pending */
     CONTACT_ADDING, /* `member_add` is pending */
+    CONTACT_INTRODUCING,
     CONTACT_PROBING
 } contact_state_t;
 
@@ -56,6 +57,8 @@ typedef struct contact {
     uint64_t cluster;  /* the last one that the peer reported; 0: none */
     bool confirmed;    /* that is this node's cluster, and no handshake has failed since */
     bool lacks_node;   /* the peer is a member, and its last status did not list this node */
+    bool is_new;       /* its last status had no cluster */
+    bool tried;        /* it has responded, or has failed to */
 } contact_t;
 
 struct seeker {
@@ -67,6 +70,7 @@ struct seeker {
     bool resolving;         /* a lookup of the followed name is in progress */
     formation_t *formation; /* NULL while the node is in a cluster */
     const char *logged;     /* the last message about its removal; NULL once it was added again */
+    uint64_t rival_ms;      /* until then, a copy of this node's cluster counts as running */
     uint32_t msgid;
     contact_t contacts[SETTINGS_PEERS_MAX];
 };
@@ -74,7 +78,8 @@ struct seeker {
 /* ---- connections ---- */
 
 static bool is_pending(const contact_t *contact) {
-    return contact->state == CONTACT_ASKING || contact->state == CONTACT_ADDING;
+    return contact->state == CONTACT_ASKING || contact->state == CONTACT_ADDING ||
+           contact->state == CONTACT_INTRODUCING;
 }
 
 static void contact_close(seeker_t *self, size_t peer) {
@@ -84,6 +89,7 @@ static void contact_close(seeker_t *self, size_t peer) {
 }
 
 static void contact_miss(seeker_t *self, size_t peer) {
+    self->contacts[peer].tried = true;
     if (self->formation)
         formation_miss(self->formation, peer);
 }
@@ -134,6 +140,7 @@ static bool contact_probe(seeker_t *self, size_t peer, uint64_t now_ms) {
     if (rc == 0)
         return true;
     contact->deadline_ms = now_ms + REFUSED_PAUSE_MS;
+    contact->tried = true;
     handshake_verdict_t verdict = contact->link.handshake.verdict;
     if (self->formation && verdict && verdict != contact->logged) {
         contact->logged = verdict;
@@ -157,14 +164,14 @@ void seeker_refused(seeker_t *self, size_t peer, uint64_t now_ms) {
 /* ---- a node that is in a cluster ---- */
 
 static bool member_asks(const seeker_t *self, const contact_t *contact, uint64_t now_ms) {
-    bool led;
-    uint64_t own = raft_actor_cluster(self->raft, &led);
+    uint64_t own = raft_actor_cluster(self->raft);
     if (!own)
         return false;
-    if (!led)
+    if (raft_actor_seeks(self->raft))
         return true;
-    if (!contact->cluster)
-        return !contact->asked_ms || now_ms - contact->asked_ms >= SILENT_PAUSE_MS;
+    if (!contact->cluster) /* under a name, it may begin to listen, and bootstrap, at any time */
+        return self->name.followed[0] || !contact->asked_ms ||
+               now_ms - contact->asked_ms >= SILENT_PAUSE_MS;
     return contact->cluster != own && now_ms - contact->asked_ms >= OTHER_CLUSTER_PAUSE_MS;
 }
 
@@ -183,10 +190,34 @@ static void removal_notice(seeker_t *self, contact_t *contact, const rpc_node_t 
     self->logged = news;
 }
 
+/* `node` is the status of a peer in this node's cluster. It is a rival if it has this node's id, or
+ * if it leads although this node does not know it as a member. */
+static void rival_notice(seeker_t *self, const rpc_node_t *node, uint64_t now_ms) {
+    const member_t *member = config_member(raft_actor_members(self->raft), node->node);
+    const bool rival = node->node == raft_actor_id(self->raft) || (!member && node->leader == node->node);
+    if (!rival || !raft_actor_too_few(self->raft) ||
+        strcmp(node->addr, self->settings.advertise) == 0)
+        return;
+    if (now_ms >= self->rival_ms)
+        log_warning(self->log,
+                    "admitting no instance, because %s runs on another copy of this cluster. Keep "
+                    "one data directory, and start the other instances with empty ones",
+                    node->addr);
+    self->rival_ms = now_ms + RAFT_FOREIGN_MS;
+}
+
+/* Any peer that has not been tried yet may be a rival too. */
+static bool is_rivalled(const seeker_t *self, uint64_t now_ms) {
+    for (size_t i = 0; i < self->settings.peer_count; i++)
+        if (!self->contacts[i].tried)
+            return true;
+    return !self->settings.peer_count || now_ms < self->rival_ms;
+}
+
 static void member_hear(seeker_t *self, size_t peer, const rpc_node_t *node, uint64_t now_ms) {
     contact_t *contact = &self->contacts[peer];
-    bool led;
-    uint64_t own = raft_actor_cluster(self->raft, &led);
+    uint64_t own = raft_actor_cluster(self->raft);
+    contact->is_new = !node->cluster;
     if (!own || !node->cluster)
         return;
     contact->cluster = node->cluster;
@@ -197,6 +228,7 @@ static void member_hear(seeker_t *self, size_t peer, const rpc_node_t *node, uin
         return;
     }
     removal_notice(self, contact, node);
+    rival_notice(self, node, now_ms);
     if (node->raft_addr[0]) {
         member_t member = {.id = node->node, .role = MEMBER_VOTER};
         memcpy(member.addr, node->addr, sizeof member.addr);
@@ -224,19 +256,25 @@ static void request_send(seeker_t *self, size_t peer, uint64_t now_ms) {
     const settings_t *settings = &self->settings;
     uint64_t id;
     uint32_t ticket = 0;
-    bool adds = adds_next(self, peer, &id, &ticket);
+    contact_state_t next = CONTACT_ASKING;
+    if (adds_next(self, peer, &id, &ticket))
+        next = CONTACT_ADDING;
+    else if (contact->is_new && self->name.followed[0] && raft_actor_cluster(self->raft))
+        next = CONTACT_INTRODUCING;
     buffer_t request = {};
     contact->msgid = ++self->msgid;
     contact->asked_ms = self->formation ? 0 : now_ms;
-    contact->lacks_node = false;
-    if (adds)
+    contact->lacks_node = contact->is_new = false;
+    if (next == CONTACT_INTRODUCING)
+        rpc_member_introduce(&request, self->msgid, settings->advertise, settings->raft_advertise);
+    else if (next == CONTACT_ADDING)
         rpc_member_add(&request, self->msgid, id, settings->advertise, settings->raft_advertise,
                        ticket);
     else
         rpc_request_begin(&request, self->msgid, METHOD_STATUS, 0);
     if (!request.failed &&
         self->io.send(self->io.hint, peer, (slice_t){request.data, request.size})) {
-        contact->state = adds ? CONTACT_ADDING : CONTACT_ASKING;
+        contact->state = next;
         contact->deadline_ms = now_ms + RESPONSE_MS;
     }
     buffer_free(&request);
@@ -250,7 +288,8 @@ bool seeker_hear(seeker_t *self, size_t peer, slice_t payload, uint64_t now_ms) 
     rpc_response_t response;
     rpc_node_t result;
     int rc = rpc_node_read(&result, &response, payload, contact->msgid);
-    if (rc == DRAX_EAGAIN || (!added && rpc_response_is_transient(&response)))
+    bool asked = contact->state == CONTACT_ASKING;
+    if (rc == DRAX_EAGAIN || (asked && rpc_response_is_transient(&response)))
         return false;
     const rpc_node_t *node = rc ? nullptr : &result;
     if (self->formation && added) {
@@ -261,11 +300,12 @@ bool seeker_hear(seeker_t *self, size_t peer, slice_t payload, uint64_t now_ms) 
         formation_hear(self->formation, peer, node, veto);
     } else if (node && added) {
         self->logged = nullptr;
-    } else if (node) {
+    } else if (node && asked) {
         member_hear(self, peer, node, now_ms);
     }
     bool hurries = self->formation && formation_hurries(self->formation, peer);
     contact->state = CONTACT_IDLE;
+    contact->tried = true;
     contact->deadline_ms = now_ms + (hurries ? SEEKER_HURRIED_MS : SEEKER_PAUSE_MS);
     return true;
 }
@@ -304,6 +344,9 @@ static void contacts_reset(seeker_t *self) {
 }
 
 static void name_follow(seeker_t *self, uint64_t now_ms) {
+    self->name.callers = raft_actor_callers(self->raft);
+    if (self->name.followed[0] && self->name.callers->count)
+        self->name.met_cluster = true;
     if (!self->resolving && now_ms < peer_name_due_ms(&self->name, self->raft))
         return;
     name_addresses_t found = {};
@@ -324,10 +367,8 @@ static void name_follow(seeker_t *self, uint64_t now_ms) {
 static void callers_take(seeker_t *self) {
     static_assert(LIMIT_MEMBERS <= SETTINGS_PEERS_MAX, "every member must fit into the peers");
     const config_t *callers = raft_actor_callers(self->raft);
-    if (self->name.followed[0]) { /* the name leads to them too */
-        self->name.met_cluster = self->name.met_cluster || callers->count;
-        return;
-    }
+    if (self->name.followed[0])
+        return; /* name_follow adds them to the name's addresses */
     for (size_t i = 0; i < callers->count; i++)
         memcpy(self->settings.peers[i], callers->members[i].addr, LIMIT_ADDR_BYTES);
     self->settings.peer_count = callers->count ? callers->count : self->settings.peer_count;
@@ -388,6 +429,7 @@ int seeker_turn(seeker_t *self, uint64_t now_ms) {
     name_follow(self, now_ms);
     for (size_t i = 0; i < self->settings.peer_count; i++)
         contact_turn(self, i, now_ms);
+    raft_actor_rivalled_set(self->raft, is_rivalled(self, now_ms));
     return 0;
 }
 

@@ -18,6 +18,12 @@
  *
  * With `voters`, a node without a leader asks a peer whose membership lacks it to add it again. It
  * keeps its id and its data, so to Raft it was only slow. The response changes nothing in the node.
+ *
+ * A member that follows a name introduces itself to each new node there, because the name may no
+ * longer list any member. The new node then joins through it, and bootstraps no empty store.
+ *
+ * While a fleet has too few voters, its members keep asking all peers, because each may run on a
+ * copy of one data directory (raft_actor_rivalled_set).
  */
 #ifndef DRAX_ACTORS_SEEKER_H
 #define DRAX_ACTORS_SEEKER_H

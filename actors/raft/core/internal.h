@@ -272,6 +272,7 @@ typedef struct leader_state {
     uint64_t transfer_to; /* 0: none */
     uint64_t transfer_deadline_ms;
     bool transfer_sent;
+    uint64_t drain_ms; /* until then, a removal waits for the end of the log to be committed */
     backlog_t backlog;
     thrifty_t thrifty;
     group_t group;

@@ -13,6 +13,7 @@
  *     its data has forgotten its votes, and also its ticket, so it cannot get the id back.
  *  5. Below the lowest level that this node speaks, its floor, it appends no block and no change
  *     but the one that raises the level. So every block that it accepts is applied at or above it.
+ *  6. In a fleet of N voters, every block is committed by at least a quorum of N.
  */
 #include <assert.h>
 #include <stdlib.h>
@@ -24,13 +25,17 @@ bool raft_below_floor(const raft_t *self) {
     return raft_config(self)->level < levels_lowest(self->options.levels);
 }
 
-static bool change_pending(const raft_t *self) {
+bool raft_change_pending(const raft_t *self) {
     return self->commit < self->term_start || log_config(&self->log)->index > self->commit ||
            self->leading.transfer_to;
 }
 
+bool raft_too_few(const raft_t *self) {
+    return config_is_short(raft_config(self), self->options.voters);
+}
+
 static int change_allowed(const raft_t *self) {
-    return change_pending(self) || raft_below_floor(self) ? DRAX_EPENDING : 0;
+    return raft_change_pending(self) || raft_below_floor(self) ? DRAX_EPENDING : 0;
 }
 
 /* Takes `config`, which was made from the one in force. */
@@ -249,7 +254,23 @@ int raft_member_remove(raft_t *self, uint64_t id, uint64_t *index) {
     memmove(&config->members[at], &config->members[at + 1],
             (config->count - at) * sizeof *config->members);
     memset(&config->members[config->count], 0, sizeof *config->members);
+    /* The new quorum would also commit the blocks that are in flight (invariant 6). */
+    if (config_is_short(config, self->options.voters) && self->commit < self->log.last) {
+        self->leading.drain_ms = self->now_ms + self->options.election_timeout_ms;
+        free(config);
+        return DRAX_EPENDING;
+    }
     return change_append(self, config, index);
+}
+
+int raft_member_demote(raft_t *self, uint64_t id, uint64_t *index) {
+    if (self->role != RAFT_LEADER)
+        return DRAX_ENOTLEADER;
+    if (id == self->options.id || !raft_voter(self, id))
+        return DRAX_ENOTFOUND;
+    member_t learner = *config_member(log_config(&self->log), id);
+    learner.role = MEMBER_LEARNER;
+    return member_change(self, &learner, index);
 }
 
 static bool voter_live(const raft_t *self, uint64_t id, uint64_t since_ms, uint64_t index) {
@@ -302,7 +323,7 @@ int raft_upgrade(raft_t *self, uint64_t since_ms, uint64_t *index) {
  * responds must speak the level, because its release could not read the entry. A new leader takes
  * every member for responding, so each has an election timeout to tell what it speaks. */
 void membership_floor_raise(raft_t *self) {
-    if (!raft_below_floor(self) || change_pending(self))
+    if (!raft_below_floor(self) || raft_change_pending(self))
         return;
     uint64_t level = levels_lowest(self->options.levels), index;
     for (size_t i = 0; i < self->leading.peer_count; i++) {

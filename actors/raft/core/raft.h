@@ -54,6 +54,7 @@ typedef struct raft_options {
     uint32_t doubt_ms;            /* the wait after a power loss; 0: RAFT_DOUBT_MS */
     bool patient;                 /* an only voter waits for its election timeout like any other */
     bool keeps_learners;          /* a leader promotes a learner only if it is asked to */
+    uint32_t voters;              /* a fleet's setting, for raft_too_few; 0: it is no fleet */
     bool thrifty;                 /* followers that no majority needs are told later */
     uint32_t group_commit_ms;     /* how long a leader's entries may wait for more (group.c) */
     /* Counts the writes of clients in a block, for group commit. NULL: each block has one. */
@@ -163,6 +164,14 @@ int raft_member_add(raft_t *self, uint64_t id, const char *addr, const char *raf
                     uint64_t *index);
 int raft_member_remove(raft_t *self, uint64_t id, uint64_t *index);
 int raft_member_promote(raft_t *self, uint64_t id, uint64_t *index);
+/* Makes a learner of a voter other than the leader. The caller keeps enough voters. */
+int raft_member_demote(raft_t *self, uint64_t id, uint64_t *index);
+/* Leader only: whether the membership is not known to be committed, or leadership is moving. */
+bool raft_change_pending(const raft_t *self);
+/* Whether a quorum is smaller than the setting `voters` promises. A leader then refuses proposals
+ * with DRAX_EAGAIN. It also does so before the removal that leads there, which is DRAX_EPENDING
+ * until all earlier entries are committed. */
+bool raft_too_few(const raft_t *self);
 /* Leader only: would a quorum of live voters remain without member `id`? A voter counts as live if
  * it was heard after `since_ms` and has the log up to `index`. Returns 0 if so, or if `id` is not
  * one of several voters; otherwise the id of a remaining voter that is not live. */

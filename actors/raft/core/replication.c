@@ -43,7 +43,7 @@ int leader_refuses(const raft_t *self, const payload_t *payload) {
     if ((self->no_space && !lacks) || self->leading.transfer_to || raft_below_floor(self) ||
         memory_full(self, backlog_bytes(&self->leading.backlog)))
         return DRAX_EAGAIN;
-    return 0;
+    return raft_too_few(self) || self->now_ms < self->leading.drain_ms ? DRAX_EAGAIN : 0;
 }
 
 int raft_propose(raft_t *self, uint64_t boot, uint64_t seq, payload_t *payload) {

@@ -49,7 +49,7 @@ static void peer_sends(fixture_t *f, uint64_t id, uint64_t term, message_t messa
 
 static void notice_comes(fixture_t *f, uint64_t id, uint64_t flags) {
     const message_admin_t notice = {.op = ADMIN_NOTICE, .id = peers[id].voters, .flags = flags};
-    peer_sends(f, id, 1, (message_t){.kind = MESSAGE_ADMIN, .admin = notice});
+    peer_sends(f, id, raft_term(f->raft->core), (message_t){.kind = MESSAGE_ADMIN, .admin = notice});
 }
 
 /* A live peer grants every vote, and has every entry at once. */
@@ -171,7 +171,7 @@ static void a_notice_does_not_outlive_its_boot(void **state) {
 
     peers[SPARE] = (peer_t){.boot = 3, .voters = 3, .flags = SOUND};
     time_pass(f, 1000);
-    assert_string_equal(members(f), "5v7v8v");
+    assert_string_equal(members(f), "5v6l7v8v");
 }
 
 static void a_restarted_spare_needs_a_new_notice(void **state) {

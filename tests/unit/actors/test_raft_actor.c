@@ -1306,7 +1306,6 @@ static void a_restored_node_does_not_serve_while_it_is_called(void **state) {
 
 static void a_restored_node_does_not_serve_beside_another(void **state) {
     fixture_t *f = *state;
-    bool led;
     restored_leads(f, false);
     raft_actor_met_other_cluster(f->raft, "survivor:1", 5000, false, f->now_ms);
     assert_true(raft_actor_ops.ready(f->raft));
@@ -1315,7 +1314,7 @@ static void a_restored_node_does_not_serve_beside_another(void **state) {
         assert_false(raft_actor_ops.ready(f->raft));
         assert_non_null(strstr(status_now(f).problem, "restored:1"));
         assert_true(status_now(f).restored_alone);                    /* so the peer stops too */
-        assert_int_equal(raft_actor_cluster(f->raft, &led), CLUSTER); /* so it keeps asking */
+        assert_int_equal(raft_actor_cluster(f->raft), CLUSTER);       /* so it keeps asking */
         f->now_ms += RAFT_FOREIGN_MS - 1;
         turn(f);
         assert_null(fake_post_find(&f->post, MESSAGE_OPEN));

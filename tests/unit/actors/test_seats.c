@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "actors/raft/seats.h"
+#include "broker/base/minmax.h"
 #include "tests/support/test.h"
 
 #define TIMEOUT_MS 800u
@@ -26,8 +27,14 @@ static seats_member_t member_of(char letter) {
     case 'g': /* gone for long */
         member.quiet_ms = SEATS_LEARNER_MS;
         break;
-    case 's':
-        member.notice.stopping = true;
+    case 's': /* it is stopping, and goes */
+        member.notice.stop = SEATS_GOES;
+        break;
+    case 'w':
+        member.notice.stop = SEATS_WAITS;
+        break;
+    case 'c':
+        member.notice.stop = SEATS_LAST_CALL;
         break;
     case 'u': /* its setting is unknown */
         member.notice = (seats_notice_t){0};
@@ -257,6 +264,126 @@ static void a_tie_does_not_keep_learners_that_have_gone(void **state) {
     assert_int_equal(seats_next(&facts).reason, SEATS_LEARNER_SILENT);
 }
 
+/* ---- stops ---- */
+
+static bool releases(const char *letters, size_t member) {
+    const seats_facts_t facts = facts_of(letters);
+    return seats_release(&facts, &facts.members[member - 1]);
+}
+
+static void a_voter_is_released_only_if_a_quorum_stays(void **state) {
+    (void) state;
+    assert_true(releases("VVW", 3));
+    assert_true(releases("WVV", 1));
+    assert_true(releases("FFFWW", 4));
+    assert_false(releases("VVWW", 3));
+    assert_false(releases("VW", 2));
+    for (const char *doubtful = "WCSQDUJL"; *doubtful; doubtful++)
+        assert_false(releases((char[]){'V', *doubtful, 'W', 'v', 0}, 3));
+}
+
+static void a_learner_is_released_unless_its_promotion_can_come_back(void **state) {
+    (void) state;
+    seats_facts_t facts = facts_of("WWWw");
+    assert_true(seats_release(&facts, &facts.members[3]));
+    facts.changing = true;
+    assert_false(seats_release(&facts, &facts.members[3]));
+}
+
+/* Without member 2, the released voters 3 and 4 would be half of the rest. */
+static void a_voter_that_goes_is_removed_before_one_that_waits(void **state) {
+    (void) state;
+    STEP("VWSSV", EXTRA_STOPPING, 3);
+    STEP("SWVV", EXTRA_STOPPING, 1);
+    STEP("VWCV", EXTRA_STOPPING, 3);
+    STEP("VWVJV", NONE, 0);
+}
+
+static void a_last_call_shrinks_the_voters_to_a_quorum_that_stays(void **state) {
+    (void) state;
+    STEP("VWD", NONE, 0);
+    STEP("VCD", SHRINK, 3);
+    STEP("VCS", SHRINK, 3);
+    STEP("VC", SHRINK, 2);
+    STEP("CV", SHRINK, 1);
+    STEP("FFCDD", SHRINK, 5);
+    STEP("FFCD", SHRINK, 4);
+    STEP("FFC", NONE, 0);
+    STEP("VCv", VACANCY, 3);
+    STEP("VCQ", NONE, 0); /* it may only be slow */
+}
+
+static void a_last_call_needs_a_sound_voter_that_stays(void **state) {
+    (void) state;
+    STEP("CCC", NONE, 0);
+    STEP("CCL", NONE, 0);
+    STEP("CCU", NONE, 0);
+}
+
+static void a_cluster_that_may_be_a_copy_does_not_grow(void **state) {
+    (void) state;
+    seats_facts_t facts = facts_of("Vv");
+    assert_true(seats_admit(&facts, 1));
+    assert_int_equal(seats_next(&facts).reason, SEATS_VACANCY);
+    facts.rivalled = true;
+    assert_false(seats_admit(&facts, 1));
+    assert_int_equal(seats_next(&facts).reason, SEATS_NONE);
+}
+
+/* ---- machines ---- */
+
+/* `machines` has a digit for each member, which is 0 if its machine is unknown. */
+static seats_facts_t placed_facts_of(const char *letters, const char *machines) {
+    seats_facts_t facts = facts_of(letters);
+    for (size_t i = 0; i < facts.count; i++)
+        facts.members[i].notice.machine = (uint32_t) (machines[i] - '0');
+    return facts;
+}
+
+#define STEP_ON(letters, machines, expected, member)                                               \
+    do {                                                                                           \
+        const seats_facts_t placed = placed_facts_of(letters, machines);                           \
+        assert_int_equal(seats_next(&placed).reason, SEATS_##expected);                            \
+        assert_int_equal(seats_next(&placed).id, member);                                          \
+    } while (0)
+
+static void voters_spread_over_machines(void **state) {
+    (void) state;
+    STEP_ON("VVvvv", "12231", VACANCY, 4);
+    STEP_ON("VVVvv", "12213", SPREAD, 5);
+    STEP_ON("VVVV", "1231", EXTRA, 4);
+    STEP_ON("VNVV", "1233", EXTRA, 3);
+    STEP_ON("VVVv", "1234", NONE, 0);
+    STEP_ON("VVVv", "1122", NONE, 0);
+    STEP_ON("VVVv", "0003", NONE, 0);
+    STEP_ON("VVVv", "1120", NONE, 0);
+    STEP_ON("VVQv", "1123", NONE, 0);
+}
+
+static void spreading_ends_with_as_many_machines_as_possible(void **state) {
+    (void) state;
+    enum { MEMBERS = 5, MACHINES = 4 };
+    for (unsigned number = 0; number < 1U << 2 * MEMBERS; number++) {
+        char machines[MEMBERS];
+        for (size_t i = 0; i < MEMBERS; i++)
+            machines[i] = (char) ('1' + (number >> 2 * i) % MACHINES);
+        seats_facts_t facts = placed_facts_of("VVVvv", machines);
+        seats_step_t step;
+        for (unsigned steps = 0; (step = seats_next(&facts)).action != SEATS_NOTHING; steps++) {
+            assert_true(steps < 4);
+            facts.members[step.id - 1].voter = step.action == SEATS_PROMOTE;
+        }
+        unsigned all = 0, voting = 0;
+        for (size_t i = 0; i < MEMBERS; i++) {
+            all |= 1U << facts.members[i].notice.machine;
+            voting |= (unsigned) facts.members[i].voter << facts.members[i].notice.machine;
+        }
+        assert_int_equal(__builtin_popcount(voting), MIN_OF(__builtin_popcount(all), 3));
+    }
+}
+
+/* ---- all small memberships ---- */
+
 static void invariants_check(const char *letters, bool join_waits) {
     const seats_facts_t facts = facts_of(letters);
     const seats_step_t step = step_of(letters, join_waits);
@@ -275,13 +402,16 @@ static void invariants_check(const char *letters, bool join_waits) {
         return;
     }
     assert_null(strchr("Uuvfbr", letter));
-    if (facts.members[step.id - 1].voter)
+    assert_int_equal(step.action == SEATS_DEMOTE, letter == 'V' || letter == 'F');
+    if (step.reason == SEATS_SHRINK)
+        assert_non_null(strchr(letters, 'C'));
+    else if (facts.members[step.id - 1].voter)
         assert_true(voters > wanted || (voters == wanted && letter == 'D'));
 }
 
 static void no_membership_breaks_an_invariant(void **state) {
     (void) state;
-    static const char kinds[] = "VDSUFvdgsuofbr";
+    static const char kinds[] = "VDSCUFvdgsuofbr";
     enum { KINDS = sizeof kinds - 1, MOST = 6 };
     for (size_t count = 1, all = 1; count <= MOST; count++, all *= KINDS) {
         for (size_t number = 0; number < all; number++) {
@@ -315,6 +445,14 @@ int main(void) {
         cmocka_unit_test(a_voter_that_could_break_a_tie_keeps_its_seat),
         cmocka_unit_test(nobody_joins_during_a_tie),
         cmocka_unit_test(a_tie_does_not_keep_learners_that_have_gone),
+        cmocka_unit_test(a_voter_is_released_only_if_a_quorum_stays),
+        cmocka_unit_test(a_learner_is_released_unless_its_promotion_can_come_back),
+        cmocka_unit_test(a_voter_that_goes_is_removed_before_one_that_waits),
+        cmocka_unit_test(a_last_call_shrinks_the_voters_to_a_quorum_that_stays),
+        cmocka_unit_test(a_last_call_needs_a_sound_voter_that_stays),
+        cmocka_unit_test(a_cluster_that_may_be_a_copy_does_not_grow),
+        cmocka_unit_test(voters_spread_over_machines),
+        cmocka_unit_test(spreading_ends_with_as_many_machines_as_possible),
         cmocka_unit_test(no_membership_breaks_an_invariant),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

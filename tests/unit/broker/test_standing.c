@@ -2,7 +2,7 @@
 #include "broker/base/standing.h"
 #include "tests/support/test.h"
 
-#define FACTS 13U
+#define FACTS 14U
 static_assert(sizeof(standing_facts_t) == FACTS, "facts_of must set every fact");
 
 static standing_facts_t facts_of(unsigned bits) {
@@ -18,7 +18,8 @@ static standing_facts_t facts_of(unsigned bits) {
                               .damaged = bits & 1U << 9,
                               .no_space = bits & 1U << 10,
                               .cluster_full = bits & 1U << 11,
-                              .vote_wanted = bits & 1U << 12};
+                              .vote_wanted = bits & 1U << 12,
+                              .too_few = bits & 1U << 13};
 }
 
 /* Each standing has its own condition here, so that no order of the rules is assumed. */
@@ -35,9 +36,10 @@ static bool holds(standing_t standing, const standing_facts_t *f) {
         [STANDING_SEEKING] = !f->excluded && !f->starting && f->seeking,
         [STANDING_REMOVED] = in_cluster && f->unlisted && f->has_data,
         [STANDING_LEAVING] = in_cluster && !f->unlisted && f->stopping,
-        [STANDING_VOTER] = voter,
-        [STANDING_SPARE] = heir && !f->vote_wanted,
-        [STANDING_PROMOTABLE] = heir && f->vote_wanted,
+        [STANDING_VOTER] = voter && !f->too_few,
+        [STANDING_PAUSED] = voter && f->too_few,
+        [STANDING_SPARE] = heir && !f->vote_wanted && !f->too_few,
+        [STANDING_PROMOTABLE] = heir && (f->vote_wanted || f->too_few),
         [STANDING_CATCHING_UP] =
             (stays && !voter && !heir) || (in_cluster && f->unlisted && !f->has_data),
     };

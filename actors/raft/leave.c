@@ -1,0 +1,84 @@
+/* leave.c: how long a stopping member of a fleet stays. Its stop has two waits:
+ *
+ *  1. The gateway sends STAY, and waits for `released` (actors/gateway/stay.h). That comes when the
+ *     quorum does not need this node, or when there has been no leader for long.
+ *  2. Then this actor is stopped. While there is a spare, it waits up to RAFT_LEAVE_MS for its
+ *     removal, so that the fleet is not a voter short.
+ *
+ * Invariant: both waits only decide when a process ends, so they cannot break Raft.
+ */
+#include "actors/raft/internal.h"
+#include "broker/base/minmax.h"
+
+/* A stopping node waits this long for a spare that its log may not show yet. */
+constexpr uint64_t SPARE_NEWS_MS = 3 * (uint64_t) RAFT_HEARTBEAT_MS;
+constexpr uint64_t LEADERLESS_TIMEOUTS = 2;
+/* The first wait lasts this much longer without a leader, because a slow disk delays an election. */
+constexpr uint64_t LEADERLESS_STAY_MS = 5000;
+
+static uint64_t leaderless_ms(const raft_actor_t *self) {
+    return self->fleet.led_ms + LEADERLESS_TIMEOUTS * self->options.election_timeout_ms;
+}
+
+void raft_stay_receive(raft_actor_t *self, const message_t *message) {
+    const seats_stop_t stop = message->stay.last_call ? SEATS_LAST_CALL : SEATS_WAITS;
+    self->fleet.stop = MAX_OF(self->fleet.stop, stop);
+    self->fleet.stay_boot = message->from_boot;
+    self->fleet.due_ms = 0;
+}
+
+/* The leader remembers a stop for as long as the boot lasts, and a new core has a new one. */
+void raft_stay_gateway_changed(raft_actor_t *self) {
+    if (self->fleet.stop == SEATS_STAYS || self->stopping ||
+        self->fleet.stay_boot == self->post->boot(self->post->self, ACTOR_GATEWAY))
+        return;
+    self->fleet.stop = SEATS_STAYS;
+    if (self->core)
+        raft_storage_ask(self);
+}
+
+void raft_stay_end(raft_actor_t *self, const char *reason) {
+    if (self->fleet.stop == SEATS_STAYS || self->fleet.stop == SEATS_GOES)
+        return;
+    log_info(self->log, "this node may stop, because %s", reason);
+    self->fleet.stop = SEATS_GOES;
+    self->status_due = true;
+}
+
+/* A removal that is not committed can be undone, and the quorum may then need this node. */
+static bool is_member(const raft_actor_t *self) {
+    if (!self->core)
+        return self->phase == RAFT_WAITING; /* for example, it has just installed a snapshot */
+    return self->problem != RAFT_PROBLEM_REMOVED &&
+           (config_member(raft_config(self->core), self->node) ||
+            config_member(raft_config_committed(self->core), self->node));
+}
+
+void raft_leave_turn(raft_actor_t *self, uint64_t now_ms) {
+    fleet_t *fleet = &self->fleet;
+    if (!self->options.voters)
+        return;
+    const config_t *config = raft_actor_members(self);
+    if (!fleet->led_ms || (self->core && raft_leader(self->core))) /* a start needs time too */
+        fleet->led_ms = now_ms;
+    if (config->count > MIN_OF(config_voters(config), self->options.voters))
+        fleet->spare_ms = now_ms;
+    if (!is_member(self))
+        raft_stay_end(self, "it is not a member");
+    else if (now_ms >= leaderless_ms(self) + LEADERLESS_STAY_MS)
+        raft_stay_end(self, "there is no leader that could replace it");
+}
+
+void raft_leave_begin(raft_actor_t *self, uint64_t now_ms) {
+    self->fleet.stop = SEATS_GOES;
+    self->fleet.leave_ms = now_ms + RAFT_LEAVE_MS;
+    self->fleet.spare_ms = self->fleet.due_ms = now_ms;
+}
+
+bool raft_leaves(const raft_actor_t *self, uint64_t now_ms) {
+    const fleet_t *fleet = &self->fleet;
+    if (!self->options.voters || !self->core || now_ms >= fleet->leave_ms)
+        return false;
+    return config_member(raft_config_committed(self->core), self->node) &&
+           now_ms < fleet->spare_ms + SPARE_NEWS_MS && now_ms < leaderless_ms(self);
+}
