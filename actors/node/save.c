@@ -1,8 +1,11 @@
-/* save.c: saves a snapshot from the data directory of a stopped node, and reads and converts
- * saved snapshots.
+/* save.c: saves a snapshot from the data directory of a node, and reads and converts saved
+ * snapshots.
  *
  * The snapshot is in a temporary file until it is complete (broker/base/outfile.h). The same name
  * with ".home" appended is a shadow of the data directory, which is opened instead of the original.
+ *
+ * A node that runs keeps its locks. Its shadow is consistent only if the node has written nothing
+ * from the first copy to the last read, because the shadow links to some of its files.
  */
 #include <errno.h>
 #include <libgen.h>
@@ -21,12 +24,16 @@
 #include "store/home/shadow.h"
 
 #define LOCKS 2
+/* A node flushes soon after its last write, so it gets several chances to fall quiet. */
+constexpr int CLAIMS_MAX = 3;
 
 typedef struct save {
     settings_t settings;
     const drax_node_options_t *options;
     log_t log;
     int locks[LOCKS];
+    bool runs;      /* somebody else has a lock */
+    uint64_t stamp; /* of the data directory, before the wait for the locks */
     outfile_t output;
     char home[LIMIT_PATH_BYTES];
     saved_t file;
@@ -47,10 +54,23 @@ static void shadow_path_replace(const save_t *self, char *text, size_t size) {
     snprintf(at, size - (size_t) (at - text), "%s%s", self->settings.home, rest);
 }
 
+static bool has_changed(const save_t *self) {
+    return self->runs && home_shadow_stamp(self->settings.home) != self->stamp;
+}
+
+static int changed_fail(save_t *self) {
+    snprintf(self->detail, self->detail_size,
+             "the node in %s runs, and has written during the save. If its cluster has a leader, "
+             "save the snapshot through --endpoints instead of --home. Otherwise try again",
+             self->settings.home);
+    return DRAX_EINUSE;
+}
+
+/* A directory that changes seems to be damaged, so its warnings would mislead. */
 static void log_pass(void *hint, log_level_t level, const char *actor, const char *text) {
     const save_t *self = hint;
     char line[DRAX_NODE_DETAIL_BYTES];
-    if (!self->options->log)
+    if (!self->options->log || has_changed(self))
         return;
     snprintf(line, sizeof line, "%s", text);
     shadow_path_replace(self, line, sizeof line);
@@ -58,13 +78,30 @@ static void log_pass(void *hint, log_level_t level, const char *actor, const cha
 }
 
 /* Takes the lock of the whole node, and that of a storage actor that was started on its own. */
-static int home_claim(save_t *self) {
+static int locks_take(save_t *self) {
     static const char *const names[LOCKS] = {"lock", "run/storage.lock"};
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < LOCKS; i++)
-        rc = home_lock_read(&self->locks[i], self->settings.home, names[i], self->detail,
-                            self->detail_size);
+        if (self->locks[i] < 0)
+            rc = home_lock_read(&self->locks[i], self->settings.home, names[i], self->detail,
+                                self->detail_size);
     return rc;
+}
+
+/* Succeeds if the node is stopped, or has written nothing during the wait for its locks. That wait
+ * outlasts a tick of the file system's clock, so any later write changes the stamp. */
+static int home_claim(save_t *self) {
+    for (int i = 0; i < CLAIMS_MAX; i++) {
+        self->stamp = home_shadow_stamp(self->settings.home);
+        const int rc = locks_take(self);
+        self->runs = rc == DRAX_EINUSE;
+        if (!self->runs)
+            return rc;
+        self->detail[0] = '\0';
+        if (!has_changed(self))
+            return 0;
+    }
+    return changed_fail(self);
 }
 
 static int chunk_take(void *hint, uint64_t number, slice_t bytes) {
@@ -149,6 +186,8 @@ static int save_run(save_t *self, const char *name, drax_node_saved_t *out) {
     if (!outfile_open(&self->output, name, OUTFILE_STAGED))
         return output_fail(self);
     rc = output_fill(self);
+    if (has_changed(self))
+        rc = changed_fail(self);
     if (rc == 0)
         rc = replacement_check(self, name);
     if (rc == 0 && !outfile_commit(&self->output))

@@ -9,14 +9,17 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fts.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "broker/base/minmax.h"
 #include "broker/error.h"
+#include "store/hash.h"
 #include "store/home/files.h"
 #include "store/home/home.h"
 
@@ -248,4 +251,26 @@ int home_shadow(const char *home, const char *to, const log_t *log, char *detail
     else if (rc)
         snprintf(detail, detail_size, "%s", self.failed[0] ? self.failed : error_text(rc));
     return rc;
+}
+
+uint64_t home_shadow_stamp(const char *home) {
+    char journal[LIMIT_PATH_BYTES], states[LIMIT_PATH_BYTES];
+    snprintf(journal, sizeof journal, "%s/journal", home);
+    home_states_path(states, home);
+    FTS *walk = fts_open((char *[]){journal, states, nullptr},
+                         FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, nullptr);
+    if (!walk)
+        return arc4random(); /* so that it counts as a change */
+    uint64_t stamp = 0;
+    for (const FTSENT *entry; (entry = fts_read(walk));) {
+        if (entry->fts_info == FTS_NS)
+            continue;
+        const struct stat *file = entry->fts_statp;
+        const uint64_t facts[] = {file->st_ino, (uint64_t) file->st_size,
+                                  (uint64_t) file->st_mtim.tv_sec,
+                                  (uint64_t) file->st_mtim.tv_nsec};
+        stamp += XXH3_64bits(facts, sizeof facts);
+    }
+    (void) fts_close(walk);
+    return stamp;
 }

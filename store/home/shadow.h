@@ -10,15 +10,19 @@
 #define DRAX_STORE_HOME_SHADOW_H
 
 #include <stddef.h>
+#include <stdint.h>
 
 #include "broker/log.h"
 
 /* Creates the shadow `to` of `home`, an absolute path, and replaces any earlier one. The caller
- * holds the locks of `home`. Unreadable parts are logged and left out, and a damaged identity or
- * CURRENT is made up. On failure `detail` gets a message. DRAX_ENOTFOUND: `home` holds no node.
- * DRAX_EIO, DRAX_ENOSPC, DRAX_ENOMEM: `to` cannot be written. DRAX_EVERSION: `home` has the data of
- * a newer release. */
+ * holds the locks of `home`, or compares its stamps from before and after the shadow's use.
+ * Unreadable parts are logged and left out, and a damaged identity or CURRENT is made up. On
+ * failure `detail` gets a message. DRAX_ENOTFOUND: `home` holds no node. DRAX_EIO, DRAX_ENOSPC,
+ * DRAX_ENOMEM: `to` cannot be written. DRAX_EVERSION: `home` has the data of a newer release. */
 int home_shadow(const char *home, const char *to, const log_t *log, char *detail,
                 size_t detail_size);
+
+/* A number that changes whenever a node writes to the log or the state in `home`. */
+uint64_t home_shadow_stamp(const char *home);
 
 #endif

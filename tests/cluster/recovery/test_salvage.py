@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import concurrent.futures
 import hashlib
 import os
 import pathlib
 import shutil
+import signal
 import threading
 
 from harness import START_TIMEOUT_S, DraxTestCase, Node, cli_run, wait_until
@@ -156,6 +158,50 @@ class MajorityLost(SalvageTestCase):
             node.close()
 
 
+class Running(SalvageTestCase):
+    def test_a_survivor_is_saved_with_its_whole_log(self) -> None:
+        """The survivor need not have learned that the last write is committed."""
+        cluster = self.cluster(3)
+        leader, (early, survivor) = cluster.leader(), cluster.followers()
+        leader.call("put", "first", "v")
+        early.crash()
+        leader.call("put", "last", "v")
+        leader.crash()
+        path = os.path.join(self.directory(), "saved")
+        code, _, err = cli_run("snapshot", "save", path, "--home", survivor.home)
+        self.assertEqual((code, err), (0, ""))
+        self.assertEqual(self.keys(self.restored(path)), {"first", "last"})
+
+        # While it is frozen, any change of its files would be the work of the save.
+        for pid in {survivor.pid, *survivor.actors().values()}:
+            os.kill(pid, signal.SIGSTOP)
+        self.saved(survivor.home)
+
+    def test_a_node_that_keeps_writing_is_refused(self) -> None:
+        node = self.node()
+        writer = Writer("writer", [node])
+        writer.start()
+        self.addCleanup(writer.join)
+        self.addCleanup(writer.done.set)
+        code, err = self.refused(node.home)
+        self.assertEqual(code, 69)
+        self.assertIn("--endpoints", err)
+
+    def test_one_write_during_the_copy_fails_the_save(self) -> None:
+        node, folder = self.node(), self.directory()
+        node.call("put", "before", "v")
+        gate = os.path.join(node.home, "journal", "gate.seg")
+        os.mkfifo(gate)  # the copy waits here until the pipe has a writer
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            save = pool.submit(cli_run, "snapshot", "save", f"{folder}/saved", "--home", node.home)
+            wait_until(lambda: os.listdir(folder), START_TIMEOUT_S, "the start of the copy")
+            node.call("put", "meanwhile", "v")
+            self.addCleanup(os.close, os.open(gate, os.O_RDWR))
+            code, out, err = save.result()
+        self.assertEqual((code, out, os.listdir(folder)), (69, b"", []))
+        self.assertRegex(err, r"\A[^\n]* has written during the save[^\n]*\n\Z")
+
+
 class Cleaned(SalvageTestCase):
     def test_values_are_saved_from_where_cleaning_has_left_them(self) -> None:
         node = self.node(flags=CLEANING)
@@ -260,12 +306,7 @@ class OneHome(SalvageTestCase):
         code, err = self.refused(self.directory())
         self.assertEqual(code, 74)
         self.assertIn("holds no node", err)
-        self.one.start()
-        code, err = self.refused(self.one.home)
-        self.assertEqual(code, 69)
-        self.assertIn("is in use: another node or process holds", err)
         path = os.path.join(self.directory(), "no", "such")
-        self.one.stop()
         code, _, err = cli_run("snapshot", "save", path, "--home", self.one.home)
         self.assertEqual(code, 74)
         self.assertIn("No such file", err)

@@ -1,4 +1,4 @@
-/* salvage.c: snapshot save --home, which saves the data of a stopped node. */
+/* salvage.c: snapshot save --home, which saves a node's data without its cluster. */
 #include <inttypes.h>
 #include <stdio.h>
 
