@@ -34,7 +34,7 @@
 static int environment_read(loading_t *self);
 static int config_read(loading_t *self);
 static int defaults_fill(loading_t *self);
-static bool may_choose_addr(const loading_t *self);
+static bool wants_addr_chosen(const loading_t *self);
 static void place_default(loading_t *self);
 static int home_default(loading_t *self);
 static void witness_default(loading_t *self);
@@ -239,7 +239,7 @@ static int defaults_fill(loading_t *self) {
     memcpy(settings->addr_given, settings->addr, sizeof settings->addr_given);
     rc = fleet_check(self);
     if (!rc && settings_follows_name(settings) && !location_loopback(settings->peers[0]))
-        rc = fleet_place(self, may_choose_addr(self));
+        rc = fleet_place(self, wants_addr_chosen(self));
     else if (!rc)
         place_default(self);
     if (rc)
@@ -290,15 +290,19 @@ log_t settings_log(const settings_t *self, const char *actor) {
                    .hint = (void *) format};
 }
 
-/* Whether a node that is not in its list may listen on the address that leads to its peers. Nobody
- * has named that address, so this is safe only if the node will require authentication. */
-static bool may_choose_addr(const loading_t *self) {
+/* Whether a node that is not in its list wants to listen on the address that leads to its peers.
+ * Nobody has named that address, so it needs `key`, and the store must not stay open. */
+static bool wants_addr_chosen(const loading_t *self) {
     static const setting_t addresses[] = {SETTING_ADDR, SETTING_RAFT_ADDR, SETTING_ADVERTISE,
                                           SETTING_RAFT_ADVERTISE};
     for (size_t i = 0; i < sizeof addresses / sizeof *addresses; i++)
         if (self->origins[addresses[i]] != ORIGIN_DEFAULT)
             return false;
-    return self->settings->key[0] && !local_home_unencrypted(self->settings->home);
+    return self->settings->key[0];
+}
+
+bool store_stays_open(const settings_t *settings) {
+    return (settings->open || settings->as_etcd) && local_home_unencrypted(settings->home);
 }
 
 /* Whoever is in his own list listens there, and is known to others by that. */
@@ -306,7 +310,8 @@ static void place_default(loading_t *self) {
     settings_t *settings = self->settings;
     bool addr = self->origins[SETTING_ADDR] != ORIGIN_DEFAULT;
     bool advertise = self->origins[SETTING_ADVERTISE] != ORIGIN_DEFAULT;
-    bool listed = settings->peer_count > 1, chooses = settings->peer_count && may_choose_addr(self);
+    bool listed = settings->peer_count > 1;
+    bool chooses = settings->peer_count && wants_addr_chosen(self) && !store_stays_open(settings);
     if ((!listed && !chooses) || (addr && (advertise || !address_wildcard(settings->addr))))
         return;
     settings->unplaced = true;

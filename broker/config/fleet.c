@@ -61,11 +61,17 @@ static int source_find(loading_t *self, unsigned port, char out[LIMIT_ADDR_BYTES
                         name, target.number[0] ? "has no route" : "does not resolve");
 }
 
-int fleet_place(loading_t *self, bool may_choose) {
+int fleet_place(loading_t *self, bool chooses) {
     settings_t *settings = self->settings;
     const char *name = settings->peers[0];
     bool advertises = self->origins[SETTING_ADVERTISE] != ORIGIN_DEFAULT;
-    if (may_choose)
+    if (chooses && store_stays_open(settings) && needs_address(self))
+        return loading_fail(self, loading_code(self, SETTING_OPEN),
+                            "no other instance could reach this node, because --open on keeps its "
+                            "store without authentication, and so on loopback. Remove --open on, "
+                            "which has the effect of drax-cli key on, or set --addr %s",
+                            name);
+    if (chooses)
         return source_find(self, address_port(name), settings->addr);
     if (address_same_host(settings->addr, name))
         return source_find(self, address_port(settings->addr), settings->addr);

@@ -159,8 +159,12 @@ own_t own_find(const settings_t *settings, unsigned port);
 /* Refuses `voters` where it cannot work. 0, DRAX_EUSAGE or DRAX_ECONFIG. */
 int fleet_check(loading_t *self);
 /* For a node that follows a name: puts its own address into `addr` or `advertise`, where these lack
- * it. `may_choose`: it may also listen there unasked. 0, or DRAX_ENOTFOUND with `unplaced`. */
-int fleet_place(loading_t *self, bool may_choose);
+ * it. `chooses`: it also listens there unasked. 0, DRAX_ENOTFOUND with `unplaced`, or as for
+ * fleet_check if the store stays open. */
+int fleet_place(loading_t *self, bool chooses);
+/* Whether the store will serve without authentication, although it has `key`. Any other store that
+ * has none enables it before it listens, or refuses to start. */
+bool store_stays_open(const settings_t *settings);
 /* Once the addresses are known: completes the waits, which are 0 without `voters`. */
 void fleet_waits_default(loading_t *self);
 

@@ -83,16 +83,18 @@ static void only_a_node_with_a_secret_chooses_its_address(void **state) {
     assert_string_equal(settings.addr, "127.0.0.9:1");
 }
 
-static void a_store_without_authentication_stays_on_loopback(void **state) {
+static void a_store_without_authentication_leaves_loopback_unless_it_stays_open(void **state) {
     (void) state;
     char home[] = "/tmp/drax-fleet-XXXXXX", journal[64], flags[128];
     assert_non_null(mkdtemp(home));
     snprintf(journal, sizeof journal, "%s/journal", home);
     assert_int_equal(mkdir(journal, S_IRWXU), 0);
+    snprintf(flags, sizeof flags, FLEET "--key k --open on --home %s", home);
+    const bool refused = load(flags) == DRAX_EUSAGE && strstr(detail, "Remove --open on");
     snprintf(flags, sizeof flags, FLEET "--key k --home %s", home);
     int rc = load(flags);
-    assert_true(rmdir(journal) == 0 && rmdir(home) == 0 && rc == 0);
-    assert_string_equal(settings.addr, "127.0.0.1:2380");
+    assert_true(rmdir(journal) == 0 && rmdir(home) == 0 && rc == 0 && refused);
+    assert_string_equal(settings.addr, "127.0.0.1:2400");
 }
 
 static void an_embedded_node_chooses_its_address(void **state) {
@@ -140,7 +142,7 @@ int main(void) {
         cmocka_unit_test(voters_needs_peer),
         cmocka_unit_test(drop_in_mode_refuses_voters),
         cmocka_unit_test(only_a_node_with_a_secret_chooses_its_address),
-        cmocka_unit_test(a_store_without_authentication_stays_on_loopback),
+        cmocka_unit_test(a_store_without_authentication_leaves_loopback_unless_it_stays_open),
         cmocka_unit_test(an_embedded_node_chooses_its_address),
         cmocka_unit_test(the_name_and_a_wildcard_stand_for_the_own_address),
         cmocka_unit_test(the_shared_name_is_not_advertised),
