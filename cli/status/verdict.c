@@ -7,6 +7,10 @@ availability_t status_availability(const json_t *status) {
     return availability_parse(slice_of_text(json_text_at(status, "availability")));
 }
 
+standing_t status_standing(const json_t *status) {
+    return standing_parse(slice_of_text(json_text_at(status, "standing")));
+}
+
 bool status_etcd_down(const json_t *status) {
     return json_is_false(json_at(status, "vitals.etcd.running"));
 }
@@ -28,6 +32,12 @@ health_t verdict_of_member(const json_t *member) {
     if (availability != AVAILABILITY_SERVING)
         return (health_t){HEALTH_NOT_SERVING, availability_name(availability),
                           availability_text(availability)};
+    if (status_standing(status) == STANDING_PAUSED)
+        return (health_t){HEALTH_NOT_SERVING, "paused", STANDING_PAUSED_TEXT};
+    if (status_standing(status) == STANDING_LEAVING)
+        return (health_t){HEALTH_NOT_SERVING, "leaving",
+                          "this node is stopping, and refuses calls. It still votes until a new "
+                          "instance replaces it, or its stop-wait is over"};
     if (status_etcd_down(status))
         return (health_t){HEALTH_ETCD_DOWN, "etcd_down", "this node's etcd port is closed"};
     if (certificate_expired(status))

@@ -7,13 +7,14 @@
 #define DRAX_CLI_VERDICT_H
 
 #include "broker/base/availability.h"
+#include "broker/base/standing.h"
 #include "cli/status/json_path.h"
 
 /* The first that applies. A member without space is healthy for as long as it serves reads. */
 typedef enum {
     HEALTH_UNREACHABLE,
     HEALTH_LEADERLESS,
-    HEALTH_NOT_SERVING, /* its `availability` says why */
+    HEALTH_NOT_SERVING, /* its `availability` or its `standing` says why */
     HEALTH_ETCD_DOWN,
     HEALTH_CERTIFICATE_EXPIRED, /* so etcd clients reject it */
     HEALTH_HEALTHY
@@ -44,6 +45,7 @@ typedef struct verdict {
 } verdict_t;
 
 availability_t status_availability(const json_t *status);
+standing_t status_standing(const json_t *status);
 bool status_etcd_down(const json_t *status);
 
 health_t verdict_of_member(const json_t *member);

@@ -3,6 +3,7 @@
 # of the time, so several run at once.
 drax_python_tests(cluster test_*.py */test_*.py
   APART test_cluster.Killing test_lock.ThreeNodes test_node.ExitCodes test_node.Lifecycle
+        test_stay.Threads
         test_watch.FirstPairs test_watch.Credit test_watch.Limits test_watch.Compacted)
 drax_tests_set(".*" COST 20)
 
@@ -23,6 +24,7 @@ drax_tests_set("cluster_test_(key_change|narrow_line)" TIER check COST 40)
 drax_tests_set(cluster_test_mixed_files TIER check LONGER COST 60)
 drax_tests_set(cluster_test_protocol_flood TIER check LONGER)
 drax_tests_set("cluster_test_(rollback|salvage)" TIER check COST 50)
+drax_tests_set("cluster_test_stay(_Threads)?" TIER check COST 35)
 drax_tests_set(cluster_test_service_user TIER check ${DRAX_MAY_SKIP})
 drax_tests_set("cluster_test_watch_(Compacted|Credit|FirstPairs|Limits)" TIER check COST 40)
 

@@ -151,6 +151,8 @@ static void the_verdict_and_the_findings_agree(void **state) {
         {"{\"availability\": \"stalled\"}", "stalled", 3, VERDICT_DEGRADED, -2, 3},
         {"{\"leader\": null, \"vitals\": {\"etcd\": {\"running\": false}}}", "leaderless", 3,
          VERDICT_NO_LEADER, -2, 4},
+        {"{\"standing\": \"paused\"}", "paused", 1, VERDICT_DEGRADED, 0, 1},
+        {"{\"standing\": \"leaving\"}", "leaving", 1, VERDICT_DEGRADED, 0, 1},
         {"{\"no_space\": true}", "healthy", 1, VERDICT_HEALTHY, 0, 1},
         {"{\"no_space\": true}", "healthy", 2, VERDICT_NO_SPACE, -1, 2},
         {"{\"vitals\": {\"etcd\": {\"running\": false}}}", "etcd_down", 1, VERDICT_DEGRADED, 0, 1},

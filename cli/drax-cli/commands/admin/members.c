@@ -175,6 +175,12 @@ static int health_run(cli_t *cli) {
     int error = drax_member_list(cli->drax, cli->options, NULL);
     if (error != 0)
         return cli_call_fail(cli, error);
+    json_t *status = nullptr; /* a paused fleet still lists its members */
+    const bool paused =
+        status_read(cli->drax, &status) == 0 && status_standing(status) == STANDING_PAUSED;
+    json_decref(status);
+    if (paused)
+        return cli_fail(EXIT_UNAVAILABLE, "%s", STANDING_PAUSED_TEXT);
     puts(cli->output == OUTPUT_JSON ? "{\"health\": \"healthy\"}" : "healthy");
     return EXIT_OK;
 }
