@@ -21,7 +21,8 @@
  *  1. Those of drax.h: 0 or a negative DRAX_ERR_… code, `T **out` gives, times in milliseconds.
  *  2. Nothing here handles or sends signals (the node's threads block all of them, and a broken
  *     connection raises none), exits, prints, reads the environment, or changes the working
- *     directory, the umask or limits. An expected failure is returned or told.
+ *     directory, the umask or limits. An expected failure is returned or told. The one
+ *     exception is SIGTERM with the setting "voters", see drax_node_sigterm.
  *  3. A node does not survive fork(): in the child its functions give DRAX_ERR_CLOSED and
  *     drax_node_stop does nothing. The child keeps neither the locks nor the ports, and may
  *     start nodes of its own. EMBEDDED-NODES.md has the exceptions.
@@ -62,6 +63,9 @@ DRAX_API void drax_node_options_destroy(drax_node_options_t **self);
  *   peer            addr of active nodes to join, separated by commas; may be set more than once
  *   voters          3, 5 or 7: the cluster is a fleet that manages its own members, and `peer` may
  *                   be one host name for all of its instances                      none
+ *   start-wait      with `voters`: how long a first start waits for the data       5min
+ *   stop-wait       with `voters`: how long a needed voter waits to be replaced    25s
+ *                   On loopback, both default to 0
  *   existing        on: a node with an empty home only joins, and never bootstraps off
  *   key             the cluster secret file (drax_key_new)      none: only on loopback
  *   open            on: serve other machines without `key`, and keep `key` from securing an
@@ -93,7 +97,8 @@ DRAX_API void drax_node_options_unbound_set(drax_node_options_t *self, bool unbo
  * can take many seconds. drax_node_start and drax_node_standby_start wait for that, so that the
  * first call does not time out. False: they do not wait, for a program that wants to be able to
  * give up, for example at a signal. Before its first call, it then polls drax_node_starting or
- * drax_node_standby_starting. */
+ * drax_node_standby_starting. False also skips the wait of a fleet's first start, which the program
+ * then does with drax_node_start_poll or drax_node_standby_start_poll. */
 DRAX_API void drax_node_options_start_wait_set(drax_node_options_t *self, bool wait);
 
 /* A node has a port for clients and joining nodes (addr), and one for its peers (raft-addr). */
@@ -283,9 +288,18 @@ DRAX_API int drax_node_snapshot_to_etcd(const drax_node_options_t *options, cons
  * as soon as it can, see drax_node_ready_wait. After an error *out is NULL and nothing is left
  * running. DRAX_ERR_USAGE (options), DRAX_ERR_IN_USE (a port; or the home, and whoever has it did
  * not end within 2 s), DRAX_ERR_STORAGE, DRAX_ERR_SYSTEM, DRAX_ERR_NO_MEMORY.
- * Without ports, it also waits for overdue keys, see drax_node_options_start_wait_set. */
+ * Without ports, it also waits for overdue keys, see drax_node_options_start_wait_set.
+ *
+ * With "voters", a node that has never had the data waits until it is ready, and fails with
+ * DRAX_ERR_TIMEOUT after "start-wait". If the calling thread handles SIGINT or SIGTERM meanwhile, or
+ * has blocked one that arrives, the call returns 0 at once, so that the program can stop. A node
+ * with a transport does not wait here, because it needs drax_node_connect to get the data. */
 DRAX_API int drax_node_start(drax_node_t **out, const drax_node_options_t *options, char *detail,
                              size_t detail_size);
+
+/* One step of that wait for the data, which takes up to a second. Returns DRAX_WOULD_WAIT while the
+ * wait goes on, and otherwise 0 or an error as drax_node_start does. It does not stop the node. */
+DRAX_API int drax_node_start_poll(drax_node_t *self, char *detail, size_t detail_size);
 
 /* Whether the node is still removing expired keys, see drax_node_options_start_wait_set. */
 DRAX_API bool drax_node_starting(drax_node_t *self);
@@ -335,8 +349,25 @@ DRAX_API int drax_node_end_wait(drax_node_t *self, uint64_t timeout_ms, char *de
 /* Hands leadership over, answers what is under way, flushes, closes the home, and sets *self to
  * NULL; a NULL *self is allowed. Takes up to 5 s, or as long as the disk needs for what it was
  * given. Ends every wait for the node with DRAX_ERR_CLOSED. Clients from drax_node_store may be
- * left: their calls end at once, see drax_new_in. With "voters", it can take 3 s more. */
+ * left: their calls end at once, see drax_new_in. With "voters", it can take 3 s more, and a voter
+ * that the quorum needs first waits to be replaced, for up to "stop-wait". */
 DRAX_API void drax_node_stop(drax_node_t **self);
+
+/* Begins that stop, unless it has begun, and waits up to `timeout_ms`. Returns true once
+ * drax_node_stop, which must follow, has only to free the node. Until then a program with a
+ * transport must go on carrying connections, because the replacement joins through them. */
+DRAX_API bool drax_node_leave(drax_node_t *self, uint64_t timeout_ms);
+
+/* Makes the node's stop skip "stop-wait", or ends that wait. It does not begin a stop. A signal
+ * handler may call it, for example at Ctrl-C. drax_node_stop sets *self to NULL only after the wait.
+ * If another thread may call this meanwhile, wait with drax_node_leave instead. */
+DRAX_API void drax_node_hurry(drax_node_t *self);
+
+/* The handler that a start with "voters" installs if SIGTERM has its default action. It returns at
+ * once. A thread then stops all nodes with "voters", and ends the process by that signal. Meanwhile
+ * the program's calls are served and its locks are renewed, and exit() and drax_node_stop do not
+ * return. The program's own handler, set earlier or later, wins, and may end by calling this. */
+DRAX_API void drax_node_sigterm(int number);
 
 /* A client of this node, without a network between them; the caller ends it with drax_destroy,
  * before or after the node is stopped. It reaches no other node: what the node answers is
@@ -366,7 +397,8 @@ typedef struct drax_node_standby drax_node_standby_t;
 /* Starts the node unless an embedded one runs in the home, and then stands by. It waits up to
  * `timeout_ms`, but at least 2 s, for the home's lock and for the creation of a new store. It fails
  * like drax_node_start, and with DRAX_ERR_USAGE if the running node has another addr, peer or key.
- * It then waits without a limit for overdue keys, see drax_node_options_start_wait_set.
+ * It then waits without a limit for overdue keys, see drax_node_options_start_wait_set, and in a
+ * fleet for the data, as drax_node_start does.
  *
  * A standby does not survive fork(). The child passes the inherited one as `parent`, which is
  * otherwise NULL. The new one then stands by for the same store, with the parent's settings. */
@@ -378,6 +410,10 @@ DRAX_API int drax_node_standby_start(drax_node_standby_t **out, const drax_node_
  * the next node may find expired keys. It turns false after 5 s without a sign of such a node, for
  * example if the node's process is stopped. */
 DRAX_API bool drax_node_standby_starting(drax_node_standby_t *self);
+
+/* As drax_node_start_poll, through the client `store`. */
+DRAX_API int drax_node_standby_start_poll(drax_node_standby_t *self, drax_t *store, char *detail,
+                                          size_t detail_size);
 
 /* Returns 0 while a node runs or is about to, and otherwise the reason, with a sentence. */
 DRAX_API int drax_node_standby_check(drax_node_standby_t *self, char *detail, size_t detail_size);
@@ -396,8 +432,12 @@ DRAX_API bool drax_node_standby_status_ready(drax_node_standby_t *self, const dr
 DRAX_API int drax_node_standby_process(const drax_node_standby_t *self);
 
 /* Also stops the node if it runs here, and sets *self to NULL; a NULL *self is allowed. No other
- * call of the standby may be in progress. */
+ * call of the standby may be in progress. Only the last standby of a home waits for "stop-wait". */
 DRAX_API void drax_node_standby_stop(drax_node_standby_t **self);
+
+/* As drax_node_leave and drax_node_hurry. */
+DRAX_API bool drax_node_standby_leave(drax_node_standby_t *self, uint64_t timeout_ms);
+DRAX_API void drax_node_standby_hurry(drax_node_standby_t *self);
 
 #ifdef __cplusplus
 }

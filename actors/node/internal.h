@@ -15,8 +15,10 @@
 #include "actors/life/life.h"
 #include "actors/node/options.h"
 #include "actors/node/ports.h"
+#include "actors/node/sigterm.h"
 
 #define NODE_PARTS 3
+#define NODE_GATEWAY (NODE_PARTS - 1) /* its index among the parts */
 #define NODE_LOCKS (NODE_PARTS + 1)
 /* The name of a node among the inproc endpoints of its own context. */
 #define NODE_INPROC "node"
@@ -38,6 +40,16 @@ typedef struct part {
     bool told; /* to stop */
 } part_t;
 
+/* What one `status` has shown. */
+typedef enum { LOOK_UNKNOWN, LOOK_LACKS_DATA, LOOK_HAS_DATA, LOOK_READY } node_look_t;
+
+/* first_start.c. Any number of threads may poll it. */
+typedef struct first_start {
+    _Atomic bool over, lacked_data;
+    uint64_t begun_ms;
+    _Atomic uint64_t warning_ms; /* when the next one is due */
+} first_start_t;
+
 struct drax_node {
     pid_t process; /* that has the threads: not the child of a fork */
     settings_t settings;
@@ -55,6 +67,10 @@ struct drax_node {
     int notice; /* notice.h; -1: none */
     stats_t stats;
     direct_t direct;
+    first_start_t first_start;
+    sigterm_entry_t sigterm;
+    _Atomic bool hurried;     /* its stop does not wait for a replacement */
+    _Atomic uint64_t stop_ms; /* when the parts are forced to end; 0 until the stop begins */
     part_t parts[NODE_PARTS]; /* in the order of their dependence: storage, raft, gateway */
 
     pthread_mutex_t lock; /* guards what follows */
@@ -62,6 +78,7 @@ struct drax_node {
     size_t references; /* the host's, waits', clients' */
     bool started;
     _Atomic bool disk_failed; /* as the storage actor has found; also read without the lock */
+    bool lingers; /* the gateway is stopping, but serves (life_linger); then comes `stopping` */
     bool stopping;
     bool forced; /* to end without good order */
     int error;   /* DRAX_ERR_…, of the first failure */
@@ -95,11 +112,21 @@ int node_start(drax_node_t **out, const drax_node_options_t *options, node_share
  * its state in `out`. If `voters` is 0, it asks as in drax_node_ready_wait. */
 bool node_status_ready(const settings_t *settings, drax_t *store, size_t voters, char *out,
                        size_t size);
-/* The same, from a result of `status`. */
+/* The same, with more detail. */
+node_look_t node_status_look(const settings_t *settings, drax_t *store, size_t voters, char *out,
+                             size_t size);
+/* As node_status_ready, from a result of `status`. */
 bool node_status_read(const settings_t *settings, const drax_field_t *status, size_t voters,
                       char *out, size_t size);
 /* Returns false if neither a failure nor an attempt to join explains the node's state. */
 bool node_obstacle_explain(drax_node_t *self, char *out, size_t size);
+
+first_start_t first_start_begin(const settings_t *settings);
+/* Returns as drax_node_start_poll. `reason` is the explanation that came with `look`. */
+int first_start_decide(first_start_t *self, const settings_t *settings, const log_t *log,
+                       node_look_t look, const char *reason, char *detail, size_t detail_size);
+/* Repeats `poll_once` while it returns DRAX_WOULD_WAIT. Returns 0 after SIGINT or SIGTERM. */
+int first_start_wait(int (*poll_once)(void *hint), void *hint);
 
 /* The code of drax.h for one of broker/error.h. */
 int node_error(int rc);

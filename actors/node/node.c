@@ -50,9 +50,24 @@ static void node_unref(void *node);
 
 /* ---- the host's calls ---- */
 
+static int start_poll(void *node) {
+    return drax_node_start_poll(node, nullptr, 0);
+}
+
 int drax_node_start(drax_node_t **out, const drax_node_options_t *options, char *detail,
                     size_t detail_size) {
-    return node_start(out, options, NULL, detail, detail_size);
+    int error = node_start(out, options, NULL, detail, detail_size);
+    if (error || options->no_start_wait || options->route ||
+        first_start_wait(start_poll, *out) == 0)
+        return error;
+    error = drax_node_start_poll(*out, detail, detail ? detail_size : 0);
+    if (error < 0)
+        drax_node_stop(out);
+    return MIN_OF(error, 0);
+}
+
+static bool sigterm_leave(void *node, uint64_t timeout_ms) {
+    return drax_node_leave(node, timeout_ms);
 }
 
 bool drax_node_starting(drax_node_t *self) {
@@ -113,6 +128,10 @@ int node_start(drax_node_t **out, const drax_node_options_t *options, node_share
         error = node_claim(self, detail, detail_size);
         if (error == 0)
             error = parts_start(self, !shared && !options->no_start_wait, detail, detail_size);
+        if (error == 0 && !shared && self->settings.voters) {
+            self->sigterm = (sigterm_entry_t){.leave = sigterm_leave, .hint = self};
+            sigterm_list(&self->sigterm);
+        }
         if (error && shared)
             shared->disk_failed = self->disk_failed;
         if (error)
@@ -174,26 +193,54 @@ int drax_node_end_wait(drax_node_t *self, uint64_t timeout_ms, char *detail, siz
     return node_wait(self, node_over, timeout_ms, detail, detail_size);
 }
 
-void drax_node_stop(drax_node_t **self_p) {
-    drax_node_t *self = *self_p;
-    *self_p = NULL;
-    if (!self || self->process != getpid())
+/* A signal handler may call this, so it takes no lock. */
+void drax_node_hurry(drax_node_t *self) {
+    if (self->process != getpid() || self->hurried)
         return;
-    uint64_t deadline_ms =
-        deadline_after(NODE_STOP_MS + (self->settings.voters ? RAFT_LEAVE_MS : 0));
-    pthread_mutex_lock(&self->lock);
-    self->stopping = true;
+    self->hurried = true;
+    if (self->stop_ms)
+        (void) eventfd_write(self->parts[NODE_GATEWAY].stop_fd, 1);
+}
+
+/* With the lock held. */
+static void stop_begin(drax_node_t *self) {
+    const uint64_t stay_ms = self->hurried || self->error ? 0 : self->settings.stop_wait_ms;
+    self->stop_ms =
+        deadline_after(NODE_STOP_MS + (self->settings.voters ? RAFT_LEAVE_MS : 0) + stay_ms);
+    self->lingers = stay_ms && sigterm_arrived();
+    self->stopping = !self->lingers;
     node_stop_next(self);
     pthread_cond_broadcast(&self->changed);
+}
+
+bool drax_node_leave(drax_node_t *self, uint64_t timeout_ms) {
+    if (self->process != getpid())
+        return true;
+    const uint64_t deadline_ms = deadline_after(timeout_ms);
+    pthread_mutex_lock(&self->lock);
+    if (!self->stop_ms)
+        stop_begin(self);
     bool in_time = true;
     while (!node_over(self) && in_time)
-        in_time = condition_wait(&self->changed, &self->lock, deadline_ms);
-    if (!node_over(self)) {
+        in_time = condition_wait(&self->changed, &self->lock, MIN_OF(deadline_ms, self->stop_ms));
+    if (!node_over(self) && !self->forced && clock_now_ms() >= self->stop_ms) {
         self->forced = true;
         for (size_t i = 0; i < NODE_PARTS; i++)
             (void) eventfd_write(self->parts[i].stop_fd, 1);
     }
+    const bool done = node_over(self) || self->forced;
     pthread_mutex_unlock(&self->lock);
+    return done;
+}
+
+void drax_node_stop(drax_node_t **self_p) {
+    drax_node_t *self = *self_p;
+    if (self)
+        (void) drax_node_leave(self, DRAX_FOREVER);
+    *self_p = NULL; /* only now, because a signal handler may pass it to drax_node_hurry */
+    if (!self || self->process != getpid())
+        return;
+    sigterm_unlist(&self->sigterm);
     threads_join(self);
     ports_close(&self->ports);
     node_unref(self);
@@ -280,13 +327,13 @@ void node_fail(drax_node_t *self, int error, const char *detail) {
 }
 
 void node_stop_next(drax_node_t *self) {
-    if (!self->stopping && !self->error)
+    if (!self->stop_ms && !self->error)
         return;
     for (size_t i = NODE_PARTS; i-- > 0;) {
         part_t *part = &self->parts[i];
         if (part->state == PART_ENDED)
             continue;
-        if (!part->told)
+        if (!part->told || self->error)             /* a failure ends the stop-wait */
             (void) eventfd_write(part->stop_fd, 1); /* far from its limit, so it cannot fail */
         part->told = true;
         if (!self->error)
@@ -347,6 +394,7 @@ static int node_new(drax_node_t **out, const drax_node_options_t *options, node_
         self->locks[0] = shared->lock;
         shared->lock = -1;
     }
+    self->first_start = first_start_begin(&self->settings);
     node_metrics_open(self);
     for (size_t i = 0; i < NODE_PARTS; i++) {
         self->parts[i] =
@@ -380,7 +428,7 @@ static int place_renew(int *lock, const char *home, char *detail, size_t detail_
     snprintf(path, sizeof path, "%s/" STORAGE_LOCK, home);
     struct stat status;
     if (lstat(path, &status) != 0 || status.st_size != 0 || unlink(path) != 0)
-        return 0; /* a link, or a file with content, is not Drax's */
+        return 0;    /* a link, or a file with content, is not Drax's */
     int old = *lock; /* stays open, so that the new file gets another inode */
     int rc = home_lock(lock, home, STORAGE_LOCK, detail, detail_size);
     home_unlock(&old);

@@ -18,6 +18,7 @@
 #define SOUND "drax-sound"
 #define FAILED "drax-failed"
 #define PULSE_OFFSET (1 << 30) /* far beyond the lock whose length is a process id */
+#define STANDBY_OFFSET (1 << 29)
 #define NOTICE_BYTES                                                                               \
     (sizeof SOUND + LIMIT_ADDR_BYTES + (size_t) LIMIT_PEERS_BYTES + LIMIT_PATH_BYTES)
 
@@ -107,6 +108,25 @@ static struct flock lock_find(const char *home) {
         lock.l_type = F_UNLCK;
     parent_only_close(&fd);
     return lock;
+}
+
+static int byte_lock(int fd, short type, off_t offset) {
+    return fcntl(fd, F_OFD_SETLK, &(struct flock){.l_type = type, .l_start = offset, .l_len = 1});
+}
+
+void notice_standby_add(int fd) {
+    (void) byte_lock(fd, F_RDLCK, STANDBY_OFFSET);
+}
+
+bool notice_has_other_standby(int fd) {
+    struct flock lock = {.l_type = F_WRLCK, .l_start = STANDBY_OFFSET, .l_len = 1};
+    return fcntl(fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+}
+
+bool notice_standby_remove(int fd) {
+    (void) byte_lock(fd, F_UNLCK, STANDBY_OFFSET);
+    return !notice_has_other_standby(fd) &&
+           (byte_lock(fd, F_WRLCK, STANDBY_OFFSET + 1) == 0 || errno != EAGAIN);
 }
 
 bool notice_live(const char *home) {

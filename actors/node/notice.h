@@ -12,6 +12,8 @@
  *     because such a lock names no process, and a full disk may refuse to write the id.
  *  3. While the node removes overdue keys (actors/storage/closed_time.h), it has a second lock. Its
  *     length, the pulse, keeps growing, so that a standby can tell a slow node from a stopped one.
+ *  4. In a fleet, each standby that could take over has a shared lock on one byte. The last one to
+ *     stop locks the next byte, so that no two count as the last.
  */
 #ifndef DRAX_ACTORS_NODE_NOTICE_H
 #define DRAX_ACTORS_NODE_NOTICE_H
@@ -30,6 +32,12 @@ int notice_publish(int fd, const settings_t *settings, bool unbound);
 void notice_pulse_set(int fd, int64_t pulse);
 /* Writes "failed" unless `failure` is NULL. Sets *fd to -1, which it may be already. */
 void notice_close(int *fd, const char *failure);
+
+/* `fd` is a standby's own, from notice_open. After a failure, a standby counts as the only one. */
+void notice_standby_add(int fd);
+/* Returns whether this standby was the last. */
+bool notice_standby_remove(int fd);
+bool notice_has_other_standby(int fd);
 
 bool notice_live(const char *home);
 /* NOTICE_SERVING also if the notice cannot be read, because that is no reason to delay a call. */

@@ -14,9 +14,10 @@ static int stop_read(void *hint, uint64_t now_ms) {
     (void) eventfd_read(self->stop_fd, &count);
     pthread_mutex_lock(&self->node->lock);
     bool forced = self->node->forced, stops = forced || self->told;
+    const bool hurried = self->node->hurried || self->node->error;
     pthread_mutex_unlock(&self->node->lock);
     if (stops)
-        life_stop(self->life, true, now_ms);
+        life_stop(self->life, hurried, now_ms);
     else
         life_keys_reload(self->life);
     return forced ? LOOP_DONE : 0;
@@ -121,6 +122,7 @@ static void part_end(part_t *self, int rc, const char *what) {
     if (rc)
         part_fail(self, rc, what);
     self->state = PART_ENDED;
+    node->stopping = node->stopping || node->lingers;
     bool over = node_over(node);
     if (over)
         node_close(node);

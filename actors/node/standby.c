@@ -10,6 +10,8 @@
  *     under the lock, and passes that lock on to its node.
  *  3. A store is known by its place, which is new for each store that an open creates (node.c), and
  *     by its cluster. A node's id would not do, because it changes while the cluster forms.
+ *  4. In a fleet, only the last standby to stop waits for a replacement (`stop-wait`). It takes the
+ *     node over for that, because all processes of an instance may stop at once.
  */
 #include <assert.h>
 #include <errno.h>
@@ -34,6 +36,8 @@
 #define PULSE_LOOKS 50u
 /* A process with fewer free descriptors leaves the node to the others. */
 #define TAKEOVER_DESCRIPTORS 64u
+/* How long the last standby waits for the node of another process to stop. */
+#define LAST_TAKEOVER_MS (NODE_STOP_MS + RAFT_LEAVE_MS)
 #define DETAIL_BYTES DRAX_NODE_DETAIL_BYTES
 /* An outcome beside 0 and the errors: nothing is known yet, so look again. */
 #define UNDECIDED 1
@@ -53,10 +57,14 @@ struct drax_node_standby {
     pthread_t thread;
     seen_t seen;
     standby_phase_t phase;
+    int notice; /* for notice_standby_add; -1 without a stop-wait */
+    first_start_t first_start;
+    sigterm_entry_t sigterm;
+    _Atomic bool hurried;
 
     pthread_mutex_t lock; /* guards changes of what follows, and other threads' reads */
     pthread_cond_t changed;
-    bool stopping;
+    bool stopping, left;
     drax_node_t *node; /* NULL unless it runs here */
     int error;         /* why no node runs */
     char detail[DETAIL_BYTES];
@@ -236,6 +244,28 @@ static int look(drax_node_standby_t *self, char *detail) {
     return UNDECIDED;
 }
 
+static bool stay_wanted(const drax_node_standby_t *self) {
+    return !self->hurried && !notice_has_other_standby(self->notice);
+}
+
+static void last_take_over(drax_node_standby_t *self, char *detail) {
+    const uint64_t until_ms = clock_now_ms() + LAST_TAKEOVER_MS;
+    while (stay_wanted(self) && look(self, detail) >= 0 && !self->node && clock_now_ms() < until_ms)
+        (void) usleep(OPEN_LOOK_MS * 1000);
+    if (self->node) /* until then, the node does not know that it is a voter */
+        (void) node_started_wait(self->node, NODE_STOP_MS);
+}
+
+static void standby_leave(drax_node_standby_t *self, char *detail) {
+    const bool last = self->notice < 0 || notice_standby_remove(self->notice);
+    if (last && self->notice >= 0 && !self->node)
+        last_take_over(self, detail);
+    for (bool done = !self->node; !done; done = drax_node_leave(self->node, LOOK_MS))
+        if (!last || !stay_wanted(self))
+            drax_node_hurry(self->node);
+    notice_close(&self->notice, nullptr);
+}
+
 static void *standby_main(void *hint) {
     drax_node_standby_t *self = hint;
     char detail[DETAIL_BYTES] = "";
@@ -255,6 +285,11 @@ static void *standby_main(void *hint) {
             (void) condition_wait(&self->changed, &self->lock, clock_now_ms() + LOOK_MS);
     }
     pthread_mutex_unlock(&self->lock);
+    standby_leave(self, detail);
+    pthread_mutex_lock(&self->lock);
+    self->left = true;
+    pthread_cond_broadcast(&self->changed);
+    pthread_mutex_unlock(&self->lock);
     return NULL;
 }
 
@@ -272,6 +307,50 @@ static void parent_follow(drax_node_standby_t *self, const drax_node_standby_t *
     }
 }
 
+static bool sigterm_leave(void *standby, uint64_t timeout_ms) {
+    return drax_node_standby_leave(standby, timeout_ms);
+}
+
+static bool standby_begin(drax_node_standby_t *self) {
+    self->first_start = first_start_begin(&self->settings);
+    if (self->settings.stop_wait_ms && notice_open(&self->notice, self->settings.home) == 0)
+        notice_standby_add(self->notice);
+    self->has_thread = thread_start(&self->thread, standby_main, self);
+    if (self->has_thread && self->settings.voters) {
+        self->sigterm = (sigterm_entry_t){.leave = sigterm_leave, .hint = self};
+        sigterm_list(&self->sigterm);
+    }
+    return self->has_thread;
+}
+
+typedef struct start {
+    drax_node_standby_t *standby;
+    drax_t *store;
+    char *detail;
+    size_t detail_size;
+} start_t;
+
+static int start_poll(void *hint) {
+    const start_t *start = hint;
+    return drax_node_standby_start_poll(start->standby, start->store, start->detail,
+                                        start->detail_size);
+}
+
+static int start_wait(start_t *start) {
+    char endpoint[sizeof start->standby->settings.home + sizeof "/."];
+    while (drax_node_standby_starting(start->standby))
+        (void) usleep(OPEN_LOOK_MS * 1000);
+    if (start->standby->first_start.over)
+        return 0;
+    /* The ending keeps a comma in the path from beginning a list of addresses. */
+    snprintf(endpoint, sizeof endpoint, "%s/.", start->standby->settings.home);
+    int error = drax_new(&start->store, endpoint);
+    if (error == 0)
+        error = first_start_wait(start_poll, start);
+    drax_destroy(&start->store);
+    return error;
+}
+
 int drax_node_standby_start(drax_node_standby_t **out, const drax_node_options_t *options,
                             const drax_node_standby_t *parent, uint64_t timeout_ms, char *detail,
                             size_t detail_size) {
@@ -280,6 +359,7 @@ int drax_node_standby_start(drax_node_standby_t **out, const drax_node_options_t
     if (!self)
         return DRAX_ERR_NO_MEMORY;
     self->process = getpid();
+    self->notice = -1;
     self->options = *options;
     self->options.pairs = NULL;
     self->options.count = 0;
@@ -292,14 +372,15 @@ int drax_node_standby_start(drax_node_standby_t **out, const drax_node_options_t
         error = node_options_settings(options, &self->settings, self->detail, DETAIL_BYTES);
     if (error == 0 && !parent)
         error = store_open(self, timeout_ms, self->detail);
-    self->has_thread = error == 0 && thread_start(&self->thread, standby_main, self);
-    while (self->has_thread && !options->no_start_wait && drax_node_standby_starting(self))
-        (void) usleep(OPEN_LOOK_MS * 1000);
-    if (self->has_thread)
-        return 0;
-    snprintf(detail, detail_size, "%s", error ? self->detail : "cannot create a thread");
-    drax_node_standby_stop(out);
-    return error ? error : DRAX_ERR_SYSTEM;
+    if (error || !standby_begin(self)) {
+        snprintf(detail, detail_size, "%s", error ? self->detail : "cannot create a thread");
+        error = error ? error : DRAX_ERR_SYSTEM;
+    } else if (!options->no_start_wait) {
+        error = start_wait(&(start_t){self, nullptr, detail, detail_size});
+    }
+    if (error)
+        drax_node_standby_stop(out);
+    return error;
 }
 
 bool drax_node_standby_starting(drax_node_standby_t *self) {
@@ -343,6 +424,27 @@ bool drax_node_standby_ready(drax_node_standby_t *self, drax_t *store, size_t vo
     return node_status_ready(&self->settings, store, voters, out, hindered ? 0 : size);
 }
 
+static void log_pass(void *options, log_level_t level, const char *actor, const char *text) {
+    const drax_node_options_t *self = options;
+    if (self->log)
+        self->log(self->log_hint, (drax_log_level_t) level, actor, text);
+}
+
+int drax_node_standby_start_poll(drax_node_standby_t *self, drax_t *store, char *detail,
+                                 size_t detail_size) {
+    char reason[DETAIL_BYTES];
+    int error = drax_node_standby_check(self, detail, detail_size);
+    if (error || self->first_start.over)
+        return self->first_start.over ? 0 : error;
+    const bool hindered = obstacle_explain(self, reason, sizeof reason);
+    const node_look_t found =
+        node_status_look(&self->settings, store, 0, reason, hindered ? 0 : sizeof reason);
+    const log_t log = {(log_level_t) self->settings.log_level, actor_name(ACTOR_GATEWAY), log_pass,
+                       &self->options};
+    return first_start_decide(&self->first_start, &self->settings, &log, found, reason, detail,
+                              detail_size);
+}
+
 bool drax_node_standby_status_ready(drax_node_standby_t *self, const drax_field_t *status,
                                     char *out, size_t size) {
     if (drax_node_standby_check(self, out, size) != 0)
@@ -355,17 +457,36 @@ int drax_node_standby_process(const drax_node_standby_t *self) {
     return notice_process(self->settings.home);
 }
 
-void drax_node_standby_stop(drax_node_standby_t **self_p) {
-    drax_node_standby_t *self = *self_p;
-    *self_p = NULL;
-    if (!self || self->process != getpid())
-        return;
+void drax_node_standby_hurry(drax_node_standby_t *self) {
+    self->hurried = true;
+}
+
+bool drax_node_standby_leave(drax_node_standby_t *self, uint64_t timeout_ms) {
+    if (self->process != getpid() || !self->has_thread)
+        return true;
+    const uint64_t now_ms = clock_now_ms();
+    const uint64_t until_ms = now_ms + MIN_OF(timeout_ms, UINT64_MAX - now_ms);
     pthread_mutex_lock(&self->lock);
     self->stopping = true;
-    pthread_cond_signal(&self->changed);
+    pthread_cond_broadcast(&self->changed);
+    while (!self->left && condition_wait(&self->changed, &self->lock, until_ms))
+        ;
+    const bool left = self->left;
     pthread_mutex_unlock(&self->lock);
+    return left;
+}
+
+void drax_node_standby_stop(drax_node_standby_t **self_p) {
+    drax_node_standby_t *self = *self_p;
+    if (self)
+        (void) drax_node_standby_leave(self, DRAX_FOREVER);
+    *self_p = NULL; /* only now, as in drax_node_stop */
+    if (!self || self->process != getpid())
+        return;
+    sigterm_unlist(&self->sigterm);
     if (self->has_thread)
         pthread_join(self->thread, NULL);
+    notice_close(&self->notice, nullptr);
     drax_node_stop(&self->node);
     (void) pthread_cond_destroy(&self->changed);
     (void) pthread_mutex_destroy(&self->lock);

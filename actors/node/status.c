@@ -135,7 +135,12 @@ static void status_explain(const settings_t *settings, const drax_field_t *statu
     const char *problem = text_of(status, "problem", &problem_size);
     const char *others = membership->others[0] ? membership->others : "none";
     bool upgrade_due = drax_field_bool(drax_field_find(status, "upgrade_due"));
-    if (problem_size)
+    if (membership->standing == STANDING_LEAVING)
+        snprintf(out, size, "the node is stopping, and refuses calls%s",
+                 membership->wanted ? ". While the quorum needs it, it waits for a new instance, "
+                                      "for up to stop-wait"
+                                    : "");
+    else if (problem_size)
         snprintf(out, size, "%.*s", problem_size, problem);
     else if (number_of(status, "cluster") && !membership->has_leader && !membership->voter &&
              !spare)
@@ -173,8 +178,17 @@ bool node_status_read(const settings_t *settings, const drax_field_t *status, si
     return standing_is_ready(membership.standing, membership.has_leader) && enough;
 }
 
-bool node_status_ready(const settings_t *settings, drax_t *store, size_t voters, char *out,
-                       size_t size) {
+/* The node of a process that runs 0.9.0 does not report `has_data`. */
+static node_look_t data_look(const drax_field_t *status) {
+    const drax_field_t *has_data = drax_field_find(status, "has_data");
+    if (!has_data || drax_field_bool(has_data))
+        return LOOK_HAS_DATA;
+    const bool starting = standing_parse(slice_at(status, "standing")) == STANDING_STARTING;
+    return starting ? LOOK_UNKNOWN : LOOK_LACKS_DATA;
+}
+
+node_look_t node_status_look(const settings_t *settings, drax_t *store, size_t voters, char *out,
+                             size_t size) {
     drax_result_t *status = NULL;
     drax_options_t *options = drax_options_new();
     if (options)
@@ -183,11 +197,18 @@ bool node_status_ready(const settings_t *settings, drax_t *store, size_t voters,
     drax_options_destroy(&options);
     if (error) {
         snprintf(out, size, NO_STATUS, drax_error_text(error));
-        return false;
+        return LOOK_UNKNOWN;
     }
-    bool ready = node_status_read(settings, drax_result_map(status), voters, out, size);
+    const drax_field_t *map = drax_result_map(status);
+    const bool ready = node_status_read(settings, map, voters, out, size);
+    const node_look_t look = ready ? LOOK_READY : data_look(map);
     drax_result_destroy(&status);
-    return ready;
+    return look;
+}
+
+bool node_status_ready(const settings_t *settings, drax_t *store, size_t voters, char *out,
+                       size_t size) {
+    return node_status_look(settings, store, voters, out, size) == LOOK_READY;
 }
 
 bool node_obstacle_explain(drax_node_t *self, char *out, size_t size) {
@@ -209,6 +230,24 @@ void drax_node_explain(drax_node_t *self, char *out, size_t size) {
     else if (!node_obstacle_explain(self, out, size))
         (void) node_status_ready(&self->settings, store, 0, out, size);
     drax_destroy(&store);
+}
+
+int drax_node_start_poll(drax_node_t *self, char *detail, size_t detail_size) {
+    char reason[DRAX_NODE_DETAIL_BYTES];
+    snprintf(detail, detail_size, "%s", "");
+    if (self->first_start.over)
+        return 0;
+    int error = drax_node_end_wait(self, 0, detail, detail_size);
+    drax_t *store;
+    if (error != DRAX_ERR_TIMEOUT || (error = drax_node_store(self, &store)) != 0)
+        return error;
+    const bool hindered = node_obstacle_explain(self, reason, sizeof reason);
+    const node_look_t look =
+        node_status_look(&self->settings, store, 0, reason, hindered ? 0 : sizeof reason);
+    error = first_start_decide(&self->first_start, &self->settings, &self->parts[NODE_GATEWAY].log,
+                               look, reason, detail, detail_size);
+    drax_destroy(&store);
+    return error;
 }
 
 bool drax_node_status_ready(drax_node_t *self, const drax_field_t *status, char *out, size_t size) {
