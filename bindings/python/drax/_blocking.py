@@ -7,7 +7,7 @@ import threading
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Concatenate, ParamSpec, Self, TypeVar
 
-from . import _cache, _grant, _lease, _lock, _store, _watch
+from . import _cache, _grant, _lease, _lock, _signals, _store, _watch
 from ._engine import Steps
 from ._node import Path
 from ._steps import block
@@ -371,11 +371,13 @@ class Node(_store.Embedding, Client):
 
 
 def open(home: Path, *, timeout: float = 5, shared: bool = False, **settings: object) -> Node:
-    """Starts a node with the data directory `home`. It does not wait for a quorum.
+    """Starts a node with the data directory `home`. Only a fleet's new node waits for a quorum.
 
     `settings` are those of EMBEDDED-NODES.md, with underscores. For a cluster, give each node its
     own address in `addr`, and all addresses in `peer`. Without either, the node binds no port.
     With `voters`, the cluster manages its own members, and `peer` may be one name (FLEETS.md).
+    A node that has never had the data then waits until it is ready, or raises Timeout after
+    `start_wait`. SIGTERM closes the node, unless the program handles that signal.
     `key` always secures the node. Without it, the node binds only loopback, unless `open` is true.
 
     With `shared`, any number of processes may open `home`, and forked children may use the client.
@@ -384,5 +386,9 @@ def open(home: Path, *, timeout: float = 5, shared: bool = False, **settings: ob
     with contextlib.ExitStack() as unless_open:
         node = unless_open.enter_context(Node(home, timeout=timeout, shared=shared, **settings))
         block(node._engine.start_wait())
+        if node._in_fleet:
+            with _signals.stops_noted() as stops:
+                while not stops and _store.awaits_data(node):
+                    block(node._engine.pause(_store.DATA_POLL_S))
         unless_open.pop_all()
     return node

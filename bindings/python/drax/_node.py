@@ -8,6 +8,7 @@ import threading
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
+from . import _signals
 from ._handle import Handle
 from ._native import CLIENT, Kind, Owned, check, detail_new, ffi, symbols, text_of
 from ._sleep import LONGEST_S, sleep
@@ -23,6 +24,7 @@ _SAVED = ffi.typeof("drax_node_saved_t *")
 _PIPE_BYTES = 1 << 20  # all that a pipe can hold, so that no read ends within a line
 _LAST_LINES_S = 2  # limited, because a signal handler may close a node from within `logging`
 _FORK_WAIT_S = 5  # limited, because the forking thread may hold a lock that the log line needs
+_LEAVE_STEP_MS = 100  # Python handles signals only between two calls into C
 _UWSGI_WARNING = (
     "drax: warning: a store is open before uWSGI has forked its workers, so a reload can abort "
     "the server. Start uWSGI with --lazy-apps"
@@ -146,6 +148,17 @@ def _obstacle(node: Handle, is_ready: Any, status: Any) -> str:
     return "" if node.call(is_ready, status, text, len(text)) else text_of(text)
 
 
+def _leave(node: Any, leave: Any, hurry: Any, stop: Any) -> None:
+    """Stops the node or standby at `node[0]`. An exception from a signal handler ends its wait."""
+    try:
+        while node[0] and not _signals.ctrl_c_pressed() and not leave(node[0], _LEAVE_STEP_MS):
+            pass
+    finally:
+        if node[0]:
+            hurry(node[0])
+        stop(node)
+
+
 class EmbeddedNode:
     """A running node. An Engine takes over its `client`, and closes the node after the client."""
 
@@ -175,6 +188,12 @@ class EmbeddedNode:
     def is_starting(self) -> bool:
         return self._node.call(self._lib.drax_node_starting)
 
+    def awaits_data(self) -> bool:
+        """One step of the wait of a fleet's first start. Raises Timeout after `start_wait`."""
+        detail = detail_new()
+        code = self._node.call(self._lib.drax_node_start_poll, detail, len(detail))
+        return check(code, text_of(detail)) > 0
+
     def check_failure(self) -> None:
         """Raises the reason why the node has ended by itself, if it has."""
         detail = detail_new()
@@ -203,8 +222,9 @@ class EmbeddedNode:
 
     def _stop(self, node: Any) -> None:
         if self._process == os.getpid():
-            self._lib.drax_node_stop(node)
-            self._log.close()
+            lib = self._lib
+            with contextlib.closing(self._log):
+                _leave(node, lib.drax_node_leave, lib.drax_node_hurry, lib.drax_node_stop)
 
 
 class _Standby:
@@ -227,8 +247,9 @@ class _Standby:
 
     def _stop(self, standby: Any) -> None:
         if self._process == os.getpid():
-            self._lib.drax_node_standby_stop(standby)
-            self._log.close()
+            leave, hurry = self._lib.drax_node_standby_leave, self._lib.drax_node_standby_hurry
+            with contextlib.closing(self._log):
+                _leave(standby, leave, hurry, self._lib.drax_node_standby_stop)
 
 
 class SharedNode:
@@ -263,6 +284,11 @@ class SharedNode:
 
     def is_starting(self) -> bool:
         return self.enter().call(self._lib.drax_node_standby_starting)
+
+    def awaits_data(self) -> bool:
+        standby, poll, detail = self.enter(), self._lib.drax_node_standby_start_poll, detail_new()
+        code = self.client.call(lambda store: standby.call(poll, store, detail, len(detail)))
+        return check(code, text_of(detail)) > 0
 
     def check_failure(self) -> None:
         """Raises the reason why no process runs the node, unless one is taking over."""

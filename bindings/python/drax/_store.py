@@ -9,7 +9,7 @@ import time
 from collections.abc import Iterable, Iterator
 from typing import Any, SupportsIndex
 
-from . import _node
+from . import _node, _signals
 from . import txn as parts
 from ._engine import Direct, Engine, Steps, Wait
 from ._native import lib, result_pair, result_value
@@ -47,6 +47,7 @@ Endpoints = str | os.PathLike[str] | Iterable[str] | None
 
 _KEY_BYTES_MAX = 4096
 READY_POLL_S = 0.02
+DATA_POLL_S = 0.05
 _CONFLICT_PAUSE_MS = 2, 64  # incr pauses for a random time below these: at first, and at most
 _INTEGER = re.compile(rb"\s*[+-]?\d{1,30}[ \r\n]*")  # as for drax-cli incr
 _INT64 = range(-(2**63), 2**63)
@@ -87,6 +88,9 @@ class Embedding(Store):
         else:
             self._node = _node.EmbeddedNode(home, settings)
         self._engine = Engine(self._node, timeout, None)
+        self._in_fleet = bool(settings.get("voters"))
+        if self._in_fleet:
+            _signals.fleet_opened()
 
     def explain(self) -> str:
         """A sentence for people about the node's state, such as why it knows no leader."""
@@ -591,6 +595,13 @@ def save_snapshot(self: Store, file: _node.Path) -> int:
         if isinstance(error, (Timeout, Unavailable)):
             block(self._engine.explained(error))
         raise
+
+
+def awaits_data(self: Embedding) -> bool:
+    """One step of the wait of a fleet's first start. It can block for a second."""
+    self._engine.enter()
+    _signals.heartbeat()
+    return self._node.awaits_data()
 
 
 def check_ready(self: Embedding, voters: int, deadline: float) -> bool:

@@ -12,7 +12,7 @@ import time
 from collections.abc import AsyncIterator, Callable, Coroutine, Generator, Mapping
 from typing import Any, Concatenate, ParamSpec, Self, TypeVar
 
-from . import _cache, _grant, _lease, _lock, _store, _watch
+from . import _cache, _grant, _lease, _lock, _signals, _store, _watch
 from ._engine import Steps
 from ._node import Path
 from ._steps import suspend
@@ -330,7 +330,19 @@ def connect(
 
 
 class Node(_store.Embedding, Client):
-    """As `drax.Node`."""
+    """As `drax.Node`. In a fleet, `async with` waits as `drax.open` does."""
+
+    async def __aenter__(self) -> Self:
+        if not self._in_fleet:
+            return self
+        try:
+            with _signals.stops_noted() as stops:
+                while not stops and await asyncio.to_thread(_store.awaits_data, self):
+                    await asyncio.sleep(_store.DATA_POLL_S)
+        except BaseException:
+            await self.close()
+            raise
+        return self
 
     async def wait_ready(self, *, voters: int = 0, timeout: float | None = None) -> None:
         """As `drax.Node.wait_ready`."""

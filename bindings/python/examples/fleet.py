@@ -4,9 +4,7 @@ import contextlib
 import http.server
 import logging
 import os
-import signal
 import socket
-import sys
 import threading
 
 import drax
@@ -16,8 +14,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def answer(self) -> tuple[int, str]:
         match self.command, self.path[1:] or "greeting":
             case "GET", "readyz":
-                db.wait_ready(timeout=0.5)
-                return 200, db.explain()
+                return 200, "ok"
             case "GET", "greeting" | "color" | "visits" | "job" as key:
                 return 200, (db.get(key) or b"").decode()
             case "PUT", "greeting" | "color" as setting:
@@ -49,7 +46,6 @@ def job() -> None:
 
 
 logging.basicConfig(level=logging.INFO)  # shows the node's log
-signal.signal(signal.SIGTERM, lambda *_: sys.exit())  # leaves the block, which closes the node
 existing = os.environ.get("FLEET_EXISTS", "") not in ("", "0")
 with drax.open("data", peer="app:2380", voters=3, key="drax.key", existing=existing) as db:
     server = http.server.ThreadingHTTPServer(("", 8080), Handler)
