@@ -96,8 +96,9 @@ func New(
 // Start is like New, but waits for the node to join until ctx ends. Afterwards ctx has no effect.
 //
 // With the setting "voters", the cluster is a fleet, and Peer may be one host name for all of its
-// instances. Start then does not wait for the others, so call WaitVoters. If the listener has a
-// wildcard address and Addr is "", the node uses its address on the route to that name.
+// instances. Start then waits only if the node has never had the data, as node.Open does. If the
+// listener has a wildcard address and Addr is "", the node uses its address on the route to that
+// name.
 func Start(ctx context.Context, config Config) (*Cluster, error) {
 	if config.Listener == nil {
 		return nil, errors.New("drax: the listener is nil; package node runs a node without one")
@@ -108,7 +109,7 @@ func Start(ctx context.Context, config Config) (*Cluster, error) {
 		config.Listener.Close()
 		return nil, err
 	}
-	embedded, err := node.Open(config.forNode())
+	embedded, err := node.OpenContext(ctx, config.forNode())
 	if err != nil {
 		return nil, err
 	}
@@ -239,6 +240,11 @@ func (c *Cluster) Shutdown() {
 		}
 		close(c.down)
 	})
+}
+
+// Hurry makes Shutdown skip the wait of a fleet's voter for its replacement, or ends that wait.
+func (c *Cluster) Hurry() {
+	c.node.Hurry()
 }
 
 // ShutdownCh is closed when the node has stopped, after Shutdown or after a failure.

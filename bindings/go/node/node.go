@@ -17,7 +17,10 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"os"
+	"os/signal"
 	"sync"
+	"syscall"
 	"time"
 	"unsafe"
 
@@ -28,6 +31,8 @@ import (
 
 // The longest wait in C, so that a cancelled context and Stop are noticed.
 const lookMilliseconds = 100
+
+const dataPoll = 50 * time.Millisecond
 
 // Config describes a node.
 type Config struct {
@@ -59,6 +64,7 @@ type Node struct {
 	log     *logger
 	tunnels *tunnel.Set // nil without a listener
 	server  *server     // likewise
+	inFleet bool
 	done    chan struct{}
 	ending  sync.Once
 	err     error // why done was closed
@@ -71,21 +77,71 @@ func Start(settings map[string]string) (*Node, error) {
 }
 
 // Open starts a node. It does not wait until the node has joined its cluster; WaitVoters does.
+//
+// Only a fleet's node that has never had the data waits until it is ready. Open then fails after
+// "start-wait", or when SIGINT or SIGTERM arrives. Afterwards the program must call Stop on SIGTERM,
+// because Go does not tell a library whether the program handles that signal.
 func Open(config Config) (*Node, error) {
+	return OpenContext(context.Background(), config)
+}
+
+// OpenContext is like Open, but its wait also ends with ctx. Afterwards ctx has no effect.
+func OpenContext(ctx context.Context, config Config) (*Node, error) {
 	n := &Node{log: newLogger(config.Log), done: make(chan struct{})}
+	n.inFleet = tunnel.InFleet(config.Settings)
 	n.handle = libdrax.NewHandle(n)
 	settings, err := n.prepareTransport(config)
 	if err == nil {
 		err = n.start(settings)
 	}
+	if err == nil && n.server != nil {
+		go n.server.serve()
+	}
+	if err == nil && n.inFleet {
+		err = n.awaitData(ctx)
+	}
 	if err != nil {
 		n.Stop()
 		return nil, err
 	}
-	if n.server != nil {
-		go n.server.serve()
-	}
 	return n, nil
+}
+
+// awaitData is the wait of a fleet's first start. The program's own channels get the signals too.
+func (n *Node) awaitData(ctx context.Context) error {
+	stops := make(chan os.Signal, 1)
+	defer signal.Stop(stops)
+	for {
+		var detail [C.DRAX_NODE_DETAIL_BYTES]C.char
+		code := n.use(func() C.int {
+			return C.drax_node_start_poll(n.node, &detail[0], C.size_t(len(detail)))
+		})
+		if code != C.DRAX_WOULD_WAIT {
+			signal.Stop(stops)
+			if len(stops) == 0 {
+				return libdrax.Failure(int(code), n.tunnels.Explain(C.GoString(&detail[0])))
+			}
+		} else {
+			notifyUnlessIgnored(stops, os.Interrupt, syscall.SIGTERM)
+		}
+		select {
+		case <-time.After(dataPoll):
+		case <-n.done:
+			return n.err
+		case <-ctx.Done():
+			return fmt.Errorf("drax: the node is not ready: %w: %s", ctx.Err(), n.Explain())
+		case arrived := <-stops:
+			return libdrax.Failure(C.DRAX_ERR_INTERRUPTED, "the start got a signal: "+arrived.String())
+		}
+	}
+}
+
+func notifyUnlessIgnored(channel chan<- os.Signal, signals ...os.Signal) {
+	for _, each := range signals {
+		if !signal.Ignored(each) {
+			signal.Notify(channel, each)
+		}
+	}
 }
 
 func (n *Node) start(settings map[string]string) error {
@@ -100,6 +156,7 @@ func (n *Node) start(settings map[string]string) error {
 		}
 	}
 	C.drax_node_options_unbound_set(options, settings["addr"] == "" && settings["peer"] == "")
+	C.drax_node_options_start_wait_set(options, C.bool(!n.inFleet)) // see awaitData
 	C.drax_node_options_ended_set(options, (*C.drax_node_ended_fn)(C.draxGoEnded), n.handle)
 	if n.log != nil {
 		C.drax_node_options_log_set(options, (*C.drax_node_log_fn)(C.draxGoLog), n.handle)
@@ -303,10 +360,25 @@ func (n *Node) ReloadKey() error {
 	return libdrax.Failure(int(code), C.GoString(&detail[0]))
 }
 
+// Hurry makes Stop skip "stop-wait", or ends that wait. Call it on Ctrl-C, for example.
+func (n *Node) Hurry() {
+	n.use(func() C.int {
+		C.drax_node_hurry(n.node)
+		return 0
+	})
+}
+
 // Stop transfers leadership, flushes the state, and closes the data directory. It may be called
-// more than once.
+// more than once. A fleet's voter that the quorum needs first waits to be replaced, for up to
+// "stop-wait".
 func (n *Node) Stop() {
 	n.stop.Do(func() {
+		if n.inFleet { // the replacement joins through the listener
+			n.use(func() C.int {
+				C.drax_node_leave(n.node, C.DRAX_FOREVER)
+				return 0
+			})
+		}
 		n.server.close()
 		n.mutex.Lock()
 		node := n.node

@@ -128,6 +128,7 @@ func (s *server) serve() {
 		default: // a node that cannot be reached must not look healthy
 			s.node.log.write(LevelError, "transport", "stopping: the listener failed: "+err.Error())
 			s.node.end(fmt.Errorf("drax: the listener failed: %w", err))
+			s.node.Hurry()
 			s.node.Stop()
 			return
 		}
