@@ -8,15 +8,10 @@ import subprocess
 import threading
 from pathlib import Path
 
-import kernel
 from harness import BIN, DraxTestCase, Node, cli_run, environment, wait_until
-from watched import disk, fetch, fleet_start, http_addr, metrics, spares_wait, start_identified
+from watched import fetch, fleet_start, http_addr, metrics, spares_wait, start_identified
 
 RESTART = Path(__file__).resolve().parents[2] / "packaging/restart"
-
-
-def setUpModule() -> None:
-    kernel.require("mount-namespaces", kernel.mounts_enter)
 
 
 def said(node: Node, *words: str) -> tuple[int, str, str]:
@@ -166,8 +161,7 @@ class Fleet(DraxTestCase):
         self.assertFalse(removed.log_has("empty data directory"))
 
     def test_the_package_restarts_a_voter_and_a_spare(self) -> None:
-        # On a slow disk, a stop can end before the vote has moved.
-        fleet = fleet_start(self, 4, lambda _: {"base": disk(self, "400m")})
+        fleet = fleet_start(self, 4, lambda _: {"flags": ["--stop-wait", "25s"]})
         node = fleet.leader()
         top = Path(self.directory())
         systemctl = "touch asked; while [ -e asked ]; do sleep 0.1; done"
