@@ -17,6 +17,7 @@ import contextlib
 import fcntl
 import functools
 import json
+import math
 import os
 import random
 import shlex
@@ -43,6 +44,7 @@ HOSTS = 20
 MEMBERS_MAX = 16
 PATIENCE_S = 120  # only keeps a failing test from hanging
 STATUS_S = 2
+GRACE_S = 30  # from SIGTERM to SIGKILL, as in Kubernetes
 LOGS = os.environ.get("DRAX_FLEET_LOGS")
 
 Status = dict[str, Any]
@@ -136,6 +138,7 @@ def application_environment(folder: Path | str, *preload: str) -> dict[str, str]
 class Instance(Node):
     """`command` is the application. `settings` are its node's, except for `home` and `addr`."""
 
+    EXITS: tuple[int, ...] = 0, -signal.SIGKILL, -signal.SIGTERM  # main.py has no handler
     process: Any
 
     def __init__(self, name: str, base: Path, command: list[str], settings: dict[str, str],
@@ -147,6 +150,7 @@ class Instance(Node):
         self.host = -1
         self.id = 0  # of its node, once that has been seen in the cluster
         self.ready = False  # since its last start
+        self.kill_due = math.inf  # the end of its grace period
 
     def argv(self, *_: str) -> list[str]:
         settings = self.settings | {"home": self.home}
@@ -165,7 +169,7 @@ class Instance(Node):
         return Connection(self.socket)
 
     def probe(self) -> bool:
-        """The readiness probe."""
+        """A plain probe, which only shows that the application serves."""
         with contextlib.suppress(RpcError, NoAnswer), self.connect() as connection:
             connection.call("ready", timeout=STATUS_S)
             return True
@@ -197,6 +201,8 @@ class Fleet:
         self.stopping: list[Instance] = []
         self.free = list(range(HOSTS))  # the host that was used last comes last
         self.created = 0
+        self.lists_stopping = True  # in the name
+        self.overdue = 0  # how many were killed at the end of their grace period
         self.lookups: dict[Instance, float] = {}  # when each gets the name's current addresses
         self.cluster = 0
         self.leaders: dict[int, int] = {}  # by term
@@ -271,12 +277,16 @@ class Fleet:
             self.start(instance)
         return instances
 
-    def stop(self, instances: Iterable[Instance], number: int = signal.SIGTERM) -> None:
+    def stop(self, instances: Iterable[Instance], number: int = signal.SIGTERM,
+             grace_s: float = GRACE_S) -> None:
         """Does not wait."""
         for instance in instances:
             self.running = [each for each in self.running if each is not instance]
             self.stopping.append(instance)
+            instance.kill_due = time.monotonic() + grace_s
             instance.kill(number=number)
+        if not self.lists_stopping:
+            self.name_change()
 
     def stopped_wait(self) -> None:
         self.wait(lambda: not self.stopping, "the end of the stopping instances")
@@ -293,8 +303,10 @@ class Fleet:
             self.lookups.setdefault(instance, time.monotonic() + self.random.uniform(0, self.lag_s))
 
     def lookup(self, instance: Instance) -> None:
-        """The name has every used host, as a headless Service with publishNotReadyAddresses has."""
-        numbers = [self.network.host(host) for host in range(HOSTS) if host not in self.free]
+        """By default, the name has every used host, as a headless Service with
+        publishNotReadyAddresses has."""
+        unlisted = self.free + [each.host for each in self.stopping if not self.lists_stopping]
+        numbers = [self.network.host(host) for host in range(HOSTS) if host not in unlisted]
         instance.resolve(self.random.sample(numbers, len(numbers)))
         self.lookups.pop(instance, None)
 
@@ -304,9 +316,13 @@ class Fleet:
         """Does what an orchestrator does in the background."""
         for instance in self.running:
             assert instance.alive(), f"{instance.name} has ended:\n{log_tail(instance.log)}"
+        for instance in self.stopping:
+            if instance.kill_due < time.monotonic() and instance.alive():
+                self.overdue += 1
+                instance.kill()
         for instance in [each for each in self.stopping if not each.alive()]:
             code = instance.process.wait(0)
-            assert code in (0, -signal.SIGKILL), f"{instance.name} has ended with {code}"
+            assert code in instance.EXITS, f"{instance.name} has ended with {code}"
             self.stopping.remove(instance)
             self.lookups.pop(instance, None)
             self.free.append(instance.host)

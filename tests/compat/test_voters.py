@@ -1,23 +1,27 @@
 """A cluster of the release in DRAX_RELEASED becomes a fleet by the steps in FLEETS.md, and goes
 back to that release. A fleet of that release is upgraded by a deploy, and goes back. Clients write
-throughout, and their history must be linearizable.
+throughout, and their history must be linearizable. In those two deploys, no call may fail at an
+instance that stays.
 
 It needs a process of its own, because it enters a network namespace."""
 
 import contextlib
 import os
+import signal
+import threading
 import unittest
 from typing import Any
 
 import network
-from fleet import STATUS_S, Instance, member_ids, voter_ids
-from fleet_load import FleetTestCase
+from fleet import STATUS_S, Fleet, Instance, member_ids, voter_ids
+from fleet_load import CALL_S, FleetTestCase
 from harness import DRAXD
 from test_rolling import RELEASED, released_version
 from wire import Client, NoAnswer, RpcError
 
 SIZE, VOTERS = 5, 3
 WRITES_BETWEEN = 10
+CALLERS = 3
 
 
 def setUpModule() -> None:
@@ -26,6 +30,8 @@ def setUpModule() -> None:
 
 class Server(Instance):
     """draxd instead of an application, because only the programs of a release are built."""
+
+    EXITS = 0, -signal.SIGKILL
 
     def argv(self, *_: str) -> list[str]:
         settings = self.settings | {"home": self.home, "addr": self.addr}
@@ -48,6 +54,28 @@ class Server(Instance):
         return False
 
 
+class Caller(threading.Thread):
+    """Writes and reads at each ready instance in turn, without repeating a request."""
+
+    def __init__(self, fleet: Fleet, ending: threading.Event) -> None:
+        super().__init__(daemon=True)
+        self.fleet, self.ending = fleet, ending
+        self.served: set[str] = set()
+        self.failures: list[str] = []
+
+    def run(self) -> None:
+        while not self.ending.wait(0.01):
+            for server in [each for each in self.fleet.running if each.ready]:
+                try:
+                    with server.client() as client:
+                        client.call("put", "called", server.name, timeout=CALL_S)
+                        client.call("get", "called", timeout=CALL_S)
+                    self.served.add(server.name)
+                except (RpcError, NoAnswer) as error:
+                    if server in self.fleet.running:
+                        self.failures.append(f"{server.name}: {error!r}")
+
+
 class Adoption(FleetTestCase):
     def test_there_and_back(self) -> None:
         fleet, old = self.fleet_new(VOTERS), os.path.join(RELEASED, "draxd")
@@ -62,7 +90,8 @@ class Adoption(FleetTestCase):
         self.clients_start(lockers=0)
 
         self.restart_in_place(DRAXD, self.listed(servers))
-        fleet.settings["existing"] = "on"
+        # On the way back, a leader without `voters` releases nobody, so two stops take this long.
+        fleet.settings |= {"existing": "on", "stop-wait": "6s"}
         self.restart_in_place(DRAXD, fleet.settings)
         fleet.voters = VOTERS
         fleet.settled_wait()
@@ -84,11 +113,17 @@ class Adoption(FleetTestCase):
         fleet.launch([self.server(old) for _ in range(VOTERS)])
         fleet.settled_wait()
         self.clients_start(lockers=0)
+        callers = [Caller(fleet, self.record.ending) for _ in range(CALLERS)]
+        for caller in callers:
+            caller.start()
+        self.threads += callers
         for program in DRAXD, old:
             self.deploy(program)
             versions = {server.status()["version"] for server in fleet.running}
             self.assertEqual(released_version() in versions, program == old)
         self.clients_end()
+        self.assertEqual([each for caller in callers for each in caller.failures], [])
+        self.assertEqual(len({name for caller in callers for name in caller.served}), 3 * VOTERS)
 
     def server(self, program: str) -> Instance:
         server = self.fleet.create("draxd", Server)
