@@ -98,6 +98,9 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
 
 /* Makes its stop, which may have begun already, skip the stop-wait. */
 void gateway_actor_hurry(gateway_actor_t *self);
+/* A stop for a process that ends right afterwards. The gateway serves calls during the stop-wait,
+ * so that the program's locks are renewed for as long as its threads run. It does not drain. */
+void gateway_actor_linger(gateway_actor_t *self, uint64_t now_ms);
 
 /* The id of the sender's user, as far as the gateway knows; 0 if there is none. */
 uint64_t gateway_actor_user(gateway_actor_t *self, const sender_t *sender);

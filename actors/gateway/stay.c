@@ -3,7 +3,7 @@
 
 #include "broker/base/minmax.h"
 
-/* The leader gets this much of the wait, and at most half, to remove voters that nobody replaces. */
+/* The leader gets this much of the wait, but at most half, to remove unreplaced voters. */
 constexpr uint64_t LAST_CALL_MS = 5000;
 /* A shorter wait is not logged. */
 constexpr uint64_t QUIET_MS = 500;

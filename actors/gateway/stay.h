@@ -15,6 +15,7 @@ typedef struct gateway_stay {
     enum { STAY_POSSIBLE, STAY_UNTOLD, STAY_TOLD, STAY_LAST_CALL_TOLD, STAY_OVER } stage;
     uint64_t begun_ms;
     bool logged;
+    bool serves; /* gateway_actor_linger */
 } gateway_stay_t;
 
 /* The node is stopping. */

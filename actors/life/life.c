@@ -542,6 +542,10 @@ void life_stop(life_t *self, bool hurried, uint64_t now_ms) {
         self->ops->stop(self->actor, now_ms);
 }
 
+void life_linger(life_t *self, uint64_t now_ms) {
+    gateway_actor_linger(self->gateway, now_ms);
+}
+
 void life_clients_endpoint(char *out, size_t size, const char *inproc) {
     snprintf(out, size, "inproc://drax-%.*s-clients", ENDPOINT_NAME_BYTES - 1, inproc);
 }

@@ -79,6 +79,8 @@ const char *life_failure(const life_t *self, int rc);
 /* Asks the actor to stop in good order; from a handler of the loop. `hurried`: the node skips
  * its stop-wait, which a repeated call can also cut short. */
 void life_stop(life_t *self, bool hurried, uint64_t now_ms);
+/* For a gateway, instead of life_stop or before it: see gateway_actor_linger. */
+void life_linger(life_t *self, uint64_t now_ms);
 
 /* Reads the key file again; likewise. */
 void life_keys_reload(life_t *self);

@@ -54,7 +54,8 @@ static seats_stop_t stop_read(uint64_t flags) {
 /* A new leader, and a leader that has just added this node, have no notice yet. */
 static void notice_send(raft_actor_t *self, uint64_t leader, uint64_t now_ms) {
     const seats_notice_t notice = notice_own(self);
-    const notice_sent_t sent = {.flags = stop_flags(notice.stop) | (notice.sound ? NOTICE_SOUND : 0),
+    const notice_sent_t sent = {.flags =
+                                    stop_flags(notice.stop) | (notice.sound ? NOTICE_SOUND : 0),
                                 .term = raft_term(self->core),
                                 .boot = raft_actor_boot(self),
                                 .config_index = raft_config(self->core)->index};
@@ -93,7 +94,10 @@ static void notice_take(raft_actor_t *self, const message_t *message, uint64_t n
     if (peer.boot && peer.boot != message->from_boot)
         return;
     const seats_stop_t stop = stop_read(message->admin.flags);
-    seats_notice_t *notice = &member_find(self, message->from, message->from_boot, now_ms)->notice;
+    fleet_member_t *known = member_find(self, message->from, message->from_boot, now_ms);
+    seats_notice_t *notice = &known->notice;
+    if (notice->stop == SEATS_STAYS)
+        known->stop_ms = now_ms;
     if (notice->stop == SEATS_GOES && stop != SEATS_GOES)
         release_send(self, message->from, message->from_boot);
     notice->voters = (uint32_t) MIN_OF(message->admin.id, LIMIT_MEMBERS);
@@ -123,6 +127,7 @@ static seats_member_t member_facts(raft_actor_t *self, const member_t *member, u
                             .reservation = member_is_reserved(member)};
     raft_peer_facts_t peer;
     if (!raft_peer_facts(self->core, member->id, &peer)) {
+        facts.stop_ms = now_ms - self->fleet.stop_ms;
         facts.notice = notice_own(self);
         return facts;
     }
@@ -132,6 +137,7 @@ static seats_member_t member_facts(raft_actor_t *self, const member_t *member, u
     if (peer.boot) {
         const fleet_member_t *known = member_find(self, member->id, peer.boot, now_ms);
         facts.known_ms = now_ms - known->since_ms;
+        facts.stop_ms = now_ms - known->stop_ms;
         facts.notice = known->notice;
     }
     return facts;
@@ -204,7 +210,8 @@ static void step_take(raft_actor_t *self, const seats_step_t *step) {
 
 /* A release changes no fact that another one depends on, because both members are stopping. */
 static void releases_give(raft_actor_t *self, seats_facts_t *facts, uint64_t now_ms) {
-    for (seats_member_t *member = facts->members; member < facts->members + facts->count; member++) {
+    for (seats_member_t *member = facts->members; member < facts->members + facts->count;
+         member++) {
         const seats_stop_t stop = member->notice.stop;
         if (stop == SEATS_STAYS || stop == SEATS_GOES || !seats_release(facts, member))
             continue;

@@ -191,7 +191,7 @@ typedef struct absence {
 /* What a leader has heard from one boot of a member, in one term. */
 typedef struct fleet_member {
     uint64_t boot, term;
-    uint64_t since_ms;
+    uint64_t since_ms, stop_ms; /* when it was first heard, and when it began to stop */
     seats_notice_t notice;
 } fleet_member_t;
 
@@ -220,7 +220,8 @@ typedef struct fleet {
     uint64_t led_ms, spare_ms; /* when it last knew a leader, and a member that no seat needs */
     uint64_t leave_ms;         /* a stopping node waits for its removal until then at the latest */
     seats_stop_t stop;         /* of this node */
-    uint64_t stay_boot;        /* of the gateway that has begun that stop */
+    uint64_t stop_ms;          /* when that began */
+    uint64_t stay_boot;        /* of the gateway that has begun it */
     bool rivalled;             /* as in raft_actor_rivalled_set */
     /* Used by the leader: */
     seats_step_t step;             /* the one that was chosen last */
@@ -459,7 +460,7 @@ void raft_digest_stamp(const raft_actor_t *self, message_t *message);
 void raft_digest_heard(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 
 /* leave.c */
-void raft_stay_receive(raft_actor_t *self, const message_t *message);
+void raft_stay_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 /* Call when a gateway has connected. A new one means that the node is not stopping after all. */
 void raft_stay_gateway_changed(raft_actor_t *self);
 /* Ends the wait of a stopping node, if it waits. */

@@ -13,18 +13,20 @@
 /* A stopping node waits this long for a spare that its log may not show yet. */
 constexpr uint64_t SPARE_NEWS_MS = 3 * (uint64_t) RAFT_HEARTBEAT_MS;
 constexpr uint64_t LEADERLESS_TIMEOUTS = 2;
-/* The first wait lasts this much longer without a leader, because a slow disk delays an election. */
+/* Without a leader, the first wait lasts this much longer, because an election can be slow. */
 constexpr uint64_t LEADERLESS_STAY_MS = 5000;
 
 static uint64_t leaderless_ms(const raft_actor_t *self) {
     return self->fleet.led_ms + LEADERLESS_TIMEOUTS * self->options.election_timeout_ms;
 }
 
-void raft_stay_receive(raft_actor_t *self, const message_t *message) {
+void raft_stay_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms) {
     const seats_stop_t stop = message->stay.last_call ? SEATS_LAST_CALL : SEATS_WAITS;
+    if (self->fleet.stop == SEATS_STAYS)
+        self->fleet.stop_ms = now_ms;
     self->fleet.stop = MAX_OF(self->fleet.stop, stop);
     self->fleet.stay_boot = message->from_boot;
-    self->fleet.due_ms = 0;
+    self->fleet.due_ms = now_ms;
 }
 
 /* The leader remembers a stop for as long as the boot lasts, and a new core has a new one. */

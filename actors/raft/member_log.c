@@ -31,8 +31,10 @@ static void changes_log(raft_actor_t *self) {
             change_log(self, &before->members[i], "removed");
     for (size_t i = 0; before->count && i < now->count; i++) {
         const member_t *member = &now->members[i], *earlier = config_member(before, member->id);
-        if (!earlier || earlier->role != member->role)
-            change_log(self, member, earlier ? "promoted" : "added");
+        if (!earlier)
+            change_log(self, member, "added");
+        else if (earlier->role != member->role)
+            change_log(self, member, member->role == MEMBER_VOTER ? "promoted" : "demoted");
     }
     config_assign(&self->logged, now);
 }

@@ -128,7 +128,7 @@ void raft_local_receive(raft_actor_t *self, message_t *message, uint64_t now_ms)
         raft_admin_receive(self, message, now_ms);
         break;
     case MESSAGE_STAY:
-        raft_stay_receive(self, message);
+        raft_stay_receive(self, message, now_ms);
         break;
     case MESSAGE_PING:
         raft_actor_local(self, ACTOR_GATEWAY,

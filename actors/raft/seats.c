@@ -29,8 +29,9 @@ typedef struct census {
     size_t wanted;     /* N */
     size_t voters;     /* how many there are */
     size_t staying;    /* how many of them answer and are not stopping */
-    size_t certain;    /* how many of those have just answered, and have said that they are sound */
+    size_t certain;    /* how many of those are certain (is_certain) */
     bool last_call;    /* of some voter */
+    bool goes;         /* some voter does, and still answers */
     bool lacks_notice; /* some member answers, but has sent no notice */
     bool notice_due;   /* some voter has not yet had the time to send one */
     choice_t stopping; /* the voter to remove */
@@ -84,6 +85,11 @@ static bool is_beside_voter(const seats_facts_t *facts, const seats_member_t *me
     return false;
 }
 
+/* Whether it is a voter that stays, has just answered, and has said that it is sound. */
+static bool is_certain(const seats_facts_t *facts, const seats_member_t *member) {
+    return seats_standing(facts, member) == STANDING_VOTER && is_prompt(member);
+}
+
 static void voter_count(census_t *census, const seats_facts_t *facts,
                         const seats_member_t *member) {
     const seats_stop_t stop = member->notice.stop;
@@ -93,10 +99,11 @@ static void voter_count(census_t *census, const seats_facts_t *facts,
         census->silent_voter = member->id;
     } else if (stop != SEATS_STAYS) {
         census->last_call |= stop == SEATS_LAST_CALL;
+        census->goes |= stop == SEATS_GOES;
         choice_offer(&census->stopping, member->id,
                      stop * STOPPING_STAGE + (member->leader ? 0 : STOPPING_FOLLOWS));
     } else {
-        const bool certain = seats_standing(facts, member) == STANDING_VOTER && is_prompt(member);
+        const bool certain = is_certain(facts, member);
         census->staying++;
         census->certain += certain;
         if (!member->leader)
@@ -156,7 +163,8 @@ static bool has_extra_voter(const census_t *census) {
  * would pass the leadership around, and nobody would be replaced. And a voter whose notice is due
  * may be one that goes (invariant 7). */
 static seats_step_t stopping_step(const census_t *census, seats_reason_t reason) {
-    const bool comes_first = census->stopping.rank == SEATS_GOES * STOPPING_STAGE + STOPPING_FOLLOWS;
+    const bool comes_first =
+        census->stopping.rank == SEATS_GOES * STOPPING_STAGE + STOPPING_FOLLOWS;
     return census->notice_due && !comes_first ? step(SEATS_NONE, 0)
                                               : step(reason, census->stopping.id);
 }
@@ -184,7 +192,8 @@ static seats_step_t voters_step(const census_t *census, bool join_waits) {
 
     if (census->voters == census->wanted && census->silent_voter && census->spare.id)
         return step(SEATS_REPLACED, census->silent_voter);
-    if (census->voters == census->wanted && census->silent_voter && join_waits)
+    /* A joiner needs time. If the quorum goes meanwhile, only the silent voter can restore it. */
+    if (census->voters == census->wanted && census->silent_voter && join_waits && !census->goes)
         return step(SEATS_REPLACED_BY_JOINER, census->silent_voter);
 
     if (census->staying < census->wanted && census->spare.id)
@@ -217,9 +226,15 @@ const char *seats_reason_text(seats_reason_t reason) {
     return reasons[reason].text;
 }
 
+/* A voter that died a moment before the stop still looks alive, so only later answers count. */
 bool seats_release(const seats_facts_t *facts, const seats_member_t *member) {
-    const census_t census = census_take(facts);
-    return !facts->changing && (!member->voter || 2 * census.certain > census.voters);
+    size_t voters = 0, staying = 0;
+    for (size_t i = 0; i < facts->count; i++) {
+        const seats_member_t *other = &facts->members[i];
+        voters += other->voter;
+        staying += is_certain(facts, other) && (other->leader || other->quiet_ms < member->stop_ms);
+    }
+    return !facts->changing && (!member->voter || 2 * staying > voters);
 }
 
 bool seats_admit(const seats_facts_t *facts, uint64_t waited_ms) {

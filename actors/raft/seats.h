@@ -55,6 +55,7 @@ typedef struct seats_member {
     bool keeps_up, no_space;
     uint64_t quiet_ms; /* since it last answered; 0 for the leader */
     uint64_t known_ms; /* since this leader first heard it, or heard that it has restarted */
+    uint64_t stop_ms;  /* if it is stopping: since this leader heard of that */
     seats_notice_t notice;
 } seats_member_t;
 

@@ -53,12 +53,13 @@ typedef struct contact {
     handshake_verdict_t logged; /* the last verdict that was logged */
     uint32_t msgid;             /* of the last request */
     /* The rest is used only while this node is in a cluster. */
-    uint64_t asked_ms; /* 0: ask at once */
-    uint64_t cluster;  /* the last one that the peer reported; 0: none */
-    bool confirmed;    /* that is this node's cluster, and no handshake has failed since */
-    bool lacks_node;   /* the peer is a member, and its last status did not list this node */
-    bool is_new;       /* its last status had no cluster */
-    bool tried;        /* it has responded, or has failed to */
+    uint64_t asked_ms;  /* 0: ask at once */
+    uint64_t cluster;   /* the last one that the peer reported; 0: none */
+    bool confirmed;     /* that is this node's cluster, and no handshake has failed since */
+    bool lacks_node;    /* the peer is a member, and its last status did not list this node */
+    bool is_new;        /* its last status had no cluster */
+    bool tried;         /* it has responded, or has failed to */
+    unsigned rivalries; /* how many of its last responses in a row came from a rival */
 } contact_t;
 
 struct seeker {
@@ -70,7 +71,6 @@ struct seeker {
     bool resolving;         /* a lookup of the followed name is in progress */
     formation_t *formation; /* NULL while the node is in a cluster */
     const char *logged;     /* the last message about its removal; NULL once it was added again */
-    uint64_t rival_ms;      /* until then, a copy of this node's cluster counts as running */
     uint32_t msgid;
     contact_t contacts[SETTINGS_PEERS_MAX];
 };
@@ -90,6 +90,7 @@ static void contact_close(seeker_t *self, size_t peer) {
 
 static void contact_miss(seeker_t *self, size_t peer) {
     self->contacts[peer].tried = true;
+    self->contacts[peer].rivalries = 0;
     if (self->formation)
         formation_miss(self->formation, peer);
 }
@@ -190,34 +191,38 @@ static void removal_notice(seeker_t *self, contact_t *contact, const rpc_node_t 
     self->logged = news;
 }
 
-/* `node` is the status of a peer in this node's cluster. It is a rival if it has this node's id, or
- * if it leads although this node does not know it as a member. */
-static void rival_notice(seeker_t *self, const rpc_node_t *node, uint64_t now_ms) {
-    const member_t *member = config_member(raft_actor_members(self->raft), node->node);
-    const bool rival = node->node == raft_actor_id(self->raft) || (!member && node->leader == node->node);
-    if (!rival || !raft_actor_too_few(self->raft) ||
-        strcmp(node->addr, self->settings.advertise) == 0)
-        return;
-    if (now_ms >= self->rival_ms)
+/* Whether the peer has this node's id, or leads its cluster although it is no member here. */
+static bool is_rival(const seeker_t *self, const rpc_node_t *node) {
+    if (!raft_actor_too_few(self->raft) || node->cluster != raft_actor_cluster(self->raft))
+        return false;
+    if (node->node == raft_actor_id(self->raft))
+        return strcmp(node->addr, self->settings.advertise) != 0;
+    return node->leader == node->node && !config_member(raft_actor_members(self->raft), node->node);
+}
+
+/* One response is not worth a warning, because a leader that was removed takes a moment to go. */
+static void rival_notice(const seeker_t *self, contact_t *contact, const rpc_node_t *node) {
+    contact->rivalries = is_rival(self, node) ? contact->rivalries + 1 : 0;
+    if (contact->rivalries == 2)
         log_warning(self->log,
                     "admitting no instance, because %s runs on another copy of this cluster. Keep "
                     "one data directory, and start the other instances with empty ones",
                     node->addr);
-    self->rival_ms = now_ms + RAFT_FOREIGN_MS;
 }
 
-/* Any peer that has not been tried yet may be a rival too. */
-static bool is_rivalled(const seeker_t *self, uint64_t now_ms) {
+/* A peer that has not been tried yet may be a rival too. */
+static bool is_rivalled(const seeker_t *self) {
     for (size_t i = 0; i < self->settings.peer_count; i++)
-        if (!self->contacts[i].tried)
+        if (!self->contacts[i].tried || self->contacts[i].rivalries)
             return true;
-    return !self->settings.peer_count || now_ms < self->rival_ms;
+    return !self->settings.peer_count;
 }
 
 static void member_hear(seeker_t *self, size_t peer, const rpc_node_t *node, uint64_t now_ms) {
     contact_t *contact = &self->contacts[peer];
     uint64_t own = raft_actor_cluster(self->raft);
     contact->is_new = !node->cluster;
+    rival_notice(self, contact, node);
     if (!own || !node->cluster)
         return;
     contact->cluster = node->cluster;
@@ -228,7 +233,6 @@ static void member_hear(seeker_t *self, size_t peer, const rpc_node_t *node, uin
         return;
     }
     removal_notice(self, contact, node);
-    rival_notice(self, node, now_ms);
     if (node->raft_addr[0]) {
         member_t member = {.id = node->node, .role = MEMBER_VOTER};
         memcpy(member.addr, node->addr, sizeof member.addr);
@@ -429,7 +433,7 @@ int seeker_turn(seeker_t *self, uint64_t now_ms) {
     name_follow(self, now_ms);
     for (size_t i = 0; i < self->settings.peer_count; i++)
         contact_turn(self, i, now_ms);
-    raft_actor_rivalled_set(self->raft, is_rivalled(self, now_ms));
+    raft_actor_rivalled_set(self->raft, is_rivalled(self));
     return 0;
 }
 

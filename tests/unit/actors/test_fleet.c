@@ -11,12 +11,17 @@
 #define JOINER 9u
 #define STOPPING 1u /* the flags of a notice */
 #define SOUND 2u
+#define WAITS (STOPPING | 4u)
+#define LAST_CALL (STOPPING | 8u)
+#define RELEASE 16u
 
 typedef struct peer {
     uint64_t boot;
     uint64_t flags;
     uint32_t voters; /* 0: it sends no notices */
+    uint32_t machine;
     bool dead;
+    bool slow; /* it answers heartbeats, but stores no entry */
 } peer_t;
 
 /* What the actor has sent, as far as a test asks for it. */
@@ -24,6 +29,7 @@ typedef struct sent {
     unsigned notices, refusals;
     message_admin_t notice;
     uint64_t transfer_to;
+    unsigned releases[JOINER + 1];
 } sent_t;
 
 static peer_t peers[JOINER + 1];
@@ -48,8 +54,10 @@ static void peer_sends(fixture_t *f, uint64_t id, uint64_t term, message_t messa
 }
 
 static void notice_comes(fixture_t *f, uint64_t id, uint64_t flags) {
-    const message_admin_t notice = {.op = ADMIN_NOTICE, .id = peers[id].voters, .flags = flags};
-    peer_sends(f, id, raft_term(f->raft->core), (message_t){.kind = MESSAGE_ADMIN, .admin = notice});
+    const message_admin_t notice = {
+        .op = ADMIN_NOTICE, .id = peers[id].voters, .token = peers[id].machine, .flags = flags};
+    peer_sends(f, id, raft_term(f->raft->core),
+               (message_t){.kind = MESSAGE_ADMIN, .admin = notice});
 }
 
 /* A live peer grants every vote, and has every entry at once. */
@@ -58,7 +66,7 @@ static void peer_answers(fixture_t *f, const message_t *in) {
     if (in->kind == MESSAGE_PRE_VOTE || in->kind == MESSAGE_VOTE) {
         out.kind = in->kind == MESSAGE_VOTE ? MESSAGE_VOTE_RESULT : MESSAGE_PRE_VOTE_RESULT;
         out.vote_result.granted = true;
-    } else if (in->kind == MESSAGE_APPEND) {
+    } else if (in->kind == MESSAGE_APPEND && !peers[in->to].slow) {
         out.kind = MESSAGE_APPEND_RESULT;
         out.append_result.index = in->append.prev_index + in->append.entries.count;
     } else if (in->kind == MESSAGE_HEARTBEAT) {
@@ -79,6 +87,7 @@ static void sent_handle(fixture_t *f, const message_t *message) {
                            .written = {.seq = message->write.seq, .first_index = 1}});
     } else if (message->kind == MESSAGE_ADMIN && message->admin.op == ADMIN_NOTICE) {
         sent.notices++;
+        sent.releases[message->to] += message->admin.flags == RELEASE;
         sent.notice = message->admin;
     } else if (message->kind == MESSAGE_TIMEOUT_NOW) {
         sent.transfer_to = message->to;
@@ -335,6 +344,154 @@ static void a_learner_that_cannot_inherit_waits_and_is_no_spare(void **state) {
     assert_int_equal(status_taken(f).waits[2], LEARNER_WAITS_NOTHING);
 }
 
+/* ---- staying ---- */
+
+static void stay_comes(fixture_t *f, bool last_call) {
+    comes(f, ACTOR_GATEWAY, &(message_t){.kind = MESSAGE_STAY, .stay = {last_call}});
+}
+
+static void release_comes(fixture_t *f, uint64_t term, uint64_t boot) {
+    const message_admin_t release = {.op = ADMIN_NOTICE, .token = boot, .flags = RELEASE};
+    peer_sends(f, 6, term, (message_t){.kind = MESSAGE_ADMIN, .admin = release});
+}
+
+static void the_leader_releases_only_a_minority(void **state) {
+    fixture_t *f = *state;
+    leads(f, "5v6v7v");
+    peers[6].flags = WAITS | SOUND;
+    time_pass(f, 500);
+    assert_true(sent.releases[6] > 1); /* the first may have been lost */
+    peers[7].flags = WAITS | SOUND;
+    stay_comes(f, false);
+    time_pass(f, 1000);
+    assert_int_equal(sent.releases[7], 0);
+    assert_false(status_taken(f).released);
+}
+
+static void a_leader_releases_itself(void **state) {
+    fixture_t *f = *state;
+    leads(f, "5v6v7v");
+    assert_false(status_taken(f).released);
+    stay_comes(f, false);
+    time_pass(f, 200);
+    assert_true(status_taken(f).released);
+}
+
+/* Member 6 may have been released by the leader in between. */
+static void a_notice_of_an_earlier_term_does_not_count(void **state) {
+    fixture_t *f = *state;
+    peers[6].voters = 0;
+    leads(f, "5v6v7v");
+    peers[7].flags = WAITS | SOUND;
+    const message_admin_t notice = {.op = ADMIN_NOTICE, .id = 3, .flags = SOUND};
+    for (uint64_t behind = 2; behind-- > 0;) {
+        const uint64_t term = raft_term(f->raft->core) - behind;
+        peer_sends(f, 6, term, (message_t){.kind = MESSAGE_ADMIN, .admin = notice});
+        time_pass(f, 500);
+        assert_int_equal(sent.releases[7] != 0, !behind);
+    }
+}
+
+static void a_release_counts_for_one_term_and_boot(void **state) {
+    fixture_t *f = *state;
+    log_open_with(f, "5v6v7v");
+    follows(f, 3, 100);
+    release_comes(f, 3, raft_actor_boot(f->raft)); /* nobody has asked for it */
+    stay_comes(f, false);
+    release_comes(f, 2, raft_actor_boot(f->raft));
+    release_comes(f, 3, raft_actor_boot(f->raft) - 1);
+    follows(f, 3, 10000);
+    assert_int_equal(sent.notice.flags, WAITS | SOUND);
+    assert_false(status_taken(f).released);
+    release_comes(f, 3, raft_actor_boot(f->raft));
+    follows(f, 3, TICK_MS);
+    assert_true(status_taken(f).released);
+    assert_int_equal(sent.notice.flags, STOPPING | SOUND);
+}
+
+static void a_voter_stays_through_a_slow_election(void **state) {
+    fixture_t *f = *state;
+    log_open_with(f, "5v6v7v");
+    follows(f, 2, 100);
+    peers[6].dead = peers[7].dead = true;
+    stay_comes(f, false);
+    time_pass(f, 6500);
+    assert_false(status_taken(f).released);
+    time_pass(f, 2000);
+    assert_true(status_taken(f).released);
+}
+
+/* Only the gateway had got SIGTERM, and the supervisor has started another. */
+static void a_new_gateway_calls_the_stop_off(void **state) {
+    fixture_t *f = *state;
+    log_open_with(f, "5v6v7v");
+    follows(f, 2, 100);
+    const uint64_t boot = raft_actor_boot(f->raft);
+    stay_comes(f, false);
+    raft_actor_ops.neighbour(f->raft, ACTOR_GATEWAY, f->now_ms); /* the same one */
+    follows(f, 2, 100);
+    assert_int_equal(sent.notice.flags, WAITS | SOUND);
+    f->post.boots[ACTOR_GATEWAY]++;
+    raft_actor_ops.neighbour(f->raft, ACTOR_GATEWAY, f->now_ms);
+    fake_post_clear(&f->post);
+    log_open_with(f, "5v6v7v");
+    follows(f, 2, 100);
+    assert_int_equal(sent.notice.flags, SOUND);
+    assert_true(raft_actor_boot(f->raft) > boot);
+}
+
+static int proposal(fixture_t *f) {
+    payload_t *block = payload_copy("block", strlen("block"));
+    const int rc = raft_propose(f->raft->core, 1, 1, block);
+    payload_unref(&block);
+    return rc;
+}
+
+static void a_last_call_pauses_the_fleet_until_a_node_joins(void **state) {
+    fixture_t *f = *state;
+    leads(f, "5v6v7v");
+    peers[7].dead = true; /* just before the stop, so it still looks alive */
+    peers[6].flags = WAITS | SOUND;
+    time_pass(f, SILENT_MS + 500);
+    assert_string_equal(members(f), "5v6v7v");
+    peers[6].flags = LAST_CALL | SOUND;
+    time_pass(f, 500);
+    assert_string_equal(members(f), "5v");
+    time_pass(f, 1000);
+    assert_int_equal(proposal(f), DRAX_EAGAIN);
+    assert_non_null(strstr(status_taken(f).problem, "copy"));
+
+    admin_comes(f, ADMIN_ADD, JOINER, "9");
+    time_pass(f, 1000);
+    assert_string_equal(members(f), "5v9v");
+    assert_int_equal(proposal(f), 0);
+    assert_string_equal(status_taken(f).problem, "");
+}
+
+static void a_write_in_flight_is_committed_before_the_fleet_pauses(void **state) {
+    fixture_t *f = *state;
+    leads(f, "5v6v");
+    peers[6].slow = true;
+    assert_int_equal(proposal(f), 0);
+    const uint64_t index = raft_last_index(f->raft->core);
+    peers[6].flags = LAST_CALL | SOUND;
+    time_pass(f, 300);
+    assert_string_equal(members(f), "5v6v");
+    assert_true(raft_commit(f->raft->core) < index);
+    assert_int_equal(proposal(f), DRAX_EAGAIN); /* or the removal might never get its turn */
+    peers[6].slow = false;
+    time_pass(f, 2000);
+    assert_string_equal(members(f), "5v");
+}
+
+static void a_swap_keeps_the_former_voter_as_a_spare(void **state) {
+    fixture_t *f = *state;
+    peers[6].machine = peers[7].machine = 1;
+    peers[SPARE].machine = 2;
+    leads(f, "5v6v7v8l");
+    assert_string_equal(members(f), "5v6l7v8v");
+}
+
 #define T(test) cmocka_unit_test_setup_teardown(test, setup, raft_fixture_teardown)
 
 int main(void) {
@@ -354,6 +511,15 @@ int main(void) {
         T(without_a_leader_nobody_waits),
         T(a_new_leader_gets_a_notice_at_once),
         T(a_learner_that_cannot_inherit_waits_and_is_no_spare),
+        T(the_leader_releases_only_a_minority),
+        T(a_leader_releases_itself),
+        T(a_notice_of_an_earlier_term_does_not_count),
+        T(a_release_counts_for_one_term_and_boot),
+        T(a_voter_stays_through_a_slow_election),
+        T(a_new_gateway_calls_the_stop_off),
+        T(a_last_call_pauses_the_fleet_until_a_node_joins),
+        T(a_write_in_flight_is_committed_before_the_fleet_pauses),
+        T(a_swap_keeps_the_former_voter_as_a_spare),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

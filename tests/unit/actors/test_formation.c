@@ -281,6 +281,19 @@ static void the_lowest_addresses_bootstrap(void **state) {
     assert_true(config_member(first, NODE) && config_member(first, 19) && config_member(first, 18));
 }
 
+static void a_bootstrap_waits_until_the_name_has_rested(void **state) {
+    fixture_t *f = *state;
+    settings.name_rest_ms = SETTINGS_REST_MS;
+    follows_a_name(f, "abc");
+    name.updated_ms = name.changed_ms + SETTINGS_REST_MS - 1;
+    all_wait_for_this_node(APP);
+    assert_null(format_sent(f));
+    assert_non_null(strstr(f->logged.last, "has not changed for 4 s"));
+    name.updated_ms++;
+    all_wait_for_this_node(APP);
+    assert_non_null(format_sent(f));
+}
+
 static void fewer_nodes_than_voters_do_not_bootstrap(void **state) {
     fixture_t *f = *state;
     settings.voters = 5;
@@ -451,6 +464,7 @@ int main(void) {
         T(an_initial_member_does_not_wait_for_a_leader),
         T(the_node_that_bootstraps_leaves_the_election_to_the_others),
         T(the_lowest_addresses_bootstrap),
+        T(a_bootstrap_waits_until_the_name_has_rested),
         T(fewer_nodes_than_voters_do_not_bootstrap),
         T(a_truncated_name_bootstraps_nothing),
         T(a_shared_name_bootstraps_nothing),

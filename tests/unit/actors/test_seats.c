@@ -14,6 +14,7 @@ static seats_member_t member_of(char letter) {
     seats_member_t member = {.voter = letter <= 'Z',
                              .keeps_up = true,
                              .known_ms = SEATS_LEARNER_MS - 1,
+                             .stop_ms = SILENT_MS,
                              .notice = {.voters = 3, .sound = true}};
     switch (letter | ' ') {
     case 'v': /* as it should be */
@@ -238,6 +239,8 @@ static void a_join_takes_the_seat_of_a_silent_voter(void **state) {
     STEP_WHILE(true, "VVQ", NONE, 0);
     STEP_WHILE(true, "VVD", REPLACED_BY_JOINER, 3);
     STEP_WHILE(true, "FFFD", NONE, 0);
+    STEP_WHILE(true, "VWD", REPLACED_BY_JOINER, 3);
+    STEP_WHILE(true, "VSD", NONE, 0);
 }
 
 static void a_voter_that_could_break_a_tie_keeps_its_seat(void **state) {
@@ -280,6 +283,15 @@ static void a_voter_is_released_only_if_a_quorum_stays(void **state) {
     assert_false(releases("VW", 2));
     for (const char *doubtful = "WCSQDUJL"; *doubtful; doubtful++)
         assert_false(releases((char[]){'V', *doubtful, 'W', 'v', 0}, 3));
+}
+
+static void a_release_needs_answers_from_after_the_stop(void **state) {
+    (void) state;
+    seats_facts_t facts = facts_of("VVW");
+    facts.members[1].quiet_ms = facts.members[2].stop_ms = 20;
+    assert_false(seats_release(&facts, &facts.members[2]));
+    facts.members[1].quiet_ms--;
+    assert_true(seats_release(&facts, &facts.members[2]));
 }
 
 static void a_learner_is_released_unless_its_promotion_can_come_back(void **state) {
@@ -390,7 +402,7 @@ static void invariants_check(const char *letters, bool join_waits) {
     size_t voters = 0, wanted = strpbrk(letters, "Ff") ? 5 : 3;
     for (size_t i = 0; i < facts.count; i++)
         voters += facts.members[i].voter;
-    if (join_waits && strchr(letters, 'D') && !seats_admit(&facts, 1))
+    if (join_waits && strchr(letters, 'D') && !strchr(letters, 'S') && !seats_admit(&facts, 1))
         assert_int_equal(step.action, SEATS_REMOVE); /* or the join would wait forever */
     if (step.action == SEATS_NOTHING)
         return;
@@ -446,6 +458,7 @@ int main(void) {
         cmocka_unit_test(nobody_joins_during_a_tie),
         cmocka_unit_test(a_tie_does_not_keep_learners_that_have_gone),
         cmocka_unit_test(a_voter_is_released_only_if_a_quorum_stays),
+        cmocka_unit_test(a_release_needs_answers_from_after_the_stop),
         cmocka_unit_test(a_learner_is_released_unless_its_promotion_can_come_back),
         cmocka_unit_test(a_voter_that_goes_is_removed_before_one_that_waits),
         cmocka_unit_test(a_last_call_shrinks_the_voters_to_a_quorum_that_stays),

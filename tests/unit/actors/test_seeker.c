@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "actors/life/membership/seeker.h"
+#include "actors/raft/internal.h"
 #include "broker/error.h"
 #include "broker/rpc/members.h"
 #include "tests/support/text_msgpack.h"
@@ -409,6 +410,64 @@ static void a_peer_that_refuses_the_secrets_is_named_once_and_is_not_silent(void
     obstacle_expected("no answer from --peer b:1");
 }
 
+/* ---- introductions and rivals ---- */
+
+static bool request_has(size_t peer, const char *text) {
+    return memmem(peers[peer].request.data, peers[peer].request.size, text, strlen(text));
+}
+
+static void a_member_introduces_itself_to_a_new_node_under_the_name(void **state) {
+    fixture_t *f = *state = node_start(3, "app:1", nullptr);
+    three_voters_open(f, 0);
+    time_passes(f, 0);
+    leader_is_heard(f);
+    says(f, 0, CLUSTER, 6, "new-b");
+    time_passes(f, 2000); /* nobody listens at the second address yet */
+    assert_int_equal(peers[1].requests, 2);
+    says(f, 1, 0, 8, "new-c");
+    time_passes(f, SEEKER_PAUSE_MS);
+    assert_true(request_has(1, "introduce") && request_has(1, "new-a:1"));
+    assert_int_equal(peers[0].requests, 1);
+}
+
+static void a_new_node_joins_through_members_that_the_name_lacks(void **state) {
+    fixture_t *f = *state = node_start(3, "app:1", nullptr);
+    storage_is_empty(f);
+    for (unsigned i = 0; i < 3; i++) { /* one of them twice */
+        message_t message = {.kind = MESSAGE_ADMIN, .admin = {.op = ADMIN_INTRODUCE}};
+        (void) snprintf(message.admin.addr, LIMIT_ADDR_BYTES, "10.0.0.%u:1", 8 + i % 2);
+        comes(f, ACTOR_GATEWAY, &message);
+    }
+    time_passes(f, PEER_NAME_LEADERLESS_MS);
+    assert_string_equal(peers[2].address, "10.0.0.8:1");
+    assert_string_equal(peers[3].address, "10.0.0.9:1");
+    assert_null(seeker_peer(seeker, 4));
+}
+
+static void an_only_voter_admits_nobody_beside_a_copy(void **state) {
+    fixture_t *f = *state = node_start(3, "app:1", nullptr);
+    const config_t alone = {.index = 1, .count = 1, .members = {{NODE, MEMBER_VOTER}}};
+    storage_is_there(f);
+    opened_log_comes(f, (message_opened_t){.last_index = 1, .commit = 1}, &alone);
+    time_passes(f, 0);
+    says(f, 0, CLUSTER, NODE, "new-a");
+    time_passes(f, 0);
+    assert_true(f->raft->fleet.rivalled); /* the second address has not been tried */
+
+    static const char *const rivals[] = {
+        "{\"cluster\": 77, \"node\": 5, \"addr\": \"new-b:1\"}",
+        "{\"cluster\": 77, \"node\": 6, \"leader\": 6, \"addr\": \"new-b:1\"}"};
+    for (size_t i = 0; i < sizeof rivals / sizeof *rivals; i++) {
+        answers(f, 1, rivals[i]);
+        time_passes(f, SEEKER_PAUSE_MS);
+        assert_true(f->raft->fleet.rivalled);
+    }
+    assert_non_null(strstr(f->logged.warning, "new-b:1 runs on another copy"));
+    says(f, 1, CLUSTER, 6, "new-b"); /* a removed member that wants to return */
+    time_passes(f, 0);
+    assert_false(f->raft->fleet.rivalled);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -430,6 +489,9 @@ int main(void) {
         OWN_NODE(a_new_node_joins_through_one_peer_at_a_time),
         OWN_NODE(a_renewed_connection_takes_the_next_address_of_a_name),
         OWN_NODE(a_name_of_several_machines_bootstraps_nothing),
+        OWN_NODE(a_member_introduces_itself_to_a_new_node_under_the_name),
+        OWN_NODE(a_new_node_joins_through_members_that_the_name_lacks),
+        OWN_NODE(an_only_voter_admits_nobody_beside_a_copy),
         OWN_NODE(a_lookup_that_hangs_counts_as_no_answer),
         OWN_NODE(a_peer_that_refuses_the_secrets_is_named_once_and_is_not_silent),
     };
