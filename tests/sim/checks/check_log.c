@@ -147,6 +147,14 @@ static void entries_check(checks_t *self, unsigned slot, const entries_t *entrie
     }
 }
 
+bool checks_has_open_block(const checks_t *self, unsigned slot) {
+    const log_terms_t *view = &self->slots[slot].view;
+    for (uint64_t index = view->last; !self->ended && index > self->chosen.last; index--)
+        if (known_slot(self, index, log_terms_at(view, index))->entry.kind == ENTRY_BLOCK)
+            return true;
+    return false;
+}
+
 /* ---- leaders ---- */
 
 static void leader_check(checks_t *self, unsigned slot, const raft_t *core) {

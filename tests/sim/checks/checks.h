@@ -39,6 +39,8 @@ void checks_sent(checks_t *self, unsigned slot, actor_t actor, actor_t to,
 void checks_synced(checks_t *self, unsigned slot, const char *path);
 /* The cluster in which something was committed; 0: there is none yet. */
 uint64_t checks_cluster(const checks_t *self);
+/* Whether the log of `slot` has a block that is not committed anywhere. */
+bool checks_has_open_block(const checks_t *self, unsigned slot);
 /* What the committed log so far must come to. */
 const struct replay *checks_replay(const checks_t *self);
 

@@ -1,9 +1,13 @@
 /* seats.c: checks of a fleet's membership, and the outcomes that its design accepts.
  *
  *   "floor"     a leader with `voters N` never leaves fewer than N-1 voters, unless an operator
- *               asks for the removal, or a new node has taken the member's address
- *   "liveness"  after the faults, N members vote, and each instance is a member and is ready
- *               (settle.c)
+ *               asks for the removal, a new node has taken the member's address, or a voter has
+ *               made its last call
+ *   "copies"    with fewer than N-1 voters, a leader has no write that it could commit
+ *   "release"   in a run with only orderly stops, a quorum of the voters is never released
+ *   "spread"    after the faults, the leader swaps voters only a few times
+ *   "liveness"  after the faults, N members vote, on as many machines as possible, and each
+ *               instance is a member and is ready (settle.c)
  *
  * The accepted outcomes end a run early. All other checks apply up to then, and the history must be
  * linearizable:
@@ -11,9 +15,10 @@
  *  1. The quorum is lost for good, because too many voters have vanished. One is enough if the
  *     leader has just removed another, or if another has a history that a rollback abandoned. This
  *     is a failure in a run with only orderly stops.
- *  2. A new instance bootstraps a second cluster. It must lack `existing`, must never have got an
- *     answer from a member, and must have no member in its lookup. Or it joins a second cluster
- *     that a node without its data directory has bootstrapped at a member's address.
+ *  2. A new instance bootstraps a second cluster. It must lack `existing`, must never have heard
+ *     from a member, and must have no member in its lookup. This too is a failure in a run with
+ *     only orderly stops. Or it joins a second cluster that a node without its data directory has
+ *     bootstrapped at a member's address.
  *  3. The voters' states differ, and the correct state has no majority among all voters. That is
  *     the case if one of three was removed just before the difference was noticed. The leader
  *     must report that in its `problem`.
@@ -39,20 +44,35 @@ static bool removal_was_asked(const raft_actor_t *leader, const member_t *member
     return false;
 }
 
-static bool was_removed(const world_fleet_t *self, uint64_t id) {
-    for (size_t i = 0; i < self->removed_count; i++)
-        if (self->removed[i] == id)
+static bool ids_have(const ids_t *self, uint64_t id) {
+    for (size_t i = 0; i < self->count; i++)
+        if (self->items[i] == id)
             return true;
     return false;
 }
 
-static void removal_judge(machine_t *leader, const member_t *member, const config_t *after) {
+/* Returns whether the id is new. */
+static bool ids_add(ids_t *self, uint64_t id) {
+    if (ids_have(self, id))
+        return false;
+    self->items = array_room(self->items, &self->capacity, self->count + 1, sizeof *self->items);
+    self->items[self->count++] = id;
+    return true;
+}
+
+static size_t voters_among(const config_t *config, const ids_t *ids) {
+    size_t count = 0;
+    for (size_t i = 0; i < config->count; i++)
+        count += config->members[i].role == MEMBER_VOTER && ids_have(ids, config->members[i].id);
+    return count;
+}
+
+static void removal_judge(machine_t *leader, const member_t *member, const config_t *before,
+                          const config_t *after) {
     world_t *world = leader->world;
     world_fleet_t *fleet = &world->fleet;
     const raft_actor_t *raft = world_raft(world, leader->slot);
-    fleet->removed = array_room(fleet->removed, &fleet->removed_capacity, fleet->removed_count + 1,
-                                sizeof *fleet->removed);
-    fleet->removed[fleet->removed_count++] = member->id;
+    (void) ids_add(&fleet->removed, member->id);
     if (removal_was_asked(raft, member))
         return;
     if (member->role != MEMBER_VOTER) {
@@ -60,7 +80,9 @@ static void removal_judge(machine_t *leader, const member_t *member, const confi
         return;
     }
     world->counts.voters_removed++;
-    if (!leader->voters || config_voters(after) + 1 < leader->voters)
+    const bool pauses = config_voters(after) + 1 < leader->voters;
+    world->counts.shrunk += pauses;
+    if (!leader->voters || (pauses && !voters_among(before, &fleet->last_calls)))
         world_fail(world, "floor", "n%u with voters %u removes a voter unasked, and leaves %zu",
                    leader->slot, leader->voters, config_voters(after));
 }
@@ -70,7 +92,7 @@ static void removal_judge(machine_t *leader, const member_t *member, const confi
  * of reach is a node that has moved. */
 static bool copy_may_succeed(const world_t *self, const member_t *member) {
     return self->fleet.original_missed ||
-           (member->role != MEMBER_VOTER && was_removed(&self->fleet, member->id));
+           (member->role != MEMBER_VOTER && ids_have(&self->fleet.removed, member->id));
 }
 
 /* The one whose address the member gets is the member, and the operator takes the other away. */
@@ -100,13 +122,46 @@ static void copy_admit(world_t *self, const raft_actor_t *leader) {
     checks_copy_admitted(self->checks, slot, member->id);
 }
 
+static void demotion_judge(machine_t *leader, const config_t *after) {
+    world_t *world = leader->world;
+    world->counts.demotions++;
+    if (config_voters(after) < leader->voters)
+        world_fail(world, "floor", "n%u demotes a voter that is not extra", leader->slot);
+    if (world->healed && ++world->fleet.late_swaps > UINT64_C(2) * WORLD_SLOTS)
+        world_fail(world, "spread", "n%u keeps swapping its voters", leader->slot);
+}
+
+/* A voter that has a leader stops waiting only if it is released, or if its time is over. */
+static void stop_watch(machine_t *machine, const raft_actor_t *raft) {
+    world_t *world = machine->world;
+    if (raft->fleet.stop == SEATS_LAST_CALL)
+        (void) ids_add(&world->fleet.last_calls, raft->node);
+    if (raft->fleet.stop == SEATS_GOES && !raft->stopping && raft_leader(raft->core) &&
+        raft_voter(raft->core, raft->node))
+        world->counts.released += ids_add(&world->fleet.released, raft->node);
+}
+
+static void quorum_judge(machine_t *leader, const config_t *config) {
+    world_t *world = leader->world;
+    if (config_voters(config) + 1 < schedule_voters_least(world->schedule) &&
+        checks_has_open_block(world->checks, leader->slot))
+        world_fail(world, "copies", "n%u could commit a write with %zu voters", leader->slot,
+                   config_voters(config));
+    if (world->fleet.released.count && schedule_is_orderly(world->schedule) &&
+        2 * voters_among(config, &world->fleet.released) >= config_voters(config))
+        world_fail(world, "release", "n%u has no quorum without its released voters", leader->slot);
+}
+
 void seats_watch(machine_t *machine) {
     world_t *world = machine->world;
     const raft_t *core = world_raft(world, machine->slot)->core;
     copies_watch(world);
-    if (!world->schedule->voters || !core || raft_role(core) != RAFT_LEADER ||
-        !machine->config_count)
+    if (!world->schedule->voters || !core)
         return;
+    stop_watch(machine, world_raft(world, machine->slot));
+    if (raft_role(core) != RAFT_LEADER || !machine->config_count)
+        return;
+    quorum_judge(machine, raft_config(core));
     copy_admit(world, world_raft(world, machine->slot));
     const config_t *before = &machine->configs[machine->config_count - 1];
     const config_t *after = raft_config(core);
@@ -114,12 +169,15 @@ void seats_watch(machine_t *machine) {
         return;
     for (size_t i = 0; i < before->count; i++)
         if (!config_member(after, before->members[i].id))
-            removal_judge(machine, &before->members[i], after);
+            removal_judge(machine, &before->members[i], before, after);
     for (size_t i = 0; i < after->count; i++) {
         const member_t *member = &after->members[i];
         const member_t *was = config_member(before, member->id);
-        world->counts.promotions += was && was->role != member->role;
-        world->counts.returns += !was && was_removed(&world->fleet, member->id);
+        if (was && was->role == MEMBER_VOTER && member->role != MEMBER_VOTER)
+            demotion_judge(machine, after);
+        world->counts.promotions +=
+            was && was->role != MEMBER_VOTER && member->role == MEMBER_VOTER;
+        world->counts.returns += !was && ids_have(&world->fleet.removed, member->id);
     }
 }
 
@@ -314,7 +372,7 @@ void seats_opened(machine_t *self, const message_opened_t *opened) {
         split_begin(world);
         return;
     }
-    if (!world->schedule->named || !opened->formatted || self->stranger.own)
+    if (!world->schedule->named || !opened->formatted || world_strange(world, self->slot))
         return;
     self->cluster = opened->cluster;
     if (opened->cluster == fleet->cluster)
@@ -326,7 +384,8 @@ void seats_opened(machine_t *self, const message_opened_t *opened) {
         const raft_actor_t *raft = world_raft(world, self->slot);
         fleet->cluster = opened->cluster;
         fleet->founders = raft ? raft->hint : (config_t){0};
-    } else if (!self->existing && !self->joining.met && !sees_a_member(self)) {
+    } else if (!self->existing && !self->joining.met && !sees_a_member(self) &&
+               !schedule_is_orderly(world->schedule)) {
         world_trace(world, "n%u sees no member, and bootstraps a second cluster", self->slot);
         split_begin(world);
     }
@@ -341,6 +400,22 @@ bool seats_all_set(const world_t *self) {
     return true;
 }
 
+/* Whether a spare's machine has no voter, while another machine has two. */
+static bool could_spread(const world_t *self, const config_t *config) {
+    uint32_t voting = 0, crowded = 0, all = 0;
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
+        const machine_t *machine = &self->machines[slot];
+        const member_t *member = config_member(config, machine->node);
+        const uint32_t kernel = machine->inhabited ? 1U << machine->kernel : 0;
+        all |= kernel;
+        if (member && member->role == MEMBER_VOTER) {
+            crowded |= voting & kernel;
+            voting |= kernel;
+        }
+    }
+    return !(all & 1) && crowded && all != voting; /* bit 0: some node does not tell its machine */
+}
+
 const char *seats_missing(const world_t *self, const config_t *config) {
     size_t wanted = 0;
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
@@ -353,6 +428,8 @@ const char *seats_missing(const world_t *self, const config_t *config) {
     }
     if (config_voters(config) < wanted)
         return "too few voters";
+    if (could_spread(self, config))
+        return "two voters share a machine";
     /* Members without the setting all vote, and no voter is removed beside them. */
     return config_voters(config) > wanted && seats_all_set(self) ? "too many voters" : "";
 }

@@ -48,6 +48,7 @@ typedef struct order {
     uint32_t slots;    /* the healthy voters, as bits; 0 if they are not a quorum */
     uint32_t learners; /* the healthy learners, whatever the state of their links */
     unsigned leader;   /* WORLD_SLOTS: none, or it does not matter */
+    bool paused;       /* a fleet has too few voters to take writes */
     uint64_t events;   /* changes with every fault and every restart */
 } order_t;
 
@@ -200,6 +201,7 @@ static order_t order_find(const world_t *self) {
         count += order.slots >> slot & 1;
     if (count <= config_voters(config) / 2)
         order.slots = 0;
+    order.paused = config_voters(config) + 1 < schedule_voters_most(self->schedule);
     return order;
 }
 
@@ -318,15 +320,16 @@ static bool seat_is_vacant(const serving_t *self, unsigned leader) {
     const world_t *world = self->world;
     const config_t *config = config_known(world);
     size_t running = 0;
-    bool spare = false;
+    bool spare = false, twin = false; /* nobody is promoted beside a twin */
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
         const machine_t *machine = &world->machines[slot];
         const member_t *member = config_member(config, machine->node);
+        twin = twin || machine->twin;
         running += member && member->role == MEMBER_VOTER && !machine->down;
         spare = spare || ((self->order.learners & with_setting(world)) >> slot & 1 &&
                           linked(world, leader, slot) && !machine->differs);
     }
-    return spare && running < world->machines[leader].voters &&
+    return spare && !twin && running < world->machines[leader].voters &&
            !world_raft(world, leader)->digests.disputed;
 }
 
@@ -384,10 +387,11 @@ static bool all_well(const world_t *self) {
 static void founding_judge(serving_t *self) {
     world_t *world = self->world;
     uint64_t events = events_number(world);
+    const uint64_t rest_us = world->schedule->name_drops ? UINT64_C(1000) * SETTINGS_REST_MS : 0;
     if (!operator_founding(world) || events != self->founding_events || !all_well(world)) {
         self->founding_events = events;
         self->founding_us = world->now_us;
-    } else if (world->now_us - self->founding_us >= SERVING_FOUNDING_US) {
+    } else if (world->now_us - self->founding_us >= SERVING_FOUNDING_US + rest_us) {
         world_fail(world, "founding", "all of the list are up for %u ms, and nobody leads",
                    SERVING_FOUNDING_US / 1000u);
     }
@@ -428,7 +432,7 @@ static void serving_step(void *hint, uint64_t argument) {
     }
     self->order.learners = order.learners;
     if (order.slots != self->order.slots || order.events != self->order.events ||
-        order.leader != self->order.leader) {
+        order.leader != self->order.leader || order.paused != self->order.paused) {
         forget(self);
         self->order = order;
         self->since_us = world->now_us;
@@ -436,7 +440,7 @@ static void serving_step(void *hint, uint64_t argument) {
     } else if (self->asked_us && world->now_us - self->asked_us >= answer_us(world)) {
         judge(self);
         forget(self);
-    } else if (order.slots && !self->asked_us &&
+    } else if (order.slots && !order.paused && !self->asked_us &&
                world->now_us - self->since_us >= SERVING_PATIENCE_US) {
         ask(self);
     }

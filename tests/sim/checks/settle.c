@@ -133,6 +133,10 @@ static bool agreed(const world_t *self, char *missing, size_t size) {
                         leader == WORLD_SLOTS ? "no leader" : "a change of membership");
         return false;
     }
+    if (self->fleet.replacements) {
+        (void) snprintf(missing, size, "an instance has yet to start");
+        return false;
+    }
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
         const machine_t *machine = &self->machines[slot];
         if (!machine->inhabited)
@@ -363,6 +367,7 @@ void settle_begin(world_t *self) {
     settle->world = self;
     settle->limit_us = SETTLE_LIMIT_US + 2000u * schedule_doubt_ms(self->schedule);
     settle->limit_us += self->schedule->voters ? SETTLE_FLEET_US : 0;
+    settle->limit_us += UINT64_C(1000) * self->schedule->stop_wait_ms;
     settle->until_us = self->now_us + settle->limit_us;
     self->settle = settle;
     users_stop(self->users);

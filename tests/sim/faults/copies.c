@@ -2,10 +2,15 @@
  *
  * The operator counts the copy's machine neither as a node nor as a disk, and removes it when the
  * fault ends. check_copy in checks.c checks what a copy must not do.
+ *
+ * A *twin* is the copy of a fleet's only voter. It leads a history of its own, which the checks
+ * cannot follow. So it is hidden from them, and twin_watch shows that it gains no member.
  */
 #include <string.h>
 
 #include "tests/sim/world/world_internal.h"
+
+#define TWIN_STEP_US 100000U
 
 static machine_t *machine_free(world_t *self) {
     for (unsigned slot = WORLD_SLOTS; slot-- > 0;)
@@ -29,6 +34,40 @@ bool copies_begin(machine_t *original, uint32_t after_ms, bool seen) {
     checks_copied(copy->world->checks, copy->slot);
     machine_start(copy, 1000u * (uint64_t) after_ms);
     return true;
+}
+
+static void twin_step(void *hint, uint64_t at) {
+    world_t *self = hint;
+    const fault_t *fault = &self->schedule->faults[at];
+    const unsigned leader = operator_leader(self);
+    machine_t *twin = machine_free(self);
+    if (self->healed)
+        return;
+    if (leader == WORLD_SLOTS || !twin ||
+        raft_config_committed(world_raft(self, leader)->core)->count != 1) {
+        world_event(self, self->now_us + TWIN_STEP_US, twin_step, self, at);
+        return;
+    }
+    world_trace(self, "n%u gets a copy of the only voter n%u", twin->slot, leader);
+    self->counts.twins++;
+    machine_wipe(twin);
+    machine_readdress(twin);
+    disk_copy(twin->disk, self->machines[leader].disk);
+    twin->copy = twin->twin = true;
+    twin->homes = self->machines[leader].homes + fault->other;
+    machine_start(twin, UINT64_C(1000) * fault->value);
+}
+
+bool twin_begin(world_t *self, size_t fault) {
+    twin_step(self, fault);
+    return true;
+}
+
+void twin_watch(machine_t *self) {
+    const raft_t *core = self->processes[ACTOR_RAFT].raft->core;
+    if (core && raft_config(core)->count > 1 && raft_config_committed(core)->count == 1 &&
+        raft_role(core) == RAFT_LEADER)
+        world_fail(self->world, "twin", "the copy n%u admits a member", self->slot);
 }
 
 static bool is_reachable(const machine_t *machine) {

@@ -401,6 +401,8 @@ static void fault_begin(void *hint, uint64_t at) {
         struck = link_begin(self, at);
     } else if (fault->kind == FAULT_DEPLOY) {
         struck = fleet_deploy(self, fault->value);
+    } else if (fault->kind == FAULT_TWIN) {
+        struck = twin_begin(self, at);
     } else if (fault->kind >= FAULT_ADD && fault->kind <= FAULT_TRANSFER) {
         struck = membership_strike(self, machine, fault);
     } else if (machine && fault->kind >= FAULT_WRITE_ERROR && fault->kind <= FAULT_SLOW) {
@@ -472,7 +474,8 @@ static bool formed(const world_t *self) {
 static void faults_start(void *hint, uint64_t argument) {
     world_t *self = hint;
     const schedule_t *schedule = self->schedule;
-    if (schedule->formed && !formed(self) && argument < FAULTS_FORMED_MAX_US) {
+    const uint64_t rest_us = schedule->name_drops ? UINT64_C(1000) * SETTINGS_REST_MS : 0;
+    if (schedule->formed && !formed(self) && argument < FAULTS_FORMED_MAX_US + rest_us) {
         world_event(self, self->now_us + FAULTS_FORMED_STEP_US, faults_start, self,
                     argument + FAULTS_FORMED_STEP_US);
         return;

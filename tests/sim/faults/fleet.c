@@ -8,6 +8,7 @@
 #include "tests/sim/world/world_internal.h"
 
 #define FLEET_STEP_US 20000U
+#define EARLY_NOTICE_FLAGS 3U
 #define STOPS_APART_US 30000U /* the most between the signals of one FAULT_STOP_SEVERAL */
 
 /* ---- instances ---- */
@@ -33,7 +34,22 @@ void fleet_prepare(machine_t *self) {
     if (self->founds) /* it has no --peer */
         self->voters = 0;
     self->existing = schedule->existing && !self->founds && checks_cluster(self->world->checks);
+    const bool current = self->voters && !(schedule->early_slots >> self->slot & 1);
+    self->stop_wait_ms = current ? schedule->stop_wait_ms : 0;
+    self->kernel = 0;
+    if (current && schedule->kernels)
+        self->kernel =
+            (uint32_t) stream_range(&self->world->fleet.random, 1, schedule->kernels + 1);
     name_enter(self);
+}
+
+/* Such a leader takes every stopping member for one that goes, so it releases nobody. */
+void fleet_notice_strip(const machine_t *receiver, message_t *message) {
+    if (message->kind != MESSAGE_ADMIN || message->admin.op != ADMIN_NOTICE ||
+        !(receiver->world->schedule->early_slots >> receiver->slot & 1))
+        return;
+    message->admin.flags &= EARLY_NOTICE_FLAGS;
+    message->admin.token = 0;
 }
 
 /* Starts an instance with an empty disk. NULL: no slot is free. */
@@ -102,22 +118,39 @@ bool fleet_retired(machine_t *self) {
     return true;
 }
 
+static void replacement_start(void *hint, uint64_t argument) {
+    world_t *self = hint;
+    if (hours_put_off(self, replacement_start, argument))
+        return;
+    if (staying_count(self) == WORLD_SLOTS || instance_start(self, 0))
+        self->fleet.replacements--;
+    else /* the stopping instances still have all slots */
+        world_event(self, self->now_us + FLEET_STEP_US, replacement_start, self, argument);
+}
+
 bool fleet_stop_several(machine_t *first, const fault_t *fault) {
     world_t *world = first->world;
+    const uint64_t later_us = UINT64_C(1000) * fault->lasts_ms;
     uint32_t stopped = 0;
     for (unsigned i = 0; i < WORLD_SLOTS && stopped < fault->value; i++) {
         machine_t *machine = &world->machines[(first->slot + i) % WORLD_SLOTS];
         if (!stays(machine))
             continue;
-        if (fault->other &&
-            (staying_count(world) <= schedule_voters_most(world->schedule) || list_awaits(world)))
+        const bool at_least = staying_count(world) <= schedule_voters_most(world->schedule);
+        if ((fault->other == SEVERAL_SCALE_IN && at_least) ||
+            (fault->other != SEVERAL_RESTART && list_awaits(world)))
             break;
         stopped++;
-        if (fault->other)
-            retire(machine);
-        else
+        if (fault->other == SEVERAL_RESTART)
             world_event(world, world_soon(world, 0, STOPS_APART_US), stop_signal, machine,
-                        UINT64_C(1000) * fault->lasts_ms);
+                        later_us);
+        else
+            retire(machine);
+        if (fault->other == SEVERAL_DELETED && machine->retires) {
+            world->fleet.replacements++;
+            world_event(world, world_soon(world, later_us, later_us + STOPS_APART_US),
+                        replacement_start, world, 0);
+        }
     }
     return stopped != 0;
 }

@@ -2,8 +2,8 @@
  *
  * Such a run keeps the faults or the story that its seed has drawn, and gets a fleet's faults too.
  * Some runs have only those, because a quorum that is often down replaces nobody. Others play a
- * story of their own. In one, nothing happens but orderly deploys and scaling, and then the quorum
- * must never be lost.
+ * story of their own. In two, nothing happens but orderly stops, and then the quorum must never be
+ * lost.
  */
 #include "tests/sim/faults/schedule_internal.h"
 #include "tests/sim/world/world.h"
@@ -14,6 +14,7 @@
 #define FLEET_TIE_STREAM 56U
 #define TIES_IN_1000 30U /* of the fleets with three voters */
 #define ORDERLY_IN_1000 120U
+#define DELETION_IN_1000 150U
 #define BOOTSTRAP_IN_1000 100U /* each share is of the runs that are left */
 #define NEWCOMERS_IN_1000 50U
 #define DISASTER_IN_1000 40U
@@ -54,6 +55,10 @@ void fleet_shape_draw(schedule_t *self, uint32_t nodes) {
     self->name_lag_ms = stream_chance(&random, 800) ? between(&random, 1, NAME_LAG_MAX_MS) : 0;
     self->existing = stream_chance(&random, 500);
     self->reused = 500 * between(&random, 0, 2);
+    self->stop_wait_ms = stream_chance(&random, 750) ? skewed(&random, 500, 8000) : 0;
+    self->kernels = stream_chance(&random, 500) ? between(&random, 1, self->nodes + 1) : 0;
+    if (stream_chance(&random, 100))
+        self->early_slots = between(&random, 1, (1U << WORLD_SLOTS) - 1);
 }
 
 static uint32_t node_draw(stream_t *random) {
@@ -92,7 +97,11 @@ static void event_draw(schedule_t *self, stream_t *random, uint32_t from_ms, uin
     fault_t *event = fault_add(self, random, kind, between(random, from_ms, to_ms));
     if (kind == FAULT_STOP_SEVERAL) {
         event->value = between(random, 2, self->nodes);
-        event->other = stream_chance(random, 300);
+        event->other = stream_chance(random, 500)
+                           ? SEVERAL_RESTART
+                           : between(random, SEVERAL_SCALE_IN, SEVERAL_DELETED);
+        if (stream_chance(random, 400)) /* the last call comes first, or nearly so */
+            event->lasts_ms += between(random, self->stop_wait_ms / 3, self->stop_wait_ms);
     } else if (kind == FAULT_VANISH) {
         event->other = between(random, 0, 1);
     } else if (kind == FAULT_RETURN) {
@@ -126,10 +135,50 @@ static void orderly_draw(schedule_t *self, stream_t *random) {
     if (stream_chance(random, 400)) {
         fault_t *scale_in = fault_add(self, random, FAULT_STOP_SEVERAL, 50);
         scale_in->value = self->nodes;
-        scale_in->other = 1;
+        scale_in->other = SEVERAL_SCALE_IN;
     }
     (void) fault_add(self, random, FAULT_DEPLOY, between(random, 50, 1000));
     (void) fault_add(self, random, FAULT_ROAM, between(random, 50, 3000));
+}
+
+/* The voters need 25 s to hand over if every sync is slow. */
+static void slow_disks_draw(schedule_t *self, stream_t *random) {
+    const uint32_t sync_ms = between(random, 50, 500);
+    self->stop_wait_ms = 25000;
+    for (uint32_t slot = 0; slot < self->nodes; slot++) {
+        fault_t *slow = fault_add(self, random, FAULT_SLOW, 0);
+        slow->target = slot;
+        slow->value = sync_ms;
+        slow->lasts_ms = self->ends_ms = 15000;
+    }
+}
+
+/* Any subset of the instances is deleted at once. If one stays, their replacements may come too
+ * late, so that the fleet dips to a single voter. */
+static void deletion_draw(schedule_t *self, stream_t *random) {
+    faults_drop(self, ALONE_ENDS_MS);
+    self->formed = 1;
+    self->other_slots = self->early_slots = 0;
+    self->other_voters = self->voters;
+    self->stop_wait_ms = SCHEDULE_PATIENT_MS;
+    self->name_drops = self->named && stream_chance(random, 500);
+    const bool dips = stream_chance(random, 400);
+    if (!dips && stream_chance(random, 200))
+        slow_disks_draw(self, random);
+    fault_t *deletion = fault_add(self, random, FAULT_STOP_SEVERAL, between(random, 50, 1000));
+    deletion->other = SEVERAL_DELETED;
+    deletion->value = self->nodes - dips;
+    if (stream_chance(random, 400))
+        deletion->value = between(random, 2, deletion->value);
+    deletion->lasts_ms = dips ? between(random, 4000, 11000) : skewed(random, 0, 3000);
+    if (dips)
+        self->ends_ms = deletion->lasts_ms + STORY_ENDS_MS;
+    if (dips && self->named && stream_chance(random, 500)) {
+        fault_t *twin = fault_add(self, random, FAULT_TWIN, deletion->at_ms);
+        twin->value = skewed(random, 0, 5000);
+        twin->other = between(random, 0, 1);
+    }
+    (void) fault_add(self, random, FAULT_ROAM, between(random, 50, self->ends_ms / 2));
 }
 
 /* The nodes disagree on who belongs to the name while they bootstrap, and some stand still. */
@@ -206,6 +255,8 @@ static bool tie_draw(schedule_t *self) {
 static bool story_draw(schedule_t *self, stream_t *random) {
     if (stream_chance(random, ORDERLY_IN_1000))
         orderly_draw(self, random);
+    else if (stream_chance(random, DELETION_IN_1000))
+        deletion_draw(self, random);
     else if (self->named && stream_chance(random, BOOTSTRAP_IN_1000))
         bootstrap_draw(self, random);
     else if (self->named && self->nodes <= 4 && stream_chance(random, NEWCOMERS_IN_1000))

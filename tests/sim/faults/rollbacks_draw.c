@@ -65,7 +65,7 @@ bool rollbacks_draw(schedule_t *self) {
         return false;
     self->count = 0;
     self->formed = 1;
-    self->old_ms = self->far_slots = self->far_us = self->impatient = 0;
+    self->old_ms = self->far_slots = self->far_us = self->impatient = self->name_drops = 0;
     self->clocks_set = stream_chance(&random, CLOCKS_SET_IN_1000);
     if (self->clocks_set)
         self->drift = MIN_OF(self->drift, CLOCKS_SET_DRIFT);

@@ -427,11 +427,20 @@ uint32_t schedule_voters_most(const schedule_t *self) {
     return self->voters > self->other_voters ? self->voters : self->other_voters;
 }
 
+uint32_t schedule_voters_least(const schedule_t *self) {
+    return self->other_slots && self->other_voters < self->voters ? self->other_voters
+                                                                  : self->voters;
+}
+
 bool schedule_is_orderly(const schedule_t *self) {
     for (size_t i = 0; i < self->count; i++) {
         const fault_t *fault = &self->faults[i];
-        const bool scales_in = fault->kind == FAULT_STOP_SEVERAL && fault->other;
-        if (!scales_in && fault->kind != FAULT_DEPLOY && fault->kind != FAULT_ROAM)
+        const bool stops = fault->kind == FAULT_STOP_SEVERAL && fault->other != SEVERAL_RESTART;
+        const bool waits = self->stop_wait_ms >= SCHEDULE_PATIENT_MS && !self->early_slots;
+        if ((fault->kind == FAULT_SLOW || (stops && fault->other == SEVERAL_DELETED)) && !waits)
+            return false;
+        if (!stops && fault->kind != FAULT_DEPLOY && fault->kind != FAULT_ROAM &&
+            fault->kind != FAULT_SLOW && fault->kind != FAULT_TWIN)
             return false;
     }
     return self->formed && !self->other_slots;

@@ -21,6 +21,8 @@
 #define SCHEDULE_LEADER 255u           /* a target: whoever leads then */
 #define SCHEDULE_LEADER_BIT (1u << 16) /* the same in a mask */
 #define SCHEDULE_NTH 100u              /* plus N: the Nth node, modulo their number */
+/* A stop-wait that leaves the leader its full last call. */
+#define SCHEDULE_PATIENT_MS 10000u
 
 typedef enum {
     /* links: from `target` to `other`, both bit masks; `lasts_ms` */
@@ -81,7 +83,8 @@ typedef enum {
     FAULT_ROAM,     /* for `lasts_ms`, a user sends a request to a random node every `value` ms */
     /* fleets */
     FAULT_STOP_SEVERAL, /* SIGTERM to `value` nodes from `target` on; `other` 0: they start again
-                         * after `lasts_ms`, 1: they go for good, as far as the fleet may shrink */
+                         * after `lasts_ms`, 1: they go for good, as far as the fleet may shrink,
+                         * 2: they all go for good, and new ones start after `lasts_ms` */
     FAULT_VANISH,   /* gone with its disk, `other` 1: silently; a new one comes after `lasts_ms`.
                      * `value` 1: even if the quorum goes with it */
     FAULT_RETURN,   /* away (`other`: away_t) until `value` ms after its removal, and at most for
@@ -92,8 +95,12 @@ typedef enum {
 
     FAULT_ROLLBACK, /* a quorum of the membership of `target` is copied, and put back `value` ms
                      * later (`other`: rollback_kind_t); the others are then down for `lasts_ms` */
+    FAULT_TWIN,     /* once a fleet has only one voter, its home is copied, and the copy starts
+                     * `value` ms later, until the end; `other` 1: it knows that it is a copy */
     FAULT_KINDS
 } fault_kind_t;
+
+typedef enum { SEVERAL_RESTART, SEVERAL_SCALE_IN, SEVERAL_DELETED } several_t;
 
 typedef enum { AWAY_POWER, AWAY_KILL, AWAY_PAUSE } away_t;
 
@@ -126,6 +133,10 @@ typedef struct schedule {
     uint32_t other_voters, other_slots; /* these slots, as bits, have that value; 0: no setting */
     uint32_t named, name_lag_ms;        /* 1: --peer is one name, whose answers are up to so old */
     uint32_t existing; /* 1: a node that starts after the first commit has that setting */
+    uint32_t stop_wait_ms; /* the setting */
+    uint32_t name_drops;   /* 1: the name lacks stopping nodes, and a bootstrap lets it rest */
+    uint32_t kernels;      /* the nodes share so many machines; 0: they do not know theirs */
+    uint32_t early_slots;  /* these, as bits, know only the notices of release 0.9.0 */
     uint32_t reused;   /* so many of 1000 new instances get the address of a former one */
     uint32_t formed;  /* 1: faults begin when the cluster is whole; 0: at their time */
     uint32_t ends_ms; /* the last fault is over; then the world is healed */
@@ -148,7 +159,9 @@ uint32_t schedule_doubt_ms(const schedule_t *self);
 /* How much longer than between others a message takes. */
 uint32_t schedule_far_us(const schedule_t *self, unsigned from, unsigned to);
 uint32_t schedule_voters_most(const schedule_t *self);
-/* Whether nothing happens to a fleet but deploys and scaling in, with orderly stops. */
+uint32_t schedule_voters_least(const schedule_t *self);
+/* Whether nothing happens to a fleet but orderly stops, which it must survive with their disks
+ * deleted. Slow disks and a twin may come with them. */
 bool schedule_is_orderly(const schedule_t *self);
 /* Whether this seed is normally run as a fleet. */
 bool fleet_is_drawn(uint64_t seed);

@@ -57,6 +57,7 @@ static const char *const names[FAULT_KINDS] = {
     [FAULT_SETTING] = "setting",
     [FAULT_NAME_GAP] = "name-gap",
     [FAULT_ROLLBACK] = "rollback",
+    [FAULT_TWIN] = "twin",
 };
 
 /* The shape's fields that are not the seed. */
@@ -75,6 +76,10 @@ static const struct {
     {"named", offsetof(schedule_t, named)},
     {"name_lag_ms", offsetof(schedule_t, name_lag_ms)},
     {"existing", offsetof(schedule_t, existing)},
+    {"stop_wait_ms", offsetof(schedule_t, stop_wait_ms)},
+    {"name_drops", offsetof(schedule_t, name_drops)},
+    {"kernels", offsetof(schedule_t, kernels)},
+    {"early_slots", offsetof(schedule_t, early_slots)},
     {"reused", offsetof(schedule_t, reused)},
     {"formed", offsetof(schedule_t, formed)},
     {"ends_ms", offsetof(schedule_t, ends_ms)},

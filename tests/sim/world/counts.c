@@ -54,6 +54,10 @@ static void fleets_print(const counts_t *self, FILE *out) {
             self->voters_removed, self->spares_removed, self->promotions, self->returns,
             self->copies_returned);
     fprintf(out,
+            "%" PRIu64 " voters released, %" PRIu64 " removals paused a fleet, %" PRIu64
+            " voters demoted, %" PRIu64 " copies of an only voter\n",
+            self->released, self->shrunk, self->demotions, self->twins);
+    fprintf(out,
             "%" PRIu64 " instances stopped for good, %" PRIu64 " deploys finished, %" PRIu64
             " addresses reused\n",
             self->retired, self->deploys, self->addresses_reused);

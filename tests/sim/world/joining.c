@@ -211,6 +211,8 @@ void joining_step(process_t *raft) {
     name_give(machine, &raft->raft->options);
     if (seeker_turn(machine->joining.seeker, clock_ms(machine)) != 0)
         abort();
+    if (machine->voters && raft_actor_callers(raft->raft)->count)
+        machine->joining.met = true;
     if (machine->joining.resolved)
         seen_update(machine);
 }
@@ -266,6 +268,7 @@ void joining_prepare(machine_t *self) {
     settings->peer_count = 0;
     settings->voters = self->voters;
     settings->existing = self->existing;
+    settings->name_rest_ms = self->world->schedule->name_drops ? SETTINGS_REST_MS : 0;
     (void) snprintf(settings->advertise, sizeof settings->advertise, "%s", self->addr);
     (void) snprintf(settings->raft_advertise, sizeof settings->raft_advertise, "%s",
                     self->raft_addr);

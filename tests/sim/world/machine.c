@@ -171,9 +171,11 @@ void machine_stop(machine_t *self, uint64_t for_us) {
     if (self->down || self->stopping)
         return;
     self->stopping = true;
-    uint64_t stop_ms = SUPERVISOR_STOP_MS + (self->voters ? RAFT_LEAVE_MS : 0);
+    uint64_t stop_ms = SUPERVISOR_STOP_MS + (self->voters ? RAFT_LEAVE_MS : 0) + self->stop_wait_ms;
     self->stop_us = self->world->now_us + stop_ms * 1000u;
     self->stop_down_us = for_us;
+    if (self->world->schedule->name_drops)
+        name_leave(self);
     machine_stop_step(self);
 }
 
@@ -192,7 +194,12 @@ void machine_stop_step(machine_t *self) {
         if (!process->alive)
             continue;
         process->stopping = true;
-        self->processes[actor].ops->stop(process->self, machine_clock_ms(self, world->now_us));
+        const uint64_t now_ms = machine_clock_ms(self, world->now_us);
+        /* As in a program without a handler for SIGTERM. */
+        if (process->gateway && self->stop_wait_ms && stream_chance(&world->fleet.random, 300))
+            gateway_actor_linger(process->gateway, now_ms);
+        else
+            process->ops->stop(process->self, now_ms);
         process->deadline_us = world->now_us;
         process_plan(process);
         world_event(world, self->stop_us, stop_over, self, self->downs);
@@ -284,7 +291,7 @@ void machine_wipe(machine_t *self) {
 }
 
 void machine_node_forget(machine_t *self) {
-    self->differs = self->copy = self->removed = self->retires = false;
+    self->differs = self->copy = self->twin = self->removed = self->retires = false;
     self->linger_us = self->accepted_index = 0;
     self->world->forks.absent &= ~(1u << self->slot);
     self->world->forks.kept &= ~(1u << self->slot);

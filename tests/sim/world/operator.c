@@ -68,6 +68,8 @@ static bool healed(const machine_t *self, const raft_t *core) {
 
 void operator_learn(process_t *raft) {
     machine_t *self = raft->machine;
+    if (self->twin)
+        twin_watch(self);
     if (self->copy || self->stranger.own)
         return;
     seats_watch(self);

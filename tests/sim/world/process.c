@@ -166,6 +166,7 @@ static void letter_receive(process_t *self, letter_t *letter, uint64_t now_ms) {
         letter_open(letter, message);
         world->counts.messages++;
         message->actor = ACTOR_NONE; /* whatever it says, it is no actor of this node */
+        fleet_notice_strip(self->machine, message);
         message_trace(self, message);
         self->ops->receive(self->self, message, now_ms);
         break;
@@ -367,6 +368,7 @@ static int raft_make(process_t *self) {
                                     .levels = machine->levels,
                                     .doubt_ms = doubt_ms(machine),
                                     .voters = machine->voters,
+                                    .machine = machine->kernel,
                                     .existing = machine->existing,
                                     .group_commit_ms = group_commit_ms(machine),
                                     .join = joining_has_peers(machine),
@@ -389,6 +391,7 @@ static int gateway_make(process_t *self) {
                                  .group_size = group_size(group_commit_ms(self->machine)),
                                  .probes = true,
                                  .voters = self->machine->voters,
+                                 .stop_wait_ms = self->machine->stop_wait_ms,
                                  .addr = self->machine->addr,
                                  .raft_addr = self->machine->raft_addr,
                                  .peers = self->machine->joining.peers,

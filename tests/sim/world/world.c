@@ -83,7 +83,7 @@ const struct gateway_actor *world_gateway(const world_t *self, unsigned slot) {
 }
 
 bool world_strange(const world_t *self, unsigned slot) {
-    return self->machines[slot].stranger.own != NULL;
+    return self->machines[slot].stranger.own || self->machines[slot].twin;
 }
 
 bool world_differs(const world_t *self, unsigned slot) {
@@ -186,7 +186,9 @@ static void world_clear(world_t *self) {
     serving_clear(self);
     free(self->forks.terms);
     free(self->fleet.records);
-    free(self->fleet.removed);
+    free(self->fleet.removed.items);
+    free(self->fleet.last_calls.items);
+    free(self->fleet.released.items);
     users_destroy(&self->users);
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
         machine_clear(&self->machines[slot]);

@@ -144,6 +144,7 @@ typedef struct machine {
     bool inhabited;  /* a node is to run here */
     uint64_t levels; /* that its release speaks */
     bool copy;       /* what runs here is no node (copies.c) */
+    bool twin;       /* that copy is of an only voter, and is hidden like a stranger */
     bool founds;     /* it is the first of the cluster; else it joins */
     bool down;       /* switched off, or being started */
     uint64_t downs;  /* number of the start that is planned */
@@ -166,6 +167,7 @@ typedef struct machine {
     uint64_t linger_us; /* for so long after its removal; 0: it is taken away at once */
     uint64_t cluster;   /* that its disk is of; 0: none */
     uint32_t voters;    /* its settings, since its last start */
+    uint32_t stop_wait_ms, kernel;
     bool existing;
     bool setting_changed; /* by FAULT_SETTING */
     bool retires;         /* it goes for good when it has stopped */
@@ -274,18 +276,26 @@ typedef struct deploy {
     uint32_t old; /* the slots that are still to be replaced, as bits */
 } deploy_t;
 
+typedef struct ids {
+    uint64_t *items;
+    size_t count, capacity;
+} ids_t;
+
 typedef struct world_fleet {
     stream_t random;
     name_record_t *records;
     size_t record_count, record_capacity;
     deploy_t deploy;
+    uint32_t replacements; /* of deleted instances, which have yet to start */
     uint64_t cluster; /* 0: none was bootstrapped under the name yet */
     config_t founders;
     uint64_t original;    /* the member whose home was copied; 0: none */
     bool copy_seen;       /* the copy knows that it is one */
     bool original_missed; /* and the member has been out of reach since */
-    uint64_t *removed; /* every id that a leader has removed */
-    size_t removed_count, removed_capacity;
+    ids_t removed;        /* by a leader */
+    ids_t last_calls;     /* the members that have made one */
+    ids_t released;       /* and those that were released, at any time */
+    uint64_t late_swaps;  /* demotions after the faults */
 } world_fleet_t;
 
 struct world {
@@ -565,6 +575,10 @@ void copies_watch(world_t *self);
 /* The slot of the copy, if `raft` takes its address for the member's; otherwise WORLD_SLOTS. */
 unsigned copies_called(const world_t *self, const raft_actor_t *raft);
 void copies_end(world_t *self);
+/* Plays a FAULT_TWIN. */
+bool twin_begin(world_t *self, size_t fault);
+/* After each turn of a twin's raft process: it must admit nobody. */
+void twin_watch(machine_t *self);
 
 /* ---- strangers.c ---- */
 
@@ -597,6 +611,8 @@ bool old_homes_begin(machine_t *machine, uint32_t after_ms, uint32_t down_ms);
 void fleet_prepare(machine_t *self);
 /* Its processes have ended after SIGTERM. True: it has gone for good. */
 bool fleet_retired(machine_t *self);
+/* Lets a notice say only what its receiver's release understands. */
+void fleet_notice_strip(const machine_t *receiver, message_t *message);
 /* A machine that moves may get the address of an instance that has gone. */
 void fleet_address_take(machine_t *self);
 /* The faults. False: not possible now. */
