@@ -26,13 +26,12 @@ drax_tests_set("chaos_test_(memory|slow_disk)" COST 560)
 drax_tests_set(chaos_test_hang COST 540)
 drax_tests_set(chaos_test_etcd_faults COST 535)
 drax_tests_set(chaos_test_sizing LONGER)
-# Its instances keep both processors busy, and a stopping voter has only 3 s to hand over.
-drax_tests_set(chaos_test_fleet LONGER COST 120 RUN_SERIAL TRUE)
+drax_tests_set(chaos_test_fleet LONGER COST 620)
 drax_tests_set("chaos_test_(etcd_)?mixed" TIER release LONGER COST 540)
 drax_tests_set("chaos_test_etcd_(full_disk|soak)" TIER release LONGER)
 
 # These check no time limits, so they need not wait for the others.
 set_property(TEST chaos_test_embedded chaos_test_first_start chaos_test_names chaos_test_revisions
   chaos_test_slow_flush chaos_test_takeover chaos_test_etcd_full_disk_OneOnExt4
-  chaos_test_supervisord chaos_test_access
+  chaos_test_supervisord chaos_test_access chaos_test_growth
   PROPERTY RESOURCE_LOCK)

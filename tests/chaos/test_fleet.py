@@ -12,14 +12,12 @@ although nobody ever removes a member.
     DRAX_FLEET_LOGS      a folder for the whole logs; a failure prints only their last lines
     DRAX_TEST_SEED       repeats the settings and the kinds of steps, but not the timing
 
-The orchestrator keeps to the limits in docs/FLEETS.md. One of them depends on time: a stopping
-voter waits only 3 s for its replacement, and a busy machine can miss that. So a disk is deleted
-only after its step. If the quorum is lost, the orchestrator does what an operator would do, and
-starts the lost voters again. The test fails if more than a few steps need such a rescue.
+Nothing may cost the quorum for good, and nobody rescues the fleet. An instance that is replaced or
+scaled away never starts again, so its disk is lost. Any number of instances get SIGTERM at once,
+but only a minority of the voters are killed and replaced at once.
 """
 
 import collections
-import contextlib
 import datetime
 import math
 import os
@@ -31,7 +29,7 @@ from collections.abc import Callable, Iterator
 
 import network
 import partitions
-from fleet import MEMBERS_MAX, PORT, Instance, Status, member_ids, voter_ids
+from fleet import GRACE_S, MEMBERS_MAX, PORT, Instance, voter_ids
 from fleet_load import UNSERVED, FleetTestCase
 from wire import NoAnswer, RpcError
 from workload import SEED
@@ -45,8 +43,8 @@ DATA_MB = int(os.environ.get("DRAX_FLEET_MB", "0"))
 SIZE_MAX = 12
 NAME_LAG_S = 2
 SHORT_FAULT_S, LONG_FAULT_S = 4, 13  # the leader removes a learner that is silent for 10 s
-RESCUE_AFTER_S = 20  # without a leader
-STEPS_PER_RESCUE = 50
+DOCKER_GRACE_S = 10
+SLOW_STOP_S = 60  # a whole fleet needs up to two stop-waits
 VALUE_BYTES, VALUES_PER_TXN = 4000, 125
 
 
@@ -98,16 +96,16 @@ class Orchestrator(FleetTestCase):
 
     def steps(self) -> Iterator[Callable[[], None]]:
         chance = random.Random(f"{SEED} steps")
-        kinds = [self.deploy, self.scale, self.scale, self.kill, self.pause, self.holder_pause,
-                 self.partition, self.full_stop]
+        kinds = [self.deploy, self.replace, self.scale, self.dip, self.kill, self.pause,
+                 self.holder_pause, self.partition, self.full_stop]
         yield from chance.sample(kinds, len(kinds))
         while time.monotonic() < self.end:
-            yield chance.choice([*kinds, self.deploy, self.kill])
+            yield chance.choice([*kinds, self.deploy, self.replace, self.scale, self.kill])
 
     def settle(self) -> None:
-        with self.rescuing():
-            status = self.fleet.settled_wait()
-            self.progress_wait(5)
+        status = self.fleet.settled_wait()
+        self.progress_wait(5)
+        self.assertEqual(self.fleet.overdue, 0, "a stop has outlasted its grace period")
         self.counts["seats moved"] += len(voter_ids(status) - voter_ids(self.status))
         self.status = status
         for instance in self.ended():
@@ -139,12 +137,39 @@ class Orchestrator(FleetTestCase):
             fleet.stop([old.pop()], number)
             return True
 
-        with self.rescuing():
-            while old and (time.monotonic() < self.end or replaced < VOTERS
-                           or voter_ids(self.status) <= {each.id for each in old}):
-                fleet.wait(roll, "a new instance to be ready")
-                replaced += 1
-            fleet.wait(lambda: all(map(fleet.is_ready, new)), "the new instances to be ready")
+        while old and (time.monotonic() < self.end or replaced < VOTERS
+                       or voter_ids(self.status) <= {each.id for each in old}):
+            fleet.wait(roll, "a new instance to be ready")
+            replaced += 1
+        fleet.wait(lambda: all(map(fleet.is_ready, new)), "the new instances to be ready")
+        self.resize(size)
+
+    def replace(self) -> None:
+        """Any instances are stopped at once, often all, as by `kubectl delete pod` or a drain."""
+        fleet, size = self.fleet, len(self.fleet.running)
+        voters = [fleet.instance(each) for each in sorted(voter_ids(self.status))]
+        some = self.random.sample(fleet.running, self.random.randint(2, size))
+        victims = self.random.choice([fleet.running, voters, some, some])
+        fleet.lists_stopping = self.random.random() < 0.75
+        self.note("replacements at once", victims, "" if fleet.lists_stopping else "unlisted")
+        fleet.stop(victims)
+        fleet.sleep(self.random.choice([0, self.random.uniform(0, SHORT_FAULT_S)]))
+        while len(fleet.running) < size:
+            fleet.wait(lambda: len(fleet.running + fleet.stopping) < MEMBERS_MAX, "room")
+            self.start(self.create())
+        fleet.stopped_wait()
+        fleet.lists_stopping = True
+
+    def dip(self) -> None:
+        """Scales to one instance, which pauses, and back."""
+        fleet, size = self.fleet, len(self.fleet.running)
+        survivor = self.victims()[0]
+        self.note("dips to one", [survivor])
+        fleet.stop([each for each in fleet.running if each is not survivor])
+        fleet.stopped_wait()
+        fleet.wait(lambda: (status := fleet.leader_status()) and len(voter_ids(status)) == 1,
+                   f"{survivor.name} to lead alone")
+        self.fails("UNAVAILABLE", survivor.call, "put", "paused", "1", timeout=GRACE_S)
         self.resize(size)
 
     def scale(self) -> None:
@@ -204,13 +229,17 @@ class Orchestrator(FleetTestCase):
     def full_stop(self) -> None:
         fleet = self.fleet
         instances = self.random.sample(fleet.running, len(fleet.running))
-        how = self.random.choice(["at once", "one by one", "by kills"])
+        slow = ["at once", "one by one"] if time.monotonic() + SLOW_STOP_S < self.end else []
+        how = self.random.choice(["as Docker does", "by kills", *slow])
         self.note("full stops", detail=how)
         for instance in instances:
-            fleet.stop([instance], signal.SIGKILL if how == "by kills" else signal.SIGTERM)
+            fleet.stop([instance], signal.SIGKILL if how == "by kills" else signal.SIGTERM,
+                       DOCKER_GRACE_S if how == "as Docker does" else GRACE_S)
             if how == "one by one":
                 fleet.stopped_wait()
         self.restart(instances)
+        if how == "as Docker does":
+            fleet.overdue = 0
 
     # ---- parts of steps ----
 
@@ -241,8 +270,7 @@ class Orchestrator(FleetTestCase):
     def resize(self, size: int) -> None:
         fleet = self.fleet
         fleet.stop(self.random.sample(fleet.running, max(0, len(fleet.running) - size)))
-        with self.rescuing():
-            fleet.stopped_wait()
+        fleet.stopped_wait()
         while len(fleet.running) < size:
             self.start(self.create())
 
@@ -279,55 +307,6 @@ class Orchestrator(FleetTestCase):
         for first in range(0, DATA_MB * 1_000_000 // VALUE_BYTES, VALUES_PER_TXN):
             self.fleet.wait(stored, "a write of the data")
             self.counts["preloaded values"] += VALUES_PER_TXN
-
-    # ---- a lost quorum ----
-
-    @contextlib.contextmanager
-    def rescuing(self) -> Iterator[None]:
-        led = time.monotonic()
-
-        def watch() -> None:
-            nonlocal led
-            if time.monotonic() < led + 1:
-                return
-            if self.fleet.leader_status():
-                led = time.monotonic()
-            elif time.monotonic() > led + RESCUE_AFTER_S and (lost := self.lost_voters()):
-                self.fleet.meanwhile = lambda: None
-                self.rescue(lost)
-                self.fleet.meanwhile, led = watch, time.monotonic()
-
-        self.fleet.meanwhile = watch
-        yield
-        self.fleet.meanwhile = lambda: None
-
-    def lost_voters(self) -> list[Instance]:
-        """The voters that have ended, if the running ones are no quorum in some node's opinion."""
-        statuses: list[Status] = list(filter(None, map(self.fleet.status, self.fleet.running)))
-        for voters in map(voter_ids, statuses):
-            lost = [each for each in self.ended() if each.id in voters]
-            if lost and 2 * len(lost) >= len(voters):
-                return lost
-        return []
-
-    def rescue(self, lost: list[Instance]) -> None:
-        """Starts them again, and then stops one at a time."""
-        fleet = self.fleet
-        self.note("rescues", lost)
-        self.assertLessEqual(self.counts["rescues"], 1 + self.counts["steps"] // STEPS_PER_RESCUE,
-                             "the quorum was lost too often")
-        for instance in lost:
-            self.start(instance)
-
-        def all_run() -> bool:
-            status, running = fleet.leader_status(), {each.id for each in fleet.running}
-            return bool(status and member_ids(status) <= running
-                        and len(voter_ids(status)) == VOTERS)
-
-        for instance in lost:
-            fleet.wait(lambda: fleet.is_ready(instance) and all_run(), "the end of the rescue")
-            fleet.stop([instance])
-            fleet.stopped_wait()
 
     # ---- output ----
 

@@ -1,4 +1,5 @@
 // An application that embeds a node, as an instance of a fleet. main.py describes it.
+// Unlike that one, it handles SIGTERM, as a Go program must.
 //
 // With the further setting "listen", the node's connections go through a listener at that address.
 package main
@@ -23,15 +24,13 @@ import (
 )
 
 const (
-	callTimeout  = 2 * time.Second
-	probeTimeout = 20 * time.Millisecond
-	lockTTL      = 3 * time.Second
+	callTimeout = 2 * time.Second
+	lockTTL     = 3 * time.Second
 )
 
 type result = map[string]any
 
 type connection struct {
-	node  *node.Node
 	kv    *client.Client
 	grant *client.Grant
 }
@@ -54,7 +53,7 @@ func main() {
 			return net.DialTimeout("tcp", addr, timeout)
 		}
 	}
-	embedded, err := node.Open(config)
+	embedded, err := node.OpenContext(stopping, config)
 	check(err)
 	defer embedded.Stop()
 	kv := embedded.KVStore(callTimeout)
@@ -66,7 +65,7 @@ func main() {
 		for {
 			socket, err := listener.Accept()
 			check(err)
-			go (&connection{node: embedded, kv: kv}).serve(socket)
+			go (&connection{kv: kv}).serve(socket)
 		}
 	}()
 	select {
@@ -98,9 +97,7 @@ func (c *connection) call(method string, params []string) (result, error) {
 	ctx := context.Background()
 	switch method {
 	case "ready":
-		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-		defer cancel()
-		return result{}, c.node.WaitVoters(ctx, 1)
+		return result{}, nil
 	case "get":
 		pair, err := c.kv.Get(params[0])
 		if err != nil {

@@ -4,25 +4,23 @@
 
 It makes calls for the clients of the Unix socket SOCKET. A request is a line with a JSON list of
 strings, and its response is a line with a JSON object, which has "error" if the call has failed.
-A connection can hold one lock. SIGTERM closes the node.
+A connection can hold one lock.
+
+Like the program in the README, it has no SIGTERM handler, and its probe does not ask the node.
 """
 
 import contextlib
 import json
 import logging
-import os
 import re
-import signal
 import socketserver
 import sys
-import threading
 import time
 from typing import Any
 
 import drax
 
 CALL_S = 2
-PROBE_S = 0.02
 LOCK_TTL_S = 3
 
 
@@ -39,7 +37,7 @@ class Connection(socketserver.StreamRequestHandler):
                 self.wfile.write(json.dumps(result).encode() + b"\n")
 
     def call_ready(self) -> None:
-        db.wait_ready(timeout=PROBE_S)
+        pass
 
     def call_get(self, key: str) -> dict[str, Any]:
         pair = db.pair(key)
@@ -77,9 +75,6 @@ class Server(socketserver.ThreadingUnixStreamServer):
 logging.Formatter.converter = time.gmtime
 logging.basicConfig(level=logging.INFO, format="%(asctime)s.%(msecs)03dZ %(message)s",
                     datefmt="%Y-%m-%dT%H:%M:%S")
-signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
 settings: dict[str, Any] = dict(word.split("=", 1) for word in sys.argv[2:])
-with drax.open(timeout=CALL_S, **settings) as db:
-    threading.Thread(target=Server(sys.argv[1], Connection).serve_forever, daemon=True).start()
-    signal.sigwait([signal.SIGTERM])
-os._exit(0)  # Python 3.11.2 can crash if a thread starts while it exits (CPython issue 108987)
+db = drax.open(timeout=CALL_S, **settings)
+Server(sys.argv[1], Connection).serve_forever()
