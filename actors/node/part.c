@@ -15,8 +15,11 @@ static int stop_read(void *hint, uint64_t now_ms) {
     pthread_mutex_lock(&self->node->lock);
     bool forced = self->node->forced, stops = forced || self->told;
     const bool hurried = self->node->hurried || self->node->error;
+    const bool lingers = self->node->lingers && self->actor == ACTOR_GATEWAY;
     pthread_mutex_unlock(&self->node->lock);
-    if (stops)
+    if (stops && lingers && !hurried)
+        life_linger(self->life, now_ms);
+    else if (stops)
         life_stop(self->life, hurried, now_ms);
     else
         life_keys_reload(self->life);
