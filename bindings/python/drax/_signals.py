@@ -6,11 +6,12 @@ loses what it has learnt from them.
 """
 
 import contextlib
+import functools
 import signal
 import sys
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from ._native import ffi, symbols
@@ -19,6 +20,10 @@ ffi.cdef("int sigaction(int number, const void *action, void *found);")
 _sigaction = ffi.dlopen(None).sigaction
 _ACTION = ffi.typeof("void *[32]")  # larger than a struct sigaction, which begins with the handler
 _ADDRESS = ffi.typeof("void *")
+_SERVERS = (
+    ("gunicorn.arbiter", "Arbiter", "handle_int"),
+    ("uvicorn.server", "Server", "handle_exit"),
+)
 
 _ctrl_c = False  # a server has handled it, so no KeyboardInterrupt shows it
 
@@ -65,15 +70,22 @@ class _UvicornSignals(list[int]):
         return super().__reversed__()
 
 
-def _ctrl_c_note(number: int) -> None:
-    handler: Any = signal.getsignal(number)
-
+def _noting_ctrl_c(handler: Any) -> Callable[..., None]:
+    @functools.wraps(handler)
     def noting(*arguments: Any) -> None:
         global _ctrl_c
-        _ctrl_c = True
+        _ctrl_c = _ctrl_c or signal.SIGTERM not in arguments
         handler(*arguments)
 
-    _handler_set(number, noting)
+    return noting
+
+
+@functools.cache
+def _server_follow(module: str, kind: str, method: str) -> None:
+    """For a server that loads the application first, and then sets its handlers."""
+    with contextlib.suppress(AttributeError):
+        server = getattr(sys.modules[module], kind)
+        setattr(server, method, _noting_ctrl_c(getattr(server, method)))
 
 
 def fleet_opened() -> None:
@@ -87,7 +99,10 @@ def fleet_opened() -> None:
     if _is_from("uvicorn", server) and hasattr(server, "_captured_signals"):
         server._captured_signals = _UvicornSignals(server._captured_signals)
     if _is_from("uvicorn", server) or _is_from("gunicorn", server):
-        _ctrl_c_note(signal.SIGINT)
+        _handler_set(signal.SIGINT, _noting_ctrl_c(signal.getsignal(signal.SIGINT)))
+    for place in _SERVERS:
+        if place[0] in sys.modules:
+            _server_follow(*place)
 
 
 def ctrl_c_pressed() -> bool:
