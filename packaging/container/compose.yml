@@ -8,6 +8,7 @@ x-node: &node
   environment:
     DRAX_PEER: drax1:2380,drax2:2380,drax3:2380
     DRAX_KEY: /etc/drax/drax.key
+    DRAX_STOP_WAIT: "0" # for use with DRAX_VOTERS, because the volumes outlive the containers
     DRAX_ETCD: 0.0.0.0:2379
     DRAX_ETCD_CERT: /etc/drax/server-drax1.crt # has the names of all three nodes
     DRAX_ETCD_KEY: /etc/drax/server-drax1.key

@@ -57,6 +57,9 @@ spec:
             - name: DRAX_PEER
               value: drax-0.$(DOMAIN):2380,drax-1.$(DOMAIN):2380,drax-2.$(DOMAIN):2380
             - {name: DRAX_KEY, value: /etc/drax/drax.key}
+            # With DRAX_VOTERS, a stopping voter need not wait for a replacement, because its volume
+            # outlives the pod.
+            - {name: DRAX_STOP_WAIT, value: "0"}
             - {name: DRAX_ETCD, value: "0.0.0.0:2379"}
             - {name: DRAX_ETCD_CERT, value: /etc/drax-tls/tls.crt}
             - {name: DRAX_ETCD_KEY, value: /etc/drax-tls/tls.key}

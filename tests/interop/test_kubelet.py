@@ -16,6 +16,7 @@ import subprocess
 import sys
 import textwrap
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -59,6 +60,10 @@ def setUpModule() -> None:
 
 def fleets(heading: str) -> list[str]:
     return page_blocks(f"### {heading}", "FLEETS.md")
+
+
+def details(heading: str) -> list[str]:
+    return page_blocks(heading, "reference/FLEET-DETAILS.md")
 
 
 def containers(heading: str) -> list[str]:
@@ -137,9 +142,29 @@ class Kubelet(MachineTestCase):
         eventually("another instance has the job", lambda: app.job_host() != name)
         self.signal_send(pod, "SIGCONT")
 
+    def stops_check(self, app: App) -> None:
+        """Each of these steps stops a quorum of the voters, and deletes their disks."""
+        node = self.node
+        with app.step("all Pods deleted", 3):
+            node.run("kubectl delete pod -l app=app")
+        with app.step("scaling to 1 and back", 3):
+            node.run("kubectl scale deployment app --replicas 1")
+            self.size_wait("app", 1)
+            (status,) = app.statuses().values()
+            self.assertEqual(status["standing"], "paused")
+            self.assertIsNone(app.load.write("POST", "/visits"))
+            node.run("kubectl scale deployment app --replicas 3")
+        node.run("kubectl delete poddisruptionbudget app")
+        with app.step("two evictions without a budget", 3):
+            leader = app.leader()
+            evicted = {leader, min(self.pods("app").keys() - {leader})}
+            with ThreadPoolExecutor() as pool:
+                self.assertEqual([done.stderr for done in pool.map(self.evict, evicted)], ["", ""])
+            eventually("those Pods are gone", lambda: not evicted & self.pods("app").keys())
+        node.run("kubectl apply -f app/deployment.yml")
+
     def deploys_check(self, app: App) -> None:
         node = self.node
-        node.run("""kubectl patch deployment app -p '{"spec": {"strategy": null}}'""")
         self.assertIn("25%", node.run("kubectl get deployment app -o jsonpath={.spec.strategy}"))
         for tag in 2, 3, 4:
             with app.step(f"rollout {tag - 1}", 3):
@@ -165,7 +190,7 @@ class Kubelet(MachineTestCase):
             self.freeze(app, app.leader())
         with app.step("the job's instance frozen", 3):
             self.freeze(app, app.job_host())
-        with app.step("two evictions at once", 3):
+        with app.step("two evictions with a budget", 3):
             first, second, _ = self.pods("app")
             eventually("one Pod is evicted", lambda: self.evict(first).returncode == 0)
             self.assertIn("disruption budget", self.evict(second).stderr)
@@ -182,18 +207,21 @@ class Kubelet(MachineTestCase):
 
     def test_deployment(self) -> None:
         node, app = self.node, self.app_deploy()
-        with app.step("the manual's rollout, to set `existing`", 3):
-            node.run(*fleets("After the first deploy"))
+        self.assertNotRegex(node.run("cat app/fleet.py"), "signal|wait_ready")
+        self.stops_check(app)
         self.deploys_check(app)
         self.faults_check(app)
+        # This comes last, so that only the fleet itself has prevented an empty store until now.
+        with app.step("the manual's rollout, to set `existing`", 3):
+            node.run(*fleets("After the first deploy"))
         app.finish()
 
-        save, empty, restore = fleets("Back up and restore")
+        (save,) = fleets("Back up")
+        empty, restore = details("### Restore a Deployment")
         visits = app.cli("get visits")
         node.run(f"{save}drax-cli snapshot info app.snapshot\n{empty}")
         eventually("three Pods without data say that they wait", lambda: 3 == sum(
-            "existing" in node.attempt(f"curl -sm 5 {address}:8080/readyz").stdout
-            for pod in self.pods("app").values() if (address := pod["status"].get("podIP"))))
+            "existing" in node.attempt(f"kubectl logs {name}").stdout for name in self.pods("app")))
         self.assertEqual(self.ready("app"), {})
         logged = node.run("cat /var/log/kept/default_app-*")
         self.assertEqual(set(map(int, re.findall(r" cluster=(\d+)", logged))), app.clusters)
@@ -346,7 +374,7 @@ class Docker(MachineTestCase):
             return {each["Config"]["Hostname"]: f"{mount['Source']}/data" for each in found
                     for mount in each["Mounts"] if mount["Destination"] == "/srv"}
 
-        start, grow = fleets("With Compose")
+        (start,), (grow,) = fleets("With Compose"), details("## Compose")
         *first, visit = start.splitlines()
         self.addCleanup(node.run, "cd app; docker compose logs -t >/var/log/kept/compose.log; "
                                   "docker compose down --volumes")

@@ -11,6 +11,8 @@ services:
     ports: ["127.0.0.1::8080"]
     # Each container gets a volume of its own, and passes it on to the one that replaces it.
     volumes: [/srv, "./drax.key:/srv/drax.key:ro"]
+    # So a voter need not wait for a replacement. SIGINT skips that wait, as `stop-wait 0` does.
+    stop_signal: SIGINT
     healthcheck:
       test:
         - CMD

@@ -28,7 +28,6 @@ kind: Deployment
 metadata: {name: app}
 spec:
   replicas: 3
-  strategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 0}} # replaces one Pod at a time
   selector: {matchLabels: {app: app}}
   template:
     metadata: {labels: {app: app}}
@@ -50,6 +49,8 @@ spec:
           resources:
             requests: {cpu: 50m, memory: 256Mi}
             limits: {memory: 256Mi}
+          # The program listens only once its node has the data. That can take minutes, so add a
+          # startupProbe if you add a livenessProbe.
           readinessProbe: {httpGet: {path: /readyz, port: 8080}, periodSeconds: 2}
           securityContext:
             readOnlyRootFilesystem: true
