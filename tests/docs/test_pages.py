@@ -225,9 +225,9 @@ class TestWords(unittest.TestCase):
         lines = re.findall(r"`([^`]+)`", "".join(cells))
         self.assertGreater(len(lines), 8)
         texts = [
-            re.sub(r'"\s*"', "", path.read_text(encoding="utf-8"))
+            re.sub(r'"[\s\\]*"', "", path.read_text(encoding="utf-8"))
             for folder in ("actors", "store", "broker")
-            for path in (SOURCE / folder).rglob("*.c")
+            for path in (SOURCE / folder).rglob("*.[ch]")
         ]
         source = "\n".join(texts)
         patterns = {line: ".*".join(map(re.escape, line.strip(".").split("..."))) for line in lines}
