@@ -13,7 +13,7 @@ import (
 	drax "drax/bindings/go"
 )
 
-var threeVoters = map[string]string{"voters": "3"}
+var threeVoters = map[string]string{"voters": "3", "start-wait": "0", "stop-wait": "0"}
 
 func TestClusterFleetWaitsNeitherForOthersNorForAVote(t *testing.T) {
 	t.Parallel()
@@ -30,6 +30,35 @@ func TestClusterFleetWaitsNeitherForOthersNorForAVote(t *testing.T) {
 	eventually(t, "a spare", func() bool {
 		return strings.HasPrefix(nodes[0].Explain(), "the node is a spare")
 	})
+}
+
+func TestClusterFleetWaitsForTheDataAndForAReplacement(t *testing.T) {
+	t.Parallel()
+	var network memoryNetwork
+	launch := func(name, startWait string) *drax.Cluster {
+		config := network.config(name, "a,b,c")
+		config.Settings = map[string]string{"voters": "3", "start-wait": startWait, "stop-wait": "10min"}
+		cluster := start(t, config)
+		t.Cleanup(cluster.Hurry)
+		return cluster
+	}
+	lonely := network.config("lonely", "lonely,x,y")
+	lonely.Home, lonely.Settings = t.TempDir(), map[string]string{"voters": "3", "start-wait": "1s"}
+	_, err := drax.Start(patient(t), lonely)
+	mentions(t, err, "not ready after 1 s (start-wait)")
+
+	old := []*drax.Cluster{launch("a", "0"), launch("b", "0"), launch("c", "1min")}
+	check(t, old[2].KVStore().Put("greeting", []byte("hello"), nil))
+	for _, each := range old {
+		check(t, each.WaitVoters(patient(t), 3))
+	}
+	for _, each := range old {
+		go each.Shutdown()
+	}
+	eventually(t, "a stop", func() bool { return strings.Contains(old[0].Explain(), "is stopping") })
+	next := launch("d", "1min") // through the listener of a stopping node
+	_, err = next.KVStore().Get("greeting")
+	check(t, err)
 }
 
 func wildcardListener(t *testing.T) (listener net.Listener, port int) {

@@ -11,7 +11,9 @@ import pathlib
 import re
 import shutil
 import signal
+import sys
 import tempfile
+import time
 from collections.abc import Sequence
 
 import kernel
@@ -24,6 +26,12 @@ HOSTS = 6
 HOSTS_FILE_BYTES = 256
 OWN_HOSTS_FILE = "unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"'
 Command = Sequence[Word]
+WORKER_TIMEOUT_S = 6
+# To try other releases of the servers, name an interpreter that has them and cffi.
+SERVER = "setsid", os.environ.get("DRAX_SERVER_PYTHON", sys.executable), "-B", "-m"
+GUNICORN = [*SERVER, *"gunicorn -b :8080 -w 2 server_app:wsgi".split(), f"--pythonpath={HERE}"]
+UVICORN = [*SERVER, "uvicorn", "--host=0.0.0.0", "--port=8080", f"--app-dir={HERE}"]
+UVICORN += ["--lifespan=off", "server_app:asgi"]
 
 
 @functools.cache
@@ -33,6 +41,11 @@ def examples() -> list[Command]:
     run("cc", "-Wall", "-Wextra", "-Werror", source, "-o", program, *flags)
     script = SOURCE / "bindings/python/examples/fleet.py"
     return [[*python(), script], [program], [go() / "fleet"]]
+
+
+def group_kill(server: Program) -> None:
+    if server.process.poll() is None:
+        os.killpg(server.process.pid, signal.SIGKILL)
 
 
 class Fleets(DraxTestCase):
@@ -71,7 +84,10 @@ class Fleets(DraxTestCase):
             folder.mkdir()
             shutil.copy(self.top / "drax.key", folder)
         place = *self.network.prefix(host), *OWN_HOSTS_FILE, self.top / hosts, "env", "-C", folder
-        return Program(self, "", *place, *command, env=variables() | env)
+        program = Program(self, "", *place, *command, env=variables() | env)
+        if command[0] == "setsid":
+            self.addCleanup(group_kill, program)
+        return program
 
     def start(self, host: int, command: Command, **env: str) -> None:
         """The name gets the instance only after its start, as in Kubernetes."""
@@ -80,7 +96,10 @@ class Fleets(DraxTestCase):
 
     def stop(self, program: Program) -> None:
         program.process.send_signal(signal.SIGTERM)
-        self.assertEqual(program.process.wait(PATIENCE_S), 0)
+        handles = {SOURCE / "bindings/python/examples/fleet.py", top() / "fleet"}.isdisjoint(
+            program.process.args  # type: ignore[arg-type]
+        )
+        self.assertEqual(program.process.wait(PATIENCE_S), 0 if handles else -signal.SIGTERM)
 
     def answer_wait(self, host: int, path: str, pattern: str) -> None:
         """`pattern` is for the status code and the body."""
@@ -105,7 +124,21 @@ class Fleets(DraxTestCase):
             self.fail(f"host {host} answers {path} with {answer!r} instead of {pattern!r}")
 
     def role_wait(self, host: int, role: str) -> None:
-        self.answer_wait(host, "/readyz", f"200 the node is a {role}, .* 3 of 3 wanted voters")
+        def has_role() -> bool:
+            status = json.loads(self.administer(host, "-o", "json", "status"))
+            voters = [each for each in status["members"] if each["role"] == "voter"]
+            return status["standing"] == role and len(voters) == 3
+
+        self.answer_wait(host, "/readyz", "200")
+        wait_until(has_role, PATIENCE_S, f"host {host} as a {role}", interval=0.1)
+
+    def start_waits(self, host: int) -> None:
+        """The node runs, but the program does not listen yet."""
+        endpoint = f"{self.top}/{host}/data"
+        wait_until(lambda: cli_run("--endpoints", endpoint, "-o", "json", "status")[1], PATIENCE_S)
+        time.sleep(0.5)
+        with self.assertRaises(ConnectionRefusedError):
+            http.client.HTTPConnection(self.network.host(host), 8080, PATIENCE_S).connect()
 
     def members(self, host: int) -> list[str]:
         listed = json.loads(self.administer(host, "-o", "json", "member", "list"))["members"]
@@ -113,7 +146,7 @@ class Fleets(DraxTestCase):
 
     def first_deploy(self, commands: Sequence[Command]) -> None:
         self.start(0, commands[0])
-        self.answer_wait(0, "/readyz", "503")  # its start has not waited for the others
+        self.start_waits(0)
         self.start(1, commands[1])
         self.start(2, commands[2])
         for host in self.running:
@@ -146,14 +179,61 @@ class Fleets(DraxTestCase):
             shutil.rmtree(self.top / f"{host}/data")
 
         for host, command in enumerate(examples()):
-            self.start(host, command, FLEET_EXISTS="1")
+            self.start(host, ["sh", "-c", 'exec "$@" 2>&1', "sh", *command], FLEET_EXISTS="1")
+        while not re.search("the start waits .*existing", self.running[0].line()):
+            pass
         for host in self.running:
-            self.answer_wait(host, "/readyz", "503 .*existing")
+            self.start_waits(host)
         self.cli("snapshot", "restore", snapshot, f"{self.top}/3/data")
         self.start(3, examples()[0], FLEET_EXISTS="1")
         for host in self.running:
-            self.answer_wait(host, "/readyz", "200 .* 3 of 3 wanted voters")
             self.answer_wait(host, "/", "200 again")
+        wait_until(lambda: len(self.members(3)) == 4, PATIENCE_S, interval=0.1)
+
+    def test_web_servers_stop_gracefully_and_keep_the_data_through_a_deploy(self) -> None:
+        python()
+        impatient = [*GUNICORN, f"--timeout={WORKER_TIMEOUT_S}"]
+        commands = [impatient, [*UVICORN, "--workers=2"], UVICORN]
+        self.start(0, commands[0])
+        master = self.running[0].process.pid
+        children = pathlib.Path(f"/proc/{master}/task/{master}/children")
+        wait_until(lambda: len(children.read_text().split()) == 2, PATIENCE_S, "the workers")
+        workers = children.read_text()
+        self.start(1, commands[1])  # two instances do not bootstrap
+        time.sleep(WORKER_TIMEOUT_S - 2)
+        self.start(2, commands[2])
+        for host in range(3):
+            self.role_wait(host, "voter")
+        self.assertEqual(children.read_text(), workers, "a worker was killed in its start")
+        self.administer(0, "put", "greeting", "hello")
+
+        ends = 0, -signal.SIGTERM  # newer releases of uvicorn raise the signal again
+        self.running[2].process.terminate()
+        self.assertIn(self.running[2].process.wait(15), ends)  # the quorum does not need it
+        calls = [http.client.HTTPConnection(self.network.host(n), 8080, 30) for n in range(2)]
+        for call in calls:
+            self.addCleanup(call.close)
+            call.request("GET", "/slow")
+        wait_until(lambda: self.administer(0, "list", "slow").count("slow/") == 2, PATIENCE_S)
+        old = [self.running[host].process for host in range(2)]
+        for process in old:
+            process.terminate()
+        self.assertEqual([call.getresponse().read() for call in calls], [b"hello"] * 2)
+        time.sleep(2)
+        self.assertEqual([process.poll() for process in old], [None] * 2, "the quorum needs them")
+        for host, command in enumerate([[*GUNICORN, "--preload"], GUNICORN, UVICORN], 3):
+            self.start(host, command)
+        for process in old:
+            self.assertIn(process.wait(PATIENCE_S), ends)
+        self.publish(3, 4, 5)
+        for host in 3, 4, 5:
+            self.answer_wait(host, "/", "200 hello")
+            self.role_wait(host, "voter")
+
+        for host in 3, 4, 5:
+            os.killpg(self.running[host].process.pid, signal.SIGINT)
+        for host in 3, 4, 5:
+            self.assertEqual(self.running[host].process.wait(15), 0)  # stop-wait is 25 s
 
     def test_go_with_a_wildcard_listener(self) -> None:
         commands = [[go() / "listening"]] * 3
@@ -173,7 +253,7 @@ class Fleets(DraxTestCase):
         self.second_deploy(commands[3:])
 
     def test_processes_share_a_node_although_their_routes_to_the_name_differ(self) -> None:
-        command = *python(), HERE / "fleet_app.py", "key=drax.key"
+        command = *python(), HERE / "fleet_app.py", "key=drax.key", "start_wait=0"
         self.start(0, command)
         self.assertEqual(self.running[0].line(), "started")
         kernel.command(*self.network.prefix(0), "ip", "address", "add", "192.0.2.1", "dev", "lo")
