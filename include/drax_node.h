@@ -291,8 +291,8 @@ DRAX_API int drax_node_snapshot_to_etcd(const drax_node_options_t *options, cons
  * Without ports, it also waits for overdue keys, see drax_node_options_start_wait_set.
  *
  * With "voters", a node that has never had the data waits until it is ready, and fails with
- * DRAX_ERR_TIMEOUT after "start-wait". If the calling thread handles SIGINT or SIGTERM meanwhile, or
- * has blocked one that arrives, the call returns 0 at once, so that the program can stop. A node
+ * DRAX_ERR_TIMEOUT after "start-wait". If the calling thread handles SIGINT or SIGTERM meanwhile,
+ * or has blocked one that arrives, the call returns 0 at once, so that the program can stop. A node
  * with a transport does not wait here, because it needs drax_node_connect to get the data. */
 DRAX_API int drax_node_start(drax_node_t **out, const drax_node_options_t *options, char *detail,
                              size_t detail_size);
@@ -359,8 +359,8 @@ DRAX_API void drax_node_stop(drax_node_t **self);
 DRAX_API bool drax_node_leave(drax_node_t *self, uint64_t timeout_ms);
 
 /* Makes the node's stop skip "stop-wait", or ends that wait. It does not begin a stop. A signal
- * handler may call it, for example at Ctrl-C. drax_node_stop sets *self to NULL only after the wait.
- * If another thread may call this meanwhile, wait with drax_node_leave instead. */
+ * handler may call it, for example at Ctrl-C. drax_node_stop sets *self to NULL only after the
+ * wait. If another thread may call this meanwhile, wait with drax_node_leave instead. */
 DRAX_API void drax_node_hurry(drax_node_t *self);
 
 /* The handler that a start with "voters" installs if SIGTERM has its default action. It returns at

@@ -46,7 +46,7 @@ int first_start_decide(first_start_t *self, const settings_t *settings, const lo
 }
 
 /* The thread takes SIGINT and SIGTERM only while it sleeps, and no other signal then. So EINTR
- * tells that the program's handler for one of the two has run, and no handler has to be replaced. */
+ * tells that the program's handler for one of the two has run, and no handler is replaced. */
 int first_start_wait(int (*poll_once)(void *hint), void *hint) {
     sigset_t stops, before, asleep, pending;
     sigemptyset(&stops);

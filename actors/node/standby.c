@@ -54,13 +54,13 @@ struct drax_node_standby {
     settings_t settings;
     drax_node_options_t options; /* without the settings */
     bool has_thread;
+    _Atomic bool hurried;
+    int notice; /* for notice_standby_add; -1 without a stop-wait */
     pthread_t thread;
     seen_t seen;
     standby_phase_t phase;
-    int notice; /* for notice_standby_add; -1 without a stop-wait */
     first_start_t first_start;
     sigterm_entry_t sigterm;
-    _Atomic bool hurried;
 
     pthread_mutex_t lock; /* guards changes of what follows, and other threads' reads */
     pthread_cond_t changed;

@@ -79,8 +79,8 @@ func Start(settings map[string]string) (*Node, error) {
 // Open starts a node. It does not wait until the node has joined its cluster; WaitVoters does.
 //
 // Only a fleet's node that has never had the data waits until it is ready. Open then fails after
-// "start-wait", or when SIGINT or SIGTERM arrives. Afterwards the program must call Stop on SIGTERM,
-// because Go does not tell a library whether the program handles that signal.
+// "start-wait", or when SIGINT or SIGTERM arrives. Afterwards the program must call Stop on
+// SIGTERM, because Go does not tell a library whether the program handles that signal.
 func Open(config Config) (*Node, error) {
 	return OpenContext(context.Background(), config)
 }

@@ -124,7 +124,7 @@ def heartbeat() -> None:
 def stops_noted() -> Iterator[list[int]]:
     """Lists the SIGINTs and SIGTERMs that the program's handlers get within the block."""
     arrived: list[int] = []
-    handlers: dict[int, Any] = {}
+    handlers: dict[Any, Any] = {}
 
     def noting(number: int, frame: object) -> None:
         arrived.append(number)
