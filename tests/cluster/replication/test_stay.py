@@ -3,12 +3,17 @@ too few voters pauses."""
 
 import signal
 import time
+from typing import Any
 
 from harness import PATIENCE_S, Cluster, DraxTestCase, Node, cli_run, put_until_done, wait_until
 
 WAITS = "the stop waits up to"
 LONG_WAIT, SHORT_WAIT = "10m", "6s"
 HANDOVER_S = 3  # the only wait of a stop without stop-wait
+
+
+def process_of(node: Node) -> Any:
+    return node.process
 
 
 def said(node: Node, *words: str) -> tuple[int, str]:
@@ -56,12 +61,13 @@ class Processes(DraxTestCase):
             self.assertEqual(node.call("get", "before")["value"], b"1")
 
     def ends_check(self, nodes: list[Node]) -> None:
-        self.assertEqual([node.process.wait(PATIENCE_S) for node in nodes], [0] * len(nodes))
+        for node in nodes:
+            self.assertEqual(process_of(node).wait(PATIENCE_S), 0)
 
     def test_sigterm_waits_for_replacements_even_if_it_is_repeated(self) -> None:
         survivor, stopping = self.two_stop(LONG_WAIT)
         for node in self.staying(stopping):
-            node.process.signal(signal.SIGTERM)
+            process_of(node).signal(signal.SIGTERM)
         time.sleep(HANDOVER_S + 1)
         self.assertTrue(self.staying(stopping))
         put_until_done(survivor, "meanwhile", "1", PATIENCE_S)
@@ -75,7 +81,7 @@ class Processes(DraxTestCase):
     def test_sigint_ends_the_wait(self) -> None:
         _, stopping = self.two_stop(LONG_WAIT)
         for node in stopping:
-            node.process.signal(signal.SIGINT)
+            process_of(node).signal(signal.SIGINT)
         self.ends_check(stopping)
 
     def test_a_dip_to_one_pauses_and_recovers(self) -> None:
