@@ -222,14 +222,15 @@ typedef struct drax_node_saved {
  * acknowledged. So of several data directories, the one with the highest term, then the highest
  * index, has every write that any of them acknowledged. Damaged data is left out, and is reported
  * as warnings to the log of the options. The call then writes `file`, unless that is a snapshot
- * already, and fails with DRAX_ERR_STORAGE. `out` is zeros unless `file` was written.
+ * already, and fails with DRAX_ERR_STORAGE. `out` is zeros unless `file` was written. The node may
+ * also run, if it writes nothing during the save.
  *
  * `file` is written as drax-cli writes its files (CLI.md), so "-" means standard output. It is
  * written only when the snapshot is complete and verified. Until then the snapshot is FILE.part,
  * beside a folder FILE.part.home that is about as large as the node's log; for a stream, both are
- * in $TMPDIR. `detail` is as for drax_node_start. DRAX_ERR_USAGE, DRAX_ERR_IN_USE (the data
- * directory), DRAX_ERR_STORAGE (there is no node or no consistent state, or `file` cannot be
- * written), DRAX_ERR_SYSTEM, DRAX_ERR_NO_MEMORY.
+ * in $TMPDIR. `detail` is as for drax_node_start. DRAX_ERR_USAGE, DRAX_ERR_IN_USE (the node has
+ * written meanwhile), DRAX_ERR_STORAGE (there is no node or no consistent state, or `file` cannot
+ * be written), DRAX_ERR_SYSTEM, DRAX_ERR_NO_MEMORY.
  */
 DRAX_API int drax_node_save(const drax_node_options_t *options, const char *file,
                             drax_node_saved_t *out, char *detail, size_t detail_size);

@@ -12,7 +12,6 @@ import re
 import shutil
 import signal
 import sys
-import tempfile
 import time
 from collections.abc import Sequence
 
@@ -261,9 +260,6 @@ class Fleets(DraxTestCase):
         self.assertEqual(self.launch(0, command, "other_hosts").line(), "started")
 
     def test_another_process_of_an_instance_takes_its_node_over(self) -> None:
-        # On a slow disk, a stop can end before the vote has moved.
-        memory = tempfile.TemporaryDirectory(prefix="drax-test-", dir="/dev/shm")
-        self.top = shutil.copytree(self.top, pathlib.Path(self.enterContext(memory), "top"))
         command = *python(), HERE / "fleet_app.py", "key=drax.key"
         self.first_deploy([command] * 3)
         self.start(3, command)

@@ -318,7 +318,8 @@ type Saved struct {
 
 // SaveStopped saves the data of the stopped node in home to file, for Restore. It needs no quorum,
 // and does not change home. Damaged data is left out, with a warning to log, which may be nil. The
-// call then writes file, unless that is a snapshot already, and returns an error.
+// call then writes file, unless that is a snapshot already, and returns an error. The node may
+// also run, if it writes nothing during the save.
 func SaveStopped(file, home string, log LogFunc) (Saved, error) {
 	options := C.drax_node_options_new()
 	if options == nil {

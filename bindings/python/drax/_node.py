@@ -364,7 +364,8 @@ class Saved(NamedTuple):
 def save_stopped(file: Path, home: Path) -> Saved:
     """Saves the data of the stopped node in `home` to `file`, for `restore`. It needs no quorum,
     and does not change `home`. Damaged data is left out, with a warning to the logger `drax`.
-    The call then writes `file`, unless that is a snapshot already, and raises Storage."""
+    The call then writes `file`, unless that is a snapshot already, and raises Storage.
+    The node may also run, but the call raises InUse if it writes meanwhile."""
     saved, detail, name = ffi.new(_SAVED), detail_new(), _text(os.fspath(file))
     with contextlib.closing(_log_open()) as log, _options(home, {}, log) as options:
         code = symbols(node=True).drax_node_save(options, name, saved, detail, len(detail))
