@@ -1,5 +1,5 @@
 /* test_node_signals.c: how the node of a fleet starts and stops: start-wait, stop-wait and SIGTERM.
- * tests/bindings/test_signals.py has the same for Python. */
+ * bindings/python/tests/test_signals.py has the same for Python. */
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
