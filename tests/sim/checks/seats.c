@@ -221,11 +221,24 @@ static bool lacks_a_member(const world_t *self, const config_t *config) {
     return count < config->count;
 }
 
+/* A voter whose own log has removed it starts no election, so it does not count as up. */
+static bool quorum_campaigns(const world_t *self, const config_t *config) {
+    size_t count = 0;
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
+        const raft_actor_t *raft = world_raft(self, slot);
+        const member_t *member = config_member(config, id_at(&self->machines[slot]));
+        const bool removed = raft && raft->core && raft_config(raft->core)->index > config->index &&
+                             !election_eligible(raft->core);
+        count += member && member->role == MEMBER_VOTER && !removed;
+    }
+    return count > config_voters(config) / 2;
+}
+
 /* Whether its vote stays weak until all members answer, or an operator runs `accept-loss`. The wait
  * after a power loss runs only while a quorum of the node's own membership is up. */
 static bool stays_in_doubt(const world_t *self, const raft_t *core) {
-    return raft_doubt(core) && (raft_doubt(core) != RAFT_DOUBT_POWER ||
-                                !has_quorum(self, raft_config(core), WORLD_SLOTS));
+    return raft_doubt(core) &&
+           (raft_doubt(core) != RAFT_DOUBT_POWER || !quorum_campaigns(self, raft_config(core)));
 }
 
 /* Whether the voters that would grant it their votes are a quorum of its membership. */
