@@ -90,8 +90,6 @@ def parser_make() -> argparse.ArgumentParser:
     add("--resume", action="store_true", help="keep the saved rounds, and measure the missing ones")
     add("--saved", action="store_true", help="take the saved rounds, and measure nothing")
     add("--write", action="store_true", help="record the figures in docs/performance.json")
-    add("--peers", help=argparse.SUPPRESS)  # earlier releases needed these two
-    add("--install", action="store_true", help=argparse.SUPPRESS)
     return parser
 
 
@@ -117,10 +115,8 @@ def options_parse(argv: list[str]) -> Namespace:
         if (value := getattr(options, flag)) is not None and not value > 0:
             parser.error(f"--{flag} must be above 0")
     options.beside = options.beside.split(",")
-    if not set(options.beside) <= {"etcd", "threads", "nothing", "zookeeper"}:
+    if not set(options.beside) <= {"etcd", "threads", "nothing"}:
         parser.error("--beside takes etcd, threads, etcd,threads or nothing")
-    if "zookeeper" in options.beside:
-        say("ZooKeeper is no longer measured")
     if options.etcd and not options.saved and not shutil.which(options.etcd):
         parser.error(f"cannot find {options.etcd}")
     if options.write and (options.scale < 1 or options.suite == "against"):

@@ -202,7 +202,7 @@ class Publishing(Copy):
         self.assertIn("10 ms, p50 | 3.00 us | - | 1.00 us |", table.splitlines()[-1])
 
     def test_the_released_commands_work(self) -> None:
-        for words in ("--install --peers x --beside threads,zookeeper --rows all --million 9",
+        for words in ("--beside threads --rows all --million 9",
                       "--rows kubernetes,keys,steady --grown 9 --steady 9 --keys 9 --seconds 1",
                       "kubernetes --write", "guard --write", "storage --scale 10 --write",
                       "tenfold --write", "soak --minutes 1 --write", "embedded --write"):
