@@ -14,8 +14,9 @@ bool gateway_stays(const gateway_stay_t *self) {
 }
 
 void gateway_stay_begin(gateway_stay_t *self) {
-    if (self->stage == STAY_POSSIBLE && self->node->options.stop_wait_ms)
-        self->stage = STAY_UNTOLD;
+    if (self->stage != STAY_POSSIBLE || !self->node->options.stop_wait_ms)
+        return;
+    self->stage = STAY_UNTOLD;
     self->begun_ms = self->node->now_ms;
 }
 
@@ -52,7 +53,7 @@ void gateway_stay_turn(gateway_stay_t *self, bool drained) {
     } else if (drained) {
         raft_tell(self, wait_ms - waited_ms);
     }
-    if (gateway_stays(self) && waited_ms >= QUIET_MS && !self->logged) {
+    if (gateway_stays(self) && drained && waited_ms >= QUIET_MS && !self->logged) {
         self->logged = true;
         log_warning(node->options.log,
                     "the stop waits up to %g s (stop-wait) for a new instance, because the quorum "

@@ -1,7 +1,7 @@
 /* stay.h: the wait of a stopping fleet member, until the quorum does not need it (`stop-wait`).
  *
  * The gateway is the first actor to stop, but new nodes need it to join. So it waits for the whole
- * node. It refuses calls meanwhile, but answers `status` and `member_add`.
+ * node. It answers `status` and `member_add` meanwhile, and refuses other calls unless it `serves`.
  *
  * Owns: the time of the wait. Must not know: who is needed, which raft decides (raft/leave.c).
  */
@@ -15,7 +15,7 @@ typedef struct gateway_stay {
     enum { STAY_POSSIBLE, STAY_UNTOLD, STAY_TOLD, STAY_LAST_CALL_TOLD, STAY_OVER } stage;
     uint64_t begun_ms;
     bool logged;
-    bool serves; /* gateway_actor_linger */
+    bool serves; /* it takes all calls during the wait (gateway_actor_linger) */
 } gateway_stay_t;
 
 /* The node is stopping. */

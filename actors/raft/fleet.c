@@ -23,7 +23,8 @@
 #define NOTICE_SOUND 2u
 #define NOTICE_WAITS 4u
 #define NOTICE_LAST_CALL 8u
-#define NOTICE_RELEASE 16u /* the leader's answer, whose `token` is the member's boot */
+#define NOTICE_PAUSES 16u
+#define NOTICE_RELEASE 32u /* the leader's answer, whose `token` is the member's boot */
 
 static const char RELEASED_TEXT[] = "the quorum does not need it";
 
@@ -33,29 +34,28 @@ static seats_notice_t notice_own(const raft_actor_t *self) {
     return (seats_notice_t){.voters = self->options.voters,
                             .machine = self->options.machine,
                             .stop = self->fleet.stop,
-                            .sound = raft_sound(self)};
+                            .last_call = self->fleet.last_call_index != 0,
+                            .sound = raft_sound(self),
+                            .pauses = true};
 }
 
-static uint64_t stop_flags(seats_stop_t stop) {
-    static const uint64_t flags[] = {[SEATS_WAITS] = NOTICE_STOPPING | NOTICE_WAITS,
-                                     [SEATS_LAST_CALL] = NOTICE_STOPPING | NOTICE_LAST_CALL,
-                                     [SEATS_GOES] = NOTICE_STOPPING};
-    return flags[stop];
+static uint64_t notice_flags(const seats_notice_t *notice) {
+    return (notice->stop != SEATS_STAYS ? NOTICE_STOPPING : 0) |
+           (notice->stop == SEATS_WAITS ? NOTICE_WAITS : 0) |
+           (notice->last_call ? NOTICE_LAST_CALL : 0) | (notice->sound ? NOTICE_SOUND : 0) |
+           (notice->pauses ? NOTICE_PAUSES : 0);
 }
 
 static seats_stop_t stop_read(uint64_t flags) {
-    if (flags & NOTICE_LAST_CALL)
-        return SEATS_LAST_CALL;
-    if (flags & NOTICE_WAITS)
-        return SEATS_WAITS;
-    return flags & NOTICE_STOPPING ? SEATS_GOES : SEATS_STAYS;
+    if (!(flags & NOTICE_STOPPING))
+        return SEATS_STAYS;
+    return flags & NOTICE_WAITS ? SEATS_WAITS : SEATS_GOES;
 }
 
 /* A new leader, and a leader that has just added this node, have no notice yet. */
 static void notice_send(raft_actor_t *self, uint64_t leader, uint64_t now_ms) {
     const seats_notice_t notice = notice_own(self);
-    const notice_sent_t sent = {.flags =
-                                    stop_flags(notice.stop) | (notice.sound ? NOTICE_SOUND : 0),
+    const notice_sent_t sent = {.flags = notice_flags(&notice),
                                 .term = raft_term(self->core),
                                 .boot = raft_actor_boot(self),
                                 .config_index = raft_config(self->core)->index};
@@ -103,6 +103,8 @@ static void notice_take(raft_actor_t *self, const message_t *message, uint64_t n
     notice->voters = (uint32_t) MIN_OF(message->admin.id, LIMIT_MEMBERS);
     notice->machine = (uint32_t) message->admin.token;
     notice->stop = MAX_OF(notice->stop, stop); /* in any order */
+    notice->last_call |= (message->admin.flags & NOTICE_LAST_CALL) != 0;
+    notice->pauses = (message->admin.flags & NOTICE_PAUSES) != 0;
     notice->sound = (message->admin.flags & NOTICE_SOUND) != 0;
     self->fleet.due_ms = now_ms;
 }
@@ -208,12 +210,11 @@ static void step_take(raft_actor_t *self, const seats_step_t *step) {
                  (unsigned long long) member.id, member.addr, seats_reason_text(step->reason));
 }
 
-/* A release changes no fact that another one depends on, because both members are stopping. */
+/* Releases are independent, because no stopping member counts as staying. */
 static void releases_give(raft_actor_t *self, seats_facts_t *facts, uint64_t now_ms) {
     for (seats_member_t *member = facts->members; member < facts->members + facts->count;
          member++) {
-        const seats_stop_t stop = member->notice.stop;
-        if (stop == SEATS_STAYS || stop == SEATS_GOES || !seats_release(facts, member))
+        if (member->notice.stop != SEATS_WAITS || !seats_release(facts, member))
             continue;
         member->notice.stop = SEATS_GOES;
         if (member->leader) {

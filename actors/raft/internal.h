@@ -221,6 +221,7 @@ typedef struct fleet {
     uint64_t leave_ms;         /* a stopping node waits for its removal until then at the latest */
     seats_stop_t stop;         /* of this node */
     uint64_t stop_ms;          /* when that began */
+    uint64_t last_call_index;  /* of its membership at its last call; 0: it has made none */
     uint64_t stay_boot;        /* of the gateway that has begun it */
     bool rivalled;             /* as in raft_actor_rivalled_set */
     /* Used by the leader: */

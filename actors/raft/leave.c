@@ -2,8 +2,8 @@
  *
  *  1. The gateway sends STAY, and waits for `released` (actors/gateway/stay.h). That comes when the
  *     quorum does not need this node, or when there has been no leader for long.
- *  2. Then this actor is stopped. While there is a spare, it waits up to RAFT_LEAVE_MS for its
- *     removal, so that the fleet is not a voter short.
+ *  2. Then this actor is stopped. It waits up to RAFT_LEAVE_MS for its removal, if there is a
+ *     spare, or if the membership has changed since its last call.
  *
  * Invariant: both waits only decide when a process ends, so they cannot break Raft.
  */
@@ -21,12 +21,15 @@ static uint64_t leaderless_ms(const raft_actor_t *self) {
 }
 
 void raft_stay_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms) {
-    const seats_stop_t stop = message->stay.last_call ? SEATS_LAST_CALL : SEATS_WAITS;
-    if (self->fleet.stop == SEATS_STAYS)
-        self->fleet.stop_ms = now_ms;
-    self->fleet.stop = MAX_OF(self->fleet.stop, stop);
-    self->fleet.stay_boot = message->from_boot;
-    self->fleet.due_ms = now_ms;
+    fleet_t *fleet = &self->fleet;
+    if (fleet->stop == SEATS_STAYS) {
+        fleet->stop = SEATS_WAITS;
+        fleet->stop_ms = now_ms;
+    }
+    if (message->stay.last_call && !fleet->last_call_index)
+        fleet->last_call_index = MAX_OF(raft_actor_members(self)->index, 1);
+    fleet->stay_boot = message->from_boot;
+    fleet->due_ms = now_ms;
 }
 
 /* The leader remembers a stop for as long as the boot lasts, and a new core has a new one. */
@@ -35,19 +38,20 @@ void raft_stay_gateway_changed(raft_actor_t *self) {
         self->fleet.stay_boot == self->post->boot(self->post->self, ACTOR_GATEWAY))
         return;
     self->fleet.stop = SEATS_STAYS;
+    self->fleet.last_call_index = 0;
     if (self->core)
         raft_storage_ask(self);
 }
 
 void raft_stay_end(raft_actor_t *self, const char *reason) {
-    if (self->fleet.stop == SEATS_STAYS || self->fleet.stop == SEATS_GOES)
+    if (self->fleet.stop != SEATS_WAITS)
         return;
     log_info(self->log, "this node may stop, because %s", reason);
     self->fleet.stop = SEATS_GOES;
     self->status_due = true;
 }
 
-/* A removal that is not committed can be undone, and the quorum may then need this node. */
+/* A node counts as a member until its removal is committed, because that can still be undone. */
 static bool is_member(const raft_actor_t *self) {
     if (!self->core)
         return self->phase == RAFT_WAITING; /* for example, it has just installed a snapshot */
@@ -63,7 +67,8 @@ void raft_leave_turn(raft_actor_t *self, uint64_t now_ms) {
     const config_t *config = raft_actor_members(self);
     if (!fleet->led_ms || (self->core && raft_leader(self->core))) /* a start needs time too */
         fleet->led_ms = now_ms;
-    if (config->count > MIN_OF(config_voters(config), self->options.voters))
+    const bool shrinks = fleet->last_call_index && config->index > fleet->last_call_index;
+    if (shrinks || config->count > MIN_OF(config_voters(config), self->options.voters))
         fleet->spare_ms = now_ms;
     if (!is_member(self))
         raft_stay_end(self, "it is not a member");

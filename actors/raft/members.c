@@ -166,8 +166,8 @@ bool raft_actor_too_few(const raft_actor_t *self) {
 }
 
 bool raft_actor_seeks(const raft_actor_t *self) {
-    const bool waits = self->fleet.stop == SEATS_WAITS || self->fleet.stop == SEATS_LAST_CALL;
-    return !self->core || !raft_leader(self->core) || raft_actor_too_few(self) || waits;
+    return !self->core || !raft_leader(self->core) || raft_actor_too_few(self) ||
+           self->fleet.stop == SEATS_WAITS;
 }
 
 void raft_actor_rivalled_set(raft_actor_t *self, bool rivalled) {

@@ -55,8 +55,7 @@ void raft_recovery_turn(raft_actor_t *self, uint64_t now_ms) {
     } else if (!self->waits_ms) {
         self->waits_ms = now_ms;
     } else if (now_ms >= self->waits_ms + RAFT_LOST_MS &&
-               (self->problem == RAFT_PROBLEM_NONE ||
-                self->problem == RAFT_PROBLEM_OTHER_CLUSTER)) {
+               (raft_problem_is_free(self) || self->problem == RAFT_PROBLEM_OTHER_CLUSTER)) {
         wait_report(self);
     }
 }

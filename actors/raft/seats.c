@@ -19,8 +19,8 @@ typedef struct choice {
     unsigned rank;
 } choice_t;
 
-/* The bits of the ranks, from the least important. A stop is ranked by its seats_stop_t. */
-enum { STOPPING_FOLLOWS = 1, STOPPING_STAGE = 2 };
+/* The bits of the ranks, from the least important. */
+enum { STOPPING_FOLLOWS = 1, STOPPING_LAST_CALL = 2, STOPPING_GOES = 4 };
 enum { FOLLOWER_WEAK = 1, FOLLOWER_CROWDED = 2 };
 enum { SPARE_APART = 1, SPARE_HAS_SPACE = 2 };
 
@@ -30,8 +30,8 @@ typedef struct census {
     size_t voters;     /* how many there are */
     size_t staying;    /* how many of them answer and are not stopping */
     size_t certain;    /* how many of those are certain (is_certain) */
-    bool last_call;    /* of some voter */
-    bool goes;         /* some voter does, and still answers */
+    bool last_call;    /* some voter that answers has made its last call */
+    bool never_pauses; /* some voter that stays would serve with too few voters */
     bool lacks_notice; /* some member answers, but has sent no notice */
     bool notice_due;   /* some voter has not yet had the time to send one */
     choice_t stopping; /* the voter to remove */
@@ -98,14 +98,16 @@ static void voter_count(census_t *census, const seats_facts_t *facts,
     if (is_silent(facts, member)) {
         census->silent_voter = member->id;
     } else if (stop != SEATS_STAYS) {
-        census->last_call |= stop == SEATS_LAST_CALL;
-        census->goes |= stop == SEATS_GOES;
+        census->last_call |= member->notice.last_call;
         choice_offer(&census->stopping, member->id,
-                     stop * STOPPING_STAGE + (member->leader ? 0 : STOPPING_FOLLOWS));
+                     (stop == SEATS_GOES ? STOPPING_GOES : 0) |
+                         (member->notice.last_call ? STOPPING_LAST_CALL : 0) |
+                         (member->leader ? 0 : STOPPING_FOLLOWS));
     } else {
         const bool certain = is_certain(facts, member);
         census->staying++;
         census->certain += certain;
+        census->never_pauses |= !member->notice.pauses;
         if (!member->leader)
             choice_offer(&census->follower, member->id,
                          (is_beside_voter(facts, member) ? FOLLOWER_CROWDED : 0) |
@@ -163,15 +165,16 @@ static bool has_extra_voter(const census_t *census) {
  * would pass the leadership around, and nobody would be replaced. And a voter whose notice is due
  * may be one that goes (invariant 7). */
 static seats_step_t stopping_step(const census_t *census, seats_reason_t reason) {
-    const bool comes_first =
-        census->stopping.rank == SEATS_GOES * STOPPING_STAGE + STOPPING_FOLLOWS;
+    const unsigned rank = census->stopping.rank;
+    const bool comes_first = (rank & STOPPING_GOES) && (rank & STOPPING_FOLLOWS);
     return census->notice_due && !comes_first ? step(SEATS_NONE, 0)
                                               : step(reason, census->stopping.id);
 }
 
 /* Whether the quorum is about to end with a voter that nobody has replaced. */
 static bool must_shrink(const census_t *census) {
-    return census->last_call && census->certain && 2 * census->staying <= census->voters;
+    return census->last_call && 2 * census->staying <= census->voters && census->certain &&
+           !census->never_pauses;
 }
 
 /* One of the voters that share a machine is demoted after this promotion, as an extra voter. */
@@ -192,8 +195,9 @@ static seats_step_t voters_step(const census_t *census, bool join_waits) {
 
     if (census->voters == census->wanted && census->silent_voter && census->spare.id)
         return step(SEATS_REPLACED, census->silent_voter);
-    /* A joiner needs time. If the quorum goes meanwhile, only the silent voter can restore it. */
-    if (census->voters == census->wanted && census->silent_voter && join_waits && !census->goes)
+    /* A joiner needs time. If a voter goes meanwhile, the quorum needs the silent one back. */
+    if (census->voters == census->wanted && census->silent_voter && join_waits &&
+        !(census->stopping.rank & STOPPING_GOES))
         return step(SEATS_REPLACED_BY_JOINER, census->silent_voter);
 
     if (census->staying < census->wanted && census->spare.id)
@@ -206,14 +210,11 @@ static seats_step_t voters_step(const census_t *census, bool join_waits) {
     return may_spread(census) ? step(SEATS_SPREAD, census->spare.id) : step(SEATS_NONE, 0);
 }
 
-static bool voters_may_change(const seats_facts_t *facts) {
-    return !facts->disputed && !facts->rivalled;
-}
-
 seats_step_t seats_next(const seats_facts_t *facts) {
     const census_t census = census_take(facts);
     const seats_step_t of_voters = voters_step(&census, facts->join_waits);
-    if (of_voters.action != SEATS_NOTHING && voters_may_change(facts))
+    const bool held = facts->disputed || (facts->rivalled && of_voters.action == SEATS_PROMOTE);
+    if (of_voters.action != SEATS_NOTHING && !held)
         return of_voters;
     if (census.stopping_learner)
         return step(SEATS_LEARNER_STOPPING, census.stopping_learner);
@@ -239,7 +240,7 @@ bool seats_release(const seats_facts_t *facts, const seats_member_t *member) {
 
 bool seats_admit(const seats_facts_t *facts, uint64_t waited_ms) {
     const census_t census = census_take(facts);
-    if (!voters_may_change(facts))
+    if (facts->disputed || facts->rivalled)
         return false;
     if (census.voters != census.wanted && !has_extra_voter(&census))
         return true; /* no silent voter would be removed, so waiting could last forever */

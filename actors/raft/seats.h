@@ -36,9 +36,8 @@
 /* How far a member's stop has come. Within one boot, it only advances. */
 typedef enum {
     SEATS_STAYS,
-    SEATS_WAITS,     /* for its release or its removal */
-    SEATS_LAST_CALL, /* likewise, but its stop-wait is nearly over */
-    SEATS_GOES       /* it was released, or waits no longer */
+    SEATS_WAITS, /* for its release or its removal */
+    SEATS_GOES   /* it was released, or waits no longer */
 } seats_stop_t;
 
 /* What a member says about itself. The leader's own is always known. */
@@ -46,7 +45,9 @@ typedef struct seats_notice {
     uint32_t voters;  /* its setting; 0: no notice has come since it started */
     uint32_t machine; /* the same for all members on one kernel; 0: unknown */
     seats_stop_t stop;
-    bool sound; /* it knows of no damage and no loss */
+    bool last_call; /* its stop-wait is nearly over, or over */
+    bool sound;     /* it knows of no damage and no loss */
+    bool pauses;    /* with too few voters; release 0.9.0 would go on taking writes */
 } seats_notice_t;
 
 typedef struct seats_member {
@@ -68,7 +69,7 @@ typedef struct seats_facts {
     bool full;       /* no quorum of the voters has space */
     bool disputed;   /* the voters' states differ, and none has a majority */
     bool rivalled;   /* there are too few voters, and a copy of this cluster may run as well */
-    bool changing;   /* an earlier membership can still come back */
+    bool changing;   /* as raft_change_pending, so an earlier membership may come back */
 } seats_facts_t;
 
 typedef enum { SEATS_NOTHING, SEATS_PROMOTE, SEATS_DEMOTE, SEATS_REMOVE } seats_action_t;

@@ -170,7 +170,11 @@ void raft_actor_rename(raft_actor_t *self) {
     if (self->phase != RAFT_JOINING)
         return;
     node_draw(self);
-    format_send(self, &self->callers);
+    config_t stored = {};
+    for (size_t i = 0; i < self->callers.count; i++)
+        if (self->callers.members[i].id) /* an introduction has none, and is repeated anyway */
+            stored.members[stored.count++] = self->callers.members[i];
+    format_send(self, &stored);
 }
 
 void raft_actor_await(raft_actor_t *self, uint64_t id) {

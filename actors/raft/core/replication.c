@@ -43,7 +43,8 @@ int leader_refuses(const raft_t *self, const payload_t *payload) {
     if ((self->no_space && !lacks) || self->leading.transfer_to || raft_below_floor(self) ||
         memory_full(self, backlog_bytes(&self->leading.backlog)))
         return DRAX_EAGAIN;
-    return raft_too_few(self) || self->now_ms < self->leading.drain_ms ? DRAX_EAGAIN : 0;
+    const bool paused = raft_too_few(self) || self->now_ms < self->leading.drain_ms;
+    return payload && paused ? DRAX_EAGAIN : 0; /* a tie of digests needs empty entries */
 }
 
 int raft_propose(raft_t *self, uint64_t boot, uint64_t seq, payload_t *payload) {

@@ -131,10 +131,10 @@ static void demotion_judge(machine_t *leader, const config_t *after) {
         world_fail(world, "spread", "n%u keeps swapping its voters", leader->slot);
 }
 
-/* A voter that has a leader stops waiting only if it is released, or if its time is over. */
+/* A voter that has a leader, and whose raft actor is not stopped yet, goes only if released. */
 static void stop_watch(machine_t *machine, const raft_actor_t *raft) {
     world_t *world = machine->world;
-    if (raft->fleet.stop == SEATS_LAST_CALL)
+    if (raft->fleet.last_call_index)
         (void) ids_add(&world->fleet.last_calls, raft->node);
     if (raft->fleet.stop == SEATS_GOES && !raft->stopping && raft_leader(raft->core) &&
         raft_voter(raft->core, raft->node))

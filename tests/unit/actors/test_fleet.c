@@ -9,11 +9,11 @@
 #define SILENT_MS (2 * RAFT_ELECTION_TIMEOUT_MS)
 #define SPARE 8u
 #define JOINER 9u
-#define STOPPING 1u /* the flags of a notice */
-#define SOUND 2u
+#define STOPPING 1u      /* the flags of a notice */
+#define SOUND (2u | 16u) /* and it pauses with too few voters */
 #define WAITS (STOPPING | 4u)
-#define LAST_CALL (STOPPING | 8u)
-#define RELEASE 16u
+#define LAST_CALL (WAITS | 8u)
+#define RELEASE 32u
 
 typedef struct peer {
     uint64_t boot;
@@ -459,6 +459,7 @@ static void a_last_call_pauses_the_fleet_until_a_node_joins(void **state) {
     assert_string_equal(members(f), "5v");
     time_pass(f, 1000);
     assert_int_equal(proposal(f), DRAX_EAGAIN);
+    assert_int_equal(raft_append_noop(f->raft->core), 0);
     assert_non_null(strstr(status_taken(f).problem, "copy"));
 
     admin_comes(f, ADMIN_ADD, JOINER, "9");
@@ -482,6 +483,36 @@ static void a_write_in_flight_is_committed_before_the_fleet_pauses(void **state)
     peers[6].slow = false;
     time_pass(f, 2000);
     assert_string_equal(members(f), "5v");
+}
+
+/* The only voter's time runs out just after a new instance was promoted. */
+static void a_voter_outlasts_its_stop_wait_while_the_fleet_shrinks(void **state) {
+    fixture_t *f = *state;
+    leads(f, "5v");
+    stay_comes(f, true);
+    admin_comes(f, ADMIN_ADD, JOINER, "9");
+    for (unsigned ticks = 0; strcmp(members(f), "5v9v") != 0; ticks++, time_pass(f, TICK_MS))
+        assert_true(ticks < 1000);
+    raft_actor_ops.stop(f->raft, f->now_ms);
+    time_pass(f, RAFT_LEAVE_MS - 100);
+    assert_int_equal(sent.transfer_to, JOINER);
+    assert_true(f->raft->leaving);
+}
+
+/* No instance can join without a leader, so the advice of the pause would mislead. */
+static void a_paused_voter_that_may_have_lost_data_names_accept_loss(void **state) {
+    fixture_t *f = *state;
+    f->raft->options.voters = 5;
+    peers[6].dead = peers[7].dead = true;
+    const config_t three = {.index = 1,
+                            .count = 3,
+                            .members = {{5, MEMBER_VOTER}, {6, MEMBER_VOTER}, {7, MEMBER_VOTER}}};
+    storage_is_there(f);
+    opened_log_comes(f, (message_opened_t){.last_index = 1, .doubt = RAFT_DOUBT_COPY}, &three);
+    time_pass(f, 1000);
+    assert_int_equal(f->raft->problem, RAFT_PROBLEM_TOO_FEW);
+    time_pass(f, RAFT_LOST_MS);
+    assert_non_null(strstr(status_taken(f).problem, "accept-loss"));
 }
 
 static void a_swap_keeps_the_former_voter_as_a_spare(void **state) {
@@ -519,6 +550,8 @@ int main(void) {
         T(a_new_gateway_calls_the_stop_off),
         T(a_last_call_pauses_the_fleet_until_a_node_joins),
         T(a_write_in_flight_is_committed_before_the_fleet_pauses),
+        T(a_voter_outlasts_its_stop_wait_while_the_fleet_shrinks),
+        T(a_paused_voter_that_may_have_lost_data_names_accept_loss),
         T(a_swap_keeps_the_former_voter_as_a_spare),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -15,7 +15,7 @@ static seats_member_t member_of(char letter) {
                              .keeps_up = true,
                              .known_ms = SEATS_LEARNER_MS - 1,
                              .stop_ms = SILENT_MS,
-                             .notice = {.voters = 3, .sound = true}};
+                             .notice = {.voters = 3, .sound = true, .pauses = true}};
     switch (letter | ' ') {
     case 'v': /* as it should be */
         break;
@@ -35,7 +35,15 @@ static seats_member_t member_of(char letter) {
         member.notice.stop = SEATS_WAITS;
         break;
     case 'c':
-        member.notice.stop = SEATS_LAST_CALL;
+        member.notice.stop = SEATS_WAITS;
+        member.notice.last_call = true;
+        break;
+    case 't': /* its time is over */
+        member.notice.stop = SEATS_GOES;
+        member.notice.last_call = true;
+        break;
+    case 'e': /* of an earlier release */
+        member.notice.pauses = false;
         break;
     case 'u': /* its setting is unknown */
         member.notice = (seats_notice_t){0};
@@ -317,6 +325,8 @@ static void a_last_call_shrinks_the_voters_to_a_quorum_that_stays(void **state) 
     STEP("VCD", SHRINK, 3);
     STEP("VCS", SHRINK, 3);
     STEP("VC", SHRINK, 2);
+    STEP("VT", SHRINK, 2);
+    STEP("VS", NONE, 0);
     STEP("CV", SHRINK, 1);
     STEP("FFCDD", SHRINK, 5);
     STEP("FFCD", SHRINK, 4);
@@ -330,6 +340,7 @@ static void a_last_call_needs_a_sound_voter_that_stays(void **state) {
     STEP("CCC", NONE, 0);
     STEP("CCL", NONE, 0);
     STEP("CCU", NONE, 0);
+    STEP("CCE", NONE, 0);
 }
 
 static void a_cluster_that_may_be_a_copy_does_not_grow(void **state) {
@@ -340,6 +351,9 @@ static void a_cluster_that_may_be_a_copy_does_not_grow(void **state) {
     facts.rivalled = true;
     assert_false(seats_admit(&facts, 1));
     assert_int_equal(seats_next(&facts).reason, SEATS_NONE);
+    facts = facts_of("FCC");
+    facts.rivalled = true;
+    assert_int_equal(seats_next(&facts).reason, SEATS_SHRINK);
 }
 
 /* ---- machines ---- */

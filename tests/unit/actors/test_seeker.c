@@ -442,6 +442,10 @@ static void a_new_node_joins_through_members_that_the_name_lacks(void **state) {
     assert_string_equal(peers[2].address, "10.0.0.8:1");
     assert_string_equal(peers[3].address, "10.0.0.9:1");
     assert_null(seeker_peer(seeker, 4));
+
+    fake_post_clear(&f->post);
+    raft_actor_rename(f->raft); /* a member without an id could not be stored */
+    assert_int_equal(message_config(fake_post_find(&f->post, MESSAGE_FORMAT))->count, 0);
 }
 
 static void an_only_voter_admits_nobody_beside_a_copy(void **state) {
