@@ -21,7 +21,9 @@ from pathlib import Path
 from variant import TOP, Variant, VariantError
 
 # Assertions stay on in this type of build. Debug information would only slow the compiler down.
-OPTIONS = ["-DCMAKE_BUILD_TYPE=Release", "-DDRAX_TESTS=ON", "-DDRAX_SANITIZE=OFF"]
+# Some compilers write DT_RPATH, which would make a program load the unbroken library.
+OPTIONS = ["-DCMAKE_BUILD_TYPE=Release", "-DDRAX_TESTS=ON", "-DDRAX_SANITIZE=OFF",
+           *(f"-DCMAKE_{kind}_LINKER_FLAGS=-Wl,--enable-new-dtags" for kind in ("EXE", "SHARED"))]
 SONAME = "-Wl,-soname,"
 DEPENDENCY_FILE = "-Wl,--dependency-file="
 
