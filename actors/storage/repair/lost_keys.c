@@ -5,18 +5,23 @@
  * nobody gets a snapshot. The ranges are in the file LOST of the damaged state directory. That file
  * keeps the directory from being removed, and removing it accepts the loss.
  *
- *   LOST  = range*
- *   range = start:bin end:bin     msgpack; without `end`, and to the last key if `end` is empty
+ *   LOST    = range*
+ *   range   = start:bin end:bin   msgpack; without `end`, and to the last key if `end` is empty
+ *   APPLIED = index:uint          the last entry that the damaged state had applied; 0: not known
  *
- * Owns: that file, and which requests touch a range. Must not know: why the keys were lost.
+ * APPLIED is a file of its own, because release 0.9.0 accepts nothing but ranges in LOST.
+ *
+ * Owns: those files, and which requests touch a range. Must not know: why the keys were lost.
  */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "actors/storage/internal.h"
+#include "broker/base/minmax.h"
 #include "broker/pack/unpack.h"
 
 #define LOST_NAME "LOST"
+#define APPLIED_NAME "APPLIED"
 #define LOST_BYTES (64U << 10) /* beyond, one range takes all further keys */
 #define LOST_FILE_BYTES (LOST_BYTES + 4 * LIMIT_KEY_BYTES)
 
@@ -53,11 +58,30 @@ void storage_lost_add(buffer_t *ranges, const state_loss_t *loss) {
 }
 
 int storage_lost_save(storage_actor_t *self, uint64_t number, const buffer_t *ranges) {
+    const home_damage_t *note = &self->damage.note;
     char path[LIMIT_PATH_BYTES];
+    buffer_t applied = {0};
     home_state_path(path, self->home, number);
-    if (ranges->failed)
-        return DRAX_ENOMEM;
-    return fs_replace(self->options.fs, path, LOST_NAME, ranges->data, ranges->size);
+    pack_uint(&applied, note->step == HOME_STEP_REBUILD ? note->index : 0);
+    int rc = ranges->failed || applied.failed
+                 ? DRAX_ENOMEM
+                 : fs_replace(self->options.fs, path, APPLIED_NAME, applied.data, applied.size);
+    buffer_free(&applied);
+    return rc ? rc : fs_replace(self->options.fs, path, LOST_NAME, ranges->data, ranges->size);
+}
+
+static int applied_load(storage_actor_t *self, const char *directory) {
+    char path[LIMIT_PATH_BYTES + sizeof APPLIED_NAME];
+    uint8_t bytes[16];
+    size_t size = 0;
+    (void) snprintf(path, sizeof path, "%s/" APPLIED_NAME, directory);
+    int rc = fs_load(self->options.fs, path, bytes, sizeof bytes, &size);
+    if (rc)
+        return rc == DRAX_ENOTFOUND ? 0 : rc; /* release 0.9.0 did not write it */
+    unpack_t in = unpack_begin((slice_t){bytes, size});
+    uint64_t index = unpack_uint(&in, UINT64_MAX);
+    self->damage.once_applied = MAX_OF(self->damage.once_applied, index);
+    return 0;
 }
 
 int storage_lost_load(storage_actor_t *self, uint64_t number) {
@@ -68,6 +92,8 @@ int storage_lost_load(storage_actor_t *self, uint64_t number) {
     (void) snprintf(path, sizeof path, "%s/" LOST_NAME, directory);
     uint8_t *bytes = malloc(LOST_FILE_BYTES);
     int rc = bytes ? fs_load(self->options.fs, path, bytes, LOST_FILE_BYTES, &size) : DRAX_ENOMEM;
+    if (rc == 0)
+        rc = applied_load(self, directory);
     if (rc == 0) {
         buffer_append(&self->damage.lost_keys, bytes, size);
         self->damage.data_lost = true;

@@ -117,8 +117,6 @@ static int copy_report(storage_actor_t *self, const state_rebuilt_t *copy) {
     log_warning(self->log,
                 "the state was rebuilt without the records that cannot be read keys_lost=%llu",
                 (unsigned long long) copy->keys_lost);
-    if (self->damage.note.step == HOME_STEP_REBUILD)
-        self->damage.once_applied = self->damage.note.index;
     (void) storage_damage_note(self, HOME_STEP_NONE); /* or the next start repairs it again */
     return storage_lost_load(self, damaged);
 }

@@ -679,6 +679,32 @@ static void a_node_that_is_alone_goes_on_without_what_it_cannot_read(void **stat
     fixture_clear(&original);
 }
 
+/* The damaged state had applied the first txn, but had not flushed it. The second one is new. */
+static void an_acknowledged_write_survives_a_crash_after_a_rebuild(void **state) {
+    static const char txn[] = "[0, 1, \"txn\", [[[\"d/150\", \"value\", \"!=\", \"x\"]], "
+                              "[[\"put\", [\"%s\", \"v\"]]], []]]";
+    fixture_t original;
+    fixture_t node;
+    (void) state;
+    original_make(&original, 1);
+    value_damage(&node, &original);
+    storage_actor_destroy(&node.storage);
+    log_command(txn, "old");
+    const home_damage_t failed = {
+        .number = 1, .step = HOME_STEP_REBUILD, .index = cluster_log.count};
+    assert_int_equal(home_damage_save(&unsynced, node.home.path, &failed), 0);
+    log_command(txn, "new");
+    node_start(&node);
+    assert_true(node.storage->damage.data_lost);
+    assert_true(state_applied(node.storage->state) < failed.index);
+    node_restart(&node);
+    run(&node, NULL);
+    assert_int_equal(read_key(&node, "old", "v"), RPC_OK);
+    assert_int_equal(read_key(&node, "new", "v"), RPC_KEY_NOT_FOUND);
+    fixture_clear(&node);
+    fixture_clear(&original);
+}
+
 /* ---- other kinds of damage ---- */
 
 static void files_that_only_refer_to_others_are_recreated(void **state) {
@@ -763,6 +789,7 @@ int main(void) {
         cmocka_unit_test(a_history_with_a_hole_is_dropped),
         cmocka_unit_test(a_member_keeps_its_damaged_state_until_it_has_another),
         cmocka_unit_test(a_node_that_is_alone_goes_on_without_what_it_cannot_read),
+        cmocka_unit_test(an_acknowledged_write_survives_a_crash_after_a_rebuild),
         cmocka_unit_test(files_that_only_refer_to_others_are_recreated),
         cmocka_unit_test(a_log_that_is_damaged_while_the_node_runs_is_repaired),
         cmocka_unit_test(a_failure_that_survives_a_rebuild_does_not_loop),
