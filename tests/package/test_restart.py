@@ -54,6 +54,38 @@ class Restart(unittest.TestCase):
         self.assertTrue(self.restarts(guarded, "on"))
         self.assertTrue(self.restarts("echo 'access credentials'", "off"))
 
+    def upgrade_starts(self, check: str) -> bool:
+        """Runs postinst for a stopped node, with the script's paths in a temporary directory."""
+        top = self.programs_make(
+            {
+                "draxd": f"[ $1 = endpoint ] || {check}",
+                "drax-cli": "exit 69",
+                "getent": "",
+                "install": "",
+                "systemctl": "echo 0",
+                "deb-systemd-invoke": "touch started",
+            }
+        )
+        script = (TOP / "packaging/debian/drax-server.postinst").read_text()
+        script = script.replace("/run/systemd/system", ".").replace(" /var/", " var/")
+        script = script.replace("/usr/libexec/drax", f"'{TOP}/packaging'")
+        said = subprocess.check_output(
+            ["sh", "-c", script, "postinst", "configure", "0.9.0"],
+            cwd=top,
+            env={"PATH": f"{top}:{os.environ['PATH']}"},
+            stderr=subprocess.STDOUT,
+            text=True,
+        )
+        started = (top / "started").exists()
+        self.assertEqual("systemctl start drax" in said, not started, said)
+        return started
+
+    def test_an_upgrade_does_not_enable_authentication_at_a_stopped_node(self) -> None:
+        self.assertFalse(self.upgrade_starts("echo 'access the next start enables authentication'"))
+        self.assertFalse(self.upgrade_starts("exit 78"))
+        self.assertTrue(self.upgrade_starts("echo 'access credentials'"))
+        self.assertTrue(self.upgrade_starts("echo 'access credentials; the etcd port refuses'"))
+
     def check_waits_for_last(self, reports: str, more: str = "") -> None:
         top = self.programs_make(PROGRAMS)
         (top / "m3").write_text(reports)
