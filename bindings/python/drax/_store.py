@@ -474,7 +474,8 @@ def delete_prefix(
 ) -> Steps[int]:
     """Deletes the keys that start with `prefix`, and returns how many there were.
 
-    An empty prefix raises InvalidArgument, because it would be every key. See `delete_range`.
+    The prefixes "" and "/" raise InvalidArgument, because they can be every key. If you mean
+    that, use `delete_range`.
     """
     return _write(self, parts.delete_prefix(prefix), fence, timeout)
 

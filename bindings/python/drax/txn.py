@@ -16,7 +16,7 @@ from typing import Any, Literal, SupportsIndex
 
 from . import _values
 from ._values import Result, Text, all_of, encode, milliseconds, number, pair_of
-from .errors import Usage
+from .errors import InvalidArgument, Usage
 
 Relation = Literal["=", "!=", "<", ">"]
 
@@ -188,7 +188,13 @@ def delete_range(start: Text, end: Text) -> Operation:
 
 
 def delete_prefix(prefix: Text) -> Operation:
-    return delete_range(*_values.prefix_range(prefix))
+    start, end = _values.prefix_range(prefix)
+    if start == b"/":  # in data from etcd, that is every key
+        raise InvalidArgument(
+            "the prefix / often comes from a variable that is empty; to delete the keys that "
+            'begin with it, use delete_range("/", "0")'
+        )
+    return delete_range(start, end)
 
 
 def _deleted_pairs(result: Result) -> list[_values.Pair]:

@@ -48,6 +48,13 @@ class Ranges(unittest.TestCase):
         self.assertEqual(keys(db.get_prefix("long/", reverse=True, limit=3)), names[:0:-1])
         self.assertEqual(db.delete_prefix("long/"), 4)
 
+    def test_the_prefix_of_an_unset_variable_deletes_nothing(self) -> None:
+        db.put("/registry/a", "1")
+        for prefix in "/", b"/":
+            self.assertRaises(drax.InvalidArgument, db.delete_prefix, prefix)
+            self.assertRaises(drax.InvalidArgument, txn.delete_prefix, prefix)
+        self.assertEqual(db.delete_range("/", "0"), 1)
+
     def test_writes_return_what_they_replace(self) -> None:
         self.assertIsNone(db.swap("w/a", "1"))
         first = db.pair("w/a")
