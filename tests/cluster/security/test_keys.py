@@ -75,12 +75,14 @@ class Clients(KeyedTestCase):
         """As in --write "$APP/", if the variable is not set."""
         name = self.credentials(self.first, "--read", "app")[0]
         before = self.first.call("user_list")["users"]
-        for line in f"grant {name} --write /", "add other --file - --read /":
+        for line in (f"grant {name} --write /", "add other --file - --read /",
+                     f"grant {name} --write-prefix /", "add other --file - --read-prefix /"):
             code, _, said = cli_run("user", *line.split(), endpoints=self.first.home)
             self.assertEqual((code, "add --all" in said), (EX_USAGE, True), said)
         self.assertEqual(self.first.call("user_list")["users"], before)
         cli("user", "grant", name, "--write", "/", "--all", endpoints=self.first.home)
         cli("user", "revoke", name, "--write", "/", endpoints=self.first.home)
+        cli("user", "grant", name, "--write-prefix", "/", "--all", endpoints=self.first.home)
 
     def test_a_req_with_an_unknown_key_is_told_how_to_get_access(self) -> None:
         stranger = User(self.key_file)

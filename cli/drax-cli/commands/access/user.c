@@ -32,7 +32,7 @@
 #define RIGHTS_HELP                                                                                \
     "  --read DIR         read access to the key DIR and all keys under DIR/\n"                    \
     "  --write DIR        read and write access to the same keys\n"                                \
-    "  --all              allow the DIR /, which is the whole store\n"                             \
+    "  --all              allow / as DIR or P, which can be the whole store\n"                     \
     "  --read-prefix P    read access to all keys that start with P\n"                             \
     "  --write-prefix P   read and write access to the same keys\n"                                \
     "  --compact          the right to compact the history of all keys\n"                          \
@@ -267,12 +267,13 @@ static void logins_warn(const cli_t *cli) {
     json_decref(status);
 }
 
-/* As in --write "$APP/", if the variable is not set. */
+/* As in --write "$APP/", if the variable is not set. In data from etcd, the prefix / is every key
+ * too. */
 static bool grants_all_unasked(const cli_t *cli) {
     for (size_t i = 0; cli->command->run != revoke_run && i < cli->text_count; i++) {
         const char *flag = cli->command->flags[cli->texts[i].flag].name;
-        const bool directory = strcmp(flag, "read") == 0 || strcmp(flag, "write") == 0;
-        if (directory && strcmp(cli->texts[i].text, "/") == 0)
+        const bool grant = strncmp(flag, "read", 4) == 0 || strncmp(flag, "write", 5) == 0;
+        if (grant && strcmp(cli->texts[i].text, "/") == 0)
             return !flag_value(cli, "all");
     }
     return false;
@@ -282,7 +283,7 @@ static bool grants_all_unasked(const cli_t *cli) {
 static int change(cli_t *cli, user_call_fn *call, const char *public_key) {
     if (grants_all_unasked(cli))
         return cli_fail(EXIT_USAGE,
-                        "the directory / is the whole store; if you mean that, add --all");
+                        "a grant of / can cover the whole store; if you mean that, add --all");
     drax_options_t *options = cli->options;
     drax_options_admin_set(options, flag_value(cli, "admin") != NULL);
     drax_options_compact_set(options, flag_value(cli, "compact") != NULL);
