@@ -46,7 +46,7 @@ class RealSource(EtcdTestCase):
             etcd.ctl(*line.split())
         code, err = self.run_import(etcd, "--etcd-ca", etcd.ca, "--etcd-cert", etcd.cert,
                                     "--etcd-key", etcd.key)
-        self.assertEqual(code, 0, err)
+        self.assertEqual(code, EXIT_CONFIG, err)
         self.assertIn("etcd has authentication enabled, but Drax has not", err)
 
     def test_password(self) -> None:
@@ -58,7 +58,11 @@ class RealSource(EtcdTestCase):
                       ["--etcd-user=app:se:cret"]):
             code, err = self.run_import(etcd, *flags)
             self.assertEqual(code, EXIT_DENIED, err)
+        before = self.drax.call("exists", "app/k")
         code, err = self.run_import(etcd, "--prefix=app/", "--etcd-user=app:se:cret")
+        self.assertEqual((code, "add --open" in err), (EXIT_CONFIG, True), err)
+        self.assertEqual(self.drax.call("exists", "app/k"), before)  # and the same revision
+        code, err = self.run_import(etcd, "--prefix=app/", "--etcd-user=app:se:cret", "--open")
         self.assertEqual(code, 0, err)
         self.assertEqual(etcdctl(self.drax, "get", "--prefix", "").split(), ["app/k", "1"])
         self.assertIn("left out etcd's users and roles", err)
@@ -75,7 +79,7 @@ class RealSource(EtcdTestCase):
                      "user add @odd:p", "user add other:p", "user grant-role other root",
                      "user add web:p", "user grant-role web root", "user grant-role web app"):
             etcd.ctl(*line.split())
-        code, err = self.run_import(etcd, "--etcd-user=root:root")
+        code, err = self.run_import(etcd, "--etcd-user=root:root", "--open")
         self.assertEqual(code, 0, err)
         self.assertRegex(err, "left out the user 'app': .* --key FILE")
 

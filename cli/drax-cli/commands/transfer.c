@@ -40,6 +40,7 @@ enum {
     ETCD_USER,
     OBSERVE,
     ALLOW_WRITES,
+    OPEN,
     FLAG_COUNT
 };
 
@@ -84,6 +85,7 @@ const command_t commands_transfer[] = {
      "  --observe TIME     fail if a client uses etcd during the import, which takes\n"
      "                     at least this long (default 12s)\n"
      "  --allow-writes     do not check that, and copy one revision of a busy etcd\n"
+     "  --open             import even if only etcd has authentication enabled\n"
      FENCE_HELP("            "),
      0,
      1,
@@ -99,7 +101,8 @@ const command_t commands_transfer[] = {
       {"etcd-key", FLAG_TEXT},
       {"etcd-user", FLAG_TEXT},
       {"observe", FLAG_WAIT},
-      {"allow-writes", FLAG_SWITCH}},
+      {"allow-writes", FLAG_SWITCH},
+      {"open", FLAG_SWITCH}},
      import_run},
     {0}};
 
@@ -231,8 +234,7 @@ static int import_tell(const cli_t *cli, import_t *self, const import_input_t *i
                         self->failure, self->acknowledged, default_node_advice(cli, self->failure));
     }
     progress_end(&self->progress, self->acknowledged);
-    import_input_warn(input);
-    return EXIT_OK;
+    return import_input_report(input);
 }
 
 static int keys_write(cli_t *cli, import_input_t *input) {
@@ -296,8 +298,7 @@ static int keys_print(const cli_t *cli, import_input_t *input) {
     if (code != EXIT_OK || fflush(stdout) != 0)
         return code;
     fprintf(stderr, "would import %" PRIu64 " keys\n", run.count);
-    import_input_warn(input);
-    return EXIT_OK;
+    return import_input_report(input);
 }
 
 static const char *flag_text(const cli_t *cli, size_t flag) {
@@ -345,6 +346,7 @@ static int etcd_import_run(cli_t *cli) {
         .password = colon ? colon + 1 : getenv("ETCDCTL_PASSWORD"),
         .prefix = cli->given[PREFIX] ? cli->text[PREFIX] : "",
         .observe_ms = cli->given[OBSERVE] ? cli->number[OBSERVE] : OBSERVE_MS,
+        .open = cli->given[OPEN],
         .allow_writes = cli->given[ALLOW_WRITES],
         .progress = cli->given[PROGRESS]};
     (void) drax_timeout_set(cli->drax, settings.etcd.timeout_ms);

@@ -61,13 +61,22 @@ class Dumps(Importer):
             for flags in "", "--format json":
                 self.assertEqual(self.imported(lines, flags), (dict(zip(values, values)), ""))
 
+    def is_partial(self, text: str, held: dict[str, str], lacking: int) -> None:
+        for line in "import --dry-run", "import --format json", "import":
+            code, _, said = cli_run(*line.split(), endpoints=self.server.addr, stdin=text.encode())
+            self.assertEqual(code, os.EX_USAGE, said)
+            self.assertIn(f"partial, and lacks at least {lacking} keys", said)
+        self.assertEqual(self.held(), held)
+        if held:
+            self.c.call("delete_range", b"\0", "")
+
     def test_partial_etcd_dumps(self) -> None:
         first = etcd_page("a", count=3, more=True)
-        self.warns(first, {"a": "v"}, "lacks at least 2 keys")
-        self.warns(etcd_page("a", more=True), {"a": "v"}, "partial")
-        self.warns(etcd_page("a", count="5"), {"a": "v"}, "lacks at least 4 keys")
-        self.warns('{"header": {"revision": 9}, "count": 7}', {}, "lacks at least 7 keys")
-        self.warns(first + etcd_page("z", count=1), {"a": "v", "z": "v"}, "lacks at least 2 keys")
+        self.is_partial(first, {"a": "v"}, 2)
+        self.is_partial(etcd_page("a", more=True), {"a": "v"}, 1)
+        self.is_partial(etcd_page("a", count="5"), {"a": "v"}, 4)
+        self.is_partial('{"header": {"revision": 9}, "count": 7}', {}, 7)
+        self.is_partial(first + etcd_page("z", count=1), {"a": "v", "z": "v"}, 2)
         self.assertEqual(self.imported(first + etcd_page("bc", count=2))[1], "")
 
     def test_etcd_dumps_that_would_spoil_keys_need_the_format(self) -> None:
@@ -84,7 +93,7 @@ class Dumps(Importer):
         self.fill("a", "b")
         whole, part = (self.typed(f"ls -o json {flags}")[0] for flags in ("", "--limit 1"))
         self.assertEqual(self.imported(whole), ({"a": "A", "b": "B"}, ""))
-        self.warns(part, {"a": "A"}, "partial")
+        self.is_partial(part, {"a": "A"}, 1)
 
     def test_dry_run_needs_no_node(self) -> None:
         text = b'{"key": "a", "value": "x\\ny", "ttl_ms": 5}\n'

@@ -237,25 +237,22 @@ int access_user_import(access_import_t *self, slice_t name, const Import__Names 
 
 /* ---- the end ---- */
 
-static bool drax_authenticates(drax_t *drax) {
+int access_open_read(const access_import_t *self, bool *open) {
     drax_result_t *result = NULL;
-    if (drax_status(drax, NULL, &result) != 0)
-        return false;
+    int error = drax_status(self->drax, NULL, &result);
+    if (error != 0)
+        return error;
     const drax_field_t *status = drax_result_map(result);
-    bool on = bytes_are(field_bytes(drax_field_find(status, "keys")), "on") &&
-              !bytes_are(field_bytes(drax_field_find(status, "etcd_logins")), "off");
+    *open = !bytes_are(field_bytes(drax_field_find(status, "keys")), "on") ||
+            bytes_are(field_bytes(drax_field_find(status, "etcd_logins")), "off");
     drax_result_destroy(&result);
-    return on;
+    return 0;
 }
 
-void access_import_report(const access_import_t *self, bool protected) {
+void access_import_report(const access_import_t *self) {
     if (self->users || self->roles || self->omissions)
         fprintf(stderr, "imported %zu users and %zu roles%s\n", self->users, self->roles,
                 self->omissions ? "; the warnings above name what was left out" : "");
-    if (protected && !drax_authenticates(self->drax))
-        cli_fail(EXIT_OK, "warning: etcd has authentication enabled, but Drax has not, so every "
-                          "client can read and change all keys. Start the nodes with --key FILE, "
-                          "and run drax-cli key on");
 }
 
 void access_import_free(access_import_t *self) {

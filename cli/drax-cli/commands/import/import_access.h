@@ -30,8 +30,11 @@ int access_role_import(access_import_t *self, slice_t name, const Etcd__RoleGetR
 /* etcd reveals a user's roles, but not its password. */
 int access_user_import(access_import_t *self, slice_t name, const Import__Names *roles);
 
-/* Prints the numbers, and warns if only etcd has authentication enabled (`protected`). */
-void access_import_report(const access_import_t *self, bool protected);
+/* Finds out whether Drax's authentication or its etcd logins are off. Returns 0 or an error. */
+int access_open_read(const access_import_t *self, bool *open);
+
+/* Prints the numbers. */
+void access_import_report(const access_import_t *self);
 void access_import_free(access_import_t *self);
 
 #endif

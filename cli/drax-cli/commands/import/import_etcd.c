@@ -118,8 +118,8 @@ static bool history_discard(migration_t *self, uint64_t revision) {
 static bool steps_run(migration_t *self, source_state_t *source) {
     source_state_t last;
     uint64_t revision = 0;
-    if (!source_login(self) || !source_state_read(self, source) || !keys_target_check(self) ||
-        !revision_raise(self, source, &revision) || !users_copy(self))
+    if (!source_login(self) || !source_state_read(self, source) || !users_protection_check(self) ||
+        !keys_target_check(self) || !revision_raise(self, source, &revision) || !users_copy(self))
         return false;
     key_count_t count = {.revision = source->revision};
     progress_begin(&self->progress, "imported", source->keys, self->settings->progress);

@@ -35,6 +35,7 @@ typedef struct migration_settings {
     const char *user, *password; /* NULL: no login */
     const char *prefix;          /* "": all keys */
     uint64_t observe_ms;         /* etcd must be unused for at least this long */
+    bool open;                   /* Drax may lack the authentication that etcd has */
     bool allow_writes, progress;
 } migration_settings_t;
 
@@ -91,6 +92,7 @@ typedef struct migration {
     access_import_t access;
     const char *users_omitted; /* why the users and roles were not copied; NULL: they were */
     bool protected;            /* etcd has authentication enabled */
+    bool exposed;              /* and Drax has not */
 } migration_t;
 
 /* ---- import_failure.c ---- */
@@ -159,6 +161,8 @@ void keys_free(migration_t *self);
 
 /* ---- import_users.c ---- */
 
+/* Sets `protected`. Fails if only etcd has authentication enabled, unless that is meant. */
+bool users_protection_check(migration_t *self);
 bool users_copy(migration_t *self);
 /* Says what was copied, and what was left out. */
 void users_report(const migration_t *self);

@@ -196,11 +196,6 @@ static void records_warn(const records_t *records) {
                  "them, use --format consul (or etcd, if the keys are base64 too). If they are "
                  "text, --format drax silences this warning",
                  records->encoded);
-    if (records->missing + records->left)
-        cli_fail(EXIT_OK,
-                 "warning: the dump is partial, and lacks at least %" PRIu64
-                 " keys; make it again without --limit or --count-only",
-                 records->missing + records->left);
     if (records->etcd && records->valueless == records->etcd)
         cli_fail(EXIT_OK, "warning: no key in the dump has a value; was it made with --keys-only?");
     if (records->ignored[0])
@@ -210,7 +205,7 @@ static void records_warn(const records_t *records) {
                  records->ignored);
 }
 
-void import_input_warn(const import_input_t *self) {
+int import_input_report(const import_input_t *self) {
     if (self->snapshot)
         cli_fail(EXIT_OK, "warning: this imports only keys and values, and leases become TTLs; to "
                           "keep etcd's revisions, leases, users, roles and authentication, use "
@@ -225,4 +220,11 @@ void import_input_warn(const import_input_t *self) {
             cli_fail(EXIT_OK, "warning: %s%s: %s", self->list.notices[notice].first, more,
                      keylist_notice_text(notice));
     }
+    uint64_t lacking = self->records.missing + self->records.left;
+    if (!lacking)
+        return EXIT_OK;
+    return cli_fail(EXIT_USAGE,
+                    "the dump is partial, and lacks at least %" PRIu64
+                    " keys; make it again without --limit or --count-only",
+                    lacking);
 }

@@ -32,8 +32,9 @@ int import_input_each(import_input_t *self, import_input_fn *each, void *hint);
 /* Names the key at a position for a message, for example "line 7". */
 void import_input_place(const import_input_t *self, uint64_t position, char *out, size_t size);
 
-/* Prints what was skipped, or could also have meant something else, in the keys read so far. */
-void import_input_warn(const import_input_t *self);
+/* Prints what was skipped, or could also have meant something else, in the keys read so far.
+ * Returns an exit code, which reports a dump that lacks keys. */
+int import_input_report(const import_input_t *self);
 
 void import_input_close(import_input_t *self);
 

@@ -2,6 +2,10 @@
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/import/import_etcd.h"
 
+#define EXPOSED                                                                                    \
+    "etcd has authentication enabled, but Drax has not, so every client can read and change all "  \
+    "keys"
+
 typedef bool copy_fn(migration_t *self, const Import__Name *request);
 
 static bool role_copy(migration_t *self, const Import__Name *request) {
@@ -46,7 +50,7 @@ static bool all_copy(migration_t *self, etcd_method_t list, copy_fn *copy) {
     return ok;
 }
 
-bool users_copy(migration_t *self) {
+bool users_protection_check(migration_t *self) {
     int status;
     Etcd__AuthStatusResponse *response = source_call(
         self, ETCD_METHOD_AUTH_STATUS, NULL, &etcd__auth_status_response__descriptor, &status);
@@ -55,12 +59,25 @@ bool users_copy(migration_t *self) {
     else /* etcd 3.4 has no such call */
         self->protected = status == GRPC_PERMISSION_DENIED || source_checks_passwords(self);
     grpc_response_free(response);
+    if (!self->protected)
+        return self->code == EXIT_OK;
+    if (!migration_check(self, access_open_read(&self->access, &self->exposed), "read the status"))
+        return false;
+    return !self->exposed || self->settings->open ||
+           migration_fail(self, EXIT_CONFIG,
+                          EXPOSED ". Start the nodes with --key FILE, and run drax-cli key on, or "
+                                  "add --open if you mean that");
+}
+
+bool users_copy(migration_t *self) {
     return all_copy(self, ETCD_METHOD_ROLE_LIST, role_copy) &&
            (self->users_omitted || all_copy(self, ETCD_METHOD_USER_LIST, user_copy));
 }
 
 void users_report(const migration_t *self) {
-    access_import_report(&self->access, self->protected);
+    access_import_report(&self->access);
+    if (self->exposed)
+        cli_fail(EXIT_OK, "warning: " EXPOSED);
     if (self->users_omitted)
         cli_fail(EXIT_OK, "warning: left out etcd's users and roles: %s", self->users_omitted);
     if (self->access.passwordless)
