@@ -1,4 +1,4 @@
-"""A cluster of the release in DRAX_RELEASED becomes a fleet by the steps in FLEETS.md, and goes
+"""A cluster of the release in DRAX_RELEASED becomes a fleet as FLEET-DETAILS.md says, and goes
 back to that release. A fleet of that release is upgraded by a deploy, and goes back. Clients write
 throughout, and their history must be linearizable. In those two deploys, no call may fail at an
 instance that stays.
