@@ -216,14 +216,14 @@ typedef struct drax_node_saved {
     uint64_t term, index; /* of the last entry of the node's log */
 } drax_node_saved_t;
 
-/* Saves a stopped node's data to `file`, for drax_node_restore. Use it for a cluster that has
+/* Saves the data of one node to `file`, for drax_node_restore. Use it for a cluster that has
  * permanently lost quorum. The option "home" names the data directory, which is not changed. The
  * whole log is applied, because an entry that is not known to be committed may still have been
  * acknowledged. So of several data directories, the one with the highest term, then the highest
  * index, has every write that any of them acknowledged. Damaged data is left out, and is reported
  * as warnings to the log of the options. The call then writes `file`, unless that is a snapshot
  * already, and fails with DRAX_ERR_STORAGE. `out` is zeros unless `file` was written. The node may
- * also run, if it writes nothing during the save.
+ * be stopped, or run if it writes nothing during the save.
  *
  * `file` is written as drax-cli writes its files (CLI.md), so "-" means standard output. It is
  * written only when the snapshot is complete and verified. Until then the snapshot is FILE.part,
@@ -366,8 +366,10 @@ DRAX_API void drax_node_hurry(drax_node_t *self);
 
 /* The handler that a start with "voters" installs if SIGTERM has its default action. It returns at
  * once. A thread then stops all nodes with "voters", and ends the process by that signal. Meanwhile
- * the program's calls are served and its locks are renewed, and exit() and drax_node_stop do not
- * return. The program's own handler, set earlier or later, wins, and may end by calling this. */
+ * exit(), drax_node_stop and a start that waits for the data do not return. The program's calls are
+ * served and its locks are renewed until the gateway has ended, which can be some seconds before
+ * the process ends. The program's own handler, set earlier or later, wins, and may end by calling
+ * this. */
 DRAX_API void drax_node_sigterm(int number);
 
 /* A client of this node, without a network between them; the caller ends it with drax_destroy,
@@ -433,7 +435,8 @@ DRAX_API bool drax_node_standby_status_ready(drax_node_standby_t *self, const dr
 DRAX_API int drax_node_standby_process(const drax_node_standby_t *self);
 
 /* Also stops the node if it runs here, and sets *self to NULL; a NULL *self is allowed. No other
- * call of the standby may be in progress. Only the last standby of a home waits for "stop-wait". */
+ * call of the standby may be in progress. Only the last standby of a home, or that of process 1,
+ * waits for "stop-wait". */
 DRAX_API void drax_node_standby_stop(drax_node_standby_t **self);
 
 /* As drax_node_leave and drax_node_hurry. */

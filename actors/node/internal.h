@@ -16,6 +16,7 @@
 #include "actors/node/options.h"
 #include "actors/node/ports.h"
 #include "actors/node/sigterm.h"
+#include "broker/base/clock.h"
 
 #define NODE_PARTS 3
 #define NODE_GATEWAY (NODE_PARTS - 1) /* its index among the parts */
@@ -40,10 +41,7 @@ typedef struct part {
     bool told; /* to stop */
 } part_t;
 
-/* What one `status` has shown. */
-typedef enum { LOOK_UNKNOWN, LOOK_LACKS_DATA, LOOK_HAS_DATA, LOOK_READY } node_look_t;
-
-/* first_start.c. Any number of threads may poll it. */
+/* The wait of a fleet's first start. Any number of threads may poll it. */
 typedef struct first_start {
     _Atomic bool over, lacked_data;
     uint64_t begun_ms;
@@ -112,21 +110,28 @@ int node_start(drax_node_t **out, const drax_node_options_t *options, node_share
  * its state in `out`. If `voters` is 0, it asks as in drax_node_ready_wait. */
 bool node_status_ready(const settings_t *settings, drax_t *store, size_t voters, char *out,
                        size_t size);
-/* The same, with more detail. */
-node_look_t node_status_look(const settings_t *settings, drax_t *store, size_t voters, char *out,
-                             size_t size);
 /* As node_status_ready, from a result of `status`. */
 bool node_status_read(const settings_t *settings, const drax_field_t *status, size_t voters,
                       char *out, size_t size);
 /* Returns false if neither a failure nor an attempt to join explains the node's state. */
 bool node_obstacle_explain(drax_node_t *self, char *out, size_t size);
 
-first_start_t first_start_begin(const settings_t *settings);
-/* Returns as drax_node_start_poll. `reason` is the explanation that came with `look`. */
-int first_start_decide(first_start_t *self, const settings_t *settings, const log_t *log,
-                       node_look_t look, const char *reason, char *detail, size_t detail_size);
-/* Repeats `poll_once` while it returns DRAX_WOULD_WAIT. Returns 0 after SIGINT or SIGTERM. */
-int first_start_wait(int (*poll_once)(void *hint), void *hint);
+static inline first_start_t first_start_begin(const settings_t *settings) {
+    constexpr uint64_t FIRST_WARNING_MS = 1000;
+    const uint64_t now_ms = clock_now_ms();
+    return (first_start_t){.over = settings->start_wait_ms == 0,
+                           .begun_ms = now_ms,
+                           .warning_ms = now_ms + FIRST_WARNING_MS};
+}
+
+/* Asks the node behind `store` once, and returns as drax_node_start_poll. Unless `obstacle` is
+ * NULL, it replaces the status as the reason for the wait. */
+int first_start_poll(first_start_t *self, const settings_t *settings, const log_t *log,
+                     drax_t *store, const char *obstacle, char *detail, size_t detail_size);
+typedef int first_start_poll_fn(void *hint, char *detail, size_t detail_size);
+/* Repeats `poll_once` while it returns DRAX_WOULD_WAIT. Returns 0 after SIGINT or SIGTERM, but does
+ * not return if sigterm.h has taken the signal. */
+int first_start_wait(first_start_poll_fn *poll_once, void *hint, char *detail, size_t detail_size);
 
 /* The code of drax.h for one of broker/error.h. */
 int node_error(int rc);

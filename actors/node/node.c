@@ -50,22 +50,6 @@ static void node_unref(void *node);
 
 /* ---- the host's calls ---- */
 
-static int start_poll(void *node) {
-    return drax_node_start_poll(node, nullptr, 0);
-}
-
-int drax_node_start(drax_node_t **out, const drax_node_options_t *options, char *detail,
-                    size_t detail_size) {
-    int error = node_start(out, options, NULL, detail, detail_size);
-    if (error || options->no_start_wait || options->route ||
-        first_start_wait(start_poll, *out) == 0)
-        return error;
-    error = drax_node_start_poll(*out, detail, detail ? detail_size : 0);
-    if (error < 0)
-        drax_node_stop(out);
-    return MIN_OF(error, 0);
-}
-
 static bool sigterm_leave(void *node, uint64_t timeout_ms) {
     return drax_node_leave(node, timeout_ms);
 }

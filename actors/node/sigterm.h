@@ -5,8 +5,9 @@
  * then act as the default does. A handler that the program sets later replaces ours.
  *
  * Invariants
- *  1. To the program, the signal is only delayed: its calls are served and its locks are renewed.
- *  2. After the signal, neither exit() nor the stop of a node returns.
+ *  1. To the program, the signal is only delayed: its calls are served and its locks are renewed
+ *     until the gateway has ended, which can be some seconds before the process ends.
+ *  2. After the signal, exit(), the stop of a node and the wait of a first start do not return.
  */
 #ifndef DRAX_ACTORS_NODE_SIGTERM_H
 #define DRAX_ACTORS_NODE_SIGTERM_H

@@ -11,7 +11,8 @@
  *  3. A store is known by its place, which is new for each store that an open creates (node.c), and
  *     by its cluster. A node's id would not do, because it changes while the cluster forms.
  *  4. In a fleet, only the last standby to stop waits for a replacement (`stop-wait`). It takes the
- *     node over for that, because all processes of an instance may stop at once.
+ *     node over for that, because all processes of an instance may stop at once. Process 1
+ *     always counts as the last, because the kernel kills the others when it ends.
  */
 #include <assert.h>
 #include <errno.h>
@@ -245,7 +246,7 @@ static int look(drax_node_standby_t *self, char *detail) {
 }
 
 static bool stay_wanted(const drax_node_standby_t *self) {
-    return !self->hurried && !notice_has_other_standby(self->notice);
+    return !self->hurried && (self->process == 1 || !notice_has_other_standby(self->notice));
 }
 
 static void last_take_over(drax_node_standby_t *self, char *detail) {
@@ -257,7 +258,7 @@ static void last_take_over(drax_node_standby_t *self, char *detail) {
 }
 
 static void standby_leave(drax_node_standby_t *self, char *detail) {
-    const bool last = self->notice < 0 || notice_standby_remove(self->notice);
+    const bool last = self->notice < 0 || notice_standby_remove(self->notice) || self->process == 1;
     if (last && self->notice >= 0 && !self->node)
         last_take_over(self, detail);
     for (bool done = !self->node; !done; done = drax_node_leave(self->node, LOOK_MS))
@@ -326,28 +327,26 @@ static bool standby_begin(drax_node_standby_t *self) {
 typedef struct start {
     drax_node_standby_t *standby;
     drax_t *store;
-    char *detail;
-    size_t detail_size;
 } start_t;
 
-static int start_poll(void *hint) {
+static int start_poll(void *hint, char *detail, size_t detail_size) {
     const start_t *start = hint;
-    return drax_node_standby_start_poll(start->standby, start->store, start->detail,
-                                        start->detail_size);
+    return drax_node_standby_start_poll(start->standby, start->store, detail, detail_size);
 }
 
-static int start_wait(start_t *start) {
-    char endpoint[sizeof start->standby->settings.home + sizeof "/."];
-    while (drax_node_standby_starting(start->standby))
+static int start_wait(drax_node_standby_t *self, char *detail, size_t detail_size) {
+    char endpoint[sizeof self->settings.home + sizeof "/."];
+    while (drax_node_standby_starting(self))
         (void) usleep(OPEN_LOOK_MS * 1000);
-    if (start->standby->first_start.over)
+    if (self->first_start.over)
         return 0;
     /* The ending keeps a comma in the path from beginning a list of addresses. */
-    snprintf(endpoint, sizeof endpoint, "%s/.", start->standby->settings.home);
-    int error = drax_new(&start->store, endpoint);
+    snprintf(endpoint, sizeof endpoint, "%s/.", self->settings.home);
+    start_t start = {.standby = self};
+    int error = drax_new(&start.store, endpoint);
     if (error == 0)
-        error = first_start_wait(start_poll, start);
-    drax_destroy(&start->store);
+        error = first_start_wait(start_poll, &start, detail, detail_size);
+    drax_destroy(&start.store);
     return error;
 }
 
@@ -376,7 +375,7 @@ int drax_node_standby_start(drax_node_standby_t **out, const drax_node_options_t
         snprintf(detail, detail_size, "%s", error ? self->detail : "cannot create a thread");
         error = error ? error : DRAX_ERR_SYSTEM;
     } else if (!options->no_start_wait) {
-        error = start_wait(&(start_t){self, nullptr, detail, detail_size});
+        error = start_wait(self, detail, detail_size);
     }
     if (error)
         drax_node_standby_stop(out);
@@ -437,12 +436,10 @@ int drax_node_standby_start_poll(drax_node_standby_t *self, drax_t *store, char 
     if (error || self->first_start.over)
         return self->first_start.over ? 0 : error;
     const bool hindered = obstacle_explain(self, reason, sizeof reason);
-    const node_look_t found =
-        node_status_look(&self->settings, store, 0, reason, hindered ? 0 : sizeof reason);
     const log_t log = {(log_level_t) self->settings.log_level, actor_name(ACTOR_GATEWAY), log_pass,
                        &self->options};
-    return first_start_decide(&self->first_start, &self->settings, &log, found, reason, detail,
-                              detail_size);
+    return first_start_poll(&self->first_start, &self->settings, &log, store,
+                            hindered ? reason : nullptr, detail, detail_size);
 }
 
 bool drax_node_standby_status_ready(drax_node_standby_t *self, const drax_field_t *status,

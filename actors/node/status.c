@@ -21,6 +21,11 @@
     "; an upgrade is unfinished: when all nodes run this release, finish it from the "             \
     "program or with drax-cli upgrade finish"
 
+constexpr uint64_t WARNING_PAUSE_MS = 30000;
+
+/* What one `status` has shown. */
+typedef enum { LOOK_UNKNOWN, LOOK_LACKS_DATA, LOOK_HAS_DATA, LOOK_READY } node_look_t;
+
 typedef struct membership {
     standing_t standing;
     size_t voters;
@@ -187,8 +192,8 @@ static node_look_t data_look(const drax_field_t *status) {
     return starting ? LOOK_UNKNOWN : LOOK_LACKS_DATA;
 }
 
-node_look_t node_status_look(const settings_t *settings, drax_t *store, size_t voters, char *out,
-                             size_t size) {
+static node_look_t status_look(const settings_t *settings, drax_t *store, size_t voters, char *out,
+                               size_t size) {
     drax_result_t *status = NULL;
     drax_options_t *options = drax_options_new();
     if (options)
@@ -208,7 +213,7 @@ node_look_t node_status_look(const settings_t *settings, drax_t *store, size_t v
 
 bool node_status_ready(const settings_t *settings, drax_t *store, size_t voters, char *out,
                        size_t size) {
-    return node_status_look(settings, store, voters, out, size) == LOOK_READY;
+    return status_look(settings, store, voters, out, size) == LOOK_READY;
 }
 
 bool node_obstacle_explain(drax_node_t *self, char *out, size_t size) {
@@ -232,6 +237,32 @@ void drax_node_explain(drax_node_t *self, char *out, size_t size) {
     drax_destroy(&store);
 }
 
+int first_start_poll(first_start_t *self, const settings_t *settings, const log_t *log,
+                     drax_t *store, const char *obstacle, char *detail, size_t detail_size) {
+    char explained[DRAX_NODE_DETAIL_BYTES];
+    const node_look_t look = status_look(settings, store, 0, explained, sizeof explained);
+    const char *reason = obstacle ? obstacle : explained;
+    const uint64_t now_ms = clock_now_ms();
+    const double limit_s = (double) settings->start_wait_ms / 1000;
+    if (look == LOOK_LACKS_DATA)
+        self->lacked_data = true;
+    if (look == LOOK_READY || (look == LOOK_HAS_DATA && !self->lacked_data)) {
+        self->over = true;
+        return 0;
+    }
+    if (now_ms - self->begun_ms >= settings->start_wait_ms) {
+        snprintf(detail, detail_size, "the node is not ready after %g s (start-wait): %s", limit_s,
+                 reason);
+        return DRAX_ERR_TIMEOUT;
+    }
+    if (now_ms >= self->warning_ms) {
+        self->warning_ms = now_ms + WARNING_PAUSE_MS;
+        log_warning(log, "the start waits up to %g s (start-wait) until the node has the data: %s",
+                    limit_s, reason);
+    }
+    return DRAX_WOULD_WAIT;
+}
+
 int drax_node_start_poll(drax_node_t *self, char *detail, size_t detail_size) {
     char reason[DRAX_NODE_DETAIL_BYTES];
     snprintf(detail, detail_size, "%s", "");
@@ -242,10 +273,8 @@ int drax_node_start_poll(drax_node_t *self, char *detail, size_t detail_size) {
     if (error != DRAX_ERR_TIMEOUT || (error = drax_node_store(self, &store)) != 0)
         return error;
     const bool hindered = node_obstacle_explain(self, reason, sizeof reason);
-    const node_look_t look =
-        node_status_look(&self->settings, store, 0, reason, hindered ? 0 : sizeof reason);
-    error = first_start_decide(&self->first_start, &self->settings, &self->parts[NODE_GATEWAY].log,
-                               look, reason, detail, detail_size);
+    error = first_start_poll(&self->first_start, &self->settings, &self->parts[NODE_GATEWAY].log,
+                             store, hindered ? reason : nullptr, detail, detail_size);
     drax_destroy(&store);
     return error;
 }

@@ -24,7 +24,6 @@
 #include "broker/base/clock.h"
 #include "broker/config/internal.h"
 #include "broker/error.h"
-#include "broker/keys/local.h"
 #include "broker/location.h"
 #include "broker/log.h"
 #include "broker/text/etcd_terms.h"
@@ -299,10 +298,6 @@ static bool wants_addr_chosen(const loading_t *self) {
         if (self->origins[addresses[i]] != ORIGIN_DEFAULT)
             return false;
     return self->settings->key[0];
-}
-
-bool store_stays_open(const settings_t *settings) {
-    return (settings->open || settings->as_etcd) && local_home_unencrypted(settings->home);
 }
 
 /* Whoever is in his own list listens there, and is known to others by that. */

@@ -6,6 +6,7 @@
 #include "broker/address.h"
 #include "broker/config/internal.h"
 #include "broker/error.h"
+#include "broker/keys/local.h"
 #include "broker/location.h"
 
 constexpr uint32_t START_WAIT_MS = 300000;
@@ -13,6 +14,10 @@ constexpr uint32_t STOP_WAIT_MS = 25000; /* Kubernetes kills a Pod after 30 s */
 
 bool settings_follows_name(const settings_t *self) {
     return self->voters && self->peer_count == 1 && !address_numeric(self->peers[0]);
+}
+
+bool store_stays_open(const settings_t *settings) {
+    return (settings->open || settings->as_etcd) && local_home_unencrypted(settings->home);
 }
 
 int fleet_check(loading_t *self) {

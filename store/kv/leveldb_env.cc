@@ -172,6 +172,13 @@ bool footer_read(int fd, Footer *out) {
     return true;
 }
 
+/* A shadow (shadow.h) links to the tables of a node that may be running. That node truncates a
+ * table as it removes it, so a mapping of the index could raise SIGBUS. */
+bool is_link(const std::string &path) {
+    struct stat found;
+    return lstat(path.c_str(), &found) == 0 && S_ISLNK(found.st_mode);
+}
+
 /* The mapping of a table's end, from its index on. It is empty unless the index is large. */
 class MappedIndex final {
   public:
@@ -573,7 +580,7 @@ class Environment final : public leveldb::EnvWrapper {
             close(fd);
             return leveldb::Status::Corruption(path, "the footer points beyond the table");
         }
-        *result = new Table(path, fd, footer, &left_, &shared_);
+        *result = new Table(path, fd, is_link(path) ? Footer{} : footer, &left_, &shared_);
         return leveldb::Status::OK();
     }
 

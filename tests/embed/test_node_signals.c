@@ -221,17 +221,12 @@ static void lonely_start(fleet_t *fleet) {
     set(fleet->options[0], "start-wait", "5min");
     drax_node_options_log_set(fleet->options[0], sigterm_send, nullptr);
     assert_int_equal(drax_node_start(&fleet->nodes[0], fleet->options[0], nullptr, 0), 0);
-    drax_node_stop(&fleet->nodes[0]);
-}
-
-static void unhandled_run(fleet_t *fleet) {
-    lonely_start(fleet);
-    pause();
 }
 
 static void handler_run(fleet_t *fleet) {
     (void) signal(SIGTERM, own_handler);
     lonely_start(fleet);
+    drax_node_stop(&fleet->nodes[0]);
     assert_true(handled && signal(SIGTERM, SIG_DFL) == own_handler);
 }
 
@@ -241,12 +236,13 @@ static void blocked_run(fleet_t *fleet) {
     sigaddset(&only, SIGTERM);
     pthread_sigmask(SIG_BLOCK, &only, nullptr);
     lonely_start(fleet);
+    drax_node_stop(&fleet->nodes[0]);
     assert_int_equal(sigtimedwait(&only, nullptr, &(struct timespec){}), SIGTERM);
 }
 
 static void sigterm_ends_the_start_wait(void **state) {
     fleet_t fleet = fleet_new(*state, "5min");
-    assert_true(ended_by_sigterm(child_run(unhandled_run, &fleet)));
+    assert_true(ended_by_sigterm(child_run(lonely_start, &fleet))); /* it must not return */
     assert_int_equal(child_status(child_run(handler_run, &fleet)), 0);
     assert_int_equal(child_status(child_run(blocked_run, &fleet)), 0);
     fleet_end(&fleet);

@@ -129,8 +129,12 @@ func (n *Node) awaitData(ctx context.Context) error {
 		case <-n.done:
 			return n.err
 		case <-ctx.Done():
+			n.Hurry()
 			return fmt.Errorf("drax: the node is not ready: %w: %s", ctx.Err(), n.Explain())
 		case arrived := <-stops:
+			if arrived == os.Interrupt {
+				n.Hurry()
+			}
 			return libdrax.Failure(C.DRAX_ERR_INTERRUPTED, "the start got a signal: "+arrived.String())
 		}
 	}
@@ -310,13 +314,13 @@ func Restore(file, home string) error {
 	return libdrax.Failure(int(code), C.GoString(&detail[0]))
 }
 
-// Saved describes the snapshot of a stopped node. Of several, the one with the highest Term, and
+// Saved describes the snapshot of a saved node. Of several, the one with the highest Term, and
 // then the highest Index, has the newest data.
 type Saved struct {
 	Revision, Term, Index uint64
 }
 
-// SaveStopped saves the data of the stopped node in home to file, for Restore. It needs no quorum,
+// SaveStopped saves the data of the node in home to file, for Restore. It needs no quorum,
 // and does not change home. Damaged data is left out, with a warning to log, which may be nil. The
 // call then writes file, unless that is a snapshot already, and returns an error. The node may
 // also run, if it writes nothing during the save.

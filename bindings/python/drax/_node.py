@@ -1,6 +1,7 @@
 """Wraps libdrax_node: a node in this process, its log, and snapshot files."""
 
 import contextlib
+import functools
 import logging
 import os
 import sys
@@ -148,15 +149,23 @@ def _obstacle(node: Handle, is_ready: Any, status: Any) -> str:
     return "" if node.call(is_ready, status, text, len(text)) else text_of(text)
 
 
-def _leave(node: Any, leave: Any, hurry: Any, stop: Any) -> None:
-    """Stops the node or standby at `node[0]`. An exception from a signal handler ends its wait."""
-    try:
-        while node[0] and not _signals.ctrl_c_pressed() and not leave(node[0], _LEAVE_STEP_MS):
-            pass
-    finally:
-        if node[0]:
-            hurry(node[0])
-        stop(node)
+def _stop(kind: str, process: int, log: _Log, node: Any) -> None:
+    """Stops the node or standby at `node[0]`, whose functions begin with `kind`, and closes `log`.
+
+    Only Ctrl-C ends the stop-wait. Any other exception from a signal handler is raised after it.
+    """
+    if process != os.getpid():
+        return
+    lib = symbols(node=True)
+    leave, hurry, stop = (getattr(lib, f"{kind}_{verb}") for verb in ("leave", "hurry", "stop"))
+    with contextlib.closing(log):
+        try:
+            while node[0] and not _signals.ctrl_c_pressed() and not leave(node[0], _LEAVE_STEP_MS):
+                pass
+        finally:
+            if node[0] and _signals.ctrl_c_pressed():
+                hurry(node[0])
+            stop(node)
 
 
 class EmbeddedNode:
@@ -165,11 +174,12 @@ class EmbeddedNode:
     def __init__(self, home: Path, settings: dict[str, object]) -> None:
         _host_check()
         self.home = os.path.abspath(home)
-        self._lib, self._process, self._log = symbols(node=True), os.getpid(), _log_open()
-        self._node, self.client = Handle(Kind(_NODE, self._stop)), Handle(CLIENT)
+        self._lib, self._process, log = symbols(node=True), os.getpid(), _log_open()
+        stop = functools.partial(_stop, "drax_node", self._process, log)
+        self._node, self.client = Handle(Kind(_NODE, stop)), Handle(CLIENT)
         detail = detail_new()
         try:
-            with _options(home, settings, self._log) as options:
+            with _options(home, settings, log) as options:
                 code = self._lib.drax_node_start(self._node.out, options, detail, len(detail))
             if code == InUse.code and "lock file" in text_of(detail):
                 advice = "to use it from several processes, pass shared=True to drax.open"
@@ -220,12 +230,6 @@ class EmbeddedNode:
     def close(self) -> None:
         self._node.close_all("the node is closed")
 
-    def _stop(self, node: Any) -> None:
-        if self._process == os.getpid():
-            lib = self._lib
-            with contextlib.closing(self._log):
-                _leave(node, lib.drax_node_leave, lib.drax_node_hurry, lib.drax_node_stop)
-
 
 class _Standby:
     """The standby of one process, with its log."""
@@ -233,23 +237,18 @@ class _Standby:
     def __init__(
         self, parent: Any, home: Path, settings: dict[str, object], timeout_ms: int
     ) -> None:
-        self._lib, self._process, self._log = symbols(node=True), os.getpid(), _log_open()
-        self.handle, detail = Handle(Kind(_STANDBY, self._stop)), detail_new()
+        lib, log = symbols(node=True), _log_open()
+        stop = functools.partial(_stop, "drax_node_standby", os.getpid(), log)
+        self.handle, detail = Handle(Kind(_STANDBY, stop)), detail_new()
         try:
-            with _options(home, settings, self._log) as options:
-                code = self._lib.drax_node_standby_start(
+            with _options(home, settings, log) as options:
+                code = lib.drax_node_standby_start(
                     self.handle.out, options, parent, timeout_ms, detail, len(detail)
                 )
             check(code, text_of(detail))
         except BaseException:
             self.handle.close()
             raise
-
-    def _stop(self, standby: Any) -> None:
-        if self._process == os.getpid():
-            leave, hurry = self._lib.drax_node_standby_leave, self._lib.drax_node_standby_hurry
-            with contextlib.closing(self._log):
-                _leave(standby, leave, hurry, self._lib.drax_node_standby_stop)
 
 
 class SharedNode:
@@ -354,7 +353,7 @@ def restore(file: Path, home: Path) -> int:
 
 
 class Saved(NamedTuple):
-    """The end of a stopped node's log. Of several, `max` gives the one with the newest data."""
+    """The end of a saved node's log. Of several, `max` gives the one with the newest data."""
 
     term: int
     log_index: int
@@ -362,10 +361,10 @@ class Saved(NamedTuple):
 
 
 def save_stopped(file: Path, home: Path) -> Saved:
-    """Saves the data of the stopped node in `home` to `file`, for `restore`. It needs no quorum,
+    """Saves the data of the node in `home` to `file`, for `restore`. It needs no quorum,
     and does not change `home`. Damaged data is left out, with a warning to the logger `drax`.
     The call then writes `file`, unless that is a snapshot already, and raises Storage.
-    The node may also run, but the call raises InUse if it writes meanwhile."""
+    The node need not be stopped, but the call raises InUse if it writes meanwhile."""
     saved, detail, name = ffi.new(_SAVED), detail_new(), _text(os.fspath(file))
     with contextlib.closing(_log_open()) as log, _options(home, {}, log) as options:
         code = symbols(node=True).drax_node_save(options, name, saved, detail, len(detail))

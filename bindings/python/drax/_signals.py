@@ -90,15 +90,13 @@ def _server_follow(module: str, kind: str, method: str) -> None:
 
 def fleet_opened() -> None:
     """Python must know the handler, because servers restore the one they found and signal again."""
-    if not _in_main_thread():
-        return
     taken = _action(signal.SIGTERM)[0] == ffi.cast(_ADDRESS, symbols(node=True).drax_node_sigterm)
-    if taken and signal.getsignal(signal.SIGTERM) is signal.SIG_DFL:
+    if _in_main_thread() and taken and signal.getsignal(signal.SIGTERM) is signal.SIG_DFL:
         _handler_set(signal.SIGTERM, _terminate)
     server = _owner(signal.SIGINT)
     if _is_from("uvicorn", server) and hasattr(server, "_captured_signals"):
         server._captured_signals = _UvicornSignals(server._captured_signals)
-    if _is_from("uvicorn", server) or _is_from("gunicorn", server):
+    if _in_main_thread() and (_is_from("uvicorn", server) or _is_from("gunicorn", server)):
         _handler_set(signal.SIGINT, _noting_ctrl_c(signal.getsignal(signal.SIGINT)))
     for place in _SERVERS:
         if place[0] in sys.modules:

@@ -101,6 +101,21 @@ asyncio.run(main())
         source = "nodes = trio(); nodes[0].close(); nodes[1].close()"
         self.ends(self.start(source, STAYING), signal.SIGINT, -signal.SIGINT)
 
+    def test_a_second_sigterm_does_not_end_the_stop_wait(self) -> None:
+        source = """
+signal.signal(signal.SIGTERM, lambda *_: sys.exit(7))
+nodes = [drax.open(**settings(at, stop_wait="4s" if at == 1 else 0)) for at in range(3)]
+for each in nodes:
+    each.wait_ready(voters=3)
+nodes[0].close()
+begun = time.monotonic()
+try:
+    nodes[1].close()
+except SystemExit:
+    sys.exit(7 if time.monotonic() - begun > 1.9 else 1)  # the last call may come at half time
+"""
+        self.ends(self.start(source, STAYING), signal.SIGTERM, 7)
+
     def test_a_handler_that_sets_a_flag_ends_the_start_wait_and_stays(self) -> None:
         blocking = """
 def handler(*_):

@@ -5,6 +5,7 @@ import shlex
 import socket
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from harness import CLI, cli_run, environment, ports_find
 from typist import Typist
@@ -57,12 +58,14 @@ class AsTyped(Typist):
 
 class Aliases(Typist):
     def test_data_dir_is_an_alias_for_home(self) -> None:
-        """The directory is read, and found to be in use by the running node."""
-        file = f"{self.directory()}/saved"
+        node = self.node()
+        node.call("put", "only-in-this-directory", "v")
+        node.stop()
         for flag in "--home", "--data-dir":
-            code, _, err = cli_run("snapshot", "save", file, flag, self.server.home)
-            self.assertEqual(code, 69, err)
-            self.assertIn("is in use", err)
+            file = Path(self.directory(), "saved")
+            code, _, err = cli_run("snapshot", "save", str(file), flag, node.home)
+            self.assertEqual(code, 0, err)
+            self.assertIn(b"only-in-this-directory", file.read_bytes())
 
     def test_prefixes(self) -> None:
         self.fill("ao", "ap", "app/x", "apple", "aq")

@@ -39,7 +39,7 @@ def names_in_source() -> set[str]:
         for prefix, folder in ("", home), ("state/", "states"):
             for use in USES:
                 names |= {prefix + name for name in re.findall(use.replace("FOLDER", folder), text)}
-    return names
+    return names - {"."}  # the directory itself
 
 
 class Files(DraxTestCase):
