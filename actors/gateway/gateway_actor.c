@@ -411,7 +411,7 @@ static int gateway_turn(void *hint, uint64_t now_ms) {
     commits_await_turn(self);
     if (self->node.stopping && now_ms >= self->stop_ms)
         self->stop_over = true;
-    gateway_stay_turn(&self->stay, self->stay.serves || is_drained(self));
+    gateway_stay_turn(&self->stay, is_drained(self));
     return 0;
 }
 
@@ -447,10 +447,7 @@ static void gateway_stop(void *hint, uint64_t now_ms) {
 }
 
 void gateway_actor_linger(gateway_actor_t *self, uint64_t now_ms) {
-    if (self->node.stopping || self->stay.serves)
-        return;
     now_set(self, now_ms);
-    self->stay.serves = true;
     gateway_stay_begin(&self->stay);
 }
 
@@ -460,8 +457,7 @@ void gateway_actor_hurry(gateway_actor_t *self) {
 
 static bool gateway_stopped(const void *hint) {
     const gateway_actor_t *self = hint;
-    const bool may_end = self->node.stopping ? is_drained(self) : self->stay.serves;
-    return may_end && !gateway_stays(&self->stay);
+    return gateway_stay_is_over(&self->stay) && (!self->node.stopping || is_drained(self));
 }
 
 static void gateway_figures(void *hint, uint64_t now_ms) {

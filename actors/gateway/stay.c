@@ -13,7 +13,12 @@ bool gateway_stays(const gateway_stay_t *self) {
     return self->stage != STAY_POSSIBLE && self->stage != STAY_OVER;
 }
 
+bool gateway_stay_is_over(const gateway_stay_t *self) {
+    return self->begun && !gateway_stays(self);
+}
+
 void gateway_stay_begin(gateway_stay_t *self) {
+    self->begun = true;
     if (self->stage != STAY_POSSIBLE || !self->node->options.stop_wait_ms)
         return;
     self->stage = STAY_UNTOLD;
@@ -41,6 +46,7 @@ void gateway_stay_turn(gateway_stay_t *self, bool drained) {
     if (!gateway_stays(self))
         return;
     const gateway_node_t *node = self->node;
+    drained = drained || !node->stopping; /* a gateway that lingers keeps taking calls */
     const uint64_t wait_ms = node->options.stop_wait_ms, waited_ms = node->now_ms - self->begun_ms;
     if (node->raft.released || !gateway_reaches(node, ACTOR_RAFT) ||
         probe_misses_raft(&node->probe)) {

@@ -79,6 +79,14 @@ static fleet_member_t *member_find(raft_actor_t *self, uint64_t id, uint64_t boo
     return found;
 }
 
+void raft_stay_end(raft_actor_t *self, const char *reason) {
+    if (self->fleet.stop != SEATS_WAITS)
+        return;
+    log_info(self->log, "this node may stop, because %s", reason);
+    self->fleet.stop = SEATS_GOES;
+    self->status_due = true;
+}
+
 static void release_send(raft_actor_t *self, uint64_t id, uint64_t boot) {
     message_t out = {.kind = MESSAGE_ADMIN,
                      .admin = {.op = ADMIN_NOTICE, .token = boot, .flags = NOTICE_RELEASE}};

@@ -6,12 +6,12 @@
  *   not_member.c     what a node does when it is told that it is not a member
  *   fork.c           a leader of this cluster has a different history than this node
  *   recovery.c       what the operator is told about a node that lost data
+ *   leave.c          how long a stopping member of a fleet stays
  *   start.c          the node's identity, and creating a core from the stored log
  *   ready.c          carries out what the core wants done, and reports the status
  *   admin.c          membership and leadership requests
  *   fleet.c          the setting `voters`: notices, and the leader's steps
  *   seats.c          which of those steps is next
- *   leave.c          how long a stopping member of a fleet stays
  *   members.c        the addresses of peers, and announcing them
  *   claims.c         nodes that wrongly claim to be a member
  *   member_log.c     logs changes of the membership, and members that are unreachable
@@ -464,14 +464,14 @@ void raft_digest_heard(raft_actor_t *self, const message_t *message, uint64_t no
 void raft_stay_receive(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 /* Call when a gateway has connected. A new one means that the node is not stopping after all. */
 void raft_stay_gateway_changed(raft_actor_t *self);
-/* Ends the wait of a stopping node, if it waits. */
-void raft_stay_end(raft_actor_t *self, const char *reason);
 void raft_leave_turn(raft_actor_t *self, uint64_t now_ms);
 void raft_leave_begin(raft_actor_t *self, uint64_t now_ms);
 /* Whether a stopping raft actor should go on waiting for its removal. */
 bool raft_leaves(const raft_actor_t *self, uint64_t now_ms);
 
-/* fleet.c; there is a core. */
+/* fleet.c; there is a core, except for the first function. */
+/* Ends the wait of a stopping node, if it waits. */
+void raft_stay_end(raft_actor_t *self, const char *reason);
 /* Takes a member's notice, or the leader's release. */
 void raft_fleet_notice(raft_actor_t *self, const message_t *message, uint64_t now_ms);
 /* Whether this node may add a node that has asked at `asked_ms`. */

@@ -43,14 +43,6 @@ void raft_stay_gateway_changed(raft_actor_t *self) {
         raft_storage_ask(self);
 }
 
-void raft_stay_end(raft_actor_t *self, const char *reason) {
-    if (self->fleet.stop != SEATS_WAITS)
-        return;
-    log_info(self->log, "this node may stop, because %s", reason);
-    self->fleet.stop = SEATS_GOES;
-    self->status_due = true;
-}
-
 /* A node counts as a member until its removal is committed, because that can still be undone. */
 static bool is_member(const raft_actor_t *self) {
     if (!self->core)
