@@ -136,6 +136,13 @@ static bool is_forgotten(const machine_t *machine) {
     return !config_member(raft_config(world_raft(world, leader)->core), machine->node);
 }
 
+/* An only voter cannot prove a fork (actors/raft/fork.c), so the operator has to decide. */
+static bool refuses_a_paused_fleet(const world_t *self, const raft_actor_t *raft) {
+    const unsigned leader = operator_leader(self);
+    return self->healed && raft->problem == RAFT_PROBLEM_REFUSES && leader < WORLD_SLOTS &&
+           self->machines[leader].voters && raft_only_voter(world_raft(self, leader)->core);
+}
+
 static void forked_replace(machine_t *machine) {
     world_t *world = machine->world;
     if (!(world->forks.absent >> machine->slot & 1))
@@ -151,7 +158,8 @@ static void forks_step(void *hint, uint64_t argument) {
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
         machine_t *machine = &self->machines[slot];
         const raft_actor_t *raft = world_raft(self, slot);
-        const bool stopped = raft && raft->problem == RAFT_PROBLEM_FORKED;
+        const bool stopped =
+            raft && (raft->problem == RAFT_PROBLEM_FORKED || refuses_a_paused_fleet(self, raft));
         if (self->forks.accepts)
             accept_watch(machine);
         /* A stopped node is asked for a while, because it must not answer. */
