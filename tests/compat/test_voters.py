@@ -10,6 +10,7 @@ import os
 import signal
 import threading
 import unittest
+from collections.abc import Callable
 from typing import Any
 
 import network
@@ -21,7 +22,6 @@ from wire import Client, NoAnswer, RpcError
 
 SIZE, VOTERS = 5, 3
 WRITES_BETWEEN = 10
-CALLERS = 3
 
 
 def setUpModule() -> None:
@@ -55,25 +55,26 @@ class Server(Instance):
 
 
 class Caller(threading.Thread):
-    """Writes and reads at each ready instance in turn, without repeating a request."""
+    """Writes and reads at one instance until it is stopped, without repeating a request. Each
+    instance has its own, because the last call at one that stops may wait for its timeout."""
 
-    def __init__(self, fleet: Fleet, ending: threading.Event) -> None:
+    def __init__(self, fleet: Fleet, server: Instance, ending: threading.Event) -> None:
         super().__init__(daemon=True)
-        self.fleet, self.ending = fleet, ending
-        self.served: set[str] = set()
+        self.fleet, self.server, self.ending = fleet, server, ending
+        self.calls = 0
         self.failures: list[str] = []
 
     def run(self) -> None:
-        while not self.ending.wait(0.01):
-            for server in [each for each in self.fleet.running if each.ready]:
-                try:
-                    with server.client() as client:
-                        client.call("put", "called", server.name, timeout=CALL_S)
-                        client.call("get", "called", timeout=CALL_S)
-                    self.served.add(server.name)
-                except (RpcError, NoAnswer) as error:
-                    if server in self.fleet.running:
-                        self.failures.append(f"{server.name}: {error!r}")
+        server = self.server
+        while not self.ending.wait(0.01) and server in self.fleet.running:
+            try:
+                with server.connect() as client:
+                    client.call("put", "called", server.name, timeout=CALL_S)
+                    client.call("get", "called", timeout=CALL_S)
+            except (RpcError, NoAnswer) as error:
+                if server in self.fleet.running:
+                    self.failures.append(f"{server.name}: {error!r}")
+            self.calls += 1
 
 
 class Adoption(FleetTestCase):
@@ -113,29 +114,36 @@ class Adoption(FleetTestCase):
         fleet.launch([self.server(old) for _ in range(VOTERS)])
         fleet.settled_wait()
         self.clients_start(lockers=0)
-        callers = [Caller(fleet, self.record.ending) for _ in range(CALLERS)]
-        for caller in callers:
+        callers: list[Caller] = []
+
+        def call(server: Instance) -> None:
+            caller = Caller(fleet, server, self.record.ending)
             caller.start()
-        self.threads += callers
+            callers.append(caller)
+            self.threads.append(caller)
+            fleet.wait(lambda: caller.calls > 0, f"a call at {server.name}")
+
+        for server in fleet.running:
+            call(server)
         for program in DRAXD, old:
-            self.deploy(program)
+            self.deploy(program, on_ready=call)
             versions = {server.status()["version"] for server in fleet.running}
             self.assertEqual(released_version() in versions, program == old)
         self.clients_end()
         self.assertEqual([each for caller in callers for each in caller.failures], [])
-        self.assertEqual(len({name for caller in callers for name in caller.served}), 3 * VOTERS)
 
     def server(self, program: str) -> Instance:
         server = self.fleet.create("draxd", Server)
         server.command = [program]
         return server
 
-    def deploy(self, program: str) -> None:
+    def deploy(self, program: str, on_ready: Callable[[Instance], None] = lambda _: None) -> None:
         """Replaces one instance at a time with one that has a new address and an empty disk."""
         fleet = self.fleet
         for server in fleet.running:
             (new,) = fleet.launch([self.server(program)])
             fleet.wait(lambda: fleet.is_ready(new), f"{new.name} to be ready")
+            on_ready(new)
             self.retire(server)
 
     def listed(self, servers: list[Instance]) -> dict[str, str]:
