@@ -110,7 +110,8 @@ static void notice_take(raft_actor_t *self, const message_t *message, uint64_t n
         release_send(self, message->from, message->from_boot);
     notice->voters = (uint32_t) MIN_OF(message->admin.id, LIMIT_MEMBERS);
     notice->machine = (uint32_t) message->admin.token;
-    notice->stop = MAX_OF(notice->stop, stop); /* in any order */
+    if (stop > notice->stop) /* notices arrive in any order */
+        notice->stop = stop;
     notice->last_call |= (message->admin.flags & NOTICE_LAST_CALL) != 0;
     notice->pauses = (message->admin.flags & NOTICE_PAUSES) != 0;
     notice->sound = (message->admin.flags & NOTICE_SOUND) != 0;
