@@ -7,6 +7,13 @@
  */
 #include "actors/raft/internal.h"
 
+/* A node that has just lost its leadership, or has moved, also sends its membership. So only the
+ * heartbeats show a quorum: without one, they end after an election timeout. */
+static bool keeps_a_quorum(const raft_actor_t *self) {
+    const caller_t *caller = &self->fork_caller;
+    return caller->led_ms - caller->since_ms >= 2 * (uint64_t) self->options.election_timeout_ms;
+}
+
 /* An only voter may also receive delayed messages from earlier leaders. Those have an older term,
  * stop soon, and nearly always carry an older membership. */
 static bool fork_proved(const raft_actor_t *self, const message_t *members, uint64_t now_ms) {
@@ -14,7 +21,7 @@ static bool fork_proved(const raft_actor_t *self, const message_t *members, uint
     if (config_voters(config) < 2 || !config_member(config, self->node))
         return false;
     if (!raft_only_voter(self->core))
-        return true;
+        return keeps_a_quorum(self);
     return config->index > raft_config(self->core)->index &&
            (members->term >= raft_term(self->core) ||
             now_ms - self->fork_caller.since_ms >= RAFT_MEMBERS_MS);

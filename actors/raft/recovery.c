@@ -46,6 +46,13 @@ static void wait_report(raft_actor_t *self) {
                        doubt_cause(self), accept_index(self));
 }
 
+/* A refused leader that has gone silent must not hide the way out. */
+static bool wait_may_report(const raft_actor_t *self, uint64_t now_ms) {
+    if (self->problem == RAFT_PROBLEM_REFUSES)
+        return now_ms - self->fork_caller.led_ms >= RAFT_LOST_MS;
+    return raft_problem_is_free(self) || self->problem == RAFT_PROBLEM_OTHER_CLUSTER;
+}
+
 void raft_recovery_turn(raft_actor_t *self, uint64_t now_ms) {
     if (raft_leader(self->core))
         raft_actor_problem_end(self, RAFT_PROBLEM_REFUSES);
@@ -54,8 +61,7 @@ void raft_recovery_turn(raft_actor_t *self, uint64_t now_ms) {
         raft_actor_problem_end(self, RAFT_PROBLEM_WAITS);
     } else if (!self->waits_ms) {
         self->waits_ms = now_ms;
-    } else if (now_ms >= self->waits_ms + RAFT_LOST_MS &&
-               (raft_problem_is_free(self) || self->problem == RAFT_PROBLEM_OTHER_CLUSTER)) {
+    } else if (now_ms >= self->waits_ms + RAFT_LOST_MS && wait_may_report(self, now_ms)) {
         wait_report(self);
     }
 }

@@ -1382,18 +1382,48 @@ static void an_only_voter_stops_for_a_leader_of_its_cluster(void **state) {
     stopped_for_good(f);
 }
 
+/* LEADER, in term 9, contradicts the committed entry 1, and then sends heartbeats for `ms`. */
+static void contradicted(fixture_t *f, uint64_t ms) {
+    peer_comes(f, LEADER, &(message_t){.kind = MESSAGE_APPEND, .term = 9, .append = {1, 2}});
+    for (const uint64_t end_ms = f->now_ms + ms; f->now_ms < end_ms; f->now_ms += 100)
+        peer_comes(f, LEADER, &(message_t){.kind = MESSAGE_HEARTBEAT, .term = 9});
+}
+
 static void a_contradicted_follower_stops_if_that_leader_has_a_quorum(void **state) {
     fixture_t *f = *state;
     follows(f, "own:1");
     peer_comes(f, LEADER, &(message_t){.kind = MESSAGE_HEARTBEAT, .heartbeat = {.commit = 1}});
-    message_t append = {.kind = MESSAGE_APPEND, .term = 9, .append = {1, 2}};
-    peer_comes(f, LEADER, &append);
+    contradicted(f, 2 * (uint64_t) RAFT_ELECTION_TIMEOUT_MS);
     called_by_own_cluster(f, 9, 20, 1);
     assert_false(raft_actor_ops.ready(f->raft));
     assert_non_null(f->raft->core);
     assert_non_null(strstr(status_now(f).problem, "contradicts"));
     called_by_own_cluster(f, 9, 20, 3);
     stopped_for_good(f);
+}
+
+static void a_leader_without_a_quorum_stops_no_contradicted_follower(void **state) {
+    fixture_t *f = *state;
+    follows(f, "own:1");
+    peer_comes(f, LEADER, &(message_t){.kind = MESSAGE_HEARTBEAT, .heartbeat = {.commit = 1}});
+    contradicted(f, RAFT_ELECTION_TIMEOUT_MS);
+    called_by_own_cluster(f, 9, 20, 3);
+    assert_non_null(f->raft->core);
+    assert_non_null(strstr(status_now(f).problem, "contradicts"));
+}
+
+static void a_copy_names_accept_loss_once_a_refused_leader_is_silent(void **state) {
+    fixture_t *f = *state;
+    const config_t config = members_in_log();
+    storage_is_there(f);
+    opened_log_comes(f, (message_opened_t){.last_index = 1, .commit = 1, .doubt = RAFT_DOUBT_COPY},
+                     &config);
+    f->now_ms += RAFT_ELECTION_TIMEOUT_MS; /* at first, a copy follows no leader */
+    contradicted(f, RAFT_ELECTION_TIMEOUT_MS);
+    assert_non_null(strstr(status_now(f).problem, "contradicts"));
+    for (unsigned turns = 0; turns < 3; turns++, f->now_ms += RAFT_LOST_MS)
+        turn(f);
+    assert_non_null(strstr(status_now(f).problem, "accept-loss"));
 }
 
 static void a_forked_node_does_not_start_again(void **state) {
@@ -2224,6 +2254,8 @@ int main(void) {
         J(who_has_other_voters_serves_on_and_tells),
         T(an_only_voter_stops_for_a_leader_of_its_cluster),
         J(a_contradicted_follower_stops_if_that_leader_has_a_quorum),
+        J(a_leader_without_a_quorum_stops_no_contradicted_follower),
+        T(a_copy_names_accept_loss_once_a_refused_leader_is_silent),
         T(a_forked_node_does_not_start_again),
         J(a_copy_takes_no_part),
         J(who_hears_no_leader_asks_whether_it_is_a_member),
