@@ -315,21 +315,28 @@ static uint32_t with_setting(const world_t *self) {
     return slots;
 }
 
+/* A paused fleet promotes nobody while a copy of its only voter runs (is_rival in seeker.c). */
+static bool is_rival(const world_t *world, unsigned slot, unsigned leader) {
+    const raft_actor_t *copy = world_raft(world, slot), *own = world_raft(world, leader);
+    return world->machines[slot].twin || (world->machines[slot].copy && copy &&
+                                          copy->node == own->node && raft_only_voter(own->core));
+}
+
 /* Whether the leader lacks a voter that runs, and reaches a healthy spare. */
 static bool seat_is_vacant(const serving_t *self, unsigned leader) {
     const world_t *world = self->world;
     const config_t *config = config_known(world);
     size_t running = 0;
-    bool spare = false, twin = false; /* nobody is promoted beside a twin */
+    bool spare = false, rival = false;
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
         const machine_t *machine = &world->machines[slot];
         const member_t *member = config_member(config, machine->node);
-        twin = twin || machine->twin;
+        rival = rival || is_rival(world, slot, leader);
         running += member && member->role == MEMBER_VOTER && !machine->down;
         spare = spare || ((self->order.learners & with_setting(world)) >> slot & 1 &&
                           linked(world, leader, slot) && !machine->differs);
     }
-    return spare && !twin && running < world->machines[leader].voters &&
+    return spare && !rival && running < world->machines[leader].voters &&
            !world_raft(world, leader)->digests.disputed;
 }
 
