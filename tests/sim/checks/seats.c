@@ -284,7 +284,7 @@ bool seats_member_is_gone(const world_t *self) {
 }
 
 bool seats_quorum_is_lost(const world_t *self) {
-    bool any = false;
+    bool any = false, refuses = false;
     bool barred = checks_cluster(self->checks) || self->counts.fleets_split;
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
         const raft_actor_t *raft = world_raft(self, slot);
@@ -294,6 +294,7 @@ bool seats_quorum_is_lost(const world_t *self) {
         if (!raft || !raft->core)
             continue;
         any = true;
+        refuses = refuses || raft->problem == RAFT_PROBLEM_REFUSES;
         if (self->counts.rollbacks && !election_eligible(raft->core))
             continue; /* a learner of the abandoned history, whose log may be the longest */
         if (config_member(raft_config(raft->core), raft->node) && could_lead(self, raft->core))
@@ -301,6 +302,8 @@ bool seats_quorum_is_lost(const world_t *self) {
     }
     if (any && self->counts.rollbacks) /* of two histories, neither has the newest membership */
         return seats_member_is_gone(self);
+    if (self->counts.writes_given_up && refuses && seats_member_is_gone(self))
+        return true; /* a reported tie of two histories, which only that member could have broken */
     /* If no disk of the cluster is left, nodes that know of it rightly wait for it. */
     return !schedule_is_orderly(self->schedule) &&
            (any ? seats_voter_waits(self) || !seats_quorum_exists(self, WORLD_SLOTS) : barred);
