@@ -42,11 +42,11 @@ static inline uint64_t gateway_leader(const gateway_node_t *self) {
     return probe_misses_raft(&self->probe) ? 0 : self->raft.leader;
 }
 
-/* Whether this node's fleet has too few voters, and so serves no call that needs a quorum. The log
- * of a node that catches up can show any old membership, and a new node lists only itself. */
+/* Whether this node's fleet has too few voters, and so serves no call that needs a quorum. A new
+ * node has no cluster, and lists only itself. */
 static inline bool gateway_too_few(const gateway_node_t *self) {
-    return config_is_short(&self->members, self->options.voters) && self->raft.cluster &&
-           config_member(&self->members, self->raft.node);
+    return self->raft.cluster &&
+           config_pauses(&self->members, self->options.voters, self->raft.node);
 }
 
 /* `text`, which may be NULL, in the terms of this node's operator. May borrow from `room`. */

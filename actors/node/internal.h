@@ -145,6 +145,8 @@ void node_fail(drax_node_t *self, int error, const char *detail);
 void node_stop_next(drax_node_t *self);
 /* With the lock held. */
 bool node_over(const drax_node_t *self);
+/* When a timeout that the host has given ends. UINT64_MAX does not overflow. */
+uint64_t deadline_after(uint64_t timeout_ms);
 /* When the last part has ended: gives the home up and ends what clients wait for. */
 void node_close(drax_node_t *self);
 

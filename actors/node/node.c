@@ -127,7 +127,7 @@ int node_start(drax_node_t **out, const drax_node_options_t *options, node_share
     return error;
 }
 
-static uint64_t deadline_after(uint64_t timeout_ms) {
+uint64_t deadline_after(uint64_t timeout_ms) {
     const uint64_t century_ms = 100ull * 365 * 86400 * 1000;
     return clock_now_ms() + MIN_OF(timeout_ms, century_ms);
 }

@@ -461,8 +461,7 @@ void drax_node_standby_hurry(drax_node_standby_t *self) {
 bool drax_node_standby_leave(drax_node_standby_t *self, uint64_t timeout_ms) {
     if (self->process != getpid() || !self->has_thread)
         return true;
-    const uint64_t now_ms = clock_now_ms();
-    const uint64_t until_ms = now_ms + MIN_OF(timeout_ms, UINT64_MAX - now_ms);
+    const uint64_t until_ms = deadline_after(timeout_ms);
     pthread_mutex_lock(&self->lock);
     self->stopping = true;
     pthread_cond_broadcast(&self->changed);

@@ -160,9 +160,7 @@ uint64_t raft_actor_id(const raft_actor_t *self) {
 }
 
 bool raft_actor_too_few(const raft_actor_t *self) {
-    /* The log of a node that catches up can show any old membership. */
-    return self->core && raft_too_few(self->core) &&
-           config_member(raft_config(self->core), self->node);
+    return self->core && config_pauses(raft_config(self->core), self->options.voters, self->node);
 }
 
 bool raft_actor_seeks(const raft_actor_t *self) {

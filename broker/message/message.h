@@ -111,6 +111,11 @@ size_t config_voters(const config_t *self);
 static inline bool config_is_short(const config_t *self, size_t wanted) {
     return wanted && config_voters(self) + 1 < wanted;
 }
+/* Whether member `id` must pause for that reason. The log of a node that catches up can show any
+ * old membership, so one that does not list the node tells nothing. */
+static inline bool config_pauses(const config_t *self, size_t wanted, uint64_t id) {
+    return config_is_short(self, wanted) && config_member(self, id);
+}
 /* Whether `id` is the only member. The count alone does not tell: a removed node, and a joining one
  * at the start of its log, have a membership that lists only another node. */
 bool config_is_only(const config_t *self, uint64_t id);
