@@ -40,6 +40,13 @@ static inline void metric_add(metric_t *self, uint64_t more) {
     metric_set(self, metric_get(self) + more);
 }
 
+/* A text is an array of these, of which the last stays 0. A reader may see a mix of two texts. */
+typedef _Atomic char stats_letter_t;
+
+/* `size` is that of the array, and of `out`. A longer text is cut. */
+void stats_text_set(stats_letter_t *self, size_t size, const char *text);
+const char *stats_text_get(const stats_letter_t *self, size_t size, char *out);
+
 /* A histogram of durations. Bucket i counts those up to TIMING_FIRST_US << i that are too long for
  * bucket i - 1. The last bucket has no upper bound. */
 #define TIMING_FIRST_US 125u
@@ -87,6 +94,13 @@ typedef struct stats_peer {
     metric_t sent_bytes, received_bytes, send_failures;
 } stats_peer_t;
 
+#define STATS_CHANGES 32U
+
+typedef struct stats_change {
+    metric_t time_us, id, term;
+    stats_letter_t what[16], addr[LIMIT_ADDR_BYTES], reason[96];
+} stats_change_t;
+
 typedef struct stats_raft {
     metric_t cluster, node, leader, term, commit, last_term, last_index, voters;
     metric_t voters_wanted; /* the setting `voters` */
@@ -97,6 +111,9 @@ typedef struct stats_raft {
     metric_t no_space, problem;
     stats_peer_t peers[LIMIT_MEMBERS];
     metric_t quorum_rtt_ms; /* the shortest recent round-trip time to a quorum; 0: unknown */
+    metric_t change_count;
+    stats_change_t changes[STATS_CHANGES + 1]; /* a ring; nobody reads the slot that is next */
+    stats_letter_t obstacle[512];              /* why the node has not joined yet */
 } stats_raft_t;
 
 typedef struct stats_method {
@@ -107,6 +124,7 @@ typedef struct stats_method {
 typedef struct stats_gateway {
     metric_t availability; /* an availability_t */
     metric_t standing;     /* standing_t */
+    metric_t confirmed_ms; /* when a quorum last confirmed that the state is current; 0: never */
     metric_t writes_pending, watches, locks_waiting;
     metric_t refused[RPC_CODE_END]; /* requests that the gateway refused at once */
     stats_method_t methods[METHOD_END];
@@ -190,6 +208,13 @@ void stats_answered(stats_t *self, method_t method, slice_t outcome, uint64_t be
 void stats_peer_sent(stats_t *self, uint64_t peer, size_t bytes);
 void stats_peer_send_failed(stats_t *self, uint64_t peer);
 void stats_peer_received(stats_t *self, uint64_t peer, size_t bytes);
+
+/* Records that `what` has just happened to `member`. `term` is 0 unless it concerns leadership, and
+ * `reason` is "" if this node does not know it. */
+void stats_change_add(stats_t *self, const char *what, const member_t *member, uint64_t term,
+                      const char *reason);
+/* The result of `cluster_changes` (docs/reference/PROTOCOL.md). `self` may be NULL. */
+void stats_changes_pack(const stats_t *self, buffer_t *out);
 
 /* Adds a setting to the stats_t `hint`. The texts need no escaping in a label. */
 void stats_setting_add(void *hint, const char *name, const char *value);
