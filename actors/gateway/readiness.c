@@ -119,6 +119,9 @@ bool gateway_actor_unused(const gateway_actor_t *self) {
 }
 
 void gateway_readiness_turn(gateway_actor_t *self, uint64_t now_ms) {
+    stats_t *stats = self->node.options.stats;
+    if (stats && self->node.probe.served_ms)
+        metric_set(&stats->gateway.confirmed_ms, self->node.probe.served_ms);
     if (self->readiness_ms == UINT64_MAX)
         return;
     const char *what = gateway_ready(self) ? NULL : awaited(self);

@@ -136,6 +136,11 @@ static void figures_turn(life_t *self, uint64_t now_ms) {
     self->figures_ms = now_ms + STATS_RENEW_MS;
     self->ops->figures(self->actor, now_ms);
     metric_set(&stats->actors[self->options.actor].turn_ms, now_ms);
+    if (self->join) {
+        char obstacle[JOIN_OBSTACLE_BYTES];
+        join_obstacle(self->join, obstacle);
+        stats_text_set(stats->raft.obstacle, sizeof stats->raft.obstacle, obstacle);
+    }
     if (!self->storage || statvfs(self->options.home, &disk) != 0)
         return;
     metric_set(&stats->storage.disk_free_bytes, (uint64_t) disk.f_bavail * disk.f_frsize);

@@ -130,6 +130,10 @@ static int request_progress(raft_actor_t *self, admin_request_t *request, uint64
     int rc = request_begin(self, request, now_ms);
     if (rc)
         request->index = 0;
+    else if (request->admin.op == ADMIN_TRANSFER)
+        raft_change_intend(self, RAFT_LEADERSHIP, "a client asked for it");
+    else if (request->admin.op == ADMIN_REMOVE || request->admin.op == ADMIN_PROMOTE)
+        raft_change_intend(self, request->admin.id, "a client asked for it");
     return rc == DRAX_EPENDING || rc == 0 || member_awaited(request, rc, now_ms) ? 1 : rc;
 }
 

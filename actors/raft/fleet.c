@@ -214,9 +214,11 @@ static void step_take(raft_actor_t *self, const seats_step_t *step) {
     else if (!raft_quorum_lacks(self->core, step->id, fleet->step_ms, fleet->step_commit))
         rc = step->action == SEATS_DEMOTE ? raft_member_demote(self->core, step->id, &index)
                                           : raft_member_remove(self->core, step->id, &index);
-    if (rc == 0)
-        log_info(self->log, "%s member id=%llu addr=%s: %s", verbs[step->action],
-                 (unsigned long long) member.id, member.addr, seats_reason_text(step->reason));
+    if (rc != 0)
+        return;
+    log_info(self->log, "%s member id=%llu addr=%s: %s", verbs[step->action],
+             (unsigned long long) member.id, member.addr, seats_reason_text(step->reason));
+    raft_change_intend(self, member.id, seats_reason_text(step->reason));
 }
 
 /* Releases are independent, because no stopping member counts as staying. */

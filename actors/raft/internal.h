@@ -15,6 +15,7 @@
  *   members.c        the addresses of peers, and announcing them
  *   claims.c         nodes that wrongly claim to be a member
  *   member_log.c     logs changes of the membership, and members that are unreachable
+ *   changes.c        records the recent changes of members and leaders
  *   digests.c        checks that all nodes have the same state
  *   pull.c           fetches a snapshot
  *   push.c           sends snapshots
@@ -169,6 +170,23 @@ typedef struct metrics {
     uint64_t commit, commit_ms;
 } metrics_t;
 
+#define RAFT_INTENTS 4U
+#define RAFT_LEADERSHIP UINT64_MAX /* in the place of a member's id */
+
+typedef struct intent {
+    uint64_t id, until_ms;
+    const char *reason;
+} intent_t;
+
+typedef struct changes {
+    intent_t intents[RAFT_INTENTS];
+    uint64_t term;         /* the latest in which this node has known a leader */
+    uint64_t invited_term; /* in which a leader last told this node to take over */
+    uint64_t current_ms;   /* when this node last had all that its leader had committed */
+    uint64_t back_ms;      /* when that began */
+    bool leads;
+} changes_t;
+
 /* A follower's pings to the other voters (quorum_rtt.c). */
 typedef struct quorum_rtt {
     uint64_t number; /* of the last ping */
@@ -282,6 +300,7 @@ struct raft_actor {
     push_t pushes[SNAPSHOT_SESSIONS];
     digests_t digests;
     metrics_t metrics;
+    changes_t changes;
     quorum_rtt_t quorum_rtt;
     config_t logged; /* the membership as it was last logged */
     admin_request_t admins[RAFT_ADMIN_MAX];
@@ -338,8 +357,15 @@ uint64_t raft_quorum_rtt_ms(const raft_actor_t *self);
 /* The same on a leader. On another node, the time to the leader. */
 uint64_t raft_leader_rtt_ms(const raft_actor_t *self);
 
-/* member_log.c: only writes log lines. */
+/* member_log.c: only writes log lines and records. */
 void raft_member_log_turn(raft_actor_t *self, uint64_t now_ms);
+
+/* changes.c */
+/* Notes the static `reason` of a change that this leader has begun. */
+void raft_change_intend(raft_actor_t *self, uint64_t id, const char *reason);
+void raft_change_record(raft_actor_t *self, const member_t *member, const char *what);
+void raft_changes_turn(raft_actor_t *self);
+void raft_changes_heard(raft_actor_t *self, const message_t *message);
 
 /* metrics.c */
 void raft_metrics_renew(void *hint, uint64_t now_ms); /* as in actor_ops_t */

@@ -4,7 +4,7 @@
  * are dropped, may stay connected, and then only the leader notices it.
  *
  * Invariants
- *  1. Nothing but the log lines depends on the state of this file.
+ *  1. Nothing but the log lines and the records of changes.c depends on the state of this file.
  *  2. A member that is back within ABSENT_MS, as after a restart, causes no line.
  */
 #include "actors/raft/internal.h"
@@ -16,9 +16,10 @@ static const char *role_name(const member_t *member) {
     return member->role == MEMBER_VOTER ? "voter" : "learner";
 }
 
-static void change_log(const raft_actor_t *self, const member_t *member, const char *change) {
+static void change_log(raft_actor_t *self, const member_t *member, const char *change) {
     log_info(self->log, "member %s: id=%llu role=%s addr=%s", change,
              (unsigned long long) member->id, role_name(member), member->addr);
+    raft_change_record(self, member, change);
 }
 
 /* The first membership after a start is not a change. */
@@ -80,6 +81,7 @@ static void member_watch(raft_actor_t *self, const member_t *member, uint64_t no
 
 void raft_member_log_turn(raft_actor_t *self, uint64_t now_ms) {
     const config_t *config = raft_config(self->core);
+    raft_changes_turn(self);
     changes_log(self);
     for (peer_row_t *row = self->peers; row < self->peers + RAFT_PEER_ROWS; row++)
         if (row->absence.unreachable && !config_member(config, row->id))

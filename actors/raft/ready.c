@@ -254,8 +254,10 @@ void raft_ready_carry_out(raft_actor_t *self, uint64_t now_ms) {
                  (unsigned long long) ready->snapshot_from);
         raft_pull_begin(self, ready->snapshot_from, now_ms);
     }
-    if (ready->step_down != RAFT_STEP_DOWN_NONE)
+    if (ready->step_down != RAFT_STEP_DOWN_NONE) {
         log_warning(self->log, "giving up leadership: %s", step_down_text(ready->step_down));
+        raft_change_intend(self, RAFT_LEADERSHIP, step_down_text(ready->step_down));
+    }
     if (ready->status_changed)
         raft_status_changed(self);
     refusals_log(self);
