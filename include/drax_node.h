@@ -291,10 +291,11 @@ DRAX_API int drax_node_snapshot_to_etcd(const drax_node_options_t *options, cons
  * not end within 2 s), DRAX_ERR_STORAGE, DRAX_ERR_SYSTEM, DRAX_ERR_NO_MEMORY.
  * Without ports, it also waits for overdue keys, see drax_node_options_start_wait_set.
  *
- * With "voters", a node that has never had the data waits until it is ready, and fails with
- * DRAX_ERR_TIMEOUT after "start-wait". If the calling thread handles SIGINT or SIGTERM meanwhile,
- * or has blocked one that arrives, the call returns 0 at once, so that the program can stop. A node
- * with a transport does not wait here, because it needs drax_node_connect to get the data. */
+ * With "voters", a node that has never had the data, or whose fleet is paused, waits until it is
+ * ready, and fails with DRAX_ERR_TIMEOUT after "start-wait". If the calling thread handles SIGINT
+ * or SIGTERM meanwhile, or has blocked one that arrives, the call returns 0 at once, so that the
+ * program can stop. A node with a transport does not wait here, because it needs drax_node_connect
+ * to get the data. */
 DRAX_API int drax_node_start(drax_node_t **out, const drax_node_options_t *options, char *detail,
                              size_t detail_size);
 

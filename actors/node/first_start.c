@@ -2,7 +2,7 @@
  *
  * A deploy stops an old instance as soon as a new program listens. So that program must not get
  * beyond its start before its node is ready. A member does not wait, because it must be able to
- * start during an outage.
+ * start during an outage, unless its fleet has too few voters to serve at all.
  */
 #include <poll.h>
 #include <signal.h>

@@ -183,13 +183,15 @@ bool node_status_read(const settings_t *settings, const drax_field_t *status, si
     return standing_is_ready(membership.standing, membership.has_leader) && enough;
 }
 
-/* The node of a process that runs 0.9.0 does not report `has_data`. */
-static node_look_t data_look(const drax_field_t *status) {
+/* The node of a process that runs 0.9.0 does not report `has_data`. With too few voters, the data
+ * may be that of a directory in the image, and a deploy must not replace the real fleet with it. */
+static node_look_t data_look(const settings_t *settings, const drax_field_t *status) {
     const drax_field_t *has_data = drax_field_find(status, "has_data");
+    membership_t membership;
+    membership_read(&membership, status);
     if (!has_data || drax_field_bool(has_data))
-        return LOOK_HAS_DATA;
-    const bool starting = standing_parse(slice_at(status, "standing")) == STANDING_STARTING;
-    return starting ? LOOK_UNKNOWN : LOOK_LACKS_DATA;
+        return voters_are_short(membership.voters, settings->voters) ? LOOK_UNKNOWN : LOOK_HAS_DATA;
+    return membership.standing == STANDING_STARTING ? LOOK_UNKNOWN : LOOK_LACKS_DATA;
 }
 
 static node_look_t status_look(const settings_t *settings, drax_t *store, size_t voters, char *out,
@@ -206,7 +208,7 @@ static node_look_t status_look(const settings_t *settings, drax_t *store, size_t
     }
     const drax_field_t *map = drax_result_map(status);
     const bool ready = node_status_read(settings, map, voters, out, size);
-    const node_look_t look = ready ? LOOK_READY : data_look(map);
+    const node_look_t look = ready ? LOOK_READY : data_look(settings, map);
     drax_result_destroy(&status);
     return look;
 }
@@ -257,7 +259,7 @@ int first_start_poll(first_start_t *self, const settings_t *settings, const log_
     }
     if (now_ms >= self->warning_ms) {
         self->warning_ms = now_ms + WARNING_PAUSE_MS;
-        log_warning(log, "the start waits up to %g s (start-wait) until the node has the data: %s",
+        log_warning(log, "the start waits up to %g s (start-wait) until the node is ready: %s",
                     limit_s, reason);
     }
     return DRAX_WOULD_WAIT;

@@ -49,6 +49,11 @@ typedef struct standing_facts {
 
 standing_t standing_of(const standing_facts_t *facts);
 
+/* Whether their quorum is smaller than that of the odd number of voters that a fleet wants. */
+static inline bool voters_are_short(size_t voters, size_t wanted) {
+    return wanted && voters + 1 < wanted;
+}
+
 /* Whether a rolling update may stop the next node. */
 static inline bool standing_is_ready(standing_t self, bool has_leader) {
     return has_leader && (self == STANDING_VOTER || self == STANDING_SPARE);

@@ -19,6 +19,7 @@
 #include <stdint.h>
 
 #include "broker/base/minmax.h"
+#include "broker/base/standing.h"
 #include "broker/limits.h"
 #include "broker/message/fields.h"
 #include "broker/pack/payload.h"
@@ -107,12 +108,11 @@ void config_assign(config_t *self, const config_t *from);
 config_t *config_copy(const config_t *self);                      /* on the heap; NULL: no memory */
 const member_t *config_member(const config_t *self, uint64_t id); /* NULL when not in it */
 size_t config_voters(const config_t *self);
-/* Whether its quorum is smaller than that of the odd number of voters that a fleet wants. */
 static inline bool config_is_short(const config_t *self, size_t wanted) {
-    return wanted && config_voters(self) + 1 < wanted;
+    return voters_are_short(config_voters(self), wanted);
 }
-/* Whether member `id` must pause for that reason. The log of a node that catches up can show any
- * old membership, so one that does not list the node tells nothing. */
+/* Whether member `id` must pause, because the voters are too few. The log of a node that catches up
+ * can show any old membership, so one that does not list the node tells nothing. */
 static inline bool config_pauses(const config_t *self, size_t wanted, uint64_t id) {
     return config_is_short(self, wanted) && config_member(self, id);
 }

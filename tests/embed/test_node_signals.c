@@ -144,6 +144,32 @@ static void only_a_node_without_the_data_waits(void **state) {
     close(lines[1]);
 }
 
+/* If this start returned, a plain probe would pass, and a deploy would stop the real fleet. */
+static void a_single_store_waits_for_a_second_voter(void **state) {
+    fleet_t fleet = fleet_new(*state, "0");
+    char *detail = fleet.folder->detail;
+    drax_node_options_t *single = node_options(fleet.folder, "a", nullptr, nullptr);
+    drax_node_options_unbound_set(single, true);
+    drax_node_t *node = node_up(fleet.folder, single);
+    drax_t *store = node_store(node);
+    value_put(store, "from", "the image");
+    drax_destroy(&store);
+    drax_node_stop(&node);
+    drax_node_options_destroy(&single);
+
+    set(fleet.options[0], "start-wait", "2s");
+    assert_int_equal(
+        drax_node_start(&fleet.nodes[0], fleet.options[0], detail, DRAX_NODE_DETAIL_BYTES),
+        DRAX_ERR_TIMEOUT);
+    set(fleet.options[0], "start-wait", "20s");
+    for (size_t i = VOTERS; i-- > 0;) {
+        set(fleet.options[i], "existing", "on");
+        assert_int_equal(drax_node_start(&fleet.nodes[i], fleet.options[i], nullptr, 0), 0);
+    }
+    assert_int_equal(drax_node_ready_wait(fleet.nodes[0], 0), 0);
+    fleet_end(&fleet);
+}
+
 /* ---- SIGTERM, in a child ---- */
 
 static int child_status(pid_t child) {
@@ -265,6 +291,7 @@ int main() {
                                        T(a_node_without_voters_leaves_sigterm_alone),
                                        T(a_needed_voter_stays_until_it_is_hurried),
                                        T(only_the_last_standby_stays),
-                                       T(only_a_node_without_the_data_waits)};
+                                       T(only_a_node_without_the_data_waits),
+                                       T(a_single_store_waits_for_a_second_voter)};
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -14,7 +14,7 @@ import (
 
 func main() {
 	stop := make(chan os.Signal, 1)
-	signal.Notify(stop, syscall.SIGTERM) // unlike C and Python, Go needs this
+	signal.Notify(stop, syscall.SIGTERM, os.Interrupt) // unlike C and Python, Go needs this
 	settings := map[string]string{
 		"home": "data", "peer": "app:2380", "voters": "3", "key": "drax.key",
 	}
@@ -40,7 +40,10 @@ func main() {
 	go func() { log.Fatal(http.ListenAndServe(":8080", nil)) }()
 
 	select {
-	case <-stop:
+	case arrived := <-stop:
+		if arrived == os.Interrupt {
+			instance.Hurry()
+		}
 		kv.Close()
 		instance.Stop() // hands its vote over
 	case <-instance.Done():
