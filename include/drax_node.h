@@ -435,6 +435,15 @@ DRAX_API bool drax_node_standby_status_ready(drax_node_standby_t *self, const dr
  * while that process is stopped. 0: no node runs. */
 DRAX_API int drax_node_standby_process(const drax_node_standby_t *self);
 
+typedef enum { DRAX_STANDBY_METRICS = 1, DRAX_STANDBY_KEY_RELOAD = 2 } drax_standby_request_t;
+
+/* Asks the node's process to call drax_node_metrics or drax_node_key_reload, without waiting.
+ * Returns a non-blocking descriptor, which the caller must close. It normally yields within 100 ms
+ * the call's result in decimal, a space, the metrics or the detail, and a NUL. If it ends earlier,
+ * or after DRAX_ERR_UNAVAILABLE, the node is starting or moving, so ask again. DRAX_ERR_SYSTEM. */
+DRAX_API int drax_node_standby_request(const drax_node_standby_t *self,
+                                       drax_standby_request_t request);
+
 /* Also stops the node if it runs here, and sets *self to NULL; a NULL *self is allowed. No other
  * call of the standby may be in progress. Only the last standby of a home, or that of process 1,
  * waits for "stop-wait". */

@@ -20,6 +20,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "actors/node/control.h"
 #include "actors/node/internal.h"
 #include "actors/node/notice.h"
 #include "actors/node/standby_rules.h"
@@ -62,6 +63,7 @@ struct drax_node_standby {
     standby_phase_t phase;
     first_start_t first_start;
     sigterm_entry_t sigterm;
+    control_t control;
 
     pthread_mutex_t lock; /* guards changes of what follows, and other threads' reads */
     pthread_cond_t changed;
@@ -120,6 +122,7 @@ static void node_set(drax_node_standby_t *self, drax_node_t *node) {
     drax_node_t *before = self->node;
     self->node = node;
     pthread_mutex_unlock(&self->lock);
+    control_close(&self->control, self->settings.home);
     drax_node_stop(&before);
 }
 
@@ -261,9 +264,12 @@ static void standby_leave(drax_node_standby_t *self, char *detail) {
     const bool last = self->notice < 0 || notice_standby_remove(self->notice) || self->process == 1;
     if (last && self->notice >= 0 && !self->node)
         last_take_over(self, detail);
-    for (bool done = !self->node; !done; done = drax_node_leave(self->node, LOOK_MS))
+    for (bool done = !self->node; !done; done = drax_node_leave(self->node, LOOK_MS)) {
         if (!last || !stay_wanted(self))
             drax_node_hurry(self->node);
+        control_serve(&self->control, self->node);
+    }
+    control_close(&self->control, self->settings.home);
     notice_close(&self->notice, nullptr);
 }
 
@@ -274,6 +280,9 @@ static void *standby_main(void *hint) {
     while (!self->stopping) {
         pthread_mutex_unlock(&self->lock);
         int outcome = look(self, detail);
+        if (outcome == 0 && self->node)
+            control_listen(&self->control, self->settings.home);
+        control_serve(&self->control, self->node);
         const int64_t pulse = notice_pulse(self->settings.home);
         pthread_mutex_lock(&self->lock);
         self->same_looks = pulse == self->pulse ? self->same_looks + 1 : 0;
@@ -452,6 +461,10 @@ bool drax_node_standby_status_ready(drax_node_standby_t *self, const drax_field_
 
 int drax_node_standby_process(const drax_node_standby_t *self) {
     return notice_process(self->settings.home);
+}
+
+int drax_node_standby_request(const drax_node_standby_t *self, drax_standby_request_t request) {
+    return control_request(self->settings.home, request);
 }
 
 void drax_node_standby_hurry(drax_node_standby_t *self) {

@@ -58,7 +58,7 @@ static const shape_t shapes[] = {
 
     {"run", .form = FORM_FOLDER},
     {"run/@(" ACTORS ").lock", .form = FORM_LOCK},
-    {"run/@(" ACTORS "|admin|local|proxy|peers|clients).ipc?(.shut)", .form = FORM_SOCKET},
+    {"run/@(" ACTORS "|admin|local|control|proxy|peers|clients).ipc?(.shut)", .form = FORM_SOCKET},
     {"run/etcd.advertised", .form = FORM_BLANK},
     {"run/clock", FORM_TEXT, .text = "drax-"},
     {"run/notice", FORM_TEXT, .text = "drax-"},
