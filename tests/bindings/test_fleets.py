@@ -95,9 +95,9 @@ class Fleets(DraxTestCase):
 
     def stop(self, program: Program) -> None:
         program.process.send_signal(signal.SIGTERM)
-        handles = {SOURCE / "bindings/python/examples/fleet.py", top() / "fleet"}.isdisjoint(
-            program.process.args  # type: ignore[arg-type]
-        )
+        words = program.process.args
+        assert isinstance(words, list)
+        handles = {SOURCE / "bindings/python/examples/fleet.py", top() / "fleet"}.isdisjoint(words)
         self.assertEqual(program.process.wait(PATIENCE_S), 0 if handles else -signal.SIGTERM)
 
     def answer_wait(self, host: int, path: str, pattern: str) -> None:
