@@ -43,5 +43,6 @@ for package in "${packages[@]}"; do
     prometheus | etcd-server | patroni | postgresql | haproxy)
         systemctl disable "${package%-server}" 2>/dev/null || true
         ;;
+    redis-server) systemctl disable "$package" 2>/dev/null || true ;;
     esac
 done
