@@ -1,4 +1,4 @@
-"""Bundles libdrax, libdrax_node and the libraries that they need into the wheel.
+"""Bundles libdrax, libdrax_node, drax-cli and the libraries that they need into the wheel.
 
 DRAX_BUILD says where they come from:
 
@@ -7,7 +7,8 @@ DRAX_BUILD says where they come from:
     (unset)       as none if this release of Drax or a later one is installed, or if this
                   directory is not in a checkout of Drax; else they are compiled
 
-The copies get new names, so that they cannot clash with another libzmq in the same process.
+drax-cli needs more libraries than the package does, and is left out if it cannot be built.
+The libraries' copies get new names, so that they cannot clash with another libzmq in a process.
 """
 
 import ctypes
@@ -25,10 +26,12 @@ from setuptools.command.build_py import build_py
 
 SOURCE = pathlib.Path(__file__).resolve().parent.parent.parent
 LIBRARIES = ("cli/libdrax.so.0", "actors/libdrax_node.so.0")
+CLI = "drax-cli"  # scripts/ has a program of this name, which starts the bundled one
 PREFIX = "drax-"  # drax/_native.py looks for it
 WITHOUT_COMPILING = "To use a Drax that you install separately, set DRAX_BUILD=none."
 # Every manylinux system has these. A sanitizer's runtime must be preloaded, and so is not copied.
-SYSTEM = re.compile(r"(ld-.*|lib(c|m|dl|rt|pthread|resolv|gcc_s|stdc\+\+|[a-z]+san))\.so")
+# drax-cli can load the system's libcurl, whose libssl must meet the system's own libcrypto.
+SYSTEM = re.compile(r"(ld-.*|lib(c|m|dl|rt|pthread|resolv|gcc_s|stdc\+\+|[a-z]+san|crypto))\.so")
 
 
 def output(*command: str | pathlib.Path) -> str:
@@ -55,17 +58,25 @@ def is_installed(own_version: str) -> bool:
     return False
 
 
-def compile_libraries(build: str) -> None:
-    """Exits if a tool or a dependency is missing or too old."""
-    options = ["-DCMAKE_BUILD_TYPE=Release", "-DDRAX_LIBRARIES_ONLY=ON"]
-    check = [str(SOURCE / "packaging/tools-check.sh"), "cmake", "cc", "c++"]
-    for command in check, ["cmake", "-S", str(SOURCE), "-B", build, *options]:
-        if subprocess.run(command, check=False).returncode != 0:
-            sys.exit(f"cannot compile libdrax. {WITHOUT_COMPILING}")
+def succeeds(*command: str | pathlib.Path) -> bool:
+    return subprocess.run(command, check=False).returncode == 0
+
+
+def compile_drax(build: str) -> None:
+    """Exits if a tool, or a dependency of the libraries, is missing or too old."""
+    failure = f"cannot compile libdrax. {WITHOUT_COMPILING}"
+    if not succeeds(SOURCE / "packaging/tools-check.sh", "cmake", "cc", "c++"):
+        sys.exit(failure)
+    configure = "cmake", "-S", str(SOURCE), "-B", build, "-DCMAKE_BUILD_TYPE=Release"
+    targets = ["drax_client", "drax_node"]
+    if subprocess.run(configure, capture_output=True, check=False).returncode == 0:
+        targets.append("drax_cli")
+    elif not succeeds(*configure, "-DDRAX_LIBRARIES_ONLY=ON"):
+        sys.exit(failure)
     if not shutil.which("patchelf"):
         sys.exit(f"bundling libdrax needs patchelf. {WITHOUT_COMPILING}")
     jobs = str(len(os.sched_getaffinity(0)))
-    output("cmake", "--build", build, "--parallel", jobs, "--target", "drax_client", "drax_node")
+    output("cmake", "--build", build, "--parallel", jobs, "--target", *targets)
 
 
 def dependencies(library: pathlib.Path) -> dict[str, pathlib.Path]:
@@ -91,19 +102,22 @@ def bundle(build: pathlib.Path, folder: pathlib.Path) -> None:
         sys.exit(f"DRAX_BUILD: {build} is not a finished build of Drax")
     if not shutil.which("patchelf"):
         sys.exit("bundling libdrax needs patchelf")
+    if (build / "bin" / CLI).exists():
+        own[CLI] = build / "bin" / CLI
     sources = {name: path for each in own.values() for name, path in dependencies(each).items()}
     sources.update(own)
     renames = [word for name in sources for word in ("--replace-needed", name, PREFIX + name)]
     folder.mkdir(parents=True)
     copy_licenses([path for name, path in sources.items() if name not in own], folder)
     for name, source in sources.items():
-        copy = folder / (PREFIX + name)
+        copy = folder / (name if name == CLI else PREFIX + name)
         if name in own:
             output("strip", "--strip-debug", "-o", copy, source)
         else:
             shutil.copyfile(source, copy)
         output("patchelf", *renames, copy)
-        output("patchelf", "--set-soname", copy.name, copy)
+        if name != CLI:
+            output("patchelf", "--set-soname", copy.name, copy)
         output("patchelf", "--set-rpath", "$ORIGIN", "--force-rpath", copy)
 
 
@@ -122,12 +136,17 @@ class BuildWithLibraries(build_py):
         version = self.distribution.get_version()
         with tempfile.TemporaryDirectory() as scratch:
             if not build and not is_installed(version) and (SOURCE / "include/drax.h").exists():
-                compile_libraries(scratch)
+                compile_drax(scratch)
                 build = scratch
             if not build or build == "none":
                 print("libdrax is not bundled: the package needs an installed Drax")
                 return
             bundle(pathlib.Path(build), folder)
+        if (folder / CLI).exists():  # otherwise the script would hide an installed drax-cli
+            self.distribution.scripts = [f"scripts/{CLI}"]
+            self.run_command("build_scripts")
+        else:
+            print("drax-cli is not bundled: it needs all libraries of docs/reference/INSTALL.md")
         wheel = self.distribution.get_command_obj("bdist_wheel")
         wheel.plat_name, wheel.plat_name_supplied = platform_tag(), True
 

@@ -1,12 +1,14 @@
 """A wheel that bundles libdrax works without an installed Drax. `./run wheel test` runs this, which
 is too slow for CI. The other tests of the Python binding install it from a git URL."""
 
-import functools
 import pathlib
+import re
 import shutil
-import sys
+import signal
+import subprocess
 
-from harness import BIN, DraxTestCase
+import bundled
+from harness import DraxTestCase
 from replicas import Replicas
 from stranger import SOURCE, Word, run, top
 from web_counter import SERVERS, Counter
@@ -24,19 +26,14 @@ print(*{line.split()[-1] for line in open("/proc/self/maps") if ".so" in line})
 """
 
 
-@functools.cache
 def python() -> tuple[Word, ...]:
-    """The interpreter of a new virtual environment, which has the wheel and the system's cffi. It
-    finds no other program or library of Drax."""
-    source = shutil.copytree(SOURCE / "bindings/python", top() / "source")
-    offline = "--no-index", "--no-cache-dir", "--no-deps"
-    build = "wheel", *offline, "--no-build-isolation", "-w", top(), source
-    run(sys.executable, "-m", "pip", *build, env={"DRAX_BUILD": str(pathlib.Path(BIN).parent)})
-    (wheel,) = top().glob("drax-*-py3-none-manylinux_*.whl")
-    run(sys.executable, "-m", "venv", "--without-pip", "--system-site-packages", top() / "venv")
-    programs = top() / "venv/bin"
-    run(programs / "python", "-I", "-m", "pip", "install", *offline, "--ignore-installed", wheel)
-    return "env", "-C", top(), f"PATH={programs}", "python", "-I"
+    """An interpreter that finds no other program or library of Drax than those of the wheel."""
+    return "env", "-C", top(), f"PATH={bundled.programs()}", "python", "-I"
+
+
+def libs() -> pathlib.Path:
+    (found,) = bundled.programs().parent.resolve().glob("lib/*/site-packages/drax/libs")
+    return found
 
 
 class Wheel(DraxTestCase):
@@ -54,17 +51,30 @@ class Wheel(DraxTestCase):
 
     def test_it_does_not_depend_on_the_compiler(self) -> None:
         python()
-        run(SOURCE / "packaging/portable.sh", *top().glob("venv/**/drax/libs/drax-libdrax*"))
+        own = [*libs().glob("drax-libdrax*"), libs() / "drax-cli"]
+        run(SOURCE / "packaging/portable.sh", *own)
+
+    def test_drax_cli_needs_no_installed_drax(self) -> None:
+        node = self.node()
+        cli, env = bundled.programs() / "drax-cli", {"DRAX_ENDPOINTS": node.addr}
+        run("env", "-i", cli, "--endpoints", node.addr, "put", "k", "two words")
+        self.assertEqual(node.call("get", "k")["value"], b"two words")
+        absent = subprocess.run([cli, "exists", "absent"], env=env, capture_output=True, timeout=60)
+        self.assertEqual(absent.returncode, 1)
+        ignored = run(cli, "lock", "job", "grep", "SigIgn", "/proc/self/status", env=env).split()[1]
+        self.assertFalse(int(ignored, 16) & 1 << signal.SIGXFSZ - 1, "Python ignores this signal")
+        (crypto,) = re.findall(r"libcrypto\S* => (\S+)", run("ldd", libs() / "drax-cli"))
+        self.assertNotIn("drax", pathlib.Path(crypto).name)
 
     def test_pip_install_is_enough(self) -> None:
         node = self.node()
         env = {"DRAX_ENDPOINTS": node.addr, "LD_LIBRARY_PATH": ""}
         loaded = run(*python(), "-c", PROGRAM, env=env).split()
         self.assertEqual(node.call("get", "wheel")["value"], b"1")
-        (libs,) = top().resolve().glob("venv/lib/*/site-packages/drax/libs")
+        needed = re.findall(r"=> (\S+/drax-lib\S+)", run("ldd", *libs().glob("drax-libdrax*")))
         self.assertEqual(
             {path for path in loaded if "drax" in pathlib.Path(path).name},
-            {str(path) for path in libs.glob("*.so*")},
+            {*needed, *map(str, libs().glob("drax-libdrax*"))},
         )
-        self.assertTrue((libs / "drax-libzmq.so.5").exists())
-        self.assertTrue((libs / "libzmq5.copyright").exists())
+        self.assertTrue((libs() / "drax-libzmq.so.5").exists())
+        self.assertTrue((libs() / "libzmq5.copyright").exists())

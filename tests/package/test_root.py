@@ -40,7 +40,8 @@ class Wheel(unittest.TestCase):
             f"""python3 -m venv --system-site-packages venv
             venv/bin/pip install --quiet --no-index --no-deps /{wheel.name}
             venv/bin/python -c 'import drax
-with drax.local(timeout=100) as db: db.put("k", "v"); print(db.get("k"))'"""
+with drax.local(timeout=100) as db: db.put("k", "v"); print(db.get("k"))'
+            venv/bin/drax-cli key new drax.key >&2; test -s drax.key"""
         )
         self.assertEqual(said, "b'v'\n")
 

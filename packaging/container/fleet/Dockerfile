@@ -3,9 +3,6 @@
 FROM python:3.11-slim
 COPY drax-*.whl fleet.py /opt/app/
 RUN pip install --no-cache-dir /opt/app/drax-*.whl && install -d -o 900 -g 900 /srv
-# drax-cli, for backups and diagnosis. The application itself does not need it.
-COPY --from=drax:0.10.0 /opt/drax /opt/drax
-ENV PATH=/opt/drax/bin:$PATH
 USER 900:900
 WORKDIR /srv
 # Without a shell, so that the program itself gets SIGTERM.
