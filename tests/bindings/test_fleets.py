@@ -47,7 +47,7 @@ def group_kill(server: Program) -> None:
         os.killpg(server.process.pid, signal.SIGKILL)
 
 
-class Fleets(DraxTestCase):
+class FleetTestCase(DraxTestCase):
     """An instance is known by the number of its host."""
 
     def setUp(self) -> None:
@@ -77,13 +77,17 @@ class Fleets(DraxTestCase):
         with open(self.top / "hosts", "r+", encoding="ascii") as file:
             file.write(lines.ljust(HOSTS_FILE_BYTES, "\n"))
 
+    def place(self, host: int, hosts: str = "hosts") -> Command:
+        """A prefix that runs a command in the instance's network and folder."""
+        folder = self.top / str(host)
+        return *self.network.prefix(host), *OWN_HOSTS_FILE, self.top / hosts, "env", "-C", folder
+
     def launch(self, host: int, command: Command, hosts: str = "hosts", **env: str) -> Program:
         folder = self.top / str(host)
         if not folder.exists():
             folder.mkdir()
             shutil.copy(self.top / "drax.key", folder)
-        place = *self.network.prefix(host), *OWN_HOSTS_FILE, self.top / hosts, "env", "-C", folder
-        program = Program(self, "", *place, *command, env=variables() | env)
+        program = Program(self, "", *self.place(host, hosts), *command, env=variables() | env)
         if command[0] == "setsid":
             self.addCleanup(group_kill, program)
         return program
@@ -122,15 +126,17 @@ class Fleets(DraxTestCase):
         except AssertionError:
             self.fail(f"host {host} answers {path} with {answer!r} instead of {pattern!r}")
 
-    def role_wait(self, host: int, role: str) -> None:
+    def role_wait(self, host: int, role: str, probe: str = "/readyz") -> None:
         def has_role() -> bool:
             status = json.loads(self.administer(host, "-o", "json", "status"))
             voters = [each for each in status["members"] if each["role"] == "voter"]
             return status["standing"] == role and len(voters) == 3
 
-        self.answer_wait(host, "/readyz", "200")
+        self.answer_wait(host, probe, "200")
         wait_until(has_role, PATIENCE_S, f"host {host} as a {role}", interval=0.1)
 
+
+class Fleets(FleetTestCase):
     def start_waits(self, host: int) -> None:
         """The node runs, but the program does not listen yet."""
         endpoint = f"{self.top}/{host}/data"
