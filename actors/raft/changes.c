@@ -65,9 +65,8 @@ static const char *election_reason(const raft_actor_t *self) {
         return "";
     if (!self->changes.term)
         return "it has started, and found no leader";
-    const uint64_t invited = self->changes.invited_term;
-    return invited && invited + 1 == raft_term(self->core) ? "the previous leader handed over"
-                                                           : "the previous leader went silent";
+    return self->changes.invited_term == self->changes.term ? "the previous leader handed over"
+                                                            : "the previous leader went silent";
 }
 
 static void leader_record(raft_actor_t *self, uint64_t id, const char *what, const char *reason) {

@@ -359,6 +359,8 @@ uint64_t raft_leader_rtt_ms(const raft_actor_t *self);
 
 /* member_log.c: only writes log lines and records. */
 void raft_member_log_turn(raft_actor_t *self, uint64_t now_ms);
+/* Call when the status has changed, so that changes within one turn keep their order. */
+void raft_member_changes_log(raft_actor_t *self);
 
 /* changes.c */
 /* Notes the static `reason` of a change that this leader has begun. */

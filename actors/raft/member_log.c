@@ -79,10 +79,14 @@ static void member_watch(raft_actor_t *self, const member_t *member, uint64_t no
     absence_continue(self, absence, member, now_ms);
 }
 
+void raft_member_changes_log(raft_actor_t *self) {
+    changes_log(self);
+    raft_changes_turn(self);
+}
+
 void raft_member_log_turn(raft_actor_t *self, uint64_t now_ms) {
     const config_t *config = raft_config(self->core);
-    raft_changes_turn(self);
-    changes_log(self);
+    raft_member_changes_log(self);
     for (peer_row_t *row = self->peers; row < self->peers + RAFT_PEER_ROWS; row++)
         if (row->absence.unreachable && !config_member(config, row->id))
             row->absence = (absence_t){0};

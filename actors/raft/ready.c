@@ -80,6 +80,7 @@ void raft_clock_send(raft_actor_t *self) {
 
 void raft_status_changed(raft_actor_t *self) {
     raft_recovery_log(self);
+    raft_member_changes_log(self);
     raft_role_t role = raft_role(self->core);
     if (role != self->status_role)
         log_info(self->log, "role=%s term=%llu leader=%llu last=%llu commit=%llu",
