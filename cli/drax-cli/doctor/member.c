@@ -19,6 +19,11 @@
 #define DAY_S 86400
 #define EXPIRY_NEAR_DAYS 30
 
+/* The same member in the earlier report, or NULL. */
+static const json_t *member_before(const doctor_t *self, const json_t *member) {
+    return members_find(json_at(self->before, "members"), json_number_at(member, "id"));
+}
+
 /* ---- connectivity ---- */
 
 static bool unreached(const json_t *from, const json_t *to) {
@@ -51,7 +56,8 @@ static void silence_judge(doctor_t *self, const json_t *member) {
                                       id);
         doctor_advise_change(self, finding, "If the disk is lost, let the new node join with %s",
                              doctor_join_flags(self));
-    } else if (reached_by_any(self, member)) {
+    } else if (reached_by_any(self, member) && !doctor_answers(member_before(self, member))) {
+        /* If it has only just died, its peers may not have noticed yet. */
         doctor_find(self, "port", member,
                     "the node is running but does not respond on this port. Open the port and "
                     "check --advertise. If both are correct, the node may be hung: check its log");
@@ -178,11 +184,6 @@ static void machine_judge(doctor_t *self, const json_t *member) {
                     "one of its processes uses %lld%% of its memory limit, and is restarted if it "
                     "exceeds the limit. Raise the node's memory limit, or store fewer keys",
                     json_number_at(vitals, "memory_percent"));
-}
-
-/* The same member in the earlier report, or NULL. */
-static const json_t *member_before(const doctor_t *self, const json_t *member) {
-    return members_find(json_at(self->before, "members"), json_number_at(member, "id"));
 }
 
 static bool is_unready(health_t health) {
