@@ -368,6 +368,8 @@ class Node(_store.Embedding, Client):
     """A client with its own node in this process, which stops when it is closed. See `open`."""
 
     wait_ready = _method(_store.wait_ready)
+    metrics = _method(_store.metrics)
+    reload = _method(_store.reload)
 
 
 def open(home: Path, *, timeout: float = 5, shared: bool = False, **settings: object) -> Node:

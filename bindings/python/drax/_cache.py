@@ -10,7 +10,6 @@ replaced in one assignment, so threads and signal handlers need no mutex.
 
 import contextlib
 import os
-import time
 import types
 from collections.abc import ItemsView, Iterator, KeysView, Mapping, ValuesView
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -19,6 +18,7 @@ from . import _native
 from ._engine import Steps
 from ._handle import Handle
 from ._native import bytes_of, ffi, lib
+from ._sleep import now
 from ._store import Store, has_gap, history_pages
 from ._values import Text, decode, encode
 from .errors import Closed, Timeout, Unavailable, Usage
@@ -143,9 +143,9 @@ class Caching(_Mapping):
             if source is self._source:
                 raise
             return self._state
-        now = self._state  # another thread may have been faster
-        is_newer = (new.cursor, new.revision) > (now.cursor, now.revision)
-        if new.source is self._source and (is_newer or now.source is not source):
+        old = self._state  # another thread may have been faster
+        is_newer = (new.cursor, new.revision) > (old.cursor, old.revision)
+        if new.source is self._source and (is_newer or old.source is not source):
             self._state = new
         return self._state
 
@@ -194,7 +194,7 @@ def begin(self: Caching) -> Steps[None]:
 def sync(self: Caching, *, timeout: float | None = None) -> Steps[None]:
     """Waits until the cache has every change that was made before this call."""
     seconds = self._timeout if timeout is None else self._engine.seconds(timeout)
-    deadline = time.monotonic() + seconds
+    deadline = now() + seconds
     first = max(self._refresh().revision, 0) + 1
     pages = yield from history_pages(self._store, self._directory, True, first, seconds)
     if has_gap(pages, first):
@@ -202,14 +202,14 @@ def sync(self: Caching, *, timeout: float | None = None) -> Steps[None]:
         revision = pages[0]["revision"]
     else:
         revision = max((event["index"] for page in pages for event in page["events"]), default=0)
-    if not (yield from _reach(self, revision, max(deadline - time.monotonic(), 0))):
+    if not (yield from _reach(self, revision, max(deadline - now(), 0))):
         raise Timeout("the cache did not catch up in time")
 
 
 def catch_up(self: Caching) -> Steps[None]:
     """Waits for the changes since a fork. The cache stays as it is if no node answers."""
     self._engine.enter()
-    if time.monotonic() < self._engine.started + _CATCH_UP_S:
+    if now() < self._engine.started + _CATCH_UP_S:
         with contextlib.suppress(Unavailable, Timeout):
             yield from sync(self)
     self._process = os.getpid()

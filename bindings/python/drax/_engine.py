@@ -15,7 +15,6 @@ import enum
 import math
 import os
 import threading
-import time
 import types
 from collections.abc import Callable, Generator, Sequence
 from typing import Any, ClassVar, NamedTuple, Protocol, Self, TypeVar
@@ -24,7 +23,7 @@ from . import _native
 from ._handle import Handle
 from ._native import Kind, ffi, lib, text_of
 from ._node import AnyNode, EmbeddedNode, SharedNode
-from ._sleep import brief_wait_ms
+from ._sleep import brief_wait_ms, now
 from ._values import Result, Text, encode, keys_needed, milliseconds, names_text
 from .errors import Closed, Error, Interrupted, KeyNotFound, Timeout, Unavailable, Usage
 
@@ -100,7 +99,7 @@ class Engine:
                 self._node.enter()
             self.client.close_inherited("it belongs to the parent process")
             self.check(self.client.call(lib.drax_thread_start, lib.DRAX_THREAD_DRIVES))
-            self.started, self._process = time.monotonic(), os.getpid()
+            self.started, self._process = now(), os.getpid()
 
     def check(self, code: int) -> None:
         """Raises the error of the libdrax function that has just returned `code`, if any."""
@@ -137,11 +136,11 @@ class Engine:
         """Returns the first result of `found` that is not None, or None after `timeout`."""
         deadline = math.inf
         if timeout is not None:
-            deadline = time.monotonic() + milliseconds(timeout, "timeout", zero=True) / 1000
+            deadline = now() + milliseconds(timeout, "timeout", zero=True) / 1000
         while True:
             self.enter()
             result = found()
-            left = deadline - time.monotonic()
+            left = deadline - now()
             if result is not None or left <= 0:
                 return result
             yield Wait(self, subject.address, left)

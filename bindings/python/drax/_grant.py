@@ -4,7 +4,6 @@ Every request makes a claim, which is a libdrax lock of its own and so has at mo
 """
 
 import contextlib
-import time
 import warnings
 import weakref
 from collections.abc import Callable
@@ -13,6 +12,7 @@ from typing import Any, NamedTuple, TypeVar
 from . import _native
 from ._engine import Future, Steps, Wait
 from ._native import FOREVER, ffi, lib
+from ._sleep import now
 from ._store import Store
 from ._values import Fence, Text, decode, encode, milliseconds
 from .errors import Closed, Error, Full, KeyNotFound, LockLost, Timeout, Unavailable
@@ -64,7 +64,7 @@ class Claim:
         """Waits for the grant, or raises CannotLock. After any exception, call `abandon`."""
         wait_ms = FOREVER if timeout is None else milliseconds(timeout, "timeout", zero=True)
         yield from self._engine.start_wait()
-        deadline = time.monotonic() + wait_ms / 1000
+        deadline = now() + wait_ms / 1000
         while not self.granted_token:  # a program that was paused may have lost the grant already
             with Future(self._engine) as future:
                 future.submit(self.handle, lib.drax_lock_submit, wait_ms)
@@ -74,7 +74,7 @@ class Claim:
                     raise (yield from self._engine.explained(Unavailable(late)))
             self.granted_token = self.token
             if timeout is not None:
-                wait_ms = max(int((deadline - time.monotonic()) * 1000), 0)
+                wait_ms = max(int((deadline - now()) * 1000), 0)
 
     def _end(self, release: Future) -> None:
         """Leaves the queue or releases the lock. libdrax completes either in the background."""
@@ -217,8 +217,8 @@ def holder(self: Store, key: Text, timeout: float | None) -> Steps[str | None]:
     """Returns the value of the lock's holder, or None if the lock is free."""
     engine, name = self._engine, encode(key)
     yield from engine.start_wait()
-    deadline = time.monotonic() + engine.seconds(timeout)
-    while (left := deadline - time.monotonic()) > 0:
+    deadline = now() + engine.seconds(timeout)
+    while (left := deadline - now()) > 0:
         engine.enter()
         try:
             with Future(engine) as future:

@@ -33,8 +33,8 @@ def _start(home: str) -> tuple[Node, str]:
     return _listen(home)
 
 
-class _LocalClient(Client):
-    """It connects to the node's port, so that it also works in a forked child."""
+class _LocalNode(Node):
+    """It connects to the node's port, so that reads and writes also work in a forked child."""
 
     def __init__(self, timeout: float) -> None:
         process, cleanup = os.getpid(), contextlib.ExitStack()
@@ -50,7 +50,8 @@ class _LocalClient(Client):
             cleanup.callback(shutil.rmtree, home, ignore_errors=True)
             node, addr = _start(home)
             cleanup.enter_context(node).wait_ready(timeout=_READY_S)
-            super().__init__(addr, timeout=timeout)
+            self._node = node._node
+            Client.__init__(self, addr, timeout=timeout)
         except BaseException:
             stop()
             raise
@@ -60,10 +61,10 @@ class _LocalClient(Client):
         self._stop()
 
 
-def local(*, timeout: float = 5) -> Client:
-    """Returns a client of a new, empty node in this process, for a program's tests.
+def local(*, timeout: float = 5) -> Node:
+    """Returns a new, empty node in this process, with the calls of `open`, for a program's tests.
 
     Other clients and processes can reach the node on loopback, at the client's `endpoints`. The
     node is stopped and its files are removed when this client is closed, or at exit.
     """
-    return _LocalClient(timeout)
+    return _LocalNode(timeout)

@@ -6,6 +6,7 @@ import math
 import os
 import sys
 import threading
+import time
 from typing import Any
 
 from ._native import ffi
@@ -31,6 +32,11 @@ BRIEF_WAIT_MS = 20
 
 class _Elapsed(Exception):
     pass
+
+
+def now() -> float:
+    """Seconds, for deadlines. freezegun stops time.monotonic, so that no timeout would end."""
+    return time.clock_gettime(time.CLOCK_MONOTONIC)
 
 
 def eventfd() -> int:

@@ -5,7 +5,6 @@ import operator
 import os
 import random
 import re
-import time
 from collections.abc import Iterable, Iterator
 from typing import Any, SupportsIndex
 
@@ -13,6 +12,7 @@ from . import _node, _signals
 from . import txn as parts
 from ._engine import Direct, Engine, Steps, Wait
 from ._native import lib, result_pair, result_value
+from ._sleep import now
 from ._steps import block
 from ._values import (
     Change,
@@ -48,6 +48,7 @@ Endpoints = str | os.PathLike[str] | Iterable[str] | None
 _KEY_BYTES_MAX = 4096
 READY_POLL_S = 0.02
 DATA_POLL_S = 0.05
+_CONTROL_POLL_S = 0.01
 _CONFLICT_PAUSE_MS = 2, 64  # incr pauses for a random time below these: at first, and at most
 _INTEGER = re.compile(rb"\s*[+-]?\d{1,30}[ \r\n]*")  # as for drax-cli incr
 _INT64 = range(-(2**63), 2**63)
@@ -111,10 +112,10 @@ def page_timeouts(
     engine: Engine, timeout: float | None, late: str = "not all pages were read in time"
 ) -> Iterator[float | None]:
     """Yields the timeout of each request of one call. A given timeout covers all of them."""
-    deadline = time.monotonic() + engine.seconds(timeout)
+    deadline = now() + engine.seconds(timeout)
     yield timeout
     while True:
-        left = None if timeout is None else deadline - time.monotonic()
+        left = None if timeout is None else deadline - now()
         if left is not None and left <= 0:
             raise Timeout(late)
         yield left
@@ -609,7 +610,7 @@ def check_ready(self: Embedding, voters: int, deadline: float) -> bool:
     """One step of `wait_ready`. It can block for seconds if the node hangs."""
     self._engine.enter()
     ready = self._node.is_ready(number(voters, "voters", 0))
-    if not ready and time.monotonic() >= deadline:
+    if not ready and now() >= deadline:
         raise Timeout(self.explain())
     return ready
 
@@ -621,6 +622,37 @@ def wait_ready(self: Embedding, *, voters: int = 0, timeout: float | None = None
     In a fleet, the node must have the data, and may be a spare instead of a voter.
     """
     yield from self._engine.start_wait()
-    deadline = time.monotonic() + self._engine.seconds(timeout)
+    deadline = now() + self._engine.seconds(timeout)
     while not check_ready(self, voters, deadline):
         yield Wait(self._engine, self._engine.client.out, READY_POLL_S)  # nothing reports this
+
+
+def _control(self: Embedding, request: int, timeout: float | None) -> Steps[str]:
+    assert isinstance(self._node, _node.SharedNode)
+    deadline = now() + self._engine.seconds(timeout)
+    with contextlib.closing(_node.ControlRequest(self._node, request)) as sent:
+        while (text := sent.poll()) is None:
+            if now() >= deadline:
+                raise Timeout(self._node.with_process("the node did not answer in time"))
+            yield from self._engine.pause(_CONTROL_POLL_S)
+    return text
+
+
+def metrics(self: Embedding, *, timeout: float | None = None) -> Steps[str]:
+    """Returns the node's metrics in Prometheus' text format, also while it has no quorum."""
+    self._engine.enter()
+    if isinstance(self._node, _node.EmbeddedNode):
+        return self._node.metrics()
+    return (yield from _control(self, lib.DRAX_STANDBY_METRICS, timeout))
+
+
+def reload(self: Embedding, *, timeout: float | None = None) -> Steps[None]:
+    """Makes the node reread its cluster secret file shortly, as SIGHUP does for draxd.
+
+    Raises Usage if the node has no such file, or if that is invalid. The old secrets then stay.
+    """
+    self._engine.enter()
+    if isinstance(self._node, _node.EmbeddedNode):
+        self._node.reload()
+    else:
+        yield from _control(self, lib.DRAX_STANDBY_KEY_RELOAD, timeout)

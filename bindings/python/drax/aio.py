@@ -8,13 +8,13 @@ import asyncio
 import contextlib
 import functools
 import inspect
-import time
 from collections.abc import AsyncIterator, Callable, Coroutine, Generator, Mapping
 from typing import Any, Concatenate, ParamSpec, Self, TypeVar
 
 from . import _cache, _grant, _lease, _lock, _signals, _store, _watch
 from ._engine import Steps
 from ._node import Path
+from ._sleep import now
 from ._steps import suspend
 from ._values import Change, Text, encode, prefix_range
 
@@ -332,6 +332,9 @@ def connect(
 class Node(_store.Embedding, Client):
     """As `drax.Node`. In a fleet, `async with` waits as `drax.open` does."""
 
+    metrics = _method(_store.metrics)
+    reload = _method(_store.reload)
+
     async def __aenter__(self) -> Self:
         if not self._in_fleet:
             return self
@@ -347,7 +350,7 @@ class Node(_store.Embedding, Client):
     async def wait_ready(self, *, voters: int = 0, timeout: float | None = None) -> None:
         """As `drax.Node.wait_ready`."""
         await suspend(self._engine.start_wait())
-        deadline = time.monotonic() + self._engine.seconds(timeout)
+        deadline = now() + self._engine.seconds(timeout)
         while not await asyncio.to_thread(_store.check_ready, self, voters, deadline):
             await asyncio.sleep(_store.READY_POLL_S)
 

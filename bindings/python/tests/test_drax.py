@@ -8,13 +8,13 @@ import signal
 import subprocess
 import sys
 import threading
-import time
 import unittest
 from collections.abc import Callable
 from typing import Any
 
 import drax
 from drax import txn
+from test_open import until
 
 PATIENCE_S = 60
 LONG_S = 3600
@@ -23,13 +23,6 @@ db = drax.local(timeout=PATIENCE_S)
 
 def tearDownModule() -> None:
     db.close()
-
-
-def until(condition: Callable[[], object]) -> None:
-    deadline = time.monotonic() + PATIENCE_S
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.01)
 
 
 class Keys(unittest.TestCase):

@@ -12,6 +12,7 @@ import tempfile
 import threading
 import time
 import unittest
+from collections.abc import Callable
 from functools import partial
 from typing import Any
 from unittest import mock
@@ -68,6 +69,13 @@ def tcp_sockets() -> set[str]:
     tables = pathlib.Path("/proc/net").glob("tcp*")
     rows = [line.split() for table in tables for line in table.read_text().splitlines()]
     return own & {f"socket:[{row[9]}]" for row in rows if row[3] == "0A"}
+
+
+def until(condition: Callable[[], object]) -> None:
+    deadline = time.monotonic() + PATIENCE_S
+    while not condition():
+        assert time.monotonic() < deadline
+        time.sleep(0.01)
 
 
 class OpenCase(unittest.TestCase):

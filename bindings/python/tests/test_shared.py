@@ -73,7 +73,7 @@ class Process(subprocess.Popen[str]):
         self.send_signal(signal.SIGCONT)
 
 
-class Shared(OpenCase):
+class SharedCase(OpenCase):
     def share(self, **settings: Any) -> drax.Node:
         return self.open(shared=True, log_level="error", **settings)
 
@@ -84,6 +84,8 @@ class Shared(OpenCase):
         self.assertEqual(process.ask("1"), "1")
         return process
 
+
+class Shared(SharedCase):
     def test_writes_watches_and_locks_survive_a_killed_process(self) -> None:
         first, db = self.process(), self.share()
         grant, watch = db.acquire("lock", ttl=3600), db.watch("k")

@@ -43,8 +43,9 @@ class Signals(unittest.TestCase):
         limit = f"import signal; signal.alarm({3 * PATIENCE_S})"
         command = sys.executable, "-B", "-c", limit + PRELUDE + source, *ports
         folder = self.enterContext(tempfile.TemporaryDirectory())
-        output = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
-        program = subprocess.Popen(command, cwd=folder, text=True, **output)  # type: ignore
+        program = subprocess.Popen(
+            command, cwd=folder, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
+        )
         self.enterContext(program)
         self.addCleanup(program.kill)
         self.line_wait(program, line)

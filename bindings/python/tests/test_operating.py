@@ -1,0 +1,73 @@
+"""The calls with which a program operates its node."""
+
+import asyncio
+import os
+import socket
+
+import drax
+from test_open import PATIENCE_S, until
+from test_shared import SharedCase
+
+PUTS = 'drax_requests_total{method="put",code="OK"} '
+
+
+def puts(metrics: str) -> int:
+    return sum(int(line.removeprefix(PUTS)) for line in metrics.splitlines() if PUTS in line)
+
+
+class Operating(SharedCase):
+    def test_every_worker_gets_the_metrics_of_the_node(self) -> None:
+        async def in_a_task() -> str:
+            async with drax.aio.open(self.home, shared=True, timeout=PATIENCE_S) as node:
+                return await node.metrics()
+
+        self.home = self.top / ("long" * 30)
+        host, db = self.process(), self.share()
+        for _ in range(3):
+            db.put("k", "v")
+        self.assertEqual((puts(db.metrics()), puts(asyncio.run(in_a_task()))), (3, 3))
+        self.assertEqual(host.ask(f"{PUTS + '3'!r} in db.metrics()"), "True")
+        with host.frozen(), self.assertRaisesRegex(drax.Timeout, f"process {host.pid}"):
+            db.metrics(timeout=0.05)
+        host.kill()
+        self.assertIn("\ndrax_direct_gets_total 0\n", db.metrics())
+        db.close()
+        self.assertRaises(drax.Closed, db.metrics)
+        self.assertEqual(list(self.home.glob("run/control.*")), [])
+
+    def test_the_metrics_survive_a_silent_caller_and_a_deleted_socket(self) -> None:
+        db, path = self.share(), self.home / "run/control.ipc"
+        db.metrics()
+        self.assertEqual(path.stat().st_mode & 0o077, 0)
+        with socket.socket(socket.AF_UNIX) as silent:
+            silent.connect(str(path))
+            self.assertIn("# TYPE drax_", db.metrics())
+        path.unlink()
+        self.assertIn("# TYPE drax_", db.metrics())
+
+    def test_reload_rereads_the_secret(self) -> None:
+        for shared in False, True:
+            self.home, key, other = (self.top / f"{name}{shared}" for name in ("d", "key", "other"))
+            for file in key, other:
+                drax.new_key(file)
+            settings = {"addr": self.address(), "raft_addr": self.address(), "key": str(key)}
+            if shared:
+                self.process(**settings)
+            db = self.open(shared=shared, log_level="error", **settings)
+            before = db.status()["server_keys"]
+            key.write_text("damaged\n")
+            self.assertRaisesRegex(drax.Usage, key.name, db.reload)
+            self.assertEqual(db.status()["server_keys"], before)
+            os.replace(other, key)
+            db.reload()
+            until(lambda: db.status()["server_keys"] != before)
+
+    def test_a_local_node_has_all_calls(self) -> None:
+        with drax.local(timeout=PATIENCE_S) as db:
+            self.assertIsInstance(db, drax.Node)
+            db.wait_ready()
+            db.put("k", "v")
+            self.assertEqual(puts(db.metrics()), 1)
+            self.assertTrue(db.explain())
+            self.assertRaisesRegex(drax.Usage, "no cluster secret file", db.reload)
+        self.assertRaises(drax.Closed, db.metrics)
