@@ -123,10 +123,7 @@ def green(spawn: Callable[..., Any], join: str) -> None:
         os._exit(0)
 
     db, name = connect(), f"green/{join}"
-    module = vars(sys.modules["drax._sleep"])
-    main, module["_handles_signals"] = module["_handles_signals"], lambda: False  # as in any thread
-    assert module["brief_wait_ms"]() == 0  # or one call would stop all greenlets
-    module["_handles_signals"] = main
+    assert sys.modules["drax._sleep"].brief_wait_ms() == 0  # or one call would stop all greenlets
     resource.setrlimit(resource.RLIMIT_NOFILE, (128, 128))  # fewer than there are greenlets
     watches = [db.watch(name) for _ in range(150)]
     waiting = [spawn(watch.get) for watch in watches]

@@ -3,8 +3,8 @@
 A thread of libdrax sends, receives, retries and renews, and never calls into Python. An operation
 asks libdrax for the state of an object without waiting, and sleeps until that state may have
 changed (_steps.py). So no operation depends on another Python thread, task or event loop. A thread
-other than the main one first waits briefly inside libdrax, which is enough for most requests, and
-saves ten calls into C.
+without an event loop first waits briefly inside libdrax, where it does the network work itself.
+That is enough for most requests, and saves ten calls into C and two context switches.
 
 A fork is detected by the process id, because a server written in C does not run Python's hooks.
 """
@@ -81,7 +81,7 @@ class Engine:
         self.client.call(lib.drax_timeout_set, timeout_ms)
         if discovery is not None:
             self.client.call(lib.drax_discovery_set, bool(discovery))
-        self.timeout = timeout_ms / 1000
+        self.timeout, self._timeout_ms = timeout_ms / 1000, timeout_ms
         self.has_direct_gets = isinstance(target, EmbeddedNode)
         self.at_close: set[Callable[[], object]] = set()
         self.closed = False
@@ -181,16 +181,19 @@ class Engine:
         timeout: float | None = None,
         **options: Any,
     ) -> Steps[Result]:
-        seconds = self.seconds(timeout)
-        yield from self.start_wait()
-        self.enter()
+        timeout_ms = self._timeout_ms if timeout is None else milliseconds(timeout, "timeout")
+        if self.closed or not self._served == self._process == os.getpid():
+            yield from self.start_wait()
+            self.enter()
         if isinstance(self._node, SharedNode):
             self._node.check_failure()  # another store may be listening in its directory
-        options["timeout_ms"] = milliseconds(seconds, "timeout")
+        options["timeout_ms"] = timeout_ms
         try:
             with Future(self, Handle(_native.FUTURE, self.client)) as future:
                 result = future.call(method, kind, params, options)
-                return (yield from self._outcome(future, seconds)) if result is None else result
+                if result is None:
+                    result = yield from self._outcome(future, timeout_ms / 1000)
+                return result
         except (Timeout, Unavailable) as error:
             raise (yield from self.explained(error))
         except KeyNotFound as error:
@@ -280,15 +283,16 @@ class Future:
     ) -> Result | None:
         """Sends a request, waits briefly, and returns as `poll` does."""
         items, chosen = _native.Items(params), _native.option_items(*options.items())
-        request = method.encode(), kind, items.array, chosen.array, brief_wait_ms(), self.handle.out
-        client = self._engine.client
-        result = self.handle.call(lambda _: self._read(client.call, lib.drax_future_call, *request))
-        self.handle.address = self.handle.out[0]
-        return result
+        handle, room = self.handle, (self._items, _native.RESULT_ITEMS)
+        request = method.encode(), kind, items.array, chosen.array, brief_wait_ms(), handle.out
+        code = handle.wait(self._engine.client, lib.drax_future_call, *request, *room)
+        handle.address = handle.out[0]
+        return self._read(code)
 
     def poll(self, wait_ms: int = 0) -> Result | None:
         """Returns the result, or None if there is none yet. Raises the error of the call."""
-        return self.handle.call(lambda future: self._read(lib.drax_future_wait, future, wait_ms))
+        room = self._items, _native.RESULT_ITEMS
+        return self._read(self.handle.wait(self.handle, lib.drax_future_wait, wait_ms, *room))
 
     def result(self, timeout: float | None = None) -> Steps[Result | None]:
         """Without `timeout`, waits until libdrax ends the call by the call's own deadline."""
@@ -303,12 +307,12 @@ class Future:
         """Returns `read` of the field that is the result, which must have arrived."""
         return self.handle.call(lambda _: read(self._items[0].field))
 
-    def _read(self, function: Callable[..., int], *arguments: Any) -> Result | None:
-        code = function(*arguments, self._items, len(self._items))
+    def _read(self, code: int) -> Result | None:
         if code == _PENDING:
             return None
-        self._engine.check(code)
-        return _native.items_value(self._items)
+        if code:
+            self._engine.check(code)
+        return self.handle.call(lambda _: _native.items_value(self._items))
 
 
 def _unless_failed(steps: Steps[T], node: SharedNode) -> Steps[T]:

@@ -6,12 +6,14 @@ whoever ends the last use of a closed object destroys it.
 
 Invariants
  1. An object is destroyed once, after it was closed, and while no call and no child uses it.
- 2. No call here waits, except for the destruction of a client.
+ 2. Only `wait` and the destruction of a client take time.
 
 Python switches threads and runs signal handlers only around calls and loops. So only one caller of
 `_reap` gets the destructor, and a `finally` can end its use before a KeyboardInterrupt strikes.
 """
 
+import functools
+import operator
 import os
 from collections.abc import Callable
 from typing import Any
@@ -53,7 +55,27 @@ class Handle:
             return function(self.out[0], *arguments)
         finally:
             self._uses.discard(use)
-            self._reap()
+            if self.closed:
+                self._reap()
+
+    def wait(self, target: "Handle", function: Callable[..., int], *arguments: Any) -> int:
+        """As `target.call`, for a C function that waits. `target` is this handle or its parent.
+
+        `map` ends the use without a Python instruction after the function. So the handler of a
+        signal that has come meanwhile finds the object unused, and can destroy it."""
+        use = _use()
+        end = functools.partial(self._uses.discard, use)
+        try:
+            self._uses.add(use)
+            if self.closed or target.closed:
+                raise Closed(self.closed or target.closed)
+            waiting = functools.partial(function, target.out[0], *arguments)
+            code, _ = map(operator.call, (waiting, end))
+            return code
+        finally:
+            self._uses.discard(use)
+            if self.closed:
+                self._reap()
 
     def ask(self, function: Callable[..., Any], *arguments: Any) -> Any:
         """As `call`, but returns 0 if the object is closed."""

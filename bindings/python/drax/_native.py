@@ -35,7 +35,7 @@ _SIZE = ffi.typeof("size_t *")
 _NUMBERS = ffi.typeof("uint64_t[]")
 _POINTERS = ffi.typeof("const char *[]")
 _ITEMS = ffi.typeof("drax_item_t[]")
-_RESULT_ITEMS = 21  # a map of ten fields; a larger one takes another call
+RESULT_ITEMS = 21  # a map of ten fields; a larger one takes another call
 CHANGES = ffi.typeof("drax_changes_t **")
 EVENT = ffi.typeof("drax_event_t *")
 RESULT_POINTER = ffi.typeof("const drax_result_t **")
@@ -241,17 +241,13 @@ def _pairs(field: Any, count: int) -> list[Pair]:
         return [unpack(data, size) if size else b"" for data, size in zip(pointers, numbers)]
 
     return pairs_from_columns(
-        count,
-        key=map(decode, strings(b"key")),
-        value=strings(b"value"),
-        index=integers(b"index"),
-        created=integers(b"created"),
-        version=integers(b"version"),
-        lease=[lease or None for lease in integers(b"lease")],
+        map(decode, strings(b"key")),
+        strings(b"value"),
+        *map(integers, (b"index", b"created", b"version", b"lease")),
     )
 
 
-def items_new(count: int = _RESULT_ITEMS) -> Any:
+def items_new(count: int = RESULT_ITEMS) -> Any:
     """Room for the items of a result."""
     return ffi.new(_ITEMS, count)
 
@@ -281,12 +277,13 @@ def items_value(items: Any) -> Any:
         return field_value(head.field, end)
     found = {}
     for at in range(1, end, 2):
-        name = decode(bytes_of(items[at].bytes, items[at].number))
-        found[name] = _item_value(items[at + 1], name)
+        label, item = items[at], items[at + 1]
+        name = ffi.unpack(label.bytes, label.number).decode("utf-8", "surrogateescape")
+        found[name] = item.number if item.kind == _INTEGER else _item_value(item, name)
     return found
 
 
-def field_value(field: Any, count: int = _RESULT_ITEMS) -> Any:
+def field_value(field: Any, count: int = RESULT_ITEMS) -> Any:
     """As `items_value`, for a map, or for an array that has fewer than `count` items."""
     items = items_new(count)
     lib.drax_field_items(field, items, count)

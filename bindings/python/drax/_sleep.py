@@ -26,7 +26,7 @@ LONGEST_S = 3600
 # Python does not notice a signal that arrives just before the main thread sleeps, or that the
 # kernel delivers to another thread. So the main thread wakes up this often.
 _LONGEST_MAIN_S = 0.2
-# Closing the client does not end a wait inside libdrax, so it can be this late.
+# Neither closing the client nor a signal ends a wait inside libdrax, so they can be this late.
 BRIEF_WAIT_MS = 20
 
 
@@ -73,10 +73,8 @@ def sleep(fd: int, seconds: float) -> None:
 
 
 def brief_wait_ms() -> int:
-    """How long the caller may wait inside libdrax: 0 if that would stop tasks or greenlets. Also 0
-    in the main thread, because a signal handler would run within that call, and so could not close
-    the client."""
-    if _handles_signals() or asyncio._get_running_loop() or _gevent() or _eventlet():
+    """How long the caller may wait inside libdrax: 0 if that would stop tasks or greenlets."""
+    if asyncio._get_running_loop() or _gevent() or _eventlet():
         return 0
     return BRIEF_WAIT_MS
 

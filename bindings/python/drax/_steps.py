@@ -10,8 +10,10 @@ then checks its condition again, so no change is missed.
 """
 
 import asyncio
+import contextvars
 import os
 import threading
+import weakref
 from typing import Any, TypeVar
 
 from . import _native
@@ -61,8 +63,8 @@ class _Notifier:
 
     @property
     def ended(self) -> bool:
-        """Whether the client has closed the notifier."""
-        return bool(self._handle and self._handle.closed)
+        """Whether the client has closed the notifier, or is about to."""
+        return self.engine.closed or bool(self._handle and self._handle.closed)
 
     def seconds(self, wait: Wait) -> float:
         """How long to sleep for this Wait."""
@@ -121,23 +123,34 @@ def block(steps: Steps[T]) -> T:
 
 
 class _Inbox:
-    """The notifier that the tasks of one event loop share, for as long as any of them waits."""
+    """The notifier that the tasks of one event loop share.
+
+    Only the loop refers to it between two calls, so it ends with the loop, or else with the client.
+    """
 
     def __init__(self, engine: Engine, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
         self.notifier = _Notifier(engine)
         self._gates: dict[Any, set[asyncio.Event]] = {}
-        self._reading = False
+        self.notifier.open()
+        if self.notifier.fd >= 0:
+            self.notifier.add(ffi.cast(_native.ADDRESS, id(self)))  # to hear of the client's close
+            # In an empty context, or the loop would keep the variables of this task.
+            contextvars.Context().run(loop.add_reader, self.notifier.fd, self._read)
+
+    def __del__(self) -> None:
+        if hasattr(self, "notifier"):
+            self.notifier.close()
+
+    @staticmethod
+    def of(engine: Engine, loop: asyncio.AbstractEventLoop) -> "_Inbox":
+        key = id(engine), id(loop), os.getpid()  # the inbox keeps both ids in use
+        if not (inbox := _inboxes.get(key)):
+            inbox = _inboxes[key] = _Inbox(engine, loop)
+        return inbox
 
     def add(self, address: Any, gate: asyncio.Event) -> None:
-        first = not self._gates
         self._gates.setdefault(address, set()).add(gate)
-        if first:
-            _inboxes[self.notifier.engine, self._loop] = self
-            self.notifier.open()
-            self._reading = self.notifier.fd >= 0
-            if self._reading:
-                self._loop.add_reader(self.notifier.fd, self._read)
         self.notifier.add(address)
 
     def remove(self, address: Any, gate: asyncio.Event) -> None:
@@ -147,22 +160,26 @@ class _Inbox:
         if not self._gates[address]:
             del self._gates[address]
             self.notifier.remove(address)
-        if not self._gates:
-            _inboxes.pop((self.notifier.engine, self._loop), None)
-            if self._reading:
-                self._loop.remove_reader(self.notifier.fd)
-            self.notifier.close()
+        if self.notifier.ended:
+            self._end()
 
     def _read(self) -> None:
-        changed = []
         while address := self.notifier.next():
-            changed.append(address)
-        for address in list(self._gates) if self.notifier.ended else changed:
             for gate in self._gates.get(address, ()):
                 gate.set()
+        if self.notifier.ended:
+            self._end()
+
+    def _end(self) -> None:
+        for gates in self._gates.values():
+            for gate in gates:
+                gate.set()
+        if self.notifier.fd >= 0:
+            self._loop.remove_reader(self.notifier.fd)
+        self.notifier.close()
 
 
-_inboxes: dict[tuple[Engine, asyncio.AbstractEventLoop], _Inbox] = {}
+_inboxes: weakref.WeakValueDictionary[tuple[int, int, int], _Inbox] = weakref.WeakValueDictionary()
 
 
 async def suspend(steps: Steps[T]) -> T:
@@ -181,7 +198,7 @@ async def suspend(steps: Steps[T]) -> T:
             if inbox:
                 inbox.remove(address, gate)
             address = wait.address
-            inbox = _inboxes.get((wait.engine, loop)) or _Inbox(wait.engine, loop)
+            inbox = _Inbox.of(wait.engine, loop)
             inbox.add(address, gate)
     except StopIteration as end:
         return end.value

@@ -184,10 +184,19 @@ def change_of(kind: ChangeType, event: Result, last: bool) -> Change:
     return Change(kind, key, value, event["index"], last, previous, **_full_of(event))
 
 
-def pairs_from_columns(count: int, **columns: Iterable[object]) -> list[Pair]:
-    """Takes a column for each field. It fills the slots itself, because the constructor of a frozen
-    class is slow."""
-    pairs = [object.__new__(Pair) for _ in range(count)]
-    for name, column in columns.items():
-        list(map(getattr(Pair, name).__set__, pairs, column))
+class _OpenPair(_Expiring):
+    """The layout of a Pair, whose own constructor is slow because the class is frozen."""
+
+    __slots__ = Pair.__slots__
+
+
+def pairs_from_columns(*columns: Iterable[Any]) -> list[Pair]:
+    """Takes a column for each field, in order. A lease of 0 is none."""
+    pairs = []
+    for key, value, index, created, version, lease in zip(*columns):
+        pair: Any = _OpenPair()
+        pair.key, pair.value, pair.index = key, value, index
+        pair.created, pair.version, pair.lease = created, version, lease or None
+        pair.__class__ = Pair
+        pairs.append(pair)
     return pairs

@@ -12,7 +12,7 @@ from typing import Any
 from unittest import mock
 
 import drax
-from drax import _engine, _native, _sleep
+from drax import _engine, _native, _sleep, _steps
 
 PATIENCE_S = 60
 # Counts from before the import, because the package keeps some functions in tables.
@@ -41,6 +41,9 @@ for call in (
     calls.clear()
     thread.submit(call).result()
     print(len(calls))
+calls.clear()
+db.get("k")
+print(len(calls))
 grant.release()
 """
 FORK = """
@@ -48,7 +51,7 @@ import contextlib, os, threading, time, drax
 drax._sleep.BRIEF_WAIT_MS = 2000
 db = drax.connect("127.0.0.1:1", timeout=60)
 threading.Thread(target=db.get, args=["k"], daemon=True).start()
-while len(db._engine.client._uses) < 2:  # the call and its future
+while not db._engine.client._uses:  # the future of the call
     time.sleep(0.01)
 time.sleep(0.1)
 if os.fork() == 0:
@@ -65,7 +68,7 @@ class Calls(unittest.TestCase):
         with drax.local(timeout=PATIENCE_S) as db:
             command = [sys.executable, "-c", COUNT, db.endpoints]
             printed = subprocess.check_output(command, text=True, timeout=3 * PATIENCE_S)
-        self.assertEqual(printed.split(), ["2", "2", "2", "3"])  # a txn has a list of results
+        self.assertEqual(printed.split(), ["2", "2", "2", "3", "2"])  # a txn has a list of results
 
     def test_a_response_may_come_after_the_brief_wait(self) -> None:
         db = self.enterContext(drax.local(timeout=PATIENCE_S))
@@ -121,6 +124,25 @@ class Calls(unittest.TestCase):
 
         with mock.patch.object(_sleep, "BRIEF_WAIT_MS", 2000 * PATIENCE_S):
             self.enterContext(ThreadPoolExecutor()).submit(lambda: asyncio.run(main())).result()
+
+    def test_a_loop_keeps_one_descriptor_until_it_or_the_client_is_closed(self) -> None:
+        async def waits() -> None:
+            for _ in range(3):
+                with self.assertRaises(drax.Unavailable):
+                    await db.get("k")
+                kept.append(_steps._descriptors - before)
+
+        async def closes() -> None:
+            await waits()
+            await db.close()
+            self.assertLessEqual(_steps._descriptors, before)
+
+        db, before = drax.aio.connect("127.0.0.1:1", timeout=0.01), _steps._descriptors.copy()
+        for main in waits, closes:
+            kept: list[set[int]] = []
+            asyncio.run(main())
+            self.assertEqual((len(kept[0]), kept), (1, [kept[0]] * 3))
+            self.assertLessEqual(_steps._descriptors, before)
 
     def test_a_signal_handler_can_destroy_the_client_of_a_waiting_call(self) -> None:
         """Only the destruction waits until the client's locks are released."""
