@@ -109,6 +109,7 @@ class Grant(_Background, _grant.Granting):
     _leave = _method(_grant.leave)
 
     def __enter__(self) -> Self:
+        self._claim.block_enter()
         return self
 
     def __exit__(self, _kind: object, failure: BaseException | None, _traceback: object) -> None:
@@ -119,6 +120,7 @@ class Lock(_Background, _lock.Locking):
     """A lock that clients acquire in the order of their requests.
 
     `with` raises CannotLock after the timeout, and LockLost on exit if the lock was lost meanwhile.
+    It is not reentrant: inside the block, its caller gets Usage instead of waiting forever.
 
     Threads or tasks can share one Lock, and each waits for a grant of its own. `fence=lock`,
     `held`, `token` and `release()` then depend on the caller:

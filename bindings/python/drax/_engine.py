@@ -84,6 +84,7 @@ class Engine:
         self.timeout, self._timeout_ms = timeout_ms / 1000, timeout_ms
         self.has_direct_gets = isinstance(target, EmbeddedNode)
         self.at_close: set[Callable[[], object]] = set()
+        self.blocks: dict[object, Any] = {}  # the claims of open `with` blocks (_grant.py)
         self.closed = False
         self._process = 0  # where libdrax's thread has been started
         self.started = 0.0  # and when

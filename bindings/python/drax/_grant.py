@@ -1,21 +1,27 @@
 """Grants of locks, as steps (_steps.py). A thread of libdrax renews them, without the GIL.
 
 Every request makes a claim, which is a libdrax lock of its own and so has at most one grant.
+
+A caller inside a `with` block of a lock must not wait for that lock without a timeout. The lock
+would be renewed meanwhile, so no client would ever get it again. Outside such a block that is
+allowed, because the caller may have left the release to another thread or task.
 """
 
 import contextlib
+import math
 import warnings
 import weakref
 from collections.abc import Callable
 from typing import Any, NamedTuple, TypeVar
 
 from . import _native
+from ._caller import Caller, lineage
 from ._engine import Future, Steps, Wait
 from ._native import FOREVER, ffi, lib
 from ._sleep import now
 from ._store import Store
 from ._values import Fence, Text, decode, encode, milliseconds
-from .errors import Closed, Error, Full, KeyNotFound, LockLost, Timeout, Unavailable
+from .errors import Closed, Error, Full, KeyNotFound, LockLost, Timeout, Unavailable, Usage
 
 _ANSWER_S = 1.0  # how long after its timeout a request waits for the cluster's answer
 _FULL_PAUSE_S = 0.02
@@ -43,6 +49,7 @@ class Claim:
         self.key = terms.key
         self.granted_token = 0
         self.ended = self.lost = False
+        self._block: tuple[bytes, Caller] | None = None
         key = encode(terms.key)
         content = (ffi.NULL, 0) if terms.value is None else (terms.value, len(terms.value))
         self._engine.enter()
@@ -63,6 +70,8 @@ class Claim:
     def request(self, timeout: float | None) -> Steps[None]:
         """Waits for the grant, or raises CannotLock. After any exception, call `abandon`."""
         wait_ms = FOREVER if timeout is None else milliseconds(timeout, "timeout", zero=True)
+        if timeout in (None, math.inf):
+            self._nesting_check()
         yield from self._engine.start_wait()
         deadline = now() + wait_ms / 1000
         while not self.granted_token:  # a program that was paused may have lost the grant already
@@ -76,6 +85,17 @@ class Claim:
             if timeout is not None:
                 wait_ms = max(int((deadline - now()) * 1000), 0)
 
+    def block_enter(self) -> None:
+        """Notes that the current caller holds the lock for the length of a `with` block."""
+        if not self.ended and not self._block:
+            self._block = encode(self.key), lineage()[0]
+            self._engine.blocks[self._block] = self
+
+    def _nesting_check(self) -> None:
+        outer = self._engine.blocks.get((encode(self.key), lineage()[0]))
+        if outer and not outer.over():
+            raise Usage(f"this thread or task already holds the lock {self.key!r}")
+
     def _end(self, release: Future) -> None:
         """Leaves the queue or releases the lock. libdrax completes either in the background."""
         if not self.ended:
@@ -87,6 +107,8 @@ class Claim:
         finally:
             self.handle.close()
             self._engine.at_close.discard(self.abandon)
+            if self._engine.blocks.get(self._block) is self:
+                self._engine.blocks.pop(self._block, None)
             self._engine.notify(self.handle.address)
 
     def abandon(self) -> None:

@@ -196,6 +196,8 @@ def _acquire(self: Locking, origin: Lineage, timeout: float | None, in_block: bo
     try:
         yield from turn.claim.request(self._timeout if timeout is None else timeout)
         self._granted[turn] = None
+        if in_block:
+            turn.claim.block_enter()
         if self._on_lost:
             self._when(turn.claim.wait_for_loss(), functools.partial(self._on_lost, self))
         return True

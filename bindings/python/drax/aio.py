@@ -110,6 +110,7 @@ class Grant(_Background, _grant.Granting):
     _leave = _method(_grant.leave)
 
     async def __aenter__(self) -> Self:
+        self._claim.block_enter()
         return self
 
     async def __aexit__(

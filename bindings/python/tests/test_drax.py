@@ -100,6 +100,18 @@ class Keys(unittest.TestCase):
         self.assertRaises(drax.Closed, nowhere.get, "k")
 
 
+FROZEN = """
+import drax, freezegun, sys, unittest
+raises, db = unittest.TestCase().assertRaises, drax.connect(sys.argv[1], timeout=60)
+with db.watch("quiet") as watch, db.lock("frozen", ttl=3600) as lock, freezegun.freeze_time():
+    raises(drax.Timeout, watch.get, 0.05)
+    assert not lock.wait_lost(0.05) and not db.lock("frozen").acquire(timeout=0.05)
+    nowhere = drax.connect("127.0.0.1:1", timeout=0.05)
+    for call in nowhere.get, nowhere.cache, nowhere.watch:
+        raises(drax.Unavailable, call, "k")
+"""
+
+
 class Waits(unittest.TestCase):
     def test_a_slow_reader_misses_nothing(self) -> None:
         with db.watch("slow/") as watch, concurrent.futures.ThreadPoolExecutor(16) as pool:
@@ -135,6 +147,10 @@ class Waits(unittest.TestCase):
             self.assertEqual(election.leader(), "ann")
         self.assertEqual([next(leaders), next(leaders)], ["ann", None])
 
+    def test_timeouts_end_while_freezegun_stops_the_clock(self) -> None:
+        command = sys.executable, "-c", FROZEN, db.endpoints
+        subprocess.run(command, timeout=PATIENCE_S, check=True)
+
     def test_ctrl_c_ends_every_wait(self) -> None:
         def interrupt() -> None:
             until(lambda: sys._current_frames()[main].f_code.co_name == "thread_sleep")
@@ -152,7 +168,7 @@ class Waits(unittest.TestCase):
             "127.0.0.1:1", timeout=LONG_S
         ) as nowhere:
             waits: list[Callable[[], object]] = [
-                db.lock("busy", ttl=LONG_S).acquire,
+                db.lock("busy", ttl=LONG_S, timeout=LONG_S).acquire,
                 db.watch("quiet").get,
                 lock.wait_lost,
                 nowhere.status,

@@ -216,6 +216,18 @@ class Tasks(unittest.IsolatedAsyncioTestCase):
         self.assertIn("its grant was discarded", str(warned[0].message))
         self.assertTrue(is_free(self.key))
 
+    async def test_a_task_cannot_wait_for_the_lock_of_its_own_block(self) -> None:
+        async with asyncio.timeout(PATIENCE_S):
+            async with await self.db.acquire(self.key, ttl=LONG_S):
+                with self.assertRaisesRegex(drax.Usage, "already holds"):
+                    await self.db.lock(self.key).acquire()
+            async with self.db.lock(self.key, ttl=LONG_S):
+                with self.assertRaisesRegex(drax.Usage, "already holds"):
+                    await self.db.acquire(self.key)
+                child = asyncio.create_task(self.db.acquire(self.key, ttl=LONG_S))
+                await asyncio.sleep(0)
+            await (await child).release()
+
     async def test_any_task_can_use_a_grant(self) -> None:
         for way in ASYNC_WAYS.values():
             async with await way(lambda: self.db.acquire(self.key, value="ann")) as grant:
@@ -246,6 +258,24 @@ class Threads(unittest.TestCase):
                 lose(grant)
                 self.assertIs(lost.get(timeout=PATIENCE_S), grant)
                 self.assertFalse(grant.held)
+
+    def test_a_thread_cannot_wait_for_the_lock_of_its_own_block(self) -> None:
+        def nest() -> None:
+            holders: list[Method] = [lambda: own.lock("nest"), lambda: own.acquire(b"nest")]
+            for hold in holders:
+                with hold(), own.lock("nest/other"):
+                    for inner in own.lock("nest").__enter__, lambda: own.acquire("nest"):
+                        self.assertRaisesRegex(drax.Usage, "already holds the lock 'nest'", inner)
+                    self.assertFalse(own.lock("nest").acquire(timeout=0.01))
+            handed_over = threading.Timer(0.1, own.acquire("nest").release)
+            handed_over.start()
+            own.acquire("nest").release()
+            handed_over.join()
+
+        pool = self.enterContext(concurrent.futures.ThreadPoolExecutor(1))
+        own = self.enterContext(drax.connect(db.endpoints, timeout=PATIENCE_S))  # ends a hang
+        pool.submit(nest).result(PATIENCE_S)
+        self.assertEqual(own._engine.blocks, {})
 
     def test_bad_arguments(self) -> None:
         wrong: Any = 5
