@@ -71,11 +71,13 @@ class Watch(_watch.Watching):
 class Cache(_cache.Caching):
     """A read-only mapping of the keys in a directory to their values, which follows the cluster.
 
-    It never shows a part of a transaction. While no node is available, it keeps its last state.
+    It never shows a part of a transaction. While no node is available, it keeps its last state,
+    unless it has `max_stale`. Its keys are whole, and a key outside the directory raises Usage.
     """
 
     sync = _method(_cache.sync)
     _begin = _method(_cache.begin)
+    _renew = _method(_cache.renew)
     _catch_up = _method(_cache.catch_up)
     _changed = _method(_cache.changed)
 
@@ -83,6 +85,8 @@ class Cache(_cache.Caching):
         """Returns the directory at one revision. It does not change, and costs no copy."""
         if self._process != os.getpid():
             self._catch_up()
+        if self._max_stale and self._age() > self._max_stale:
+            self._renew()
         return self._refresh().pairs
 
     def updates(self) -> Iterator[Mapping[str, bytes]]:
@@ -335,9 +339,15 @@ class Client(_store.Store):
         found.id = number
         return found
 
-    def cache(self, directory: Text, *, timeout: float | None = None) -> Cache:
-        """Loads a directory into a cache. Raises Unavailable if that takes more than `timeout`."""
-        cache = Cache(self, directory, timeout)
+    def cache(
+        self, directory: Text, *, max_stale: float | None = None, timeout: float | None = None
+    ) -> Cache:
+        """Loads a directory into a cache. Raises Unavailable if that takes more than `timeout`.
+
+        `max_stale`: a read has every write that was acknowledged more than this many seconds before
+        it, or raises Unavailable after `timeout`. To know that, one read in each such period syncs.
+        """
+        cache = Cache(self, directory, timeout, max_stale)
         cache._begin()
         return cache
 

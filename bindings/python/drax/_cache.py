@@ -4,12 +4,17 @@ libdrax's thread follows the directory, and each read fetches the keys that have
 last one. A Python thread could not do that work: uWSGI does not let it run, and if it waits for the
 GIL while C code forks, the child hangs.
 
-Invariant: `_State.pairs` is the directory at `_State.revision`, and is never modified. The state is
-replaced in one assignment, so threads and signal handlers need no mutex.
+Invariants
+ 1. `_State.pairs` is the directory at `_State.revision`, and is never modified. The state is
+    replaced in one assignment, so threads and signal handlers need no mutex.
+ 2. The state has every write that was acknowledged before `Caching._synced`, because a successful
+    `sync` began then, and a sync is linearizable. That holds in a forked child too.
 """
 
 import contextlib
+import math
 import os
+import time
 import types
 from collections.abc import ItemsView, Iterator, KeysView, Mapping, ValuesView
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -20,8 +25,8 @@ from ._handle import Handle
 from ._native import bytes_of, ffi, lib
 from ._sleep import now
 from ._store import Store, has_gap, history_pages
-from ._values import Text, decode, encode
-from .errors import Closed, Timeout, Unavailable, Usage
+from ._values import Text, decode, directory_range, encode, milliseconds
+from .errors import Closed, Compacted, Timeout, Unavailable, Usage
 
 _CATCH_UP_S = 1.0  # for this long after a child has connected, its caches count as behind
 
@@ -32,6 +37,11 @@ _Pairs = types.MappingProxyType[str, bytes]
 def _name(key: Any) -> Any:
     """A key as the pairs have it."""
     return decode(bytes(key)) if isinstance(key, (bytes, bytearray, memoryview)) else key
+
+
+def _uptime() -> float:
+    """This clock also runs while the machine is suspended."""
+    return time.clock_gettime(time.CLOCK_BOOTTIME)
 
 
 class _State(NamedTuple):
@@ -52,13 +62,20 @@ else:
 class Caching(_Mapping):
     """The base of the blocking and the asyncio cache."""
 
-    def __init__(self, store: Store, directory: Text, timeout: float | None) -> None:
+    def __init__(
+        self, store: Store, directory: Text, timeout: float | None, max_stale: float | None = None
+    ) -> None:
         self._store, self._engine = store, store._engine
         self._directory = encode(directory, "a directory")
+        self._prefix = directory_range(directory)[0]
         self._timeout = self._engine.seconds(timeout)
+        if max_stale is not None:
+            milliseconds(max_stale, "max_stale")
+        self._max_stale = max_stale
+        self._synced = -math.inf  # by _uptime
         self._state = _State(-1, types.MappingProxyType({}))
         self._closed = False
-        self._process = os.getpid()  # where the cache has caught up
+        self._process = os.getpid()  # where the cache has caught up, or has its task
         self._source = self._source_open()
         self._subject = types.SimpleNamespace(address=self._source.address)
 
@@ -85,7 +102,10 @@ class Caching(_Mapping):
         return self._state.revision
 
     def __getitem__(self, key: Text) -> bytes:
-        return self.snapshot()[_name(key)]
+        value = self.get(key)
+        if value is None:
+            raise KeyError(_name(key))
+        return value
 
     def __iter__(self) -> Iterator[str]:
         return iter(self.snapshot())
@@ -93,14 +113,21 @@ class Caching(_Mapping):
     def __len__(self) -> int:
         return len(self.snapshot())
 
-    def __contains__(self, key: object) -> bool:
-        return _name(key) in self.snapshot()
+    def __contains__(self, key: Any) -> bool:
+        return self.get(key) is not None
 
     def __eq__(self, other: object) -> bool:
         return self.snapshot() == other
 
     def get(self, key: Text, default: Any = None) -> Any:
-        return self.snapshot().get(_name(key), default)
+        """Raises Usage for a key outside the directory, because that can never be in the cache."""
+        value = self.snapshot().get(_name(key))
+        if value is not None:
+            return value
+        if not encode(key).startswith(self._prefix):
+            advice = f"its keys are whole, and begin with {decode(self._prefix)!r}"
+            raise Usage(f"{_name(key)!r} is outside the cache's directory: {advice}")
+        return default
 
     def keys(self) -> KeysView[str]:
         return self.snapshot().keys()
@@ -113,6 +140,13 @@ class Caching(_Mapping):
 
     def __repr__(self) -> str:
         return f"<drax cache of {self._directory!r} at revision {self._state.revision}>"
+
+    def _age(self) -> float:
+        """The cache may lack the writes of this many seconds."""
+        return _uptime() - self._synced
+
+    def _too_old(self, reason: object) -> Unavailable:
+        return Unavailable(f"the cache may be older than {self._max_stale} s: {reason}")
 
     def _source_open(self) -> Handle:
         self._engine.enter()
@@ -144,8 +178,11 @@ class Caching(_Mapping):
                 raise
             return self._state
         old = self._state  # another thread may have been faster
-        is_newer = (new.cursor, new.revision) > (old.cursor, old.revision)
-        if new.source is self._source and (is_newer or old.source is not source):
+        if new.source is old.source:
+            is_newer = (new.cursor, new.revision) > (old.cursor, old.revision)
+        else:  # without a quorum, a new source starts from a node's copy, which can be older
+            is_newer = new.revision >= old.revision
+        if is_newer and new.source is self._source:
             self._state = new
         return self._state
 
@@ -194,7 +231,7 @@ def begin(self: Caching) -> Steps[None]:
 def sync(self: Caching, *, timeout: float | None = None) -> Steps[None]:
     """Waits until the cache has every change that was made before this call."""
     seconds = self._timeout if timeout is None else self._engine.seconds(timeout)
-    deadline = now() + seconds
+    began, deadline = _uptime(), now() + seconds
     first = max(self._refresh().revision, 0) + 1
     pages = yield from history_pages(self._store, self._directory, True, first, seconds)
     if has_gap(pages, first):
@@ -204,12 +241,21 @@ def sync(self: Caching, *, timeout: float | None = None) -> Steps[None]:
         revision = max((event["index"] for page in pages for event in page["events"]), default=0)
     if not (yield from _reach(self, revision, max(deadline - now(), 0))):
         raise Timeout("the cache did not catch up in time")
+    self._synced = max(self._synced, began)
+
+
+def renew(self: Caching) -> Steps[None]:
+    """As `sync`, for a cache that has reached `max_stale`. Raises Unavailable."""
+    try:
+        yield from sync(self)
+    except (Compacted, Timeout, Unavailable) as error:
+        raise self._too_old(error) from None
 
 
 def catch_up(self: Caching) -> Steps[None]:
     """Waits for the changes since a fork. The cache stays as it is if no node answers."""
     self._engine.enter()
-    if now() < self._engine.started + _CATCH_UP_S:
+    if self._max_stale is None and now() < self._engine.started + _CATCH_UP_S:
         with contextlib.suppress(Unavailable, Timeout):
             yield from sync(self)
     self._process = os.getpid()

@@ -24,6 +24,7 @@ from .errors import Closed
 
 _GRACE_STEPS = BRIEF_WAIT_MS + 50
 _GRACE_STEP_S = 0.001
+_call: Callable[[Any], int] = operator.call
 
 
 def _use() -> tuple[int, object]:
@@ -70,7 +71,7 @@ class Handle:
             if self.closed or target.closed:
                 raise Closed(self.closed or target.closed)
             waiting = functools.partial(function, target.out[0], *arguments)
-            code, _ = map(operator.call, (waiting, end))
+            code, _ = map(_call, (waiting, end))
             return code
         finally:
             self._uses.discard(use)

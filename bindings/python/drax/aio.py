@@ -8,6 +8,8 @@ import asyncio
 import contextlib
 import functools
 import inspect
+import os
+import weakref
 from collections.abc import AsyncIterator, Callable, Coroutine, Generator, Mapping
 from typing import Any, Concatenate, ParamSpec, Self, TypeVar
 
@@ -17,12 +19,14 @@ from ._node import Path
 from ._sleep import now
 from ._steps import suspend
 from ._values import Change, Text, encode, prefix_range
+from .errors import Closed, Error
 
 __all__ = ["Cache", "Client", "Election", "Grant", "Lease", "Lock", "Node", "Watch", "connect"]
 
 P = ParamSpec("P")
 T = TypeVar("T")
 
+_SYNC_RETRY_S = 0.1
 _tasks: set[asyncio.Task[None]] = set()  # a loop keeps only weak references to its tasks
 
 
@@ -35,6 +39,13 @@ def _method(
     return functools.wraps(steps)(method)
 
 
+def _task_start(work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+    task = asyncio.create_task(work)
+    _tasks.add(task)
+    task.add_done_callback(_tasks.discard)
+    return task
+
+
 class _Background:
     """Runs the `on_lost` callbacks of a lock, a grant or a lease, each in a task of its own."""
 
@@ -44,9 +55,7 @@ class _Background:
             if await suspend(steps) and inspect.isawaitable(result := callback()):
                 await result
 
-        task = asyncio.create_task(run())
-        _tasks.add(task)
-        task.add_done_callback(_tasks.discard)
+        _task_start(run())
 
 
 class Watch(_watch.Watching):
@@ -79,11 +88,61 @@ class Watch(_watch.Watching):
 
 
 class Cache(_cache.Caching):
-    """As `drax.Cache`. It is loaded by `await` or `async with`. Reads are not awaited."""
+    """As `drax.Cache`. It is loaded by `await` or `async with`. Reads are not awaited.
 
-    sync = _method(_cache.sync)
+    So with `max_stale`, a task syncs it at half that age, and a read that comes too late raises
+    Unavailable at once. If the task's loop has ended, the next read or `sync` starts another.
+    """
+
+    _sync = _method(_cache.sync)
     _begin = _method(_cache.begin)
     _changed = _method(_cache.changed)
+    _syncing: asyncio.Task[None] | None = None
+    _trouble = ""  # why the last sync in the background has failed
+
+    async def sync(self, *, timeout: float | None = None) -> None:
+        """Waits until the cache has every change that was made before this call."""
+        await self._sync(timeout=timeout)
+        self._syncing_start()
+
+    def snapshot(self) -> Mapping[str, bytes]:
+        """Returns the directory at one revision. It does not change, and costs no copy."""
+        if not self._max_stale or (age := self._age()) <= self._max_stale / 2:
+            return super().snapshot()
+        pairs = super().snapshot()
+        self._syncing_start()
+        if age > self._max_stale:
+            raise self._too_old(self._trouble or "no node answers, or the event loop was blocked")
+        return pairs
+
+    def close(self) -> None:
+        """Ends the cache's watch. Later reads raise Closed."""
+        super().close()
+        self._syncing_stop()
+
+    def _syncing_start(self) -> None:
+        task = self._syncing if self._process == os.getpid() else None
+        runs = task and not task.done() and task.get_loop().is_running()
+        if self._max_stale and not runs and asyncio._get_running_loop():
+            self._syncing_stop()
+            self._process = os.getpid()
+            self._syncing = _task_start(_keep_synced(weakref.ref(self), self._max_stale / 2))
+
+    def _syncing_stop(self) -> None:
+        if task := self._syncing:
+            _tasks.discard(task)
+            with contextlib.suppress(RuntimeError):  # the loop is closed
+                task.get_loop().call_soon_threadsafe(task.cancel)
+
+    async def _sync_noted(self) -> None:
+        """A failure is left for the reads to report."""
+        try:
+            await self._sync()
+            self._trouble = ""
+        except Closed:
+            raise
+        except Error as error:
+            self._trouble = str(error)
 
     async def updates(self) -> AsyncIterator[Mapping[str, bytes]]:
         """Yields a snapshot now, and again whenever the directory has changed."""
@@ -96,10 +155,24 @@ class Cache(_cache.Caching):
 
     async def __aenter__(self) -> Self:
         await self._begin()
+        if self._max_stale:
+            await self._sync_noted()
+            self._syncing_start()
         return self
 
     async def __aexit__(self, *_: object) -> None:
         self.close()
+
+
+async def _keep_synced(reference: weakref.ref[Cache], period: float) -> None:
+    """While it sleeps, it does not keep a discarded cache open."""
+    with contextlib.suppress(Closed):
+        while (cache := reference()) is not None:
+            if cache._age() >= period:
+                await cache._sync_noted()
+            pause = _SYNC_RETRY_S if cache._trouble else period - cache._age()
+            del cache
+            await asyncio.sleep(pause)
 
 
 class Grant(_Background, _grant.Granting):
@@ -303,9 +376,11 @@ class Client(_store.Store):
         found.id = number
         return found
 
-    def cache(self, directory: Text, *, timeout: float | None = None) -> Cache:
-        """A cache of a directory, for `await` or `async with`."""
-        return Cache(self, directory, timeout)
+    def cache(
+        self, directory: Text, *, max_stale: float | None = None, timeout: float | None = None
+    ) -> Cache:
+        """As `drax.Client.cache`, for `await` or `async with`."""
+        return Cache(self, directory, timeout, max_stale)
 
     async def save_snapshot(self, file: Path) -> int:
         """As `drax.Client.save_snapshot`. It runs in a thread, and continues if it is cancelled."""
