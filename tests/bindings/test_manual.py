@@ -24,7 +24,7 @@ from stranger import (
 
 PYTHON, GO = SOURCE / "bindings/python", SOURCE / "bindings/go"
 SHORT = ("watch", "lock", "elect")
-RECIPES = ("rate", "swap", "register", "lead")
+RECIPES = ("rate", "swap", "register", "lead", "periodic")
 READS_WITH = """
 import drax, inspect, sys
 for name, method in inspect.getmembers(drax.Client, inspect.isfunction):
