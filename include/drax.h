@@ -197,8 +197,9 @@ typedef enum {
     DRAX_THREAD_CALLS_BACK = 2 /* a second thread runs them, so they cannot delay renewals */
 } drax_thread_t;
 
-/* Starts a library thread that drives the client until drax_destroy, so that locks and elections
- * are renewed while the program computes or sleeps. The thread blocks all signals. Calling this
+/* Starts a library thread that drives the client until drax_destroy whenever no thread of the
+ * program waits in a call, so that submitted calls, watches and caches proceed while the program
+ * computes or sleeps. Locks and keepers do not need it. The thread blocks all signals. Calling this
  * again is harmless. DRAX_ERR_USAGE, DRAX_ERR_SYSTEM. */
 DRAX_API int drax_thread_start(drax_t *self, drax_thread_t what);
 
@@ -216,12 +217,11 @@ DRAX_API void drax_options_discovery_set(drax_options_t *self, bool enabled);
 /* put, atomic_put: the key goes with this lease (drax_lease_grant). 0: with none. */
 DRAX_API void drax_options_lease_set(drax_options_t *self, uint64_t lease);
 /* Whatever writes: only while the lock `key` is held under `token` (drax_lock_token); else
- * DRAX_ERR_LOCK_LOST, and nothing is written. A token of 0: no such condition. The key is copied.
- * For a lock of this program use drax_lock_fence: the token of a lost one is 0.
- * DRAX_ERR_NO_MEMORY. */
+ * DRAX_ERR_LOCK_LOST, and nothing is written. A lost lock's token is 0, with which every write
+ * fails. To remove the fence, pass an empty key and 0. The key is copied. DRAX_ERR_NO_MEMORY. */
 DRAX_API int drax_options_fence_set(drax_options_t *self, const void *key, size_t key_size,
                                     uint64_t token);
-/* put, atomic_put: the key goes away this long after the write. 0: it stays. */
+/* put, atomic_put: the key goes away this long after the write. 0: it stays. See also drax_add. */
 DRAX_API void drax_options_ttl_set(drax_options_t *self, uint64_t ttl_ms);
 /* get, exists, list, range: true answers from what the node has, without asking the cluster. */
 DRAX_API void drax_options_stale_set(drax_options_t *self, bool stale);
@@ -235,11 +235,21 @@ DRAX_API void drax_options_count_only_set(drax_options_t *self, bool count_only)
 DRAX_API void drax_options_count_set(drax_options_t *self, bool count);
 /* range: true gives the last keys first. */
 DRAX_API void drax_options_reverse_set(drax_options_t *self, bool reverse);
-/* history; watch and watch_tree as a request: the changes from this revision on. */
+/* history; watch and watch_tree as a request: the changes from this revision on. lock_list: the
+ * locks from this token on. */
 DRAX_API void drax_options_from_set(drax_options_t *self, uint64_t revision);
 /* list: begin after this whole key; size 0: from the start. The key is copied. DRAX_ERR_NO_MEMORY.
  */
 DRAX_API int drax_options_after_set(drax_options_t *self, const void *key, size_t key_size);
+
+#define DRAX_NO_VIEW UINT64_MAX
+
+/* list, range: reads all pages at the revision of the first. Pass 0 for the first page, and
+ * drax_result_view of each page for the next one. A limit then applies to the pages together, so
+ * lower it as they arrive. If the node no longer has the view, for example after a failover, the
+ * call fails with DRAX_ERR_COMPACTED: start again. A node of release 0.9.0 has no views, and reads
+ * each page at its current revision. DRAX_NO_VIEW is the default. */
+DRAX_API void drax_options_view_set(drax_options_t *self, uint64_t view);
 
 /* Read the fields that the options below add to a result with drax_field_find. PROTOCOL.md has the
  * details. */
@@ -294,6 +304,14 @@ DRAX_API int drax_get_try(drax_t *self, const void *key, size_t key_size,
 DRAX_API int drax_put(drax_t *self, const void *key, size_t key_size, const void *value,
                       size_t value_size, const drax_options_t *options, drax_result_t **out);
 
+/* value, index, revision. Adds `amount` to the decimal number in the key, in one step, and stores
+ * the new number in `*sum`, which may be NULL. A missing key counts as 0. The key keeps its TTL or
+ * lease, and a key that has neither gets the option ttl. DRAX_ERR_INVALID_ARGUMENT: the value is
+ * not a 64-bit integer, or the sum would not be one. Until an upgrade from release 0.9.0 is
+ * finished, the call repeats a compare-and-swap within its timeout. */
+DRAX_API int drax_add(drax_t *self, const void *key, size_t key_size, int64_t amount,
+                      const drax_options_t *options, int64_t *sum, drax_result_t **out);
+
 /* revision. DRAX_ERR_KEY_NOT_FOUND. */
 DRAX_API int drax_delete(drax_t *self, const void *key, size_t key_size,
                          const drax_options_t *options, drax_result_t **out);
@@ -307,12 +325,13 @@ DRAX_API int drax_exists_try(drax_t *self, const void *key, size_t key_size,
 
 /* pairs, more, revision: every key that begins with `directory` and a slash, in the order of bytes;
  * "" and "/" are the whole store. When `more` is true, the next page comes after the last key of
- * this one. Options: keys_only, limit, after, stale. DRAX_ERR_KEY_NOT_FOUND: nothing is there. */
+ * this one. Options: keys_only, limit, after, stale, view. DRAX_ERR_KEY_NOT_FOUND: nothing is
+ * there. */
 DRAX_API int drax_list(drax_t *self, const void *directory, size_t directory_size,
                        const drax_options_t *options, drax_result_t **out);
 
 /* pairs, count, more, revision: start <= key < end; an empty `end` means to the last key. Options:
- * limit, reverse, keys_only, count, count_only, stale. */
+ * limit, reverse, keys_only, count, count_only, stale, view. */
 DRAX_API int drax_range(drax_t *self, const void *start, size_t start_size, const void *end,
                         size_t end_size, const drax_options_t *options, drax_result_t **out);
 
@@ -382,10 +401,10 @@ DRAX_API int drax_lease_revoke(drax_t *self, uint64_t lease, const drax_options_
                                drax_result_t **out);
 
 /* A keeper renews a lease in the same way as locks are renewed (see drax_lock_t): at a third of its
- * ttl_ms, by whichever thread drives the client. The lease counts as lost when the cluster says
- * that it has ended, or when no renewal was confirmed within its ttl_ms by this machine's clock. So
- * the keeper knows of the loss before the lease's keys can expire, even without a connection. In
- * the child of a fork, the lease counts as lost. */
+ * ttl_ms, whatever the program does meanwhile. The lease counts as lost when the cluster says that
+ * it has ended, or when no renewal was confirmed within its ttl_ms by this machine's clock. So the
+ * keeper knows of the loss before the lease's keys can expire, even without a connection. In the
+ * child of a fork, the lease counts as lost. */
 typedef struct drax_keeper drax_keeper_t;
 
 /* A keeper that has not started yet. The caller ends it with drax_keeper_destroy, at the latest
@@ -400,7 +419,7 @@ DRAX_API void drax_keeper_destroy(drax_keeper_t **self);
 
 /* Renews the lease once, with the result and the errors of drax_lease_keepalive, and after a
  * success keeps renewing it. A keeper may be started again after a failure or a loss. Options:
- * timeout. DRAX_ERR_USAGE: it is running. */
+ * timeout. DRAX_ERR_USAGE: it is running. DRAX_ERR_SYSTEM: no thread could be started. */
 DRAX_API int drax_keeper_start(drax_keeper_t *self, const drax_options_t *options,
                                drax_result_t **out);
 
@@ -719,6 +738,9 @@ DRAX_API void drax_txn_exists(drax_txn_t *self, drax_branch_t branch, const void
                               size_t key_size);
 DRAX_API void drax_txn_put(drax_txn_t *self, drax_branch_t branch, const void *key, size_t key_size,
                            const void *value, size_t value_size, const drax_options_t *options);
+/* Its result has the sum as decimal text in `value`. It needs cluster version 6. */
+DRAX_API void drax_txn_add(drax_txn_t *self, drax_branch_t branch, const void *key, size_t key_size,
+                           int64_t amount, const drax_options_t *options);
 DRAX_API void drax_txn_delete(drax_txn_t *self, drax_branch_t branch, const void *key,
                               size_t key_size);
 /* `previous` as for drax_atomic_put (0: there must be no such key) and drax_atomic_delete. */
@@ -860,7 +882,11 @@ DRAX_API uint64_t drax_watch_compacted(drax_watch_t *self);
 
 /* A copy of a directory, which follows it whenever the client is driven, even if nobody reads it.
  * Its memory is proportional to the size of the directory. It always has whole revisions, keeps its
- * last state while no node is available, and continues on both sides of a fork. */
+ * last state while no node is available, and continues on both sides of a fork.
+ *
+ * If the cluster does not serve for 2 s, or for half of the client's timeout, a new cache starts
+ * from a stale read of up to 16 MiB, and reloads when the cluster is back. A node that has never
+ * had the data does not answer that read. */
 typedef struct drax_cache drax_cache_t;
 
 typedef struct drax_changes {
@@ -885,16 +911,24 @@ DRAX_API void drax_cache_destroy(drax_cache_t **self);
  * ended the cache's watch. *out is NULL after an error. */
 DRAX_API int drax_cache_changes(drax_cache_t *self, uint64_t cursor, drax_changes_t **out);
 
+/* Makes the cache add 1 to `*counter`, atomically, whenever drax_cache_changes may have new events
+ * or an error, so that a reader can skip that call while the number is unchanged. The counter must
+ * live until drax_cache_destroy. NULL: none. */
+DRAX_API void drax_cache_counter_set(drax_cache_t *self, uint64_t *counter);
+
 /* Sets *self to NULL; a NULL *self is allowed. */
 DRAX_API void drax_changes_destroy(drax_changes_t **self);
 
 /* ---- locks ---- */
 
 /* A lock is a key, held by one client at a time and passed on in the order in which they asked. It
- * ends by itself `ttl_ms` after its holder was last heard of, so it is renewed by this client, as
- * part of any call, drax_poll or drax_process. A program that holds locks must be in one of these
- * at least every third of the ttl_ms, or call drax_thread_start; drax_poll waits while a lock is
- * held. */
+ * ends by itself `ttl_ms` after its holder was last heard of, so the client renews it at a third
+ * of that time. The first lock or keeper starts a library thread for this, which blocks all signals
+ * and runs no callbacks. So a lock stays held while the program computes, sleeps or hangs.
+ * drax_poll waits while a lock is held.
+ *
+ * A lock creates its key if there is none, and deletes that key when it ends. A lock without a
+ * value can also guard an existing key that does not expire, and never changes its value. */
 typedef struct drax_lock drax_lock_t;
 
 /* No end to the waiting. */
@@ -912,12 +946,19 @@ DRAX_API int drax_lock_new(drax_t *self, const void *key, size_t key_size, uint6
  * does; no other thread may be using it otherwise. */
 DRAX_API void drax_lock_destroy(drax_lock_t **self);
 
+/* Makes later grants last `margin_ms` longer in the cluster. The lock still counts as lost here
+ * after its ttl_ms, so a holder that is cut off has the margin to stop its work before the next
+ * holder begins. A dead holder keeps the lock that much longer. */
+DRAX_API void drax_lock_margin_set(drax_lock_t *self, uint64_t margin_ms);
+
 /* Waits up to `wait_ms` for its turn; 0: tries once; DRAX_FOREVER. Keeps its place in the queue
  * over lost connections and changes of leader. DRAX_ERR_CANNOT_LOCK: the time is up.
  * DRAX_ERR_LOCK_LOST: it was granted, and over before that was known. DRAX_ERR_UNAVAILABLE,
  * DRAX_ERR_TIMEOUT: no server answered for the client's timeout after that; a grant that comes of
  * it ends after its ttl_ms. DRAX_ERR_USAGE: it is held. DRAX_ERR_INTERRUPTED: it has left the
- * queue. DRAX_ERR_FULL: 2,048 locks of this client wait.
+ * queue. DRAX_ERR_FULL: 2,048 locks of this client wait. DRAX_ERR_KEY_EXISTS: the key has a TTL
+ * or a lease, or the lock's value would replace data, or an etcd client uses the name for a lock.
+ * DRAX_ERR_SYSTEM: no thread could be started.
  *
  * A grant within a third of the ttl_ms counts as renewed when it was requested, so the next
  * renewal may be due at once. */
@@ -970,13 +1011,19 @@ typedef void drax_lock_lost_fn(void *arg, drax_lock_t *lock);
 DRAX_API void drax_lock_lost_set(drax_lock_t *self, drax_lock_lost_fn *lost, void *arg);
 
 /* key, value, index, lease (the token), revision: of the lock's current holder, or of an election's
- * leader. DRAX_ERR_KEY_NOT_FOUND if the lock is free, even if its key exists: a key that existed
- * before it was locked stays after the release, with the last holder's value. Options: timeout. */
+ * leader. DRAX_ERR_KEY_NOT_FOUND if the lock is free, even if its key exists. Options: timeout. */
 DRAX_API int drax_lock_holder(drax_t *self, const void *key, size_t key_size,
                               const drax_options_t *options, drax_result_t **out);
 /* The same without waiting, see drax_put_submit. */
 DRAX_API int drax_lock_holder_submit(drax_t *self, const void *key, size_t key_size,
                                      const drax_options_t *options, drax_done_fn *done, void *arg);
+
+/* locks, more, revision: the locks whose keys are in a range as for drax_range, in the order of
+ * their tokens. Each is a map of key, token, holder, waiters (the first 100, in order) and waiting
+ * (their total). A holder or waiter is a map of those of host, pid, age_ms and user that are known.
+ * While `more` is true, ask again from the last token plus 1. Options: from, stale. */
+DRAX_API int drax_lock_list(drax_t *self, const void *start, size_t start_size, const void *end,
+                            size_t end_size, const drax_options_t *options, drax_result_t **out);
 
 /* As drax_watch from 0, for a key that serves only as a lock. The key appears to exist only while
  * it is locked, so a release after which nobody holds the lock is always DRAX_EVENT_DELETE or
@@ -987,8 +1034,8 @@ DRAX_API int drax_watch_holder(drax_t *self, const void *key, size_t key_size, d
 
 /* An election is a lock whose value names who holds it: to campaign is to take it, to resign is to
  * release it, to observe is to watch its key, which serves nothing else. What is said of locks
- * holds: who is elected must drive the client, and is out of office `ttl_ms` after it was last
- * heard of. One thread may campaign while another observes. */
+ * holds: who is elected is out of office `ttl_ms` after it was last heard of. One thread may
+ * campaign while another observes. */
 typedef struct drax_election drax_election_t;
 
 /* The election at this key, which is copied. The caller ends it with drax_election_destroy, before
@@ -1128,6 +1175,7 @@ DRAX_API bool drax_result_exists(const drax_result_t *self);
 DRAX_API uint64_t drax_result_deleted(const drax_result_t *self);
 DRAX_API uint64_t drax_result_count(const drax_result_t *self);
 DRAX_API bool drax_result_more(const drax_result_t *self);
+DRAX_API uint64_t drax_result_view(const drax_result_t *self);
 DRAX_API size_t drax_result_pair_count(const drax_result_t *self);
 DRAX_API const void *drax_result_pair_key(const drax_result_t *self, size_t at, size_t *size);
 DRAX_API const void *drax_result_pair_value(const drax_result_t *self, size_t at, size_t *size);
@@ -1168,6 +1216,10 @@ DRAX_API const drax_field_t *drax_field_find(const drax_field_t *self, const cha
  * other items become 0 or NULL. Returns the number of maps that have the field. */
 DRAX_API size_t drax_field_column(const drax_field_t *self, const char *name, uint64_t *numbers,
                                   const char **bytes);
+/* Copies the bytes of such a column to `out`, one after the other, and their sizes to `sizes`.
+ * Returns their total size. If that is above `capacity`, `out` is incomplete. */
+DRAX_API size_t drax_field_column_copy(const drax_field_t *self, const char *name, uint64_t *sizes,
+                                       char *out, size_t capacity);
 
 /* ---- items: a request in one call, for languages in which a call into C is expensive ---- */
 
@@ -1187,12 +1239,13 @@ DRAX_API void drax_field_items(const drax_field_t *self, drax_item_t *out, size_
 
 /* Sets options from a map. Its names are after, alias, count, count_only, fence (an array of key
  * and token), from, full, keep_lease, keep_value, keys_only, lease, limit, pairs, previous,
- * reverse, revision, shallow, stale, timeout_ms, ttl_ms and with_keys. DRAX_ERR_USAGE: another
- * name, or a value of the wrong kind. DRAX_ERR_NO_MEMORY. */
+ * reverse, revision, shallow, stale, timeout_ms, ttl_ms, view and with_keys. DRAX_ERR_USAGE:
+ * another name, or a value of the wrong kind. DRAX_ERR_NO_MEMORY. */
 DRAX_API int drax_options_items_set(drax_options_t *self, const drax_item_t *map);
 
 /* As drax_future_poll, but first waits up to `wait_ms` for the outcome, or until drax_interrupt. A
- * result is written as by drax_field_items, and is borrowed from the future. */
+ * result is written as by drax_field_items, and is borrowed from the future. The caller drives the
+ * client while it waits, which is faster than to sleep on a notifier. */
 DRAX_API int drax_future_wait(drax_future_t *self, uint64_t wait_ms, drax_item_t *result,
                               size_t capacity);
 

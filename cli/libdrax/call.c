@@ -115,6 +115,7 @@ void call_destroy(call_t **self) {
     if (!call)
         return;
     buffer_free(&call->request);
+    buffer_free(&call->original);
     drax_result_destroy(&call->result);
     drax_result_destroy(&call->earlier);
     free(call);
@@ -148,6 +149,13 @@ bool call_continue(call_t *self) {
     if (self->request.failed)
         call_finish(self, DRAX_ERR_NO_MEMORY, NULL, NULL);
     return self->state == CALL_WAITING;
+}
+
+void call_overrule(call_t *self, int error, const char *detail) {
+    assert(self->state == CALL_DONE && error != 0);
+    drax_result_destroy(&self->result);
+    self->state = CALL_WAITING;
+    call_finish(self, error, detail, NULL);
 }
 
 void call_lost(call_t *self, uint64_t now_ms) {

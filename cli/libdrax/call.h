@@ -49,8 +49,8 @@ typedef struct client_id {
 typedef struct call call_t;
 
 /* For a call of several requests; called whenever it is DONE. Returns true if it has given the call
- * its next request, with call_continue. */
-typedef bool call_continues_fn(call_t *call);
+ * its next request, with call_continue. It may put another function in its place. */
+typedef bool call_continues_fn(drax_t *client, call_t *call);
 
 /* What to ask; everything is borrowed. */
 typedef struct call_spec {
@@ -102,6 +102,7 @@ struct call {
     call_continues_fn *continues;
     unsigned continued;     /* how many requests came before the present one */
     drax_result_t *earlier; /* NULL, or a result of one of them; owned */
+    buffer_t original;      /* empty, or the first of them, if the later ones are made from it */
 
     int error; /* DONE, and what follows */
     drax_result_t *result;
@@ -131,6 +132,9 @@ void call_finish(call_t *self, int error, const char *detail, drax_result_t *res
 /* From DONE back to WAITING, with the request that the caller has written into `request`. Returns
  * false, and leaves the call DONE with DRAX_ERR_NO_MEMORY, if that request is incomplete. */
 bool call_continue(call_t *self);
+
+/* Replaces the outcome of a call that is DONE by an error. */
+void call_overrule(call_t *self, int error, const char *detail);
 
 /* The connection it was sent on is lost: back to WAITING, or DONE when it must not be sent again.
  */

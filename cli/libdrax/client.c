@@ -90,13 +90,14 @@ void drax_destroy(drax_t **self) {
 
 /* ---- threads of its own ---- */
 
-static int threads_start(drax_t *self, size_t count) {
+int client_threads_start(drax_t *self, size_t count) {
+    if (self->wakeup.thread.fd < 0 && standby_open(&self->wakeup.thread, &self->wakeup) != 0)
+        return detail_set(self, DRAX_ERR_SYSTEM, "out of file descriptors");
     for (; self->thread_count < count; self->thread_count++)
         if (!thread_start(&self->threads[self->thread_count],
                           self->thread_count == 0 ? client_thread_drive : client_thread_call_back,
                           self))
-            return DRAX_ERR_SYSTEM;
-    self->threads_wanted = self->thread_count;
+            return detail_set(self, DRAX_ERR_SYSTEM, "cannot create a thread");
     return 0;
 }
 
@@ -106,7 +107,11 @@ int drax_thread_start(drax_t *self, drax_thread_t what) {
     client_enter(self);
     int error = client_refusal(self);
     if (error == 0)
-        error = detail_set(self, threads_start(self, what), "cannot create a thread");
+        error = client_threads_start(self, what);
+    if (error == 0) {
+        self->threads_wanted = self->thread_count;
+        standby_timer_set(&self->wakeup.thread, 0, 0); /* it may sleep until a renewal */
+    }
     client_exit(self);
     return error;
 }
@@ -114,6 +119,7 @@ int drax_thread_start(drax_t *self, drax_thread_t what) {
 static void threads_join(drax_t *self) {
     client_waiters_tell_all(self);
     client_nudge(self);
+    standby_timer_set(&self->wakeup.thread, 0, 0);
     client_exit(self);
     for (size_t i = 0; i < self->thread_count; i++)
         (void) pthread_join(self->threads[i], NULL);
@@ -155,7 +161,7 @@ void client_enter(drax_t *self) {
     if (!self->closing && !self->context)
         child_open(self);
     if (!self->closing && self->context && self->thread_count < self->threads_wanted)
-        (void) threads_start(self, self->threads_wanted); /* else at the next use */
+        (void) client_threads_start(self, self->threads_wanted); /* else at the next use */
 }
 
 void client_exit(drax_t *self) {

@@ -8,6 +8,7 @@
  *   lock.c      locks;  keeper.c   leases, kept alive;  holder.c   who holds a lock
  *   target.c    what `endpoints` stand for;  keys.c   files of keys
  *   wakeup.c    the descriptors: what the driver waits for, and what a host's event loop does
+ *   fallback/   requests that an older cluster refuses
  *   failover.c  whether another endpoint serves better
  *   discovery.c which endpoints there are;  context.c   starting ZeroMQ safely
  *   identity.c  which cluster the client belongs to
@@ -49,19 +50,26 @@ typedef struct waiter {
     struct waiter *previous, *next;
 } waiter_t;
 
+/* What wakes a thread that drives only when nobody else does: a host's event loop, or the client's
+ * own thread. -1: not there. */
+typedef struct standby {
+    int fd;     /* epoll: network_fd and timer_fd */
+    bool rests; /* it does not tell of network_fd */
+    int timer_fd;
+    uint64_t timer_ms; /* what it is set to; UINT64_MAX: nothing */
+} standby_t;
+
 /* See wakeup.c. -1: not there. */
 typedef struct wakeup {
     int network_fd;  /* epoll: the connections and wake_fd; the driver waits for it */
     atomic_int wake_fd; /* eventfd: ends the driver's wait */
     bool woken;      /* wake_fd has been written to and not read since */
     bool wake_seen;  /* the driver found it readable: wakeup_signal does not set `woken` */
-    int host_fd;     /* epoll: network_fd and the next two; drax_fd gives it */
-    bool host_rests; /* a thread drives, so host_fd tells of done_fd alone */
+    standby_t host;  /* drax_fd gives its descriptor, which also tells of done_fd */
     int done_fd;     /* eventfd: a call has completed, and its callback is still to come */
     bool done;       /* done_fd has been written to */
     bool processing; /* the driver is drax_process, which makes the callbacks next */
-    int timer_fd;
-    uint64_t timer_ms; /* what it is set to; UINT64_MAX: nothing */
+    standby_t thread;
 } wakeup_t;
 
 /* A message of a watch to its server, on its way. */
@@ -89,6 +97,7 @@ typedef struct keepers {
     TAILQ_HEAD(, drax_keeper) lost;      /* those whose callback is still to come */
     timers_t timers;                     /* of those that are CONFIRMING or ALIVE */
     size_t alive;
+    size_t renewing;  /* renewals under way */
     int64_t slept_ms; /* how far CLOCK_BOOTTIME was ahead when all timers were last set */
 } keepers_t;
 
@@ -145,7 +154,8 @@ struct drax {
     futures_t futures;
     notifiers_t notifiers;
     pthread_t threads[DRAX_THREAD_CALLS_BACK]; /* the first drives, the second calls back */
-    size_t thread_count, threads_wanted;
+    size_t thread_count;
+    size_t threads_wanted; /* by drax_thread_start; 0: the first thread only renews leases */
     atomic_bool interrupted; /* set by signal handlers, and so the next */
     atomic_uint interrupts;
     unsigned interrupts_told; /* to the waiters */
@@ -182,6 +192,8 @@ void client_enter(drax_t *self);
 void client_exit(drax_t *self);
 /* 0, or why nothing new can begin: DRAX_ERR_CLOSED, DRAX_ERR_SYSTEM. */
 int client_refusal(const drax_t *self);
+/* Starts the first `count` of `threads`, unless they run. DRAX_ERR_SYSTEM, with its detail set. */
+int client_threads_start(drax_t *self, size_t count);
 /* detail_set for an error without a sentence, with the lock free. */
 int client_fail(drax_t *self, int error);
 
@@ -217,6 +229,10 @@ bool client_callbacks_ready(const drax_t *self);
 
 /* Puts a call among the pending. DRAX_ERR_FULL and those of call_new. */
 int client_call_submit(drax_t *self, const call_spec_t *spec, uint64_t deadline_ms, call_t **out);
+
+/* Gives a pending write the client's next seq. If that would be too far ahead of the oldest write,
+ * it sets the call's seq to 0 and returns false. */
+bool client_call_renumber(drax_t *self, call_t *call);
 
 /* Moves a call that reached DONE out of `pending`, and wakes who waits for it. */
 void client_call_settle(drax_t *self, call_t *call);
@@ -277,13 +293,21 @@ void wakeup_signal(const wakeup_t *self);
 void wakeup_take(wakeup_t *self);
 /* Waits until a connection, which learns of it, or wakeup_send has something. */
 void wakeup_wait(const wakeup_t *self, uint64_t wait_ms);
-/* Makes host_fd. DRAX_ERR_SYSTEM. */
+/* Opens `host`. DRAX_ERR_SYSTEM. */
 int wakeup_host_open(wakeup_t *self);
-/* While a thread drives, the network and the timers are not the host's business. */
-void wakeup_host_rest(wakeup_t *self, bool rests);
-/* What a host's event loop is to see: that calls have completed, and when it is to look again. Both
- * do nothing without drax_fd. */
+/* Tells a host's event loop that calls have completed. It does nothing without drax_fd. */
 void wakeup_done_set(wakeup_t *self, bool done);
-void wakeup_timer_set(wakeup_t *self, uint64_t next_ms, uint64_t now_ms);
+
+/* A standby begins resting. DRAX_ERR_SYSTEM. The functions after this one do nothing unless it is
+ * open. */
+int standby_open(standby_t *self, const wakeup_t *wakeup);
+/* While another thread drives, the network is not this one's business. */
+void standby_rest(standby_t *self, const wakeup_t *wakeup, bool rests);
+/* When it is to look again. */
+void standby_timer_set(standby_t *self, uint64_t next_ms, uint64_t now_ms);
+/* For a thread that has woken and finds another driving: it sleeps until that one leaves. */
+void standby_yield(standby_t *self, const wakeup_t *wakeup);
+/* Without the lock. */
+void standby_wait(const standby_t *self);
 
 #endif

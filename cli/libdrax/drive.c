@@ -5,6 +5,11 @@
  * over to one of those who wait. So threads share the connection, and each other's calls go out at
  * once.
  *
+ * The client's own thread never waits as the driver. It sleeps as a host's event loop does, and
+ * takes a turn when something is due and nobody else drives. So a caller drives its own call, which
+ * saves waking two threads. Unless drax_thread_start has asked for more, the thread wakes only for
+ * the renewal of leases.
+ *
  * Invariants
  *  1. Callbacks run with the lock free, from drax_poll, drax_process, drax_destroy and the thread
  *     that was started for them alone.
@@ -230,11 +235,11 @@ int drax_poll(drax_t *self, uint64_t timeout_ms) {
 int drax_fd(drax_t *self) {
     client_enter(self);
     int error = client_refusal(self);
-    if (error == 0 && self->wakeup.host_fd < 0 && (error = wakeup_host_open(&self->wakeup)) == 0) {
+    if (error == 0 && self->wakeup.host.fd < 0 && (error = wakeup_host_open(&self->wakeup)) == 0) {
         wakeup_done_set(&self->wakeup, client_callbacks_ready(self));
         wakeup_send(&self->wakeup); /* the first drax_process sets the timer */
     }
-    int fd = error == 0 ? self->wakeup.host_fd : detail_set(self, error, NULL);
+    int fd = error == 0 ? self->wakeup.host.fd : detail_set(self, error, NULL);
     client_exit(self);
     return fd;
 }
@@ -252,7 +257,7 @@ int drax_process(drax_t *self) {
     client_enter(self);
     int error = detail_set(self, client_refusal(self), NULL);
     if (self->driven) {
-        wakeup_host_rest(&self->wakeup, true);
+        standby_yield(&self->wakeup.host, &self->wakeup);
     } else if (error == 0) {
         self->wakeup.processing = true;
         client_flush(self);
@@ -272,11 +277,36 @@ size_t drax_pending(drax_t *self) {
     return pending;
 }
 
+/* Whether the client's own thread is to see to the network, and not only to the next renewal. */
+static bool thread_follows(const drax_t *self) {
+    return self->threads_wanted > 0 || self->keepers.renewing > 0;
+}
+
+/* Says what is to wake that thread. While callers wait, one of them drives next (invariant 3). */
+static void thread_plan(drax_t *self, uint64_t now_ms) {
+    standby_t *thread = &self->wakeup.thread;
+    if (thread->fd < 0 || self->closing)
+        return;
+    bool follows = thread_follows(self) && !self->waiters;
+    standby_rest(thread, &self->wakeup, !follows);
+    standby_timer_set(
+        thread, follows ? router_next_ms(self) : timers_next_ms(&self->keepers.timers), now_ms);
+}
+
 void *client_thread_drive(void *client) {
     drax_t *self = client;
     client_enter(self);
-    while (!self->closing)
-        step(self, self->threads, client_deadline(DRAX_FOREVER), false);
+    while (!self->closing) {
+        if (self->driven)
+            standby_yield(&self->wakeup.thread, &self->wakeup);
+        else if (thread_follows(self) || clock_now_ms() >= timers_next_ms(&self->keepers.timers))
+            client_flush(self);
+        else
+            thread_plan(self, clock_now_ms());
+        client_exit(self);
+        standby_wait(&self->wakeup.thread);
+        client_enter(self);
+    }
     client_exit(self);
     return NULL;
 }
@@ -316,6 +346,8 @@ static void waiter_wait(drax_t *self, const void *what, uint64_t until_ms) {
 
 static void turn(drax_t *self, uint64_t until_ms, bool look) {
     self->driven = true;
+    if (until_ms != 0) /* otherwise the lock stays held, and the thread cannot interfere */
+        standby_rest(&self->wakeup.thread, &self->wakeup, true);
     router_turn(self, until_ms, look);
     self->driven = false;
 }
@@ -334,7 +366,7 @@ int client_drive_until(drax_t *self, client_reached_fn *reached, const void *wha
 }
 
 void client_nudge(drax_t *self) {
-    if (self->driven || self->wakeup.host_fd >= 0)
+    if (self->driven || self->wakeup.host.fd >= 0 || self->threads_wanted > 0)
         wakeup_send(&self->wakeup);
 }
 
@@ -347,13 +379,14 @@ void client_flush(drax_t *self) {
     leave(self);
 }
 
-/* Nobody drives now: one of those who wait is to, or the host's event loop. */
+/* Nobody drives now: one of those who wait is to, the host's event loop, or the client's thread. */
 static void leave(drax_t *self) {
     if (self->waiters)
         (void) pthread_cond_signal(&self->waiters->changed);
-    wakeup_host_rest(&self->wakeup, false);
-    if (self->wakeup.host_fd >= 0)
-        wakeup_timer_set(&self->wakeup, router_next_ms(self), self->turned_ms);
+    standby_rest(&self->wakeup.host, &self->wakeup, false);
+    if (self->wakeup.host.fd >= 0)
+        standby_timer_set(&self->wakeup.host, router_next_ms(self), self->turned_ms);
+    thread_plan(self, self->turned_ms);
 }
 
 void client_waiters_tell(drax_t *self, const void *what) {
@@ -374,12 +407,15 @@ static bool is_counted(const call_spec_t *spec) {
     return spec->kind == CALL_WRITE && !spec->session;
 }
 
+static bool seq_free(const drax_t *self) {
+    const call_t *oldest = self->oldest_write;
+    return !(oldest && self->seq + 1 - oldest->seq >= CLIENT_WRITES_AHEAD);
+}
+
 static bool has_room(const drax_t *self, const call_spec_t *spec) {
     if (spec->of_lock)
         return self->lock_call_count < (spec->patience_ms ? CLIENT_LOCK_WAITS : CLIENT_LOCK_SLOTS);
-    const call_t *oldest = is_counted(spec) ? self->oldest_write : NULL;
-    return self->pending_count < CLIENT_SLOTS &&
-           !(oldest && self->seq + 1 - oldest->seq >= CLIENT_WRITES_AHEAD);
+    return self->pending_count < CLIENT_SLOTS && (!is_counted(spec) || seq_free(self));
 }
 
 static size_t *count_of(drax_t *self, const call_t *call) {
@@ -430,6 +466,13 @@ int client_call_submit(drax_t *self, const call_spec_t *spec, uint64_t deadline_
     return 0;
 }
 
+bool client_call_renumber(drax_t *self, call_t *call) {
+    pending_unlink(self, call); /* the writes are listed in the order of their seqs */
+    call->seq = seq_free(self) ? ++self->seq : 0;
+    pending_append(self, call);
+    return call->seq != 0;
+}
+
 static void pending_remove(drax_t *self, call_t *call) {
     assert(self->slots[call->msgid % CLIENT_TABLE] == call);
     self->slots[call->msgid % CLIENT_TABLE] = NULL;
@@ -439,9 +482,9 @@ static void pending_remove(drax_t *self, call_t *call) {
 
 void client_call_settle(drax_t *self, call_t *call) {
     assert(call->state == CALL_DONE);
-    if (call->continues && call->continues(call)) {
-        pending_unlink(self, call);
-        pending_append(self, call);
+    if (call->continues && call->continues(self, call)) {
+        self->unsent = self->pending.first; /* it keeps its place */
+        schedule_call(self, call);
         return;
     }
     pending_remove(self, call);

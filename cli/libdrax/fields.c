@@ -61,6 +61,10 @@ bool drax_result_more(const drax_result_t *self) {
     return drax_field_bool(field(self, "more"));
 }
 
+uint64_t drax_result_view(const drax_result_t *self) {
+    return drax_field_uint(field(self, "view"));
+}
+
 size_t drax_result_pair_count(const drax_result_t *self) {
     return drax_field_count(field(self, "pairs"));
 }
@@ -94,6 +98,20 @@ size_t drax_field_column(const drax_field_t *self, const char *name, uint64_t *n
         found += item != NULL;
     }
     return found;
+}
+
+size_t drax_field_column_copy(const drax_field_t *self, const char *name, uint64_t *sizes,
+                              char *out, size_t capacity) {
+    size_t total = 0;
+    for (size_t at = 0, count = drax_field_count(self); at < count; at++) {
+        size_t size;
+        const void *data = drax_field_bytes(drax_field_find(drax_field_at(self, at), name), &size);
+        if (size > 0 && total + size <= capacity)
+            memcpy(out + total, data, size);
+        sizes[at] = size;
+        total += size;
+    }
+    return total;
 }
 
 static drax_item_t item_of(const drax_field_t *field) {

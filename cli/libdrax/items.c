@@ -33,6 +33,7 @@ static const struct {
     {"stale", .flag_set = drax_options_stale_set},
     {"timeout_ms", .number_set = drax_options_timeout_set},
     {"ttl_ms", .number_set = drax_options_ttl_set},
+    {"view", .number_set = drax_options_view_set},
     {"with_keys", .flag_set = drax_options_with_keys_set},
 };
 
@@ -115,6 +116,6 @@ int drax_future_call(drax_t *self, const char *method, drax_request_kind_t kind,
         drax_options_destroy(&chosen);
         return client_fail(self, error);
     }
-    drax_future_request(*out, &request, &chosen);
+    future_request(*out, &request, &chosen, wait_ms > 0);
     return drax_future_wait(*out, wait_ms, result, capacity);
 }

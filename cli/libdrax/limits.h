@@ -6,6 +6,7 @@
 #define CLIENT_CONNECTIONS (CLIENT_ENDPOINTS + CLIENT_ENDPOINTS) /* given and learned */
 #define CLIENT_TIMEOUT_MS 5000u
 #define CLIENT_ID_BYTES 16u
+#define CLIENT_HOST_BYTES 256u  /* the name of this host, with its NUL */
 #define CLIENT_METHOD_BYTES 32u /* the name of a method, with its NUL */
 
 /* Calls under way at once. Locks have room of their own, of which those that wait leave a part to
@@ -45,6 +46,10 @@
 /* Pause before a call that was answered UNAVAILABLE or TIMEOUT is sent again; doubles each time. */
 #define CLIENT_RETRY_MIN_MS 20u
 #define CLIENT_RETRY_MAX_MS 320u
+
+/* The longest pause after a conflict of a compare-and-swap starts at 2 ms, and doubles up to 2 to
+ * the power of this. */
+#define CLIENT_CONFLICT_DOUBLINGS 6u
 
 /* See failover.h. A step is this part of a call's time, and no longer than STEP_MS. A node that
  * only has watches, or locks that wait, is probed every QUIET_MS. */
@@ -88,5 +93,8 @@
 
 /* A cache remembers this many more deleted keys than it has existing keys. */
 #define CLIENT_CACHE_DELETIONS 1024u
+/* A new cache waits this long for the cluster, which outlasts an election, before it starts from a
+ * stale read. */
+#define CLIENT_CACHE_PATIENCE_MS 2000u
 
 #endif

@@ -13,9 +13,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
+#include <unistd.h>
 
 #include "broker/base/clock.h"
 #include "cli/libdrax/async/schedule.h"
+#include "cli/libdrax/fallback/fallback.h"
 #include "cli/libdrax/features/keeper.h"
 #include "cli/libdrax/options.h"
 
@@ -23,6 +25,7 @@ struct drax_lock {
     drax_keeper_t keeper; /* first, so that both have one address; its lease is the token */
     size_t key_size, value_size;
     bool has_value;
+    uint64_t margin_ms; /* the lease is this much longer than the keeper assumes */
     client_id_t id; /* chosen while seq is 0 */
     uint64_t seq;
     call_t *request;   /* NULL, or the call that waits for the grant */
@@ -67,11 +70,23 @@ int drax_lock_new(drax_t *self, const void *key, size_t key_size, uint64_t ttl_m
     return 0;
 }
 
+void drax_lock_margin_set(drax_lock_t *self, uint64_t margin_ms) {
+    client_enter(self->keeper.client);
+    self->margin_ms = margin_ms;
+    client_exit(self->keeper.client);
+}
+
 /* Sends the request; a server that cannot be reached is waited for as long as for the lock. */
 static int lock_ask(drax_lock_t *self, uint64_t wait_ms) {
     drax_t *client = self->keeper.client;
     bool forever = wait_ms == DRAX_FOREVER;
-    drax_options_t options = {.ttl_ms = self->keeper.ttl_ms,
+    char host[CLIENT_HOST_BYTES] = "";
+    (void) gethostname(host, sizeof host - 1);
+    uint64_t lease_ms;
+    if (ckd_add(&lease_ms, self->keeper.ttl_ms, self->margin_ms))
+        return DRAX_ERR_USAGE;
+    drax_options_t options = {.ttl_ms = lease_ms,
+                              .host = host,
                               .has_wait = !forever,
                               .wait_ms = wait_ms,
                               .has_value = self->has_value,
@@ -84,7 +99,8 @@ static int lock_ask(drax_lock_t *self, uint64_t wait_ms) {
                               .session = &self->id,
                               .session_seq = self->seq + 1,
                               .patience_ms = wait_ms,
-                              .of_lock = true};
+                              .of_lock = true,
+                              .continues = fallback_of("lock")};
     uint64_t spare_ms = client->timeout_ms;
     uint64_t until_ms = client_deadline(forever ? UINT64_MAX : wait_ms) + (forever ? 0 : spare_ms);
     self->asked_ms = clock_boot_ms();
@@ -237,9 +253,7 @@ int drax_lock_release_submit(drax_lock_t *self, drax_done_fn *done, void *arg) {
 
 int drax_lock_fence(drax_lock_t *self, drax_options_t *options) {
     uint64_t token = drax_lock_token(self);
-    /* No lock ever has the highest token: who overlooks the error still writes nothing. */
-    int error = drax_options_fence_set(options, self->bytes, self->key_size,
-                                       token != 0 ? token : LIMIT_INTEGER);
+    int error = drax_options_fence_set(options, self->bytes, self->key_size, token);
     return client_fail(self->keeper.client, error == 0 && token == 0 ? DRAX_ERR_LOCK_LOST : error);
 }
 

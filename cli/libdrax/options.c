@@ -4,8 +4,10 @@
 #include <endian.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "broker/keys/keys.h"
+#include "cli/libdrax/limits.h"
 
 drax_options_t *drax_options_new(void) {
     return calloc(1, sizeof(drax_options_t));
@@ -97,6 +99,11 @@ void drax_options_pairs_set(drax_options_t *self, bool pairs) {
 
 void drax_options_revision_set(drax_options_t *self, uint64_t revision) {
     self->revision = revision;
+}
+
+void drax_options_view_set(drax_options_t *self, uint64_t view) {
+    self->has_view = view != DRAX_NO_VIEW;
+    self->view = view;
 }
 
 /* Replaces bytes that are owned. */
@@ -240,7 +247,14 @@ void options_pack(map_t *map, const drax_options_t *self) {
         map_uint(map, "wait_ms", self->wait_ms);
     if (self->has_value)
         pack_bin(map_entry(map, "value"), self->value.data, self->value.size);
-    if (self->fence_token != 0) {
+    if (self->host) {
+        text_pack(map, "host", self->host);
+        map_uint(map, "pid", (uint64_t) getpid());
+        map_uint(map, "heartbeat_ms", CLIENT_HEARTBEAT_MS);
+    }
+    if (self->has_view)
+        map_uint(map, "view", self->view);
+    if (self->fence_key || self->fence_token != 0) {
         pack_array(map_entry(map, "fence"), 2);
         pack_key(map->out, self->fence_key, self->fence_key_size);
         pack_uint(map->out, self->fence_token);

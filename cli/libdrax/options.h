@@ -24,8 +24,11 @@ struct drax_options {
     uint64_t wait_ms;
     bool has_value;
     slice_t value;        /* lock; borrowed */
-    uint64_t fence_token; /* 0: none */
-    uint8_t *fence_key;   /* owned */
+    const char *host;     /* lock: who asks, with its pid; borrowed; NULL: not told */
+    bool has_view;
+    uint64_t view;
+    uint64_t fence_token;
+    uint8_t *fence_key;   /* owned; NULL with a token of 0: no fence */
     size_t fence_key_size;
     bool stale, keys_only, count_only, uncounted, reverse;
     bool full, previous, shallow, whole, keep_value, keep_lease, with_keys, no_pairs;

@@ -9,6 +9,7 @@
 #include "broker/limits.h"
 #include "broker/pack/pack.h"
 #include "cli/libdrax/client.h"
+#include "cli/libdrax/fallback/fallback.h"
 
 /* The payload and the list of parameters are two levels themselves. */
 #define REQUEST_DEPTH (LIMIT_NESTING - 2)
@@ -145,7 +146,8 @@ int request_spec(const drax_request_t *self, const drax_options_t *options, call
                          .kind = self->kind,
                          .options = options,
                          .param_count = self->count,
-                         .packed = {self->params.data, self->params.size}};
+                         .packed = {self->params.data, self->params.size},
+                         .continues = fallback_of(self->method)};
     return 0;
 }
 

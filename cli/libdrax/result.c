@@ -122,6 +122,10 @@ const drax_field_t *drax_result_map(const drax_result_t *self) {
     return self ? (const drax_field_t *) self->map : NULL;
 }
 
+void result_narrow(drax_result_t *self, const drax_field_t *map) {
+    self->map = (const msgpack_object *) map;
+}
+
 /* str and bin have the same layout in msgpack-c's union; both are bytes here. */
 static bool is_bytes(const msgpack_object *object) {
     static_assert(offsetof(msgpack_object, via.str.ptr) == offsetof(msgpack_object, via.bin.ptr) &&

@@ -33,4 +33,7 @@ typedef enum {
  * the notification of a watch, whose map is the result. IGNORED: another notification. */
 answer_kind_t answer_decode(answer_t *out, zmq_msg_t *message);
 
+/* Makes one of the result's own maps the result, such as that of an operation of a transaction. */
+void result_narrow(drax_result_t *self, const drax_field_t *map);
+
 #endif

@@ -2,7 +2,9 @@
 #include <endian.h>
 #include <string.h>
 
+#include "broker/base/decimal.h"
 #include "cli/libdrax/client.h"
+#include "cli/libdrax/fallback/fallback.h"
 #include "cli/libdrax/options.h"
 
 static param_t key_param(const void *key, size_t size) {
@@ -29,8 +31,12 @@ static int call0(drax_t *self, const char *method, call_kind_t kind, const drax_
 
 static int call1(drax_t *self, const char *method, call_kind_t kind, param_t first,
                  const drax_options_t *options, drax_result_t **out) {
-    const call_spec_t spec = {
-        .method = method, .kind = kind, .options = options, .param_count = 1, .params = {first}};
+    const call_spec_t spec = {.method = method,
+                              .kind = kind,
+                              .options = options,
+                              .param_count = 1,
+                              .params = {first},
+                              .continues = fallback_of(method)};
     return client_call(self, &spec, out);
 }
 
@@ -40,7 +46,8 @@ static int call2(drax_t *self, const char *method, call_kind_t kind, param_t fir
                               .kind = kind,
                               .options = options,
                               .param_count = 2,
-                              .params = {first, second}};
+                              .params = {first, second},
+                              .continues = fallback_of(method)};
     return client_call(self, &spec, out);
 }
 
@@ -56,6 +63,27 @@ int drax_put(drax_t *self, const void *key, size_t key_size, const void *value, 
              const drax_options_t *options, drax_result_t **out) {
     return call2(self, "put", CALL_WRITE, key_param(key, key_size), value_param(value, value_size),
                  options, out);
+}
+
+int drax_add(drax_t *self, const void *key, size_t key_size, int64_t amount,
+             const drax_options_t *options, int64_t *sum, drax_result_t **out) {
+    char digits[DECIMAL_BYTES];
+    const slice_t text = decimal_write(amount, digits);
+    drax_result_t *result;
+    int error = call2(self, "add", CALL_WRITE, key_param(key, key_size),
+                      value_param(text.data, text.size), options, &result);
+    slice_t value;
+    int64_t number = 0;
+    value.data = drax_result_value(result, &value.size);
+    if (error == 0 && !decimal_parse(value, &number))
+        error = client_fail(self, DRAX_ERR_PROTOCOL);
+    if (error != 0 || !out)
+        drax_result_destroy(&result);
+    if (sum)
+        *sum = number;
+    if (out)
+        *out = result;
+    return error;
 }
 
 int drax_delete(drax_t *self, const void *key, size_t key_size, const drax_options_t *options,
@@ -137,6 +165,12 @@ int drax_lease_find(drax_t *self, int64_t alias, const drax_options_t *options,
 int drax_lease_revoke(drax_t *self, uint64_t lease, const drax_options_t *options,
                       drax_result_t **out) {
     return call1(self, "lease_revoke", CALL_WRITE, number_param(lease), options, out);
+}
+
+int drax_lock_list(drax_t *self, const void *start, size_t start_size, const void *end,
+                   size_t end_size, const drax_options_t *options, drax_result_t **out) {
+    return call2(self, "lock_list", CALL_READ, key_param(start, start_size),
+                 call_end_param(end, end_size), options, out);
 }
 
 int drax_ping(drax_t *self, const drax_options_t *options, drax_result_t **out) {

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/decimal.h"
 #include "broker/limits.h"
 #include "cli/libdrax/client.h"
 #include "cli/libdrax/options.h"
@@ -199,6 +200,16 @@ void drax_txn_put(drax_txn_t *self, drax_branch_t branch, const void *key, size_
                   const void *value, size_t value_size, const drax_options_t *options) {
     const operation_t operation = {
         "put", 2, {{PARAM_KEY, {key, key_size}, 0}, {PARAM_VALUE, {value, value_size}, 0}}};
+    operation_add(self, branch, &operation, options);
+}
+
+void drax_txn_add(drax_txn_t *self, drax_branch_t branch, const void *key, size_t key_size,
+                  int64_t amount, const drax_options_t *options) {
+    char digits[DECIMAL_BYTES];
+    const operation_t operation = {
+        "add",
+        2,
+        {{PARAM_KEY, {key, key_size}, 0}, {PARAM_VALUE, decimal_write(amount, digits), 0}}};
     operation_add(self, branch, &operation, options);
 }
 

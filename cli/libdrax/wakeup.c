@@ -1,6 +1,7 @@
 /* wakeup.c: the client's descriptors.
  *
- *   host_fd  = epoll { network_fd, done_fd, timer_fd }      for a host's event loop
+ *   host.fd    = epoll { network_fd, done_fd, timer_fd }      for a host's event loop
+ *   thread.fd  = epoll { network_fd, timer_fd }               for the client's own thread
  *   network_fd = epoll { every socket and monitor, wake_fd }  for the driver
  *
  * A ZeroMQ socket's descriptor tells that something has changed, once; its event carries where its
@@ -25,8 +26,8 @@ static int watch_add(int epoll_fd, int fd) {
 }
 
 int wakeup_open(wakeup_t *self) {
-    *self = (wakeup_t){
-        .wake_fd = -1, .host_fd = -1, .done_fd = -1, .timer_fd = -1, .timer_ms = UINT64_MAX};
+    const standby_t closed = {.fd = -1, .timer_fd = -1};
+    *self = (wakeup_t){.wake_fd = -1, .done_fd = -1, .host = closed, .thread = closed};
     self->network_fd = epoll_create1(EPOLL_CLOEXEC);
     self->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (self->network_fd < 0 || self->wake_fd < 0)
@@ -42,14 +43,19 @@ static void fd_close(int *fd) {
     *fd = -1;
 }
 
-static void host_close(wakeup_t *self) {
-    fd_close(&self->host_fd);
-    fd_close(&self->done_fd);
+static void standby_close(standby_t *self) {
+    fd_close(&self->fd);
     fd_close(&self->timer_fd);
+}
+
+static void host_close(wakeup_t *self) {
+    standby_close(&self->host);
+    fd_close(&self->done_fd);
 }
 
 void wakeup_close(wakeup_t *self) {
     host_close(self);
+    standby_close(&self->thread);
     fd_close(&self->network_fd);
     int wake_fd = atomic_exchange(&self->wake_fd, -1);
     fd_close(&wake_fd);
@@ -87,31 +93,19 @@ void wakeup_wait(const wakeup_t *self, uint64_t wait_ms) {
 /* ---- a host's event loop ---- */
 
 int wakeup_host_open(wakeup_t *self) {
-    self->host_fd = epoll_create1(EPOLL_CLOEXEC);
     self->done_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    self->timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
-    if (self->host_fd >= 0 && self->done_fd >= 0 && self->timer_fd >= 0 &&
-        watch_add(self->host_fd, self->network_fd) == 0 &&
-        watch_add(self->host_fd, self->done_fd) == 0 &&
-        watch_add(self->host_fd, self->timer_fd) == 0)
-        return 0;
-    host_close(self);
-    return DRAX_ERR_SYSTEM;
-}
-
-void wakeup_host_rest(wakeup_t *self, bool rests) {
-    struct epoll_event event = {.events = rests ? 0 : EPOLLIN};
-    if (self->host_fd < 0 || rests == self->host_rests)
-        return;
-    self->host_rests = rests;
-    /* To change what is registered allocates nothing, so it cannot fail. */
-    (void) epoll_ctl(self->host_fd, EPOLL_CTL_MOD, self->network_fd, &event);
-    (void) epoll_ctl(self->host_fd, EPOLL_CTL_MOD, self->timer_fd, &event);
+    if (self->done_fd < 0 || standby_open(&self->host, self) != 0 ||
+        watch_add(self->host.fd, self->done_fd) != 0) {
+        host_close(self);
+        return DRAX_ERR_SYSTEM;
+    }
+    standby_rest(&self->host, self, false);
+    return 0;
 }
 
 void wakeup_done_set(wakeup_t *self, bool done) {
     eventfd_t count;
-    if (self->host_fd < 0 || done == self->done || (done && self->processing))
+    if (self->host.fd < 0 || done == self->done || (done && self->processing))
         return;
     self->done = done;
     if (done)
@@ -120,11 +114,33 @@ void wakeup_done_set(wakeup_t *self, bool done) {
         (void) eventfd_read(self->done_fd, &count);
 }
 
+/* ---- threads that stand by ---- */
+
+int standby_open(standby_t *self, const wakeup_t *wakeup) {
+    *self = (standby_t){.rests = true, .timer_ms = UINT64_MAX};
+    self->fd = epoll_create1(EPOLL_CLOEXEC);
+    self->timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
+    if (self->fd >= 0 && self->timer_fd >= 0 && watch_add(self->fd, self->timer_fd) == 0 &&
+        epoll_ctl(self->fd, EPOLL_CTL_ADD, wakeup->network_fd, &(struct epoll_event){0}) == 0)
+        return 0;
+    standby_close(self);
+    return DRAX_ERR_SYSTEM;
+}
+
+void standby_rest(standby_t *self, const wakeup_t *wakeup, bool rests) {
+    struct epoll_event event = {.events = rests ? 0 : EPOLLIN};
+    if (self->fd < 0 || rests == self->rests)
+        return;
+    self->rests = rests;
+    /* To change what is registered allocates nothing, so it cannot fail. */
+    (void) epoll_ctl(self->fd, EPOLL_CTL_MOD, wakeup->network_fd, &event);
+}
+
 /* Setting it also takes back that it has expired. One that is to come sooner than necessary stays:
- * it costs the host one turn for nothing, instead of a system call in every turn. */
-void wakeup_timer_set(wakeup_t *self, uint64_t next_ms, uint64_t now_ms) {
+ * it costs the thread one turn for nothing, instead of a system call in every turn. */
+void standby_timer_set(standby_t *self, uint64_t next_ms, uint64_t now_ms) {
     bool sooner = self->timer_ms > now_ms && self->timer_ms <= next_ms;
-    if (self->host_fd < 0 || sooner)
+    if (self->fd < 0 || sooner)
         return;
     self->timer_ms = next_ms;
     struct itimerspec at = {{0, 0}, {0, 0}};
@@ -132,4 +148,14 @@ void wakeup_timer_set(wakeup_t *self, uint64_t next_ms, uint64_t now_ms) {
         at.it_value = (struct timespec){.tv_sec = (time_t) (next_ms / 1000),
                                         .tv_nsec = (long) (next_ms % 1000) * 1000000 + 1};
     (void) timerfd_settime(self->timer_fd, TFD_TIMER_ABSTIME, &at, NULL);
+}
+
+void standby_yield(standby_t *self, const wakeup_t *wakeup) {
+    standby_rest(self, wakeup, true);
+    standby_timer_set(self, UINT64_MAX, UINT64_MAX - 1);
+}
+
+void standby_wait(const standby_t *self) {
+    struct epoll_event event;
+    (void) epoll_wait(self->fd, &event, 1, -1);
 }

@@ -270,10 +270,22 @@ void watch_revive(drax_watch_t *self) {
     client_nudge(self->client);
 }
 
+static void overdue_tell(drax_t *self, uint64_t now_ms) {
+    for (drax_watch_t *watch = self->watches.first; watch; watch = watch->next) {
+        if (!watch->overdue || watch->state == WATCH_STREAMING || watch->state == WATCH_ENDED)
+            continue;
+        if (now_ms >= watch->overdue_ms)
+            watch->overdue(watch->arg);
+        else if (watch->overdue_ms < self->watches.check_ms)
+            self->watches.check_ms = watch->overdue_ms;
+    }
+}
+
 connection_t *watches_mute(drax_t *self, uint64_t now_ms) {
     if (now_ms < self->watches.check_ms)
         return NULL;
     self->watches.check_ms = now_ms + CLIENT_WATCH_CHECK_MS;
+    overdue_tell(self, now_ms);
     for (drax_watch_t *watch = self->watches.first; watch; watch = watch->next)
         if (watch->state == WATCH_STREAMING && now_ms >= watch->heard_ms + CLIENT_WATCH_MUTE_MS &&
             now_ms >= watch->on->liveness.progress_ms + CLIENT_WATCH_MUTE_MS)

@@ -65,6 +65,10 @@ struct drax_watch {
     drax_event_fn *event;       /* NULL: read by drax_watch_next */
     /* NULL, or takes the events as they arrive, with the lock held. */
     void (*consume)(void *arg);
+    /* NULL, or called with the lock held at `overdue_ms`, and about every second after that, while
+     * the watch has no stream. */
+    void (*overdue)(void *arg);
+    uint64_t overdue_ms;
     void *arg;
     drax_restart_t restart;
     bool state_begun; /* some of a first state has been read */
@@ -86,7 +90,7 @@ void watches_lost(drax_t *self, const connection_t *connection);
 void watches_compacted(drax_t *self, const char *detail, uint64_t compacted);
 /* Sends credit and cancellations. */
 void watches_send(drax_t *self);
-/* A connection on which a watch has been silent for too long; NULL: none. */
+/* A connection on which a watch has been silent for too long; NULL: none. Also calls `overdue`. */
 connection_t *watches_mute(drax_t *self, uint64_t now_ms);
 
 /* ---- between watch.c and watch_read.c; with the lock held ---- */
@@ -94,7 +98,7 @@ connection_t *watches_mute(drax_t *self, uint64_t now_ms);
 void watch_add(drax_t *self, drax_watch_t *watch);
 /* To ENDED; what was received can still be read. `detail` may be NULL. */
 void watch_end(drax_watch_t *self, int error, const char *detail, uint64_t compacted);
-/* From ENDED, with nothing left to read, to a new first state. */
+/* From any state but STREAMING, with nothing left to read, to a new first state. */
 void watch_revive(drax_watch_t *self);
 /* Takes it out of everything; a stream is cancelled. */
 void watch_remove(drax_watch_t *self);

@@ -178,33 +178,6 @@ static void readers_beside_writes_a_join_and_a_stop(void **state) {
     assert_int_equal(wrong_values, 0);
 }
 
-static uint64_t lease_left_ms(drax_t *store, uint64_t lease) {
-    drax_result_t *result;
-    assert_int_equal(drax_lease_get(store, lease, NULL, &result), 0);
-    uint64_t left_ms = drax_result_ttl_ms(result);
-    drax_result_destroy(&result);
-    return left_ms;
-}
-
-static void they_renew_the_leases_of_the_client(void **state) {
-    node_single_t *f = *state;
-    drax_result_t *result;
-    drax_keeper_t *keeper;
-    f->other = node_store(f->node);
-    assert_int_equal(drax_lease_grant(f->store, 12000, NULL, &result), 0);
-    const uint64_t lease = drax_result_lease(result);
-    drax_result_destroy(&result);
-    assert_int_equal(drax_keeper_new(f->store, lease, &keeper), 0);
-    assert_int_equal(drax_keeper_start(keeper, NULL, NULL), 0);
-    uint64_t least_ms = 12000; /* a renewal adds at least a second to it, and an expiry fails */
-    for (uint64_t left_ms; (left_ms = lease_left_ms(f->other, lease)) < least_ms + 1000;) {
-        least_ms = left_ms < least_ms ? left_ms : least_ms;
-        (void) drax_get_try(f->store, "k", 1, NULL, NULL);
-        (void) usleep(20000);
-    }
-    drax_keeper_destroy(&keeper);
-}
-
 #define SINGLE(name) cmocka_unit_test_setup_teardown(name, node_single_setup, node_single_teardown)
 
 int main(void) {
@@ -213,7 +186,6 @@ int main(void) {
         SINGLE(exists_is_direct_too),
         SINGLE(an_interrupt_and_a_stop_end_them),
         SINGLE(they_drive_the_client_but_call_nothing_back),
-        SINGLE(they_renew_the_leases_of_the_client),
         cmocka_unit_test_setup_teardown(readers_beside_writes_a_join_and_a_stop, node_folder_setup,
                                         node_folder_teardown),
     };

@@ -1,6 +1,6 @@
 /* test_node_lock.c: libdrax's locks, leases and transactions, of embedded nodes: one holder at a
- * time, in order, renewed while its client is driven, lost when it is not, over the loss of a
- * leader. */
+ * time, in order, renewed whatever the program does, over the loss of a leader. */
+#include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -81,33 +81,38 @@ static void test_one_holder(void **state) {
     assert_null(lock);
 }
 
-/* Its holder does nothing but wait in drax_poll, for several times its ttl. */
 static void on_lost(void *arg, drax_lock_t *lock) {
     atomic_uint *count = arg;
     assert_false(drax_lock_held(lock));
     (*count)++;
 }
 
-static void test_renewed_while_driven(void **state) {
+/* Its holder waits in drax_poll, and then makes no call at all, each for more than the ttl. */
+static void test_renewed_while_the_program_sleeps(void **state) {
     fixture_t *f = *state;
     atomic_uint lost = 0;
     drax_lock_t *lock = lock_new(f->store, 2000, NULL), *other = lock_new(f->other, 2000, NULL);
     drax_lock_lost_set(lock, on_lost, &lost);
     assert_int_equal(drax_lock_take(lock, 0), 0);
-    for (uint64_t end_ms = clock_ms() + 4500; clock_ms() < end_ms;) {
+    for (uint64_t end_ms = clock_ms() + 2500; clock_ms() < end_ms;) {
         assert_int_equal(drax_poll(f->store, 200), 0);
         assert_true(drax_lock_held(lock));
     }
+    (void) sleep(3);
     drax_result_t *lease; /* the renewals have not added up */
-    assert_int_equal(drax_lease_get(f->store, drax_lock_token(lock), NULL, &lease), 0);
+    assert_int_equal(drax_lease_get(f->other, drax_lock_token(lock), NULL, &lease), 0);
     assert_in_range(drax_result_ttl_ms(lease), 1, 2000);
     drax_result_destroy(&lease);
     assert_int_equal(drax_lock_take(other, 0), DRAX_ERR_CANNOT_LOCK);
     assert_int_equal(lost, 0);
 
-    /* Not driven any more: it is over by itself, and says so before anybody else can have it. */
-    assert_int_equal(drax_lock_take(other, NODE_WAIT_MS), 0);
-    assert_false(drax_lock_held(lock));
+    /* The library's thread notices the loss, but leaves the callback to the program. */
+    assert_int_equal(drax_lease_revoke(f->other, drax_lock_token(lock), NULL, NULL), 0);
+    struct pollfd news = {.fd = drax_fd(f->store), .events = POLLIN};
+    for (uint64_t end_ms = clock_ms() + NODE_WAIT_MS; drax_lock_held(lock); (void) usleep(10000))
+        assert_true(clock_ms() < end_ms);
+    assert_int_equal(poll(&news, 1, NODE_WAIT_MS), 1);
+    assert_int_equal(lost, 0);
     assert_int_equal(drax_lock_token(lock), 0);
     assert_int_equal(drax_poll(f->store, 1000), 1);
     assert_int_equal(lost, 1);
@@ -140,7 +145,28 @@ static void test_fences(void **state) {
         assert_true(drax_poll(f->store, 1000) >= 0);
         assert_true(clock_ms() < end_ms);
     }
+    assert_int_equal(drax_options_fence_set(options, "lock", 4, drax_lock_token(lock)), 0);
+    assert_int_equal(drax_put(f->store, "a", 1, "3", 1, options, NULL), DRAX_ERR_LOCK_LOST);
+    value_expect(f->other, "a", "1");
+    assert_int_equal(drax_options_fence_set(options, NULL, 0, 0), 0);
+    assert_int_equal(drax_put(f->store, "a", 1, "4", 1, options, NULL), 0);
     drax_options_destroy(&options);
+    drax_lock_destroy(&lock);
+}
+
+static void test_a_margin_lengthens_only_the_lease(void **state) {
+    fixture_t *f = *state;
+    drax_lock_t *lock = lock_new(f->store, 600000, NULL);
+    drax_lock_margin_set(lock, 3000000);
+    assert_int_equal(drax_lock_take(lock, 0), 0);
+    drax_result_t *lease;
+    assert_int_equal(drax_lease_get(f->other, drax_lock_token(lock), NULL, &lease), 0);
+    assert_in_range(drax_result_ttl_ms(lease), 3000001, 3600000);
+    drax_result_destroy(&lease);
+    slept_s += 600;
+    assert_false(drax_lock_held(lock));
+    drax_lock_margin_set(lock, UINT64_MAX);
+    assert_int_equal(drax_lock_take(lock, 0), DRAX_ERR_USAGE);
     drax_lock_destroy(&lock);
 }
 
@@ -177,7 +203,7 @@ static void test_turns(void **state) {
     fixture_t *f = *state;
     atomic_uint inside = 0, served = 0;
     contender_t contenders[CONTENDERS];
-    drax_lock_t *lock = lock_new(f->other, 60000, NULL); /* nothing renews it here */
+    drax_lock_t *lock = lock_new(f->other, 60000, NULL);
     assert_int_equal(drax_lock_take(lock, 0), 0);
     for (unsigned i = 0; i < CONTENDERS; i++) {
         contenders[i] =
@@ -407,8 +433,9 @@ int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, node_single_teardown)
     const struct CMUnitTest tests[] = {
         T(test_one_holder),
-        T(test_renewed_while_driven),
+        T(test_renewed_while_the_program_sleeps),
         T(test_fences),
+        T(test_a_margin_lengthens_only_the_lease),
         T(test_turns),
         T(test_a_holder_that_dies),
         T(test_a_machine_that_slept),

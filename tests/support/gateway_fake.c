@@ -148,7 +148,12 @@ static bool request_serve(gateway_t *self) {
     gateway_script_fn *script = members ? members_answer : self->script;
     if (!members)
         request_log(self, &request, decoded);
-    switch (decoded == 0 ? script(self, &request, &out) : GATEWAY_SILENT) {
+    bool refused = decoded != 0 && decoded != DRAX_EAGAIN;
+    if (refused)
+        answer_failure(&out, request.msgid, rpc_code_name(error.code), error.text);
+    self->payload = payload;
+    gateway_action_t otherwise = refused ? GATEWAY_ANSWER : GATEWAY_SILENT;
+    switch (decoded == 0 ? script(self, &request, &out) : otherwise) {
     case GATEWAY_ANSWER:
         for (int times = self->repeat ? 2 : 1; times > 0; times--)
             answer_send(self, frames, count, &out);

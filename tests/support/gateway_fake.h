@@ -60,6 +60,7 @@ struct gateway {
     unsigned char *extra_frame; /* sent before the payload when not NULL: one frame of one byte */
     bool repeat;                /* sends every answer twice */
     bool refused;               /* for scripts that refuse once */
+    slice_t payload;            /* for scripts: the request as it was sent */
     buffer_t follow[GATEWAY_FOLLOW]; /* what a script wants sent after its answer, each a message */
     size_t follow_count;
     pthread_mutex_t lock; /* guards what follows */

@@ -94,17 +94,23 @@ static bool backlog_submit(drax_future_t *self) {
     self->call->done = marker;
     self->call->arg = self;
     client->submitted++;
-    client_nudge(client);
     return true;
 }
 
-static void futures_admit(drax_t *client) {
+static void backlog_drain(drax_t *client) {
     for (drax_future_t *first; (first = TAILQ_FIRST(&client->futures.backlog)) != NULL;) {
         if (clock_now_ms() >= first->deadline_ms)
             backlog_expire(first);
         else if (!backlog_submit(first))
             return;
     }
+}
+
+static void futures_admit(drax_t *client) {
+    size_t submitted = client->submitted;
+    backlog_drain(client);
+    if (client->submitted != submitted)
+        client_nudge(client);
 }
 
 static void futures_disown(drax_t *client) {
@@ -133,7 +139,8 @@ drax_done_fn *drax_future_callback(void) {
     return marker;
 }
 
-void drax_future_request(drax_future_t *self, drax_request_t **request, drax_options_t **options) {
+void future_request(drax_future_t *self, drax_request_t **request, drax_options_t **options,
+                    bool awaited) {
     drax_t *client = self->client;
     client_enter(client);
     assert(*request && !self->request && !self->call);
@@ -145,8 +152,15 @@ void drax_future_request(drax_future_t *self, drax_request_t **request, drax_opt
     if (TAILQ_EMPTY(&client->futures.backlog))
         TAILQ_INIT(&client->futures.backlog); /* it starts as zeros */
     TAILQ_INSERT_TAIL(&client->futures.backlog, self, of_backlog);
-    futures_admit(client);
+    if (awaited && !client->interrupted)
+        backlog_drain(client);
+    else
+        futures_admit(client);
     client_exit(client);
+}
+
+void drax_future_request(drax_future_t *self, drax_request_t **request, drax_options_t **options) {
+    future_request(self, request, options, false);
 }
 
 int drax_future_poll(drax_future_t *self, const drax_result_t **out) {

@@ -33,4 +33,9 @@ typedef struct futures {
     TAILQ_HEAD(, drax_future) backlog; /* requests that wait for room among the pending calls */
 } futures_t;
 
+/* As drax_future_request. With `awaited`, the caller goes on to drive the client in
+ * drax_future_wait, so no other thread is woken to send the request. Without the client's lock. */
+void future_request(drax_future_t *self, drax_request_t **request, drax_options_t **options,
+                    bool awaited);
+
 #endif

@@ -4,6 +4,9 @@
  * keeps only the last change of each key, and numbers the changes, so that a reader can ask for
  * those after its cursor. The client's lock guards everything, which also keeps it whole in a fork.
  *
+ * A watch needs a quorum. So if the first load is overdue, one stale read fills the other table,
+ * which is served until the watch has loaded the directory.
+ *
  * Invariants
  *  1. While the lock is free, `served` is the directory at `revision`. The keys of a watch that
  *     starts or restarts are collected in `loading` until all of them have arrived.
@@ -12,9 +15,13 @@
  */
 #include <assert.h>
 #include <search.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/minmax.h"
+#include "broker/rpc/rpc.h"
+#include "cli/libdrax/options.h"
 #include "cli/libdrax/watch.h"
 
 typedef struct cache_entry {
@@ -38,7 +45,10 @@ struct drax_cache {
     uint64_t revision;
     uint64_t last; /* the number of the last change, in either table */
     uint64_t complete;
-    bool failed; /* out of memory, so a change is missing */
+    bool failed;       /* out of memory, so a change is missing */
+    uint64_t *counter; /* NULL, or the program's */
+    size_t directory_size;
+    uint8_t directory[];
 };
 
 /* ---- tables ---- */
@@ -139,6 +149,7 @@ static void load_end(drax_cache_t *self) {
     self->served = self->loading;
     self->loading = NULL;
     self->complete = ++self->last;
+    self->watch->overdue = NULL;
 }
 
 static void change_apply(drax_cache_t *self, const drax_event_t *event) {
@@ -166,17 +177,92 @@ static void follow(drax_cache_t *self) {
         self->revision = self->watch->given - 1;
 }
 
-static void arrived(void *cache) {
-    drax_cache_t *self = cache;
-    follow(self);
+static void readers_tell(const drax_cache_t *self) {
+    if (self->counter)
+        (void) __atomic_add_fetch(self->counter, 1, __ATOMIC_RELEASE);
     client_waiters_tell(self->watch->client, self);
+}
+
+static void arrived(void *cache) {
+    follow(cache);
+    readers_tell(cache);
+}
+
+/* ---- starting during an outage ---- */
+
+static void copy_serve(drax_cache_t *self, const drax_result_t *copy) {
+    assert(!self->served && self->loading == &self->tables[0]);
+    table_t *table = &self->tables[1];
+    table_clear(table);
+    for (size_t at = 0; at < drax_result_pair_count(copy) && !self->failed; at++) {
+        drax_event_t event = {.type = DRAX_EVENT_CURRENT,
+                              .index = drax_result_pair_index(copy, at)};
+        event.key = drax_result_pair_key(copy, at, &event.key_size);
+        event.value = drax_result_pair_value(copy, at, &event.value_size);
+        self->failed = !table_put(table, &event, ++self->last);
+    }
+    self->served = table;
+    self->revision = drax_result_revision(copy);
+    self->complete = ++self->last;
+}
+
+static void copy_arrived(drax_t *client, call_t *call) {
+    drax_cache_t *self = call->arg;
+    bool transient = call->error == DRAX_ERR_UNAVAILABLE || call->error == DRAX_ERR_TIMEOUT;
+    if (self && !transient)
+        self->watch->overdue = NULL;
+    /* A watch that streams is about to deliver its state, which may be older than the copy. */
+    bool wanted = self && !self->served &&
+                  (self->watch->state == WATCH_WAITING || self->watch->state == WATCH_ASKING);
+    if (wanted && drax_result_revision(call->result) > 0) {
+        copy_serve(self, call->result);
+        watch_revive(self->watch); /* so may the answer to a request that is under way */
+        client->outcomes++;
+        readers_tell(self);
+    }
+    call_destroy(&call);
+}
+
+/* The stale read that is under way, or NULL. It is looked up, because a fork drops all calls. */
+static call_t *copy_call(const drax_cache_t *self) {
+    call_t *call = self->watch->client->pending.first;
+    while (call && !(call->settled == copy_arrived && call->arg == self))
+        call = call->next;
+    return call;
+}
+
+/* Reads the directory as a range, because an empty list would not report its revision. */
+static void copy_ask(void *cache) {
+    drax_cache_t *self = cache;
+    drax_t *client = self->watch->client;
+    uint8_t start[LIMIT_KEY_BYTES + 1], end[sizeof start];
+    if (self->directory_size > LIMIT_KEY_BYTES || copy_call(self))
+        return;
+    size_t size =
+        rpc_directory_prefix((slice_t){self->directory, self->directory_size}, start).size;
+    memcpy(end, start, size);
+    if (size > 0)
+        end[size - 1]++; /* the byte after the slash */
+    const drax_options_t options = {.stale = true, .whole = true, .uncounted = true};
+    const call_spec_t spec = {
+        .method = "range",
+        .kind = CALL_READ,
+        .options = &options,
+        .param_count = 2,
+        .params = {{PARAM_KEY, {start, size}, 0}, {PARAM_KEY, {end, size}, 0}}};
+    call_t *call;
+    if (client_call_submit(client, &spec, client_deadline(client->timeout_ms), &call) != 0)
+        return;
+    call->settled = copy_arrived;
+    call->arg = self;
 }
 
 /* ---- the program's side ---- */
 
 int drax_cache_new(drax_t *self, const void *directory, size_t directory_size, drax_cache_t **out) {
     *out = NULL;
-    drax_cache_t *cache = calloc(1, sizeof *cache);
+    size_t bytes;
+    drax_cache_t *cache = ckd_add(&bytes, directory_size, sizeof *cache) ? NULL : calloc(1, bytes);
     if (!cache)
         return client_fail(self, DRAX_ERR_NO_MEMORY);
     int error = drax_watch_tree(self, directory, directory_size, 0, &cache->watch);
@@ -184,8 +270,16 @@ int drax_cache_new(drax_t *self, const void *directory, size_t directory_size, d
         free(cache);
         return error;
     }
+    if (directory)
+        memcpy(cache->directory, directory, directory_size);
+    cache->directory_size = directory_size;
     load_begin(cache);
     client_enter(self);
+    cache->watch->overdue = copy_ask;
+    cache->watch->overdue_ms =
+        client_deadline(MIN_OF(self->timeout_ms / 2, CLIENT_CACHE_PATIENCE_MS));
+    self->watches.check_ms = MIN_OF(self->watches.check_ms, cache->watch->overdue_ms);
+    client_nudge(self);
     cache->watch->restart = DRAX_RESTART_ALWAYS;
     cache->watch->consume = arrived;
     cache->watch->arg = cache;
@@ -200,10 +294,23 @@ void drax_cache_destroy(drax_cache_t **self_p) {
     *self_p = NULL;
     if (!self)
         return;
+    drax_t *client = self->watch->client;
+    client_enter(client);
+    self->watch->overdue = NULL;
+    call_t *call = copy_call(self);
+    if (call)
+        call->arg = NULL;
+    client_exit(client);
     drax_watch_close(&self->watch);
     table_clear(&self->tables[0]);
     table_clear(&self->tables[1]);
     free(self);
+}
+
+void drax_cache_counter_set(drax_cache_t *self, uint64_t *counter) {
+    client_enter(self->watch->client);
+    self->counter = counter;
+    client_exit(self->watch->client);
 }
 
 /* One allocation: the struct, its events, and then their keys and values. NULL: out of memory. */

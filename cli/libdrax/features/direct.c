@@ -29,8 +29,9 @@ static bool node_ask(drax_t *self, const char *method, slice_t key, const drax_o
 static bool client_prepare(drax_t *self) {
     client_enter(self); /* which clears `direct` in a forked child */
     bool usable = self->direct && !self->interrupted && client_refusal(self) == 0;
-    /* Unless a thread drives the client, the calls renew leases and send what was submitted. */
-    if (usable && !self->driven && (self->unsent || clock_now_ms() != self->turned_ms))
+    /* Unless a thread drives the client, the calls send what was submitted, and follow watches. */
+    bool attended = self->driven || self->threads_wanted > 0;
+    if (usable && !attended && (self->unsent || clock_now_ms() != self->turned_ms))
         client_flush(self);
     client_exit(self);
     return usable;

@@ -41,7 +41,8 @@ static bool get_ask(call_t *call) {
     return call_continue(call);
 }
 
-static bool holder_continues(call_t *call) {
+static bool holder_continues(drax_t *client, call_t *call) {
+    (void) client;
     uint64_t lease = drax_result_lease(call->result);
     if (call->continued == STEP_FENCE && call->error == DRAX_ERR_LOCK_LOST)
         return get_ask(call);
@@ -54,9 +55,7 @@ static bool holder_continues(call_t *call) {
         call->result = call->earlier;
         call->earlier = NULL;
     } else if (lease == 0 || lease == drax_result_lease(call->earlier)) {
-        drax_result_destroy(&call->result);
-        call->state = CALL_WAITING; /* to replace its outcome */
-        call_finish(call, DRAX_ERR_KEY_NOT_FOUND, "nobody holds the lock", NULL);
+        call_overrule(call, DRAX_ERR_KEY_NOT_FOUND, "nobody holds the lock");
     }
     return false;
 }

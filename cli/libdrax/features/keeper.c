@@ -80,19 +80,22 @@ int keeper_attempt_begin(drax_keeper_t *self, drax_done_fn *done, void *arg) {
         return detail_set(client, DRAX_ERR_USAGE,
                           self->lock ? "the lock is already held or requested"
                                      : "the keeper is already running");
-    if (self->state == KEEPER_ALIVE) /* nobody has driven the client since the deadline */
+    if (self->state == KEEPER_ALIVE) /* no turn has been taken since the deadline */
         expire(self);
-    int error = client_refusal(client);
+    int error = detail_set(client, client_refusal(client), NULL);
+    if (error == 0)
+        error = client_threads_start(client, 1);
     if (error == 0 && !(self->attempt = calloc(1, sizeof *self->attempt)))
-        error = DRAX_ERR_NO_MEMORY;
+        error = detail_set(client, DRAX_ERR_NO_MEMORY, NULL);
     if (error != 0)
-        return detail_set(client, error, NULL);
+        return error;
     self->attempt->done = done;
     self->attempt->arg = arg;
     client->submitted += done != NULL;
     LIST_INSERT_HEAD(&client->keepers.attempting, self, of_attempting);
     lost_due_set(self, false);
-    client_nudge(client);
+    if (done) /* otherwise the caller drives next */
+        client_nudge(client);
     return 0;
 }
 
@@ -152,6 +155,7 @@ static void renew(drax_keeper_t *self) {
     }
     self->renewal->settled = renewed;
     self->renewal->arg = self;
+    self->client->keepers.renewing++;
 }
 
 /* Renews the lease for the first time. The attempt fails if that takes longer than `within_ms`. */
@@ -213,7 +217,8 @@ static void renewal_fail(drax_keeper_t *self, const call_t *call) {
 
 static void renewed(drax_t *client, call_t *call) {
     drax_keeper_t *self = call->arg;
-    (void) client;
+    assert(client->keepers.renewing > 0);
+    client->keepers.renewing--;
     if (self) {
         assert(running(self));
         self->renewal = NULL;
@@ -357,6 +362,7 @@ void keeper_free(drax_keeper_t *self) {
 }
 
 void keepers_disown(drax_t *self) {
+    self->keepers.renewing = 0;
     for (drax_keeper_t *at = LIST_FIRST(&self->keepers.all); at; at = LIST_NEXT(at, of_client)) {
         bool had = at->state == KEEPER_ALIVE || at->state == KEEPER_LOST;
         keeper_stop(at);

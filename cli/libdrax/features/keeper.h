@@ -6,9 +6,10 @@
  *     ^---------keeper_fail---------+                     `--keeper_fail--> LOST
  *
  * A lease may be old when the keeper hears of it, so it counts as alive only once it was renewed
- * after that. From then on it is renewed at a third of its TTL, by whichever thread drives. It is
- * lost when a renewal says that it has ended, or when a TTL has passed since the last successful
- * renewal was first sent. That is before the cluster can let it expire.
+ * after that. From then on it is renewed at a third of its TTL, by whichever thread drives, or else
+ * by the client's own thread, which the first attempt starts. It is lost when a renewal says that
+ * it has ended, or when a TTL has passed since the last successful renewal was first sent. That is
+ * before the cluster can let it expire.
  *
  * A lock's request counts as the first renewal if the grant arrives before the next renewal would
  * be due. That is safe because the lease begins only after the request was first sent, whichever
@@ -67,7 +68,7 @@ void keeper_free(drax_keeper_t *self);
 
 /* Begins an attempt, whose outcome goes to `done`, or to keeper_attempt_await if that is NULL. A
  * keeper whose deadline has passed becomes LOST first. Returns DRAX_ERR_USAGE if the keeper is
- * alive or has an attempt, DRAX_ERR_NO_MEMORY, or the error of client_refusal. */
+ * alive or has an attempt, DRAX_ERR_NO_MEMORY, DRAX_ERR_SYSTEM, or the error of client_refusal. */
 int keeper_attempt_begin(drax_keeper_t *self, drax_done_fn *done, void *arg);
 /* Takes back an attempt whose first request could not be submitted. */
 void keeper_attempt_undo(drax_keeper_t *self);

@@ -453,8 +453,8 @@ static void test_requests_that_cannot_be(void **state) {
     for (unsigned i = 0; i < 6; i++)
         drax_request_array_add(request, 1);
     drax_request_nil_add(request);
-    /* It is sent, to a gateway that does not answer what is no request. */
-    assert_int_equal(drax_request_call(drax, request, NULL, NULL), DRAX_ERR_TIMEOUT);
+    /* It is sent, and the gateway refuses it. */
+    assert_int_equal(drax_request_call(drax, request, NULL, NULL), DRAX_ERR_INVALID_ARGUMENT);
     drax_request_destroy(&request);
     request = drax_request_new("get", DRAX_READ);
     for (unsigned i = 0; i < 7; i++)

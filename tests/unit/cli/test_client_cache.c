@@ -1,4 +1,5 @@
 /* test_client_cache.c: libdrax's cache follows its directory without being read. */
+#include <stdatomic.h>
 #include <stdio.h>
 
 #include "broker/base/clock.h"
@@ -170,10 +171,81 @@ static void test_cache_reports_the_end_of_its_watch(void **state) {
     end(&f);
 }
 
+static atomic_bool quorum;
+static _Atomic uint64_t copy_revision;
+
+/* A node that answers stale reads of the directory "d", and has the key "old" in its copy. */
+static gateway_action_t outage_script(gateway_t *self, const request_t *request, buffer_t *out) {
+    if (request->method == METHOD_WATCH_TREE && !quorum)
+        return gateway_unavailable(self, request, out);
+    if (request->method == METHOD_WATCH_TREE) {
+        answer_begin(out, request->msgid, 4);
+        answer_number(out, "watch", gateway_count(self));
+        answer_number(out, "next", 51);
+        pairs_pack(out, "new", false);
+        return GATEWAY_ANSWER;
+    }
+    if (request->method != METHOD_RANGE || !request->stale ||
+        slice_compare(request->key, slice_of_text("d/")) != 0 ||
+        slice_compare(request->end, slice_of_text("d0")) != 0)
+        return gateway_serve(self, request, out);
+    answer_begin(out, request->msgid, 3);
+    answer_number(out, "revision", copy_revision);
+    pairs_pack(out, "old", false);
+    return GATEWAY_ANSWER;
+}
+
+static fixture_t outage_begin(uint64_t revision) {
+    quorum = false;
+    copy_revision = revision;
+    fixture_t f = {.gateway = gateway_start(outage_script, 0)};
+    f.drax = client(f.gateway->address, 200); /* the cache waits for half of that */
+    assert_int_equal(drax_cache_new(f.drax, DRAX_TEXT("d"), &f.cache), 0);
+    assert_int_equal(drax_timeout_set(f.drax, PATIENCE_MS), 0);
+    return f;
+}
+
+/* Drives the client until the gateway has answered a request of this method. */
+static void answer_await(fixture_t *f, method_t method) {
+    size_t at = 0;
+    for (uint64_t end_ms = clock_now_ms() + PATIENCE_MS;; (void) drax_poll(f->drax, 10)) {
+        assert_true(clock_now_ms() < end_ms);
+        if (at < gateway_count(f->gateway) && gateway_entry(f->gateway, at++).method == method)
+            break;
+    }
+    round_trip(f);
+}
+
+static void test_cache_starts_from_a_stale_read_during_an_outage(void **state) {
+    (void) state;
+    uint64_t counter = 0;
+    fixture_t f = outage_begin(40);
+    drax_cache_counter_set(f.cache, &counter);
+    answer_await(&f, METHOD_RANGE);
+    uint64_t cursor = changes_expect(f.cache, 0, "restart +old at 40");
+    assert_int_equal(counter, 1);
+    quorum = true;
+    for (uint64_t end_ms = clock_now_ms() + PATIENCE_MS; counter == 1; (void) drax_poll(f.drax, 10))
+        assert_true(clock_now_ms() < end_ms);
+    (void) changes_expect(f.cache, cursor, "restart +new at 50");
+    end(&f);
+}
+
+static void test_cache_does_not_start_from_an_empty_node(void **state) {
+    (void) state;
+    drax_changes_t *none;
+    fixture_t f = outage_begin(0);
+    answer_await(&f, METHOD_RANGE);
+    assert_int_equal(drax_cache_changes(f.cache, 0, &none), DRAX_ERR_TIMEOUT);
+    end(&f);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_cache),
         cmocka_unit_test(test_cache_reports_the_end_of_its_watch),
+        cmocka_unit_test(test_cache_starts_from_a_stale_read_during_an_outage),
+        cmocka_unit_test(test_cache_does_not_start_from_an_empty_node),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -46,6 +46,8 @@ static void a_denial_does_not_hide_that_a_write_may_have_been_applied(void **sta
 static gateway_action_t slow_renewal(gateway_t *self, const request_t *request, buffer_t *out) {
     if (request->method != METHOD_LEASE_KEEPALIVE)
         return gateway_serve(self, request, out);
+    if (renewed_ms != 0)
+        return GATEWAY_SILENT;
     renewed_ms = clock_now_ms();
     (void) poll(NULL, 0, DELAY_MS);
     answer_begin(out, request->msgid, 2);
@@ -61,7 +63,7 @@ static void a_slow_response_does_not_prolong_a_lease(void **state) {
     drax_keeper_t *keeper;
     assert_int_equal(drax_keeper_new(drax, LEASE, &keeper), 0);
     assert_int_equal(drax_keeper_start(keeper, NULL, NULL), 0);
-    while (clock_now_ms() < renewed_ms + TTL_MS) /* nobody drives the client, so it cannot renew */
+    while (clock_now_ms() < renewed_ms + TTL_MS) /* only the first renewal is answered */
         (void) poll(NULL, 0, 5);
     bool alive = drax_keeper_alive(keeper);
     drax_destroy(&drax);

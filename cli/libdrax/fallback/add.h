@@ -1,0 +1,19 @@
+/* add.h: `add` as a loop of compare-and-swap, for a cluster below version 6 (see fallback.h).
+ *
+ *   add --UNKNOWN_METHOD--> get --> swap, in a transaction --> done
+ *                            ^---a pause---conflict
+ *
+ * An earlier attempt of the `add` may have got no answer, and may be applied by a node that has
+ * meanwhile finished the upgrade. So the first swap has the seq of the `add`. The cluster applies
+ * whichever of the two requests comes first, and refuses the other. The amount is therefore never
+ * added twice, and a node that restarts during the upgrade fails no call.
+ */
+#ifndef DRAX_CLI_FALLBACK_ADD_H
+#define DRAX_CLI_FALLBACK_ADD_H
+
+#include "cli/libdrax/call.h"
+
+/* The `continues` of an `add`. */
+bool add_answered(drax_t *client, call_t *call);
+
+#endif

@@ -1,0 +1,68 @@
+/* fallback.c: see fallback.h. Repeats a request without the options of cluster version 6. */
+#include "cli/libdrax/fallback/fallback.h"
+
+#include <string.h>
+
+#include "cli/libdrax/fallback/add.h"
+#include "cli/libdrax/fallback/encoded.h"
+
+static bool is_new(slice_t name) {
+    return encoded_is(name, "host") || encoded_is(name, "pid") ||
+           encoded_is(name, "heartbeat_ms") || encoded_is(name, "view");
+}
+
+/* A write keeps its seq. Returns false if the request has no new option. */
+static bool repeat_plainly(call_t *call) {
+    const encoded_t request = encoded_read(&call->request);
+    size_t kept = 0;
+    slice_t name, value;
+    for (slice_t rest = request.options; encoded_option_next(&rest, &name, &value);)
+        kept += !is_new(name);
+    if (kept == request.option_count)
+        return false;
+    buffer_t plain = {0};
+    buffer_append(&plain, request.head.data, request.head.size);
+    pack_map(&plain, kept);
+    for (slice_t rest = request.options; encoded_option_next(&rest, &name, &value);)
+        if (!is_new(name))
+            buffer_append(&plain, name.data, name.size + value.size);
+    buffer_free(&call->request);
+    call->request = plain;
+    call->continues = NULL;
+    bool continues = call_continue(call);
+    call->continued = 0; /* it is still one request, which does not depend on an earlier result */
+    return continues;
+}
+
+static bool lock_answered(drax_t *client, call_t *call) {
+    (void) client;
+    return call->error == DRAX_ERR_INVALID_ARGUMENT && repeat_plainly(call);
+}
+
+/* If the request is valid without its view, then the page has reached a node that has no views. */
+static bool viewless_page_answered(drax_t *client, call_t *call) {
+    (void) client;
+    if (call->error == 0 || call->error == DRAX_ERR_KEY_NOT_FOUND)
+        call_overrule(call, DRAX_ERR_COMPACTED, "this node does not have the view of the listing");
+    return false;
+}
+
+static bool page_answered(drax_t *client, call_t *call) {
+    (void) client;
+    if (call->error != DRAX_ERR_INVALID_ARGUMENT)
+        return false;
+    const encoded_t request = encoded_read(&call->request);
+    bool first = encoded_number(encoded_option(&request, "view")) == 0;
+    if (!repeat_plainly(call))
+        return false;
+    call->continues = first ? NULL : viewless_page_answered;
+    return true;
+}
+
+call_continues_fn *fallback_of(const char *method) {
+    if (strcmp(method, "add") == 0)
+        return add_answered;
+    if (strcmp(method, "lock") == 0)
+        return lock_answered;
+    return strcmp(method, "list") == 0 || strcmp(method, "range") == 0 ? page_answered : NULL;
+}

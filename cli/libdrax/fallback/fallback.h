@@ -1,0 +1,17 @@
+/* fallback.h: what a call does when a node of release 0.9.0, or a cluster whose upgrade is not
+ * finished, refuses its request as too new.
+ *
+ * Such a refusal comes from the gateway, so nothing was applied or stored. The fallbacks are chosen
+ * by the method's name, and work from the encoded request. So they serve every interface and
+ * binding, and cost nothing on a cluster that is up to date. The client remembers nothing, so the
+ * first call after the upgrade uses the new request.
+ */
+#ifndef DRAX_CLI_FALLBACK_H
+#define DRAX_CLI_FALLBACK_H
+
+#include "cli/libdrax/call.h"
+
+/* The `continues` for a call of this method, or NULL if the method has no fallback. */
+call_continues_fn *fallback_of(const char *method);
+
+#endif
