@@ -261,7 +261,7 @@ int alias_argument_check(const cli_t *cli) {
                         "for a password, use user add NAME and then user passwd NAME, and for such "
                         "a name, put -- before it");
     if (strcmp(name, "lock") == 0 && among("list|ls", word, strlen(word)))
-        cli_fail(EXIT_OK, "warning: this takes a lock named %s; see lease list for held locks",
+        cli_fail(EXIT_OK, "warning: this takes a lock named %s; the command locks lists them",
                  word);
     return EXIT_OK;
 }

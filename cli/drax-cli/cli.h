@@ -96,6 +96,7 @@ extern const command_t commands_change[];
 extern const command_t commands_health[];
 extern const command_t commands_watch[];
 extern const command_t commands_lock[];
+extern const command_t commands_locks[];
 extern const command_t commands_lease[];
 extern const command_t commands_txn[];
 extern const command_t commands_cluster[];

@@ -16,6 +16,7 @@ static const struct {
     {"Watches and history", commands_watch},
     {NULL, commands_history},
     {"Locks and leases", commands_lock},
+    {NULL, commands_locks},
     {NULL, commands_lease},
     {"Cluster administration", commands_cluster},
     {NULL, commands_health},

@@ -70,7 +70,6 @@ static int fence_set(cli_t *cli) {
     uint64_t token;
     if (!fence_given(cli))
         return EXIT_OK;
-    /* To the client library, the token 0 means no fence. */
     if (!key || !key[0] || !text || !format_number_parse(text, &token) || token == 0)
         return cli_fail(EXIT_USAGE, "--fence needs a lock's key in DRAX_LOCK_KEY and its token in "
                                     "DRAX_LOCK_TOKEN; use drax-cli lock KEY -- COMMAND");

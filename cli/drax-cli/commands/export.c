@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/drax-cli/cli.h"
 #include "cli/drax-cli/commands/io/output.h"
@@ -20,7 +21,8 @@ const command_t commands_export[] = {
      "Exports keys to a file as JSON lines",
      "Without DIR, exports every key. Without FILE, or with -, writes to standard\n"
      "output. The lines are sorted by key, in the format that import reads. They\n"
-     "have the remaining time of TTLs and leases. Held locks are skipped.\n"
+     "are from one revision, and have the remaining time of TTLs and leases. Keys\n"
+     "that end with a held lock are skipped.\n"
      "\n"
      "  --full                     has no effect\n"
      "  --from-snapshot SNAPSHOT   read this snapshot file, not the cluster\n"
@@ -80,28 +82,37 @@ static bool field_export(exporting_t *self, const drax_field_t *field) {
     return pair_export(self, &pair);
 }
 
-/* Exports `page` and all later pages, and returns the exit code. The caller checks the file for
- * write errors. */
-static int export_pages(exporting_t *self, const drax_result_t *page) {
+/* Returns the error of the listing. The caller checks the file for write errors. */
+static int export_pages(exporting_t *self) {
+    const drax_result_t *page;
     int error = 0;
-    while (error == 0 && page && !ferror(self->file)) {
+    while (!ferror(self->file) && (error = pages_next(&self->pages, &page)) == 0 && page) {
         const drax_field_t *pairs = drax_field_find(drax_result_map(page), "pairs");
-        for (size_t i = 0; i < self->pages.count; i++)
-            if (!field_export(self, drax_field_at(pairs, i)))
-                return cli_fail(EXIT_SYSTEM, "out of memory");
+        for (size_t i = 0; i < self->pages.count && !self->no_memory; i++)
+            self->no_memory = !field_export(self, drax_field_at(pairs, i));
+        if (self->no_memory)
+            break;
         progress_show(&self->progress, self->keys, 0);
-        error = pages_next(&self->pages, &page);
     }
-    progress_wipe(&self->progress);
-    return error ? cli_call_fail(self->cli, error) : EXIT_OK;
+    return error;
 }
 
-static int cluster_export(exporting_t *self) {
-    const drax_result_t *page;
-    int error = pages_next(&self->pages, &page);
+static bool file_empty(exporting_t *self) {
+    self->keys = self->locks = 0;
+    return fseek(self->file, 0, SEEK_SET) == 0 && ftruncate(fileno(self->file), 0) == 0;
+}
+
+/* If the node loses its view, an export to a temporary file starts again. */
+static int cluster_export(exporting_t *self, bool temporary) {
+    int error = export_pages(self);
+    while (temporary && pages_restart(&self->pages, error) && file_empty(self))
+        error = export_pages(self);
+    progress_wipe(&self->progress);
+    if (self->no_memory)
+        return cli_fail(EXIT_SYSTEM, "out of memory");
     if (error == DRAX_ERR_KEY_NOT_FOUND)
         return nothing_found(self->pages.directory);
-    return error ? cli_call_fail(self->cli, error) : export_pages(self, page);
+    return error ? cli_call_fail(self->cli, error) : EXIT_OK;
 }
 
 /* ---- from a snapshot ---- */
@@ -180,7 +191,9 @@ static int export_run(cli_t *cli) {
         return code;
     self.file = output.file;
     progress_begin(&self.progress, "exported", 0, cli->given[PROGRESS]);
-    code = output_end(&output, snapshot ? snapshot_export(&self, snapshot) : cluster_export(&self));
+    code = snapshot ? snapshot_export(&self, snapshot)
+                    : cluster_export(&self, output.temporary[0] != '\0');
+    code = output_end(&output, code);
     if (code == EXIT_OK)
         summary_print(&self);
     pages_end(&self.pages);

@@ -22,11 +22,16 @@
 /* A command whose lock is lost gets SIGTERM, and after this SIGKILL. When it is this program that
  * died, the lock lasts for two thirds of its time to live or more: half of it must do. */
 #define COMMAND_END_MS 5000u
+/* The lease outlasts the SIGKILL by this much, so the next holder's command starts after it. */
+#define COMMAND_KILL_MS 500u
 
 static int lock_run(cli_t *cli);
 static int elect_run(cli_t *cli);
 
 #define WAIT_HELP                                                                                  \
+    "  --ttl DURATION    the lock is lost if its holder cannot renew it within this\n"             \
+    "                    time (default 10s). The next holder also waits for the time\n"            \
+    "                    that COMMAND has to stop, up to 5.5s\n"                                   \
     "  --wait DURATION   give up after this time, with exit code 1; 0 tries once\n"                \
     "                    (default: wait indefinitely)\n"
 
@@ -39,9 +44,7 @@ const command_t commands_lock[] = {
      "the lock is lost, COMMAND is terminated and the exit code is 1. Without COMMAND,\n"
      "prints the token and holds the lock until SIGINT.\n"
      "In COMMAND, give each write --fence, so that it fails once the lock is lost.\n"
-     "\n"
-     "  --ttl DURATION    release the lock if its holder does not renew it within\n"
-     "                    this time (default 10s)\n" WAIT_HELP,
+     "\n" WAIT_HELP,
      1,
      SIZE_MAX,
      {{"ttl", FLAG_DURATION}, {"wait", FLAG_WAIT}},
@@ -55,9 +58,7 @@ const command_t commands_lock[] = {
      "\n"
      "  --observe         do not campaign; print the current holder and every change\n"
      "                    until SIGINT. Each line has three tab-separated fields:\n"
-     "                    elected or vacant, the index, and VALUE\n"
-     "  --ttl DURATION    release the lock if its holder does not renew it within\n"
-     "                    this time (default 10s)\n" WAIT_HELP,
+     "                    elected or vacant, the index, and VALUE\n" WAIT_HELP,
      1,
      SIZE_MAX,
      {{"ttl", FLAG_DURATION}, {"wait", FLAG_WAIT}, {"observe", FLAG_SWITCH}},
@@ -94,11 +95,14 @@ static bool environment_set(const holding_t *self) {
            setenv("DRAX_LOCK_TOKEN", token, 1) == 0;
 }
 
+static uint64_t command_end_ms(uint64_t ttl_ms) {
+    return ttl_ms / 2 < COMMAND_END_MS ? ttl_ms / 2 : COMMAND_END_MS;
+}
+
 static int command_start(holding_t *self, uint64_t ttl_ms) {
     if (!environment_set(self))
         return cli_fail(EXIT_SYSTEM, "out of memory");
-    uint64_t patience_ms = ttl_ms / 2 < COMMAND_END_MS ? ttl_ms / 2 : COMMAND_END_MS;
-    if (!subreaper_start(&self->subreaper, self->command, patience_ms))
+    if (!subreaper_start(&self->subreaper, self->command, command_end_ms(ttl_ms)))
         return cli_fail(EXIT_SYSTEM, "cannot start a process: %s", strerror(errno));
     return EXIT_OK;
 }
@@ -212,6 +216,8 @@ static int take_and_hold(cli_t *cli, const char *value, size_t value_size, const
     int error = drax_lock_new(cli->drax, key, size, ttl_ms, value, value_size, &self.lock);
     if (error != 0)
         return cli_fail(cli_error_exit(error), "%s", drax_error_text(error));
+    if (command[0])
+        drax_lock_margin_set(self.lock, command_end_ms(ttl_ms) + COMMAND_KILL_MS);
     self.signal_fd = interrupt_open(SIGCHLD);
     if (self.signal_fd < 0 || drax_fd(cli->drax) < 0)
         self.code = cli_fail(EXIT_SYSTEM, "out of file descriptors");

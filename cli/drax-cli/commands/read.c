@@ -175,10 +175,12 @@ static int listing_print(printer_t *self, pages_t *pages, const char *pattern) {
     const drax_result_t *page;
     uint64_t revision = 0;
     int error = 0, code = EXIT_OK;
-    while (code == EXIT_OK && (error = pages_next(pages, &page)) == 0 && page) {
-        code = page_print(self, pages, pattern);
-        revision = drax_result_revision(page);
-    }
+    do {
+        while (code == EXIT_OK && (error = pages_next(pages, &page)) == 0 && page) {
+            code = page_print(self, pages, pattern);
+            revision = drax_result_revision(page);
+        }
+    } while (!self->count && pages_restart(pages, error));
     if (!pages->directory && !self->count && (error == 0 || error == DRAX_ERR_KEY_NOT_FOUND))
         code = cli_fail(EXIT_NOT, "KEY_NOT_FOUND: there are no such keys");
     else if (error != 0)
@@ -327,7 +329,7 @@ static int count_run(cli_t *cli) {
     const drax_result_t *page;
     int error;
     *(cli->given[0] ? &pages.prefix : &pages.directory) = name;
-    while ((error = pages_next(&pages, &page)) == 0 && page)
+    while (((error = pages_next(&pages, &page)) == 0 && page) || pages_restart(&pages, error))
         continue;
     pages_end(&pages);
     if (error != 0 && error != DRAX_ERR_KEY_NOT_FOUND)

@@ -4,7 +4,8 @@
 #include <assert.h>
 
 static bool is_set(const request_option_t *option) {
-    int values = option->on + !!option->number + !!option->text + !!option->key.data;
+    int values =
+        option->on + (option->number || option->zero) + !!option->text + !!option->key.data;
     assert(values <= 1);
     return values > 0;
 }
@@ -13,7 +14,7 @@ static void option_add(drax_request_t *request, const request_option_t *option) 
     drax_request_text_add(request, option->name);
     if (option->on)
         drax_request_bool_add(request, true);
-    else if (option->number)
+    else if (option->number || option->zero)
         drax_request_uint_add(request, option->number);
     else if (option->text)
         drax_request_text_add(request, option->text);

@@ -5,11 +5,13 @@
 #include "broker/base/slice.h"
 #include "drax.h"
 
-/* At most one value is set. An option whose values are all false, 0 or NULL is left out. */
+/* At most one value is set. An option whose values are all false, 0 or NULL is left out,
+ * unless `zero` asks for the number 0. */
 typedef struct request_option {
     const char *name;
     bool on;
     uint64_t number;
+    bool zero;
     const char *text;
     slice_t key;
 } request_option_t;

@@ -68,8 +68,10 @@ bool keys_target_check(migration_t *self) {
     int error = 0;
     if (!marker_read(self))
         return false;
-    while (self->code == EXIT_OK && (error = pages_next(&pages, &page)) == 0 && page)
-        page_check(self, page, pages.count);
+    do {
+        while (self->code == EXIT_OK && (error = pages_next(&pages, &page)) == 0 && page)
+            page_check(self, page, pages.count);
+    } while (pages_restart(&pages, error));
     pages_end(&pages);
     return self->code == EXIT_OK &&
            (error == DRAX_ERR_KEY_NOT_FOUND || migration_check(self, error, "read from Drax"));

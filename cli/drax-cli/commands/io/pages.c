@@ -1,13 +1,14 @@
-/* pages.c: lists keys page by page. Each page is linearizable, but the listing as a whole is not a
- * snapshot, unless it is read at a revision. Prefixes and ranges are read as parts of a directory's
- * `list`, because older nodes count all remaining keys for every page of a `range`. Only a listing
- * at a revision uses `range`, because `list` cannot read the past. */
+/* pages.c: lists keys page by page, from a view that the node keeps. Prefixes and ranges are read as
+ * parts of a directory's `list`, because only `list` has the options `lives` and `shallow`. Only a
+ * listing at a revision uses `range`, because `list` cannot read the past. */
 #include "cli/drax-cli/commands/io/pages.h"
 
 #include <string.h>
 
 #include "broker/base/minmax.h"
 #include "cli/drax-cli/text/request_options.h"
+
+#define RESTARTS_MAX 5u
 
 /* ---- bounds ---- */
 
@@ -87,9 +88,12 @@ static int list_ask(pages_t *self, uint64_t limit) {
                                         {"full", .on = self->full},
                                         {"shallow", .on = self->shallow},
                                         {"limit", .number = limit},
+                                        {"view", .number = self->view, .zero = !self->page_limit},
                                         {"after", .key = {after, self->after_size}},
                                         {0}};
-    return request_read(self->drax, "list", directory_of(self), options, &self->page);
+    int error = request_read(self->drax, "list", directory_of(self), options, &self->page);
+    self->view = drax_result_view(self->page);
+    return error;
 }
 
 /* The range of the keys that have not been listed yet. False if no key can be in it. */
@@ -180,6 +184,17 @@ int pages_next(pages_t *self, const drax_result_t **page) {
     return 0;
 }
 
+bool pages_restart(pages_t *self, int error) {
+    if (error != DRAX_ERR_COMPACTED || self->revision || self->restarts == RESTARTS_MAX)
+        return false;
+    self->restarts++;
+    self->given = self->after_size = 0;
+    return true;
+}
+
 void pages_end(pages_t *self) {
+    drax_result_destroy(&self->page);
+    if (self->view) /* a page that reaches its limit is the last one */
+        (void) list_ask(self, 1);
     drax_result_destroy(&self->page);
 }
