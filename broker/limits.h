@@ -21,6 +21,9 @@
 #define LIMIT_PAGE_BYTES (1u << 20)            /* pairs in one answer, about */
 #define LIMIT_LEASE_KEYS 100000u               /* keys on one lease: they go all at once */
 #define LIMIT_WAITERS 65536u /* requests that wait for a lock, in the whole cluster */
+#define LIMIT_WAITERS_LISTED 100u   /* of one lock, in the result of lock_list */
+#define LIMIT_WAITER_GRACE_MS 6000u /* a waiter may be unconfirmed for its ttl_ms plus this */
+#define LIMIT_HOST_BYTES 255u       /* of the option host of a lock */
 #define LIMIT_TXN_COMPARES 1024u
 #define LIMIT_TXN_OPERATIONS 1024u /* in each of `then` and `else` */
 /* Transactions within each other, the outermost included. The response to one more would be nested

@@ -385,6 +385,20 @@ static void commits_await_turn(gateway_actor_t *self) {
     gateway_post(&self->node, ACTOR_RAFT, &message);
 }
 
+/* A fleet or an embedded store may have no operator who reads `status`. A node that is not ready
+ * yet may still be replaying the membership from before the upgrade was finished. */
+static void upgrade_turn(gateway_actor_t *self) {
+    if (self->upgrade_checked || self->node.level < LEVEL_FLOOR || !gateway_ready(self))
+        return;
+    self->upgrade_checked = true;
+    if (self->node.members.level < LEVEL_LAST)
+        log_warning(self->node.options.log,
+                    "the upgrade is unfinished, so locks and counters work as in release 0.9.0. "
+                    "When all nodes run this release and you will not downgrade, run drax-cli "
+                    "upgrade finish, or call drax_upgrade_finish (Python: upgrade_finish, Go: "
+                    "FinishUpgrade)");
+}
+
 static bool is_drained(const gateway_actor_t *self) {
     return self->stop_over ||
            (pendings_count(self->pendings) == 0 && !pendings_unsent(self->pendings));
@@ -394,6 +408,7 @@ static int gateway_turn(void *hint, uint64_t now_ms) {
     gateway_actor_t *self = hint;
     now_set(self, now_ms);
     gateway_readiness_turn(self, now_ms);
+    upgrade_turn(self);
     gateway_local_turn(self);
     gateway_unknown_users_turn(&self->order);
     gateway_locks_turn(&self->locks, now_ms);
@@ -406,6 +421,8 @@ static int gateway_turn(void *hint, uint64_t now_ms) {
     if (self->node.options.probes)
         availability_turn(self);
     unsent_turn(self);
+    for (uint64_t view; (view = gateway_lists_abandoned(&self->lists)) != 0;)
+        gateway_storage_notify(&self->watch, PAST_END, view);
     gateway_events_turn(&self->watch);
     gateway_watches_turn(&self->watch);
     commits_await_turn(self);
@@ -536,6 +553,7 @@ static void parts_connect(gateway_actor_t *self) {
     self->held = (held_reads_t){.node = &self->node};
     self->reads = (gateway_reads_t){COMMON, .held = &self->held};
     self->locks = (gateway_locks_t){COMMON};
+    self->lists = (gateway_lists_t){.node = &self->node};
     self->blocks = (gateway_blocks_t){COMMON, .locks = &self->locks};
     self->order = (gateway_order_t){COMMON, .reads = &self->reads, .blocks = &self->blocks};
     self->watch = (gateway_watches_t){COMMON, .shares = self->shares};

@@ -86,6 +86,8 @@ typedef struct gateway_options {
      * NULL: nobody who waits for a lock is then known to be gone. */
     uint64_t (*line)(void *hint, const envelope_t *envelope);
     bool (*line_stands)(uint64_t line);
+    /* For how long that connection has received nothing; 0 if that is not known. May be NULL. */
+    uint64_t (*line_silence_ms)(uint64_t line);
     void *hint;
 } gateway_options_t;
 

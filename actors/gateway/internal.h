@@ -12,6 +12,7 @@
  *   reads.h    reads.c: queries to storage, read indexes from raft
  *              held.c: on a quiet gateway, answers are held until the read index is known
  *   locks.h    locks.c: requests that wait for a lock
+ *   lists.h    lists.c: the views of long lists, whose clients may go away
  *   watch.h    watch.c, events.c, questions.c, watch_list.c: watches, and what they hear
  *   stay.h     stay.c: how long a stopping member of a fleet goes on
  *   answers.h  answers.c: how a request ends
@@ -22,6 +23,7 @@
 #ifndef DRAX_ACTORS_GATEWAY_INTERNAL_H
 #define DRAX_ACTORS_GATEWAY_INTERNAL_H
 
+#include "actors/gateway/lists.h"
 #include "actors/gateway/stay.h"
 #include "actors/gateway/watch.h"
 #include "actors/gateway/writes.h"
@@ -64,12 +66,14 @@ struct gateway_actor {
     const char *silence;   /* as last logged (probe_silence) */
     const char *awaited;   /* what the node's start waits for */
     uint64_t readiness_ms; /* when to log that; 0: no turn yet; UINT64_MAX: the start is over */
+    bool upgrade_checked;  /* see upgrade_turn */
 
     buffer_t scratch, command;
 
     /* The parts: */
     gateway_answers_t answers;
     gateway_locks_t locks;
+    gateway_lists_t lists;
     held_reads_t held;
     gateway_reads_t reads;
     gateway_blocks_t blocks;

@@ -184,6 +184,11 @@ static void ping_pack(const gateway_actor_t *self, const sender_t *asker, buffer
     pack_named(out, "revision", self->node.revision);
 }
 
+static void changes_pack(const gateway_actor_t *self, const sender_t *asker, buffer_t *out) {
+    (void) asker;
+    stats_changes_pack(self->node.options.stats, out);
+}
+
 /* Appends the result map. */
 typedef void local_handler_t(const gateway_actor_t *self, const sender_t *asker, buffer_t *out);
 

@@ -7,6 +7,9 @@
  * and then, and when storage comes anew, as what it told may have been lost with an earlier life of
  * it.
  *
+ * A resume also confirms a waiter to the state, which passes over those that have not been confirmed
+ * for long. So it leaves out the requests whose connections are closed or silent.
+ *
  * The answer to one that waits is what the state says of its number, or TIMEOUT: when there is no
  * leader for long, when its cancel, or a block with such a command, came to nothing for as long as
  * any write has, when the node stops, and when the state does not know the number any more.
@@ -26,6 +29,9 @@
 /* Any two patterns below 2^53 that take a number far from those of all waiters. */
 #define ROLL_CALL UINT64_C(0x0b5c3a91d00000)
 #define ROLL_HERE UINT64_C(0x16e2c947300000)
+
+/* A connection is silent when it has missed so many heartbeats. */
+#define SILENT_HEARTBEATS 4u
 
 /* ---- commands ---- */
 
@@ -68,9 +74,8 @@ void gateway_lock_begin(gateway_locks_t *self, pending_t *pending, const request
         .token = pendings_token(self->pendings, pending),
         .arrived_ms = now_ms,
         .ttl_ms = request->ttl_ms,
-        .connection_id = self->node->options.line
-                             ? self->node->options.line(self->node->options.hint, pending->envelope)
-                             : 0,
+        .heartbeat_ms = request->heartbeat_ms,
+        .connection_id = pending->connection_id,
         .once = request->client.size != 0,
         .deadline_ms = request->has_wait ? gateway_wait_end(request, now_ms) : WAITS_NO_DEADLINE};
     /* Without an item: should it have to wait, it cannot. */
@@ -236,10 +241,20 @@ void gateway_locks_stop(gateway_locks_t *self) {
 
 /* ---- turns ---- */
 
-/* Asks what became of all of them. */
+static bool item_is_absent(const gateway_locks_t *self, const lock_item_t *item) {
+    const gateway_options_t *options = &self->node->options;
+    if (item->gone_ms)
+        return true;
+    return item->heartbeat_ms && item->connection_id && options->line_silence_ms &&
+           options->line_silence_ms(item->connection_id) > SILENT_HEARTBEATS * item->heartbeat_ms;
+}
+
+/* Asks what became of all whose clients are there, and so confirms them. */
 static void waiters_check(gateway_locks_t *self) {
     uint64_t last = 0;
     for (lock_item_t *item = waits_first(self->waits); item; item = waits_next(item)) {
+        if (!item->cancelled && item_is_absent(self, item))
+            continue;
         if (item->waiter != last)
             number_push(self, item->cancelled ? WAIT_CANCEL : WAIT_RESUME, item->waiter);
         if (item->waiter != last && item->cancelled)

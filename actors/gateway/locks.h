@@ -8,6 +8,7 @@
 /* What became of those that wait is asked this often, in commands of up to so many. */
 #define GATEWAY_WAITS_CHECK_MS 5000u
 #define GATEWAY_WAITS_COMMAND 8192u
+static_assert(GATEWAY_WAITS_CHECK_MS < LIMIT_WAITER_GRACE_MS, "that also confirms them");
 /* So often it is looked whether they are still connected. */
 #define GATEWAY_WAITS_LOOK_MS 500u
 /* After so long without a leader they are answered TIMEOUT. */

@@ -74,10 +74,13 @@ typedef struct pending {
     bool stale;               /* its query needs no read index; see pendings_index_require */
     uint32_t answer_bytes;    /* while it is with storage: about so much comes back */
     bool delayed; /* a read that lost some of its time by waiting for room */
+    bool returned; /* storage has handed its query back, so the answer is not held again */
     uint32_t generation;
     uint32_t msgid;
     method_t method;
     uint64_t from; /* watches: the start revision; 0: none */
+    uint64_t view; /* lists and ranges: the view that the request names; 0: none */
+    uint64_t connection_id; /* locks, and requests with the option view: as options.line gives it */
     envelope_t *envelope;
     account_t *account;
     share_t *share;         /* that it counts against: the account's when it was opened */

@@ -22,6 +22,7 @@ void gateway_read_returned(gateway_reads_t *self, pending_t *pending) {
     if (!pending || !stage_is_with_storage(pending->stage))
         return;
     admission_returned(&self->admission, pending->account);
+    pending->returned = true;
     gateway_read(self, pending,
                  pending->stage == STAGE_CHECKING ? STAGE_CHECK_QUEUED : STAGE_READ_QUEUED);
 }
@@ -51,7 +52,7 @@ static void query_add(gateway_reads_t *self, pending_t *pending) {
         self->stale_count++;
     } else {
         self->query_count++;
-        self->query_parks = self->query_parks || parks(pending->method);
+        self->query_parks = self->query_parks || parks(pending->method) || pending->returned;
     }
 }
 

@@ -10,7 +10,7 @@
 static bool continues(const envelope_t *envelope, const request_t *request) {
     if (method_watches(request->method))
         return request->from && envelope->connection == CONNECTION_ETCD;
-    return request->method == METHOD_SNAPSHOT && request->snapshot;
+    return request->view || (request->method == METHOD_SNAPSHOT && request->snapshot);
 }
 
 /* A node that has never had the data would say that keys do not exist. So it gives a stale read a
@@ -57,6 +57,10 @@ int gateway_request_open(gateway_actor_t *self, envelope_t **envelope, const req
         pending->stale = false;
     pending->taken_ms = self->node.taken_ms;
     pending->key = slow_log_key(request);
+    pending->view = request->view;
+    const gateway_options_t *options = &self->node.options;
+    if (options->line && (request->method == METHOD_LOCK || request->has_view))
+        pending->connection_id = options->line(options->hint, pending->envelope);
     if (method_watches(request->method))
         gateway_watch_begin(&self->watch, request);
     if (request->method == METHOD_LOCK)
@@ -138,6 +142,7 @@ static void read_answered(gateway_actor_t *self, pending_t *pending, uint64_t to
 static void request_answered(gateway_actor_t *self, pending_t *pending, uint64_t token,
                              slice_t outcome) {
     gateway_read_served(&self->reads, pending);
+    gateway_lists_answered(&self->lists, pending, outcome);
     switch (pending->stage) {
     case STAGE_CHECK_QUEUED:
         if (pending_is_ordered(pending))

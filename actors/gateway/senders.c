@@ -10,20 +10,24 @@
  */
 #include "actors/gateway/node.h"
 
+#define EARLY_TEXT "this request is available only after drax-cli upgrade finish"
+
 /* Refuses a request that needs a higher cluster version than the committed one. Only a read must
  * wait for the floor here, because raft holds back writes and changes until the log has it. */
 static const rpc_error_t *version_refusal(const gateway_node_t *self, const request_t *request) {
     static const rpc_error_t starting = {.code = RPC_UNAVAILABLE, .text = "the node is starting"};
-    static const rpc_error_t early = {
-        .code = RPC_INVALID_ARGUMENT,
-        .text = "this request is available only after drax-cli upgrade finish"};
+    /* These have the codes that the release before gives, so that clients need one fallback. */
+    static const rpc_error_t early = {.code = RPC_INVALID_ARGUMENT, .text = EARLY_TEXT};
+    static const rpc_error_t early_method = {.code = RPC_UNKNOWN_METHOD, .text = EARLY_TEXT};
     /* A read may have some options at any version, because it does not reach other nodes. */
     bool read = request_kind(request) == METHOD_KIND_READ;
     unsigned needed = read ? request->version : request->level;
     if (needed <= self->level || (!read && needed <= LEVEL_FLOOR))
         return NULL;
     bool comes = needed <= LEVEL_FLOOR || !self->members.count || self->members.level >= needed;
-    return comes ? &starting : &early;
+    if (comes)
+        return &starting;
+    return method_version(request->method) == needed ? &early_method : &early;
 }
 
 const rpc_error_t *gateway_refusal(const gateway_node_t *self, const request_t *request) {

@@ -24,6 +24,7 @@ typedef struct lock_item {
     uint64_t arrived_ms;  /* when the gateway received the request */
     uint64_t deadline_ms; /* when to cancel it, or to give up if it is cancelled already */
     uint64_t ttl_ms;
+    uint64_t heartbeat_ms;  /* how often its client has promised to send something; 0: never */
     uint64_t connection_id; /* 0: assume that the connection is open */
     uint64_t gone_ms;       /* when the connection was found closed; 0: it is open */
     uint64_t missed_ms; /* when a roll call (locks.c) for it returned after its ttl_ms; 0: never */

@@ -164,6 +164,8 @@ static int read_answer(storage_actor_t *self, const request_t *request, uint64_t
                     "this node keeps no previous values: start it with --history-previous on");
         return 0;
     }
+    if (request->view)
+        return storage_view_list(self, request, effort, out);
     return state_query_slice(self->state, request, storage_time_ms(self, self->now_ms), effort,
                              out);
 }
@@ -219,6 +221,11 @@ int storage_query_answer(storage_actor_t *self, const scan_t *query, uint64_t ef
     request_t request;
     rpc_error_t error;
     bool decoded = command_decode(query->query, &request, &error) == 0;
+    if (query->view)
+        request.view = query->view;
+    /* A view needs a flush. Pages of several revisions are better than no export of a full disk. */
+    if (!request.view && request.has_view && !storage_can_flush(self))
+        request.has_view = false;
     return decoded_answer(self, query, decoded ? &request : NULL, effort);
 }
 

@@ -33,8 +33,7 @@ static int answers_send(storage_actor_t *self, answers_t *answers) {
 
 /* ---- on the actor's thread ---- */
 
-/* A node that cannot flush has to answer long scans here, whatever they cost. */
-static bool can_flush(const storage_actor_t *self) {
+bool storage_can_flush(const storage_actor_t *self) {
     return !storage_pressure(self).flush_stuck && self->phase == STORAGE_SERVING;
 }
 
@@ -97,7 +96,7 @@ typedef enum {
     LONG_DROP,      /* nobody waits for it any more */
     LONG_HAND_BACK, /* see hands_back */
     LONG_ON_READER,
-    LONG_ON_ACTOR /* see can_flush */
+    LONG_ON_ACTOR /* see storage_can_flush */
 } long_action_t;
 
 static long_action_t long_action(const storage_actor_t *self, uint64_t now_ms) {
@@ -112,7 +111,7 @@ static long_action_t long_action(const storage_actor_t *self, uint64_t now_ms) {
         return LONG_WAIT;
     if (state_flushed(self->state) >= next->applied)
         return LONG_ON_READER;
-    return can_flush(self) ? LONG_WAIT : LONG_ON_ACTOR;
+    return storage_can_flush(self) ? LONG_WAIT : LONG_ON_ACTOR;
 }
 
 /* Starts at most one long scan, after the ones before it that need no work. */
@@ -194,7 +193,7 @@ int storage_scan_turn(storage_actor_t *self, uint64_t now_ms) {
         rc = long_start(self, &answers, now_ms);
     const scan_t *next = scans->reader.scan ? NULL : scan_queue_first(&scans->long_scans);
     bool startable = next && (long_read_ready(&self->long_reads, self->state, next->applied) ||
-                              !can_flush(self));
+                              !storage_can_flush(self));
     self->busy |= scans->waiting.first || scans->reader.phase == READER_FINISHED || startable;
     return rc ? rc : answers_send(self, &answers);
 }

@@ -23,6 +23,7 @@ typedef struct scan {
     slice_t query;      /* within `payload` */
     uint64_t deadline_ms;
     uint64_t applied; /* a long scan must be answered from this log index or a later one */
+    uint64_t view;    /* that was opened for this first page of a list; 0: none */
     TAILQ_ENTRY(scan) link;
 } scan_t;
 

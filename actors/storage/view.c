@@ -5,6 +5,9 @@
  * pages come from a view of that (state/view.c), one for each question. Snapshots for clients wait
  * for their flush in the same queue (backup.c).
  *
+ * A list or a range with the option `view` waits in the same way. Its view is a second state, which
+ * can answer all their options, and each of its pages is a scan (scan.c).
+ *
  * Users share the views (broker/message/share.h). A query that has to wait for a view holds up
  * neither the queries of other users nor snapshots.
  *
@@ -122,12 +125,19 @@ static view_slot_t *slot_free(storage_actor_t *self, const sender_t *sender, uin
 static void slot_close(void *reader) {
     view_slot_t *slot = reader;
     state_view_close(&slot->view);
+    state_close(&slot->pages);
     memset(slot, 0, sizeof *slot);
 }
 
 static void slot_use(view_slot_t *slot, uint64_t now_ms) {
     slot->used_ms = now_ms;
     slot->read.end_ms = now_ms + VIEW_IDLE_MS;
+}
+
+static void slot_open(storage_actor_t *self, view_slot_t *slot) {
+    slot->id = ++self->views.last_id;
+    long_read_begin(&self->long_reads, &slot->read, slot_close, slot);
+    slot_use(slot, self->now_ms);
 }
 
 /* ---- pages ---- */
@@ -153,9 +163,7 @@ static int first_answer(storage_actor_t *self, const request_t *request, view_sl
     buffer_t *pairs = &self->events;
     size_t count = 0;
     bool more = false;
-    slot->id = ++self->views.last_id;
-    long_read_begin(&self->long_reads, &slot->read, slot_close, slot);
-    slot_use(slot, self->now_ms);
+    slot_open(self, slot);
     buffer_reset(pairs);
     int rc = state_view_open(self->state, &filter, &slot->view);
     if (rc == 0)
@@ -167,9 +175,24 @@ static int first_answer(storage_actor_t *self, const request_t *request, view_sl
     return rc ? storage_read_failed(self, rc, out) : 0;
 }
 
-/* Adds the answer to self->scratch. ANSWER_DEFERRED: no view is free. What is flushed is later than
- * the query, whose sender may have lost its rights since. */
-static int wait_answer(storage_actor_t *self, const scan_t *wait, uint64_t now_ms) {
+/* Opens the view of a list, and queues the scan that answers with its first page. */
+static int list_begin(storage_actor_t *self, const scan_t *wait, view_slot_t *slot) {
+    int rc = state_pages_open(self->state, &slot->pages);
+    if (rc)
+        return storage_read_failed(self, rc, NULL); /* the request times out in the gateway */
+    slot_open(self, slot);
+    slot->time_ms = storage_time_ms(self, self->now_ms);
+    scan_t scan = *wait;
+    scan.view = slot->id;
+    scan.small = false; /* if it were handed back, nobody would know of the view */
+    scans_add(&self->scans, &scan);
+    self->busy = true;
+    return 0;
+}
+
+/* Adds the answer to self->scratch, and counts it. ANSWER_DEFERRED: no view is free. What is flushed
+ * is later than the query, whose sender may have lost its rights since. */
+static int wait_answer(storage_actor_t *self, const scan_t *wait, uint64_t now_ms, size_t *count) {
     request_t request;
     rpc_error_t error;
     int rc = command_decode(wait->query, &request, &error);
@@ -178,6 +201,9 @@ static int wait_answer(storage_actor_t *self, const scan_t *wait, uint64_t now_m
     view_slot_t *slot = backup ? NULL : slot_free(self, &request.sender, now_ms);
     if (!backup && !slot)
         return ANSWER_DEFERRED;
+    if (request.has_view)
+        return list_begin(self, wait, slot);
+    ++*count;
     buffer_t *out = &self->scratch;
     size_t at = batch_add_begin(out, wait->token);
     rc = storage_admit_or_refuse(self, &request, out);
@@ -199,19 +225,24 @@ int storage_view_turn(storage_actor_t *self, uint64_t now_ms) {
             wait_drop(self, wait); /* the gateway has given up */
             continue;
         }
+        if (wait->held_id) { /* a view does not name its state, so the gateway must ask again */
+            batch_add(&self->scratch, wait->token, (slice_t){NULL, 0});
+            wait_drop(self, wait);
+            count++;
+            continue;
+        }
         if (self->scratch.size >= STORAGE_ANSWER_BYTES ||
             !long_read_ready(&self->long_reads, self->state, wait->applied))
             break;
-        int rc = wait_answer(self, wait, now_ms);
+        int rc = wait_answer(self, wait, now_ms, &count);
         if (rc == ANSWER_DEFERRED)
             continue;
         if (rc) {
-            log_error(self->log, "cannot read the state for a watch or a backup: %s",
+            log_error(self->log, "cannot read the state for a view or a backup: %s",
                       error_text(rc));
             return rc;
         }
         wait_drop(self, wait);
-        count++;
     }
     self->busy = self->busy || self->scratch.size >= STORAGE_ANSWER_BYTES;
     return storage_answer_send(self, 0, count);
@@ -222,6 +253,23 @@ static view_slot_t *slot_find(storage_actor_t *self, uint64_t id) {
         if (id && self->views.slots[i].id == id)
             return &self->views.slots[i];
     return NULL;
+}
+
+int storage_view_list(storage_actor_t *self, const request_t *request, uint64_t effort,
+                      buffer_t *out) {
+    view_slot_t *slot = slot_find(self, request->view);
+    if (!slot || !slot->pages || slot->user != state_user_id(self->state, &request->sender)) {
+        rpc_failure(out, RPC_COMPACTED,
+                    "this node does not have the list's view any more: start the list again");
+        return 0;
+    }
+    bool continues;
+    slot_use(slot, self->now_ms);
+    int rc =
+        state_pages_next(self->state, slot->pages, request, slot->time_ms, effort, out, &continues);
+    if (rc != DRAX_EAGAIN && (rc || !continues))
+        long_read_end(&slot->read);
+    return rc;
 }
 
 int storage_view_page(storage_actor_t *self, uint64_t id, past_answer_t *out, uint64_t now_ms) {

@@ -38,8 +38,9 @@
 #define CLUSTER_VERSION_3 3u  /* what release 0.4.0 changes in the effect of entries */
 #define CLUSTER_VERSION_4 4u  /* likewise for release 0.5.0 */
 #define CLUSTER_VERSION_5 5u  /* release 0.6.0: see docs/internals/messages.md */
+#define CLUSTER_VERSION_6 6u  /* release 0.10.0: the rules of locks, and the method add */
 #define LEVEL_FLOOR CLUSTER_VERSION_5 /* the lowest at which this release takes writes */
-#define LEVEL_LAST CLUSTER_VERSION_5 /* that this release knows */
+#define LEVEL_LAST CLUSTER_VERSION_6 /* that this release knows */
 
 /* The levels that a node speaks, lowest in the upper half. */
 #define LEVELS_SPOKEN ((uint64_t) LEVEL_FLOOR << 32 | LEVEL_LAST)

@@ -26,6 +26,8 @@
   ROW(START, "start", STRING(key, 0, LIMIT_KEY_BYTES), .error = RANGE_WANTED)                      \
   ROW(END, "end", CUSTOM(end_decode), .error = RANGE_WANTED)                                       \
   ROW(VALUE, "a value", STRING(value, 0, SIZE_MAX), .must_be = "a string")                         \
+  ROW(AMOUNT, "an amount", VALID(value, amount_valid),                                             \
+      .must_be = "a string with a decimal integer from -2^63 to 2^63-1")                           \
   ROW(PREVIOUS, "previous", INTEGER(previous, 1, LIMIT_INTEGER), GIVEN(has_previous),              \
       .may_be_nil = true, .must_be = "nil or an index from 1 to 2^53-1")                           \
   ROW(ID, "a member's id", INTEGER(id, 1, UINT32_MAX))                                             \
@@ -71,6 +73,7 @@
   ROW(REVISION, "revision", INTEGER(revision, 1, LIMIT_INTEGER), .version = 2)                     \
   ROW(LIVES, "lives", FLAG(lives), .reads_alone = true)                                            \
   ROW(SIZES, "sizes", FLAG(sizes), .reads_alone = true)                                            \
+  ROW(VIEW, "view", INTEGER(view, 0, LIMIT_INTEGER), GIVEN(has_view), .reads_alone = true)         \
   ROW(PIN, "pin", FLAG(pin), .reads_alone = true)                                                  \
   ROW(PINNED, "pinned", FLAG(pinned), .reads_alone = true)                                         \
   ROW(MAX_BYTES, "max_bytes", INTEGER(max_bytes, 1, LIMIT_INTEGER), .reads_alone = true,           \
@@ -87,12 +90,14 @@
   ROW(VALUE, "value", STRING(value, 0, SIZE_MAX), GIVEN(has_value),                                \
       .error = "a value must be a string")                                                         \
   ROW(WAIT_MS, "wait_ms", INTEGER(wait_ms, 0, LIMIT_INTEGER), GIVEN(has_wait))                     \
+  ROW(HOST, "host", STRING(host, 0, LIMIT_HOST_BYTES), .version = 6)                               \
+  ROW(PID, "pid", INTEGER(pid, 0, UINT32_MAX), .version = 6)                                       \
   /* Watches */                                                                                    \
   ROW(FROM, "from", INTEGER(from, 1, LIMIT_INTEGER), .must_be = "a revision from 1 to 2^53-1")     \
   ROW(PAIRS, "pairs", NOT(no_pairs), .version = 2)                                                 \
   ROW(CREDIT, "credit", INTEGER(credit, 0, LIMIT_INTEGER), GIVEN(has_credit), .version = 2)        \
   ROW(HEARTBEAT_MS, "heartbeat_ms",                                                                \
-      INTEGER(heartbeat_ms, LIMIT_WATCH_IDLE_MIN_MS, LIMIT_WATCH_IDLE_MS))                         \
+      INTEGER(heartbeat_ms, LIMIT_WATCH_IDLE_MIN_MS, LIMIT_WATCH_IDLE_MS), .log_version = 6)       \
   /* Members */                                                                                    \
   ROW(ID, "id", INTEGER(id, 1, UINT32_MAX))                                                        \
   ROW(FORCE, "force", FLAG(force))                                                                 \

@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "broker/address.h"
+#include "broker/base/decimal.h"
 #include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "broker/limits.h"
@@ -303,6 +304,11 @@ static int alias_decode(slice_t *rest, request_t *out) {
     return rpc_alias_decode(rest, &out->alias) == 0 && out->alias ? 0 : DRAX_EPROTO;
 }
 
+static bool amount_valid(slice_t text) {
+    int64_t amount;
+    return decimal_parse(text, &amount);
+}
+
 /* ---- the rows of arguments.h ---- */
 
 #define OFFSET(type, name) _Generic(((request_t *) 0)->name, type : offsetof(request_t, name))
@@ -409,6 +415,8 @@ static int options_check(const request_t *out, rpc_error_t *error) {
         return rpc_invalid(error, "count_only cannot be used with count: false");
     if (out->single && out->key.size == 0)
         return rpc_invalid(error, "if the end of a range is false, its start must be a key");
+    if (out->view != 0 && out->revision != 0)
+        return rpc_invalid(error, "the id of a view cannot be used with revision");
     if (out->keep_value && out->value.size != 0)
         return rpc_invalid(error, "the value must be empty with keep_value");
     if (out->keep_lease && (out->lease != 0 || out->ttl_ms != 0))

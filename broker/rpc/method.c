@@ -86,7 +86,13 @@ bool method_scans(method_t method) {
     return method_spec(method)->scans;
 }
 
+unsigned method_version(method_t method) {
+    return method_spec(method)->version;
+}
+
 bool request_scans(const request_t *request) {
+    if (request->method == METHOD_LOCK_LIST) /* even one lock may have many waiters */
+        return true;
     bool scans = method_scans(request->method) && !request->single;
     if (method_kind(request->method) == METHOD_KIND_WRITE) /* these options read large values */
         return scans || request->with_previous || request->keep_value;

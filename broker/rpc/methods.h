@@ -48,6 +48,8 @@
       (PARAM_KEY, PARAM_VALUE, PARAM_PREVIOUS), OPTIONS_PUT, ADDS, PAIR)                           \
   ROW(10, ATOMIC_DELETE, "atomic_delete", atomic_delete_apply, 0, WRITE_KEY, IN_TXN, POINT,        \
       (PARAM_KEY, PARAM_PREVIOUS), OPTIONS_WRITE, RESERVE, REVISION)                               \
+  ROW(58, ADD, "add", add_apply, 6, WRITE_KEY, IN_TXN, POINT,                                      \
+      (PARAM_KEY, PARAM_AMOUNT), OPTIONS_WRITE | OPTION_TTL_MS, ADDS, SUM)                         \
   ROW(11, TXN, "txn", txn_apply, 0, OPERATIONS, IN_TXN, SCAN,                                      \
       (PARAM_COMPARES, PARAM_THEN, PARAM_ELSE), OPTIONS_WRITE | OPTION_MAX_BYTES, ADDS, CUSTOM)    \
   ROW(12, LEASE_GRANT, "lease_grant", lease_grant_apply, 0, ANY_USER, NO_TXN, POINT,               \
@@ -57,7 +59,8 @@
   ROW(15, LEASE_REVOKE, "lease_revoke", lease_revoke_apply, 0, OWN_LEASE, NO_TXN, SCAN,            \
       (PARAM_LEASE), OPTIONS_WRITE, RESERVE, REVISION)                                             \
   ROW(16, LOCK, "lock", lock_apply, 0, WRITE_KEY, NO_TXN, SCAN,                                    \
-      (PARAM_KEY), OPTIONS_WRITE | OPTION_TTL_MS | OPTION_VALUE | OPTION_WAIT_MS, ADDS, TOKEN)     \
+      (PARAM_KEY), OPTIONS_WRITE | OPTION_TTL_MS | OPTION_VALUE | OPTION_WAIT_MS | OPTION_HOST |   \
+      OPTION_PID | OPTION_HEARTBEAT_MS, ADDS, TOKEN)                                               \
   ROW(17, UNLOCK, "unlock", unlock_apply, 0, WRITE_KEY, NO_TXN, SCAN,                              \
       (PARAM_KEY, PARAM_TOKEN), OPTIONS_WRITE, RESERVE, REVISION)                                  \
   ROW(44, COMPACT, "compact", compact_apply, 2, COMPACT, NO_TXN, POINT,                            \
@@ -96,11 +99,13 @@
   ROW(5, EXISTS, "exists", exists_answer, 0, READ_KEY, IN_TXN, POINT, (PARAM_KEY), OPTION_STALE)   \
   ROW(6, LIST, "list", list_answer, 0, READ_DIRECTORY, IN_TXN, SCAN,                               \
       (PARAM_DIRECTORY), OPTION_KEYS_ONLY | OPTION_LIMIT | OPTION_AFTER | OPTION_STALE |           \
-      OPTION_AS | OPTION_LIVES | OPTION_FULL | OPTION_SHALLOW | OPTION_SIZES)                      \
+      OPTION_AS | OPTION_LIVES | OPTION_FULL | OPTION_SHALLOW | OPTION_SIZES | OPTION_VIEW)        \
   ROW(7, RANGE, "range", range_answer, 0, READ_RANGE, IN_TXN, SCAN,                                \
       (PARAM_START, PARAM_END), OPTION_LIMIT | OPTION_REVERSE | OPTION_KEYS_ONLY |                 \
       OPTION_COUNT_ONLY | OPTION_STALE | OPTION_COUNT | OPTION_FULL | OPTION_WHOLE |               \
-      OPTION_REVISION | OPTION_SIZES | OPTIONS_ETCD)                                               \
+      OPTION_REVISION | OPTION_SIZES | OPTION_VIEW | OPTIONS_ETCD)                                 \
+  ROW(59, LOCK_LIST, "lock_list", lock_list_answer, 0, READ_RANGE, NO_TXN, SCAN,                   \
+      (PARAM_START, PARAM_END), OPTION_FROM | OPTION_STALE | OPTION_AS)                            \
   ROW(14, LEASE_GET, "lease_get", lease_answer, 0, OWN_LEASE, NO_TXN, POINT,                       \
       (PARAM_LEASE), OPTION_WITH_KEYS | OPTION_AFTER | OPTION_LIMIT)                               \
   ROW(20, MEMBER_LIST, "member_list", members_answer, 0, ANY_USER, NO_TXN, POINT,                  \
@@ -159,6 +164,8 @@
  * (actors/gateway/local.c). */
 #define METHODS_LOCAL(ROW)                                                                         \
   ROW(1, PING, "ping", ping_pack, 0, ANY_USER, NO_TXN, POINT, (PARAM_NONE), OPTIONS_NONE)          \
+  ROW(60, CLUSTER_CHANGES, "cluster_changes", changes_pack, 0, ANY_USER, NO_TXN, POINT,            \
+      (PARAM_NONE), OPTIONS_NONE)                                                                  \
   ROW(19, STATUS, "status", status_pack, 0, ANY_USER, NO_TXN, POINT, (PARAM_NONE), OPTIONS_NONE)
 
 /* Requests about what the gateway keeps for the client's own connection. The gateway serves them

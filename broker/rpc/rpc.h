@@ -60,6 +60,7 @@ typedef enum {
     METHOD_RESULT_REVISION, /* {revision} */
     METHOD_RESULT_INDEX,    /* {index, revision} */
     METHOD_RESULT_PAIR,     /* {key, value, index, revision} */
+    METHOD_RESULT_SUM,      /* {value, index, revision} */
     METHOD_RESULT_DELETED,  /* {deleted, revision} */
     METHOD_RESULT_TOKEN,    /* {token, lease, revision} */
     METHOD_RESULT_LEASE,    /* {lease, ttl_ms} */
@@ -70,6 +71,7 @@ typedef enum {
 method_kind_t method_kind(method_t method);
 method_right_t method_right(method_t method);
 bool method_scans(method_t method);
+unsigned method_version(method_t method);
 bool method_adds_data(method_t method);         /* false for all but writes */
 method_result_t method_result(method_t method); /* only for writes */
 /* Is it a write whose first parameter is the name of a user or a role? */
@@ -126,6 +128,8 @@ typedef struct request {
     unsigned version; /* the cluster version from which on it is served as a read */
     uint64_t limit; /* 0: none */
     bool reads_alone; /* an option was named, if only as nil, that no entry of the log may have */
+    bool has_view;
+    uint64_t view; /* list, range: the view that the page comes from; 0: none yet */
     bool has_after;
     slice_t after;
     uint64_t ttl_ms; /* 0: none */
@@ -145,6 +149,8 @@ typedef struct request {
     uint64_t ticket; /* member_add; 0: none */
     slice_t addr, raft_addr;
     bool has_value; /* lock */
+    slice_t host;   /* lock; size 0: none */
+    uint64_t pid;   /* lock; 0: none */
     uint64_t token; /* unlock */
     bool has_wait;
     uint64_t wait_ms;
@@ -158,7 +164,7 @@ typedef struct request {
     slice_t watches;                   /* watch_progress: a list of ids with its head, checked */
     uint64_t watch;                    /* watch_cancel and credit: which */
     uint64_t credit;                   /* of a watch; of a notification, 0 if it is another */
-    uint64_t heartbeat_ms;             /* of a watch; 0: LIMIT_WATCH_IDLE_MS */
+    uint64_t heartbeat_ms;             /* of a watch or a lock; 0: not given */
     bool admin;                        /* users */
     slice_t public_keys, read, write;  /* users: each a list of strings, checked; size 0: none */
     slice_t read_prefix, write_prefix; /* users: likewise */

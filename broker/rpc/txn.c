@@ -161,7 +161,8 @@ static int operation_decode(slice_t *rest, request_t *out, rpc_error_t *error) {
     if (rc == 0 && out->client.size)
         rc = rpc_invalid(error, "client and seq belong on the transaction, not on an operation");
     if (rc == 0 && out->reads_alone) /* an older release would refuse the entry */
-        rc = rpc_invalid(error, "the options as, lives and sizes are not allowed in a transaction");
+        rc = rpc_invalid(error,
+                         "the options as, lives, sizes and view are not allowed in a transaction");
     return rc;
 }
 

@@ -12,6 +12,7 @@
 #include "store/etcd/auth.h"
 #include "store/etcd/bolt.h"
 #include "store/etcd/sorter.h"
+#include "store/record/locked_data.h"
 #include "store/record/meta.h"
 #include "store/state/state.h"
 #include "store/state/sum.h"
@@ -38,6 +39,7 @@ struct etcd_writer {
     bool has_root;         /* one of the users is ETCD_ROOT_USER */
     uint64_t *role_hashes; /* of those names */
     size_t role_count, role_capacity;
+    locked_data_t locked_data;
     losses_t losses;
     protobuf_t message;
     buffer_t key;
@@ -131,7 +133,7 @@ static int pair_add(etcd_writer_t *self, slice_t key, slice_t value) {
     protobuf_number_add(message, KV_VERSION, record.version);
     if (record.value.size)
         protobuf_bytes_add(message, KV_VALUE, record.value.data, record.value.size);
-    if (record.lease)
+    if (record.lease && !locked_data_has(&self->locked_data, &record))
         protobuf_number_add(message, KV_LEASE, record_alias(&record));
     int rc = message_add(self, BUCKET_KEY, (slice_t){own_key + 1, ETCD_REVISION_BYTES});
     if (rc || (!record.lease && !record.due_ms))
@@ -285,6 +287,9 @@ static int record_visit(void *hint, slice_t key, slice_t value) {
     case PREFIX_LEASE:
         rc = lease_add(self, key, value);
         break;
+    case PREFIX_LOCK:
+        rc = locked_data_note(&self->locked_data, key, value);
+        break;
     case PREFIX_PRINCIPAL:
         rc = sorter_add(self->users, key, nothing, value);
         break;
@@ -437,6 +442,7 @@ void etcd_writer_destroy(etcd_writer_t **self) {
     buffer_free(&old->pages);
     free(old->message.data);
     free(old->role_hashes);
+    locked_data_free(&old->locked_data);
     free(old);
 }
 

@@ -1,7 +1,7 @@
 /* saved_read.c: what a saved snapshot contains, read without restoring it; see saved.h.
  *
  * The first pass verifies the file and notes when each lease is due. The keys need a second pass,
- * because the leases come after them. Only the leases are kept in memory.
+ * because the leases come after them. Only the leases and locks are kept in memory.
  */
 #include <stdlib.h>
 
@@ -9,6 +9,7 @@
 #include "broker/error.h"
 #include "store/home/saved.h"
 #include "store/record/history.h"
+#include "store/record/locked_data.h"
 #include "store/record/meta.h"
 #include "store/record/record.h"
 
@@ -21,6 +22,7 @@ typedef struct reading {
     uint64_t time_ms;  /* the cluster time of the snapshot */
     lease_due_t *dues; /* in the order of their leases */
     size_t count, capacity;
+    locked_data_t locked_data;
     saved_key_fn *each;
     void *hint;
     bool stopped;
@@ -77,6 +79,8 @@ static int summary_visit(void *hint, slice_t key, slice_t value) {
         return meta_note(self, value);
     case PREFIX_HISTORY:
         return history_note(self, key, value);
+    case PREFIX_LOCK:
+        return self->each ? locked_data_note(&self->locked_data, key, value) : 0;
     case PREFIX_LEASE:
         return self->each ? lease_note(self, key, value) : 0;
     default:
@@ -110,7 +114,9 @@ static int key_visit(void *hint, slice_t key, slice_t value) {
         return 0;
     if (record_key_user_parse(key, &name) || record_parse(value, &record))
         return DRAX_ECORRUPT;
-    const saved_key_t found = {name, record.value, ttl_of(self, &record), record.locked};
+    const bool stays = locked_data_has(&self->locked_data, &record);
+    const saved_key_t found = {name, record.value, stays ? 0 : ttl_of(self, &record),
+                               record.locked && !stays};
     self->stopped = !self->each(self->hint, &found);
     return 0;
 }
@@ -137,5 +143,6 @@ int saved_read(saved_t *file, saved_summary_t *out, saved_key_fn *each, void *hi
         rc = saved_verify(file, key_visit, &self);
     saved_close(file);
     free(self.dues);
+    locked_data_free(&self.locked_data);
     return rc;
 }

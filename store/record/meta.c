@@ -75,6 +75,10 @@ void meta_encode(const meta_t *self, buffer_t *out) {
 }
 
 void meta_encode_backup(const meta_t *self, buffer_t *out) {
+    if (self->config.level >= CLUSTER_VERSION_6) {
+        meta_encode(self, out);
+        return;
+    }
     meta_t older = *self;
     older.config.level = MIN_OF(self->config.level, CLUSTER_VERSION_3);
     older.config.etcd_open = false;

@@ -66,7 +66,8 @@ typedef struct meta {
 void meta_encode(const meta_t *self, buffer_t *out); /* appends; out->failed when out of memory */
 /* As meta_encode, for a snapshot that a client saves. The drax-cli of release 0.4.0 checks what it
  * saves, so the config has at most version 3, and `etcd_open` is the top bit of `cluster`. That
- * release ignores the bit, and so takes the etcd port's logins to be on. */
+ * release ignores the bit, and so takes the etcd port's logins to be on. From version 6 on, the
+ * config is unchanged, because earlier releases would take the records of locks for damage. */
 void meta_encode_backup(const meta_t *self, buffer_t *out);
 void meta_encode_stored(const meta_t *self, buffer_t *out);
 /* Of either form. */

@@ -127,6 +127,10 @@ void record_key_waiter(record_key_t *out, uint64_t waiter) {
     key_numbered(out, PREFIX_WAITER, waiter);
 }
 
+void record_key_confirmation(record_key_t *out, uint64_t waiter) {
+    key_numbered(out, PREFIX_CONFIRMATION, waiter);
+}
+
 void record_key_next(record_key_t *out, slice_t key, uint64_t waiter) {
     assert(key.size <= LIMIT_KEY_BYTES);
     out->bytes[0] = PREFIX_NEXT;
@@ -228,6 +232,13 @@ int record_key_lock_parse(slice_t key, uint64_t *lease) {
 
 int record_key_waiter_parse(slice_t key, uint64_t *waiter) {
     return key_number_parse(key, PREFIX_WAITER, waiter);
+}
+
+int confirmation_parse(slice_t key, slice_t bytes, uint64_t *waiter, uint64_t *time_ms) {
+    if (bytes.size != CONFIRMATION_BYTES)
+        return DRAX_ECORRUPT;
+    *time_ms = be64_read(bytes.data);
+    return key_number_parse(key, PREFIX_CONFIRMATION, waiter);
 }
 
 int record_key_next_parse(slice_t key, slice_t *user_key, uint64_t *waiter) {

@@ -17,6 +17,7 @@
  *           | "n" size:u16 key waiter:u64 -> "" derived: who is next for a lock
  *           | "o" node:u64 -> origin       blocks of a node's gateway
  *           | "p" client seq:u64 -> waiter:u64 arguments:u64 derived: a client's requests that wait
+ *           | "q" waiter:u64 -> time_ms:u64   when a request that waits was last confirmed
  *           | "r" name -> grant*           a role (role.h)
  *           | "s" client -> session        exactly once: a client
  *           | "s" client page:u64 -> answers   its answers to the requests of a page
@@ -29,9 +30,11 @@
  *                                          filled up with zeros, its length:u8, its owner:u64
  *   user    = hash:u64 index:varint created:varint version:varint due_ms:varint life:varint value
  *   lease   = ttl_ms:u64 due_ms:u64 renewals:u64 keys:u64 lock:u8 [owner:u64 [alias:u64]]
- *   lock    = waiter:u64 taken:u8 key
+ *   lock    = waiter:u64 has:u8 [party] key             has: a lock_claim_t, plus 4 for a party
  *   waiter  = lease:u64 revision:u64 node:u64 ttl_ms:u64 arguments:u64 seq:u64 has:u8
- *             [sender] client key_size:u16 key value      has: 1 a value, 2 a sender (sender.h)
+ *             [sender] [party] client key_size:u16 key value
+ *                                          has: 1 a value, 2 a sender (sender.h), 4 a party
+ *   party   = since_ms:u64 pid:u32 size:u8 host size:u8 user
  *   origin  = boot:u64 last:u64
  *   session = used_ms:u64 count:u64 low:u64 high:u64 floor:u64
  *   answers = answer*                      at most one for each `at`
@@ -44,9 +47,9 @@
  * request `seq` is in page seq / ANSWERS_PAGE, at seq % ANSWERS_PAGE; those up to the session's
  * floor stand in a page until all of it goes, and do not count.
  *
- * a, e, g, k, l, o, r, s and w are the replicated state: the digest is the sum of their hashes, and
- * a snapshot carries them alone. The others follow from them. Numbers are hashed as u64, one after
- * the other, and a whole page counts as the sum of its answers.
+ * a, e, g, k, l, o, q, r, s and w are the replicated state: the digest is the sum of their hashes,
+ * and a snapshot carries them alone. The others follow from them. Numbers are hashed as u64, one
+ * after the other, and a whole page counts as the sum of its answers.
  *
  *   hash of k         = XXH3(value, seed XXH3(index created version due_ms lease, seed XXH3(pair
  *                       key))), bit 63 of lease set for a lock
@@ -75,6 +78,7 @@
 #define PREFIX_NEXT 'n'
 #define PREFIX_ORIGIN 'o'
 #define PREFIX_WAITING 'p'
+#define PREFIX_CONFIRMATION 'q'
 #define PREFIX_ROLE 'r'
 #define PREFIX_SESSION 's'
 #define PREFIX_DUE 't'
@@ -115,6 +119,7 @@ void record_key_lease(record_key_t *out, uint64_t lease);
 void record_key_alias(record_key_t *out, uint64_t alias);
 void record_key_lock(record_key_t *out, uint64_t lease);
 void record_key_waiter(record_key_t *out, uint64_t waiter);
+void record_key_confirmation(record_key_t *out, uint64_t waiter);
 void record_key_next(record_key_t *out, slice_t key, uint64_t waiter);
 void record_key_waiting(record_key_t *out, slice_t client, uint64_t seq);
 void record_key_lease_key(record_key_t *out, uint64_t lease, slice_t key);
@@ -187,13 +192,30 @@ typedef struct lease {
 int lease_parse(slice_t bytes, lease_t *out);
 size_t lease_write(const lease_t *self, uint8_t out[LEASE_BYTES]); /* its size */
 
+/* Who holds a lock, or waits for it. */
+typedef struct party {
+    bool known;        /* false for a request from before cluster version 6 */
+    uint64_t since_ms; /* the cluster time of the grant, or of the request that waits */
+    uint32_t pid;      /* 0: none */
+    slice_t host, user;
+} party_t;
+
+/* What a lock's key is to the lock. These numbers are stored. */
+typedef enum {
+    CLAIM_OWN = 0,         /* it ends with the lock */
+    CLAIM_DATA = 1,        /* it stays when the lock ends */
+    CLAIM_PLACEHOLDER = 2, /* it ends with the lock, unless the holder writes data to it */
+    CLAIM_REFUSED = 3      /* in no record: the key cannot be locked in this way */
+} lock_claim_t;
+
 typedef struct lock {
     uint64_t waiter; /* whose request it was; 0: it was granted at once */
-    bool taken;      /* a plain key stood there, and stays when the lock ends */
+    lock_claim_t claim;
+    party_t holder;
     slice_t key;
 } lock_t;
 
-int lock_parse(slice_t bytes, lock_t *out); /* `key` borrows */
+int lock_parse(slice_t bytes, lock_t *out); /* slices borrow */
 void lock_write(const lock_t *self, buffer_t *out);
 
 /* A request that waits for a lock. Once it has it, the record stays as long as the lock is held, so
@@ -207,11 +229,17 @@ typedef struct waiter {
     uint64_t seq;
     bool has_value;
     sender_t sender;
+    party_t party;
     slice_t client, key, value;
 } waiter_t;
 
 int waiter_parse(slice_t bytes, waiter_t *out); /* slices borrow */
 void waiter_write(const waiter_t *self, buffer_t *out);
+
+#define CONFIRMATION_BYTES 8u
+
+/* Reads a pair of kind q. DRAX_ECORRUPT. */
+int confirmation_parse(slice_t key, slice_t bytes, uint64_t *waiter, uint64_t *time_ms);
 
 #define ORIGIN_BYTES 16u
 

@@ -280,6 +280,8 @@ static int request_serve(state_t *self, const request_t *request, outcome_t *out
     int rc = session_begin(self, request, &use, out);
     if (rc == DRAX_EBUDGET) /* it was applied before, but its stored answer does not fit now */
         return budget_refuse(self, RPC_TIMEOUT, out);
+    if (rc > 0 && out->waits)
+        return waiter_confirm(self, out->waits);
     if (rc)
         return rc < 0 ? rc : 0;
     rc = budgeted_apply(self, request, out);

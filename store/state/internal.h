@@ -9,6 +9,7 @@
  *   changes.c          taking back what a command did
  *   lease.c            leases and the keys on them
  *   lock.c             locks;  waiter.c   requests that wait for one
+ *   locks/rules.h      which keys can be locked;  lock_list.c;  etcd_locks.c   etcd's candidates
  *   heads_read.c      reading in the heads of keys that were not written since the start
  *   user.c             users' keys and what follows from them: digest, counts, expiries
  *   session.c          exactly once;  answers.c   the answers kept for it
@@ -108,6 +109,7 @@ struct state {
     void *lost_hint;
 
     bool applying;        /* within state_apply */
+    bool page_continues;  /* the last list or range that asked for a view has another page */
     bool memory_only;     /* within state_get_cached */
     kv_iterator_t *spare; /* for the next walk of this entry; NULL: none */
 
@@ -290,16 +292,29 @@ int count_ahead_apply(state_t *self, const deletion_t *deletion);
 
 /* ---- what a command came to (outcome.c) ---- */
 
+/* Which of several refusals with the same code it is. These numbers are stored. */
+typedef enum {
+    CAUSE_USUAL = 0,
+    CAUSE_LOCK_WOULD_OVERWRITE = 1,
+    CAUSE_LOCK_ON_EXPIRING_KEY = 2,
+    CAUSE_ETCD_LOCK_EXISTS = 3,
+    CAUSE_NATIVE_LOCK_EXISTS = 4,
+    CAUSE_NOT_A_NUMBER = 5,
+    CAUSE_OVERFLOW = 6
+} refusal_cause_t;
+
 typedef struct outcome {
     rpc_code_t code;
     const char *text;         /* static; NULL: the usual one of the code */
     rpc_reason_t reason;      /* only of an outcome that is not stored */
     uint64_t index, revision; /* index: of a key, or a lease's number */
-    uint64_t number;          /* of keys deleted, or ttl_ms */
+    uint64_t number;          /* of keys deleted, ttl_ms, a sum, or a refusal_cause_t */
     uint64_t waits;           /* a waiter's number: there is no outcome yet */
     bool written; /* its bytes stand in self->outcome already; `code` counts all the same */
 } outcome_t;
 
+/* The refusal for any cause but CAUSE_USUAL. */
+outcome_t outcome_refusal(refusal_cause_t cause);
 void outcome_write(const outcome_t *self, const request_t *request, buffer_t *out);
 
 /* ---- the handlers that broker/rpc/methods.h names ---- */
@@ -343,7 +358,8 @@ int owned_name(state_t *self, request_t *request, uint8_t scratch[RECORD_CLIENT_
 /* ---- writing (write.c, tree.c) ---- */
 
 int tree_delete(state_t *self, const request_t *request, outcome_t *out);
-write_handler_t put_apply, atomic_put_apply, delete_apply, atomic_delete_apply, delete_tree_apply;
+write_handler_t put_apply, atomic_put_apply, add_apply, delete_apply, atomic_delete_apply,
+    delete_tree_apply;
 
 /* ---- taking back (changes.c) ---- */
 
@@ -508,13 +524,13 @@ int leases_answer(state_t *self, const request_t *request, uint64_t time_ms, buf
 
 /* ---- locks (lock.c) ---- */
 
-typedef struct grant {
-    uint64_t ttl_ms;
-    uint64_t waiter; /* 0: the request did not wait */
-    bool taken;      /* a plain key stands there */
-    bool has_value;
-    slice_t value;
-} grant_t;
+/* The lock with this token, which must be held. Its slices are borrowed until the next lookup. */
+int lock_load(state_t *self, uint64_t token, lock_t *out);
+/* The holder writes data to the lock's key, so a placeholder becomes CLAIM_DATA. */
+int lock_data_written(state_t *self, uint64_t token);
+/* Whether the key is locked and has this claim. */
+int lock_claim_is(state_t *self, const record_t *record, lock_claim_t claim, bool *out);
+read_handler_t lock_list_answer; /* locks/lock_list.c */
 
 /* What holds for every write: the lock of its fence must be held. 0 with *code, or an error. */
 int write_guard(state_t *self, const request_t *request, rpc_code_t *code);
@@ -528,12 +544,17 @@ int lock_end(state_t *self, uint64_t lease, history_type_t type);
 
 /* ---- those that wait (waiter.c) ---- */
 
-int waiter_add(state_t *self, const request_t *request, outcome_t *out);
+int waiter_add(state_t *self, const request_t *request, party_t party, outcome_t *out);
+/* Notes that the client of this waiter is still there. */
+int waiter_confirm(state_t *self, uint64_t number);
+/* Whether it has not been confirmed for so long that it gets no lock. */
+int waiter_is_overdue(state_t *self, uint64_t number, const waiter_t *waiter, bool *out);
 /* Slices of `out` are good until the next waiter_load. DRAX_ENOTFOUND. */
 int waiter_load(state_t *self, uint64_t number, waiter_t *out);
 /* Who is next for the key, from `*number` on; 0: nobody. */
 int waiter_first(state_t *self, slice_t key, uint64_t *number);
-/* It waits no longer: `waiter` is what waiter_load gave. */
+/* It waits no longer: `waiter` is what waiter_load gave. A TIMEOUT is not stored, so that a retry
+ * waits again. */
 int waiter_settle(state_t *self, uint64_t number, const waiter_t *waiter, const outcome_t *outcome);
 /* The lock that it was granted ended. */
 int waiter_forget(state_t *self, uint64_t number);

@@ -13,7 +13,20 @@
  */
 #include "store/state/internal.h"
 
+#include <assert.h>
+
 #include "broker/error.h"
+#include "store/state/locks/etcd_locks.h"
+#include "store/state/locks/rules.h"
+
+typedef struct grant {
+    uint64_t ttl_ms;
+    uint64_t waiter; /* 0: the request did not wait */
+    lock_claim_t claim;
+    party_t party;
+    bool has_value;
+    slice_t value;
+} grant_t;
 
 static int lock_take(state_t *self, slice_t key, const grant_t *grant, uint64_t *token);
 
@@ -40,6 +53,34 @@ int write_guard(state_t *self, const request_t *request, rpc_code_t *code) {
     return rc;
 }
 
+/* ---- asking ---- */
+
+/* What the key is without its lock, if it has one that leaves it as data. */
+static lock_finds_t key_found(const user_t *user) {
+    if (!user->exists)
+        return FOUND_NOTHING;
+    if (!user->record.locked && (user->record.due_ms || user->record.lease))
+        return FOUND_EXPIRING;
+    return user->record.value_size ? FOUND_PERMANENT : FOUND_EMPTY;
+}
+
+static lock_claim_t claim_of(const lock_rules_t *rules, lock_finds_t found, bool has_value) {
+    return has_value ? rules->claims[found].with_value : rules->claims[found].without_value;
+}
+
+static outcome_t claim_refusal(lock_finds_t found) {
+    return outcome_refusal(found == FOUND_EXPIRING ? CAUSE_LOCK_ON_EXPIRING_KEY
+                                                   : CAUSE_LOCK_WOULD_OVERWRITE);
+}
+
+static party_t party_of(const state_t *self, const request_t *request) {
+    return (party_t){.known = lock_rules(&self->meta)->has_parties,
+                     .since_ms = self->meta.time_ms,
+                     .pid = (uint32_t) request->pid,
+                     .host = request->host,
+                     .user = self->author->name};
+}
+
 int lock_apply(state_t *self, const request_t *request, outcome_t *out) {
     user_t user;
     int rc = write_guard(self, request, &out->code);
@@ -50,15 +91,65 @@ int lock_apply(state_t *self, const request_t *request, outcome_t *out) {
         return rc;
     if (user.exists && user.record.locked) {
         out->code = request->has_wait && request->wait_ms == 0 ? RPC_CANNOT_LOCK : RPC_OK;
-        return out->code ? 0 : waiter_add(self, request, out);
+        return out->code ? 0 : waiter_add(self, request, party_of(self, request), out);
     }
+    const lock_finds_t found = key_found(&user);
     grant_t grant = {.ttl_ms = request->ttl_ms,
-                     .taken = user.exists,
+                     .claim = claim_of(lock_rules(&self->meta), found, request->has_value),
+                     .party = party_of(self, request),
                      .has_value = request->has_value,
                      .value = request->value};
+    if (grant.claim == CLAIM_REFUSED)
+        *out = claim_refusal(found);
+    else
+        rc = etcd_locks_guard_lock(self, request->key, out);
+    if (rc || out->code)
+        return rc;
     rc = lock_take(self, request->key, &grant, &out->index);
     out->revision = self->meta.revision;
     return rc;
+}
+
+/* ---- records ---- */
+
+static int lock_find(state_t *self, const record_key_t *name, found_t *at, lock_t *out) {
+    int rc = state_lookup(self, record_key(name), at);
+    if (rc == 0)
+        rc = lock_parse(at->value, out);
+    return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc; /* invariant 2 */
+}
+
+static int lock_store(state_t *self, const record_key_t *name, const lock_t *lock) {
+    buffer_reset(&self->record);
+    lock_write(lock, &self->record);
+    return state_record_put(self, name, &self->record);
+}
+
+int lock_load(state_t *self, uint64_t token, lock_t *out) {
+    record_key_t name;
+    found_t at;
+    record_key_lock(&name, token);
+    return lock_find(self, &name, &at, out);
+}
+
+int lock_claim_is(state_t *self, const record_t *record, lock_claim_t claim, bool *out) {
+    lock_t lock;
+    int rc = record->locked ? lock_load(self, record->lease, &lock) : 0;
+    *out = rc == 0 && record->locked && lock.claim == claim;
+    return rc;
+}
+
+int lock_data_written(state_t *self, uint64_t token) {
+    record_key_t name;
+    found_t at;
+    lock_t lock;
+    record_key_lock(&name, token);
+    int rc = lock_find(self, &name, &at, &lock);
+    if (rc || lock.claim != CLAIM_PLACEHOLDER)
+        return rc;
+    lock.claim = CLAIM_DATA;
+    state_digest_swap(self, record_key(&name), at.value, (slice_t){NULL, 0});
+    return lock_store(self, &name, &lock);
 }
 
 /* ---- holding ---- */
@@ -80,17 +171,18 @@ static int lock_take(state_t *self, slice_t key, const grant_t *grant, uint64_t 
     user_t user;
     record_key_t name;
     slice_t value = grant->value;
+    assert(grant->claim != CLAIM_REFUSED);
     int rc = lease_make(self, grant->ttl_ms, true, token);
     if (rc == 0)
-        rc = grant->taken && !grant->has_value ? value_keep(self, key, &user, &value)
-                                               : user_head_load(self, key, &user);
+        rc = grant->claim == CLAIM_DATA && !grant->has_value ? value_keep(self, key, &user, &value)
+                                                             : user_head_load(self, key, &user);
     if (rc)
         return rc;
-    lock_t lock = {.waiter = grant->waiter, .taken = grant->taken, .key = key};
-    buffer_reset(&self->record);
-    lock_write(&lock, &self->record);
+    lock_t lock = {
+        .waiter = grant->waiter, .claim = grant->claim, .holder = grant->party, .key = key};
+    lock.holder.since_ms = self->meta.time_ms;
     record_key_lock(&name, *token);
-    rc = state_record_put(self, &name, &self->record);
+    rc = lock_store(self, &name, &lock);
     if (rc)
         return rc;
     self->meta.locks++;
@@ -103,9 +195,29 @@ static bool may_lock(state_t *self, const principal_t *who, slice_t key) {
            roles_allow(&self->principals.roles, who, &reach, false);
 }
 
+static lock_claim_t waiter_claim(const waiter_t *waiter, lock_finds_t found) {
+    return claim_of(lock_rules_of(&waiter->party), found, waiter->has_value);
+}
+
+/* Sets `refusal` if the waiter does not get the lock although it is its turn. */
+static int heir_check(state_t *self, uint64_t number, const waiter_t *waiter, lock_finds_t found,
+                      outcome_t *refusal) {
+    const principal_t *who = principals_find(&self->principals, &waiter->sender);
+    bool overdue;
+    int rc = waiter_is_overdue(self, number, waiter, &overdue);
+    if (!who || !may_lock(self, who, waiter->key))
+        refusal->code = RPC_PERMISSION_DENIED;
+    else if (overdue)
+        *refusal = (outcome_t){.code = RPC_TIMEOUT,
+                               .text = "the lock request lost its place, because its client or "
+                                       "its node was silent; send it again"};
+    else if (waiter_claim(waiter, found) == CLAIM_REFUSED)
+        *refusal = claim_refusal(found);
+    return rc;
+}
+
 /* The first of those who wait that may still have the lock; 0: nobody. Those before it are refused. */
-static int heir_find(state_t *self, slice_t key, uint64_t *next) {
-    static const outcome_t denied = {.code = RPC_PERMISSION_DENIED};
+static int heir_find(state_t *self, slice_t key, lock_finds_t found, uint64_t *next) {
     for (*next = 0;;) {
         waiter_t waiter;
         int rc = waiter_first(self, key, next);
@@ -117,23 +229,25 @@ static int heir_find(state_t *self, slice_t key, uint64_t *next) {
             rc = budget_spend(&self->budget, waiter.value.size);
         if (rc || !*next)
             return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
-        const principal_t *who = principals_find(&self->principals, &waiter.sender);
-        if (who && may_lock(self, who, key))
-            return 0;
-        rc = waiter_settle(self, *next, &waiter, &denied);
+        outcome_t refusal = {.code = RPC_OK};
+        rc = heir_check(self, *next, &waiter, found, &refusal);
+        if (rc || !refusal.code)
+            return rc;
+        rc = waiter_settle(self, *next, &waiter, &refusal);
         if (rc)
             return rc;
     }
 }
 
-static int hand_on(state_t *self, slice_t key, bool taken, uint64_t next) {
+static int hand_on(state_t *self, slice_t key, lock_finds_t found, uint64_t next) {
     waiter_t waiter;
     int rc = waiter_load(self, next, &waiter);
     if (rc)
         return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
     outcome_t outcome = {.code = RPC_OK};
     grant_t grant = {.ttl_ms = waiter.ttl_ms,
-                     .taken = taken,
+                     .claim = waiter_claim(&waiter, found),
+                     .party = waiter.party,
                      .waiter = next,
                      .has_value = waiter.has_value,
                      .value = waiter.value};
@@ -152,11 +266,9 @@ static int lock_remove(state_t *self, uint64_t lease, uint8_t *key, lock_t *out)
     record_key_t name;
     found_t at;
     record_key_lock(&name, lease);
-    int rc = state_lookup(self, record_key(&name), &at);
-    if (rc == 0)
-        rc = lock_parse(at.value, out);
+    int rc = lock_find(self, &name, &at, out);
     if (rc)
-        return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
+        return rc;
     memcpy(key, out->key.data, out->key.size);
     out->key.data = key;
     self->meta.locks--;
@@ -174,16 +286,18 @@ int lock_end(state_t *self, uint64_t lease, history_type_t type) {
     if (rc == 0 && lock.waiter)
         rc = waiter_forget(self, lock.waiter);
     if (rc == 0)
-        rc = heir_find(self, lock.key, &next);
-    if (rc == 0)
         rc = user_head_load(self, lock.key, &user);
     if (rc)
         return rc;
+    const lock_finds_t found = lock.claim == CLAIM_DATA ? key_found(&user) : FOUND_NOTHING;
+    rc = heir_find(self, lock.key, found, &next);
+    if (rc)
+        return rc;
     if (next)
-        return hand_on(self, lock.key, lock.taken && user.exists, next);
+        return hand_on(self, lock.key, found, next);
     if (!user.exists)
         return 0; /* its holder deleted it */
-    if (!lock.taken)
+    if (lock.claim != CLAIM_DATA)
         return user_delete(self, &user, type);
     rc = value_keep(self, lock.key, &user, &value);
     return rc ? rc : user_put(self, &user, value, (life_t){0});

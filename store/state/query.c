@@ -9,6 +9,7 @@
 #include "broker/error.h"
 #include "broker/rpc/members.h"
 #include "store/state/history/query_past.h"
+#include "store/state/locks/rules.h"
 
 static read_handler_t get_answer, exists_answer, list_answer, range_answer, members_answer,
     watch_begin_answer;
@@ -35,6 +36,14 @@ static int watch_begin_answer(state_t *self, const request_t *request, uint64_t 
 
 /* ---- single keys ---- */
 
+/* Whether a get shows the TTL of this lock as that of its key. */
+static int lock_ttl_shows(state_t *self, uint64_t token, bool *out) {
+    lock_t lock;
+    const int rc = lock_load(self, token, &lock);
+    *out = rc == 0 && !(lock.claim == CLAIM_DATA && lock_rules_of(&lock.holder)->data_has_no_ttl);
+    return rc;
+}
+
 static int get_answer(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
     user_t user;
     int rc = request->revision ? past_pair_load(self, request, &user, out)
@@ -58,7 +67,9 @@ static int get_answer(state_t *self, const request_t *request, uint64_t time_ms,
     }
     map_uint(&map, "revision", self->meta.revision);
     lease_use_t use = {.lease.due_ms = record->due_ms};
-    rc = expires && record->lease ? lease_load(self, record->lease, &use) : 0;
+    rc = expires && record->locked ? lock_ttl_shows(self, record->lease, &expires) : 0;
+    if (rc == 0 && expires && record->lease)
+        rc = lease_load(self, record->lease, &use);
     if (expires)
         ttl_field_pack(&map, use.lease.due_ms, time_ms);
     if (record->lease) {
@@ -82,6 +93,29 @@ static int exists_answer(state_t *self, const request_t *request, uint64_t time_
 }
 
 /* ---- pages ---- */
+
+/* Whether the client has asked for a view, and needs another page for what it wants. */
+static bool view_continues(const request_t *request, const page_t *page) {
+    return request->has_view && page->full && page->count != page->limit && !page->whole &&
+           !request->revision;
+}
+
+/* Such a page must come from a view, so one from the present state is of no use. */
+static bool view_is_missing(const request_t *request, const page_t *page) {
+    return !request->view && view_continues(request, page);
+}
+
+/* Begins the result of a list or a range. The view comes first, where the gateway finds it. */
+static map_t pages_result_begin(state_t *self, const request_t *request, const page_t *page,
+                                buffer_t *out) {
+    rpc_success(out);
+    map_t map = map_begin(out);
+    self->page_continues = view_continues(request, page);
+    if (self->page_continues)
+        map_uint(&map, "view", request->view);
+    page_pack(page, map_entry(&map, "pairs"));
+    return map;
+}
 
 /* Gives the first key after the option `after`. A shallow list also skips the rest of the
  * subdirectory that `after` lies in. */
@@ -144,9 +178,9 @@ static int list_answer(state_t *self, const request_t *request, uint64_t time_ms
         rpc_failure(out, RPC_KEY_NOT_FOUND, "there is nothing under this directory");
         return 0;
     }
-    rpc_success(out);
-    map_t map = map_begin(out);
-    page_pack(&page, map_entry(&map, "pairs"));
+    if (view_is_missing(request, &page))
+        return DRAX_ETOOLARGE;
+    map_t map = pages_result_begin(self, request, &page, out);
     map_bool(&map, "more", page.full);
     map_uint(&map, "revision", self->meta.revision);
     return 0;
@@ -199,7 +233,7 @@ static int range_read(state_t *self, const request_t *request, count_query_t *ra
             rc = page_fill(page, self, &walk);
     }
     *count = page->count;
-    bool cut = page->full && !page_too_large(page);
+    bool cut = page->full && !page_too_large(page) && !view_is_missing(request, page);
     if (rc == 0 && !request->uncounted && (request->count_only || cut))
         rc = range_count(self, &walk, range, page->count + page->full, count);
     merge_close(&walk);
@@ -245,9 +279,9 @@ static int range_answer(state_t *self, const request_t *request, uint64_t time_m
         rpc_failure(out, RPC_TOO_LARGE, PAGE_TOO_LARGE_TEXT);
         return 0;
     }
-    rpc_success(out);
-    map_t map = map_begin(out);
-    page_pack(&page, map_entry(&map, "pairs"));
+    if (view_is_missing(request, &page))
+        return DRAX_ETOOLARGE;
+    map_t map = pages_result_begin(self, request, &page, out);
     if (request->pinned) {
         uint64_t room = history_indexes(self) ? history_room(self) : 0;
         map_uint(&map, "room", MIN_OF(room, LIMIT_INTEGER));

@@ -307,7 +307,18 @@ static int waiter_copy(rebuild_t *self, slice_t key, slice_t value) {
         facts.lock_waiter = true;
         rc = facts_save(self, waiter.lease, &facts);
     }
+    if (rc == 0 && !overlay_put(self->known, NULL, key, 0))
+        rc = DRAX_ENOMEM;
     return rc ? rc : record_put(self, key, value);
+}
+
+static int confirmation_copy(rebuild_t *self, slice_t key, slice_t value) {
+    uint64_t number, time_ms;
+    record_key_t waiter;
+    if (confirmation_parse(key, value, &number, &time_ms))
+        return DRAX_ECORRUPT;
+    record_key_waiter(&waiter, number);
+    return overlay_find(self->known, record_key(&waiter)) ? record_put(self, key, value) : 0;
 }
 
 /* ---- keys ---- */
@@ -400,6 +411,9 @@ static int linked_copy(rebuild_t *self) {
     if (rc == 0)
         rc = kind_copy(self, PREFIX_WAITER, waiter_copy,
                        "some requests that wait for a lock may be left out");
+    if (rc == 0)
+        rc = kind_copy(self, PREFIX_CONFIRMATION, confirmation_copy,
+                       "some requests that wait for a lock may lose their place");
     if (rc == 0)
         rc = kind_copy(self, PREFIX_LOCK, lock_copy, "some locks may be left out");
     return rc ? rc : kind_copy(self, PREFIX_LEASE, lease_copy, "some leases may be left out");

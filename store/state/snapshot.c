@@ -105,6 +105,7 @@ static void derived_skip(const range_tombstones_t *tombstones, kv_iterator_t *at
         case PREFIX_LOCK:
         case PREFIX_LEASE:
         case PREFIX_WAITER:
+        case PREFIX_CONFIRMATION:
         case PREFIX_ORIGIN:
         case PREFIX_SESSION:
             return;

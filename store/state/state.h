@@ -84,8 +84,9 @@ typedef bool state_lost_fn(void *hint, const request_t *request);
 void state_lost_set(state_t *self, state_lost_fn *lost, void *hint);
 
 /* Answers a read request (request_kind READ) from the present state, as outcome bytes appended to
- * `out`. `time_ms` is cluster time now, for ttl_ms in the answer. DRAX_ETOOLARGE: a watch
- * whose pairs do not fit in its answer; it needs a view, and nothing was appended.
+ * `out`. `time_ms` is cluster time now, for ttl_ms in the answer. DRAX_ETOOLARGE: a watch,
+ * or a list or range with the option view, whose pairs do not fit in its answer; it needs a view,
+ * and nothing was appended.
  */
 int state_query(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out);
 
@@ -102,6 +103,13 @@ uint64_t state_effort(const state_t *self);
 /* What is flushed now, as kv_snapshot_open gives it. state_open makes a second state of that, which
  * another thread may query while this one goes on. */
 int state_pin(state_t *self, kv_t **out);
+/* Such a second state for the pages of a list or a range, without the users and the history. Close
+ * it with state_close, before `self`. */
+int state_pages_open(state_t *self, state_t **out);
+/* As state_query_slice on `pages`, for a request with the id of a view, but never DRAX_EBUDGET. The
+ * effort counts for `self`. `*continues`: the client needs another page. */
+int state_pages_next(state_t *self, state_t *pages, const request_t *request, uint64_t time_ms,
+                     uint64_t effort, buffer_t *out, bool *continues);
 /* Queries end with DRAX_EBUDGET soon after `*stop`, which is borrowed, has become true. */
 void state_stop_set(state_t *self, const atomic_bool *stop);
 

@@ -174,6 +174,12 @@ static int waiter_record_add(sum_t *self, kv_batch_t *batch, slice_t key, slice_
     return 0;
 }
 
+static int confirmation_add(sum_t *self, slice_t key, slice_t value) {
+    uint64_t waiter, time_ms;
+    self->digest += record_hash_plain(key, value);
+    return confirmation_parse(key, value, &waiter, &time_ms);
+}
+
 static int origin_add(sum_t *self, slice_t key, slice_t value) {
     origin_t origin;
     if (record_key_origin_parse(key, &origin.node) || origin_parse(value, &origin))
@@ -213,6 +219,8 @@ int sum_add(sum_t *self, kv_batch_t *derived, slice_t key, slice_t value) {
         return lock_add(self, key, value);
     case PREFIX_WAITER:
         return waiter_record_add(self, derived, key, value);
+    case PREFIX_CONFIRMATION:
+        return confirmation_add(self, key, value);
     case PREFIX_LEASE:
         return lease_add(self, derived, key, value);
     case PREFIX_ORIGIN:

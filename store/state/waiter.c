@@ -8,6 +8,8 @@
  *  1. meta.waiters is the number of records with lease 0; each has its record in the queue (kind n)
  *     and, if its request says who asks, one for the client (kind p).
  *  2. There are at most LIMIT_WAITERS of them.
+ *  3. Only those have a confirmation (kind q). It is a record of its own, because it changes every
+ *     few seconds, and the waiter's record may have a large value.
  */
 #include "store/state/internal.h"
 
@@ -78,9 +80,59 @@ static int record_change(state_t *self, uint64_t number, const waiter_t *is) {
     return state_pair_clear(self, record_key(&key));
 }
 
+/* ---- confirmations ---- */
+
+/* Replaces the waiter's confirmation, if it has one, by `is`. A size of 0 removes it. */
+static int confirmation_change(state_t *self, uint64_t number, slice_t is) {
+    record_key_t key;
+    found_t at;
+    record_key_confirmation(&key, number);
+    int rc = state_lookup(self, record_key(&key), &at);
+    if (rc && rc != DRAX_ENOTFOUND)
+        return rc;
+    const slice_t was = rc == 0 ? at.value : (slice_t){NULL, 0};
+    state_digest_swap(self, record_key(&key), was, is);
+    if (is.size)
+        return state_pair_put(self, &at, record_key(&key), is);
+    return was.size ? state_pair_delete(self, &at, record_key(&key)) : 0;
+}
+
+static int confirmation_renew(state_t *self, uint64_t number, const waiter_t *waiter) {
+    uint8_t now[CONFIRMATION_BYTES];
+    be64_write(now, self->meta.time_ms);
+    return waiter->party.known ? confirmation_change(self, number, (slice_t){now, sizeof now}) : 0;
+}
+
+int waiter_confirm(state_t *self, uint64_t number) {
+    waiter_t waiter;
+    int rc = waiter_load(self, number, &waiter);
+    if (rc)
+        return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
+    return confirmation_renew(self, number, &waiter);
+}
+
+static bool is_expired(const state_t *self, const waiter_t *waiter, uint64_t confirmed_ms) {
+    return self->meta.time_ms > confirmed_ms + waiter->ttl_ms + LIMIT_WAITER_GRACE_MS;
+}
+
+int waiter_is_overdue(state_t *self, uint64_t number, const waiter_t *waiter, bool *out) {
+    record_key_t key;
+    found_t at;
+    uint64_t confirmed_ms = waiter->party.since_ms; /* the request is the first confirmation */
+    *out = waiter->party.known && is_expired(self, waiter, confirmed_ms);
+    if (!*out)
+        return 0;
+    record_key_confirmation(&key, number);
+    int rc = state_lookup(self, record_key(&key), &at);
+    if (rc == 0)
+        rc = confirmation_parse(record_key(&key), at.value, &number, &confirmed_ms);
+    *out = is_expired(self, waiter, confirmed_ms);
+    return rc == DRAX_ENOTFOUND ? 0 : rc;
+}
+
 /* ---- the queue ---- */
 
-int waiter_add(state_t *self, const request_t *request, outcome_t *out) {
+int waiter_add(state_t *self, const request_t *request, party_t party, outcome_t *out) {
     if (self->meta.waiters >= LIMIT_WAITERS) {
         *out = (outcome_t){.code = RPC_UNAVAILABLE, .text = "too many requests wait for locks"};
         return 0;
@@ -96,6 +148,7 @@ int waiter_add(state_t *self, const request_t *request, outcome_t *out) {
                        .seq = request->seq,
                        .has_value = request->has_value,
                        .sender = request->sender,
+                       .party = party,
                        .client = request->client,
                        .key = request->key,
                        .value = request->value};
@@ -149,11 +202,13 @@ int waiter_settle(state_t *self, uint64_t number, const waiter_t *waiter,
     granted.value.size = 0;
     self->meta.waiters--;
     int rc = derived_remove(self, number, waiter);
+    if (rc == 0 && waiter->party.known)
+        rc = confirmation_change(self, number, (slice_t){NULL, 0});
     if (rc == 0)
         rc = record_change(self, number, outcome->code ? NULL : &granted);
     if (rc == 0)
         rc = settled_add(self, number, outcome);
-    if (rc == 0 && waiter->client.size)
+    if (rc == 0 && waiter->client.size && outcome->code != RPC_TIMEOUT)
         rc = session_settle(self, waiter, outcome);
     return rc;
 }
@@ -257,7 +312,7 @@ static int waiter_resume(state_t *self, uint64_t number, const waiter_t *waiter)
 }
 
 /* Whatever the command, what became of each is told; of one that still waits there is nothing to
- * tell. */
+ * tell, and a resume confirms it. */
 int waits_apply(state_t *self, wait_list_t *command, outcome_t *out) {
     uint64_t number;
     while (wait_next(command, &number) == 1) {
@@ -269,6 +324,8 @@ int waits_apply(state_t *self, wait_list_t *command, outcome_t *out) {
             rc = waiter_resume(self, number, &waiter);
         else if (rc == 0 && command->op == WAIT_CANCEL)
             rc = waiter_settle(self, number, &waiter, &given_up);
+        else if (rc == 0)
+            rc = confirmation_renew(self, number, &waiter);
         if (rc)
             return rc;
     }

@@ -7,8 +7,11 @@
 #include "store/state/write.h"
 
 #include <assert.h>
+#include <stdckdint.h>
 
+#include "broker/base/decimal.h"
 #include "broker/error.h"
+#include "store/state/locks/etcd_locks.h"
 
 /* What a held lock's key demands of those who write it. The lock's token is its lease's number,
  * which no other lock has or had: so a fence that holds and has it is this lock's. */
@@ -52,10 +55,15 @@ static int key_guard(state_t *self, const request_t *request, user_t *user, rpc_
 
 /* The same for a put. `life` is the lease or TTL that the request asks for. */
 static int put_guard(state_t *self, const request_t *request, user_t *user, life_t *life,
-                     rpc_code_t *code) {
+                     outcome_t *out) {
     *life = (life_t){.due_ms = request->ttl_ms ? self->meta.time_ms + request->ttl_ms : 0};
-    int rc = key_guard(self, request, user, code);
-    return rc || *code || !request->lease ? rc : lease_check(self, request, user, life, code);
+    int rc = key_guard(self, request, user, &out->code);
+    if (rc || out->code || !request->lease)
+        return rc;
+    rc = lease_check(self, request, user, life, &out->code);
+    if (rc || out->code || (user->exists && user->record.lease == life->lease))
+        return rc;
+    return etcd_locks_guard_put(self, request->key, life->alias ? life->alias : life->lease, out);
 }
 
 /* Copies the key's present value, because user_put must not borrow it from the state. The
@@ -88,6 +96,10 @@ static int key_put(state_t *self, const request_t *request, user_t *user, life_t
                         .alias = user->record.alias};
     if (user->exists && user->record.locked)
         life = (life_t){.lease = user->record.lease, .locked = true};
+    if (life.locked && !request->lease) /* naming the lock's lease asks to end with the lock */
+        rc = lock_data_written(self, life.lease);
+    if (rc)
+        return rc;
     rc = user_put(self, user, value, life);
     assert(self->meta.revision == self->change_revision); /* invariant 2 */
     out->index = out->revision = self->change_revision;
@@ -109,7 +121,7 @@ static int key_delete(state_t *self, user_t *user, outcome_t *out) {
 int put_apply(state_t *self, const request_t *request, outcome_t *out) {
     user_t user;
     life_t life;
-    int rc = put_guard(self, request, &user, &life, &out->code);
+    int rc = put_guard(self, request, &user, &life, out);
     if (rc || out->code)
         return rc;
     if (!user.exists && (request->keep_value || request->keep_lease))
@@ -120,7 +132,7 @@ int put_apply(state_t *self, const request_t *request, outcome_t *out) {
 int atomic_put_apply(state_t *self, const request_t *request, outcome_t *out) {
     user_t user;
     life_t life;
-    int rc = put_guard(self, request, &user, &life, &out->code);
+    int rc = put_guard(self, request, &user, &life, out);
     if (rc || out->code)
         return rc;
     if (!request->has_previous && user.exists)
@@ -128,6 +140,43 @@ int atomic_put_apply(state_t *self, const request_t *request, outcome_t *out) {
     else if (request->has_previous && !(user.exists && user.record.index == request->previous))
         out->code = RPC_KEY_MODIFIED;
     return out->code ? 0 : key_put(self, request, &user, life, out);
+}
+
+/* The number that the key has. A lock's placeholder counts as 0, like the absent key before it. */
+static int number_load(state_t *self, slice_t key, user_t *user, int64_t *number, outcome_t *out) {
+    bool placeholder = false;
+    int rc = user_start_load(self, key, DECIMAL_BYTES, user);
+    *number = 0;
+    if (rc || !user->exists)
+        return rc;
+    const record_t *record = &user->record;
+    if (record->value_size < DECIMAL_BYTES && decimal_parse(record->value, number))
+        return 0;
+    if (record->value_size == 0)
+        rc = lock_claim_is(self, record, CLAIM_PLACEHOLDER, &placeholder);
+    if (!placeholder)
+        *out = outcome_refusal(CAUSE_NOT_A_NUMBER);
+    return rc;
+}
+
+int add_apply(state_t *self, const request_t *request, outcome_t *out) {
+    user_t user;
+    life_t life;
+    int64_t amount, sum;
+    int rc = put_guard(self, request, &user, &life, out);
+    if (rc == 0 && !out->code)
+        rc = number_load(self, request->key, &user, &sum, out);
+    if (rc || out->code)
+        return rc;
+    if (!decimal_parse(request->value, &amount) || ckd_add(&sum, sum, amount)) {
+        *out = outcome_refusal(CAUSE_OVERFLOW);
+        return 0;
+    }
+    char digits[DECIMAL_BYTES];
+    const request_t put = {.value = decimal_write(sum, digits),
+                           .keep_lease = user.exists && (user.record.due_ms || user.record.lease)};
+    out->number = (uint64_t) sum;
+    return key_put(self, &put, &user, life, out);
 }
 
 int delete_apply(state_t *self, const request_t *request, outcome_t *out) {

@@ -376,7 +376,8 @@ def history(burst: Burst) -> None:
 
 @kind
 def many_connections(burst: Burst) -> None:
-    cheap = [request(method) for method in ("ping", "status", "whoami", "member_list")]
+    methods = ("ping", "status", "cluster_changes", "whoami", "member_list")
+    cheap = [request(method) for method in methods]
     burst.flood(repeat(burst, cheap, 3000), connections=1000, window=3)
     burst.linger()
 

@@ -71,16 +71,9 @@ static int range_check(const check_t *self, const request_t *request, bool write
 /* Using a lock's lease needs the right to write the lock's key. Otherwise a user who has lost that
  * right could keep the lock forever by renewing the lease. */
 static int lock_check(const check_t *self, uint64_t lease) {
-    record_key_t key;
-    found_t at;
     lock_t lock;
-    record_key_lock(&key, lease);
-    int rc = state_lookup(self->state, record_key(&key), &at);
-    if (rc == 0)
-        rc = lock_parse(at.value, &lock);
-    if (rc)
-        return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;
-    return key_check(self, lock.key, true);
+    const int rc = lock_load(self->state, lease, &lock);
+    return rc ? rc : key_check(self, lock.key, true);
 }
 
 /* A transaction may name one lease thousands of times, and each check walks the lease's keys. */
@@ -147,7 +140,8 @@ static int holder_check(const check_t *self, slice_t key, uint64_t token) {
     if (!principal_owns(self->who, &use.lease))
         return refuse(self, log_escape(shown, sizeof shown, key.data, key.size),
                       "another user holds this lock");
-    bool releases = self->method != METHOD_PUT && self->method != METHOD_ATOMIC_PUT;
+    bool releases = self->method != METHOD_PUT && self->method != METHOD_ATOMIC_PUT &&
+                    self->method != METHOD_ADD;
     return releases ? lease_keys_check(self, &use) : 0;
 }
 

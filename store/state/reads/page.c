@@ -7,9 +7,10 @@
 
 /* The etcd port continues at the same revision, however short a page is. So such a page ends after
  * half of the attempt's effort, instead of being interrupted and waiting for a flush as a long
- * read. The other half is for the last pair, and for counting the range. */
+ * read. The same holds for the pages of a view.
+ * The other half is for the last pair, and for counting the range. */
 static uint64_t effort_end(const budget_t *budget, const request_t *request) {
-    bool continues = request->revision && (request->pin || request->pinned);
+    bool continues = request->view || (request->revision && (request->pin || request->pinned));
     return continues ? budget->effort / 2 + budget->effort_limit / 2 : UINT64_MAX;
 }
 
@@ -52,7 +53,11 @@ void ttl_field_pack(map_t *map, uint64_t due_ms, uint64_t time_ms) {
 
 static int expiry_fields_pack(const page_t *self, map_t *map, const record_t *record) {
     lease_use_t use = {.lease.due_ms = record->due_ms};
-    int rc = record->lease ? lease_load(self->ttl_state, record->lease, &use) : 0;
+    bool stays;
+    int rc = lock_claim_is(self->ttl_state, record, CLAIM_DATA, &stays);
+    if (rc || stays)
+        return rc;
+    rc = record->lease ? lease_load(self->ttl_state, record->lease, &use) : 0;
     ttl_field_pack(map, use.lease.due_ms, self->time_ms);
     map_bool(map, "lock", record->locked);
     return rc == DRAX_ENOTFOUND ? DRAX_ECORRUPT : rc;

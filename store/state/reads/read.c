@@ -51,6 +51,33 @@ int state_pin(state_t *self, kv_t **out) {
     return kv_snapshot_open(out, self->kv);
 }
 
+int state_pages_open(state_t *self, state_t **out) {
+    kv_t *pinned;
+    int rc = state_pin(self, &pinned);
+    if (rc == 0)
+        rc = state_open_bare(out, &pinned);
+    if (rc)
+        return rc;
+    heads_doubt(&(*out)->heads);
+    state_busy_set(*out, self->budget.busy, self->budget.busy_hint);
+    return 0;
+}
+
+int state_pages_next(state_t *self, state_t *pages, const request_t *request, uint64_t time_ms,
+                     uint64_t effort, buffer_t *out, bool *continues) {
+    assert(request->view && !request->revision);
+    const uint64_t before = pages->budget.effort;
+    pages->page_continues = false;
+    int rc = state_query_slice(pages, request, time_ms, effort, out);
+    if (rc == DRAX_EBUDGET) /* for example in a long run of deleted keys */
+        rc = state_query_slice(pages, request, time_ms, UINT64_MAX, out);
+    *continues = pages->page_continues;
+    (void) budget_effort(&self->budget, pages->budget.effort - before);
+    buffer_free(&pages->pairs); /* an idle view keeps no page */
+    buffer_free(&pages->scratch);
+    return rc;
+}
+
 void state_stop_set(state_t *self, const atomic_bool *stop) {
     self->budget.stop = stop;
 }

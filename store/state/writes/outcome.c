@@ -1,4 +1,7 @@
 /* outcome.c: encodes the outcome of a write as its response. */
+#include <assert.h>
+
+#include "broker/base/decimal.h"
 #include "store/state/internal.h"
 
 /* These texts must not change: a retry gets the same bytes as the first response, from any node. */
@@ -29,10 +32,47 @@ static const char *refusal_text(rpc_code_t code) {
     }
 }
 
+static const struct {
+    rpc_code_t code;
+    const char *text;
+} causes[] = {
+    [CAUSE_LOCK_WOULD_OVERWRITE] = {RPC_KEY_EXISTS,
+                                    "the lock's value would overwrite this key's value: lock "
+                                    "another key, or delete this one if it is a leftover"},
+    [CAUSE_LOCK_ON_EXPIRING_KEY] = {RPC_KEY_EXISTS, "a key that has a TTL or a lease cannot be "
+                                                    "locked: lock another key"},
+    [CAUSE_ETCD_LOCK_EXISTS] = {RPC_KEY_EXISTS,
+                                "an etcd client uses this name for a lock or an election: lock "
+                                "another key, or use the same API in all clients"},
+    [CAUSE_NATIVE_LOCK_EXISTS] = {RPC_CANNOT_LOCK,
+                                  "a native Drax client holds the lock of this name: use another "
+                                  "name, or the same API in all clients"},
+    [CAUSE_NOT_A_NUMBER] = {RPC_INVALID_ARGUMENT, "the key's value is not a 64-bit integer"},
+    [CAUSE_OVERFLOW] = {RPC_INVALID_ARGUMENT, "the sum would overflow a 64-bit integer"},
+};
+
+outcome_t outcome_refusal(refusal_cause_t cause) {
+    assert(causes[cause].text);
+    return (outcome_t){.code = causes[cause].code, .number = cause};
+}
+
+static const char *failure_text(const outcome_t *self) {
+    if (self->text)
+        return self->text;
+    const bool has_cause =
+        self->number < sizeof causes / sizeof *causes && causes[self->number].code == self->code;
+    return has_cause ? causes[self->number].text : refusal_text(self->code);
+}
+
+static void sum_pack(buffer_t *out, int64_t sum) {
+    char digits[DECIMAL_BYTES];
+    const slice_t text = decimal_write(sum, digits);
+    pack_bin(out, text.data, text.size);
+}
+
 void outcome_write(const outcome_t *self, const request_t *request, buffer_t *out) {
     if (self->code) {
-        rpc_failure_because(out, self->code, self->reason,
-                            self->text ? self->text : refusal_text(self->code));
+        rpc_failure_because(out, self->code, self->reason, failure_text(self));
         return;
     }
     rpc_success(out);
@@ -41,6 +81,10 @@ void outcome_write(const outcome_t *self, const request_t *request, buffer_t *ou
     case METHOD_RESULT_PAIR:
         pack_key(map_entry(&map, "key"), request->key.data, request->key.size);
         pack_bin(map_entry(&map, "value"), request->value.data, request->value.size);
+        map_uint(&map, "index", self->index);
+        break;
+    case METHOD_RESULT_SUM:
+        sum_pack(map_entry(&map, "value"), (int64_t) self->number);
         map_uint(&map, "index", self->index);
         break;
     case METHOD_RESULT_INDEX:
