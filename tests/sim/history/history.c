@@ -179,7 +179,23 @@ static bool cannot_be_retried(const operation_t *operation) {
            !operation->request.client.size;
 }
 
+/* A live waiter keeps its place in the queue only while it is confirmed. */
+static void confirmation_check(history_t *self, operation_t *operation, uint64_t awake_ms) {
+    const replayed_t *replayed = replay_find(self->replay, operation->request.msgid);
+    if (operation->wrong || !replayed || replayed->answered)
+        return;
+    if (operation->confirmations != replayed->confirmations) {
+        operation->confirmations = replayed->confirmations;
+        operation->confirmed_ms = awake_ms;
+    } else if (awake_ms > operation->confirmed_ms + HISTORY_CONFIRM_MS) {
+        history_violated(self, "confirmed", operation, "it has waited unconfirmed for %llu ms",
+                         U(awake_ms - operation->confirmed_ms));
+    }
+}
+
 static void time_check(history_t *self, operation_t *operation, uint64_t awake_ms) {
+    if (operation->request.method == METHOD_LOCK)
+        confirmation_check(self, operation, awake_ms);
     const replayed_t *replayed = operation->due_ms == UINT64_MAX
                                      ? replay_find(self->replay, operation->request.msgid)
                                      : NULL;

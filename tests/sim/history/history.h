@@ -11,6 +11,8 @@
  *   exact answers     what a command or a read comes to, at its place in the log
  *   real time         no answer of before something that had been told when the request was sent
  *   stale reads       of some revision that was, never going back at one life of a node
+ *   one revision      all pages of a list that come from a view
+ *   confirmed         a gateway keeps confirming the lock requests that wait at it
  *   refused for good  UNAVAILABLE: the write is not applied, and never will be
  *   levels            nothing is served before the cluster has the version that it needs
  *   compacted         nothing is served from below a floor that had been told
@@ -33,6 +35,8 @@
 #define HISTORY_UNRETRIED_MS 8000u
 /* How often a gateway asks what became of those that wait for locks. */
 #define HISTORY_LOCK_CHECK_MS 5000u
+/* By then that question is in the log, or the gateway has given up on the leader or on the block. */
+#define HISTORY_CONFIRM_MS (HISTORY_LOCK_CHECK_MS + 3000u + HISTORY_ANSWER_MS + HISTORY_WAY_MS)
 
 typedef struct history history_t;
 
@@ -56,6 +60,7 @@ typedef struct operation {
     station_t station;
     uint64_t called, returned; /* places among all calls and returns */
     uint64_t due_ms;           /* its gateway's time from which the answer is due */
+    uint64_t confirmations, confirmed_ms; /* of a waiter, and its gateway's time when first seen */
     uint64_t floor_index;      /* of a command whose answer was known when it was called */
     uint64_t floor_revision, floor_stale, floor_lease;
     uint64_t floor_compacted; /* of a `compact` whose answer was known when it was called */

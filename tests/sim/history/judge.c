@@ -106,7 +106,7 @@ static bool may_be_stale(const operation_t *operation) {
     const request_t *request = &operation->request;
     const reply_t *reply = &operation->reply;
     bool resumed = method_watches(request->method) && request->from && request->sender.name_size;
-    return request->stale ||
+    return request->stale || request->view ||
            (resumed && reply->code == RPC_OK && request->from <= reply->revision + 1);
 }
 
@@ -165,6 +165,28 @@ static void read_judge(history_t *self, operation_t *operation) {
         self->told_revision = reply->revision;
 }
 
+/* A later page of a list is of the revision of the page before it, unless its view is gone. */
+static void page_judge(history_t *self, const operation_t *operation) {
+    const reply_t *reply = &operation->reply;
+    const operation_t *before = operation;
+    reply_t expected;
+    if (reply->code == RPC_COMPACTED)
+        return;
+    do
+        before--;
+    while (before->reply.view != operation->request.view);
+    if (reply->code || reply->revision != before->reply.revision) {
+        history_violated(self, "one revision", operation, "a page of revision %llu follows %llu",
+                         U(reply->revision), U(before->reply.revision));
+        return;
+    }
+    model_read(replay_model(self->replay), &operation->request, reply->revision, reply, &expected);
+    const char *differs = reply_differs(&expected, reply);
+    if (differs)
+        history_violated(self, "exact answers", operation, "%s is wrong at revision %llu", differs,
+                         U(reply->revision));
+}
+
 /* ping and status: the revision alone. */
 static void local_judge(history_t *self, const operation_t *operation) {
     const reply_t *reply = &operation->reply;
@@ -208,15 +230,18 @@ static bool rights_judge(history_t *self, const operation_t *operation) {
     return denied;
 }
 
-/* True: the request needs cluster version 2, and the node may not have known of that yet. */
+/* True: the request needs a later cluster version than the first, and the node may not have known
+ * of that yet. */
 static bool level_judge(history_t *self, const operation_t *operation) {
     const reply_t *reply = &operation->reply;
-    if (operation->request.version < LEVEL_BOUNDS || refused_by_node(reply->code))
+    const unsigned needed = operation->request.version;
+    if (needed < LEVEL_BOUNDS || refused_by_node(reply->code))
         return false;
-    if (reply->code == RPC_INVALID_ARGUMENT && !reply->detail)
-        return replay_began_below(self->replay, LEVEL_BOUNDS) &&
+    if ((reply->code == RPC_INVALID_ARGUMENT && !reply->detail) ||
+        reply->code == RPC_UNKNOWN_METHOD)
+        return replay_began_below(self->replay, needed) &&
                !replay_find(self->replay, operation->request.msgid);
-    if (reply->code != RPC_PERMISSION_DENIED && replay_level(self->replay) < LEVEL_BOUNDS)
+    if (reply->code != RPC_PERMISSION_DENIED && replay_level(self->replay) < needed)
         history_violated(self, "levels", operation, "it is served at cluster version %llu",
                          U(replay_level(self->replay)));
     return false;
@@ -238,6 +263,8 @@ void judge_answer(history_t *self, operation_t *operation, uint64_t memory) {
             floor_judge(self, operation, operation->request.from);
         else if (operation->request.method == METHOD_LEASE_GET)
             lease_judge(self, operation);
+        else if (operation->request.view)
+            page_judge(self, operation);
         else
             read_judge(self, operation);
         break;

@@ -131,6 +131,8 @@ static bool idle_fits(search_t *self, const linear_op_t *op) {
     }
     if (op->waited && op->reply.code == RPC_OK)
         return grant_fits(self, op);
+    if (op->waited && op->reply.code == RPC_KEY_EXISTS) /* at a handover, which only the log has */
+        return model_locked(self->model, op->request.key);
     uint64_t before = model_revision(self->model);
     model_write(self->model, &op->request, op->owner, 0, &expected);
     bool changed = model_revision(self->model) != before;
@@ -253,7 +255,8 @@ static void progress_note(search_t *self) {
 static bool may_have_written(const search_t *self, const linear_op_t *op) {
     uint64_t next = model_revision(self->model) + 1;
     uint64_t key = next <= self->newest ? self->written[next] : 0;
-    bool put = op->request.method == METHOD_PUT || op->request.method == METHOD_ATOMIC_PUT;
+    bool put = op->request.method == METHOD_PUT || op->request.method == METHOD_ATOMIC_PUT ||
+               op->request.method == METHOD_ADD;
     return !key || op->followed || op->request.method == METHOD_TXN ||
            (put && key == reply_hash(op->request.key));
 }

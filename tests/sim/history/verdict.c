@@ -40,7 +40,7 @@ static void order_check(history_t *self) {
 
 static bool stored(rpc_code_t code) {
     return code != RPC_UNAVAILABLE && code != RPC_INVALID_ARGUMENT && code != RPC_TIMEOUT &&
-           code != RPC_PERMISSION_DENIED;
+           code != RPC_PERMISSION_DENIED && code != RPC_UNKNOWN_METHOD;
 }
 
 /* What leases do to the order of operations is judged by the log's order alone. */
@@ -73,6 +73,9 @@ static bool counts(const history_t *self, const operation_t *operation) {
     /* These depend on more than the present keys, so they are judged by the log's order alone. */
     if (method == METHOD_COMPACT ||
         (kind == METHOD_KIND_READ && model_past_revision(&operation->request)))
+        return false;
+    const replayed_t *replayed = replay_find(self->replay, operation->request.msgid);
+    if (operation->request.view || (replayed && replayed->dropped))
         return false;
     if (kind == METHOD_KIND_READ)
         return !operation->request.stale && answered && stored(operation->reply.code);

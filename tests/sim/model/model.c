@@ -2,6 +2,9 @@
 #include "tests/sim/model/model_internal.h"
 
 #include <assert.h>
+#include <errno.h>
+#include <stdckdint.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "broker/error.h"
@@ -94,7 +97,7 @@ static uint64_t version_hash(const model_key_t *key, const version_t *version) {
         return 0;
     uint64_t hash = reply_pair(key->hash, version->revision, version->value_hash, version->due_ms);
     hash = reply_mix(reply_mix(hash, version->created), version->writes);
-    return reply_mix(hash, version->lease << 1 | version->locked);
+    return reply_mix(hash + version->fate, version->lease << 1 | version->locked);
 }
 
 const version_t *model_now(const model_key_t *key) {
@@ -229,8 +232,11 @@ static void key_put(model_t *self, const request_t *request, payload_t *owner) {
         version.lease = was->lease;
     }
     version.locked = was && was->locked;
-    if (version.locked)
+    if (version.locked) {
+        bool is_data = was->fate == FATE_ENDS_UNLESS_WRITTEN && !request->lease;
+        version.fate = is_data ? FATE_STAYS : was->fate;
         version.lease = was->lease;
+    }
     version.alias = model_lease_alias(self, version.lease);
     if (version.lease)
         version.ttl_ms = model_lease_ttl_ms(self, version.lease);
@@ -339,6 +345,39 @@ static rpc_code_t key_write(model_t *self, const request_t *request, payload_t *
     return RPC_OK;
 }
 
+/* By the C library's rules, because the model must not share the product's parser. */
+static bool number_read(slice_t bytes, long long *out) {
+    char text[32] = "", *end;
+    if (!bytes.size || bytes.size >= sizeof text)
+        return false;
+    memcpy(text, bytes.data, bytes.size);
+    errno = 0;
+    *out = strtoll(text, &end, 10);
+    return !errno && end > text && end + strspn(end, " \r\n") == text + bytes.size;
+}
+
+static rpc_code_t key_add(model_t *self, const request_t *request, reply_t *out) {
+    const version_t *was = model_now(model_key(self, request->key));
+    long long sum = 0, amount;
+    char text[32];
+    rpc_code_t code = model_lock_check(self, request, was);
+    if (code)
+        return code;
+    bool is_zero = !was || (was->fate == FATE_ENDS_UNLESS_WRITTEN && !was->value.size);
+    if ((!is_zero && !number_read(was->value, &sum)) || !number_read(request->value, &amount) ||
+        ckd_add(&sum, sum, amount))
+        return RPC_INVALID_ARGUMENT;
+    payload_t *value = payload_copy(text, (size_t) snprintf(text, sizeof text, "%lld", sum));
+    request_t put = *request;
+    put.value = payload_slice(value);
+    put.keep_lease = was && (was->due_ms || was->lease);
+    key_put(self, &put, value);
+    written(self, request, REPLY_VALUE | REPLY_INDEX, out);
+    out->digest = reply_pair(0, reply_hash((slice_t){0}), out->index, reply_hash(put.value));
+    payload_unref(&value);
+    return RPC_OK;
+}
+
 static rpc_code_t compact(model_t *self, const request_t *request, reply_t *out) {
     if (request->revision > self->revision) {
         out->detail = self->revision;
@@ -387,6 +426,8 @@ rpc_code_t model_write_do(model_t *self, const request_t *request, payload_t *ow
     case METHOD_DELETE:
     case METHOD_ATOMIC_DELETE:
         return key_write(self, request, owner, out);
+    case METHOD_ADD:
+        return key_add(self, request, out);
     case METHOD_COMPACT:
         return compact(self, request, out);
     case METHOD_REVISION_RAISE:

@@ -43,8 +43,12 @@ uint64_t model_write(model_t *self, const request_t *request, payload_t *owner, 
 bool model_expire(model_t *self, const expire_t *command, uint64_t time_ms);
 /* The request that waits under this number, if it does, waits no longer. */
 void model_cancel(model_t *self, uint64_t waiter);
+/* Its client was there at `time_ms`. */
+void model_confirm(model_t *self, uint64_t waiter, uint64_t time_ms);
+/* The cluster version from now on. A new model has the highest. */
+void model_level_set(model_t *self, uint64_t level);
 
-/* A request that waited, and what it came to (msgid 0). */
+/* A request that waited, and what it came to (msgid 0). TIMEOUT: it was not confirmed in time. */
 typedef struct model_settled {
     uint64_t waiter;
     reply_t answer;

@@ -43,7 +43,7 @@ static bool holder_permitted(const asking_t *self, method_t method, slice_t key,
     if (!version || !version->locked || version->lease != token)
         return true;
     return sender_compare(&model_lease_at(self->model, token)->sender, self->sender) == 0 &&
-           (method == METHOD_PUT || method == METHOD_ATOMIC_PUT ||
+           (method == METHOD_PUT || method == METHOD_ATOMIC_PUT || method == METHOD_ADD ||
             lease_keys_permitted(self, token));
 }
 
@@ -55,7 +55,7 @@ static bool writes_key(const model_t *model, const request_t *request, slice_t k
     else if (method == METHOD_DELETE_RANGE)
         model_range(model, request, &low, &high);
     else if (method == METHOD_PUT || method == METHOD_ATOMIC_PUT || method == METHOD_DELETE ||
-             method == METHOD_ATOMIC_DELETE)
+             method == METHOD_ATOMIC_DELETE || method == METHOD_ADD)
         return model_compare(request->key, key) == 0;
     return low <= at && at < high;
 }

@@ -13,6 +13,14 @@
 
 #include "tests/sim/model/model.h"
 
+/* What happens to a locked key when its lock ends. */
+typedef enum {
+    FATE_ENDS,
+    FATE_ENDS_UNLESS_WRITTEN,
+    FATE_STAYS,
+    FATE_STAYS_WITH_TTL /* below cluster version 6: a get shows the lock's TTL nevertheless */
+} fate_t;
+
 typedef struct version {
     uint64_t revision; /* of the change that made it: the key's index */
     bool exists;
@@ -21,6 +29,7 @@ typedef struct version {
     uint64_t lease;           /* 0: none */
     uint64_t alias;           /* of that lease; 0: none */
     bool locked;              /* a lock that is held, under the token `lease` */
+    fate_t fate;              /* if it is locked */
     slice_t value;
     uint64_t value_hash;
     payload_t *owner;
@@ -41,7 +50,6 @@ typedef struct model_lease {
     uint64_t ttl_ms, due_ms, renewals;
     uint64_t alias;    /* 0: none */
     model_key_t *lock; /* the lock that it holds; NULL: none */
-    bool taken;        /* that lock took over a plain key */
 } model_lease_t;
 
 /* A lock request that had to wait; they are numbered from 1, and stay when they were answered. */
@@ -51,11 +59,14 @@ typedef struct model_waiter {
     bool has_value;
     slice_t key, value;
     uint64_t ttl_ms;
+    bool old; /* it came below cluster version 6, and keeps those rules */
+    uint64_t confirmed_ms;
     payload_t *owner;
 } model_waiter_t;
 
 struct model {
     bool trusting; /* every lease that a request names is there, and due */
+    bool old;      /* the cluster version is below 6 */
     uint64_t lease_base; /* leases[0] has the id after this one */
     model_lease_t *leases;
     size_t lease_count, lease_capacity;
@@ -133,7 +144,7 @@ rpc_code_t model_lock_check(const model_t *self, const request_t *request,
 bool model_lock_owned(const model_t *self, const request_t *request, const version_t *version);
 rpc_code_t model_lock(model_t *self, const request_t *request, payload_t *owner, reply_t *out);
 rpc_code_t model_unlock(model_t *self, const request_t *request, reply_t *out);
-void model_lock_end(model_t *self, model_key_t *key, bool taken, change_type_t type);
+void model_lock_end(model_t *self, model_key_t *key, change_type_t type);
 
 /* model_lease.c */
 uint64_t model_lease_add(model_t *self, uint64_t ttl_ms);

@@ -80,7 +80,7 @@ uint64_t model_lease_add(model_t *self, uint64_t ttl_ms) {
 void model_lease_end(model_t *self, uint64_t id, change_type_t type) {
     model_lease_t *lease = lease_find(self, id);
     if (lease && lease->lock)
-        model_lock_end(self, lease->lock, lease->taken, type);
+        model_lock_end(self, lease->lock, type);
     keys_remove(self, id, type);
     if (!lease)
         return;                        /* of a trusting model */

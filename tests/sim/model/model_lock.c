@@ -5,11 +5,13 @@
  * those of them that name it. A trusting model grants and ends no lock by itself: it follows
  * another model (model_follow), and is asked only whether a refusal is right.
  */
+#include "broker/message/message.h"
 #include "tests/sim/array.h"
 #include "tests/sim/model/model_internal.h"
 
 /* What a trusting model says where it cannot know: no answer of a store. */
 #define UNKNOWN RPC_UNAVAILABLE
+#define UNCONFIRMED_MS 6000u /* and its TTL: then a waiter is passed over */
 
 /* ---- what locks demand ---- */
 
@@ -53,25 +55,42 @@ rpc_code_t model_lock_check(const model_t *self, const request_t *request,
 
 /* ---- granting ---- */
 
-typedef struct grant {
-    uint64_t ttl_ms;
-    bool taken; /* the key stood there as a plain one */
-    bool has_value;
-    slice_t value;
-    payload_t *owner; /* of `value` */
-} grant_t;
+void model_level_set(model_t *self, uint64_t level) {
+    self->old = level < CLUSTER_VERSION_6;
+}
 
-static uint64_t lock_grant(model_t *self, model_key_t *key, const grant_t *grant) {
-    const version_t *was = model_now(key);
-    bool keeps = grant->taken && !grant->has_value;
-    version_t held = {.value = keeps ? was->value : grant->value,
-                      .owner = keeps ? was->owner : grant->owner,
-                      .ttl_ms = grant->ttl_ms,
+/* The key as a lock finds it: a key that has ended with the lock before is not there. */
+static const version_t *data_of(const model_key_t *key) {
+    const version_t *is = model_now(key);
+    return is && (!is->locked || is->fate >= FATE_STAYS) ? is : NULL;
+}
+
+/* Whether the lock would change the value or the expiry of data. */
+static bool would_harm(const model_waiter_t *asked, const version_t *data) {
+    if (asked->old || !data)
+        return false;
+    bool expires = !data->locked && (data->due_ms || data->lease);
+    return expires || (asked->has_value && data->value.size);
+}
+
+static fate_t fate_of(const model_waiter_t *asked, const version_t *data) {
+    if (asked->old)
+        return data ? FATE_STAYS_WITH_TTL : FATE_ENDS;
+    if (asked->has_value)
+        return FATE_ENDS;
+    return data ? FATE_STAYS : FATE_ENDS_UNLESS_WRITTEN;
+}
+
+static uint64_t lock_grant(model_t *self, model_key_t *key, const model_waiter_t *asked) {
+    const version_t *data = data_of(key);
+    bool keeps = data && !asked->has_value;
+    version_t held = {.value = keeps ? data->value : asked->value,
+                      .owner = keeps ? data->owner : asked->owner,
+                      .ttl_ms = asked->ttl_ms,
                       .locked = true,
-                      .lease = model_lease_add(self, grant->ttl_ms)};
-    model_lease_t *lease = model_lease_at(self, held.lease);
-    lease->lock = key;
-    lease->taken = grant->taken;
+                      .fate = fate_of(asked, data),
+                      .lease = model_lease_add(self, asked->ttl_ms)};
+    model_lease_at(self, held.lease)->lock = key;
     model_key_put(self, key, &held);
     return held.lease;
 }
@@ -83,31 +102,36 @@ static void granted(const model_t *self, uint64_t token, reply_t *out) {
                      .revision = self->revision + 1};
 }
 
-static uint64_t waiter_add(model_t *self, const request_t *request, payload_t *owner) {
+static uint64_t waiter_add(model_t *self, const model_waiter_t *asked) {
     self->waiters = array_room(self->waiters, &self->waiter_capacity, self->waiter_count + 1,
                                sizeof *self->waiters);
-    self->waiters[self->waiter_count++] = (model_waiter_t){.waits = true,
-                                                           .sender = request->sender,
-                                                           .key = request->key,
-                                                           .has_value = request->has_value,
-                                                           .value = request->value,
-                                                           .ttl_ms = request->ttl_ms,
-                                                           .owner = payload_ref(owner)};
+    self->waiters[self->waiter_count++] = *asked;
+    (void) payload_ref(asked->owner);
     return self->waiter_count;
 }
 
 rpc_code_t model_lock(model_t *self, const request_t *request, payload_t *owner, reply_t *out) {
     model_key_t *key = model_key_make(self, request->key);
     const version_t *was = model_now(key);
+    const model_waiter_t asked = {.waits = true,
+                                  .sender = request->sender,
+                                  .key = request->key,
+                                  .has_value = request->has_value,
+                                  .value = request->value,
+                                  .ttl_ms = request->ttl_ms,
+                                  .old = self->old,
+                                  .confirmed_ms = self->time_ms,
+                                  .owner = owner};
     if (was && was->locked) {
         bool once = self->trusting || (request->has_wait && request->wait_ms == 0);
-        self->waits = once ? 0 : waiter_add(self, request, owner);
+        self->waits = once ? 0 : waiter_add(self, &asked);
         return once ? RPC_CANNOT_LOCK : RPC_OK;
     }
+    if (would_harm(&asked, was))
+        return RPC_KEY_EXISTS;
     if (self->trusting)
         return UNKNOWN;
-    grant_t grant = {request->ttl_ms, was != NULL, request->has_value, request->value, owner};
-    granted(self, lock_grant(self, key, &grant), out);
+    granted(self, lock_grant(self, key, &asked), out);
     return RPC_OK;
 }
 
@@ -120,36 +144,46 @@ static void settle(model_t *self, uint64_t waiter, const reply_t *answer) {
     self->settled[self->settled_count++] = (model_settled_t){waiter, *answer};
 }
 
-/* 0: nobody waits for the key. Who has lost the right to it meanwhile is refused. */
-static uint64_t waiter_first(model_t *self, slice_t name) {
-    const request_t lock = {.method = METHOD_LOCK, .key = name};
+/* Why the waiter does not get the lock at its turn, or RPC_OK. */
+static rpc_code_t waiter_refusal(const model_t *self, const model_key_t *key,
+                                 const model_waiter_t *waiter) {
+    const request_t lock = {.method = METHOD_LOCK, .key = key->name};
+    if (!accounts_permit(&self->accounts, &waiter->sender, &lock))
+        return RPC_PERMISSION_DENIED;
+    if (!waiter->old && self->time_ms - waiter->confirmed_ms > waiter->ttl_ms + UNCONFIRMED_MS)
+        return RPC_TIMEOUT;
+    return would_harm(waiter, data_of(key)) ? RPC_KEY_EXISTS : RPC_OK;
+}
+
+/* The earliest waiter for the key that is not refused. 0: there is none. */
+static uint64_t waiter_first(model_t *self, const model_key_t *key) {
     for (size_t i = self->waiter_first; i < self->waiter_count; i++) {
-        if (!self->waiters[i].waits || model_compare(self->waiters[i].key, name) != 0)
+        if (!self->waiters[i].waits || model_compare(self->waiters[i].key, key->name) != 0)
             continue;
-        if (accounts_permit(&self->accounts, &self->waiters[i].sender, &lock))
+        rpc_code_t code = waiter_refusal(self, key, &self->waiters[i]);
+        if (!code)
             return i + 1;
-        settle(self, i + 1, &(reply_t){.code = RPC_PERMISSION_DENIED});
+        settle(self, i + 1, &(reply_t){.code = code});
     }
     return 0;
 }
 
-static void hand_on(model_t *self, model_key_t *key, bool taken, uint64_t next) {
+static void hand_on(model_t *self, model_key_t *key, uint64_t next) {
     const model_waiter_t *waiter = &self->waiters[next - 1];
-    grant_t grant = {waiter->ttl_ms, taken, waiter->has_value, waiter->value, waiter->owner};
     reply_t answer;
-    granted(self, lock_grant(self, key, &grant), &answer);
+    granted(self, lock_grant(self, key, waiter), &answer);
     model_lease_at(self, answer.lease)->sender = waiter->sender;
     settle(self, next, &answer);
 }
 
-void model_lock_end(model_t *self, model_key_t *key, bool taken, change_type_t type) {
-    const version_t *was = model_now(key);
-    uint64_t next = waiter_first(self, key->name);
+void model_lock_end(model_t *self, model_key_t *key, change_type_t type) {
+    const version_t *data = data_of(key);
+    uint64_t next = waiter_first(self, key);
     if (next)
-        hand_on(self, key, taken && was, next);
-    else if (was && taken)
-        model_key_put(self, key, &(version_t){.value = was->value, .owner = was->owner});
-    else if (was)
+        hand_on(self, key, next);
+    else if (data)
+        model_key_put(self, key, &(version_t){.value = data->value, .owner = data->owner});
+    else if (model_now(key))
         model_key_remove(self, key, type);
 }
 
@@ -170,6 +204,11 @@ void model_cancel(model_t *self, uint64_t waiter) {
     model_command_begin(self, self->time_ms);
     if (waiter && waiter <= self->waiter_count && self->waiters[waiter - 1].waits)
         settle(self, waiter, &(reply_t){.code = RPC_CANNOT_LOCK});
+}
+
+void model_confirm(model_t *self, uint64_t waiter, uint64_t time_ms) {
+    if (waiter && waiter <= self->waiter_count)
+        self->waiters[waiter - 1].confirmed_ms = time_ms;
 }
 
 const model_settled_t *model_settled(const model_t *self, size_t *count) {

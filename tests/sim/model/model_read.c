@@ -22,7 +22,7 @@ static void get_read(const request_t *request, const version_t *version, uint64_
         out->created = version->created;
         out->version = version->writes;
     }
-    if (version->ttl_ms && !request->revision) {
+    if (version->ttl_ms && version->fate != FATE_STAYS && !request->revision) {
         out->fields |= REPLY_TTL_MS;
         out->ttl_ms = version->ttl_ms;
     }
@@ -50,6 +50,8 @@ static bool page_cut(const page_t *self, size_t size) {
     const reply_t *out = self->out;
     if (out->pairs == 0 || !self->got->more || self->got->pairs != out->pairs)
         return false;
+    if (self->got->view) /* its pages also end after an amount of work */
+        return true;
     size_t overhead = self->request->full ? PAGE_FULL_OVERHEAD_BYTES : PAGE_OVERHEAD_BYTES;
     return out->bytes + out->pairs * overhead + size > LIMIT_PAGE_BYTES;
 }
@@ -66,6 +68,16 @@ static bool page_takes(page_t *self, size_t size) {
     out->pairs++;
     out->bytes += size;
     return true;
+}
+
+/* A first page may lack its view, on a node that cannot flush. */
+static void page_end(const page_t *self) {
+    const request_t *request = self->request;
+    reply_t *out = self->out;
+    out->more = self->full;
+    if (request->has_view && out->more && out->pairs != request->limit)
+        out->view = request->view ? request->view : self->got->view;
+    out->fields |= out->view ? REPLY_VIEW : 0;
 }
 
 static void page_add(page_t *self, const model_key_t *key, const version_t *version) {
@@ -117,7 +129,7 @@ static void list_read(const model_t *self, const request_t *request, uint64_t re
         if (version)
             entry_add(&page, self->keys[i], version, &after);
     }
-    out->more = page.full;
+    page_end(&page);
     if (any)
         return;
     /* Nothing under it: an empty list if there is a key of this very name. */
@@ -143,7 +155,7 @@ static void range_read(const model_t *self, const request_t *request, uint64_t r
         if (version && !request->count_only)
             page_add(&page, key, version);
     }
-    out->more = page.full;
+    page_end(&page);
 }
 
 static void read_at(const model_t *self, const request_t *request, uint64_t current,

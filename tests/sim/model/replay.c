@@ -110,6 +110,7 @@ static void waiting_answer(replay_t *self, const model_settled_t *settled) {
         slot->answer = settled->answer;
         slot->answer.msgid = self->waiting[i].msgid;
         slot->answered = self->applied;
+        slot->dropped = settled->answer.code == RPC_TIMEOUT;
         slot->revision = model_revision(self->model);
     }
     self->waiting_count = kept;
@@ -155,10 +156,21 @@ static void expiry_apply(replay_t *self, const expire_t *expire) {
     self->expiries[self->expiry_count++] = model_revision(self->model);
 }
 
-/* What a gateway says of those that wait. To ask what became of them changes nothing. */
+static void waiting_confirm(replay_t *self, uint64_t waiter) {
+    model_confirm(self->model, waiter, self->time_ms);
+    for (size_t i = 0; i < self->waiting_count; i++)
+        if (self->waiting[i].waiter == waiter)
+            request_slot(self, self->waiting[i].msgid)->confirmations++;
+}
+
+/* What a gateway says of those that wait. To ask what became of them confirms them. */
 static void waits_apply(replay_t *self, wait_list_t *command) {
     uint64_t waiter;
-    while (command->op == WAIT_CANCEL && wait_next(command, &waiter) == 1) {
+    while (wait_next(command, &waiter) == 1) {
+        if (command->op == WAIT_RESUME) {
+            waiting_confirm(self, waiter);
+            continue;
+        }
         model_cancel(self->model, waiter);
         settled_take(self);
     }
@@ -202,7 +214,7 @@ static void request_apply(replay_t *self, const request_t *request, payload_t *o
     replayed_t replayed = {.index = self->applied, .place = ++self->places};
     uint64_t before = model_revision(self->model), waiter = 0;
     bool permitted = model_permits(self->model, model_accounts(self->model), request);
-    if (request->level >= LEVEL_BOUNDS && self->level < LEVEL_BOUNDS)
+    if (request->level >= LEVEL_BOUNDS && self->level < request->level)
         self->fail(self->fail_hint, "levels", "the log has a request of a later cluster version");
     if (method_changes_user(request->method))
         era_end(self);
@@ -228,8 +240,10 @@ static void request_apply(replay_t *self, const request_t *request, payload_t *o
     replayed.changed = model_revision(self->model) != before;
     replayed.revision = model_revision(self->model);
     request_note(self, &replayed);
-    if (waiter)
-        waiting_add(self, request, waiter);
+    if (!waiter)
+        return;
+    waiting_add(self, request, waiter);
+    waiting_confirm(self, waiter);
 }
 
 static void command_apply(replay_t *self, slice_t command, bool internal, payload_t *owner) {
@@ -290,6 +304,7 @@ static void block_apply(replay_t *self, const entry_t *entry) {
     if (!block_counts(self, &block))
         return;
     self->node = block.node;
+    model_level_set(self->model, self->level);
     if (self->level >= CLUSTER_VERSION_3)
         model_lease_base_offer(self->model, lease_base(&block));
     self->late = block.taken_ms && self->time_ms > block.taken_ms + SESSION_IDLE_MS / 2;

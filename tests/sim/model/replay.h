@@ -48,6 +48,8 @@ typedef struct replayed {
     uint64_t index;    /* of its entry; 0: it is not in the log, or its block did not count */
     uint64_t answered; /* index of the entry that gave its answer; 0: it waits for a lock */
     bool waited;       /* for a lock: its answer is not of its own entry */
+    bool dropped;      /* from the queue, as unconfirmed; so it had no effect, and is not stored */
+    uint64_t confirmations; /* of its waiter so far */
     uint64_t place;    /* counts all commands that were applied */
     bool repeated;     /* answered by the session of an earlier request */
     bool changed;      /* it made a revision */

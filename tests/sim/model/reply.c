@@ -157,6 +157,7 @@ static const struct {
     {"created", REPLY_CREATED, offsetof(reply_t, created)},
     {"version", REPLY_VERSION, offsetof(reply_t, version)},
     {"progress", REPLY_PROGRESS, offsetof(reply_t, progress)},
+    {"view", REPLY_VIEW, offsetof(reply_t, view)},
 };
 
 static bool number_read(unpack_t *in, slice_t name, reply_t *out) {
@@ -256,7 +257,7 @@ static void result_read(unpack_t *in, reply_t *out) {
     size_t count = map_read(in);
     for (size_t i = 0; i < count && in->code == 0; i++)
         member_read(in, &single, out);
-    if (out->fields & REPLY_KEY)
+    if (out->fields & (REPLY_KEY | REPLY_VALUE))
         out->digest = reply_pair(0, reply_hash(single.key), out->index, reply_hash(single.value));
 }
 

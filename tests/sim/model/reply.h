@@ -42,7 +42,8 @@ enum {
     REPLY_VERSION = 1u << 21,
     REPLY_PREVIOUS = 1u << 22,
     REPLY_ATTACHED = 1u << 23,
-    REPLY_PROGRESS = 1u << 24
+    REPLY_PROGRESS = 1u << 24,
+    REPLY_VIEW = 1u << 25
 };
 
 typedef struct reply {
@@ -50,7 +51,7 @@ typedef struct reply {
     rpc_code_t code;
     unsigned fields;
     uint64_t revision, index, deleted, count, ttl_ms, lease, node, id, keys, granted_ms, token;
-    uint64_t created, version, progress;
+    uint64_t created, version, progress, view;
     uint64_t previous; /* digest of the previous pairs; 0: there are none */
     uint64_t detail;   /* the number in an error's details; 0: it has none */
     bool exists, more, succeeded;

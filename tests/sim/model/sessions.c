@@ -241,7 +241,7 @@ void sessions_settle(sessions_t *self, uint64_t waiter, uint64_t time_ms, const 
     slice_t name = {waiting.name, waiting.name_size};
     size_t place = client_seek(self, name, &found);
     kept_t kept = {waiting.seq, waiting.arguments, *answer};
-    if (!found || waiting.seq > self->clients[place].floor)
+    if (answer->code != RPC_TIMEOUT && (!found || waiting.seq > self->clients[place].floor))
         answer_keep(self, name, time_ms, &kept);
 }
 

@@ -30,9 +30,10 @@ typedef struct bench {
     struct {
         slice_t key; /* static; size 0: not a new lock */
         uint64_t waiter;
-    } * locks;                 /* by msgid */
+    } *locks;                  /* by msgid */
     uint64_t waiters;          /* the highest number so far */
     size_t granted;            /* to those that had waited */
+    size_t dropped;            /* waiters that were not confirmed */
     payload_t *repeatable[16]; /* commands with client and seq, to be sent again */
 } bench_t;
 
@@ -71,7 +72,8 @@ static void entry_feed(bench_t *self, entry_kind_t kind, state_applied_t *applie
         entry.payload = buffer_take(&self->bytes);
     assert_int_equal(state_apply(self->state, &entry, applied), 0);
     replay_entry(self->replay, &entry);
-    assert_null(self->failed);
+    if (self->failed)
+        fail_msg("the check '%s' is violated", self->failed);
     assert_int_equal(replay_revision_at(self->replay, self->index), state_revision(self->state));
     assert_int_equal(model_keys(replay_model(self->replay)), state_keys(self->state));
     entry_clear(&entry);
@@ -88,7 +90,8 @@ static void command_make(bench_t *self) {
         slice_t old = payload_slice(self->repeatable[place]);
         assert_int_equal(request_decode(old, &request, &error), 0);
         request.msgid = ++self->msgid;
-        if (stream_chance(&self->random, 100) && !request.keep_value)
+        if (stream_chance(&self->random, 100) && !request.keep_value &&
+            request.method != METHOD_ADD)
             request.value = (slice_t){(const uint8_t *) "another", 7};
         request_encode(&request, &self->command);
         return;
@@ -167,6 +170,7 @@ static void settled_compare(bench_t *self, const state_applied_t *applied) {
             if (self->locks[msgid].waiter == waiter) {
                 outcome_compare(self, msgid, outcome);
                 self->granted++;
+                self->dropped += replay_find(self->replay, msgid)->dropped;
             }
     buffer_free(&bytes);
 }
@@ -287,26 +291,31 @@ static void read_step(bench_t *self, past_read_t *past) {
     buffer_free(&response);
 }
 
-/* Raises the cluster version to 2, and makes the requests that need it. */
-static void bench_extend(bench_t *self) {
-    config_t config = {.level = LEVEL_BOUNDS, .count = 1};
+/* Raises the cluster version, and makes the requests that need it. */
+static void bench_extend(bench_t *self, uint64_t level) {
+    config_t config = {.level = level, .count = 1};
     config.members[0] = (member_t){.id = 7, MEMBER_VOTER, "h:1", "h:2"};
     entry_t entry = {.index = ++self->index, .term = 1, .kind = ENTRY_CONFIG, .config = &config};
+    entry.time_ms = self->time_ms;
     state_applied_t applied;
     assert_int_equal(state_apply(self->state, &entry, &applied), 0);
     replay_entry(self->replay, &entry);
     state_history_previous_set(self->state, true);
     self->requests.extended = self->requests.replayed = true;
+    self->requests.version_6 = level >= CLUSTER_VERSION_6;
 }
 
-static void run(uint64_t seed, size_t steps, unsigned large_in_1000, bool extended) {
+/* Version 6 comes after a quarter of the steps, so that locks and waiters of before are there. */
+static void run(uint64_t seed, size_t steps, unsigned large_in_1000, uint64_t level) {
     bench_t bench;
     past_read_t past[64] = {0};
     bench_open(&bench, seed, steps);
     bench.requests.large_in_1000 = large_in_1000;
-    if (extended)
-        bench_extend(&bench);
+    if (level)
+        bench_extend(&bench, LEVEL_BOUNDS);
     for (size_t i = 0; i < steps; i++) {
+        if (level > LEVEL_BOUNDS && i == steps / 4)
+            bench_extend(&bench, level);
         bench.time_ms += stream_range(&bench.random, 0, 400);
         if (stream_chance(&bench.random, 2))
             bench.time_ms += 4000000; /* sessions grow old */
@@ -321,7 +330,8 @@ static void run(uint64_t seed, size_t steps, unsigned large_in_1000, bool extend
         else
             read_step(&bench, &past[i % 64]);
     }
-    assert_true(bench.granted > 0);
+    assert_true(bench.granted > bench.dropped);
+    assert_int_equal(bench.dropped > 0, level >= CLUSTER_VERSION_6);
     for (size_t i = 0; i < 64; i++) {
         if (past[i].payload && !past[i].request.with_keys)
             past_compare(&bench, &past[i]);
@@ -333,26 +343,32 @@ static void run(uint64_t seed, size_t steps, unsigned large_in_1000, bool extend
 static void test_random_logs(void **state) {
     (void) state;
     for (uint64_t seed = 1; seed <= 12; seed++)
-        run(seed, 1500, 2, false);
+        run(seed, 1500, 2, 0);
 }
 
 static void test_requests_of_version_2(void **state) {
     (void) state;
     for (uint64_t seed = 1; seed <= 6; seed++)
-        run(seed, 1500, 2, true);
+        run(seed, 1500, 2, LEVEL_BOUNDS);
+}
+
+static void test_upgrade_to_version_6(void **state) {
+    (void) state;
+    for (uint64_t seed = 1; seed <= 6; seed++)
+        run(seed, 2500, 2, CLUSTER_VERSION_6);
 }
 
 /* Clients with more answers than are kept. */
 static void test_long_log(void **state) {
     (void) state;
-    run(100, 12000, 0, false);
+    run(100, 12000, 0, 0);
 }
 
 /* Pages that end by their size, and at a limit near it. */
 static void test_large_values(void **state) {
     (void) state;
     for (uint64_t seed = 1; seed <= 2; seed++)
-        run(seed, 300, 500, false);
+        run(seed, 300, 500, 0);
 }
 
 /* Undoing leaves the model as it was, whatever the write. */
@@ -418,6 +434,7 @@ int main(void) {
         cmocka_unit_test(test_random_logs),           cmocka_unit_test(test_long_log),
         cmocka_unit_test(test_large_values),          cmocka_unit_test(test_undo),
         cmocka_unit_test(test_request_applied_twice), cmocka_unit_test(test_requests_of_version_2),
+        cmocka_unit_test(test_upgrade_to_version_6),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

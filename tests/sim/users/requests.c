@@ -126,6 +126,20 @@ static slice_t value_make(requests_t *self, stream_t *random, uint32_t msgid) {
     return (slice_t){self->scratch, size};
 }
 
+void requests_large_put(requests_t *self, unsigned number, uint32_t msgid, request_t *out) {
+    memcpy(self->scratch, &msgid, sizeof msgid);
+    *out = (request_t){.msgid = msgid,
+                       .method = METHOD_PUT,
+                       .key = key_of(REQUEST_KEYS - 1 - number),
+                       .value = {self->scratch, REQUEST_VALUE_BYTES}};
+}
+
+static slice_t number_pick(stream_t *random) {
+    static const char *const numbers[] = {
+        "1", "1", "1", "-1", "+07", " 41\n", "9223372036854775807", "-9223372036854775808"};
+    return slice_of_text(numbers[stream_range(random, 0, sizeof numbers / sizeof *numbers)]);
+}
+
 static void previous_pick(requests_t *self, stream_t *random, unsigned key, request_t *out) {
     uint64_t guess = stream_chance(random, 800) ? self->seen[key] : stream_range(random, 1, 50);
     out->has_previous = guess != 0 && stream_chance(random, 800);
@@ -167,7 +181,7 @@ void requests_fence(const requests_t *self, stream_t *random, request_t *out) {
     out->fence_token = self->fences[at].token;
     bool keyed = out->method == METHOD_PUT || out->method == METHOD_DELETE ||
                  out->method == METHOD_ATOMIC_PUT || out->method == METHOD_ATOMIC_DELETE ||
-                 out->single;
+                 out->method == METHOD_ADD || out->single;
     if (keyed && stream_chance(random, 500))
         out->key = out->fence_key;
 }
@@ -178,11 +192,22 @@ static uint64_t revision_pick(const requests_t *self, stream_t *random) {
     return back < self->revision + 2 ? self->revision + 2 - back : 1;
 }
 
-/* Turns a write into one that needs cluster version 2, or leaves it as it is. */
+/* Turns a put into an add, mostly to one of a few keys, or into a put that resets such a key. */
+static void counter_write(stream_t *random, request_t *out) {
+    out->value = number_pick(random);
+    if (stream_chance(random, 800))
+        out->key = key_of((unsigned) stream_range(random, 19, 22)); /* the first is also a lock */
+    if (!out->lease && stream_chance(random, 800))
+        out->method = METHOD_ADD;
+}
+
+/* Turns a write into one that needs cluster version 2 or 6, or leaves it as it is. */
 static void write_extend(const requests_t *self, stream_t *random, request_t *out) {
     if (!self->extended || !stream_chance(random, 500))
         return;
-    if (out->method == METHOD_PUT) {
+    if (out->method == METHOD_PUT && self->version_6 && stream_chance(random, 400)) {
+        counter_write(random, out);
+    } else if (out->method == METHOD_PUT) {
         out->with_previous = stream_chance(random, 600);
         out->keep_value = stream_chance(random, 250);
         out->keep_lease = !out->lease && !out->ttl_ms && stream_chance(random, 400);
@@ -382,6 +407,14 @@ void requests_lock(requests_t *self, stream_t *random, uint32_t msgid, request_t
         out->value = value_make(self, random, msgid);
     if (out->has_wait && stream_chance(random, 600))
         out->wait_ms = stream_range(random, 1, 3000);
+    if (!self->version_6)
+        return;
+    if (stream_chance(random, 15)) /* so that its waiters need to be confirmed */
+        out->ttl_ms = stream_range(random, 6000, 16000);
+    if (stream_chance(random, 300)) {
+        out->host = slice_of_text("host");
+        out->pid = msgid;
+    }
 }
 
 static void write_make(requests_t *self, stream_t *random, uint32_t msgid, request_t *out) {
@@ -494,13 +527,15 @@ static void options_encode(const request_t *request, buffer_t *out) {
                                {"lease", request->by_alias ? 0 : request->lease},
                                {"seq", request->seq},
                                {"from", request->from},
+                               {"pid", request->pid},
                                {"revision", request->revision}};
     const bool waits = request->has_wait || request->wait_ms;
     const size_t flag_count = sizeof flags / sizeof *flags;
     const size_t number_count = sizeof numbers / sizeof *numbers;
     size_t count = (size_t) request->has_after + (request->client.size != 0) + waits +
                    request->uncounted + request->has_fence + request->has_value +
-                   request->no_pairs + request->has_credit + (request->by_alias || request->alias);
+                   request->no_pairs + request->has_credit + (request->by_alias || request->alias) +
+                   request->has_view + (request->host.size != 0);
     for (size_t i = 0; i < flag_count; i++)
         count += flags[i].number != 0;
     for (size_t i = 0; i < number_count; i++)
@@ -535,6 +570,12 @@ static void options_encode(const request_t *request, buffer_t *out) {
     if (request->has_credit) {
         pack_str(out, "credit");
         pack_uint(out, request->credit);
+    }
+    if (request->has_view)
+        pack_named(out, "view", request->view);
+    if (request->host.size) {
+        pack_str(out, "host");
+        pack_key(out, request->host.data, request->host.size);
     }
     if (request->has_after) {
         pack_str(out, "after");
@@ -599,7 +640,7 @@ static size_t txn_params_encode(const request_t *request, buffer_t *out) {
 
 static size_t key_params_encode(const request_t *request, buffer_t *out) {
     method_t method = request->method;
-    bool valued = method == METHOD_PUT || method == METHOD_ATOMIC_PUT;
+    bool valued = method == METHOD_PUT || method == METHOD_ATOMIC_PUT || method == METHOD_ADD;
     bool compared = method == METHOD_ATOMIC_PUT || method == METHOD_ATOMIC_DELETE;
     bool range =
         method == METHOD_RANGE || method == METHOD_DELETE_RANGE || method == METHOD_WATCH_RANGE;

@@ -22,6 +22,7 @@ typedef struct requests {
     /* Also make the requests that need cluster version 2. While this is false, no random number is
      * drawn for them, so a run without them is not affected by how they are made. */
     bool extended;
+    bool version_6; /* with `extended`: likewise those that need version 6 */
     /* Also name leases by their aliases, and raise the revision. Only a replay of the log can judge
      * these, because the search for an order knows no leases and takes one revision at a time. */
     bool replayed;
@@ -44,6 +45,8 @@ void requests_clear(requests_t *self);
 /* Fills `out`; slices borrow from `self` or static storage until the next call. */
 void requests_write(requests_t *self, stream_t *random, uint32_t msgid, request_t *out);
 void requests_read(requests_t *self, stream_t *random, uint32_t msgid, request_t *out);
+/* The put of a value of REQUEST_VALUE_BYTES to the key `number` of the directory "n". */
+void requests_large_put(requests_t *self, unsigned number, uint32_t msgid, request_t *out);
 /* An answer told that `key` was changed at `index`. */
 void requests_learn(requests_t *self, slice_t key, uint64_t index);
 void requests_learn_revision(requests_t *self, uint64_t revision);

@@ -224,7 +224,7 @@ users_t *users_new(world_t *world, const users_options_t *options) {
     self->random = world_stream(world, USERS_LABEL);
     self->history = history_new(checks_replay(world_checks(world)), users_violated, self);
     requests_init(&self->requests);
-    self->requests.extended = options->extended;
+    self->requests.extended = self->requests.version_6 = options->extended;
     self->each = array_new(options->users, sizeof *self->each);
     for (unsigned i = 0; i < options->users; i++) {
         user_t *user = &self->each[i];

@@ -16,7 +16,7 @@ typedef struct users_options {
     unsigned users;      /* how many at a time */
     uint64_t pause_us;   /* about, between an answer and a user's next operation */
     bool keyed;          /* the last one is an administrator, the others need rights */
-    bool extended;       /* they also send the requests that need cluster version 2 */
+    bool extended;       /* they also send the requests that need cluster version 2 or 6 */
     bool roams;          /* users_roam may be called */
     bool broken_on_test; /* a check must fail: the test of replaying and shrinking */
 } users_options_t;

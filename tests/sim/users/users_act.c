@@ -5,6 +5,9 @@
 #include "broker/error.h"
 #include "tests/sim/users/users_internal.h"
 
+#define LONG_LISTS 3u      /* of one user, because they are expensive */
+#define LONG_LIST_VALUES 6u /* which are more than a page */
+
 static stream_t *chance(user_t *self) {
     return &self->users->random;
 }
@@ -82,18 +85,53 @@ static void stale_act(user_t *self) {
         local_send(self, link);
 }
 
+/* Makes the directory "n" longer than a page. */
+static void long_list_begin(user_t *self, link_t *link) {
+    request_t request;
+    self->long_lists++;
+    self->in_long_list = true;
+    for (unsigned i = 0; i < LONG_LIST_VALUES; i++) {
+        requests_large_put(&self->users->requests, i, next_msgid(self), &request);
+        link_request(link, &request, 0);
+    }
+}
+
 static void pages_act(user_t *self) {
     link_t *link = &self->links[0];
     if (self->flight_count || !link_open(link))
         return;
+    const bool may_begin = self->users->options.extended && !self->after.size &&
+                           !self->in_long_list && self->long_lists < LONG_LISTS;
+    if (may_begin && stream_chance(chance(self), 200)) {
+        long_list_begin(self, link);
+        return;
+    }
     request_t request = {.msgid = next_msgid(self),
                          .method = METHOD_LIST,
                          .limit = stream_range(chance(self), 1, 5),
                          .keys_only = stream_chance(chance(self), 500),
                          .stale = stream_chance(chance(self), 300)};
+    if (self->in_long_list) {
+        request.key = slice_of_text("n");
+        request.has_view = true;
+        request.view = self->view;
+        request.keys_only = false;
+        request.limit = self->view && request.limit == 1 ? 2 : 0;
+    }
     request.has_after = self->after.size != 0;
     request.after = (slice_t){self->after.data, self->after.size};
     link_request(link, &request, 0);
+}
+
+static void pages_answered(user_t *self, const operation_t *operation) {
+    const reply_t *reply = &operation->reply;
+    if (operation->request.method != METHOD_LIST)
+        return;
+    self->view = reply->view;
+    self->in_long_list = reply->view != 0;
+    buffer_reset(&self->after);
+    if (reply->more)
+        buffer_append(&self->after, reply->last.data, reply->last.size);
 }
 
 static void wrong_act(user_t *self) {
@@ -208,9 +246,10 @@ static void session_answered(user_t *self, const flight_t *flight, const operati
                      operation->reply.code != RPC_UNAVAILABLE;
         if (!known)
             return;
-        /* It came late, or with a key that is nobody's, and that is not remembered. */
+        /* It came late, too early, or with a key that is nobody's, and that is not remembered. */
         bool unkept = operation->reply.code == RPC_INVALID_ARGUMENT ||
-                      operation->reply.code == RPC_PERMISSION_DENIED;
+                      operation->reply.code == RPC_PERMISSION_DENIED ||
+                      operation->reply.code == RPC_UNKNOWN_METHOD;
         if (unkept && session->seq > self->seq_forgotten)
             self->seq_forgotten = session->seq;
         payload_unref(&session->payload);
@@ -260,11 +299,8 @@ void user_answered(user_t *self, const flight_t *flight, const operation_t *oper
         user_lock_answered(self, operation);
     if (flight->seq)
         session_answered(self, flight, operation);
-    if (self->kind != USER_PAGES || !operation)
-        return;
-    buffer_reset(&self->after);
-    if (operation->reply.more)
-        buffer_append(&self->after, operation->reply.last.data, operation->reply.last.size);
+    if (self->kind == USER_PAGES && operation)
+        pages_answered(self, operation);
 }
 
 void user_notified(user_t *self, const link_t *link, slice_t payload) {

@@ -78,6 +78,9 @@ struct user {
     session_request_t session[USER_SEQS];
     held_t held;
     watching_t watching[USER_LINKS]; /* by link */
+    unsigned long_lists; /* pages: how many it has begun that need a view */
+    bool in_long_list;
+    uint64_t view;
     buffer_t after;                  /* pages: the last key seen; size 0: from the beginning */
 };
 

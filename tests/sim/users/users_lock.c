@@ -53,6 +53,7 @@ static void hold_act(user_t *self, link_t *link) {
     } else {
         requests_write(&self->users->requests, chance(self), next_msgid(self), &request);
         bool keyed = request.method >= METHOD_PUT && request.method <= METHOD_DELETE;
+        keyed = keyed || request.method == METHOD_ADD;
         request.has_fence = stream_chance(chance(self), 800);
         request.fence_key = asked(self, &(flight_t){.msgid = self->held.msgid})->key;
         request.fence_token = self->held.token;
