@@ -48,7 +48,7 @@ static const struct {
                                   "a native Drax client holds the lock of this name: use another "
                                   "name, or the same API in all clients"},
     [CAUSE_NOT_A_NUMBER] = {RPC_INVALID_ARGUMENT, "the key's value is not a 64-bit integer"},
-    [CAUSE_OVERFLOW] = {RPC_INVALID_ARGUMENT, "the sum would overflow a 64-bit integer"},
+    [CAUSE_OVERFLOW] = {RPC_INVALID_ARGUMENT, "the sum would not fit in 64 bits"},
 };
 
 outcome_t outcome_refusal(refusal_cause_t cause) {
