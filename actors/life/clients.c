@@ -1,9 +1,12 @@
 #include "actors/life/clients.h"
 
 #include <errno.h>
+#include <linux/tcp.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <zmq.h>
 
@@ -292,6 +295,13 @@ uint64_t clients_line(const clients_t *self) {
 
 bool clients_line_stands(uint64_t line) {
     return (uint32_t) line != 0 && socket_inode((int) (line >> 32)) == (uint32_t) line;
+}
+
+uint64_t clients_line_silence_ms(uint64_t line) {
+    struct tcp_info info = {};
+    socklen_t size = sizeof info;
+    const bool known = getsockopt((int) (line >> 32), IPPROTO_TCP, TCP_INFO, &info, &size) == 0;
+    return known ? info.tcpi_last_data_recv : 0;
 }
 
 static int envelope_send(clients_t *self, const envelope_t *envelope) {

@@ -46,6 +46,8 @@ int clients_descriptor(const clients_t *self);
  * is gone only to who sends it something, so the name is that of the kernel's socket. */
 uint64_t clients_line(const clients_t *self);
 bool clients_line_stands(uint64_t line);
+/* For how long that connection has received no byte; 0 unless it is TCP. */
+uint64_t clients_line_silence_ms(uint64_t line);
 
 /* Sends one payload back. DRAX_EAGAIN: the client does not take its answers just now;
  * DRAX_ENOTFOUND: it is gone. `holder`: NULL, or what has those bytes, to be shared. */

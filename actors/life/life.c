@@ -388,6 +388,7 @@ static int gateway_make(life_t *self, char *detail, size_t detail_size) {
                                  .respond = listeners_respond,
                                  .line = listeners_connection_id,
                                  .line_stands = clients_line_stands,
+                                 .line_silence_ms = clients_line_silence_ms,
                                  .hint = self->front};
     settings_peers(self->options.settings, self->peers);
     rc = gateway_actor_new(&self->gateway, &options);
