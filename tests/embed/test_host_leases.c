@@ -184,17 +184,20 @@ static void test_a_key_that_outlives_its_lock_names_no_leader(void **state) {
     drax_t *drax = host_client(state);
     drax_election_t *election;
     drax_result_t *holder;
-    value_put(drax, "office", "older");
+    drax_lock_t *lock = host_lock(drax, "office", HOST_TTL_MS);
+    value_put(drax, "office", "ann");
     assert_int_equal(drax_election_new(drax, DRAX_TEXT("office"), &election), 0);
     leader_expect(election, false);
-    assert_int_equal(drax_election_campaign(election, DRAX_TEXT("ann"), HOST_TTL_MS, 0), 0);
+    assert_int_equal(drax_election_campaign(election, DRAX_TEXT("bob"), HOST_TTL_MS, 0),
+                     DRAX_ERR_KEY_EXISTS);
+    assert_int_equal(drax_lock_take(lock, 0), 0);
     leader_expect(election, true);
     assert_int_equal(drax_lock_holder(drax, DRAX_TEXT("office"), NULL, &holder), 0);
     assert_memory_equal(drax_result_value(holder, NULL), "ann", strlen("ann"));
-    assert_int_equal(drax_result_lease(holder), drax_election_term(election));
+    assert_int_equal(drax_result_lease(holder), drax_lock_token(lock));
     drax_result_destroy(&holder);
 
-    assert_int_equal(drax_election_resign(election), 0);
+    assert_int_equal(drax_lock_release(lock), 0);
     leader_expect(election, false);
     value_expect(drax, "office", "ann");
     assert_int_equal(drax_lock_holder(drax, DRAX_TEXT("office"), NULL, &holder),

@@ -73,7 +73,7 @@ static int locks_compare(const void *left, const void *right) {
     return order ? order : (token_of(*a) > token_of(*b)) - (token_of(*a) < token_of(*b));
 }
 
-/* Sorts by key. A lock that changed hands between two pages is in both, and keeps the later entry. */
+/* Sorts by key. If a lock changed hands between two pages, only its later entry stays. */
 static void listing_sort(listing_t *self) {
     if (self->count == 0)
         return;

@@ -69,7 +69,7 @@ class Warnings(Typist):
                 assert lock.stdout
                 token = lock.stdout.readline()
                 lock.terminate()
-                self.assertEqual("lease list" in lock.communicate()[1], warned)
+                self.assertEqual("the command locks" in lock.communicate()[1], warned)
             self.assertRegex(token, r"^\d+$")
 
 

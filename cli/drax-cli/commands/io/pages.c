@@ -1,6 +1,6 @@
-/* pages.c: lists keys page by page, from a view that the node keeps. Prefixes and ranges are read as
- * parts of a directory's `list`, because only `list` has the options `lives` and `shallow`. Only a
- * listing at a revision uses `range`, because `list` cannot read the past. */
+/* pages.c: lists keys page by page, from a view that the node keeps. Prefixes and ranges are read
+ * as parts of a directory's `list`, because only `list` has the options `lives` and `shallow`. Only
+ * a listing at a revision uses `range`, because `list` cannot read the past. */
 #include "cli/drax-cli/commands/io/pages.h"
 
 #include <string.h>
