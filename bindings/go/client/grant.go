@@ -25,6 +25,9 @@ type Grant struct {
 // Acquire waits for a lock, even while no node is available. If ctx ends first, it leaves the queue
 // and returns an error that matches store.ErrCannotLock too. Once the lock is acquired, ctx has no
 // effect on it. options are as for NewLock, and may be nil.
+//
+// The error matches store.ErrKeyExists if the key has a TTL or a lease, or if options.Value would
+// replace data.
 func (c *Client) Acquire(
 	ctx context.Context, key string, options *store.LockOptions,
 ) (*Grant, error) {

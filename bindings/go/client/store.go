@@ -5,6 +5,7 @@ package client
 import (
 	"context"
 	"errors"
+	"strconv"
 
 	"drax/bindings/go/internal/libdrax"
 
@@ -76,8 +77,8 @@ func (c *Client) ExistsContext(ctx context.Context, key string, options ...Optio
 	return c.conn.Exists(ctx, key, combined)
 }
 
-// List returns all keys under a directory in order, or store.ErrKeyNotFound. The keys are read in
-// pages of 1 MiB, and each page is from one revision.
+// List returns all keys under a directory in order, or store.ErrKeyNotFound. The keys are from one
+// revision, however many there are.
 func (c *Client) List(directory string) ([]*store.KVPair, error) {
 	return c.ListContext(context.Background(), directory)
 }
@@ -100,13 +101,13 @@ func (c *Client) ListContext(
 // Range returns the keys with start <= key < end in order. An empty end means no upper bound, and
 // PrefixEnd gives the end for a prefix. It takes all options of reads.
 //
-// The keys are read in pages of 1 MiB, and revision is that of the first page. So a watch from
-// revision+1 reports every change that the pairs may lack.
+// The keys are from the returned revision, so a watch from revision+1 reports every later change.
 func (c *Client) Range(
 	ctx context.Context, start, end string, options ...Option,
 ) (pairs []*store.KVPair, revision uint64, err error) {
 	all, _ := combine(options)
 	fetch := func(last string, page Option) (libdrax.Result, error) {
+		start, end := start, end // the listing may start again
 		if last != "" && all.Reverse {
 			end = last
 		} else if last != "" {
@@ -125,11 +126,29 @@ func (c *Client) Range(
 	return pairs, revision, err
 }
 
-// readPages calls fetch with the last key so far, or "", and with the options for the next page.
-func readPages(
-	options []Option, fetch func(last string, page Option) (libdrax.Result, error),
+// A fetcher gets the last key so far, or "", and the options for the next page.
+type fetcher func(last string, page Option) (libdrax.Result, error)
+
+// How often a listing starts again because its node has lost the view, for example in a failover.
+const restartsMax = 5
+
+func readPages(options []Option, fetch fetcher) ([]*store.KVPair, uint64, error) {
+	first, err := combine(options)
+	if err != nil {
+		return nil, 0, err
+	}
+	first.InView = first.Revision == 0
+	for restarts := 0; ; restarts++ {
+		pairs, revision, err := readView(first, fetch)
+		if !first.InView || !errors.Is(err, ErrCompacted) || restarts == restartsMax {
+			return pairs, revision, err
+		}
+	}
+}
+
+func readView(
+	left libdrax.Options, fetch fetcher,
 ) (pairs []*store.KVPair, revision uint64, err error) {
-	left, err := combine(options)
 	pairs = []*store.KVPair{}
 	for last := ""; err == nil; last = pairs[len(pairs)-1].Key {
 		var result libdrax.Result
@@ -144,6 +163,7 @@ func readPages(
 		if !result.Bool("more") || len(page) == 0 || uint64(len(page)) == left.Limit {
 			return pairs, revision, nil
 		}
+		left.View = result.Uint("view")
 		if left.Limit != 0 {
 			left.Limit -= uint64(len(page))
 		}
@@ -185,6 +205,16 @@ func (c *Client) PutContext(
 ) (uint64, error) {
 	result, err := c.write(ctx, "put", options, key, value)
 	return result.Uint("index"), err
+}
+
+// Add adds n, which may be negative, to the decimal number in a key, and returns the sum. A missing
+// key counts as 0. The key keeps its TTL or lease. If it has neither, it gets that of WithTTL.
+func (c *Client) Add(ctx context.Context, key string, n int64, options ...Option) (int64, error) {
+	result, err := c.write(ctx, "add", options, key, strconv.FormatInt(n, 10))
+	if err != nil {
+		return 0, err
+	}
+	return strconv.ParseInt(result.Text("value"), 10, 64)
 }
 
 // Delete deletes a key, or returns store.ErrKeyNotFound.

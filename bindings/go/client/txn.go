@@ -4,6 +4,7 @@ package client
 
 import (
 	"context"
+	"strconv"
 
 	"drax/bindings/go/internal/libdrax"
 
@@ -95,6 +96,11 @@ func OpPut(key string, value []byte, options ...Option) Op {
 	return operation("put", options, key, value)
 }
 
+// OpAdd is Client.Add as an operation. It needs cluster version 6.
+func OpAdd(key string, n int64, options ...Option) Op {
+	return operation("add", options, key, strconv.FormatInt(n, 10))
+}
+
 // OpDelete deletes a key, or fails with store.ErrKeyNotFound.
 func OpDelete(key string) Op {
 	return operation("delete", nil, key)
@@ -123,6 +129,7 @@ type OpResult struct {
 	Pairs   []*store.KVPair // of OpGet and OpRange
 	More    bool            // OpRange has left out keys
 	Deleted uint64          // of OpDeleteTree and OpDeleteRange
+	Sum     int64           // of OpAdd
 }
 
 // Txn runs a transaction.
@@ -162,9 +169,11 @@ func (t Txn) params() ([]any, error) {
 }
 
 func opResultOf(result libdrax.Result) OpResult {
-	pairs := result.Pairs()
+	op := OpResult{Pairs: result.Pairs(), More: result.Bool("more"), Deleted: result.Uint("deleted")}
 	if result.Text("key") != "" {
-		pairs = append(pairs, result.Pair())
+		op.Pairs = append(op.Pairs, result.Pair())
+	} else { // only an add has a value without a key
+		op.Sum, _ = strconv.ParseInt(result.Text("value"), 10, 64)
 	}
-	return OpResult{Pairs: pairs, More: result.Bool("more"), Deleted: result.Uint("deleted")}
+	return op
 }

@@ -29,6 +29,7 @@ type call struct {
 	arg    unsafe.Pointer // nil: it has ended
 	done   chan struct{}  // closed when the fields below are set
 	code   C.int
+	detail string
 	result Result
 	err    error
 }
@@ -144,8 +145,8 @@ func (started *call) waitUntil(deadline time.Time) {
 func draxGoDone(arg unsafe.Pointer, code C.int, detail *C.char, result *C.drax_result_t) {
 	ended := HandleValue(arg).(*call)
 	FreeHandle(arg)
-	ended.arg, ended.code = nil, code
-	ended.result, ended.err = resultOf(result), Failure(int(code), C.GoString(detail))
+	ended.arg, ended.code, ended.detail = nil, code, C.GoString(detail)
+	ended.result, ended.err = resultOf(result), Failure(int(code), ended.detail)
 	close(ended.done)
 }
 

@@ -17,12 +17,13 @@ func (e *Error) Error() string {
 	return "drax: " + e.Code + ": " + e.Detail
 }
 
-// Is compares by the code. UNAVAILABLE is libkv's ErrNotReachable.
+// Is compares by the code. UNAVAILABLE is libkv's ErrNotReachable, and KEY_EXISTS its ErrKeyExists.
 func (e *Error) Is(target error) bool {
 	if other, ok := target.(*Error); ok {
 		return other.Code == e.Code
 	}
-	return target == store.ErrNotReachable && e.Code == "UNAVAILABLE"
+	return (target == store.ErrNotReachable && e.Code == "UNAVAILABLE") ||
+		(target == store.ErrKeyExists && e.Code == "KEY_EXISTS")
 }
 
 // For errors.Is.

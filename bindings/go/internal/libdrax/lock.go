@@ -1,4 +1,4 @@
-// Locks, from the request to the release. The pump renews them by calling drax_process.
+// Locks, from the request to the release. libdrax renews them.
 
 package libdrax
 
@@ -55,6 +55,9 @@ func (c *Conn) Lock(request LockRequest, stop <-chan struct{}) (*Grant, error) {
 	}
 	select {
 	case <-taken.done:
+		if taken.code == C.DRAX_ERR_KEY_EXISTS { // libkv's bare error would not say what to do
+			taken.err = &Error{"KEY_EXISTS", taken.detail}
+		}
 		if err := g.begin(taken.err); err != nil {
 			return nil, c.explain(err)
 		}

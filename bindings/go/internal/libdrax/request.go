@@ -41,10 +41,12 @@ type Request struct {
 // Options are those of drax_options_t. A zero field is not sent.
 type Options struct {
 	TTL                               time.Duration
-	Lease, Limit, Revision            uint64
+	Lease, Limit, Revision, From      uint64
 	Stale, KeysOnly, Reverse, NoCount bool
 	After                             string
 	Fence                             Fence
+	InView                            bool // send View, even if it is 0
+	View                              uint64
 }
 
 func (r *Request) submit(
@@ -111,6 +113,10 @@ func (o *Options) build(timeout time.Duration) *C.drax_options_t {
 	C.drax_options_keys_only_set(options, C.bool(o.KeysOnly))
 	C.drax_options_reverse_set(options, C.bool(o.Reverse))
 	C.drax_options_count_set(options, C.bool(!o.NoCount))
+	C.drax_options_from_set(options, C.uint64_t(o.From))
+	if o.InView {
+		C.drax_options_view_set(options, C.uint64_t(o.View))
+	}
 	after, afterSize := bytesOf([]byte(o.After))
 	lock, lockSize := bytesOf([]byte(o.Fence.Key))
 	if C.drax_options_after_set(options, after, afterSize) != 0 ||

@@ -107,6 +107,12 @@ func (r Result) Text(name string) string {
 	return string(value)
 }
 
+// Map returns a field that is a map.
+func (r Result) Map(name string) Result {
+	value, _ := r[name].(Result)
+	return value
+}
+
 // Maps returns a field that is an array of maps.
 func (r Result) Maps(name string) []Result {
 	items, _ := r[name].([]any)
