@@ -1,8 +1,9 @@
 """A local copy of a directory, as steps (_steps.py).
 
-libdrax's thread follows the directory, and each read fetches the keys that have changed since the
-last one. A Python thread could not do that work: uWSGI does not let it run, and if it waits for the
-GIL while C code forks, the child hangs.
+libdrax's thread follows the directory, and raises a counter when something arrives. The next read
+then fetches the keys that have changed. Other reads do not call into C, which would release the
+GIL. A Python thread could not do that work: uWSGI does not let it run, and if it waits for the GIL
+while C code forks, the child hangs.
 
 Invariants
  1. `_State.pairs` is the directory at `_State.revision`, and is never modified. The state is
@@ -49,6 +50,7 @@ class _State(NamedTuple):
     pairs: _Pairs
     source: Handle | None = None  # the libdrax cache that `cursor` belongs to
     cursor: int = 0
+    arrivals: int = 0  # the counter just before the changes were fetched
 
 
 # Mapping's own methods would read the cache more than once, and so could mix revisions.
@@ -76,6 +78,7 @@ class Caching(_Mapping):
         self._state = _State(-1, types.MappingProxyType({}))
         self._closed = False
         self._process = os.getpid()  # where the cache has caught up, or has its task
+        self._arrivals = ffi.new(_native.COUNTER)
         self._source = self._source_open()
         self._subject = types.SimpleNamespace(address=self._source.address)
 
@@ -90,16 +93,19 @@ class Caching(_Mapping):
 
     def snapshot(self) -> Snapshot:
         """Returns the directory at one revision. It does not change, and costs no copy."""
-        state = self._refresh()
-        if state.revision < 0:
-            raise Usage("the cache is not loaded yet: use `await` or `async with`")
+        self._engine.enter()
+        state = self._state
+        if state.arrivals != self._arrivals[0] or not state.source or state.source.closed:
+            state = self._refresh()
+            if state.revision < 0:
+                raise Usage("the cache is not loaded yet: use `await` or `async with`")
         return state.pairs
 
     @property
     def revision(self) -> int:
         """The cache has all changes up to this revision."""
         self.snapshot()
-        return self._state.revision
+        return self._refresh().revision
 
     def __getitem__(self, key: Text) -> bytes:
         value = self.get(key)
@@ -121,7 +127,7 @@ class Caching(_Mapping):
 
     def get(self, key: Text, default: Any = None) -> Any:
         """Raises Usage for a key outside the directory, because that can never be in the cache."""
-        value = self.snapshot().get(_name(key))
+        value = self.snapshot().get(key if isinstance(key, str) else _name(key))
         if value is not None:
             return value
         if not encode(key).startswith(self._prefix):
@@ -151,7 +157,10 @@ class Caching(_Mapping):
     def _source_open(self) -> Handle:
         self._engine.enter()
         name = self._directory
-        return self._engine.open(_native.CACHE, lib.drax_cache_new, name, len(name))
+        source = self._engine.open(_native.CACHE, lib.drax_cache_new, name, len(name))
+        source.lent = self._arrivals
+        source.call(lib.drax_cache_counter_set, self._arrivals)
+        return source
 
     def _source_close(self, source: Handle) -> None:
         if not source.closed:
@@ -180,6 +189,7 @@ class Caching(_Mapping):
         old = self._state  # another thread may have been faster
         if new.source is old.source:
             is_newer = (new.cursor, new.revision) > (old.cursor, old.revision)
+            is_newer |= new.pairs is old.pairs and new.arrivals > old.arrivals
         else:  # without a quorum, a new source starts from a node's copy, which can be older
             is_newer = new.revision >= old.revision
         if is_newer and new.source is self._source:
@@ -187,13 +197,14 @@ class Caching(_Mapping):
         return self._state
 
     def _advanced(self, cache: Any, source: Handle, state: _State) -> _State:
-        out = ffi.new(_native.CHANGES)
+        out, arrivals = ffi.new(_native.CHANGES), self._arrivals[0]
         try:
             code = lib.drax_cache_changes(cache, state.cursor if state.source is source else 0, out)
             if code == Timeout.code:
                 return state
             self._engine.check(code)
-            return _State(out[0].revision, _applied(state.pairs, out[0]), source, out[0].cursor)
+            pairs = _applied(state.pairs, out[0])
+            return _State(out[0].revision, pairs, source, out[0].cursor, arrivals)
         finally:
             lib.drax_changes_destroy(out)
 

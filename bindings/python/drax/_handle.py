@@ -39,6 +39,7 @@ class Handle:
         self.out = ffi.new(kind.pointer)
         self.address = ffi.NULL  # identifies the object to notifiers, even after its destruction
         self.closed = ""  # the reason
+        self.lent: object = None  # memory that the object uses until it is destroyed
         self._destroy = kind.destroy
         self._parent = parent
         self._process = None if kind.survives_fork else os.getpid()

@@ -10,6 +10,7 @@ context switches. So a request and its result each cross as one array of items (
 
 import contextlib
 import functools
+import io
 import json
 import os
 import pathlib
@@ -33,10 +34,11 @@ ONE_KEY = ffi.NULL, 256 ** ffi.sizeof("size_t") - 1  # DRAX_ONE_KEY
 _DETAIL = ffi.typeof("char[4608]")
 _SIZE = ffi.typeof("size_t *")
 _NUMBERS = ffi.typeof("uint64_t[]")
-_POINTERS = ffi.typeof("const char *[]")
+_CHARS = ffi.typeof("char[]")
 _ITEMS = ffi.typeof("drax_item_t[]")
 RESULT_ITEMS = 21  # a map of ten fields; a larger one takes another call
 CHANGES = ffi.typeof("drax_changes_t **")
+COUNTER = ffi.typeof("uint64_t *")
 EVENT = ffi.typeof("drax_event_t *")
 RESULT_POINTER = ffi.typeof("const drax_result_t **")
 ADDRESS = ffi.typeof("void *")
@@ -228,23 +230,27 @@ def result_pair(result: Any) -> Pair:
 
 
 def _pairs(field: Any, count: int) -> list[Pair]:
-    """Copies a page of any length with six calls into C."""
-    unpack = ffi.unpack
-    numbers, pointers = ffi.new(_NUMBERS, count), ffi.new(_POINTERS, count)
+    """Copies a page of any length with eight calls into C, and cuts it without a Python loop."""
+    numbers = ffi.new(_NUMBERS, count)
 
     def integers(name: bytes) -> list[Any]:
         found = lib.drax_field_column(field, name, numbers, ffi.NULL)
-        return unpack(numbers, count) if found else [None] * count
+        return ffi.unpack(numbers, count) if found else [None] * count
 
-    def strings(name: bytes) -> list[bytes]:
-        lib.drax_field_column(field, name, numbers, pointers)
-        return [unpack(data, size) if size else b"" for data, size in zip(pointers, numbers)]
+    def strings(name: bytes) -> tuple[bytes, list[int]]:
+        size = lib.drax_field_column_copy(field, name, numbers, ffi.NULL, 0)
+        joined = ffi.new(_CHARS, size)
+        lib.drax_field_column_copy(field, name, numbers, joined, size)
+        return bytes_of(joined, size), ffi.unpack(numbers, count)
 
-    return pairs_from_columns(
-        map(decode, strings(b"key")),
-        strings(b"value"),
-        *map(integers, (b"index", b"created", b"version", b"lease")),
-    )
+    names, sizes = strings(b"key")
+    if names.isascii():
+        keys = map(io.StringIO(names.decode(), newline="").read, sizes)
+    else:
+        keys = map(decode, map(io.BytesIO(names).read, sizes))
+    contents, sizes = strings(b"value")
+    rest = map(integers, (b"index", b"created", b"version", b"lease"))
+    return pairs_from_columns(keys, map(io.BytesIO(contents).read, sizes), *rest)
 
 
 def items_new(count: int = RESULT_ITEMS) -> Any:

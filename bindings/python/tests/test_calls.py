@@ -44,6 +44,12 @@ for call in (
 calls.clear()
 db.get("k")
 print(len(calls))
+cache, counts = db.cache(""), []
+for _ in range(10):  # a heartbeat may arrive before any one of them
+    calls.clear()
+    assert cache["k"] == b"v"
+    counts.append(len(calls))
+print(min(counts))
 grant.release()
 """
 FORK = """
@@ -68,7 +74,8 @@ class Calls(unittest.TestCase):
         with drax.local(timeout=PATIENCE_S) as db:
             command = [sys.executable, "-c", COUNT, db.endpoints]
             printed = subprocess.check_output(command, text=True, timeout=3 * PATIENCE_S)
-        self.assertEqual(printed.split(), ["2", "2", "2", "3", "2"])  # a txn has a list of results
+        # A txn has a list of results. The last two are the main thread's, and a cache's.
+        self.assertEqual(printed.split(), ["2", "2", "2", "3", "2", "0"])
 
     def test_a_response_may_come_after_the_brief_wait(self) -> None:
         db = self.enterContext(drax.local(timeout=PATIENCE_S))

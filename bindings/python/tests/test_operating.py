@@ -5,10 +5,38 @@ import os
 import socket
 
 import drax
+from test_direct import GREEN
 from test_open import PATIENCE_S, until
 from test_shared import SharedCase
 
 PUTS = 'drax_requests_total{method="put",code="OK"} '
+STOPPING = """
+import signal, threading
+db = drax.open(sys.argv[1], shared=True, timeout=3600)
+cache = db.cache("d/", max_stale=1e-6)
+calls = db.metrics, db.status, lambda: cache.get("d/k")
+def stop():
+    os.kill(HOST, signal.SIGSTOP)
+    while open(f"/proc/{HOST}/stat").read().split()[2] != "T":
+        pass
+"""
+RESUMED_BY_A_GREENLET = """
+for call in calls:
+    stop()
+    threading.Timer(0.1, os.kill, [HOST, signal.SIGCONT]).start()
+    call()
+"""
+CTRL_C = """
+signal.signal(signal.SIGALRM, signal.default_int_handler)
+stop()
+for call in calls:
+    try:
+        signal.setitimer(signal.ITIMER_REAL, 0.1)
+        call()
+    except KeyboardInterrupt:
+        print("interrupted")
+os.kill(HOST, signal.SIGCONT)
+"""
 
 
 def puts(metrics: str) -> int:
@@ -44,6 +72,12 @@ class Operating(SharedCase):
             self.assertIn("# TYPE drax_", db.metrics())
         path.unlink()
         self.assertIn("# TYPE drax_", db.metrics())
+
+    def test_a_wait_for_the_node_lets_greenlets_run_and_ends_with_ctrl_c(self) -> None:
+        start = f"\nHOST = {self.process().pid}{STOPPING}"
+        self.assertEqual(self.program(start + CTRL_C), "interrupted\n" * 3)
+        for patch in GREEN.values():
+            self.program(patch + start + RESUMED_BY_A_GREENLET)
 
     def test_reload_rereads_the_secret(self) -> None:
         for shared in False, True:
