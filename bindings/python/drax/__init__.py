@@ -13,7 +13,7 @@ from ._blocking import Cache, Client, Election, Grant, Lease, Lock, Node, Watch,
 from ._blocking import open as open  # noqa: F401 (in __all__, it would hide the built-in)
 from ._local import local
 from ._node import Saved, new_key, restore, save_stopped
-from ._values import Change, Fence, Pair
+from ._values import Change, Fence, LockInfo, Pair, Party
 from .errors import (
     CannotLock,
     Closed,
@@ -62,10 +62,12 @@ __all__ = [
     "Lease",
     "LeaseNotFound",
     "Lock",
+    "LockInfo",
     "LockLost",
     "NoMemory",
     "Node",
     "Pair",
+    "Party",
     "PermissionDenied",
     "PreviousNotSpecified",
     "Protocol",

@@ -87,7 +87,7 @@ class Cache(_cache.Caching):
             self._catch_up()
         if self._max_stale and self._age() > self._max_stale:
             self._renew()
-        return self._refresh().pairs
+        return super().snapshot()
 
     def updates(self) -> Iterator[Mapping[str, bytes]]:
         """Yields a snapshot now, and again whenever the directory has changed."""
@@ -218,6 +218,7 @@ class Client(_store.Store):
     count_range = _method(_store.count_range)
     count_prefix = _method(_store.count_prefix)
     history = _method(_store.history)
+    locks = _method(_store.locks)
     put = _method(_store.put)
     incr = _method(_store.incr)
     swap = _method(_store.swap)

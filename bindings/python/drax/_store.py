@@ -1,11 +1,9 @@
 """Reads and writes, as steps (_steps.py). Each function is a method of both kinds of clients."""
 
 import contextlib
-import operator
 import os
 import random
-import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any, SupportsIndex
 
 from . import _node, _signals
@@ -17,12 +15,14 @@ from ._steps import block
 from ._values import (
     Change,
     Fencing,
+    LockInfo,
     Pair,
     Result,
     Text,
     all_of,
     change_of,
     encode,
+    lock_of,
     milliseconds,
     names_text,
     number,
@@ -31,27 +31,18 @@ from ._values import (
     prefix_end,
     prefix_range,
 )
-from .errors import (
-    Compacted,
-    Error,
-    KeyExists,
-    KeyModified,
-    KeyNotFound,
-    LockLost,
-    Timeout,
-    Unavailable,
-    Usage,
-)
+from .errors import Compacted, Error, KeyModified, KeyNotFound, LockLost, Timeout, Unavailable
 
 Endpoints = str | os.PathLike[str] | Iterable[str] | None
+# Requests the page after a key, or the first page, with these options.
+_Page = Callable[[bytes | None, dict[str, Any]], Steps[Result]]
 
 _KEY_BYTES_MAX = 4096
+_RESTARTS_MAX = 20  # of one list
+_RESTART_PAUSE_S = 0.005
 READY_POLL_S = 0.02
 DATA_POLL_S = 0.05
 _CONTROL_POLL_S = 0.01
-_CONFLICT_PAUSE_MS = 2, 64  # incr pauses for a random time below these: at first, and at most
-_INTEGER = re.compile(rb"\s*[+-]?\d{1,30}[ \r\n]*")  # as for drax-cli incr
-_INT64 = range(-(2**63), 2**63)
 _random = random.SystemRandom()  # it differs after any fork, and leaves the program's seed alone
 
 
@@ -108,16 +99,14 @@ def _endpoints_text(endpoints: Endpoints) -> str | None:
     return ",".join(all_of(str, endpoints, "endpoints"))
 
 
-def page_timeouts(
-    engine: Engine, timeout: float | None, late: str = "not all pages were read in time"
-) -> Iterator[float | None]:
+def page_timeouts(engine: Engine, timeout: float | None) -> Iterator[float | None]:
     """Yields the timeout of each request of one call. A given timeout covers all of them."""
     deadline = now() + engine.seconds(timeout)
     yield timeout
     while True:
         left = None if timeout is None else deadline - now()
         if left is not None and left <= 0:
-            raise Timeout(late)
+            raise Timeout("not all pages were read in time")
         yield left
 
 
@@ -204,6 +193,36 @@ def exists(
     return (yield from _read(self, "exists", key, stale=bool(stale), timeout=timeout))["exists"]
 
 
+def _pairs(
+    self: Store, page: _Page, limit: int | None, timeout: float | None, **options: Any
+) -> Steps[list[Pair]]:
+    """Reads all pages from one view of a node, and starts again if the node has lost that view."""
+    if limit is not None and number(limit, "limit", 0) == 0:
+        return []
+    yield from self._engine.start_wait()
+    timeouts = page_timeouts(self._engine, timeout)
+    pairs: list[Pair] = []
+    view: int | None = 0
+    restarts = 0
+    while True:
+        options.update(view=view, limit=limit and limit - len(pairs), timeout=next(timeouts))
+        try:
+            result = yield from page(encode(pairs[-1].key) if pairs else None, options)
+        except KeyNotFound:  # a directory has no further keys
+            return pairs
+        except Compacted:
+            if not view or restarts == _RESTARTS_MAX:
+                raise
+            pairs, view, restarts = [], 0, restarts + 1
+            # Lists that take each other's views must not start again together.
+            yield from self._engine.pause(_random.uniform(0, restarts * _RESTART_PAUSE_S))
+            continue
+        pairs += result["pairs"]
+        if not result["more"] or len(pairs) == limit:
+            return pairs
+        view = result.get("view")  # None with `revision`, or if the node can open no view
+
+
 def _entries(
     self: Store,
     directory: Text,
@@ -212,21 +231,10 @@ def _entries(
     timeout: float | None,
     **flags: bool,
 ) -> Steps[list[Pair]]:
-    entries: list[Pair] = []
-    yield from self._engine.start_wait()
-    timeouts = page_timeouts(self._engine, timeout)
-    options: dict[str, Any] = {name: bool(flag) for name, flag in flags.items()}
-    more = limit is None or number(limit, "limit", 0) > 0
-    while more:
-        options["after"] = encode(entries[-1].key if entries else after)
-        options["limit"] = limit and limit - len(entries)
-        try:
-            result = yield from _read(self, "list", directory, timeout=next(timeouts), **options)
-        except KeyNotFound:
-            break
-        entries += result["pairs"]
-        more = result["more"] and len(entries) != limit
-    return entries
+    def page(last: bytes | None, options: dict[str, Any]) -> Steps[Result]:
+        return _read(self, "list", directory, after=last or encode(after), **options)
+
+    return _pairs(self, page, limit, timeout, **{name: bool(on) for name, on in flags.items()})
 
 
 def listing(
@@ -240,7 +248,7 @@ def listing(
     full: bool = False,
     timeout: float | None = None,
 ) -> Steps[list[Pair]]:
-    """Returns all keys under a directory, in order. Each page of 1 MiB is from one revision."""
+    """Returns all keys under a directory, in order, as they were at one revision."""
     flags = {"keys_only": keys_only, "stale": stale, "full": full}
     return _entries(self, directory, after, limit, timeout, **flags)
 
@@ -269,26 +277,21 @@ def get_range(
 ) -> Steps[list[Pair]]:
     """Returns the pairs with start <= key < end, in order. An empty `end` means no upper bound.
 
-    Each page of 1 MiB is from one revision. With `revision`, all pages are from that one.
+    All are from one revision, which is `revision` if that is given.
     """
+
+    def page(last: bytes | None, options: dict[str, Any]) -> Steps[Result]:
+        if last is None:
+            return _read(self, "range", start, end, **options)
+        if reverse:
+            return _read(self, "range", start, last, **options)
+        following = last + b"\0" if len(last) < _KEY_BYTES_MAX else prefix_end(last)
+        return _read(self, "range", following, end, **options)
+
     flags = {"reverse": reverse, "keys_only": keys_only, "stale": stale, "full": full}
     options: dict[str, Any] = {name: bool(flag) for name, flag in flags.items()}
     options.update(count=False, revision=optional(revision, "revision"))
-    pairs: list[Pair] = []
-    yield from self._engine.start_wait()
-    timeouts = page_timeouts(self._engine, timeout)
-    more = limit is None or number(limit, "limit", 0) > 0
-    while more:
-        options["limit"] = limit and limit - len(pairs)
-        result = yield from _read(self, "range", start, end, timeout=next(timeouts), **options)
-        pairs += result["pairs"]
-        more = result["more"] and len(pairs) != limit
-        if more and reverse:
-            end = pairs[-1].key
-        elif more:
-            last = encode(pairs[-1].key)
-            start = last + b"\0" if len(last) < _KEY_BYTES_MAX else prefix_end(last)
-    return pairs
+    return _pairs(self, page, limit, timeout, **options)
 
 
 def get_prefix(
@@ -356,14 +359,6 @@ def put(
     raise KeyModified(f"the key no longer has the index {if_index}")
 
 
-def _sum(key: Text, value: bytes, step: int) -> int:
-    if not (_INTEGER.fullmatch(value) and int(value) in _INT64):
-        raise Usage(f"the value of {key!r} is not a 64-bit integer")
-    if int(value) + step not in _INT64:
-        raise Usage("the result would not fit in 64 bits")
-    return int(value) + step
-
-
 def incr(
     self: Store,
     key: Text,
@@ -373,28 +368,12 @@ def incr(
     fence: Fencing | None = None,
     timeout: float | None = None,
 ) -> Steps[int]:
-    """Adds `by`, which may be negative, to a decimal number, and returns the new number.
+    """Atomically adds `by`, which may be negative, to a decimal number, and returns the sum.
 
-    A missing key counts as 0, and is created with `ttl`. An existing key keeps its lease, or the
-    deadline of its TTL. No concurrent update is lost, because a conflict is retried.
+    A missing key counts as 0. A key keeps its lease, or the deadline of its TTL, and a key with
+    neither gets `ttl`. Raises InvalidArgument unless the value and the sum are 64-bit integers.
     """
-    step, (pause_ms, longest_ms) = operator.index(by), _CONFLICT_PAUSE_MS
-    if ttl is not None:
-        milliseconds(ttl, "ttl")  # an invalid one raises also if the key exists
-    yield from self._engine.start_wait()
-    timeouts = page_timeouts(self._engine, timeout, "the number was not changed in time")
-    while True:
-        try:
-            old = yield from pair(self, key, timeout=next(timeouts))
-        except KeyNotFound:
-            old = Pair("", b"0", 0)
-        total = _sum(key, old.value, step)
-        terms: dict[str, Any] = {"ttl": ttl, "keep_lease": True, "if_index": old.index}
-        with contextlib.suppress(KeyExists, KeyModified):
-            yield from put(self, key, str(total), **terms, fence=fence, timeout=next(timeouts))
-            return total
-        yield from self._engine.pause(_random.randrange(pause_ms) / 1000)
-        pause_ms = min(2 * pause_ms, longest_ms)
+    return _write(self, parts.incr(key, by, ttl=ttl), fence, timeout)
 
 
 def swap(
@@ -559,6 +538,23 @@ def history(
         change_of(event["type"], event, event["index"] != index)
         for event, index in zip(events, following)
     ]
+
+
+def locks(
+    self: Store, prefix: Text = "", *, stale: bool = False, timeout: float | None = None
+) -> Steps[list[LockInfo]]:
+    """Returns the held locks whose keys start with `prefix`, in the order of their keys."""
+    start, end = prefix_range(prefix)
+    found: dict[bytes, LockInfo] = {}  # a lock that is handed over between two pages is in both
+    options: dict[str, Any] = {"stale": bool(stale)}
+    yield from self._engine.start_wait()
+    for left in page_timeouts(self._engine, timeout):
+        page = yield from _read(self, "lock_list", start, end, timeout=left, **options)
+        found.update((encode(lock["key"]), lock_of(lock)) for lock in page["locks"])
+        if not page["more"]:
+            break
+        options["from"] = page["locks"][-1]["token"] + 1
+    return [found[key] for key in sorted(found)]
 
 
 def compact(self: Store, revision: int, *, timeout: float | None = None) -> Steps[None]:

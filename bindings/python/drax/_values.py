@@ -65,6 +65,28 @@ class Change:
     lease: int | None = field(default=None, compare=False, repr=False)
 
 
+@dataclass(frozen=True, slots=True)
+class Party:
+    """A process that holds a lock or waits for it. `age` is the seconds since the grant, or since
+    the request. `user` needs authentication. A field is None if the cluster does not know it."""
+
+    host: str | None
+    pid: int | None
+    age: float | None
+    user: str | None
+
+
+@dataclass(frozen=True, slots=True)
+class LockInfo:
+    """A lock that is held. `waiters` are the first 100 in the queue, and `waiting` counts all."""
+
+    key: str
+    token: int
+    holder: Party
+    waiters: tuple[Party, ...]
+    waiting: int
+
+
 class Fence(NamedTuple):
     """One grant of a lock, which can be passed to another thread or process."""
 
@@ -182,6 +204,16 @@ def change_of(kind: ChangeType, event: Result, last: bool) -> Change:
     key, value = event["key"], event.get("value", b"")
     previous = previous_of(event, key)
     return Change(kind, key, value, event["index"], last, previous, **_full_of(event))
+
+
+def _party_of(result: Result) -> Party:
+    age = result["age_ms"] / 1000 if "age_ms" in result else None
+    return Party(result.get("host"), result.get("pid"), age, result.get("user"))
+
+
+def lock_of(result: Result) -> LockInfo:
+    holder, *waiters = map(_party_of, [result["holder"], *result["waiters"]])
+    return LockInfo(result["key"], result["token"], holder, tuple(waiters), result["waiting"])
 
 
 class _OpenPair(_Expiring):

@@ -277,6 +277,7 @@ class Client(_store.Store):
     count_range = _method(_store.count_range)
     count_prefix = _method(_store.count_prefix)
     history = _method(_store.history)
+    locks = _method(_store.locks)
     put = _method(_store.put)
     incr = _method(_store.incr)
     swap = _method(_store.swap)

@@ -156,6 +156,15 @@ def put(
     return Operation(method, params, options, operator.itemgetter("index"))
 
 
+def incr(key: Text, by: int = 1, *, ttl: float | None = None) -> Operation:
+    """Unlike the client's method, this needs cluster version 6."""
+    amount = operator.index(by)
+    if not -(2**63) <= amount < 2**63:
+        raise Usage("by must fit in 64 bits")
+    params: list[object] = [encode(key), str(amount)]  # the protocol's integers are unsigned
+    return Operation("add", params, _lifetime(ttl, None), lambda result: int(result["value"]))
+
+
 def swap(
     key: Text, value: Text, *, ttl: float | None = None, lease: SupportsIndex | None = None
 ) -> Operation:

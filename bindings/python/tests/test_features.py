@@ -3,14 +3,18 @@
 import asyncio
 import concurrent.futures
 import dataclasses
+import os
 import queue
+import socket
 import threading
+import time
 import unittest
 from collections.abc import Callable
 from typing import Any
 
 import drax
 from drax import txn
+from test_open import until
 
 PATIENCE_S = 60
 LONG_S = 3600
@@ -76,6 +80,11 @@ class Ranges(unittest.TestCase):
             self.assertEqual({pair}, {expected})
             self.assertEqual(dataclasses.astuple(pair), dataclasses.astuple(expected))
             self.assertRaises(dataclasses.FrozenInstanceError, setattr, pair, "index", 0)
+
+    def test_listed_keys_keep_their_bytes(self) -> None:
+        for names in ["ascii/\n", "ascii/\r", "ascii/\r\n"], ["utf/é", "utf/\udcc3", "utf/\udca9"]:
+            put_all("", *names)
+            self.assertCountEqual(keys(db.get_prefix(names[0][:3])), names)
 
     def test_revisions(self) -> None:
         first, second = db.put("v/a", "1"), put_all("2", "v/a", "v/b")
@@ -242,9 +251,48 @@ class Locks(unittest.TestCase):
         self.assertEqual((lock.held, lease.alive, lease.wait_lost(0)), (False, False, True))
         self.assertRaises(drax.LockLost, lock.release)
 
+    def test_a_lock_leaves_data_alone(self) -> None:
+        db.put("data/kept", "1")
+        db.put("data/session", "1", ttl=LONG_S)
+        self.assertRaises(drax.KeyExists, db.acquire, "data/session")
+        with db.lock("data/kept"), db.lock("data/unused"), db.lock("data/new") as lock:
+            db.put("data/new", "1", fence=lock)
+        self.assertEqual(keys(db.list("data")), ["data/kept", "data/new", "data/session"])
+        self.assertEqual({pair.value for pair in db.list("data")}, {b"1"})
+        self.assertIsNotNone(db.pair("data/session").ttl)
+
+    def test_who_holds_and_who_waits(self) -> None:
+        began = time.monotonic()
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            with db.acquire(b"who/\xff", ttl=LONG_S), db.acquire("who/a", ttl=LONG_S) as grant:
+                time.sleep(0.05)
+                pool.submit(lambda: db.acquire("who/a").release())
+                until(lambda: db.locks("who/a")[0].waiting)
+                busy, quiet = db.locks("who/")
+                self.assertEqual(db.locks("who/b", stale=True), [])
+        self.assertEqual((busy.key, busy.token, busy.waiting), ("who/a", grant.token, 1))
+        self.assertEqual((quiet.key, quiet.waiters, quiet.waiting), ("who/\udcff", (), 0))
+        holder, (waiter,) = busy.holder, busy.waiters
+        for party in holder, waiter:
+            self.assertEqual((party.host, party.pid), (socket.gethostname(), os.getpid()))
+        assert holder.age is not None and waiter.age is not None
+        self.assertTrue(0 <= waiter.age < holder.age < time.monotonic() - began + 1)
+        self.assertEqual(db.locks("who/"), [])
+
+    def test_locks_in_several_pages(self) -> None:
+        names = [f"many/{number:03}".ljust(4000, "x") for number in range(300)]
+        with drax.connect(db.endpoints, timeout=PATIENCE_S) as own:
+            with concurrent.futures.ThreadPoolExecutor(8) as pool:
+                grants = list(pool.map(lambda key: own.acquire(key, ttl=LONG_S), names[::-1]))
+                self.assertEqual([lock.key for lock in db.locks("many/")], names)
+                list(pool.map(drax.Grant.release, grants))
+
     def test_a_leader_that_resigned_is_not_named(self) -> None:
         db.put("existed", "nobody")
         election = db.election("existed")
+        self.assertRaises(drax.KeyExists, election.campaign("ann").acquire)
+        self.assertEqual((election.leader(), db.get("existed")), (None, b"nobody"))
+        db.put("existed", "")
         leaders = election.observe()
         self.assertEqual((election.leader(), next(leaders)), (None, None))
         with election.campaign("ann", ttl=LONG_S):
