@@ -454,6 +454,7 @@ static void a_last_call_pauses_the_fleet_until_a_node_joins(void **state) {
     peers[6].flags = WAITS | SOUND;
     time_pass(f, SILENT_MS + 500);
     assert_string_equal(members(f), "5v6v7v");
+    assert_int_equal(sent.releases[6], 0);
     peers[6].flags = LAST_CALL | SOUND;
     time_pass(f, 500);
     assert_string_equal(members(f), "5v");
