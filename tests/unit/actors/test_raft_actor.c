@@ -536,6 +536,7 @@ static void the_own_write_waits_for_half_of_the_peers(void **state) {
     writes_carried_out(f);
     has_all_comes(f, 44, 4);
     has_all_comes(f, 45, 4);
+    f->now_ms += RAFT_THRIFTY_MS; /* a learner gets the first entry after a pause at once */
     turn(f);
     fake_post_skip(&f->post);
     propose_comes(f, ACTOR_GATEWAY, 1000, 1);
