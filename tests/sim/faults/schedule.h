@@ -146,7 +146,7 @@ typedef struct schedule {
     uint32_t far_slots, far_us; /* what goes to or from these, as bits, takes so much longer */
     uint32_t sync_us;
     uint32_t drift;                  /* clocks run fast or slow by up to this many millionths */
-    uint32_t old_ms; /* nodes that start earlier are of a release below the floor; 0: none is */
+    uint32_t old_ms; /* nodes that start earlier are of an earlier release; 0: none is */
     uint32_t codec;                  /* one of this many messages goes through the codec; 0: none */
     fault_t faults[SCHEDULE_FAULTS]; /* by time */
     size_t count;

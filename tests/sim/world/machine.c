@@ -66,15 +66,23 @@ static void process_begin_plan(process_t *self, uint64_t at_us) {
     world_event(self->world, at_us, process_begin, self, ++self->restarts);
 }
 
+/* The highest cluster version of the run's earlier release. Half of the runs have the release
+ * before this one, which works beside it. The others have one below the floor: the oldest that has
+ * the requests of version 2, if the users send those. */
+static uint64_t old_level(const schedule_t *schedule) {
+    if (schedule->old_ms % 2 == 0)
+        return LEVEL_LAST - 1;
+    return schedule->extended ? CLUSTER_VERSION_4 : LEVEL_BOUNDS - 1;
+}
+
 /* Once it is time, whoever starts does so as the present release, and its operator asks for the
- * level: until all do, that is refused. Before that, it is of an earlier release, whose level is
- * below the floor: the oldest that has the requests of this run's users. */
+ * level: until all do, that is refused. Before that, it is of an earlier release. */
 static void release_take(machine_t *self) {
     const schedule_t *schedule = self->world->schedule;
     if (self->levels == LEVELS_SPOKEN)
         return;
     if (!self->world->healed && self->world->now_us < schedule->old_ms * UINT64_C(1000)) {
-        self->levels = schedule->extended ? CLUSTER_VERSION_4 : LEVEL_BOUNDS - 1;
+        self->levels = old_level(schedule);
         return;
     }
     self->levels = LEVELS_SPOKEN;

@@ -90,6 +90,8 @@ void operator_learn(process_t *raft) {
         self->world->counts.leaders_left = 1;
         self->world->counts.leaders_left_one |= raft_config(core)->count == 1;
     }
+    if (core && raft_last_index(core) == 1 && raft_config(core)->level == LEVEL_LAST)
+        self->world->new_cluster = raft->raft->cluster;
     if (core && core->log.config_count)
         configs_learn(self, core->log.configs, core->log.config_count,
                       core->log.configs[0].index <= core->log.durable);
