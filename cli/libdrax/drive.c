@@ -346,9 +346,14 @@ static void waiter_wait(drax_t *self, const void *what, uint64_t until_ms) {
 
 static void turn(drax_t *self, uint64_t until_ms, bool look) {
     self->driven = true;
-    if (until_ms != 0) /* otherwise the lock stays held, and the thread cannot interfere */
+    if (until_ms != 0) { /* it may wait, and the network's news is to wake nobody else */
+        standby_rest(&self->wakeup.host, &self->wakeup, true);
         standby_rest(&self->wakeup.thread, &self->wakeup, true);
+    }
+    const unsigned interrupts = self->interrupts_told;
     router_turn(self, until_ms, look);
+    if (self->interrupts_told != interrupts) /* this turn has taken the news from a host's loop */
+        wakeup_done_set(&self->wakeup, true);
     self->driven = false;
 }
 

@@ -1,6 +1,7 @@
 /* test_host_calls.c: counters, views and the list of locks on a real node, and which thread drives
  * a call. */
 #include <dirent.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -137,12 +138,25 @@ static void test_a_waiting_caller_does_not_wake_the_library_thread(void **state)
     drax_destroy(&drax);
 }
 
+static void test_an_interrupt_reaches_a_loop_although_another_thread_drives(void **state) {
+    drax_t *drax = host_client(state);
+    struct pollfd news = {.fd = drax_fd(drax), .events = POLLIN};
+    assert_int_equal(drax_process(drax), 0);
+    assert_int_equal(drax_thread_start(drax, DRAX_THREAD_DRIVES), 0);
+    drax_interrupt(drax);
+    (void) usleep(200 * 1000); /* so that the thread comes first */
+    assert_int_equal(poll(&news, 1, NODE_WAIT_MS), 1);
+    assert_int_equal(drax_process(drax), 0);
+    drax_destroy(&drax);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_counters),
         cmocka_unit_test(test_later_pages_come_from_the_view),
         cmocka_unit_test(test_a_lock_names_its_process),
         cmocka_unit_test(test_a_waiting_caller_does_not_wake_the_library_thread),
+        cmocka_unit_test(test_an_interrupt_reaches_a_loop_although_another_thread_drives),
     };
     return cmocka_run_group_tests(tests, host_setup, host_teardown);
 }
