@@ -98,6 +98,19 @@ func TestClientContextEndsCalls(t *testing.T) {
 	fails(t, err, context.Canceled)
 }
 
+// The first of these calls waits in C, and the others wait for the pump.
+func TestClientCloseEndsCalls(t *testing.T) {
+	kv, link := cabled(t)
+	link.cut()
+	time.AfterFunc(100*time.Millisecond, kv.Close)
+	atOnce(t, 3, func(int) error {
+		if err := kv.Put("k", nil, nil); !errors.Is(err, client.ErrClosed) {
+			return fmt.Errorf("got %v", err)
+		}
+		return nil
+	})
+}
+
 func TestClientRanges(t *testing.T) {
 	kv, ctx := clients(t)(), patient(t)
 	var last uint64

@@ -39,6 +39,10 @@ var errNoRoom = Failure(C.DRAX_ERR_UNAVAILABLE, "not sent: earlier calls got no 
 // Call sends a request and waits for its outcome. It retries until the deadline of ctx, or for the
 // client's timeout if ctx has no deadline.
 func (c *Conn) Call(ctx context.Context, request Request) (Result, error) {
+	if ctx.Done() == nil && len(c.slots) == 0 && c.lone.TryLock() {
+		defer c.lone.Unlock()
+		return c.callAlone(&request)
+	}
 	return c.await(ctx, request.Options, request.submit)
 }
 

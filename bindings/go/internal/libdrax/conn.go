@@ -2,8 +2,8 @@
 //
 // Invariants
 //  1. A client and its watches, locks and leases are used only under its mutex, and never block
-//     there. So a client has at most two threads in C: one holds the mutex, and one polls its
-//     descriptor.
+//     there. Only a lone caller waits in C, without the mutex. So a client has at most three
+//     threads in C: that caller, one that holds the mutex, and one that polls its descriptor.
 //  2. Callbacks run under that mutex too, and never block.
 package libdrax
 
@@ -43,8 +43,9 @@ type Conn struct {
 // A client is one drax_t.
 type client struct {
 	mutex     sync.Mutex
-	drax      *C.drax_t // nil: closed
-	embedded  bool      // its node is in this process
+	drax      *C.drax_t  // nil: closed
+	lone      sync.Mutex // held by the caller that waits in C
+	embedded  bool       // its node is in this process
 	timeout   time.Duration
 	slots     chan struct{}
 	progress  chan struct{} // closed when calls may have ended; nil if nobody waits for that
@@ -146,11 +147,16 @@ func (c *client) process() bool {
 	if c.drax != nil {
 		C.drax_process(c.drax)
 	}
+	c.announceProgress()
+	return c.drax != nil
+}
+
+// announceProgress must be called with the mutex held.
+func (c *client) announceProgress() {
 	if c.progress != nil {
 		close(c.progress)
 		c.progress = nil
 	}
-	return c.drax != nil
 }
 
 // nextProgress must be called with the mutex held.
@@ -212,8 +218,10 @@ func (c *client) close() {
 	drax := c.drax
 	c.drax = nil
 	c.mutex.Unlock()
-	C.drax_interrupt(drax) // makes the descriptor readable
+	C.drax_interrupt(drax) // makes the descriptor readable, and ends the lone caller's wait
 	<-c.pumped
+	c.lone.Lock()
+	defer c.lone.Unlock()
 	C.drax_resume(drax)
 	c.mutex.Lock()
 	C.drax_destroy(&drax) // waits for the releases, as long as releaseTimeout

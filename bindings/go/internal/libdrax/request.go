@@ -49,19 +49,28 @@ type Options struct {
 	View                              uint64
 }
 
-func (r *Request) submit(
-	drax *C.drax_t, options *C.drax_options_t, done *C.drax_done_fn, arg unsafe.Pointer,
-) C.int {
+// encode returns nil when out of memory.
+func (r *Request) encode() *C.drax_request_t {
 	method := C.CString(r.Method)
 	defer C.free(unsafe.Pointer(method))
 	request := C.drax_request_new(method, C.drax_request_kind_t(r.Kind))
 	if request == nil {
-		return C.DRAX_ERR_NO_MEMORY
+		return nil
 	}
-	defer C.drax_request_destroy(&request)
 	for _, param := range r.Params {
 		paramAdd(request, param)
 	}
+	return request
+}
+
+func (r *Request) submit(
+	drax *C.drax_t, options *C.drax_options_t, done *C.drax_done_fn, arg unsafe.Pointer,
+) C.int {
+	request := r.encode()
+	if request == nil {
+		return C.DRAX_ERR_NO_MEMORY
+	}
+	defer C.drax_request_destroy(&request)
 	return C.drax_request_submit(drax, request, options, done, arg)
 }
 
