@@ -14,31 +14,26 @@ static json_t *result_make(const json_t *before, const json_t *report, const bac
     doctor_judge(&doctor);
     doctor_backups_judge(&doctor, backups);
     if (!doctor.incomplete)
-        return json_pack("{s:I,s:o}", "time_s", (json_int_t) now_s, "findings", doctor.findings);
+        return doctor.findings;
     json_decref(doctor.findings);
     return NULL;
 }
 
 json_t *checkup_update(checkup_t *self, const json_t *report, const backups_t *backups,
                        uint64_t now_ms, long long now_s) {
-    if (now_ms >= self->due_ms + CHECKUP_INTERVAL_MS)
-        checkup_reset(self); /* no browser was open, so what it holds is out of date */
-    if (now_ms < self->due_ms || !json_number_at(report, "status.cluster"))
-        return self->result;
-    if (self->before) {
-        json_t *result = result_make(self->before, report, backups, now_s);
+    if (now_ms >= self->next_ms + CHECKUP_KEPT_MS)
         checkup_reset(self);
-        self->result = result;
-        self->due_ms = now_ms + CHECKUP_INTERVAL_MS;
-    } else {
-        self->before = json_deep_copy(report);
-        self->due_ms = now_ms + DOCTOR_PAUSE_MS;
+    if (!json_number_at(report, "status.cluster"))
+        return NULL;
+    if (!self->next || now_ms >= self->next_ms + DOCTOR_PAUSE_MS) {
+        json_decref(self->before);
+        *self = (checkup_t){self->next, json_deep_copy(report), now_ms};
     }
-    return self->result;
+    return self->before ? result_make(self->before, report, backups, now_s) : NULL;
 }
 
 void checkup_reset(checkup_t *self) {
     json_decref(self->before);
-    json_decref(self->result);
+    json_decref(self->next);
     *self = (checkup_t){0};
 }

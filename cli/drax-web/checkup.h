@@ -7,19 +7,19 @@
 
 #include "cli/status/backups.h"
 
-/* The pause between the end of one checkup and the start of the next. */
-#define CHECKUP_INTERVAL_MS 30000u
+/* After a longer time without a report, no browser was open, and the earlier ones are of no use. */
+#define CHECKUP_KEPT_MS 10000u
 
 /* It starts zeroed. */
 typedef struct checkup {
-    json_t *before; /* the first report of the checkup in progress, or NULL */
-    json_t *result; /* of the last checkup, or NULL */
-    uint64_t due_ms;
+    json_t *before; /* a report that is at least DOCTOR_PAUSE_MS old, or NULL */
+    json_t *next;   /* the one that will replace it, or NULL */
+    uint64_t next_ms;
 } checkup_t;
 
-/* Takes a new report of collector.h into account. `now_ms` is monotonic, and `now_s` is Unix time.
- * Returns {"time_s", "findings": [anonymous findings of doctor.h]}, borrowed until the next call,
- * or NULL if there is no recent result. */
+/* Judges a new report of collector.h, so that the findings always agree with that report's verdict.
+ * `now_ms` is monotonic, and `now_s` is Unix time. Returns a new array of anonymous findings
+ * (doctor.h), or NULL if there is no earlier report to compare with yet. */
 json_t *checkup_update(checkup_t *self, const json_t *report, const backups_t *backups,
                        uint64_t now_ms, long long now_s);
 /* Frees what it holds, and zeroes it. */

@@ -1,7 +1,9 @@
-/* cluster.c: serves /api/cluster, the report of collector.h with the fields "verdict", "backup" and
- * "checkup". A member that is not healthy has the reason in "unhealthy", and a learner has its
- * state in "learner". The report is cached, so the members are queried at most five times a second,
- * however many browsers are open. */
+/* cluster.c: serves /api/cluster, the report of collector.h with the fields "verdict", "backup",
+ * "findings" and "changes", and "obstacle" while the node seeks its cluster. A member that is not
+ * healthy has the reason in "unhealthy", and a learner has its state in "learner". The report is
+ * cached, so the members are queried at most five times a second, however many browsers are open.
+ */
+#include <string.h>
 #include <time.h>
 
 #include "cli/drax-web/web.h"
@@ -9,6 +11,7 @@
 
 #define MEMBER_TIMEOUT_MS 700u
 #define REPORT_KEPT_US 200000u
+#define CHANGES_KEPT_US 1000000u
 
 /* Removes what the node reveals only to administrators, and the texts that can name a path or a
  * command, because the web UI has no authentication. */
@@ -34,11 +37,12 @@ static void verdict_add(json_t *report) {
                                         [VERDICT_DEGRADED] = "degraded",
                                         [VERDICT_HEALTHY] = "healthy"};
     const verdict_t verdict = verdict_of_cluster(report);
-    (void) json_object_set_new(
-        report, "verdict",
-        json_pack("{s:s,s:i,s:i,s:i,s:i,s:i,s:i}", "kind", kinds[verdict.kind], "members",
-                  verdict.members, "unhealthy", verdict.unhealthy, "voters", verdict.voters,
-                  "quorum", verdict.quorum, "spare", verdict.spare, "wanted", verdict.wanted));
+    (void) json_object_set_new(report, "verdict",
+                               json_pack("{s:s,s:i,s:i,s:i,s:i,s:i,s:i,s:i}", "kind",
+                                         kinds[verdict.kind], "members", verdict.members,
+                                         "unhealthy", verdict.unhealthy, "voters", verdict.voters,
+                                         "running", verdict.running, "quorum", verdict.quorum,
+                                         "spare", verdict.spare, "wanted", verdict.wanted));
     json_t *member;
     for (size_t i = 0; (member = json_array_get(json_at(report, "members"), i)); i++) {
         const health_t health = verdict_of_member(member);
@@ -49,14 +53,41 @@ static void verdict_add(json_t *report) {
     }
 }
 
+/* What drax_node_explain says of a node that has not joined. As with doctor's findings, only the
+ * first sentence is shown. */
+static void obstacle_add(json_t *report, const stats_t *stats) {
+    const json_t *status = json_at(report, "status");
+    if (json_number_at(status, "cluster") && status_standing(status) != STANDING_STARTING)
+        return;
+    char obstacle[sizeof stats->raft.obstacle];
+    const char *text = stats_text_get(stats->raft.obstacle, sizeof obstacle, obstacle);
+    if (!text[0] || status_standing(status) != STANDING_SEEKING)
+        text = json_text_at(status, "problem");
+    const char *end = strstr(text, ". ");
+    (void) json_object_set_new(report, "obstacle",
+                               json_stringn(text, end ? (size_t) (end - text) : strlen(text)));
+}
+
+static void changes_add(web_t *self) {
+    if (!self->changes)
+        self->changes = json_array();
+    if (stats_now_us(self->stats) >= self->changes_us) {
+        changes_collect(self->changes, self->collector, self->report);
+        self->changes_us = stats_now_us(self->stats) + CHANGES_KEPT_US;
+    }
+    (void) json_object_set(self->report, "changes", self->changes);
+}
+
 static void report_extend(web_t *self) {
     verdict_add(self->report);
+    obstacle_add(self->report, self->stats);
     const backups_t backups = backups_recent(self);
     const time_t now_s = time(NULL);
     uint64_t now_ms = stats_now_us(self->stats) / 1000;
-    json_t *checkup = checkup_update(&self->checkup, self->report, &backups, now_ms, now_s);
-    if (checkup)
-        (void) json_object_set(self->report, "checkup", checkup);
+    json_t *findings = checkup_update(&self->checkup, self->report, &backups, now_ms, now_s);
+    if (findings)
+        (void) json_object_set_new(self->report, "findings", findings);
+    changes_add(self);
     (void) json_object_set_new(self->report, "backup", backups_json(&backups, now_s));
 }
 

@@ -26,6 +26,9 @@ static const struct {
     {"/dom.js", SCRIPT, (const unsigned char[]){
 #embed "page/dom.js" suffix(, 0)
     }},
+    {"/ask.js", SCRIPT, (const unsigned char[]){
+#embed "page/ask.js" suffix(, 0)
+    }},
     {"/text.js", SCRIPT, (const unsigned char[]){
 #embed "page/text.js" suffix(, 0)
     }},
@@ -38,6 +41,9 @@ static const struct {
     {"/plots.js", SCRIPT, (const unsigned char[]){
 #embed "page/plots.js" suffix(, 0)
     }},
+    {"/grants.js", SCRIPT, (const unsigned char[]){
+#embed "page/grants.js" suffix(, 0)
+    }},
     {"/history.js", SCRIPT, (const unsigned char[]){
 #embed "page/history.js" suffix(, 0)
     }},
@@ -46,6 +52,9 @@ static const struct {
     }},
     {"/keys.js", SCRIPT, (const unsigned char[]){
 #embed "page/keys.js" suffix(, 0)
+    }},
+    {"/locks.js", SCRIPT, (const unsigned char[]){
+#embed "page/locks.js" suffix(, 0)
     }},
     {"/sizes.js", SCRIPT, (const unsigned char[]){
 #embed "page/sizes.js" suffix(, 0)

@@ -1,9 +1,10 @@
 /* keys.c: the API through which the web UI reads the store. Bytes are percent-encoded in the URL,
  * and base64-encoded in the response.
  *
- *   /api/keys?dir=D[&after=A]          {"entries": [{"key", "folder"}...], "after": A?}
- *   /api/keys?dir=D&find=F[&after=A]   likewise, for all keys under D whose name contains F
- *   /api/value?key=K                   {"head", "size", "index", "ttl_ms", "lease", "lock"}
+ *   /api/keys?dir=D[&after=A]          {"entries": [{"key", "folder", "lock"}...], "after": A?}
+ *   /api/keys?dir=D&find=F[&after=A]   likewise, for all keys under D that F finds (search.h)
+ *   /api/value?key=K                   {"head", "size", "index", "ttl_ms", "lease", "lock"}, and
+ *                                      for a lock "token", "holder", "waiters" and "waiting"
  *
  * D is empty or ends in a slash. If D may not be read, the response is {"grants": [D...]}, which
  * lists the readable directories. Each request does a bounded amount of work, and its response has
@@ -11,11 +12,11 @@
  * quorum.
  */
 #include <assert.h>
-#include <ctype.h>
 #include <string.h>
 
 #include "broker/base/minmax.h"
 #include "cli/drax-cli/text/request_options.h"
+#include "cli/drax-web/search.h"
 #include "cli/drax-web/web.h"
 
 #define ENTRIES_MAX 200u
@@ -28,8 +29,8 @@
 typedef struct walk {
     const web_t *web;
     slice_t directory;
-    uint8_t find[LIMIT_KEY_BYTES]; /* in lower case */
-    size_t find_size;
+    search_t search;
+    drax_result_t *locks;           /* for lock_check */
     uint8_t after[LIMIT_KEY_BYTES]; /* all keys up to this one have been handled */
     size_t after_size;
     json_t *entries;
@@ -52,7 +53,7 @@ static int page_ask(const walk_t *self, drax_result_t **out) {
         {"stale", .on = true},
         {"as", .text = web_user(self->web)},
         {"keys_only", .on = true},
-        {"limit", .number = self->find_size ? SEARCH_PAGE_KEYS : LEVEL_PAGE_KEYS},
+        {"limit", .number = self->search.size ? SEARCH_PAGE_KEYS : LEVEL_PAGE_KEYS},
         {"after", .key = {self->after, self->after_size}},
         {0}};
     return request_read(self->web->drax, "list", self->directory, options, out);
@@ -67,36 +68,7 @@ int key_read_check(const web_t *web, slice_t key) {
     return error == DRAX_ERR_KEY_NOT_FOUND ? 0 : error;
 }
 
-/* Only `list` says whether a key is a lock, so this lists one key after the predecessor of `key`.
- * It does so as an administrator: the caller has checked that the web UI may show `key`. */
-static int lock_ask(const web_t *web, slice_t key, bool *locked) {
-    assert(key.size >= 1 && key.size <= LIMIT_KEY_BYTES);
-    uint8_t before[LIMIT_KEY_BYTES];
-    memset(before, 0xff, sizeof before);
-    memcpy(before, key.data, key.size);
-    size_t before_size = before[key.size - 1]-- ? sizeof before : key.size - 1;
-    const request_option_t options[] = {{"stale", .on = true},
-                                        {"keys_only", .on = true},
-                                        {"lives", .on = true},
-                                        {"limit", .number = 1},
-                                        {"after", .key = {before, before_size}},
-                                        {0}};
-    drax_result_t *page;
-    int error = request_read(web->drax, "list", slice_of_text(""), options, &page);
-    const drax_field_t *pair = drax_field_at(drax_field_find(drax_result_map(page), "pairs"), 0);
-    slice_t found = {0};
-    found.data = drax_field_bytes(drax_field_find(pair, "key"), &found.size);
-    *locked = slice_compare(found, key) == 0 && drax_field_bool(drax_field_find(pair, "lock"));
-    drax_result_destroy(&page);
-    return error;
-}
-
 /* ---- listing keys ---- */
-
-static void lower_copy(uint8_t *out, slice_t text) {
-    for (size_t i = 0; i < text.size; i++)
-        out[i] = (uint8_t) tolower(text.data[i]);
-}
 
 /* Moves the cursor past `key`, or with `all_below` past every key that has it as a prefix. */
 static void walk_pass(walk_t *self, slice_t key, bool all_below) {
@@ -107,13 +79,6 @@ static void walk_pass(walk_t *self, slice_t key, bool all_below) {
     memset(self->after + key.size, 0xff, self->after_size - key.size);
 }
 
-static bool walk_finds(const walk_t *self, slice_t name) {
-    assert(name.size <= LIMIT_KEY_BYTES);
-    uint8_t lower[LIMIT_KEY_BYTES];
-    lower_copy(lower, name);
-    return memmem(lower, name.size, self->find, self->find_size);
-}
-
 static int key_take(walk_t *self, slice_t key) {
     size_t skip = self->directory.size;
     if (key.size > LIMIT_KEY_BYTES)
@@ -121,14 +86,18 @@ static int key_take(walk_t *self, slice_t key) {
     self->ended = key.size < skip || (skip && memcmp(key.data, self->directory.data, skip) != 0);
     if (self->ended || slice_compare(key, (slice_t){self->after, self->after_size}) <= 0)
         return 0;
-    const uint8_t *slash = self->find_size ? NULL : memchr(key.data + skip, '/', key.size - skip);
+    const uint8_t *slash = self->search.size ? NULL : memchr(key.data + skip, '/', key.size - skip);
     if (slash)
         key.size = (size_t) (slash + 1 - key.data);
     walk_pass(self, key, slash);
-    if (!walk_finds(self, (slice_t){key.data + skip, key.size - skip}))
+    if (self->search.size && !search_finds(&self->search, key, skip))
         return 0;
-    json_t *entry =
-        json_pack("{s:o,s:b}", "key", bytes_json(key.data, key.size), "folder", slash != NULL);
+    bool locked = false;
+    int error = slash ? 0 : lock_check(self->web, self->directory, key, &self->locks, &locked);
+    if (error != 0)
+        return error;
+    json_t *entry = json_pack("{s:o,s:b,s:b}", "key", bytes_json(key.data, key.size), "folder",
+                              slash != NULL, "lock", locked);
     return json_array_append_new(self->entries, entry) == 0 ? 0 : DRAX_ERR_NO_MEMORY;
 }
 
@@ -154,8 +123,7 @@ static int walk_run(walk_t *self, slice_t after, slice_t find) {
     if (self->directory.size > LIMIT_KEY_BYTES || after.size > LIMIT_KEY_BYTES ||
         find.size > LIMIT_KEY_BYTES)
         return DRAX_ERR_INVALID_ARGUMENT;
-    lower_copy(self->find, find);
-    self->find_size = find.size;
+    search_begin(&self->search, find);
     walk_pass(self, after, false);
     /* For the node, the directory / contains all keys. Here it contains only those that begin with
      * a slash. */
@@ -205,6 +173,7 @@ void keys_serve(exchange_t *exchange) {
                                           walk.ended ? json_null()
                                                      : bytes_json(walk.after, walk.after_size)));
     json_decref(walk.entries);
+    drax_result_destroy(&walk.locks);
 }
 
 void value_serve(exchange_t *exchange) {
@@ -212,10 +181,10 @@ void value_serve(exchange_t *exchange) {
     drax_result_t *result;
     size_t size;
     slice_t key = exchange_argument(exchange, "key");
-    bool locked = false;
+    json_t *lock = NULL;
     int error = value_ask(web, key, &result);
     if (error == 0 && drax_result_lease(result))
-        error = lock_ask(web, key, &locked);
+        error = lock_read(web, key, &lock);
     if (error != 0) {
         drax_result_destroy(&result);
         exchange_fail(exchange, error);
@@ -223,10 +192,12 @@ void value_serve(exchange_t *exchange) {
     }
     const void *value = drax_result_value(result, &size);
     json_t *head = bytes_json(value, MIN_OF(size, HEAD_BYTES));
-    exchange_json(exchange,
-                  json_pack("{s:o,s:I,s:I,s:I,s:I,s:b}", "head", head, "size", (json_int_t) size,
-                            "index", (json_int_t) drax_result_index(result), "ttl_ms",
-                            (json_int_t) drax_result_ttl_ms(result), "lease",
-                            (json_int_t) drax_result_lease(result), "lock", locked));
+    json_t *response = json_pack("{s:o,s:I,s:I,s:I,s:I,s:b}", "head", head, "size",
+                                 (json_int_t) size, "index", (json_int_t) drax_result_index(result),
+                                 "ttl_ms", (json_int_t) drax_result_ttl_ms(result), "lease",
+                                 (json_int_t) drax_result_lease(result), "lock", lock != NULL);
+    if (lock && json_object_update_new(response, lock) != 0)
+        exchange->status = MHD_HTTP_INTERNAL_SERVER_ERROR;
+    exchange_json(exchange, response);
     drax_result_destroy(&result);
 }

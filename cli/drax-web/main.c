@@ -1,4 +1,5 @@
 /* main.c: starts and stops drax-web. The supervisor runs it with the node's flags. */
+#include <locale.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sysexits.h>
@@ -87,6 +88,7 @@ int main(int argc, char **argv) {
     }
     if (self.settings.key[0])
         keys_core_files_disable();
+    (void) setlocale(LC_CTYPE, "C.UTF-8"); /* for search.h */
     sigset_t ends;
     sigemptyset(&ends);
     sigaddset(&ends, SIGTERM);
@@ -94,6 +96,7 @@ int main(int argc, char **argv) {
     (void) pthread_sigmask(SIG_BLOCK, &ends, NULL);
     int code = serve(&self, &ends);
     json_decref(self.report);
+    json_decref(self.changes);
     checkup_reset(&self.checkup);
     collector_destroy(&self.collector);
     drax_destroy(&self.drax);

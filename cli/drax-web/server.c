@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/base/clock.h"
 #include "cli/drax-web/web.h"
 
 #define CONNECTIONS 256u
@@ -16,6 +17,8 @@
 /* Twice the size of a URL with three percent-encoded keys, plus headers. */
 #define REQUEST_BYTES ((size_t) 96 << 10)
 #define STACK_BYTES ((size_t) 1 << 20)
+/* The gateway asks a quorum to confirm its state once a second. */
+#define CURRENT_MS 2500U
 
 typedef enum { SHOWS_MONITORING, SHOWS_CLUSTER, SHOWS_KEYS } shows_t;
 
@@ -24,11 +27,17 @@ static const struct route {
     void (*serve)(exchange_t *exchange);
     shows_t shows;
 } routes[] = {
-    {"/metrics", metrics_serve, SHOWS_MONITORING},  {"/livez", livez_serve, SHOWS_MONITORING},
-    {"/readyz", readyz_serve, SHOWS_MONITORING},    {"/health", health_serve, SHOWS_MONITORING},
-    {"/api/cluster", cluster_serve, SHOWS_CLUSTER}, {"/api/keys", keys_serve, SHOWS_KEYS},
-    {"/api/value", value_serve, SHOWS_KEYS},        {"/api/history", history_serve, SHOWS_KEYS},
-    {"/api/sizes", sizes_serve, SHOWS_KEYS},        {NULL, files_serve, SHOWS_CLUSTER},
+    {"/metrics", metrics_serve, SHOWS_MONITORING},
+    {"/livez", livez_serve, SHOWS_MONITORING},
+    {"/readyz", readyz_serve, SHOWS_MONITORING},
+    {"/health", health_serve, SHOWS_MONITORING},
+    {"/api/cluster", cluster_serve, SHOWS_CLUSTER},
+    {"/api/keys", keys_serve, SHOWS_KEYS},
+    {"/api/value", value_serve, SHOWS_KEYS},
+    {"/api/history", history_serve, SHOWS_KEYS},
+    {"/api/sizes", sizes_serve, SHOWS_KEYS},
+    {"/api/locks", locks_serve, SHOWS_KEYS},
+    {NULL, files_serve, SHOWS_CLUSTER},
 };
 
 static const char *const headers[][2] = {
@@ -77,6 +86,20 @@ static void dispatch(exchange_t *exchange, const server_t *server, const char *m
     }
 }
 
+/* The header Drax-Copy says whether this node's copy of the keys may be old, and when a quorum last
+ * confirmed it. That time is 0 if none has since the node started. */
+static enum MHD_Result copy_header_add(struct MHD_Response *response, const stats_t *stats) {
+    const uint64_t confirmed_ms = metric_get(&stats->gateway.confirmed_ms);
+    const uint64_t age_ms = clock_now_ms() - confirmed_ms;
+    const bool old = !confirmed_ms || age_ms > CURRENT_MS || !stats_leader(stats);
+    char text[96];
+    (void) snprintf(text, sizeof text, "{\"old\":%s,\"time_ms\":%llu,\"age_ms\":%llu}",
+                    old ? "true" : "false",
+                    (unsigned long long) (confirmed_ms ? clock_wall_ms() - age_ms : 0),
+                    (unsigned long long) (confirmed_ms ? age_ms : 0));
+    return MHD_add_response_header(response, "Drax-Copy", text);
+}
+
 static enum MHD_Result respond(const exchange_t *exchange, void *body, size_t size) {
     struct MHD_Response *response =
         MHD_create_response_from_buffer(size, body, MHD_RESPMEM_MUST_COPY);
@@ -85,6 +108,8 @@ static enum MHD_Result respond(const exchange_t *exchange, void *body, size_t si
     enum MHD_Result ok = MHD_add_response_header(response, "Content-Type", exchange->type);
     for (size_t i = 0; ok && i < sizeof headers / sizeof *headers; i++)
         ok = MHD_add_response_header(response, headers[i][0], headers[i][1]);
+    if (ok)
+        ok = copy_header_add(response, exchange->web->stats);
     if (ok)
         ok = MHD_queue_response(exchange->connection, exchange->status, response);
     MHD_destroy_response(response);

@@ -6,10 +6,14 @@
  *   health.c    /livez, /health, ...    likewise
  *   cluster.c   /api/cluster            as a client of all members
  *   checkup.c   doctor's findings       from the reports of cluster.c
+ *   changes.c   recent changes          as a client of all members
  *   keys.c      /api/keys, /api/value   as a client of this node
+ *   locks.c     /api/locks              likewise
  *   history.c   /api/history            likewise
  *   sizes.c     /api/sizes              likewise
  *   backup.c    the metrics of backups  likewise
+ *   search.c    which keys a search finds
+ *   difference.c  what has changed between two values
  *   files.c     the web UI, from page/
  *   exchange.c  one request and its response
  *
@@ -37,12 +41,14 @@ typedef struct web {
     settings_t settings;
     const stats_t *stats;
     drax_t *drax;
-    pthread_mutex_t lock; /* protects the next five fields */
+    pthread_mutex_t lock; /* protects the next seven fields */
     collector_t *collector;
     json_t *report;
     int report_error;
     uint64_t report_us;
     checkup_t checkup;
+    json_t *changes;
+    uint64_t changes_us;          /* when they may be collected again */
     pthread_mutex_t backups_lock; /* protects the next two fields */
     backups_t backups;
     uint64_t backups_us; /* when they may be read again */
@@ -77,6 +83,16 @@ void grants_serve(exchange_t *exchange);
 /* Returns 0 if the web UI may show `key`, even if that does not exist. Otherwise an error of
  * drax_get (keys.c). */
 int key_read_check(const web_t *web, slice_t key);
+/* The lock of `key` as in `lock_list`, but without the key. NULL: it is not locked (locks.c). */
+int lock_read(const web_t *web, slice_t key, json_t **out);
+/* Whether `key`, which is in `directory`, is locked. `all` starts as NULL, and keeps the locks of
+ * that directory for further calls. The caller destroys it (locks.c). */
+int lock_check(const web_t *web, slice_t directory, slice_t key, drax_result_t **all, bool *out);
+/* An array of the parts of both values. NULL: out of memory (difference.c). */
+json_t *difference_json(slice_t old, slice_t new);
+/* Adds what the members of the collector's last report have recorded to the array `changes`, which
+ * is sorted by time (changes.c). */
+void changes_collect(json_t *changes, const collector_t *collector, const json_t *report);
 /* What this node knows about the daily backups, or last knew if it does not respond (backup.c). */
 backups_t backups_recent(web_t *self);
 
@@ -87,6 +103,7 @@ void health_serve(exchange_t *exchange);
 void cluster_serve(exchange_t *exchange);
 void keys_serve(exchange_t *exchange);
 void value_serve(exchange_t *exchange);
+void locks_serve(exchange_t *exchange);
 void history_serve(exchange_t *exchange);
 void sizes_serve(exchange_t *exchange);
 void files_serve(exchange_t *exchange);

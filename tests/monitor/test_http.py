@@ -3,11 +3,12 @@
 import base64
 import http.client
 import os
+import random
 import signal
 import socket
 from typing import Any
 
-from harness import DraxTestCase, Node, pid_argv, pid_signal, session_pids, wait_until
+from harness import DraxTestCase, Node, pid_argv, pid_signal, ports_find, session_pids, wait_until
 from keyed import KeyedTestCase, cli, key_give
 from watched import api, fetch, http_addr, metrics, with_http
 
@@ -112,6 +113,61 @@ class OneNode(DraxTestCase):
                 value = api(self.addr, "value", key=shown)
                 self.assertEqual((value["lock"], value["lease"]), (locked, lease), key)
 
+    def test_locks_beyond_one_response_are_still_marked(self) -> None:
+        names = [b"d/sub/%04d" % number + b"x" * 1000 for number in range(1100)]
+        for first in range(0, len(names), 100):
+            sent = [self.c.send("lock", name, {"ttl_ms": 600000}) for name in names[first:][:100]]
+            for msgid in sent:
+                self.c.answer(msgid)
+        self.c.call("lock", "d/last", ttl_ms=600000)
+        self.c.call("put", "d/plain", "v")
+        entries = api(self.addr, "keys", dir="d/")["entries"]
+        self.assertEqual([entry["lock"] for entry in entries], [True, False, False])
+        page = api(self.addr, "locks", dir="d/")
+        self.assertTrue(page["more"])
+        self.assertIn(len(page["locks"]), range(1, 1001))
+        self.assertEqual(api(self.addr, "locks", dir="e/"), {"locks": [], "more": False})
+        for directory in "d", "d" * 4096 + "/":
+            self.assertEqual(fetch(self.addr, f"/api/locks?dir={directory}").status, 400)
+
+    def test_a_difference_gives_back_both_values(self) -> None:
+        chance = random.Random(1)
+        values = ["".join(chance.choices("aé€😀", k=300))]
+        for _ in range(45):
+            letters = list(values[-1])
+            for _ in range(chance.choice([0, 1, 1, 3, 20])):
+                at = chance.randrange(len(letters))
+                letters[at:at + chance.randrange(4)] = chance.choices("bè₤😁", k=chance.randrange(4))
+            values.append("".join(letters))
+        for value in values:
+            self.c.call("put", "k", value)
+        events = api(self.addr, "history", key="k")["events"]
+        self.assertEqual(len(events), len(values))
+        for event, old, new in zip(events[1:], values, values[1:]):
+            self.assertLessEqual(len(event["parts"]), 26)
+            for value, absent in (old, "added"), (new, "removed"):
+                rest = value.encode()
+                for part in (part for part in event["parts"] if part["kind"] != absent):
+                    whole, rest = rest[:part["size"]].decode(), rest[part["size"]:]
+                    self.assertTrue(whole.startswith(base64.b64decode(part["head"]).decode()))
+                    self.assertTrue(whole.endswith(base64.b64decode(part.get("tail", "")).decode()))
+                self.assertEqual(rest, b"")
+
+    def test_only_the_last_changes_of_members_are_kept(self) -> None:
+        addrs = [f"127.0.0.1:{port}" for port in ports_find(17)]
+        for addr in addrs:
+            added = self.c.call("member_add", addr, addr)["id"]
+            wait_until(lambda: self.last_change() == ("added", addr), 30, "the addition")
+            self.c.call("member_remove", added)
+            wait_until(lambda: self.last_change() == ("removed", addr), 30, "the removal")
+        changes = self.c.call("cluster_changes")["changes"]
+        self.assertEqual([change["addr"] for change in changes[::2]], addrs[1:])
+        self.assertEqual({change["reason"] for change in changes[1::2]}, {"a client asked for it"})
+
+    def last_change(self) -> tuple[str, str]:
+        last = (self.c.call("cluster_changes")["changes"] or [{}])[-1]
+        return last.get("change", ""), last.get("addr", "")
+
     def test_a_page_of_history_is_bounded(self) -> None:
         for _ in range(60):
             last = self.c.call("put", "k", "v" * 1000)["index"]
@@ -152,7 +208,10 @@ class OneNode(DraxTestCase):
         }.items():
             self.assertEqual(listing(self.server, directory), level)
         self.assertEqual(listing(self.server, b"", b"/b"), [b"a//B"])
-        self.assertEqual(listing(self.server, b"m/", b"/2"), [folder + b"2" for folder in many])
+        self.assertEqual(listing(self.server, b"m/", b"9/2"), [f + b"2" for f in many[9::10]])
+        self.assertEqual(listing(self.server, b"m/", b"m"), [])
+        self.assertEqual(listing(self.server, b"", b"\xff" * 4094), [longest])
+        self.assertEqual(listing(self.server, b"", "Ⱥ".encode() * 2048), [])  # it grows
 
     def test_sizes_continue_where_another_request_stopped(self) -> None:
         keys = [b"\0/a/1", b"\0/a/2", b"\0/a/3", b"\0/b", b"other"]
@@ -229,6 +288,20 @@ class WithKeys(KeyedTestCase):
         cli("user", "grant", "web", "--read", "open", endpoints=self.first.home)
         for key, status in ("open/a", 200), ("open/b", 200), ("secret/a", 403), ("secret/b", 403):
             self.assertEqual(fetch(addr, f"/api/history?key={key}").status, status, key)
+
+    def test_locks_need_the_same_grant(self) -> None:
+        addr = http_addr(self.first)
+        for key in "open/job", "open0", "secret/job":
+            self.first.call("lock", key, ttl_ms=600000, host="h", pid=7)
+        cli("user", "grant", "web", "--read", "open", endpoints=self.first.home)
+        (lock,) = api(addr, "locks", dir="open/")["locks"]
+        self.assertEqual((base64.b64decode(lock["key"]), lock["holder"]["pid"]), (b"open/job", 7))
+        value = api(addr, "value", key="open/job")
+        self.assertEqual(value["holder"]["host"], "h")
+        self.assertEqual((value["waiters"], value["waiting"]), ([], 0))
+        self.assertEqual(fetch(addr, "/api/value?key=secret/job").status, 403)
+        for directory in "", "/", "secret/":
+            self.assertEqual(api(addr, "locks", dir=directory), {"grants": ["b3Blbg=="]})
 
     def test_sizes_need_the_same_grant(self) -> None:
         addr = http_addr(self.first)

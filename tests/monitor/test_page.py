@@ -1,9 +1,13 @@
 """The page in Chromium, by mouse and by keyboard. DRAX_SCREENSHOTS names a folder for pictures."""
 
+import calendar
 import contextlib
+import json
 import os
 import re
 import shutil
+import signal
+import socket
 import subprocess
 import tempfile
 import time
@@ -13,9 +17,9 @@ from selenium import webdriver
 from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.keys import Keys
 
-from harness import CLI, Cluster, DraxTestCase, Process, cli_run, ports_find, wait_until
+from harness import CLI, Cluster, DraxTestCase, Node, Process, cli_run, ports_find, wait_until
 from keyed import cli
-from watched import fleet_start, http_addr, with_http
+from watched import fleet_start, http_addr, spares_wait, with_http
 from wire import RpcError
 
 FLAGS = """--headless --disable-gpu --disable-quic --no-first-run --disable-background-networking
@@ -31,6 +35,21 @@ ODD: list[tuple[str | bytes, str | bytes, str, str]] = [
     ("שלום", "مرحبا بالعالم", "שלום", "مرحبا بالعالم"),
     (b"\xff\xfe", b"\x89PNG", r"\xff\xfe", "0000  " + "89 50 4e 47".ljust(47) + "  .PNG"),
 ]
+# Keeps each pair of a headline and its findings that the page shows.
+RECORDER = """window.seen = [];
+new MutationObserver(() => seen.push(["headline", "findings"].map(id =>
+    document.getElementById(id)).map(e => e.checkVisibility() ? e.textContent : "")))
+    .observe(document.body, {subtree: true, childList: true, attributes: true})"""
+# Whether some text is outside of the window, or is clipped by a box that does not scroll.
+CLIPPED = """[...document.querySelectorAll("header *, main *")].filter(e => e.checkVisibility() &&
+    (e.getBoundingClientRect().right > innerWidth && !e.closest("pre.dump") ||
+     getComputedStyle(e).overflowX === "hidden" && e.scrollWidth > e.clientWidth + 1))
+    .map(e => e.outerHTML.slice(0, 80))"""
+
+
+def utc_in(text: str) -> int:
+    (found,) = re.findall(r"([\d-]{10} [\d:]{8}) UTC", text)
+    return calendar.timegm(time.strptime(found, "%Y-%m-%d %H:%M:%S"))
 
 
 def browser_open(folder: str) -> Any:
@@ -95,6 +114,26 @@ class Page(DraxTestCase):
         except AssertionError:
             self.assertEqual(self.texts(selector), list(texts))
 
+    def matches(self, selector: str, *patterns: str) -> None:
+        whole = "^" + "\n".join(patterns) + "$"
+        with contextlib.suppress(AssertionError):
+            wait_until(lambda: re.search(whole, "\n".join(self.texts(selector))), 30)
+            return
+        self.assertRegex("\n".join(self.texts(selector)), whole)
+
+    def visit(self, node: Node, view: str = "") -> None:
+        self.browser.get(f"http://{http_addr(node)}/#{view}")
+
+    def search(self, text: str) -> None:
+        box = self.browser.find_element("id", "find")
+        box.send_keys(Keys.CONTROL, "a")
+        box.send_keys(text)
+
+    def keys_put(self, pairs: dict[str, str]) -> None:
+        for key, value in pairs.items():
+            self.all.nodes[0].call("put", key, value)
+            self.addCleanup(self.all.nodes[0].call, "delete", key)
+
     def click(self, text: str) -> None:
         script = """return [...document.querySelectorAll("a, button")]
             .find(e => e.checkVisibility() && e.textContent === arguments[0])"""
@@ -104,10 +143,11 @@ class Page(DraxTestCase):
         webdriver.ActionChains(self.browser).send_keys(*keys).perform()
 
     def looks_check(self, name: str) -> None:
-        """Nothing overflows the window, and the dark theme is dark."""
+        """Nothing overflows the window or is cut off, and the dark theme is dark."""
         for width, scheme in (360, "dark"), (360, "light"), (1600, "dark"), (1600, "light"):
             self.window(width, scheme)
             self.assertLessEqual(self.value("document.documentElement.scrollWidth"), width)
+            self.assertEqual(self.value(CLIPPED), [])
             red = self.value("parseInt(getComputedStyle(document.body).backgroundColor.slice(4))")
             self.assertEqual(red < 128, scheme == "dark")
             if folder := os.environ.get("DRAX_SCREENSHOTS"):
@@ -125,28 +165,132 @@ class Page(DraxTestCase):
         self.addCleanup(victim.start)
         begin = time.monotonic()
         victim.crash()
-        self.shows("#picture g.unreachable text", "down", victim.addr)
+        self.shows("#picture .unreachable > *", victim.addr, "unreachable")
         took = time.monotonic() - begin
         print(f"shown after {took:.2f} s")
         self.assertLess(took, 2)
         self.shows("#headline", "1 of 3 members is unavailable")
         self.looks_check("killed")
 
-    def test_a_fleet_shows_its_spares(self) -> None:
-        self.browser.get(f"http://{http_addr(fleet_start(self, 5).followers()[0])}/")
+    def test_a_fleet_shows_standings_and_what_changed_while_nobody_looked(self) -> None:
+        self.browser.get("about:blank")
+        fleet = fleet_start(self, 5)
+        victim, spares = fleet.leader(), spares_wait(fleet)
+        begin = time.time()
+        victim.crash()
+        (spare,) = spares_wait(fleet)
+        end, leader = time.time(), fleet.leader()
+        heir = next(n for n in spares if n is not spare)
+        # A node that returns sees these changes late, and must not report them as new.
+        victim.start()
+        spares_wait(fleet)
+        time.sleep(max(0, end + 4 - time.time()))
+
+        self.visit(spare)
         self.shows("#headline", "All 5 members are up")
         self.shows("#meaning", "The cluster is available, and can lose 1 of its voters.")
         self.shows("#members .spare .badge", "spare", "spare")
-        self.assertIn("3 of 3 wanted", self.texts("#facts dd"))
+        self.assertIn("3 of 3", self.texts("#facts dd"))
+        standings = dict.fromkeys(fleet.addrs(), "voter")
+        standings |= {leader.addr: "leader", spare.addr: "spare", victim.addr: "spare"}
+        self.assertEqual(dict(zip(self.texts("#picture span"), self.texts("#picture strong"))),
+                         standings)
+
+        changes = list(zip(map(utc_in, self.texts("#changes time")), self.texts("#changes span")))
+        for pattern in (
+            f"{leader.addr} became the leader: the previous leader went silent",
+            f"{victim.addr} was removed: it does not answer, and a spare can replace it",
+            f"{heir.addr} became a voter: a voter is missing",
+        ):
+            (seconds,) = [seconds for seconds, text in changes if re.match(pattern, text)]
+            self.assertTrue(begin - 1 <= seconds <= end + 1, (pattern, begin, seconds, end))
+        self.assertEqual(sum("was removed" in text for _, text in changes), 1, changes)
+        self.assertRegex(changes[0][1], f"^{victim.addr} was added")
         self.looks_check("fleet")
+
+        leader.call("leader_transfer", heir.status()["node"])
+        self.matches("#changes li:first-child span",
+                     f"{heir.addr} became the leader: the previous leader handed over.")
+        self.assertIn(f"{leader.addr} stepped down: a client asked for it.",
+                      self.texts("#changes span"))
+
+    def test_a_node_that_has_not_joined_says_what_it_waits_for(self) -> None:
+        absent = self.node("absent", start=False)
+        node = self.node(start=False, peers=[absent.addr], **with_http())
+        node.start(wait=False).log_wait("serving http")
+        self.visit(node)
+        self.shows("#headline", "This node has not joined a cluster yet")
+        self.matches("#meaning", f"Waiting: no answer from --peer {absent.addr}: check that .*")
+        self.assertEqual(self.texts("#findings li, #facts dd"), [])
+        self.looks_check("seeking")
+        absent.start()
+        self.shows("#headline", "All 2 members are up")
+        self.shows("#old")
+
+    def test_an_outage_marks_all_that_may_be_old(self) -> None:
+        first, *others = self.all.nodes
+        token = first.call("lock", "config/job", ttl_ms=600000)["token"]
+        self.addCleanup(first.call, "unlock", "config/job", token)
+        self.shows("#old")
+        self.browser.get("about:blank")
+        self.addCleanup(self.all.leader)
+        for node in others:
+            self.addCleanup(node.start, wait=False)
+            node.crash()
+        lost = time.time()
+        wait_until(lambda: not first.status()["leader"], 30, "the loss of the leader")
+        for view, figure in (
+            ("keys?dir=config/&key=config/job", "#holder"),
+            ("keys?dir=config/", "#entries a"),
+            ("locks", "#held li"),
+            ("sizes?dir=config/", "#sizes td"),
+            ("cluster", "#facts dd"),
+        ):
+            self.browser.get("about:blank")
+            self.visit(first, view)
+            wait_until(lambda: self.texts(figure), 30, view)
+            (notice,) = self.texts("#old")  # it is there as soon as any figure is
+            self.assertIn("may be old, because no quorum confirms it", notice)
+            self.assertTrue(lost - 10 <= utc_in(notice) <= lost, (notice, lost))
+            self.looks_check(f"outage-{figure[1:5]}")
+        self.shows("#headline", "No quorum")
+        facts = dict(zip(self.texts("#facts dt"), self.texts("#facts dd")))
+        self.assertEqual(facts["Voters that answer"], "1 of 3")
+
+    def test_a_stuck_job_shows_its_holder_and_its_waiters(self) -> None:
+        first = self.all.nodes[0]
+        self.keys_put({"jobs/plain": "v"})
+        holder = Process([CLI, "--endpoints", first.addr, "lock", "jobs/report"])
+        self.addCleanup(holder.close)
+        self.addCleanup(holder.wait, 30)
+        self.addCleanup(holder.signal, signal.SIGTERM)
+        self.click("Locks")
+        self.shows("#held a", "jobs/report")
+        for waiting, host in enumerate([MARKUP, b"a\xff"], 1):
+            self.client(first).send("lock", "jobs/report",
+                                    {"ttl_ms": 1000, "host": host, "pid": 10 - waiting})
+            self.shows("#held .badge", f"{waiting} waiting")
+        age = r", for [\d.]+ m?s"
+        party = re.escape(f"{socket.gethostname()}, pid {holder.pid}") + age
+        self.matches("#held a + span", party)
+        self.looks_check("locks")
+        self.click("jobs/report")
+        self.matches("#holder", f"Held by {party}")
+        self.matches("#lock li", f"{re.escape(MARKUP)}, pid 9{age}", rf"a\\xff, pid 8{age}")
+        self.shows("#entries li", "plain", "reportlocked")
+        self.assertEqual(self.texts("main img, main b"), [])
+        self.looks_check("lock")
 
     def test_memory_that_is_not_measured_has_no_figure(self) -> None:
         memory = "#members dl > :nth-child(6) dd"
         wait_until(lambda: [text[-1] for text in self.texts(memory)] == ["%"] * 3, 30, "figures")
         # From now on, the members report what embedded nodes do.
         self.browser.execute_script("""const real = fetch;
-            window.fetch = async (...request) => new Response((await (await real(...request))
-                .text()).replace(/"memory_percent": ?[0-9]+/g, '"memory_percent": 0'))""")
+            window.fetch = async (...request) => {
+                const response = await real(...request);
+                return new Response((await response.text())
+                    .replace(/"memory_percent": ?[0-9]+/g, '"memory_percent": 0'), response);
+            }""")
         self.shows(memory, "–", "–", "–")
 
     def test_a_certificate_that_expires_is_a_problem(self) -> None:
@@ -190,18 +334,28 @@ class Page(DraxTestCase):
         wait_until(shown, 60, "the headline")
         self.assertEqual(cli_run("health", "--all", endpoints=node.addr)[0], 0)
 
-    def test_a_finding_goes_when_its_member_is_back(self) -> None:
+    def test_the_headline_and_the_findings_always_agree(self) -> None:
         node = self.all.nodes[1]
+        wait_until(lambda: self.texts("#verdict:not(.unchecked)"), 30, "the first findings")
+        self.browser.execute_script(RECORDER)
         node.crash()
-        wait_until(lambda: node.addr in "".join(self.texts("#findings li")), 90, "the finding")
+        self.shows("#headline", "1 of 3 members is unavailable")
+        down = f"{node.addr}: the node does not respond."
+        wait_until(lambda: down in self.texts("#findings li"), 10, "the finding")
         node.start()
         self.shows("#headline", "All 3 members are up")
-        self.assertNotIn("does not respond", "".join(self.texts("#findings li")))
+        seen = self.value("seen")
+        for headline, findings in seen:
+            if headline.startswith("All"):
+                self.assertNotRegex(findings, "does not respond|no leader|lost quorum")
+        first_failure = next(pair for pair in seen if not pair[0].startswith("All"))
+        self.assertIn(node.addr, first_failure[1])
 
     def test_the_end_of_its_own_node_is_shown(self) -> None:
         self.all.nodes[0].crash()
         self.shows("#headline", "This node is not responding")
-        self.shows("#picture g.unreachable text", "down", self.all.nodes[0].addr)
+        self.shows("#picture .unreachable > *", self.all.nodes[0].addr, "unreachable")
+        self.matches("#old", ".*may be old, because the node is not responding.* UTC.*")
         self.all.nodes[0].start()
         self.shows("#headline", "All 3 members are up")
 
@@ -229,6 +383,47 @@ class Page(DraxTestCase):
         print(f"found after {time.monotonic() - begin:.2f} s")
         self.press(Keys.BACKSPACE * 5)  # all of them fit, and the page takes no more than it shows
         self.step_shows()
+
+    def test_a_search_takes_paths_words_and_any_case(self) -> None:
+        report, city = "config/annual report 2027", "config/ZÜRICH-οδος"
+        self.keys_put({report: "v", city: "v", "live/color": "v"})
+        self.visit(self.all.nodes[0], "keys?dir=config/")
+        for text, found in (
+            ("config/color", "config/color"),
+            (" /live/color ", "live/color"),
+            ("annual report 2027 ", "annual report 2027"),
+            ("zürich-ΟΔΟΣ", "ZÜRICH-οδος"),
+            ("2027  Annual", "annual report 2027"),
+        ):
+            self.search(text)
+            self.shows("#entries a", found)
+        self.search("annual color")
+        self.shows("#count", "0 found")
+
+    def test_the_history_shows_what_changed_in_a_long_value(self) -> None:
+        def document(**changes: str) -> str:
+            fields = {f"field{n}": f"value of number {n * n}" for n in range(3000)}
+            return json.dumps(fields | changes, ensure_ascii=False)
+
+        self.keys_put({"config/long": document()})
+        self.all.nodes[0].call("put", "config/long", document(field2500="é" + MARKUP))
+        self.visit(self.all.nodes[0], "keys?dir=config/&key=config/long")
+        self.shows("#history :is(del, ins)", "value of number 6250000", "é" + MARKUP)
+        self.assertIn('"field2500": "', self.texts("#history td:last-child")[0])
+        # This one arrives in a page of its own, and has two edits. The letters share a byte.
+        self.all.nodes[0].call("put", "config/long", document(field9="!", field2500="è" + MARKUP))
+        self.shows("#history tr:first-child :is(del, ins)", "value of number 81", "!", "é", "è")
+        self.assertEqual(self.texts("main img, main b"), [])
+        self.looks_check("difference")
+
+    def test_long_names_can_be_read(self) -> None:
+        folder = "tenants-" + "0123456789abcdef" * 5 + "/"
+        name = "a-name-that-differs-only-at-its-end-" * 5
+        self.keys_put({f"{folder}{name}1": "v", f"{folder}{name}2": "v"})
+        for view, selector in ("keys", "#entries a"), ("sizes", "#sizes td a"):
+            self.visit(self.all.nodes[0], f"{view}?dir={folder}")
+            self.shows(selector, f"{name}1", f"{name}2")
+            self.looks_check(f"long-{view}")
 
     def test_sizes(self) -> None:
         self.click("Sizes")
@@ -298,8 +493,7 @@ class Page(DraxTestCase):
         self.shows("#entries a", "a")
         self.shows("#history td:last-child", "deleted", stored, MARKUP)
         self.click("a")
-        self.shows("#value dl div:nth-last-child(-n+2) dd", str(token), f"held, with token {token}")
-        self.looks_check("lock")
+        self.shows("#lock h3", f"Lock, with token {token}", "Nobody waits")
 
     def test_with_a_key_it_shows_what_is_granted(self) -> None:
         node = self.node(flags=with_http()["flags"] + ["--key", f"{self.directory()}/key"])
@@ -316,3 +510,8 @@ class Page(DraxTestCase):
         self.shows("#sizes td", "app/open/")
         self.click("app/open/")
         self.shows("#sizes-total", "14 B in 1 key")
+        for key in "app/secret/job", "app/open/job":
+            self.addCleanup(Process([CLI, "--endpoints", node.home, "lock", key]).close)
+            wait_until(lambda: cli_run("get", key, endpoints=node.home)[0] == 0, 30, "the lock")
+        self.click("Locks")
+        self.shows("#held a", "app/open/job")

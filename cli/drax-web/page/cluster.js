@@ -1,25 +1,30 @@
 // @ts-check
-// The cluster view: the cluster's health, doctor's findings, and a card for each member.
+// The cluster view: the cluster's health, doctor's findings, a card for each member, and the recent
+// changes.
 
-import { ask, byId, facts, html, patch } from "./dom.js";
-import { pictureDraw, roleOf } from "./picture.js";
+import { ask } from "./ask.js";
+import { byId, facts, html, patch } from "./dom.js";
+import { pictureDraw, standingOf, toneOf } from "./picture.js";
 import { plotsAdd } from "./plots.js";
-import { count, duration, relative, size } from "./text.js";
+import { count, duration, relative, size, utc } from "./text.js";
 
 /**
  * As in docs/reference/PROTOCOL.md, cli/status/collector.h, cli/status/verdict.h and
- * cli/drax-web/checkup.h.
+ * cli/drax-web/changes.c.
  * @typedef {Record<string, number> & {running: boolean}} Etcd
  * @typedef {Record<string, number> & {unreached: number[], etcd?: Etcd}} Vitals
  * @typedef {{addr: string, role: string, leader: number?, term: number, revision: number,
- *   commit: number, applied: number, version: string, node: number, vitals?: Vitals}} Status
+ *   commit: number, applied: number, version: string, node: number, raft_addr: string,
+ *   standing?: string, has_data?: boolean, vitals?: Vitals}} Status
  * @typedef {{id: number, role: string, addr: string, status?: Status, error?: string,
  *   unhealthy?: string, name?: string, learner?: string}} Member
  * @typedef {{kind: string, members: number, unhealthy: number, voters: number, quorum: number,
- *   spare: number, wanted: number}} Verdict
+ *   running: number, spare: number, wanted: number}} Verdict
  * @typedef {{failed: boolean, overdue: boolean, time_s: number}} Backup
  * @typedef {{finding: string, node?: string, text: string}} Finding
- * @typedef {{time_s: number, findings: Finding[]}} Checkup
+ * @typedef {{change: string, addr: string, time_ms: number, term?: number, reason?: string}} Change
+ * @typedef {{failure?: string, status: Status, members: Member[], verdict: Verdict,
+ *   backup?: Backup, findings?: Finding[], changes?: Change[], obstacle?: string}} Report
  */
 
 const PAUSE_MS = 400;
@@ -36,14 +41,13 @@ export async function clusterFollow() {
   }
 }
 
-/**
- * @param {{failure?: string, status: Status, members: Member[], verdict: Verdict, backup?: Backup,
- *   checkup?: Checkup}} report
- */
-function show({ failure, status, members, verdict, backup, checkup }) {
-  if (checkup) checkup.findings = checkup.findings.filter((each) => !isOver(each, members));
+/** @param {Report} report */
+function show(report) {
+  const { failure, status, members, verdict, backup, findings = [], changes = [] } = report;
+  const waiting = failure ? null : waitingWords(report);
   byId("live").classList.toggle("old", Boolean(failure));
-  byId("checkup").hidden = !checkup?.findings.length;
+  byId("live").hidden = Boolean(waiting) && !status.leader;
+  byId("checkup").hidden = !findings.length || Boolean(waiting);
   if (failure) {
     verdictShow("bad", "This node is not responding",
       "This is its last known status. Try the web UI of another node.");
@@ -51,43 +55,53 @@ function show({ failure, status, members, verdict, backup, checkup }) {
     return;
   }
   members.sort((a, b) => a.addr.localeCompare(b.addr, "en", { numeric: true }));
-  const leader = members.filter((member) => roleOf(member) === "leader")
+  const leader = members.filter((member) => member.status?.role === "leader")
     .sort((a, b) => (b.status?.term ?? 0) - (a.status?.term ?? 0)).at(0);
   const best = leader?.status ?? status;
   const nowMs = status.vitals?.time_ms ?? Date.now(); // the browser's clock may be wrong
-  verdictShow(...verdictWords(verdict, checkup));
+  const election = changes.find(({ change, term }) =>
+    change === "elected" && term === leader?.status?.term);
+  const wanted = [0, verdict.voters].includes(verdict.wanted) ? "" : `, ${verdict.wanted} wanted`;
+  verdictShow(...waiting ?? verdictWords(verdict, report.findings));
   patch(byId("here"), `connected to ${status.addr}`);
-  if (checkup) checkupShow(checkup, nowMs);
+  findingsShow(findings);
   patch(byId("facts"), ...facts({
     Keys: best.vitals ? count(best.vitals.keys) : "–",
     Revision: count(best.revision),
-    Term: String(best.term),
-    ...(verdict.wanted > 0 && { Voters: `${verdict.voters} of ${verdict.wanted} wanted` }),
+    "Leader elected": election ? relative(Math.min(0, election.time_ms - nowMs)) : "–",
+    "Voters that answer": `${verdict.running} of ${verdict.voters}${wanted}`,
     Size: best.vitals?.quota_used_bytes === undefined ? "–" : size(best.vitals.quota_used_bytes),
     "Last backup": backup ? lastBackup(backup, nowMs) : "–",
     ...firstExpiry(members, nowMs),
   }));
   patch(byId("members"), ...members.map((member) => card(member, best.commit)));
+  patch(byId("changes"), ...changes.map((change) => changeRow(change, nowMs)).reverse());
   pictureDraw(members, leader);
   plotsAdd(members);
   without = members.map((each) => each.id === status.node ? { ...each, status: undefined } : each);
 }
 
 /**
- * Whether the members' status, which is up to 30 s newer, shows that a finding no longer holds.
- * @param {Finding} found @param {Member[]} members
+ * As verdictWords, if the node itself is not in its cluster yet, and so cannot judge it.
+ * @param {Report} report @returns {[string, string, string]?}
  */
-function isOver({ finding, node }, members) {
-  if (finding === "down") return members.some(({ addr, status }) => addr === node && status);
-  return ["majority", "leader"].includes(finding) && members.some(({ status }) => status?.leader);
+function waitingWords({ status, obstacle }) {
+  const why = obstacle ? `${obstacle[0].toUpperCase()}${obstacle.slice(1)}.` : "";
+  if (status.standing === "starting") return ["warn", "This node is starting", why];
+  if (status.standing === "seeking") return ["warn", "This node has not joined a cluster yet", why];
+  if (status.standing !== "catching_up" || status.has_data) return null;
+  return ["warn", "This node is joining its cluster", status.leader
+    ? "It is a learner until it has caught up."
+    : "It is a learner that no leader has contacted: check that the voters are up and can " +
+      `connect to ${status.raft_addr}.`];
 }
 
 /**
  * The tone, the headline and its meaning.
- * @param {Verdict} verdict @param {Checkup} [checkup]
+ * @param {Verdict} verdict @param {Finding[]} [findings]
  * @returns {[string, string, string]}
  */
-function verdictWords({ kind, members, unhealthy, voters, quorum, spare }, checkup) {
+function verdictWords({ kind, members, unhealthy, voters, quorum, spare }, findings) {
   const doctor = "Run drax-cli doctor for advice.";
   const margin = spare > 0 ? `The cluster is available, and can lose ${spare} of its voters.`
     : voters < 3 ? "A cluster needs at least three voters to tolerate a failure."
@@ -106,7 +120,7 @@ function verdictWords({ kind, members, unhealthy, voters, quorum, spare }, check
       : `${unhealthy} of ${members} members ${unhealthy === 1 ? "is" : "are"} unavailable`;
     return spare < 0 ? ["bad", headline, doctor] : ["warn", headline, margin];
   }
-  const tone = !checkup ? "unchecked" : checkup.findings.length ? "warn" : "good";
+  const tone = !findings ? "unchecked" : findings.length ? "warn" : "good";
   return [tone, members > 1 ? `All ${members} members are up` : "The node is up", margin];
 }
 
@@ -118,12 +132,20 @@ function verdictShow(tone, headline, meaning) {
   document.title = ["warn", "bad"].includes(tone) ? `⚠ ${headline} · Drax` : "Drax";
 }
 
-/** @param {Checkup} checkup @param {number} nowMs */
-function checkupShow({ time_s, findings }, nowMs) {
+/** @param {Finding[]} findings */
+function findingsShow(findings) {
   patch(byId("problems"), findings.length === 1 ? "1 problem" : `${findings.length} problems`);
   patch(byId("findings"), ...findings.map(({ node, text }) =>
     html("li", {}, html("strong", {}, node ?? "Cluster"), `: ${text}.`)));
-  patch(byId("checked"), relative(Math.min(0, time_s * 1000 - nowMs)));
+}
+
+/** @param {Change} change @param {number} nowMs */
+function changeRow({ change, addr, time_ms, reason }, nowMs) {
+  const what = { elected: "became the leader", promoted: "became a voter",
+    demoted: "became a learner", added: "was added", removed: "was removed" }[change] ?? change;
+  return html("li", {},
+    html("time", {}, `${utc(time_ms)} UTC, ${relative(Math.min(0, time_ms - nowMs))}`),
+    html("span", {}, html("strong", {}, addr), ` ${what}${reason ? `: ${reason}` : ""}.`));
 }
 
 /** @param {Backup} backup @param {number} nowMs */
@@ -149,12 +171,12 @@ function firstExpiry(members, nowMs) {
 /** @param {Member} member @param {number} commit */
 function card(member, commit) {
   const { status } = member;
-  const role = roleOf(member);
+  const standing = standingOf(member);
   const why = member.error === "PERMISSION_DENIED" ? "Authentication failed." : "Not responding.";
   const name = member.name ? `${member.name}, ` : "";
-  const state = member.learner && member.learner !== role ? `, ${member.learner}` : "";
-  return html("li", { class: `card ${role}` },
-    html("h2", {}, html("span", {}, member.addr), html("span", { class: "badge" }, role)),
+  const state = member.learner && member.learner !== standing ? `, ${member.learner}` : "";
+  return html("li", { class: `card ${toneOf(member)}` },
+    html("h2", {}, html("span", {}, member.addr), html("span", { class: "badge" }, standing)),
     html("small", {}, `${name}${member.role} ${member.id}${state}`),
     ...(status && member.unhealthy ? [html("p", {}, `Unavailable: ${member.unhealthy}.`)] : []),
     status ? html("dl", {}, ...metrics(status, commit)) : html("p", {}, why));

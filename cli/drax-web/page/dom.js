@@ -1,6 +1,6 @@
 // @ts-check
-// Helpers that build elements and send requests to drax-web. The web UI never parses markup, so a
-// string always becomes a text node.
+// Helpers that build elements. The web UI never parses markup, so a string always becomes a text
+// node.
 
 /** @typedef {Record<string, string | number>} Attributes */
 /** @typedef {Node | string} Child */
@@ -67,27 +67,4 @@ export async function follow(id, step) {
 export function facts(named) {
   return Object.entries(named).map(([name, value]) =>
     html("div", {}, html("dt", {}, name), html("dd", {}, value)));
-}
-
-/** @type {Record<number, string>} */
-const FAILURES = {
-  400: "The key is too long.",
-  403: "The user web does not have permission to read this.",
-  404: "This key does not exist.",
-};
-
-/**
- * Returns the response, or `{failure, code}` with an error message and the HTTP status, if any.
- * @param {string} url @returns {Promise<any>}
- */
-export async function ask(url, timeoutMs = 5000) {
-  const failure = "This node is not responding.";
-  try {
-    const response = await fetch(url, { signal: AbortSignal.timeout(timeoutMs) });
-    if (response.ok) return await response.json();
-    const advice = response.status === 403 ? (await response.json()).advice : undefined;
-    return { failure: advice ?? FAILURES[response.status] ?? failure, code: response.status };
-  } catch {
-    return { failure };
-  }
 }

@@ -1,11 +1,13 @@
 // @ts-check
 // The recent changes of one key, newest first.
 
-import { ask, html } from "./dom.js";
-import { count, query, shown, size, toText } from "./text.js";
+import { ask } from "./ask.js";
+import { html } from "./dom.js";
+import { bytesShown, count, query, shown, size, toText, utc } from "./text.js";
 
 /** @typedef {{type: string, index: number, time?: number, by?: string, head: string,
- *   size: number}} Change */
+ *   size: number, parts?: Part[]}} Change */
+/** @typedef {{kind: string, head: string, tail?: string, size: number}} Part */
 /** @typedef {{key: string, changes: Change[], first: number, next: number, complete: boolean,
  *   failure?: string}} History `next`: the first revision that has not been read */
 
@@ -22,7 +24,8 @@ export function historyBegin(key) {
  */
 export async function historyRead(self) {
   const from = self.next ? String(self.next) : "";
-  const page = await ask(`api/history?${query({ key: self.key, from })}`);
+  const last = String(self.changes.at(-1)?.index ?? "");
+  const page = await ask(`api/history?${query({ key: self.key, from, last })}`);
   self.failure = page.failure;
   if (page.failure) return false;
   self.changes = [...self.changes, ...page.events].slice(-CHANGES_MOST);
@@ -57,18 +60,25 @@ function note({ failure, complete, changes, first }) {
 
 /** @param {Change} change */
 function row(change) {
-  const time = change.time && new Date(1000 * change.time).toISOString().slice(0, 19);
   return html("tr", {}, html("td", {}, count(change.index)),
-    html("td", {}, time ? time.replace("T", " ") : "–"), html("td", {}, change.by ?? "–"),
-    html("td", {}, summary(change)));
+    html("td", {}, change.time ? utc(1000 * change.time) : "–"),
+    html("td", {}, change.by ?? "–"), html("td", {}, summary(change)));
 }
 
 /** @param {Change} change */
 function summary(change) {
   if (change.type !== "put") return html("i", {}, change.type === "expire" ? "expired" : "deleted");
+  if (change.parts?.every(({ kind }) => kind === "same")) return html("i", {}, "the same value");
   const head = atob(change.head);
   const cut = head.length < change.size;
   const text = toText(head, cut);
   if (!text) return html("i", {}, change.size ? `binary, ${size(change.size)}` : "empty");
-  return html("code", {}, shown(text), cut ? "…" : "");
+  return html("code", {}, ...change.parts?.map(partShown) ?? [shown(text), cut ? "…" : ""]);
+}
+
+/** @param {Part} part */
+function partShown({ kind, head, tail }) {
+  const tag = { removed: "del", added: "ins" }[kind] ?? "span";
+  const gap = tail ? [html("i", {}, " … "), bytesShown(atob(tail))] : [];
+  return html(tag, {}, bytesShown(atob(head)), ...gap);
 }

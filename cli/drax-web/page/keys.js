@@ -2,11 +2,13 @@
 // The key browser: one level of a directory, or the results of a search under it. It reads the rows
 // that it shows again every second.
 
-import { ask, byId, follow, html, patch } from "./dom.js";
+import { ask } from "./ask.js";
+import { byId, follow, html, patch } from "./dom.js";
+import { grantAdvice, grantsBelow } from "./grants.js";
 import { count, keyShown, query, queryParse, toBytes, toText } from "./text.js";
 import { valueShow } from "./value.js";
 
-/** @typedef {{key: string, folder: boolean}} Entry */
+/** @typedef {{key: string, folder: boolean, lock?: boolean}} Entry */
 /** @typedef {{dir: string, find: string, wanted: number}} Listing `wanted`: rows to show */
 /** @typedef {Listing & {entries: Entry[], todo: {dir: string, after: string}[], busy: boolean}}
  *   Walk one reading of a listing; `todo`: what remains to be requested */
@@ -42,6 +44,11 @@ export function keysShow() {
 /** @param {Record<string, string>} params */
 function link(params) {
   return `#keys?${query(params)}`;
+}
+
+/** The directory that is listed. A search for a path covers all keys. @param {Listing} own */
+function scope({ dir, find }) {
+  return find.includes("/") ? "" : dir;
 }
 
 /** @param {string} key */
@@ -80,7 +87,7 @@ async function listingGrow(focus) {
  */
 async function listingRead(early) {
   /** @type {Walk} */
-  const own = { ...listing, entries: [], todo: [{ dir: listing.dir, after: "" }], busy: true };
+  const own = { ...listing, entries: [], todo: [{ dir: scope(listing), after: "" }], busy: true };
   let answer = /** @type {any} */ ({});
   walk = own;
   while (own.todo.length && own.entries.length < own.wanted && !answer.failure) {
@@ -92,6 +99,7 @@ async function listingRead(early) {
   }
   own.busy = false;
   if (!answer.failure) rowsShow(own);
+  list.classList.toggle("old", Boolean(answer.failure));
   const more = own.todo.length > 0 || own.entries.length > own.wanted;
   byId("more").hidden = !more;
   patch(byId("more"), answer.failure ? "Try again" : "Show more");
@@ -101,25 +109,9 @@ async function listingRead(early) {
 
 /** @param {Walk} own @param {Entry[]} entries @param {string?} after */
 function entriesTake(own, entries, after) {
-  own.entries.push(...entries.map(({ key, folder }) => ({ key: atob(key), folder })));
+  own.entries.push(...entries.map((entry) => ({ ...entry, key: atob(entry.key) })));
   if (after) own.todo[0].after = atob(after);
   else own.todo.shift();
-}
-
-/**
- * The widest readable directories under the unreadable directory `refused`.
- * @param {string} refused @param {string[]} grants
- */
-export function grantsBelow(refused, grants) {
-  const below = grants.map((grant) => `${grant}/`)
-    .filter((dir) => dir.startsWith(refused) && dir !== refused);
-  return below.filter((dir) => !below.some((wide) => wide !== dir && dir.startsWith(wide)));
-}
-
-export function grantAdvice() {
-  return ["The web UI shows only the keys that the user web can read. To show a directory to " +
-    "everyone who can reach the web UI, run:",
-    html("code", {}, "drax-cli user grant web --read DIR")];
 }
 
 /**
@@ -128,7 +120,7 @@ export function grantAdvice() {
  */
 function grantsTake(own, grants) {
   const dirs = grantsBelow(own.todo.shift()?.dir ?? "", grants);
-  if (own.find) own.todo.push(...dirs.map((dir) => ({ dir, after: "" })));
+  if (own.find.trim()) own.todo.push(...dirs.map((dir) => ({ dir, after: "" })));
   else own.entries.push(...dirs.map((key) => ({ key, folder: true })));
 }
 
@@ -140,9 +132,16 @@ function rowsShow({ entries, wanted }) {
   let next = list.firstElementChild;
   for (const [name, entry] of named) {
     const row = rows.get(name) ?? rowMake(entry);
+    markSet(row, Boolean(entry.lock));
     if (row === next) next = row.nextElementSibling;
     else list.insertBefore(row, next);
   }
+}
+
+/** @param {Element} row @param {boolean} locked */
+function markSet(row, locked) {
+  if (!locked) row.querySelector(".badge")?.remove();
+  else if (!row.querySelector(".badge")) row.append(html("span", { class: "badge" }, "locked"));
 }
 
 /** @param {Entry} entry */
@@ -153,7 +152,8 @@ function rowName({ key, folder }) {
 /** @param {Entry} entry */
 function rowMake({ key, folder }) {
   const { dir, find } = listing;
-  const name = key === dir ? [html("i", {}, "(no name)")] : keyShown(key.slice(dir.length));
+  const below = key.slice(scope(listing).length);
+  const name = below ? keyShown(below) : [html("i", {}, "(no name)")];
   const row = folder ? html("a", { href: link({ dir: key }), class: "folder" }, ...name)
     : html("a", { href: link({ dir, find, key }), "data-key": btoa(key) }, ...name);
   if (!folder && key === chosen) row.ariaCurrent = "true";

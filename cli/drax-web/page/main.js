@@ -4,9 +4,10 @@
 import { clusterFollow } from "./cluster.js";
 import { byId } from "./dom.js";
 import { keysShow } from "./keys.js";
+import { locksShow } from "./locks.js";
 import { sizesShow } from "./sizes.js";
 
-const VIEWS = ["cluster", "keys", "sizes"];
+const VIEWS = ["cluster", "keys", "locks", "sizes"];
 
 function route() {
   const chosen = VIEWS.find((view) => location.hash.startsWith(`#${view}`)) ?? "cluster";
@@ -15,6 +16,7 @@ function route() {
     byId(`to-${view}`).ariaCurrent = view === chosen ? "page" : null;
   }
   if (chosen === "keys") keysShow();
+  if (chosen === "locks") locksShow();
   if (chosen === "sizes") sizesShow();
 }
 

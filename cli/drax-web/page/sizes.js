@@ -2,8 +2,9 @@
 // The sizes of a directory's subdirectories and keys, largest first. Counting visits every key, so
 // it runs only when the visitor asks for it, and stops when the visitor leaves the view.
 
-import { ask, byId, html, patch } from "./dom.js";
-import { grantAdvice, grantsBelow } from "./keys.js";
+import { asOf, ask } from "./ask.js";
+import { byId, html, patch } from "./dom.js";
+import { grantAdvice, grantsBelow } from "./grants.js";
 import { count, keyShown, query, queryParse, size } from "./text.js";
 
 /** @typedef {{keys: number, bytes: number}} Sum */
@@ -46,6 +47,7 @@ function retryWait(failure) {
 async function tallyRun(own) {
   const wanted = () => own === tally && !byId("sizes").hidden;
   button.hidden = true;
+  patch(byId("sizes-time"));
   while (own.next) {
     const { after, keys, bytes } = own.next;
     patch(byId("sizes-total"), `Counting… ${count(own.keys + keys)} keys`);
@@ -59,6 +61,7 @@ async function tallyRun(own) {
     if (!wanted()) return;
   }
   rowsShow(own);
+  patch(byId("sizes-time"), `as of ${asOf()}`);
   const noun = own.keys === 1 ? "key" : "keys";
   endShow(`${size(own.bytes)} in ${count(own.keys)} ${noun}`);
 }

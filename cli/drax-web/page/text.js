@@ -62,12 +62,15 @@ export function shown(text, kept = "", unseen = UNSEEN) {
   return out;
 }
 
+/** Shows bytes as text if they are UTF-8, and otherwise with escapes. @param {string} bytes */
+export function bytesShown(bytes) {
+  const text = toText(bytes);
+  return text === null ? shown(bytes, "", /[^ -~]/g) : shown(text);
+}
+
 /** Shows a key with its parts in order, even in right-to-left scripts. @param {string} bytes */
 export function keyShown(bytes) {
-  return bytes.split(/(\/)/).filter(Boolean).map((part) => {
-    const text = toText(part);
-    return text === null ? shown(part, "", /[^ -~]/g) : shown(text);
-  });
+  return bytes.split(/(\/)/).filter(Boolean).map(bytesShown);
 }
 
 /** @param {number} value */
@@ -98,4 +101,9 @@ export function relative(ms) {
   const [worth, unit] = units.find(([each]) => Math.abs(ms) >= 2 * each) ?? [1e3, "second"];
   const format = new Intl.RelativeTimeFormat("en", { numeric: "auto" });
   return format.format(Math.round(ms / worth), unit);
+}
+
+/** For example "2027-01-08 15:46:25". @param {number} ms since 1970 */
+export function utc(ms) {
+  return new Date(ms).toISOString().slice(0, 19).replace("T", " ");
 }

@@ -2,13 +2,15 @@
 // Shows one key and keeps it up to date: its value as JSON, as text or as a hex dump of its first
 // bytes, its lifetime, and its history.
 
-import { ask, byId, facts, follow, html, patch } from "./dom.js";
+import { ask } from "./ask.js";
+import { byId, facts, follow, html, patch } from "./dom.js";
 import { historyBegin, historyParts, historyRead } from "./history.js";
 import { jsonIndented } from "./json.js";
+import { lockShown } from "./locks.js";
 import { count, duration, hex, keyShown, query, shown, size, toText } from "./text.js";
 
 /** @typedef {{head: string, size: number, index: number, ttl_ms: number, lease: number,
- *   lock: boolean, failure?: string, code?: number}} Value */
+ *   lock: boolean, failure?: string, code?: number} & import("./locks.js").Lock} Value */
 /** @typedef {{key: string, value?: Value, history: import("./history.js").History,
  *   body: Element, past: Element, reading: boolean}} View `reading`: its history is being read */
 
@@ -75,9 +77,9 @@ function parts(value) {
       Size: size(value.size),
       "Changed at revision": count(value.index),
       ...value.ttl_ms && { "Expires in": duration(value.ttl_ms) },
-      ...value.lease && { Lease: String(value.lease) },
-      ...value.lock && { Lock: `held, with token ${value.lease}` },
+      ...value.lease && !value.lock && { Lease: String(value.lease) },
     })),
+    value.lock ? lockShown(value) : "",
     text === null ? html("pre", { class: "dump", tabindex: 0 }, dump(bytes))
       : html("pre", { tabindex: 0 }, shown(json && !raw ? json : text, "\t\n")),
     bytes.length < value.size ? html("p", { class: "faint" }, rest) : "",

@@ -24,35 +24,41 @@ static void status_set(json_t *report, const char *name, json_t *value) {
 
 /* The number of findings, or -1 if there is no result. */
 static int count_at(checkup_t *checkup, const json_t *report, uint64_t now_ms) {
-    const json_t *result = checkup_update(checkup, report, &no_backups, now_ms, NOW_S);
-    return result ? (int) json_array_size(json_at(result, "findings")) : -1;
+    json_t *findings = checkup_update(checkup, report, &no_backups, now_ms, NOW_S);
+    const int count = findings ? (int) json_array_size(findings) : -1;
+    json_decref(findings);
+    return count;
 }
 
 /* `texts` ends with NULL. Takes ownership of `report`. */
 static void texts_check(json_t *report, const backups_t *backups, const char *const *texts) {
     checkup_t checkup = {0};
     assert_null(checkup_update(&checkup, report, backups, 0, NOW_S));
-    const json_t *findings =
-        json_at(checkup_update(&checkup, report, backups, DOCTOR_PAUSE_MS, NOW_S), "findings");
+    json_t *findings = checkup_update(&checkup, report, backups, DOCTOR_PAUSE_MS, NOW_S);
     size_t count = 0;
     for (; texts[count]; count++)
         assert_string_equal(json_text_at(json_array_get(findings, count), "text"), texts[count]);
     assert_int_equal(json_array_size(findings), count);
+    json_decref(findings);
     checkup_reset(&checkup);
     json_decref(report);
 }
 
-static void findings_are_kept_for_30_s_and_dropped_when_old(void **state) {
+static void findings_are_those_of_the_latest_report(void **state) {
     (void) state;
     checkup_t checkup = {0};
     json_t *report = report_new();
     assert_int_equal(count_at(&checkup, report, 0), -1);
     assert_int_equal(count_at(&checkup, report, 1499), -1);
     assert_int_equal(count_at(&checkup, report, 1500), 0);
+    status_set(report, "no_space", json_true());
+    assert_int_equal(count_at(&checkup, report, 1600), 1);
+    status_set(report, "no_space", json_false());
+    assert_int_equal(count_at(&checkup, report, 1700), 0);
+    /* This one counts only if it is in two reports, DOCTOR_PAUSE_MS apart. */
     status_set(report, "vitals", json_pack("{s:{s:b}}", "etcd", "running", false));
-    for (uint64_t now_ms = 1500; now_ms < 33000; now_ms += 100)
-        assert_int_equal(count_at(&checkup, report, now_ms), 0);
-    assert_int_equal(count_at(&checkup, report, 33000), 1);
+    for (uint64_t now_ms = 1800; now_ms < 40000; now_ms += 100)
+        assert_int_equal(count_at(&checkup, report, now_ms), now_ms >= 4500);
     assert_int_equal(count_at(&checkup, report, 100000), -1);
     assert_int_equal(count_at(&checkup, report, 200000), -1);
     assert_int_equal(count_at(&checkup, report, 201500), 1);
@@ -275,6 +281,15 @@ static void a_removed_member_is_not_taken_for_running(void **state) {
     advice_check(json_incref(report), report, DOWN);
 }
 
+/* Its peers still count as connected to it. */
+static void a_member_that_has_just_died_is_not_taken_for_running(void **state) {
+    (void) state;
+    json_t *report = fleet_new("vvvL");
+    status_set(report, "vitals", json_pack("{s:[]}", "unreached"));
+    status_set(report, "members", json_pack("[{s:i}]", "id", 4));
+    advice_check(fleet_new("vvvl"), report, DOWN);
+}
+
 static bool rescue_is_advised(json_t *report) {
     doctor_t doctor = {.before = report, .report = report, .findings = json_array()};
     doctor_judge(&doctor);
@@ -314,7 +329,7 @@ static void each_state_of_a_learner_has_its_words(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(findings_are_kept_for_30_s_and_dropped_when_old),
+        cmocka_unit_test(findings_are_those_of_the_latest_report),
         cmocka_unit_test(a_node_without_a_cluster_has_no_result),
         cmocka_unit_test(a_members_findings_name_no_user_path_or_command),
         cmocka_unit_test(backups_name_no_host_file_or_key),
@@ -327,6 +342,7 @@ int main(void) {
         cmocka_unit_test(the_greatest_setting_counts),
         cmocka_unit_test(a_spare_is_not_proposed_as_the_leader),
         cmocka_unit_test(a_removed_member_is_not_taken_for_running),
+        cmocka_unit_test(a_member_that_has_just_died_is_not_taken_for_running),
         cmocka_unit_test(no_rescue_is_advised_beside_a_member_that_lacks_its_storage),
         cmocka_unit_test(each_state_of_a_learner_has_its_words),
     };
