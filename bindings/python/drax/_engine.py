@@ -202,6 +202,7 @@ class Engine:
             raise
 
     def _outcome(self, future: "Future", seconds: float) -> Steps[Result]:
+        yield Wait(self, future.handle.address, 0)  # subscribes, because the caller has just polled
         result = yield from self.answer(future.handle, future.poll, seconds)
         while result is None:  # the clocks differ by rounding: libdrax is about to end the call
             result = yield from self.until(future.handle, future.poll, _OVERDUE_S)

@@ -18,7 +18,7 @@ import os
 from collections.abc import Callable
 from typing import Any
 
-from ._native import Kind, ffi
+from ._native import Kind, ffi, new
 from ._sleep import BRIEF_WAIT_MS, thread_sleep
 from .errors import Closed
 
@@ -36,7 +36,7 @@ class Handle:
     """A pointer to an object of libdrax. Its constructor in C must store the pointer in `out`."""
 
     def __init__(self, kind: Kind, parent: "Handle | None" = None) -> None:
-        self.out = ffi.new(kind.pointer)
+        self.out = new(kind.pointer)
         self.address = ffi.NULL  # identifies the object to notifiers, even after its destruction
         self.closed = ""  # the reason
         self.lent: object = None  # memory that the object uses until it is destroyed

@@ -19,6 +19,7 @@ import shutil
 import types
 from typing import Any, NamedTuple
 
+import _cffi_backend
 import cffi
 
 from ._values import Pair, decode, pairs_from_columns, with_ttl
@@ -28,6 +29,10 @@ _HERE = pathlib.Path(__file__).parent
 
 ffi: Any = cffi.FFI()
 ffi.cdef((_HERE / "libdrax.cdef").read_text(encoding="ascii"))
+# The same functions as ffi's, without their wrappers in Python, for the path of each request.
+_plain: Any = _cffi_backend.FFI()
+new, _unpack, _from_buffer = _plain.new, _plain.unpack, _plain.from_buffer
+_new_uncleared = _plain.new_allocator(should_clear_after_alloc=False)
 
 FOREVER = 2**64 - 1
 ONE_KEY = ffi.NULL, 256 ** ffi.sizeof("size_t") - 1  # DRAX_ONE_KEY
@@ -36,6 +41,7 @@ _SIZE = ffi.typeof("size_t *")
 _NUMBERS = ffi.typeof("uint64_t[]")
 _CHARS = ffi.typeof("char[]")
 _ITEMS = ffi.typeof("drax_item_t[]")
+_COLUMN_BYTES = 1 << 16  # a larger column takes another call
 RESULT_ITEMS = 21  # a map of ten fields; a larger one takes another call
 CHANGES = ffi.typeof("drax_changes_t **")
 COUNTER = ffi.typeof("uint64_t *")
@@ -133,7 +139,7 @@ _BYTES, _ARRAY, _MAP = lib.DRAX_FIELD_BYTES, lib.DRAX_FIELD_ARRAY, lib.DRAX_FIEL
 
 def detail_new() -> Any:
     """A buffer for the message of an error."""
-    return ffi.new(_DETAIL)
+    return new(_DETAIL)
 
 
 def bytes_of(pointer: Any, size: int) -> bytes:
@@ -152,7 +158,7 @@ class Owned:
     def __init__(self, kind: Kind, pointer: Any) -> None:
         if not pointer:
             raise NoMemory("out of memory")
-        self._destroy, self._holder = kind.destroy, ffi.new(kind.pointer, pointer)
+        self._destroy, self._holder = kind.destroy, new(kind.pointer, pointer)
 
     def __enter__(self) -> Any:
         return self._holder
@@ -163,10 +169,10 @@ class Owned:
 
 def _items_add(items: list[tuple[object, ...]], value: object) -> None:
     if isinstance(value, bytes):
-        items.append((_BYTES, len(value), ffi.from_buffer(value)))
+        items.append((_BYTES, len(value), _from_buffer(value)))
     elif isinstance(value, str):
         text = value.encode()
-        items.append((_BYTES, len(text), ffi.from_buffer(text), True))
+        items.append((_BYTES, len(text), _from_buffer(text), True))
     elif isinstance(value, int):
         items.append((_BOOL if isinstance(value, bool) else _INTEGER, value))
     elif isinstance(value, (list, tuple)):
@@ -191,7 +197,7 @@ class Items:
     def __init__(self, value: object) -> None:
         self._buffers: list[tuple[object, ...]] = []
         _items_add(self._buffers, value)
-        self.array = ffi.new(_ITEMS, self._buffers)
+        self.array = new(_ITEMS, self._buffers)
 
 
 @functools.lru_cache(maxsize=128)
@@ -217,12 +223,12 @@ STALE = options({"stale": True}).__enter__()[0]  # shared by all direct gets, an
 
 
 def result_value(result: Any) -> bytes:
-    size = ffi.new(_SIZE)
+    size = new(_SIZE)
     return bytes_of(lib.drax_result_value(result, size), size[0])
 
 
 def result_pair(result: Any) -> Pair:
-    size = ffi.new(_SIZE)
+    size = new(_SIZE)
     key = decode(bytes_of(lib.drax_result_key(result, size), size[0]))
     lease = lib.drax_result_lease(result) or None
     pair = Pair(key, result_value(result), lib.drax_result_index(result), lease=lease)
@@ -230,18 +236,19 @@ def result_pair(result: Any) -> Pair:
 
 
 def _pairs(field: Any, count: int) -> list[Pair]:
-    """Copies a page of any length with eight calls into C, and cuts it without a Python loop."""
-    numbers = ffi.new(_NUMBERS, count)
+    """Copies a page of any length with a few calls into C, one column at a time."""
+    numbers, absent = new(_NUMBERS, count), [None] * count
 
     def integers(name: bytes) -> list[Any]:
         found = lib.drax_field_column(field, name, numbers, ffi.NULL)
-        return ffi.unpack(numbers, count) if found else [None] * count
+        return _unpack(numbers, count) if found else absent
 
-    def strings(name: bytes) -> tuple[bytes, list[int]]:
-        size = lib.drax_field_column_copy(field, name, numbers, ffi.NULL, 0)
-        joined = ffi.new(_CHARS, size)
-        lib.drax_field_column_copy(field, name, numbers, joined, size)
-        return bytes_of(joined, size), ffi.unpack(numbers, count)
+    def strings(name: bytes, capacity: int = _COLUMN_BYTES) -> tuple[bytes, list[int]]:
+        joined = _new_uncleared(_CHARS, capacity)
+        size = lib.drax_field_column_copy(field, name, numbers, joined, capacity)
+        if size > capacity:
+            return strings(name, size)
+        return _unpack(joined, size), _unpack(numbers, count)
 
     names, sizes = strings(b"key")
     if names.isascii():
@@ -249,20 +256,23 @@ def _pairs(field: Any, count: int) -> list[Pair]:
     else:
         keys = map(decode, map(io.BytesIO(names).read, sizes))
     contents, sizes = strings(b"value")
-    rest = map(integers, (b"index", b"created", b"version", b"lease"))
-    return pairs_from_columns(keys, map(io.BytesIO(contents).read, sizes), *rest)
+    values = map(io.BytesIO(contents).read, sizes)
+    created = version = lease = integers(b"created")
+    if created is not absent:  # a read with `full`
+        version, lease = integers(b"version"), integers(b"lease")
+    return pairs_from_columns(keys, values, integers(b"index"), created, version, lease)
 
 
 def items_new(count: int = RESULT_ITEMS) -> Any:
     """Room for the items of a result."""
-    return ffi.new(_ITEMS, count)
+    return new(_ITEMS, count)
 
 
 def _item_value(item: Any, name: str = "") -> Any:
     kind, number = item.kind, item.number
     if kind == _BYTES:
-        data = bytes_of(item.bytes, number)
-        return data if name == "value" else decode(data)
+        data = _unpack(item.bytes, number) if number else b""
+        return data if name == "value" else data.decode("utf-8", "surrogateescape")
     if kind == _INTEGER:
         return number
     if kind == _BOOL:
@@ -284,7 +294,7 @@ def items_value(items: Any) -> Any:
     found = {}
     for at in range(1, end, 2):
         label, item = items[at], items[at + 1]
-        name = ffi.unpack(label.bytes, label.number).decode("utf-8", "surrogateescape")
+        name = _unpack(label.bytes, label.number).decode("utf-8", "surrogateescape")
         found[name] = item.number if item.kind == _INTEGER else _item_value(item, name)
     return found
 
