@@ -12,6 +12,8 @@ A suite is a selection of the rows in tests/bench/rows.py:
   calls        the calls of an embedded node in C, Python and Go, beside SQLite and dqlite
   replicas     three processes with an embedded node each, beside dqlite and NATS
   fleets       deploys, lost voters and spares with the setting `voters`; needs root
+  workers      the workers of a Python web server beside Redis, and the cost of spares
+  counters     `incr` and locks, beside puts and beside Redis
   published    all rows of docs/PERFORMANCE.md; needs root
   soak         two hours of mixed load: do latency, memory and disk space level off?
   guard        instructions, system calls and syncs per request, beside the recorded counts

@@ -15,7 +15,8 @@ from rows import ROWS
 from sections import HEADLINES, PUBLISHED, SECTIONS
 
 PAGE, README = TOP / "docs/PERFORMANCE.md", TOP / "README.md"
-COMPARED = ("base", "recorded", "etcd", "SQLite", "dqlite", "NATS")  # a ratio is to the first
+# A ratio is to the first of these that a row has.
+COMPARED = ("base", "recorded", "etcd", "SQLite", "dqlite", "NATS", "Redis")
 TOLERATED = 0.03  # when two builds are compared
 THOUSANDS = {"us": (1000, "ms"), "/s": (10_000, "k/s")}  # the larger unit, and where it begins
 

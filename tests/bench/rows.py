@@ -19,6 +19,7 @@ from workloads import (
     replicas,
     soak,
     storage,
+    workers,
     written,
 )
 
@@ -67,6 +68,11 @@ def replicas_row(name: str, language: str, lines: list[Line], store: str = "drax
     figures = [line.figure for line in lines]
     plan = {"language": language, "store": store, "figures": figures, "seconds": 1}
     return Row(name, replicas.timed, plan, lines, etcd=False, **compared)
+
+
+def workers_row(name: str, lines: list[Line]) -> Row:
+    plan = {"figures": [line.figure for line in lines], "workers": 4, "seconds": 0.5}
+    return Row(name, workers.timed, plan, lines, etcd=False, rival="Redis")
 
 
 KUBERNETES = [
@@ -306,7 +312,24 @@ REPLICAS = [
         Line("watch_follower_us", "{language}, at a follower: put to event, p50")], rival="NATS"),
 ]
 
-# No call may fail during the deploy. The must for nine members is 10% above the ratio of 0.8.0.
+# The must of a put is the ratio of 0.9.0, which varies by machine.
+WORKERS = [
+    workers_row("workers", [
+        Line("get_us", "one worker: get, p50", 3.6, 2),
+        Line("list_us", "one worker: list of 100 keys, p50", 3, 2),
+        Line("put_us", "one worker: put, p50", 2.2, 1.5),
+        Line("get_rate", "{workers} workers: gets", 0.25, 0.5),
+        Line("cached_us", "one worker: a read from `db.cache` with `max_stale=1`, p50", 0.15, 0.05),
+    ]),
+    workers_row("workers_incr", [
+        Line("incr_rate", "{workers} workers: `incr` of one key", 0.4, 1)]),
+]
+COUNTERS = replicas_row("counters", "C", [
+    Line("incr_leader_32_rate", "at the leader: `incr` of one key by 32 threads", 0.8, 1),
+    Line("lock_leader_us", "at the leader: take and release a free lock, p50", 2.4, 2),
+], base={"instead": "put"})
+
+# No call may fail during the deploy.
 FLEETS = [
     Row("fleet", fleets.changes, {"instances": 5, "rate": 100, "count": 10}, [
         Line("failed_calls", "a rolling deploy: failed puts"),
@@ -314,7 +337,7 @@ FLEETS = [
         Line("replaced_s", "kill -9 of a voter, until three voters answer again", 3, 1, True),
         Line("ready_s", "start of a new instance, until it is ready", 2, 0.3, True)], etcd=False),
     Row("spares", fleets.spares, {"members": 9, "seconds": 3}, [
-        Line("p50_us", "a single put with {members} members instead of 3, p50", 2.2, 1.1),
+        Line("p50_us", "a single put with {members} members instead of 3, p50", 1.3, 1.1),
     ], etcd=False, base={"members": 3}),
 ]
 
@@ -347,10 +370,11 @@ SINGLE = [
 ]
 
 ROWS = {row.name: row for row in (
-    KUBERNETES + CONDITIONS + WRITTEN + NATIVE + LONG + STORAGE + CALLS + REPLICAS + FLEETS
-    + SINGLE)}
+    KUBERNETES + CONDITIONS + WRITTEN + NATIVE + LONG + STORAGE + CALLS + REPLICAS + WORKERS
+    + [COUNTERS] + FLEETS + SINGLE)}
 ALIASES = {"kubernetes": "apiserver"}
-OWN_BUILD_ONLY = ("embedded", "fleet", "guard", *(row.name for row in CALLS + REPLICAS))
+OWN_BUILD_ONLY = ("embedded", "fleet", "guard", "counters",
+                  *(row.name for row in CALLS + REPLICAS + WORKERS))
 
 # What the suite `tenfold` changes in a row's plan. A node accepts at most 65,536 watches.
 MORE_KEYS: Plan = {"keys": 10 * KEYS}
@@ -372,6 +396,8 @@ SUITES = {
     "calls": CALLS,
     "replicas": REPLICAS,
     "fleets": FLEETS,
+    "workers": [ROWS["workers"], ROWS["spares"]],
+    "counters": [COUNTERS, ROWS["workers_incr"]],
     "tenfold": [ROWS[name] for name in TENFOLD],
     **{row.name: [row] for row in SINGLE},
 }

@@ -106,6 +106,15 @@ SECTIONS = [
         Each copy of the program is a client of its own NATS server, whose key/value bucket has
         three replicas. **This version of NATS does not sync a write** before it acknowledges it,
         and its leader answers a get without asking a quorum.""", level=3),
+    Section("Counters and locks", ["counters"], """
+        Three processes of a C program each embed a node. The column `base` has the same number of
+        threads making puts, so the ratio is the cost of the call beside that of a put."""),
+    Section("Python's workers, beside Redis", ["workers", "workers_incr"], """
+        Each worker is a process that opens one store with `shared=True`, as under gunicorn. The
+        node runs in a process that makes no calls, and has 1,000 values of 256 bytes. Redis is
+        called with redis-py through a Unix socket, and has `appendfsync always`, so both stores
+        sync every write. Neither is replicated. Redis's list is an `MGET`, and a read from
+        `db.cache` is compared with its get."""),
     Section("Fleets", ["fleet", "spares"], """
         {instances} instances of a Python application embed a node with `voters 3`, a cluster secret
         and one host name, and together make {rate} puts a second. A deploy replaces {count}

@@ -235,6 +235,7 @@ class Rows(Copy):
         self.rows_try("calls")
         self.rows_try("replicas")
         self.rows_try("fleets")
+        self.rows_try("--rows workers,workers_incr,counters")
         self.rows_try("--steady 100 --rows pods,requests,one_node,one_cpu,idle,embedded,get1m,api,"
                       "secure,watch,failover,freeze,watches,five,tree,steady,line10,catch_up,"
                       "million,as_etcd")

@@ -69,6 +69,10 @@ static void put_call(const caller_t *self) {
     CHECK(drax_put(store, self->key, strlen(self->key), value, sizeof value, NULL, NULL) == 0);
 }
 
+static void incr_call(const caller_t *) {
+    CHECK(drax_add(store, "hits", strlen("hits"), 1, NULL, NULL, NULL) == 0);
+}
+
 static void lock_call(const caller_t *self) {
     CHECK(drax_lock_take(self->lock, DRAX_FOREVER) == 0);
     CHECK(drax_lock_release(self->lock) == 0);
@@ -79,6 +83,8 @@ static call_fn *call_named(const char *work) {
         return get_call;
     if (strcmp(work, "put") == 0)
         return put_call;
+    if (strcmp(work, "incr") == 0)
+        return incr_call;
     CHECK(strcmp(work, "lock") == 0);
     return lock_call;
 }

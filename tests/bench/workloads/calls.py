@@ -33,6 +33,8 @@ ENVIRONMENT = {"LD_LIBRARY_PATH": ":".join(str(each.parent) for each in LIBRARIE
 def version(rival: str) -> str:
     if rival == "NATS":  # it prints "nats-server: v2.9.10"
         return load.program(["nats-server", "--version"])[0].decode().partition(": v")[2].strip()
+    if rival == "Redis":  # it prints "Redis server v=7.0.15 sha=..."
+        return load.program(["redis-server", "--version"])[0].decode().split()[2].removeprefix("v=")
     return load.program(["pkg-config", "--modversion", PACKAGES[rival]])[0].decode().strip()
 
 

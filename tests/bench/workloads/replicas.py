@@ -43,18 +43,11 @@ def process_start(trial: Trial, argv: list[str], folder: str,
     return process
 
 
-class Member:
-    def __init__(self, trial: Trial, language: str, store: str, port: int,
-                 ports: list[int]) -> None:
-        folder = trial.enter_context(tempfile.TemporaryDirectory(prefix="drax-bench-"))
-        if store == "NATS":
-            routes = [f"nats://127.0.0.1:{each + 1}" for each in ports]
-            config = NATS_CONFIG.format(port=port, route_port=port + 1, routes=routes)
-            Path(folder, "nats.conf").write_text(config, encoding="ascii")
-            process_start(trial, ["nats-server", "-c", "nats.conf"], folder, subprocess.DEVNULL)
-        peers = ",".join(f"127.0.0.1:{each}" for each in ports)
-        command = calls.command(language, HERE / "members/member")
-        self.process = process_start(trial, [*command, store, f"127.0.0.1:{port}", peers], folder)
+class Program:
+    """A process that answers each order with a line of numbers."""
+
+    def __init__(self, trial: Trial, argv: list[str], folder: str) -> None:
+        self.process = process_start(trial, argv, folder)
 
     def tell(self, order: str) -> None:
         print(order, file=self.process.stdin)
@@ -62,7 +55,7 @@ class Member:
     def answer(self) -> list[float]:
         assert self.process.stdout
         line = self.process.stdout.readline()
-        assert line, f"a member has ended with {self.process.wait()}"
+        assert line, f"a program has ended with {self.process.wait()}"
         return [float(word) for word in line.split()]
 
     def ask(self, order: str) -> list[float]:
@@ -70,7 +63,19 @@ class Member:
         return self.answer()
 
 
-def handover_us(holder: Member, waiter: Member, seconds: float) -> float:
+def member_start(trial: Trial, language: str, store: str, port: int, ports: list[int]) -> Program:
+    folder = trial.enter_context(tempfile.TemporaryDirectory(prefix="drax-bench-"))
+    if store == "NATS":
+        routes = [f"nats://127.0.0.1:{each + 1}" for each in ports]
+        config = NATS_CONFIG.format(port=port, route_port=port + 1, routes=routes)
+        Path(folder, "nats.conf").write_text(config, encoding="ascii")
+        process_start(trial, ["nats-server", "-c", "nats.conf"], folder, subprocess.DEVNULL)
+    peers = ",".join(f"127.0.0.1:{each}" for each in ports)
+    command = calls.command(language, HERE / "members/member")
+    return Program(trial, [*command, store, f"127.0.0.1:{port}", peers], folder)
+
+
+def handover_us(holder: Program, waiter: Program, seconds: float) -> float:
     """The median time from the start of a release until the waiter has the lock."""
     took_us: list[float] = []
     end = time.monotonic() + seconds
@@ -85,12 +90,12 @@ def handover_us(holder: Member, waiter: Member, seconds: float) -> float:
 
 
 def timed(trial: Trial, language: str, figures: list[str], seconds: float,
-          store: str = "drax") -> Figures:
+          store: str = "drax", instead: str = "") -> Figures:
     """A figure's name is WORK_PLACE_us for the median of one caller, or WORK_PLACE_CALLERS_rate.
     PLACE is `leader` or `follower`. A member that has had a watch stays different for a while, so
-    such figures must come last."""
+    such figures must come last. `instead` replaces the work of every figure, for a comparison."""
     ports = ports_find(MEMBERS, adjacent=2)
-    members = [Member(trial, language, store, port, ports) for port in ports]
+    members = [member_start(trial, language, store, port, ports) for port in ports]
     members[0].ask("fill")
     leader, follower, third = sorted(members, key=lambda each: each.ask("leads"), reverse=True)
     found = {}
@@ -100,7 +105,7 @@ def timed(trial: Trial, language: str, figures: list[str], seconds: float,
         if work == "handover":
             found[figure] = handover_us(third, member, seconds)
             continue
-        rate, *took_us = member.ask(f"{work} {callers[0] if callers else 1} {seconds:f}")
+        rate, *took_us = member.ask(f"{instead or work} {callers[0] if callers else 1} {seconds:f}")
         found[figure] = rate if unit == "rate" else statistics.median(took_us)
     assert leader.ask("leads") == [1], "the leader has changed"
     return found
