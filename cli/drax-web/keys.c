@@ -39,10 +39,6 @@ typedef struct walk {
 
 /* ---- requests to the node ---- */
 
-const char *web_user(const web_t *web) {
-    return web->settings.key[0] ? WEB_USER : NULL;
-}
-
 static int value_ask(const web_t *web, slice_t key, drax_result_t **out) {
     const request_option_t options[] = {{"stale", .on = true}, {"as", .text = web_user(web)}, {0}};
     return request_read(web->drax, "get", key, options, out);
@@ -138,25 +134,6 @@ static int walk_run(walk_t *self, slice_t after, slice_t find) {
 }
 
 /* ---- responses ---- */
-
-void grants_serve(exchange_t *exchange) {
-    drax_result_t *user;
-    int error = drax_user_get(exchange->web->drax, WEB_USER, NULL, &user);
-    if (error != 0 && error != DRAX_ERR_KEY_NOT_FOUND) {
-        exchange_fail(exchange, error);
-        return;
-    }
-    const drax_field_t *grants = drax_field_find(drax_result_map(user), "grants");
-    json_t *list = json_array();
-    for (size_t i = 0, size; i < drax_field_count(grants); i++) {
-        const drax_field_t *directory = drax_field_find(drax_field_at(grants, i), "directory");
-        const void *bytes = drax_field_bytes(directory, &size);
-        if (directory) /* a grant of a prefix has none */
-            (void) json_array_append_new(list, bytes_json(bytes, size));
-    }
-    drax_result_destroy(&user);
-    exchange_json(exchange, json_pack("{s:o}", "grants", list));
-}
 
 void keys_serve(exchange_t *exchange) {
     walk_t walk = {.web = exchange->web,

@@ -9,11 +9,11 @@
  *   changes.c   recent changes          as a client of all members
  *   keys.c      /api/keys, /api/value   as a client of this node
  *   locks.c     /api/locks              likewise
- *   history.c   /api/history            likewise
+ *   history.c   /api/history            likewise, with difference.c
  *   sizes.c     /api/sizes              likewise
  *   backup.c    the metrics of backups  likewise
+ *   grants.c    what the web UI may read
  *   search.c    which keys a search finds
- *   difference.c  what has changed between two values
  *   files.c     the web UI, from page/
  *   exchange.c  one request and its response
  *
@@ -76,9 +76,9 @@ void exchange_fail(exchange_t *self, int error);
 /* The bytes as a string in base64. NULL: out of memory. */
 json_t *bytes_json(const void *data, size_t size);
 
-/* The user whose rights apply, or NULL if the node has no cluster secret file (keys.c). */
+/* The user whose rights apply, or NULL if the node has no cluster secret file (grants.c). */
 const char *web_user(const web_t *web);
-/* Responds with the directories that the web UI may show (keys.c). */
+/* Responds with the directories that the web UI may show (grants.c). */
 void grants_serve(exchange_t *exchange);
 /* Returns 0 if the web UI may show `key`, even if that does not exist. Otherwise an error of
  * drax_get (keys.c). */

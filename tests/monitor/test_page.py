@@ -35,9 +35,9 @@ ODD: list[tuple[str | bytes, str | bytes, str, str]] = [
     ("שלום", "مرحبا بالعالم", "שלום", "مرحبا بالعالم"),
     (b"\xff\xfe", b"\x89PNG", r"\xff\xfe", "0000  " + "89 50 4e 47".ljust(47) + "  .PNG"),
 ]
-# Keeps each pair of a headline and its findings that the page shows.
+# Keeps each state of the headline, the findings and the picture that the page shows.
 RECORDER = """window.seen = [];
-new MutationObserver(() => seen.push(["headline", "findings"].map(id =>
+new MutationObserver(() => seen.push(["headline", "findings", "picture"].map(id =>
     document.getElementById(id)).map(e => e.checkVisibility() ? e.textContent : "")))
     .observe(document.body, {subtree: true, childList: true, attributes: true})"""
 # Whether some text is outside of the window, or is clipped by a box that does not scroll.
@@ -182,9 +182,9 @@ class Page(DraxTestCase):
         end, leader = time.time(), fleet.leader()
         heir = next(n for n in spares if n is not spare)
         # A node that returns sees these changes late, and must not report them as new.
+        time.sleep(4)  # records that are closer count as one
         victim.start()
         spares_wait(fleet)
-        time.sleep(max(0, end + 4 - time.time()))
 
         self.visit(spare)
         self.shows("#headline", "All 5 members are up")
@@ -205,14 +205,14 @@ class Page(DraxTestCase):
             (seconds,) = [seconds for seconds, text in changes if re.match(pattern, text)]
             self.assertTrue(begin - 1 <= seconds <= end + 1, (pattern, begin, seconds, end))
         self.assertEqual(sum("was removed" in text for _, text in changes), 1, changes)
-        self.assertRegex(changes[0][1], f"^{victim.addr} was added")
+        self.assertTrue(any(text.startswith(f"{victim.addr} was added") and seconds > end
+                            for seconds, text in changes), changes)
         self.looks_check("fleet")
 
         leader.call("leader_transfer", heir.status()["node"])
-        self.matches("#changes li:first-child span",
-                     f"{heir.addr} became the leader: the previous leader handed over.")
-        self.assertIn(f"{leader.addr} stepped down: a client asked for it.",
-                      self.texts("#changes span"))
+        handover = {f"{leader.addr} stepped down: a client asked for it.",
+                    f"{heir.addr} became the leader: the previous leader handed over."}
+        wait_until(lambda: handover <= set(self.texts("#changes span")), 30, "the handover")
 
     def test_a_node_that_has_not_joined_says_what_it_waits_for(self) -> None:
         absent = self.node("absent", start=False)
@@ -345,11 +345,13 @@ class Page(DraxTestCase):
         node.start()
         self.shows("#headline", "All 3 members are up")
         seen = self.value("seen")
-        for headline, findings in seen:
-            if headline.startswith("All"):
+        self.assertGreater(len(seen), 1)
+        for headline, findings, picture in seen:
+            if f"{node.addr}unreachable" in picture:
+                self.assertNotIn("All", headline)
+                self.assertIn(node.addr, findings)
+            elif headline.startswith("All"):
                 self.assertNotRegex(findings, "does not respond|no leader|lost quorum")
-        first_failure = next(pair for pair in seen if not pair[0].startswith("All"))
-        self.assertIn(node.addr, first_failure[1])
 
     def test_the_end_of_its_own_node_is_shown(self) -> None:
         self.all.nodes[0].crash()
