@@ -302,6 +302,7 @@ class Client(_store.Store):
         """Returns a lock that is not acquired yet. It expires `ttl` after its last renewal.
 
         `on_lost` is called with the lock, in another thread, if a grant is lost before its release.
+        Acquiring raises KeyExists if the key expires, or if `value` would replace its data.
         """
         return Lock(self, key, ttl, value, timeout, on_lost)
 
