@@ -16,7 +16,7 @@
 
 #define CONTROL_SOCKET "run/control.ipc"
 constexpr int CONTROL_BACKLOG = 32;
-/* A process that is stopped during its request delays the standby's thread by this long. */
+/* Each connection whose process is stopped during its request delays the standby by this long. */
 constexpr suseconds_t CONTROL_PATIENCE_US = 100'000;
 
 typedef struct place {

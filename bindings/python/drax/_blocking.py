@@ -347,7 +347,8 @@ class Client(_store.Store):
         """Loads a directory into a cache. Raises Unavailable if that takes more than `timeout`.
 
         `max_stale`: a read has every write that was acknowledged more than this many seconds before
-        it, or raises Unavailable after `timeout`. To know that, one read in each such period syncs.
+        it, or raises Unavailable after `timeout`. To know that, a read syncs if the last sync is
+        older than the bound.
         """
         cache = Cache(self, directory, timeout, max_stale)
         cache._begin()
