@@ -152,6 +152,29 @@ static bool is_turned_away(const gateway_actor_t *self, const envelope_t *envelo
     return kind == METHOD_KIND_WRITE || (kind == METHOD_KIND_READ && !request->stale);
 }
 
+/* Answers a direct get (actors/life/direct.h) for another process of the host. That checks no
+ * rights, so it is only for an administrator. It also skips admission, so it ends as soon as the
+ * client falls behind with its responses. */
+static bool direct_try(gateway_actor_t *self, envelope_t **envelope, const request_t *request,
+                       slice_t payload) {
+    const gateway_options_t *options = &self->node.options;
+    if (!options->direct || request->sender.kind != SENDER_LOCAL ||
+        request_kind(request) != METHOD_KIND_READ)
+        return false;
+    buffer_t response = {};
+    const slice_t outcome =
+        options->direct(options->direct_hint, gateway_actor_bypass(self), payload, &response);
+    account_t *account = outcome.size ? pendings_account(self->pendings, *envelope) : nullptr;
+    const bool answers = account && !account->unsent;
+    if (answers) {
+        gateway_respond(&self->answers, account, *envelope, request->msgid, outcome);
+        *envelope = nullptr;
+        account_settle(self->pendings, account);
+    }
+    buffer_free(&response);
+    return answers;
+}
+
 void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t payload,
                            uint64_t now_ms) {
     request_t request;
@@ -192,7 +215,8 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
         const char *why = availability_text(self->node.probe.availability);
         refuse(self, envelope, request.msgid, RPC_UNAVAILABLE, REASON_ASIDE,
                self->node.raft.problem[0] ? self->node.raft.problem : why);
-    } else if (gateway_request_open(self, envelope, &request, payload) != 0) {
+    } else if (!direct_try(self, envelope, &request, payload) &&
+               gateway_request_open(self, envelope, &request, payload) != 0) {
         refuse(self, envelope, request.msgid, RPC_UNAVAILABLE, REASON_BUSY,
                "too many requests are waiting");
     }

@@ -60,6 +60,15 @@ typedef struct gateway_facts {
     bool disk_awaited; /* by storage, now or a moment ago */
 } gateway_facts_t;
 
+/* Which gets may bypass the gateway (actors/life/direct.h), because it and raft would let them
+ * through at once. */
+typedef enum { GATEWAY_GETS_NONE, GATEWAY_GETS_STALE, GATEWAY_GETS_ALL } gateway_gets_t;
+
+typedef struct gateway_bypass {
+    gateway_gets_t gets;
+    uint64_t revision; /* a get must show no later one, or a `status` after it would go back */
+} gateway_bypass_t;
+
 typedef struct gateway_options {
     const post_t *post;
     const log_t *log;
@@ -89,6 +98,9 @@ typedef struct gateway_options {
     /* For how long that connection has received nothing; 0 if that is not known. May be NULL. */
     uint64_t (*line_silence_ms)(uint64_t line);
     void *hint;
+    /* As direct_gateway_answer. NULL if storage runs in another process. */
+    slice_t (*direct)(void *hint, gateway_bypass_t allowed, slice_t request, buffer_t *out);
+    void *direct_hint;
 } gateway_options_t;
 
 int gateway_actor_new(gateway_actor_t **out, const gateway_options_t *options);
@@ -112,15 +124,6 @@ void gateway_actor_connections(gateway_actor_t *self, const sender_t *largest, p
 bool gateway_actor_unused(const gateway_actor_t *self);
 etcd_policy_t gateway_etcd_policy(const gateway_actor_t *self);
 gateway_facts_t gateway_actor_facts(const gateway_actor_t *self);
-
-/* Which gets may bypass the gateway (actors/life/direct.h), because it and raft would let them
- * through at once. */
-typedef enum { GATEWAY_GETS_NONE, GATEWAY_GETS_STALE, GATEWAY_GETS_ALL } gateway_gets_t;
-
-typedef struct gateway_bypass {
-    gateway_gets_t gets;
-    uint64_t revision; /* a get must show no later one, or a `status` after it would go back */
-} gateway_bypass_t;
 
 gateway_bypass_t gateway_actor_bypass(const gateway_actor_t *self);
 

@@ -63,6 +63,20 @@ slice_t direct_answer(storage_actor_t *storage, gateway_bypass_t allowed, slice_
                                            : (slice_t){NULL, 0};
 }
 
+slice_t direct_gateway_answer(void *hint, gateway_bypass_t allowed, slice_t request,
+                              buffer_t *out) {
+    direct_t *self = hint;
+    if (!self->storage || pthread_mutex_trylock(&self->queue) != 0)
+        return (slice_t){};
+    pthread_mutex_lock(&self->lock);
+    storage_actor_t *storage = self->storage;
+    const slice_t outcome =
+        storage ? direct_answer(storage, allowed, request, clock_now_ms(), out) : (slice_t){};
+    pthread_mutex_unlock(&self->lock);
+    pthread_mutex_unlock(&self->queue);
+    return outcome;
+}
+
 static bool locked_get(direct_t *self, const request_t *get, zmq_msg_t *response) {
     storage_actor_t *storage = self->storage;
     if (!storage)

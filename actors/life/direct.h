@@ -44,7 +44,11 @@ void direct_allow(direct_t *self, gateway_bypass_t allowed);
 /* For any thread. If it returns true, it has initialized `response`. */
 bool direct_get(direct_t *self, slice_t request, zmq_msg_t *response);
 
-/* The same without threads or a clock, for the simulator. It appends the response to `out`, and
+/* As direct_answer, for the gateway's thread, which serves the host's other processes with it. It
+ * does not wait for another caller. */
+slice_t direct_gateway_answer(void *self, gateway_bypass_t allowed, slice_t request, buffer_t *out);
+
+/* A direct get without threads or a clock, for the simulator. It appends the response to `out`, and
  * returns the outcome within that. The outcome is empty if there is no response. */
 slice_t direct_answer(storage_actor_t *storage, gateway_bypass_t allowed, slice_t request,
                       uint64_t now_ms, buffer_t *out);

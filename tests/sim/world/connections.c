@@ -75,27 +75,35 @@ static envelope_t *envelope_make(uint64_t id) {
     return envelope;
 }
 
+slice_t connection_direct(void *hint, gateway_bypass_t allowed, slice_t request, buffer_t *out) {
+    const process_t *gateway = hint;
+    world_t *world = gateway->world;
+    const process_t *storage = world_process(world, gateway->machine->slot, ACTOR_STORAGE);
+    if (!storage->alive || world->now_us < storage->busy_us)
+        return (slice_t){};
+    const slice_t outcome = direct_answer(storage->storage, allowed, request,
+                                          machine_clock_ms(storage->machine, world->now_us), out);
+    world->counts.direct_gets += outcome.size != 0;
+    return outcome;
+}
+
 /* Every second connection of an administrator is like that of an embedded node's host. Its gets are
  * answered between storage's turns if they can be, and are judged like all others. */
 static bool direct_try(world_t *self, const connection_t *connection, slice_t payload) {
     const uint64_t id = connection_id(self, connection);
     const sender_t *sender = connection->listener.sender;
     process_t *gateway = world_process(self, connection->slot, ACTOR_GATEWAY);
-    const process_t *storage = world_process(self, connection->slot, ACTOR_STORAGE);
     if (id % 2 || (self->schedule->keyed && sender && sender->kind == SENDER_USER))
         return false;
-    if (!gateway->alive || gateway->life != connection->life || !storage->alive ||
-        self->now_us < storage->busy_us)
+    if (!gateway->alive || gateway->life != connection->life)
         return false;
     buffer_t response = {0};
     const slice_t outcome =
-        direct_answer(storage->storage, gateway_actor_bypass(gateway->gateway), payload,
-                      machine_clock_ms(storage->machine, self->now_us), &response);
+        connection_direct(gateway, gateway_actor_bypass(gateway->gateway), payload, &response);
     if (outcome.size) {
         envelope_t *envelope = envelope_make(id);
         (void) connection_respond(gateway, envelope, (slice_t){response.data, response.size}, NULL);
         free(envelope);
-        self->counts.direct_gets++;
     }
     buffer_free(&response);
     return outcome.size != 0;

@@ -397,7 +397,9 @@ static int gateway_make(process_t *self) {
                                  .peers = self->machine->joining.peers,
                                  .keys = self->world->schedule->keyed ? &keys : NULL,
                                  .respond = connection_respond,
-                                 .hint = self};
+                                 .hint = self,
+                                 .direct = connection_direct,
+                                 .direct_hint = self};
     int rc = gateway_actor_new(&self->gateway, &options);
     self->self = self->gateway;
     return rc;

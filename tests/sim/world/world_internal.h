@@ -459,6 +459,8 @@ uint64_t connection_open(machine_t *machine, const listener_t *listener);
 /* A request of the world's own, about one key; `value` may be NULL. */
 void connection_ask(world_t *self, uint64_t id, uint32_t msgid, const char *method, const char *key,
                     const char *value);
+/* As gateway_options_t.direct, whose hint is the gateway's process. */
+slice_t connection_direct(void *hint, gateway_bypass_t allowed, slice_t request, buffer_t *out);
 int connection_respond(void *hint, const envelope_t *envelope, slice_t response, payload_t *holder);
 void connections_gateway_ended(machine_t *self);
 void connections_break(machine_t *self);

@@ -76,6 +76,7 @@ void client_sends_bytes(fixture_t *f, char client, slice_t payload) {
     envelope->id_size = 1;
     memcpy(envelope->bytes, frames, sizeof frames);
     envelope->bytes[2] = (uint8_t) client;
+    envelope->sender.kind = f->sender;
     gateway_actor_request(f->gateway, &envelope, payload, f->now_ms);
     assert_null(envelope);
 }

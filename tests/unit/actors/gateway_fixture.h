@@ -25,6 +25,7 @@ typedef struct fixture {
     unsigned log_lines;
     char log_line[1024]; /* the last one */
     uint64_t now_ms;
+    sender_kind_t sender; /* of every client */
     char refusing; /* this client takes no answers */
     int refusing_code;
     size_t max_answer_bytes; /* a larger answer gets DRAX_EAGAIN; 0: no limit */

@@ -1,6 +1,7 @@
-/* test_gateway_alone.c: when the reads of a sole member skip raft. */
+/* test_gateway_alone.c: when the reads of a sole member skip raft, or storage's thread too. */
 #include "actors/gateway/internal.h"
 #include "tests/support/test.h"
+#include "tests/support/text_msgpack.h"
 #include "tests/unit/actors/gateway_fixture.h"
 
 #define GET "[0, 1, \"get\", [\"k\"]]"
@@ -82,6 +83,50 @@ static void a_probe_needs_raft(void **state) {
     assert_false(fake_post_expect(&f->post, MESSAGE_QUERY)->query.alone);
 }
 
+static slice_t direct_hit(void *, gateway_bypass_t allowed, slice_t, buffer_t *out) {
+    if (allowed.gets == GATEWAY_GETS_ALL)
+        text_msgpack(out, "nil {\"direct\": true}");
+    return (slice_t){out->data, out->size};
+}
+
+/* Sends a get, and returns whether it goes to storage's thread. */
+static bool get_asks_storage(fixture_t *f, sender_kind_t sender) {
+    f->gateway->node.options.direct = direct_hit;
+    f->sender = sender;
+    client_sends(f, (char) ('A' + sender), GET);
+    turn(f);
+    return fake_post_find(&f->post, MESSAGE_QUERY) != NULL;
+}
+
+static void only_a_local_client_gets_a_direct_answer(void **state) {
+    fixture_t *f = *state;
+    assert_false(get_asks_storage(f, SENDER_LOCAL));
+    answer_expected(f, 'A' + SENDER_LOCAL, "[1, 1, nil, {\"direct\": true}]");
+    assert_true(get_asks_storage(f, SENDER_ANYBODY));
+    no_answer_expected(f);
+}
+
+static void direct_answers_end_with_the_leadership(void **state) {
+    fixture_t *f = *state;
+    status_comes(f, GATEWAY_NODE + 1, 3);
+    assert_true(get_asks_storage(f, SENDER_LOCAL));
+    no_answer_expected(f);
+}
+
+static void a_client_that_falls_behind_gets_no_more_direct_answers(void **state) {
+    fixture_t *f = *state;
+    f->refusing = 'A' + SENDER_LOCAL;
+    f->refusing_code = DRAX_EAGAIN;
+    for (int i = 0; i < 2; i++)
+        assert_false(get_asks_storage(f, SENDER_LOCAL)); /* the second waits for admission */
+    f->refusing = 0;
+    turn_at(f, f->now_ms + 100);
+    answer_expected(f, 'A' + SENDER_LOCAL, "[1, 1, nil, {\"direct\": true}]");
+    no_answer_expected(f);
+    turn(f);
+    assert_non_null(fake_post_find(&f->post, MESSAGE_QUERY));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, fixture_destroy)
 
 int main(void) {
@@ -93,6 +138,9 @@ int main(void) {
         TEST(so_does_a_leader_that_removes_itself),
         TEST(so_does_a_node_whose_probes_fail),
         TEST(a_probe_needs_raft),
+        TEST(only_a_local_client_gets_a_direct_answer),
+        TEST(direct_answers_end_with_the_leadership),
+        TEST(a_client_that_falls_behind_gets_no_more_direct_answers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
