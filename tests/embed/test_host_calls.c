@@ -83,7 +83,8 @@ static void test_a_lock_names_its_process(void **state) {
 static long newest_thread(void) {
     DIR *tasks = opendir("/proc/self/task");
     long newest = 0;
-    assert_non_null(tasks);
+    if (!tasks)
+        abort();
     for (const struct dirent *task; (task = readdir(tasks)) != NULL;) /* in the order of creation */
         newest = strtol(task->d_name, NULL, 10);
     (void) closedir(tasks);
@@ -96,7 +97,8 @@ static long sleeps_of(long thread) {
     long sleeps = -1;
     snprintf(path, sizeof path, "/proc/self/task/%ld/status", thread);
     FILE *status = fopen(path, "r");
-    assert_non_null(status);
+    if (!status)
+        abort();
     while (fgets(line, sizeof line, status))
         if (strncmp(line, name, strlen(name)) == 0)
             sleeps = strtol(line + strlen(name), NULL, 10);

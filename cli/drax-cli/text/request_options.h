@@ -10,8 +10,8 @@
 typedef struct request_option {
     const char *name;
     bool on;
-    uint64_t number;
     bool zero;
+    uint64_t number;
     const char *text;
     slice_t key;
 } request_option_t;

@@ -20,7 +20,7 @@
 #include <string.h>
 
 #include "broker/base/minmax.h"
-#include "broker/rpc/rpc.h"
+#include "broker/limits.h"
 #include "cli/libdrax/options.h"
 #include "cli/libdrax/watch.h"
 
@@ -235,14 +235,17 @@ static call_t *copy_call(const drax_cache_t *self) {
 static void copy_ask(void *cache) {
     drax_cache_t *self = cache;
     drax_t *client = self->watch->client;
-    uint8_t start[LIMIT_KEY_BYTES + 1], end[sizeof start];
-    if (self->directory_size > LIMIT_KEY_BYTES || copy_call(self))
+    uint8_t start[LIMIT_KEY_BYTES], end[sizeof start];
+    size_t size = self->directory_size;
+    size -= size > 0 && self->directory[size - 1] == '/';
+    if (size >= sizeof start || copy_call(self))
         return;
-    size_t size =
-        rpc_directory_prefix((slice_t){self->directory, self->directory_size}, start).size;
-    memcpy(end, start, size);
-    if (size > 0)
-        end[size - 1]++; /* the byte after the slash */
+    if (size > 0) { /* otherwise it is the whole store */
+        memcpy(start, self->directory, size);
+        memcpy(end, self->directory, size);
+        start[size] = '/';
+        end[size++] = '/' + 1;
+    }
     const drax_options_t options = {.stale = true, .whole = true, .uncounted = true};
     const call_spec_t spec = {
         .method = "range",

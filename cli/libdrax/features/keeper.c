@@ -85,10 +85,10 @@ int keeper_attempt_begin(drax_keeper_t *self, drax_done_fn *done, void *arg) {
     int error = detail_set(client, client_refusal(client), NULL);
     if (error == 0)
         error = client_threads_start(client, 1);
-    if (error == 0 && !(self->attempt = calloc(1, sizeof *self->attempt)))
-        error = detail_set(client, DRAX_ERR_NO_MEMORY, NULL);
     if (error != 0)
         return error;
+    if (!(self->attempt = calloc(1, sizeof *self->attempt)))
+        return detail_set(client, DRAX_ERR_NO_MEMORY, NULL);
     self->attempt->done = done;
     self->attempt->arg = arg;
     client->submitted += done != NULL;

@@ -210,7 +210,9 @@ static void answer_await(fixture_t *f, method_t method) {
     size_t at = 0;
     for (uint64_t end_ms = clock_now_ms() + PATIENCE_MS;; (void) drax_poll(f->drax, 10)) {
         assert_true(clock_now_ms() < end_ms);
-        if (at < gateway_count(f->gateway) && gateway_entry(f->gateway, at++).method == method)
+        if (at == gateway_count(f->gateway))
+            continue;
+        if (gateway_entry(f->gateway, at++).method == method)
             break;
     }
     round_trip(f);
