@@ -6,6 +6,7 @@ import multiprocessing
 import pathlib
 import tarfile
 import tempfile
+import types
 import unittest.mock
 import warnings
 from concurrent.futures import ThreadPoolExecutor
@@ -92,6 +93,19 @@ class Backend(unittest.TestCase):
             cache.set("n", 1)
             self.assertEqual((cache.incr("n"), cache.get("n")), (2, 2))
 
+    def test_an_incr_that_always_loses_pauses_and_times_out(self) -> None:
+        def overtaken(data: bytes) -> float:
+            conflicts.append(self.db.put("django/:1:n", data))
+            assert len(conflicts) < 200, "it neither pauses nor ends"
+            return json.loads(data)
+
+        conflicts: list[int] = []
+        cache = backend(timeout=2, serializer=types.SimpleNamespace(dumps=str, loads=overtaken))
+        self.db.put("django/:1:n", "0.5")
+        with cache.get_client():
+            self.assertRaises(drax.Timeout, cache.incr, "n")
+        self.assertEqual(self.db.get("django/:1:n"), b"0.5")
+
     def test_a_failed_incr_changes_nothing(self) -> None:
         self.cache.set("text", "7")
         self.assertRaises(TypeError, self.cache.incr, "text")
@@ -168,4 +182,6 @@ class Backend(unittest.TestCase):
         for location in "", "127.0.0.1:2380", "redis://127.0.0.1/0":
             self.assertRaisesRegex(ImproperlyConfigured, "LOCATION", DraxCache, location, {})
         self.assertRaises(ImproperlyConfigured, backend, endpoints=HOME.name)
+        self.assertRaisesRegex(ImproperlyConfigured, "shared", backend, shared=False)
+        self.assertIs(backend(shared=True).get_client(), self.db)
         self.assertRaisesRegex(drax.Usage, "votres", backend(votres=3).get, "k")

@@ -11,10 +11,12 @@ import hashlib
 import multiprocessing.util
 import os
 import pickle
+import random
 import re
 import shutil
 import sys
 import tempfile
+import time
 import urllib.parse
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from typing import Any
@@ -26,16 +28,19 @@ from django.utils.module_loading import import_string
 
 from . import txn
 from ._blocking import Client, connect, open
-from .errors import InvalidArgument, KeyExists, KeyNotFound, TooLarge, UnknownMethod
+from ._sleep import now
+from .errors import InvalidArgument, KeyExists, KeyNotFound, Timeout, TooLarge, UnknownMethod
 
 __all__ = ["DraxCache"]
 
 _KEY_BYTES_MAX = 4095  # one below the protocol's limit, because the key's range must end after it
 _TXN_OPERATIONS_MAX = 1024
 _INT64 = range(-(2**63), 2**63)
+_CONFLICT_PAUSE_S = 0.002, 0.064  # the longest pause after the first conflict, and after any
 _ADDRESS = re.compile(r"\w+://.*|[^/]*:\d+")
 
 _clients: dict[Hashable, Client] = {}
+_random = random.SystemRandom()  # it differs after a fork, and leaves the site's seed alone
 
 
 class _Serializer:
@@ -96,6 +101,8 @@ class DraxCache(BaseCache):
                 "DraxCache needs either a data directory in LOCATION, or the addresses of a "
                 'cluster in OPTIONS, such as {"endpoints": "10.0.0.1:2380"}'
             )
+        if not self._options.pop("shared", True):
+            raise ImproperlyConfigured("DraxCache always opens its store with shared=True")
         serializer = self._options.pop("serializer", _Serializer)
         serializer = import_string(serializer) if isinstance(serializer, str) else serializer
         self._serializer = serializer() if callable(serializer) else serializer
@@ -115,7 +122,7 @@ class DraxCache(BaseCache):
 
     def _store_open(self) -> Client:
         if self._home:
-            return open(self._home, **{"shared": True, **self._options})
+            return open(self._home, shared=True, **self._options)
         return connect(**self._options)
 
     def _key(self, key: object, version: int | None) -> bytes:
@@ -214,6 +221,8 @@ class DraxCache(BaseCache):
                 if done := db.txn([txn.exists(name)], [txn.incr(name, delta)]):
                     return done.results[0]
                 raise ValueError(f"Key '{key}' not found")
+        pause, longest = _CONFLICT_PAUSE_S
+        deadline = now() + db._engine.timeout
         while True:
             try:
                 old = db.pair(name)
@@ -223,6 +232,10 @@ class DraxCache(BaseCache):
             write = txn.put(name, self._dumps(total), keep_lease=True)
             if db.txn([txn.index(name, "=", old.index)], [write]):
                 return total
+            if now() >= deadline:
+                raise Timeout(f"other clients kept changing the key '{key}', so nothing was added")
+            time.sleep(_random.uniform(0, pause))
+            pause = min(2 * pause, longest)
 
     async def aincr(self, key: object, delta: Any = 1, version: int | None = None) -> Any:
         """Django's own `aincr` reads and then writes, and so is not atomic."""
