@@ -13,6 +13,8 @@
  */
 #include "store/state/internal.h"
 
+#include <assert.h>
+
 #include "broker/error.h"
 #include "broker/message/block.h"
 
@@ -71,6 +73,7 @@ static int due_read(const merge_t *walk, due_kind_t kind, uint64_t *due_ms, expi
 }
 
 static int due_find(state_t *self, due_kind_t kind) {
+    assert(kind < DUE_KINDS);
     merge_t walk;
     expire_item_t item;
     state_walk(self, &walk);
