@@ -194,3 +194,50 @@ bool location_source(const location_t *target, unsigned port, char out[LIMIT_ADD
     const char *source = endpoint + SCHEME_BYTES;
     return found && !address_wildcard(source) && address_with_port(out, source, port) == 0;
 }
+
+static int route_rank(location_kind_t kind) {
+    return kind == LOCATION_HERE ? 2 : kind == LOCATION_ELSEWHERE;
+}
+
+static bool route_is_better(const location_t *target, const location_t *best) {
+    if (route_rank(target->kind) != route_rank(best->kind))
+        return route_rank(target->kind) > route_rank(best->kind);
+    return !best->number[0] || strcmp(target->number, best->number) < 0;
+}
+
+static location_route_t route_choose(const struct ifaddrs *interfaces, const lookup_t *lookup,
+                                     unsigned port) {
+    location_route_t route = {.resolved = true};
+    location_t best = {.kind = LOCATION_UNKNOWN};
+    char endpoint[ENDPOINT_BYTES], source[LIMIT_ADDR_BYTES];
+    bool truncated;
+    for (size_t i = 0; i < lookup_count(lookup, &truncated); i++) {
+        (void) lookup_take(lookup, i, endpoint);
+        const location_t target = number_locate(interfaces, endpoint + SCHEME_BYTES);
+        if (!location_source(&target, port, source))
+            continue;
+        if (route_rank(target.kind) && route_rank(best.kind) && strcmp(source, route.source) != 0)
+            route.several = true;
+        if (route_is_better(&target, &best)) {
+            best = target;
+            memcpy(route.source, source, sizeof source);
+        }
+    }
+    return route;
+}
+
+location_route_t location_route(const char *name, unsigned port, unsigned wait_ms) {
+    location_route_t route = {};
+    struct ifaddrs *interfaces;
+    char first[ENDPOINT_BYTES];
+    lookup_t *lookup;
+    if (lookup_new(&lookup, name) != 0)
+        return route;
+    lookup_wait(lookup, clock_now_ms() + wait_ms);
+    if (lookup_take(lookup, 0, first) == 0 && getifaddrs(&interfaces) == 0) {
+        route = route_choose(interfaces, lookup, port);
+        freeifaddrs(interfaces);
+    }
+    lookup_destroy(&lookup);
+    return route;
+}

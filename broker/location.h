@@ -48,4 +48,16 @@ bool location_unserved(const lookup_t *lookup);
  * nothing. Returns false if there is no route. */
 bool location_source(const location_t *target, unsigned port, char out[LIMIT_ADDR_BYTES]);
 
+/* How this machine reaches the nodes under a host name. */
+typedef struct location_route {
+    bool resolved;
+    char source[LIMIT_ADDR_BYTES]; /* this machine's address for them; "": there is no route */
+    bool several;                  /* it reaches some of them from another address */
+} location_route_t;
+
+/* Blocks for at most `wait_ms`. `source` gets `port`. It is the lowest address of the name that is
+ * this machine's, or else the source of the route to its lowest address. So machines that are on
+ * the same networks choose the same network. */
+location_route_t location_route(const char *name, unsigned port, unsigned wait_ms);
+
 #endif

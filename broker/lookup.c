@@ -10,6 +10,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "broker/thread.h"
 
@@ -20,13 +21,14 @@ struct lookup {
     char address[LIMIT_ADDR_BYTES];
     size_t count; /* the thread writes this and the following fields before it sets `ended` */
     bool truncated;
-    char endpoints[LOOKUP_ADDRESSES][ENDPOINT_BYTES];
+    char (*endpoints)[ENDPOINT_BYTES];
 };
 
 static void unref(lookup_t *self) {
     if (atomic_fetch_sub(&self->refs, 1) != 1)
         return;
     (void) close(self->fd);
+    free(self->endpoints);
     free(self);
 }
 
@@ -42,6 +44,20 @@ static void addresses_add(lookup_t *self, const struct addrinfo *found, int fami
     }
 }
 
+/* Without memory, the lookup finds nothing. */
+static void addresses_take(lookup_t *self, const struct addrinfo *found) {
+    size_t count = 1;
+    for (const struct addrinfo *each = found->ai_next; each; each = each->ai_next)
+        count++;
+    self->endpoints = calloc(MIN_OF(count, LOOKUP_ADDRESSES), ENDPOINT_BYTES);
+    if (!self->endpoints)
+        return;
+    /* A node that listens on a host name uses IPv4, unless the name has no IPv4 address. */
+    addresses_add(self, found, AF_INET);
+    if (self->count == 0)
+        addresses_add(self, found, AF_INET6);
+}
+
 static void *lookup_run(void *hint) {
     lookup_t *self = hint;
     struct addrinfo *found = NULL;
@@ -50,10 +66,7 @@ static void *lookup_run(void *hint) {
     memcpy(host, self->address, sizeof host);
     *strrchr(host, ':') = '\0';
     if (getaddrinfo(host, NULL, &hints, &found) == 0) {
-        /* A node that listens on a host name uses IPv4, unless the name has no IPv4 address. */
-        addresses_add(self, found, AF_INET);
-        if (self->count == 0)
-            addresses_add(self, found, AF_INET6);
+        addresses_take(self, found);
         freeaddrinfo(found);
     }
     atomic_store(&self->ended, true);

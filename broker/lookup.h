@@ -9,7 +9,8 @@
 
 #include "broker/address.h"
 
-#define LOOKUP_ADDRESSES 16u
+/* A response of a name server has at most 64 KiB, and 16 bytes for each address. */
+#define LOOKUP_ADDRESSES 4096u
 
 typedef struct lookup lookup_t;
 

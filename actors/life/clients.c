@@ -74,15 +74,15 @@ static int options_set(void *context, void *socket, const char *address) {
     rc |= option_set(socket, ZMQ_TCP_MAXRT, CLIENTS_VANISHED_S * 1000);
     /* Many clients that come back at once (a gateway's restart) find room to wait. */
     rc |= option_set(socket, ZMQ_BACKLOG, 1024);
-    /* Both families for *; elsewhere only addresses in brackets are IPv6. */
-    rc |= option_set(socket, ZMQ_IPV6, address && (address[0] == '*' || address_ipv6(address)));
     return rc ? DRAX_EIO : 0;
 }
 
 static int port_bind(void *socket, const char *address, char *detail, size_t detail_size) {
     char endpoint[ENDPOINT_BYTES];
     transport_bind_endpoint(endpoint, address);
-    if (zmq_bind(socket, endpoint) == 0)
+    /* Both families for *. A host name may have resolved to an IPv6 address. */
+    const bool ipv6 = address[0] == '*' || strchr(endpoint, '[');
+    if (option_set(socket, ZMQ_IPV6, ipv6) == 0 && zmq_bind(socket, endpoint) == 0)
         return 0;
     int error = errno;
     snprintf(detail, detail_size, "cannot listen on %s%s: %s%s", address,

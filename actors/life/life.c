@@ -259,6 +259,9 @@ static int storage_make(life_t *self, char *detail, size_t detail_size) {
                  "may go unnoticed",
                  directory);
     home_mount_note(self->options.settings);
+    const char *home = self->options.home;
+    if (settings_address_note(self->options.settings, home))
+        owner_give_new(home, layout_path(home, SETTINGS_ADDRESS_NOTE).text);
     char exposed[LIMIT_ADDR_BYTES];
     bool etcd_guarded = self->options.settings->etcd[0] &&
                         !settings_etcd_unguarded(self->options.settings, exposed);

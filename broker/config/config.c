@@ -34,7 +34,7 @@ static int environment_read(loading_t *self);
 static int config_read(loading_t *self);
 static int defaults_fill(loading_t *self);
 static bool wants_addr_chosen(const loading_t *self);
-static void place_default(loading_t *self);
+static int place_default(loading_t *self);
 static int home_default(loading_t *self);
 static void witness_default(loading_t *self);
 static int path_make_absolute(loading_t *self, setting_t setting, char *given);
@@ -240,7 +240,7 @@ static int defaults_fill(loading_t *self) {
     if (!rc && settings_follows_name(settings) && !location_loopback(settings->peers[0]))
         rc = fleet_place(self, wants_addr_chosen(self));
     else if (!rc)
-        place_default(self);
+        rc = place_default(self);
     if (rc)
         return rc;
     if (self->origins[SETTING_RAFT_ADDR] == ORIGIN_DEFAULT && raft_addr_default(settings))
@@ -264,7 +264,7 @@ static int peer_order(const void *a, const void *b) {
 }
 
 /* Everybody writes the same list in another order: often themselves first. */
-size_t settings_peers_sort(setting_peers_t peers, size_t count) {
+size_t settings_peers_sort(setting_address_t *peers, size_t count) {
     size_t kept = 0;
     qsort(peers, count, sizeof peers[0], peer_order);
     for (size_t i = 0; i < count; i++)
@@ -301,23 +301,29 @@ static bool wants_addr_chosen(const loading_t *self) {
 }
 
 /* Whoever is in his own list listens there, and is known to others by that. */
-static void place_default(loading_t *self) {
+static int place_default(loading_t *self) {
     settings_t *settings = self->settings;
     bool addr = self->origins[SETTING_ADDR] != ORIGIN_DEFAULT;
     bool advertise = self->origins[SETTING_ADVERTISE] != ORIGIN_DEFAULT;
     bool listed = settings->peer_count > 1;
     bool chooses = settings->peer_count && wants_addr_chosen(self) && !store_stays_open(settings);
     if ((!listed && !chooses) || (addr && (advertise || !address_wildcard(settings->addr))))
-        return;
+        return 0;
     settings->unplaced = true;
-    if (!self->looks_up)
-        return;
+    /* The instances of a fleet all have the same settings, also if they embed their nodes. */
+    const bool embedded_fleet = self->embedded && settings->voters && !self->stopped;
+    if (!self->looks_up && !embedded_fleet)
+        return 0;
     own_t own = own_find(settings, addr ? address_port(settings->addr) : 0);
     settings->unplaced = own.unknown;
+    if (embedded_fleet && chooses && listed && own.unknown && !own.source[0])
+        return loading_fail(self, DRAX_ENOTFOUND,
+                            "cannot choose this node's address: no entry of --peer resolves to "
+                            "this machine, or has a route");
     if (chooses && own.source[0])
         strcpy(settings->addr, own.source);
     if (!own.peer || !listed)
-        return;
+        return 0;
     if (!addr && own.loopback)
         snprintf(settings->addr, sizeof settings->addr, "0.0.0.0:%u", address_port(own.peer));
     else if (!addr)
@@ -326,6 +332,7 @@ static void place_default(loading_t *self) {
         strcpy(settings->advertise, own.peer);
         self->origins[SETTING_ADVERTISE] = ORIGIN_FILE; /* as if somebody had said so */
     }
+    return 0;
 }
 
 static int home_default(loading_t *self) {

@@ -129,7 +129,7 @@ typedef struct settings_pair {
 } settings_pair_t;
 
 /* The same for a node embedded in a program: `pairs` alone, as if they were flags, with neither
- * environment nor file. `home` must be among them. 0, DRAX_EUSAGE. A node that follows a name may
+ * environment nor file. `home` must be among them. 0, DRAX_EUSAGE. A node with `voters` may
  * block for SETTINGS_NAME_WAIT_MS to choose its address, and then gets DRAX_ENOTFOUND. */
 int settings_from_pairs(settings_t *out, const settings_pair_t *pairs, size_t count, char *detail,
                         size_t detail_size);
@@ -190,10 +190,15 @@ reach_t settings_peers_reach(const settings_t *self, char advice[SETTINGS_ADVICE
 void settings_peers(const settings_t *self, char out[LIMIT_PEERS_BYTES]);
 
 /* Sorts the first `count` of `peers` and removes duplicates. Returns how many remain. */
-size_t settings_peers_sort(setting_peers_t peers, size_t count);
+size_t settings_peers_sort(setting_address_t *peers, size_t count);
 
 /* Whether the only peer is a host name that stands for all of its addresses. */
 bool settings_follows_name(const settings_t *self);
+
+/* For a node that follows a name: notes its address in this file of `home`, for a start during
+ * which the name does not resolve. Returns whether it has created the file. Ignores failures. */
+#define SETTINGS_ADDRESS_NOTE "run/address"
+bool settings_address_note(const settings_t *self, const char *home);
 
 /* What one address of `etcd` serves. */
 typedef struct etcd_protocols {

@@ -2,7 +2,15 @@
  *
  * All instances of a fleet get the same settings, so these cannot name an instance's address. The
  * node uses its address on the route to the name instead, which works before the name lists it.
+ *
+ * Each start notes that address in the data directory, so that a later one needs no name server:
+ *
+ *   note = "drax-address " ADDR " " ADVERTISE "\n"
  */
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
 #include "broker/address.h"
 #include "broker/config/internal.h"
 #include "broker/error.h"
@@ -50,20 +58,115 @@ static bool needs_address(const loading_t *self) {
            command != SETTINGS_CONFIRM_RESTORE && command != SETTINGS_SET_ASIDE;
 }
 
-/* Writes this machine's address on the route to the name. Until names may be looked up, a loopback
- * address stands in for it, so that the other settings can be checked. */
-static int source_find(loading_t *self, unsigned port, char out[LIMIT_ADDR_BYTES]) {
+/* ---- the note ---- */
+
+#define NOTE_WORD "drax-address"
+constexpr size_t NOTE_BYTES = sizeof NOTE_WORD + 2 * (size_t) LIMIT_ADDR_BYTES + 1;
+
+/* `out` is "" if there is no note. */
+static void note_read(const char *home, char out[static NOTE_BYTES]) {
+    const int fd = open(layout_path(home, SETTINGS_ADDRESS_NOTE).text,
+                        O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    const ssize_t size = fd < 0 ? 0 : read(fd, out, NOTE_BYTES - 1);
+    out[size > 0 ? size : 0] = '\0';
+    if (fd >= 0)
+        (void) close(fd);
+}
+
+bool settings_address_note(const settings_t *self, const char *home) {
+    char wanted[NOTE_BYTES], found[NOTE_BYTES];
+    if (!settings_follows_name(self) || location_loopback(self->advertise))
+        return false;
+    const int size = snprintf(wanted, sizeof wanted, NOTE_WORD " %.*s %s\n",
+                              (int) LIMIT_ADDR_BYTES - 1, self->addr, self->advertise);
+    note_read(home, found);
+    if (strcmp(wanted, found) == 0 || (found[0] && strncmp(wanted, found, strlen(NOTE_WORD)) != 0))
+        return false; /* it is up to date, or another program's file */
+    (void) unlink(layout_path(home, SETTINGS_ADDRESS_NOTE).text);
+    const int fd = open(layout_path(home, SETTINGS_ADDRESS_NOTE).text,
+                        O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return false;
+    (void) !write(fd, wanted, (size_t) size); /* without it, a start needs the name */
+    (void) close(fd);
+    return true;
+}
+
+/* The route of the last start, if this machine still has that address. */
+static location_route_t route_noted(const settings_t *settings, unsigned port) {
+    char note[NOTE_BYTES], *rest = note;
+    location_route_t route = {};
+    location_t location;
+    note_read(settings->home, note);
+    const char *word = strsep(&rest, " "), *addr = strsep(&rest, " "), *own = strsep(&rest, "\n");
+    if (!rest || strcmp(word, NOTE_WORD) != 0 || !address_numeric(own) ||
+        !locations_find(&location, &own, 1, 0) || location.kind != LOCATION_HERE)
+        return route;
+    route.several = address_wildcard(addr);
+    (void) address_with_port(route.source, own, port);
+    return route;
+}
+
+/* ---- the node's address ---- */
+
+/* Until names may be looked up, a loopback address stands in for the route's source, so that the
+ * other settings can be checked. */
+static int route_find(loading_t *self, unsigned port, location_route_t *out) {
     const char *name = self->settings->peers[0];
-    location_t target = {.kind = LOCATION_UNKNOWN};
+    *out = (location_route_t){};
     if (self->stopped || (!self->looks_up && !self->embedded)) {
         self->settings->unplaced = needs_address(self);
-        return address_with_port(out, "127.0.0.1:1", port);
+        return address_with_port(out->source, "127.0.0.1:1", port);
     }
-    if (locations_find(&target, &name, 1, LOCATION_START_MS) && location_source(&target, port, out))
+    const location_route_t noted = route_noted(self->settings, port);
+    *out = location_route(name, port, noted.source[0] ? LOCATION_LOOKUP_MS : SETTINGS_NAME_WAIT_MS);
+    if (!out->source[0] && noted.source[0])
+        *out = noted;
+    if (out->source[0])
         return 0;
     self->settings->unplaced = true;
     return loading_fail(self, DRAX_ENOTFOUND, "cannot choose this node's address: --peer %s %s",
-                        name, target.number[0] ? "has no route" : "does not resolve");
+                        name, out->resolved ? "has no route" : "does not resolve");
+}
+
+static void advertise_set(loading_t *self, const location_route_t *route) {
+    memcpy(self->settings->advertise, route->source, sizeof route->source);
+    self->origins[SETTING_ADVERTISE] = ORIGIN_FILE; /* as if somebody had said so */
+}
+
+/* On several networks, the name has several addresses of each node, and each of them must answer. */
+static int addr_choose(loading_t *self, unsigned port) {
+    settings_t *settings = self->settings;
+    location_route_t route;
+    const int rc = route_find(self, port, &route);
+    if (rc)
+        return rc;
+    if (!route.several)
+        return address_with_port(settings->addr, route.source, port);
+    if (self->origins[SETTING_ADVERTISE] == ORIGIN_DEFAULT)
+        advertise_set(self, &route);
+    return address_with_port(settings->addr, address_ipv6(route.source) ? "[::]:1" : "0.0.0.0:1",
+                             port);
+}
+
+/* 0.0.0.0 is what images and examples have for "everywhere", but it does not include IPv6. */
+static void wildcard_widen(char address[static LIMIT_ADDR_BYTES]) {
+    if (address_same_host(address, "0.0.0.0:1"))
+        (void) address_with_port(address, "[::]:1", address_port(address));
+}
+
+static int advertise_choose(loading_t *self) {
+    settings_t *settings = self->settings;
+    location_route_t route;
+    const int rc = route_find(self, address_port(settings->addr), &route);
+    if (rc)
+        return rc;
+    advertise_set(self, &route);
+    if (address_ipv6(route.source)) {
+        wildcard_widen(settings->addr);
+        wildcard_widen(settings->raft_addr);
+    }
+    return 0;
 }
 
 int fleet_place(loading_t *self, bool chooses) {
@@ -77,14 +180,10 @@ int fleet_place(loading_t *self, bool chooses) {
                             "which has the effect of drax-cli key on, or set --addr %s",
                             name);
     if (chooses)
-        return source_find(self, address_port(name), settings->addr);
+        return addr_choose(self, address_port(name));
     if (address_same_host(settings->addr, name))
-        return source_find(self, address_port(settings->addr), settings->addr);
-    if (address_wildcard(settings->addr) && !advertises) {
-        self->origins[SETTING_ADVERTISE] = self->origins[SETTING_ADDR];
-        return source_find(self, address_port(settings->addr), settings->advertise);
-    }
-    return 0;
+        return addr_choose(self, address_port(settings->addr));
+    return address_wildcard(settings->addr) && !advertises ? advertise_choose(self) : 0;
 }
 
 /* A fleet on loopback is a test, whose nodes start one after another and are never replaced. */

@@ -60,6 +60,7 @@ static const shape_t shapes[] = {
     {"run/@(" ACTORS ").lock", .form = FORM_LOCK},
     {"run/@(" ACTORS "|admin|local|control|proxy|peers|clients).ipc?(.shut)", .form = FORM_SOCKET},
     {"run/etcd.advertised", .form = FORM_BLANK},
+    {"run/address", FORM_TEXT, .text = "drax-"},
     {"run/clock", FORM_TEXT, .text = "drax-"},
     {"run/notice", FORM_TEXT, .text = "drax-"},
     {"run/etcd.tls?(*.part)", FORM_TEXT, .text = "/"},

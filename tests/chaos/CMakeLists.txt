@@ -33,5 +33,5 @@ drax_tests_set("chaos_test_etcd_(full_disk|soak)" TIER release LONGER)
 # These check no time limits, so they need not wait for the others.
 set_property(TEST chaos_test_embedded chaos_test_first_start chaos_test_names chaos_test_revisions
   chaos_test_slow_flush chaos_test_takeover chaos_test_etcd_full_disk_OneOnExt4
-  chaos_test_supervisord chaos_test_access chaos_test_growth
+  chaos_test_supervisord chaos_test_access chaos_test_growth chaos_test_networks
   PROPERTY RESOURCE_LOCK)

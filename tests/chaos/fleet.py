@@ -192,14 +192,16 @@ class Fleet:
     """An instance is `running` from its start until it is told to stop. It is then `stopping` until
     its process has ended, and keeps its disk until it is deleted."""
 
-    def __init__(self, voters: int, chance: random.Random, lag_s: float = 0) -> None:
+    def __init__(self, voters: int, chance: random.Random, lag_s: float = 0,
+                 hosts: int = HOSTS) -> None:
         """A running instance sees a change of the name at most `lag_s` later."""
         self.voters, self.random, self.lag_s = voters, chance, lag_s
         self.settings = {"peer": f"{NAME}:{PORT}", "voters": str(voters)}  # of new instances
         self.instances: list[Instance] = []  # all that have a disk
         self.running: list[Instance] = []
         self.stopping: list[Instance] = []
-        self.free = list(range(HOSTS))  # the host that was used last comes last
+        self.hosts = range(hosts)
+        self.free = list(self.hosts)  # the host that was used last comes last
         self.created = 0
         self.lists_stopping = True  # in the name
         self.overdue = 0  # how many were killed at the end of their grace period
@@ -210,7 +212,7 @@ class Fleet:
         self.meanwhile: Callable[[], None] = lambda: None  # runs during every wait
         with contextlib.ExitStack() as stack:
             self.folder = stack.enter_context(contextlib.closing(Folder())).path
-            self.network = stack.enter_context(contextlib.closing(Network(HOSTS)))
+            self.network = stack.enter_context(contextlib.closing(Network(hosts)))
             self.stack = stack.pop_all()
 
     def close(self) -> None:
@@ -306,7 +308,7 @@ class Fleet:
         """By default, the name has every used host, as a headless Service with
         publishNotReadyAddresses has."""
         unlisted = self.free + [each.host for each in self.stopping if not self.lists_stopping]
-        numbers = [self.network.host(host) for host in range(HOSTS) if host not in unlisted]
+        numbers = [self.network.host(host) for host in self.hosts if host not in unlisted]
         instance.resolve(self.random.sample(numbers, len(numbers)))
         self.lookups.pop(instance, None)
 

@@ -1,6 +1,6 @@
 /* names.c: a resolver for LD_PRELOAD. The addresses of NAME.test are in the file of that name in
  * the folder DRAX_NAMES, one on each line. While the file "slow" exists there, each lookup takes
- * 5 s, as it does when the first name server is down. */
+ * the seconds that it names, or else 5 s, as it does when the first name server is down. */
 #include <dlfcn.h>
 #include <limits.h>
 #include <netdb.h>
@@ -16,8 +16,13 @@ typedef int resolve_fn(const char *, const char *, const struct addrinfo *, stru
 static FILE *numbers_open(const char *name) {
     char path[PATH_MAX];
     snprintf(path, sizeof path, "%s/slow", getenv("DRAX_NAMES"));
-    if (access(path, F_OK) == 0)
-        (void) sleep(SLOW_S);
+    FILE *slow = fopen(path, "re");
+    if (slow) {
+        char seconds[16];
+        (void) sleep(fgets(seconds, sizeof seconds, slow) ? (unsigned) strtoul(seconds, nullptr, 10)
+                                                          : SLOW_S);
+        (void) fclose(slow);
+    }
     snprintf(path, sizeof path, "%s/%s", getenv("DRAX_NAMES"), name);
     return fopen(path, "re");
 }

@@ -203,7 +203,9 @@ static bool list_differs(formation_t *self, size_t peer) {
             continue;
         if (raft_addr_shared(self, member->addr, member->raft_addr, other))
             return true;
-        if (strcmp(member->addr, other->addr) != 0)
+        /* An instance of a fleet may be on several networks, and have an address on each. */
+        if (strcmp(member->addr, other->addr) != 0 ||
+            (self->settings->voters && member->id == other->id))
             continue;
         log_once(self, "waiting: %s and %s are the same node", name_of(self, i),
                  name_of(self, peer));
@@ -246,29 +248,53 @@ static int member_order(const void *a, const void *b) {
     return first->id < second->id ? -1 : first->id > second->id;
 }
 
-static void bootstrap(formation_t *self, uint64_t id) {
+/* The new nodes among the peers, each once, in the order of the peers. */
+static config_t nodes_gather(const formation_t *self) {
     static_assert(SETTINGS_PEERS_MAX <= LIMIT_MEMBERS, "every peer must fit into a membership");
-    assert(own_entry(self, id) == 0); /* only the first node of the list bootstraps */
-    config_t members = {.level = UINT64_MAX, .count = self->settings->peer_count};
-    for (size_t i = 0; i < members.count; i++) {
-        const rpc_node_t *node = &self->peers[i].node;
+    config_t nodes = {.level = UINT64_MAX};
+    for (size_t i = 0; i < self->settings->peer_count; i++) {
+        const config_t *alone = &self->peers[i].node.members;
         assert(self->peers[i].state == PEER_NEW);
-        members.members[i] = node->members.members[0];
-        members.level = MIN_OF(members.level, node->members.level);
-        if (node->awaits != id && node->node != id) {
-            if (self->peers[i].responses > HURRIED_RESPONSES)
-                log_once(self, "waiting: %s does not agree to bootstrap a cluster; see its log",
-                         name_of(self, i));
-            return;
-        }
+        size_t at = 0;
+        while (at < nodes.count && strcmp(nodes.members[at].addr, alone->members[0].addr) != 0)
+            at++;
+        nodes.members[at] = alone->members[0];
+        nodes.count += at == nodes.count;
+        nodes.level = MIN_OF(nodes.level, alone->level);
     }
+    return nodes;
+}
+
+static bool peers_wait_for(formation_t *self, uint64_t id) {
+    for (size_t i = 0; i < self->settings->peer_count; i++) {
+        const peer_t *peer = &self->peers[i];
+        if (peer->node.awaits == id || peer->node.node == id)
+            continue;
+        if (peer->responses > HURRIED_RESPONSES)
+            log_once(self, "waiting: %s does not agree to bootstrap a cluster; see its log",
+                     name_of(self, i));
+        return false;
+    }
+    return true;
+}
+
+static bool are_enough(formation_t *self, size_t nodes) {
+    if (nodes >= self->settings->voters)
+        return true;
+    log_once(self, "waiting: a new cluster needs %u nodes, because of --voters, and %s has %zu",
+             (unsigned) self->settings->voters, self->list, nodes);
+    return false;
+}
+
+/* The first of the `nodes` is this one. */
+static void bootstrap(formation_t *self, config_t nodes) {
     if (self->settings->voters)
-        members.count = MIN_OF(members.count, self->settings->voters); /* the others join */
-    qsort(members.members, members.count, sizeof members.members[0], member_order);
-    for (size_t i = 1; i < members.count; i++)
-        if (members.members[i].id == members.members[i - 1].id)
+        nodes.count = self->settings->voters; /* the others join */
+    qsort(nodes.members, nodes.count, sizeof nodes.members[0], member_order);
+    for (size_t i = 1; i < nodes.count; i++)
+        if (nodes.members[i].id == nodes.members[i - 1].id)
             return; /* copied data directories; those nodes will choose new ids */
-    raft_actor_found(self->raft, &members);
+    raft_actor_found(self->raft, &nodes);
 }
 
 static bool all_silent(const formation_t *self) {
@@ -355,9 +381,8 @@ static void bootstrap_turn(formation_t *self, uint64_t id) {
             self,
             "waiting: no node of %s is in a cluster, and this node bootstraps none, because %s",
             self->list, obstacle);
-    else if (settings->peer_count < settings->voters)
-        log_once(self, "waiting: a new cluster needs %u nodes, because of --voters, and %s has %zu",
-                 (unsigned) settings->voters, self->list, settings->peer_count);
+    else if (!are_enough(self, settings->peer_count))
+        return;
     else if (own == settings->peer_count && self->name->followed[0])
         log_once(self, "waiting: no node of %s is in a cluster, and that name lacks this node",
                  self->list);
@@ -367,8 +392,9 @@ static void bootstrap_turn(formation_t *self, uint64_t id) {
             "waiting: no node of %s is in a cluster; to bootstrap one, give every node the same "
             "--peer list, which includes all of them",
             self->list);
-    else if (list_agrees(self) && own == 0 && name_has_rested(self))
-        bootstrap(self, id);
+    else if (list_agrees(self) && are_enough(self, nodes_gather(self).count) && own == 0 &&
+             name_has_rested(self) && peers_wait_for(self, id))
+        bootstrap(self, nodes_gather(self));
 }
 
 /* Whether another new node has this node's id, which happens if a data directory was copied. */

@@ -14,8 +14,8 @@
  * lost its disk. A node that reports that it waits knows of no cluster, and from then on hears of
  * the new cluster first.
  *
- * With `voters` N, the list needs at least N nodes. The first N become the initial members, and the
- * others join. A followed name must first rest for `name_rest_ms`.
+ * With `voters` N, the list needs at least N nodes, each of which may answer at several addresses.
+ * The first N become the initial members, and the others join. A followed name must first rest for `name_rest_ms`.
  * A node neither bootstraps nor waits for a node that does, if
  *
  *  - it has the setting `existing`,

@@ -6,11 +6,12 @@
 #include <string.h>
 
 static_assert(PEER_NAME_LED_MS < SETTINGS_REST_MS, "members must see a name before a bootstrap");
-static_assert(LOOKUP_ADDRESSES <= SETTINGS_PEERS_MAX, "every address must fit into the peers");
 
 void name_addresses_read(name_addresses_t *out, const lookup_t *lookup) {
     *out = (name_addresses_t){0};
     out->count = lookup_count(lookup, &out->truncated);
+    out->truncated = out->truncated || out->count > SETTINGS_PEERS_MAX;
+    out->count = out->count > SETTINGS_PEERS_MAX ? SETTINGS_PEERS_MAX : out->count;
     for (size_t i = 0; i < out->count; i++) {
         char endpoint[ENDPOINT_BYTES];
         (void) lookup_take(lookup, i, endpoint);
