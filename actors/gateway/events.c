@@ -507,6 +507,15 @@ void gateway_events_turn(gateway_watches_t *self) {
             watch_idle(self, watch);
 }
 
+/* libdrax answers `denied` by asking again, and is then sent to a member. */
+void gateway_events_leave(gateway_watches_t *self) {
+    for (watch_t *watch = watches_first(self->table), *next; watch; watch = next) {
+        next = watches_next(self->table, watch);
+        if (!watch->poll)
+            denied_tell(self, watch, slice_of_text("this node has become a client instance"));
+    }
+}
+
 void gateway_events_stop(gateway_watches_t *self) {
     for (watch_t *watch = watches_first(self->table); watch;
          watch = watches_next(self->table, watch))

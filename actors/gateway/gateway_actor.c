@@ -181,7 +181,7 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
     rpc_error_t error;
     error.reason = REASON_NONE;
     gateway_etcd_admit(&self->node, *envelope);
-    buffer_t copy = {0};
+    buffer_t copy = {0}, outcome = {0};
     int rc = request_decode_floats(&payload, &copy, &request, &error);
     request.sender = (*envelope)->sender;
     (*envelope)->method = request.method;
@@ -199,6 +199,8 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
             gateway_credit(&self->watch, *envelope, &request);
     } else if (payload.size > self->node.options.max_request_bytes) {
         size_refuse(self, envelope, request.msgid, payload.size);
+    } else if (!rc && gateway_client_answer(&self->node, &request, &outcome)) {
+        answer_at_once(self, envelope, request.msgid, &outcome);
     } else if (objection) {
         refuse(self, envelope, request.msgid, objection->code, objection->reason, objection->text);
     } else if (method_kind(request.method) == METHOD_KIND_LOCAL &&
@@ -221,6 +223,7 @@ void gateway_actor_request(gateway_actor_t *self, envelope_t **envelope, slice_t
                "too many requests are waiting");
     }
     buffer_free(&copy);
+    buffer_free(&outcome);
     free(*envelope);
     *envelope = NULL;
 }
@@ -300,6 +303,9 @@ static void gateway_receive(void *hint, message_t *message, uint64_t now_ms) {
         break;
     case MESSAGE_RAFT_STATUS:
         raft_status(self, message);
+        break;
+    case MESSAGE_CLIENT_OF:
+        gateway_client_learn(self, message);
         break;
     case MESSAGE_PROPOSE_REFUSED:
         gateway_refused(&self->blocks, &message->refused, now_ms);
@@ -440,7 +446,8 @@ static int gateway_turn(void *hint, uint64_t now_ms) {
         gateway_write(&self->blocks, &self->scratch);
     gateway_order_turn(&self->order);
     bool block_left = gateway_blocks_turn(&self->blocks, now_ms);
-    gateway_requests_expire(self);
+    gateway_requests_expire(self, now_ms);
+    gateway_client_turn(self);
     gateway_reads_turn(&self->reads, gateway_blocks_in_flight(&self->blocks), block_left, now_ms);
     if (self->node.options.probes)
         availability_turn(self);
@@ -544,7 +551,7 @@ gateway_facts_t gateway_actor_facts(const gateway_actor_t *self) {
 }
 
 gateway_bypass_t gateway_actor_bypass(const gateway_actor_t *self) {
-    if (self->node.lacks_data)
+    if (self->node.lacks_data || gateway_is_client(&self->node))
         return (gateway_bypass_t){.gets = GATEWAY_GETS_NONE};
     return (gateway_bypass_t){.gets = gateway_gets_allowed(&self->node),
                               .revision = self->node.revision};

@@ -82,11 +82,12 @@ typedef struct gateway_options {
     bool ready_as_learner; /* the node is ready as soon as it serves, even if it cannot vote */
     bool probes;           /* it probes its node, and steps aside if that cannot serve */
     const char *addr, *raft_addr; /* as advertised; borrowed */
-    const char *peers; /* --peer, for `status`; borrowed, NULL for none */
-    const char *home;  /* likewise */
-    bool isolated;     /* the node has neither ports nor a transport, so no peer can reach it */
-    bool as_etcd;      /* for `status` */
-    const char *mix;   /* borrowed: says that a neighbour runs another release, or is "" or NULL */
+    const char *peers;            /* --peer, for `status`; borrowed, NULL for none */
+    const char *home;             /* likewise */
+    bool isolated;   /* the node has neither ports nor a transport, so no peer can reach it */
+    bool routed;     /* its program carries its connections */
+    bool as_etcd;    /* for `status` */
+    const char *mix; /* borrowed: says that a neighbour runs another release, or is "" or NULL */
     const gateway_keys_t *keys; /* borrowed; NULL: as one that is zeroed */
     uint64_t (*wall_s)(void);   /* seconds since 1970, for people; may be NULL */
     /* Sends a response; as clients_send. */

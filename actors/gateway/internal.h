@@ -3,6 +3,7 @@
  *   gateway_actor.c  life, messages, turns, and requests that are answered at once
  *   requests.c       routes the other requests through their stages
  *   local.c          ping, status and the membership methods
+ *   client_of.c      what a client instance answers, and when it has caught up
  *   readiness.c      where the node stands, and what it logs until it is ready
  *
  * They call the parts. Only a part's own files use its fields (tests/lint/parts.py):
@@ -28,6 +29,7 @@
 #include "actors/gateway/watch.h"
 #include "actors/gateway/writes.h"
 #include "broker/base/standing.h"
+#include "broker/pack/map.h"
 
 #define GATEWAY_UNSENT_RETRY_MS 5u
 #define GATEWAY_STOP_MS 2000u
@@ -47,15 +49,15 @@ struct gateway_actor {
     gateway_node_t node;
     uint64_t paused_ms, pause_over_ms; /* cluster time before a pause, and until when it counts */
     pendings_t *pendings;
-    shares_t *shares; /* those of `pendings` */
+    shares_t *shares;       /* those of `pendings` */
     pool_use_t connections; /* as last reported, and who had the most */
     sender_t connections_holder;
     uint64_t stop_ms;
     bool stop_over;
     bool awaits_commits; /* as raft was last told */
 
-    uint64_t raft_ms;          /* when node.raft was told */
-    bool key_on_done;          /* raft has reported that a key_on is committed */
+    uint64_t raft_ms; /* when node.raft was told */
+    bool key_on_done; /* raft has reported that a key_on is committed */
     bool store_known;
     uint64_t applied, digest; /* as last told by storage */
     bool no_space;
@@ -89,13 +91,18 @@ int gateway_request_open(gateway_actor_t *self, envelope_t **envelope, const req
 /* Storage's answers to queries, and raft's read index for answers that are held. */
 void gateway_storage_answered(gateway_actor_t *self, const message_answer_t *answers);
 void gateway_read_index(gateway_actor_t *self, const message_read_t *ready);
-/* Ends the requests in the list by age whose time is over. */
-void gateway_requests_expire(gateway_actor_t *self);
+/* Ends the requests in the list by age whose time is over at `at_ms`. */
+void gateway_requests_expire(gateway_actor_t *self, uint64_t at_ms);
 uint64_t gateway_requests_deadline(const gateway_actor_t *self);
+void gateway_client_learn(gateway_actor_t *self, const message_t *message); /* MESSAGE_CLIENT_OF */
+/* Whether a client instance answers the request without serving it. If so, writes `outcome`. */
+bool gateway_client_answer(const gateway_node_t *node, const request_t *request, buffer_t *outcome);
 
 /* readiness.c */
 void gateway_place_learn(gateway_actor_t *self); /* after each status of raft */
 standing_t gateway_standing(const gateway_actor_t *self);
+void gateway_client_turn(gateway_actor_t *self); /* tells raft when a client instance may end */
+bool gateway_standing_is_ready(const gateway_actor_t *self);
 bool gateway_ready(const void *hint); /* as in actor_ops_t */
 void gateway_readiness_turn(gateway_actor_t *self, uint64_t now_ms);
 uint64_t gateway_readiness_deadline(const gateway_actor_t *self);
@@ -104,6 +111,8 @@ uint64_t gateway_readiness_deadline(const gateway_actor_t *self);
 void gateway_local(gateway_actor_t *self, method_t method, const sender_t *asker,
                    buffer_t *outcome);
 void gateway_local_answer(gateway_actor_t *self, uint64_t token);
+/* Adds the field `client_of`, if the node is a client instance. */
+void gateway_client_pack(const gateway_node_t *node, map_t *status);
 /* Answers those that waited, once raft and storage have told what there is to tell. */
 void gateway_local_turn(gateway_actor_t *self);
 bool gateway_node_known(const gateway_actor_t *self);

@@ -65,6 +65,20 @@ static const char *problem_find(const gateway_node_t *node) {
     return node->raft.problem[0] ? node->raft.problem : NULL;
 }
 
+void gateway_client_pack(const gateway_node_t *node, map_t *status) {
+    if (!gateway_is_client(node))
+        return;
+    const message_client_of_t *of = &node->client.of;
+    map_t map = map_begin(map_entry(status, "client_of"));
+    map_uint(&map, "cluster", of->cluster);
+    pack_id(&map, "leader", of->leader);
+    pack_text(&map, "member", of->member[0] ? of->member : nullptr);
+    rpc_members(map_entry(&map, "members"), &node->client.members, nullptr);
+    map_uint(&map, "members_index", node->client.members.index);
+    if (node->options.routed)
+        map_bool(&map, "routed", true);
+}
+
 static void status_pack(const gateway_actor_t *self, const sender_t *sender, buffer_t *out) {
     static const char *const logins[] = {
         [ETCD_POLICY_NONE] = "off", [ETCD_POLICY_GUESTS] = "off", [ETCD_POLICY_LOGINS] = "on"};
@@ -102,9 +116,8 @@ static void status_pack(const gateway_actor_t *self, const sender_t *sender, buf
     /* on this node's disk, of what it had acknowledged */
     map_str(&map, "loss", raft_loss_name(raft->loss));
     pack_text(&map, "availability", availability_name(self->node.probe.availability));
-    const standing_t standing = gateway_standing(self);
-    map_str(&map, "standing", standing_name(standing));
-    map_bool(&map, "ready", standing_is_ready(standing, gateway_leader(&self->node)));
+    map_str(&map, "standing", standing_name(gateway_standing(self)));
+    map_bool(&map, "ready", gateway_standing_is_ready(self));
     map_bool(&map, "has_data", !self->node.lacks_data);
     pack_text(&map, "storage", probe_storage_state(&self->node.probe));
     char reworded[LIMIT_LOG_LINE_BYTES];
@@ -128,6 +141,7 @@ static void status_pack(const gateway_actor_t *self, const sender_t *sender, buf
         gateway_pools_pack(self->shares, self->connections, &self->connections_holder, out);
     else
         pack_nil(out);
+    gateway_client_pack(&self->node, &map);
 }
 
 /* A gateway that just started knows nothing, and what it said then would seem to go back: a lower

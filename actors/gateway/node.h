@@ -12,6 +12,14 @@
 #include "broker/pack/unpack.h"
 #include "broker/text/etcd_terms.h"
 
+/* See client_of.c. */
+typedef struct gateway_client {
+    message_client_of_t of; /* as raft has last told it */
+    config_t members;
+    uint64_t begun_ms;
+    uint64_t end_ms; /* when raft may be told again that the node has caught up */
+} gateway_client_t;
+
 typedef struct gateway_node {
     gateway_options_t options;
     uint64_t now_ms;   /* of the last event */
@@ -26,6 +34,7 @@ typedef struct gateway_node {
     uint64_t revision;         /* the highest that storage has reported */
     bool lacks_data;           /* as storage has last reported; true until it has */
     probe_t probe;
+    gateway_client_t client;
 } gateway_node_t;
 
 /* Sends `message` to another actor of this node, and clears it. */
@@ -35,6 +44,10 @@ static inline void gateway_post(const gateway_node_t *self, actor_t to, message_
 
 static inline bool gateway_reaches(const gateway_node_t *self, actor_t actor) {
     return self->options.post->boot(self->options.post->self, actor) != 0;
+}
+
+static inline bool gateway_is_client(const gateway_node_t *self) {
+    return self->client.of.cluster != 0;
 }
 
 /* The leader that this node reports, or 0. What a silent raft actor last said may be long over. */

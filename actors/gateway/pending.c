@@ -15,8 +15,8 @@ struct pendings {
     pending_t *slots;
     uint32_t *free; /* stack of slots that are free again */
     uint32_t free_count;
-    uint32_t touched;        /* slots from here on were never used, nor their memory */
-    uint32_t generation;     /* of a slot's first use */
+    uint32_t touched;    /* slots from here on were never used, nor their memory */
+    uint32_t generation; /* of a slot's first use */
     TAILQ_HEAD(, pending) by_age;
     uint32_t stages[STAGE_COUNT];
     uint32_t queries, linearizable;
@@ -234,6 +234,15 @@ static bool is_wide(const request_t *request) {
     return part_widens(&count, request, false) != 0;
 }
 
+/* The calls of all client instances count for the nodes' share, and must not keep a node from
+ * joining. So that request may use what the share leaves free. */
+static bool pool_allows(const pendings_t *self, const share_t *share, const request_t *request,
+                        pool_t pool, size_t amount) {
+    const bool joins = request->method == METHOD_MEMBER_ADD && share->kind == SENDER_NODE;
+    return share_allows(joins ? SENDER_ANYBODY : share->kind, shares_use(self->shares, share, pool),
+                        amount);
+}
+
 int pendings_open(pendings_t *self, envelope_t **envelope, const request_t *request,
                   payload_t *bytes, size_t size, uint64_t deadline_ms, pending_t **out) {
     account_t *account = pendings_account(self, *envelope);
@@ -241,8 +250,8 @@ int pendings_open(pendings_t *self, envelope_t **envelope, const request_t *requ
         return DRAX_EAGAIN;
     if (account->requests >= LIMIT_CLIENT_PENDING ||
         account->bytes + size > LIMIT_CLIENT_PENDING_BYTES ||
-        !shares_allow(self->shares, account->share, POOL_REQUESTS, 1) ||
-        !shares_allow(self->shares, account->share, POOL_REQUEST_BYTES, size)) {
+        !pool_allows(self, account->share, request, POOL_REQUESTS, 1) ||
+        !pool_allows(self, account->share, request, POOL_REQUEST_BYTES, size)) {
         account_settle(self, account);
         return DRAX_EAGAIN;
     }

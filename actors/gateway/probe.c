@@ -115,6 +115,11 @@ static void timers_advance(probe_t *self, const message_raft_status_t *raft,
 
 bool probe_turn(probe_t *self, const message_raft_status_t *raft, const config_t *members,
                 uint64_t now_ms) {
+    if (self->rests && !raft->leader) {
+        self->turn_ms = now_ms;
+        self->due_ms = now_ms + OPEN_INTERVAL_MS;
+        return false;
+    }
     timers_advance(self, raft, members, now_ms);
     availability_t fault = fault_find(self, raft, members);
     if (availability_is_aside(fault))

@@ -22,6 +22,7 @@ typedef struct probe {
     availability_t availability;
     uint64_t due_ms; /* of the next probe */
 
+    bool rests; /* the gateway sets this for a client instance, whose own state does not matter */
     bool has_opened;
     uint64_t turn_ms;
     uint64_t served_ms; /* when the latest probe that succeeded was sent; 0: none has */

@@ -59,7 +59,8 @@ static bool may_lack_acknowledged(const message_raft_status_t *raft) {
     return raft->loss == RAFT_LOSS_POSSIBLE || raft->loss == RAFT_LOSS_KNOWN;
 }
 
-standing_t gateway_standing(const gateway_actor_t *self) {
+/* The standing that the node would have if it were no client instance. */
+static standing_t member_standing(const gateway_actor_t *self) {
     const gateway_node_t *node = &self->node;
     const message_raft_status_t *raft = &node->raft;
     const bool committed = self->place.index <= MAX_OF(raft->commit, self->applied);
@@ -82,12 +83,40 @@ standing_t gateway_standing(const gateway_actor_t *self) {
     });
 }
 
+standing_t gateway_standing(const gateway_actor_t *self) {
+    if (!gateway_is_client(&self->node))
+        return member_standing(self);
+    return self->node.stopping ? STANDING_LEAVING : STANDING_CLIENT;
+}
+
+bool gateway_standing_is_ready(const gateway_actor_t *self) {
+    const gateway_node_t *node = &self->node;
+    const bool led = gateway_is_client(node) ? node->client.of.leader && node->client.of.settled
+                                             : gateway_leader(node);
+    return standing_is_ready(gateway_standing(self), led);
+}
+
 bool gateway_ready(const void *hint) {
     const gateway_actor_t *self = hint;
-    const standing_t standing = gateway_standing(self);
-    if (self->node.options.ready_as_learner)
-        return standing != STANDING_STARTING && self->node.raft.leader;
-    return standing_is_ready(standing, gateway_leader(&self->node));
+    if (!self->node.options.ready_as_learner)
+        return gateway_standing_is_ready(self);
+    return gateway_is_client(&self->node) ||
+           (gateway_standing(self) != STANDING_STARTING && self->node.raft.leader);
+}
+
+/* A client instance that has joined waits for a standing that is ready, so that the program's
+ * readiness probe does not fail. A voter does not, because the other instances may depend on it. */
+void gateway_client_turn(gateway_actor_t *self) {
+    gateway_node_t *node = &self->node;
+    if (!gateway_is_client(node) || !node->raft.leader || node->now_ms < node->client.end_ms)
+        return;
+    const standing_t standing = member_standing(self);
+    const bool probed = node->probe.served_ms > node->client.begun_ms || node->raft.cluster_full;
+    const bool votes = node->raft.role != RAFT_LEARNER && !node->lacks_data;
+    if (!probed || !(votes || standing_is_ready(standing, true) || standing == STANDING_PAUSED))
+        return;
+    node->client.end_ms = node->now_ms + RAFT_HEARTBEAT_MS;
+    gateway_post(node, ACTOR_RAFT, &(message_t){.kind = MESSAGE_CAUGHT_UP});
 }
 
 /* ---- the log ---- */

@@ -107,5 +107,7 @@ void gateway_events_turn(gateway_watches_t *self);
 /* Tells each stream its position before the node stops. Otherwise its client would resume from the
  * last change of its own keys, which the history may no longer reach. */
 void gateway_events_stop(gateway_watches_t *self);
+/* Ends every stream, and tells its client, because the node has become a client instance. */
+void gateway_events_leave(gateway_watches_t *self);
 
 #endif

@@ -32,7 +32,7 @@ struct clients {
     void *socket;
     zap_t *zap; /* NULL: without keys */
     const keys_t *keys;
-    bool looked; /* for connections that have ended, since the socket was last read */
+    bool looked;         /* for connections that have ended, since the socket was last read */
     uint64_t connection; /* of all its envelopes, if `zap` is NULL */
     outgoing_t *outgoing;
     zmq_msg_t frame; /* the last payload */

@@ -9,13 +9,13 @@
 #include <zmq.h>
 
 #include "actors/gateway/gateway_actor.h"
-#include "actors/life/port/acceptor.h"
 #include "actors/life/clients.h"
-#include "actors/life/port/listeners.h"
-#include "actors/life/membership/join.h"
 #include "actors/life/direct.h"
 #include "actors/life/guard.h"
 #include "actors/life/mail.h"
+#include "actors/life/membership/join.h"
+#include "actors/life/port/acceptor.h"
+#include "actors/life/port/listeners.h"
 #include "actors/raft/raft_actor.h"
 #include "actors/storage/storage_actor.h"
 #include "broker/base/clock.h"
@@ -40,16 +40,16 @@ struct life {
     storage_actor_t *storage;
     raft_actor_t *raft;
     gateway_actor_t *gateway;
-    listeners_t *front;     /* gateway */
-    join_t *join;       /* raft */
-    acceptor_t acceptor;        /* to peers */
+    listeners_t *front;  /* gateway */
+    join_t *join;        /* raft */
+    acceptor_t acceptor; /* to peers */
     security_t security;
     unsigned node_changes, server_changes; /* of `security`, that were followed */
     mail_t *mail;
     loop_t *loop;
-    char peers[LIMIT_PEERS_BYTES]; /* gateway */
-    char witness[LIMIT_PATH_BYTES]; /* storage */
-    guard_t guard;                  /* storage */
+    char peers[LIMIT_PEERS_BYTES];      /* gateway */
+    char witness[LIMIT_PATH_BYTES];     /* storage */
+    guard_t guard;                      /* storage */
     char failure[LIMIT_LOG_LINE_BYTES]; /* why a turn has failed, or "" */
     bool told_ready, stopping;
     uint64_t figures_ms; /* when they are due */
@@ -335,6 +335,7 @@ static int raft_make(life_t *self) {
                                     .doubt_ms = settings->power_loss_wait_ms,
                                     .voters = settings->voters,
                                     .machine = (uint32_t) (home_machine(self->options.home) >> 32),
+                                    .embedded = self->options.inproc != nullptr,
                                     .join = settings->peer_count > 0,
                                     .existing = settings->existing,
                                     .patient = settings->etcd_grows,
@@ -360,7 +361,7 @@ static int clients_open(life_t *self, char *detail, size_t detail_size) {
     if (options->inproc)
         life_clients_endpoint(endpoint, sizeof endpoint, options->inproc);
     return listeners_new(&self->front, options, &self->security, self->loop,
-                     options->inproc ? endpoint : NULL, detail, detail_size);
+                         options->inproc ? endpoint : NULL, detail, detail_size);
 }
 
 static int gateway_make(life_t *self, char *detail, size_t detail_size) {
@@ -383,6 +384,7 @@ static int gateway_make(life_t *self, char *detail, size_t detail_size) {
                                  .raft_addr = self->options.settings->raft_advertise,
                                  .peers = self->peers,
                                  .isolated = self->options.unbound && !self->options.transport,
+                                 .routed = self->options.transport != nullptr,
                                  .as_etcd = self->options.settings->as_etcd,
                                  .home = self->options.settings->data_directory,
                                  .mix = mail_mix(self->mail),

@@ -119,9 +119,9 @@ bool node_obstacle_explain(drax_node_t *self, char *out, size_t size);
 static inline first_start_t first_start_begin(const settings_t *settings) {
     constexpr uint64_t FIRST_WARNING_MS = 1000;
     const uint64_t now_ms = clock_now_ms();
-    return (first_start_t){.over = settings->start_wait_ms == 0,
-                           .begun_ms = now_ms,
-                           .warning_ms = now_ms + FIRST_WARNING_MS};
+    return (first_start_t) {.over = settings->start_wait_ms == 0,
+                            .begun_ms = now_ms,
+                            .warning_ms = now_ms + FIRST_WARNING_MS};
 }
 
 /* Asks the node behind `store` once, and returns as drax_node_start_poll. Unless `obstacle` is
@@ -149,9 +149,6 @@ bool node_over(const drax_node_t *self);
 uint64_t deadline_after(uint64_t timeout_ms);
 /* When the last part has ended: gives the home up and ends what clients wait for. */
 void node_close(drax_node_t *self);
-
-/* Before the threads start: adds the settings to the metrics. */
-void node_metrics_open(drax_node_t *self);
 
 /* The thread of a part. */
 void *part_main(void *part);

@@ -4,17 +4,36 @@
 #include <unistd.h>
 
 #include "actors/node/internal.h"
+#include "broker/base/standing.h"
 #include "broker/stats/exposition.h"
 
-/* An embedded node cannot have --etcd, so `doctor` must not advise it to be like the others. */
-static void setting_add(void *stats, const char *name, const char *value) {
-    if (strcmp(name, "etcd") != 0)
-        stats_setting_add(stats, name, value);
+constexpr uint64_t STATUS_TIMEOUT_MS = 1000;
+
+static void member_find(drax_node_t *self, char out[static LIMIT_ADDR_BYTES]) {
+    drax_t *store = nullptr;
+    drax_result_t *status = nullptr;
+    size_t size;
+    if (drax_node_store(self, &store) == 0 && drax_timeout_set(store, STATUS_TIMEOUT_MS) == 0)
+        (void) drax_status(store, nullptr, &status);
+    const drax_field_t *client_of = drax_field_find(drax_result_map(status), "client_of");
+    const char *member = drax_field_bytes(drax_field_find(client_of, "member"), &size);
+    snprintf(out, LIMIT_ADDR_BYTES, "%.*s", member ? (int) size : 0, member ? member : "");
+    drax_result_destroy(&status);
+    drax_destroy(&store);
 }
 
-void node_metrics_open(drax_node_t *self) {
-    settings_common(&self->settings, setting_add, &self->stats);
-    self->stats.portless = self->unbound || self->ports.route;
+/* Only a client instance asks its gateway, so that other nodes' metrics wait for no actor. A valid
+ * address has no character that a label would have to escape. */
+static void client_write(drax_node_t *self, exposition_t *writer) {
+    const bool client = metric_get(&self->stats.gateway.standing) == STANDING_CLIENT;
+    char member[LIMIT_ADDR_BYTES] = "", labels[sizeof member + sizeof "member=\"\""];
+    if (client)
+        member_find(self, member);
+    snprintf(labels, sizeof labels, "member=\"%s\"", member);
+    metric_family(
+        writer, METRIC_GAUGE, "drax_client_instance",
+        "1 if the cluster is full, and the member in the label serves this node's calls.");
+    metric_sample(writer, client ? labels : "", client);
 }
 
 int drax_node_metrics(drax_node_t *self, char **out) {
@@ -31,6 +50,8 @@ int drax_node_metrics(drax_node_t *self, char **out) {
                   timing_count(&self->stats.gateway.direct_gets.took) +
                       timing_count(&self->stats.gateway.direct_exists.took),
                   "Number of get and exists calls that were answered on the caller's thread.");
+    if (self->settings.voters)
+        client_write(self, &writer);
     bool whole = !ferror(writer.out);
     if (fclose(writer.out) != 0 || !whole || !text) {
         free(text);

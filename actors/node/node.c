@@ -244,11 +244,14 @@ int drax_node_store(drax_node_t *self, drax_t **out) {
     char endpoint[ENDPOINT_BYTES];
     life_clients_endpoint(endpoint, sizeof endpoint, NODE_INPROC);
     int error = drax_new_in(out, self->context, endpoint, node_unref, self);
-    if (error)
+    if (error) {
         node_unref(self);
-    else
-        drax_private_direct_set(*out, direct_hook);
-    return error;
+        return error;
+    }
+    drax_private_direct_set(*out, direct_hook);
+    if (self->ports.route)
+        drax_route_set(*out, ports_client_route, &self->ports);
+    return 0;
 }
 
 int drax_node_connect(drax_node_t *self, drax_node_port_t port) {
@@ -344,6 +347,12 @@ _Static_assert((int) LOG_LEVEL_ERROR == (int) DRAX_LOG_ERROR &&
                    (int) LOG_LEVEL_DEBUG == (int) DRAX_LOG_DEBUG,
                "levels are passed on by number");
 
+/* An embedded node cannot have --etcd, so `doctor` must not advise it to be like the others. */
+static void setting_add(void *stats, const char *name, const char *value) {
+    if (strcmp(name, "etcd") != 0)
+        stats_setting_add(stats, name, value);
+}
+
 /* A node with one reference, whose parts count as ended until their threads start. */
 static int node_new(drax_node_t **out, const drax_node_options_t *options, node_shared_t *shared,
                     char *detail, size_t detail_size) {
@@ -362,8 +371,10 @@ static int node_new(drax_node_t **out, const drax_node_options_t *options, node_
     self->references = 1;
     self->process = getpid();
     self->unbound = options->unbound;
-    self->ports =
-        (ports_t){.route = options->route, .route_hint = options->route_hint, .folder = -1};
+    self->ports = (ports_t){.route = options->route,
+                            .route_hint = options->route_hint,
+                            .lock = PTHREAD_MUTEX_INITIALIZER,
+                            .folder = -1};
     self->log = options->log;
     self->log_hint = options->log_hint;
     self->ended = options->ended;
@@ -379,7 +390,8 @@ static int node_new(drax_node_t **out, const drax_node_options_t *options, node_
         shared->lock = -1;
     }
     self->first_start = first_start_begin(&self->settings);
-    node_metrics_open(self);
+    settings_common(&self->settings, setting_add, &self->stats);
+    self->stats.portless = self->unbound || self->ports.route;
     for (size_t i = 0; i < NODE_PARTS; i++) {
         self->parts[i] =
             (part_t){.node = self, .actor = actors[i], .state = PART_ENDED, .stop_fd = -1};

@@ -43,9 +43,20 @@ int ports_open(ports_t *self, const char *home, char *detail, size_t detail_size
 }
 
 void ports_close(ports_t *self) {
+    pthread_mutex_lock(&self->lock);
     if (self->folder >= 0)
         (void) close(self->folder);
     self->folder = -1;
+    pthread_mutex_unlock(&self->lock);
+}
+
+bool ports_client_route(void *hint, const char *address, char *path, size_t path_size) {
+    ports_t *self = hint;
+    pthread_mutex_lock(&self->lock);
+    const bool found = self->folder >= 0 &&
+                       self->route(self->route_hint, DRAX_PORT_CLIENTS, address, path, path_size);
+    pthread_mutex_unlock(&self->lock);
+    return found;
 }
 
 int ports_connect(const ports_t *self, drax_node_port_t port) {

@@ -170,8 +170,35 @@ static void status_explain(const settings_t *settings, const drax_field_t *statu
                  others, upgrade_due ? UPGRADE_ADVICE : "");
 }
 
+static bool client_read(const drax_field_t *status, size_t voters, char *out, size_t size) {
+    const drax_field_t *client_of = drax_field_find(status, "client_of");
+    const bool ready = drax_field_bool(drax_field_find(status, "ready"));
+    membership_t cluster;
+    membership_read(&cluster, client_of);
+    int member_size;
+    const char *member = text_of(client_of, "member", &member_size);
+    if (!cluster.has_leader)
+        snprintf(out, size,
+                 "the node is a client instance, and no member with a leader answers (voters: %s)",
+                 cluster.others);
+    else if (!member_size)
+        snprintf(out, size, "the node is a client instance that looks for a member (voters: %s)",
+                 cluster.others);
+    else
+        snprintf(out, size,
+                 "the node is a client instance that uses the member %.*s%s (voters: %s)",
+                 member_size, member,
+                 number_of(status, "leader") ? ", until it has caught up"
+                 : ready                     ? ", because the cluster is full"
+                                             : ", and waits for the members to copy the data",
+                 cluster.others);
+    return ready && cluster.voters >= voters;
+}
+
 bool node_status_read(const settings_t *settings, const drax_field_t *status, size_t voters,
                       char *out, size_t size) {
+    if (standing_parse(slice_at(status, "standing")) == STANDING_CLIENT)
+        return client_read(status, voters, out, size);
     membership_t membership;
     membership_read(&membership, status);
     status_explain(settings, status, &membership, out, size);

@@ -159,6 +159,7 @@ static seats_facts_t facts_gather(raft_actor_t *self, uint64_t now_ms) {
     seats_facts_t facts = {.count = config->count,
                            .election_timeout_ms = self->options.election_timeout_ms,
                            .vacancy = config_voters(config) < self->options.voters,
+                           .no_room = config->count >= self->options.members_max,
                            .full = raft_cluster_full(self->core),
                            .disputed = self->digests.disputed,
                            .rivalled = self->fleet.rivalled && raft_too_few(self->core),

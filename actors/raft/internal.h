@@ -22,6 +22,7 @@
  *   metrics.c        metrics
  *   quorum_rtt.c     round-trip times to the leader and to a quorum
  *   sound.c          whether the cluster can do without one node's state
+ *   client_of.c      whose client this node is, while its cluster is full
  *   post.c           sending messages, `problem`, random numbers
  *   peer_table.c     one row for what is known about each node
  *
@@ -248,6 +249,12 @@ typedef struct fleet {
     uint64_t due_ms;               /* when the next one is chosen */
 } fleet_t;
 
+typedef struct raft_client {
+    message_client_of_t of; /* its `cluster` is 0 unless this node is a client instance */
+    config_t members;
+    bool due; /* the gateway does not know the latest */
+} raft_client_t;
+
 struct raft_actor {
     raft_actor_options_t options;
     uint64_t key_mark; /* of its cluster secret file; 0: it has none */
@@ -306,6 +313,7 @@ struct raft_actor {
     admin_request_t admins[RAFT_ADMIN_MAX];
     size_t admin_count;
     fleet_t fleet;
+    raft_client_t client;
     bool stopping, stop_over;
     bool leaving;     /* it is stopping, and waits for its removal */
     uint64_t stop_ms; /* until when a leader waits for its successor */
@@ -318,6 +326,13 @@ peer_row_t *raft_peer_row(raft_actor_t *self, uint64_t id, uint64_t now_ms);
 const peer_row_t *raft_peer_find(const raft_actor_t *self, uint64_t id);
 /* Gives each member a row, which starts the wait for its first connection. There is a core. */
 void raft_peers_watch(raft_actor_t *self, uint64_t now_ms);
+
+/* client_of.c */
+void raft_client_set(raft_actor_t *self, const message_client_of_t *of, const config_t *members);
+void raft_client_end(raft_actor_t *self);
+void raft_client_send(raft_actor_t *self);
+/* Whether this node has no use for connections to its former peers. There is a core. */
+bool raft_client_rests(const raft_actor_t *self);
 
 /* post.c */
 uint64_t raft_actor_random(raft_actor_t *self);

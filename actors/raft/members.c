@@ -94,6 +94,10 @@ void raft_members_connect(raft_actor_t *self) {
         self->previous = self->latest;
         self->latest = *config;
     }
+    if (raft_client_rests(self)) {
+        self->post->peers(self->post->self, self->node, &config_none, &config_none);
+        return;
+    }
     moved_settle(self);
     if (!told_counts(self, &self->told, self->told_by))
         self->told.count = 0;
@@ -257,8 +261,7 @@ void raft_members_move(raft_actor_t *self, const message_admin_t *admin, uint64_
 }
 
 void raft_members_ask(raft_actor_t *self, const config_t *config, uint64_t leader) {
-    message_admin_t admin = {
-        .op = ADMIN_MOVE, .id = self->node, .token = raft_actor_boot(self)};
+    message_admin_t admin = {.op = ADMIN_MOVE, .id = self->node, .token = raft_actor_boot(self)};
     (void) snprintf(admin.addr, sizeof admin.addr, "%s", self->options.addr);
     (void) snprintf(admin.raft_addr, sizeof admin.raft_addr, "%s", self->options.raft_addr);
     if (leader == self->node) {

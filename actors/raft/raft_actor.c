@@ -45,6 +45,7 @@ static void raft_neighbour(void *hint, actor_t neighbour, uint64_t now_ms) {
         memset(self->reads_wanted, 0, sizeof self->reads_wanted);
         raft_actor_watched(self, false); /* until it says so */
         raft_stay_gateway_changed(self);
+        self->client.due = self->options.embedded && self->options.voters;
         raft_status_send(self);
     }
 }
@@ -124,6 +125,8 @@ static int raft_turn(void *hint, uint64_t now_ms) {
     }
     raft_not_member_turn(self, now_ms);
     raft_other_cluster_turn(self, now_ms);
+    if (self->client.due)
+        raft_client_send(self);
     if (self->status_due)
         raft_status_send(self);
     return 0;
@@ -163,7 +166,7 @@ static bool raft_stopped(const void *hint) {
 
 static bool raft_is_ready(const void *hint) {
     const raft_actor_t *self = hint;
-    return self->core && raft_leader(self->core) != 0;
+    return raft_actor_is_client(self) || (self->core && raft_leader(self->core) != 0);
 }
 
 const actor_ops_t raft_actor_ops = {
@@ -187,6 +190,8 @@ int raft_actor_new(raft_actor_t **out, const raft_actor_options_t *options) {
     self->options = *options;
     if (!options->election_timeout_ms)
         self->options.election_timeout_ms = RAFT_ELECTION_TIMEOUT_MS;
+    if (!options->members_max)
+        self->options.members_max = LIMIT_MEMBERS;
     self->post = options->post;
     self->log = options->log;
     self->random = options->seed;

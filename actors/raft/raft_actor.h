@@ -11,8 +11,8 @@
 #ifndef DRAX_ACTORS_RAFT_ACTOR_H
 #define DRAX_ACTORS_RAFT_ACTOR_H
 
-#include "actors/raft/core/group.h"
 #include "actors/actor.h"
+#include "actors/raft/core/group.h"
 #include "broker/curve.h"
 #include "broker/log.h"
 #include "broker/stats/stats.h"
@@ -29,6 +29,8 @@ typedef struct raft_actor_options {
     uint32_t doubt_ms;     /* 0: RAFT_DOUBT_MS */
     uint32_t voters;       /* the setting (seats.h); 0: every member becomes a voter, and stays */
     uint32_t machine;      /* as in seats_notice_t */
+    size_t members_max;    /* for the simulator; 0: LIMIT_MEMBERS */
+    bool embedded;         /* it may become a client instance */
     bool join;             /* --peer was given */
     bool existing;         /* the setting: with an empty data directory, it only joins */
     bool patient;          /* it waits at its start as with --peer, though it has none */
@@ -64,6 +66,7 @@ void raft_actor_found(raft_actor_t *self, const config_t *members);
 /* This node waits for the new node `id` to found its cluster, as its status then tells: it knows of
  * no other, and if one comes about, it is told here first. */
 void raft_actor_await(raft_actor_t *self, uint64_t id);
+uint64_t raft_actor_awaited(const raft_actor_t *self);
 /* A new random ticket for a join (member_t). It is never 0, and must never be stored on a disk. */
 uint32_t raft_actor_ticket(raft_actor_t *self);
 /* Another node has the same id: this one draws another. */
@@ -91,6 +94,14 @@ void raft_actor_rivalled_set(raft_actor_t *self, bool rivalled);
 bool raft_actor_returns(const raft_actor_t *self, uint64_t *id);
 /* Its latest membership; count 0: none. */
 const config_t *raft_actor_members(const raft_actor_t *self);
+
+size_t raft_actor_members_max(const raft_actor_t *self);
+bool raft_actor_may_be_client(const raft_actor_t *self);
+/* Makes this node a client instance, or updates what it has heard of its cluster. It stays one
+ * until it has joined and caught up, or is excluded. */
+void raft_actor_client_set(raft_actor_t *self, const message_client_of_t *of,
+                           const config_t *members);
+bool raft_actor_is_client(const raft_actor_t *self);
 
 /* `node_key`: the public one of this node's key file. `on`: a cluster that it founds has keys on. */
 void raft_actor_keys_set(raft_actor_t *self, const curve_key_t *node_key, bool on);

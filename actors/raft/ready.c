@@ -38,7 +38,8 @@ void raft_status_send(raft_actor_t *self) {
     status->restored_alone = raft_restored_alone(self);
     status->missing = self->missing;
     status->gateway_boot = self->gateway_boot;
-    memcpy(status->problem, self->problem_text, sizeof status->problem);
+    if (!status->removed || !raft_actor_is_client(self)) /* for which that is no problem */
+        memcpy(status->problem, self->problem_text, sizeof status->problem);
     self->status_due = false;
     raft_metrics_leader(self);
     if (self->core) {
@@ -114,8 +115,8 @@ static void write_send(raft_actor_t *self, raft_ready_t *ready) {
 }
 
 static void read_ready_send(raft_actor_t *self, const raft_read_state_t *read) {
-    static const actor_t to[READS_END] = {
-        [READS_PARKED] = ACTOR_STORAGE, [READS_HELD] = ACTOR_GATEWAY};
+    static const actor_t to[READS_END] = {[READS_PARKED] = ACTOR_STORAGE,
+                                          [READS_HELD] = ACTOR_GATEWAY};
     /* Each gateway counts from 1, so a read of an earlier gateway must not clear reads_wanted. */
     if (read->boot != self->post->boot(self->post->self, ACTOR_GATEWAY))
         return;

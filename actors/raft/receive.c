@@ -130,6 +130,11 @@ void raft_local_receive(raft_actor_t *self, message_t *message, uint64_t now_ms)
     case MESSAGE_STAY:
         raft_stay_receive(self, message, now_ms);
         break;
+    case MESSAGE_CAUGHT_UP:
+        if (raft_actor_is_client(self))
+            log_info(self->log, "this node has caught up, and is a client instance no longer");
+        raft_client_end(self);
+        break;
     case MESSAGE_PING:
         raft_actor_local(self, ACTOR_GATEWAY,
                          &(message_t){.kind = MESSAGE_PING, .ping.back = true});

@@ -120,13 +120,20 @@ static unsigned spare_rank(const seats_facts_t *facts, const seats_member_t *mem
     return (member->no_space ? 0 : SPARE_HAS_SPACE) | (apart ? SPARE_APART : 0);
 }
 
+/* An instance that stops while it asks to join leaves a member that never answers. In a scale-in,
+ * such members can take all the room that the heirs need. */
+static bool is_gone(const seats_facts_t *facts, const seats_member_t *learner) {
+    const bool in_the_way = facts->no_room && !learner->known_ms && !learner->notice.voters;
+    return is_silent(facts, learner) && (in_the_way || learner->quiet_ms >= SEATS_LEARNER_MS);
+}
+
 static void learner_count(census_t *census, const seats_facts_t *facts,
                           const seats_member_t *member) {
     bool overdue = !member->notice.voters && member->known_ms >= SEATS_LEARNER_MS;
     const standing_t standing = seats_standing(facts, member);
     if (standing == STANDING_LEAVING)
         census->stopping_learner = member->id;
-    else if (is_silent(facts, member) && member->quiet_ms >= SEATS_LEARNER_MS)
+    else if (is_gone(facts, member))
         census->silent_learner = member->id;
     else if (standing_may_inherit(standing))
         choice_offer(&census->spare, member->id, spare_rank(facts, member));

@@ -66,6 +66,7 @@ typedef struct seats_facts {
     uint64_t election_timeout_ms;
     bool join_waits; /* seats_admit holds a node back */
     bool vacancy;    /* there are fewer voters than the leader's own setting says */
+    bool no_room;    /* no further member fits */
     bool full;       /* no quorum of the voters has space */
     bool disputed;   /* the voters' states differ, and none has a majority */
     bool rivalled;   /* there are too few voters, and a copy of this cluster may run as well */

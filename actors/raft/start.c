@@ -67,6 +67,7 @@ static void core_drop(raft_actor_t *self) {
 void raft_exclude(raft_actor_t *self) {
     core_drop(self);
     phase_set(self, RAFT_EXCLUDED);
+    raft_client_end(self);
 }
 
 void raft_exclusion_end(raft_actor_t *self) {
@@ -182,6 +183,26 @@ void raft_actor_await(raft_actor_t *self, uint64_t id) {
         return;
     self->awaits = id;
     raft_status_send(self);
+}
+
+uint64_t raft_actor_awaited(const raft_actor_t *self) {
+    return self->awaits;
+}
+
+/* It stores the voters as its callers once, so that it bootstraps no empty store after a
+ * restart. */
+void raft_actor_client_set(raft_actor_t *self, const message_client_of_t *of,
+                           const config_t *members) {
+    raft_client_set(self, of, members);
+    bool stored = self->phase != RAFT_JOINING;
+    for (size_t i = 0; i < self->callers.count; i++)
+        stored = stored || self->callers.members[i].id;
+    config_t voters = {};
+    for (size_t i = 0; !stored && i < members->count; i++)
+        if (members->members[i].role == MEMBER_VOTER)
+            voters.members[voters.count++] = members->members[i];
+    if (voters.count)
+        format_send(self, &voters);
 }
 
 void raft_actor_found(raft_actor_t *self, const config_t *members) {
@@ -302,6 +323,7 @@ void raft_opened_receive(raft_actor_t *self, const message_t *message, uint64_t 
                               .patient = patient,
                               .keeps_learners = self->options.voters != 0,
                               .voters = self->options.voters,
+                              .members_max = self->options.members_max,
                               .thrifty = true,
                               .group_commit_ms = self->options.group_commit_ms,
                               .block_writes = block_writes};

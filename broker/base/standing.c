@@ -12,6 +12,7 @@ static const char *const NAMES[STANDING_END] = {
     [STANDING_LEAVING] = "leaving",
     [STANDING_REMOVED] = "removed",
     [STANDING_EXCLUDED] = "excluded",
+    [STANDING_CLIENT] = "client",
 };
 
 /* Members fill up together, and a delete needs a quorum too. So a full cluster asks for no room. */

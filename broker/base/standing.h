@@ -27,6 +27,7 @@ typedef enum {
     STANDING_LEAVING,
     STANDING_REMOVED,
     STANDING_EXCLUDED,
+    STANDING_CLIENT, /* its cluster is full, so the members serve its calls */
     STANDING_END
 } standing_t;
 
@@ -54,9 +55,11 @@ static inline bool voters_are_short(size_t voters, size_t wanted) {
     return wanted && voters + 1 < wanted;
 }
 
-/* Whether a rolling update may stop the next node. */
+/* Whether a rolling update may stop the next node. For a client instance, `has_leader` also says
+ * that the members have had the data. */
 static inline bool standing_is_ready(standing_t self, bool has_leader) {
-    return has_leader && (self == STANDING_VOTER || self == STANDING_SPARE);
+    return has_leader &&
+           (self == STANDING_VOTER || self == STANDING_SPARE || self == STANDING_CLIENT);
 }
 
 static inline bool standing_may_inherit(standing_t self) {

@@ -456,12 +456,12 @@ static int listeners_check(loading_t *self, setting_t setting, bool takes_paths)
                                 shown);
         for (const char *later = rest; address_next(&later, other);)
             if (address_overlaps(address, other))
-                return loading_fail(self, code,
-                                    "%s: %s and %s overlap, so give only one of them. 0.0.0.0 "
-                                    "includes all IPv4 addresses, and [::] includes all addresses",
-                                    row->name, shown,
-                                    log_escape(other_shown, sizeof other_shown, other,
-                                               strlen(other)));
+                return loading_fail(
+                    self, code,
+                    "%s: %s and %s overlap, so give only one of them. 0.0.0.0 "
+                    "includes all IPv4 addresses, and [::] includes all addresses",
+                    row->name, shown,
+                    log_escape(other_shown, sizeof other_shown, other, strlen(other)));
     }
     return 0;
 }

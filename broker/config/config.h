@@ -55,7 +55,7 @@ typedef struct settings {
     /* For store/home/mounts.h: `witness_dir`, whose default an embedded node uses only here. */
     setting_directory_t mount_notes;
     uint32_t name_rest_ms; /* a bootstrap waits until the followed name is unchanged for so long */
-    bool no_tcp; /* an embedded node is unbound, or its program carries its connections */
+    bool no_tcp;           /* an embedded node is unbound, or its program carries its connections */
     bool tunnel; /* the operator has set `advertise` or `raft_advertise` to a loopback address */
     bool history_size_given; /* `history_bytes` is no default, so it also limits young history */
     bool layout_given;       /* by --outer-dir, which only a supervisor may pass */
@@ -204,7 +204,7 @@ bool settings_address_note(const settings_t *self, const char *home);
 typedef struct etcd_protocols {
     bool tls;
     bool grpc;
-    bool http; /* calls in JSON, health checks and metrics */
+    bool http;   /* calls in JSON, health checks and metrics */
     bool guests; /* clients with neither a login nor a certificate, while logins are off */
 } etcd_protocols_t;
 

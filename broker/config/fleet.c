@@ -134,7 +134,8 @@ static void advertise_set(loading_t *self, const location_route_t *route) {
     self->origins[SETTING_ADVERTISE] = ORIGIN_FILE; /* as if somebody had said so */
 }
 
-/* On several networks, the name has several addresses of each node, and each of them must answer. */
+/* On several networks, the name has several addresses of each node, and each of them must
+ * answer. */
 static int addr_choose(loading_t *self, unsigned port) {
     settings_t *settings = self->settings;
     location_route_t route;

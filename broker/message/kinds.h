@@ -255,7 +255,17 @@ MESSAGE_ROW(44, READ, read_request,
 /* The node is stopping, and its gateway waits for `released` in RAFT_STATUS. */
 MESSAGE_ROW(61, STAY, stay, FIELD_BOOL(last_call)) /* the stop-wait is nearly over */
 
+MESSAGE_BARE(63, CAUGHT_UP, FIELD_NIL) /* the node need not be a client instance any more */
+
 /* ---- raft to gateway ---- */
+
+/* What a client instance has heard of its cluster. */
+MESSAGE_ROW(62, CLIENT_OF, client_of,
+    FIELD_U64(cluster)  /* 0: the node is no client instance */
+    FIELD_ID(leader)    /* 0: it has heard of none for a while */
+    FIELD_BOOL(settled) /* the leader has shown once that nearly all members have the data */
+    FIELD_TEXT(member, LIMIT_ADDR_BYTES) /* that its clients should call, or "" */
+    FIELD_MEMBERSHIP)
 
 /* The block was neither appended nor forwarded, so it is safe to drop. */
 MESSAGE_ROW(45, PROPOSE_REFUSED, refused,

@@ -92,10 +92,13 @@ static void address_take(unpack_t *in, char out[LIMIT_ADDR_BYTES]) {
         unpack_fail(in);
 }
 
-static void member_take(unpack_t *in, member_t *out) {
+/* Returns whether the member has yet to catch up. */
+static bool member_take(unpack_t *in, member_t *out) {
+    bool waits = false;
     memset(out, 0, sizeof *out);
     for (size_t fields = map_take(in); fields && in->code == 0; fields--) {
         slice_t name = unpack_str(in);
+        waits = waits || slice_is(name, "waits_for");
         if (slice_is(name, "id"))
             out->id = unpack_uint(in, UINT32_MAX);
         else if (slice_is(name, "addr"))
@@ -109,12 +112,14 @@ static void member_take(unpack_t *in, member_t *out) {
     }
     if (!out->id || !out->role || !out->addr[0] || !out->raft_addr[0])
         unpack_fail(in);
+    return waits;
 }
 
-static void members_take(unpack_t *in, config_t *out) {
+static void members_take(unpack_t *in, rpc_node_t *node) {
+    config_t *out = &node->members;
     out->count = unpack_array(in, LIMIT_MEMBERS);
     for (size_t i = 0; i < out->count; i++) {
-        member_take(in, &out->members[i]);
+        node->copying += member_take(in, &out->members[i]);
         if (i > 0 && out->members[i].id <= out->members[i - 1].id)
             unpack_fail(in);
     }
@@ -130,8 +135,9 @@ static void peers_take(unpack_t *in, rpc_node_t *out) {
     out->peers[text.size] = '\0';
 }
 
-/* The fields of both results, in any order. */
-static void result_take(unpack_t *in, rpc_node_t *out) {
+/* The fields of both results, in any order. Returns that of `client_of`, which may be empty. */
+static slice_t result_take(unpack_t *in, rpc_node_t *out) {
+    slice_t client_of = {};
     for (size_t fields = map_take(in); fields && in->code == 0; fields--) {
         slice_t name = unpack_str(in);
         if (slice_is(name, "cluster"))
@@ -151,7 +157,7 @@ static void result_take(unpack_t *in, rpc_node_t *out) {
         else if (slice_is(name, "leader"))
             out->leader = unpack_nil(in) ? 0 : unpack_uint(in, UINT32_MAX);
         else if (slice_is(name, "members"))
-            members_take(in, &out->members);
+            members_take(in, out);
         else if (slice_is(name, "members_index"))
             out->members.index = unpack_uint(in, LIMIT_INTEGER);
         else if (slice_is(name, "level"))
@@ -162,9 +168,14 @@ static void result_take(unpack_t *in, rpc_node_t *out) {
             out->as_etcd = unpack_bool(in);
         else if (slice_is(name, "restored_alone"))
             out->restored_alone = unpack_bool(in);
+        else if (slice_is(name, "standing"))
+            out->standing = standing_parse(unpack_str(in));
+        else if (slice_is(name, "client_of"))
+            client_of = value_take(in);
         else
             (void) value_take(in);
     }
+    return client_of;
 }
 
 int rpc_node_read(rpc_node_t *out, rpc_response_t *response, slice_t payload, uint32_t msgid) {
@@ -178,6 +189,13 @@ int rpc_node_read(rpc_node_t *out, rpc_response_t *response, slice_t payload, ui
     if (response->code)
         return DRAX_EINVAL;
     unpack_t in = unpack_begin(response->map);
-    result_take(&in, out);
+    out->standing = STANDING_END;
+    const slice_t client_of = result_take(&in, out);
+    const int rc = unpack_end(&in);
+    if (rc || !client_of.size || out->leader)
+        return rc;
+    out->client_instance = true;
+    in = unpack_begin(client_of);
+    (void) result_take(&in, out);
     return unpack_end(&in);
 }

@@ -3,6 +3,7 @@
 #ifndef DRAX_BROKER_RPC_MEMBERS_H
 #define DRAX_BROKER_RPC_MEMBERS_H
 
+#include "broker/base/standing.h"
 #include "broker/message/message.h"
 #include "broker/pack/map.h"
 #include "broker/rpc/client.h"
@@ -36,6 +37,11 @@ typedef struct rpc_node {
     char peers[LIMIT_PEERS_BYTES];
     bool as_etcd;
     bool restored_alone;
+    standing_t standing; /* STANDING_END: it does not tell */
+    size_t copying;      /* how many members lack the data; only the leader knows them */
+    /* It is one, and has no leader of its own. `cluster`, `leader` and `members` are then what it
+     * has heard. */
+    bool client_instance;
 } rpc_node_t;
 
 /* Reads the response to the status or member_add request `msgid`, from a node that may send

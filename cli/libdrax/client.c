@@ -10,10 +10,10 @@
 
 #include "broker/base/clock.h"
 #include "broker/thread.h"
-#include "cli/libdrax/runtime/context.h"
 #include "cli/libdrax/endpoints/discovery.h"
-#include "cli/libdrax/runtime/fork.h"
 #include "cli/libdrax/features/keeper.h"
+#include "cli/libdrax/runtime/context.h"
+#include "cli/libdrax/runtime/fork.h"
 #include "cli/libdrax/watch.h"
 
 static void parent_forget(drax_t *self);
@@ -84,6 +84,7 @@ void drax_destroy(drax_t **self) {
     (void) pthread_cond_destroy(&client->callbacks.ended);
     (void) pthread_mutex_destroy(&client->lock);
     target_close(&client->target);
+    explicit_bzero(&client->discovery.keys, sizeof client->discovery.keys);
     free(client->notifiers.buckets);
     free(client);
 }
@@ -150,7 +151,7 @@ static void child_open(drax_t *self) {
         context_open(self, NULL) != 0)
         return;
     self->seq = 0;
-    if (self->connection_count == 1 && strstr(self->target.addresses, CONNECTION_INPROC))
+    if (self->target.given.count == 1 && strstr(self->target.addresses, CONNECTION_INPROC))
         (void) zmq_ctx_shutdown(self->context); /* its node stayed in the parent */
 }
 

@@ -30,13 +30,13 @@
 #include <sys/queue.h>
 
 #include "broker/direct_hook.h"
-#include "cli/libdrax/call.h"
 #include "cli/libdrax/async/callbacks.h"
-#include "cli/libdrax/connection.h"
 #include "cli/libdrax/async/future.h"
-#include "cli/libdrax/limits.h"
 #include "cli/libdrax/async/notifier.h"
+#include "cli/libdrax/call.h"
+#include "cli/libdrax/connection.h"
 #include "cli/libdrax/endpoints/target.h"
+#include "cli/libdrax/limits.h"
 #include "drax.h"
 
 typedef struct call_list {
@@ -61,14 +61,14 @@ typedef struct standby {
 
 /* See wakeup.c. -1: not there. */
 typedef struct wakeup {
-    int network_fd;  /* epoll: the connections and wake_fd; the driver waits for it */
+    int network_fd;     /* epoll: the connections and wake_fd; the driver waits for it */
     atomic_int wake_fd; /* eventfd: ends the driver's wait */
-    bool woken;      /* wake_fd has been written to and not read since */
-    bool wake_seen;  /* the driver found it readable: wakeup_signal does not set `woken` */
-    standby_t host;  /* drax_fd gives its descriptor, which also tells of done_fd */
-    int done_fd;     /* eventfd: a call has completed, and its callback is still to come */
-    bool done;       /* done_fd has been written to */
-    bool processing; /* the driver is drax_process, which makes the callbacks next */
+    bool woken;         /* wake_fd has been written to and not read since */
+    bool wake_seen;     /* the driver found it readable: wakeup_signal does not set `woken` */
+    standby_t host;     /* drax_fd gives its descriptor, which also tells of done_fd */
+    int done_fd;        /* eventfd: a call has completed, and its callback is still to come */
+    bool done;          /* done_fd has been written to */
+    bool processing;    /* the driver is drax_process, which makes the callbacks next */
     standby_t thread;
 } wakeup_t;
 
@@ -115,14 +115,19 @@ typedef struct discovery {
     uint64_t members_index; /* of the newest list of members seen */
     uint64_t asked_ms;      /* when the members were last asked for */
     uint64_t reloaded_ms;   /* when the credentials were last read because of a failure */
+    /* While its own node is a client instance: */
+    bool forwards;
+    char member[LIMIT_ADDR_BYTES];   /* that the node uses, or "" */
+    char key_file[LIMIT_PATH_BYTES]; /* the node's cluster secret file, or "" */
+    connect_keys_t keys;             /* from that file */
 } discovery_t;
 
 /* See identity.h. */
 typedef struct identity {
-    uint64_t cluster; /* 0: none yet */
-    uint64_t left;    /* the cluster that it last moved away from; 0: none */
-    bool bound;       /* until then, any given endpoint may replace `cluster` */
-    bool used;        /* the client has made a call other than `status` and `ping` */
+    uint64_t cluster;                /* 0: none yet */
+    uint64_t left;                   /* the cluster that it last moved away from; 0: none */
+    bool bound;                      /* until then, any given endpoint may replace `cluster` */
+    bool used;                       /* the client has made a call other than `status` and `ping` */
     uint64_t members[LIMIT_MEMBERS]; /* their ids */
     size_t member_count;
     uint64_t lost_ms;   /* when a connection to a member last ended */
@@ -141,7 +146,7 @@ struct drax {
     target_t target;
     route_t route;
     size_t connection_count; /* it never shrinks, but a connection may become ORIGIN_NONE */
-    size_t current; /* of the connections: where calls go */
+    size_t current;          /* of the connections: where calls go */
     connection_t connections[CLIENT_CONNECTIONS];
     wakeup_t wakeup;
     bool driven; /* a thread is the driver */
@@ -155,7 +160,7 @@ struct drax {
     notifiers_t notifiers;
     pthread_t threads[DRAX_THREAD_CALLS_BACK]; /* the first drives, the second calls back */
     size_t thread_count;
-    size_t threads_wanted; /* by drax_thread_start; 0: the first thread only renews leases */
+    size_t threads_wanted;   /* by drax_thread_start; 0: the first thread only renews leases */
     atomic_bool interrupted; /* set by signal handlers, and so the next */
     atomic_uint interrupts;
     unsigned interrupts_told; /* to the waiters */
@@ -164,7 +169,7 @@ struct drax {
     uint32_t msgid;                  /* of the last call */
     atomic_uint_fast64_t timeout_ms; /* read without the lock, and so the next */
     atomic_bool timeout_chosen;
-    call_list_t pending;             /* in the order of submission */
+    call_list_t pending;                   /* in the order of submission */
     size_t pending_count, lock_call_count; /* of these: the program's, and those of locks */
     timers_t call_timers;
     call_t *unsent;       /* no pending call before this one is WAITING; NULL: none is */

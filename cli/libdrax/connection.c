@@ -36,6 +36,10 @@ static bool is_ipc(const connection_t *self) {
     return strncmp(self->address, CONNECTION_IPC, sizeof CONNECTION_IPC - 1) == 0;
 }
 
+bool connection_is_inproc(const connection_t *self) {
+    return strncmp(self->address, CONNECTION_INPROC, sizeof CONNECTION_INPROC - 1) == 0;
+}
+
 static bool route_find(const connection_t *self, char endpoint[ENDPOINT_BYTES]) {
     struct sockaddr_un local = {0};
     if (!self->route->find(self->route->hint, self->address, local.sun_path, sizeof local.sun_path))
@@ -46,7 +50,7 @@ static bool route_find(const connection_t *self, char endpoint[ENDPOINT_BYTES]) 
 }
 
 int connection_open(connection_t *self, void *context, int network_fd, uint64_t now_ms) {
-    bool inproc = strncmp(self->address, CONNECTION_INPROC, sizeof CONNECTION_INPROC - 1) == 0;
+    bool inproc = connection_is_inproc(self);
     char endpoint[ENDPOINT_BYTES];
     bool tcp = !inproc && !is_ipc(self);
     self->refused = self->promising = false;

@@ -31,9 +31,9 @@ typedef enum { ORIGIN_NONE, ORIGIN_GIVEN, ORIGIN_LEARNED } origin_t;
 /* What the last attempt to connect has found at its address (identity.h). */
 typedef enum {
     FOUND_NOTHING,
-    FOUND_OWN,      /* a node of the client's cluster */
+    FOUND_OWN,           /* a node of the client's cluster */
     FOUND_OTHER_CLUSTER, /* a node of another cluster, or of none */
-    FOUND_REFUSAL   /* a node that refused to say */
+    FOUND_REFUSAL        /* a node that refused to say */
 } finding_t;
 
 /* See drax_route_set. */
@@ -51,11 +51,11 @@ typedef struct connection {
     const connect_keys_t *ticket;   /* borrowed */
     const route_t *route;           /* borrowed */
     origin_t origin;
-    curve_key_t own_key;            /* that it had when it was opened */
+    curve_key_t own_key; /* that it had when it was opened */
     handshake_t handshake;
     bool handshake_news; /* as the other news below */
-    bool refused;    /* the last attempt ended in its handshake */
-    bool promising;  /* and the next one may succeed at once */
+    bool refused;        /* the last attempt ended in its handshake */
+    bool promising;      /* and the next one may succeed at once */
     connection_state_t state;
     void *socket, *monitor; /* NULL when IDLE; no monitor for inproc */
     /* NULL, or what is to tell the number of a host name. One that has not ended when the
@@ -67,13 +67,13 @@ typedef struct connection {
     /* Why the sockets are to be asked at all (connection.c); the first two are set by who waits. */
     bool socket_news, monitor_news, lookup_news, socket_used;
     liveness_t liveness;
-    bool ended;         /* the context was shut down */
-    uint64_t opened_ms; /* when it left IDLE */
-    uint64_t retry_ms;  /* IDLE: not to be opened before this */
-    unsigned failures;  /* since it was last READY; of several numbers each has its turn */
-    unsigned serial;    /* names the monitor */
-    bool heard;         /* this endpoint has answered, at any time */
-    bool failed;        /* it was lost or refused a call, and has not served one since */
+    bool ended;          /* the context was shut down */
+    uint64_t opened_ms;  /* when it left IDLE */
+    uint64_t retry_ms;   /* IDLE: not to be opened before this */
+    unsigned failures;   /* since it was last READY; of several numbers each has its turn */
+    unsigned serial;     /* names the monitor */
+    bool heard;          /* this endpoint has answered, at any time */
+    bool failed;         /* it was lost or refused a call, and has not served one since */
     uint64_t refused_ms; /* when it began to refuse calls */
     bool checked;        /* its node must report the cluster id before it becomes READY */
     bool asking;         /* a `status` of the client's own has had no response yet */
@@ -82,10 +82,12 @@ typedef struct connection {
     finding_t finding;
     uint64_t found_ms;
     uint64_t other_cluster; /* FOUND_OTHER_CLUSTER: its cluster id */
-    size_t streams;     /* watches that it feeds */
-    uint64_t served_ms; /* when it last gave an answer that needs a majority; see failover.h */
-    uint64_t probe_ms;  /* not to be probed before this */
+    size_t streams;         /* watches that it feeds */
+    uint64_t served_ms;     /* when it last gave an answer that needs a majority; see failover.h */
+    uint64_t probe_ms;      /* not to be probed before this */
 } connection_t;
+
+bool connection_is_inproc(const connection_t *self);
 
 /* Is there anything for connection_event or connection_receive? Must be asked before every wait for
  * network_fd, which tells only what is new. */

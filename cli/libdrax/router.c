@@ -110,7 +110,7 @@ static void calls_deny(drax_t *self, const char *detail) {
 /* True: the credentials file has another key by now. */
 static bool key_outdated(drax_t *self, const connection_t *connection) {
     discovery_reload(self);
-    return curve_compare(&connection->own_key, &self->target.keys.own.public_key) != 0;
+    return curve_compare(&connection->own_key, &connection->ticket->own.public_key) != 0;
 }
 
 static void connection_down(drax_t *self, connection_t *connection, uint64_t now_ms) {
@@ -175,7 +175,12 @@ static const char *status_take(drax_t *self, connection_t *connection, const ans
     connection->asking = false;
     if (answer->error != 0)
         return ready ? NULL : status_refused(self, connection, answer, now_ms);
-    const drax_field_t *status = drax_result_map(answer->result);
+    const drax_field_t *whole = drax_result_map(answer->result);
+    const drax_field_t *status = discovery_status(self, connection, whole);
+    if (!status)
+        return NULL;
+    if (status != whole && connection->origin != ORIGIN_GIVEN)
+        return "the node is a client instance";
     identity_verdict_t verdict = identity_judge(self, connection, status, now_ms);
     if (verdict == IDENTITY_OTHER)
         return "the node is not in this client's cluster";
@@ -237,11 +242,11 @@ static void answers_take(drax_t *self, connection_t *connection, uint64_t now_ms
     }
 }
 
-/* The client returns to a given endpoint as soon as that serves again. */
+/* The client returns to a preferred endpoint as soon as that serves again. */
 static void probe_answered(drax_t *self, connection_t *connection, int error, uint64_t now_ms) {
     failover_probe_answered(self, connection, error, now_ms);
     bool served = error != DRAX_ERR_UNAVAILABLE && error != DRAX_ERR_TIMEOUT;
-    if (served && connection->origin == ORIGIN_GIVEN && discovery_in_use(self))
+    if (served && discovery_prefers(self, connection) && discovery_in_use(self))
         self->current = (size_t) (connection - self->connections);
 }
 
@@ -250,6 +255,7 @@ static void connection_refused(drax_t *self, connection_t *connection, uint64_t 
         connection->refused_ms = now_ms;
         discovery_ask(self, connection, now_ms); /* a removed node still knows the new members */
     }
+    discovery_refused(self, connection, now_ms);
     connection->failed = true;
     selection_leave(self, connection);
 }
@@ -304,7 +310,8 @@ static const char *answer_take(drax_t *self, connection_t *connection, zmq_msg_t
         if (answer.error == 0 && call->needs_majority)
             failover_served(self, connection, now_ms);
         served_note(self, connection, call, answer.error, now_ms);
-        connection->failed = false;
+        if (!call->describes_node || !self->discovery.forwards) /* its node only answers those */
+            connection->failed = false;
         call->answered_by = connection;
         call->compacted = answer.compacted;
         call_finish(call, answer.error, answer.detail, answer.result);
@@ -440,15 +447,18 @@ static void connections_keep(drax_t *self, uint64_t now_ms) {
     }
 }
 
-/* Opens the learned endpoints when the given ones fail, and the given ones again from time to time
- * while a learned one is in use. */
+/* Opens the other endpoints when the preferred ones fail, and those again from time to time while
+ * another is in use. A client that forwards also needs its own node, which names the members. */
 static void connections_follow(drax_t *self, uint64_t now_ms) {
-    bool learned = selection_stranded(self, now_ms);
-    bool given = discovery_in_use(self) && discovery_due(self, now_ms);
-    for (size_t i = 0; (learned || given) && i < self->connection_count; i++) {
+    const bool forwards = self->discovery.forwards, due = discovery_due(self, now_ms);
+    const bool stranded = selection_stranded(self, now_ms);
+    const bool returns = discovery_in_use(self) && (due || (forwards && self->pending.first));
+    for (size_t i = 0; (stranded || returns || due) && i < self->connection_count; i++) {
         connection_t *connection = &self->connections[i];
-        if (selection_may_open(connection, now_ms) &&
-            (connection->origin == ORIGIN_GIVEN ? given : learned))
+        const bool wanted = discovery_prefers(self, connection)  ? returns
+                            : connection->origin == ORIGIN_GIVEN ? due
+                                                                 : stranded;
+        if (wanted && selection_may_open(connection, now_ms))
             (void) connection_begin(self, connection, now_ms);
     }
 }
@@ -460,13 +470,13 @@ static bool carries_calls(const drax_t *self, const connection_t *connection) {
     return call != NULL;
 }
 
-/* Closes the connections to addresses that are no longer listed, and the learned ones while a given
- * endpoint serves. Their watches move. */
+/* Closes the connections to addresses that are no longer listed, and the learned ones while a
+ * preferred endpoint serves. Their watches move. */
 static void connections_retire(drax_t *self, uint64_t now_ms) {
-    bool home = selection_given_serves(self);
+    bool home = selection_preferred_serves(self);
     for (size_t i = 0; i < self->connection_count; i++) {
         connection_t *connection = &self->connections[i];
-        bool needed = connection->origin == ORIGIN_GIVEN ||
+        bool needed = connection->origin == ORIGIN_GIVEN || discovery_prefers(self, connection) ||
                       (connection->origin == ORIGIN_LEARNED && !home);
         if (!needed && connection->state != CONNECTION_IDLE && !carries_calls(self, connection))
             connection_lost(self, connection, NULL, now_ms);

@@ -35,6 +35,8 @@ int status_read(drax_t *drax, json_t **out) {
     int error = drax_status(drax, NULL, &result);
     *out = error ? NULL : json_from_field(drax_result_map(result));
     drax_result_destroy(&result);
+    if (json_at(*out, "client_of") && json_object_update(*out, json_object_get(*out, "client_of")))
+        json_decrefp(out);
     return error || *out ? error : DRAX_ERR_NO_MEMORY;
 }
 

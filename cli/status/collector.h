@@ -43,7 +43,7 @@ drax_t *collector_client(const collector_t *self, size_t at);
 #define COLLECTOR_SPLIT_BYTES 768u
 bool collector_split(collector_t *self, uint64_t timeout_ms, char *text, size_t size);
 
-/* drax_status, as JSON. */
+/* drax_status, as JSON. For a client instance, the fields of `client_of` replace its own. */
 int status_read(drax_t *drax, json_t **out);
 /* Whether the node's raft actor still waits for storage. Its status then has 0 for both ids, and
  * says nothing about the node's data, its log or its cluster. */

@@ -22,6 +22,7 @@ typedef enum {
     PEER_SILENT,
     PEER_STARTS, /* it does not know its state yet, or is about to join a cluster */
     PEER_NEW,
+    PEER_CLIENT, /* a client instance */
     PEER_MEMBER
 } peer_state_t;
 
@@ -40,6 +41,9 @@ struct formation {
     uint32_t ticket; /* lets the leader repeat a reserved id whose answer was lost; 0: none yet */
     bool stuck;      /* the cluster has lost quorum, so it cannot add this node */
     size_t add_peer; /* the peer that gets the next member_add */
+    bool calls_roll;
+    config_t agreed;        /* the last other nodes that have agreed in the roll call */
+    uint64_t objection_due; /* the position from which an objection is logged again */
     char logged[2 * LIMIT_PEERS_BYTES];
     peer_t peers[SETTINGS_PEERS_MAX];
 };
@@ -60,6 +64,11 @@ __attribute__((format(printf, 2, 3))) static void log_once(formation_t *self, co
 
 static const char *name_of(const formation_t *self, size_t peer) {
     return self->settings->peers[peer];
+}
+
+/* The peers that must all agree to a bootstrap at once. A roll call covers the others. */
+static size_t fixed_count(const formation_t *self) {
+    return self->name->sampled ? self->name->fixed : self->settings->peer_count;
 }
 
 /* Whether `member` has this node's advertised addresses. */
@@ -219,7 +228,7 @@ static bool list_differs(formation_t *self, size_t peer) {
 static bool list_agrees(formation_t *self) {
     char missing[LIMIT_PEERS_BYTES] = "";
     size_t used = 0, ready = 0;
-    for (size_t i = 0; i < self->settings->peer_count; i++) {
+    for (size_t i = 0; i < fixed_count(self); i++) {
         if (self->peers[i].state == PEER_NEW && list_differs(self, i))
             return false;
         ready += self->peers[i].state == PEER_NEW;
@@ -232,12 +241,12 @@ static bool list_agrees(formation_t *self) {
                  "waiting for %s: no other node is in a cluster yet, and all nodes must be up to "
                  "bootstrap one",
                  missing);
-    return ready == self->settings->peer_count;
+    return ready == fixed_count(self);
 }
 
 /* Whether every peer has reported a definite state or has timed out. */
 static bool all_known(const formation_t *self) {
-    for (size_t i = 0; i < self->settings->peer_count; i++)
+    for (size_t i = 0; i < fixed_count(self); i++)
         if (self->peers[i].state == PEER_UNKNOWN || self->peers[i].state == PEER_STARTS)
             return false;
     return true;
@@ -266,7 +275,7 @@ static config_t nodes_gather(const formation_t *self) {
 }
 
 static bool peers_wait_for(formation_t *self, uint64_t id) {
-    for (size_t i = 0; i < self->settings->peer_count; i++) {
+    for (size_t i = 0; i < fixed_count(self); i++) {
         const peer_t *peer = &self->peers[i];
         if (peer->node.awaits == id || peer->node.node == id)
             continue;
@@ -310,9 +319,9 @@ static const char *bootstrap_obstacle(const formation_t *self) {
         return "its data directory is empty, and --existing says that the cluster exists already";
     if (self->name->met_cluster)
         return "it has met one, which may still have the data. If that cluster is gone for good, "
-               "restart this node";
-    if (self->name->truncated)
-        return "the name has more addresses than a cluster can have members";
+               "start this node with an empty data directory";
+    if (self->name->found.truncated)
+        return "the name has more addresses than a lookup keeps";
     if (self->name->shared)
         return "the name stands for several machines, and each would bootstrap its own. Set "
                "--voters on all nodes, or omit --peer for a single node";
@@ -363,14 +372,15 @@ static bool name_has_rested(formation_t *self) {
     return false;
 }
 
-static void bootstrap_turn(formation_t *self, uint64_t id) {
+/* Whether this node comes first, and nothing but a roll call may be missing. If not, logs why. */
+static bool may_bootstrap(formation_t *self, uint64_t id) {
     const settings_t *settings = self->settings;
     const char *obstacle = bootstrap_obstacle(self);
+    const bool sampled = self->name->sampled;
     size_t own = own_entry(self, id);
-    founder_choose(self);
     if (!all_known(self))
-        return;
-    if (all_silent(self))
+        return false;
+    if (!sampled && all_silent(self))
         log_once(
             self,
             "waiting: no answer from --peer %s: check that a node is running there, that this is "
@@ -381,8 +391,15 @@ static void bootstrap_turn(formation_t *self, uint64_t id) {
             self,
             "waiting: no node of %s is in a cluster, and this node bootstraps none, because %s",
             self->list, obstacle);
+    else if (sampled && own != 0)
+        log_once(self,
+                 "waiting: no cluster has been found under %s. Its lowest address, %s, bootstraps "
+                 "one when all of its addresses answer",
+                 self->list, name_of(self, 0));
+    else if (sampled)
+        return list_agrees(self) && name_has_rested(self) && peers_wait_for(self, id);
     else if (!are_enough(self, settings->peer_count))
-        return;
+        return false;
     else if (own == settings->peer_count && self->name->followed[0])
         log_once(self, "waiting: no node of %s is in a cluster, and that name lacks this node",
                  self->list);
@@ -392,8 +409,87 @@ static void bootstrap_turn(formation_t *self, uint64_t id) {
             "waiting: no node of %s is in a cluster; to bootstrap one, give every node the same "
             "--peer list, which includes all of them",
             self->list);
-    else if (list_agrees(self) && are_enough(self, nodes_gather(self).count) && own == 0 &&
-             name_has_rested(self) && peers_wait_for(self, id))
+    else
+        return list_agrees(self) && are_enough(self, nodes_gather(self).count) && own == 0 &&
+               name_has_rested(self) && peers_wait_for(self, id);
+    return false;
+}
+
+/* ---- the roll call ---- */
+
+static void roll_restart(formation_t *self, uint64_t position) {
+    self->name->roll_from = MAX_OF(self->name->roll_from, position);
+    self->agreed = (config_t){.level = UINT64_MAX};
+}
+
+static bool peer_agrees(const formation_t *self, size_t peer) {
+    const rpc_node_t *node = &self->peers[peer].node;
+    const uint64_t id = raft_actor_id(self->raft);
+    if (self->peers[peer].state != PEER_NEW || strcmp(node->peers, self->list) != 0)
+        return false;
+    return node->node == id ? is_here(self, &node->members.members[0]) : node->awaits == id;
+}
+
+static bool members_collide(const member_t *one, const member_t *other) {
+    return one->id == other->id || strcmp(one->addr, other->addr) == 0 ||
+           strcmp(one->raft_addr, other->raft_addr) == 0;
+}
+
+/* `alone` is the membership of a new node. */
+static void agreement_note(formation_t *self, const config_t *alone) {
+    config_t *agreed = &self->agreed;
+    agreed->level = MIN_OF(agreed->level, alone->level);
+    if (members_collide(&alone->members[0], &self->peers[0].node.members.members[0]))
+        return;
+    size_t kept = 0;
+    for (size_t i = 0; i < agreed->count; i++)
+        if (!members_collide(&agreed->members[i], &alone->members[0]))
+            agreed->members[kept++] = agreed->members[i];
+    if (kept + 1 == self->settings->voters)
+        memmove(agreed->members, agreed->members + 1, --kept * sizeof(member_t));
+    agreed->members[kept] = alone->members[0];
+    agreed->count = kept + 1;
+}
+
+static void objection_note(formation_t *self, size_t peer) {
+    const uint64_t position = self->name->positions[peer - self->name->fixed];
+    roll_restart(self, position + 1);
+    if (position < self->objection_due)
+        return;
+    self->objection_due = position + self->name->found.count;
+    log_once(self, "waiting for %s: all nodes must be up and agree to bootstrap a cluster",
+             name_of(self, peer));
+}
+
+void formation_pass(formation_t *self, size_t peer) {
+    if (self->calls_roll && peer_agrees(self, peer))
+        agreement_note(self, &self->peers[peer].node.members);
+    else if (self->calls_roll)
+        objection_note(self, peer);
+    self->peers[peer].state = PEER_UNKNOWN;
+}
+
+static void roll_turn(formation_t *self) {
+    if (!peer_name_roll_is_over(self->name) || !are_enough(self, self->agreed.count + 1))
+        return;
+    const config_t *alone = &self->peers[0].node.members;
+    config_t nodes = self->agreed;
+    nodes.members[nodes.count++] = alone->members[0];
+    nodes.level = MIN_OF(nodes.level, alone->level);
+    bootstrap(self, nodes);
+}
+
+/* ---- the decision ---- */
+
+static void bootstrap_turn(formation_t *self, uint64_t id) {
+    founder_choose(self);
+    const bool may = may_bootstrap(self, id);
+    if (may && self->name->sampled && !self->calls_roll)
+        roll_restart(self, self->name->cursor);
+    self->calls_roll = may && self->name->sampled;
+    if (self->calls_roll)
+        roll_turn(self);
+    else if (may)
         bootstrap(self, nodes_gather(self));
 }
 
@@ -409,8 +505,8 @@ static bool id_taken(const formation_t *self, uint64_t id) {
 static void decide(formation_t *self) {
     uint64_t id;
     if (!raft_actor_wants_join(self->raft, &id) || clusters_differ(self) || cluster_find(self, id))
-        return;
-    if (id_taken(self, id))
+        self->calls_roll = false;
+    else if (id_taken(self, id))
         raft_actor_rename(self->raft);
     else
         bootstrap_turn(self, id);
@@ -455,6 +551,8 @@ bool formation_adds(formation_t *self, size_t peer, uint32_t *ticket) {
 }
 
 static peer_state_t state_of(const rpc_node_t *node) {
+    if (node->client_instance)
+        return PEER_CLIENT;
     if (node->cluster)
         return node->members.count ? PEER_MEMBER : PEER_STARTS;
     bool alone = node->members.count == 1 && node->members.members[0].id == node->node;
@@ -465,7 +563,8 @@ void formation_hear(formation_t *self, size_t peer, const rpc_node_t *node, cons
     assert(peer < SETTINGS_PEERS_MAX);
     peer_t *asked = &self->peers[peer];
     peer_state_t state = !node ? PEER_SILENT : veto ? PEER_UNKNOWN : state_of(node);
-    for (size_t i = 0; state != asked->state && i < self->settings->peer_count; i++)
+    const bool news = state != asked->state && !peer_name_in_sample(self->name, peer);
+    for (size_t i = 0; news && i < self->settings->peer_count; i++)
         self->peers[i].responses = 0;
     asked->state = state;
     asked->responses++;
@@ -473,7 +572,7 @@ void formation_hear(formation_t *self, size_t peer, const rpc_node_t *node, cons
         asked->node = *node;
     if (veto && veto[0])
         log_once(self, "not joining: %s", veto);
-    if (state == PEER_MEMBER && self->settings->voters) {
+    if ((state == PEER_MEMBER || state == PEER_CLIENT) && self->settings->voters) {
         self->name->met_cluster = true;
         founder_choose(self);
     }
@@ -515,10 +614,17 @@ void formation_added(formation_t *self, size_t peer, const rpc_node_t *node,
 bool formation_hurries(const formation_t *self, size_t peer) {
     assert(peer < SETTINGS_PEERS_MAX);
     const peer_t *asked = &self->peers[peer];
+    if (self->name->sampled)
+        return self->calls_roll && peer_name_roll_needs(self->name, peer) &&
+               peer_agrees(self, peer);
     if (asked->state == PEER_MEMBER)
         return self->settings->voters && asked->responses <= HURRIED_MEMBER_RESPONSES;
     return (asked->state == PEER_NEW || asked->state == PEER_STARTS) &&
            asked->responses <= HURRIED_RESPONSES;
+}
+
+bool formation_keeps(const formation_t *self, size_t peer) {
+    return self->peers[peer].state == PEER_MEMBER;
 }
 
 void formation_miss(formation_t *self, size_t peer) {
@@ -559,6 +665,7 @@ int formation_new(formation_t **out, raft_actor_t *raft, const settings_t *setti
 void formation_restart(formation_t *self) {
     memset(self->peers, 0, sizeof self->peers);
     self->add_peer = 0;
+    self->calls_roll = false;
     if (!self->settings->peer_count)
         log_once(self, "waiting: --peer %s does not resolve", self->list);
 }

@@ -15,11 +15,19 @@
  * the new cluster first.
  *
  * With `voters` N, the list needs at least N nodes, each of which may answer at several addresses.
- * The first N become the initial members, and the others join. A followed name must first rest for `name_rest_ms`.
+ * The first N become the initial members, and the others join. A followed name must first rest for
+ * `name_rest_ms`.
+ *
+ * Of a sampled name (peer_name.h), the first node holds a *roll call*: every address in turn must
+ * meet both conditions, without one objection in between. It would not do to ask only the lowest
+ * addresses, because a scale-out can make all of those new. The last nodes that have answered
+ * become the initial members.
+ *
  * A node neither bootstraps nor waits for a node that does, if
  *
  *  - it has the setting `existing`,
- *  - it has `voters` and has met a cluster, which may only be out of reach now, or
+ *  - it has `voters` and has met a cluster or a client instance of one, which may only be out of
+ *    reach now, or
  *  - its peers may not be all nodes, because its name is truncated or shared (peer_name.h).
  */
 #ifndef DRAX_ACTORS_FORMATION_H
@@ -53,6 +61,10 @@ void formation_added(formation_t *self, size_t peer, const rpc_node_t *node,
  * the full pause before member_add lets the other peers report that they are in a different
  * cluster. With `voters`, member_add follows as soon as all of them have responded. */
 bool formation_hurries(const formation_t *self, size_t peer);
+/* Whether a peer of the sample should keep its address, because this node can join through it. */
+bool formation_keeps(const formation_t *self, size_t peer);
+/* Call this before a peer of the sample gets another address. */
+void formation_pass(formation_t *self, size_t peer);
 /* Records that the peer did not respond in time. */
 void formation_miss(formation_t *self, size_t peer);
 

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "actors/life/membership/client_instance.h"
 #include "actors/life/membership/formation.h"
 #include "broker/base/minmax.h"
 #include "broker/error.h"
@@ -22,6 +23,10 @@
 constexpr unsigned RESPONSE_MS = 2000;
 constexpr unsigned REFUSED_PAUSE_MS = 500;
 constexpr unsigned LOOKUP_POLL_MS = 20;
+/* Under a sampled name: a new node's pause between two requests to a peer, and between two
+ * addresses of its sample. */
+constexpr unsigned LARGE_PAUSE_MS = 500;
+constexpr unsigned SAMPLE_PAUSE_MS = 1000;
 /* A connection is replaced after this time, because the host name may resolve to another node by
  * now. */
 constexpr unsigned RENEW_MS = 3000;
@@ -52,13 +57,13 @@ typedef struct contact {
     size_t turn;                /* selects one of the addresses of a host name */
     handshake_verdict_t logged; /* the last verdict that was logged */
     uint32_t msgid;             /* of the last request */
+    bool tried;                 /* it has responded, or has failed to */
     /* The rest is used only while this node is in a cluster. */
     uint64_t asked_ms;  /* 0: ask at once */
     uint64_t cluster;   /* the last one that the peer reported; 0: none */
     bool confirmed;     /* that is this node's cluster, and no handshake has failed since */
     bool lacks_node;    /* the peer is a member, and its last status did not list this node */
     bool is_new;        /* its last status had no cluster */
-    bool tried;         /* it has responded, or has failed to */
     unsigned rivalries; /* how many of its last responses in a row came from a rival */
 } contact_t;
 
@@ -68,6 +73,7 @@ struct seeker {
     seeker_io_t io;
     const log_t *log;
     peer_name_t name;
+    client_instance_t client;
     bool resolving;         /* a lookup of the followed name is in progress */
     formation_t *formation; /* NULL while the node is in a cluster */
     const char *logged;     /* the last message about its removal; NULL once it was added again */
@@ -88,40 +94,47 @@ static void contact_close(seeker_t *self, size_t peer) {
     self->contacts[peer].state = CONTACT_CLOSED;
 }
 
-static void contact_miss(seeker_t *self, size_t peer) {
-    self->contacts[peer].tried = true;
-    self->contacts[peer].rivalries = 0;
-    if (self->formation)
+static void contact_miss(seeker_t *self, size_t peer, uint64_t now_ms) {
+    contact_t *contact = &self->contacts[peer];
+    contact->tried = true;
+    contact->rivalries = 0;
+    if (self->client.active)
+        client_instance_hear(&self->client, nullptr, now_ms);
+    else if (self->formation)
         formation_miss(self->formation, peer);
 }
 
-/* Returns false while the peer's host name is being resolved. */
-static bool contact_resolve(seeker_t *self, size_t peer, name_addresses_t *found, uint64_t now_ms) {
+/* Writes one address of the peer's host name. Returns 0, DRAX_ENOTFOUND, or DRAX_EAGAIN while the
+ * lookup is in progress. */
+static int contact_resolve(seeker_t *self, size_t peer, char out[static LIMIT_ADDR_BYTES],
+                           uint64_t now_ms) {
     contact_t *contact = &self->contacts[peer];
+    name_addresses_t found = {};
     if (contact->state != CONTACT_RESOLVING)
         contact->since_ms = now_ms;
     contact->state = CONTACT_RESOLVING;
-    if (!self->io.resolve(self->io.hint, peer, self->settings.peers[peer], found))
-        return false;
+    if (!self->io.resolve(self->io.hint, peer, self->settings.peers[peer], &found))
+        return DRAX_EAGAIN;
     contact->state = CONTACT_CLOSED;
+    const int rc = found.count ? 0 : DRAX_ENOTFOUND;
+    if (found.count)
+        memcpy(out, found.addresses[contact->turn++ % found.count], LIMIT_ADDR_BYTES);
     /* Without `voters`, the only peer stays a name, which formation.h must know to be shared. */
     if (self->formation && !self->settings.voters && self->settings.peer_count == 1)
-        (void) peer_name_update(&self->name, &self->settings, found, now_ms);
-    return true;
+        (void) peer_name_update(&self->name, &self->settings, &found, 0, now_ms);
+    name_addresses_clear(&found);
+    return rc;
 }
 
 /* Returns DRAX_EAGAIN if the lookup is in progress, and has not timed out. */
 static int contact_open(seeker_t *self, size_t peer, uint64_t now_ms) {
     contact_t *contact = &self->contacts[peer];
-    const char *address = self->settings.peers[peer];
-    name_addresses_t found = {};
-    if (!self->io.routes_names && !address_numeric(address)) {
-        if (!contact_resolve(self, peer, &found, now_ms))
-            return now_ms - contact->since_ms < RESPONSE_MS ? DRAX_EAGAIN : DRAX_ETIMEDOUT;
-        if (!found.count)
-            return DRAX_ENOTFOUND;
-        address = found.addresses[contact->turn++ % found.count];
-    }
+    char address[LIMIT_ADDR_BYTES];
+    memcpy(address, self->settings.peers[peer], sizeof address);
+    const bool numeric = self->io.routes_names || address_numeric(address);
+    const int rc = numeric ? 0 : contact_resolve(self, peer, address, now_ms);
+    if (rc)
+        return rc == DRAX_EAGAIN && now_ms - contact->since_ms >= RESPONSE_MS ? DRAX_ETIMEDOUT : rc;
     if (!self->io.open(self->io.hint, &contact->link, address))
         return DRAX_EIO;
     contact->state = CONTACT_IDLE;
@@ -148,8 +161,8 @@ static bool contact_probe(seeker_t *self, size_t peer, uint64_t now_ms) {
         log_warning(self->log, "not joining: %s %s", self->settings.peers[peer],
                     handshake_advice(verdict));
     }
-    if (!verdict) /* a node that refuses our secrets may well be in a cluster */
-        contact_miss(self, peer);
+    if (!verdict || self->client.active) /* a node that refuses our secrets may be in a cluster */
+        contact_miss(self, peer, now_ms);
     return false;
 }
 
@@ -184,9 +197,9 @@ static void removal_notice(seeker_t *self, contact_t *contact, const rpc_node_t 
     if (!raft_actor_returns(self->raft, &id) || !config_member(members, node->node) ||
         config_member(members, id))
         return;
-    contact->lacks_node = true;
-    const char *news = members->count == LIMIT_MEMBERS ? FULL_TEXT : REMOVED_TEXT;
-    if (news != self->logged)
+    contact->lacks_node = client_instance_fits(&self->client, members);
+    const char *news = contact->lacks_node ? REMOVED_TEXT : FULL_TEXT;
+    if (news != self->logged && !self->client.active)
         log_info(self->log, "%s", news);
     self->logged = news;
 }
@@ -210,26 +223,30 @@ static void rival_notice(const seeker_t *self, contact_t *contact, const rpc_nod
                     node->addr);
 }
 
-/* A peer that has not been tried yet may be a rival too. */
+/* An address that has not been tried yet may be a rival's too. A sampled name needs a roll call for
+ * that, in which a rival keeps its peer. */
 static bool is_rivalled(const seeker_t *self) {
     for (size_t i = 0; i < self->settings.peer_count; i++)
-        if (!self->contacts[i].tried || self->contacts[i].rivalries)
+        if (self->contacts[i].rivalries ||
+            (!self->contacts[i].tried && !peer_name_in_sample(&self->name, i)))
             return true;
-    return !self->settings.peer_count;
+    return !self->name.found.count || !peer_name_roll_is_over(&self->name);
 }
 
 static void member_hear(seeker_t *self, size_t peer, const rpc_node_t *node, uint64_t now_ms) {
     contact_t *contact = &self->contacts[peer];
     uint64_t own = raft_actor_cluster(self->raft);
-    contact->is_new = !node->cluster;
+    /* A client instance that finds no member needs an introduction as much as a new node does. */
+    contact->is_new = !node->cluster || (node->client_instance && !node->leader);
     rival_notice(self, contact, node);
     if (!own || !node->cluster)
         return;
-    contact->cluster = node->cluster;
+    contact->cluster = contact->is_new ? 0 : node->cluster;
     contact->confirmed = node->cluster == own;
     if (node->cluster != own) {
-        raft_actor_met_other_cluster(self->raft, self->settings.peers[peer], node->cluster,
-                                     node->restored_alone, now_ms);
+        if (!node->client_instance)
+            raft_actor_met_other_cluster(self->raft, self->settings.peers[peer], node->cluster,
+                                         node->restored_alone, now_ms);
         return;
     }
     removal_notice(self, contact, node);
@@ -249,6 +266,8 @@ static bool adds_next(seeker_t *self, size_t peer, uint64_t *id, uint32_t *ticke
     for (size_t i = 0; i < self->settings.peer_count; i++)
         if (self->contacts[i].state == CONTACT_ADDING)
             return false;
+    if (self->client.active && !self->client.room)
+        return false;
     if (self->formation)
         return raft_actor_wants_join(self->raft, id) &&
                formation_adds(self->formation, peer, ticket);
@@ -263,8 +282,13 @@ static void request_send(seeker_t *self, size_t peer, uint64_t now_ms) {
     contact_state_t next = CONTACT_ASKING;
     if (adds_next(self, peer, &id, &ticket))
         next = CONTACT_ADDING;
-    else if (contact->is_new && self->name.followed[0] && raft_actor_cluster(self->raft))
+    else if (contact->is_new && self->name.followed[0] && raft_actor_cluster(self->raft) &&
+             !self->client.active)
         next = CONTACT_INTRODUCING;
+    const bool hurried_in_vain = self->client.room && next != CONTACT_ADDING;
+    self->client.room = false;
+    if (hurried_in_vain)
+        return;
     buffer_t request = {};
     contact->msgid = ++self->msgid;
     contact->asked_ms = self->formation ? 0 : now_ms;
@@ -284,6 +308,52 @@ static void request_send(seeker_t *self, size_t peer, uint64_t now_ms) {
     buffer_free(&request);
 }
 
+static bool formation_takes(seeker_t *self, size_t peer, const rpc_node_t *node) {
+    const char *veto =
+        node && self->io.veto ? self->io.veto(self->io.hint, peer, &node->members) : nullptr;
+    formation_hear(self->formation, peer, node, veto);
+    return !veto;
+}
+
+/* The formation of a client instance only hears of members that have room for it. */
+static void status_hear(seeker_t *self, size_t peer, const rpc_node_t *node, uint64_t now_ms) {
+    const bool was_client = self->client.active;
+    if (self->formation && !was_client && !formation_takes(self, peer, node))
+        return;
+    client_instance_hear(&self->client, node, now_ms);
+    if (self->formation && was_client && self->client.room && !self->client.moved)
+        (void) formation_takes(self, peer, node);
+    if (!self->formation && node)
+        member_hear(self, peer, node, now_ms);
+}
+
+/* Whether a peer of the sample has served its purpose, and makes way for the next address. */
+static bool contact_is_spent(const seeker_t *self, size_t peer) {
+    const contact_t *contact = &self->contacts[peer];
+    if (!peer_name_in_sample(&self->name, peer) || !contact->tried)
+        return false;
+    if (self->client.active)
+        return true;
+    if (self->formation)
+        return !formation_keeps(self->formation, peer);
+    return !contact->is_new && !contact->lacks_node && !contact->rivalries;
+}
+
+/* The pause after a response. */
+static unsigned pause_ms(const seeker_t *self, size_t peer) {
+    if (self->client.active)
+        return self->client.room ? 0 : CLIENT_INSTANCE_PAUSE_MS;
+    if (self->formation && formation_hurries(self->formation, peer))
+        return SEEKER_HURRIED_MS;
+    if (self->formation && self->name.sampled)
+        return contact_is_spent(self, peer) ? SAMPLE_PAUSE_MS : LARGE_PAUSE_MS;
+    if (contact_is_spent(self, peer) && raft_actor_too_few(self->raft) &&
+        peer_name_roll_needs(&self->name, peer))
+        return SEEKER_HURRIED_MS;
+    const bool idles = contact_is_spent(self, peer) && !raft_actor_seeks(self->raft);
+    return idles ? PEER_NAME_LED_MS : SEEKER_PAUSE_MS;
+}
+
 bool seeker_hear(seeker_t *self, size_t peer, slice_t payload, uint64_t now_ms) {
     contact_t *contact = &self->contacts[peer];
     if (!is_pending(contact))
@@ -296,22 +366,32 @@ bool seeker_hear(seeker_t *self, size_t peer, slice_t payload, uint64_t now_ms) 
     if (rc == DRAX_EAGAIN || (asked && rpc_response_is_transient(&response)))
         return false;
     const rpc_node_t *node = rc ? nullptr : &result;
-    if (self->formation && added) {
+    if (self->formation && added)
         formation_added(self->formation, peer, node, &response);
-    } else if (self->formation) {
-        const char *veto =
-            node && self->io.veto ? self->io.veto(self->io.hint, peer, &node->members) : nullptr;
-        formation_hear(self->formation, peer, node, veto);
-    } else if (node && added) {
+    else if (self->formation || asked)
+        status_hear(self, peer, node, now_ms);
+    else if (node && added)
         self->logged = nullptr;
-    } else if (node && asked) {
-        member_hear(self, peer, node, now_ms);
-    }
-    bool hurries = self->formation && formation_hurries(self->formation, peer);
     contact->state = CONTACT_IDLE;
     contact->tried = true;
-    contact->deadline_ms = now_ms + (hurries ? SEEKER_HURRIED_MS : SEEKER_PAUSE_MS);
+    contact->deadline_ms = now_ms + pause_ms(self, peer);
     return true;
+}
+
+static void contact_rotate(seeker_t *self, size_t peer) {
+    contact_close(self, peer);
+    if (self->formation)
+        formation_pass(self->formation, peer);
+    peer_name_rotate(&self->name, &self->settings, peer);
+    self->contacts[peer] = (contact_t){.link.peer = peer};
+}
+
+/* The peers of a large fleet are too many to renew their connections for nothing. */
+static bool contact_is_old(const seeker_t *self, size_t peer, uint64_t now_ms) {
+    const contact_t *contact = &self->contacts[peer];
+    const bool large = self->client.active || self->name.sampled;
+    return contact->state == CONTACT_IDLE && now_ms - contact->link.opened_ms >= RENEW_MS &&
+           !(large && address_numeric(self->settings.peers[peer]));
 }
 
 static void contact_turn(seeker_t *self, size_t peer, uint64_t now_ms) {
@@ -319,21 +399,26 @@ static void contact_turn(seeker_t *self, size_t peer, uint64_t now_ms) {
     if (now_ms < contact->deadline_ms ||
         (contact->state == CONTACT_PROBING && !contact_probe(self, peer, now_ms)))
         return;
-    bool missed = is_pending(contact);
-    bool wanted = self->formation || member_asks(self, contact, now_ms);
-    bool old = contact->state == CONTACT_IDLE && now_ms - contact->link.opened_ms >= RENEW_MS;
-    if (missed || !wanted || old)
+    if (is_pending(contact)) {
         contact_close(self, peer);
-    if (missed)
-        contact_miss(self, peer);
-    contact->deadline_ms = now_ms + SEEKER_PAUSE_MS;
+        contact_miss(self, peer, now_ms);
+    }
+    if (self->client.moved)
+        return;
+    if (contact_is_spent(self, peer))
+        contact_rotate(self, peer);
+    bool wanted = self->formation || self->client.active || member_asks(self, contact, now_ms);
+    if (!wanted || contact_is_old(self, peer, now_ms))
+        contact_close(self, peer);
+    contact->deadline_ms =
+        now_ms + (self->client.active ? CLIENT_INSTANCE_PAUSE_MS : SEEKER_PAUSE_MS);
     if (!wanted)
         return;
     int rc = contact->state == CONTACT_IDLE ? 0 : contact_open(self, peer, now_ms);
     if (rc == DRAX_EAGAIN)
         contact->deadline_ms = now_ms + LOOKUP_POLL_MS;
     else if (rc)
-        contact_miss(self, peer);
+        contact_miss(self, peer, now_ms);
     else
         request_send(self, peer, now_ms);
 }
@@ -341,41 +426,78 @@ static void contact_turn(seeker_t *self, size_t peer, uint64_t now_ms) {
 /* ---- the peers ---- */
 
 static void contacts_reset(seeker_t *self) {
+    const uint64_t ask_ms = client_instance_ask_ms(&self->client);
     for (size_t i = 0; i < SETTINGS_PEERS_MAX; i++) {
         contact_close(self, i);
-        self->contacts[i] = (contact_t){.link.peer = i};
+        self->contacts[i] = (contact_t){.link.peer = i, .deadline_ms = ask_ms};
     }
+    self->client.room = false;
+    if (self->formation)
+        formation_restart(self->formation);
+}
+
+/* Tells the name what else the peers depend on. */
+static void name_inform(seeker_t *self) {
+    peer_name_t *name = &self->name;
+    name->callers = raft_actor_callers(self->raft);
+    if (self->settings.voters && (name->callers->count || self->client.active))
+        name->met_cluster = true;
+    if (!self->formation && !raft_actor_too_few(self->raft))
+        name->roll_from = name->cursor; /* it has no need to look for rivals yet */
+    name->guides = self->client.active ? &self->client.members : nullptr;
+    name->contact = self->client.contact;
+}
+
+static uint64_t lookup_due_ms(const seeker_t *self) {
+    return MAX_OF(peer_name_due_ms(&self->name, self->raft),
+                  client_instance_lookup_ms(&self->client));
 }
 
 static void name_follow(seeker_t *self, uint64_t now_ms) {
-    self->name.callers = raft_actor_callers(self->raft);
-    if (self->name.followed[0] && self->name.callers->count)
-        self->name.met_cluster = true;
-    if (!self->resolving && now_ms < peer_name_due_ms(&self->name, self->raft))
+    if (!self->resolving && now_ms < lookup_due_ms(self))
         return;
     name_addresses_t found = {};
     self->resolving =
         !self->io.resolve(self->io.hint, SEEKER_NAME_LOOKUP, self->name.followed, &found);
     if (self->resolving)
         return;
-    if (self->io.routes_names && !found.count && !self->name.count) /* only `open` may know it */
-        memcpy(found.addresses[found.count++], self->name.followed, LIMIT_ADDR_BYTES);
-    if (!peer_name_update(&self->name, &self->settings, &found, now_ms) && self->name.count)
-        return; /* without any address, formation_restart logs that */
-    contacts_reset(self);
-    if (self->formation)
-        formation_restart(self->formation);
+    if (self->io.routes_names && !found.count && !self->name.found.count)
+        name_addresses_add(&found, self->name.followed); /* only `open` may know it */
+    /* Until the name resolves, a member asks those that it knows, in case they have removed it. */
+    if (!found.count && !self->name.found.count && !self->client.active &&
+        raft_actor_cluster(self->raft) && raft_actor_seeks(self->raft))
+        self->name.callers = raft_actor_members(self->raft);
+    const uint64_t random = raft_actor_id(self->raft) + now_ms;
+    /* Without any address, formation_restart logs that. */
+    if (peer_name_update(&self->name, &self->settings, &found, random, now_ms) ||
+        !self->settings.peer_count)
+        contacts_reset(self);
+}
+
+static void client_follow(seeker_t *self, uint64_t now_ms) {
+    if (!self->client.moved)
+        return;
+    self->client.moved = false;
+    if (self->client.contact[0] || !self->client.active)
+        peer_name_forget(&self->name);
+    if (peer_name_select(&self->name, &self->settings, now_ms) || self->client.contact[0])
+        contacts_reset(self);
 }
 
 /* Without --peer, the node joins through the members that have contacted it. */
-static void callers_take(seeker_t *self) {
+static void callers_take(seeker_t *self, uint64_t now_ms) {
     static_assert(LIMIT_MEMBERS <= SETTINGS_PEERS_MAX, "every member must fit into the peers");
     const config_t *callers = raft_actor_callers(self->raft);
-    if (self->name.followed[0])
+    if (self->name.followed[0] || !callers->count)
         return; /* name_follow adds them to the name's addresses */
+    if (self->settings.voters) {
+        if (peer_name_select(&self->name, &self->settings, now_ms))
+            contacts_reset(self);
+        return;
+    }
     for (size_t i = 0; i < callers->count; i++)
         memcpy(self->settings.peers[i], callers->members[i].addr, LIMIT_ADDR_BYTES);
-    self->settings.peer_count = callers->count ? callers->count : self->settings.peer_count;
+    self->settings.peer_count = callers->count;
 }
 
 static void members_take(seeker_t *self) {
@@ -392,7 +514,8 @@ static void members_take(seeker_t *self) {
 }
 
 bool seeker_keys_follow(seeker_t *self) {
-    members_take(self);
+    if (!self->client.active)
+        members_take(self);
     for (size_t i = 0; i < self->settings.peer_count; i++)
         if (self->contacts[i].link.handshake.proved && self->contacts[i].confirmed)
             return true;
@@ -413,7 +536,7 @@ static int formation_begin(seeker_t *self, uint64_t now_ms) {
             self->contacts[i].deadline_ms = now_ms;
         contact_close(self, i);
     }
-    callers_take(self);
+    callers_take(self, now_ms);
     return formation_new(&self->formation, self->raft, &self->settings, &self->name, self->log);
 }
 
@@ -426,20 +549,24 @@ static void formation_end(seeker_t *self) {
 int seeker_turn(seeker_t *self, uint64_t now_ms) {
     uint64_t id;
     bool joins = raft_actor_wants_join(self->raft, &id);
+    client_instance_turn(&self->client, now_ms);
+    name_inform(self);
     if (self->formation && !joins)
         formation_end(self);
     if (joins && !self->formation && formation_begin(self, now_ms) != 0)
         return DRAX_ENOMEM;
+    client_follow(self, now_ms);
     name_follow(self, now_ms);
-    for (size_t i = 0; i < self->settings.peer_count; i++)
+    for (size_t i = 0; i < self->settings.peer_count && !self->client.moved; i++)
         contact_turn(self, i, now_ms);
     raft_actor_rivalled_set(self->raft, is_rivalled(self));
     return 0;
 }
 
 uint64_t seeker_deadline(const seeker_t *self, uint64_t now_ms) {
-    uint64_t at_ms =
-        self->resolving ? now_ms + LOOKUP_POLL_MS : peer_name_due_ms(&self->name, self->raft);
+    if (self->client.moved)
+        return now_ms;
+    uint64_t at_ms = self->resolving ? now_ms + LOOKUP_POLL_MS : lookup_due_ms(self);
     for (size_t i = 0; i < self->settings.peer_count; i++)
         at_ms = MIN_OF(self->contacts[i].deadline_ms, at_ms);
     return at_ms;
@@ -447,7 +574,7 @@ uint64_t seeker_deadline(const seeker_t *self, uint64_t now_ms) {
 
 void seeker_obstacle(const seeker_t *self, char *out, size_t size) {
     out[0] = '\0';
-    if (!self->formation)
+    if (!self->formation || self->client.declared)
         return;
     for (size_t i = 0; i < self->settings.peer_count; i++) {
         handshake_verdict_t verdict = self->contacts[i].link.handshake.verdict;
@@ -457,7 +584,11 @@ void seeker_obstacle(const seeker_t *self, char *out, size_t size) {
                  handshake_advice(verdict));
         return;
     }
-    formation_obstacle(self->formation, out, size);
+    const char *of_client = client_instance_obstacle(&self->client);
+    if (of_client)
+        snprintf(out, size, "%s", of_client);
+    else
+        formation_obstacle(self->formation, out, size);
 }
 
 int seeker_new(seeker_t **out, raft_actor_t *raft, const settings_t *settings,
@@ -470,14 +601,16 @@ int seeker_new(seeker_t **out, raft_actor_t *raft, const settings_t *settings,
     self->settings = *settings;
     self->io = *io;
     self->log = log;
-    peer_name_init(&self->name, &self->settings);
+    self->client = (client_instance_t){.raft = raft, .settings = &self->settings, .log = log};
     contacts_reset(self);
-    return 0;
+    return peer_name_init(&self->name, &self->settings, raft_actor_members_max(raft));
 }
 
 void seeker_destroy(seeker_t **self) {
-    if (*self)
-        formation_end(*self);
+    if (!*self)
+        return;
+    formation_end(*self);
+    peer_name_clear(&(*self)->name);
     free(*self);
     *self = nullptr;
 }

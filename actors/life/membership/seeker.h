@@ -22,6 +22,9 @@
  * A member that follows a name introduces itself to each new node there, because the name may no
  * longer list any member. The new node then joins through it, and bootstraps no empty store.
  *
+ * Of a large name, a node asks only a sample at a time (peer_name.h). While its cluster is full, it
+ * asks only one member (client_instance.h).
+ *
  * While a fleet has too few voters, its members keep asking all peers, because each may run on a
  * copy of one data directory (raft_actor_rivalled_set).
  */
@@ -49,7 +52,8 @@ typedef struct seeker_link {
 typedef struct seeker_io {
     void *hint;
     bool routes_names; /* `open` takes host names too, as a transport does */
-    /* Begins or continues a lookup. Returns false while it is in progress. `out` is zeroed. */
+    /* Begins or continues a lookup. Returns false while it is in progress. `out` is zeroed,
+     * and the seeker clears it. */
     bool (*resolve)(void *hint, size_t lookup, const char *name, name_addresses_t *out);
     /* `link` stays valid for as long as the seeker. If this fails, nothing is left open. */
     bool (*open)(void *hint, seeker_link_t *link, const char *address);

@@ -142,7 +142,7 @@ int raft_member_add(raft_t *self, uint64_t id, const char *addr, const char *raf
         rc = raft_member_remove(self, owner->id, &removal);
         return rc ? rc : DRAX_EPENDING;
     }
-    if (config->count == LIMIT_MEMBERS)
+    if (config->count >= self->options.members_max)
         return DRAX_EINVAL;
     return member_insert(self, id, addr, raft_addr, PEER_SCHEME_NONE, index);
 }
@@ -174,7 +174,7 @@ int raft_member_reserve(raft_t *self, uint64_t *id, const char *addr, peer_schem
     if (owner || config_member(config, *id))
         return DRAX_EEXIST;
     if (!*id || !scheme || scheme > PEER_SCHEME_HTTPS || !addresses_fit(addr, addr) ||
-        config->count == LIMIT_MEMBERS)
+        config->count >= self->options.members_max)
         return DRAX_EINVAL;
     return member_insert(self, *id, addr, addr, scheme, index);
 }

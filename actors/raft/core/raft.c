@@ -77,6 +77,8 @@ int raft_new(raft_t **out, const raft_options_t *options, const raft_boot_t *boo
         self->options.election_timeout_ms = RAFT_ELECTION_TIMEOUT_MS;
     if (self->options.heartbeat_ms == 0)
         self->options.heartbeat_ms = RAFT_HEARTBEAT_MS;
+    if (self->options.members_max == 0)
+        self->options.members_max = LIMIT_MEMBERS;
     if (self->options.doubt_ms == 0)
         self->options.doubt_ms = RAFT_DOUBT_MS;
     if (self->options.cache_bytes == 0)

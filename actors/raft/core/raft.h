@@ -55,6 +55,7 @@ typedef struct raft_options {
     bool patient;                 /* an only voter waits for its election timeout like any other */
     bool keeps_learners;          /* a leader promotes a learner only if it is asked to */
     uint32_t voters;              /* a fleet's setting, for raft_too_few; 0: it is no fleet */
+    size_t members_max;           /* a leader adds no more; 0: LIMIT_MEMBERS */
     bool thrifty;                 /* followers that no majority needs are told later */
     uint32_t group_commit_ms;     /* how long a leader's entries may wait for more (group.c) */
     /* Counts the writes of clients in a block, for group commit. NULL: each block has one. */
@@ -140,7 +141,6 @@ void raft_space(raft_t *self, bool no_space);
 void raft_reserve(raft_t *self, bool reserve_left);
 /* No quorum has space, as far as this node knows. A change is reported as ready.status_changed. */
 bool raft_cluster_full(const raft_t *self);
-
 
 /* The answer to ready.fetches[…]: entries for `peer` (taken over), or DRAX_ECOMPACTED. */
 void raft_fetched(raft_t *self, uint64_t peer, int code, entries_t *entries);

@@ -286,8 +286,11 @@ static int leader_run(cli_t *cli) {
     int error = drax_status(cli->drax, NULL, cli_result(cli));
     if (error != 0)
         return cli_call_fail(cli, error);
-    uint64_t leader = drax_field_uint(drax_field_find(drax_result_map(cli->result), "leader"));
-    const drax_field_t *member = member_find(members_of(cli->result), leader);
+    const drax_field_t *status = drax_result_map(cli->result);
+    const drax_field_t *client_of = drax_field_find(status, "client_of");
+    const drax_field_t *cluster = client_of ? client_of : status;
+    uint64_t leader = drax_field_uint(drax_field_find(cluster, "leader"));
+    const drax_field_t *member = member_find(drax_field_find(cluster, "members"), leader);
     if (leader == 0)
         return cli_fail(EXIT_UNAVAILABLE, "no leader");
     if (cli->output == OUTPUT_JSON)

@@ -36,14 +36,26 @@ void addresses_add_list(addresses_t *self, const char *list) {
     }
 }
 
+static void member_add(addresses_t *self, const drax_field_t *member) {
+    char address[LIMIT_ADDR_BYTES];
+    size_t size;
+    const char *text = drax_field_bytes(drax_field_find(member, "addr"), &size);
+    if (text_copy(address, text, size) && address_valid(address) && !address_wildcard(address))
+        addresses_add(self, address, size);
+}
+
 void addresses_add_members(addresses_t *self, const drax_field_t *members) {
+    for (size_t i = 0; i < drax_field_count(members); i++)
+        member_add(self, drax_field_at(members, i));
+}
+
+void addresses_add_voters(addresses_t *self, const drax_field_t *members) {
     for (size_t i = 0; i < drax_field_count(members); i++) {
-        char address[LIMIT_ADDR_BYTES];
+        const drax_field_t *member = drax_field_at(members, i);
         size_t size;
-        const char *text =
-            drax_field_bytes(drax_field_find(drax_field_at(members, i), "addr"), &size);
-        if (text_copy(address, text, size) && address_valid(address) && !address_wildcard(address))
-            addresses_add(self, address, size);
+        const char *role = drax_field_bytes(drax_field_find(member, "role"), &size);
+        if (size == strlen("voter") && memcmp(role, "voter", size) == 0)
+            member_add(self, member);
     }
 }
 

@@ -2,9 +2,11 @@
 #include "cli/libdrax/endpoints/discovery.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/address.h"
 #include "cli/libdrax/endpoints/failover.h"
 #include "cli/libdrax/endpoints/identity.h"
 
@@ -13,8 +15,22 @@ static bool learns(const drax_t *self) {
     return self->discovery.enabled && !self->closing && !strstr(self->target.addresses, "://");
 }
 
+static bool is_own_node(const drax_t *self, const connection_t *connection) {
+    return connection->origin == ORIGIN_GIVEN && self->target.given.count == 1 &&
+           (self->target.local || connection_is_inproc(connection));
+}
+
+bool discovery_prefers(const drax_t *self, const connection_t *connection) {
+    if (!self->discovery.forwards)
+        return connection->origin == ORIGIN_GIVEN;
+    return connection->origin == ORIGIN_LEARNED &&
+           strcmp(connection->address, self->discovery.member) == 0;
+}
+
 bool discovery_in_use(const drax_t *self) {
-    return self->connections[self->current].origin == ORIGIN_LEARNED;
+    const connection_t *current = &self->connections[self->current];
+    return self->discovery.forwards ? !discovery_prefers(self, current)
+                                    : current->origin == ORIGIN_LEARNED;
 }
 
 /* ---- the list of connections ---- */
@@ -44,8 +60,9 @@ static void connection_add(drax_t *self, const char *address, origin_t origin) {
     connection_t *connection = &self->connections[at];
     assert(strlen(address) < sizeof connection->address);
     connection_close(connection);
+    const bool as_node = self->discovery.forwards && origin == ORIGIN_LEARNED;
     *connection = (connection_t){.origin = origin,
-                                 .ticket = &self->target.keys,
+                                 .ticket = as_node ? &self->discovery.keys : &self->target.keys,
                                  .route = &self->route,
                                  .handshake.proved = proved,
                                  .serial = connection->serial};
@@ -73,7 +90,20 @@ void discovery_open(drax_t *self) {
     connections_update(self, ORIGIN_GIVEN, &self->target.given);
 }
 
+/* If the file cannot be read, the keys stay as they are. */
+static void secret_reload(discovery_t *self) {
+    credentials_t secret;
+    if (!self->forwards || !self->key_file[0])
+        return;
+    if (credentials_load(&secret, self->key_file, nullptr, 0) == 0) {
+        secret.keys.plain = self->keys.plain;
+        self->keys = secret.keys;
+    }
+    explicit_bzero(&secret, sizeof secret);
+}
+
 void discovery_reload(drax_t *self) {
+    secret_reload(&self->discovery);
     target_reload(&self->target);
     connections_update(self, ORIGIN_GIVEN, &self->target.given);
 }
@@ -81,7 +111,7 @@ void discovery_reload(drax_t *self) {
 void discovery_enable(drax_t *self, bool enabled) {
     static const addresses_t none;
     self->discovery.enabled = enabled;
-    if (!enabled)
+    if (!enabled && !self->discovery.forwards)
         connections_update(self, ORIGIN_LEARNED, &none);
 }
 
@@ -90,8 +120,9 @@ void discovery_enable(drax_t *self, bool enabled) {
 /* A client that has never made a call does not connect just to learn. One that learns no addresses
  * still needs the members' ids, but asks for them only while it makes calls. */
 uint64_t discovery_next_ms(const drax_t *self) {
-    bool asks = learns(self) ? self->pending.first || self->identity.cluster != 0
-                             : self->pending.first && identity_needed(self);
+    const bool follows = learns(self) || (self->discovery.forwards && !self->closing);
+    bool asks = follows ? self->pending.first || self->identity.cluster != 0
+                        : self->pending.first && identity_needed(self);
     if (!asks)
         return UINT64_MAX;
     return self->discovery.asked_ms +
@@ -103,16 +134,32 @@ bool discovery_due(const drax_t *self, uint64_t now_ms) {
 }
 
 /* If the request cannot be sent, a checked connection times out and is opened again. */
-void discovery_ask(drax_t *self, connection_t *connection, uint64_t now_ms) {
-    if (!learns(self) && !identity_needed(self))
-        return;
+static void status_ask(drax_t *self, connection_t *connection, uint64_t now_ms) {
     buffer_t request = {0};
     call_head_pack(&request, CALL_MSGID_MEMBERS, "status", 0);
     if (!request.failed && connection_send(connection, (slice_t){request.data, request.size}) == 0)
         connection->asking = true;
     buffer_free(&request);
-    if (connection == &self->connections[self->current])
+    if (connection == &self->connections[self->current] && !self->discovery.forwards)
         self->discovery.asked_ms = now_ms;
+}
+
+void discovery_ask(drax_t *self, connection_t *connection, uint64_t now_ms) {
+    if (learns(self) || identity_needed(self) || self->discovery.forwards)
+        status_ask(self, connection, now_ms);
+}
+
+void discovery_refused(drax_t *self, connection_t *connection, uint64_t now_ms) {
+    if (is_own_node(self, connection) && !connection->asking)
+        status_ask(self, connection, now_ms);
+}
+
+/* While it forwards, a client leaves it to its node to ask the members. */
+static bool is_asked_regularly(const drax_t *self, const connection_t *connection) {
+    if (discovery_prefers(self, connection) && discovery_in_use(self))
+        return true;
+    return self->discovery.forwards ? connection->origin == ORIGIN_GIVEN
+                                    : connection == &self->connections[self->current];
 }
 
 void discovery_turn(drax_t *self, uint64_t now_ms) {
@@ -128,10 +175,59 @@ void discovery_turn(drax_t *self, uint64_t now_ms) {
         return;
     for (size_t i = 0; i < self->connection_count; i++) {
         connection_t *connection = &self->connections[i];
-        bool preferred = connection->origin == ORIGIN_GIVEN && discovery_in_use(self);
-        if (connection->state == CONNECTION_READY && (connection == current || preferred))
+        if (connection->state == CONNECTION_READY && is_asked_regularly(self, connection))
             discovery_ask(self, connection, now_ms);
     }
+    if (self->discovery.forwards)
+        self->discovery.asked_ms = now_ms;
+}
+
+/* ---- forwarding ---- */
+
+static void text_take(char *out, size_t out_size, const drax_field_t *map, const char *name) {
+    size_t size;
+    const char *text = drax_field_bytes(drax_field_find(map, name), &size);
+    snprintf(out, out_size, "%.*s", text && size < out_size ? (int) size : 0, text ? text : "");
+}
+
+/* The voters stand in for the node's member, because they have the data and stop last. */
+static void forwarding_update(drax_t *self, const drax_field_t *status,
+                              const drax_field_t *client_of) {
+    discovery_t *discovery = &self->discovery;
+    char keys[sizeof "none"];
+    discovery->forwards = true;
+    text_take(discovery->member, sizeof discovery->member, client_of, "member");
+    text_take(discovery->key_file, sizeof discovery->key_file, status, "key_file");
+    text_take(keys, sizeof keys, status, "keys");
+    discovery->keys.plain = strcmp(keys, "off") == 0;
+    addresses_t addresses = {};
+    if (address_valid(discovery->member))
+        addresses_add_list(&addresses, discovery->member);
+    addresses_add_voters(&addresses, drax_field_find(client_of, "members"));
+    connections_update(self, ORIGIN_LEARNED, &addresses);
+}
+
+static void forwarding_end(drax_t *self) {
+    self->discovery.forwards = false;
+    connections_update(self, ORIGIN_LEARNED, &(addresses_t){});
+}
+
+/* A node that has no leader may only be starting, in another process of a shared store. */
+const drax_field_t *discovery_status(drax_t *self, connection_t *connection,
+                                     const drax_field_t *status) {
+    const drax_field_t *client_of = drax_field_find(status, "client_of");
+    if (client_of && connection->origin == ORIGIN_GIVEN)
+        connection->failed = true;
+    if (!is_own_node(self, connection))
+        return client_of ? client_of : status;
+    const bool routed = drax_field_bool(drax_field_find(client_of, "routed"));
+    if (client_of && (!routed || self->route.find))
+        forwarding_update(self, status, client_of);
+    else if (self->discovery.forwards && drax_field_uint(drax_field_find(status, "leader")))
+        forwarding_end(self);
+    if (client_of)
+        return client_of;
+    return connection_is_inproc(connection) ? nullptr : status;
 }
 
 /* ---- the response ---- */
@@ -154,7 +250,7 @@ void discovery_answered(drax_t *self, connection_t *connection, const drax_field
                         bool first, uint64_t now_ms) {
     if (first)
         self->discovery.members_index = 0;
-    if (connection->origin == ORIGIN_GIVEN && discovery_in_use(self))
+    if (discovery_prefers(self, connection) && discovery_in_use(self))
         failover_probe(connection, now_ms);
     members_take(self, status);
 }

@@ -4,6 +4,11 @@
  * learned endpoints are the members' addresses from `status`, which the client sends on each new
  * connection and then periodically. A node answers it from memory, even without a quorum.
  *
+ * A client *forwards* while its own node, which is embedded or has its data directory, is a client
+ * instance. That node refuses all calls, and its `status` names a member and the voters. The client
+ * learns only those, connects to them with the node's cluster secret, and prefers that member in
+ * the place of a given endpoint. It does so even if discovery is off.
+ *
  * Invariants
  *  1. A learned connection becomes READY only after its node has reported the client's cluster id
  *     (identity.h). No call waits for it, because it may be unreachable.
@@ -34,12 +39,20 @@ void discovery_turn(drax_t *self, uint64_t now_ms);
 
 /* Sends `status` on a connection whose handshake has succeeded, if the client has a use for it. */
 void discovery_ask(drax_t *self, connection_t *connection, uint64_t now_ms);
-/* Takes the response of a node in the client's cluster. `first` says that the client has had
+/* The node has refused a call. The client's own node may have become a client instance. */
+void discovery_refused(drax_t *self, connection_t *connection, uint64_t now_ms);
+/* Takes any response to `status`, and returns the part of it that describes the cluster, or NULL if
+ * the client has no use for it. */
+const drax_field_t *discovery_status(drax_t *self, connection_t *connection,
+                                     const drax_field_t *status);
+/* Takes that part from a node in the client's cluster. `first` says that the client has had
  * another cluster id until now, or none. */
 void discovery_answered(drax_t *self, connection_t *connection, const drax_field_t *status,
                         bool first, uint64_t now_ms);
 
-/* Whether calls currently go to a learned endpoint. */
+/* Whether the client returns to this endpoint when it serves. */
+bool discovery_prefers(const drax_t *self, const connection_t *connection);
+/* Whether calls currently go to an endpoint that only stands in for a preferred one. */
 bool discovery_in_use(const drax_t *self);
 
 #endif

@@ -102,7 +102,8 @@ bool identity_needed(const drax_t *self) {
 }
 
 bool identity_trusts(const drax_t *self, const connection_t *connection) {
-    return !self->identity.bound || connection->cluster == self->identity.cluster;
+    return !self->identity.bound || connection->cluster == self->identity.cluster ||
+           connection_is_inproc(connection);
 }
 
 static void bind_now(drax_t *self) {

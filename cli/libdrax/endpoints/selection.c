@@ -79,7 +79,8 @@ connection_t *selection_advance(drax_t *self, uint64_t now_ms) {
 connection_t *selection_destination(drax_t *self, const call_t *call) {
     if (call->pinned && call->pinned->state == CONNECTION_READY)
         return call->pinned;
-    if (!call->given_only || self->connections[self->current].origin == ORIGIN_GIVEN)
+    const bool forwarded = self->discovery.forwards && !call->describes_node;
+    if (!call->given_only || forwarded || self->connections[self->current].origin == ORIGIN_GIVEN)
         return &self->connections[self->current];
     connection_t *to = NULL;
     for (size_t i = 0; i < self->connection_count && !(to && serves(to)); i++)
@@ -100,16 +101,16 @@ bool selection_stranded(const drax_t *self, uint64_t now_ms) {
         return false;
     for (size_t i = 0; i < self->connection_count; i++) {
         const connection_t *connection = &self->connections[i];
-        if (connection->origin == ORIGIN_GIVEN && !connection->failed &&
+        if (discovery_prefers(self, connection) && !connection->failed &&
             !is_slow(self, connection, now_ms))
             return false;
     }
     return true;
 }
 
-bool selection_given_serves(const drax_t *self) {
+bool selection_preferred_serves(const drax_t *self) {
     const connection_t *current = &self->connections[self->current];
-    return current->origin == ORIGIN_GIVEN && serves(current) && !self->failover.suspect;
+    return discovery_prefers(self, current) && serves(current) && !self->failover.suspect;
 }
 
 bool selection_others_may_serve(const drax_t *self, const connection_t *connection,

@@ -25,10 +25,10 @@ bool selection_may_open(const connection_t *connection, uint64_t now_ms);
 
 /* Whether the client needs a connection. */
 bool selection_busy(const drax_t *self, uint64_t now_ms);
-/* Whether it needs one, and every given endpoint has failed or is slow to open. */
+/* Whether it needs one, and every preferred endpoint has failed or is slow to open. */
 bool selection_stranded(const drax_t *self, uint64_t now_ms);
-/* Whether a given endpoint is current and serves, so that no learned one is needed. */
-bool selection_given_serves(const drax_t *self);
+/* Whether a preferred endpoint is current and serves, so that no other is needed. */
+bool selection_preferred_serves(const drax_t *self);
 /* Whether an endpoint other than this connection's is READY or still worth waiting for. */
 bool selection_others_may_serve(const drax_t *self, const connection_t *connection,
                                 uint64_t now_ms);

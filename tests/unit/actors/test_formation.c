@@ -27,12 +27,13 @@ static int setup(void **state) {
     f->now_ms = 0;
     storage_is_there(f);
     opened_comes(f, &(message_opened_t){.node = NODE});
-    peer_name_init(&name, &settings);
+    assert_int_equal(peer_name_init(&name, &settings, LIMIT_MEMBERS), 0);
     return formation_new(&formation, f->raft, &settings, &name, &f->log);
 }
 
 static int teardown(void **state) {
     formation_destroy(&formation);
+    peer_name_clear(&name);
     return raft_fixture_teardown(state);
 }
 
@@ -49,15 +50,18 @@ static void answers(size_t peer, const char *result) {
     buffer_free(&payload);
 }
 
-static void is_new(size_t peer, unsigned node, unsigned awaits, const char *list) {
+static void is_new_at(size_t peer, char host, unsigned node, unsigned awaits, const char *list) {
     char text[400];
-    char host = (char) ('a' + peer);
     snprintf(text, sizeof text,
              "{\"cluster\": 0, \"node\": %u, \"awaits\": %u, \"peers\": \"%s\", \"level\": 1, "
              "\"members\": [{\"id\": %u, \"addr\": \"%c:1\", \"raft_addr\": \"%c:2\", "
              "\"role\": \"voter\"}]}",
              node, awaits, list, node, host, host);
     answers(peer, text);
+}
+
+static void is_new(size_t peer, unsigned node, unsigned awaits, const char *list) {
+    is_new_at(peer, (char) ('a' + peer), node, awaits, list);
 }
 
 /* The FORMAT message with which the node enters a cluster, or NULL if there was none. */
@@ -238,8 +242,8 @@ static void the_node_that_bootstraps_leaves_the_election_to_the_others(void **st
 static void name_has(const char *hosts, bool truncated) {
     name_addresses_t found = {.truncated = truncated};
     for (; *hosts; hosts++)
-        snprintf(found.addresses[found.count++], LIMIT_ADDR_BYTES, "%c:1", *hosts);
-    if (peer_name_update(&name, &settings, &found, 1))
+        name_addresses_add(&found, (char[]){*hosts, ':', '1', '\0'});
+    if (peer_name_update(&name, &settings, &found, 0, 1))
         formation_restart(formation);
 }
 
@@ -252,7 +256,7 @@ static void follows_a_name(fixture_t *f, const char *hosts) {
     settings.voters = 3;
     settings.peer_count = 1;
     memcpy(settings.peers[0], APP, sizeof APP);
-    peer_name_init(&name, &settings);
+    assert_int_equal(peer_name_init(&name, &settings, LIMIT_MEMBERS), 0);
     formation_renew(f);
     name_has(hosts, false);
 }
@@ -305,6 +309,67 @@ static void fewer_nodes_than_voters_do_not_bootstrap(void **state) {
     name_has("abc", false);
     all_wait_for_this_node(APP);
     assert_non_null(format_sent(f));
+}
+
+static void a_node_at_two_addresses_counts_once(void **state) {
+    fixture_t *f = *state;
+    follows_a_name(f, "abxy");
+    for (size_t peer = 0; peer < 4; peer++)
+        is_new_at(peer, "ab"[peer % 2], peer % 2 ? 7 : NODE, NODE, APP);
+    assert_non_null(strstr(f->logged.last, "needs 3 nodes, because of --voters, and app:1 has 2"));
+    name_has("abxyz", false);
+    for (size_t peer = 0; peer < 4; peer++)
+        is_new_at(peer, "ab"[peer % 2], peer % 2 ? 7 : NODE, NODE, APP);
+    is_new_at(4, 'z', 8, NODE, APP);
+    const message_t *format = format_sent(f);
+    assert_non_null(format);
+    const config_t *first = message_config(format);
+    assert_true(first->count == 3 && config_member(first, 7) && config_member(first, 8));
+}
+
+#define MANY "abcdefghijklmnopqrstuvwxyz"
+
+/* The peer answers as a new node that waits for this one, and then gets the next address. */
+static void sample_agrees(size_t peer, char objector) {
+    const char host = settings.peers[peer][0];
+    is_new_at(peer, host, host == 'a' ? NODE : (unsigned) host, host == objector ? 0 : NODE, APP);
+    formation_pass(formation, peer);
+    peer_name_rotate(&name, &settings, peer);
+}
+
+static void the_founder_of_a_large_fleet_needs_every_address_to_agree(void **state) {
+    fixture_t *f = *state;
+    follows_a_name(f, MANY);
+    assert_int_equal(settings.peer_count, 1 + PEER_NAME_SAMPLE);
+    is_new(0, NODE, NODE, APP);
+    for (size_t turn = 0; turn < 4 * strlen(MANY); turn++)
+        sample_agrees(1 + turn % PEER_NAME_SAMPLE, 'w');
+    assert_null(format_sent(f));
+    assert_non_null(strstr(f->logged.last, "waiting for w:1"));
+    for (size_t turn = 0; turn < 2 * strlen(MANY) && f->raft->phase == RAFT_JOINING; turn++)
+        sample_agrees(1 + turn % PEER_NAME_SAMPLE, '\0');
+    const message_t *format = format_sent(f);
+    assert_non_null(format);
+    const config_t *first = message_config(format);
+    assert_true(first->count == 3 && config_member(first, NODE));
+}
+
+static void a_roll_call_waits_for_an_address_that_hangs(void **state) {
+    fixture_t *f = *state;
+    follows_a_name(f, MANY);
+    is_new(0, NODE, NODE, APP);
+    sample_agrees(3, '\0');
+    for (size_t turn = 0; turn < 4 * strlen(MANY); turn++)
+        sample_agrees(1 + turn % 2, '\0');
+    assert_null(format_sent(f));
+}
+
+static void a_node_that_has_met_a_client_instance_bootstraps_nothing(void **state) {
+    fixture_t *f = *state;
+    follows_a_name(f, "abc");
+    answers(1, "{\"cluster\": 0, \"node\": 8, \"client_of\": " MEMBER_B "}");
+    all_wait_for_this_node(APP);
+    assert_abstains(f, "empty data directory");
 }
 
 static void a_truncated_name_bootstraps_nothing(void **state) {
@@ -466,6 +531,10 @@ int main(void) {
         T(the_lowest_addresses_bootstrap),
         T(a_bootstrap_waits_until_the_name_has_rested),
         T(fewer_nodes_than_voters_do_not_bootstrap),
+        T(a_node_at_two_addresses_counts_once),
+        T(the_founder_of_a_large_fleet_needs_every_address_to_agree),
+        T(a_roll_call_waits_for_an_address_that_hangs),
+        T(a_node_that_has_met_a_client_instance_bootstraps_nothing),
         T(a_truncated_name_bootstraps_nothing),
         T(a_shared_name_bootstraps_nothing),
         T(a_node_that_has_met_a_cluster_bootstraps_none),

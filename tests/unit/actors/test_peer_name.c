@@ -2,6 +2,7 @@
  * waiting. */
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "actors/life/membership/join.h"
@@ -19,11 +20,19 @@ static peer_name_t name;
 static void given(const char *peer, uint32_t voters) {
     settings = (settings_t){.peer_count = 1, .voters = voters};
     snprintf(settings.peers[0], sizeof settings.peers[0], "%s", peer);
-    peer_name_init(&name, &settings);
+    peer_name_clear(&name);
+    assert_int_equal(peer_name_init(&name, &settings, LIMIT_MEMBERS), 0);
 }
 
-static bool resolves(name_addresses_t found) {
-    return peer_name_update(&name, &settings, &found, 1000);
+static bool resolves_to(const char *list, bool elsewhere) {
+    name_addresses_t found = {.elsewhere = elsewhere};
+    for (char address[LIMIT_ADDR_BYTES]; address_next(&list, address);)
+        name_addresses_add(&found, address);
+    return peer_name_update(&name, &settings, &found, 0, 1000);
+}
+
+static bool resolves(const char *list) {
+    return resolves_to(list, false);
 }
 
 static void peers_expected(const char *list) {
@@ -36,12 +45,12 @@ static void the_peers_are_the_addresses(void **state) {
     (void) state;
     given("app:1", 3);
     peers_expected("");
-    assert_true(resolves((name_addresses_t){.addresses = {"c:1", "a:1", "c:1"}, .count = 3}));
+    assert_true(resolves("c:1,a:1,c:1"));
     peers_expected("a:1,c:1");
-    assert_false(resolves((name_addresses_t){.addresses = {"a:1", "c:1"}, .count = 2}));
-    assert_false(resolves((name_addresses_t){0}));
+    assert_false(resolves("a:1,c:1"));
+    assert_false(resolves(""));
     peers_expected("a:1,c:1");
-    assert_true(resolves((name_addresses_t){.addresses = {"a:1", "d:1"}, .count = 2}));
+    assert_true(resolves("a:1,d:1"));
     peers_expected("a:1,d:1");
 }
 
@@ -50,24 +59,23 @@ static void only_a_name_with_voters_is_followed(void **state) {
     given("127.0.0.1:1", 3);
     peers_expected("127.0.0.1:1");
     given("app:1", 0);
-    assert_false(resolves((name_addresses_t){.addresses = {"a:1", "b:1"}, .count = 2}));
+    assert_false(resolves("a:1,b:1"));
     peers_expected("app:1");
     assert_int_equal(peer_name_due_ms(&name, NULL), UINT64_MAX);
 }
 
 static void a_name_is_shared_if_it_has_several_machines(void **state) {
     (void) state;
-    const name_addresses_t two = {.addresses = {"a:1", "b:1"}, .count = 2, .elsewhere = true};
     given("app:1", 0);
-    resolves((name_addresses_t){.addresses = {"a:1", "b:1"}, .count = 2});
-    resolves((name_addresses_t){.addresses = {"b:1", "b:1"}, .count = 2, .elsewhere = true});
+    resolves("a:1,b:1");
+    resolves_to("b:1,b:1", true);
     assert_false(name.shared);
     settings.as_etcd = true;
-    resolves(two);
+    resolves_to("a:1,b:1", true);
     assert_false(name.shared);
     settings.as_etcd = false;
-    resolves(two);
-    resolves((name_addresses_t){.addresses = {"a:1"}, .count = 1});
+    resolves_to("a:1,b:1", true);
+    resolves("a:1");
     assert_true(name.shared);
 }
 
@@ -77,7 +85,7 @@ static void the_name_is_resolved_also_with_a_leader(void **state) {
     three_voters_open(f, 0);
     given("app:1", 3);
     assert_int_equal(peer_name_due_ms(&name, f->raft), 0);
-    resolves((name_addresses_t){0});
+    resolves("");
     assert_int_equal(peer_name_due_ms(&name, f->raft), 1500);
     comes(f, ACTOR_NONE,
           &(message_t){.kind = MESSAGE_HEARTBEAT,
@@ -91,10 +99,10 @@ static void the_name_is_resolved_also_with_a_leader(void **state) {
 
 /* Resolves a name with `count` addresses, on a name server that is silent at first. */
 static name_addresses_t looked_up(unsigned count) {
-    static char numbers[512];
+    static char numbers[2048];
     char first[ENDPOINT_BYTES];
     lookup_t *lookup;
-    name_addresses_t found;
+    name_addresses_t found = {};
     for (size_t i = 0, used = 0; i < count; i++)
         used += (size_t) snprintf(numbers + used, sizeof numbers - used, "%s127.0.0.%zu",
                                   i ? "," : "", i + 1);
@@ -110,14 +118,26 @@ static name_addresses_t looked_up(unsigned count) {
     return found;
 }
 
-static void a_lookup_keeps_16_addresses(void **state) {
-    (void) state;
-    name_addresses_t found = looked_up(16);
-    assert_true(found.count == 16 && !found.truncated);
-    assert_string_equal(found.addresses[15], "127.0.0.16:7");
-    found = looked_up(17);
-    assert_true(found.count == 16 && found.truncated);
-    assert_int_equal(name_server_asked(), 2);
+static void a_large_name_is_sampled_and_all_its_addresses_have_their_turn(void **) {
+    constexpr unsigned COUNT = 100;
+    bool asked[COUNT + 1] = {};
+    given("app.test:7", 3);
+    name_addresses_t found = looked_up(LIMIT_MEMBERS);
+    assert_true(peer_name_update(&name, &settings, &found, 0, 1000));
+    assert_true(!name.sampled && settings.peer_count == LIMIT_MEMBERS);
+    found = looked_up(COUNT);
+    assert_true(found.count == COUNT && !found.truncated);
+    assert_true(peer_name_update(&name, &settings, &found, 77, 1000));
+    assert_int_equal(settings.peer_count, 1 + PEER_NAME_SAMPLE);
+    assert_string_equal(settings.peers[0], name.found.addresses[0]);
+    for (unsigned turn = 0; turn < COUNT; turn++) {
+        peer_name_rotate(&name, &settings, 1);
+        asked[strtoul(settings.peers[1] + strlen("127.0.0."), nullptr, 10)] = true;
+    }
+    assert_null(memchr(asked + 1, false, COUNT));
+    found = looked_up(COUNT + 1); /* it keeps its connections, but a roll call begins again */
+    assert_false(peer_name_update(&name, &settings, &found, 0, 2000));
+    assert_true(name.changed_ms == 2000 && name.roll_from == name.cursor);
 }
 
 static fixture_t *new_node(const char *peer) {
@@ -203,7 +223,7 @@ int main(void) {
         cmocka_unit_test(only_a_name_with_voters_is_followed),
         cmocka_unit_test(a_name_is_shared_if_it_has_several_machines),
         cmocka_unit_test_teardown(the_name_is_resolved_also_with_a_leader, raft_fixture_teardown),
-        cmocka_unit_test(a_lookup_keeps_16_addresses),
+        cmocka_unit_test(a_large_name_is_sampled_and_all_its_addresses_have_their_turn),
         cmocka_unit_test_teardown(a_name_without_addresses_is_logged, raft_fixture_teardown),
         cmocka_unit_test_teardown(a_transport_gets_the_addresses, raft_fixture_teardown),
     };

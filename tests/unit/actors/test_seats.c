@@ -275,6 +275,19 @@ static void a_tie_does_not_keep_learners_that_have_gone(void **state) {
     assert_int_equal(seats_next(&facts).reason, SEATS_LEARNER_SILENT);
 }
 
+static void a_learner_that_never_came_soon_makes_room(void **state) {
+    (void) state;
+    seats_facts_t facts = facts_of("WWWd");
+    facts.no_room = true;
+    assert_int_equal(seats_next(&facts).reason, SEATS_NONE);
+    facts.members[3] = (seats_member_t){.id = 4, .quiet_ms = SILENT_MS - 1};
+    assert_int_equal(seats_next(&facts).reason, SEATS_NONE);
+    facts.members[3].quiet_ms++;
+    assert_int_equal(seats_next(&facts).reason, SEATS_LEARNER_SILENT);
+    facts.no_room = false;
+    assert_int_equal(seats_next(&facts).reason, SEATS_NONE);
+}
+
 /* ---- stops ---- */
 
 static bool releases(const char *letters, size_t member) {
@@ -471,6 +484,7 @@ int main(void) {
         cmocka_unit_test(a_voter_that_could_break_a_tie_keeps_its_seat),
         cmocka_unit_test(nobody_joins_during_a_tie),
         cmocka_unit_test(a_tie_does_not_keep_learners_that_have_gone),
+        cmocka_unit_test(a_learner_that_never_came_soon_makes_room),
         cmocka_unit_test(a_voter_is_released_only_if_a_quorum_stays),
         cmocka_unit_test(a_release_needs_answers_from_after_the_stop),
         cmocka_unit_test(a_learner_is_released_unless_its_promotion_can_come_back),

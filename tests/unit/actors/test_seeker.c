@@ -24,12 +24,20 @@ static struct fake_peer {
 } peers[SETTINGS_PEERS_MAX];
 
 /* What every host name resolves to. */
-static name_addresses_t addresses;
+static struct {
+    const char *list;
+    bool elsewhere;
+    unsigned lookups;
+} addresses;
 
 static bool fake_resolve(void *, size_t lookup, const char *, name_addresses_t *out) {
     if (lookup != SEEKER_NAME_LOOKUP && peers[lookup].resolves_slowly)
         return false;
-    *out = addresses;
+    const char *rest = addresses.list;
+    for (char address[LIMIT_ADDR_BYTES]; address_next(&rest, address);)
+        name_addresses_add(out, address);
+    out->elsewhere = addresses.elsewhere;
+    addresses.lookups++;
     return true;
 }
 
@@ -62,6 +70,8 @@ static void time_passes(fixture_t *f, uint64_t ms) {
     assert_int_equal(seeker_turn(seeker, f->now_ms), 0);
 }
 
+static bool embedded; /* for the next node_start */
+
 /* Starts a node whose storage has not opened yet. `second` is NULL for a single peer. */
 static fixture_t *node_start(uint32_t voters, const char *first, const char *second) {
     static const seeker_io_t io = {.resolve = fake_resolve,
@@ -70,8 +80,13 @@ static fixture_t *node_start(uint32_t voters, const char *first, const char *sec
                                    .probe = fake_probe,
                                    .close = fake_close};
     static settings_t settings;
-    fixture_t *f = raft_fixture_new((raft_actor_options_t){
-        .join = true, .voters = voters, .addr = "new-a:1", .raft_addr = "new-a:2"});
+    fixture_t *f = raft_fixture_new((raft_actor_options_t){.join = true,
+                                                           .voters = voters,
+                                                           .members_max = 4,
+                                                           .embedded = embedded,
+                                                           .addr = "new-a:1",
+                                                           .raft_addr = "new-a:2"});
+    embedded = false;
     settings = (settings_t){.peer_count = second ? 2 : 1,
                             .voters = voters,
                             .advertise = "new-a:1",
@@ -79,7 +94,7 @@ static fixture_t *node_start(uint32_t voters, const char *first, const char *sec
     (void) snprintf(settings.peers[0], LIMIT_ADDR_BYTES, "%s", first);
     (void) snprintf(settings.peers[1], LIMIT_ADDR_BYTES, "%s", second ? second : "");
     memset(peers, 0, sizeof peers);
-    addresses = (name_addresses_t){.addresses = {"10.0.0.1:1", "10.0.0.2:1"}, .count = 2};
+    addresses = (typeof(addresses)){.list = "10.0.0.1:1,10.0.0.2:1"};
     assert_int_equal(seeker_new(&seeker, f->raft, &settings, &io, &f->log), 0);
     return f;
 }
@@ -121,7 +136,7 @@ static unsigned pending_msgid(size_t peer) {
 
 static bool is_heard(fixture_t *f, size_t peer, unsigned msgid, const char *result) {
     buffer_t response = {};
-    char text[512];
+    char text[1024];
     (void) snprintf(text, sizeof text, "[1, %u, nil, %s]", msgid, result);
     text_msgpack(&response, text);
     bool heard = seeker_hear(seeker, peer, (slice_t){response.data, response.size}, f->now_ms);
@@ -226,7 +241,7 @@ static void a_new_address_is_asked_at_once_despite_a_leader(void **state) {
     time_passes(f, PEER_NAME_LED_MS);
     assert_int_equal(peers[0].requests, 1);
     assert_string_equal(peers[0].address, "");
-    addresses = (name_addresses_t){.addresses = {"10.0.0.3:1"}, .count = 1};
+    addresses.list = "10.0.0.3:1";
     time_passes(f, PEER_NAME_LED_MS);
     assert_string_equal(peers[0].address, "10.0.0.3:1");
     says(f, 0, 99, 8, "new-b");
@@ -318,7 +333,7 @@ static void one_request_to_return_is_pending_at_a_time(void **state) {
 static void a_peer_that_vanishes_does_not_block_the_return(void **state) {
     fixture_t *f = *state;
     assert_true(asks_to_return_after(f, 0, WITHOUT_THE_NODE));
-    addresses.count = 0;
+    addresses.list = "";
     answers(f, 1, WITHOUT_THE_NODE);
     time_passes(f, 1999);
     assert_false(asks_to_return(1));
@@ -472,6 +487,109 @@ static void an_only_voter_admits_nobody_beside_a_copy(void **state) {
     assert_false(f->raft->fleet.rivalled);
 }
 
+/* ---- a full cluster ---- */
+
+#define LEARNER(id, host, more)                                                                    \
+    "{\"id\": " #id ", \"addr\": \"" host ":1\", \"raft_addr\": \"" host                           \
+    ":2\", \"role\": \"learner\"" more "}"
+#define WAITS ", \"waits_for\": \"log\""
+#define THREE MEMBER(6, "10.1.0.6") ", " MEMBER(7, "10.1.0.7") ", " MEMBER(8, "10.1.0.8")
+#define FOUR THREE ", " LEARNER(9, "10.1.0.9", "")
+#define COPYING                                                                                    \
+    MEMBER(6, "10.1.0.6")                                                                          \
+    ", " LEARNER(7, "10.1.0.7", WAITS) ", " LEARNER(8, "10.1.0.8",                                 \
+                                                    WAITS) ", " LEARNER(9, "10.1.0.9", WAITS)
+
+/* The peer responds as the member at its address, or as the leader 6 if it has none of those. */
+static void member_says(fixture_t *f, size_t peer, unsigned cluster, const char *members) {
+    char text[900];
+    const bool known = strncmp(peers[peer].address, "10.1.0.", strlen("10.1.0.")) == 0;
+    const char id = known ? peers[peer].address[strlen("10.1.0.")] : '6';
+    (void) snprintf(text, sizeof text,
+                    "{\"cluster\": %u, \"node\": %c, \"addr\": \"10.1.0.%c:1\", \"leader\": 6, "
+                    "\"commit\": 9, \"members_index\": 9, \"members\": [%s]}",
+                    cluster, id, id, members);
+    answers(f, peer, text);
+    time_passes(f, 0);
+}
+
+static size_t connections_count(void) {
+    size_t count = 0;
+    for (size_t i = 0; i < SETTINGS_PEERS_MAX; i++)
+        count += peers[i].address[0] != '\0';
+    return count;
+}
+
+static bool asks_to_join(size_t peer) {
+    const buffer_t *request = &peers[peer].request;
+    return request->size &&
+           memmem(request->data, request->size, "member_add", strlen("member_add"));
+}
+
+/* Returns once the node has stored its callers, and is asking the leader. */
+static fixture_t *client_start(const char *members) {
+    embedded = true;
+    fixture_t *f = node_start(3, "app:1", nullptr);
+    storage_is_empty(f);
+    member_says(f, 0, CLUSTER, members);
+    const message_t *format = fake_post_find(&f->post, MESSAGE_FORMAT);
+    assert_true(format && !format->format.cluster && config_member(message_config(format), 6));
+    opened_hint_comes(f, &(message_opened_t){.node = NODE}, message_config(format));
+    time_passes(f, 0);
+    return f;
+}
+
+static void a_client_instance_asks_one_member_each_second_and_joins_if_there_is_room(void **state) {
+    fixture_t *f = *state = client_start(FOUR);
+    const unsigned lookups = addresses.lookups;
+    for (unsigned second = 0; second < 10; second++) {
+        assert_true(connections_count() == 1 && !asks_to_join(0));
+        member_says(f, 0, CLUSTER, FOUR);
+        time_passes(f, 999);
+        assert_int_equal(peers[0].request.size, 0);
+        time_passes(f, 1);
+    }
+    assert_int_equal(addresses.lookups, lookups);
+    assert_string_equal(f->raft->client.of.member, peers[0].address);
+    member_says(f, 0, CLUSTER,
+                peers[0].address[7] == '9' ? MEMBER(6, "10.1.0.6") ", " MEMBER(9, "10.1.0.9")
+                                           : THREE);
+    assert_true(asks_to_join(0));
+}
+
+static void a_new_client_instance_waits_while_the_members_copy(void **state) {
+    fixture_t *f = *state = client_start(COPYING);
+    assert_string_equal(peers[0].address, "10.1.0.6:1");
+    assert_false(f->raft->client.of.settled);
+    member_says(f, 0, CLUSTER, FOUR);
+    assert_true(f->raft->client.of.settled);
+}
+
+static void a_client_instance_searches_and_never_changes_its_cluster(void **state) {
+    fixture_t *f = *state = client_start(FOUR);
+    const unsigned lookups = addresses.lookups;
+    time_passes(f, 2000);
+    time_passes(f, 0);
+    assert_true(connections_count() == 3 && addresses.lookups == lookups); /* only the voters */
+    assert_int_equal(f->raft->client.of.leader, 6);
+    for (unsigned second = 0; second < 4; second++) {
+        member_says(f, 0, 99, THREE);
+        time_passes(f, 1000);
+        assert_false(asks_to_join(0));
+    }
+    assert_true(connections_count() == 5 && f->raft->client.of.cluster == CLUSTER);
+    assert_int_equal(f->raft->client.of.leader, 0);
+}
+
+static void a_draxd_only_waits_for_room(void **state) {
+    fixture_t *f = *state = node_start(3, "app:1", nullptr);
+    storage_is_empty(f);
+    member_says(f, 0, CLUSTER, FOUR);
+    assert_true(connections_count() == 1 && !raft_actor_is_client(f->raft));
+    assert_null(fake_post_find(&f->post, MESSAGE_FORMAT));
+    obstacle_expected("the cluster is full");
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -490,6 +608,10 @@ int main(void) {
         FLEET(a_node_that_lost_its_data_drops_its_request_to_return),
 #define OWN_NODE(name) cmocka_unit_test_teardown(name, teardown)
         OWN_NODE(a_new_address_is_asked_at_once_despite_a_leader),
+        OWN_NODE(a_client_instance_asks_one_member_each_second_and_joins_if_there_is_room),
+        OWN_NODE(a_new_client_instance_waits_while_the_members_copy),
+        OWN_NODE(a_client_instance_searches_and_never_changes_its_cluster),
+        OWN_NODE(a_draxd_only_waits_for_room),
         OWN_NODE(a_new_node_joins_through_one_peer_at_a_time),
         OWN_NODE(a_renewed_connection_takes_the_next_address_of_a_name),
         OWN_NODE(a_name_of_several_machines_bootstraps_nothing),

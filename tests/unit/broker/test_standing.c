@@ -56,12 +56,13 @@ static void every_combination_of_facts_has_exactly_its_standing(void **state) {
     }
 }
 
-static void only_a_voter_or_a_spare_with_a_leader_is_ready(void **state) {
+static void only_a_voter_a_spare_or_a_client_with_a_leader_is_ready(void **state) {
     (void) state;
     for (standing_t each = 0; each < STANDING_END; each++) {
         assert_false(standing_is_ready(each, false));
-        assert_int_equal(standing_is_ready(each, true),
-                         each == STANDING_VOTER || each == STANDING_SPARE);
+        assert_int_equal(standing_is_ready(each, true), each == STANDING_VOTER ||
+                                                            each == STANDING_SPARE ||
+                                                            each == STANDING_CLIENT);
     }
 }
 
@@ -75,7 +76,7 @@ static void each_name_is_parsed_to_its_standing(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_combination_of_facts_has_exactly_its_standing),
-        cmocka_unit_test(only_a_voter_or_a_spare_with_a_leader_is_ready),
+        cmocka_unit_test(only_a_voter_a_spare_or_a_client_with_a_leader_is_ready),
         cmocka_unit_test(each_name_is_parsed_to_its_standing),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);

@@ -23,6 +23,10 @@ const (
 	RetryPause = 100 * time.Millisecond
 	// How long Close lets connections deliver the bytes that are already under way.
 	drainTimeout = 500 * time.Millisecond
+	// A node of a large fleet asks ever new addresses. So beyond this many tunnels, those that
+	// nobody has used for idleTime are closed. ZeroMQ reconnects much sooner than that.
+	tunnelsKept = 64
+	idleTime    = 30 * time.Second
 )
 
 // Dialer opens a connection to the node at addr.
@@ -35,8 +39,8 @@ type Set struct {
 	failed  func(addr string, err error)
 
 	mutex     sync.Mutex
-	listeners map[destination]net.Listener // nil: closed
-	failures  map[string]failure           // by address, until a connection to it works
+	listeners map[destination]*entrance // nil: closed
+	failures  map[string]failure        // by address, until a connection to it works
 	conns     map[net.Conn]struct{}
 	active    sync.WaitGroup // counts conns
 }
@@ -44,6 +48,13 @@ type Set struct {
 type destination struct {
 	addr    string
 	preface string // sent first on each connection
+}
+
+// An entrance is the Unix socket of one tunnel. The set's mutex guards its fields.
+type entrance struct {
+	net.Listener
+	open int       // connections
+	used time.Time // when it was last asked for, or a connection began or ended
 }
 
 type failure struct {
@@ -58,7 +69,7 @@ func NewSet(dialer Dialer, timeout time.Duration, failed func(addr string, err e
 		dialer:    dialer,
 		timeout:   timeout,
 		failed:    failed,
-		listeners: map[destination]net.Listener{},
+		listeners: map[destination]*entrance{},
 		failures:  map[string]failure{},
 		conns:     map[net.Conn]struct{}{},
 	}
@@ -73,15 +84,35 @@ func (s *Set) Route(hostPort, preface string) (string, error) {
 		return "", net.ErrClosed
 	}
 	if s.listeners[to] == nil {
+		s.closeIdle()
 		listener, err := listen()
 		if err != nil {
 			s.failures[to.addr] = failure{err, time.Now()}
 			return "", err
 		}
-		s.listeners[to] = listener
-		go s.serve(listener, to)
+		s.listeners[to] = &entrance{Listener: listener}
+		go s.serve(s.listeners[to], to)
 	}
+	s.listeners[to].used = time.Now()
 	return s.listeners[to].Addr().String(), nil
+}
+
+// The caller holds the mutex.
+func (s *Set) closeIdle() {
+	for to, each := range s.listeners {
+		if len(s.listeners) >= tunnelsKept && each.open == 0 && time.Since(each.used) > idleTime {
+			each.Close()
+			delete(s.listeners, to)
+			delete(s.failures, to.addr)
+		}
+	}
+}
+
+func (s *Set) count(at *entrance, opened int) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	at.open += opened
+	at.used = time.Now()
 }
 
 func listen() (net.Listener, error) {
@@ -92,7 +123,7 @@ func listen() (net.Listener, error) {
 	return net.Listen("unix", fmt.Sprintf("@drax-%x", random))
 }
 
-func (s *Set) serve(listener net.Listener, to destination) {
+func (s *Set) serve(listener *entrance, to destination) {
 	for {
 		near, err := listener.Accept()
 		switch {
@@ -103,7 +134,11 @@ func (s *Set) serve(listener net.Listener, to destination) {
 		case !fromThisProcess(near.(*net.UnixConn)) || s.failedJustNow(to.addr):
 			near.Close()
 		default:
-			go s.carry(near, to)
+			s.count(listener, 1)
+			go func() {
+				defer s.count(listener, -1)
+				s.carry(near, to)
+			}()
 		}
 	}
 }

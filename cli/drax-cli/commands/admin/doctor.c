@@ -107,6 +107,23 @@ static int peers_examine(const cli_t *cli, const json_t *status, doctor_t *docto
     return error;
 }
 
+/* To be a client instance is no problem, so it is a finding only if the instance is not ready. */
+static void client_examine(const json_t *status, doctor_t *doctor) {
+    if (!json_at(status, "client_of"))
+        return;
+    if (json_at(status, "client_of.member"))
+        cli_fail(EXIT_OK, "this node is a client instance that uses the member %s",
+                 json_text_at(status, "client_of.member"));
+    if (!json_at(status, "client_of.leader"))
+        doctor_find(doctor, "client", status,
+                    "the node is a client instance, and no member with a leader answers. If the "
+                    "cluster was restored, start this node with an empty data directory");
+    else if (json_is_false(json_at(status, "ready")))
+        doctor_find(doctor, "client", status,
+                    "the node is a client instance, and is not ready until the members have copied "
+                    "the data");
+}
+
 static void failure_find(const cli_t *cli, int error, doctor_t *doctor) {
     char detail[512];
     drax_error_detail(cli->drax, detail, sizeof detail);
@@ -156,6 +173,7 @@ static int doctor_run(cli_t *cli) {
     json_t *status;
     int error = status_read(cli->drax, &status);
     doctor.as_etcd = json_is_true(json_at(status, "as_etcd"));
+    client_examine(status, &doctor);
     if (error == 0)
         error = json_number_at(status, "cluster") ? examine(cli, cli->drax, &doctor)
                                                   : peers_examine(cli, status, &doctor);
