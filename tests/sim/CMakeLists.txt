@@ -24,7 +24,7 @@ drax_tests_set(sim_same TIMEOUT 300 FAIL_REGULAR_EXPRESSION "[^0-9]0 direct gets
 # A few fleets, whose leaders must have had something to do.
 drax_command_test(sim_fleets nice $<TARGET_FILE:drax_sim> --seeds 13 40 --fleets only --no-shrink)
 drax_tests_set(sim_fleets TIMEOUT 300
-  FAIL_REGULAR_EXPRESSION "removed 0 voters|promoted 0|[^0-9]0 nodes returned|[^0-9]0 deploys")
+  FAIL_REGULAR_EXPRESSION "removed 0 voters|promoted 0|[^0-9]0 nodes returned|[^0-9]0 deploys|[^0-9]0 (client instances began|became members)")
 
 # A few rollbacks of a quorum, and a few ties between two voters' states.
 drax_command_test(sim_rollbacks nice $<TARGET_FILE:drax_sim> --seeds 1 400 --with rollback

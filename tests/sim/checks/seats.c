@@ -345,7 +345,8 @@ static bool sees_a_member(const machine_t *founder) {
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
         const machine_t *other = &world->machines[slot];
         if (slot != founder->slot && (founder->joining.seen >> slot & 1) &&
-            (other->config_count || config_member(&world->fleet.founders, id_at(other))))
+            (other->config_count || other->joining.client_disk == other->disks + 1 ||
+             config_member(&world->fleet.founders, id_at(other))))
             return true;
     }
     return false;
@@ -422,7 +423,7 @@ static bool could_spread(const world_t *self, const config_t *config) {
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
         const machine_t *machine = &self->machines[slot];
         const member_t *member = config_member(config, machine->node);
-        const uint32_t kernel = machine->inhabited ? 1U << machine->kernel : 0;
+        const uint32_t kernel = machine->inhabited && member ? 1U << machine->kernel : 0;
         all |= kernel;
         if (member && member->role == MEMBER_VOTER) {
             crowded |= voting & kernel;

@@ -45,6 +45,10 @@ static const char *node_missing(const world_t *self, unsigned slot, unsigned lea
         return "its cluster";
     if (!storage || !raft || !world_gateway(self, slot))
         return "a process";
+    if (clients_include(&self->machines[slot]))
+        return clients_missing(&self->machines[slot], leader);
+    if (gateway_is_client(&world_gateway(self, slot)->node))
+        return "the end of being a client instance";
     if (!raft->core || !storage->state)
         return "a core";
     const raft_actor_t *other = world_raft(self, leader);
@@ -94,7 +98,8 @@ static void ghosts_remove(world_t *self) {
         bool lives = false;
         for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
             const machine_t *machine = &self->machines[slot];
-            if (machine->inhabited && (!world_raft(self, slot) || !world_raft(self, slot)->core))
+            if (machine->inhabited && !clients_include(machine) &&
+                (!world_raft(self, slot) || !world_raft(self, slot)->core))
                 return; /* it may become this one */
             lives = lives || (machine->inhabited && machine->node == config->members[i].id);
         }
@@ -127,7 +132,7 @@ static void setting_give(world_t *self) {
 
 static bool agreed(const world_t *self, char *missing, size_t size) {
     unsigned leader = operator_leader(self);
-    size_t nodes = 0;
+    size_t nodes = 0, clients = 0;
     if (leader == WORLD_SLOTS || operator_busy(self)) {
         (void) snprintf(missing, size,
                         leader == WORLD_SLOTS ? "no leader" : "a change of membership");
@@ -142,6 +147,7 @@ static bool agreed(const world_t *self, char *missing, size_t size) {
         if (!machine->inhabited)
             continue;
         nodes++;
+        clients += clients_include(machine);
         if (machine->stopping || machine->retires) {
             (void) snprintf(missing, size, "n%u is being stopped", slot);
             return false;
@@ -153,7 +159,7 @@ static bool agreed(const world_t *self, char *missing, size_t size) {
         }
     }
     const config_t *config = raft_config(world_raft(self, leader)->core);
-    if (config->count != nodes) {
+    if (config->count != clients_members_wanted(self, nodes) || config->count + clients != nodes) {
         (void) snprintf(missing, size, "%zu members but %zu nodes", config->count, nodes);
         return false;
     }
@@ -163,11 +169,15 @@ static bool agreed(const world_t *self, char *missing, size_t size) {
     return !lacks[0];
 }
 
+static bool has_state(const world_t *self, unsigned slot) {
+    return self->machines[slot].inhabited && !clients_include(&self->machines[slot]);
+}
+
 /* Is there still a node with another state than the others, as a fault has made it? */
 static bool state_wrong(const world_t *self) {
     uint64_t digests[2] = {0}; /* of those that were left alone, and of the one that was not */
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
-        if (self->machines[slot].inhabited)
+        if (has_state(self, slot))
             digests[self->machines[slot].differs] = state_digest(world_storage(self, slot)->state);
     return digests[1] && digests[0] != digests[1];
 }
@@ -175,7 +185,7 @@ static bool state_wrong(const world_t *self) {
 static bool digests_equal(world_t *self) {
     const state_t *first = world_storage(self, operator_leader(self))->state;
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
-        if (!self->machines[slot].inhabited)
+        if (!has_state(self, slot))
             continue;
         const state_t *state = world_storage(self, slot)->state;
         if (state_digest(state) != state_digest(first) ||
@@ -241,7 +251,9 @@ static void questions_ask(settle_t *self) {
         question_t *question = &self->questions[self->count++];
         *question = (question_t){.settle = self, .slot = slot};
         listener_t listener = {question, question_received, question_broken, NULL};
-        question->connection = world_connect(world, slot, &listener);
+        const unsigned asked =
+            has_state(world, slot) ? slot : clients_member(&world->machines[slot]);
+        question->connection = world_connect(world, asked, &listener);
         question_send(question, true);
     }
 }

@@ -401,6 +401,8 @@ static void fault_begin(void *hint, uint64_t at) {
         struck = link_begin(self, at);
     } else if (fault->kind == FAULT_DEPLOY) {
         struck = fleet_deploy(self, fault->value);
+    } else if (fault->kind == FAULT_ORPHANS) {
+        struck = fleet_orphan(self, fault);
     } else if (fault->kind == FAULT_TWIN) {
         struck = twin_begin(self, at);
     } else if (fault->kind >= FAULT_ADD && fault->kind <= FAULT_TRANSFER) {
@@ -467,7 +469,7 @@ static bool formed(const world_t *self) {
         return false;
     const config_t *config = raft_config(world_raft(self, leader)->core);
     const size_t count = self->schedule->voters ? config->count : config_voters(config);
-    return count == self->schedule->nodes;
+    return count == clients_members_wanted(self, self->schedule->nodes);
 }
 
 /* `argument`: how long it has waited for the cluster to form. */

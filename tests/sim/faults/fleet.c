@@ -134,11 +134,11 @@ bool fleet_stop_several(machine_t *first, const fault_t *fault) {
     uint32_t stopped = 0;
     for (unsigned i = 0; i < WORLD_SLOTS && stopped < fault->value; i++) {
         machine_t *machine = &world->machines[(first->slot + i) % WORLD_SLOTS];
-        if (!stays(machine))
+        if (!stays(machine) || (fault->other == SEVERAL_MEMBERS && clients_include(machine)))
             continue;
+        const bool shrinks = fault->other == SEVERAL_SCALE_IN || fault->other == SEVERAL_MEMBERS;
         const bool at_least = staying_count(world) <= schedule_voters_most(world->schedule);
-        if ((fault->other == SEVERAL_SCALE_IN && at_least) ||
-            (fault->other != SEVERAL_RESTART && list_awaits(world)))
+        if ((shrinks && at_least) || (fault->other != SEVERAL_RESTART && list_awaits(world)))
             break;
         stopped++;
         if (fault->other == SEVERAL_RESTART)
@@ -213,6 +213,24 @@ bool fleet_vanish(machine_t *self, const fault_t *fault) {
         machine_start(self, after_us);
     else
         (void) instance_start(world, after_us); /* at least its own slot is free */
+    return true;
+}
+
+bool fleet_orphan(world_t *self, const fault_t *fault) {
+    uint32_t members = 0;
+    if (operator_founding(self))
+        return false;
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
+        machine_t *machine = &self->machines[slot];
+        if (stays(machine) && !clients_include(machine))
+            members |= 1U << slot;
+        else if (stays(machine) && fault->value)
+            machine_crash(machine, FS_CRASH_LOSE, UINT64_C(1000) * fault->value);
+    }
+    const fault_t vanish = {.lasts_ms = fault->lasts_ms, .value = 1};
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++)
+        if (members >> slot & 1)
+            (void) fleet_vanish(&self->machines[slot], &vanish);
     return true;
 }
 

@@ -4,11 +4,17 @@
  * Some runs have only those, because a quorum that is often down replaces nobody. Others play a
  * story of their own. In two, nothing happens but orderly stops, and then the quorum must never be
  * lost.
+ *
+ * A third of all seeds are large fleets, whose limit of members is lower than their number of
+ * nodes. That limit also makes their name a sampled one.
  */
+#include "broker/base/minmax.h"
 #include "tests/sim/faults/schedule_internal.h"
 #include "tests/sim/world/world.h"
 
 #define FLEETS_IN_1000 360U
+#define LARGE_IN_1000 333U
+#define LARGE_STREAM 57U
 #define FLEET_SHAPE_STREAM 51U
 #define FLEET_FAULTS_STREAM 52U
 #define FLEET_TIE_STREAM 56U
@@ -18,6 +24,8 @@
 #define BOOTSTRAP_IN_1000 100U /* each share is of the runs that are left */
 #define NEWCOMERS_IN_1000 50U
 #define DISASTER_IN_1000 40U
+#define SCALE_IN_IN_1000 250U /* of the large fleets that leave enough client instances */
+#define ORPHANS_IN_1000 50U
 #define ALONE_IN_1000 400U
 #define COPY_UNSEEN_IN_1000 400U
 #define STORY_ENDS_MS 4000U
@@ -30,8 +38,20 @@
 #define NAME_LAG_MAX_MS 2000U
 
 bool fleet_is_drawn(uint64_t seed) {
-    stream_t random = stream_new(seed, FLEET_SHAPE_STREAM);
-    return stream_chance(&random, FLEETS_IN_1000);
+    stream_t random = stream_new(seed, FLEET_SHAPE_STREAM), large = stream_new(seed, LARGE_STREAM);
+    return stream_chance(&random, FLEETS_IN_1000) || stream_chance(&large, LARGE_IN_1000);
+}
+
+/* All of its nodes have the setting, because no other could wait for room. */
+static void large_shape_draw(schedule_t *self) {
+    stream_t random = stream_new(self->seed, LARGE_STREAM);
+    if (!stream_chance(&random, LARGE_IN_1000))
+        return;
+    self->voters = self->other_voters = self->voters == 5 ? 5 : 3;
+    self->other_slots = self->early_slots = 0;
+    self->members_max = self->voters + 1 + (self->voters == 3 && stream_chance(&random, 250));
+    const uint32_t clients = between(&random, 1, 3);
+    self->nodes = MIN_OF(self->members_max + clients, WORLD_SLOTS - 2);
 }
 
 void fleet_shape_draw(schedule_t *self, uint32_t nodes) {
@@ -59,6 +79,8 @@ void fleet_shape_draw(schedule_t *self, uint32_t nodes) {
     self->kernels = stream_chance(&random, 500) ? between(&random, 1, self->nodes + 1) : 0;
     if (stream_chance(&random, 100))
         self->early_slots = between(&random, 1, (1U << WORLD_SLOTS) - 1);
+    if (!nodes)
+        large_shape_draw(self);
 }
 
 static uint32_t node_draw(stream_t *random) {
@@ -132,6 +154,8 @@ static void orderly_draw(schedule_t *self, stream_t *random) {
     self->formed = 1;
     self->other_slots = 0;
     self->other_voters = self->voters;
+    if (self->members_max)
+        self->stop_wait_ms = SCHEDULE_PATIENT_MS;
     if (stream_chance(random, 400)) {
         fault_t *scale_in = fault_add(self, random, FAULT_STOP_SEVERAL, 50);
         scale_in->value = self->nodes;
@@ -226,6 +250,29 @@ static void disaster_draw(schedule_t *self, stream_t *random) {
     }
 }
 
+/* A scale-in stops exactly the members, so the client instances must take the data over. */
+static void members_stop_draw(schedule_t *self, stream_t *random) {
+    faults_drop(self, ALONE_ENDS_MS);
+    self->formed = 1;
+    self->stop_wait_ms = SCHEDULE_PATIENT_MS;
+    self->name_drops = self->named && stream_chance(random, 500);
+    fault_t *scale_in = fault_add(self, random, FAULT_STOP_SEVERAL, between(random, 50, 2500));
+    scale_in->value = self->members_max;
+    scale_in->other = SEVERAL_MEMBERS;
+    (void) fault_add(self, random, FAULT_ROAM, scale_in->at_ms);
+}
+
+/* Only the client instances know that there was a cluster. */
+static void orphans_draw(schedule_t *self, stream_t *random) {
+    faults_drop(self, ALONE_ENDS_MS);
+    self->formed = 1;
+    self->existing = 0;
+    fault_t *loss = &self->faults[self->count++];
+    *loss = (fault_t){.at_ms = between(random, 1500, 2500), .kind = FAULT_ORPHANS};
+    loss->lasts_ms = skewed(random, 0, 2000);
+    loss->value = stream_chance(random, 700) ? skewed(random, 1, 2000) : 0;
+}
+
 /* The original is removed while it runs, so that it and its copy both ask to return. */
 static void original_remove(schedule_t *self, stream_t *random) {
     const fault_t copy = self->faults[0];
@@ -253,7 +300,13 @@ static bool tie_draw(schedule_t *self) {
 
 /* False: the seed has none of these stories. */
 static bool story_draw(schedule_t *self, stream_t *random) {
-    if (stream_chance(random, ORDERLY_IN_1000))
+    const bool enough_clients =
+        self->members_max && self->nodes >= self->members_max + self->voters;
+    if (enough_clients && stream_chance(random, SCALE_IN_IN_1000))
+        members_stop_draw(self, random);
+    else if (self->members_max && stream_chance(random, ORPHANS_IN_1000))
+        orphans_draw(self, random);
+    else if (stream_chance(random, ORDERLY_IN_1000))
         orderly_draw(self, random);
     else if (stream_chance(random, DELETION_IN_1000))
         deletion_draw(self, random);

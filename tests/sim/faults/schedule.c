@@ -112,14 +112,14 @@ static const draw_t draws[FAULT_KINDS] = {
     [FAULT_REPLACE] = {3, AIM_SLOT, 200, 2500, 0, 0},
     [FAULT_PROMOTE] = {1, AIM_SLOT, 0, 0, 0, 0},
     [FAULT_TRANSFER] = {4, AIM_SLOT, 0, 0, 0, 0},
-    [FAULT_FORGET] = {0, AIM_SLOT, 1, 1000, 0, 0},     /* drawn apart */
-    [FAULT_DIFFER] = {0, AIM_SLOT, 0, 0, 1, 1000000},  /* drawn apart */
-    [FAULT_MOVE] = {0, AIM_SLOT, 1, 1500, 0, 0},       /* drawn apart */
+    [FAULT_FORGET] = {0, AIM_SLOT, 1, 1000, 0, 0},         /* drawn apart */
+    [FAULT_DIFFER] = {0, AIM_SLOT, 0, 0, 1, 1000000},      /* drawn apart */
+    [FAULT_MOVE] = {0, AIM_SLOT, 1, 1500, 0, 0},           /* drawn apart */
     [FAULT_SIDE_LINK] = {0, AIM_SLOT, 100, 3500, 0, 400},  /* drawn apart */
-    [FAULT_COPY] = {0, AIM_SLOT, 0, 0, 0, 1500},       /* drawn apart */
-    [FAULT_HOURS] = {0, AIM_SLOT, 100, 3000, 20, 150}, /* drawn apart */
-    [FAULT_MOVE_ALL] = {0, AIM_SLOT, 1, 3000, 0, 0},   /* drawn apart */
-    [FAULT_OLD_HOME] = {0, AIM_SLOT, 1, 500, 1, 2500}, /* drawn apart */
+    [FAULT_COPY] = {0, AIM_SLOT, 0, 0, 0, 1500},           /* drawn apart */
+    [FAULT_HOURS] = {0, AIM_SLOT, 100, 3000, 20, 150},     /* drawn apart */
+    [FAULT_MOVE_ALL] = {0, AIM_SLOT, 1, 3000, 0, 0},       /* drawn apart */
+    [FAULT_OLD_HOME] = {0, AIM_SLOT, 1, 500, 1, 2500},     /* drawn apart */
     [FAULT_FOREIGN_HOME] = {0, AIM_SLOT, 500, 4000, 0, 0}, /* drawn apart */
     [FAULT_NO_HOME] = {0, AIM_SLOT, 1, 1000, 1, 1000},     /* drawn apart */
     [FAULT_STALL] = {0, AIM_SLOT, 400, 2500, 200, 600},    /* drawn apart */
@@ -296,7 +296,8 @@ static void differ_draw(schedule_t *self) {
 
 static void side_links_draw(schedule_t *self) {
     stream_t random = stream_new(self->seed, SCHEDULE_SIDE_LINK_STREAM);
-    size_t count = stream_chance(&random, SIDE_LINKS_IN_1000) ? between(&random, 1, SIDE_LINKS_MAX) : 0;
+    size_t count =
+        stream_chance(&random, SIDE_LINKS_IN_1000) ? between(&random, 1, SIDE_LINKS_MAX) : 0;
     while (count-- > 0) {
         fault_t *fault = &self->faults[self->count++];
         *fault = fault_draw(&random, FAULT_SIDE_LINK, self->nodes, self->ends_ms);
@@ -437,7 +438,10 @@ bool schedule_is_orderly(const schedule_t *self) {
         const fault_t *fault = &self->faults[i];
         const bool stops = fault->kind == FAULT_STOP_SEVERAL && fault->other != SEVERAL_RESTART;
         const bool waits = self->stop_wait_ms >= SCHEDULE_PATIENT_MS && !self->early_slots;
-        if ((fault->kind == FAULT_SLOW || (stops && fault->other == SEVERAL_DELETED)) && !waits)
+        /* A client instance can take a member's place only while that waits. */
+        const bool needs_wait = fault->kind == FAULT_SLOW || self->members_max ||
+                                (stops && fault->other == SEVERAL_DELETED);
+        if (needs_wait && !waits)
             return false;
         if (!stops && fault->kind != FAULT_DEPLOY && fault->kind != FAULT_ROAM &&
             fault->kind != FAULT_SLOW && fault->kind != FAULT_TWIN)

@@ -65,17 +65,17 @@ typedef enum {
 
     FAULT_FORGET, /* what the journal synced last is gone: `other` 0: damaged while the node is down,
                    * 1: the disk had lied, and forgets it with a power loss */
-    FAULT_DIFFER, /* its state is no longer what the log makes of it: another digest */
-    FAULT_MOVE, /* all processes die; comes back at other addresses after `lasts_ms` */
+    FAULT_DIFFER,    /* its state is no longer what the log makes of it: another digest */
+    FAULT_MOVE,      /* all processes die; comes back at other addresses after `lasts_ms` */
     FAULT_SIDE_LINK, /* storage's own connection to actor `other` (0: to the leader) lags by up to
                   * `value` ms for `lasts_ms`; 0: it fails */
-    FAULT_COPY,  /* a copy of its home starts at another place after `value` ms, until the end;
+    FAULT_COPY,      /* a copy of its home starts at another place after `value` ms, until the end;
                   * `other` 1: it knows that it is a copy */
-    FAULT_HOURS, /* `value` minutes pass in which the node stands still, and `lasts_ms` more */
-    FAULT_MOVE_ALL, /* the same of all nodes at once: nobody is where the log says */
-    FAULT_OLD_HOME, /* its home is put back as it was `value` ms ago; off for `lasts_ms` */
+    FAULT_HOURS,     /* `value` minutes pass in which the node stands still, and `lasts_ms` more */
+    FAULT_MOVE_ALL,  /* the same of all nodes at once: nobody is where the log says */
+    FAULT_OLD_HOME,  /* its home is put back as it was `value` ms ago; off for `lasts_ms` */
     FAULT_FOREIGN_HOME, /* it runs on a home of another cluster for `lasts_ms` */
-    FAULT_NO_HOME, /* after `lasts_ms` it starts without its home and without --peer; `other` 1:
+    FAULT_NO_HOME,  /* after `lasts_ms` it starts without its home and without --peer; `other` 1:
                     * somebody writes to it `value` ms later; 2: and its operator comes only after
                     * the faults */
     FAULT_STALL,    /* for `lasts_ms`, actor `other` (0: all) stalls before `value` of 1000 sends */
@@ -84,7 +84,8 @@ typedef enum {
     /* fleets */
     FAULT_STOP_SEVERAL, /* SIGTERM to `value` nodes from `target` on; `other` 0: they start again
                          * after `lasts_ms`, 1: they go for good, as far as the fleet may shrink,
-                         * 2: they all go for good, and new ones start after `lasts_ms` */
+                         * 2: they all go for good, and new ones start after `lasts_ms`,
+                         * 3: as 1, but only members go */
     FAULT_VANISH,   /* gone with its disk, `other` 1: silently; a new one comes after `lasts_ms`.
                      * `value` 1: even if the quorum goes with it */
     FAULT_RETURN,   /* away (`other`: away_t) until `value` ms after its removal, and at most for
@@ -97,10 +98,12 @@ typedef enum {
                      * later (`other`: rollback_kind_t); the others are then down for `lasts_ms` */
     FAULT_TWIN,     /* once a fleet has only one voter, its home is copied, and the copy starts
                      * `value` ms later, until the end; `other` 1: it knows that it is a copy */
+    FAULT_ORPHANS,  /* all members vanish, and new instances come after `lasts_ms`. The client
+                     * instances are killed, and start again after `value` ms (0: they go on) */
     FAULT_KINDS
 } fault_kind_t;
 
-typedef enum { SEVERAL_RESTART, SEVERAL_SCALE_IN, SEVERAL_DELETED } several_t;
+typedef enum { SEVERAL_RESTART, SEVERAL_SCALE_IN, SEVERAL_DELETED, SEVERAL_MEMBERS } several_t;
 
 typedef enum { AWAY_POWER, AWAY_KILL, AWAY_PAUSE } away_t;
 
@@ -119,35 +122,36 @@ typedef struct fault {
 typedef struct schedule {
     uint64_t seed;
     /* the shape */
-    uint32_t nodes;   /* at the beginning */
-    uint32_t listed;  /* 1: each is given the list of all, and they found their cluster by it */
-    uint32_t keyed;   /* 1: keys are on, and users' rights change all the time */
+    uint32_t nodes;    /* at the beginning */
+    uint32_t listed;   /* 1: each is given the list of all, and they found their cluster by it */
+    uint32_t keyed;    /* 1: keys are on, and users' rights change all the time */
     uint32_t extended; /* users also send the requests of cluster version 2. 1: all nodes keep
                         * previous pairs; 2: each start of a node's storage decides anew */
     uint32_t group_commit_ms; /* the setting of the nodes that are of this release */
     uint32_t sync_thread;     /* so many of 1000 syncs of the log run on the sync thread */
-    uint32_t impatient; /* 1: the power-loss wait is short although a disk forgets (forks.c) */
+    uint32_t impatient;  /* 1: the power-loss wait is short although a disk forgets (forks.c) */
     uint32_t clocks_set; /* 1: the wall clocks agree within 0.1 s; 0: they are hours apart */
     uint32_t scrub_rare; /* 1: no node checks its own state during the run */
-    uint32_t voters;    /* the setting; 0: the run is not of a fleet */
+    uint32_t voters;     /* the setting; 0: the run is not of a fleet */
     uint32_t other_voters, other_slots; /* these slots, as bits, have that value; 0: no setting */
     uint32_t named, name_lag_ms;        /* 1: --peer is one name, whose answers are up to so old */
-    uint32_t existing; /* 1: a node that starts after the first commit has that setting */
+    uint32_t existing;     /* 1: a node that starts after the first commit has that setting */
     uint32_t stop_wait_ms; /* the setting */
     uint32_t name_drops;   /* 1: the name lacks stopping nodes, and a bootstrap lets it rest */
     uint32_t kernels;      /* the nodes share so many machines; 0: they do not know theirs */
     uint32_t early_slots;  /* these, as bits, know only the notices of release 0.9.0 */
-    uint32_t reused;   /* so many of 1000 new instances get the address of a former one */
-    uint32_t formed;  /* 1: faults begin when the cluster is whole; 0: at their time */
-    uint32_t ends_ms; /* the last fault is over; then the world is healed */
+    uint32_t members_max;  /* further nodes are client instances; 0: there are never so many */
+    uint32_t reused;       /* so many of 1000 new instances get the address of a former one */
+    uint32_t formed;       /* 1: faults begin when the cluster is whole; 0: at their time */
+    uint32_t ends_ms;      /* the last fault is over; then the world is healed */
     uint32_t segment_bytes, keep_bytes, keep_revisions, chunk_bytes;
     uint32_t users, pause_us;
     uint32_t latency_us, jitter_us; /* between nodes */
-    uint32_t far_slots, far_us; /* what goes to or from these, as bits, takes so much longer */
+    uint32_t far_slots, far_us;     /* what goes to or from these, as bits, takes so much longer */
     uint32_t sync_us;
-    uint32_t drift;                  /* clocks run fast or slow by up to this many millionths */
+    uint32_t drift;  /* clocks run fast or slow by up to this many millionths */
     uint32_t old_ms; /* nodes that start earlier are of an earlier release; 0: none is */
-    uint32_t codec;                  /* one of this many messages goes through the codec; 0: none */
+    uint32_t codec;  /* one of this many messages goes through the codec; 0: none */
     fault_t faults[SCHEDULE_FAULTS]; /* by time */
     size_t count;
 } schedule_t;

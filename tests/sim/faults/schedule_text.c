@@ -58,6 +58,7 @@ static const char *const names[FAULT_KINDS] = {
     [FAULT_NAME_GAP] = "name-gap",
     [FAULT_ROLLBACK] = "rollback",
     [FAULT_TWIN] = "twin",
+    [FAULT_ORPHANS] = "orphans",
 };
 
 /* The shape's fields that are not the seed. */
@@ -80,6 +81,7 @@ static const struct {
     {"name_drops", offsetof(schedule_t, name_drops)},
     {"kernels", offsetof(schedule_t, kernels)},
     {"early_slots", offsetof(schedule_t, early_slots)},
+    {"members_max", offsetof(schedule_t, members_max)},
     {"reused", offsetof(schedule_t, reused)},
     {"formed", offsetof(schedule_t, formed)},
     {"ends_ms", offsetof(schedule_t, ends_ms)},

@@ -102,6 +102,7 @@ static bool direct_try(world_t *self, const connection_t *connection, slice_t pa
         connection_direct(gateway, gateway_actor_bypass(gateway->gateway), payload, &response);
     if (outcome.size) {
         envelope_t *envelope = envelope_make(id);
+        envelope->method = METHOD_GET;
         (void) connection_respond(gateway, envelope, (slice_t){response.data, response.size}, NULL);
         free(envelope);
     }
@@ -173,11 +174,16 @@ int connection_respond(void *hint, const envelope_t *envelope, slice_t response,
     connection_t *connection = connection_find(world, id);
     if (!connection || !connection->open || connection->life != gateway->life || !gateway->alive)
         return DRAX_ENOTFOUND;
+    clients_response_check(gateway->machine, envelope->method, response);
+    buffer_t other = {};
+    if (clients_referral_hide(gateway->machine, envelope, response, &other))
+        response = (slice_t){other.data, other.size};
     delivery_t *delivery = malloc(sizeof *delivery + response.size);
     if (!delivery)
         abort();
     *delivery = (delivery_t){world, id, response.size};
     memcpy(delivery->bytes, response.data, response.size);
+    buffer_free(&other);
     uint64_t at_us = world_soon(world, CONNECTION_MIN_US, CONNECTION_MAX_US);
     at_us += stall_before_message_us(gateway);
     connection->from_us = at_us > connection->from_us ? at_us : connection->from_us;

@@ -62,6 +62,10 @@ static void fleets_print(const counts_t *self, FILE *out) {
             " addresses reused\n",
             self->retired, self->deploys, self->addresses_reused);
     fprintf(out,
+            "%" PRIu64 " large fleets: %" PRIu64 " client instances began, %" PRIu64
+            " of them former members; %" PRIu64 " became members\n",
+            self->fleets_large, self->clients_begun, self->members_turned, self->clients_joined);
+    fprintf(out,
             "%" PRIu64 " fleets lost their quorum for good, %" PRIu64
             " waited for accept-loss, %" PRIu64 " bootstrapped a second cluster, %" PRIu64
             " stayed in a tie\n",

@@ -28,6 +28,7 @@ typedef struct counts {
     uint64_t fleets, fleets_named, fleets_mixed, fleet_steps;
     uint64_t voters_removed, spares_removed, promotions, returns, copies_returned;
     uint64_t released, shrunk, demotions, twins; /* `shrunk`: removals to below N-1 voters */
+    uint64_t fleets_large, clients_begun, clients_joined, members_turned; /* clients.c */
     uint64_t retired, deploys, addresses_reused;
     uint64_t quorums_lost, fleets_split, fleets_tied; /* runs that ended early */
     uint64_t losses_awaited;              /* runs that needed `accept-loss` after the faults */

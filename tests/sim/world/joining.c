@@ -54,18 +54,21 @@ static unsigned peer_slot(const world_t *world, const char *peer) {
 static bool host_resolve(void *hint, size_t lookup, const char *name, name_addresses_t *out) {
     machine_t *self = hint;
     if (lookup == SEEKER_NAME_LOOKUP) {
-        out->count = name_resolve(self, out->addresses);
+        name_resolve(self, out);
+        self->joining.listed = out->count ? 0 : self->joining.listed;
+        for (size_t i = 0; i < out->count; i++)
+            self->joining.listed |= 1U << name_slot(self->world, out->addresses[i]);
         self->joining.resolved = true;
     } else {
         const machine_t *peer = &self->world->machines[peer_slot(self->world, name)];
-        memcpy(out->addresses[out->count++], peer->addr, sizeof peer->addr);
+        name_addresses_add(out, peer->addr);
     }
     return true;
 }
 
 static void seen_update(machine_t *self) {
     joining_t *joining = &self->joining;
-    uint32_t seen = 0;
+    uint32_t seen = joining->listed;
     for (size_t i = 0; seeker_peer(joining->seeker, i); i++)
         seen |= 1U << peer_slot(self->world, seeker_peer(joining->seeker, i));
     if (seen != joining->seen)
@@ -199,7 +202,8 @@ static void joining_begin(process_t *raft) {
                             .send = line_send,
                             .probe = line_probe,
                             .close = line_close};
-    self->met = false;
+    self->met = self->client_disk == raft->machine->disks + 1;
+    self->listed = 0;
     if (seeker_new(&self->seeker, raft->raft, &self->settings, &io, &raft->log) != 0)
         abort();
 }
@@ -213,6 +217,8 @@ void joining_step(process_t *raft) {
         abort();
     if (machine->voters && raft_actor_callers(raft->raft)->count)
         machine->joining.met = true;
+    if (raft_actor_is_client(raft->raft) && wants(machine))
+        machine->joining.client_disk = machine->disks + 1;
     if (machine->joining.resolved)
         seen_update(machine);
 }
@@ -244,7 +250,8 @@ static bool can_admit(const machine_t *peer) {
 
 bool joining_is_stranded(const machine_t *self) {
     const joining_t *joining = &self->joining;
-    if (!joining->seeker || settings_follows_name(&joining->settings))
+    if (!joining->seeker || settings_follows_name(&joining->settings) ||
+        clients_member(self) < WORLD_SLOTS)
         return false;
     for (size_t i = 0; seeker_peer(joining->seeker, i); i++) {
         unsigned slot = peer_slot(self->world, seeker_peer(joining->seeker, i));

@@ -19,7 +19,9 @@ typedef struct joining {
     join_line_t lines[SETTINGS_PEERS_MAX];
     bool resolved;        /* the seeker has looked the fleet's name up in this turn */
     bool met;             /* a member of a cluster has answered that process */
-    uint32_t seen;        /* the slots, as bits, of its peers after that lookup */
+    unsigned client_disk; /* `disks` + 1, if the node was a client instance with that disk */
+    uint32_t listed;      /* the slots, as bits, of the last lookup that found any */
+    uint32_t seen;        /* those, and the slots of its peers after that lookup */
     uint64_t reserved_id; /* the last one that a node at this slot was given, on any disk */
 } joining_t;
 

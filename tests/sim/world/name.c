@@ -59,22 +59,16 @@ bool name_has_gap(const machine_t *asker) {
     return gap_of(asker->world, asker->slot) != 0;
 }
 
-size_t name_resolve(machine_t *asker, setting_peers_t out) {
+void name_resolve(machine_t *asker, name_addresses_t *out) {
     world_t *world = asker->world;
     const uint32_t hidden = gap_of(world, asker->slot);
     const uint64_t age_us = lag_us(world);
     const uint64_t at_us = world->now_us > age_us ? world->now_us - age_us : 0;
-    size_t count = 0;
-    for (size_t i = 0; i < world->fleet.record_count && count < SETTINGS_PEERS_MAX; i++) {
+    for (size_t i = 0; i < world->fleet.record_count; i++) {
         const name_record_t *record = &world->fleet.records[i];
-        bool skipped =
-            at_us < record->from_us || at_us >= record->until_us || (hidden >> record->slot & 1);
-        for (size_t at = 0; at < count; at++) /* a new instance may have a former one's address */
-            skipped = skipped || strcmp(out[at], record->addr) == 0;
-        if (!skipped)
-            memcpy(out[count++], record->addr, sizeof record->addr);
+        if (at_us >= record->from_us && at_us < record->until_us && !(hidden >> record->slot & 1))
+            name_addresses_add(out, record->addr);
     }
-    return count;
 }
 
 unsigned name_slot(const world_t *self, const char *addr) {

@@ -15,10 +15,10 @@
 #define PROCESS_TURN_MAX_US 25u
 #define PROCESS_WAIT_MAX_MS 1000u /* as the loop's */
 #define PROCESS_HOME "."
-#define PROCESS_FLUSH_MS 300u /* more flushes to crash in than in production */
-#define PROCESS_SLICE_BYTES 40000u /* likewise: some scans continue later, or on the reader */
-#define PROCESS_HISTORY_MS 2000u /* of the nodes that keep history by age */
-#define PROCESS_BULK_DELETE_KEYS 3u  /* likewise: deletions whose keys are cleared away later */
+#define PROCESS_FLUSH_MS 300u       /* more flushes to crash in than in production */
+#define PROCESS_SLICE_BYTES 40000u  /* likewise: some scans continue later, or on the reader */
+#define PROCESS_HISTORY_MS 2000u    /* of the nodes that keep history by age */
+#define PROCESS_BULK_DELETE_KEYS 3u /* likewise: deletions whose keys are cleared away later */
 #define PROCESS_SCRUB_MS 2000u
 #define PROCESS_SCRUB_HOURS_MS 120000u
 /* Logs are short here, and what differs at their end must be seen. */
@@ -255,6 +255,8 @@ void process_turn(process_t *self) {
         joining_step(self);
         operator_learn(self);
     }
+    if (self->actor == ACTOR_GATEWAY)
+        clients_watch(self->machine);
     if (self->actor == ACTOR_STORAGE) {
         self->took_us += disk_took_us(self->machine->disk);
         jobs_plan(self);
@@ -369,6 +371,8 @@ static int raft_make(process_t *self) {
                                     .doubt_ms = doubt_ms(machine),
                                     .voters = machine->voters,
                                     .machine = machine->kernel,
+                                    .members_max = self->world->schedule->members_max,
+                                    .embedded = self->world->schedule->members_max != 0,
                                     .existing = machine->existing,
                                     .group_commit_ms = group_commit_ms(machine),
                                     .join = joining_has_peers(machine),

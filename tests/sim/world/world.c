@@ -164,8 +164,9 @@ static void world_init(world_t *self, const schedule_t *schedule, const run_opti
     network_init(self);
     self->machines[0].founds = !schedule->listed;
     for (unsigned slot = 0; slot < schedule->nodes; slot++)
-        machine_start(&self->machines[slot],
-                      slot || schedule->listed ? stream_range(&self->random, 1, WORLD_START_US) : 0);
+        machine_start(&self->machines[slot], slot || schedule->listed
+                                                 ? stream_range(&self->random, 1, WORLD_START_US)
+                                                 : 0);
     const bool roams = schedule_has(schedule, FAULT_ROAM);
     users_options_t users = {.slots = WORLD_SLOTS,
                              .users = schedule->users + schedule->keyed + roams,
@@ -265,6 +266,7 @@ void run(const schedule_t *schedule, const run_options_t *options, run_result_t 
     out->counts.operations = users_operations(self->users);
     out->counts.fleets = self->schedule->voters != 0;
     out->counts.fleets_named = self->schedule->named;
+    out->counts.fleets_large = self->schedule->members_max != 0;
     out->counts.fleets_mixed = self->schedule->other_slots != 0;
     out->counts.fleet_steps = self->schedule->voters ? self->steps : 0;
     out->counts.keyed = self->schedule->keyed;

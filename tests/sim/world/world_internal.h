@@ -26,6 +26,7 @@
  *   moves.c        all nodes move at once
  *   fleet.c        an orchestrator deploys, scales and replaces a fleet's instances
  *   seats.c        does a fleet keep its number of voters?
+ *   clients.c      do the client instances of a large fleet keep their rules?
  *   serving.c      during the faults: does a majority that is up serve?
  *   settle.c       after the faults: is the cluster whole again, and does it serve?
  */
@@ -157,8 +158,8 @@ typedef struct machine {
     bool stop_power;     /* it takes the whole machine; else the storage process */
     uint64_t stop_for_us;
     disk_t *disk;
-    unsigned disks; /* replaced so often */
-    unsigned homes; /* put back as they were, so often */
+    unsigned disks;          /* replaced so often */
+    unsigned homes;          /* put back as they were, so often */
     uint64_t accepted_index; /* for `accept-loss` before its next start; 0: none */
     unsigned refusals;
     unsigned moves;     /* to other addresses */
@@ -169,6 +170,8 @@ typedef struct machine {
     uint32_t voters;    /* its settings, since its last start */
     uint32_t stop_wait_ms, kernel;
     bool existing;
+    uint64_t client_of;   /* the cluster whose client instance its gateway is; 0: none */
+    uint64_t client_life; /* of that gateway */
     bool setting_changed; /* by FAULT_SETTING */
     bool retires;         /* it goes for good when it has stopped */
     uint64_t absent_us;   /* it waits for its removal until then (FAULT_RETURN) */
@@ -248,12 +251,12 @@ typedef struct stale {
 typedef struct forks {
     stream_t random;
     bool begun;
-    bool accepts;    /* the operator runs `accept-loss` on each node that suggests it */
-    bool copied;     /* a rollback is under way */
-    uint32_t absent; /* slots that may have the abandoned history, as bits */
-    uint32_t kept;   /* those of them that kept their volumes in the last rollback */
-    uint64_t term;   /* the highest that any node has had */
-    bool clock_behind; /* at the last rollback, a wall clock had not reached that term */
+    bool accepts;                /* the operator runs `accept-loss` on each node that suggests it */
+    bool copied;                 /* a rollback is under way */
+    uint32_t absent;             /* slots that may have the abandoned history, as bits */
+    uint32_t kept;               /* those of them that kept their volumes in the last rollback */
+    uint64_t term;               /* the highest that any node has had */
+    bool clock_behind;           /* at the last rollback, a wall clock had not reached that term */
     uint64_t asked[WORLD_SLOTS]; /* the connection on which a slot owes an answer; 0: none */
     uint32_t reading;            /* the slots, as bits, whose request reads the marker */
     uint32_t markers, marker;    /* how many there are; that of the last rollback, or 0 */
@@ -287,7 +290,7 @@ typedef struct world_fleet {
     size_t record_count, record_capacity;
     deploy_t deploy;
     uint32_t replacements; /* of deleted instances, which have yet to start */
-    uint64_t cluster; /* 0: none was bootstrapped under the name yet */
+    uint64_t cluster;      /* 0: none was bootstrapped under the name yet */
     config_t founders;
     uint64_t original;    /* the member whose home was copied; 0: none */
     bool copy_seen;       /* the copy knows that it is one */
@@ -484,8 +487,8 @@ void joining_forget(machine_t *self);
 /* Its present address enters the name, unless it is there already. */
 void name_enter(machine_t *machine);
 void name_leave(machine_t *machine);
-/* Returns the number of addresses. They are in no order. */
-size_t name_resolve(machine_t *asker, setting_peers_t out);
+/* The addresses are in no order. */
+void name_resolve(machine_t *asker, name_addresses_t *out);
 bool name_has_gap(const machine_t *asker);
 /* The slot that has this address now; WORLD_SLOTS: none. */
 unsigned name_slot(const world_t *self, const char *addr);
@@ -622,6 +625,7 @@ void fleet_address_take(machine_t *self);
 bool fleet_stop_several(machine_t *first, const fault_t *fault);
 bool fleet_deploy(world_t *self, uint32_t surge);
 bool fleet_vanish(machine_t *self, const fault_t *fault);
+bool fleet_orphan(world_t *self, const fault_t *fault);
 bool fleet_return(machine_t *self, const fault_t *fault);
 bool fleet_setting_change(machine_t *self, uint32_t down_ms);
 
@@ -645,6 +649,24 @@ bool seats_tie_lasts(const world_t *self);
 bool seats_all_set(const world_t *self);
 /* What a fleet whose nodes all run and agree on `config` still lacks; "": nothing. */
 const char *seats_missing(const world_t *self, const config_t *config);
+
+/* ---- clients.c ---- */
+
+/* Whether it is a client instance that has not joined, as far as it knows. */
+bool clients_include(const machine_t *machine);
+/* How many of so many nodes are members in the end. */
+size_t clients_members_wanted(const world_t *self, size_t nodes);
+/* After each turn of a gateway. */
+void clients_watch(machine_t *machine);
+/* Its gateway is about to send this response to a request with `method`. */
+void clients_response_check(machine_t *machine, method_t method, slice_t response);
+/* Returns true if it has written a response to `out` that the user is to get instead. */
+bool clients_referral_hide(machine_t *machine, const envelope_t *envelope, slice_t response,
+                           buffer_t *out);
+/* The slot of the member that its clients call; WORLD_SLOTS: none. */
+unsigned clients_member(const machine_t *machine);
+/* What a client instance lacks after the faults, beside this leader; "": nothing. */
+const char *clients_missing(const machine_t *machine, unsigned leader);
 
 /* ---- settle.c ---- */
 
