@@ -30,7 +30,7 @@ SHOWS = {
     "store/values": "old_file value_log",
     "store/kv": "kv gaps",
     "store/overlay": "merge",
-    "store/record": "history meta principal record role version",
+    "store/record": "history locked_data meta principal record role version",
     "store/state": "snapshot state sum users",
     "store/etcd": "bolt conversion reader wal writer",
     "store/home": "accept anchor claim classify contents home keyed member_folder mounts nest owner"

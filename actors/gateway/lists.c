@@ -31,6 +31,14 @@ void gateway_lists_answered(gateway_lists_t *self, const pending_t *pending, sli
         *oldest = (list_view_t){id, pending->connection_id, now_ms, now_ms + GATEWAY_LIST_LOOK_MS};
 }
 
+uint64_t gateway_lists_orphan(const gateway_lists_t *self, slice_t outcome) {
+    const uint64_t id = view_of(outcome);
+    for (const list_view_t *view = self->views; view < self->views + VIEWS; view++)
+        if (view->id == id)
+            return 0; /* a later page, which its client can ask for again */
+    return id;
+}
+
 uint64_t gateway_lists_abandoned(gateway_lists_t *self) {
     for (list_view_t *view = self->views; view < self->views + VIEWS; view++) {
         const uint64_t id = view->id;

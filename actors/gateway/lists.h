@@ -28,6 +28,8 @@ typedef struct gateway_lists {
 
 /* Call this with each answer of storage to a request. */
 void gateway_lists_answered(gateway_lists_t *self, const pending_t *pending, slice_t outcome);
+/* The view that an answer to no request has opened, which nobody will use. 0: there is none. */
+uint64_t gateway_lists_orphan(const gateway_lists_t *self, slice_t outcome);
 /* The id of a view that should be closed now, which is then forgotten. 0: there is none. */
 uint64_t gateway_lists_abandoned(gateway_lists_t *self);
 

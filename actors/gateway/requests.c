@@ -175,6 +175,15 @@ static void request_answered(gateway_actor_t *self, pending_t *pending, uint64_t
     }
 }
 
+/* The request has ended, but its answer may have opened a view. */
+static void orphan_answered(gateway_actor_t *self, slice_t outcome) {
+    const uint64_t view = gateway_lists_orphan(&self->lists, outcome);
+    if (view)
+        gateway_storage_notify(&self->watch, PAST_END, view);
+    else
+        gateway_watch_orphan(&self->watch, outcome);
+}
+
 static void answers_give(gateway_actor_t *self, const payload_t *answers) {
     batch_t batch;
     uint64_t token;
@@ -190,7 +199,7 @@ static void answers_give(gateway_actor_t *self, const payload_t *answers) {
         else if (token & GATEWAY_PROBE_TOKEN)
             probe_answered(&self->node.probe, token & ~GATEWAY_PROBE_TOKEN, self->node.now_ms);
         else
-            gateway_watch_orphan(&self->watch, outcome);
+            orphan_answered(self, outcome);
     }
 }
 

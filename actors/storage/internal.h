@@ -178,6 +178,8 @@ static inline void storage_watchdog_feed(const storage_options_t *options) {
 /* phase.c */
 /* The only function that changes `phase`. It asserts that the transition exists. */
 void storage_phase_set(storage_actor_t *self, storage_phase_t next);
+/* Whether a read may wait for a flush. */
+bool storage_can_flush(const storage_actor_t *self);
 
 /* rebuild.c */
 /* Puts a copy of the state, which is closed, in its place. DRAX_EAGAIN: that is not possible, and

@@ -23,3 +23,7 @@ void storage_phase_set(storage_actor_t *self, storage_phase_t next) {
     assert(phase_may_follow(self, next));
     self->phase = next;
 }
+
+bool storage_can_flush(const storage_actor_t *self) {
+    return !storage_pressure(self).flush_stuck && self->phase == STORAGE_SERVING;
+}

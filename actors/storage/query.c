@@ -221,7 +221,7 @@ int storage_query_answer(storage_actor_t *self, const scan_t *query, uint64_t ef
     request_t request;
     rpc_error_t error;
     bool decoded = command_decode(query->query, &request, &error) == 0;
-    if (query->view)
+    if (storage_view_is_open(self, query->view)) /* otherwise a first page starts over */
         request.view = query->view;
     /* A view needs a flush. Pages of several revisions are better than no export of a full disk. */
     if (!request.view && request.has_view && !storage_can_flush(self))

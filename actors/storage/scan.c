@@ -33,10 +33,6 @@ static int answers_send(storage_actor_t *self, answers_t *answers) {
 
 /* ---- on the actor's thread ---- */
 
-bool storage_can_flush(const storage_actor_t *self) {
-    return !storage_pressure(self).flush_stuck && self->phase == STORAGE_SERVING;
-}
-
 static int scan_run(storage_actor_t *self, scan_t **scan, answers_t *answers, uint64_t effort) {
     int rc = (*scan)->held_id == answers->held_id ? 0 : answers_send(self, answers);
     answers->held_id = (*scan)->held_id;
@@ -96,7 +92,7 @@ typedef enum {
     LONG_DROP,      /* nobody waits for it any more */
     LONG_HAND_BACK, /* see hands_back */
     LONG_ON_READER,
-    LONG_ON_ACTOR /* see storage_can_flush */
+    LONG_ON_ACTOR /* whatever it costs, because the node cannot flush */
 } long_action_t;
 
 static long_action_t long_action(const storage_actor_t *self, uint64_t now_ms) {

@@ -19,8 +19,6 @@ static inline void scans_add(storage_scans_t *self, const scan_t *query) {
         scan_queue_add(&self->waiting, &scan);
 }
 
-/* A node that cannot flush has to answer long scans on the actor's thread, whatever they cost. */
-bool storage_can_flush(const storage_actor_t *self);
 int storage_scan_turn(storage_actor_t *self, uint64_t now_ms);
 uint64_t storage_scan_deadline(const storage_actor_t *self, uint64_t now_ms);
 void storage_scans_clear(storage_actor_t *self);

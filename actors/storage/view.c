@@ -181,6 +181,7 @@ static int list_begin(storage_actor_t *self, const scan_t *wait, view_slot_t *sl
     if (rc)
         return storage_read_failed(self, rc, NULL); /* the request times out in the gateway */
     slot_open(self, slot);
+    slot->read.end_ms = wait->deadline_ms; /* until its first page is served */
     slot->time_ms = storage_time_ms(self, self->now_ms);
     scan_t scan = *wait;
     scan.view = slot->id;
@@ -255,6 +256,10 @@ static view_slot_t *slot_find(storage_actor_t *self, uint64_t id) {
     return NULL;
 }
 
+bool storage_view_is_open(storage_actor_t *self, uint64_t id) {
+    return slot_find(self, id) != NULL;
+}
+
 int storage_view_list(storage_actor_t *self, const request_t *request, uint64_t effort,
                       buffer_t *out) {
     view_slot_t *slot = slot_find(self, request->view);
@@ -264,10 +269,12 @@ int storage_view_list(storage_actor_t *self, const request_t *request, uint64_t 
         return 0;
     }
     bool continues;
-    slot_use(slot, self->now_ms);
+    slot->used_ms = self->now_ms;
     int rc =
         state_pages_next(self->state, slot->pages, request, slot->time_ms, effort, out, &continues);
-    if (rc != DRAX_EAGAIN && (rc || !continues))
+    if (rc == 0 && continues)
+        slot_use(slot, self->now_ms);
+    else if (rc != DRAX_EAGAIN)
         long_read_end(&slot->read);
     return rc;
 }

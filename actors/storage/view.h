@@ -33,6 +33,7 @@ void storage_views_init(storage_actor_t *self);
 /* Makes `query`, a watch, a list or the start of a snapshot, wait for a flush. DRAX_ENOMEM. */
 int storage_view_wait(storage_actor_t *self, const scan_t *query);
 int storage_view_turn(storage_actor_t *self, uint64_t now_ms);
+bool storage_view_is_open(storage_actor_t *self, uint64_t id);
 /* Appends the page that a list or a range with the id of a view asks for. DRAX_EAGAIN: `effort` was
  * not enough, and the next call continues the work. */
 int storage_view_list(storage_actor_t *self, const request_t *request, uint64_t effort,

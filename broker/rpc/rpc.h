@@ -129,9 +129,9 @@ typedef struct request {
     uint64_t limit; /* 0: none */
     bool reads_alone; /* an option was named, if only as nil, that no entry of the log may have */
     bool has_view;
-    uint64_t view; /* list, range: the view that the page comes from; 0: none yet */
     bool has_after;
     slice_t after;
+    uint64_t view;   /* list, range: the view that the page comes from; 0: none yet */
     uint64_t ttl_ms; /* 0: none */
     uint64_t lease;  /* 0: none */
     bool by_alias;   /* `lease` is not a number, but the id by which etcd clients know the lease */
@@ -148,10 +148,10 @@ typedef struct request {
     bool introduce;   /* member_add */
     uint64_t ticket; /* member_add; 0: none */
     slice_t addr, raft_addr;
-    bool has_value; /* lock */
     slice_t host;   /* lock; size 0: none */
     uint64_t pid;   /* lock; 0: none */
     uint64_t token; /* unlock */
+    bool has_value; /* lock */
     bool has_wait;
     uint64_t wait_ms;
     uint32_t target;                   /* lock_cancel: a msgid */

@@ -126,14 +126,15 @@ static int pair_add(etcd_writer_t *self, slice_t key, slice_t value) {
     revision_write(own_key + 1, record.index, self->changes++);
     self->revision_marked |= record.index == self->meta.revision;
     self->losses.ttls += record.due_ms != 0;
-    self->losses.locks += record.locked;
+    const bool stays = locked_data_has(&self->locked_data, &record);
+    self->losses.locks += record.locked && !stays;
     protobuf_bytes_add(message, KV_KEY, key.data + 1, key.size - 1);
     protobuf_number_add(message, KV_CREATED, record.created);
     protobuf_number_add(message, KV_MODIFIED, record.index);
     protobuf_number_add(message, KV_VERSION, record.version);
     if (record.value.size)
         protobuf_bytes_add(message, KV_VALUE, record.value.data, record.value.size);
-    if (record.lease && !locked_data_has(&self->locked_data, &record))
+    if (record.lease && !stays)
         protobuf_number_add(message, KV_LEASE, record_alias(&record));
     int rc = message_add(self, BUCKET_KEY, (slice_t){own_key + 1, ETCD_REVISION_BYTES});
     if (rc || (!record.lease && !record.due_ms))

@@ -53,7 +53,19 @@ static int key_guard(state_t *self, const request_t *request, user_t *user, rpc_
     return rc;
 }
 
-/* The same for a put. `life` is the lease or TTL that the request asks for. */
+/* Refuses a key that would become an etcd candidate for a name that is locked. */
+static int candidate_guard(state_t *self, slice_t key, const life_t *life, outcome_t *out) {
+    user_t user;
+    const slice_t name = etcd_locks_name(self, key, life->alias ? life->alias : life->lease);
+    if (!name.size)
+        return 0;
+    const int rc = user_head_load(self, name, &user);
+    if (rc == 0 && user.exists && user.record.locked)
+        *out = outcome_refusal(CAUSE_NATIVE_LOCK_EXISTS);
+    return rc;
+}
+
+/* As key_guard, for a put. `life` is the lease or TTL that the request asks for. */
 static int put_guard(state_t *self, const request_t *request, user_t *user, life_t *life,
                      outcome_t *out) {
     *life = (life_t){.due_ms = request->ttl_ms ? self->meta.time_ms + request->ttl_ms : 0};
@@ -63,7 +75,7 @@ static int put_guard(state_t *self, const request_t *request, user_t *user, life
     rc = lease_check(self, request, user, life, &out->code);
     if (rc || out->code || (user->exists && user->record.lease == life->lease))
         return rc;
-    return etcd_locks_guard_put(self, request->key, life->alias ? life->alias : life->lease, out);
+    return self->meta.locks ? candidate_guard(self, request->key, life, out) : 0;
 }
 
 /* Copies the key's present value, because user_put must not borrow it from the state. The

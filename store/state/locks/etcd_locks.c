@@ -37,15 +37,6 @@ int etcd_locks_guard_lock(state_t *self, slice_t name, outcome_t *out) {
     return rc;
 }
 
-int etcd_locks_guard_put(state_t *self, slice_t key, uint64_t etcd_id, outcome_t *out) {
-    user_t user;
-    if (!self->meta.locks || !lock_rules(&self->meta)->excludes_etcd)
-        return 0;
-    const slice_t name = candidate_name(key, etcd_id);
-    if (!name.size)
-        return 0;
-    const int rc = user_head_load(self, name, &user);
-    if (rc == 0 && user.exists && user.record.locked)
-        *out = outcome_refusal(CAUSE_NATIVE_LOCK_EXISTS);
-    return rc;
+slice_t etcd_locks_name(const state_t *self, slice_t key, uint64_t etcd_id) {
+    return lock_rules(&self->meta)->excludes_etcd ? candidate_name(key, etcd_id) : (slice_t){};
 }

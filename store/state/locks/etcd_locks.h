@@ -11,8 +11,8 @@
 /* Refuses a native lock of `name` if the first key under NAME/ is a candidate. Looking at further
  * keys would make a lock as expensive as a list. */
 int etcd_locks_guard_lock(state_t *self, slice_t name, outcome_t *out);
-/* Refuses to put `key` on the lease with this etcd id, if that makes it a candidate for a name that
- * is locked. */
-int etcd_locks_guard_put(state_t *self, slice_t key, uint64_t etcd_id, outcome_t *out);
+/* The name for which `key` would be a candidate on the lease with this etcd id. Size 0: none, or
+ * the rules do not ask. */
+slice_t etcd_locks_name(const state_t *self, slice_t key, uint64_t etcd_id);
 
 #endif

@@ -9,6 +9,9 @@
 
 #include "broker/error.h"
 
+/* A page spends only half of its effort on pairs (page.c). */
+constexpr uint64_t LARGEST_PAIR_EFFORT = 2 * (uint64_t) LIMIT_REQUEST_MAX_BYTES;
+
 int state_query(state_t *self, const request_t *request, uint64_t time_ms, buffer_t *out) {
     if (self->failed)
         return self->failed;
@@ -69,8 +72,10 @@ int state_pages_next(state_t *self, state_t *pages, const request_t *request, ui
     const uint64_t before = pages->budget.effort;
     pages->page_continues = false;
     int rc = state_query_slice(pages, request, time_ms, effort, out);
-    if (rc == DRAX_EBUDGET) /* for example in a long run of deleted keys */
-        rc = state_query_slice(pages, request, time_ms, UINT64_MAX, out);
+    if (rc == DRAX_EBUDGET)
+        rc = state_query_slice(pages, request, time_ms, effort + LARGEST_PAIR_EFFORT, out);
+    if (rc == DRAX_EBUDGET) /* it is in a long run of deleted keys, and remembers how far it came */
+        rc = DRAX_EAGAIN;
     *continues = pages->page_continues;
     (void) budget_effort(&self->budget, pages->budget.effort - before);
     buffer_free(&pages->pairs); /* an idle view keeps no page */
