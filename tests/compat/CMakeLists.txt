@@ -39,7 +39,10 @@ endforeach()
 
 set(latest 0.9.0) # tests/monitor uses its programs too
 
-drax_compat_test(${latest} mixed test_same_version test_upgrade test_actors_mix)
+drax_compat_test(${latest} mixed test_unfinished test_upgrade test_actors_mix)
+drax_compat_test(${latest} locks test_locks_and_counters)
+# This needs a release with an older cluster version than the present build.
+drax_compat_test(${latest} refusal test_refusal)
 
 drax_compat_test(${latest} rolling test_rolling)
 drax_tests_set(compat_${latest}_rolling LONGER COST 30 RUN_SERIAL ON)
@@ -56,9 +59,7 @@ foreach(data 0.1.0 0.5.0)
   drax_tests_set(compat_${latest}_floor_${data} RESOURCE_LOCK released_ports)
 endforeach()
 
-# Release 0.3.0 writes states that need a conversion. The refusal needs a release with an older
-# cluster version, so move it to the latest release when you add a version.
+# Release 0.3.0 writes states that need a conversion.
 drax_compat_test(0.3.0 convert test_convert)
 drax_compat_test(0.3.0 convert_faults test_convert_faults)
-drax_compat_test(0.3.0 refusal test_refusal)
-drax_tests_set("compat_0.3.0_(convert|convert_faults|refusal)" TIER release)
+drax_tests_set("compat_0.3.0_(convert|convert_faults)" TIER release)

@@ -6,9 +6,10 @@ import os
 from pathlib import Path
 
 import keyed
-from harness import BIN, PATIENCE_S, wait_until
+from harness import BIN, PATIENCE_S
 from test_rolling import NEWEST, RELEASED, Member, RollingTestCase
 
+EXIT_CONFIG = 78
 NO_DATA = "lock", "reserve", "run"
 
 
@@ -25,12 +26,8 @@ class Refusal(RollingTestCase):
         member.bin = RELEASED
         member.start(wait=False)
         assert member.process
-        lines = member.process.lines
-        # The second refusal comes from a restarted actor, so the first one has done all it does.
-        wait_until(lambda: sum("identity" in line for line in lines()) >= 2 or not member.alive(),
-                   PATIENCE_S, "a repeated refusal")
-        member.log_wait("identity", "damaged")
-        member.stop()
+        self.assertEqual(member.process.wait(PATIENCE_S), EXIT_CONFIG)
+        member.log_wait("needs a newer release")
         self.assertFalse(member.logged("ready addr="))
         self.assertEqual(contents(member.home), before)
         member.bin = BIN

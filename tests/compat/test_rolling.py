@@ -18,7 +18,7 @@ from harness import BIN, Cluster, Node, cli_run, environment
 from workload import WORKERS, LoadTestCase
 
 RELEASED = os.environ.get("DRAX_RELEASED", "")
-NEWEST = 5  # the cluster version of the present build
+NEWEST = 6  # the cluster version of the present build
 ROUNDS = int(os.environ.get("DRAX_COMPAT_ROUNDS", "1"))
 WRITES_BETWEEN = 50
 RECORDS = 300  # of an import

@@ -58,8 +58,6 @@ class Members(ReleaseTestCase):
 
     def reserved_start(self, node: OldNode, facts: Facts) -> OldNode:
         """Starts and returns a new member, which must get the id that the release reserved."""
-        code, _, err = node.cli("upgrade", "finish")
-        self.assertEqual(code, 0, err)
         new = self.old_node(facts["joins"], facts)
         start([new])
         etcd = EtcdClient(node)

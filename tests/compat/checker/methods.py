@@ -28,7 +28,7 @@ class Caller:
         key = f"d/{number}"
         given = dict(self.constants, key=key, directory=key, seq=number, then=[["get", [key]]],
                      compares=[[key, "version", "=", 1]])
-        given["previous"] = client.call("put", key, "1")["index"]
+        given["previous"] = client.call("put", key, "" if method == "lock" else "1")["index"]
         if "directory" in names:
             client.call("put", f"{key}/below", "1")
         if "lease" in names:

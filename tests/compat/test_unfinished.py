@@ -1,4 +1,4 @@
-"""The release in DRAX_RELEASED has the newest cluster version, so a node can go back to it."""
+"""Until its upgrade is finished, a cluster of the release in DRAX_RELEASED can go back to it."""
 
 import os
 
@@ -9,6 +9,8 @@ from etcd_member import members_start
 from harness import BIN, PATIENCE_S, wait_until
 from test_rolling import NEWEST, RELEASED, Member, RollingTestCase, released_run
 
+UNFINISHED = "the upgrade is unfinished"
+
 
 class Directories(RollingTestCase):
     def opened_by_both(self, member: Member) -> None:
@@ -17,22 +19,23 @@ class Directories(RollingTestCase):
             self.assertEqual(member.restart().call("get", "key")["value"], b"kept")
             self.assertFalse(member.logged("snapshot installed"))
 
-    def test_founded_restored_and_joined_by_the_present_build(self) -> None:
+    def test_written_and_joined_by_the_present_build(self) -> None:
         first, second, _ = self.members
-        first.start().call("put", "key", "kept")
+        self.start(RELEASED)
+        self.assertFalse(first.logged(UNFINISHED))
+        self.change(first, BIN)
+        first.log_wait(UNFINISHED, "drax-cli upgrade finish")
+        first.call("put", "key", "kept")
         first.crash()
-        self.opened_by_both(first)
-
-        first.stop()
-        saved = os.path.join(self.directory(), "saved")
-        keyed.cli("snapshot", "save", saved, "--home", first.home)
-        first.set_aside()
-        keyed.cli("snapshot", "restore", saved, first.home, first.addr, first.raft_addr)
         self.opened_by_both(first)
 
         second.start()
         self.rolling.voters_wait(2)
         self.opened_by_both(second)
+
+        self.assertEqual(first.call("upgrade_finish")["level"], NEWEST)
+        self.assertEqual(second.restart().call("get", "key")["value"], b"kept")
+        self.assertFalse(second.logged(UNFINISHED))
 
 
 class AsEtcd(MembersTestCase):
@@ -41,10 +44,11 @@ class AsEtcd(MembersTestCase):
         self.old = os.path.join(self.directory(), "etcd")
         os.symlink(os.path.join(RELEASED, "draxd"), self.old)
 
-    def test_both_releases_bootstrap_one_cluster_and_a_member_goes_back(self) -> None:
+    def test_a_member_goes_there_and_back(self) -> None:
         members = self.several(3, env={"DRAX_KEY": self.secrets.key_file})
         first = members[0]
-        first.program = self.old
+        for member in members:
+            member.program = self.old
         members_start(members)
         for member, program in (first, LINK), (first, self.old):
             self.assertEqual(ctl(member, f"put k {program}"), "OK\n")
@@ -54,23 +58,23 @@ class AsEtcd(MembersTestCase):
                 wait_until(lambda: f"{each.name}, {each.peer_url}" in ctl(member, "member list"),
                            PATIENCE_S, "the member has its name")
 
-    def test_each_release_opens_a_new_directory_of_the_other(self) -> None:
-        for creator, other in (LINK, self.old), (self.old, LINK):
-            member = self.member(program=creator).start()
-            for number, end in enumerate([member.crash, member.stop]):
-                for program in other, creator:
-                    value = f"{number}:{program}"
-                    self.assertEqual(ctl(member, f"put k {value}"), "OK\n")
-                    end()
-                    member.program = program
-                    self.assertEqual(ctl(member.start(), "get k"), f"k\n{value}\n")
-            member.stop()
+    def test_the_releases_take_turns_in_one_directory(self) -> None:
+        member = self.member(program=self.old).start()
+        for number, end in enumerate([member.crash, member.stop]):
+            for program in LINK, self.old:
+                value = f"{number}:{program}"
+                self.assertEqual(ctl(member, f"put k {value}"), "OK\n")
+                end()
+                member.program = program
+                self.assertEqual(ctl(member.start(), "get k"), f"k\n{value}\n")
 
 
 class Backups(EtcdTestCase):
-    def test_the_earlier_cli_saves_a_cluster_of_the_newest_version(self) -> None:
-        node = self.etcd_node(key=True)
-        self.assertEqual(node.status()["level"], NEWEST)
+    def test_the_earlier_cli_saves_a_cluster_until_its_upgrade_is_finished(self) -> None:
+        node = self.etcd_node(key=True, draxd=os.path.join(RELEASED, "draxd"))
+        node.stop()
+        node.draxd = os.path.join(BIN, "draxd")
+        self.assertEqual(node.start().status()["level"], NEWEST - 1)
         call(node, "auth/disable", login(node, node.user_add("admin", admin=True)))
         call(node, "kv/put", key="aw==", value="dg==")  # so that the history has a guest
         for logins in "off", "on":
@@ -87,3 +91,10 @@ class Backups(EtcdTestCase):
             back = self.etcd_node(f"back-{logins}", start=False, key=True, draxd=draxd)
             released_run("drax-cli", "snapshot", "restore", file, back.home, back.addr)
             self.assertEqual(back.start().call("get", "k")["value"], b"v")
+
+        node.call("upgrade_finish")
+        node.call("lock", "held", ttl_ms=600_000, host="there")
+        file, home = os.path.join(self.directory(), "saved"), self.directory()
+        keyed.cli("snapshot", "save", file, endpoints=node.home)
+        with self.assertRaisesRegex(AssertionError, "newer|version"):
+            released_run("drax-cli", "snapshot", "restore", file, home, "127.0.0.1:1")
