@@ -253,6 +253,15 @@ def txn_delete_tree(burst: Burst) -> None:
     burst.call("delete_tree", f"{TOP}/tree")
 
 
+@kind
+def counters(burst: Burst) -> None:
+    """Adds to one key, alone and in the largest txn, and to keys with large values."""
+    name = f"{TOP}/counter"
+    adds = [request("add", each, "1") for each in [name, *stock("large")]]
+    adds.append(txn([["add", [name, "1"]]] * TXN_OPERATIONS))
+    burst.flood(repeat(burst, adds, 1000), window=200)
+
+
 # ---- stored answers ----
 
 
@@ -285,7 +294,7 @@ def large_locks(burst: Burst) -> None:
     tries = [request("lock", name, ttl_ms=100, wait_ms=0), request("unlock", name, 1)]
     burst.flood(repeat(burst, tries, 3000), window=1000)
     waiter = request("lock", name, ttl_ms=100, wait_ms=1000, value=LARGE)
-    burst.flood([waiter] * 60, connections=6, window=10)
+    burst.flood([waiter, request("lock_list", name, False)] * 60, connections=6, window=20)
 
 
 @kind
@@ -294,7 +303,8 @@ def many_waiters(burst: Burst) -> None:
     wait_ms = int(burst.seconds * 1000)
     burst.call("lock", name, ttl_ms=wait_ms + 2000, wait_ms=0)
     waiter = request("lock", name, ttl_ms=1000, wait_ms=wait_ms)
-    burst.flood([waiter] * (WAITERS + 1000), connections=9, window=CONNECTION_PENDING)
+    listed = [waiter] * 1000 + [request("lock_list", *bounds("locks"))]
+    burst.flood(listed * (WAITERS // 1000 + 2), connections=9, window=CONNECTION_PENDING)
     burst.stall([waiter] * 1000 + [request("lock_cancel", MSGID)], connections=3)
     burst.linger()
 
@@ -380,6 +390,14 @@ def many_connections(burst: Burst) -> None:
     cheap = [request(method) for method in methods]
     burst.flood(repeat(burst, cheap, 3000), connections=1000, window=3)
     burst.linger()
+
+
+@kind
+def abandoned_lists(burst: Burst) -> None:
+    """Takes the first page from more views than a node has, and never asks for the second."""
+    lists = [request("list", f"{TOP}/{name}", view=0) for name in STOCK]
+    lists += [request("range", *bounds(name), view=0, reverse=True) for name in STOCK]
+    burst.flood(repeat(burst, lists, 40), connections=4, window=10)
 
 
 @kind

@@ -58,6 +58,17 @@ class LeasesAndLocks(GrpcTestCase):
         self.etcd.call("Unlock", key=held.key)
         self.assertEqual(error_of(waiter.result), "UNKNOWN mutex: session is expired")
 
+    def test_a_native_lock_and_an_etcd_lock_refuse_each_other(self) -> None:
+        for lease in self.etcd.grant(600), self.etcd.call("LeaseGrant", ID=-77, TTL=600).ID:
+            held = self.etcd.call("Lock", name=b"both", lease=lease)
+            self.fails("KEY_EXISTS", self.server.call, "lock", "both", ttl_ms=600_000)
+            self.etcd.call("Unlock", key=held.key)
+            token = self.server.call("lock", "both", ttl_ms=600_000)["token"]
+            for method in "Lock", "Campaign":
+                self.assertRegex(error_of(self.etcd.call, method, name=b"both", lease=lease),
+                                 "^FAILED_PRECONDITION .*native")
+            self.server.call("unlock", "both", token)
+
     def test_an_election(self) -> None:
         self.assertEqual(error_of(self.etcd.call, "Leader", name=b"e"),
                          "UNKNOWN election: no leader")

@@ -73,7 +73,7 @@ static void block_step(state_t *state, fuzz_input_t *in, uint64_t seq) {
     bool stranger = question.sender.kind == SENDER_ANYBODY ||
                     (sender.kind == SENDER_USER && (who >> 2 & 3) == KEYS);
     uint64_t revision = state_revision(state);
-    entry_t entry = {.index = seq + 1,
+    entry_t entry = {.index = state_applied(state) + 1,
                      .term = 1,
                      .kind = ENTRY_BLOCK,
                      .payload = payload_copy(block.data, block.size)};
@@ -84,28 +84,38 @@ static void block_step(state_t *state, fuzz_input_t *in, uint64_t seq) {
     entry_clear(&entry);
 }
 
-static state_t *state_make(void) {
-    static const config_t members = {.index = 1,
-                                     .level = LEVEL_BOUNDS, /* inputs can guess its lease ids */
-                                     .keyed = true,
-                                     .count = 1,
-                                     .members = {{.id = 1, MEMBER_VOTER, "h:1", "h:2"}}};
-    entry_t entry = {.index = 1, .term = 1, .kind = ENTRY_CONFIG, .config = config_copy(&members)};
-    kv_t *kv = NULL;
-    state_t *state = NULL;
+static void level_set(state_t *state, uint64_t level) {
+    const config_t members = {.index = state_applied(state) + 1,
+                              .level = level,
+                              .keyed = true,
+                              .count = 1,
+                              .members = {{.id = 1, MEMBER_VOTER, "h:1", "h:2"}}};
+    entry_t entry = {
+        .index = members.index, .term = 1, .kind = ENTRY_CONFIG, .config = config_copy(&members)};
     state_applied_t applied;
-    if (kv_memory_open(&kv) != 0 || state_open(&state, &kv) != 0 ||
-        state_apply(state, &entry, &applied) != 0)
+    if (state_apply(state, &entry, &applied) != 0)
         abort();
     entry_clear(&entry);
+}
+
+static state_t *state_make(void) {
+    kv_t *kv = NULL;
+    state_t *state = NULL;
+    if (kv_memory_open(&kv) != 0 || state_open(&state, &kv) != 0)
+        abort();
+    level_set(state, LEVEL_BOUNDS); /* inputs can guess its lease ids */
     return state;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     fuzz_input_t in = {{data, size}};
     state_t *state = state_make();
-    for (uint64_t seq = 1; seq <= STEPS_MAX && in.rest.size; seq++)
+    for (uint64_t seq = 1; seq <= STEPS_MAX && in.rest.size; seq++) {
         block_step(state, &in, seq);
+        /* The ids go on from the first lease, so the newest version can follow it. */
+        if (state_has_expiries(state) && state_config(state)->level < LEVEL_LAST)
+            level_set(state, LEVEL_LAST);
+    }
     state_close(&state);
     return 0;
 }

@@ -57,21 +57,20 @@ class OneNode(ServerTestCase):
         self.assertEqual(self.c.call("get", self.key)["value"], b"holder")
         self.c.call("unlock", self.key, held["token"])
 
-    def test_a_plain_key_is_taken_over_and_stays(self):
-        self.c.call("put", self.key, "plain", ttl_ms=3000)
+    def test_a_plain_key_is_locked_and_stays(self):
+        self.c.call("put", self.key, "plain", ttl_ms=600000)
+        self.fails("KEY_EXISTS", self.lock)
+        self.c.call("put", self.key, "plain")
+        self.fails("KEY_EXISTS", self.lock, value="mine")
         held = self.lock()
-        self.assertEqual(self.c.call("get", self.key)["value"], b"plain")
-        cluster_time_wait(self.c, 3000)  # its old ttl must have no effect any more
-        self.c.call("unlock", self.key, held["token"])
         got = self.c.call("get", self.key)
-        self.assertEqual(got["value"], b"plain")
-        self.assertNotIn("lease", got)
+        self.assertEqual((got["value"], got["lease"]), (b"plain", held["token"]))
         self.assertNotIn("ttl_ms", got)
-        held = self.lock(value="mine", ttl_ms=300)
-        self.assertEqual(self.c.call("get", self.key)["value"], b"mine")
+        self.c.call("unlock", self.key, held["token"])
+        self.assertNotIn("lease", self.c.call("get", self.key))
+        self.lock(ttl_ms=300)
         wait_until(lambda: "lease" not in self.c.call("get", self.key), 10, "the end of the lock")
-        self.assertEqual(self.c.call("get", self.key)["value"], b"mine")
-        self.c.call("put", self.key, "free again")
+        self.assertEqual(self.c.call("get", self.key)["value"], b"plain")
 
     def test_lost_tokens(self):
         held = self.lock()

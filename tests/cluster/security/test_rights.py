@@ -25,6 +25,7 @@ def calls_of(key: str) -> list[tuple[int, Call]]:
     ]
     reads += [
         ("range", key, key + "\0"),
+        ("lock_list", key, False),
         ("txn", [[key, "exists", "=", True]], [], []),
         ("txn", [], [["get", [key]]], []),
         ("txn", [], [], [["get", [key]]]),
@@ -34,6 +35,7 @@ def calls_of(key: str) -> list[tuple[int, Call]]:
     ]
     writes: list[Call] = [
         ("put", key, "v"),
+        ("add", key, "1"),
         ("atomic_put", key, "v", 1),
         ("atomic_delete", key, 1),
         ("delete", key),
@@ -50,6 +52,7 @@ def calls_of(key: str) -> list[tuple[int, Call]]:
 ANYBODYS: list[Call] = [
     ("ping",),
     ("status",),
+    ("cluster_changes",),
     ("member_list",),
     ("whoami",),
     ("lease_grant", 1000),

@@ -381,6 +381,37 @@ static void many_wait_at_once(void **state) {
     no_answer_expected(f);
 }
 
+/* The connection of client A is open, that of B is silent for a second, and that of C is closed. */
+static uint64_t line_of(void *hint, const envelope_t *envelope) {
+    (void) hint;
+    return envelope->bytes[2];
+}
+
+static bool line_stands(uint64_t line) {
+    return line != 'C';
+}
+
+static uint64_t line_silence_ms(uint64_t line) {
+    return line == 'B' ? 1000 : 0;
+}
+
+static void only_waiters_whose_clients_are_there_are_confirmed(void **state) {
+    fixture_t *f = *state;
+    gateway_node_t *node = &f->gateway->node;
+    node->options.line = line_of;
+    node->options.line_stands = line_stands;
+    node->options.line_silence_ms = line_silence_ms;
+    status_comes(f, 5, 1);
+    node->level = CLUSTER_VERSION_6;
+    lock_waits(f, 'A', LOCK(1, ", \"heartbeat_ms\": 100"), 1, 30, false);
+    lock_waits(f, 'B', LOCK(1, ", \"heartbeat_ms\": 249"), 2, 31, false);
+    lock_waits(f, 'B', LOCK(2, ", \"heartbeat_ms\": 250"), 3, 32, false);
+    lock_waits(f, 'B', LOCK(3, ""), 4, 33, false);
+    lock_waits(f, 'C', LOCK(1, ""), 5, 34, false);
+    turn_at(f, f->now_ms + GATEWAY_WAITS_CHECK_MS);
+    command_expected(f, 6, 5, 1, 0, "[\"resume\", [30, 32, 33]]");
+}
+
 int main(void) {
 #define GATEWAY_TEST(name) cmocka_unit_test_setup_teardown(name, fixture_new, fixture_destroy)
     const struct CMUnitTest tests[] = {
@@ -403,6 +434,7 @@ int main(void) {
         GATEWAY_TEST(orphans_do_not_get_the_lock),
         GATEWAY_TEST(a_node_that_stops_answers_them),
         GATEWAY_TEST(many_wait_at_once),
+        GATEWAY_TEST(only_waiters_whose_clients_are_there_are_confirmed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
