@@ -10,6 +10,7 @@ A fork is detected by the process id, because a server written in C does not run
 """
 
 import atexit
+import collections
 import contextlib
 import enum
 import math
@@ -36,6 +37,7 @@ _OVERDUE_S = 0.01  # the pause between polls of a future whose time is up
 _FAILURE_POLL_S = 0.25  # nothing wakes a waiting call when a shared node fails
 _START_POLL_S = 0.001, 0.1  # nor when a node has started; the first and the longest pause
 _EXPLAIN_S = 0.1  # how much later a call fails if the node hangs instead of telling its state
+_UNAWAITED_MAX = 16
 _FUTURE_CALLBACK = lib.drax_future_callback()
 
 
@@ -85,6 +87,7 @@ class Engine:
         self.has_direct_gets = isinstance(target, EmbeddedNode)
         self.at_close: set[Callable[[], object]] = set()
         self.blocks: dict[object, Any] = {}  # the claims of open `with` blocks (_grant.py)
+        self._unawaited: collections.deque[object] = collections.deque(maxlen=_UNAWAITED_MAX)
         self.closed = False
         self._process = 0  # where libdrax's thread has been started
         self.started = 0.0  # and when
@@ -200,6 +203,12 @@ class Engine:
         except KeyNotFound as error:
             error.args = (f"{error}: {names_text(keys_needed(method, params))}",)
             raise
+
+    def send(self, call: Steps[Result]) -> None:
+        """Starts a `call` whose outcome nobody needs. It is kept, because dropping cancels it."""
+        with contextlib.suppress(Error, StopIteration):
+            next(call)
+            self._unawaited.append(call)
 
     def _outcome(self, future: "Future", seconds: float) -> Steps[Result]:
         yield Wait(self, future.handle.address, 0)  # subscribes, because the caller has just polled

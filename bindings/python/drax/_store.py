@@ -204,23 +204,28 @@ def _pairs(
     pairs: list[Pair] = []
     view: int | None = 0
     restarts = 0
-    while True:
-        options.update(view=view, limit=limit and limit - len(pairs), timeout=next(timeouts))
-        try:
-            result = yield from page(encode(pairs[-1].key) if pairs else None, options)
-        except KeyNotFound:  # a directory has no further keys
-            return pairs
-        except Compacted:
-            if not view or restarts == _RESTARTS_MAX:
-                raise
-            pairs, view, restarts = [], 0, restarts + 1
-            # Lists that take each other's views must not start again together.
-            yield from self._engine.pause(_random.uniform(0, restarts * _RESTART_PAUSE_S))
-            continue
-        pairs += result["pairs"]
-        if not result["more"] or len(pairs) == limit:
-            return pairs
-        view = result.get("view")  # None with `revision`, or if the node can open no view
+    try:
+        while True:
+            options.update(view=view, limit=limit and limit - len(pairs), timeout=next(timeouts))
+            try:
+                result = yield from page(encode(pairs[-1].key) if pairs else None, options)
+            except KeyNotFound:  # a directory has no further keys
+                return pairs
+            except Compacted:
+                if not view or restarts == _RESTARTS_MAX:
+                    raise
+                pairs, view, restarts = [], 0, restarts + 1
+                # Lists that take each other's views must not start again together.
+                yield from self._engine.pause(_random.uniform(0, restarts * _RESTART_PAUSE_S))
+                continue
+            pairs += result["pairs"]
+            if not result["more"] or len(pairs) == limit:
+                return pairs
+            view = result.get("view")  # None with `revision`, or if the node can open no view
+    except BaseException:
+        if view:  # a page that ends at its limit frees the view
+            self._engine.send(page(None, options | {"view": view, "limit": 1, "timeout": None}))
+        raise
 
 
 def _entries(

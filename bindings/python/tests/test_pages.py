@@ -8,7 +8,8 @@ from unittest import mock
 
 import drax
 from drax import _store, txn
-from test_open import PATIENCE_S
+from drax._steps import block
+from test_open import PATIENCE_S, until
 from test_shared import SharedCase
 
 KEYS = "d/a", "d/b", "d/c", "d/d", "d/e", "d/f"
@@ -77,3 +78,23 @@ class Pages(SharedCase):
         original = _store._read
         with mock.patch.object(_store, "_read", read):
             self.assertRaises(drax.Compacted, self.db.list, "d")
+
+    def test_a_list_that_is_given_up_frees_its_view(self) -> None:
+        def read(*arguments: Any, view: int, **options: Any) -> Any:
+            if view and not views:
+                views.append(view)
+                raise asyncio.CancelledError
+            return original(*arguments, view=view, **options)
+
+        def is_freed() -> bool:
+            with contextlib.suppress(drax.Compacted):
+                return not block(original(self.db, "list", "d", view=views[0], timeout=None))
+            return True
+
+        tasks, original = drax.aio.connect(self.home, timeout=PATIENCE_S), _store._read
+        self.addCleanup(tasks._engine.close)
+        for call in lambda: self.db.list("d"), lambda: asyncio.run(tasks.list("d")):
+            views: list[int] = []
+            with mock.patch.object(_store, "_read", read):
+                self.assertRaises(asyncio.CancelledError, call)
+            until(is_freed)
