@@ -159,7 +159,7 @@ static bool direct_try(gateway_actor_t *self, envelope_t **envelope, const reque
                        slice_t payload) {
     const gateway_options_t *options = &self->node.options;
     if (!options->direct || request->sender.kind != SENDER_LOCAL ||
-        request_kind(request) != METHOD_KIND_READ)
+        (request->method != METHOD_GET && request->method != METHOD_EXISTS))
         return false;
     buffer_t response = {};
     const slice_t outcome =
