@@ -154,8 +154,8 @@ DRAX_API void drax_discovery_set(drax_t *self, bool enabled);
 /* Lets the program supply the transport; call it before the first request. For each new connection
  * to `address` (HOST:PORT, given or learned), the client calls `route` instead of using DNS and
  * TCP, and connects to the Unix socket whose path `route` has written to `path`. If `route` returns
- * false, the address is unreachable for now. It runs on the thread that drives the client, and must
- * not block, fork or use the client. */
+ * false, the address is unreachable for now. It runs on the thread that drives the client, which
+ * may be the library's own (see drax_lock_t), and must not block, fork or use the client. */
 typedef bool drax_route_fn(void *hint, const char *address, char *path, size_t path_size);
 DRAX_API void drax_route_set(drax_t *self, drax_route_fn *route, void *hint);
 
@@ -247,8 +247,9 @@ DRAX_API int drax_options_after_set(drax_options_t *self, const void *key, size_
 /* list, range: reads all pages at the revision of the first. Pass 0 for the first page, and
  * drax_result_view of each page for the next one. A limit then applies to the pages together, so
  * lower it as they arrive. If the node no longer has the view, for example after a failover, the
- * call fails with DRAX_ERR_COMPACTED: start again. A node of release 0.9.0 has no views, and reads
- * each page at its current revision. DRAX_NO_VIEW is the default. */
+ * call fails with DRAX_ERR_COMPACTED: start again. A node of release 0.9.0, or one whose disk is
+ * full or has failed, gives no view, and reads each page at its current revision. DRAX_NO_VIEW is
+ * the default. */
 DRAX_API void drax_options_view_set(drax_options_t *self, uint64_t view);
 
 /* Read the fields that the options below add to a result with drax_field_find. PROTOCOL.md has the
@@ -308,7 +309,7 @@ DRAX_API int drax_put(drax_t *self, const void *key, size_t key_size, const void
  * the new number in `*sum`, which may be NULL. A missing key counts as 0. The key keeps its TTL or
  * lease, and a key that has neither gets the option ttl. DRAX_ERR_INVALID_ARGUMENT: the value is
  * not a 64-bit integer, or the sum would not be one. Until an upgrade from release 0.9.0 is
- * finished, the call repeats a compare-and-swap within its timeout. */
+ * finished, the call repeats a compare-and-swap, and only a missing key gets the ttl. */
 DRAX_API int drax_add(drax_t *self, const void *key, size_t key_size, int64_t amount,
                       const drax_options_t *options, int64_t *sum, drax_result_t **out);
 

@@ -50,6 +50,9 @@
 /* The longest pause after a conflict of a compare-and-swap starts at 2 ms, and doubles up to 2 to
  * the power of this. */
 #define CLIENT_CONFLICT_DOUBLINGS 6u
+/* How long conflicts are retried if the caller has chosen no timeout. This is longer than the
+ * default, because each conflict means that another client made progress. */
+#define CLIENT_CONFLICTS_MS 60000u
 
 /* See failover.h. A step is this part of a call's time, and no longer than STEP_MS. A node that
  * only has watches, or locks that wait, is probed every QUIET_MS. */

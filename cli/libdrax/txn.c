@@ -10,6 +10,7 @@
 #include "broker/base/decimal.h"
 #include "broker/limits.h"
 #include "cli/libdrax/client.h"
+#include "cli/libdrax/fallback/fallback.h"
 #include "cli/libdrax/options.h"
 
 typedef struct list {
@@ -270,7 +271,8 @@ static call_spec_t spec_of(const buffer_t *params, const drax_options_t *options
                          .kind = CALL_WRITE,
                          .options = options,
                          .param_count = 3,
-                         .packed = {params->data, params->size}};
+                         .packed = {params->data, params->size},
+                         .continues = fallback_of("txn")};
 }
 
 int drax_txn_call(drax_t *self, const drax_txn_t *txn, const drax_options_t *options,

@@ -274,10 +274,12 @@ static void overdue_tell(drax_t *self, uint64_t now_ms) {
     for (drax_watch_t *watch = self->watches.first; watch; watch = watch->next) {
         if (!watch->overdue || watch->state == WATCH_STREAMING || watch->state == WATCH_ENDED)
             continue;
-        if (now_ms >= watch->overdue_ms)
+        bool sent = watch->call && watch->call->first_sent_ms != 0;
+        uint64_t at_ms = (sent ? watch->call->first_sent_ms : now_ms) + watch->patience_ms;
+        if (now_ms >= at_ms)
             watch->overdue(watch->arg);
-        else if (watch->overdue_ms < self->watches.check_ms)
-            self->watches.check_ms = watch->overdue_ms;
+        else if (at_ms < self->watches.check_ms)
+            self->watches.check_ms = at_ms;
     }
 }
 

@@ -65,10 +65,10 @@ struct drax_watch {
     drax_event_fn *event;       /* NULL: read by drax_watch_next */
     /* NULL, or takes the events as they arrive, with the lock held. */
     void (*consume)(void *arg);
-    /* NULL, or called with the lock held at `overdue_ms`, and about every second after that, while
-     * the watch has no stream. */
+    /* NULL, or called with the lock held, about every second, once the watch's request was first
+     * sent `patience_ms` ago and has not succeeded. */
     void (*overdue)(void *arg);
-    uint64_t overdue_ms;
+    uint64_t patience_ms;
     void *arg;
     drax_restart_t restart;
     bool state_begun; /* some of a first state has been read */

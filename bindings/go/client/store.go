@@ -78,7 +78,7 @@ func (c *Client) ExistsContext(ctx context.Context, key string, options ...Optio
 }
 
 // List returns all keys under a directory in order, or store.ErrKeyNotFound. The keys are from one
-// revision, however many there are.
+// revision, unless they exceed 1 MiB and the node is of release 0.9.0 or cannot write to its disk.
 func (c *Client) List(directory string) ([]*store.KVPair, error) {
 	return c.ListContext(context.Background(), directory)
 }
@@ -102,6 +102,7 @@ func (c *Client) ListContext(
 // PrefixEnd gives the end for a prefix. It takes all options of reads.
 //
 // The keys are from the returned revision, so a watch from revision+1 reports every later change.
+// With the exception that List describes, later pages can be newer than that revision.
 func (c *Client) Range(
 	ctx context.Context, start, end string, options ...Option,
 ) (pairs []*store.KVPair, revision uint64, err error) {

@@ -19,8 +19,8 @@
 #include "cli/drax-cli/interrupt.h"
 
 #define TTL_DEFAULT_MS 10000u
-/* A command whose lock is lost gets SIGTERM, and after this SIGKILL. When it is this program that
- * died, the lock lasts for two thirds of its time to live or more: half of it must do. */
+/* A command whose lock is lost gets SIGTERM, and SIGKILL after this, or after half of a shorter
+ * time to live. */
 #define COMMAND_END_MS 5000u
 /* The lease outlasts the SIGKILL by this much, so the next holder's command starts after it. */
 #define COMMAND_KILL_MS 500u
@@ -81,11 +81,11 @@ static void on_lost(void *arg, drax_lock_t *lock) {
     holding_t *self = arg;
     (void) lock;
     self->lost = true;
-    self->code = cli_fail(EXIT_NOT, "LOCK_LOST: the lock was lost");
     if (self->subreaper.pid)
-        subreaper_end(&self->subreaper);
+        subreaper_end(&self->subreaper); /* first, because printing can block */
     else
         self->done = true;
+    self->code = cli_fail(EXIT_NOT, "LOCK_LOST: the lock was lost");
 }
 
 static bool environment_set(const holding_t *self) {

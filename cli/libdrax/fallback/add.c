@@ -3,6 +3,7 @@
 
 #include <stdckdint.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "broker/base/clock.h"
 #include "broker/base/decimal.h"
@@ -51,7 +52,7 @@ static void put_pack(buffer_t *out, const encoded_t *add, const drax_result_t *o
     operation_begin(out, "put", 3, add->params[ADD_KEY]);
     pack_bin(out, text.data, text.size);
     map_t options = map_begin(out);
-    if (drax_result_lease(old) != 0 || drax_field_find(drax_result_map(old), "ttl_ms"))
+    if (old) /* as in 0.9.0, a permanent counter stays permanent */
         map_bool(&options, "keep_lease", true);
     else
         option_copy(&options, add, "ttl_ms");
@@ -93,6 +94,8 @@ static bool conflict_retry(call_t *call) {
     const unsigned conflicts = call->continued / 2;
     const uint32_t pause_max_ms = 1u << MIN_OF(conflicts, CLIENT_CONFLICT_DOUBLINGS);
     call->due_ms = clock_now_ms() + arc4random_uniform(pause_max_ms);
+    if (call->unhurried_ms) /* the caller has chosen no timeout */
+        call->deadline_ms = MAX_OF(call->deadline_ms, call->first_sent_ms + CLIENT_CONFLICTS_MS);
     if (call->due_ms + CLIENT_ATTEMPT_MIN_MS >= call->deadline_ms)
         return refuse(call, DRAX_ERR_UNAVAILABLE,
                       "nothing was added, because other clients changed the key during every "
@@ -140,6 +143,21 @@ static bool is_valid(const encoded_t *add) {
         known += encoded_is(name, "ttl_ms") || encoded_is(name, "fence") ||
                  encoded_is(name, "client") || encoded_is(name, "seq");
     return add->param_count == ADD_PARAMS && known == add->option_count;
+}
+
+/* A value that happens to have these bytes only makes an error less precise. */
+static bool has_add(const buffer_t *txn) {
+    static const uint8_t operation[] = {0x92, 0xa3, 'a', 'd', 'd'}; /* ["add", ... */
+    return memmem(txn->data, txn->size, operation, sizeof operation) != NULL;
+}
+
+bool add_txn_answered(drax_t *client, call_t *call) {
+    (void) client;
+    bool too_new =
+        call->error == DRAX_ERR_INVALID_ARGUMENT || call->error == DRAX_ERR_UNKNOWN_METHOD;
+    if (too_new && call->unknown && has_add(&call->request))
+        call_overrule(call, DRAX_ERR_TIMEOUT, NULL);
+    return false;
 }
 
 bool add_answered(drax_t *client, call_t *call) {

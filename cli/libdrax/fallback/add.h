@@ -16,4 +16,8 @@
 /* The `continues` of an `add`. */
 bool add_answered(drax_t *client, call_t *call);
 
+/* The `continues` of a `txn`. One that has an `add` has no fallback. But its refusal is a TIMEOUT
+ * after an unanswered attempt, which a node that had finished the upgrade may have applied. */
+bool add_txn_answered(drax_t *client, call_t *call);
+
 #endif

@@ -62,6 +62,8 @@ static bool page_answered(drax_t *client, call_t *call) {
 call_continues_fn *fallback_of(const char *method) {
     if (strcmp(method, "add") == 0)
         return add_answered;
+    if (strcmp(method, "txn") == 0)
+        return add_txn_answered;
     if (strcmp(method, "lock") == 0)
         return lock_answered;
     return strcmp(method, "list") == 0 || strcmp(method, "range") == 0 ? page_answered : NULL;

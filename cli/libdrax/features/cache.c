@@ -279,9 +279,9 @@ int drax_cache_new(drax_t *self, const void *directory, size_t directory_size, d
     load_begin(cache);
     client_enter(self);
     cache->watch->overdue = copy_ask;
-    cache->watch->overdue_ms =
-        client_deadline(MIN_OF(self->timeout_ms / 2, CLIENT_CACHE_PATIENCE_MS));
-    self->watches.check_ms = MIN_OF(self->watches.check_ms, cache->watch->overdue_ms);
+    cache->watch->patience_ms = MIN_OF((self->timeout_ms + 1) / 2, CLIENT_CACHE_PATIENCE_MS);
+    self->watches.check_ms =
+        MIN_OF(self->watches.check_ms, client_deadline(cache->watch->patience_ms));
     client_nudge(self);
     cache->watch->restart = DRAX_RESTART_ALWAYS;
     cache->watch->consume = arrived;

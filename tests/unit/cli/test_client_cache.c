@@ -1,6 +1,7 @@
 /* test_client_cache.c: libdrax's cache follows its directory without being read. */
 #include <stdatomic.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "broker/base/clock.h"
 #include "cli/libdrax/limits.h"
@@ -242,12 +243,26 @@ static void test_cache_does_not_start_from_an_empty_node(void **state) {
     end(&f);
 }
 
+static void test_cache_counts_its_patience_from_its_request(void **state) {
+    (void) state;
+    fixture_t f = {.gateway = gateway_start(cache_script, 0)};
+    f.drax = client(f.gateway->address, PATIENCE_MS);
+    round_trip(&f);
+    assert_int_equal(drax_cache_new(f.drax, "", 0, &f.cache), 0);
+    (void) usleep((CLIENT_CACHE_PATIENCE_MS + 100) * 1000); /* nobody drives the client */
+    requests_await(&f, METHOD_WATCH_TREE, 1);
+    assert_int_equal(gateway_entry(f.gateway, 1).method, METHOD_GET);
+    assert_int_equal(gateway_entry(f.gateway, 2).method, METHOD_WATCH_TREE);
+    end(&f);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_cache),
         cmocka_unit_test(test_cache_reports_the_end_of_its_watch),
         cmocka_unit_test(test_cache_starts_from_a_stale_read_during_an_outage),
         cmocka_unit_test(test_cache_does_not_start_from_an_empty_node),
+        cmocka_unit_test(test_cache_counts_its_patience_from_its_request),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

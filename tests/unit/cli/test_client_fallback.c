@@ -11,8 +11,7 @@
 
 /* What the old node has and does. */
 static struct {
-    const char *value; /* of every key; NULL: there is none */
-    bool expires;
+    const char *value;     /* of every key; NULL: there is none */
     atomic_uint timeouts;  /* so many adds get TIMEOUT */
     atomic_uint conflicts; /* so many swaps find the key changed */
     bool seq_taken;        /* a swap finds that an add was applied with its seq */
@@ -39,10 +38,8 @@ static void pair_fields(buffer_t *out, const char *value) {
 static gateway_action_t get_answer(const request_t *request, buffer_t *out) {
     if (!node.value)
         return refuse(request, out, "KEY_NOT_FOUND");
-    answer_begin(out, request->msgid, 2 + node.expires);
+    answer_begin(out, request->msgid, 2);
     pair_fields(out, node.value);
-    if (node.expires)
-        answer_number(out, "ttl_ms", 1000);
     return GATEWAY_ANSWER;
 }
 
@@ -75,14 +72,14 @@ static gateway_action_t swap_answer(const request_t *request, buffer_t *out) {
 }
 
 static gateway_action_t old_node(gateway_t *self, const request_t *request, buffer_t *out) {
-    if (request->method == METHOD_ADD && node.timeouts > 0) {
+    if (has_text(self, "add") && node.timeouts > 0) {
         node.timeouts--;
         return gateway_timeout(self, request, out);
     }
     if (request->method == METHOD_ADD)
         return refuse(request, out, "UNKNOWN_METHOD");
     if (has_text(self, "heartbeat_ms") || has_text(self, "host") || has_text(self, "view") ||
-        has_text(self, "invalid"))
+        has_text(self, "add") || has_text(self, "invalid"))
         return refuse(request, out, "INVALID_ARGUMENT");
     if (request->method == METHOD_GET)
         return get_answer(request, out);
@@ -172,15 +169,14 @@ static int64_t added(const fixture_t *f, int64_t amount) {
     return sum;
 }
 
-static void an_add_becomes_a_swap_with_the_same_rules(void **state) {
+static void an_add_becomes_a_swap(void **state) {
     const fixture_t *f = *state;
     drax_options_ttl_set(f->options, 500);
     assert_int_equal(added(f, -3), -3);
     assert_true(node.ttl_ms == 500 && !node.kept_lease && !node.fenced);
     node.value = "41\n";
     assert_int_equal(added(f, 1), 42);
-    assert_true(node.ttl_ms == 500 && !node.kept_lease);
-    node.expires = true;
+    assert_true(node.ttl_ms == 0 && node.kept_lease);
     assert_int_equal(drax_options_fence_set(f->options, DRAX_TEXT("k"), 7), 0);
     assert_int_equal(added(f, 2), 43);
     assert_true(node.ttl_ms == 0 && node.kept_lease && node.fenced);
@@ -213,6 +209,17 @@ static void an_unanswered_add_that_may_have_counted_is_a_timeout(void **state) {
     requests_expect(f, "add:1 add:1 get txn:1");
 }
 
+static void a_refused_txn_with_an_unanswered_add_is_a_timeout(void **state) {
+    const fixture_t *f = *state;
+    drax_txn_t *txn = drax_txn_new();
+    drax_txn_add(txn, DRAX_THEN, DRAX_TEXT("n"), 1, NULL);
+    assert_int_equal(drax_txn_call(f->drax, txn, NULL, NULL), DRAX_ERR_INVALID_ARGUMENT);
+    node.timeouts = 1;
+    assert_int_equal(drax_txn_call(f->drax, txn, NULL, NULL), DRAX_ERR_TIMEOUT);
+    drax_txn_destroy(&txn);
+    requests_expect(f, "txn:1 txn:2 txn:2");
+}
+
 static void outcome_ignore(void *arg, int error, const char *detail, const drax_result_t *result) {
     (void) arg, (void) error, (void) detail, (void) result;
 }
@@ -240,10 +247,11 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(a_lock_is_repeated_with_its_seq_and_its_other_options),
         TEST(a_first_page_is_repeated_and_a_later_one_is_compacted),
-        TEST(an_add_becomes_a_swap_with_the_same_rules),
+        TEST(an_add_becomes_a_swap),
         TEST(an_add_refuses_what_is_no_number),
         TEST(the_first_swap_has_the_seq_of_an_unanswered_add),
         TEST(an_unanswered_add_that_may_have_counted_is_a_timeout),
+        TEST(a_refused_txn_with_an_unanswered_add_is_a_timeout),
         TEST(conflicts_do_not_run_ahead_of_an_unanswered_write),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
