@@ -48,15 +48,15 @@ static const char *reason_take(raft_actor_t *self, uint64_t id, const char *othe
     return otherwise;
 }
 
-/* An addition is always a request, and the core itself promotes the learners of a plain cluster. */
+/* The core itself promotes the learners of a plain cluster. An addition has no intent, but its
+ * member may already have one for its promotion. */
 void raft_change_record(raft_actor_t *self, const member_t *member, const char *what) {
     if (!is_witness(self))
         return;
     const bool by_core = strcmp(what, "promoted") == 0 && !self->options.voters &&
                          raft_role(self->core) == RAFT_LEADER;
-    const char *reason = strcmp(what, "added") == 0
-                             ? "it asked to join, or a client added it"
-                             : reason_take(self, member->id, by_core ? "it has caught up" : "");
+    const char *otherwise = by_core ? "it has caught up" : "";
+    const char *reason = strcmp(what, "added") ? reason_take(self, member->id, otherwise) : "";
     stats_change_add(self->options.stats, what, member, 0, reason);
 }
 
@@ -66,7 +66,7 @@ static const char *election_reason(const raft_actor_t *self) {
     if (!self->changes.term)
         return "it has started, and found no leader";
     return self->changes.invited_term == self->changes.term ? "the previous leader handed over"
-                                                            : "the previous leader went silent";
+                                                            : "the cluster had lost its leader";
 }
 
 static void leader_record(raft_actor_t *self, uint64_t id, const char *what, const char *reason) {

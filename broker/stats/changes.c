@@ -5,7 +5,7 @@
 
 void stats_text_set(stats_letter_t *self, size_t size, const char *text) {
     for (size_t i = 0; i + 1 < size; i++) {
-        atomic_store_explicit(&self[i], text[i], memory_order_relaxed);
+        atomic_store_explicit(&self[i], text[i], memory_order_release);
         if (!text[i])
             return;
     }
@@ -13,7 +13,7 @@ void stats_text_set(stats_letter_t *self, size_t size, const char *text) {
 
 const char *stats_text_get(const stats_letter_t *self, size_t size, char *out) {
     for (size_t i = 0; i < size; i++)
-        out[i] = atomic_load_explicit(&self[i], memory_order_relaxed);
+        out[i] = atomic_load_explicit(&self[i], memory_order_acquire);
     return out;
 }
 
@@ -44,12 +44,21 @@ static void change_pack(const stats_t *self, const stats_change_t *change, buffe
         map_str(&map, "reason", text);
 }
 
+static uint64_t change_count(const stats_t *self) {
+    return self ? atomic_load_explicit(&self->raft.change_count, memory_order_acquire) : 0;
+}
+
+/* It begins again if a change was added meanwhile, because the next one overwrites the oldest. */
 void stats_changes_pack(const stats_t *self, buffer_t *out) {
-    const uint64_t end =
-        self ? atomic_load_explicit(&self->raft.change_count, memory_order_acquire) : 0;
-    const uint64_t count = MIN_OF(end, STATS_CHANGES);
-    map_t map = map_begin(out);
-    pack_array(map_entry(&map, "changes"), count);
-    for (uint64_t at = end - count; at < end; at++)
-        change_pack(self, &self->raft.changes[at % (STATS_CHANGES + 1)], out);
+    const size_t start = out->size;
+    uint64_t end;
+    do {
+        end = change_count(self);
+        out->size = start;
+        const uint64_t count = MIN_OF(end, STATS_CHANGES);
+        map_t map = map_begin(out);
+        pack_array(map_entry(&map, "changes"), count);
+        for (uint64_t at = end - count; at < end; at++)
+            change_pack(self, &self->raft.changes[at % (STATS_CHANGES + 1)], out);
+    } while (end != change_count(self));
 }

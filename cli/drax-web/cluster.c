@@ -1,5 +1,5 @@
 /* cluster.c: serves /api/cluster, the report of collector.h with the fields "verdict", "backup",
- * "findings" and "changes", and "obstacle" while the node seeks its cluster. A member that is not
+ * "findings" and "changes", and "obstacle" while the node is outside its cluster. A member that is not
  * healthy has the reason in "unhealthy", and a learner has its state in "learner". The report is
  * cached, so the members are queried at most five times a second, however many browsers are open.
  */
@@ -11,7 +11,6 @@
 
 #define MEMBER_TIMEOUT_MS 700u
 #define REPORT_KEPT_US 200000u
-#define CHANGES_KEPT_US 1000000u
 
 /* Removes what the node reveals only to administrators, and the texts that can name a path or a
  * command, because the web UI has no authentication. */
@@ -53,34 +52,34 @@ static void verdict_add(json_t *report) {
     }
 }
 
-/* What drax_node_explain says of a node that has not joined. As with doctor's findings, only the
- * first sentence is shown. */
-static void obstacle_add(json_t *report, const stats_t *stats) {
-    const json_t *status = json_at(report, "status");
-    if (json_number_at(status, "cluster") && status_standing(status) != STANDING_STARTING)
-        return;
+/* What drax_node_explain says of a node that is outside its cluster. As with doctor's findings,
+ * only the first sentence is shown. */
+static json_t *obstacle_json(const json_t *status, const stats_t *stats) {
     char obstacle[sizeof stats->raft.obstacle];
     const char *text = stats_text_get(stats->raft.obstacle, sizeof obstacle, obstacle);
     if (!text[0] || status_standing(status) != STANDING_SEEKING)
         text = json_text_at(status, "problem");
+    if (!text[0] && status_standing(status) == STANDING_CATCHING_UP)
+        text = json_at(status, "leader")
+                   ? "the node is a learner until it has caught up"
+                   : "the node is a learner that no leader has contacted: check that the voters "
+                     "are up and can connect to it";
     const char *end = strstr(text, ". ");
-    (void) json_object_set_new(report, "obstacle",
-                               json_stringn(text, end ? (size_t) (end - text) : strlen(text)));
+    return json_stringn(text, end ? (size_t) (end - text) : strlen(text));
 }
 
-static void changes_add(web_t *self) {
-    if (!self->changes)
-        self->changes = json_array();
-    if (stats_now_us(self->stats) >= self->changes_us) {
-        changes_collect(self->changes, self->collector, self->report);
-        self->changes_us = stats_now_us(self->stats) + CHANGES_KEPT_US;
-    }
-    (void) json_object_set(self->report, "changes", self->changes);
+static bool is_outside(const json_t *report) {
+    return !json_number_at(report, "status.cluster") ||
+           !json_array_size(json_at(report, "members")) ||
+           (json_is_false(json_at(report, "status.has_data")) &&
+            status_standing(json_at(report, "status")) != STANDING_STARTING);
 }
 
 static void report_extend(web_t *self) {
     verdict_add(self->report);
-    obstacle_add(self->report, self->stats);
+    if (is_outside(self->report))
+        (void) json_object_set_new(self->report, "obstacle",
+                                   obstacle_json(json_at(self->report, "status"), self->stats));
     const backups_t backups = backups_recent(self);
     const time_t now_s = time(NULL);
     uint64_t now_ms = stats_now_us(self->stats) / 1000;

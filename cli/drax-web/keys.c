@@ -35,6 +35,7 @@ typedef struct walk {
     size_t after_size;
     json_t *entries;
     bool ended;
+    uint64_t until_us;
 } walk_t;
 
 /* ---- requests to the node ---- */
@@ -98,7 +99,10 @@ static int key_take(walk_t *self, slice_t key) {
 }
 
 static bool walk_over(const walk_t *self) {
-    return self->ended || json_array_size(self->entries) == ENTRIES_MAX;
+    const size_t count = json_array_size(self->entries);
+    /* An entry can take a request of its own (lock_check). */
+    return self->ended || count == ENTRIES_MAX ||
+           (count && stats_now_us(self->web->stats) >= self->until_us);
 }
 
 static int page_take(walk_t *self) {
@@ -125,11 +129,11 @@ static int walk_run(walk_t *self, slice_t after, slice_t find) {
      * a slash. */
     if (!after.size && self->directory.size == 1)
         walk_pass(self, (slice_t){(const uint8_t[]){'/' - 1}, 1}, true);
-    uint64_t until_us = stats_now_us(self->web->stats) + WALK_US;
+    self->until_us = stats_now_us(self->web->stats) + WALK_US;
     int error;
     do
         error = page_take(self);
-    while (error == 0 && !walk_over(self) && stats_now_us(self->web->stats) < until_us);
+    while (error == 0 && !walk_over(self) && stats_now_us(self->web->stats) < self->until_us);
     return error;
 }
 

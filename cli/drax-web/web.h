@@ -48,7 +48,7 @@ typedef struct web {
     uint64_t report_us;
     checkup_t checkup;
     json_t *changes;
-    uint64_t changes_us;          /* when they may be collected again */
+    size_t changes_turn;          /* which member is asked for them next */
     pthread_mutex_t backups_lock; /* protects the next two fields */
     backups_t backups;
     uint64_t backups_us; /* when they may be read again */
@@ -90,9 +90,8 @@ int lock_read(const web_t *web, slice_t key, json_t **out);
 int lock_check(const web_t *web, slice_t directory, slice_t key, drax_result_t **all, bool *out);
 /* An array of the parts of both values. NULL: out of memory (difference.c). */
 json_t *difference_json(slice_t old, slice_t new);
-/* Adds what the members of the collector's last report have recorded to the array `changes`, which
- * is sorted by time (changes.c). */
-void changes_collect(json_t *changes, const collector_t *collector, const json_t *report);
+/* Adds the field "changes", oldest first, to a new report (changes.c). */
+void changes_add(web_t *self);
 /* What this node knows about the daily backups, or last knew if it does not respond (backup.c). */
 backups_t backups_recent(web_t *self);
 

@@ -2,10 +2,12 @@
 
 import base64
 import http.client
+import json
 import os
 import random
 import signal
 import socket
+import time
 from typing import Any
 
 from harness import DraxTestCase, Node, pid_argv, pid_signal, ports_find, session_pids, wait_until
@@ -83,6 +85,39 @@ class OneNode(DraxTestCase):
         self.assertRegex(fetch(self.addr, "/livez").text, r"\[-\]storage.*\n\[\+\]raft ok")
         self.assertEqual(metrics(self.server)["server_has_leader"], 1)
 
+    def test_a_copy_that_nothing_confirms_is_old_although_a_leader_is_known(self) -> None:
+        def copy() -> Any:
+            return json.loads(fetch(self.addr, "/livez").headers["Drax-Copy"])
+
+        wait_until(lambda: not copy()["old"], 30, "a current copy")
+        self.server.kill("gateway", signal.SIGSTOP)
+        wait_until(lambda: copy()["old"], 30, "an old copy")
+        self.assertGreater(copy()["age_ms"], 2500)
+        self.assertEqual(metrics(self.server)["server_has_leader"], 1)
+        self.server.kill("gateway", signal.SIGCONT)
+        wait_until(lambda: not copy()["old"], 30, "a current copy")
+
+    def test_a_change_that_repeats_is_listed_each_time(self) -> None:
+        addr = f"127.0.0.1:{ports_find(1)[0]}"
+        for _ in range(2):
+            self.c.call("member_add", addr, addr, id=7)
+            wait_until(lambda: self.last_change() == ("added", addr), 30, "the addition")
+            self.c.call("member_remove", 7)
+            wait_until(lambda: self.last_change() == ("removed", addr), 30, "the removal")
+        for _ in range(2):  # the second report merges the same records again
+            report = api(self.addr, "cluster")
+            self.assertEqual([each["change"] for each in report["changes"] if each["id"] == 7],
+                             ["added", "removed"] * 2)
+            time.sleep(0.3)
+
+    def test_a_member_whose_storage_is_down_still_reports_on_its_cluster(self) -> None:
+        self.server.kill("supervisor", signal.SIGSTOP)  # it would start another
+        self.server.kill("storage")
+        wait_until(lambda: self.server.status()["problem"], 60, "the problem")
+        report = wait_until(lambda: (now := api(self.addr, "cluster")).get("findings") and now, 30)
+        self.assertNotIn("obstacle", report)
+        self.assertIn("storage actor does not respond", str(report["findings"]))
+
     def test_keys_are_not_told_under_a_strangers_name(self) -> None:
         for host in "localhost:1", "10.1.2.3", "[::1]:80", "a.test", "b.TEST:80":
             self.assertEqual(fetch(self.addr, "/api/keys", Host=host).status, 200, host)
@@ -121,7 +156,11 @@ class OneNode(DraxTestCase):
                 self.c.answer(msgid)
         self.c.call("lock", "d/last", ttl_ms=600000)
         self.c.call("put", "d/plain", "v")
-        entries = api(self.addr, "keys", dir="d/")["entries"]
+        entries: list[Any] = []
+        after = ""
+        while after is not None:
+            level = api(self.addr, "keys", dir="d/", after=base64.b64decode(after))
+            entries, after = entries + level["entries"], level["after"]
         self.assertEqual([entry["lock"] for entry in entries], [True, False, False])
         page = api(self.addr, "locks", dir="d/")
         self.assertTrue(page["more"])
@@ -137,7 +176,8 @@ class OneNode(DraxTestCase):
             letters = list(values[-1])
             for _ in range(chance.choice([0, 1, 1, 3, 20])):
                 at = chance.randrange(len(letters))
-                letters[at:at + chance.randrange(4)] = chance.choices("bè₤😁", k=chance.randrange(4))
+                added = chance.choices("bè₤😁", k=chance.randrange(4))
+                letters[at:at + chance.randrange(4)] = added
             values.append("".join(letters))
         for value in values:
             self.c.call("put", "k", value)

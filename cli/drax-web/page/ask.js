@@ -1,37 +1,48 @@
 // @ts-check
-// Sends requests to drax-web. Each response says whether the node's copy of the keys may be old, so
-// the notice about that is kept here, and no view can show an old figure without it.
+// Sends requests to drax-web, and shows a notice while anything in view may be old. Each response
+// says when a quorum last confirmed the node's copy of the keys, and each part of the page passes
+// that on when it draws the response.
 
 import { byId, html, patch } from "./dom.js";
 import { relative, utc } from "./text.js";
 
-/** When a quorum last confirmed the copy: by the node's clock (0: never), and by the page's. */
-let confirmed = { nodeMs: 0, pageMs: 0 };
+/** @typedef {{old: boolean, time_ms: number, age_ms: number, readMs: number}} Copy
+ *   the header Drax-Copy, and when it arrived, by Date.now() */
 
-/** The time for which the last response is true. */
-export function asOf() {
-  return confirmed.nodeMs ? `${utc(confirmed.nodeMs)} UTC` : "an unknown time";
+/** A part that has not been renewed for this long is old, for example in a hidden tab. */
+const RENEWED_MS = 15000;
+
+/** What each part shows, by the id of its element. @type {Map<string, Copy>} */
+const copies = new Map();
+let silent = false;
+
+/** @param {Copy} copy */
+export function asOf({ time_ms }) {
+  return time_ms ? `${utc(time_ms)} UTC` : "an unknown time";
 }
 
-/** @param {string} why empty if the copy is current */
-function oldShow(why) {
+/** @param {string} id @param {Copy} [copy] none if the part shows no data */
+export function copyShown(id, copy) {
+  if (copy) copies.set(id, copy);
+  else copies.delete(id);
+  noticeShow();
+}
+
+function noticeShow() {
+  const oldest = [...copies].filter(([id]) => byId(id).offsetParent).map(([, copy]) => copy)
+    .filter(({ old, readMs }) => silent || old || Date.now() > readMs + RENEWED_MS)
+    .sort((a, b) => a.time_ms - b.time_ms).at(0);
+  byId("old").hidden = !oldest;
+  if (!oldest) return;
+  const why = silent ? "the node is not responding"
+    : oldest.old ? "no quorum has confirmed it" : "it has not been read again yet";
   // A screen reader would repeat the notice whenever the age changes.
   const age = html("span", { "aria-hidden": "true" },
-    ` (${relative(confirmed.pageMs - performance.now())})`);
-  const when = confirmed.nodeMs ? [`It was last known to be current at ${asOf()}`, age] :
-    ["It has not been known to be current since the node started"];
-  byId("old").hidden = !why;
-  if (!why) return;
-  patch(byId("old"),
-    html("strong", {}, `This node's copy of the keys may be old, because ${why}. `),
-    ...when, ". Values may have changed, and locks may have been lost.");
-}
-
-/** @param {Response} response */
-function copyNote(response) {
-  const { old, time_ms, age_ms } = JSON.parse(response.headers.get("Drax-Copy") ?? "");
-  confirmed = { nodeMs: time_ms, pageMs: performance.now() - age_ms };
-  oldShow(old ? "no quorum confirms it" : "");
+    ` (${relative(oldest.readMs - oldest.age_ms - Date.now())})`);
+  patch(byId("old"), html("strong", {}, `This copy of the keys may be old, because ${why}. `),
+    ...oldest.time_ms ? [`It was last known to be current at ${asOf(oldest)}`, age]
+      : ["It has not been known to be current since the node started"],
+    ". Values may have changed, and locks may have been lost.");
 }
 
 /** @type {Record<number, string>} */
@@ -43,19 +54,25 @@ const FAILURES = {
 };
 
 /**
- * Returns the response, or `{failure, code}` with an error message and the HTTP status, if any.
+ * Returns the response with its `copy`, or `{failure, code}` with an error message and the HTTP
+ * status, if any.
  * @param {string} url @returns {Promise<any>}
  */
 export async function ask(url, timeoutMs = 5000) {
   const failure = "This node is not responding.";
   try {
     const response = await fetch(url, { signal: AbortSignal.timeout(timeoutMs) });
-    copyNote(response);
-    if (response.ok) return await response.json();
-    const advice = response.status === 403 ? (await response.json()).advice : undefined;
-    return { failure: advice ?? FAILURES[response.status] ?? failure, code: response.status };
+    const copy = { ...JSON.parse(response.headers.get("Drax-Copy") ?? ""), readMs: Date.now() };
+    const { status: code } = response;
+    silent = false;
+    if (response.ok) return { ...await response.json(), copy };
+    const advice = code === 403 ? (await response.json()).advice : undefined;
+    return { failure: advice ?? FAILURES[code] ?? failure, code, copy };
   } catch {
-    oldShow("the node is not responding");
+    silent = true;
+    noticeShow();
     return { failure };
   }
 }
+
+document.addEventListener("visibilitychange", noticeShow);

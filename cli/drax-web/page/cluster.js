@@ -2,7 +2,7 @@
 // The cluster view: the cluster's health, doctor's findings, a card for each member, and the recent
 // changes.
 
-import { ask } from "./ask.js";
+import { ask, copyShown } from "./ask.js";
 import { byId, facts, html, patch } from "./dom.js";
 import { pictureDraw, standingOf, toneOf } from "./picture.js";
 import { plotsAdd } from "./plots.js";
@@ -14,8 +14,8 @@ import { count, duration, relative, size, utc } from "./text.js";
  * @typedef {Record<string, number> & {running: boolean}} Etcd
  * @typedef {Record<string, number> & {unreached: number[], etcd?: Etcd}} Vitals
  * @typedef {{addr: string, role: string, leader: number?, term: number, revision: number,
- *   commit: number, applied: number, version: string, node: number, raft_addr: string,
- *   standing?: string, has_data?: boolean, vitals?: Vitals}} Status
+ *   commit: number, applied: number, version: string, node: number, standing?: string,
+ *   vitals?: Vitals}} Status
  * @typedef {{id: number, role: string, addr: string, status?: Status, error?: string,
  *   unhealthy?: string, name?: string, learner?: string}} Member
  * @typedef {{kind: string, members: number, unhealthy: number, voters: number, quorum: number,
@@ -24,7 +24,8 @@ import { count, duration, relative, size, utc } from "./text.js";
  * @typedef {{finding: string, node?: string, text: string}} Finding
  * @typedef {{change: string, addr: string, time_ms: number, term?: number, reason?: string}} Change
  * @typedef {{failure?: string, status: Status, members: Member[], verdict: Verdict,
- *   backup?: Backup, findings?: Finding[], changes?: Change[], obstacle?: string}} Report
+ *   backup?: Backup, findings?: Finding[], changes?: Change[], obstacle?: string,
+ *   copy?: import("./ask.js").Copy}} Report
  */
 
 const PAUSE_MS = 400;
@@ -44,10 +45,11 @@ export async function clusterFollow() {
 /** @param {Report} report */
 function show(report) {
   const { failure, status, members, verdict, backup, findings = [], changes = [] } = report;
-  const waiting = failure ? null : waitingWords(report);
+  const waiting = waitingWords(report);
+  if (report.copy) copyShown("to-cluster", report.copy); // that link is in every view
   byId("live").classList.toggle("old", Boolean(failure));
-  byId("live").hidden = Boolean(waiting) && !status.leader;
-  byId("checkup").hidden = !findings.length || Boolean(waiting);
+  byId("live").hidden = Boolean(waiting) && members.length < 2;
+  byId("checkup").hidden = !findings.length;
   if (failure) {
     verdictShow("bad", "This node is not responding",
       "This is its last known status. Try the web UI of another node.");
@@ -82,18 +84,15 @@ function show(report) {
 }
 
 /**
- * As verdictWords, if the node itself is not in its cluster yet, and so cannot judge it.
+ * As verdictWords, if the node itself is outside its cluster, and so cannot judge it.
  * @param {Report} report @returns {[string, string, string]?}
  */
 function waitingWords({ status, obstacle }) {
-  const why = obstacle ? `${obstacle[0].toUpperCase()}${obstacle.slice(1)}.` : "";
-  if (status.standing === "starting") return ["warn", "This node is starting", why];
-  if (status.standing === "seeking") return ["warn", "This node has not joined a cluster yet", why];
-  if (status.standing !== "catching_up" || status.has_data) return null;
-  return ["warn", "This node is joining its cluster", status.leader
-    ? "It is a learner until it has caught up."
-    : "It is a learner that no leader has contacted: check that the voters are up and can " +
-      `connect to ${status.raft_addr}.`];
+  if (obstacle === undefined) return null;
+  const why = obstacle && `${obstacle[0].toUpperCase()}${obstacle.slice(1)}.`;
+  const state = { starting: "is starting", seeking: "has not joined a cluster yet",
+    catching_up: "has not caught up with its cluster" }[status.standing ?? ""];
+  return state ? ["warn", `This node ${state}`, why] : ["bad", "This node is in no cluster", why];
 }
 
 /**

@@ -69,11 +69,12 @@ function row(change) {
 function summary(change) {
   if (change.type !== "put") return html("i", {}, change.type === "expire" ? "expired" : "deleted");
   if (change.parts?.every(({ kind }) => kind === "same")) return html("i", {}, "the same value");
+  if (change.parts) return html("code", {}, ...change.parts.map(partShown));
   const head = atob(change.head);
   const cut = head.length < change.size;
   const text = toText(head, cut);
   if (!text) return html("i", {}, change.size ? `binary, ${size(change.size)}` : "empty");
-  return html("code", {}, ...change.parts?.map(partShown) ?? [shown(text), cut ? "…" : ""]);
+  return html("code", {}, shown(text), cut ? "…" : "");
 }
 
 /** @param {Part} part */

@@ -2,7 +2,7 @@
 // The key browser: one level of a directory, or the results of a search under it. It reads the rows
 // that it shows again every second.
 
-import { ask } from "./ask.js";
+import { ask, copyShown } from "./ask.js";
 import { byId, follow, html, patch } from "./dom.js";
 import { grantAdvice, grantsBelow } from "./grants.js";
 import { count, keyShown, query, queryParse, toBytes, toText } from "./text.js";
@@ -89,16 +89,22 @@ async function listingRead(early) {
   /** @type {Walk} */
   const own = { ...listing, entries: [], todo: [{ dir: scope(listing), after: "" }], busy: true };
   let answer = /** @type {any} */ ({});
+  let copy; // of the first response, which is the oldest
   walk = own;
   while (own.todo.length && own.entries.length < own.wanted && !answer.failure) {
     answer = await ask(`api/keys?${query({ ...own.todo[0], find: own.find })}`);
     if (own !== walk) return false;
+    copy ??= answer.copy;
+    if (early) copyShown("listing", copy);
     if (answer.grants) grantsTake(own, answer.grants.map(atob));
     else if (answer.entries) entriesTake(own, answer.entries, answer.after);
     if (early && own.entries.length > list.childElementCount) rowsShow(own);
   }
   own.busy = false;
-  if (!answer.failure) rowsShow(own);
+  if (!answer.failure) {
+    rowsShow(own);
+    copyShown("listing", copy);
+  }
   list.classList.toggle("old", Boolean(answer.failure));
   const more = own.todo.length > 0 || own.entries.length > own.wanted;
   byId("more").hidden = !more;

@@ -1,7 +1,7 @@
 // @ts-check
 // Who holds a lock and who waits: for one key, and in the view of all locks.
 
-import { ask } from "./ask.js";
+import { ask, copyShown } from "./ask.js";
 import { byId, follow, html, patch } from "./dom.js";
 import { grantAdvice, grantsBelow } from "./grants.js";
 import { bytesShown, count, duration, keyShown, query, shown } from "./text.js";
@@ -49,8 +49,9 @@ export async function locksShow() {
   if (failure) return patch(byId("locks-total"), failure);
   const locks = answers.flatMap((answer) => answer.locks ?? []).sort((a, b) => a.token - b.token);
   const total = answers.some((answer) => answer.more)
-    ? `Showing the oldest ${count(locks.length)} locks. Use drax-cli locks for all of them. `
+    ? `Showing ${count(locks.length)} of the locks. Use drax-cli locks for all of them. `
     : `${count(locks.length)} ${locks.length === 1 ? "lock is" : "locks are"} held. `;
+  copyShown("locks", first.copy);
   patch(byId("held"), ...locks.map(row));
   patch(byId("locks-total"), total, ...first.grants ? grantAdvice() : []);
 }

@@ -2,7 +2,7 @@
 // The sizes of a directory's subdirectories and keys, largest first. Counting visits every key, so
 // it runs only when the visitor asks for it, and stops when the visitor leaves the view.
 
-import { asOf, ask } from "./ask.js";
+import { asOf, ask, copyShown } from "./ask.js";
 import { byId, html, patch } from "./dom.js";
 import { grantAdvice, grantsBelow } from "./grants.js";
 import { count, keyShown, query, queryParse, size } from "./text.js";
@@ -48,6 +48,8 @@ async function tallyRun(own) {
   const wanted = () => own === tally && !byId("sizes").hidden;
   button.hidden = true;
   patch(byId("sizes-time"));
+  copyShown("sizes");
+  let copy; // of the first response, which is the oldest
   while (own.next) {
     const { after, keys, bytes } = own.next;
     patch(byId("sizes-total"), `Counting… ${count(own.keys + keys)} keys`);
@@ -56,12 +58,17 @@ async function tallyRun(own) {
     if (!wanted()) return;
     if (answer.code === 400) return endShow(answer.failure);
     if (answer.grants) return grantsShow(own, answer.grants.map(atob));
-    if (answer.failure) await retryWait(answer.failure);
-    else answerAdd(own, answer);
+    if (answer.failure) {
+      await retryWait(answer.failure);
+    } else {
+      answerAdd(own, answer);
+      copy ??= answer.copy;
+    }
     if (!wanted()) return;
   }
   rowsShow(own);
-  patch(byId("sizes-time"), `as of ${asOf()}`);
+  patch(byId("sizes-time"), `as of ${asOf(copy)}`);
+  if (copy.old) copyShown("sizes", copy); // otherwise, that time says enough
   const noun = own.keys === 1 ? "key" : "keys";
   endShow(`${size(own.bytes)} in ${count(own.keys)} ${noun}`);
 }

@@ -2,7 +2,7 @@
 // Shows one key and keeps it up to date: its value as JSON, as text or as a hex dump of its first
 // bytes, its lifetime, and its history.
 
-import { ask } from "./ask.js";
+import { ask, copyShown } from "./ask.js";
 import { byId, facts, follow, html, patch } from "./dom.js";
 import { historyBegin, historyParts, historyRead } from "./history.js";
 import { jsonIndented } from "./json.js";
@@ -23,6 +23,7 @@ let raw = false;
 
 /** @param {string} key bytes, or empty for none @param {string} back the URL of the list */
 export function valueShow(key, back) {
+  copyShown("value");
   if (!key) {
     current = null;
     byId("value").replaceChildren(html("p", { class: "faint" }, "Choose a key to see its value."));
@@ -38,7 +39,9 @@ export function valueShow(key, back) {
 async function valueRenew() {
   const view = current;
   if (!view) return;
-  view.value = await ask(`api/value?${query({ key: view.key })}`);
+  const answer = await ask(`api/value?${query({ key: view.key })}`);
+  view.value = answer;
+  if (view === current) copyShown("value", answer.copy);
   valueDraw(view);
   // A key that does not exist can still have a history.
   if (view.value?.failure && view.value.code !== 404) view.past.replaceChildren();
