@@ -101,7 +101,7 @@ static void loop_run(const char *name) {
     timerfd_settime(fds[TIMER].fd, 0, &(struct itimerspec){{1, 0}, {0, 1}}, NULL);
     for (uint64_t ticks; poll(fds, COUNT, -1) >= 0 && !fds[STOP].revents;) {
         if (fds[STORE].revents)
-            drax_process(store); /* renews the lock, and runs the callbacks */
+            drax_process(store); /* runs the callbacks */
         if (fds[TIMER].revents && read(fds[TIMER].fd, &ticks, sizeof ticks) > 0)
             on_tick(name);
     }

@@ -30,7 +30,7 @@ int main(int argc, char **argv) {
         printf("elected, term %" PRIu64 "\n", drax_election_term(election));
         fflush(stdout);
         while (work(drax, election, name) == 0) /* until the term is over */
-            (void) drax_poll(drax, 100);        /* renews it */
+            (void) drax_poll(drax, 100);        /* waits for news */
         (void) drax_election_resign(election);
         printf("out of office\n");
         fflush(stdout);

@@ -87,14 +87,15 @@ func (c *Client) List(directory string) ([]*store.KVPair, error) {
 func (c *Client) ListContext(
 	ctx context.Context, directory string, options ...Option,
 ) ([]*store.KVPair, error) {
-	pairs, _, err := readPages(options, func(last string, page Option) (libdrax.Result, error) {
+	fetch := func(ctx context.Context, last string, page Option) (libdrax.Result, error) {
 		after := func(o *libdrax.Options) { o.After = last }
 		result, err := c.call(ctx, read("list", directory), page, after)
 		if last != "" && errors.Is(err, store.ErrKeyNotFound) {
 			return nil, nil // the directory was deleted after the previous page
 		}
 		return result, err
-	})
+	}
+	pairs, _, err := readPages(ctx, options, fetch)
 	return pairs, err
 }
 
@@ -107,7 +108,7 @@ func (c *Client) Range(
 	ctx context.Context, start, end string, options ...Option,
 ) (pairs []*store.KVPair, revision uint64, err error) {
 	all, _ := combine(options)
-	fetch := func(last string, page Option) (libdrax.Result, error) {
+	fetch := func(ctx context.Context, last string, page Option) (libdrax.Result, error) {
 		start, end := start, end // the listing may start again
 		if last != "" && all.Reverse {
 			end = last
@@ -120,7 +121,7 @@ func (c *Client) Range(
 		uncounted := func(o *libdrax.Options) { o.NoCount = true }
 		return c.call(ctx, read("range", start, end), page, uncounted)
 	}
-	pairs, revision, err = readPages(options, fetch)
+	pairs, revision, err = readPages(ctx, options, fetch)
 	if all.Revision != 0 && err == nil {
 		revision = all.Revision
 	}
@@ -128,19 +129,21 @@ func (c *Client) Range(
 }
 
 // A fetcher gets the last key so far, or "", and the options for the next page.
-type fetcher func(last string, page Option) (libdrax.Result, error)
+type fetcher func(ctx context.Context, last string, page Option) (libdrax.Result, error)
 
 // How often a listing starts again because its node has lost the view, for example in a failover.
 const restartsMax = 5
 
-func readPages(options []Option, fetch fetcher) ([]*store.KVPair, uint64, error) {
+func readPages(
+	ctx context.Context, options []Option, fetch fetcher,
+) ([]*store.KVPair, uint64, error) {
 	first, err := combine(options)
 	if err != nil {
 		return nil, 0, err
 	}
 	first.InView = first.Revision == 0
 	for restarts := 0; ; restarts++ {
-		pairs, revision, err := readView(first, fetch)
+		pairs, revision, err := readView(ctx, first, fetch)
 		if !first.InView || !errors.Is(err, ErrCompacted) || restarts == restartsMax {
 			return pairs, revision, err
 		}
@@ -148,12 +151,17 @@ func readPages(options []Option, fetch fetcher) ([]*store.KVPair, uint64, error)
 }
 
 func readView(
-	left libdrax.Options, fetch fetcher,
+	ctx context.Context, left libdrax.Options, fetch fetcher,
 ) (pairs []*store.KVPair, revision uint64, err error) {
 	pairs = []*store.KVPair{}
 	for last := ""; err == nil; last = pairs[len(pairs)-1].Key {
 		var result libdrax.Result
-		if result, err = fetch(last, func(o *libdrax.Options) { *o = left }); err != nil {
+		options := func(o *libdrax.Options) { *o = left }
+		if result, err = fetch(ctx, last, options); err != nil {
+			if left.View != 0 && ctx.Err() != nil {
+				left.Limit = 1 // a page that reaches its limit closes the view
+				go fetch(context.Background(), last, options)
+			}
 			break
 		}
 		if last == "" {
