@@ -35,7 +35,6 @@ static void party_pack(buffer_t *out, const party_t *party, uint64_t time_ms) {
 static int queue_read(state_t *state, slice_t key, queue_t *out) {
     record_key_t first;
     merge_t walk;
-    out->length = 0;
     if (!state->meta.waiters)
         return 0;
     record_key_next(&first, key, 0);
@@ -71,7 +70,7 @@ static int waiters_pack(const listing_t *self, const queue_t *queue, buffer_t *o
 
 static int lock_add(listing_t *self, uint64_t token, const lock_t *lock) {
     buffer_t *out = &self->state->pairs;
-    queue_t queue;
+    queue_t queue = {};
     self->more = out->size >= LIMIT_PAGE_BYTES;
     if (self->more)
         return 0;

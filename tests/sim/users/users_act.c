@@ -338,6 +338,8 @@ void user_init(user_t *self, unsigned number) {
     self->number = number;
     self->kind = kind_pick(chance(self), number);
     const users_options_t *options = &self->users->options;
+    if (options->extended && number == 1 && stream_chance(chance(self), 250))
+        self->kind = USER_PAGES; /* only such runs have lists from a view */
     if (options->roams && number == 0) /* the other kinds keep state for their connections */
         self->kind = USER_MIXED;
     if (options->keyed && (number + 1 == options->users || number >= ACCOUNTS)) {
