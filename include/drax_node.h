@@ -109,8 +109,10 @@ typedef enum { DRAX_PORT_CLIENTS, DRAX_PORT_PEERS } drax_node_port_t;
  * program forwards each connection to that socket to the other node, and closes it if it cannot.
  * After false, the node asks again later.
  *
- * The node asks repeatedly, and the socket must stay open until drax_node_stop has returned. Called
- * by the node's threads: it must be thread-safe, must not wait, and must not call the node. */
+ * The node asks repeatedly. Keep the socket open until drax_node_stop has returned, or until it has
+ * been neither named nor used for 30 s. Called by the node's threads, and at a client instance by
+ * those of its clients: it must be thread-safe, must not wait, and must not call the node or a
+ * client. */
 typedef bool drax_node_route_fn(void *hint, drax_node_port_t port, const char *address, char *path,
                                 size_t path_size);
 

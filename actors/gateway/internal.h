@@ -1,9 +1,8 @@
 /* internal.h: the gateway actor's own struct. Read stage.h first. Only these files include it:
  *
  *   gateway_actor.c  life, messages, turns, and requests that are answered at once
- *   requests.c       routes the other requests through their stages
+ *   requests.c       routes the other requests through their stages; a client instance refuses them
  *   local.c          ping, status and the membership methods
- *   client_of.c      what a client instance answers, and when it has caught up
  *   readiness.c      where the node stands, and what it logs until it is ready
  *
  * They call the parts. Only a part's own files use its fields (tests/lint/parts.py):

@@ -12,7 +12,7 @@
 #include "broker/pack/unpack.h"
 #include "broker/text/etcd_terms.h"
 
-/* See client_of.c. */
+/* What the gateway of a client instance knows (requests.c). */
 typedef struct gateway_client {
     message_client_of_t of; /* as raft has last told it */
     config_t members;

@@ -252,6 +252,7 @@ void gateway_client_learn(gateway_actor_t *self, const message_t *message) {
     client->begun_ms = self->node.now_ms;
     client->end_ms = 0;
     /* Whatever waits here would wait in vain, so its client must ask a member. */
+    gateway_events_stop(&self->watch);
     gateway_events_leave(&self->watch);
     gateway_watches_stop(&self->watch);
     gateway_locks_stop(&self->locks);

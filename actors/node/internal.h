@@ -65,6 +65,8 @@ struct drax_node {
     int notice; /* notice.h; -1: none */
     stats_t stats;
     direct_t direct;
+    pthread_mutex_t secret_lock; /* its clients take it under their own lock */
+    connect_keys_t secret; /* with which they call the members, if this is a client instance */
     first_start_t first_start;
     sigterm_entry_t sigterm;
     _Atomic bool hurried;     /* its stop does not wait for a replacement */

@@ -234,6 +234,26 @@ static bool direct_hook(void *node, const void *request, size_t size, zmq_msg_t 
     return direct_get(&((drax_node_t *) node)->direct, (slice_t){request, size}, response);
 }
 
+static bool secret_hook(void *node, connect_keys_t *out) {
+    drax_node_t *self = node;
+    pthread_mutex_lock(&self->secret_lock);
+    *out = self->secret;
+    pthread_mutex_unlock(&self->secret_lock);
+    return out->server_count;
+}
+
+/* Only a fleet has client instances. If the file cannot be read, the secret stays as it is. */
+static void secret_load(drax_node_t *self) {
+    credentials_t loaded;
+    if (self->settings.voters && self->settings.key[0] &&
+        credentials_load(&loaded, self->settings.key, nullptr, 0) == 0) {
+        pthread_mutex_lock(&self->secret_lock);
+        self->secret = loaded.keys;
+        pthread_mutex_unlock(&self->secret_lock);
+    }
+    explicit_bzero(&loaded, sizeof loaded);
+}
+
 int drax_node_store(drax_node_t *self, drax_t **out) {
     *out = NULL;
     if (self->process != getpid())
@@ -248,7 +268,7 @@ int drax_node_store(drax_node_t *self, drax_t **out) {
         node_unref(self);
         return error;
     }
-    drax_private_direct_set(*out, direct_hook);
+    drax_private_direct_set(*out, direct_hook, secret_hook);
     if (self->ports.route)
         drax_route_set(*out, ports_client_route, &self->ports);
     return 0;
@@ -272,6 +292,7 @@ int drax_node_key_reload(drax_node_t *self, char *detail, size_t detail_size) {
         return DRAX_ERR_CLOSED;
     if (!self->settings.key[0] || keys_load(&(keys_t){0}, self->settings.key, detail, detail_size))
         return DRAX_ERR_USAGE;
+    secret_load(self);
     for (size_t i = 0; i < NODE_PARTS; i++) /* who was not told to stop reads its keys */
         (void) eventfd_write(self->parts[i].stop_fd, 1);
     return 0;
@@ -375,6 +396,7 @@ static int node_new(drax_node_t **out, const drax_node_options_t *options, node_
                             .route_hint = options->route_hint,
                             .lock = PTHREAD_MUTEX_INITIALIZER,
                             .folder = -1};
+    self->secret_lock = (pthread_mutex_t) PTHREAD_MUTEX_INITIALIZER;
     self->log = options->log;
     self->log_hint = options->log_hint;
     self->ended = options->ended;
@@ -469,6 +491,7 @@ static int node_claim(drax_node_t *self, char *detail, size_t detail_size) {
         rc = ports_open(&self->ports, home, detail, detail_size);
     if (rc)
         return node_error(rc);
+    secret_load(self);
     const layout_t layout = settings_layout(&self->settings);
     if (!has_run) /* only once, because a short program opens its store at each run */
         owner_warn(&layout, &self->parts[0].log);
@@ -524,6 +547,7 @@ static void node_unref(void *node) {
     zap_destroy(&self->zap);
     parent_only_prune();
     direct_close(&self->direct);
+    explicit_bzero(&self->secret, sizeof self->secret);
     (void) pthread_cond_destroy(&self->changed);
     (void) pthread_mutex_destroy(&self->lock);
     free(self);

@@ -115,11 +115,13 @@ typedef struct discovery {
     uint64_t members_index; /* of the newest list of members seen */
     uint64_t asked_ms;      /* when the members were last asked for */
     uint64_t reloaded_ms;   /* when the credentials were last read because of a failure */
+    bool referred;          /* the given endpoint that answered last is a client instance */
     /* While its own node is a client instance: */
     bool forwards;
-    char member[LIMIT_ADDR_BYTES];   /* that the node uses, or "" */
-    char key_file[LIMIT_PATH_BYTES]; /* the node's cluster secret file, or "" */
-    connect_keys_t keys;             /* from that file */
+    char member[LIMIT_ADDR_BYTES];     /* that the node has used last, or "" */
+    char key_file[LIMIT_PATH_BYTES];   /* the node's cluster secret file, or "" */
+    connect_keys_t keys;               /* from that file */
+    char trouble[CLIENT_DETAIL_BYTES]; /* why there are none */
 } discovery_t;
 
 /* See identity.h. */
@@ -189,6 +191,7 @@ struct drax {
     char detail[CLIENT_DETAIL_BYTES];  /* of the last call that failed */
     uint64_t detail_thread;            /* whose call that was */
     direct_hook_fn *_Atomic direct;    /* NULL unless its node is in this process */
+    secret_hook_fn *secret;            /* valid while `direct` is */
 };
 
 /* Take and give back the lock. In the child of a fork the first makes the client the child's

@@ -262,7 +262,7 @@ static int lookup_begin(connection_t *self) {
 
 static int lookup_end(connection_t *self) {
     char endpoint[ENDPOINT_BYTES];
-    int rc = lookup_take(self->lookup, self->failures, endpoint);
+    int rc = lookup_take(self->lookup, self->failures + self->referrals, endpoint);
     self->nameless = rc != 0;
     self->lookup_news = false;
     (void) epoll_ctl(self->network_fd, EPOLL_CTL_DEL, lookup_fd(self->lookup), NULL);

@@ -67,18 +67,18 @@ typedef struct connection {
     /* Why the sockets are to be asked at all (connection.c); the first two are set by who waits. */
     bool socket_news, monitor_news, lookup_news, socket_used;
     liveness_t liveness;
-    bool ended;          /* the context was shut down */
-    uint64_t opened_ms;  /* when it left IDLE */
-    uint64_t retry_ms;   /* IDLE: not to be opened before this */
-    unsigned failures;   /* since it was last READY; of several numbers each has its turn */
-    unsigned serial;     /* names the monitor */
-    bool heard;          /* this endpoint has answered, at any time */
-    bool failed;         /* it was lost or refused a call, and has not served one since */
-    uint64_t refused_ms; /* when it began to refuse calls */
-    bool checked;        /* its node must report the cluster id before it becomes READY */
-    bool asking;         /* a `status` of the client's own has had no response yet */
-    uint64_t cluster;    /* that its node has reported since it was opened, or 0 */
-    uint64_t node;       /* of the client's cluster that was last known at this address, or 0 */
+    bool ended;         /* the context was shut down */
+    uint64_t opened_ms; /* when it left IDLE */
+    uint64_t retry_ms;  /* IDLE: not to be opened before this */
+    unsigned failures;  /* since it was last READY; of several numbers each has its turn */
+    unsigned serial;    /* names the monitor */
+    bool heard;         /* this endpoint has answered, at any time */
+    bool failed;        /* it was lost or refused a call, and has not served one since */
+    unsigned referrals; /* how often it was left because its node was a client instance */
+    bool checked;       /* its node must report the cluster id before it becomes READY */
+    bool asking;        /* a `status` of the client's own has had no response yet */
+    uint64_t cluster;   /* that its node has reported since it was opened, or 0 */
+    uint64_t node;      /* of the client's cluster that was last known at this address, or 0 */
     finding_t finding;
     uint64_t found_ms;
     uint64_t other_cluster; /* FOUND_OTHER_CLUSTER: its cluster id */

@@ -29,6 +29,8 @@
 #include "cli/libdrax/runtime/context.h"
 #include "cli/libdrax/watch.h"
 
+static const char CLIENT_INSTANCE_TEXT[] = "the node is a client instance, which has no data";
+
 static void network_read(drax_t *self, uint64_t now_ms);
 static void answers_take(drax_t *self, connection_t *connection, uint64_t now_ms);
 static const char *answer_take(drax_t *self, connection_t *connection, zmq_msg_t *message,
@@ -180,7 +182,7 @@ static const char *status_take(drax_t *self, connection_t *connection, const ans
     if (!status)
         return NULL;
     if (status != whole && connection->origin != ORIGIN_GIVEN)
-        return "the node is a client instance";
+        return CLIENT_INSTANCE_TEXT;
     identity_verdict_t verdict = identity_judge(self, connection, status, now_ms);
     if (verdict == IDENTITY_OTHER)
         return "the node is not in this client's cluster";
@@ -192,7 +194,7 @@ static const char *status_take(drax_t *self, connection_t *connection, const ans
     if (!ready)
         connection_admit(connection);
     discovery_answered(self, connection, status, verdict != IDENTITY_SAME, now_ms);
-    return NULL;
+    return status != whole && discovery_moves_on(self, connection) ? CLIENT_INSTANCE_TEXT : nullptr;
 }
 
 /* The errors from DRAX_ERR_KEY_NOT_FOUND to DRAX_ERR_COMPACTED are answers of the store too. */
@@ -251,10 +253,6 @@ static void probe_answered(drax_t *self, connection_t *connection, int error, ui
 }
 
 static void connection_refused(drax_t *self, connection_t *connection, uint64_t now_ms) {
-    if (!connection->failed) {
-        connection->refused_ms = now_ms;
-        discovery_ask(self, connection, now_ms); /* a removed node still knows the new members */
-    }
     discovery_refused(self, connection, now_ms);
     connection->failed = true;
     selection_leave(self, connection);
@@ -301,7 +299,9 @@ static const char *answer_take(drax_t *self, connection_t *connection, zmq_msg_t
         connection_refused(self, connection, now_ms);
         if (self->failover.better == &self->connections[self->current])
             call->sent_ms = now_ms; /* the next attempt will not take as long as this one */
-        call_refused(call, answer.error, answer.detail, now_ms);
+        const bool lacks_secret = discovery_lacks_secret(self);
+        call_refused(call, answer.error, lacks_secret ? self->discovery.trouble : answer.detail,
+                     now_ms);
     } else if (answer.error == DRAX_ERR_PERMISSION_DENIED) {
         if (key_outdated(self, connection))
             return "the credentials have changed";
@@ -394,6 +394,10 @@ static bool connection_begin(drax_t *self, connection_t *connection, uint64_t no
     discovery_reload(self); /* a key or an address that has left the file is used no more */
     if (connection->origin == ORIGIN_NONE)
         return true;
+    if (connection->origin == ORIGIN_LEARNED && discovery_lacks_secret(self)) {
+        connection_lost(self, connection, nullptr, now_ms);
+        return true;
+    }
     /* ZeroMQ would report this shortage as if the node were down. */
     if (!context_descriptors_free(CLIENT_CONNECTION_DESCRIPTORS)) {
         connection_lost(self, connection, "out of file descriptors", now_ms);
@@ -470,14 +474,14 @@ static bool carries_calls(const drax_t *self, const connection_t *connection) {
     return call != NULL;
 }
 
-/* Closes the connections to addresses that are no longer listed, and the learned ones while a
- * preferred endpoint serves. Their watches move. */
+/* Closes the connections to addresses that are no longer listed, and the learned ones that a
+ * settled client does not use. Their watches move. */
 static void connections_retire(drax_t *self, uint64_t now_ms) {
-    bool home = selection_preferred_serves(self);
+    const bool settled = selection_is_settled(self);
     for (size_t i = 0; i < self->connection_count; i++) {
         connection_t *connection = &self->connections[i];
         bool needed = connection->origin == ORIGIN_GIVEN || discovery_prefers(self, connection) ||
-                      (connection->origin == ORIGIN_LEARNED && !home);
+                      (connection->origin == ORIGIN_LEARNED && (!settled || i == self->current));
         if (!needed && connection->state != CONNECTION_IDLE && !carries_calls(self, connection))
             connection_lost(self, connection, NULL, now_ms);
     }

@@ -76,7 +76,7 @@ def python() -> tuple[Word, ...]:
 
 @functools.cache
 def go() -> pathlib.Path:
-    """A directory with the examples, the agent, client.test and drax.test."""
+    """A directory with the examples, the agent, client.test, drax.test and tunnel.test."""
     programs = top() / "go/bin"
     env = {
         "GO111MODULE": "off",
@@ -89,7 +89,8 @@ def go() -> pathlib.Path:
     }
     run("git", "clone", repository(), top() / "go/src/drax")
     run("go", "install", "drax/...", env=env)
-    for name, package in (("client", "drax/bindings/go/client"), ("drax", "drax/bindings/go")):
+    for name, folder in (("client", "/client"), ("drax", ""), ("tunnel", "/internal/tunnel")):
+        package = f"drax/bindings/go{folder}"
         run("go", "test", "-vet=off", "-c", "-o", programs / f"{name}.test", package, env=env)
     return programs
 

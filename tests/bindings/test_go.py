@@ -27,6 +27,9 @@ class Go(DraxTestCase):
         cluster_test("TestLibkvUntimedOverTLS")
         timed(lambda: cluster_test("TestLibkvTimedOverTLS"))
 
+    def test_tunnels(self) -> None:
+        self.assertIn("--- PASS", run(go() / "tunnel.test", "-test.v", env=variables()))
+
     def test_embed(self) -> None:
         self.assertEqual(run(go() / "embed", env=variables()), "hello\n")
 

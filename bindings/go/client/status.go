@@ -9,7 +9,8 @@ import (
 	"drax/bindings/go/internal/tunnel"
 )
 
-// Status is what one node knows about itself and its cluster.
+// Status is what one node knows about itself and its cluster. A client instance of a fleet is not
+// among the Members.
 type Status struct {
 	Cluster  uint64 // 0 until the node has joined one
 	Node     uint64
@@ -34,15 +35,19 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 	if err != nil {
 		return nil, err
 	}
+	cluster := result
+	if of := result.Map("client_of"); of.Uint("cluster") != 0 {
+		cluster = of
+	}
 	status := &Status{
-		Cluster:  result.Uint("cluster"),
+		Cluster:  cluster.Uint("cluster"),
 		Node:     result.Uint("node"),
-		Leader:   result.Uint("leader"),
+		Leader:   cluster.Uint("leader"),
 		Term:     result.Uint("term"),
 		Revision: result.Uint("revision"),
 		Problem:  tunnel.Decode(result.Text("problem")),
 	}
-	for _, member := range result.Maps("members") {
+	for _, member := range cluster.Maps("members") {
 		status.Members = append(status.Members, Member{
 			ID:    member.Uint("id"),
 			Addr:  tunnel.Decode(member.Text("addr")),

@@ -90,20 +90,31 @@ void discovery_open(drax_t *self) {
     connections_update(self, ORIGIN_GIVEN, &self->target.given);
 }
 
-/* If the file cannot be read, the keys stay as they are. */
-static void secret_reload(discovery_t *self) {
+/* An embedded node has the secret in memory, so its program need not keep the right to read the
+ * file. If the file cannot be read, the keys stay as they are. */
+static void secret_reload(drax_t *self) {
+    discovery_t *discovery = &self->discovery;
     credentials_t secret;
-    if (!self->forwards || !self->key_file[0])
+    char why[CLIENT_DETAIL_BYTES] = "";
+    if (!discovery->forwards || !discovery->key_file[0])
         return;
-    if (credentials_load(&secret, self->key_file, nullptr, 0) == 0) {
-        secret.keys.plain = self->keys.plain;
-        self->keys = secret.keys;
+    if ((self->direct && self->secret(self->released_hint, &secret.keys)) ||
+        credentials_load(&secret, discovery->key_file, why, sizeof why) == 0) {
+        secret.keys.plain = discovery->keys.plain;
+        discovery->keys = secret.keys;
     }
     explicit_bzero(&secret, sizeof secret);
+    snprintf(discovery->trouble, sizeof discovery->trouble,
+             "the node is a client instance, so calls need its cluster secret: %.180s", why);
+}
+
+bool discovery_lacks_secret(const drax_t *self) {
+    const discovery_t *discovery = &self->discovery;
+    return discovery->forwards && discovery->key_file[0] && !discovery->keys.server_count;
 }
 
 void discovery_reload(drax_t *self) {
-    secret_reload(&self->discovery);
+    secret_reload(self);
     target_reload(&self->target);
     connections_update(self, ORIGIN_GIVEN, &self->target.given);
 }
@@ -149,8 +160,9 @@ void discovery_ask(drax_t *self, connection_t *connection, uint64_t now_ms) {
         status_ask(self, connection, now_ms);
 }
 
+/* A removed node still knows the new members, and any node may have become a client instance. */
 void discovery_refused(drax_t *self, connection_t *connection, uint64_t now_ms) {
-    if (is_own_node(self, connection) && !connection->asking)
+    if (!connection->asking && (!connection->failed || is_own_node(self, connection)))
         status_ask(self, connection, now_ms);
 }
 
@@ -196,10 +208,14 @@ static void forwarding_update(drax_t *self, const drax_field_t *status,
     discovery_t *discovery = &self->discovery;
     char keys[sizeof "none"];
     discovery->forwards = true;
-    text_take(discovery->member, sizeof discovery->member, client_of, "member");
+    /* The last member may have lost only its leader, and then still serves stale reads. */
+    if (drax_field_bytes(drax_field_find(client_of, "member"), &(size_t){0}))
+        text_take(discovery->member, sizeof discovery->member, client_of, "member");
     text_take(discovery->key_file, sizeof discovery->key_file, status, "key_file");
     text_take(keys, sizeof keys, status, "keys");
     discovery->keys.plain = strcmp(keys, "off") == 0;
+    if (discovery_lacks_secret(self))
+        secret_reload(self);
     addresses_t addresses = {};
     if (address_valid(discovery->member))
         addresses_add_list(&addresses, discovery->member);
@@ -209,6 +225,7 @@ static void forwarding_update(drax_t *self, const drax_field_t *status,
 
 static void forwarding_end(drax_t *self) {
     self->discovery.forwards = false;
+    self->discovery.member[0] = '\0';
     connections_update(self, ORIGIN_LEARNED, &(addresses_t){});
 }
 
@@ -218,6 +235,8 @@ const drax_field_t *discovery_status(drax_t *self, connection_t *connection,
     const drax_field_t *client_of = drax_field_find(status, "client_of");
     if (client_of && connection->origin == ORIGIN_GIVEN)
         connection->failed = true;
+    if (connection->origin == ORIGIN_GIVEN)
+        self->discovery.referred = client_of;
     if (!is_own_node(self, connection))
         return client_of ? client_of : status;
     const bool routed = drax_field_bool(drax_field_find(client_of, "routed"));
@@ -228,6 +247,17 @@ const drax_field_t *discovery_status(drax_t *self, connection_t *connection,
     if (client_of)
         return client_of;
     return connection_is_inproc(connection) ? nullptr : status;
+}
+
+/* Behind the same name or proxy, the next connection may reach a member. */
+bool discovery_moves_on(drax_t *self, connection_t *connection) {
+    for (const call_t *call = self->pending.first; call; call = call->next)
+        if (call->given_only)
+            return false;
+    if (is_own_node(self, connection))
+        return false;
+    connection->referrals++;
+    return true;
 }
 
 /* ---- the response ---- */

@@ -39,7 +39,7 @@ void discovery_turn(drax_t *self, uint64_t now_ms);
 
 /* Sends `status` on a connection whose handshake has succeeded, if the client has a use for it. */
 void discovery_ask(drax_t *self, connection_t *connection, uint64_t now_ms);
-/* The node has refused a call. The client's own node may have become a client instance. */
+/* The node has refused a call. Call this before the connection counts as failed. */
 void discovery_refused(drax_t *self, connection_t *connection, uint64_t now_ms);
 /* Takes any response to `status`, and returns the part of it that describes the cluster, or NULL if
  * the client has no use for it. */
@@ -49,6 +49,10 @@ const drax_field_t *discovery_status(drax_t *self, connection_t *connection,
  * another cluster id until now, or none. */
 void discovery_answered(drax_t *self, connection_t *connection, const drax_field_t *status,
                         bool first, uint64_t now_ms);
+/* A given endpoint has turned out to be a client instance. Returns whether to close it. */
+bool discovery_moves_on(drax_t *self, connection_t *connection);
+/* Whether it forwards without the secret that the members need. `trouble` then says why. */
+bool discovery_lacks_secret(const drax_t *self);
 
 /* Whether the client returns to this endpoint when it serves. */
 bool discovery_prefers(const drax_t *self, const connection_t *connection);

@@ -108,9 +108,11 @@ bool selection_stranded(const drax_t *self, uint64_t now_ms) {
     return true;
 }
 
-bool selection_preferred_serves(const drax_t *self) {
+bool selection_is_settled(const drax_t *self) {
     const connection_t *current = &self->connections[self->current];
-    return discovery_prefers(self, current) && serves(current) && !self->failover.suspect;
+    const bool stands_in = self->discovery.referred && current->served_ms;
+    return (discovery_prefers(self, current) || stands_in) && serves(current) &&
+           !self->failover.suspect;
 }
 
 bool selection_others_may_serve(const drax_t *self, const connection_t *connection,

@@ -27,8 +27,9 @@ bool selection_may_open(const connection_t *connection, uint64_t now_ms);
 bool selection_busy(const drax_t *self, uint64_t now_ms);
 /* Whether it needs one, and every preferred endpoint has failed or is slow to open. */
 bool selection_stranded(const drax_t *self, uint64_t now_ms);
-/* Whether a preferred endpoint is current and serves, so that no other is needed. */
-bool selection_preferred_serves(const drax_t *self);
+/* Whether it needs no other learned connection, because the current one serves, and is preferred or
+ * stands in for a client instance. */
+bool selection_is_settled(const drax_t *self);
 /* Whether an endpoint other than this connection's is READY or still worth waiting for. */
 bool selection_others_may_serve(const drax_t *self, const connection_t *connection,
                                 uint64_t now_ms);

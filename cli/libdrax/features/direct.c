@@ -3,8 +3,9 @@
 #include "cli/libdrax/client.h"
 #include "cli/libdrax/result.h"
 
-void drax_private_direct_set(drax_t *self, direct_hook_fn *hook) {
+void drax_private_direct_set(drax_t *self, direct_hook_fn *hook, secret_hook_fn *secret) {
     self->direct = hook;
+    self->secret = secret;
 }
 
 static bool node_ask(drax_t *self, const char *method, slice_t key, const drax_options_t *options,
