@@ -40,6 +40,8 @@ typedef struct census {
     uint64_t silent_voter;
     uint64_t plain; /* a learner that keeps up, and has proved to lack the setting */
     uint64_t stopping_learner, silent_learner;
+    uint64_t unheard_learner; /* it has had half of its time, and has never answered */
+    bool learner_answers;
 } census_t;
 
 static void choice_offer(choice_t *self, uint64_t id, unsigned rank) {
@@ -120,20 +122,16 @@ static unsigned spare_rank(const seats_facts_t *facts, const seats_member_t *mem
     return (member->no_space ? 0 : SPARE_HAS_SPACE) | (apart ? SPARE_APART : 0);
 }
 
-/* An instance that stops while it asks to join leaves a member that never answers. In a scale-in,
- * such members can take all the room that the heirs need. */
-static bool is_gone(const seats_facts_t *facts, const seats_member_t *learner) {
-    const bool in_the_way = facts->no_room && !learner->known_ms && !learner->notice.voters;
-    return is_silent(facts, learner) && (in_the_way || learner->quiet_ms >= SEATS_LEARNER_MS);
-}
-
 static void learner_count(census_t *census, const seats_facts_t *facts,
                           const seats_member_t *member) {
     bool overdue = !member->notice.voters && member->known_ms >= SEATS_LEARNER_MS;
     const standing_t standing = seats_standing(facts, member);
+    census->learner_answers |= !is_silent(facts, member);
+    if (is_silent(facts, member) && !member->known_ms && member->quiet_ms >= SEATS_LEARNER_MS / 2)
+        census->unheard_learner = member->id;
     if (standing == STANDING_LEAVING)
         census->stopping_learner = member->id;
-    else if (is_gone(facts, member))
+    else if (is_silent(facts, member) && member->quiet_ms >= SEATS_LEARNER_MS)
         census->silent_learner = member->id;
     else if (standing_may_inherit(standing))
         choice_offer(&census->spare, member->id, spare_rank(facts, member));
@@ -217,6 +215,13 @@ static seats_step_t voters_step(const census_t *census, bool join_waits) {
     return may_spread(census) ? step(SEATS_SPREAD, census->spare.id) : step(SEATS_NONE, 0);
 }
 
+/* An instance that stops while it asks to join leaves a member that never answers. In a scale-in,
+ * such members can take all the room that an heir needs. But a joiner with a slow disk looks the
+ * same, so nothing else shortens a learner's time. */
+static bool lacks_room_for_heir(const seats_facts_t *facts, const census_t *census) {
+    return facts->no_room && census->staying < census->wanted && !census->learner_answers;
+}
+
 seats_step_t seats_next(const seats_facts_t *facts) {
     const census_t census = census_take(facts);
     const seats_step_t of_voters = voters_step(&census, facts->join_waits);
@@ -227,6 +232,8 @@ seats_step_t seats_next(const seats_facts_t *facts) {
         return step(SEATS_LEARNER_STOPPING, census.stopping_learner);
     if (census.silent_learner)
         return step(SEATS_LEARNER_SILENT, census.silent_learner);
+    if (census.unheard_learner && lacks_room_for_heir(facts, &census))
+        return step(SEATS_LEARNER_SILENT, census.unheard_learner);
     return step(SEATS_NONE, 0);
 }
 

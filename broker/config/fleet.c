@@ -135,14 +135,14 @@ static void advertise_set(loading_t *self, const location_route_t *route) {
 }
 
 /* On several networks, the name has several addresses of each node, and each of them must
- * answer. */
+ * answer. But a node without authentication must not listen where nobody has asked it to. */
 static int addr_choose(loading_t *self, unsigned port) {
     settings_t *settings = self->settings;
     location_route_t route;
     const int rc = route_find(self, port, &route);
     if (rc)
         return rc;
-    if (!route.several)
+    if (!route.several || !settings->key[0] || store_stays_open(settings))
         return address_with_port(settings->addr, route.source, port);
     if (self->origins[SETTING_ADVERTISE] == ORIGIN_DEFAULT)
         advertise_set(self, &route);

@@ -263,7 +263,7 @@ MESSAGE_BARE(63, CAUGHT_UP, FIELD_NIL) /* the node need not be a client instance
 MESSAGE_ROW(62, CLIENT_OF, client_of,
     FIELD_U64(cluster)  /* 0: the node is no client instance */
     FIELD_ID(leader)    /* 0: it has heard of none for a while */
-    FIELD_BOOL(settled) /* the leader has shown once that nearly all members have the data */
+    FIELD_BOOL(settled) /* the leader has shown once that most members have the data */
     FIELD_TEXT(member, LIMIT_ADDR_BYTES) /* that its clients should call, or "" */
     FIELD_MEMBERSHIP)
 

@@ -9,9 +9,6 @@
 constexpr uint64_t ELECTION_MS = 3000;
 /* The least time between two searches, in case each leads to a contact that fails at once. */
 constexpr uint64_t SEARCH_PAUSE_MS = 200;
-/* A new instance is not ready while more members than this lack the data, or a deploy would stop
- * the old instances faster than the data is copied. */
-constexpr size_t COPYING_MAX = 2;
 
 static const char FULL_TEXT[] =
     "waiting: the cluster is full; this node joins when a member leaves";
@@ -105,6 +102,14 @@ static void declare(client_instance_t *self) {
     self->of.settled = !self->declared; /* then nothing depends on it */
 }
 
+/* Until then a new instance is not ready, or a deploy would stop the old instances faster than the
+ * data is copied. It must not wait for all learners, because some may have a full disk. Only the
+ * leader knows which of them lack the data. */
+static bool most_learners_have_data(const rpc_node_t *node) {
+    const size_t learners = node->members.count - config_voters(&node->members);
+    return node->node == node->leader && 2 * node->copying <= learners;
+}
+
 static void member_hear(client_instance_t *self, const rpc_node_t *node, uint64_t now_ms) {
     const bool full = !client_instance_fits(self, &node->members);
     const bool listed = config_member(&node->members, raft_actor_id(self->raft));
@@ -117,9 +122,7 @@ static void member_hear(client_instance_t *self, const rpc_node_t *node, uint64_
     self->of.leader = config_is_short(&node->members, self->settings->voters) ? 0 : node->leader;
     memcpy(self->of.member, node->addr, sizeof self->of.member);
     self->room = !full && is_outside(self) && !(listed && raft_actor_cluster(self->raft));
-    /* Only the leader knows which members lack the data. */
-    const bool settles =
-        !self->of.settled && full && node->node == node->leader && node->copying <= COPYING_MAX;
+    const bool settles = !self->of.settled && full && most_learners_have_data(node);
     self->of.settled = self->of.settled || settles;
     if (self->room)
         contact_set(self, self->contact[0] ? self->contact : node->addr);

@@ -116,7 +116,8 @@ static bool cluster_take(formation_t *self, uint64_t id, const rpc_node_t *node)
 static bool clusters_differ(formation_t *self) {
     size_t first = SETTINGS_PEERS_MAX;
     for (size_t i = 0; i < self->settings->peer_count; i++) {
-        if (self->peers[i].state != PEER_MEMBER)
+        const peer_t *peer = &self->peers[i];
+        if (peer->state != PEER_MEMBER && !(peer->state == PEER_CLIENT && peer->node.leader))
             continue;
         if (first == SETTINGS_PEERS_MAX)
             first = i;
@@ -417,8 +418,8 @@ static bool may_bootstrap(formation_t *self, uint64_t id) {
 
 /* ---- the roll call ---- */
 
-static void roll_restart(formation_t *self, uint64_t position) {
-    self->name->roll_from = MAX_OF(self->name->roll_from, position);
+static void roll_restart(formation_t *self) {
+    self->name->roll_from = self->name->cursor;
     self->agreed = (config_t){.level = UINT64_MAX};
 }
 
@@ -453,7 +454,7 @@ static void agreement_note(formation_t *self, const config_t *alone) {
 
 static void objection_note(formation_t *self, size_t peer) {
     const uint64_t position = self->name->positions[peer - self->name->fixed];
-    roll_restart(self, position + 1);
+    roll_restart(self);
     if (position < self->objection_due)
         return;
     self->objection_due = position + self->name->found.count;
@@ -485,7 +486,7 @@ static void bootstrap_turn(formation_t *self, uint64_t id) {
     founder_choose(self);
     const bool may = may_bootstrap(self, id);
     if (may && self->name->sampled && !self->calls_roll)
-        roll_restart(self, self->name->cursor);
+        roll_restart(self);
     self->calls_roll = may && self->name->sampled;
     if (self->calls_roll)
         roll_turn(self);
@@ -548,6 +549,15 @@ bool formation_adds(formation_t *self, size_t peer, uint32_t *ticket) {
     log_debug(self->log, "asking to join the cluster peer=%s", name_of(self, peer));
     self->add_peer = (peer + 1) % self->settings->peer_count;
     return true;
+}
+
+/* An address that is dead delays this only briefly. */
+bool formation_is_unanimous(formation_t *self, size_t peer) {
+    const uint64_t patience = self->name->sampled ? 1 : HURRIED_MEMBER_RESPONSES;
+    for (size_t i = 0; i < self->settings->peer_count; i++)
+        if (self->peers[i].state == PEER_UNKNOWN && self->peers[peer].responses <= patience)
+            return false;
+    return !clusters_differ(self);
 }
 
 static peer_state_t state_of(const rpc_node_t *node) {

@@ -63,6 +63,9 @@ void formation_added(formation_t *self, size_t peer, const rpc_node_t *node,
 bool formation_hurries(const formation_t *self, size_t peer);
 /* Whether a peer of the sample should keep its address, because this node can join through it. */
 bool formation_keeps(const formation_t *self, size_t peer);
+/* Whether the response of `peer` may make this node a client instance, which is for good: the other
+ * peers have had their say, and none has another cluster. */
+bool formation_is_unanimous(formation_t *self, size_t peer);
 /* Call this before a peer of the sample gets another address. */
 void formation_pass(formation_t *self, size_t peer);
 /* Records that the peer did not respond in time. */

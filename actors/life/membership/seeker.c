@@ -74,6 +74,7 @@ struct seeker {
     const log_t *log;
     peer_name_t name;
     client_instance_t client;
+    bool had_voters;        /* since its start, it has had a leader and enough voters */
     bool resolving;         /* a lookup of the followed name is in progress */
     formation_t *formation; /* NULL while the node is in a cluster */
     const char *logged;     /* the last message about its removal; NULL once it was added again */
@@ -223,14 +224,20 @@ static void rival_notice(const seeker_t *self, contact_t *contact, const rpc_nod
                     node->addr);
 }
 
-/* An address that has not been tried yet may be a rival's too. A sampled name needs a roll call for
- * that, in which a rival keeps its peer. */
+/* Under a sampled name, only a roll call finds every rival. That can take longer than a stop-wait,
+ * so a node that has seen its fleet shrink leaves it to its copies, which have all started
+ * later. */
+static bool calls_roll(const seeker_t *self) {
+    return raft_actor_too_few(self->raft) && !self->had_voters;
+}
+
+/* An address that has not been tried yet may be a rival's too. A rival keeps its peer. */
 static bool is_rivalled(const seeker_t *self) {
     for (size_t i = 0; i < self->settings.peer_count; i++)
         if (self->contacts[i].rivalries ||
             (!self->contacts[i].tried && !peer_name_in_sample(&self->name, i)))
             return true;
-    return !self->name.found.count || !peer_name_roll_is_over(&self->name);
+    return !self->name.found.count || (calls_roll(self) && !peer_name_roll_is_over(&self->name));
 }
 
 static void member_hear(seeker_t *self, size_t peer, const rpc_node_t *node, uint64_t now_ms) {
@@ -318,7 +325,8 @@ static bool formation_takes(seeker_t *self, size_t peer, const rpc_node_t *node)
 /* The formation of a client instance only hears of members that have room for it. */
 static void status_hear(seeker_t *self, size_t peer, const rpc_node_t *node, uint64_t now_ms) {
     const bool was_client = self->client.active;
-    if (self->formation && !was_client && !formation_takes(self, peer, node))
+    if (self->formation && !was_client &&
+        !(formation_takes(self, peer, node) && formation_is_unanimous(self->formation, peer)))
         return;
     client_instance_hear(&self->client, node, now_ms);
     if (self->formation && was_client && self->client.room && !self->client.moved)
@@ -347,8 +355,8 @@ static unsigned pause_ms(const seeker_t *self, size_t peer) {
         return SEEKER_HURRIED_MS;
     if (self->formation && self->name.sampled)
         return contact_is_spent(self, peer) ? SAMPLE_PAUSE_MS : LARGE_PAUSE_MS;
-    if (contact_is_spent(self, peer) && raft_actor_too_few(self->raft) &&
-        peer_name_roll_needs(&self->name, peer))
+    if (calls_roll(self) && peer_name_roll_needs(&self->name, peer) &&
+        !self->contacts[peer].rivalries && !self->contacts[peer].lacks_node)
         return SEEKER_HURRIED_MS;
     const bool idles = contact_is_spent(self, peer) && !raft_actor_seeks(self->raft);
     return idles ? PEER_NAME_LED_MS : SEEKER_PAUSE_MS;
@@ -442,7 +450,9 @@ static void name_inform(seeker_t *self) {
     name->callers = raft_actor_callers(self->raft);
     if (self->settings.voters && (name->callers->count || self->client.active))
         name->met_cluster = true;
-    if (!self->formation && !raft_actor_too_few(self->raft))
+    if (!self->formation && !raft_actor_seeks(self->raft) && !raft_actor_too_few(self->raft))
+        self->had_voters = true;
+    if (!self->formation && !calls_roll(self))
         name->roll_from = name->cursor; /* it has no need to look for rivals yet */
     name->guides = self->client.active ? &self->client.members : nullptr;
     name->contact = self->client.contact;

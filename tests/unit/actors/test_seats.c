@@ -275,17 +275,21 @@ static void a_tie_does_not_keep_learners_that_have_gone(void **state) {
     assert_int_equal(seats_next(&facts).reason, SEATS_LEARNER_SILENT);
 }
 
+/* The last of the `letters` becomes a learner that has never answered. */
+static bool makes_room(const char *letters, uint64_t quiet_ms, bool no_room) {
+    seats_facts_t facts = facts_of(letters);
+    facts.members[facts.count - 1] = (seats_member_t){.id = facts.count, .quiet_ms = quiet_ms};
+    facts.no_room = no_room;
+    return seats_next(&facts).reason == SEATS_LEARNER_SILENT;
+}
+
 static void a_learner_that_never_came_soon_makes_room(void **state) {
     (void) state;
-    seats_facts_t facts = facts_of("WWWd");
-    facts.no_room = true;
-    assert_int_equal(seats_next(&facts).reason, SEATS_NONE);
-    facts.members[3] = (seats_member_t){.id = 4, .quiet_ms = SILENT_MS - 1};
-    assert_int_equal(seats_next(&facts).reason, SEATS_NONE);
-    facts.members[3].quiet_ms++;
-    assert_int_equal(seats_next(&facts).reason, SEATS_LEARNER_SILENT);
-    facts.no_room = false;
-    assert_int_equal(seats_next(&facts).reason, SEATS_NONE);
+    assert_true(makes_room("WWWd", SEATS_LEARNER_MS / 2, true));
+    assert_false(makes_room("WWWd", SEATS_LEARNER_MS / 2 - 1, true));
+    assert_false(makes_room("WWWd", SEATS_LEARNER_MS - 1, false));
+    assert_false(makes_room("VVVd", SEATS_LEARNER_MS - 1, true));
+    assert_false(makes_room("WWWbd", SEATS_LEARNER_MS - 1, true));
 }
 
 /* ---- stops ---- */

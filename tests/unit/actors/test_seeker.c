@@ -520,6 +520,12 @@ static size_t connections_count(void) {
     return count;
 }
 
+/* One response is not enough for a new node, because another peer may be in another cluster. */
+static void all_say(fixture_t *f, const char *members) {
+    for (size_t peer = connections_count(); peer-- > 0;)
+        member_says(f, peer, CLUSTER, members);
+}
+
 static bool asks_to_join(size_t peer) {
     const buffer_t *request = &peers[peer].request;
     return request->size &&
@@ -531,7 +537,7 @@ static fixture_t *client_start(const char *members) {
     embedded = true;
     fixture_t *f = node_start(3, "app:1", nullptr);
     storage_is_empty(f);
-    member_says(f, 0, CLUSTER, members);
+    all_say(f, members);
     const message_t *format = fake_post_find(&f->post, MESSAGE_FORMAT);
     assert_true(format && !format->format.cluster && config_member(message_config(format), 6));
     opened_hint_comes(f, &(message_opened_t){.node = NODE}, message_config(format));
@@ -581,10 +587,22 @@ static void a_client_instance_searches_and_never_changes_its_cluster(void **stat
     assert_int_equal(f->raft->client.of.leader, 0);
 }
 
+static void a_node_between_two_clusters_is_no_client_instance(void **state) {
+    embedded = true;
+    fixture_t *f = *state = node_start(3, "10.1.0.6:1,10.1.0.7:1", nullptr);
+    storage_is_empty(f);
+    for (unsigned round = 0; round < 30; round++) {
+        member_says(f, 0, CLUSTER, FOUR);
+        member_says(f, 1, 99, FOUR);
+        time_passes(f, SEEKER_PAUSE_MS);
+    }
+    assert_false(raft_actor_is_client(f->raft));
+}
+
 static void a_draxd_only_waits_for_room(void **state) {
     fixture_t *f = *state = node_start(3, "app:1", nullptr);
     storage_is_empty(f);
-    member_says(f, 0, CLUSTER, FOUR);
+    all_say(f, FOUR);
     assert_true(connections_count() == 1 && !raft_actor_is_client(f->raft));
     assert_null(fake_post_find(&f->post, MESSAGE_FORMAT));
     obstacle_expected("the cluster is full");
@@ -611,6 +629,7 @@ int main(void) {
         OWN_NODE(a_client_instance_asks_one_member_each_second_and_joins_if_there_is_room),
         OWN_NODE(a_new_client_instance_waits_while_the_members_copy),
         OWN_NODE(a_client_instance_searches_and_never_changes_its_cluster),
+        OWN_NODE(a_node_between_two_clusters_is_no_client_instance),
         OWN_NODE(a_draxd_only_waits_for_room),
         OWN_NODE(a_new_node_joins_through_one_peer_at_a_time),
         OWN_NODE(a_renewed_connection_takes_the_next_address_of_a_name),
