@@ -27,6 +27,7 @@ drax_tests_set(chaos_test_hang COST 540)
 drax_tests_set(chaos_test_etcd_faults COST 535)
 drax_tests_set(chaos_test_sizing LONGER)
 drax_tests_set(chaos_test_fleet LONGER COST 620)
+drax_tests_set(chaos_test_large_fleet COST 550)
 drax_tests_set("chaos_test_(etcd_)?mixed" TIER release LONGER COST 540)
 drax_tests_set("chaos_test_etcd_(full_disk|soak)" TIER release LONGER)
 
@@ -34,4 +35,4 @@ drax_tests_set("chaos_test_etcd_(full_disk|soak)" TIER release LONGER)
 set_property(TEST chaos_test_embedded chaos_test_first_start chaos_test_names chaos_test_revisions
   chaos_test_slow_flush chaos_test_takeover chaos_test_etcd_full_disk_OneOnExt4
   chaos_test_supervisord chaos_test_access chaos_test_growth chaos_test_networks
-  PROPERTY RESOURCE_LOCK)
+  chaos_test_client_instances PROPERTY RESOURCE_LOCK)

@@ -98,6 +98,12 @@ func (c *connection) call(method string, params []string) (result, error) {
 	switch method {
 	case "ready":
 		return result{}, nil
+	case "status":
+		status, err := c.kv.Status(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return result{"members": len(status.Members)}, nil
 	case "get":
 		pair, err := c.kv.Get(params[0])
 		if err != nil {
