@@ -12,6 +12,8 @@ A suite is a selection of the rows in tests/bench/rows.py:
   calls        the calls of an embedded node in C, Python and Go, beside SQLite and dqlite
   replicas     three processes with an embedded node each, beside dqlite and NATS
   fleets       deploys, lost voters and spares with the setting `voters`; needs root
+  large        fleets with client instances; needs root and dnsmasq
+  thousand     the members' load with 1,000 instances, idle and in a scale-in; likewise
   workers      the workers of a Python web server beside Redis, and the cost of spares
   counters     `incr` and locks, beside puts and beside Redis
   published    all rows of docs/PERFORMANCE.md; needs root

@@ -15,6 +15,7 @@ from workloads import (
     fleets,
     footprint,
     kubernetes,
+    large,
     native,
     replicas,
     soak,
@@ -341,6 +342,20 @@ FLEETS = [
     ], etcd=False, base={"members": 3}),
 ]
 
+LARGE = [
+    Row("crowd", large.calls, {"instances": 100, "standing": "spare"}, [
+        Line("put_us", "a put at a spare with {instances} instances instead of 16, p50", 1.3, 1.1),
+    ], etcd=False, base={"instances": 16}, rounds=2),
+    Row("client_calls", large.calls, {"instances": 17, "standing": "client"}, [
+        Line("put_us", "a put at a client instance instead of a spare, p50", 2, 1.3),
+        Line("get_us", "... a get, p50", 2, 1.3),
+    ], etcd=False, base={"standing": "spare"}, rounds=2),
+    Row("client", large.client, {"instances": 20, "seconds": 10}, [
+        Line("idle_percent", "an idle client instance, as a share of one core", 0.5, 0.1, True),
+        Line("ready_s", "start of a client instance in Python, until it is ready", 2, 0.3, True),
+    ], etcd=False, rounds=2),
+]
+
 EMBEDDED_FIGURES = {"memory": "memory", "state": "data on disk", "journal": "Raft log",
                     "reserve": "reserve"}
 EMBEDDED_DATA = {"one": "one key", "few": "{few:,} keys", "many": "{count:,} keys",
@@ -365,16 +380,23 @@ SINGLE = [
         Line(f"{when}_{figure}", f"{title}, in the {when} sixth of {{run_s:g}} s")
         for figure, title in SOAK_FIGURES.items() for when in ("first", "last")
     ], etcd=False, rounds=1),
+    Row("thousand", large.load, {"instances": 1000, "seconds": 10}, [
+        Line("leader_percent", "{instances:,} idle instances: the leader's share of one core"),
+        Line("member_percent", "... a spare's"),
+        Line("client_percent", "... a client instance's"),
+        Line("took_s", "half of them and 14 members stop, until the cluster is whole"),
+        Line("leader_s", "... the leader's CPU time"),
+        Line("member_s", "... the remaining spare's")], etcd=False, rounds=1),
     Row("guard", guard.counts, {}, [Line(name, name, 1.05) for name in GUARD_FIGURES],
         etcd=False, rounds=1, limit_s=3600),
 ]
 
 ROWS = {row.name: row for row in (
     KUBERNETES + CONDITIONS + WRITTEN + NATIVE + LONG + STORAGE + CALLS + REPLICAS + WORKERS
-    + [COUNTERS] + FLEETS + SINGLE)}
+    + [COUNTERS] + FLEETS + LARGE + SINGLE)}
 ALIASES = {"kubernetes": "apiserver"}
-OWN_BUILD_ONLY = ("embedded", "fleet", "guard", "counters",
-                  *(row.name for row in CALLS + REPLICAS + WORKERS))
+OWN_BUILD_ONLY = ("embedded", "fleet", "guard", "counters", "thousand",
+                  *(row.name for row in CALLS + REPLICAS + WORKERS + LARGE))
 
 # What the suite `tenfold` changes in a row's plan. A node accepts at most 65,536 watches.
 MORE_KEYS: Plan = {"keys": 10 * KEYS}
@@ -396,6 +418,7 @@ SUITES = {
     "calls": CALLS,
     "replicas": REPLICAS,
     "fleets": FLEETS,
+    "large": LARGE,
     "workers": [ROWS["workers"], ROWS["spares"]],
     "counters": [COUNTERS, ROWS["workers_incr"]],
     "tenfold": [ROWS[name] for name in TENFOLD],
