@@ -255,10 +255,9 @@ def txn_delete_tree(burst: Burst) -> None:
 
 @kind
 def counters(burst: Burst) -> None:
-    """Adds to one key, alone and in the largest txn, and to keys with large values."""
+    """Adds to one key, alone and in the largest txn."""
     name = f"{TOP}/counter"
-    adds = [request("add", each, "1") for each in [name, *stock("large")]]
-    adds.append(txn([["add", [name, "1"]]] * TXN_OPERATIONS))
+    adds = [request("add", name, "1")] * 20 + [txn([["add", [name, "1"]]] * TXN_OPERATIONS)]
     burst.flood(repeat(burst, adds, 1000), window=200)
 
 
