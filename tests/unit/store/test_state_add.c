@@ -98,7 +98,7 @@ static void a_transaction_adds_all_or_nothing(void **state) {
     QUERY("'get', ['n']", "{key: \"n\", value: '6', index: 1, revision: 1}");
 }
 
-/* A release deletes the other keys on the lock's lease, so it would need the right to write them. */
+/* A release deletes the other keys on the lease of the lock, so it needs the right to do that. */
 static void it_needs_to_read_and_write_but_releases_nothing(void **state) {
     world_t *world = *state;
     world_level(world, CLUSTER_VERSION_6, true);
