@@ -71,7 +71,7 @@ class Administration(Embedded):
         host.stop()
         self.assertFalse([*host.home.glob("run/*.ipc")])
 
-    def test_a_store_below_the_floor_needs_no_upgrade_finish(self) -> None:
+    def test_an_old_store_rises_to_the_floor_and_no_further_by_itself(self) -> None:
         subprocess.run(["tar", "xzSpf", RELEASED_HOMES, "-C", self.home, "--no-same-owner",
                         "home-v4/native", "home-v4/drax.key"], check=True)
         key = f"{self.home}/home-v4/drax.key"
@@ -80,6 +80,10 @@ class Administration(Embedded):
         host.line("explained")
         self.cli("put", "color", "red")
         self.assertRegex(self.cli("status"), r"(?m)^level\t5$")
+        host.stop()
+        host = self.start(1, "key", key)
+        self.assertIn("an upgrade is unfinished", host.line("explained"))
+        self.cli("upgrade", "finish")
         host.stop()
         self.assertNotIn("upgrade", self.start(0, "key", key).line("explained"))
 
