@@ -46,6 +46,7 @@ typedef struct first_start {
     _Atomic bool over, lacked_data;
     uint64_t begun_ms;
     _Atomic uint64_t warning_ms; /* when the next one is due */
+    _Atomic uint64_t look_ms;    /* after `begun_ms`, when the status is due again */
 } first_start_t;
 
 struct drax_node {

@@ -22,6 +22,7 @@
     "program or with drax-cli upgrade finish"
 
 constexpr uint64_t WARNING_PAUSE_MS = 30000;
+constexpr uint64_t LOOK_PAUSE_MAX_MS = 1000;
 
 /* What one `status` has shown. */
 typedef enum { LOOK_UNKNOWN, LOOK_LACKS_DATA, LOOK_HAS_DATA, LOOK_READY } node_look_t;
@@ -292,12 +293,27 @@ int first_start_poll(first_start_t *self, const settings_t *settings, const log_
     return DRAX_WOULD_WAIT;
 }
 
+/* A look costs much more than a node that waits outside its cluster, and a large fleet has hundreds
+ * of those. So such a node's looks become rarer, and prolong its start by at most a tenth. */
+static bool look_is_due(drax_node_t *self) {
+    first_start_t *start = &self->first_start;
+    const uint64_t standing = metric_get(&self->stats.gateway.standing);
+    const uint64_t waited_ms = clock_now_ms() - start->begun_ms;
+    if ((standing == STANDING_SEEKING || standing == STANDING_CLIENT) && waited_ms < start->look_ms)
+        return false;
+    start->look_ms =
+        MIN_OF(waited_ms + MIN_OF(waited_ms / 10, LOOK_PAUSE_MAX_MS), self->settings.start_wait_ms);
+    return true;
+}
+
 int drax_node_start_poll(drax_node_t *self, char *detail, size_t detail_size) {
     char reason[DRAX_NODE_DETAIL_BYTES];
     snprintf(detail, detail_size, "%s", "");
     if (self->first_start.over)
         return 0;
     int error = drax_node_end_wait(self, 0, detail, detail_size);
+    if (error == DRAX_ERR_TIMEOUT && !look_is_due(self))
+        return DRAX_WOULD_WAIT;
     drax_t *store;
     if (error != DRAX_ERR_TIMEOUT || (error = drax_node_store(self, &store)) != 0)
         return error;

@@ -26,8 +26,9 @@ from wire import Client
 NETWORK = "10.66"
 PATIENCE_S = 240  # only keeps a failing test from hanging
 STATUS_S = 30
-# Each instance is killed with this program, and asks only its name server.
-WRAPPER = ["setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "sh", "-c",
+# Each instance is killed with this program, and asks only its name server. That server would get
+# next to no time if it had the same priority as each of their thousands of threads.
+WRAPPER = ["nice", "-n", "14", "setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "sh", "-c",
            'mount --bind "$0" /etc/resolv.conf && exec "$@"']
 T = TypeVar("T")
 
@@ -99,10 +100,11 @@ class Crowd:
         (self.folder / "hosts").touch()
         program = shutil.which("dnsmasq", path=f"{os.environ['PATH']}:/usr/sbin")
         assert program, "dnsmasq is missing: install dnsmasq-base"
-        # With --keep-in-foreground it would change its group, and so outlive a killed parent.
+        # It keeps its user and group, or it would outlive a killed parent.
         return subprocess.Popen(
-            ["setpriv", "--pdeathsig", "KILL", program, "--no-daemon", "--conf-file=/dev/null",
-             "--no-resolv", "--no-hosts", f"--addn-hosts={self.folder}/hosts", "--local=/test/",
+            ["setpriv", "--pdeathsig", "KILL", program, "--keep-in-foreground", "--user=",
+             "--group=", "--pid-file=", "--log-facility=-", "--conf-file=/dev/null", "--no-resolv",
+             "--no-hosts", f"--addn-hosts={self.folder}/hosts", "--local=/test/",
              "--listen-address=127.0.0.1", "--bind-interfaces"], stderr=subprocess.DEVNULL)
 
     def processes_kill(self) -> None:

@@ -1,6 +1,7 @@
 """Programs in Python and Go, and drax-cli, at an instance for which the cluster has no room."""
 
 import contextlib
+import itertools
 import json
 import os
 import signal
@@ -13,6 +14,7 @@ import network
 from crowd import Busy, Crowd
 from fleet import HERE, MEMBERS_MAX, PORT, Connection, go_build
 from harness import BIN, DraxTestCase, cli_run
+from wire import RpcError
 
 PROMPT = sys.executable, f"{HERE}/instance/prompt.py"
 
@@ -36,11 +38,20 @@ class CrowdTestCase(DraxTestCase):
         return [self.enterContext(Connection(path)) for path in paths]
 
     def go_check(self, program: Connection) -> None:
+        names = (f"go/{number}.lock" for number in itertools.count())
+
+        def served() -> bool:
+            try:
+                program.call("lock", next(names), timeout=60)
+                program.call("fenced_put", "fenced", "x", timeout=60)
+                return bool(program.call("get", "fenced", timeout=60)["value"] == b"x")
+            except RpcError as error:  # the program gives a call only 2 s, and its lock 3 s
+                print(error)
+                return False
+
         self.assertEqual(self.crowd.running[-1].status()["standing"], "client")
         self.assertEqual(program.call("status", timeout=60)["members"], MEMBERS_MAX)
-        program.call("lock", "go.lock", timeout=60)
-        program.call("fenced_put", "go", "fenced", timeout=60)
-        self.assertEqual(program.call("get", "go", timeout=60)["value"], b"fenced")
+        self.crowd.wait(served, "the calls in Go")
 
 
 class OwnTransport(CrowdTestCase):
@@ -48,7 +59,7 @@ class OwnTransport(CrowdTestCase):
         self.go_start(MEMBERS_MAX, listens=True)
         self.go_check(*self.go_start(1, listens=True))
         home = str(self.crowd.running[-1].home)
-        code, _, error = cli_run("--endpoints", home, "--timeout", "2s", "get", "go")
+        code, _, error = cli_run("--endpoints", home, "--timeout", "3s", "get", "fenced")
         self.assertNotEqual(code, 0)
         self.assertIn("Its program carries the connections", error)
 

@@ -7,6 +7,9 @@
 
 /* A contact may lack a leader for this long, and the node stays ready for twice as long. */
 constexpr uint64_t ELECTION_MS = 3000;
+/* A member without a leader will soon know the next one. Meanwhile the name is searched only after
+ * this time, or the instances' searches would add to the load that has cost the leader. */
+constexpr uint64_t PATIENCE_MS = 10000;
 /* The least time between two searches, in case each leads to a contact that fails at once. */
 constexpr uint64_t SEARCH_PAUSE_MS = 200;
 
@@ -55,7 +58,10 @@ uint64_t client_instance_ask_ms(const client_instance_t *self) {
 uint64_t client_instance_lookup_ms(const client_instance_t *self) {
     if (!self->active)
         return 0;
-    return self->contact[0] ? UINT64_MAX : self->search_ms + CLIENT_INSTANCE_PAUSE_MS;
+    if (self->contact[0])
+        return UINT64_MAX;
+    return MAX_OF(self->search_ms + CLIENT_INSTANCE_PAUSE_MS,
+                  MIN_OF(self->member_ms + ELECTION_MS, self->search_ms + PATIENCE_MS));
 }
 
 const char *client_instance_obstacle(const client_instance_t *self) {
@@ -135,6 +141,8 @@ static void member_hear(client_instance_t *self, const rpc_node_t *node, uint64_
 /* For a status that is no current member's, or has no leader. */
 static void hearsay_take(client_instance_t *self, const rpc_node_t *node, uint64_t now_ms) {
     const bool same = node->cluster == self->of.cluster;
+    if (same && is_current_member(node))
+        self->member_ms = now_ms;
     if (!same || !is_current_member(node) || now_ms >= self->led_ms + ELECTION_MS)
         search_begin(self, now_ms);
     /* Among the instances of two clusters, only one that has heard of a leader counts. */

@@ -38,8 +38,9 @@ typedef struct client_instance {
     bool active;                    /* it is attached or searching */
     char contact[LIMIT_ADDR_BYTES]; /* "" while it is searching */
     config_t members;
-    bool moved; /* its peers must be chosen anew; the caller clears this */
-    bool room;  /* the contact's last status allows member_add; likewise */
+    uint64_t member_ms; /* when a member without a leader last answered; 0: never */
+    bool moved;         /* its peers must be chosen anew; the caller clears this */
+    bool room;          /* the contact's last status allows member_add; likewise */
 
     bool declared;
     message_client_of_t of;

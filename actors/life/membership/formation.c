@@ -551,13 +551,15 @@ bool formation_adds(formation_t *self, size_t peer, uint32_t *ticket) {
     return true;
 }
 
-/* An address that is dead delays this only briefly. */
+/* An address that is dead delays this only briefly, and one in a sample not at all. */
 bool formation_is_unanimous(formation_t *self, size_t peer) {
-    const uint64_t patience = self->name->sampled ? 1 : HURRIED_MEMBER_RESPONSES;
+    const bool sampled = self->name->sampled;
+    size_t unknown = 0;
     for (size_t i = 0; i < self->settings->peer_count; i++)
-        if (self->peers[i].state == PEER_UNKNOWN && self->peers[peer].responses <= patience)
-            return false;
-    return !clusters_differ(self);
+        unknown += self->peers[i].state == PEER_UNKNOWN;
+    const bool waits = sampled ? unknown > 1 && self->peers[peer].responses <= 1
+                               : unknown && self->peers[peer].responses <= HURRIED_MEMBER_RESPONSES;
+    return !waits && !clusters_differ(self);
 }
 
 static peer_state_t state_of(const rpc_node_t *node) {

@@ -13,7 +13,8 @@
 static_assert(PEER_NAME_LED_MS < SETTINGS_REST_MS, "members must see a name before a bootstrap");
 
 /* A lookup costs more with each address, and more nodes make it. So their pause grows too. */
-constexpr uint64_t ADDRESS_PAUSE_MS = 10;
+constexpr uint64_t ADDRESS_PAUSE_MS = 40;
+constexpr uint64_t CROWD_PAUSE_MAX_MS = 10000;
 
 /* ---- the result of a lookup ---- */
 
@@ -171,19 +172,21 @@ void peer_name_forget(peer_name_t *self) {
     self->updated_ms = 0;
 }
 
-/* Among many new nodes, only the founder's lookups decide when the cluster forms. */
-static bool is_one_of_many(const peer_name_t *self, const raft_actor_t *raft) {
+/* Among many new nodes, only the founder decides when the cluster forms. */
+uint64_t peer_name_crowd_pause_ms(const peer_name_t *self, const raft_actor_t *raft) {
     uint64_t id;
-    return self->guides || (raft_actor_wants_join(raft, &id) && raft_actor_awaited(raft) != id);
+    if (!self->guides && !(raft_actor_wants_join(raft, &id) && raft_actor_awaited(raft) != id))
+        return 0;
+    return MIN_OF(self->found.count * ADDRESS_PAUSE_MS, CROWD_PAUSE_MAX_MS);
 }
 
 uint64_t peer_name_due_ms(const peer_name_t *self, const raft_actor_t *raft) {
     if (!self->followed[0])
         return UINT64_MAX;
-    uint64_t pause_ms = raft_actor_seeks(raft) ? PEER_NAME_LEADERLESS_MS : PEER_NAME_LED_MS;
-    if (is_one_of_many(self, raft))
-        pause_ms = MIN_OF(MAX_OF(pause_ms, self->found.count * ADDRESS_PAUSE_MS), PEER_NAME_LED_MS);
-    return self->updated_ms ? self->updated_ms + pause_ms : 0;
+    const uint64_t pause_ms = raft_actor_seeks(raft) ? PEER_NAME_LEADERLESS_MS : PEER_NAME_LED_MS;
+    return self->updated_ms
+               ? self->updated_ms + MAX_OF(pause_ms, peer_name_crowd_pause_ms(self, raft))
+               : 0;
 }
 
 bool peer_name_update(peer_name_t *self, settings_t *settings, name_addresses_t *found,

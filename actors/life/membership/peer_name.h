@@ -74,6 +74,8 @@ typedef struct peer_name {
 int peer_name_init(peer_name_t *self, settings_t *settings, size_t members_max);
 void peer_name_clear(peer_name_t *self);
 
+/* The least pause between the lookups of a node that is no member, which grows with the name. */
+uint64_t peer_name_crowd_pause_ms(const peer_name_t *self, const raft_actor_t *raft);
 /* When the next lookup should begin, or UINT64_MAX if the node follows no name. */
 uint64_t peer_name_due_ms(const peer_name_t *self, const raft_actor_t *raft);
 

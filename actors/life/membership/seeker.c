@@ -89,6 +89,19 @@ static bool is_pending(const contact_t *contact) {
            contact->state == CONTACT_INTRODUCING;
 }
 
+/* All new nodes of a large fleet ask its lowest address at once. If they gave up and connected
+ * again after the usual time, their handshakes could keep that node from ever answering. They need
+ * not hurry either, because its roll call finds any cluster. Client instances that search are as
+ * many. */
+static unsigned crowd_pause_ms(const seeker_t *self) {
+    const bool is_lowest = strcmp(self->settings.peers[0], self->settings.advertise) == 0;
+    if (!self->name.sampled || !(self->client.active || (self->formation && !is_lowest)))
+        return 0;
+    const unsigned pause_ms = (unsigned) peer_name_crowd_pause_ms(&self->name, self->raft);
+    /* The members may have only their stop-wait left, so a search must not take long. */
+    return self->client.active ? MIN_OF(pause_ms, PEER_NAME_LED_MS) : pause_ms;
+}
+
 static void contact_close(seeker_t *self, size_t peer) {
     if (self->contacts[peer].state != CONTACT_CLOSED)
         self->io.close(self->io.hint, peer);
@@ -154,7 +167,7 @@ static bool contact_probe(seeker_t *self, size_t peer, uint64_t now_ms) {
     contact_close(self, peer);
     if (rc == 0)
         return true;
-    contact->deadline_ms = now_ms + REFUSED_PAUSE_MS;
+    contact->deadline_ms = now_ms + MAX_OF(REFUSED_PAUSE_MS, crowd_pause_ms(self) / 4);
     contact->tried = true;
     handshake_verdict_t verdict = contact->link.handshake.verdict;
     if (self->formation && verdict && verdict != contact->logged) {
@@ -310,7 +323,7 @@ static void request_send(seeker_t *self, size_t peer, uint64_t now_ms) {
     if (!request.failed &&
         self->io.send(self->io.hint, peer, (slice_t){request.data, request.size})) {
         contact->state = next;
-        contact->deadline_ms = now_ms + RESPONSE_MS;
+        contact->deadline_ms = now_ms + MAX_OF(RESPONSE_MS, crowd_pause_ms(self));
     }
     buffer_free(&request);
 }
@@ -347,14 +360,22 @@ static bool contact_is_spent(const seeker_t *self, size_t peer) {
     return !contact->is_new && !contact->lacks_node && !contact->rivalries;
 }
 
+static unsigned large_pause_ms(const seeker_t *self, size_t peer) {
+    const unsigned crowd_ms = crowd_pause_ms(self);
+    return contact_is_spent(self, peer) ? MAX_OF(SAMPLE_PAUSE_MS, crowd_ms)
+                                        : MAX_OF(LARGE_PAUSE_MS, crowd_ms / 4);
+}
+
 /* The pause after a response. */
 static unsigned pause_ms(const seeker_t *self, size_t peer) {
+    if (self->client.active && !self->client.room && contact_is_spent(self, peer))
+        return large_pause_ms(self, peer);
     if (self->client.active)
         return self->client.room ? 0 : CLIENT_INSTANCE_PAUSE_MS;
     if (self->formation && formation_hurries(self->formation, peer))
         return SEEKER_HURRIED_MS;
     if (self->formation && self->name.sampled)
-        return contact_is_spent(self, peer) ? SAMPLE_PAUSE_MS : LARGE_PAUSE_MS;
+        return large_pause_ms(self, peer);
     if (calls_roll(self) && peer_name_roll_needs(&self->name, peer) &&
         !self->contacts[peer].rivalries && !self->contacts[peer].lacks_node)
         return SEEKER_HURRIED_MS;
