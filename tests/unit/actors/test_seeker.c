@@ -599,6 +599,17 @@ static void a_node_between_two_clusters_is_no_client_instance(void **state) {
     assert_false(raft_actor_is_client(f->raft));
 }
 
+/* They keep it from bootstrapping an empty store after a restart. */
+static void a_client_instance_stores_the_voters(void **state) {
+    embedded = true;
+    fixture_t *f = *state = node_start(3, "app:1", nullptr);
+    storage_is_empty(f);
+    all_say(f, FOUR);
+    const message_t *format = fake_post_find(&f->post, MESSAGE_FORMAT);
+    assert_non_null(format);
+    assert_int_equal(message_config(format)->count, 3);
+}
+
 static void a_draxd_only_waits_for_room(void **state) {
     fixture_t *f = *state = node_start(3, "app:1", nullptr);
     storage_is_empty(f);
@@ -630,6 +641,7 @@ int main(void) {
         OWN_NODE(a_new_client_instance_waits_while_the_members_copy),
         OWN_NODE(a_client_instance_searches_and_never_changes_its_cluster),
         OWN_NODE(a_node_between_two_clusters_is_no_client_instance),
+        OWN_NODE(a_client_instance_stores_the_voters),
         OWN_NODE(a_draxd_only_waits_for_room),
         OWN_NODE(a_new_node_joins_through_one_peer_at_a_time),
         OWN_NODE(a_renewed_connection_takes_the_next_address_of_a_name),
