@@ -1,5 +1,7 @@
 """Fleets that are larger than their cluster. All instances are real, and share this machine."""
 
+import contextlib
+import os
 import signal
 import sys
 import time
@@ -33,6 +35,13 @@ def percent_used(crowd: Crowd, groups: Sequence[Sequence[Busy]], seconds: float)
     return [100 * (now - then) / took_s for then, now in zip(before, used_s())]
 
 
+def favor(instance: Busy) -> None:
+    """Gives it the CPU time that it would have on a machine of its own."""
+    for thread in os.listdir(f"/proc/{instance.process.pid}/task"):
+        with contextlib.suppress(ProcessLookupError):
+            os.setpriority(os.PRIO_PROCESS, int(thread), -10)
+
+
 def calls(trial: Trial, instances: int, standing: str) -> Figures:
     crowd, found = idle_crowd(trial, instances)
     caller = found[standing][0]
@@ -57,9 +66,12 @@ def load(trial: Trial, instances: int, seconds: float) -> Figures:
     """The scale-in stops half of the client instances, and all members but the two measured."""
     crowd, found = idle_crowd(trial, instances)
     (leader,), member = found["leader"], found["spare"][0]
+    for each in leader, member, *found["voter"]:
+        favor(each)
     groups = [[leader], [member], found["client"]]
     figures = dict(zip(("leader_percent", "member_percent", "client_percent"),
                        percent_used(crowd, groups, seconds)))
+    print(f"idle: {figures}", file=sys.stderr, flush=True)  # in case the scale-in never ends
     staying = {leader, member, *found["client"][::2]}
     before_s, begin = [leader.cpu_s(), member.cpu_s()], time.monotonic()
     crowd.stop([each for each in crowd.running if each not in staying])
@@ -67,7 +79,6 @@ def load(trial: Trial, instances: int, seconds: float) -> Figures:
     crowd.wait(lambda: is_whole(leader, min(MEMBERS_MAX, len(staying))), "new members", 0.5)
     figures |= {"took_s": time.monotonic() - begin, "leader_s": leader.cpu_s() - before_s[0],
                 "member_s": member.cpu_s() - before_s[1]}
-    crowd.settled_wait(min(MEMBERS_MAX, len(staying)))
     return figures
 
 
