@@ -7,6 +7,7 @@ Owns: dnsmasq, the instances and their files. Must not know: what the instances 
 """
 
 import contextlib
+import functools
 import json
 import os
 import shutil
@@ -26,9 +27,8 @@ from wire import Client
 NETWORK = "10.66"
 PATIENCE_S = 240  # only keeps a failing test from hanging
 STATUS_S = 30
-# Each instance is killed with this program, and asks only its name server. That server would get
-# next to no time if it had the same priority as each of their thousands of threads.
-WRAPPER = ["nice", "-n", "14", "setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "sh", "-c",
+# Each instance is killed with this program, and asks only its name server.
+WRAPPER = ["setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "sh", "-c",
            'mount --bind "$0" /etc/resolv.conf && exec "$@"']
 T = TypeVar("T")
 
@@ -132,7 +132,10 @@ class Crowd:
         return bool(int(status.split("SigCgt:")[1].split()[0], 16) >> (signal.SIGHUP - 1) & 1)
 
     def resolving(self, command: Sequence[str]) -> list[str]:
-        return [*WRAPPER, f"{self.folder}/resolv.conf", *command]
+        """The name server would get next to no time beside thousands of threads of its own
+        priority. But a few instances must not give way to other tests."""
+        niceness = min(len(self.all) // 14, 14)
+        return ["nice", "-n", str(niceness), *WRAPPER, f"{self.folder}/resolv.conf", *command]
 
     def start(self, count: int, command: Sequence[str] = ()) -> list[Busy]:
         """The name lists them at once, as a headless Service with publishNotReadyAddresses does."""
@@ -183,7 +186,11 @@ class Crowd:
     def served_wait(self, instances: Sequence[Busy]) -> None:
         """Waits until each has had a write acknowledged."""
         for each in instances:
-            self.wait(lambda each=each: each.said("wrote"), f"{each.addr}")  # type: ignore[misc]
+            try:
+                self.wait(functools.partial(each.said, "wrote"), f"a write at {each.addr}")
+            except AssertionError as error:
+                error.add_note(each.out.read_text()[-1000:] + each.log.read_text()[-4000:])
+                raise
 
     def stopped_wait(self) -> None:
         self.wait(lambda: not self.stopping, "the end of the stopping instances")

@@ -3,7 +3,7 @@
  *   busy PAUSE_MS SETTING=VALUE...
  *
  * After each pause, it writes a new key, and now and then holds a lock for a moment. With a pause
- * of 0, it makes one call and is then idle. SIGUSR1 makes it measure its calls. It prints these
+ * of 0, it is idle after one write. SIGUSR1 makes it measure its calls. It prints these
  * lines, whose times are microseconds of CLOCK_MONOTONIC:
  *
  *   ready | wrote KEY | failed DETAIL | held TOKEN FROM UNTIL | measured PUT_P50 GET_P50
@@ -58,16 +58,17 @@ static void node_start(char **settings) {
     check(drax_thread_start(store, DRAX_THREAD_DRIVES));
 }
 
-static void key_write(unsigned number) {
+static bool key_write(unsigned number) {
     char key[64];
     const int size =
         snprintf(key, sizeof key, "written/%" PRIu64 "/%d/%u", now_us(), getpid(), number);
     if (drax_put(store, key, (size_t) size, DRAX_TEXT("x"), nullptr, nullptr) == 0) {
         printf("wrote %s\n", key);
-        return;
+        return true;
     }
     drax_error_detail(store, detail, sizeof detail);
     printf("failed %s\n", detail);
+    return false;
 }
 
 /* It was certainly held from the first time to the second if it is still held afterwards. */
@@ -118,7 +119,8 @@ int main(int argc, char **argv) {
     node_start(argv + 2);
     check(drax_lock_new(store, DRAX_TEXT("lock"), LOCK_TTL_MS, nullptr, 0, &lock));
     puts("ready");
-    key_write(0);
+    while (!key_write(0))
+        (void) sleep(1);
     for (unsigned number = 1;; number++) { /* until SIGTERM, which the library handles */
         const int got = sigtimedwait(&measure, nullptr, pause_ms ? &pause : nullptr);
         if (got == SIGUSR1)
