@@ -335,8 +335,12 @@ FLEETS = [
     Row("fleet", fleets.changes, {"instances": 5, "rate": 100, "count": 10}, [
         Line("failed_calls", "a rolling deploy: failed puts"),
         Line("wait_us", "a rolling deploy: slowest put", 250_000, 10_000, True),
+        Line("stop_s", "a rolling deploy: the stop of one instance", 1, 0.1, True),
         Line("replaced_s", "kill -9 of a voter, until three voters answer again", 3, 1, True),
         Line("ready_s", "start of a new instance, until it is ready", 2, 0.3, True)], etcd=False),
+    Row("renewal", fleets.renewal, {"instances": 5, "rate": 100, "count": 10}, [
+        Line("renewed_s", "all instances replaced at once, until the new ones serve the data", 10,
+             2, True)], etcd=False),
     Row("spares", fleets.spares, {"members": 9, "seconds": 3}, [
         Line("p50_us", "a single put with {members} members instead of 3, p50", 1.3, 1.1),
     ], etcd=False, base={"members": 3}),
@@ -395,7 +399,7 @@ ROWS = {row.name: row for row in (
     KUBERNETES + CONDITIONS + WRITTEN + NATIVE + LONG + STORAGE + CALLS + REPLICAS + WORKERS
     + [COUNTERS] + FLEETS + LARGE + SINGLE)}
 ALIASES = {"kubernetes": "apiserver"}
-OWN_BUILD_ONLY = ("embedded", "fleet", "guard", "counters", "thousand",
+OWN_BUILD_ONLY = ("embedded", "fleet", "renewal", "guard", "counters", "thousand",
                   *(row.name for row in CALLS + REPLICAS + WORKERS + LARGE))
 
 # What the suite `tenfold` changes in a row's plan. A node accepts at most 65,536 watches.

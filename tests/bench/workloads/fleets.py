@@ -65,14 +65,38 @@ class Loaded:
         self.writers[new] = self.trial.own(Writer(new, self.rate))
         return took_s
 
-    def deploy(self, count: int) -> None:
-        """Replaces `count` instances, the oldest first."""
-        for _ in range(count):
-            self.add()
-            old = self.fleet.running[0]
-            self.writers[old].close()
-            self.fleet.stop([old])
-            self.fleet.stopped_wait()
+    def oldest_replace(self) -> float:
+        """One step of a rolling deploy. Returns the time that the old instance takes to stop."""
+        self.add()
+        old = self.fleet.running[0]
+        self.writers[old].close()
+        begin = time.monotonic()
+        self.fleet.stop([old])
+        self.fleet.wait(lambda: not self.fleet.stopping, "the old instance to end", POLL_S)
+        return time.monotonic() - begin
+
+    def all_replace(self) -> float:
+        """Returns the time until every new instance has read what an old one wrote last."""
+        self.fleet.settled_wait()
+        old = self.fleet.running
+        for writer in self.writers.values():
+            writer.close()
+        with old[0].connect() as connection:
+            connection.call("put", "last", old[0].name, timeout=PATIENCE_S)
+        begin = time.monotonic()
+        self.fleet.stop(old)
+        for new in self.fleet.launch([self.fleet.create("python") for _ in old]):
+            self.fleet.wait(new.probe, "a new instance to be ready", POLL_S)
+            with new.connect() as connection:
+                value = connection.call("get", "last", timeout=PATIENCE_S)["value"]
+            assert value == old[0].name.encode(), value
+        took_s = time.monotonic() - begin
+        self.fleet.stopped_wait()
+        for each in old:
+            self.fleet.delete(each)
+        self.writers = {each: self.trial.own(Writer(each, self.rate))
+                        for each in self.fleet.running}
+        return took_s
 
     def voter_kill(self, leader: bool) -> float:
         """Returns the time until all voters answer again."""
@@ -89,13 +113,19 @@ class Loaded:
 def changes(trial: Trial, instances: int, rate: float, count: int) -> Figures:
     """Each time is the worst of `count` tries. A call that fails in the deploy fails the run."""
     loaded = Loaded(trial, instances, rate)
-    loaded.deploy(count)
+    stop_s = max(loaded.oldest_replace() for _ in range(count))
     failed = sum(writer.failed for writer in loaded.writers.values())
     wait_s = max(writer.longest_s for writer in loaded.writers.values())
     tries = [(loaded.voter_kill(leader=turn % 2 == 0), loaded.add()) for turn in range(count)]
     replaced_s, ready_s = (max(times) for times in zip(*tries))
-    return {"failed": failed, "failed_calls": failed, "wait_us": wait_s * 1e6,
+    return {"failed": failed, "failed_calls": failed, "wait_us": wait_s * 1e6, "stop_s": stop_s,
             "replaced_s": replaced_s, "ready_s": ready_s}
+
+
+def renewal(trial: Trial, instances: int, rate: float, count: int) -> Figures:
+    """The worst of `count` tries."""
+    loaded = Loaded(trial, instances, rate)
+    return {"renewed_s": max(loaded.all_replace() for _ in range(count))}
 
 
 def spares(trial: Trial, members: int, seconds: float) -> Figures:
