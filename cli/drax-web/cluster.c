@@ -1,7 +1,8 @@
 /* cluster.c: serves /api/cluster, the report of collector.h with the fields "verdict", "backup",
- * "findings" and "changes", and "obstacle" while the node is outside its cluster. A member that is not
- * healthy has the reason in "unhealthy", and a learner has its state in "learner". The report is
- * cached, so the members are queried at most five times a second, however many browsers are open.
+ * "findings" and "changes", and "obstacle" while the node is outside its cluster. A member that is
+ * not healthy has the reason in "unhealthy", and a learner has its state in "learner". The report
+ * is cached, so the members are queried at most five times a second, however many browsers are
+ * open.
  */
 #include <string.h>
 #include <time.h>
