@@ -249,10 +249,11 @@ const drax_field_t *discovery_status(drax_t *self, connection_t *connection,
     return connection_is_inproc(connection) ? nullptr : status;
 }
 
-/* Behind the same name or proxy, the next connection may reach a member. */
+/* Behind the same name or proxy, the next connection may reach a member. A client that learns the
+ * members first awaits the refusal of its call, whose outcome would otherwise be unknown. */
 bool discovery_moves_on(drax_t *self, connection_t *connection) {
     for (const call_t *call = self->pending.first; call; call = call->next)
-        if (call->given_only)
+        if (call->given_only || (call->on == connection && learns(self)))
             return false;
     if (is_own_node(self, connection))
         return false;
