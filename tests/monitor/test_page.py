@@ -234,6 +234,8 @@ class Page(DraxTestCase):
         first, *others = self.all.nodes
         token = first.call("lock", "config/job", ttl_ms=600000)["token"]
         self.addCleanup(first.call, "unlock", "config/job", token)
+        self.click("Locks")
+        self.shows("#held a", "config/job")  # the last waiter of another test may still have one
         self.shows("#old")
         self.browser.get("about:blank")
         self.addCleanup(self.all.leader)
