@@ -109,8 +109,9 @@ class ClientInstances(CrowdTestCase):
             printed = subprocess.check_output(self.crowd.resolving([f"{BIN}/drax-cli", *words]),
                                               env=os.environ | {"DRAX_DISCOVERY": discovery})
             self.assertEqual(printed.strip(), b"x")
-        words = "--endpoints", f"{user},{instance.addr}", "--timeout", "60s", "put", "first", "y"
-        self.assertIn("PERMISSION_DENIED", cli_run(*words)[2])  # and not an unknown outcome
+        error = cli_run("--endpoints", f"{user},{instance.addr}", "--timeout", "60s",
+                        "put", "first", "y")[2]
+        self.assertIn("PERMISSION_DENIED", error)  # and not an unknown outcome
 
     def unreadable_secret_check(self, instance: Busy) -> None:
         """A program may have dropped its rights. Its node still has the secret."""
