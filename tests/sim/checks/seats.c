@@ -106,6 +106,8 @@ static void copy_admit(world_t *self, const raft_actor_t *leader) {
     const raft_actor_t *copy = world_raft(self, slot);
     if (!copy || !copy->core) /* it has been rejected, and takes no part until it restarts */
         return;
+    if (raft_clone_boot(leader->core, member->id) == raft_actor_boot(copy))
+        return; /* the leader has heard both at once, and rejects it although it calls it */
     world_trace(self, "the copy n%u returns in the place of its original", slot);
     self->counts.copies_returned++;
     for (unsigned other = 0; other < WORLD_SLOTS; other++) {
