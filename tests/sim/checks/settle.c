@@ -110,6 +110,18 @@ static void ghosts_remove(world_t *self) {
     }
 }
 
+/* A request that has timed out can remove a member after a later one was refused. */
+static void removed_take_away(world_t *self) {
+    const unsigned leader = operator_leader(self);
+    if (leader == WORLD_SLOTS || operator_busy(self) || self->schedule->voters)
+        return;
+    const config_t *config = raft_config_committed(world_raft(self, leader)->core);
+    for (machine_t *each = self->machines; each < self->machines + WORLD_SLOTS; each++)
+        if (each->inhabited && !each->removed && each->doomed && each->doomed == each->node &&
+            !config_member(config, each->node))
+            machine_leave(each);
+}
+
 /* Nobody knows of such a node, so its operator restarts it with a current --peer list. */
 static void stranded_restart(world_t *self) {
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
@@ -322,6 +334,7 @@ static void settle_step(void *hint, uint64_t argument) {
     (void) argument;
     leader_await(self);
     ghosts_remove(world);
+    removed_take_away(world);
     stranded_restart(world);
     if (world->schedule->voters)
         setting_give(world);

@@ -289,6 +289,8 @@ static void task_received(void *hint, uint64_t connection, slice_t payload) {
     if (self->kind == TASK_REMOVE)
         world_trace(self->world, "the operator's removal of n%u: %s", self->slot,
                     answer.ok ? "done" : answer.code);
+    if (self->kind == TASK_REMOVE && task_machine(self) && strcmp(answer.code, "TIMEOUT") == 0)
+        task_machine(self)->doomed = self->id;
     bool refused = strcmp(answer.code, "INVALID_ARGUMENT") == 0;
     bool gone = refused && member_gone(self->world, self->id);
     if (self->kind == TASK_UPGRADE) /* a node may still be of the release before */

@@ -165,6 +165,7 @@ typedef struct machine {
     unsigned moves;     /* to other addresses */
     uint64_t node;      /* its id; 0: not known, or none */
     bool removed;       /* its removal is committed, and it still runs */
+    uint64_t doomed;    /* the member whose removal got TIMEOUT, and so may still happen; 0: none */
     uint64_t linger_us; /* for so long after its removal; 0: it is taken away at once */
     uint64_t cluster;   /* that its disk is of; 0: none */
     uint32_t voters;    /* its settings, since its last start */
