@@ -112,9 +112,9 @@ SECTIONS = [
     Section("Python's workers, beside Redis", ["workers", "workers_incr"], """
         Each worker is a process that opens one store with `shared=True`, as under gunicorn. The
         node runs in a process that makes no calls, and has 1,000 values of 256 bytes. Redis is
-        called with redis-py through a Unix socket, and has `appendfsync always`, so both stores
-        sync every write. Neither is replicated. Redis's list is an `MGET`, and a read from
-        `db.cache` is compared with its get."""),
+        called with redis-py and hiredis through a Unix socket, and has `appendfsync always`, so
+        both stores sync every write. Neither is replicated. Redis's list is an `MGET`, and a read
+        from `db.cache` is compared with its get."""),
     Section("Fleets", ["fleet", "spares"], """
         {instances} instances of a Python application embed a node with `voters 3`, a cluster secret
         and one host name, and together make {rate} puts a second. A deploy replaces {count}
