@@ -174,7 +174,7 @@ class TestWords(unittest.TestCase):
         """A command counts once for each machine, and so does a step that is only described."""
         section = page_text("docs/PRODUCTION.md").split("\n## ")[1]
         count = 0
-        for part in re.split(r"^\*\*\d+\. ", section, flags=re.M)[1:]:
+        for part in re.split(r"^### \d+\. ", section, flags=re.M)[1:]:
             blocks = [block for block in page_blocks(part) if block.language == "console"]
             steps = [step for block in blocks for step in transcript_steps(block.text)]
             count += not steps
