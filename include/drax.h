@@ -1258,6 +1258,12 @@ DRAX_API int drax_future_call(drax_t *self, const char *method, drax_request_kin
                               uint64_t wait_ms, drax_future_t **out, drax_item_t *result,
                               size_t capacity);
 
+/* As drax_future_call for a get, but it copies the value to `value`, and returns its size.
+ * DRAX_ERR_FULL: there is no outcome yet, or the value exceeds `capacity`, so poll *out. */
+DRAX_API int drax_future_get(drax_t *self, const char *key, size_t key_size,
+                             const drax_item_t *options, uint64_t wait_ms, drax_future_t **out,
+                             char *value, size_t capacity);
+
 #ifdef __cplusplus
 }
 #endif

@@ -119,3 +119,22 @@ int drax_future_call(drax_t *self, const char *method, drax_request_kind_t kind,
     future_request(*out, &request, &chosen, wait_ms > 0);
     return drax_future_wait(*out, wait_ms, result, capacity);
 }
+
+int drax_future_get(drax_t *self, const char *key, size_t key_size, const drax_item_t *options,
+                    uint64_t wait_ms, drax_future_t **out, char *value, size_t capacity) {
+    const drax_item_t params[] = {{.kind = DRAX_FIELD_ARRAY, .number = 1},
+                                  {.kind = DRAX_FIELD_BYTES, .number = key_size, .bytes = key}};
+    int outcome = drax_future_call(self, "get", DRAX_READ, params, options, wait_ms, out, NULL, 0);
+    const drax_result_t *result;
+    if (outcome == 0)
+        outcome = drax_future_poll(*out, &result);
+    if (outcome != 0)
+        return outcome == DRAX_FUTURE_PENDING ? DRAX_ERR_FULL : outcome;
+    size_t size;
+    const void *found = drax_result_value(result, &size);
+    if (size > capacity)
+        return DRAX_ERR_FULL;
+    if (size > 0)
+        memcpy(value, found, size);
+    return (int) size;
+}

@@ -26,7 +26,7 @@ from ._native import Kind, ffi, lib, text_of
 from ._node import AnyNode, EmbeddedNode, SharedNode
 from ._sleep import brief_wait_ms, now
 from ._values import Result, Text, encode, keys_needed, milliseconds, names_text
-from .errors import Closed, Error, Interrupted, KeyNotFound, Timeout, Unavailable, Usage
+from .errors import Closed, Error, Full, Interrupted, KeyNotFound, Timeout, Unavailable, Usage
 
 T = TypeVar("T")
 
@@ -42,7 +42,7 @@ _FUTURE_CALLBACK = lib.drax_future_callback()
 
 
 class Direct(enum.Enum):
-    """Why a direct get has no result."""
+    """Why a get has no value."""
 
     WOULD_WAIT = enum.auto()
     ABSENT = enum.auto()
@@ -186,11 +186,8 @@ class Engine:
         **options: Any,
     ) -> Steps[Result]:
         timeout_ms = self._timeout_ms if timeout is None else milliseconds(timeout, "timeout")
-        if self.closed or not self._served == self._process == os.getpid():
-            yield from self.start_wait()
-            self.enter()
-        if isinstance(self._node, SharedNode):
-            self._node.check_failure()  # another store may be listening in its directory
+        if not self._may_send():
+            yield from self._send_wait()
         options["timeout_ms"] = timeout_ms
         try:
             with Future(self, Handle(_native.FUTURE, self.client)) as future:
@@ -203,6 +200,48 @@ class Engine:
         except KeyNotFound as error:
             error.args = (f"{error}: {names_text(keys_needed(method, params))}",)
             raise
+
+    def get(
+        self, key: bytes, stale: bool, revision: int | None, timeout: float | None
+    ) -> Steps[bytes | Direct]:
+        """As `call` for a get's value, with half of the work in Python if it arrives at once."""
+        timeout_ms = self._timeout_ms if timeout is None else milliseconds(timeout, "timeout")
+        if not self._may_send():
+            yield from self._send_wait()
+        chosen = _native.option_items(
+            ("stale", stale), ("revision", revision), ("timeout_ms", timeout_ms)
+        )
+        handle, room = Handle(_native.FUTURE, self.client), _native.new(_native.VALUE)
+        request = key, len(key), chosen.array, brief_wait_ms(), handle.out, room, len(room)
+        try:
+            size = handle.wait(self.client, lib.drax_future_get, *request)
+            if size >= 0:
+                return _native.unpack(room, size)
+            if size == KeyNotFound.code:
+                return Direct.ABSENT
+            if size != Full.code:
+                self.check(size)
+            handle.address, future = handle.out[0], Future(self, handle)
+            return (future.poll() or (yield from self._outcome(future, timeout_ms / 1000)))["value"]
+        except KeyNotFound:
+            return Direct.ABSENT
+        except (Timeout, Unavailable) as error:
+            raise (yield from self.explained(error))
+        finally:
+            handle.close()
+
+    def _may_send(self) -> bool:
+        """False before this process's first call. Raises a shared node's failure."""
+        if self.closed or not self._served == self._process == os.getpid():
+            return False
+        if isinstance(self._node, SharedNode):
+            self._node.check_failure()  # another store may be listening in its directory
+        return True
+
+    def _send_wait(self) -> Steps[None]:
+        while not self._may_send():
+            yield from self.start_wait()
+            self.enter()
 
     def send(self, call: Steps[Result]) -> None:
         """Starts a `call` whose outcome nobody needs. It is kept, because dropping cancels it."""

@@ -31,7 +31,7 @@ ffi: Any = cffi.FFI()
 ffi.cdef((_HERE / "libdrax.cdef").read_text(encoding="ascii"))
 # The same functions as ffi's, without their wrappers in Python, for the path of each request.
 _plain: Any = _cffi_backend.FFI()
-new, _unpack, _from_buffer = _plain.new, _plain.unpack, _plain.from_buffer
+new, unpack, _from_buffer = _plain.new, _plain.unpack, _plain.from_buffer
 _new_uncleared = _plain.new_allocator(should_clear_after_alloc=False)
 
 FOREVER = 2**64 - 1
@@ -43,6 +43,7 @@ _CHARS = ffi.typeof("char[]")
 _ITEMS = ffi.typeof("drax_item_t[]")
 _COLUMN_BYTES = 1 << 16  # a larger column takes another call
 RESULT_ITEMS = 21  # a map of ten fields; a larger one takes another call
+VALUE = ffi.typeof("char[4096]")  # a larger value takes another call
 CHANGES = ffi.typeof("drax_changes_t **")
 COUNTER = ffi.typeof("uint64_t *")
 EVENT = ffi.typeof("drax_event_t *")
@@ -241,14 +242,14 @@ def _pairs(field: Any, count: int) -> list[Pair]:
 
     def integers(name: bytes) -> list[Any]:
         found = lib.drax_field_column(field, name, numbers, ffi.NULL)
-        return _unpack(numbers, count) if found else absent
+        return unpack(numbers, count) if found else absent
 
     def strings(name: bytes, capacity: int = _COLUMN_BYTES) -> tuple[bytes, list[int]]:
         joined = _new_uncleared(_CHARS, capacity)
         size = lib.drax_field_column_copy(field, name, numbers, joined, capacity)
         if size > capacity:
             return strings(name, size)
-        return _unpack(joined, size), _unpack(numbers, count)
+        return unpack(joined, size), unpack(numbers, count)
 
     names, sizes = strings(b"key")
     if names.isascii():
@@ -271,7 +272,7 @@ def items_new(count: int = RESULT_ITEMS) -> Any:
 def _item_value(item: Any, name: str = "") -> Any:
     kind, number = item.kind, item.number
     if kind == _BYTES:
-        data = _unpack(item.bytes, number) if number else b""
+        data = unpack(item.bytes, number) if number else b""
         return data if name == "value" else data.decode("utf-8", "surrogateescape")
     if kind == _INTEGER:
         return number
@@ -294,7 +295,7 @@ def items_value(items: Any) -> Any:
     found = {}
     for at in range(1, end, 2):
         label, item = items[at], items[at + 1]
-        name = _unpack(label.bytes, label.number).decode("utf-8", "surrogateescape")
+        name = unpack(label.bytes, label.number).decode("utf-8", "surrogateescape")
         found[name] = item.number if item.kind == _INTEGER else _item_value(item, name)
     return found
 

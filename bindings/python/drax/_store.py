@@ -143,15 +143,14 @@ def get(
 
     `revision`: reads the key as it was then. Raises Compacted if the node no longer knows that.
     """
-    try:
-        if self._engine.has_direct_gets and revision is None:
-            attempt = lib.drax_get_try
-            value = yield from self._engine.get_direct(attempt, key, stale, timeout, result_value)
-            if value is not Direct.WOULD_WAIT:
-                return default if value is Direct.ABSENT else value
-        return (yield from _get_request(self, key, stale, False, revision, timeout))["value"]
-    except KeyNotFound:
-        return default
+    engine = self._engine
+    value: bytes | Direct = Direct.WOULD_WAIT
+    if engine.has_direct_gets and revision is None:
+        value = yield from engine.get_direct(lib.drax_get_try, key, stale, timeout, result_value)
+    if value is Direct.WOULD_WAIT:
+        revision = optional(revision, "revision")
+        value = yield from engine.get(encode(key), bool(stale), revision, timeout)
+    return value if isinstance(value, bytes) else default
 
 
 def pair(
@@ -171,14 +170,8 @@ def pair(
             raise KeyNotFound(f"there is no such key: {names_text([encode(key)])}")
         if found is not Direct.WOULD_WAIT:
             return found
-    return pair_of((yield from _get_request(self, key, stale, full, revision, timeout)))
-
-
-def _get_request(
-    self: Store, key: Text, stale: bool, full: bool, revision: int | None, timeout: float | None
-) -> Steps[Result]:
     options = {"stale": bool(stale), "full": bool(full), "revision": optional(revision, "revision")}
-    return _read(self, "get", key, timeout=timeout, **options)
+    return pair_of((yield from _read(self, "get", key, timeout=timeout, **options)))
 
 
 def exists(

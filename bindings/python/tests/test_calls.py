@@ -2,6 +2,7 @@
 other threads are waiting for it."""
 
 import asyncio
+import os
 import signal
 import subprocess
 import sys
@@ -76,6 +77,20 @@ class Calls(unittest.TestCase):
             printed = subprocess.check_output(command, text=True, timeout=3 * PATIENCE_S)
         # A txn has a list of results. The last two are the main thread's, and a cache's.
         self.assertEqual(printed.split(), ["2", "2", "2", "3", "2", "0"])
+
+    def test_a_get_is_the_same_whether_or_not_its_value_is_copied_at_once(self) -> None:
+        node = self.enterContext(drax.local(timeout=PATIENCE_S))
+        db = self.enterContext(drax.connect(node.endpoints, timeout=PATIENCE_S))
+        room = _native.ffi.sizeof(_native.VALUE)
+        values = {f"k{size}": os.urandom(size) for size in (0, 1, room - 1, room, room + 1)}
+        index = min(db.put(key, value) for key, value in values.items())
+        for wait_ms in 0, 1000 * PATIENCE_S:
+            with self.subTest(wait_ms), mock.patch.object(_sleep, "BRIEF_WAIT_MS", wait_ms):
+                self.assertEqual({key: db.get(key, b"default") for key in values}, values)
+                self.assertEqual(db.get("missing", b"default"), b"default")
+                self.assertIsNone(db.get("k1", revision=index))
+                self.assertRaises(drax.Error, db.get, "k" * 5000)
+        self.assertEqual(db._engine.client._uses, set())
 
     def test_a_response_may_come_after_the_brief_wait(self) -> None:
         db = self.enterContext(drax.local(timeout=PATIENCE_S))
