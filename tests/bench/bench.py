@@ -16,14 +16,14 @@ A suite is a selection of the rows in tests/bench/rows.py:
   thousand     the members' load with 1,000 instances, idle and in a scale-in; likewise
   workers      the workers of a Python web server beside Redis, and the cost of spares
   counters     `incr` and locks, beside puts and beside Redis
-  published    all rows of docs/PERFORMANCE.md; needs root
+  published    the rows of docs/PERFORMANCE.md, in about 12 minutes; needs root and dnsmasq
   soak         two hours of mixed load: do latency, memory and disk space level off?
   guard        instructions, system calls and syncs per request, beside the recorded counts
   tenfold      Drax at ten times the size (45 GB of disk), beside the normal size as `base`
   against DIR  this build, beside the draxd and drax-cli in DIR as `base`
 
 --write also updates the manual, which shows only the published rows, and only as measured without
---scale, --seconds, --keys and --beside.
+--scale, --seconds, --keys and --beside. It refuses a checkout with uncommitted changes to the code.
 
 The exit code is 1 if a row or a request failed. With `against`, it is also 1 if a figure is worse
 by more than 3%, and by more than the rounds of the other build differ.
@@ -45,14 +45,15 @@ from typing import NamedTuple
 
 import hardware
 import load
+import methods
 import report
 import results
 import rows
 import tools
 from harness import BIN
+from published import PUBLISHED
 from results import TOP, Record, Results
 from row import Plan, Row, is_duration, scaled
-from sections import PUBLISHED
 from store import Trial
 from workloads import calls
 
@@ -243,12 +244,20 @@ def show(found: Results, options: Namespace) -> bool:
             entry.stores["recorded"] = counts[entry.line.figure]
     if options.suite != "tenfold":
         columns = columns | (report.REGRESSION if options.suite == "against" else report.GOALS)
-    print(f"{report.table(shown, columns)}\n\n{report.caption(found)}")
+    print(report.table(shown, columns), report.caption(found), report.paragraph(methods.LEGEND),
+          report.paragraph(methods.GENERAL), *report.methods(found), sep="\n\n")
     return options.suite == "against" and any(entry.regressed() for entry in shown)
+
+
+def commit_require(commit: str) -> None:
+    if not results.is_commit(commit):
+        sys.exit(f"bench: --write records only the figures of a commit, and not those of {commit}. "
+                 "Commit your changes, and then measure.")
 
 
 def publish(found: Results, options: Namespace) -> None:
     for record in found.values():
+        commit_require(record["commit"])
         del record["samples"]
     results.update(results.RECORDED, {key_of(name, options): found[name] for name in found})
     recorded = results.read(results.RECORDED)
@@ -263,6 +272,8 @@ def main(argv: list[str]) -> int:
         found = {row.name: saved[key] for row in options.rows
                  if (key := key_of(row.name, options)) in saved}
     else:
+        if options.write:
+            commit_require(results.commit())  # before the time is spent
         found = measure(options)
     if missing := [row.name for row in options.rows if row.name not in found]:
         say(f"no figures for {', '.join(missing)}")

@@ -1,23 +1,26 @@
 """Renders results as Markdown: for the terminal, for docs/PERFORMANCE.md and for README.md.
 
-A figure that was not measured is left out, and so is a section without figures.
+A figure that was not measured is left out.
 """
 
+import math
 import re
 import textwrap
 from collections import defaultdict
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import NamedTuple
 
+from methods import GENERAL, METHODS
+from published import CHOICES, COMPARED_ROWS, PUBLISHED, SECTIONS, Choice
 from results import TOP, Record, Results
 from row import Line
 from rows import ROWS
-from sections import HEADLINES, PUBLISHED, SECTIONS
 
 PAGE, README = TOP / "docs/PERFORMANCE.md", TOP / "README.md"
 # A ratio is to the first of these that a row has.
 COMPARED = ("base", "recorded", "etcd", "SQLite", "dqlite", "NATS", "Redis")
 TOLERATED = 0.03  # when two builds are compared
+EQUAL_WITHIN = 1.1  # two stores, in the manual
 THOUSANDS = {"us": (1000, "ms"), "/s": (10_000, "k/s")}  # the larger unit, and where it begins
 
 
@@ -34,10 +37,14 @@ class Entry(NamedTuple):
         return self.stores["drax"][1]
 
     @property
+    def rival(self) -> str:
+        """The store that Drax is compared with, or ""."""
+        return next((name for name in COMPARED if name in self.stores), "")
+
+    @property
     def other(self) -> float | None:
-        """The median that Drax is compared with."""
-        names = [name for name in COMPARED if name in self.stores]
-        return self.stores[names[0]][1] if names else None
+        """The rival's median."""
+        return self.stores[self.rival][1] if self.rival else None
 
     def loss(self) -> float:
         return 1 if self.other is None else self.line.loss(self.own, self.other)
@@ -47,11 +54,15 @@ class Entry(NamedTuple):
         least, median, most = self.stores["base"]
         return self.loss() > 1 and abs(self.own - median) > max(TOLERATED * median, most - least)
 
-    def headline(self) -> "Entry":
-        """With its title in the README, only the medians, and only for default settings."""
-        medians = {store: [figures[1]] * 3 for store, figures in self.stores.items()
-                   if store != "threads"}
-        return self._replace(title=HEADLINES[self.row, self.line.figure], stores=medians)
+    def winner(self) -> str:
+        loss = self.loss()
+        factor = max(loss, 1 / loss) if loss else math.inf
+        if factor < EQUAL_WITHIN:
+            return "about equal"
+        return f"{self.rival if loss > 1 else 'Drax'}, {factor:.{0 if factor >= 10 else 1}f}x"
+
+    def medians(self) -> "Entry":
+        return self._replace(stores={name: [each[1]] * 3 for name, each in self.stores.items()})
 
     def cell(self, store: str) -> str:
         if store not in self.stores:
@@ -90,17 +101,18 @@ GOALS: Columns = {
     "reached": lambda entry: entry.line.verdict(entry.own, entry.other),
 }
 REGRESSION: Columns = {"verdict": lambda entry: "WORSE" if entry.regressed() else "ok"}
+ALONE: Columns = {"Drax": lambda entry: entry.cell("drax")}
+BOTH: Columns = ALONE | {"the other store": lambda entry: entry.cell(entry.rival)}
 
 
 def digits(value: float) -> str:
     return f"{value:.{0 if value >= 100 else 1 if value >= 10 else 2}f}"
 
 
-def paragraph(text: str, indent: str = "") -> str:
+def paragraph(text: str) -> str:
     """Never breaks a line inside a link."""
     text = re.sub(r"\[.*?\]", lambda link: link[0].replace(" ", "\0"), " ".join(text.split()))
-    text = textwrap.fill(text, 100, subsequent_indent=indent, break_long_words=False,
-                         break_on_hyphens=False)
+    text = textwrap.fill(text, 100, break_long_words=False, break_on_hyphens=False)
     return text.replace("\0", " ")
 
 
@@ -124,34 +136,14 @@ def markdown(rows: list[list[str]]) -> str:
     return "\n".join([head, "|---" * len(rows[0]) + "|", *body])
 
 
-def table(shown: list[Entry], columns: Columns, corner: str = "work") -> str:
+def table(shown: list[Entry], columns: Columns) -> str:
     """`columns` follow those of the stores. An empty one is left out."""
     stores = list(dict.fromkeys(store for entry in shown for store in entry.stores))
     columns = {head: cell for head, cell in columns.items() if set(map(cell, shown)) != {"-"}}
-    rows = [[corner, *stores, *columns]]
+    rows = [["work", *stores, *columns]]
     rows += [[entry.title, *map(entry.cell, stores), *(cell(entry) for cell in columns.values())]
              for entry in shown]
     return markdown(rows)
-
-
-def grid(shown: list[Entry], corner: str) -> str:
-    """A table of Drax's figures, whose titles have the form "ROW with COLUMN"."""
-    cells: dict[str, dict[str, str]] = defaultdict(dict)
-    for entry in shown:
-        row, _, column = entry.title.partition(" with ")
-        cells[row][column] = entry.cell("drax")
-    columns = list(dict.fromkeys(column for own in cells.values() for column in own))
-    body = [[row, *(own.get(column, "-") for column in columns)] for row, own in cells.items()]
-    return markdown([[corner, *columns], *body])
-
-
-def abridged(shown: list[Entry]) -> Iterator[Entry]:
-    """Of adjacent titles "WORKLOAD: FIGURE", only the first names the workload."""
-    previous = ""
-    for entry in shown:
-        workload, _, figure = entry.title.partition(": ")
-        yield entry._replace(title=f"... {figure}") if figure and workload == previous else entry
-        previous = workload
 
 
 def listed(names: list[str]) -> str:
@@ -164,19 +156,42 @@ def compared_store(record: Record) -> str:
 
 
 def caption(results: Results) -> str:
-    """The hardware and the other store of a table, and which requests failed."""
+    """Where the figures come from, and which requests failed."""
     origins, remarks = defaultdict(list), []
     for name, record in results.items():
         rounds = "One round" if record["rounds"] == 1 else f"{record['rounds']} rounds"
-        other = compared_store(record)
-        against = f", against {other}" if other else ""
-        origins[f"{rounds} on {record['machine']}{against}"].append(name)
-        remarks.append(record.get("note", ""))
+        origins[f"{rounds} of commit {record['commit']} on {record['machine']}"].append(name)
         remarks += [f"In `{name}`, {count} requests to {store} failed."
                     for store, count in record["failed"].items() if count]
     sentences = [f"{listed(names)}: {origin}." if len(origins) > 1 else f"{origin}."
                  for origin, names in origins.items()]
+    if others := dict.fromkeys(filter(None, map(compared_store, results.values()))):
+        sentences.append(f"Compared with {', '.join(others)}; newer releases were not measured.")
     return paragraph(" ".join([*sentences, *remarks]))
+
+
+def methods(results: Results) -> list[str]:
+    """A paragraph for each row, without the texts that an earlier row has had."""
+    found, left = [], METHODS
+    for name, record in results.items():
+        own = [method for method in left if name in method.rows.split()]
+        left = [method for method in left if method not in own]
+        if own:
+            text = " ".join(method.text for method in own).format(**record["plan"])
+            found.append(paragraph(f"`{name}`: {text}"))
+    return found
+
+
+def choices(results: Results, wanted: list[Choice]) -> list[Entry]:
+    found = {(entry.row, entry.line.figure): entry
+             for entry in entries(chosen(results, COMPARED_ROWS))}
+    return [found[key]._replace(title=choice.title)
+            for choice in wanted if (key := (choice.row, choice.figure)) in found]
+
+
+def manual_table(shown: list[Entry], columns: Columns) -> str:
+    body = [[entry.title, *(cell(entry) for cell in columns.values())] for entry in shown]
+    return markdown([["work", *columns], *body])
 
 
 def replaced(text: str, pattern: str, parts: list[str]) -> str:
@@ -186,23 +201,19 @@ def replaced(text: str, pattern: str, parts: list[str]) -> str:
 
 
 def page(results: Results) -> str:
-    """PERFORMANCE.md, with new sections before "Method"."""
-    parts = []
-    for section in SECTIONS:
-        if own := chosen(results, section.rows):
-            text = paragraph(section.text.format(**next(iter(own.values()))["plan"]))
-            heading = f"{'#' * section.level} {section.heading}"
-            shown, corner = entries(own), f"work ({listed(list(own))})"
-            figures = (grid(shown, corner) if section.grid
-                       else table(list(abridged(shown)), RATIO, corner))
-            parts += [heading, text, figures, caption(own)]
-    return replaced(PAGE.read_text(encoding="utf-8"), r"^##+ .*?(?=^## Method)", parts)
+    """PERFORMANCE.md, with a new text from its first table up to "Slower on purpose"."""
+    parts = [manual_table(choices(results, CHOICES), BOTH | {"who does better": Entry.winner}),
+             caption(chosen(results, PUBLISHED)),
+             "## Method", paragraph(GENERAL), *methods(chosen(results, COMPARED_ROWS))]
+    for heading, names in SECTIONS.items():
+        own = chosen(results, names)
+        parts += [f"## {heading}", manual_table(entries(own), ALONE), *methods(own)]
+    return replaced(PAGE.read_text(encoding="utf-8"), r"^\| work \|.*?(?=^## Slower on)", parts)
 
 
 def readme(results: Results) -> str:
     """README.md, with a new table and a new paragraph under it."""
-    found = {(entry.row, entry.line.figure): entry for entry in entries(chosen(results, PUBLISHED))}
-    shown = [found[key].headline() for key in HEADLINES if key in found]
-    others = " and ".join(sorted({compared_store(results[entry.row]) for entry in shown}))
-    parts = [table(shown, {}), f"Drax is compared with {others}. Newer releases were not measured."]
+    shown = choices(results, [choice for choice in CHOICES if choice.in_readme])
+    parts = [manual_table([entry.medians() for entry in shown], BOTH),
+             caption(chosen(results, [entry.row for entry in shown]))]
     return replaced(README.read_text(encoding="utf-8"), r"^\| work \|.*?\n\n.*?\n\n", parts)

@@ -7,7 +7,6 @@ A file maps the name of a row to a record:
     plan, rounds                   the arguments of the row's function, and how often it ran
     figures                        {store: {figure: [least, median, most]}}
     failed                         {store: the number of requests that failed}
-    note                           optional: a sentence for the caption of the table
     samples                        only in build/: each round's figures, to resume the run
 """
 
@@ -79,3 +78,8 @@ def commit() -> str:
         return head + (" (modified)" if subprocess.check_output([*git, *changed]) else "")
     except (OSError, subprocess.CalledProcessError):
         return "(unknown)"
+
+
+def is_commit(text: str) -> bool:
+    """Whether a result of commit() names the code that was measured."""
+    return bool(re.fullmatch("[0-9a-f]+", text))

@@ -76,6 +76,15 @@ def workers_row(name: str, lines: list[Line]) -> Row:
     return Row(name, workers.timed, plan, lines, etcd=False, rival="Redis")
 
 
+def embedded_row(name: str, count: int, runs: dict[str, str], *more: Line) -> Row:
+    figures = {"memory": "memory", "state": "data on disk", "journal": "Raft log",
+               "reserve": "reserve"}
+    lines = [Line(f"{run}_{figure}_mib", f"{data}: {title}")
+             for run, data in runs.items() for figure, title in figures.items()]
+    return Row(name, footprint.embedded, {"runs": list(runs), "count": count, **FLUSHED},
+               [*lines, *more], etcd=False)
+
+
 KUBERNETES = [
     Row("pods", kubernetes.pods, {"count": 150_000, "churn_s": 90}, [
         Line("load_s", "create and replace {count:,} Pods: time", 0.8, 0.4),
@@ -357,13 +366,17 @@ LARGE = [
     Row("client", large.client, {"instances": 20, "seconds": 10}, [
         Line("idle_percent", "an idle client instance, as a share of one core", 0.5, 0.1, True),
         Line("ready_s", "start of a client instance in Python, until it is ready", 2, 0.3, True),
-    ], etcd=False, rounds=2),
+    ], etcd=False),
 ]
 
-EMBEDDED_FIGURES = {"memory": "memory", "state": "data on disk", "journal": "Raft log",
-                    "reserve": "reserve"}
-EMBEDDED_DATA = {"one": "one key", "few": "{few:,} keys", "many": "{count:,} keys",
-                 "limited": "{count:,} keys, with a limit of 128 MiB"}
+EMBEDDED = [
+    embedded_row("embedded", 10_000, {"one": "one key", "few": "{count:,} keys"}),
+    embedded_row("embedded_large", 1_000_000,
+                 {"many": "{count:,} keys", "limited": "{count:,} keys, with a limit of 128 MiB"},
+                 Line("many_threads", "{count:,} keys: threads"),
+                 Line("many_files", "{count:,} keys: open files")),
+]
+
 SOAK_FIGURES = {"mixed_p50_us": "puts and gets, p50", "mixed_p99_us": "puts and gets, p99",
                 "watch_p99_us": "watch events, p99", "lock_p99_us": "lock and unlock, p99",
                 "expiring_p99_us": "keys that expire, p99", "queue_p99_us": "queue, p99",
@@ -374,12 +387,6 @@ GUARD_COUNTS += ["syncs", "wake-ups", "threads: system calls", "threads: wake-up
 GUARD_FIGURES = [f"{work}, window {window}: {name}"
                  for work, window in guard.WORKLOADS for name in GUARD_COUNTS]
 SINGLE = [
-    Row("embedded", footprint.embedded, {"few": 10_000, "count": 1_000_000, **FLUSHED}, [
-        *(Line(f"{name}_{figure}_mib", f"{title} with {data}")
-          for figure, title in EMBEDDED_FIGURES.items()
-          for name, data in EMBEDDED_DATA.items()),
-        Line("many_threads", "threads with {count:,} keys"),
-        Line("many_files", "open files with {count:,} keys")], etcd=False),
     Row("soak", soak.soak, {"keys": KEYS, "rate": 2000, "run_s": 7200}, [
         Line(f"{when}_{figure}", f"{title}, in the {when} sixth of {{run_s:g}} s")
         for figure, title in SOAK_FIGURES.items() for when in ("first", "last")
@@ -397,10 +404,10 @@ SINGLE = [
 
 ROWS = {row.name: row for row in (
     KUBERNETES + CONDITIONS + WRITTEN + NATIVE + LONG + STORAGE + CALLS + REPLICAS + WORKERS
-    + [COUNTERS] + FLEETS + LARGE + SINGLE)}
+    + [COUNTERS] + FLEETS + LARGE + EMBEDDED + SINGLE)}
 ALIASES = {"kubernetes": "apiserver"}
-OWN_BUILD_ONLY = ("embedded", "fleet", "renewal", "guard", "counters", "thousand",
-                  *(row.name for row in CALLS + REPLICAS + WORKERS + LARGE))
+OWN_BUILD_ONLY = ("fleet", "renewal", "guard", "counters", "thousand",
+                  *(row.name for row in CALLS + REPLICAS + WORKERS + LARGE + EMBEDDED))
 
 # What the suite `tenfold` changes in a row's plan. A node accepts at most 65,536 watches.
 MORE_KEYS: Plan = {"keys": 10 * KEYS}
@@ -423,6 +430,7 @@ SUITES = {
     "replicas": REPLICAS,
     "fleets": FLEETS,
     "large": LARGE,
+    "embedded": EMBEDDED,
     "workers": [ROWS["workers"], ROWS["spares"]],
     "counters": [COUNTERS, ROWS["workers_incr"]],
     "tenfold": [ROWS[name] for name in TENFOLD],

@@ -16,9 +16,10 @@ import report
 import results
 from embedded_host import SANITIZED
 from harness import BIN
+from methods import METHODS
+from published import CHOICES, PUBLISHED
 from row import Line
 from rows import ROWS, TENFOLD
-from sections import HEADLINES, PUBLISHED
 from usage import Usage
 from workloads import soak
 
@@ -67,23 +68,35 @@ class Verdicts(unittest.TestCase):
         shown = report.entries(report.chosen(results.read(results.RECORDED), PUBLISHED))
         compared = [entry for entry in shown if "etcd" in entry.stores and entry.other]
         worst = max(compared, key=report.Entry.loss)
-        self.assertEqual((worst.row, worst.line.figure), list(HEADLINES)[-1])
+        self.assertIn((worst.row, worst.line.figure),
+                      [(choice.row, choice.figure) for choice in CHOICES if choice.in_readme])
 
-    def test_the_headlines_come_from_one_machine_and_one_commit(self) -> None:
-        recorded = results.read(results.RECORDED)
-        origins = {(recorded[row]["machine"], recorded[row]["commit"]) for row, _ in HEADLINES}
+    def test_the_page_comes_from_one_machine_and_one_commit(self) -> None:
+        recorded = report.chosen(results.read(results.RECORDED), PUBLISHED)
+        origins = {(record["machine"], record["commit"]) for record in recorded.values()}
         self.assertEqual(len(origins), 1, origins)
+
+    def test_the_page_says_who_does_better(self) -> None:
+        for own, text in ((350, "Redis, 3.5x"), (105, "about equal"), (95, "about equal"),
+                          (50, "Drax, 2.0x"), (4, "Drax, 25x")):
+            stores: Any = {"drax": [own] * 3, "Redis": [100] * 3}
+            self.assertEqual(report.Entry("", Line("get_us", ""), "", stores).winner(), text)
+
+    def test_each_method_fits_its_rows(self) -> None:
+        for method in METHODS:
+            for name in method.rows.split():
+                self.assertNotIn("{", method.text.format(**ROWS[name].plan))
 
     def test_the_manual_shows_the_recorded_figures(self) -> None:
         recorded = results.read(results.RECORDED)
         self.assertEqual(report.PAGE.read_text(encoding="utf-8"), report.page(recorded))
         self.assertEqual(report.README.read_text(encoding="utf-8"), report.readme(recorded))
+        self.assertEqual(len(report.choices(recorded, CHOICES)), len(CHOICES))
         for name, record in report.chosen(recorded, PUBLISHED).items():
             self.assertNotRegex(record["etcd"], r"^3\.[0-4]\.", name)
-            if "note" not in record:  # which tells the reader how the method differed
-                self.assertGreaterEqual(record["rounds"], 3, name)
-                self.assertGreaterEqual(record["plan"].get("seconds", 0),
-                                        ROWS[name].plan.get("seconds", 0), name)
+            self.assertGreaterEqual(record["rounds"], 3, name)
+            self.assertGreaterEqual(record["plan"].get("seconds", 0),
+                                    ROWS[name].plan.get("seconds", 0), name)
 
 
 class Copy(unittest.TestCase):
@@ -95,7 +108,7 @@ class Copy(unittest.TestCase):
         self.enterContext(patch("results.RECORDED", folder / "recorded.json"))
         self.enterContext(patch("report.PAGE", Path(shutil.copy(report.PAGE, folder))))
         self.enterContext(patch("report.README", Path(shutil.copy(report.README, folder))))
-        self.enterContext(contextlib.redirect_stdout(io.StringIO()))
+        self.output = self.enterContext(contextlib.redirect_stdout(io.StringIO()))
 
     def main(self, words: str, *more: str) -> int:
         return bench.main(["--etcd=etcd", f"--results={self.saved}", *words.split(), *more])
@@ -134,20 +147,31 @@ class Publishing(Copy):
 
     def test_an_interrupted_run_resumes_but_only_on_the_same_commit(self) -> None:
         with self.assertRaises(KeyboardInterrupt):
-            self.measure("--rows pods", 1, 4, 3, 4, 9, KeyboardInterrupt)
-        self.assertEqual(self.measure("--rows pods --resume", 2, 4), 0)
+            self.measure("--rows apiserver", 1, 4, 3, 4, 9, KeyboardInterrupt)
+        self.assertEqual(self.measure("--rows apiserver --resume", 2, 4), 0)
         self.commit.return_value = "def"
-        self.assertEqual(self.measure("--rows pods --resume --rounds 4", 9, 9), 1)
+        self.assertEqual(self.measure("--rows apiserver --resume --rounds 4", 9, 9), 1)
         self.assertEqual(self.main("kubernetes --saved --write"), 0)
-        self.assertIn("Pods: time | 2.00 s (1.00 to 3.00) | 4.00 s | 0.50x |", self.page())
-        self.assertIn(f"3 rounds on {results.machine()}, against etcd 3.", self.page())
-        self.assertEqual(results.read(results.RECORDED)["pods"]["commit"], "abc")
+        self.assertIn("objects | 2.00 s (1.00 to 3.00) | 4.00 s | Drax, 2.0x |", self.page())
+        self.assertIn(f"3 rounds of commit abc on {results.machine()}. Compared with etcd 3.",
+                      self.page())
+
+    def test_only_the_figures_of_a_commit_are_recorded(self) -> None:
+        for commit in "abc (modified)", "(unknown)":
+            self.commit.return_value = commit
+            with self.assertRaisesRegex(SystemExit, "Commit your changes"):
+                self.measure("--rows apiserver --write", KeyboardInterrupt)
+            self.assertEqual(self.measure("--rows apiserver --rounds 1", 1, 4), 0)
+            self.commit.return_value = "abc"
+            with self.assertRaisesRegex(SystemExit, "Commit your changes"):
+                self.main("--rows apiserver --saved --write")
+        self.assertFalse(results.RECORDED.exists())
 
     def test_a_row_that_fails_is_left_out_and_does_not_end_the_run(self) -> None:
-        self.measure("--rows pods --rounds 1", 1, 4)
-        self.assertEqual(self.measure("--rows pods,idle --rounds 1 --write", OSError, 1, 4), 1)
+        self.measure("--rows apiserver --rounds 1", 1, 4)
+        self.assertEqual(self.measure("--rows apiserver,idle --rounds 1 --write", OSError, 1, 4), 1)
         self.assertEqual(list(results.read(results.RECORDED)), ["idle"])
-        self.assertNotIn("## A large", self.page())
+        self.assertNotIn("10,000 objects", self.page())
 
     def test_a_quick_trial_is_not_published(self) -> None:
         self.measure("--rows pods --rounds 1 --scale 0.1", 1, 4)
@@ -156,50 +180,39 @@ class Publishing(Copy):
         self.assertFalse(results.RECORDED.exists())
 
     def test_another_setup_replaces_no_figure(self) -> None:
-        self.measure("--rows put64 --rounds 1 --write", 1, 4)
+        self.measure("--rows sync10 --rounds 1 --write", 1, 4)
         page = self.page()
         for flag in ("--beside nothing", "--keys 9", "--seconds 1", "--scale 2"):
-            self.measure(f"--rows put64 --rounds 1 --write {flag}", 9, 9)
+            self.measure(f"--rows sync10 --rounds 1 --write {flag}", 9, 9)
             self.assertEqual(self.page(), page, flag)
 
     def test_failures_and_losses_are_shown_and_goals_are_not(self) -> None:
-        self.assertEqual(self.measure("--rows pods --rounds 1 --write", 1, 0, failed=7), 1)
-        self.assertIn("In `pods`, 7 requests to drax failed.", self.page())
-        self.assertIn("| ... written to disk | 1.00 GB | 0.00 GB | **more** |", self.page())
+        self.assertEqual(self.measure("--rows apiserver --rounds 1 --write", 3, 1, failed=7), 1)
+        self.assertIn("In `apiserver`, 7 requests to drax failed.", self.page())
+        self.assertIn("page cache | 3.00 MB | 1.00 MB | etcd, 3.0x |", self.page())
         self.assertNotIn("| must |", self.page())
+        self.assertNotIn("**", self.page())
 
-    def test_threads_have_their_own_columns_and_hide_no_loss(self) -> None:
-        self.measure("--rows one_node --rounds 1 --write", 8, 4, 1)
-        self.assertIn("| drax | etcd | threads | ratio | ratio with threads |", self.page())
-        self.assertIn("p50 | 8.00 us | 4.00 us | 1.00 us | **2.00x** | 0.25x |", self.page())
+    def test_the_output_has_the_threads_and_the_method_of_a_row(self) -> None:
+        self.measure("--rows one_node --rounds 1", 8, 4, 1)
+        for text in ("| drax | etcd | threads | ratio | ratio with threads |",
+                     "p50 | 8.00 us | 4.00 us | 1.00 us | **2.00x** | 0.25x |",
+                     "`one_node`: Both stores get their requests from a load generator in C"):
+            self.assertIn(text, self.output.getvalue())
 
-    def test_calls_are_published_beside_the_figures_of_another_machine(self) -> None:
-        with patch("results.machine", return_value="another machine"):
-            self.measure("--rows pods,embedded --rounds 1 --write", 1, 4, 1)
-        before, readme = self.page().split("## Method")[0], report.README.read_bytes()
-        self.assertEqual(self.measure("calls --rounds 1 --write", *[8, 4] * 6), 0)
-        self.assertIn(before + "### Calls in C", self.page())
-        self.assertEqual(report.README.read_bytes(), readme)
-        self.assertRegex(self.page(), r"on another machine, against etcd [\d.]+ ## An embedded")
-        for language in ("C", "Go"):
-            section = self.page().split(f"### Calls in {language}")[1].split("##")[0]
-            self.assertIn("| ... put, p50 | 8.00 us | 4.00 us | **2.00x** |", section)
-        self.assertIn(f"{results.machine()}, against SQLite 1.2. ### Calls in Go", self.page())
-        self.assertIn(f"{results.machine()}, against dqlite 1.2. ## Method", self.page())
-        self.assertIn("| One round on another machine. ### Calls in C", self.page())
-
-    def test_a_table_names_each_machine_of_its_rows(self) -> None:
-        for row in "put1", "get1":
+    def test_the_page_names_each_origin_of_its_rows(self) -> None:
+        for row, self.commit.return_value in ("workers", "abc"), ("sync10", "def"):
             with patch("results.machine", return_value=f"{row}'s machine"):
-                self.measure(f"--rows {row} --rounds 1 --write", 1, 4, 1)
-        self.assertRegex(self.page(), "`put1`: One round on put1's machine.* `get1`: .* get1's")
+                self.measure(f"--rows {row} --rounds 1 --write", 1, 4)
+        self.assertIn("`workers`: One round of commit abc on workers's machine. "
+                      "`sync10`: One round of commit def on sync10's machine.", self.page())
 
     def test_the_readme_has_medians(self) -> None:
-        self.measure("published --rounds 1 --write", *[1] * 3 * len(PUBLISHED))
+        self.measure("published --rounds 1 --write", *[1] * 2 * len(PUBLISHED))
         self.measure("--rows sync10 --write", 2, 1, 3, 1, 9, 1)
         table = report.README.read_text(encoding="utf-8").split("| work |")[1].split("\n\n")[0]
-        self.assertEqual(len(table.splitlines()[2:]), len(HEADLINES))
-        self.assertIn("10 ms, p50 | 3.00 us | - | 1.00 us |", table.splitlines()[-1])
+        self.assertEqual(len(table.splitlines()[2:]), sum(each.in_readme for each in CHOICES))
+        self.assertIn("a lease renewal | 3.00 us | 1.00 us |", table.splitlines()[-1])
 
     def test_the_released_commands_work(self) -> None:
         for words in ("--beside threads --rows all --million 9",
@@ -235,8 +248,9 @@ class Rows(Copy):
         self.rows_try("calls")
         self.rows_try("replicas")
         self.rows_try("fleets")
+        self.rows_try("embedded")
         self.rows_try("--rows workers,workers_incr,counters")
-        self.rows_try("--steady 100 --rows pods,requests,one_node,one_cpu,idle,embedded,get1m,api,"
+        self.rows_try("--steady 100 --rows pods,requests,one_node,one_cpu,idle,get1m,api,"
                       "secure,watch,failover,freeze,watches,five,tree,steady,line10,catch_up,"
                       "million,as_etcd")
 

@@ -46,13 +46,14 @@ def idle(trial: Trial, phase_s: float) -> Figures:
     return found
 
 
-def embedded(trial: Trial, few: int, count: int, rest_s: float) -> Figures:
-    """The run under a memory limit needs root."""
+def embedded(trial: Trial, runs: list[str], count: int, rest_s: float) -> Figures:
+    """The run `one` stores a single key. The run `limited` has a memory limit, and needs root."""
     folder = trial.enter_context(tempfile.TemporaryDirectory(prefix="drax-bench-"))
     program, group_owner = embedded_host.build(folder), unittest.TestCase()
     trial.callback(group_owner.doCleanups)
     found: Figures = {}
-    for name, keys in {"one": 1, "few": few, "many": count, "limited": count}.items():
+    for name in runs:
+        keys = 1 if name == "one" else count
         prefix = memory_limited(group_owner, 128 << 20) if name == "limited" else []
         host = embedded_host.Host([*prefix, program], f"{folder}/{name}", keys)
         with contextlib.closing(host):
