@@ -242,16 +242,14 @@ static bool secret_hook(void *node, connect_keys_t *out) {
     return out->server_count;
 }
 
-/* Only a fleet has client instances. If the file cannot be read, the secret stays as it is. */
-static void secret_load(drax_node_t *self) {
-    credentials_t loaded;
-    if (self->settings.voters && self->settings.key[0] &&
-        credentials_load(&loaded, self->settings.key, nullptr, 0) == 0) {
+/* Wipes `keys`. Only a fleet has client instances, whose calls need the secret. */
+static void secret_take(drax_node_t *self, keys_t *keys) {
+    if (self->settings.voters && keys->server.count) {
         pthread_mutex_lock(&self->secret_lock);
-        self->secret = loaded.keys;
+        self->secret = keys_for_connecting(keys, &keys->server);
         pthread_mutex_unlock(&self->secret_lock);
     }
-    explicit_bzero(&loaded, sizeof loaded);
+    explicit_bzero(keys, sizeof *keys);
 }
 
 int drax_node_store(drax_node_t *self, drax_t **out) {
@@ -290,9 +288,10 @@ int drax_node_key_reload(drax_node_t *self, char *detail, size_t detail_size) {
              self->settings.key[0] ? "" : "the node has no cluster secret file");
     if (self->process != getpid())
         return DRAX_ERR_CLOSED;
-    if (!self->settings.key[0] || keys_load(&(keys_t){0}, self->settings.key, detail, detail_size))
+    keys_t keys;
+    if (!self->settings.key[0] || keys_load(&keys, self->settings.key, detail, detail_size))
         return DRAX_ERR_USAGE;
-    secret_load(self);
+    secret_take(self, &keys);
     for (size_t i = 0; i < NODE_PARTS; i++) /* who was not told to stop reads its keys */
         (void) eventfd_write(self->parts[i].stop_fd, 1);
     return 0;
@@ -484,14 +483,14 @@ static int node_claim(drax_node_t *self, char *detail, size_t detail_size) {
         rc = place_renew(&self->locks[1], home, detail, detail_size);
     if (rc == 0) {
         const start_facts_t facts = start_facts(&self->settings);
-        rc = home_prepare(&self->settings, &facts, &self->parts[0].log, &(keys_t){0}, detail,
-                          detail_size);
+        keys_t keys = {};
+        rc = home_prepare(&self->settings, &facts, &self->parts[0].log, &keys, detail, detail_size);
+        secret_take(self, &keys);
     }
     if (rc == 0 && self->ports.route)
         rc = ports_open(&self->ports, home, detail, detail_size);
     if (rc)
         return node_error(rc);
-    secret_load(self);
     const layout_t layout = settings_layout(&self->settings);
     if (!has_run) /* only once, because a short program opens its store at each run */
         owner_warn(&layout, &self->parts[0].log);
