@@ -3,7 +3,6 @@
 
 #include <stdckdint.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "broker/base/clock.h"
 #include "broker/base/decimal.h"
@@ -14,6 +13,7 @@
 #include "cli/libdrax/result.h"
 
 enum { ADD_KEY, ADD_AMOUNT, ADD_PARAMS };
+enum { TXN_COMPARES, TXN_THEN, TXN_ELSE };
 
 static bool get_answered(drax_t *client, call_t *call);
 static bool swap_answered(drax_t *client, call_t *call);
@@ -145,17 +145,33 @@ static bool is_valid(const encoded_t *add) {
     return add->param_count == ADD_PARAMS && known == add->option_count;
 }
 
-/* A value that happens to have these bytes only makes an error less precise. */
-static bool has_add(const buffer_t *txn) {
-    static const uint8_t operation[] = {0x92, 0xa3, 'a', 'd', 'd'}; /* ["add", ... */
-    return memmem(txn->data, txn->size, operation, sizeof operation) != NULL;
+/* `operations` is an array of [method, params]. The recursion ends, because encoded_take refuses a
+ * value that is nested more deeply than a transaction may be. */
+static bool has_add(slice_t operations) {
+    for (slice_t rest = encoded_items(operations); rest.size > 0;) {
+        slice_t operation = encoded_items(encoded_take(&rest));
+        const slice_t method = encoded_take(&operation);
+        if (encoded_is(method, "add"))
+            return true;
+        if (!encoded_is(method, "txn"))
+            continue;
+        slice_t lists = encoded_items(encoded_take(&operation));
+        (void) encoded_take(&lists); /* the compares */
+        const slice_t then = encoded_take(&lists), otherwise = encoded_take(&lists);
+        if (has_add(then) || has_add(otherwise))
+            return true;
+    }
+    return false;
 }
 
 bool add_txn_answered(drax_t *client, call_t *call) {
     (void) client;
     bool too_new =
         call->error == DRAX_ERR_INVALID_ARGUMENT || call->error == DRAX_ERR_UNKNOWN_METHOD;
-    if (too_new && call->unknown && has_add(&call->request))
+    if (!too_new || !call->unknown)
+        return false;
+    const encoded_t txn = encoded_read(&call->request);
+    if (has_add(txn.params[TXN_THEN]) || has_add(txn.params[TXN_ELSE]))
         call_overrule(call, DRAX_ERR_TIMEOUT, NULL);
     return false;
 }

@@ -14,12 +14,16 @@ static item_t item_take(slice_t *rest) {
     return rest->size > 0 && unpack_item(rest, &item) == 0 ? item : (item_t){.type = ITEM_NIL};
 }
 
-static slice_t value_take(slice_t *rest) {
+slice_t encoded_take(slice_t *rest) {
     slice_t value = {rest->data, 0};
-    if (rest->size == 0 || pack_scan(*rest, LIMIT_NESTING, LIMIT_ELEMENTS, &value.size) != 0)
-        return (slice_t){NULL, 0};
+    if (rest->size == 0 || pack_scan(*rest, LIMIT_TXN_NESTING, LIMIT_ELEMENTS, &value.size) != 0)
+        return *rest = (slice_t){NULL, 0};
     *rest = (slice_t){rest->data + value.size, rest->size - value.size};
     return value;
+}
+
+slice_t encoded_items(slice_t value) {
+    return item_take(&value).type == ITEM_ARRAY ? value : (slice_t){NULL, 0};
 }
 
 encoded_t encoded_read(const buffer_t *request) {
@@ -28,7 +32,7 @@ encoded_t encoded_read(const buffer_t *request) {
     for (size_t i = 0; i < HEAD_ITEMS; i++)
         (void) item_take(&rest);
     for (size_t left = item_take(&rest).count; left > 0; left--) {
-        const slice_t value = value_take(&rest);
+        const slice_t value = encoded_take(&rest);
         slice_t content = value;
         const item_t item = item_take(&content);
         if (left == 1 && item.type == ITEM_MAP) {
@@ -43,8 +47,8 @@ encoded_t encoded_read(const buffer_t *request) {
 }
 
 bool encoded_option_next(slice_t *rest, slice_t *name, slice_t *value) {
-    *name = value_take(rest);
-    *value = value_take(rest);
+    *name = encoded_take(rest);
+    *value = encoded_take(rest);
     return name->size > 0 && value->size > 0;
 }
 

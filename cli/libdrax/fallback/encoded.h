@@ -18,6 +18,11 @@ typedef struct encoded {
 
 encoded_t encoded_read(const buffer_t *request);
 
+/* The items of an array, without its header. Empty for other values. */
+slice_t encoded_items(slice_t value);
+/* Takes the next value off `rest`. If that is beyond the protocol's limits, both become empty. */
+slice_t encoded_take(slice_t *rest);
+
 /* Takes the next option off `rest`, which starts as `options`. Its value follows its name directly.
  * Returns false at the end. */
 bool encoded_option_next(slice_t *rest, slice_t *name, slice_t *value);

@@ -220,6 +220,29 @@ static void a_refused_txn_with_an_unanswered_add_is_a_timeout(void **state) {
     requests_expect(f, "txn:1 txn:2 txn:2");
 }
 
+static void an_add_counts_in_a_nested_txn_but_not_in_a_value(void **state) {
+    const fixture_t *f = *state;
+    drax_txn_t *txn = drax_txn_new();
+    drax_txn_put(txn, DRAX_THEN, DRAX_TEXT("k"),
+                 DRAX_TEXT("\x92\xa3"
+                           "add"),
+                 NULL);
+    node.timeouts = 1;
+    assert_int_equal(drax_txn_call(f->drax, txn, NULL, NULL), DRAX_ERR_INVALID_ARGUMENT);
+    drax_txn_add(txn, DRAX_ELSE, DRAX_TEXT("n"), 1, NULL);
+    for (size_t depth = 0; depth < 4; depth++) {
+        drax_txn_t *outer = drax_txn_new();
+        drax_txn_get(outer, DRAX_THEN, DRAX_TEXT("k"));
+        drax_txn_nest(outer, DRAX_THEN, txn);
+        drax_txn_destroy(&txn);
+        txn = outer;
+    }
+    node.timeouts = 1;
+    assert_int_equal(drax_txn_call(f->drax, txn, NULL, NULL), DRAX_ERR_TIMEOUT);
+    drax_txn_destroy(&txn);
+    requests_expect(f, "txn:1 txn:1 txn:2 txn:2");
+}
+
 static void outcome_ignore(void *arg, int error, const char *detail, const drax_result_t *result) {
     (void) arg, (void) error, (void) detail, (void) result;
 }
@@ -252,6 +275,7 @@ int main(void) {
         TEST(the_first_swap_has_the_seq_of_an_unanswered_add),
         TEST(an_unanswered_add_that_may_have_counted_is_a_timeout),
         TEST(a_refused_txn_with_an_unanswered_add_is_a_timeout),
+        TEST(an_add_counts_in_a_nested_txn_but_not_in_a_value),
         TEST(conflicts_do_not_run_ahead_of_an_unanswered_write),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
