@@ -26,7 +26,7 @@ struct drax_lock {
     size_t key_size, value_size;
     bool has_value;
     uint64_t margin_ms; /* the lease is this much longer than the keeper assumes */
-    client_id_t id; /* chosen while seq is 0 */
+    client_id_t id;     /* chosen while seq is 0 */
     uint64_t seq;
     call_t *request;   /* NULL, or the call that waits for the grant */
     uint64_t asked_ms; /* when that call was submitted, by CLOCK_BOOTTIME */
@@ -100,7 +100,7 @@ static int lock_ask(drax_lock_t *self, uint64_t wait_ms) {
                               .session_seq = self->seq + 1,
                               .patience_ms = wait_ms,
                               .of_lock = true,
-                              .continues = fallback_of("lock")};
+                              .continues = fallback_continues};
     uint64_t spare_ms = client->timeout_ms;
     uint64_t until_ms = client_deadline(forever ? UINT64_MAX : wait_ms) + (forever ? 0 : spare_ms);
     self->asked_ms = clock_boot_ms();

@@ -147,7 +147,7 @@ int request_spec(const drax_request_t *self, const drax_options_t *options, call
                          .options = options,
                          .param_count = self->count,
                          .packed = {self->params.data, self->params.size},
-                         .continues = fallback_of(self->method)};
+                         .continues = fallback_continues};
     return 0;
 }
 

@@ -36,7 +36,7 @@ static int call1(drax_t *self, const char *method, call_kind_t kind, param_t fir
                               .options = options,
                               .param_count = 1,
                               .params = {first},
-                              .continues = fallback_of(method)};
+                              .continues = fallback_continues};
     return client_call(self, &spec, out);
 }
 
@@ -47,7 +47,7 @@ static int call2(drax_t *self, const char *method, call_kind_t kind, param_t fir
                               .options = options,
                               .param_count = 2,
                               .params = {first, second},
-                              .continues = fallback_of(method)};
+                              .continues = fallback_continues};
     return client_call(self, &spec, out);
 }
 

@@ -166,9 +166,7 @@ static bool has_add(slice_t operations) {
 
 bool add_txn_answered(drax_t *client, call_t *call) {
     (void) client;
-    bool too_new =
-        call->error == DRAX_ERR_INVALID_ARGUMENT || call->error == DRAX_ERR_UNKNOWN_METHOD;
-    if (!too_new || !call->unknown)
+    if (!call->unknown)
         return false;
     const encoded_t txn = encoded_read(&call->request);
     if (has_add(txn.params[TXN_THEN]) || has_add(txn.params[TXN_ELSE]))

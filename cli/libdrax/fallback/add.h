@@ -13,10 +13,10 @@
 
 #include "cli/libdrax/call.h"
 
-/* The `continues` of an `add`. */
+/* Takes the refusal of an `add`, as a `continues` does. */
 bool add_answered(drax_t *client, call_t *call);
 
-/* The `continues` of a `txn`. One that has an `add` has no fallback. But its refusal is a TIMEOUT
+/* The same for a `txn`. One that has an `add` has no fallback. But its refusal is a TIMEOUT
  * after an unanswered attempt, which a node that had finished the upgrade may have applied. */
 bool add_txn_answered(drax_t *client, call_t *call);
 

@@ -7,7 +7,7 @@
 #include "broker/limits.h"
 #include "broker/pack/unpack.h"
 
-#define HEAD_ITEMS 4 /* the request's array, its 0, the msgid and the method */
+#define HEAD_ITEMS 3 /* the request's array, its 0 and the msgid */
 
 static item_t item_take(slice_t *rest) {
     item_t item;
@@ -31,6 +31,7 @@ encoded_t encoded_read(const buffer_t *request) {
     encoded_t self = {.head = rest};
     for (size_t i = 0; i < HEAD_ITEMS; i++)
         (void) item_take(&rest);
+    self.method = encoded_take(&rest);
     for (size_t left = item_take(&rest).count; left > 0; left--) {
         const slice_t value = encoded_take(&rest);
         slice_t content = value;

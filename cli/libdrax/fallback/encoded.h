@@ -9,7 +9,8 @@
 #include "cli/libdrax/call.h"
 
 typedef struct encoded {
-    slice_t head;       /* all bytes before the options */
+    slice_t head; /* all bytes before the options */
+    slice_t method;
     size_t param_count; /* without the options */
     slice_t params[CALL_PARAMS];
     size_t option_count;

@@ -1,8 +1,6 @@
 /* fallback.c: see fallback.h. Repeats a request without the options of cluster version 6. */
 #include "cli/libdrax/fallback/fallback.h"
 
-#include <string.h>
-
 #include "cli/libdrax/fallback/add.h"
 #include "cli/libdrax/fallback/encoded.h"
 
@@ -59,12 +57,16 @@ static bool page_answered(drax_t *client, call_t *call) {
     return true;
 }
 
-call_continues_fn *fallback_of(const char *method) {
-    if (strcmp(method, "add") == 0)
-        return add_answered;
-    if (strcmp(method, "txn") == 0)
-        return add_txn_answered;
-    if (strcmp(method, "lock") == 0)
-        return lock_answered;
-    return strcmp(method, "list") == 0 || strcmp(method, "range") == 0 ? page_answered : NULL;
+bool fallback_continues(drax_t *client, call_t *call) {
+    if (call->error != DRAX_ERR_INVALID_ARGUMENT && call->error != DRAX_ERR_UNKNOWN_METHOD)
+        return false;
+    const slice_t method = encoded_read(&call->request).method;
+    if (encoded_is(method, "add"))
+        return add_answered(client, call);
+    if (encoded_is(method, "txn"))
+        return add_txn_answered(client, call);
+    if (encoded_is(method, "lock"))
+        return lock_answered(client, call);
+    return (encoded_is(method, "list") || encoded_is(method, "range")) &&
+           page_answered(client, call);
 }

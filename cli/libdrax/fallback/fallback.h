@@ -11,7 +11,7 @@
 
 #include "cli/libdrax/call.h"
 
-/* The `continues` for a call of this method, or NULL if the method has no fallback. */
-call_continues_fn *fallback_of(const char *method);
+/* The `continues` for a call of any method. It looks at the method only after a refusal. */
+bool fallback_continues(drax_t *client, call_t *call);
 
 #endif
