@@ -7,14 +7,12 @@
 #include "broker/base/standing.h"
 #include "broker/stats/exposition.h"
 
-constexpr uint64_t STATUS_TIMEOUT_MS = 1000;
-
 static void member_find(drax_node_t *self, char out[static LIMIT_ADDR_BYTES]) {
     drax_t *store = nullptr;
     drax_result_t *status = nullptr;
     size_t size;
-    if (drax_node_store(self, &store) == 0 && drax_timeout_set(store, STATUS_TIMEOUT_MS) == 0)
-        (void) drax_status(store, nullptr, &status);
+    if (drax_node_store(self, &store) == 0)
+        (void) node_status_ask(store, &status);
     const drax_field_t *client_of = drax_field_find(drax_result_map(status), "client_of");
     const char *member = drax_field_bytes(drax_field_find(client_of, "member"), &size);
     snprintf(out, LIMIT_ADDR_BYTES, "%.*s", member ? (int) size : 0, member ? member : "");

@@ -222,14 +222,21 @@ static node_look_t data_look(const settings_t *settings, const drax_field_t *sta
     return membership.standing == STANDING_STARTING ? LOOK_UNKNOWN : LOOK_LACKS_DATA;
 }
 
+int node_status_ask(drax_t *store, drax_result_t **out) {
+    *out = nullptr;
+    drax_options_t *options = drax_options_new();
+    if (!options)
+        return DRAX_ERR_NO_MEMORY;
+    drax_options_timeout_set(options, STATUS_TIMEOUT_MS);
+    const int error = drax_status(store, options, out);
+    drax_options_destroy(&options);
+    return error;
+}
+
 static node_look_t status_look(const settings_t *settings, drax_t *store, size_t voters, char *out,
                                size_t size) {
-    drax_result_t *status = NULL;
-    drax_options_t *options = drax_options_new();
-    if (options)
-        drax_options_timeout_set(options, STATUS_TIMEOUT_MS);
-    int error = options ? drax_status(store, options, &status) : DRAX_ERR_NO_MEMORY;
-    drax_options_destroy(&options);
+    drax_result_t *status;
+    const int error = node_status_ask(store, &status);
     if (error) {
         snprintf(out, size, NO_STATUS, drax_error_text(error));
         return LOOK_UNKNOWN;
