@@ -62,6 +62,11 @@ static int download_try(download_t *self) {
     return error;
 }
 
+/* If even the first chunk times out, the client has already tried the nodes that it could. */
+static bool may_start_again(const download_t *self, int error) {
+    return error == DRAX_ERR_INVALID_ARGUMENT || (error == DRAX_ERR_TIMEOUT && self->at.chunk > 0);
+}
+
 static int write_fail(const char *file, char *detail, size_t detail_size) {
     snprintf(detail, detail_size, "cannot write %s: %s", file, outfile_problem(errno));
     return DRAX_ERR_STORAGE;
@@ -76,8 +81,8 @@ int drax_node_snapshot_download(drax_t *store, FILE *stream, const char *name,
         .file = {.file = stream, .path = name, .detail = problem, .detail_size = sizeof problem},
         .each = each,
         .hint = hint};
-    int error = DRAX_ERR_INVALID_ARGUMENT;
-    for (unsigned tries = 0; error == DRAX_ERR_INVALID_ARGUMENT && tries < DOWNLOAD_TRIES; tries++)
+    int error = download_try(&self);
+    for (unsigned tries = 1; tries < DOWNLOAD_TRIES && may_start_again(&self, error); tries++)
         error = download_try(&self);
     if (error == 0 && saved_flush(&self.file) != 0)
         error = DRAX_ERR_STORAGE;

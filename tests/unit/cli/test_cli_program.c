@@ -383,12 +383,52 @@ static void test_export(void **state) {
     assert_int_equal(rmdir(directory), 0);
 }
 
+/* Snapshot 1 times out after its first chunk, snapshot 2 is lost, and snapshot 3 is complete. */
+static gateway_action_t unsteady_snapshots(gateway_t *self, const request_t *request,
+                                           buffer_t *out) {
+    static uint64_t begun;
+    if (request->method != METHOD_SNAPSHOT)
+        return gateway_serve(self, request, out);
+    if (request->snapshot == 1)
+        return gateway_timeout(self, request, out);
+    if (request->snapshot == 2) {
+        answer_failure(out, request->msgid, "INVALID_ARGUMENT", "no such snapshot");
+        return GATEWAY_ANSWER;
+    }
+    begun += request->snapshot == 0;
+    answer_begin(out, request->msgid, 3);
+    answer_number(out, "snapshot", begun);
+    field_bytes(out, "data", "x", 1);
+    pack_str(out, "last");
+    pack_bool(out, request->snapshot == 3);
+    return GATEWAY_ANSWER;
+}
+
+/* The chunks are not those of a real snapshot, so a complete download fails its check. */
+static void test_a_download_starts_again(void **state) {
+    (void) state;
+    char command[256];
+    gateway_t *node = gateway_start(unsteady_snapshots, 0);
+    snprintf(command, sizeof command,
+             "d=$(mktemp -d); $DRAX_CLI --endpoints %s --timeout 3s snapshot save $d/saved; "
+             "rm -r $d",
+             node->address);
+    assert_int_equal(run(command), 0);
+    gateway_stop(&node);
+    assert_non_null(strstr(errors, "damaged"));
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_reads),  cmocka_unit_test(test_listings),
-        cmocka_unit_test(test_writes), cmocka_unit_test(test_cluster),
-        cmocka_unit_test(test_usage),  cmocka_unit_test(test_exit_codes),
-        cmocka_unit_test(test_import), cmocka_unit_test(test_export),
+        cmocka_unit_test(test_reads),
+        cmocka_unit_test(test_listings),
+        cmocka_unit_test(test_writes),
+        cmocka_unit_test(test_cluster),
+        cmocka_unit_test(test_usage),
+        cmocka_unit_test(test_exit_codes),
+        cmocka_unit_test(test_import),
+        cmocka_unit_test(test_export),
+        cmocka_unit_test(test_a_download_starts_again),
     };
     return cmocka_run_group_tests(tests, gateway_setup, gateway_teardown);
 }
