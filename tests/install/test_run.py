@@ -50,7 +50,7 @@ class Run(unittest.TestCase):
         self.addCleanup(os.close, terminal)
         os.write(keyboard, (typed or "").encode())
         done = subprocess.run(
-            [TOP / "run", command],
+            [TOP / "run", *command.split()],
             env={"PATH": str(self.tools), "DPKG_ROOT": str(self.tools)},
             stdin=subprocess.DEVNULL if typed is None else terminal,
             capture_output=True,
@@ -64,6 +64,11 @@ class Run(unittest.TestCase):
     def test_a_build_installs_only_what_it_needs(self) -> None:
         for system in (DEBIAN_13, DEBIAN_13.replace("13", "12"), UBUNTU):
             self.assertIn("--no-install-recommends libzmq3-dev\n", self.build(system)[1])
+
+    def test_prepare_installs_what_a_command_lacks_and_builds_nothing(self) -> None:
+        _, calls = self.build(DEBIAN_13, command="prepare fuzz")
+        self.assertIn("--no-install-recommends clang-22 libclang-rt-22-dev libzmq3-dev\n", calls)
+        self.assertNotIn("cmake", calls)
 
     def test_it_asks_before_sudo_on_a_terminal(self) -> None:
         messages, calls = self.build(DEBIAN_13, "y\n")
@@ -142,7 +147,8 @@ class Run(unittest.TestCase):
         table = (TOP / "packaging/packages.txt").read_text()
         commands = subprocess.check_output([TOP / "run", "help", "all"], text=True)
         wanted = re.findall(r"(?m)^\./run (\S+)", commands) + re.findall(r"@([a-z]\S*)", table)
-        self.assertEqual(set(wanted) - set(re.findall(r"(?m)^(\S+):", table)), {"needs"})
+        rows = re.findall(r"(?m)^(\S+):", table)
+        self.assertEqual(set(wanted) - set(rows), {"needs", "prepare"})  # they take others' rows
 
     def test_other_systems_build_with_what_they_have(self) -> None:
         (self.tools / "apt-get").unlink()
