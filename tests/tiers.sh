@@ -81,13 +81,6 @@ command_background() {
     return "$status"
 }
 
-# Replaces this shell with COMMAND, which then gets only the processor time that the tests leave.
-# With autogroup scheduling, nice compares processes of one session only, and every test node has a
-# session of its own. So COMMAND gets a new session, and that session gets the low priority too.
-idle_exec() { # COMMAND...
-    exec setsid sh -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 19 "$@"' sh "$@"
-}
-
 # With a lock, because the background may still be building this tree when its tests are due.
 thread_build() {
     mkdir -p build-tsan
