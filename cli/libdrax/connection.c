@@ -18,7 +18,6 @@
 #include <unistd.h>
 
 #include "broker/address.h"
-#include "broker/base/minmax.h"
 #include "broker/error.h"
 #include "cli/libdrax/limits.h"
 
@@ -96,8 +95,7 @@ void connection_fail(connection_t *self, uint64_t now_ms) {
         self->retry_ms = now_ms;
         return;
     }
-    const unsigned slow_misses = self->misses - MIN_OF(self->misses, CLIENT_QUICK_REFERRALS);
-    const unsigned shift = MIN_OF(self->failures + slow_misses, 5u);
+    unsigned shift = self->failures < 5 ? self->failures : 5;
     uint64_t pause_ms = (uint64_t) CLIENT_RECONNECT_MIN_MS << shift;
     self->retry_ms =
         now_ms + (pause_ms < CLIENT_RECONNECT_MAX_MS ? pause_ms : CLIENT_RECONNECT_MAX_MS);

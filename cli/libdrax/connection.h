@@ -75,7 +75,6 @@ typedef struct connection {
     bool heard;         /* this endpoint has answered, at any time */
     bool failed;        /* it was lost or refused a call, and has not served one since */
     unsigned referrals; /* how often it was left because its node was a client instance */
-    unsigned misses;    /* the referrals since it last led to another kind of node */
     bool checked;       /* its node must report the cluster id before it becomes READY */
     bool asking;        /* a `status` of the client's own has had no response yet */
     uint64_t cluster;   /* that its node has reported since it was opened, or 0 */

@@ -21,7 +21,7 @@
 #define CLIENT_WRITES_AHEAD 512u
 
 #define CLIENT_ANSWER_BYTES (32 << 20) /* a larger frame drops the connection */
-#define CLIENT_ANSWER_NESTING 32u      /* the most that msgpack-c reads; nested txns need it */
+#define CLIENT_ANSWER_NESTING 32u /* the most that msgpack-c reads; nested txns need it */
 #define CLIENT_ANSWER_ELEMENTS (4u << 20)
 #define CLIENT_DETAIL_BYTES 256u
 #define CLIENT_TURN_MESSAGES 1024u /* taken from one connection before anything else is done */
@@ -31,9 +31,6 @@
 #define CLIENT_CONNECT_MS 4000u
 #define CLIENT_RECONNECT_MIN_MS 50u
 #define CLIENT_RECONNECT_MAX_MS 1000u
-/* The pause between connections grows only after this many client instances in a row, because in a
- * large fleet few of a name's addresses are members. */
-#define CLIENT_QUICK_REFERRALS 64u
 #define CLIENT_HEARTBEAT_MS 500u
 /* A connection on which nothing comes for so long is lost; see liveness.h. */
 #define CLIENT_SILENCE_MS 2000u

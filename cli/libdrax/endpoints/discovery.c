@@ -239,8 +239,6 @@ const drax_field_t *discovery_status(drax_t *self, connection_t *connection,
     const drax_field_t *client_of = drax_field_find(status, "client_of");
     if (client_of && connection->origin == ORIGIN_GIVEN)
         connection->failed = true;
-    if (!client_of)
-        connection->misses = 0;
     if (connection->origin == ORIGIN_GIVEN)
         self->discovery.referred = client_of;
     if (!is_own_node(self, connection))
@@ -264,7 +262,6 @@ bool discovery_moves_on(drax_t *self, connection_t *connection) {
     if (is_own_node(self, connection))
         return false;
     connection->referrals++;
-    connection->misses++;
     return true;
 }
 

@@ -4,7 +4,6 @@
 #include <string.h>
 #include <time.h>
 
-#include "broker/base/clock.h"
 #include "cli/libdrax/limits.h"
 #include "drax.h"
 #include "tests/support/gateway_fake.h"
@@ -224,23 +223,6 @@ static void test_a_short_call_that_a_member_refuses_is_not_sent_again(void **sta
     assert_int_not_equal(drax_delete(f->drax, DRAX_TEXT("k"), NULL, NULL), 0);
 }
 
-/* Each connection asks for the members once. */
-static void test_a_client_that_meets_only_client_instances_backs_off(void **state) {
-    fixture_t *f = *state;
-    client_instance_start(f);
-    drax_discovery_set(f->drax, false);
-    const size_t slowest = CLIENT_QUICK_REFERRALS + 5; /* the pause doubles five times */
-    for (time_t end = time(NULL) + WAIT_S; gateway_members_told(f->given) < slowest;) {
-        assert_true(time(NULL) < end);
-        assert_int_not_equal(get(f->drax, FAIL_MS), 0);
-    }
-    const size_t before = gateway_members_told(f->given);
-    const uint64_t start_ms = clock_now_ms();
-    assert_int_not_equal(get(f->drax, CLIENT_RECONNECT_MAX_MS), 0);
-    assert_in_range(gateway_members_told(f->given) - before, 0,
-                    2 + (clock_now_ms() - start_ms) / CLIENT_RECONNECT_MAX_MS);
-}
-
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
@@ -255,7 +237,6 @@ int main(void) {
         T(test_a_route_replaces_tcp),
         T(test_a_short_first_call_at_a_client_instance_reaches_a_member),
         T(test_a_short_call_that_a_member_refuses_is_not_sent_again),
-        T(test_a_client_that_meets_only_client_instances_backs_off),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
