@@ -171,7 +171,7 @@ void call_lost(call_t *self, uint64_t now_ms) {
     self->due_ms = now_ms;
 }
 
-void call_refused(call_t *self, int error, const char *detail, bool may_refer, uint64_t now_ms) {
+void call_refused(call_t *self, int error, const char *detail, uint64_t now_ms) {
     assert(self->state == CALL_SENT);
     uint64_t attempt_ms = now_ms - self->sent_ms;
     if (attempt_ms < CLIENT_ATTEMPT_MIN_MS)
@@ -190,12 +190,7 @@ void call_refused(call_t *self, int error, const char *detail, bool may_refer, u
     self->due_ms = now_ms + pause_ms;
     snprintf(self->detail, sizeof self->detail, "%s", detail);
     bool again = self->kind != CALL_ADMIN || error == DRAX_ERR_UNAVAILABLE;
-    const bool late = self->due_ms + attempt_ms >= self->deadline_ms;
-    self->overtime = late && may_refer && error == DRAX_ERR_UNAVAILABLE &&
-                     now_ms < self->first_sent_ms + CLIENT_ATTEMPT_MIN_MS;
-    if (self->overtime)
-        self->due_ms = now_ms + CLIENT_RETRY_MIN_MS;
-    else if (!again || late)
+    if (!again || self->due_ms + attempt_ms >= self->deadline_ms)
         call_expire(self, detail);
 }
 

@@ -62,9 +62,9 @@ typedef struct call_spec {
     slice_t packed;             /* with data: all parameters, encoded, instead of `params` */
     const client_id_t *session; /* CALL_WRITE: not the client's own pair; NULL: that */
     uint64_t session_seq;
-    uint64_t patience_ms;         /* the server may take so much longer for it */
-    bool of_lock;                 /* takes one of CLIENT_LOCK_SLOTS */
-    bool any_member;              /* even a `status` may go to a learned address */
+    uint64_t patience_ms; /* the server may take so much longer for it */
+    bool of_lock;         /* takes one of CLIENT_LOCK_SLOTS */
+    bool any_member;      /* even a `status` may go to a learned address */
     call_continues_fn *continues; /* NULL: the call is one request */
 } call_spec_t;
 
@@ -89,14 +89,13 @@ struct call {
     bool of_lock;
     bool needs_majority;
     bool describes_node; /* `status` or `ping` */
-    bool given_only;     /* it must not go to a learned address */
-    bool parting;        /* gives a lock or a place in its queue back: drax_destroy waits for it */
-    uint64_t cancel_ms;  /* of a `lock`: from then on lock_cancel follows it; 0: never */
-    bool cancel_sent;    /* SENT: it has */
-    bool unknown;        /* an earlier attempt may have had its effect */
-    bool overtime;       /* with `refusal`: it is sent again only if a client instance refused it */
-    int refusal;         /* UNAVAILABLE or TIMEOUT when that was the last answer, else 0 */
-    drax_done_fn *done;  /* NULL: a blocking call, or one of the client's own */
+    bool given_only;    /* it must not go to a learned address */
+    bool parting;       /* gives a lock or a place in its queue back: drax_destroy waits for it */
+    uint64_t cancel_ms; /* of a `lock`: from then on lock_cancel follows it; 0: never */
+    bool cancel_sent;   /* SENT: it has */
+    bool unknown;       /* an earlier attempt may have had its effect */
+    int refusal;        /* UNAVAILABLE or TIMEOUT when that was the last answer, else 0 */
+    drax_done_fn *done; /* NULL: a blocking call, or one of the client's own */
     /* NULL, or what takes the call over when it is DONE; with the client's lock held. */
     void (*settled)(drax_t *client, call_t *call);
     void *arg;
@@ -142,10 +141,8 @@ void call_overrule(call_t *self, int error, const char *detail);
 void call_lost(call_t *self, uint64_t now_ms);
 
 /* The answer was UNAVAILABLE or TIMEOUT: WAITING for its next turn, or DONE when it must not be
- * sent again or an attempt as long as the last would not end before the deadline. `may_refer` says
- * that the node may be a client instance. Then a call with a short timeout stays WAITING, in
- * `overtime`, because no member has had its first attempt yet. */
-void call_refused(call_t *self, int error, const char *detail, bool may_refer, uint64_t now_ms);
+ * sent again or an attempt as long as the last would not end before the deadline. */
+void call_refused(call_t *self, int error, const char *detail, uint64_t now_ms);
 
 /* It is denied: DONE. If an earlier attempt may have had its effect, its outcome is unknown. */
 void call_deny(call_t *self, const char *detail);

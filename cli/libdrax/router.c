@@ -301,7 +301,7 @@ static const char *answer_take(drax_t *self, connection_t *connection, zmq_msg_t
             call->sent_ms = now_ms; /* the next attempt will not take as long as this one */
         const bool lacks_secret = discovery_lacks_secret(self);
         call_refused(call, answer.error, lacks_secret ? self->discovery.trouble : answer.detail,
-                     discovery_may_refer(self, connection), now_ms);
+                     now_ms);
     } else if (answer.error == DRAX_ERR_PERMISSION_DENIED) {
         if (key_outdated(self, connection))
             return "the credentials have changed";
@@ -354,9 +354,7 @@ void router_call_expire(drax_t *self, call_t *call, uint64_t now_ms) {
 }
 
 static void call_timer_run(drax_t *self, call_t *call, uint64_t now_ms) {
-    const bool too_late =
-        call->state == CALL_WAITING && call->refusal && call->overtime && !self->discovery.referred;
-    if (now_ms >= call->deadline_ms || too_late) {
+    if (now_ms >= call->deadline_ms) {
         router_call_expire(self, call, now_ms);
     } else if (call->state == CALL_SENT && now_ms >= schedule_attempt_end(call)) {
         connection_lost(self, call->on, trouble_silence(call, now_ms), now_ms);

@@ -94,13 +94,7 @@ static void status_pack(const gateway_status_t *status, uint32_t msgid, buffer_t
     size_t count = 0;
     while (count < GATEWAY_MEMBERS && status->members[count][0])
         count++;
-    answer_begin(out, msgid, status->client_instance ? 1 : 7);
-    if (status->client_instance) {
-        pack_str(out, "client_of");
-        pack_map(out, 8);
-        pack_str(out, "member");
-        pack_str(out, status->members[0]);
-    }
+    answer_begin(out, msgid, 7);
     pack_str(out, "version");
     pack_str(out, DRAX_VERSION);
     answer_number(out, "cluster", status->cluster);

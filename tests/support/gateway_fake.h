@@ -48,7 +48,6 @@ typedef struct gateway_entry {
 typedef struct gateway_status {
     uint64_t cluster, node, revision, members_index;
     bool leaderless;
-    bool client_instance;              /* it reports all this in `client_of`, and names member 1 */
     bool denied;                       /* the response is PERMISSION_DENIED instead */
     char members[GATEWAY_MEMBERS][64]; /* their addresses; the first "" ends the list */
 } gateway_status_t;

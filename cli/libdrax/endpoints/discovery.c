@@ -166,10 +166,6 @@ void discovery_refused(drax_t *self, connection_t *connection, uint64_t now_ms) 
         status_ask(self, connection, now_ms);
 }
 
-bool discovery_may_refer(const drax_t *self, const connection_t *connection) {
-    return connection->origin == ORIGIN_GIVEN && (self->discovery.referred || connection->asking);
-}
-
 /* While it forwards, a client leaves it to its node to ask the members. */
 static bool is_asked_regularly(const drax_t *self, const connection_t *connection) {
     if (discovery_prefers(self, connection) && discovery_in_use(self))

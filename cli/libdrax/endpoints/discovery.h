@@ -41,8 +41,6 @@ void discovery_turn(drax_t *self, uint64_t now_ms);
 void discovery_ask(drax_t *self, connection_t *connection, uint64_t now_ms);
 /* The node has refused a call. Call this before the connection counts as failed. */
 void discovery_refused(drax_t *self, connection_t *connection, uint64_t now_ms);
-/* Whether that node is a client instance, or has yet to say whether it is one. */
-bool discovery_may_refer(const drax_t *self, const connection_t *connection);
 /* Takes any response to `status`, and returns the part of it that describes the cluster, or NULL if
  * the client has no use for it. */
 const drax_field_t *discovery_status(drax_t *self, connection_t *connection,

@@ -4,7 +4,6 @@
 #include <string.h>
 #include <time.h>
 
-#include "cli/libdrax/limits.h"
 #include "drax.h"
 #include "tests/support/gateway_fake.h"
 #include "tests/support/ports.h"
@@ -196,33 +195,6 @@ static void test_a_route_replaces_tcp(void **state) {
     assert_int_equal(gateway_count(f->given), 0);
 }
 
-static void client_instance_start(fixture_t *f) {
-    gateway_status_t status = {.cluster = CLUSTER, .members_index = 2, .client_instance = true};
-    memcpy(status.members[0], f->member->address, sizeof status.members[0]);
-    gateway_stop(&f->given);
-    f->given = gateway_start_as(gateway_unavailable, f->port, &status);
-}
-
-/* A busy machine can make any one client too slow. */
-static void test_a_short_first_call_at_a_client_instance_reaches_a_member(void **state) {
-    fixture_t *f = *state;
-    client_instance_start(f);
-    for (unsigned tries = 0; get(f->drax, CLIENT_ATTEMPT_MIN_MS) != 0; tries++) {
-        assert_in_range(tries, 0, 100);
-        drax_destroy(&f->drax);
-        assert_int_equal(drax_new(&f->drax, f->given->address), 0);
-    }
-}
-
-static void test_a_short_call_that_a_member_refuses_is_not_sent_again(void **state) {
-    fixture_t *f = *state;
-    gateway_stop(&f->given);
-    given_start(f, first_delete_refused, CLUSTER);
-    assert_int_equal(get(f->drax, WAIT_MS), 0);
-    assert_int_equal(drax_timeout_set(f->drax, CLIENT_ATTEMPT_MIN_MS), 0);
-    assert_int_not_equal(drax_delete(f->drax, DRAX_TEXT("k"), NULL, NULL), 0);
-}
-
 int main(void) {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
@@ -235,8 +207,6 @@ int main(void) {
         T(test_turning_it_off_forgets_the_members),
         T(test_the_environment_turns_it_off),
         T(test_a_route_replaces_tcp),
-        T(test_a_short_first_call_at_a_client_instance_reaches_a_member),
-        T(test_a_short_call_that_a_member_refuses_is_not_sent_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
