@@ -26,7 +26,7 @@ struct drax_lock {
     size_t key_size, value_size;
     bool has_value;
     uint64_t margin_ms; /* the lease is this much longer than the keeper assumes */
-    client_id_t id;     /* chosen while seq is 0 */
+    client_id_t id; /* chosen while seq is 0 */
     uint64_t seq;
     call_t *request;   /* NULL, or the call that waits for the grant */
     uint64_t asked_ms; /* when that call was submitted, by CLOCK_BOOTTIME */

@@ -251,8 +251,8 @@ static int params_pack(const drax_txn_t *self, buffer_t *out) {
 
 void drax_txn_nest(drax_txn_t *self, drax_branch_t branch, const drax_txn_t *inner) {
     buffer_t params = {0}; /* a copy, because `inner` may be `self` */
-    int error =
-        branch == DRAX_THEN || branch == DRAX_ELSE ? params_pack(inner, &params) : DRAX_ERR_USAGE;
+    int error = branch == DRAX_THEN || branch == DRAX_ELSE ? params_pack(inner, &params)
+                                                           : DRAX_ERR_USAGE;
     if (self->error == 0)
         self->error = error;
     if (bytes_good(self, (slice_t){params.data, params.size})) {
