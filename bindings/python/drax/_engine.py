@@ -211,9 +211,10 @@ class Engine:
         chosen = _native.option_items(
             ("stale", stale), ("revision", revision), ("timeout_ms", timeout_ms)
         )
-        handle, room = Handle(_native.FUTURE, self.client), _native.new(_native.VALUE)
-        request = key, len(key), chosen.array, brief_wait_ms(), handle.out, room, len(room)
+        room, wait_ms = _native.new(_native.VALUE), brief_wait_ms()
+        handle = Handle(_native.FUTURE, self.client)
         try:
+            request = key, len(key), chosen.array, wait_ms, handle.out, room, len(room)
             size = handle.wait(self.client, lib.drax_future_get, *request)
             if size >= 0:
                 return _native.unpack(room, size)
@@ -222,7 +223,8 @@ class Engine:
             if size != Full.code:
                 self.check(size)
             handle.address, future = handle.out[0], Future(self, handle)
-            return (future.poll() or (yield from self._outcome(future, timeout_ms / 1000)))["value"]
+            result = future.poll() if wait_ms else None  # a large value may have arrived
+            return (result or (yield from self._outcome(future, timeout_ms / 1000)))["value"]
         except KeyNotFound:
             return Direct.ABSENT
         except (Timeout, Unavailable) as error:

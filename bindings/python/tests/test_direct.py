@@ -16,9 +16,10 @@ from test_open import PATIENCE_S, OpenCase
 ONLY_DIRECT = """
 db = drax.open(sys.argv[1], timeout=60)
 db.put("k", "v")
-def refuse(*_, **__):
-    raise drax.KeyNotFound("not direct")
-db._engine.call = refuse
+def absent(*_):
+    yield from ()
+    return drax._engine.Direct.ABSENT
+db._engine.get = absent
 """
 GREEN = {
     "gevent": "\nimport gevent.monkey, gevent as green; gevent.monkey.patch_all()",
@@ -53,7 +54,8 @@ class NotDirect(Exception):
 
 
 def only_direct(db: drax.Node | drax.aio.Node) -> Any:
-    return mock.patch.object(db._engine, "call", side_effect=NotDirect)
+    refuse = mock.Mock(side_effect=NotDirect)
+    return mock.patch.multiple(db._engine, call=refuse, get=refuse)
 
 
 def attempts() -> Iterator[contextlib.suppress]:
