@@ -105,6 +105,15 @@ static json_t *rescue_commands(const json_t *status) {
     return commands;
 }
 
+/* An instance can lose its data directory when it stops, so it is saved while it runs. */
+static void fleet_rescue_add(doctor_t *self, const json_t *member) {
+    doctor_find(self, "rescue", member,
+                "do this only if the data of the other instances is permanently lost. Of the "
+                "instances that respond, this one has the newest log. Do not stop or delete it "
+                "yet. Run drax-cli snapshot save FILE --home DATA_DIR there, and copy the file to "
+                "a safe place. Then restore the fleet from that file (see FLEETS.md)");
+}
+
 static void rescue_add(doctor_t *self, const json_t *member) {
     json_t *finding =
         doctor_find(self, "rescue", member,
@@ -155,6 +164,10 @@ void doctor_judge(doctor_t *self) {
                     summary.shielded ? "this node runs" : "all nodes run");
     distance_judge(self);
     /* Advise no rescue if a running member cannot report its log, which may be the newest. */
-    if (lost && summary.newest && !summary.log_unknown && !self->anonymous)
+    if (!lost || !summary.newest || summary.log_unknown || self->anonymous)
+        return;
+    if (self->fleet)
+        fleet_rescue_add(self, summary.newest);
+    else
         rescue_add(self, summary.newest);
 }

@@ -290,12 +290,16 @@ static void a_member_that_has_just_died_is_not_taken_for_running(void **state) {
     advice_check(fleet_new("vvvl"), report, DOWN);
 }
 
-static bool rescue_is_advised(json_t *report) {
+/* Whether a rescue is advised, with these words. */
+static bool rescue_says(json_t *report, const char *words) {
     doctor_t doctor = {.before = report, .report = report, .findings = json_array()};
     doctor_judge(&doctor);
     bool advised = false;
-    for (size_t i = 0; i < json_array_size(doctor.findings); i++)
-        advised = advised || json_text_is(json_array_get(doctor.findings, i), "finding", "rescue");
+    for (size_t i = 0; i < json_array_size(doctor.findings); i++) {
+        const json_t *finding = json_array_get(doctor.findings, i);
+        if (json_text_is(finding, "finding", "rescue"))
+            advised = strstr(json_text_at(finding, "text"), words) != nullptr;
+    }
     json_decref(doctor.findings);
     return advised;
 }
@@ -306,9 +310,19 @@ static void no_rescue_is_advised_beside_a_member_that_lacks_its_storage(void **s
     json_t *other = json_object_get(doctor_member(report, 1), "status");
     status_set(report, "leader", json_null());
     json_object_set_new(other, "leader", json_null());
-    assert_true(rescue_is_advised(report));
+    assert_true(rescue_says(report, ""));
     json_object_set_new(other, "node", json_integer(0));
-    assert_false(rescue_is_advised(report));
+    assert_false(rescue_says(report, ""));
+    json_decref(report);
+}
+
+static void a_fleet_is_saved_before_anything_is_stopped(void **state) {
+    (void) state;
+    json_t *report = fleet_new("vVV");
+    status_set(report, "leader", json_null());
+    assert_true(rescue_says(report, "Do not stop or delete it yet"));
+    status_set(report, "voters", json_integer(0));
+    assert_true(rescue_says(report, "Stop all nodes"));
     json_decref(report);
 }
 
@@ -343,6 +357,7 @@ int main(void) {
         cmocka_unit_test(a_spare_is_not_proposed_as_the_leader),
         cmocka_unit_test(a_removed_member_is_not_taken_for_running),
         cmocka_unit_test(a_member_that_has_just_died_is_not_taken_for_running),
+        cmocka_unit_test(a_fleet_is_saved_before_anything_is_stopped),
         cmocka_unit_test(no_rescue_is_advised_beside_a_member_that_lacks_its_storage),
         cmocka_unit_test(each_state_of_a_learner_has_its_words),
     };
