@@ -25,7 +25,8 @@ foreach(release ${releases})
   drax_python_test(compat_${release} -m unittest -v ${modules}
                    ENVIRONMENT DRAX_COMPAT_RELEASE=${release}
                    DRAX_CFLAGS=${DRAX_TEST_CFLAGS})
-  drax_tests_set(compat_${release} TIER check COST 60 TIMEOUT 900 RESOURCE_LOCK released_ports)
+  # Together they take half as long as their tier, so the first one must start early.
+  drax_tests_set(compat_${release} TIER check COST 110 TIMEOUT 900 RESOURCE_LOCK released_ports)
 
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/releases/${release}/source.tar.xz)
     # ctest adds this fixture to any other tier that has a test which needs it.

@@ -61,6 +61,7 @@ def fits(then: Any, now: Any, revision: int, name: str = "") -> bool:
         return {
             "exactly": lambda: now == operand,
             "one of": lambda: now in operand,
+            "at least": lambda: now >= operand,
             "matches": lambda: bool(re.match(operand, now)),
             "sha256": lambda: hashlib.sha256(now).hexdigest() == operand,
             "revision +": lambda: now == revision + operand,
