@@ -201,6 +201,18 @@ static void the_first_swap_has_the_seq_of_an_unanswered_add(void **state) {
     requests_expect(f, "add:1 add:1 get txn:1 get txn:2 get txn:3");
 }
 
+static void endless_conflicts_end_at_the_timeout(void **state) {
+    const fixture_t *f = *state;
+    const unsigned endless = 1000000000;
+    node.conflicts = endless;
+    drax_options_timeout_set(f->options, 3000);
+    const int error = drax_add(f->drax, DRAX_TEXT("n"), 1, f->options, NULL, NULL);
+    /* On a busy machine, the deadline can come while a swap has no answer yet. */
+    assert_true(error == DRAX_ERR_UNAVAILABLE || error == DRAX_ERR_TIMEOUT);
+    assert_in_range(endless - node.conflicts, 1, 300); /* the pauses between attempts grow */
+    assert_string_equal(node.written, "");
+}
+
 static void an_unanswered_add_that_may_have_counted_is_a_timeout(void **state) {
     const fixture_t *f = *state;
     node.timeouts = 1;
@@ -273,6 +285,7 @@ int main(void) {
         TEST(an_add_becomes_a_swap),
         TEST(an_add_refuses_what_is_no_number),
         TEST(the_first_swap_has_the_seq_of_an_unanswered_add),
+        TEST(endless_conflicts_end_at_the_timeout),
         TEST(an_unanswered_add_that_may_have_counted_is_a_timeout),
         TEST(a_refused_txn_with_an_unanswered_add_is_a_timeout),
         TEST(an_add_counts_in_a_nested_txn_but_not_in_a_value),
