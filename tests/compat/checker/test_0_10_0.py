@@ -77,7 +77,8 @@ class Stored(ReleaseTestCase):
         keyed.cli("import", "export.jsonl", endpoints=node.addr)
         then = Path("export.jsonl").read_text(encoding="utf-8")
         now = keyed.cli("export", endpoints=node.addr)
-        self.assertTrue(fits(*([*map(json.loads, text.splitlines())] for text in (then, now)), 0))
+        old, new = ([*map(json.loads, text.splitlines())] for text in (then, now))
+        self.assertTrue(old and fits(old, new, 0))
 
     def test_django_reads_its_cache(self) -> None:
         project.python_run("python_0_10_0.py", "django")

@@ -411,9 +411,9 @@ static void test_a_download_starts_again(void **state) {
     gateway_t *node = gateway_start(unsteady_snapshots, 0);
     snprintf(command, sizeof command,
              "d=$(mktemp -d); $DRAX_CLI --endpoints %s --timeout 3s snapshot save $d/saved; "
-             "rm -r $d",
+             "s=$?; rm -r $d; exit $s",
              node->address);
-    assert_int_equal(run(command), 0);
+    assert_int_equal(run(command), 74);
     gateway_stop(&node);
     assert_non_null(strstr(errors, "damaged"));
 }
