@@ -84,7 +84,8 @@ for _ in range(2):
         self.ends(program, signal.SIGTERM, -signal.SIGTERM)
 
     def test_ctrl_c_skips_the_stop_wait(self) -> None:
-        blocking = "nodes = trio(shared=True); say('up'); time.sleep(300)"
+        # Python misses a signal that comes just before a sleep, until that sleep is over.
+        blocking = "nodes = trio(shared=True); say('up')\nwhile True: time.sleep(0.1)"
         tasks = """
 async def main():
     others = [drax.open(**settings(at, stop_wait=0)) for at in (1, 2)]
