@@ -85,19 +85,21 @@ for _ in range(2):
 
     def test_ctrl_c_skips_the_stop_wait(self) -> None:
         # Python misses a signal that comes just before a sleep, until that sleep is over.
-        blocking = "nodes = trio(shared=True); say('up')\nwhile True: time.sleep(0.1)"
+        blocking = "nodes = trio(shared=True); say('waiting for Ctrl-C')\n"
+        blocking += "while True: time.sleep(0.1)"
         tasks = """
 async def main():
     others = [drax.open(**settings(at, stop_wait=0)) for at in (1, 2)]
     async with drax.aio.open(**settings(0)) as db:
         await db.wait_ready(voters=3)
         others[0].close()
-        say("up")
-        await asyncio.sleep(300)
+        say("waiting for Ctrl-C")
+        while True:
+            await asyncio.sleep(0.1)
 asyncio.run(main())
 """
         for source in blocking, tasks:
-            self.ends(self.start(source, "up"), signal.SIGINT, -signal.SIGINT)
+            self.ends(self.start(source, "waiting for Ctrl-C"), signal.SIGINT, -signal.SIGINT)
 
     def test_ctrl_c_interrupts_close(self) -> None:
         source = "nodes = trio(); nodes[0].close(); nodes[1].close()"
