@@ -425,7 +425,7 @@ static void upgrade_turn(gateway_actor_t *self) {
         log_warning(self->node.options.log,
                     "the upgrade is unfinished, so locks and counters work as in release 0.9.0. "
                     "When all nodes run this release and you will not downgrade, run drax-cli "
-                    "upgrade finish, or call drax_upgrade_finish (Python: upgrade_finish, Go: "
+                    "upgrade finish, or call drax_upgrade_finish (Python: finish_upgrade, Go: "
                     "FinishUpgrade)");
 }
 

@@ -24,7 +24,7 @@ class Directories(RollingTestCase):
         self.start(RELEASED)
         self.assertFalse(first.logged(UNFINISHED))
         self.change(first, BIN)
-        first.log_wait(UNFINISHED, "drax-cli upgrade finish")
+        first.log_wait(UNFINISHED, "drax-cli upgrade finish", "Python: finish_upgrade")
         first.call("put", "key", "kept")
         first.crash()
         self.opened_by_both(first)
