@@ -42,7 +42,7 @@ _FUTURE_CALLBACK = lib.drax_future_callback()
 
 
 class Direct(enum.Enum):
-    """Why a get has no value."""
+    """Why a direct get has no result."""
 
     WOULD_WAIT = enum.auto()
     ABSENT = enum.auto()
@@ -203,8 +203,9 @@ class Engine:
 
     def get(
         self, key: bytes, stale: bool, revision: int | None, timeout: float | None
-    ) -> Steps[bytes | Direct]:
-        """As `call` for a get's value, with half of the work in Python if it arrives at once."""
+    ) -> Steps[bytes | None]:
+        """Returns the value, or None if the key is missing. This is faster than `call`, because it
+        builds no items and no result if the value arrives within the brief wait."""
         timeout_ms = self._timeout_ms if timeout is None else milliseconds(timeout, "timeout")
         if not self._may_send():
             yield from self._send_wait()
@@ -219,14 +220,14 @@ class Engine:
             if size >= 0:
                 return _native.unpack(room, size)
             if size == KeyNotFound.code:
-                return Direct.ABSENT
+                return None
             if size != Full.code:
                 self.check(size)
             handle.address, future = handle.out[0], Future(self, handle)
             result = future.poll() if wait_ms else None  # a large value may have arrived
             return (result or (yield from self._outcome(future, timeout_ms / 1000)))["value"]
         except KeyNotFound:
-            return Direct.ABSENT
+            return None
         except (Timeout, Unavailable) as error:
             raise (yield from self.explained(error))
         finally:

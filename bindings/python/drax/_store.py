@@ -144,13 +144,12 @@ def get(
     `revision`: reads the key as it was then. Raises Compacted if the node no longer knows that.
     """
     engine = self._engine
-    value: bytes | Direct = Direct.WOULD_WAIT
     if engine.has_direct_gets and revision is None:
-        value = yield from engine.get_direct(lib.drax_get_try, key, stale, timeout, result_value)
-    if value is Direct.WOULD_WAIT:
-        revision = optional(revision, "revision")
-        value = yield from engine.get(encode(key), bool(stale), revision, timeout)
-    return value if isinstance(value, bytes) else default
+        found = yield from engine.get_direct(lib.drax_get_try, key, stale, timeout, result_value)
+        if found is not Direct.WOULD_WAIT:
+            return default if found is Direct.ABSENT else found
+    value = yield from engine.get(encode(key), bool(stale), optional(revision, "revision"), timeout)
+    return default if value is None else value
 
 
 def pair(

@@ -18,7 +18,6 @@ db = drax.open(sys.argv[1], timeout=60)
 db.put("k", "v")
 def absent(*_):
     yield from ()
-    return drax._engine.Direct.ABSENT
 db._engine.get = absent
 """
 GREEN = {
