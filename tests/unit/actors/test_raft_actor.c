@@ -782,6 +782,38 @@ static void a_write_is_acknowledged_once(void **state) {
     assert_int_equal(fake_post_expect(&f->post, MESSAGE_APPEND_RESULT)->append_result.index, 3);
 }
 
+/* The leader commits the entry at `index`, which gives the member OTHER this role. */
+static void role_change_comes(fixture_t *f, uint64_t index, member_role_t role) {
+    config_t config = *raft_config(f->raft->core);
+    config.index = index;
+    for (size_t i = 0; i < config.count; i++)
+        if (config.members[i].id == OTHER)
+            config.members[i].role = role;
+    message_t append = {.kind = MESSAGE_APPEND,
+                        .append = {.prev_index = index - 1, .prev_term = 1, .commit = index}};
+    entry_t entry = {.index = index, .term = 1, .kind = ENTRY_CONFIG, .config = &config};
+    assert_int_equal(entries_push(&append.append.entries, &entry), 0);
+    peer_comes(f, LEADER, &append);
+    writes_carried_out(f);
+    assert_int_equal(raft_config_committed(f->raft->core)->index, index);
+}
+
+/* The records have the real time, so the test moves the node's notes instead of a clock. */
+static void a_node_records_no_change_until_it_has_caught_up(void **state) {
+    static stats_t stats;
+    fixture_t *f = *state;
+    follows(f, "own:1");
+    role_change_comes(f, 2, MEMBER_VOTER);
+    f->raft->options.stats = &stats;
+    role_change_comes(f, 3, MEMBER_LEARNER);
+    assert_int_equal(metric_get(&stats.raft.change_count), 0);
+    const uint64_t hour_ms = 3600000;
+    f->raft->changes.back_ms = 0;
+    f->raft->changes.current_ms = stats_now_us(&stats) / 1000 + hour_ms;
+    role_change_comes(f, 4, MEMBER_VOTER);
+    assert_int_equal(metric_get(&stats.raft.change_count), 1);
+}
+
 static void subscribe_comes(fixture_t *f, bool on) {
     message_t message = {.kind = MESSAGE_SUBSCRIBE, .subscribe = {on}};
     comes(f, ACTOR_GATEWAY, &message);
@@ -2228,6 +2260,7 @@ int main(void) {
         J(a_first_member_has_the_first_entry),
         J(a_node_with_peers_asks_to_join),
         J(a_write_is_acknowledged_once),
+        J(a_node_records_no_change_until_it_has_caught_up),
         J(the_leader_hears_of_watches),
         J(the_peers_are_named_again),
         J(who_is_behind_is_told_where_the_leader_is),
