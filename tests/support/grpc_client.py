@@ -3,6 +3,7 @@
 tests/interop checks that file against etcd's own clients."""
 
 import queue
+import re
 import subprocess
 from collections.abc import Callable
 from pathlib import Path
@@ -16,6 +17,9 @@ from etcd_harness import EtcdNode, EtcdTestCase, EtcdUser
 
 PROTO = Path(__file__).resolve().parents[2] / "actors/etcd/transport/etcd.proto"
 TIMEOUT_S = 120
+# gRPC 1.51 reads errno long after connect(). Meanwhile Abseil can name a memory area, which sets
+# EINVAL on some kernels (grpc/grpc#35064). No server can cause this error.
+FALSE_CONNECT_ERROR = re.compile("failed to connect to all addresses; .*: Invalid argument")
 HAS_LEADER = [("hasleader", "true")]
 # For each method: its service, its request and its response.
 METHODS = {
@@ -161,7 +165,11 @@ class GrpcClient:
         return start.future(message, TIMEOUT_S, metadata)
 
     def call(self, method: str, **fields: Any) -> Any:
-        return self.start(method, **fields).result()
+        future = self.start(method, **fields)
+        if FALSE_CONNECT_ERROR.fullmatch(future.details() or ""):  # nothing was sent
+            grpc.channel_ready_future(self.channel).result(TIMEOUT_S)
+            future = self.start(method, **fields)
+        return future.result()
 
     def stream(self, method: str = "Watch", metadata: Any = None,
                timeout_s: int = TIMEOUT_S) -> Stream:
