@@ -17,7 +17,7 @@ ONLY_DIRECT = """
 db = drax.open(sys.argv[1], timeout=60)
 db.put("k", "v")
 def absent(*_):
-    yield from ()
+    yield from ()  # and returns None, as for a missing key
 db._engine.get = absent
 """
 GREEN = {

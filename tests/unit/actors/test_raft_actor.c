@@ -782,15 +782,15 @@ static void a_write_is_acknowledged_once(void **state) {
     assert_int_equal(fake_post_expect(&f->post, MESSAGE_APPEND_RESULT)->append_result.index, 3);
 }
 
-/* The leader commits the entry at `index`, which gives the member OTHER this role. */
-static void role_change_comes(fixture_t *f, uint64_t index, member_role_t role) {
+/* The leader sends the committed entry at `index`, which gives the member OTHER this role. */
+static void role_change_comes(fixture_t *f, uint64_t index, member_role_t role, uint64_t commit) {
     config_t config = *raft_config(f->raft->core);
     config.index = index;
     for (size_t i = 0; i < config.count; i++)
         if (config.members[i].id == OTHER)
             config.members[i].role = role;
     message_t append = {.kind = MESSAGE_APPEND,
-                        .append = {.prev_index = index - 1, .prev_term = 1, .commit = index}};
+                        .append = {.prev_index = index - 1, .prev_term = 1, .commit = commit}};
     entry_t entry = {.index = index, .term = 1, .kind = ENTRY_CONFIG, .config = &config};
     assert_int_equal(entries_push(&append.append.entries, &entry), 0);
     peer_comes(f, LEADER, &append);
@@ -798,19 +798,27 @@ static void role_change_comes(fixture_t *f, uint64_t index, member_role_t role) 
     assert_int_equal(raft_config_committed(f->raft->core)->index, index);
 }
 
-/* The records have the real time, so the test moves the node's notes instead of a clock. */
+/* The records use the real clock, so the test sets `current_ms` and `back_ms` and does not wait. */
 static void a_node_records_no_change_until_it_has_caught_up(void **state) {
     static stats_t stats;
     fixture_t *f = *state;
+    changes_t *changes = &f->raft->changes;
+    const uint64_t in_an_hour_ms = stats_now_us(&stats) / 1000 + 3600000;
     follows(f, "own:1");
-    role_change_comes(f, 2, MEMBER_VOTER);
+    role_change_comes(f, 2, MEMBER_VOTER, 2);
     f->raft->options.stats = &stats;
-    role_change_comes(f, 3, MEMBER_LEARNER);
+
+    role_change_comes(f, 3, MEMBER_LEARNER, 4); /* the node is still behind */
+    assert_int_equal(changes->current_ms, 0);
+    role_change_comes(f, 4, MEMBER_VOTER, 4);
+    assert_int_not_equal(changes->back_ms, 0);
+    changes->current_ms = changes->back_ms = in_an_hour_ms; /* it has only just come back */
+    role_change_comes(f, 5, MEMBER_LEARNER, 5);
     assert_int_equal(metric_get(&stats.raft.change_count), 0);
-    const uint64_t hour_ms = 3600000;
-    f->raft->changes.back_ms = 0;
-    f->raft->changes.current_ms = stats_now_us(&stats) / 1000 + hour_ms;
-    role_change_comes(f, 4, MEMBER_VOTER);
+
+    changes->current_ms = in_an_hour_ms;
+    changes->back_ms = 0;
+    role_change_comes(f, 6, MEMBER_VOTER, 6);
     assert_int_equal(metric_get(&stats.raft.change_count), 1);
 }
 
