@@ -13,8 +13,9 @@
  * linearizable:
  *
  *  1. The quorum is lost for good, because too many voters have vanished. One is enough if the
- *     leader has just removed another, or if another has a history that a rollback abandoned. This
- *     is a failure in a run with only orderly stops.
+ *     leader has just removed another, or if another has a history that a rollback abandoned. Or
+ *     a last call has left one voter, whose state then turns out to be wrong. This is a failure in
+ *     a run with only orderly stops.
  *  2. A new instance bootstraps a second cluster. It must lack `existing`, must never have heard
  *     from a member, and must have no member in its lookup. This too is a failure in a run with
  *     only orderly stops. Or it joins a second cluster that a node without its data directory has
@@ -199,7 +200,7 @@ static bool has_quorum(const world_t *self, const config_t *config, unsigned wit
     return count > config_voters(config) / 2;
 }
 
-bool seats_quorum_exists(const world_t *self, unsigned without) {
+static const config_t *config_newest(const world_t *self) {
     const config_t *newest = NULL;
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
         const machine_t *machine = &self->machines[slot];
@@ -209,7 +210,26 @@ bool seats_quorum_exists(const world_t *self, unsigned without) {
         if (!newest || config->index > newest->index)
             newest = config;
     }
+    return newest;
+}
+
+bool seats_quorum_exists(const world_t *self, unsigned without) {
+    const config_t *newest = config_newest(self);
     return !newest || has_quorum(self, newest, without);
+}
+
+/* Only a leader could repair it. The node must tell the operator to restore the fleet. */
+static bool only_voter_is_damaged(const world_t *self) {
+    const config_t *newest = config_newest(self);
+    if (!newest || config_voters(newest) != 1 || !self->fleet.last_calls.count)
+        return false;
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
+        const machine_t *machine = &self->machines[slot];
+        if (machine->differs && !has_quorum(self, newest, slot) &&
+            strstr(machine_problem(machine), "restore a backup"))
+            return true;
+    }
+    return false;
 }
 
 /* A node that was added, but has not been told so, has no log and cannot answer a candidate. */
@@ -306,6 +326,8 @@ bool seats_quorum_is_lost(const world_t *self) {
         return seats_member_is_gone(self);
     if (self->counts.writes_given_up && refuses && seats_member_is_gone(self))
         return true; /* a reported tie of two histories, which only that member could have broken */
+    if (only_voter_is_damaged(self))
+        return true;
     /* If no disk of the cluster is left, nodes that know of it rightly wait for it. */
     return !schedule_is_orderly(self->schedule) &&
            (any ? seats_voter_waits(self) || !seats_quorum_exists(self, WORLD_SLOTS) : barred);
