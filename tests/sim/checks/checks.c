@@ -85,13 +85,13 @@ void checks_copy_admitted(checks_t *self, unsigned slot, uint64_t node) {
     self->slots[slot].node = node;
 }
 
-/* A candidate also asks a member whose removal is in its log, at any address that this member has
- * announced. That vote counts for no quorum. */
-static bool candidate_has_removed(const checks_t *self, const message_t *vote) {
+/* A candidate or leader also asks a member whose removal is in its log, at any address that this
+ * member has announced. That answer counts for no quorum. */
+static bool asker_has_removed(const checks_t *self, const message_t *answer) {
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
         const struct raft_actor *raft = world_raft(self->world, slot);
-        if (raft && raft->core && raft->node == vote->to)
-            return !config_member(raft_config(raft->core), vote->from);
+        if (raft && raft->core && raft->node == answer->to)
+            return !config_member(raft_config(raft->core), answer->from);
     }
     return false;
 }
@@ -100,8 +100,7 @@ static bool candidate_has_removed(const checks_t *self, const message_t *vote) {
 static void check_copy(const checks_t *self, unsigned slot, const message_t *message) {
     bool votes = message->kind == MESSAGE_VOTE_RESULT && message->vote_result.granted;
     bool acknowledges = message->kind == MESSAGE_APPEND_RESULT && !message->append_result.rejected;
-    if (self->slots[slot].copy &&
-        ((votes && !candidate_has_removed(self, message)) || acknowledges))
+    if (self->slots[slot].copy && (votes || acknowledges) && !asker_has_removed(self, message))
         world_fail(self->world, "copies take no part", "slot %u %s in term %llu", slot,
                    votes ? "votes" : "acknowledges", U(message->term));
 }
