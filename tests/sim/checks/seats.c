@@ -23,6 +23,8 @@
  *  3. The voters' states differ, and the correct state has no majority among all voters. That is
  *     the case if one of three was removed just before the difference was noticed. The leader
  *     must report that in its `problem`.
+ *  4. A copy has replaced its original, and the original votes again. Two nodes then act as one
+ *     voter, which the manual forbids because it can lose writes.
  *
  * If the quorum needs a voter that may have lost data, and that waits for a vanished member, the
  * operator runs `accept-loss`, and the run goes on (forks.c).
@@ -116,10 +118,12 @@ static void copy_admit(world_t *self, const raft_actor_t *leader) {
         if (original->node != member->id)
             continue;
         original->copy = true;
+        original->replaced_term = raft_term(leader->core);
         original->node = 0;
         original->config_count = 0;
     }
     self->machines[slot].copy = false;
+    self->machines[slot].replaced_term = 0;
     self->machines[slot].node = member->id;
     self->machines[slot].lost = self->machines[slot].heals = true;
     checks_copy_admitted(self->checks, slot, member->id);
@@ -362,7 +366,7 @@ bool seats_tie_lasts(const world_t *self) {
     return false;
 }
 
-/* ---- a second cluster ---- */
+/* ---- a second cluster, or two nodes as one voter ---- */
 
 static bool sees_a_member(const machine_t *founder) {
     const world_t *world = founder->world;
@@ -376,7 +380,7 @@ static bool sees_a_member(const machine_t *founder) {
     return false;
 }
 
-/* Takes all instances away before a user reaches the second cluster. settle.c then judges the
+/* Takes all instances away before a user reaches a second history. settle.c then judges the
  * history, as after a lost quorum. */
 static void split_end(void *hint, uint64_t argument) {
     world_t *self = hint;
@@ -387,10 +391,21 @@ static void split_end(void *hint, uint64_t argument) {
     faults_heal(self);
 }
 
-static void split_begin(world_t *self) {
-    self->counts.fleets_split = 1;
+/* `count` is the statistic of the cause. */
+static void split_begin(world_t *self, uint64_t *count) {
+    *count = 1;
     checks_end(self->checks);
     world_event(self, self->now_us, split_end, self, 0);
+}
+
+void seats_replaced_watch(machine_t *self) {
+    world_t *world = self->world;
+    const raft_t *core = self->processes[ACTOR_RAFT].raft->core;
+    if (!core || !raft_vote(core) || raft_term(core) <= self->replaced_term ||
+        world->counts.originals_voted)
+        return;
+    world_trace(world, "n%u votes, although its copy has replaced it", self->slot);
+    split_begin(world, &world->counts.originals_voted);
 }
 
 static bool is_a_strangers(const world_t *self, uint64_t cluster) {
@@ -410,7 +425,7 @@ void seats_opened(machine_t *self, const message_opened_t *opened) {
     if (world->schedule->voters && opened->formatted && !self->stranger.own &&
         is_a_strangers(world, opened->cluster)) {
         world_trace(world, "n%u joins a stranger's cluster", self->slot);
-        split_begin(world);
+        split_begin(world, &world->counts.fleets_split);
         return;
     }
     if (!world->schedule->named || !opened->formatted || world_strange(world, self->slot))
@@ -428,7 +443,7 @@ void seats_opened(machine_t *self, const message_opened_t *opened) {
     } else if (!self->existing && !self->joining.met && !sees_a_member(self) &&
                !schedule_is_orderly(world->schedule)) {
         world_trace(world, "n%u sees no member, and bootstraps a second cluster", self->slot);
-        split_begin(world);
+        split_begin(world, &world->counts.fleets_split);
     }
 }
 

@@ -351,7 +351,7 @@ static void settle_step(void *hint, uint64_t argument) {
             losses_accept(self);
     } else if (leaderless && world->schedule->voters) {
         world_trace(world, "the quorum is lost for good");
-        world->counts.quorums_lost = !world->counts.fleets_split;
+        world->counts.quorums_lost = !world->counts.fleets_split && !world->counts.originals_voted;
         users_finish(world->users);
         world->settled = true;
         return;

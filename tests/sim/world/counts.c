@@ -68,8 +68,9 @@ static void fleets_print(const counts_t *self, FILE *out) {
     fprintf(out,
             "%" PRIu64 " fleets lost their quorum for good, %" PRIu64
             " waited for accept-loss, %" PRIu64 " bootstrapped a second cluster, %" PRIu64
-            " stayed in a tie\n",
-            self->quorums_lost, self->losses_awaited, self->fleets_split, self->fleets_tied);
+            " stayed in a tie, %" PRIu64 " had a replaced original that voted\n",
+            self->quorums_lost, self->losses_awaited, self->fleets_split, self->fleets_tied,
+            self->originals_voted);
 }
 
 void counts_print(const counts_t *self, double cpu_s, FILE *out) {

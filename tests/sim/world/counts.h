@@ -31,6 +31,7 @@ typedef struct counts {
     uint64_t fleets_large, clients_begun, clients_joined, members_turned; /* clients.c */
     uint64_t retired, deploys, addresses_reused;
     uint64_t quorums_lost, fleets_split, fleets_tied; /* runs that ended early */
+    uint64_t originals_voted;                         /* likewise (seats.c) */
     uint64_t losses_awaited;              /* runs that needed `accept-loss` after the faults */
     uint64_t losses_accepted;             /* times that a node ran that command */
     uint64_t rollbacks, rollbacks_unseen; /* of a quorum (rollbacks.c) */

@@ -70,6 +70,8 @@ void operator_learn(process_t *raft) {
     machine_t *self = raft->machine;
     if (self->twin)
         twin_watch(self);
+    if (self->replaced_term)
+        seats_replaced_watch(self);
     if (self->copy || self->stranger.own)
         return;
     seats_watch(self);

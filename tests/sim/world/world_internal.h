@@ -146,6 +146,7 @@ typedef struct machine {
     uint64_t levels; /* that its release speaks */
     bool copy;       /* what runs here is no node (copies.c) */
     bool twin;       /* that copy is of an only voter, and is hidden like a stranger */
+    uint64_t replaced_term; /* in which a copy took the place of this original; 0: none did */
     bool founds;     /* it is the first of the cluster; else it joins */
     bool down;       /* switched off, or being started */
     uint64_t downs;  /* number of the start that is planned */
@@ -634,6 +635,8 @@ bool fleet_setting_change(machine_t *self, uint32_t down_ms);
 
 /* After each turn of a node's raft process, before the operator learns its membership. */
 void seats_watch(machine_t *machine);
+/* The same for an original that its copy has replaced. */
+void seats_replaced_watch(machine_t *self);
 /* The storage of any node is about to tell this, which may show a second cluster. */
 void seats_opened(machine_t *self, const message_opened_t *opened);
 /* Whether a quorum of the newest membership has its disks, apart from the slot `without`. */
