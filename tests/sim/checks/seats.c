@@ -4,7 +4,8 @@
  *               asks for the removal, a new node has taken the member's address, or a voter has
  *               made its last call
  *   "copies"    with fewer than N-1 voters, a leader has no write that it could commit
- *   "release"   in a run with only orderly stops, a quorum of the voters is never released
+ *   "release"   in a run with only orderly stops, a quorum of the voters is never released, until
+ *               a voter goes because its stop-wait is over
  *   "spread"    after the faults, the leader swaps voters only a few times
  *   "liveness"  after the faults, N members vote, on as many machines as possible, and each
  *               instance is a member and is ready (settle.c)
@@ -146,6 +147,9 @@ static void stop_watch(machine_t *machine, const raft_actor_t *raft) {
     if (raft->fleet.stop == SEATS_GOES && !raft->stopping && raft_leader(raft->core) &&
         raft_voter(raft->core, raft->node))
         world->counts.released += ids_add(&world->fleet.released, raft->node);
+    if (raft->stopping && raft->fleet.last_call_index &&
+        !ids_have(&world->fleet.released, raft->node) && raft_voter(raft->core, raft->node))
+        world->fleet.wait_expired = true;
 }
 
 static void quorum_judge(machine_t *leader, const config_t *config) {
@@ -154,7 +158,8 @@ static void quorum_judge(machine_t *leader, const config_t *config) {
         checks_has_open_block(world->checks, leader->slot))
         world_fail(world, "copies", "n%u could commit a write with %zu voters", leader->slot,
                    config_voters(config));
-    if (world->fleet.released.count && schedule_is_orderly(world->schedule) &&
+    if (world->fleet.released.count && !world->fleet.wait_expired &&
+        schedule_is_orderly(world->schedule) &&
         2 * voters_among(config, &world->fleet.released) >= config_voters(config))
         world_fail(world, "release", "n%u has no quorum without its released voters", leader->slot);
 }

@@ -300,6 +300,7 @@ typedef struct world_fleet {
     ids_t removed;        /* by a leader */
     ids_t last_calls;     /* the members that have made one */
     ids_t released;       /* and those that were released, at any time */
+    bool wait_expired;    /* a voter has stopped without a release */
     uint64_t late_swaps;  /* demotions after the faults */
 } world_fleet_t;
 
