@@ -266,7 +266,7 @@ struct raft_actor {
     uint64_t cluster, node;
     uint64_t awaits;           /* while joining */
     config_t callers;          /* while joining: members of the cluster that has called this node */
-    config_t hint;             /* with a core: peers to reach until the log names them */
+    config_t hint;             /* with a core: the members until the log names them */
     config_t latest, previous; /* memberships, as the core had them */
     config_t told;             /* by a peer that is not where the log says; count 0: none */
     uint64_t told_by;

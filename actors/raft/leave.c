@@ -43,13 +43,20 @@ void raft_stay_gateway_changed(raft_actor_t *self) {
         raft_storage_ask(self);
 }
 
+/* An initial voter that joins late has no log at first, but the leader already counts on it. */
+static bool is_voter_without_log(const raft_actor_t *self) {
+    const member_t *own = config_member(&self->hint, self->node);
+    return !raft_config(self->core)->count && own && own->role == MEMBER_VOTER;
+}
+
 /* A node counts as a member until its removal is committed, because that can still be undone. */
 static bool is_member(const raft_actor_t *self) {
     if (!self->core)
         return self->phase == RAFT_WAITING; /* for example, it has just installed a snapshot */
     return self->problem != RAFT_PROBLEM_REMOVED &&
            (config_member(raft_config(self->core), self->node) ||
-            config_member(raft_config_committed(self->core), self->node));
+            config_member(raft_config_committed(self->core), self->node) ||
+            is_voter_without_log(self));
 }
 
 void raft_leave_turn(raft_actor_t *self, uint64_t now_ms) {

@@ -409,6 +409,46 @@ static void a_release_counts_for_one_term_and_boot(void **state) {
     assert_int_equal(sent.notice.flags, STOPPING | SOUND);
 }
 
+/* The node has joined in that role, and has got no entry yet. */
+static void stops_without_a_log(fixture_t *f, member_role_t role) {
+    const config_t told = {.count = 3,
+                           .members = {{.id = NODE, role, "5:1", "5:2"},
+                                       {.id = 6, MEMBER_VOTER, "6:1", "6:2"},
+                                       {.id = 7, MEMBER_VOTER, "7:1", "7:2"}}};
+    const message_opened_t opened = {
+        .formatted = true, .cluster = CLUSTER, .node = NODE, .first_index = 1};
+    storage_is_there(f);
+    opened_hint_comes(f, &opened, &told);
+    follows(f, 3, 100);
+    stay_comes(f, false);
+    follows(f, 3, 1000);
+}
+
+/* The leader may have released other voters, because this one answers. */
+static void an_initial_voter_without_a_log_waits_for_its_release(void **state) {
+    fixture_t *f = *state;
+    stops_without_a_log(f, MEMBER_VOTER);
+    assert_int_equal(sent.notice.flags & WAITS, WAITS);
+    assert_false(status_taken(f).released);
+    release_comes(f, 3, raft_actor_boot(f->raft));
+    follows(f, 3, TICK_MS);
+    assert_true(status_taken(f).released);
+}
+
+static void an_initial_voter_that_was_removed_goes_at_once(void **state) {
+    fixture_t *f = *state;
+    log_open_with(f, "6v7v8v");
+    f->raft->hint = (config_t){.count = 1, .members = {{.id = NODE, MEMBER_VOTER}}};
+    stay_comes(f, false);
+    follows(f, 3, 100);
+    assert_true(status_taken(f).released);
+}
+
+static void a_learner_without_a_log_goes_at_once(void **state) {
+    stops_without_a_log(*state, MEMBER_LEARNER);
+    assert_true(status_taken(*state).released);
+}
+
 static void a_voter_stays_through_a_slow_election(void **state) {
     fixture_t *f = *state;
     log_open_with(f, "5v6v7v");
@@ -547,6 +587,9 @@ int main(void) {
         T(a_leader_releases_itself),
         T(a_notice_of_an_earlier_term_does_not_count),
         T(a_release_counts_for_one_term_and_boot),
+        T(an_initial_voter_without_a_log_waits_for_its_release),
+        T(an_initial_voter_that_was_removed_goes_at_once),
+        T(a_learner_without_a_log_goes_at_once),
         T(a_voter_stays_through_a_slow_election),
         T(a_new_gateway_calls_the_stop_off),
         T(a_last_call_pauses_the_fleet_until_a_node_joins),
