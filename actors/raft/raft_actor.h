@@ -64,7 +64,7 @@ void raft_actor_joined_as(raft_actor_t *self, uint64_t id, uint64_t cluster,
 /* A new cluster of `members`, all voters and this node among them. Each of them waits for it. */
 void raft_actor_found(raft_actor_t *self, const config_t *members);
 /* This node waits for the new node `id` to found its cluster, as its status then tells: it knows of
- * no other, and if one comes about, it is told here first. */
+ * no other, and if one comes about, it is told here first. 0 ends the wait. */
 void raft_actor_await(raft_actor_t *self, uint64_t id);
 uint64_t raft_actor_awaited(const raft_actor_t *self);
 /* A new random ticket for a join (member_t). It is never 0, and must never be stored on a disk. */

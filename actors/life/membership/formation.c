@@ -338,6 +338,12 @@ static bool founder_insists(const formation_t *self, const peer_t *founder) {
            founder->node.awaits == founder->node.node;
 }
 
+/* A founder that is forgotten may leave the peers, and must not find the consent if it returns. */
+static void consent_withdraw(formation_t *self) {
+    self->name->founder[0] = '\0';
+    raft_actor_await(self->raft, 0);
+}
+
 /* Waits for the first peer to bootstrap a cluster if it is new, or withdraws that consent. If a
  * name gains a lower address, the earlier founder has to give way first, or both could bootstrap.
  */
@@ -349,12 +355,11 @@ static void founder_choose(formation_t *self) {
             continue;
         if (founder_insists(self, &self->peers[i]))
             chosen = i;
-        if (self->peers[i].state == PEER_SILENT)
-            founder[0] = '\0';
+        if (self->peers[i].state == PEER_SILENT && peer_name_lacks(self->name, founder))
+            consent_withdraw(self);
     }
     if (bootstrap_obstacle(self)) {
-        founder[0] = '\0';
-        raft_actor_await(self->raft, 0);
+        consent_withdraw(self);
     } else if (self->peers[chosen].state == PEER_NEW) {
         memcpy(founder, name_of(self, chosen), LIMIT_ADDR_BYTES);
         raft_actor_await(self->raft, self->peers[chosen].node.node);

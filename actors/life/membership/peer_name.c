@@ -172,6 +172,13 @@ void peer_name_forget(peer_name_t *self) {
     self->updated_ms = 0;
 }
 
+bool peer_name_lacks(const peer_name_t *self, const char *address) {
+    for (size_t i = 0; i < self->found.count; i++)
+        if (strcmp(self->found.addresses[i], address) == 0)
+            return false;
+    return self->followed[0] != '\0';
+}
+
 /* Among many new nodes, only the founder decides when the cluster forms. */
 uint64_t peer_name_crowd_pause_ms(const peer_name_t *self, const raft_actor_t *raft) {
     uint64_t id;

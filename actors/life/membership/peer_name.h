@@ -89,6 +89,8 @@ bool peer_name_update(peer_name_t *self, settings_t *settings, name_addresses_t 
 bool peer_name_select(peer_name_t *self, settings_t *settings, uint64_t now_ms);
 /* Forgets the addresses of a followed name, because they will not be kept up to date. */
 void peer_name_forget(peer_name_t *self);
+/* Whether the node follows a name, and `address` is none of its last addresses. */
+bool peer_name_lacks(const peer_name_t *self, const char *address);
 
 bool peer_name_in_sample(const peer_name_t *self, size_t peer);
 /* Gives a peer of the sample the next address. */

@@ -414,8 +414,25 @@ static void the_founder_stays_a_peer_until_it_is_silent(void **state) {
     is_new(0, 9, 9, APP);
     name_has("bcd", false);
     assert_string_equal(settings.peers[0], "a:1");
+    assert_int_equal(f->raft->awaits, 9);
+    formation_miss(formation, 0);
+    assert_int_equal(f->raft->awaits, 0);
+    name_has("bcd", false);
+    assert_string_equal(settings.peers[0], "b:1");
+}
+
+/* Each withdrawal would make the busy founder of a large fleet begin its roll call again. */
+static void a_timeout_alone_keeps_the_consent_and_the_founder(void **state) {
+    fixture_t *f = *state;
+    follows_a_name(f, "abc");
+    is_new(0, 9, 9, APP);
     formation_miss(formation, 0);
     name_has("bcd", false);
+    assert_int_equal(f->raft->awaits, 9);
+    assert_string_equal(settings.peers[0], "a:1");
+    formation_miss(formation, 0);
+    name_has("bcd", false);
+    assert_int_equal(f->raft->awaits, 0);
     assert_string_equal(settings.peers[0], "b:1");
 }
 
@@ -540,6 +557,7 @@ int main(void) {
         T(a_node_that_has_met_a_cluster_bootstraps_none),
         T(without_voters_a_cluster_that_has_gone_is_forgotten),
         T(the_founder_stays_a_peer_until_it_is_silent),
+        T(a_timeout_alone_keeps_the_consent_and_the_founder),
         T(consent_moves_only_when_the_founder_gives_way),
         T(existing_bootstraps_nothing_from_a_list),
         T(existing_bootstraps_nothing_alone),
