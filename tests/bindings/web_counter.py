@@ -15,9 +15,11 @@ from collections.abc import Sequence
 from harness import DraxTestCase, Process, ports_find, session_pids, wait_until
 from stranger import HERE, PATIENCE_S, Word, run, top
 
-# gunicorn 20.1 logs a warning in its handler of SIGCHLD, and crashes if two of them overlap.
-GUNICORN = "-m gunicorn --log-level error -w 4 -t 1000 -b 127.0.0.1:{port}"
-GUNICORN += " --pythonpath {folder} counter_app:wsgi"
+# gunicorn 20.1 logs a warning in its handler of SIGCHLD, and crashes if two calls of it overlap.
+GUNICORN = (
+    "-m gunicorn --log-level error -w 4 -t 1000 -b 127.0.0.1:{port}"
+    " --pythonpath {folder} counter_app:wsgi"
+)
 UVICORN = "-m uvicorn --host 127.0.0.1 --port {port} --app-dir {folder} counter_app:asgi"
 SERVERS = {
     "gunicorn": GUNICORN,

@@ -5,7 +5,7 @@
  *               made its last call
  *   "copies"    with fewer than N-1 voters, a leader has no write that it could commit
  *   "release"   in a run with only orderly stops, a quorum of the voters is never released, until
- *               a voter goes because its stop-wait is over
+ *               a voter with a short stop-wait goes without a release
  *   "spread"    after the faults, the leader swaps voters only a few times
  *   "liveness"  after the faults, N members vote, on as many machines as possible, and each
  *               instance is a member and is ready (settle.c)
@@ -14,9 +14,8 @@
  * linearizable:
  *
  *  1. The quorum is lost for good, because too many voters have vanished. One is enough if the
- *     leader has just removed another, or if another has a history that a rollback abandoned. Or
- *     a last call has left one voter, whose state then turns out to be wrong. This is a failure in
- *     a run with only orderly stops.
+ *     leader has just removed another, or if another has a history that a rollback abandoned. This
+ *     is a failure in a run with only orderly stops.
  *  2. A new instance bootstraps a second cluster. It must lack `existing`, must never have heard
  *     from a member, and must have no member in its lookup. This too is a failure in a run with
  *     only orderly stops. Or it joins a second cluster that a node without its data directory has
@@ -24,8 +23,9 @@
  *  3. The voters' states differ, and the correct state has no majority among all voters. That is
  *     the case if one of three was removed just before the difference was noticed. The leader
  *     must report that in its `problem`.
- *  4. A copy has replaced its original, and the original votes again. Two nodes then act as one
- *     voter, which the manual forbids because it can lose writes.
+ *  4. A last call has left one voter, whose state then turns out to be wrong.
+ *  5. A copy has replaced its original, which then votes for a candidate that does not know of the
+ *     copy. Two nodes then act as one voter, which can lose writes (FAILURES.md).
  *
  * If the quorum needs a voter that may have lost data, and that waits for a vanished member, the
  * operator runs `accept-loss`, and the run goes on (forks.c).
@@ -147,9 +147,10 @@ static void stop_watch(machine_t *machine, const raft_actor_t *raft) {
     if (raft->fleet.stop == SEATS_GOES && !raft->stopping && raft_leader(raft->core) &&
         raft_voter(raft->core, raft->node))
         world->counts.released += ids_add(&world->fleet.released, raft->node);
-    if (raft->stopping && raft->fleet.last_call_index &&
-        !ids_have(&world->fleet.released, raft->node) && raft_voter(raft->core, raft->node))
-        world->fleet.wait_expired = true;
+    if (world->schedule->stop_wait_ms < SCHEDULE_PATIENT_MS && raft->stopping &&
+        raft->fleet.last_call_index && !ids_have(&world->fleet.released, raft->node) &&
+        raft_voter(raft->core, raft->node))
+        world->fleet.went_unreleased = true;
 }
 
 static void quorum_judge(machine_t *leader, const config_t *config) {
@@ -158,7 +159,7 @@ static void quorum_judge(machine_t *leader, const config_t *config) {
         checks_has_open_block(world->checks, leader->slot))
         world_fail(world, "copies", "n%u could commit a write with %zu voters", leader->slot,
                    config_voters(config));
-    if (world->fleet.released.count && !world->fleet.wait_expired &&
+    if (world->fleet.released.count && !world->fleet.went_unreleased &&
         schedule_is_orderly(world->schedule) &&
         2 * voters_among(config, &world->fleet.released) >= config_voters(config))
         world_fail(world, "release", "n%u has no quorum without its released voters", leader->slot);
@@ -227,15 +228,15 @@ bool seats_quorum_exists(const world_t *self, unsigned without) {
     return !newest || has_quorum(self, newest, without);
 }
 
-/* Only a leader could repair it. The node must tell the operator to restore the fleet. */
+/* That voter must know of the damage, which only a leader could repair. */
 static bool only_voter_is_damaged(const world_t *self) {
     const config_t *newest = config_newest(self);
     if (!newest || config_voters(newest) != 1 || !self->fleet.last_calls.count)
         return false;
     for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
-        const machine_t *machine = &self->machines[slot];
-        if (machine->differs && !has_quorum(self, newest, slot) &&
-            strstr(machine_problem(machine), "restore a backup"))
+        const raft_actor_t *raft = world_raft(self, slot);
+        if (self->machines[slot].differs && !has_quorum(self, newest, slot) && raft &&
+            raft->digests.damage == DAMAGE_STATE_LOST)
             return true;
     }
     return false;
@@ -371,7 +372,7 @@ bool seats_tie_lasts(const world_t *self) {
     return false;
 }
 
-/* ---- a second cluster, or two nodes as one voter ---- */
+/* ---- a split: a second cluster, or two nodes as one voter ---- */
 
 static bool sees_a_member(const machine_t *founder) {
     const world_t *world = founder->world;
@@ -403,11 +404,26 @@ static void split_begin(world_t *self, uint64_t *count) {
     world_event(self, self->now_us, split_end, self, 0);
 }
 
+/* Whether the node `id` has a log that gives the original's member another address. */
+static bool knows_of_the_copy(const machine_t *original, uint64_t id) {
+    const world_t *world = original->world;
+    for (unsigned slot = 0; slot < WORLD_SLOTS; slot++) {
+        const raft_actor_t *raft = world_raft(world, slot);
+        if (!raft || !raft->core || raft->node != id || id == world->fleet.original)
+            continue;
+        const member_t *member = config_member(raft_config(raft->core), world->fleet.original);
+        return member && strcmp(member->raft_addr, original->raft_addr) != 0;
+    }
+    return false;
+}
+
 void seats_replaced_watch(machine_t *self) {
     world_t *world = self->world;
     const raft_t *core = self->processes[ACTOR_RAFT].raft->core;
-    if (!core || !raft_vote(core) || raft_term(core) <= self->replaced_term ||
-        world->counts.originals_voted)
+    if (!core || !raft_vote(core) || raft_term(core) <= self->replaced_term)
+        return;
+    self->replaced_term = raft_term(core); /* each vote is judged once */
+    if (knows_of_the_copy(self, raft_vote(core)))
         return;
     world_trace(world, "n%u votes, although its copy has replaced it", self->slot);
     split_begin(world, &world->counts.originals_voted);

@@ -146,7 +146,6 @@ typedef struct machine {
     uint64_t levels; /* that its release speaks */
     bool copy;       /* what runs here is no node (copies.c) */
     bool twin;       /* that copy is of an only voter, and is hidden like a stranger */
-    uint64_t replaced_term; /* in which a copy took the place of this original; 0: none did */
     bool founds;     /* it is the first of the cluster; else it joins */
     bool down;       /* switched off, or being started */
     uint64_t downs;  /* number of the start that is planned */
@@ -161,6 +160,7 @@ typedef struct machine {
     disk_t *disk;
     unsigned disks;          /* replaced so often */
     unsigned homes;          /* put back as they were, so often */
+    uint64_t replaced_term;  /* in which a copy took the place of this original; 0: none did */
     uint64_t accepted_index; /* for `accept-loss` before its next start; 0: none */
     unsigned refusals;
     unsigned moves;     /* to other addresses */
@@ -300,7 +300,7 @@ typedef struct world_fleet {
     ids_t removed;        /* by a leader */
     ids_t last_calls;     /* the members that have made one */
     ids_t released;       /* and those that were released, at any time */
-    bool wait_expired;    /* a voter has stopped without a release */
+    bool went_unreleased; /* a voter's short stop-wait has ended without a release */
     uint64_t late_swaps;  /* demotions after the faults */
 } world_fleet_t;
 
