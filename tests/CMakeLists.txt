@@ -9,6 +9,11 @@ if(DRAX_HAVE_GOLD AND NOT DRAX_FUZZ AND NOT DRAX_SANITIZE STREQUAL "thread")
   string(APPEND CMAKE_EXE_LINKER_FLAGS " -fuse-ld=gold")
 endif()
 
+# The tests compile in half the time, and run hardly slower.
+if(DRAX_QUICK)
+  add_compile_options(-O1)
+endif()
+
 # For programs that the tests build or start outside this build, and that load its libraries.
 if(DRAX_SANITIZE)
   set(DRAX_TEST_CFLAGS -fsanitize=address,undefined)

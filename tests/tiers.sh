@@ -42,7 +42,7 @@ usage() {
 # double the processor time of a test.
 tests_run() { # BUILD REPORT CTEST-OPTION...
     local jobs=$((5 * $(nproc))) ctest=(packaging/progress.sh testing ctest)
-    [ "$1" = build-test ] || jobs=$((jobs / 2)) ctest=(ctest)
+    [ "$1" = build ] || jobs=$((jobs / 2)) ctest=(ctest)
     timed "tests in $1" "${ctest[@]}" --test-dir "$1" --output-on-failure \
         --no-tests=error --output-junit "$2" -j "$jobs" "${@:3}" || true
 }
@@ -65,15 +65,15 @@ tier_precheck() {
 
 tier_test() {
     timed building ./run build test
-    REPORTS+=(build-test/test.xml)
-    tests_run build-test test.xml -L '^test$' --timeout 600
+    REPORTS+=(build/test.xml)
+    tests_run build test.xml -L '^test$' --timeout 600
 }
 
 # Nothing here is sensitive to delays.
 command_background() {
     local status=0
     timed "building with the thread sanitizer" thread_build
-    timed "the optimized build" ./run build release
+    timed "the optimized build" ./run build try
     timed "building the fuzzers" ./run build fuzz
     timed lint ./run lint || status=$?
     timed fuzzing ctest --test-dir build-fuzz --output-on-failure --no-tests=error \
@@ -179,7 +179,7 @@ command_tiers() { # TIER or NAME=NUMBER...
         *) usage ;;
         esac
     done
-    rm -f build-*/{precheck,test,check,release,thread}.xml
+    rm -f build*/{precheck,test,check,release,thread}.xml
     for word in "${tiers[@]}"; do "tier_$word"; done
     counts=$(/usr/bin/python3 -B tests/counts.py "${REPORTS[@]}") ||
         { say "run: a run of ctest left no report"; exit 1; }

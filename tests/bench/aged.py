@@ -1,6 +1,6 @@
 """After a month of flushes, a node restarts under 128 MiB in at most twice the time of a young one.
 
-    cmake --build build-test --target bench_aged
+    cmake --build build --target bench_aged
 
 It needs root. DRAX_FLUSHES sets the number of flushes. The state is aged in /dev/shm, because the
 syncs would take hours on a disk, but the node runs on the disk.

@@ -16,7 +16,7 @@ if [ "$1" = chaos ]; then
     ./run build address
     export DRAX_CHAOS_SECONDS=${2:-600} DRAX_BIN=$PWD/build-asan/bin
 else
-    ./run build # optimized, because sanitizers would distort both memory and latency
+    ./run build try # optimized, because sanitizers would distort both memory and latency
     export DRAX_EXPENSIVE_SECONDS=${2:-60} DRAX_BIN=$PWD/build/bin
     export DRAX_MEMORY_LIMIT_SHIM=$PWD/build/libdrax_memory_limit.so
     cc -shared -fPIC -D_GNU_SOURCE tests/support/memory_limit.c -o "$DRAX_MEMORY_LIMIT_SHIM"

@@ -97,6 +97,7 @@ case ${1:-} in
     exit
     ;;
 --readme)
+    export DRAX_WERROR=ON # users get these builds without it
     timed ./run "$self" --cluster
     # Debian 13 has llhttp, so that its run is the one that tests the build with it.
     grep -q '^12' /etc/debian_version || ldd build/bin/drax-etcd | grep libllhttp ||

@@ -1,7 +1,8 @@
 """reconfigure.py SOURCE: checks that configuring a build tree again changes no compiler command.
 
 ./run configures before every build, and a changed command would rebuild the whole tree. Only
-./run build after a plain ./run must change them, to add link-time optimization."""
+./run build after a plain ./run must change them, to add link-time optimization. ./run test only
+adds commands, so that it does not compile the product again."""
 
 import subprocess
 import sys
@@ -21,6 +22,8 @@ def main(source: str) -> None:
         first = commands(source, build, "try")
         if commands(source, build, "try") != first:
             sys.exit("the second configuration changed the compiler commands")
+        if not set(first.splitlines()) <= set(commands(source, build, "test").splitlines()):
+            sys.exit("the tests change the compiler commands of the product")
         if "-flto" in first or "-flto" not in commands(source, build, "release"):
             sys.exit("only the preset release must have link-time optimization")
 

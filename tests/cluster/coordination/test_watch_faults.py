@@ -4,7 +4,7 @@ Nothing but the writers here changes keys, and each put is one revision; so what
 whole tree must hear is known without asking anybody: every revision, once.
 
 DRAX_WATCH_EVENTS and DRAX_WATCH_WATCHERS make a longer run, as in
-    DRAX_WATCH_EVENTS=100000 DRAX_WATCH_WATCHERS=100 ctest --test-dir build-test -R watch_faults
+    DRAX_WATCH_EVENTS=100000 DRAX_WATCH_WATCHERS=100 ctest --test-dir build -R watch_faults
 """
 
 import itertools
